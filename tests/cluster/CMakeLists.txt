@@ -14,6 +14,7 @@ endfunction()
 cluster_test(selftest 120 selftest)
 if(TARGET runtime_objects_test)
   cluster_test(object_store 120 object_store)
+  set_tests_properties(cluster_object_store PROPERTIES FIXTURES_REQUIRED all_programs)
 endif()
 # Each file by one protocol on one node, and by the other on three.
 cluster_test(sql_logic_postgres 420 sql_logic --against postgres --turn 0)
