@@ -1,6 +1,7 @@
 #include "server/identity.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "orrery/base/hash.h"
@@ -212,9 +213,10 @@ std::optional<IdentityKeeper::Answer> IdentityKeeper::AskWho(const runtime::Cont
   return answer;
 }
 
-// This node first, then those on the join list that have no cluster, in the list's order.
+// This node first, then those on the join list that have no cluster, in the list's order: their numbers do not depend
+// on which of them is up first.
 StatusOr<std::vector<kv::NodeDescriptor>> IdentityKeeper::FindFounders(const runtime::Context& context) {
-  std::vector<kv::NodeDescriptor> founders = {options_.self};
+  std::map<size_t, kv::NodeDescriptor> others;  // by their place on the list
   std::vector<bool> answered(options_.join.size(), false);
   std::string busy;
   for (int round = 0; round < kFounderRounds; ++round) {
@@ -239,12 +241,14 @@ StatusOr<std::vector<kv::NodeDescriptor>> IdentityKeeper::FindFounders(const run
                                        "\", this one of \"" + options_.cluster + "\"")
             .WithHint("Start all nodes of a cluster with the same --cluster, or all without it.");
       }
-      founders.push_back(answer.self);
+      others.emplace(i, answer.self);
     }
     if (std::all_of(answered.begin(), answered.end(), [](bool a) { return a; })) break;
     RETURN_IF_ERROR(runtime_.scheduler().SleepFor(context, kAskInterval / 2));
   }
   if (!busy.empty()) return UnavailableError("the node at " + busy + " is making a cluster at this moment");
+  std::vector<kv::NodeDescriptor> founders = {options_.self};
+  for (auto& [place, other] : others) founders.push_back(std::move(other));
   return founders;
 }
 

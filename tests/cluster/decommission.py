@@ -33,6 +33,7 @@ def test(run):
         session.query("INSERT INTO t SELECT generate_series(1, 1000)")
     wanted = str(1000 * 1001 // 2)
     of = {number_of(cluster, member): node for node, member in members(cluster).items()}
+    check(all(of[number] == number for number in cluster.nodes), f"./dev up and the cluster count differently: {of}")
 
     drained = decommission(cluster, of[5], at=1)
     check(drained == {"node": of[5], "replicas_left": 0, "live": True, "gone": False}, f"a live node: {drained}")

@@ -45,8 +45,10 @@ else
   printf 'NODES=%s\nPORT=%s\nCLUSTER=%s\n' "$NODES" "$PORT" "$CLUSTER" >"$dir/cluster.conf"
 fi
 
+# These make the cluster and get their numbers in this order.
+founders=$((NODES < 3 ? NODES : 3))
 join=""
-for ((k = 1; k <= NODES; k++)); do join+="${join:+,}127.0.0.1:$((PORT + 99 + k))"; done
+for ((k = 1; k <= founders; k++)); do join+="${join:+,}127.0.0.1:$((PORT + 99 + k))"; done
 
 # What follows starts hardly a program: a test starts many clusters, and programs are what that costs.
 
@@ -122,8 +124,9 @@ dev: end it, or make a cluster on other ports (--base-port P, and another --dir 
 done
 
 started=()
-for ((k = 1; k <= NODES; k++)); do
-  running "$k" && continue
+start_node() {
+  local k=$1
+  running "$k" && return 0
   mkdir -p "$dir/node$k"
   # setsid: a Ctrl-C in this terminal is not meant for the cluster.
   setsid "$bin/dbserver" start --store "$dir/node$k/store" --sql-addr "127.0.0.1:$((PORT + k - 1))" \
@@ -132,6 +135,10 @@ for ((k = 1; k <= NODES; k++)); do
     >>"$dir/node$k/log" 2>&1 </dev/null &
   started[k]=$!
   echo $! >"$dir/node$k/pid"
+}
+# Other nodes that are new get the next free number: they begin one after the other, below, so that node K has number K.
+for ((k = 1; k <= NODES; k++)); do
+  if [ "$k" -le "$founders" ] || [ -d "$dir/node$k/store" ]; then start_node "$k"; fi
 done
 # A process that was just started is this shell's copy for a moment, before it is the node.
 ended() { ! running "$1" && { [ -z "${started[$1]:-}" ] || ! kill -0 "${started[$1]}" 2>/dev/null; }; }
@@ -142,23 +149,30 @@ fail() {
   exit 1
 }
 
+# Leaves in k the first one that does not. dbctl init waits only some seconds for those that are still starting.
+all_founders_answer() {
+  for ((k = 1; k <= founders; k++)); do answers "$k" /healthz || return 1; done
+  k=1
+}
+
 # The first start makes the cluster; later ones find it made.
 if [ ! -f "$dir/initialised" ]; then
-  k=1
+  : >"$dir/init.log"
   waited_until=$((SECONDS + 60))
   while :; do
-    if answers 1 /healthz; then
+    if all_founders_answer; then
       if "$bin/dbctl" init --host "127.0.0.1:$((PORT + 100))" >"$dir/init.log" 2>&1; then break; fi
       grep -q "already" "$dir/init.log" && break
     fi
-    ended 1 && fail "node 1 has stopped"
+    ended "$k" && fail "node $k has stopped"
     [ "$SECONDS" -lt "$waited_until" ] || { cat "$dir/init.log" >&2; fail "the cluster could not be initialised"; }
     pause
   done
   touch "$dir/initialised"
 fi
-waited_until=$((SECONDS + 60))
 for ((k = 1; k <= NODES; k++)); do
+  [ "$k" -le "$founders" ] || [ -n "${started[k]:-}" ] || start_node "$k"
+  waited_until=$((SECONDS + 60))
   until answers "$k" /readyz; do
     ended "$k" && fail "node $k has stopped"
     [ "$SECONDS" -lt "$waited_until" ] || fail "node $k is not ready after a minute"

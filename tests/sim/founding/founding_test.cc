@@ -44,6 +44,9 @@ class Founding {
     if (join.empty()) join = AllAddresses();
     sim_.StartNode(id, [this, id, join](const Context& context) { Live(context, id, join); });
   }
+  // The node that starts under this id does as if `dbctl init` came to it; nobody makes a cluster by itself.
+  void InitAt(NodeId id) { init_at_ = id; }
+  NodeId NumberOf(NodeId id) const { return machines_.at(id).number; }
   void Wipe(NodeId id) {
     sim_.WipeDisk(id);
     machines_[id].disk = {};
@@ -69,6 +72,7 @@ class Founding {
     storage::MemEngineImage disk;
     storage::MemEngine* engine = nullptr;  // while it runs
     std::string cluster;                   // likewise
+    NodeId number;                         // in that cluster
   };
 
   StatusOr<std::string> HandleJoin(const std::string& cluster) {
@@ -91,7 +95,7 @@ class Founding {
     const auto sink = observability::NewCallbackSink([](observability::LogLevel, std::string_view) {});
     observability::Logger log(runtime.clock(), *sink, observability::LogFormat::kText, observability::LogLevel::kOff);
     ASSERT_TRUE(runtime.file_system().CreateFolder("/store").ok());
-    IdentityOptions options{.join = join, .folder = "/store", .auto_init = true};
+    IdentityOptions options{.join = join, .folder = "/store", .auto_init = !init_at_};
     options.self.rpc_address = Simulator::RpcAddress(id);
     options.self.started_at_ns = runtime.clock().WallNowNs();
     IdentityKeeper identity(runtime, engine, log, options);
@@ -99,7 +103,11 @@ class Founding {
     const Status loaded = identity.Load();
     EXPECT_TRUE(loaded.ok() || context.cancelled()) << "node " << ToString(id) << ": " << loaded.ToString();
     if (loaded.ok() && runtime.transport().Start(context, options.self.rpc_address).ok()) {
+      if (id == init_at_) {
+        EXPECT_TRUE(identity.HandleBootstrap(context, wire::Encode(BootstrapRequest())).ok());
+      }
       if (const auto found = identity.Await(context); found.ok()) {
+        machine.number = found->node;
         machine.cluster = found->cluster_id;
         clusters_.insert(found->cluster_id);
         (void)identity.FinishPlan(context).ok();
@@ -126,6 +134,7 @@ class Founding {
   std::map<NodeId, Machine> machines_;
   std::set<std::string> clusters_;
   uint64_t last_node_ = kNodes;
+  NodeId init_at_;
 };
 
 Status Sleep(const Context& context, uint64_t ms) {
@@ -183,6 +192,21 @@ TEST_P(FoundingTest, MakesOneClusterThroughCrashesAndLostDisks) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, FoundingTest, testing::Range<uint64_t>(1, 201));
+
+TEST(FoundingOrderTest, NumbersFollowTheListWhoeverIsUpFirst) {
+  Founding founding(9);
+  founding.InitAt(NodeId(1));
+  const Status status = founding.sim().Run([&](const Context& context) -> Status {
+    for (const uint64_t n : {3, 1, 2}) {
+      founding.Start(NodeId(n));
+      RETURN_IF_ERROR(Sleep(context, 1200));
+    }
+    return WaitUntil(
+        context, [&] { return founding.AllHaveOne(); }, "all nodes have a cluster");
+  });
+  ASSERT_TRUE(status.ok()) << status.ToString();
+  for (uint64_t n = 1; n <= kNodes; ++n) EXPECT_EQ(founding.NumberOf(NodeId(n)), NodeId(n));
+}
 
 // Two ways to be told wrong: no cluster is better than two.
 TEST(FoundingMistakesTest, ListsThatDifferMakeNoCluster) {
