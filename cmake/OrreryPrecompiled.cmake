@@ -1,29 +1,35 @@
 # Headers that are parsed once for many files: without this, two thirds of the compiler's time go into reading them. Each group
-# (src/precompiled/<group>.h) is compiled once, and targets of the same flags share it. The release preset compiles by a
-# profile, with flags that differ from folder to folder, and the sanitizers' presets check that each file includes what
-# it uses: they go without.
+# (src/precompiled/<group>.h) is compiled once, and targets of the same flags share it. The sanitizers' presets go
+# without.
 option(ORRERY_PRECOMPILE "parse common headers once for many files" OFF)
 if(ORRERY_PRECOMPILE)
   # GCC takes such headers only where the flags agree; some libraries ask for -pthread. ccache wants to see where one is used.
   add_compile_options(-pthread -fpch-preprocess)
-  # GCC 12 forgets which precompiled headers are the system's, and takes std::string's copies for overflows. The release preset
-  # keeps these warnings.
+  # GCC 12 forgets which precompiled headers are the system's, and takes std::string's copies for overflows. The
+  # sanitizers' presets keep these warnings.
   list(APPEND ORRERY_WARNINGS -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread -Wno-restrict)
   # Says that a class of a merged file uses the file's own types.
   list(APPEND ORRERY_WARNINGS -Wno-subobject-linkage)
 endif()
 
+# orrery_precompile(TARGET GROUP [whether the target is compiled by the profile])
 function(orrery_precompile target group)
   if(NOT ORRERY_PRECOMPILE)
     return()
   endif()
+  set(profiled ${ARGN})
   set(owner orrery_precompiled_${group})
+  if(profiled)
+    string(APPEND owner _profiled)
+  endif()
   if(NOT TARGET ${owner})
     file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/precompiled/${group}.cc CONTENT "" @ONLY)
     add_library(${owner} OBJECT ${CMAKE_BINARY_DIR}/precompiled/${group}.cc)
     target_include_directories(${owner} PRIVATE ${CMAKE_SOURCE_DIR}/include ${CMAKE_SOURCE_DIR}/src)
     target_compile_options(${owner} PRIVATE ${ORRERY_WARNINGS})
-    if(CMAKE_CXX_COMPILER_LAUNCHER STREQUAL "ccache")
+    if(profiled)
+      orrery_use_profile(${owner})
+    elseif(CMAKE_CXX_COMPILER_LAUNCHER STREQUAL "ccache")
       set_target_properties(${owner} PROPERTIES CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/tools/dev/precompile.sh)
     endif()
     # In angle brackets: the folder of the checkout does not count for ccache.
@@ -36,25 +42,27 @@ function(orrery_precompile target group)
 endfunction()
 
 # The group of a library, by its name.
-function(orrery_precompile_library target name)
+function(orrery_precompile_library target name profiled)
   if(name STREQUAL "sql_types" OR name STREQUAL "sql_pgwire" OR name STREQUAL "sql_parser")
-    orrery_precompile(${target} sql_types)
+    orrery_precompile(${target} sql_types ${profiled})
   elseif(name MATCHES "^sql_")
-    orrery_precompile(${target} sql)
+    orrery_precompile(${target} sql ${profiled})
   elseif(name MATCHES "^(kv_|server|cli_sim|storage_mvcc)")
-    orrery_precompile(${target} kv)
+    orrery_precompile(${target} kv ${profiled})
   else()
-    orrery_precompile(${target} base)
+    orrery_precompile(${target} base ${profiled})
   endif()
 endfunction()
 
 # Neighbours are compiled as one file where headers are precompiled: what each file costs by itself, mostly the templates that
 # its headers instantiate, is paid once for some four of them. Where a group ends follows from the names, so that a new file
-# leaves the other groups, and what ccache knows of them, alone.
+# leaves the other groups, and what ccache and the profile know of them, alone.
+# orrery_merge_sources(VARIABLE [whether they are compiled by the profile])
 function(orrery_merge_sources variable)
   if(NOT ORRERY_PRECOMPILE)
     return()
   endif()
+  set(profiled ${ARGN})
   set(merged)
   set(group)
   set(group_name)
@@ -75,7 +83,11 @@ function(orrery_merge_sources variable)
       set(group_size 0)
     endif()
     math(EXPR group_size "${group_size} + 1")
-    string(APPEND group "#include <${path}>\n")
+    if(profiled)
+      string(APPEND group "#include \"${path}\"\n")  # by the relative path that orrery_use_profile names
+    else()
+      string(APPEND group "#include <${path}>\n")
+    endif()
   endforeach()
   list(APPEND merged ${CMAKE_CURRENT_BINARY_DIR}/merged/${group_name}.cc)
   file(CONFIGURE OUTPUT merged/${group_name}.cc CONTENT "${group}" @ONLY)

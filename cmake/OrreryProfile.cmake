@@ -23,21 +23,30 @@ if(ORRERY_PROFILE)
   endif()
 endif()
 
-# Of a library: by the profile, if that knows anything of it.
+# Whether a library is on the way of statements. The others are the same in both builds, and ccache has them for the second.
+function(orrery_is_profiled name variable)
+  set(${variable} OFF PARENT_SCOPE)
+  if((ORRERY_TRAIN OR ORRERY_PROFILE) AND NOT name MATCHES "^(backup|cache|cli|runtime_sim|server_)")
+    set(${variable} ON PARENT_SCOPE)
+  endif()
+endfunction()
+
+# Of such a library, and of the headers that are precompiled for it: these keep the options that they were made with.
 function(orrery_use_profile target)
+  # The profile knows a function that is private to its file by that file's path: it must not depend on the checkout's.
+  file(RELATIVE_PATH root ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+  target_compile_options(${target} PRIVATE -iquote${root}include -iquote${root}src
+    -fprofile-prefix-path=${CMAKE_BINARY_DIR})
   if(ORRERY_TRAIN)
     target_compile_options(${target} PRIVATE -fprofile-generate=${CMAKE_BINARY_DIR}/profile
-      -fprofile-prefix-path=${CMAKE_BINARY_DIR} -fprofile-update=prefer-atomic)
+      -fprofile-update=prefer-atomic)
     target_link_options(${target} INTERFACE -fprofile-generate)
-  elseif(ORRERY_PROFILE)
-    file(RELATIVE_PATH folder ${CMAKE_BINARY_DIR} ${CMAKE_CURRENT_BINARY_DIR})
-    string(REPLACE "/" "#" folder ${folder})
-    file(GLOB known ${CMAKE_BINARY_DIR}/${ORRERY_PROFILE_DIR}/${folder}*)
-    if(known)
-      target_compile_options(${target} PRIVATE -fprofile-use=${ORRERY_PROFILE_DIR} -fprofile-prefix-path=${CMAKE_BINARY_DIR}
-        -fprofile-correction -fprofile-partial-training -Wno-missing-profile -Wno-coverage-mismatch
-        -fno-unroll-loops -fno-peel-loops -fno-tracer -fno-unswitch-loops -fno-split-loops -fno-tree-loop-vectorize
-        -fno-tree-slp-vectorize -fno-ipa-cp-clone -fno-align-loops -fno-align-jumps)
-    endif()
+  else()
+    # GCC compiles for size what ran less than a ten-thousandth as often as the busiest loop, one over bytes. That would
+    # be much of what runs once a commit.
+    target_compile_options(${target} PRIVATE -fprofile-use=${ORRERY_PROFILE_DIR} --param=hot-bb-count-fraction=100000
+      -fprofile-correction -fprofile-partial-training -Wno-missing-profile -Wno-coverage-mismatch
+      -fno-unroll-loops -fno-peel-loops -fno-tracer -fno-unswitch-loops -fno-split-loops -fno-tree-loop-vectorize
+      -fno-tree-slp-vectorize -fno-ipa-cp-clone -fno-align-loops -fno-align-jumps)
   endif()
 endfunction()

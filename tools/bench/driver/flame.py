@@ -46,6 +46,9 @@ class Profiler:
 
     def record(self, run, side, cell, load):
         """Samples the side's processes while `load()` runs; writes NAME-CELL.svg."""
+        if self.options.no_samples:
+            load()
+            return
         data = run.folder / "perf.data"
         pids = ",".join(str(pid) for pid in side.pids())
         # cpu-clock: hardware counters are not to be had on virtual machines. Copies of the stack, unwound afterwards: Debian's libraries
