@@ -11,6 +11,7 @@
 #include "orrery/runtime/runtime.h"
 #include "runtime/status_wire.h"
 #include "runtime/threads/blocking.h"
+#include "runtime/threads/thread_errno.h"
 
 namespace orrery::runtime {
 namespace {
@@ -38,7 +39,8 @@ StatusOr<size_t> ReceiveAsleep(const Context& context, SocketStream& stream, cha
     if (soon) RETURN_IF_ERROR(PollUntil(context, stream.fd(), POLLIN));
     const ssize_t n = ::recv(stream.fd(), buffer, size, soon ? MSG_DONTWAIT : 0);
     if (n > 0) return size_t(n);
-    if (n < 0 && (errno == EINTR || errno == EAGAIN || errno == EWOULDBLOCK)) continue;
+    const int error = n < 0 ? internal::ThreadErrno() : 0;
+    if (error == EINTR || error == EAGAIN || error == EWOULDBLOCK) continue;
     RETURN_IF_ERROR(context.Check());
     return AmbiguousError("connection lost before the answer");
   }

@@ -11,6 +11,7 @@
 #include <cstdint>
 
 #include "orrery/base/time.h"
+#include "runtime/threads/thread_errno.h"
 
 namespace orrery::runtime::internal {
 
@@ -25,7 +26,7 @@ inline bool FutexWait(std::atomic<uint32_t>* address, uint32_t expected, MonoTim
   }
   const long rc = syscall(SYS_futex, address, FUTEX_WAIT_BITSET_PRIVATE, expected, finite ? &at : nullptr, nullptr,
                           FUTEX_BITSET_MATCH_ANY);
-  return rc != 0 && errno == ETIMEDOUT;
+  return rc != 0 && ThreadErrno() == ETIMEDOUT;
 }
 
 // Wakes one sleeper. Harmless on an address that is no longer in use.

@@ -14,6 +14,7 @@
 #include "runtime/threads/socket_address.h"
 #include "runtime/threads/socket_stream.h"
 #include "runtime/threads/stream_server.h"
+#include "runtime/threads/thread_errno.h"
 
 namespace orrery::runtime {
 namespace {
@@ -116,7 +117,7 @@ StatusOr<std::unique_ptr<SocketStream>> ConnectSocket(const Context& context, st
   RETURN_IF_ERROR(context.Check());
   ASSIGN_OR_RETURN(SocketAddress address, ParseSocketAddress(text));
   OwnedFd fd(::socket(address.family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
-  if (!fd.valid()) return ErrnoError(errno, "opening a socket for", text);
+  if (!fd.valid()) return ErrnoError(internal::ThreadErrno(), "opening a socket for", text);
   // SO_SNDTIMEO bounds a blocking connect on Linux (socket(7)), so the deadline holds.
   if (HasDeadline(context)) {
     const Duration left = std::max<Duration>(context.deadline() - context.runtime().clock().MonoNow(), 1ms);
@@ -126,7 +127,7 @@ StatusOr<std::unique_ptr<SocketStream>> ConnectSocket(const Context& context, st
   int rc = 0;
   {
     ShutdownOnCancel guard(context, fd.get(), SHUT_RDWR);
-    rc = ::connect(fd.get(), address.get(), address.length) == 0 ? 0 : errno;
+    rc = ::connect(fd.get(), address.get(), address.length) == 0 ? 0 : internal::ThreadErrno();
   }
   if (rc != 0) {
     RETURN_IF_ERROR(context.Check());

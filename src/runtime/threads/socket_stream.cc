@@ -10,18 +10,11 @@
 
 #include "orrery/runtime/stream_server.h"
 #include "runtime/threads/blocking.h"
+#include "runtime/threads/thread_errno.h"
 
 namespace orrery::runtime {
-namespace {
 
-// What recv gives now, or the negative error number. Not inlined: errno belongs to the thread, and a compiler may keep its
-// address over a wait, after which the thread is another one.
-[[gnu::noinline]] ssize_t ReceiveNow(int fd, char* buffer, size_t size) {
-  const ssize_t n = ::recv(fd, buffer, size, MSG_DONTWAIT);
-  return n < 0 ? -errno : n;
-}
-
-}  // namespace
+using internal::ThreadErrno;
 
 Status PollUntil(const Context& context, int fd, short events) {
   while (true) {
@@ -31,7 +24,7 @@ Status PollUntil(const Context& context, int fd, short events) {
     pollfd p{fd, events, 0};
     const int n = ::poll(&p, 1, int(std::min<int64_t>(ms_left, 1 << 30)));
     if (n > 0) return OkStatus();
-    if (n < 0 && errno != EINTR) return ErrnoError(errno, "waiting for", "a socket");
+    if (n < 0 && ThreadErrno() != EINTR) return ErrnoError(ThreadErrno(), "waiting for", "a socket");
   }
 }
 
@@ -53,25 +46,27 @@ StatusOr<size_t> SocketStream::Receive(const Context& context, char* buffer, siz
       if (context.cancelled()) return context.Check();
       return size_t(0);
     }
-    if (errno == EAGAIN || errno == EWOULDBLOCK) RETURN_IF_ERROR(PollUntil(context, fd_.get(), POLLIN));
-    else if (errno != EINTR) return ErrnoError(errno, "reading from", peer_);
+    const int error = ThreadErrno();
+    if (error == EAGAIN || error == EWOULDBLOCK) RETURN_IF_ERROR(PollUntil(context, fd_.get(), POLLIN));
+    else if (error != EINTR) return ErrnoError(error, "reading from", peer_);
   }
 }
 
 StatusOr<std::optional<size_t>> SocketStream::TryReceive(char* buffer, size_t size) {
   if (exhausted_ && short_read_ == ShortRead::kIsLast) return std::optional<size_t>();
   while (true) {
-    const ssize_t n = ReceiveNow(fd_.get(), buffer, size);
+    const ssize_t n = ::recv(fd_.get(), buffer, size, MSG_DONTWAIT);
     if (n >= 0) {
       if (n == 0 && closed_.load(std::memory_order_relaxed)) return FailedPreconditionError("stream closed");
       exhausted_ = short_read_ == ShortRead::kIsLast && size_t(n) < size;
       return std::optional<size_t>(size_t(n));
     }
-    if (n == -EAGAIN || n == -EWOULDBLOCK) {
+    const int error = ThreadErrno();
+    if (error == EAGAIN || error == EWOULDBLOCK) {
       exhausted_ = true;
       return std::optional<size_t>();
     }
-    if (n != -EINTR) return ErrnoError(int(-n), "reading from", peer_);
+    if (error != EINTR) return ErrnoError(error, "reading from", peer_);
   }
 }
 
@@ -112,8 +107,8 @@ Status SocketStream::SendSome(std::string_view& bytes, int flags) {
   while (!bytes.empty()) {
     const ssize_t n = ::send(fd_.get(), bytes.data(), bytes.size(), flags | MSG_NOSIGNAL);
     if (n >= 0) bytes.remove_prefix(size_t(n));
-    else if (errno == EAGAIN || errno == EWOULDBLOCK) return OkStatus();
-    else if (errno != EINTR) return ErrnoError(errno, "writing to", peer_);
+    else if (const int error = ThreadErrno(); error == EAGAIN || error == EWOULDBLOCK) return OkStatus();
+    else if (error != EINTR) return ErrnoError(error, "writing to", peer_);
   }
   return OkStatus();
 }
