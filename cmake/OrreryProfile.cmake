@@ -48,5 +48,10 @@ function(orrery_use_profile target)
       -fprofile-correction -fprofile-partial-training -Wno-missing-profile -Wno-coverage-mismatch
       -fno-unroll-loops -fno-peel-loops -fno-tracer -fno-unswitch-loops -fno-split-loops -fno-tree-loop-vectorize
       -fno-tree-slp-vectorize -fno-ipa-cp-clone -fno-align-loops -fno-align-jumps)
+    # The limits of -O2 are for calls of which nobody knows whether they are hot, and leave those of inner loops in.
+    target_compile_options(${target} PRIVATE --param=max-inline-insns-auto=50 --param=max-inline-insns-single=150
+      --param=inline-unit-growth=100)
+    # What is hot lies together, on a tenth of the program's pages.
+    target_link_options(${target} INTERFACE -Wl,-z,keep-text-section-prefix)
   endif()
 endfunction()
