@@ -23,7 +23,7 @@ if(ORRERY_PROFILE)
   endif()
 endif()
 
-# Whether a library is on the way of statements. The others are the same in both builds, and ccache has them for the second.
+# Whether a library is on the way of statements. The others are the same in both builds: ccache shares them.
 function(orrery_is_profiled name variable)
   set(${variable} OFF PARENT_SCOPE)
   if((ORRERY_TRAIN OR ORRERY_PROFILE) AND NOT name MATCHES "^(backup|cache|cli|runtime_sim|server_)")

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # complete.sh [--record]: whether each file of include/ and src/ includes what it uses. Precompiled headers hide
-# what is missing, and only the sanitizers' presets would tell. Looks at the files that are not in complete.txt as they are;
-# --record writes them there, to be committed with them.
+# what is missing, and only the sanitizers' presets would tell. Looks at the files that are not in complete.txt as they
+# are; --record writes them there, to be committed with them.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 build=${ORRERY_LINT_FOLDER:-build/lint}
