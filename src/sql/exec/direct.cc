@@ -2,6 +2,7 @@
 // or two KV batches, and the row straight out of the KV value into the sink.
 #include "absl/container/inlined_vector.h"
 #include "orrery/kv/api/seen_rows.h"
+#include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/key_reads.h"
 #include "orrery/sql/exec/kv_errors.h"
@@ -152,6 +153,7 @@ class DirectRun {
     ASSIGN_OR_RETURN(const bool may_commit, MayCommit());
     if (may_commit) {
       batch.lock_timeout = env_.lock_timeout;
+      if (env_.held_tables != nullptr) env_.txn->LimitCommit(env_.held_tables->CommitDeadline());
       Status status = env_.txn->RunAndCommit(context_, batch);
       result_.committed = status.ok();
       return status.ok() ? status : plan_.writer->ConvertError(status, batch, env_);

@@ -15,6 +15,7 @@ namespace orrery::sql {
 namespace {
 
 constexpr std::string_view kCompletionUnknown = "statement completion unknown";
+constexpr std::string_view kRestart = "could not serialize access: restart transaction";
 
 Status Retry(const Status& status, const kv::TxnRetryError& error) {
   Status converted;
@@ -31,8 +32,8 @@ Status Retry(const Status& status, const kv::TxnRetryError& error) {
                       .WithHint("The transaction might succeed if retried.");
       break;
     default:
-      converted = Status(Code::kAborted, "40001", "could not serialize access: restart transaction")
-                      .WithHint("The transaction might succeed if retried.");
+      if (status.message() == kRestart) return status;  // one of ours: its detail tells why
+      converted = Status(Code::kAborted, "40001", kRestart).WithHint("The transaction might succeed if retried.");
       if (status.message() != "restart transaction") converted = converted.WithDetail(status.message());
   }
   if (!error.detail.empty()) converted = converted.WithDetail(error.detail);

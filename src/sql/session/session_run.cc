@@ -40,7 +40,8 @@ ExecEnv Session::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn, Memory
           .memory = memory,
           .lock_timeout = settings_.hot().lock_timeout,
           .next_row_id = [this] { return shared_.NextRowId(runtime_.clock()); },
-          .keeps_open = notifications_.has_messages()};
+          .keeps_open = notifications_.has_messages(),
+          .held_tables = transaction_.catalog.get()};
 }
 
 namespace {
@@ -379,7 +380,7 @@ Status Session::RunPlan(const CompiledStatement& compiled, std::span<const Datum
   }
   const auto run = [&](kv::Txn& txn) -> Status {
     if (!alone) return RunPlanOnce(compiled, parameters, Commit::kLater, &txn, sink, result);
-    if (transaction_.catalog) txn.LimitCommit(transaction_.catalog->CommitDeadline());
+    // No limit yet: the node's lease is prolonged while the statement runs, and a limit never moves up.
     transaction_.commit_tried = true;
     RETURN_IF_ERROR(RunPlanOnce(compiled, parameters, commit, &txn, sink, result));
     RETURN_IF_ERROR(ForeignKeys(*this).SettleDeferred());

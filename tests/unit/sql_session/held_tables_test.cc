@@ -11,6 +11,7 @@
 #include "orrery/runtime/threads_runtime.h"
 #include "orrery/sql/session/session_manager.h"
 #include "support/fake_kv.h"
+#include "unit/sql_session/numbers.h"
 
 namespace orrery::sql {
 namespace {
@@ -49,29 +50,6 @@ class StallingDatabase final : public kv::Database {
   std::atomic<int64_t> stall_ns_{0};
   std::atomic<int64_t> passed_ns_{1'800'000'000'000'000'000};  // later than where the fake one begins by itself
   const std::unique_ptr<kv::Database> real_ = kv::MakeFakeDatabase([this] { return passed_ns_.load(); });
-};
-
-class Numbers final : public ResultSink {
- public:
-  Status Row(std::span<const Datum> values) override {
-    rows.push_back(values[0].as_int());
-    return OkStatus();
-  }
-  Status CopyOut(std::string_view) override { return OkStatus(); }
-  void Describe(std::span<const ResultColumn>, const FormatCodes&) override {}
-  void StartRows(std::span<const ResultColumn>, const FormatCodes&, const FormatContext&) override {}
-  void CommandComplete(std::string_view) override {}
-  void EmptyQuery() override {}
-  void SendNotice(const ClientNotice&) override {}
-  void StartCopyIn(size_t, int16_t) override {}
-  void StartCopyOut(size_t, int16_t) override {}
-  void FinishCopyOut() override {}
-  uint64_t Mark() const override { return rows.size(); }
-  bool Rewind(uint64_t mark) override {
-    rows.resize(mark);
-    return true;
-  }
-  std::vector<int64_t> rows;
 };
 
 TEST(HeldTables, AReadLongerThanTheHoldIsNoAnswer) {

@@ -25,6 +25,7 @@
 
 namespace orrery::sql {
 
+class CatalogTxn;         // catalog.h
 class ForeignKeyChanges;  // foreign_keys.h
 class ExecutablePlan;
 using ExecutablePlanPtr = std::shared_ptr<const ExecutablePlan>;
@@ -66,6 +67,8 @@ struct ExecEnv {
   bool* leaves_locks = nullptr;
   // Whether the transaction has more to write than the statement does, and so cannot commit with it. Null: it has not.
   const bool* keeps_open = nullptr;
+  // A commit with the last write has to come before the holds on these end (T28). Null: none are held.
+  const CatalogTxn* held_tables = nullptr;
   Traffic* traffic = nullptr;  // not null: all that is read and written is counted here
 };
 
