@@ -118,11 +118,11 @@ TablePtr CatalogImpl::FindVirtual(std::string_view schema, std::string_view name
 
 void CatalogImpl::Enqueue(Job job) {
   runtime::MutexLock lock(mutex_);
-  if (job.kind == Job::Kind::kRenew) {
-    if (renewal_queued_) return;
-    renewal_queued_ = true;
+  if (job.kind != Job::Kind::kRenew) {
+    jobs_.push_back(std::move(job));
+  } else if (!std::exchange(renewal_queued_, true)) {
+    jobs_.push_front(std::move(job));  // what thousands of dropped tables leave to do takes longer than a lease
   }
-  jobs_.push_back(std::move(job));
   wake_.NotifyOne();
 }
 

@@ -27,7 +27,7 @@ class LeaseRenewal : public testing::Test {
  protected:
   void Run(const std::function<Status(const Context&)>& body) {
     const Status status = sim_.Run([&](const Context& context) -> Status {
-      db_ = kv::MakeFakeDatabase([&context] { return context.runtime().clock().WallNowNs(); });
+      db_ = kv::MakeFakeDatabase([&] { return context.runtime().clock().WallNowNs() + (worked_ += step_).count(); });
       return body(context);
     });
     EXPECT_TRUE(status.ok()) << status.ToString();
@@ -72,6 +72,8 @@ class LeaseRenewal : public testing::Test {
     (void)context.runtime().scheduler().SleepFor(context, time).ok();
   }
 
+  Duration step_{0};    // what each step of the database takes
+  Duration worked_{0};  // by these, its clock is so far ahead
   runtime::Simulator sim_{1, {}};
   std::unique_ptr<kv::Database> db_;
 };
@@ -87,6 +89,31 @@ TEST_F(LeaseRenewal, AStatementMayBeLongerThanTheLease) {
       EXPECT_GT(session.catalog->CommitDeadline(), db_->Now()) << "after " << i + 1 << " quarters of a lease";
     }
     RETURN_IF_ERROR(Commit(context, session));
+    catalog->Stop();
+    return OkStatus();
+  });
+}
+
+// The task that renews the lease also tidies up behind schema changes.
+TEST_F(LeaseRenewal, TheLeaseIsRenewedAmongOtherWork) {
+  Run([&](const Context& context) -> Status {
+    constexpr int kTables = 500;
+    const auto catalog = StartCatalog(context, 1);
+    RETURN_IF_ERROR(RunDdl(context, *catalog, CreateT()));
+    DropTablesCommand drop;
+    for (int i = 0; i < kTables; ++i) {
+      CreateTableCommand create = CreateT();
+      create.descriptor.name += std::to_string(i);
+      RETURN_IF_ERROR(RunDdl(context, *catalog, create));
+      drop.tables.push_back({"", create.descriptor.name});
+    }
+    ASSIGN_OR_RETURN(Session session, Use(context, *catalog));
+    RETURN_IF_ERROR(RunDdl(context, *catalog, drop));
+    step_ = 100ms;
+    Sleep(context, 1s);
+    step_ = {};
+    EXPECT_GT(worked_, 2 * kLease);
+    EXPECT_TRUE(Commit(context, session).ok());
     catalog->Stop();
     return OkStatus();
   });
