@@ -30,6 +30,11 @@ bool IsEntry(const Request& request) {
   return (put && put->is_entry) || (del && del->is_entry);
 }
 
+bool IsTakenForGranted(const Request& request) {
+  const auto* get = std::get_if<GetRequest>(&request);
+  return get && get->must_exist == kTakenForGranted;
+}
+
 bool IsTooOld(const Status& status) {
   const auto* retry = GetError<TxnRetryError>(status);
   return retry != nullptr && retry->reason == RetryReason::kWriteTooOld && !retry->aborted();
@@ -46,14 +51,16 @@ void TxnCoordinator::NoteHeld(const Batch& batch) {
     const auto* answer = std::get_if<GetResponse>(&batch.responses[i]);
     const bool may_be_free = batch.wait == WaitPolicy::kSkip || MayLeaveUnlocked(*get);
     if (answer && (answer->value || !may_be_free)) {
-      buffer_.NoteHeld(get->key, answer->value, last_sequence_, get->lock);
+      const bool is_of_snapshot = answer->value && answer->newer.IsZero();
+      const Timestamp read_at = is_of_snapshot ? txn().read_ts : Timestamp();
+      buffer_.NoteHeld(get->key, answer->value, last_sequence_, get->lock, read_at);
     }
   }
 }
 
 StatusOr<TxnCoordinator::Buffered> TxnCoordinator::RunBuffered(const runtime::Context& context, Batch& batch) {
   RETURN_IF_ERROR(StrengthenLock(context, batch));
-  if (AnswerOwnWrite(batch)) return Buffered::kDone;
+  if (AnswerFromBuffer(batch)) return Buffered::kDone;
   if (!left_locks_ && FitsBuffer(batch)) {
     ASSIGN_OR_RETURN(const Buffered done, BufferWrites(context, batch));
     if (done == Buffered::kDone) return done;
@@ -95,11 +102,13 @@ Status TxnCoordinator::StrengthenLock(const runtime::Context& context, const Bat
   return Send(context, lock);
 }
 
-// A read of one key that this transaction has written: nobody else needs to be asked.
-bool TxnCoordinator::AnswerOwnWrite(Batch& batch) const {
+// A read of one key that this transaction has written, or has locked and read at this timestamp: nobody else needs to
+// be asked.
+bool TxnCoordinator::AnswerFromBuffer(Batch& batch) const {
   const auto* get = batch.requests.size() == 1 ? std::get_if<GetRequest>(&batch.requests[0]) : nullptr;
   if (!get || (get->lock != LockStrength::kNone && get->durability == LockDurability::kReplicated)) return false;
   const std::optional<std::string>* own = buffer_.Unsent(get->key);
+  if (!own && !left_locks_) own = buffer_.HeldAt(get->key, txn().read_ts);  // intents are not noted in the buffer
   if (!own || (get->lock != LockStrength::kNone && !buffer_.Holds(get->key, get->lock))) return false;
   batch.responses.emplace_back(GetResponse{.value = *own});
   return true;
@@ -185,6 +194,16 @@ Status TxnCoordinator::RunConfirmed(const runtime::Context& context, Batch& batc
                                      [](const Request& r) { return std::holds_alternative<GetRequest>(r); });
   const bool in_memory =
       only_gets && !left_locks_ && view_sequence_ == 0 && buffer_.HasRoomToConfirm(batch.requests.size());
+  if (in_memory && !has_savepoint_ && std::all_of(batch.requests.begin(), batch.requests.end(), IsTakenForGranted)) {
+    // As locks that were lost at once (B44). They are no anchor: that is better where the transaction writes.
+    NoteLocked(batch, ++last_sequence_);
+    for (const Request& request : batch.requests) {
+      if (Planted(PlantedBug::kForgetsConfirmation)) break;
+      buffer_.NoteConfirmed(std::get<GetRequest>(request).key, last_sequence_);
+    }
+    batch.responses.assign(batch.requests.size(), GetResponse{.value = std::string()});
+    return OkStatus();
+  }
   Batch sent;
   std::vector<size_t> asked;  // of each request sent: its index in the batch
   sent.wait = batch.wait;
@@ -200,7 +219,7 @@ Status TxnCoordinator::RunConfirmed(const runtime::Context& context, Batch& batc
     if (get && get->durability == LockDurability::kConfirmed) {
       get->durability = in_memory ? LockDurability::kUnreplicated : LockDurability::kReplicated;
       // A snapshot is no hindrance: other columns of the row may have changed since.
-      if (isolation_ != IsolationLevel::kReadCommitted) get->must_exist = 2;
+      get->must_exist = isolation_ == IsolationLevel::kReadCommitted ? 0 : 2;
     }
     sent.requests.push_back(batch.requests[i]);
     asked.push_back(i);

@@ -148,6 +148,8 @@ Status TxnCoordinator::CommitInOnePhase(const runtime::Context& context, Batch& 
 Status TxnCoordinator::Commit(const runtime::Context& context) {
   RETURN_IF_ERROR(CheckUsable());
   if (buffer_.has_unsent()) return CommitBuffered(context);
+  // T23: the writes have left as intents, and without what was locked in memory before them.
+  if (has_writes() && buffer_.has_unconfirmed()) RETURN_IF_ERROR(Flush(context));
   if (has_writes()) return CommitWrites(context);
   // Nothing to make durable: all reads are of one timestamp, and the locks have served.
   commit_ts_ = txn().read_ts;
@@ -289,7 +291,7 @@ Status TxnCoordinator::ResolveAmbiguity(const runtime::Context& context, const S
 void TxnCoordinator::Release(const runtime::Context& context, TxnStatus status, Record record) {
   env_.background.Unregister(heartbeat_);
   heartbeat_.reset();
-  if (!locks_.empty()) {
+  if (!locks_.empty() && !txn().meta.anchor_key.empty()) {  // without an anchor nothing was sent
     CleanUp work{txn(), status, locks_.Normalised()};
     work.is_staged = record == Record::kStaging;
     env_.background.Enqueue(context, std::move(work));

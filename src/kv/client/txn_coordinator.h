@@ -143,7 +143,7 @@ class TxnCoordinator : public Txn {
   // txn_buffer.cc
   enum class Buffered : uint8_t { kDone, kSend };  // whether the batch is answered or still to be sent
   StatusOr<Buffered> RunBuffered(const runtime::Context& context, Batch& batch);
-  bool AnswerOwnWrite(Batch& batch) const;
+  bool AnswerFromBuffer(Batch& batch) const;
   bool FitsBuffer(const Batch& batch) const;
   StatusOr<Buffered> BufferWrites(const runtime::Context& context, Batch& batch);
   void NoteHeld(const Batch& batch);

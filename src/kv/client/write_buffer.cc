@@ -35,7 +35,7 @@ const WriteBuffer::Entry* WriteBuffer::Find(std::string_view key) const {
 }
 
 void WriteBuffer::NoteHeld(std::string_view key, const std::optional<std::string>& value, uint32_t sequence,
-                           LockStrength lock) {
+                           LockStrength lock, Timestamp read_at) {
   if (auto* known = const_cast<Entry*>(Find(key))) {
     known->lock = storage::Combined(known->lock, lock);
     return;
@@ -44,7 +44,8 @@ void WriteBuffer::NoteHeld(std::string_view key, const std::optional<std::string
   if (!HasRoom(1, bytes)) return;
   if (entries_.empty()) entries_.reserve(kKeysMostly);
   bytes_ += bytes;
-  entries_.push_back({.key = std::string(key), .held = value, .lock = lock, .values = {}, .held_since = sequence});
+  entries_.push_back(
+      {.key = std::string(key), .held = value, .read_at = read_at, .lock = lock, .values = {}, .held_since = sequence});
 }
 
 void WriteBuffer::Put(std::string_view key, std::optional<std::string_view> value, uint32_t sequence) {

@@ -37,9 +37,15 @@ class WriteBuffer {
 
   void Clear();
   // Notes the value under a lock, kExclusive or kNoKeyExclusive, taken by the request with this number. Ignored when the
-  // limits are reached; of a key that is known already the lock alone counts.
+  // limits are reached; of a key that is known already the lock alone counts. `read_at`: a snapshot that shows this
+  // value, if one is known.
   void NoteHeld(std::string_view key, const std::optional<std::string>& value, uint32_t sequence,
-                LockStrength lock = LockStrength::kExclusive);
+                LockStrength lock = LockStrength::kExclusive, Timestamp read_at = {});
+  // The value of a held key that the transaction has not written, if it is known of this snapshot. Else null.
+  const std::optional<std::string>* HeldAt(std::string_view key, Timestamp snapshot) const {
+    const Entry* entry = Find(key);
+    return entry && entry->values.empty() && entry->read_at == snapshot ? &entry->held : nullptr;
+  }
   // Whether a write of the key that needs this lock may be buffered.
   bool Holds(std::string_view key, LockStrength needed = LockStrength::kExclusive) const {
     const Entry* entry = Find(key);
@@ -66,6 +72,9 @@ class WriteBuffer {
   bool Confirms(std::string_view key) const {
     return std::any_of(confirmed_.begin(), confirmed_.end(), [&](const Confirmed& c) { return c.key == key; });
   }
+  bool has_unconfirmed() const {
+    return std::any_of(confirmed_.begin(), confirmed_.end(), [](const Confirmed& c) { return c.sent_sequence == 0; });
+  }
   bool HasRoomToConfirm(size_t keys) const { return confirmed_.size() + keys <= limits_.keys_max; }
   // Whether locks of writes to come are held, too.
   bool HoldsAny() const { return !entries_.empty(); }
@@ -88,6 +97,7 @@ class WriteBuffer {
   struct Entry {
     std::string key;
     std::optional<std::string> held;  // the value under the lock
+    Timestamp read_at{};
     LockStrength lock = LockStrength::kExclusive;
     absl::InlinedVector<Value, 1> values;  // oldest first; mostly one
     uint32_t held_since = 0;

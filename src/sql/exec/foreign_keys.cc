@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/exec/index_entries.h"
@@ -235,19 +236,28 @@ StatusOr<std::vector<bool>> FindParents(const runtime::Context& context, ExecEnv
   return found;
 }
 
-StatusOr<bool> HaveAllParents(const runtime::Context& context, ExecEnv& env, std::span<const ForeignKeyWork> all) {
+namespace {
+
+// Whether a look for parents by their keys is all that has to be done.
+bool NeedsParentsAlone(const ForeignKeyWork& work) {
   const auto has_null = [](const ForeignKeyChange& change) {
     return std::any_of(change.key.begin(), change.key.end(), [](const Datum& value) { return value.is_null(); });
   };
-  const auto is_plain = [&](const ForeignKeyWork& work) {
-    return work.kind == WorkKind::kChildWritten && !work.is_deferrable() && ParentsHaveKeys(work.use) &&
-           std::none_of(work.changes.begin(), work.changes.end(), has_null);
-  };
-  if (!std::all_of(all.begin(), all.end(), is_plain)) return false;
+  return work.kind == WorkKind::kChildWritten && ParentsHaveKeys(work.use) &&
+         std::none_of(work.changes.begin(), work.changes.end(), has_null);
+}
+
+enum class Parents : uint8_t { kLookedFor, kTakenForGranted };
+
+StatusOr<bool> AreParentsThere(const runtime::Context& context, ExecEnv& env, std::span<const ForeignKeyWork> all,
+                               Parents parents) {
   kv::Batch batch;
   const Table* parent = nullptr;  // the latest
   const auto are_there = [&]() -> StatusOr<bool> {
     if (batch.requests.empty()) return true;
+    if (parents == Parents::kTakenForGranted) {
+      for (kv::Request& request : batch.requests) std::get<kv::GetRequest>(request).must_exist = kv::kTakenForGranted;
+    }
     RETURN_IF_ERROR(SendKv(context, env, batch, parent));
     const bool found = std::all_of(batch.responses.begin(), batch.responses.end(), IsThere);
     batch.Clear();
@@ -267,8 +277,23 @@ StatusOr<bool> HaveAllParents(const runtime::Context& context, ExecEnv& env, std
   return are_there();
 }
 
+}  // namespace
+
+StatusOr<bool> HaveAllParents(const runtime::Context& context, ExecEnv& env, std::span<const ForeignKeyWork> all) {
+  const auto is_plain = [](const ForeignKeyWork& work) { return NeedsParentsAlone(work) && !work.is_deferrable(); };
+  if (!std::all_of(all.begin(), all.end(), is_plain)) return false;
+  return AreParentsThere(context, env, all, Parents::kLookedFor);
+}
+
+// Nothing follows the statement, so a deferred key is due as soon as any other.
 StatusOr<bool> FindParentsAhead(const runtime::Context& context, ExecEnv& env) {
-  ASSIGN_OR_RETURN(const bool found, HaveAllParents(context, env, env.foreign_keys->work()));
+  const std::vector<ForeignKeyWork>& all = env.foreign_keys->work();
+  if (!std::all_of(all.begin(), all.end(), NeedsParentsAlone)) return false;
+  // A parent in the same table may be one of the rows that are about to be written.
+  const auto is_elsewhere = [](const ForeignKeyWork& work) { return work.use.parent->id() != work.use.child->id(); };
+  const bool may_grant = env.leaves_locks != nullptr && std::all_of(all.begin(), all.end(), is_elsewhere);
+  ASSIGN_OR_RETURN(const bool found,
+                   AreParentsThere(context, env, all, may_grant ? Parents::kTakenForGranted : Parents::kLookedFor));
   if (found) (void)env.foreign_keys->Take();
   return found;
 }

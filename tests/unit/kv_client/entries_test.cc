@@ -1,4 +1,5 @@
 // What a row brings along: entries of its indexes, and locks on the rows that it refers to.
+#include "orrery/kv/api/seen_rows.h"
 #include "orrery/kv/client/kv_client.h"
 #include "unit/kv_client/fixture.h"
 
@@ -6,7 +7,15 @@ namespace orrery::kv {
 namespace {
 
 // Entries of an index wait beside their row, without a lock of their own.
-class EntriesTest : public KvClientTest {};
+class EntriesTest : public KvClientTest {
+ protected:
+  Status AskForParent(Txn& txn, const std::string& key, uint8_t must_exist) {
+    Batch batch;
+    batch.Get(K(key), LockStrength::kKeyShared, LockDurability::kConfirmed);
+    std::get<GetRequest>(batch.requests[0]).must_exist = must_exist;
+    return txn.Run(context_, batch);
+  }
+};
 
 TEST_F(EntriesTest, IndexEntriesLeaveWithTheirRow) {
   ASSERT_TRUE(AutoCommit({{"a", "1"}, {"i1", "a"}}).ok());
@@ -99,6 +108,52 @@ TEST_F(EntriesTest, T23TheCommitConfirmsLocksInMemory) {
   EXPECT_EQ(cluster_.intent_count(), 0u);
 }
 
+// A parent that is taken for granted costs no request: the commit is the first to look for it.
+TEST_F(EntriesTest, T23TheCommitLooksForWhatWasTakenForGranted) {
+  ASSERT_TRUE(AutoCommit({{"d", "parent"}}).ok());
+  for (const std::string parent : {"e", "d"}) {
+    auto txn = db_->Begin({});
+    const size_t before = cluster_.log.size();
+    ASSERT_TRUE(AskForParent(*txn, parent, kTakenForGranted).ok());
+    Batch child;
+    child.Insert(K("c"), parent);
+    const Status status = txn->RunAndCommit(context_, child);
+    EXPECT_EQ(cluster_.log.size(), before + 1);
+    EXPECT_EQ(cluster_.log.back(), "n1 r2 CPut Get EndTxn");
+    EXPECT_EQ(GetError<TxnRetryError>(status) != nullptr, parent == "e") << status.ToString();
+    ASSERT_TRUE(txn->Rollback(context_).ok());
+    EXPECT_EQ(Committed("c"), parent == "e" ? "-" : "d");
+  }
+  auto idle = db_->Begin({});
+  const size_t before = cluster_.log.size();
+  ASSERT_TRUE(AskForParent(*idle, "d", kTakenForGranted).ok());
+  ASSERT_TRUE(idle->Rollback(context_).ok());
+  EXPECT_EQ(cluster_.log.size(), before);
+}
+
+// Rows that are too many to wait leave as intents, and nothing that waits takes the confirmation along.
+TEST_F(EntriesTest, T23WritesThatLeftEarlyAreConfirmedToo) {
+  constexpr int kChildren = 40;
+  for (const uint8_t must_exist : {uint8_t{0}, kTakenForGranted}) {
+    for (const bool parent_goes : {true, false}) {
+      ASSERT_TRUE(AutoCommit({{"d", "parent"}}).ok());
+      auto txn = db_->Begin({});
+      ASSERT_TRUE(AskForParent(*txn, "d", must_exist).ok());
+      if (parent_goes) {
+        ASSERT_TRUE(AutoDelete("d").ok());  // the mini cluster keeps no locks in memory
+      }
+      const std::string name = "c" + std::to_string(must_exist) + "/";
+      Batch children;
+      for (int i = 0; i < kChildren; ++i) children.Insert(K(name + std::to_string(i)), "d");
+      ASSERT_TRUE(txn->Run(context_, children).ok());
+      const Status status = txn->Commit(context_);
+      EXPECT_EQ(GetError<TxnRetryError>(status) != nullptr, parent_goes) << status.ToString();
+      ASSERT_TRUE(txn->Rollback(context_).ok());
+      EXPECT_EQ(Committed(name + "0"), parent_goes ? "-" : "d");
+    }
+  }
+}
+
 // Its own rows are certain with its own commit, and what a savepoint took back is not asked for.
 TEST_F(EntriesTest, T23OnlyWhatIsNeededIsConfirmed) {
   ASSERT_TRUE(AutoCommit({{"d", "1"}, {"e", "1"}}).ok());
@@ -116,6 +171,19 @@ TEST_F(EntriesTest, T23OnlyWhatIsNeededIsConfirmed) {
   ASSERT_TRUE(txn->RollbackTo(context_, savepoint, SavepointUse::kClient).ok());
   ASSERT_TRUE(txn->Commit(context_).ok());
   EXPECT_EQ(cluster_.log.back(), "n1 r2 CPut EndTxn");
+}
+
+// A statement that has locked a row by a subquery reads it, and locks it, once more for its change.
+TEST_F(EntriesTest, ARowThatIsHeldIsReadOnceAStatement) {
+  ASSERT_TRUE(AutoCommit({{"a", "1"}}).ok());
+  auto txn = db_->Begin({});
+  EXPECT_EQ(LockingGet(*txn, "a"), "1");
+  const size_t before = cluster_.log.size();
+  EXPECT_EQ(Get(*txn, "a") + LockingGet(*txn, "a"), "11");
+  EXPECT_EQ(cluster_.log.size(), before);
+  ASSERT_TRUE(AutoCommit({{"a", "2"}}).ok());  // the lock is lost: the mini cluster keeps none in memory
+  txn->BeginStatement();
+  EXPECT_EQ(Get(*txn, "a"), "2");
 }
 
 // Plain reads take what waits with them; it is not sent for their sake.

@@ -1,16 +1,25 @@
-// A value of GetRequest::must_exist for statements that change rows which their snapshot shows, under READ COMMITTED:
-// where that has none, the Get locks nothing, and waits for nobody who is about to insert one. (A leaseholder of a
-// release that does not know it waits, and finds the row.)
+// What statements of READ COMMITTED say beyond batch.h: values of GetRequest::must_exist and of
+// BatchHeader::can_forward_read.
 #pragma once
 
 #include "orrery/kv/api/batch.h"
 
 namespace orrery::kv {
 
+// Of statements that change rows which their snapshot shows, under READ COMMITTED: where that has none, the Get locks
+// nothing, and waits for nobody who is about to insert one. (A leaseholder of a release that does not know it waits,
+// and finds the row.)
 inline constexpr uint8_t kSeenRowOnly = 3;
 // The same of a row that the statement has read: only a deletion since then matters. What has the key now is another
 // row. (An older release gives that one.)
 inline constexpr uint8_t kReadRowOnly = 4;
+// With LockDurability::kConfirmed, of a transaction that commits next. The answer may be an empty value for which
+// nobody was asked: the commit alone looks then, and fails with a TxnRetryError if there is none. Never sent.
+inline constexpr uint8_t kTakenForGranted = 5;
+
+// Of can_forward_read: the statement has read nothing, and might as well have begun now. Also a plain scan may be moved
+// up then. (An older release takes it for 1.)
+inline constexpr uint8_t kAnyLaterSnapshot = 2;
 
 inline bool WantsSeenRow(const GetRequest& get) {
   return get.must_exist == kSeenRowOnly && get.lock != LockStrength::kNone;

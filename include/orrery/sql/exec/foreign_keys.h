@@ -92,8 +92,9 @@ StatusOr<std::vector<bool>> FindParents(const runtime::Context& context, ExecEnv
 // The parents of several foreign keys at once: true if all are there. False, if one is missing or there is anything
 // else to it: then they have to be looked at one after the other.
 StatusOr<bool> HaveAllParents(const runtime::Context& context, ExecEnv& env, std::span<const ForeignKeyWork> all);
-// Before the rows are written: true if the parents of all that env.foreign_keys has are there, which is then forgotten.
-// False, if there is anything else to it: it waits for the end of the statement.
+// Before the rows of a statement are written that is a whole transaction: true if the parents of all that
+// env.foreign_keys has are there, which is then forgotten. False, if there is anything else to it: it waits for the end
+// of the statement. With env.leaves_locks the commit alone looks for them, and a retry error says that one is missing.
 StatusOr<bool> FindParentsAhead(const runtime::Context& context, ExecEnv& env);
 
 // Of changed child rows, leaves those that are still there and have still the key (ForeignKeyChange::row).
