@@ -20,9 +20,8 @@ bool IsOneOf(std::string_view word, const std::string_view (&words)[kCount]) {
 // Where the next "password" begins, in either case; npos: nowhere. Looks for its rarest letter.
 size_t FindPassword(std::string_view text, size_t from) {
   constexpr size_t kBefore = 4;  // letters before the w
-  for (size_t at = text.find_first_of("wW", from); at != std::string_view::npos;
-       at = text.find_first_of("wW", at + 1)) {
-    if (at < from + kBefore) continue;
+  for (size_t at = from + kBefore; at < text.size(); ++at) {
+    if (text[at] != 'w' && text[at] != 'W') continue;
     if (EqualsLower(text.substr(at - kBefore, kPassword.size()), kPassword)) return at - kBefore;
   }
   return std::string_view::npos;
