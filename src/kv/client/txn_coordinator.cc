@@ -5,6 +5,7 @@
 #include "kv/client/key_runs.h"
 #include "kv/client/routing.h"
 #include "orrery/base/hash.h"
+#include "orrery/kv/api/seen_rows.h"
 #include "orrery/kv/api/txn_owner.h"
 
 namespace orrery::kv {
@@ -306,7 +307,8 @@ Status TxnCoordinator::SendAndRecover(const runtime::Context& context, DistSende
   const Timestamp limit = txn().uncertainty_limit;
   Status status;
   for (int resends = 0;; ++resends) {
-    request_.header.can_forward_read = MayMoveReads();
+    const bool is_statement = isolation_ == IsolationLevel::kReadCommitted && view_sequence_ == 0;
+    request_.header.can_forward_read = !MayMoveReads() ? 0 : is_statement ? kAnyLaterSnapshot : 1;
     response = env_.sender.Route(context, request_, pieces);
     TakeTxn(response);
     if (!response.error) break;

@@ -112,6 +112,24 @@ bool LatchManager::IsWritten(absl::FunctionRef<bool(const SpanRef&)> is_wanted) 
          std::any_of(points_.begin(), points_.end(), [&](const auto& point) { return writes(point.second); });
 }
 
+void LatchManager::RaiseReads(Admission& request, Timestamp limit) const {
+  const auto stay_below = [&](const Admission::Latch& other) {
+    const LatchSpan& write = *other.span;
+    if (write.MayChangeValues()) limit = std::min(limit, write.ts.IsZero() ? write.ts : write.ts.Prev());
+  };
+  for (const LatchSpan& latch : request.spec_.latches) {
+    ORRERY_ASSERT(latch.access == Access::kRead, "latches: only reads are raised");
+    auto at = points_.lower_bound(LatchKey(latch.span.start));
+    for (; at != points_.end() && latch.span.Contains(at->first.key()); ++at) stay_below(*at->second);
+    for (const Admission::Latch* other : spans_) {
+      if (latch.span.Overlaps(other->span->span)) stay_below(*other);
+    }
+  }
+  if (limit <= request.spec_.read_ts) return;
+  request.spec_.read_ts = limit;
+  for (LatchSpan& latch : request.spec_.latches) latch.ts = limit;  // T6: who comes to write there waits for it
+}
+
 void LatchManager::Release(Admission& request, Woken& woken) {
   for (const Admission::Latch& mine : request.latches_) {
     if (mine.span->span.is_point()) {

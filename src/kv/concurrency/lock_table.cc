@@ -238,6 +238,16 @@ std::optional<LockWait> LockTable::WouldWaitAt(const TxnMeta* txn, std::string_v
   return std::nullopt;
 }
 
+const TxnMeta* LockTable::UnheardHolder(const TxnMeta& txn, std::string_view key, LockStrength strength) const {
+  const KeyLocks* found = Find(key);
+  if (!found) return nullptr;
+  for (const LockHolder& holder : found->holders) {
+    if (holder.txn.id == txn.id || !storage::Conflicts(holder.strength, strength)) continue;
+    if (holder.durability == LockDurability::kUnreplicated && !Known(holder.txn)) return &holder.txn;
+  }
+  return nullptr;
+}
+
 // The key's locks changed or a claim ended: wakes plain readers that are free now, and of the queue the first
 // transaction (with the requests without one before it, and all compatible sharers right behind it).
 void LockTable::HandOver(KeyLocks& key, Woken& woken) {

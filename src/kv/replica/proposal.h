@@ -61,6 +61,7 @@ class PendingRequest final : public RequestStorage, public Admission, public std
   std::vector<std::string> seen_pending;
   Timestamp committed_in_the_way;
   bool has_met_many_locks = false;  // in one scan
+  enum class Waited : uint8_t { kNot, kForLatches, kForLocks } waited = Waited::kNot;  // the most that it has
   // The lock it waits for, since when, and for how long at most (zero: no limit).
   const Duration lock_timeout;
   std::string lock_awaited;

@@ -9,6 +9,7 @@
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/key_span.h"
 #include "orrery/kv/api/recovery.h"
+#include "orrery/kv/api/seen_rows.h"
 #include "orrery/runtime/runtime.h"
 
 namespace orrery::kv {
@@ -77,6 +78,16 @@ bool MayReadLater(const BatchRequest& batch) {
     if (const auto* end = std::get_if<EndTxnRequest>(&request)) return !serializable && !end->split;
     return WrittenKey(request).has_value();
   });
+}
+
+// A statement's first scan that has stood behind commits: others were made durable with these, and it would meet their
+// versions as too new, look below them in the store, and give out rows that have changed (T24).
+bool WantsToReadLater(const BatchRequest& batch, const PendingRequest& request) {
+  return request.waited == PendingRequest::Waited::kForLatches && batch.header.can_forward_read == kAnyLaterSnapshot &&
+         std::all_of(batch.requests.begin(), batch.requests.end(), [](const Request& one) {
+           const auto* scan = std::get_if<ScanRequest>(&one);
+           return scan && scan->lock == LockStrength::kNone;
+         });
 }
 
 // The end of a transaction reads no versions, however long ago it has begun.
@@ -394,7 +405,11 @@ void Replica::ChooseTimestamps(const BatchRequest& batch, Attempt& attempt) {
       write_ts.Forward(attempt.record_mark.pushed_to);
     }
     attempt.txn.write_ts = write_ts;
-    attempt.read_ts = std::max(txn->read_ts, attempt.read_floor);
+    if (WantsToReadLater(batch, *attempt.request)) {
+      const Timestamp now = host_.clock().Now();
+      if (IsPromised(now.wall_ns)) concurrency_.RaiseReads(*attempt.request, now);  // B29
+    }
+    attempt.read_ts = std::max(attempt.request->spec().read_ts, attempt.read_floor);
     // B35: an earlier leaseholder's clock may have been ahead of ours until our lease began.
     attempt.local_limit = ObservedAt(*txn, host_.node()).value_or(attempt.arrived);
     if (!Planted(PlantedBug::kObservesAcrossLeases)) attempt.local_limit.Forward(lease_.start);

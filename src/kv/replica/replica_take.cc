@@ -8,6 +8,9 @@ namespace orrery::kv {
 
 using runtime::MutexLock;
 
+// Far less than it takes to be abandoned (T22).
+constexpr Duration kJustBegun = 100ms;
+
 // SKIP LOCKED with a limit of keys: many may be next, and the first that are free are wanted.
 bool Replica::WantsSomeOf(const BatchRequest& batch) {
   const BatchHeader& header = batch.header;
@@ -66,6 +69,12 @@ bool Replica::IsTaken(const BatchHeader& header, const std::string& key, LockStr
   std::optional<LockWait> wait;
   {
     MutexLock lock(mutex_);
+    // Most holders have just begun: whatever had become of a record on this range, the lock table would have heard.
+    const TxnMeta* const holder = concurrency_.UnheardHolder(header.txn->meta, key, strength);
+    if (holder && descriptor_ && descriptor_->ContainsKey(holder->anchor_key) && holder->min_ts > lease_.start &&
+        holder->min_ts.wall_ns + kJustBegun.count() > host_.clock().Peek().wall_ns) {
+      return true;
+    }
     view.range = descriptor_;
     wait = concurrency_.WouldWaitAt(header.txn->meta, key, strength);
   }

@@ -154,6 +154,10 @@ Status Replica::Admit(const runtime::Context& context, PendingRequest& request,
     Outcome& outcome = *admitted;
     const bool waits_for_lock = outcome.kind == Outcome::Kind::kWaitLock || outcome.kind == Outcome::Kind::kResolve;
     if (request.waits_for_latches_only && waits_for_lock) return NotTogether();
+    using Waited = PendingRequest::Waited;
+    if (outcome.kind != Outcome::Kind::kProceed) {
+      request.waited = std::max(request.waited, waits_for_lock ? Waited::kForLocks : Waited::kForLatches);
+    }
     switch (outcome.kind) {
       case Outcome::Kind::kProceed: return OkStatus();
       case Outcome::Kind::kWaitLatch:

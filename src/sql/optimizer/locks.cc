@@ -160,7 +160,7 @@ StatusOr<Built> Builder::BuildLock(const RelationPtr& input, LockPurpose purpose
   Wish wished = wish;
   wished.may_need_more = true;  // some may have changed, or be others'
   // Some of the first rows are likely to be others': a queue's consumers all begin at its head.
-  constexpr uint64_t kSkippedRows = 16;
+  constexpr uint64_t kSkippedRows = 63;  // with the one that is wanted, as many as LockRows asks for first
   if (wished.row_count && SkipsLocked(*input)) *wished.row_count += kSkippedRows;
   ASSIGN_OR_RETURN(Built below, Build(*part.relation, wished));
   const auto slot_of = [&](ColumnId id) {

@@ -50,6 +50,15 @@ std::string WithSuffix(std::string_view prefix, Timestamp ts) {
   return key;
 }
 
+// Of a version at `at`, which lies in the reader's uncertainty interval.
+StatusOr<bool> IsUncertainVersion(std::string_view key, std::string_view bytes, Timestamp at,
+                                  const MvccReadOptions& options) {
+  VersionValue version;
+  RETURN_IF_ERROR(DecodeVersionValue(key, bytes, version));
+  if (options.ignore_origins) version.origin.reset();
+  return version.origin.value_or(at) <= options.local_limit;
+}
+
 }  // namespace
 
 // Origins are in the order of the versions, so the oldest version decides.
@@ -62,10 +71,7 @@ StatusOr<bool> HasUncertainVersion(const Reader& reader, std::string_view prefix
   for (it->SeekToLast(); it->Valid(); it->Prev()) {
     if (!SplitVersionKey(it->key(), found, at)) return DataLossError("malformed version key");
     if (hidden && at == *hidden) continue;
-    VersionValue version;
-    RETURN_IF_ERROR(DecodeVersionValue(it->key(), it->value(), version));
-    if (options.ignore_origins) version.origin.reset();
-    return version.origin.value_or(at) <= options.local_limit;
+    return IsUncertainVersion(it->key(), it->value(), at, options);
   }
   RETURN_IF_ERROR(it->status());
   return false;
@@ -198,9 +204,22 @@ class PointReader {
       result.is_newer = true;
       return Finish(std::move(result));
     }
+    return ReadBelow(std::move(result), hidden);
+  }
+
+  // `version` is the newest in the uncertainty interval, and mostly the only one: then the seek for the one before it
+  // tells both that, and what is read.
+  Result ReadBelow(MvccValue version, std::optional<Timestamp> hidden) {
+    const Timestamp newest = version.ts;
+    ASSIGN_OR_RETURN(bool uncertain, internal::IsUncertainVersion(found_key_, version.value, newest, options_));
+    ASSIGN_OR_RETURN(const bool found, Seek(newest.Prev(), version));
+    if (!found || (version.ts <= ts_ && version.ts != hidden)) {
+      if (uncertain) return UncertaintyStatus(key_, newest);
+      return found ? Finish(std::move(version)) : std::optional<MvccValue>();
+    }
     const std::string_view prefix = std::string_view(target_).substr(0, prefix_bytes_);
-    ASSIGN_OR_RETURN(const bool uncertain, internal::HasUncertainVersion(reader_, prefix, ts_, options_, hidden));
-    if (uncertain) return UncertaintyStatus(key_, result.ts);
+    ASSIGN_OR_RETURN(uncertain, internal::HasUncertainVersion(reader_, prefix, ts_, options_, hidden));
+    if (uncertain) return UncertaintyStatus(key_, newest);
     return ReadCommitted(ts_, hidden);
   }
 

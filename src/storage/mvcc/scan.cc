@@ -23,6 +23,10 @@ constexpr int kDeletedMax = 32;
 // Keys that one scan of the store teaches at most: larger ones are seldom repeated, and would drive out what is.
 constexpr size_t kLearntMax = 1024;
 
+// Keys behind its limit that a scan learns too, if it has run out of what was known: the head of a queue moves on by a
+// key a scan, and each of them would else go to the store for that one.
+constexpr size_t kLearntAhead = 64;
+
 // Walks the keys of a span in either direction and emits what is visible. One key at a time: its locks decide
 // how to look at it, then its versions are walked from the newest that matters.
 class Scanner final : private NewestEntries::Visitor {
@@ -175,6 +179,7 @@ class Scanner final : private NewestEntries::Visitor {
   // Scans [lower, upper) in the store and teaches what it finds. Returns how far it came; sets `resume` if the limit was
   // reached before the end.
   StatusOr<std::string> LearnGap(std::string_view lower, std::string_view upper) {
+    const bool follows_known = !result_.rows.empty();
     const uint64_t ticket = newest_->BeginLearning(lower, upper);
     learns_ = !full_;
     learnt_.Clear();
@@ -183,6 +188,7 @@ class Scanner final : private NewestEntries::Visitor {
     Status status = VisitUnlockedKeys();
     if (status.ok()) status = versions_->status();
     if (status.ok() && versions_->Valid() && full_) status = SetResume();
+    if (status.ok() && full_ && follows_known) status = LearnAhead();
     std::string_view known_to = upper;
     if (status.ok() && versions_->Valid()) {
       known_to = versions_->key().substr(0, versions_->key().size() - kVersionSuffixBytes);
@@ -191,6 +197,18 @@ class Scanner final : private NewestEntries::Visitor {
     learns_ = false;
     RETURN_IF_ERROR(status);
     return std::string(known_to);
+  }
+
+  Status LearnAhead() {
+    for (size_t i = 0; i < kLearntAhead && learns_ && learnt_.count() < kLearntMax && versions_->Valid(); ++i) {
+      std::string_view prefix;
+      Timestamp ts;
+      if (!SplitVersionKey(versions_->key(), prefix, ts)) return DataLossError("malformed version key");
+      Learn(prefix.size());
+      prefix_.assign(prefix);
+      Leave();
+    }
+    return versions_->status();
   }
 
   Status VisitUnlockedKeys() {

@@ -110,6 +110,40 @@ TEST(LatchPropertyTest, AgreesWithNaive) {
   }
 }
 
+// T6: a read that was moved up stays below the writes under way, and keeps out those that come below it afterwards.
+TEST(LatchTest, T6ARaisedReadPassesNoWrite) {
+  ConcurrencyManager manager;
+  std::deque<TestRequest> requests;
+  const auto enter = [&](LatchSpan latch) {
+    AdmissionSpec spec;
+    spec.read_ts = latch.ts;
+    spec.latches.push_back(latch);
+    Woken woken;
+    return manager.Sequence(requests.emplace_back(spec), woken).kind == Outcome::Kind::kProceed;
+  };
+  const auto raised = [&](TestRequest& request, int64_t limit) {
+    manager.RaiseReads(request, {limit, 0});
+    return request.spec().read_ts;
+  };
+  ASSERT_TRUE(enter({SpanRef("b", "f"), Access::kRead, {10, 0}}));
+  TestRequest& scan = requests.back();
+  EXPECT_EQ(raised(scan, 5), (Timestamp{10, 0}));
+  EXPECT_EQ(raised(scan, 20), (Timestamp{20, 0}));
+  ASSERT_TRUE(enter({SpanRef("f"), Access::kWrite, {21, 0}}));
+  ASSERT_FALSE(enter({SpanRef("b"), Access::kWrite, {}, WriteUse::kLock}));
+  ASSERT_TRUE(enter({SpanRef("c"), Access::kWrite, {50, 0}}));
+  ASSERT_TRUE(enter({SpanRef("e", "ee"), Access::kWrite, {40, 0}}));
+  EXPECT_EQ(raised(scan, 99), (Timestamp{40, 0}).Prev());
+  EXPECT_FALSE(enter({SpanRef("d"), Access::kWrite, {39, 0}}));
+
+  ASSERT_TRUE(enter({SpanRef("x", "z"), Access::kRead, {10, 0}}));
+  TestRequest& other = requests.back();
+  ASSERT_FALSE(enter({SpanRef("y"), Access::kWrite, {}}));
+  EXPECT_EQ(raised(other, 99), (Timestamp{10, 0}));
+  Woken woken;
+  for (TestRequest& request : requests) manager.Finish(request, woken);
+}
+
 // Lockers of one key are served in the order in which they came, one at a time, and only that one is woken.
 TEST(LockQueuePropertyTest, FifoAndOneAtATime) {
   for (uint64_t seed = 1; seed <= 30; ++seed) {

@@ -79,6 +79,14 @@ class ConcurrencyManager {
   std::optional<LockWait> WouldWaitAt(const Admission& request, std::string_view key, LockStrength strength) const;
   // The same for a request that has not come yet; also what a request under way is about to lock.
   std::optional<LockWait> WouldWaitAt(const TxnMeta& txn, std::string_view key, LockStrength strength) const;
+  // LockTable::UnheardHolder.
+  const TxnMeta* UnheardHolder(const TxnMeta& txn, std::string_view key, LockStrength strength) const {
+    return locks_.UnheardHolder(txn, key, strength);
+  }
+
+  // A plain read that was told to proceed may read later than it came to: at spec().read_ts, which is moved up to
+  // `limit` at most, as far as it has to wait for no other write.
+  void RaiseReads(Admission& request, Timestamp limit) const { latches_.RaiseReads(request, limit); }
 
   // Whether a plain read at `ts` needs no latch: no request that came before writes the key at or below `ts`. The
   // caller sees to it that none that comes later does (T6).

@@ -53,6 +53,9 @@ class LockTable {
   std::optional<LockWait> PushTarget(const Admission& request) const;
   // What would keep the request from locking the key now. It joins no queue.
   std::optional<LockWait> WouldWaitAt(const TxnMeta* txn, std::string_view key, LockStrength strength) const;
+  // Another transaction that keeps `txn` from locking the key by a lock in memory, and of whose record nothing has been
+  // heard here. Null: none. Valid until the table changes.
+  const TxnMeta* UnheardHolder(const TxnMeta& txn, std::string_view key, LockStrength strength) const;
   // Leaves all queues; keys it claimed go to the next.
   void Dequeue(Admission& request, Woken& woken);
 
