@@ -22,6 +22,8 @@ constexpr Duration kConnectAgainMax = 1s;
 constexpr Duration kSignInterval = 1s;        // of life
 constexpr Duration kSignTimeout = 1500ms;
 constexpr size_t kBufferBytes = 4 << 10;      // of a lane that waits for its next call
+// A handshake of TLS takes milliseconds of a processor. Hundreds at once would all end late, and fail together.
+constexpr size_t kConnectingMax = 8;
 // How long a read sleeps before it looks at its deadline. A deadline that is further away costs no system call.
 constexpr int kLookSeconds = 1;
 
@@ -132,30 +134,46 @@ bool CallLanes::UnmarkBusy(Lane& lane) {
   return true;
 }
 
+std::unique_ptr<CallLanes::Lane> CallLanes::TakeIdle(const std::string& address, const internal::PollSet* poll_set) {
+  while (!idle_.empty()) {
+    // The one used last of those that need not be moved for the caller; else the one used last.
+    auto taken =
+        std::find_if(idle_.rbegin(), idle_.rend(), [&](const auto& lane) { return lane->polled.set() == poll_set; });
+    if (taken == idle_.rend()) taken = idle_.rbegin();
+    auto lane = std::move(*taken);
+    idle_.erase(std::next(taken).base());
+    if (lane->address == address) {
+      MarkBusy(*lane);
+      return lane;
+    }
+    --count_;
+  }
+  return nullptr;
+}
+
 std::unique_ptr<CallLanes::Lane> CallLanes::Take(const Context& context, const std::string& address,
                                                  const internal::PollSet* poll_set) {
   uint64_t breaks = 0;
   {
     MutexLock lock(mutex_);
-    while (!idle_.empty()) {
-      // The one used last of those that need not be moved for the caller; else the one used last.
-      auto taken = std::find_if(idle_.rbegin(), idle_.rend(), [&](const auto& lane) { return lane->polled.set() == poll_set; });
-      if (taken == idle_.rend()) taken = idle_.rbegin();
-      auto lane = std::move(*taken);
-      idle_.erase(std::next(taken).base());
-      if (lane->address == address) {
-        MarkBusy(*lane);
-        return lane;
+    const auto has_turn = [&] { return !idle_.empty() || connecting_ < kConnectingMax; };
+    do {
+      if (!has_turn()) {
+        if (!WaitUntil(context, mutex_, turn_, has_turn).ok()) return nullptr;
+        turn_.NotifyOne();  // the next one looks for itself: this one may not use what it was woken for
       }
-      --count_;
-    }
-    if (none_at_ != address) retry_at_ = {};
-    if (count_ >= lanes_max_ || context.runtime().clock().MonoNow() < retry_at_) return nullptr;
+      if (auto lane = TakeIdle(address, poll_set)) return lane;
+      if (none_at_ != address) retry_at_ = {};
+      if (count_ >= lanes_max_ || context.runtime().clock().MonoNow() < retry_at_) return nullptr;
+    } while (connecting_ >= kConnectingMax);
     ++count_;
+    ++connecting_;
     breaks = breaks_;
   }
   auto stream = ConnectLane(context, kCallLanePreface, self_, peer_, address);
   MutexLock lock(mutex_);
+  --connecting_;
+  turn_.NotifyOne();
   if (!stream.ok() || breaks_ != breaks) {
     --count_;
     if (!context.cancelled()) NoteNone(context, address, stream.ok() ? UnavailableError("the connection was lost") : stream.status());
@@ -181,6 +199,7 @@ void CallLanes::GiveBack(const Context& context, std::unique_ptr<Lane> lane) {
     return;
   }
   idle_.push_back(std::move(lane));
+  turn_.NotifyOne();
   if (now - idle_.front()->idle_since > kIdleMax) {
     idle_.pop_front();
     --count_;

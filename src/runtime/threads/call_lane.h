@@ -53,7 +53,9 @@ class CallLanes {
   void MarkBusy(Lane& lane) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // False: it was not; the lanes have been broken meanwhile.
   bool UnmarkBusy(Lane& lane) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Null: none is to be had.
+  std::unique_ptr<Lane> TakeIdle(const std::string& address, const internal::PollSet* poll_set)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Null: none is to be had. Waits while many are being connected.
   std::unique_ptr<Lane> Take(const Context& context, const std::string& address, const internal::PollSet* poll_set);
   void GiveBack(const Context& context, std::unique_ptr<Lane> lane);
   void Drop(std::unique_ptr<Lane> lane);
@@ -71,6 +73,8 @@ class CallLanes {
 
   Mutex mutex_{"call_lanes"};
   size_t count_ ABSL_GUARDED_BY(mutex_) = 0;  // idle, busy, being connected
+  size_t connecting_ ABSL_GUARDED_BY(mutex_) = 0;
+  CondVar turn_;  // a lane idles, or one fewer is being connected
   uint64_t breaks_ ABSL_GUARDED_BY(mutex_) = 0;
   MonoTime retry_at_ ABSL_GUARDED_BY(mutex_){};
   Duration backoff_ ABSL_GUARDED_BY(mutex_){};

@@ -114,11 +114,10 @@ TEST_P(AnyTransport, MessagesArriveInOrderPerPeer) {
 }
 
 TEST_P(AnyTransport, ManyCallsAtOnce) {
-  Node a(1), b(2);
   std::atomic<int> inside{0};
-  OneShot<bool> all_inside;
   Mutex mutex;
   CondVar cv;
+  Node a(1), b(2);  // their handlers end before what these use
   b.transport().Serve(Method::kKvBatch, [&](const Context& ctx, NodeId, std::string_view request) {
     MutexLock lock(mutex);
     if (++inside == 200) cv.NotifyAll();
@@ -127,7 +126,7 @@ TEST_P(AnyTransport, ManyCallsAtOnce) {
   });
   b.Start();
   a.transport().SetAddress(NodeId(2), b.address);
-  TaskGroup group(Soon(a), "callers");
+  TaskGroup group(a.scope.context.WithTimeout(120s), "callers");  // with TLS, seconds of a processor
   for (int i = 0; i < 200; ++i) {
     group.Spawn({}, [&, i](const Context& ctx) {
       return a.transport().Call(ctx, NodeId(2), Method::kKvBatch, std::to_string(i)).status();
