@@ -291,6 +291,9 @@ Status Session::WithRetries(Commit commit, ResultSink* sink, const std::function
     // A deadlock's victim is told so, unless nobody can tell: then it runs again like any other.
     if (attempt >= shared_.limits.retries_max || !context_.Check().ok()) return status;
     if (!whole && (!by_statement || retry->aborted())) return status;
+    // T28: holds that have run out stay so for this transaction, however often the statement runs.
+    const bool is_late = retry->reason == kv::RetryReason::kDeadlineExceeded;
+    if (is_late && !CheckStillHeld(transaction_.catalog.get(), shared_.services.database).ok()) return status;
     if (sink && !sink->Rewind(mark)) return status;
     if (transaction_.catalog) transaction_.catalog->RollBackChanges(changes);
     transaction_.deferred.RollBackTo(deferred);

@@ -25,15 +25,17 @@ struct Outcome {
   std::vector<int64_t> sum;  // of t.n afterwards
 };
 
-// `sql` by itself, on a node whose table t has one row, (1, 5).
-Outcome RunAlone(std::string sql) {
+// `sql` by itself, on a node whose table t has one row, (1, 5). Half way through, the node stands still for `stall`.
+Outcome RunAlone(std::string sql, Duration stall = {}) {
   constexpr std::string_view kCall = "slow()";
   sql.replace(sql.find(kCall), kCall.size(), "(1 + length(pg_sleep(60)::text))");
   Outcome outcome;
   runtime::Simulator simulator(1, {});
   const Status ran = simulator.Run([&](const Context& context) -> Status {
     const runtime::Clock& clock = context.runtime().clock();
-    const auto database = kv::MakeFakeDatabase([&clock] { return clock.WallNowNs(); });
+    const MonoTime half_way = clock.MonoNow() + kSlow / 2;
+    const auto database =
+        kv::MakeFakeDatabase([&] { return clock.WallNowNs() + (clock.MonoNow() < half_way ? 0 : stall.count()); });
     const auto functions = BuildFunctionCatalog();
     const auto catalog = NewCatalog(context, *database, {.node = NodeId(1), .lease_duration = kLease});
     RETURN_IF_ERROR(catalog->Start(context));
@@ -79,6 +81,17 @@ TEST(LongStatements, T28TheyRunOnceAndCommit) {
     EXPECT_GE(outcome.took, kSlow) << sql;
     EXPECT_LT(outcome.took, 2 * kSlow) << sql;
     EXPECT_EQ(outcome.sum, std::vector<int64_t>{sum}) << sql;
+  }
+}
+
+// The first two commit with their write, the last one behind it.
+TEST(LongStatements, T28NoneCommitsBehindALeaseThatHasRunOut) {
+  for (const char* sql : {"UPDATE t SET n = n + slow() WHERE id = 1", "INSERT INTO t VALUES (2, slow())",
+                          "UPDATE t SET n = n + slow()"}) {
+    const Outcome outcome = RunAlone(sql, 2 * kLease);
+    EXPECT_EQ(outcome.status.sqlstate(), "40001") << sql;
+    EXPECT_EQ(outcome.sum, std::vector<int64_t>{5}) << sql;
+    EXPECT_LT(outcome.took, 2 * kSlow) << sql;
   }
 }
 
