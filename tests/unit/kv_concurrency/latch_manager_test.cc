@@ -144,6 +144,21 @@ TEST(LatchTest, T6ARaisedReadPassesNoWrite) {
   for (TestRequest& request : requests) manager.Finish(request, woken);
 }
 
+// SKIP LOCKED takes these for held without a look at their record: a staged one may have been acknowledged (T11).
+TEST(LockTableTest, T11OnlyHoldersWithoutARecordAreUnheardOf) {
+  ConcurrencyManager manager;
+  const TxnMeta holder{.id = "holder", .anchor_key = "k"};
+  const TxnMeta other{.id = "other", .anchor_key = "k"};
+  manager.OnLockAcquired(holder, "k", LockStrength::kNoKeyExclusive, LockDurability::kUnreplicated);
+  ASSERT_NE(manager.UnheardHolder(other, "k", LockStrength::kExclusive), nullptr);
+  EXPECT_EQ(manager.UnheardHolder(other, "k", LockStrength::kKeyShared), nullptr);
+  EXPECT_EQ(manager.UnheardHolder(other, "j", LockStrength::kExclusive), nullptr);
+  EXPECT_EQ(manager.UnheardHolder(holder, "k", LockStrength::kExclusive), nullptr);
+  Woken woken;
+  manager.OnTxnRecord({.meta = holder, .status = TxnStatus::kStaging}, woken);
+  EXPECT_EQ(manager.UnheardHolder(other, "k", LockStrength::kExclusive), nullptr);
+}
+
 // Lockers of one key are served in the order in which they came, one at a time, and only that one is woken.
 TEST(LockQueuePropertyTest, FifoAndOneAtATime) {
   for (uint64_t seed = 1; seed <= 30; ++seed) {
