@@ -5,6 +5,8 @@ pgbench's tpcb-like changes four tables in each transaction: its clients talk to
 PostgreSQL answers does not depend on who leads a table.
 """
 
+import contextlib
+import itertools
 import os
 import threading
 import time
@@ -154,12 +156,32 @@ def delete_parent_of_new_child(run, cluster):
     run.say("a child that came just after the snapshot is told, though its table is led elsewhere by now")
 
 
+def gather_at_later_table(run, cluster):
+    """Each commit writes one of two tables, and a third, which was made after them. The two begin apart."""
+    first, second, journal = (new_table(run, cluster, f"CREATE TABLE {name} (n int)")
+                              for name in ("first", "second", "journal"))
+    lead_apart(run, cluster, "second", second, first)
+    with contextlib.ExitStack() as stack:
+        sessions = [stack.enter_context(cluster.session(n)) for n in cluster.nodes]
+
+        def write():
+            for _ in range(30):
+                for session, table in itertools.product(sessions, ("first", "second")):
+                    session.query(f"INSERT INTO {table} VALUES (1); INSERT INTO journal VALUES (1)")
+            now = cluster.ranges()
+            return len({now[r].leaseholder for r in (first, second, journal)}) == 1
+        run.wait_until(write, run.options.gather, "one node leads the journal and both tables")
+        sessions[0].query("DROP TABLE first, second, journal")
+    run.say("two tables have come to the journal that is written with each")
+
+
 def test(run):
     os.environ["ORRERY_TABLE_RANGES"] = "own"
     cluster = servers.Cluster(run, 3)
     cluster.up()
     delete_parent_meanwhile(run, cluster)
     delete_parent_of_new_child(run, cluster)
+    gather_at_later_table(run, cluster)
     pgbench.initialise(run, cluster.nodes[1].port, 1, 120)
     work(run, cluster, [2])
     work(run, cluster, [1, 2, 3])

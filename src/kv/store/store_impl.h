@@ -52,6 +52,7 @@ class StoreImpl final : public Store, public ReplicaHost {
   void Stop(StopMode mode) override;
   BatchResponse Send(const runtime::Context& context, const BatchRequest& request) override;
   BatchResponse CommitTogether(const runtime::Context& context, const BatchRequest& request) override;
+  void NoteCommit(const BatchRequest& request, bool may_be_apart) override;
   bool ReadLent(const BatchRequest& request, BatchResponse& response) override;
   void AcceptLoan(RangeId range, LentPart part, const ReadLoan& loan, MonoTime asked_at) override;
   void HandleRaftMessages(const runtime::Context& context, NodeId from, std::string_view message) override;
@@ -163,7 +164,6 @@ class StoreImpl final : public Store, public ReplicaHost {
   // together.cc
   bool MayBeJoint(const RangeDescriptor& range) const;
   std::vector<CommitPart> CutByRange(const BatchRequest& request) const;
-  void NoteLedApart(const BatchRequest& request);
   void GatherLeases(const runtime::Context& context);
   BatchResponse ProposeTogether(const runtime::Context& context, const BatchRequest& request,
                                 std::vector<CommitPart>& parts);

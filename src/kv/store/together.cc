@@ -122,10 +122,7 @@ std::vector<CommitPart> StoreImpl::CutByRange(const BatchRequest& request) const
 
 BatchResponse StoreImpl::CommitTogether(const runtime::Context& context, const BatchRequest& request) {
   std::vector<CommitPart> parts = CutByRange(request);
-  if (parts.empty()) {
-    NoteLedApart(request);
-    return Refused(NotTogether());
-  }
+  if (parts.empty()) return Refused(NotTogether());
   const TxnMeta& txn = request.header.txn->meta;
   Timestamp write_ts = txn.write_ts;
   if (IsolationLevel(txn.isolation) != IsolationLevel::kSerializable) write_ts.Forward(deps_.clock.Now());
@@ -161,7 +158,8 @@ BatchResponse StoreImpl::CommitTogether(const runtime::Context& context, const B
   return Refused(NotTogether());
 }
 
-void StoreImpl::NoteLedApart(const BatchRequest& request) {
+void StoreImpl::NoteCommit(const BatchRequest& request, bool may_be_apart) {
+  if (!may_be_apart && !written_together_.IsCounting()) return;
   if (!options_.joint_entries || !eval::IsOnePhase(request)) return;
   std::map<RangeId, WrittenTogether::LedRange> ranges;
   for (size_t i = 0; i + 1 < request.requests.size(); ++i) {
@@ -176,7 +174,7 @@ void StoreImpl::NoteLedApart(const BatchRequest& request) {
   }
   std::vector<WrittenTogether::LedRange> led;
   for (const auto& [id, range] : ranges) led.push_back(range);
-  written_together_.NoteApart(led);
+  written_together_.Note(led);
 }
 
 // At each round of the queues. The leaseholders are asked, as by an administrator.

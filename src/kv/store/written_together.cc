@@ -16,17 +16,18 @@ constexpr size_t kCompanyMax = 32;     // more are too much for one node
 
 }  // namespace
 
-void WrittenTogether::NoteApart(const std::vector<LedRange>& ranges) {
+void WrittenTogether::Note(const std::vector<LedRange>& ranges) {
   const bool apart = std::ranges::any_of(ranges, [&](const LedRange& r) { return r.leader != ranges.front().leader; });
-  if (!apart || ranges.size() > kCompanyMax) return;
+  if ((!apart && !IsCounting()) || ranges.size() > kCompanyMax) return;
   MutexLock lock(mutex_);
+  is_counting_.store(true, std::memory_order_relaxed);
   if (met_.size() > kRangesMax) met_.clear();
   for (const LedRange& range : ranges) {
     Met& met = met_[range.range];
     met.leader = range.leader;
     ++met.commits;
     for (const LedRange& other : ranges) {
-      if (other.range < range.range) ++met.earlier[other.range];
+      if (other.range != range.range) ++met.others[other.range];
     }
   }
 }
@@ -53,21 +54,42 @@ bool WrittenTogether::MayWish(const LedRange& wish, MonoTime now) {
   return true;
 }
 
+// None if it stays where it is. A range that many others are written with (a log beside a large table) follows none of
+// them, whatever their ids: each has only a part of its commits.
+RangeId WrittenTogether::FollowedBy(const Meetings& all, RangeId range) {
+  const auto is_nearly_all = [](uint64_t part, const Met& of) { return part * 4 >= of.commits * 3; };
+  const Met& met = all.at(range);
+  for (const auto& [other, shared] : met.others) {
+    if (is_nearly_all(shared, met) && (other < range || !is_nearly_all(shared, all.at(other)))) return other;
+  }
+  return {};
+}
+
+// Where following ends. Of ranges that follow each other in a circle, the first stays.
+RangeId WrittenTogether::HeadOf(const Meetings& all, RangeId range) {
+  std::vector<RangeId> way{range};
+  while (const RangeId next = FollowedBy(all, way.back())) {
+    if (const auto again = std::ranges::find(way, next); again != way.end()) return *std::min_element(again, way.end());
+    if (way.size() == kCompanyMax) break;
+    way.push_back(next);
+  }
+  return way.back();
+}
+
 std::vector<WrittenTogether::LedRange> WrittenTogether::TakeWishes(MonoTime now) {
-  std::map<RangeId, Met> ranges;
+  Meetings ranges;
   {
     MutexLock lock(mutex_);
     ranges.swap(met_);
+    is_counting_.store(false, std::memory_order_relaxed);
   }
   std::vector<LedRange> wishes;
   std::map<RangeId, size_t> company;  // by the range that it gathers at
-  for (const auto& [range, seen] : ranges) {
-    const Met& met = seen;
+  for (const auto& [range, met] : ranges) {
     if (met.commits < kCommitsMin) continue;
-    const auto first =
-        std::ranges::find_if(met.earlier, [&](const auto& other) { return other.second * 4 >= met.commits * 3; });
-    if (first == met.earlier.end() || ++company[first->first] > kCompanyMax) continue;
-    const NodeId leader = ranges.at(first->first).leader;
+    const RangeId head = HeadOf(ranges, range);
+    if (head == range || ++company[head] > kCompanyMax) continue;
+    const NodeId leader = ranges.at(head).leader;
     if (leader != met.leader) wishes.push_back({range, leader});
   }
   MutexLock lock(mutex_);

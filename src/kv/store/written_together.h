@@ -4,6 +4,7 @@
 // Thread-safe.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <vector>
 
@@ -20,26 +21,34 @@ class WrittenTogether {
     NodeId leader;
   };
 
-  // A commit over ranges that are led apart.
-  void NoteApart(const std::vector<LedRange>& ranges);
+  // A commit over several ranges. One that a single node leads counts only beside those that are led apart: it tells
+  // which of their ranges has other company, too.
+  void Note(const std::vector<LedRange>& ranges);
+  // False: commits that a single node leads need not be noted now.
+  bool IsCounting() const { return is_counting_.load(std::memory_order_relaxed); }
   // A commit that took place at once, in this range among others.
   void NoteCommitted(RangeId range, MonoTime now);
   // Then its lease stays where the others' are, however many there are (`kv/cluster/placement.cc` evens them out).
   bool WasLately(RangeId range, MonoTime now) const;
 
-  // Leases that should go to another node, by such commits since the last call: a range goes where the first of those
-  // is that nearly all its commits write, too. So everybody who looks says the same, and nothing goes in circles. Where
-  // other requests take a range back each time, the same wish comes less and less often.
+  // Leases that should go to another node, by the commits since the last call: a range follows one that nearly all its
+  // commits write, too. Of two that are so for each other, the later follows the first. So everybody who looks says
+  // the same. Where other requests take a range back each time, the same wish comes less and less often.
   std::vector<LedRange> TakeWishes(MonoTime now);
 
  private:
-  mutable runtime::Mutex mutex_{"written_together"};
   struct Met {
     NodeId leader;
     uint64_t commits = 0;
-    std::map<RangeId, uint64_t> earlier;  // ranges with lower ids that these wrote, with their number
+    std::map<RangeId, uint64_t> others;  // ranges that these wrote, too, with their number
   };
-  std::map<RangeId, Met> met_ ABSL_GUARDED_BY(mutex_);
+  using Meetings = std::map<RangeId, Met>;
+  static RangeId FollowedBy(const Meetings& all, RangeId range);
+  static RangeId HeadOf(const Meetings& all, RangeId range);
+
+  std::atomic<bool> is_counting_{false};  // `met_` has something
+  mutable runtime::Mutex mutex_{"written_together"};
+  Meetings met_ ABSL_GUARDED_BY(mutex_);
   struct Wished {
     NodeId leader;
     MonoTime again;  // not before

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <random>
+
 namespace orrery::kv {
 namespace {
 
@@ -20,7 +23,7 @@ std::map<uint64_t, uint64_t> Settle(std::map<uint64_t, uint64_t> leaders,
       for (const auto& commit : commits) {
         std::vector<LedRange> ranges;
         for (const uint64_t range : commit) ranges.push_back(Led(range, leaders[range]));
-        together.NoteApart(ranges);
+        together.Note(ranges);
       }
     }
     for (const LedRange& wish : together.TakeWishes(kBegin)) leaders[wish.range.value()] = wish.leader.value();
@@ -42,6 +45,59 @@ TEST(WrittenTogether, RangesOfALargeTableComeToTheSmallOnes) {
   for (const uint64_t range : {11, 12, 21, 22}) EXPECT_EQ(leaders.at(range), leaders.at(10)) << range;
 }
 
+// pgbench's history in the last range of its accounts, which a split has given a high id.
+TEST(WrittenTogether, RangesOfALargeTableComeToALaterOne) {
+  const auto leaders = Settle({{5, 1}, {6, 1}, {19, 2}}, {{5, 19}, {6, 19}});
+  EXPECT_EQ(leaders, (std::map<uint64_t, uint64_t>{{5, 2}, {6, 2}, {19, 2}}));
+}
+
+// By the commits that are led apart alone, 19 would go to 5, then to 6, and so on.
+TEST(WrittenTogether, ARangeDoesNotLeaveItsCompanyForAPartOfIt) {
+  const auto leaders = Settle({{5, 1}, {6, 2}, {19, 2}}, {{5, 19}, {6, 19}});
+  EXPECT_EQ(leaders, (std::map<uint64_t, uint64_t>{{5, 2}, {6, 2}, {19, 2}}));
+}
+
+// Some ranges that every commit writes, and some of which it writes one: whatever their ids, and wherever they begin.
+TEST(WrittenTogether, AnyLargeTableComesTogetherWithTheSmallOnes) {
+  for (uint64_t seed = 1; seed <= 300; ++seed) {
+    std::mt19937_64 random(seed);
+    std::vector<uint64_t> ids{1, 2, 3, 4, 5, 6, 7, 8};
+    std::shuffle(ids.begin(), ids.end(), random);
+    const auto small = ptrdiff_t(1 + random() % 3);
+    ids.resize(size_t(small) + 1 + random() % 5);
+    std::map<uint64_t, uint64_t> before;
+    for (const uint64_t id : ids) before[id] = 1 + random() % 3;
+    std::vector<std::vector<uint64_t>> commits;
+    for (auto large = ids.begin() + small; large != ids.end(); ++large) {
+      std::vector<uint64_t> commit(ids.begin(), ids.begin() + small);
+      commit.push_back(*large);
+      commits.insert(commits.end(), 2 + random() % 8, commit);
+    }
+    const auto leaders = Settle(before, commits);
+    for (const auto& [id, leader] : leaders) ASSERT_EQ(leader, leaders.begin()->second) << "seed " << seed;
+  }
+}
+
+// 2 follows 1, 1 follows the busier 3, and 3 follows 2.
+TEST(WrittenTogether, NothingGoesInCircles) {
+  std::vector<std::vector<uint64_t>> commits(70, {1, 2, 3});
+  commits.insert(commits.end(), 10, {1, 2});
+  commits.insert(commits.end(), 20, {2, 3});
+  commits.insert(commits.end(), 20, {3, 4});
+  const auto leaders = Settle({{1, 1}, {2, 2}, {3, 3}, {4, 3}}, commits);
+  EXPECT_EQ(leaders, (std::map<uint64_t, uint64_t>{{1, 1}, {2, 1}, {3, 1}, {4, 1}}));
+}
+
+TEST(WrittenTogether, CommitsThatAreLedTogetherCostNothingByThemselves) {
+  WrittenTogether together;
+  together.Note({Led(1, 1), Led(2, 1)});
+  EXPECT_FALSE(together.IsCounting());
+  together.Note({Led(1, 1), Led(3, 2)});
+  EXPECT_TRUE(together.IsCounting());
+  (void)together.TakeWishes(kBegin);
+  EXPECT_FALSE(together.IsCounting());
+}
+
 // Where everything meets everything, one node would have to lead it all.
 TEST(WrittenTogether, ChanceMeetingsMoveNothing) {
   std::vector<std::vector<uint64_t>> commits;
@@ -55,7 +111,7 @@ TEST(WrittenTogether, ChanceMeetingsMoveNothing) {
 
 TEST(WrittenTogether, AFewCommitsSayNothing) {
   WrittenTogether together;
-  for (int i = 0; i < 5; ++i) together.NoteApart({Led(1, 1), Led(2, 2)});
+  for (int i = 0; i < 5; ++i) together.Note({Led(1, 1), Led(2, 2)});
   EXPECT_TRUE(together.TakeWishes(kBegin).empty());
 }
 
@@ -65,7 +121,7 @@ TEST(WrittenTogether, GivesInToWhoTakesARangeBack) {
   const auto count_wishes = [&](int from, int to, uint64_t leader) {
     size_t count = 0;
     for (int second = from; second < to; ++second) {
-      for (int i = 0; i < 10; ++i) together.NoteApart({Led(1, leader), Led(2, 9)});
+      for (int i = 0; i < 10; ++i) together.Note({Led(1, leader), Led(2, 9)});
       count += together.TakeWishes(kBegin + second * 1s).size();
     }
     return count;
