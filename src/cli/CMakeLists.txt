@@ -1,10 +1,13 @@
 orrery_library(cli_memory SOURCES memory.cc descriptors.cc)
 orrery_library(cli_allocator SOURCES allocator.cc)
+orrery_library(cli_program_pages SOURCES program_pages.cc)
+# Each segment of the program begins a huge page (docs/design/performance.md, "Huge pages").
+set(ORRERY_HUGE_SEGMENTS LINKER:-z,max-page-size=0x200000,-z,separate-loadable-segments CACHE INTERNAL "")
 orrery_library(cli_words SOURCES dbctl_words.cc suggest.cc LIBS CLI11::CLI11)
 orrery_library(cli_backup_words SOURCES backup_words.cc DEPS base sql_types)
 orrery_library(cli_configuration SOURCES configuration.cc DEPS base cli_words LIBS CLI11::CLI11 nlohmann_json::nlohmann_json)
 add_subdirectory(table_file)
-orrery_library(cli SOURCES start.cc first_password.cc join_certificate.cc version.cc demo.cc recover.cc usage.cc DEPS cli_memory cli_allocator cli_configuration server runtime runtime_threads observability storage_engine LIBS CLI11::CLI11)
+orrery_library(cli SOURCES start.cc first_password.cc join_certificate.cc version.cc demo.cc recover.cc usage.cc DEPS cli_memory cli_allocator cli_program_pages cli_configuration server runtime runtime_threads observability storage_engine LIBS CLI11::CLI11)
 target_compile_definitions(orrery_cli PRIVATE ORRERY_VERSION="${PROJECT_VERSION}" ORRERY_COMMIT="${ORRERY_COMMIT}")
 
 foreach(program dbserver dbctl)
@@ -19,6 +22,7 @@ target_link_libraries(dbctl PRIVATE orrery_cli_words orrery_cli_backup_words orr
   nlohmann_json::nlohmann_json)
 target_include_directories(dbctl SYSTEM PRIVATE ${PostgreSQL_INCLUDE_DIRS})
 target_link_libraries(dbserver PRIVATE orrery_cli_sim orrery_cli_allocator)
+target_link_options(dbserver PRIVATE ${ORRERY_HUGE_SEGMENTS})
 if(JEMALLOC_LIBRARY)
   target_link_libraries(dbserver PRIVATE ${JEMALLOC_LIBRARY})
 endif()

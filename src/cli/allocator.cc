@@ -1,13 +1,16 @@
 #include "cli/allocator.h"
 
+#include <sys/prctl.h>
+
 #include <cstddef>
 #include <cstdint>
 
 extern "C" {
 // jemalloc's settings, which it looks for by this name. What has not been used for ten seconds is the system's to take whenever it
 // needs memory (MADV_FREE), and not given back before: the next load would fetch it anew, page by page.
+// The heap is on huge pages also where the system gives them only to who asks (docs/design/performance.md).
 extern const char* const malloc_conf;
-const char* const malloc_conf = "oversize_threshold:0,muzzy_decay_ms:-1";
+const char* const malloc_conf = "oversize_threshold:0,muzzy_decay_ms:-1,thp:always";
 
 // jemalloc's control of what runs; null without jemalloc.
 [[gnu::weak]] int mallctl(const char* name, void* old_value, size_t* old_bytes, void* new_value, size_t new_bytes);
@@ -26,6 +29,8 @@ void KeepLargeBlocks() {
 void ReturnFreedMemory() {
   if (mallctl != nullptr) (void)mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);  // MALLCTL_ARENAS_ALL
 }
+
+void ForgoHugePages() { (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0); }
 
 HeapBytes MeasureHeap() {
   if (mallctl == nullptr) return {};

@@ -12,6 +12,10 @@ void KeepLargeBlocks();
 // Gives all memory that was freed back to the system at once. Any thread. Does nothing likewise.
 void ReturnFreedMemory();
 
+// From now on the process gets no huge pages. They keep memory that the allocator has given back or never used, and
+// that it does not count. Any thread.
+void ForgoHugePages();
+
 struct HeapBytes {
   uint64_t resident = 0;  // with what was freed lately and is kept
   uint64_t in_use = 0;

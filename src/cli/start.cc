@@ -19,6 +19,7 @@
 #include "cli/first_password.h"
 #include "cli/join_certificate.h"
 #include "cli/memory.h"
+#include "cli/program_pages.h"
 #include "cli/usage.h"
 #include "cli/version.h"
 #include "orrery/base/hash.h"
@@ -164,10 +165,14 @@ DescriptorShares TakeDescriptors(uint64_t connections_max) {
   return ShareDescriptors(limit.rlim_cur, connections_max);
 }
 
+// They take some 50 MB more (docs/design/performance.md).
+bool MayUseHugePages(const MemoryShares& memory) { return memory.all >= uint64_t{1} << 30; }
+
 StatusOr<MemoryShares> TakeMemory(const StartSettings& settings) {
   const auto shares = ShareMemory(UsableMemoryBytes(), {.all = settings.max_memory_mib,
                                                         .block_cache = settings.cache_mib,
                                                         .version_cache = settings.version_cache_mib});
+  if (shares && !MayUseHugePages(*shares)) ForgoHugePages();
   if (shares) return *shares;
   return InvalidArgumentError("--max-memory " + std::to_string(*settings.max_memory_mib) +
                               " leaves less than " + std::to_string(kStatementBytesMin >> 20) +
@@ -236,9 +241,16 @@ void KeepHeapWithin(const runtime::Context& context, uint64_t bytes_max) {
     uint64_t pages = 0;  // of the process: far cheaper to ask for than the heap's
     std::ifstream("/proc/self/statm") >> pages >> pages;
     if (pages * uint64_t(sysconf(_SC_PAGESIZE)) < near_bytes) continue;
+    ForgoHugePages();
     const HeapBytes heap = MeasureHeap();
     if (heap.resident > near_bytes && heap.resident - std::min(heap.in_use, heap.resident) > bytes_max / 16) ReturnFreedMemory();
   }
+}
+
+// Beside the node, whose start does not wait for the whole program to be read.
+void TendMemory(const runtime::Context& context, const MemoryShares& memory) {
+  if (MayUseHugePages(memory)) (void)AskForHugeProgramPages();
+  KeepHeapWithin(context, memory.all);
 }
 
 // `settings` outlive the node.
@@ -356,7 +368,7 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
   });
   const auto watch = root.WithCancel();
   auto watcher = runtime->scheduler().Spawn(watch.context, {.name = "memory"}, [&](const runtime::Context& context) {
-    KeepHeapWithin(context, memory->all);
+    TendMemory(context, *memory);
   });
   const Ended ended = ServeUntilSignal(*node, signals);
   task->Join();

@@ -1,4 +1,6 @@
 orrery_test(cli_memory SOURCES memory_test.cc descriptors_test.cc DEPS cli_memory)
+orrery_test(cli_program_pages SOURCES program_pages_test.cc DEPS cli_program_pages)
+target_link_options(cli_program_pages_test PRIVATE ${ORRERY_HUGE_SEGMENTS})
 orrery_test(cli_words SOURCES dbctl_words_test.cc DEPS cli_words)
 orrery_test(cli_backup_words SOURCES backup_words_test.cc DEPS cli_backup_words)
 orrery_test(cli_configuration SOURCES configuration_test.cc DEPS cli_configuration LIBS CLI11::CLI11)

@@ -4,6 +4,9 @@
 
 #include <cstddef>
 #include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <string>
 
 #include "gtest/gtest.h"
 
@@ -46,6 +49,34 @@ TEST(Allocator, FreedMemoryIsReturnedWhenAsked) {
   EXPECT_GE(before.resident, before.in_use + kBlockBytes / 2);
   ReturnFreedMemory();
   EXPECT_LT(MeasureHeap().resident, before.resident - kBlockBytes / 2);
+}
+
+// The first line of that name in a file of /proc/self, behind the line that begins the mapping of `address`, if any.
+std::string LineOf(const std::string& file, const std::string& name, const void* address = nullptr) {
+  std::ifstream lines("/proc/self/" + file);
+  bool is_there = address == nullptr;
+  for (std::string line; std::getline(lines, line);) {
+    char* dash = nullptr;
+    const uint64_t begin = std::strtoull(line.c_str(), &dash, 16);
+    const auto at = reinterpret_cast<uintptr_t>(address);
+    is_there = is_there || (*dash == '-' && begin <= at && at < std::strtoull(dash + 1, nullptr, 16));
+    if (is_there && line.starts_with(name)) return line;
+  }
+  return {};
+}
+
+TEST(Allocator, TheHeapAsksForHugePagesUntilTheyAreForgone) {
+  if (!std::filesystem::exists("/sys/kernel/mm/transparent_hugepage")) GTEST_SKIP() << "this kernel has none";
+  void* const block = std::malloc(kBlockBytes);
+  // Only where the system waits to be asked does the allocator ask.
+  std::string policy;
+  std::getline(std::ifstream("/sys/kernel/mm/transparent_hugepage/enabled"), policy);
+  if (policy.find("[madvise]") != std::string::npos) {
+    EXPECT_NE(LineOf("smaps", "VmFlags:", block).find(" hg"), std::string::npos);
+  }
+  std::free(block);
+  ForgoHugePages();
+  EXPECT_EQ(LineOf("status", "THP_enabled:"), "THP_enabled:\t0");
 }
 
 }  // namespace
