@@ -362,17 +362,18 @@ void LockTable::OnUpdated(const TxnMeta& txn, TxnStatus status, SpanRef span, Wo
 void LockTable::OnTxnRecord(const TxnRecord& record, Woken& woken) {
   const std::string& id = record.meta.id;
   KnownRecord known{record.status, record.meta.write_ts, record.meta.epoch, record.ignored};
-  if (auto it = known_.find(id); it != known_.end()) {
+  const TxnKey key(id);
+  if (auto it = known_.find(key); it != known_.end()) {
     if (!IsFinal(it->second.status)) it->second = std::move(known);
   } else {
     if (known_order_.size() < known_records_max_) {
-      known_order_.push_back(id);
+      known_order_.push_back(key);
     } else {
       known_.erase(known_order_[known_next_]);
-      known_order_[known_next_] = id;
+      known_order_[known_next_] = key;
       known_next_ = (known_next_ + 1) % known_records_max_;
     }
-    known_.emplace(id, std::move(known));
+    known_.emplace(key, std::move(known));
   }
   if (!IsFinal(record.status)) return;
   // A record that was ended by its coordinator names all its locks.

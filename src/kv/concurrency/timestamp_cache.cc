@@ -93,13 +93,14 @@ Timestamp TimestampCache::WritableAt(std::string_view key, Timestamp ts, std::st
   return !txn_id.empty() && mark.txn_id == txn_id ? mark.ts : mark.ts.Next();
 }
 
-TimestampCache::Mark& TimestampCache::MarkOf(std::string_view txn_id, Timestamp min_ts) {
+TimestampCache::Mark& TimestampCache::MarkOf(const TxnKey& txn_id, Timestamp min_ts) {
   if (auto it = marks_[0].find(txn_id); it != marks_[0].end()) {
     marks_max_[0].Forward(min_ts);
     return it->second;
   }
   if (marks_[0].size() >= options_.records_per_page_max) {
     DropPage(marks_, marks_max_, records_low_water_);
+    marks_[0].reserve(options_.records_per_page_max);  // or it is copied each time that it has doubled
     allowed_.clear();  // the page may have held their marks
   }
   marks_max_[0].Forward(min_ts);
@@ -108,7 +109,7 @@ TimestampCache::Mark& TimestampCache::MarkOf(std::string_view txn_id, Timestamp 
     mark = it->second;
     marks_[1].erase(it);
   }
-  return marks_[0].emplace(std::string(txn_id), mark).first->second;
+  return marks_[0].emplace(txn_id, mark).first->second;
 }
 
 void TimestampCache::MarkFinished(std::string_view txn_id, TxnStatus outcome, Timestamp commit_ts,
@@ -116,7 +117,7 @@ void TimestampCache::MarkFinished(std::string_view txn_id, TxnStatus outcome, Ti
   Mark& mark = MarkOf(txn_id, min_ts);
   mark.outcome = outcome;
   mark.commit_ts = commit_ts;
-  if (const auto it = allowed_.find(txn_id); it != allowed_.end()) allowed_.erase(it);
+  if (!allowed_.empty()) allowed_.erase(txn_id);
 }
 
 void TimestampCache::MarkPushed(std::string_view txn_id, Timestamp to, Timestamp min_ts) {
@@ -126,22 +127,23 @@ void TimestampCache::MarkPushed(std::string_view txn_id, Timestamp to, Timestamp
 RecordMark TimestampCache::GetRecordMark(std::string_view txn_id) const {
   RecordMark out;
   out.low_water = records_low_water_;
-  const size_t hash = marks_[0].hash_function()(txn_id);
+  const TxnKey key(txn_id);
+  const size_t hash = TxnKey::Hash()(key);
   for (const auto& page : marks_) {
-    if (auto it = page.find(txn_id, hash); it != page.end()) {
+    if (auto it = page.find(key, hash); it != page.end()) {
       out.outcome = it->second.outcome;
       out.commit_ts = it->second.commit_ts;
       out.pushed_to = it->second.pushed_to;
       break;
     }
   }
-  if (const auto it = allowed_.find(txn_id, hash); it != allowed_.end()) out.low_water = it->second;
+  if (const auto it = allowed_.find(key, hash); it != allowed_.end()) out.low_water = it->second;
   return out;
 }
 
 void TimestampCache::AllowRecord(std::string_view txn_id, Timestamp min_ts, const UnwrittenRecord& record) {
   if (!record.pushed_to.IsZero()) MarkPushed(txn_id, record.pushed_to, min_ts);
-  allowed_[std::string(txn_id)] = record.low_water;
+  allowed_[txn_id] = record.low_water;
 }
 
 void TimestampCache::RaiseLowWater(const ReadSummary& summary) {

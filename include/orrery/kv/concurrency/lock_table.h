@@ -22,6 +22,7 @@
 #include "orrery/kv/api/lock_report.h"
 #include "orrery/kv/concurrency/admission.h"
 #include "orrery/kv/concurrency/lock_handover.h"
+#include "orrery/kv/concurrency/txn_key.h"
 
 namespace orrery::kv {
 
@@ -111,8 +112,8 @@ class LockTable {
   const size_t known_records_max_;
   Keys keys_;
   // Results of pushes, oldest forgotten first: a finished transaction's state never changes again.
-  absl::flat_hash_map<std::string, KnownRecord> known_;
-  std::vector<std::string> known_order_;
+  ByTxn<KnownRecord> known_;
+  std::vector<TxnKey> known_order_;
   size_t known_next_ = 0;
 };
 

@@ -6,41 +6,21 @@
 
 #include <algorithm>
 #include <array>
-#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
 #include <vector>
 
 #include "orrery/base/timestamp.h"
-#include "orrery/storage/mvcc/txn_meta.h"
+#include "orrery/kv/concurrency/txn_key.h"
 
 namespace orrery::kv {
-
-// A transaction's id without an allocation; empty: none, or several.
-class ReaderId {
- public:
-  ReaderId() = default;
-  template <std::convertible_to<std::string_view> Text>
-  ReaderId(const Text& text) {  // NOLINT(google-explicit-constructor): it stands for the text
-    const std::string_view id = text;
-    if (id.size() > bytes_.size()) return;
-    size_ = uint8_t(id.size());
-    std::copy_n(id.data(), id.size(), bytes_.data());
-  }
-  bool empty() const { return size_ == 0; }
-  friend bool operator==(const ReaderId&, const ReaderId&) = default;
-
- private:
-  std::array<char, storage::kTxnIdBytes> bytes_{};
-  uint8_t size_ = 0;
-};
 
 // A read at `ts`. `txn_id` is the reader if a single transaction read at that timestamp, else empty: a
 // transaction may write at the timestamp of its own read, everybody else only above it.
 struct ReadMark {
   Timestamp ts;
-  ReaderId txn_id;
+  TxnKey txn_id;
   friend bool operator==(const ReadMark&, const ReadMark&) = default;
 
   void Add(const ReadMark& other) {

@@ -86,8 +86,6 @@ class TimestampCache {
     Timestamp commit_ts;
     Timestamp pushed_to;
   };
-  template <class Value>
-  using Table = absl::flat_hash_map<std::string, Value, StringHash, StringEq>;
   // A step function over the key space: a boundary's mark holds up to the next boundary.
   using Bound = HeadedKey<std::string>;
   using Probe = HeadedKey<std::string_view>;
@@ -96,7 +94,7 @@ class TimestampCache {
   void AddSpan(SpanRef span, const ReadMark& read);
   // Whether such beginnings are kept in `beginnings_`: only of a few lengths, as who writes a key looks for each of them.
   bool KeepsBeginnings(size_t bytes);
-  Mark& MarkOf(std::string_view txn_id, Timestamp min_ts);
+  Mark& MarkOf(const TxnKey& txn_id, Timestamp min_ts);
   static void MaxOverSteps(const Steps& steps, SpanRef span, ReadMark& max);
 
   TimestampCacheOptions options_;
@@ -107,8 +105,8 @@ class TimestampCache {
   absl::InlinedVector<size_t, 8> beginning_lengths_;
   Steps spans_[2];  // [0] is the page being filled
   Timestamp spans_max_[2];
-  Table<Mark> marks_[2];
-  Table<Timestamp> allowed_;   // low-water marks of single transactions; never outlives a mark that it needs
+  ByTxn<Mark> marks_[2];
+  ByTxn<Timestamp> allowed_;   // low-water marks of single transactions; never outlives a mark that it needs
   Timestamp marks_max_[2];     // of min_ts: once those cannot be created, their marks are not needed
 };
 
