@@ -134,7 +134,7 @@ Status ForeignKeyChanges::NoteChild(const ForeignKeyUse& use, std::span<const Da
   if (!refers) return OkStatus();
   if (!before.empty() && ReadKey(child, key.columns, before).encoded == now.encoded && !moves()) return OkStatus();
   ForeignKeyChange change;
-  if (is_late) RowWriter(child).AppendKey(after, change.row);
+  if (is_late) AppendKeyOfRow(child, after, change.row);
   change.key = std::move(now.values);
   now.encoded += change.row;
   return Add(use, WorkKind::kChildWritten, std::move(change), std::move(now.encoded));

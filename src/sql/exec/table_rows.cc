@@ -140,10 +140,12 @@ RowWriter::RowWriter(const Table& table) : table_(&table) {
   std::sort(columns_.begin(), columns_.end(), [](const Column& a, const Column& b) { return a.tuple.id < b.tuple.id; });
 }
 
-void RowWriter::AppendKey(std::span<const Datum> row, std::string& key) const {
-  key += table_->key_prefix();
-  for (const Table::KeyPart& part : table_->key()) AppendKeyColumn(key, part.type, row[part.ordinal], part.direction);
+void AppendKeyOfRow(const Table& table, std::span<const Datum> row, std::string& key) {
+  key += table.key_prefix();
+  for (const Table::KeyPart& part : table.key()) AppendKeyColumn(key, part.type, row[part.ordinal], part.direction);
 }
+
+void RowWriter::AppendKey(std::span<const Datum> row, std::string& key) const { AppendKeyOfRow(*table_, row, key); }
 
 void RowWriter::AppendValue(std::span<const Datum> row, std::string& value) const {
   absl::InlinedVector<Datum, 16> values;

@@ -79,6 +79,8 @@ class RowWriter {
   bool may_be_inexact_ = false;
 };
 
+// As RowWriter::AppendKey, for who writes no value.
+void AppendKeyOfRow(const Table& table, std::span<const Datum> row, std::string& key);
 // Appends a column of a key, NULL included.
 void AppendKeyPart(const Table::KeyPart& part, const Datum& value, std::string& key);
 // Appends the key with these key-column values; false if one of them is NULL (no row has it).
