@@ -1,10 +1,10 @@
 // OverlayBatch: the writes of one evaluation on top of a Reader, so that later requests of the evaluation see
 // the writes of earlier ones before anything reaches the engine. The result is a WriteBatch to propose.
 //
-// The index over the writes is built only when something is read at or before the last key written: evaluating
-// one put, or many in key order, appends to a string and no more. Thread safety: none, one task. The base must
-// outlive it, and must not change in the keys that are read here meanwhile (latches or an EngineSnapshot see to
-// that).
+// The index over the writes is built only when something is read at or before the last key written, and a few writes
+// are first looked through for the key: evaluating a row's puts, or many in key order, appends to a string and no more.
+// Thread safety: none, one task. The base must outlive it, and must not change in the keys that are read here meanwhile
+// (latches or an EngineSnapshot see to that).
 #pragma once
 
 #include <memory>
@@ -67,6 +67,8 @@ class OverlayBatch final : public Reader {
     const Extent& extent = extents_[size_t(cf)];
     return !extent.written || target > extent.last;
   }
+  // Nothing here concerns a key that begins with `prefix`, as far as a quick look can tell.
+  bool IsUntouched(ColumnFamily cf, std::string_view prefix) const;
   Index* IndexOf(ColumnFamily cf) const;  // null: nothing written to this column family
   void BuildIndex() const;
 

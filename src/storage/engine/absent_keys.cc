@@ -13,8 +13,12 @@ bool AbsentKeys::Knows(std::string_view prefix) {
   MutexLock lock(mutex_);
   for (size_t i = 0; i < gaps_.size(); ++i) {
     if (!gaps_[i].Holds(prefix)) continue;
-    const bool absent = !gaps_[i].written.contains(prefix);
-    if (absent) ++answers_;
+    const Keys& written = gaps_[i].written;
+    const bool absent = written.empty() || *written.rbegin() < prefix || !written.contains(prefix);
+    if (absent) {
+      ++answers_;
+      if (++gaps_[i].answers == kMissesALookMin) misses_a_look_ = kMissesALookMin;
+    }
     if (i > 0) std::swap(gaps_[i], gaps_[i - 1]);
     return absent;
   }
@@ -24,7 +28,7 @@ bool AbsentKeys::Knows(std::string_view prefix) {
 // A write that is under way could have put a key that the look to come does not see.
 uint64_t AbsentKeys::BeginLearning(std::string_view prefix) {
   MutexLock lock(mutex_);
-  if (++misses_ < kMissesALook || learning_ || writers_ > 0) return 0;
+  if (++misses_ < misses_a_look_ || learning_ || writers_ > 0) return 0;
   misses_ = 0;
   learning_.emplace();
   sought_ = prefix;
@@ -47,8 +51,14 @@ void AbsentKeys::EndLearning(uint64_t ticket, std::optional<Gap> gap) {
   std::erase_if(gaps_, [&](const Interval& old) {
     return (!learned->upper || old.lower < *learned->upper) && (!old.upper || learned->lower < *old.upper);
   });
-  if (gaps_.size() >= kGapsMax) gaps_.pop_back();
+  MakeRoom();
   gaps_.push_back(std::move(*learned));
+}
+
+void AbsentKeys::MakeRoom() {
+  if (gaps_.size() < kGapsMax) return;
+  if (gaps_.back().answers < kMissesALookMin) misses_a_look_ = std::min(2 * misses_a_look_, kMissesALookMax);
+  gaps_.pop_back();
 }
 
 void AbsentKeys::BeginWrite(const MvccOps& ops) {

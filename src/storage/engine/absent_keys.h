@@ -44,17 +44,22 @@ class AbsentKeys {
   static constexpr size_t kGapsMax = 4;
   static constexpr size_t kWrittenMax = 512;    // of one gap; the lower half is given up then
   static constexpr size_t kKeyBytesMax = 256;   // longer keys end what is known
-  static constexpr uint64_t kMissesALook = 8;   // two seeks are spent on every eighth miss, not more
+  // A look for a gap is two seeks through all levels. It is spent on so many misses: on few while looks find gaps that
+  // are asked for, and on twice as many after each one that has not paid for its look.
+  static constexpr uint64_t kMissesALookMin = 8;
+  static constexpr uint64_t kMissesALookMax = 256;
 
   using Keys = absl::btree_set<std::string, std::less<>>;
   struct Interval {
     std::string lower;                 // a key of `written`, or the smallest of all
     std::optional<std::string> upper;  // no key of the gap; nullopt: to the end
     Keys written;
+    uint64_t answers = 0;
     bool Holds(std::string_view prefix) const { return lower <= prefix && (!upper || prefix < *upper); }
   };
 
   static bool Add(Interval& gap, std::string_view prefix);
+  void MakeRoom() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   mutable runtime::Mutex mutex_{"absent_keys"};
   std::vector<Interval> gaps_ ABSL_GUARDED_BY(mutex_);      // the last one of use first
@@ -63,6 +68,7 @@ class AbsentKeys {
   uint64_t ticket_ ABSL_GUARDED_BY(mutex_) = 0;             // of what is being learned, or was last
   uint64_t writers_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t misses_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t misses_a_look_ ABSL_GUARDED_BY(mutex_) = kMissesALookMin;
   uint64_t answers_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 

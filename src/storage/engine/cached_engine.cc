@@ -159,7 +159,9 @@ struct alignas(64) CachedEngine::Shard {
   // Keeps the newest version of the probe's key, in the place of what was known of it: `entry`, or nothing.
   void Set(const Probe& probe, Entry* entry, std::string_view key, std::string_view value)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
-    const size_t needed = (key.empty() ? probe.prefix.size() : key.size()) + value.size();
+    // Who finds no version mostly writes one next, and that of an index's entry then fits in the same place.
+    constexpr size_t kShortVersionBytes = 24;
+    const size_t needed = key.empty() ? probe.prefix.size() + kShortVersionBytes : key.size() + value.size();
     if (entry != nullptr && entry->capacity >= needed && entry->capacity / 2 <= needed) {
       return entry->Set(probe.prefix, key, value);
     }

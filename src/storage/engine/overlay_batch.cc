@@ -182,13 +182,23 @@ void OverlayBatch::BuildIndex() const {
   indexed_bytes_ = batch_.bytes().size();
 }
 
+bool OverlayBatch::IsUntouched(ColumnFamily cf, std::string_view prefix) const {
+  constexpr size_t kLookedThroughMax = 16;
+  if (batch_.op_count() > kLookedThroughMax) return false;
+  bool touched = false;
+  batch_.ForEach([&](const WriteBatch::Op& op) {
+    touched = touched || (op.cf == cf && (op.kind == WriteBatch::OpKind::kDeleteRange || op.key.starts_with(prefix)));
+  });
+  return !touched;
+}
+
 OverlayBatch::Index* OverlayBatch::IndexOf(ColumnFamily cf) const {
   if (indexed_bytes_ != batch_.bytes().size()) BuildIndex();
   return index_[size_t(cf)].get();
 }
 
 StatusOr<bool> OverlayBatch::GetInto(ColumnFamily cf, std::string_view key, std::string& value) const {
-  if (IsBehind(cf, key)) return base_.GetInto(cf, key, value);
+  if (IsBehind(cf, key) || IsUntouched(cf, key)) return base_.GetInto(cf, key, value);
   const Index* index = IndexOf(cf);
   if (index == nullptr) return base_.GetInto(cf, key, value);
   const Writes& writes = *index->writes;
@@ -212,7 +222,9 @@ std::unique_ptr<Iterator> OverlayBatch::NewIterator(ColumnFamily cf, IteratorOpt
 
 StatusOr<bool> OverlayBatch::SeekInPrefix(ColumnFamily cf, std::string_view target, size_t prefix_bytes,
                                           std::string& key, std::string& value) const {
-  if (IsBehind(cf, target)) return base_.SeekInPrefix(cf, target, prefix_bytes, key, value);
+  if (IsBehind(cf, target) || IsUntouched(cf, target.substr(0, prefix_bytes))) {
+    return base_.SeekInPrefix(cf, target, prefix_bytes, key, value);
+  }
   const Index* index = IndexOf(cf);
   if (index == nullptr) return base_.SeekInPrefix(cf, target, prefix_bytes, key, value);
   const Writes& writes = *index->writes;
@@ -234,7 +246,7 @@ StatusOr<bool> OverlayBatch::SeekInPrefix(ColumnFamily cf, std::string_view targ
 }
 
 bool OverlayBatch::HasPut(ColumnFamily cf, std::string_view key) const {
-  if (IsBehind(cf, key)) return false;
+  if (IsBehind(cf, key) || IsUntouched(cf, key)) return false;
   const Index* index = IndexOf(cf);
   if (index == nullptr) return false;
   const auto it = index->writes->entries.find(key);

@@ -110,6 +110,7 @@ NewestEntries::Walked ScanCache::Walk(std::string_view lower, std::string_view u
       block = BlockOf(at);
       if (block) {
         block->recent = true;
+        block->unwalked_splits = 0;
       } else {
         const auto it = blocks_.upper_bound(Bound(at));
         const bool to_the_end = it == blocks_.end() || it->second->lower >= upper;
@@ -211,6 +212,7 @@ void ScanCache::Split(Blocks::iterator it) {
   for (auto& half : {std::make_shared<Block>(block->lower, middle, std::move(left)),
                      std::make_shared<Block>(middle, block->upper, std::move(right))}) {
     half->recent = block->recent;
+    half->unwalked_splits = block->unwalked_splits + 1;
     bytes_ += half->bytes;
     blocks_.emplace(half->lower, half);
   }
@@ -282,9 +284,10 @@ void ScanCache::ApplyOp(const MvccOp& op, Outcome outcome) {
     block.bytes = block.BytesOf();
     bytes_ += block.bytes;
   }
-  if (!keep) {
+  const bool is_full = count > kEntriesOfBlockMax;
+  if (!keep || (is_full && it->second->unwalked_splits >= kUnwalkedSplitsMax)) {
     Forget(it);
-  } else if (count > kEntriesOfBlockMax) {
+  } else if (is_full) {
     Split(it);
   }
 }

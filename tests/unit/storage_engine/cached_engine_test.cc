@@ -276,7 +276,7 @@ TEST(CachedEngineTest, GapsAreLookedForSeldom) {
     ASSERT_TRUE(cached.Write(batch, SyncMode::kNoSync).ok());
     ASSERT_TRUE(*cached.SeekInPrefix(kMvcc, prefix, prefix.size(), key, value));
   }
-  EXPECT_LE(engine.iterators, 1000u / 8);
+  EXPECT_LE(engine.iterators, 1000u / 40);
 }
 
 // Whatever a writer promises must be so; then what it writes is known at once.

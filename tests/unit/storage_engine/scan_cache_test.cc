@@ -162,6 +162,27 @@ TEST(ScanCacheTest, WhatIsKnownIsWhatIsThereUnderInterleavings) {
 
 std::string UserKey(int i) { return std::to_string(100'000 + i); }
 
+// A table that was scanned while it was empty, and is only appended to since; and one that is scanned now and then.
+TEST(ScanCacheTest, AnEndThatNobodyWalksIsForgotten) {
+  constexpr int kRows = 10'000;
+  for (const bool is_walked : {false, true}) {
+    ScanCache cache(10 << 20);
+    const EntryRun none;
+    cache.EndLearning(cache.BeginLearning("", "z"), "z", &none);
+    for (int i = 0; i < kRows; ++i) {
+      WriteBatch batch;
+      batch.Put(ColumnFamily::kMvcc, Prefix(UserKey(i)) + "v", "row");
+      cache.EndWrite(cache.BeginWrite(), MvccOps(batch), ScanCache::Outcome::kWritten);
+      Collector seen;
+      if (is_walked && i % 1000 == 0) (void)cache.Walk(Prefix(UserKey(i)), "z", seen);
+    }
+    Collector seen;
+    EXPECT_EQ(cache.Walk("", "z", seen).stop, is_walked ? Stop::kEnd : Stop::kUnknown);
+    EXPECT_EQ(seen.entries.size(), cache.entry_count());
+    EXPECT_EQ(cache.entry_count(), is_walked ? kRows : 4096);
+  }
+}
+
 // Blocks are cut, joined and split; the order of the keys stays.
 TEST(ScanCacheTest, LongIntervalsGrowAndForget) {
   ScanCache cache(10 << 20);
