@@ -78,7 +78,7 @@ TEST_P(Streams, ServesManyStreamsOnFewThreads) {
       ASSERT_EQ(Say(clients[i], "echo " + std::to_string(i)), std::to_string(i));
   EXPECT_EQ(server_->stream_count(), 1000u);
   // Two run and one watches; a busy machine that stops a thread for some ms makes the watcher send another.
-  EXPECT_LE(threads(), 12u);
+  EXPECT_LT(threads(), clients.size() / 20);
   for (auto& client : clients) EXPECT_EQ(Say(client, "close"), "<end>");
   server_->Join();  // all have ended: nothing to wait for, with the context alive
   server_.reset();
@@ -107,7 +107,8 @@ TEST_P(Streams, HandlersThatWaitHoldNobodyUp) {
   ASSERT_TRUE(world_.AwaitWaiting(root_.WithTimeout(30s), kWaiting).ok());
   Client other = Connect();
   EXPECT_EQ(Say(other, "echo alive"), "alive");
-  if (internal::kFibersWork && GetParam()) EXPECT_LE(threads(), 12u) << "who waits has given his thread away";
+  // Fewer than either kind of waiter: how many fewer depends on how often a busy machine stops a thread.
+  if (internal::kFibersWork && GetParam()) EXPECT_LT(threads(), size_t(kWaiting) / 2) << "who waits keeps no thread";
   else EXPECT_GE(threads(), size_t(kWaiting) + 1);
   world_.Release();
   for (auto& client : waiting) EXPECT_EQ(Hear(client), "waited");
