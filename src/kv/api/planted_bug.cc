@@ -55,6 +55,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kAppliesPartsAlone, "applies-parts-alone"},
     {PlantedBug::kTrustsIndexes, "trusts-indexes"},
     {PlantedBug::kEffectsAfterCommit, "effects-after-commit"},
+    {PlantedBug::kReadsBehindAnswers, "reads-behind-answers"},
 };
 
 }  // namespace

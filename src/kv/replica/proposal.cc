@@ -141,8 +141,8 @@ class SpecBuilder {
   std::vector<Written> written_;  // under KeyLatches::kOne; a table has few indexes
   Timestamp write_ts_;
   Timestamp min_ts_;
-  // Reads wait for writes up to here. One that is above, in the uncertainty interval, and has a latch yet, is acknowledged
-  // only when it is applied: after the reader began.
+  // Reads wait for writes up to here. One that is above, in the uncertainty interval, and has a latch yet, was
+  // acknowledged after the reader began, if at all: the reader has passed the AnswerGate (T32).
   Timestamp read_ts_;
 };
 

@@ -107,7 +107,8 @@ struct Waiter {
   runtime::CondVar cv;
 };
 
-// Filled in by the proposer; from Submit on it belongs to the driver until the waiter is done.
+// Filled in by the proposer; from Submit on it belongs to the driver until the waiter is done; if that
+// is ahead of its effects, the proposer may look at `status` alone.
 struct Proposal {
   Command command;  // its effects are moved away as it is applied
   raft::EntryId entry;  // set when it is proposed
@@ -117,6 +118,7 @@ struct Proposal {
   std::unique_ptr<storage::PreparedLoad> load;  // of the command's rows, if they are to be ingested here
   RangeGeneration cut_at;                   // a CommitPart's: of the descriptor by which the whole was cut
   Status status;                            // set before `waiter.done`
+  bool is_answered = false;                 // ahead of its effects (T32)
   Waiter waiter;
 };
 

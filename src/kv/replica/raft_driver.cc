@@ -9,6 +9,19 @@ namespace orrery::kv {
 
 using runtime::MutexLock;
 
+namespace {
+
+// The answer to more would not come much sooner, and who has written much plans by the statistics that come with it.
+constexpr size_t kAnsweredAheadBytesMax = 64 * 1024;
+
+// Who waits for a split or the like is told when all that follows from it is there.
+bool MayAnswerAhead(const CycleOutput& out) {
+  const size_t bytes = out.effects.bytes().size();
+  return bytes > 0 && bytes <= kAnsweredAheadBytesMax && out.loads.empty() && out.after.empty();
+}
+
+}  // namespace
+
 void RaftDriver::Enqueue(std::shared_ptr<DrivenRange> range) {
   MutexLock lock(mutex_);
   EnqueueLocked(std::move(range));
@@ -80,15 +93,31 @@ Status RaftDriver::WriteSynced(const storage::WriteBatch& log) {
   return status;
 }
 
-Status RaftDriver::Persist(CycleOutput& out) {
+void RaftDriver::AnswerAhead(const Ranges& ranges) {
+  Finished answered;
+  for (const auto& range : ranges) range->AnswerAhead(answered);
+  if (answered.empty()) return;
+  {
+    MutexLock lock(mutex_);
+    for (const auto& proposal : answered) proposal->waiter.done = true;
+  }
+  Tell(answered);
+  if (hooks_.after_answers) hooks_.after_answers();
+}
+
+Status RaftDriver::Persist(const Ranges& ranges, CycleOutput& out) {
   if (out.sync) {
+    const std::function<void()> answer = [&] { AnswerAhead(ranges); };
     if (!out.effects.empty() && !hooks_.effects_later) {
       ORRERY_ASSERT(out.loads.empty(), "A3: a load is written behind its entry");
+      if (MayAnswerAhead(out)) out.log.CallWhenDurable(&answer);
       out.log.Append(out.effects);
       out.log.PromiseNewestVersions();
       out.effects.Clear();
     }
-    RETURN_IF_ERROR(WriteSynced(out.log));
+    const Status status = WriteSynced(out.log);
+    out.log.CallWhenDurable(nullptr);
+    RETURN_IF_ERROR(status);
     metrics_.groups_synced.fetch_add(1, std::memory_order_relaxed);
     metrics_.entries_synced.fetch_add(out.entry_count, std::memory_order_relaxed);
   } else if (!out.log.empty()) {
@@ -99,7 +128,8 @@ Status RaftDriver::Persist(CycleOutput& out) {
 
 // A3: a command's effects and the applied index reach the store together. A load's rows go first: if the index does not
 // follow for a crash, the command is applied again, to the same rows.
-Status RaftDriver::WriteEffects(CycleOutput& out) {
+Status RaftDriver::WriteEffects(const Ranges& ranges, CycleOutput& out) {
+  if (MayAnswerAhead(out)) AnswerAhead(ranges);
   for (auto& load : out.loads) {
     load.before.PromiseNewestVersions();
     if (!load.before.empty()) RETURN_IF_ERROR(engine_.Write(load.before, storage::SyncMode::kNoSync));
@@ -123,14 +153,17 @@ void RaftDriver::Tell(const Finished& finished) {
   for (const auto& proposal : finished) proposal->waiter.cv.NotifyOne();
 }
 
-Status RaftDriver::ApplyAwaited(const std::vector<std::shared_ptr<DrivenRange>>& ranges, CycleOutput& out) {
+Status RaftDriver::ApplyAwaited(const Ranges& ranges, CycleOutput& out) {
   if (!out.sync) return OkStatus();
   std::vector<DrivenRange*> applied;
   for (const auto& range : ranges) {
     if (range->ApplyAwaited(out)) applied.push_back(range.get());
   }
-  RETURN_IF_ERROR(WriteEffects(out));
-  for (DrivenRange* range : applied) range->PublishApplied(out);
+  RETURN_IF_ERROR(WriteEffects(ranges, out));
+  for (DrivenRange* range : applied) {
+    range->PublishApplied(out);
+    range->answer_gate_.Open();
+  }
   if (!out.after.empty()) return OkStatus();  // who waits for a split is told when its right half is there
   Finished finished;
   {
@@ -161,7 +194,7 @@ void RaftDriver::ProposeTogether(const std::vector<Part>& parts, CycleOutput& ou
   }
 }
 
-RaftDriver::Finished RaftDriver::Cycle(std::vector<std::shared_ptr<DrivenRange>> ranges, const Together& together) {
+RaftDriver::Finished RaftDriver::Cycle(Ranges ranges, const Together& together) {
   CycleOutput out;
   out.now = clock_.MonoNow();
   for (const auto& parts : together) ProposeTogether(parts, out);
@@ -174,7 +207,7 @@ RaftDriver::Finished RaftDriver::Cycle(std::vector<std::shared_ptr<DrivenRange>>
   Status status = ApplyAwaited(ranges, out);
   if (status.ok()) {
     for (auto& range : ranges) range->ApplyAlone(out);
-    status = Persist(out);
+    status = Persist(ranges, out);
   }
   if (status.ok()) {
     for (auto& [node, batch] : out.messages_after_persist) {
@@ -186,7 +219,7 @@ RaftDriver::Finished RaftDriver::Cycle(std::vector<std::shared_ptr<DrivenRange>>
     out.now = clock_.MonoNow();
     for (auto& range : ranges) range->Persisted(out);
     for (auto& range : ranges) range->Apply(out);
-    status = WriteEffects(out);
+    status = WriteEffects(ranges, out);
   }
   std::vector<std::shared_ptr<DrivenRange>> again;
   for (auto& range : ranges) {
@@ -195,6 +228,7 @@ RaftDriver::Finished RaftDriver::Cycle(std::vector<std::shared_ptr<DrivenRange>>
     } else if (range->Finish(out)) {
       again.push_back(range);
     }
+    range->answer_gate_.Open();
   }
   out.failed = !status.ok();
   for (auto& action : out.after) action();

@@ -6,7 +6,7 @@
 // the raft state of every range. Nothing promising durability leaves before
 // the sync that covers it (B2). Nobody waits for a sync that is not for him: what an earlier cycle's entries were
 // acknowledged for is applied and told before the sync of new ones, what that sync commits right after it, or with
-// it, where this store's is the only voter.
+// it, where this store's is the only voter. Commits are answered before their effects are written, behind a gate (T32).
 #pragma once
 
 #include <algorithm>
@@ -16,6 +16,7 @@
 #include <memory>
 #include <vector>
 
+#include "kv/replica/answer_gate.h"
 #include "kv/replica/digests.h"
 #include "kv/replica/joint_entry.h"
 #include "kv/replica/proposal.h"
@@ -80,6 +81,13 @@ struct CycleOutput {
   std::vector<std::shared_ptr<Proposal>> finished;
   std::vector<std::function<void()>> after;  // run at the end of the cycle, still inside it
   uint64_t entry_count = 0;
+
+  // The proposal's outcome, of which its waiter is to be told, unless it has been.
+  void Finish(std::shared_ptr<Proposal> proposal, Status status) {
+    if (proposal->is_answered) return;
+    proposal->status = std::move(status);
+    finished.push_back(std::move(proposal));
+  }
 };
 
 // A raft group, as the driver sees it. All methods are called from inside a cycle, in this order.
@@ -98,6 +106,9 @@ class DrivenRange {
   // Before a sync: applies what was committed earlier into out.effects, if somebody waits for it here. True: it
   // did, and PublishApplied follows.
   virtual bool ApplyAwaited(CycleOutput&) { return false; }
+  // What has been applied into out.effects is durable on a majority, and not yet to be seen: adds the commits among it
+  // that have not been answered, and closes the gate for them. May be called from inside a write of the engine.
+  virtual void AnswerAhead(std::vector<std::shared_ptr<Proposal>>&) {}
   // Those effects are in the engine: whose proposals are decided goes to out.finished.
   virtual void PublishApplied(CycleOutput&) {}
   // Before a sync, too: applies what that sync commits by itself into out.effects, which are then written with it.
@@ -111,8 +122,12 @@ class DrivenRange {
   // The engine failed: the store is lost.
   virtual void OnStoreFailure(const Status& status, CycleOutput& out) = 0;
 
+ protected:
+  AnswerGate& answer_gate() { return answer_gate_; }
+
  private:
   friend class RaftDriver;
+  AnswerGate answer_gate_;  // the driver opens it
   bool enqueued_ = false;  // guarded by the driver's mutex
 };
 
@@ -134,6 +149,8 @@ class RaftDriver {
     storage::SyncMode log_sync = storage::SyncMode::kSync;
     // By a planted bug: what takes effect with the sync that commits it (ApplyAlone) is written only afterwards.
     bool effects_later = false;
+    // Between answers and their effects. A simulation lets time pass here.
+    std::function<void()> after_answers = {};
   };
   RaftDriver(storage::Engine& engine, runtime::Clock& clock, Hooks hooks)
       : engine_(engine), clock_(clock), hooks_(std::move(hooks)) {}
@@ -167,13 +184,15 @@ class RaftDriver {
   using Finished = std::vector<std::shared_ptr<Proposal>>;
   // Gives who is to be told, with Tell.
   using Together = std::vector<std::vector<Part>>;
-  Finished Cycle(std::vector<std::shared_ptr<DrivenRange>> ranges, const Together& together);
+  using Ranges = std::vector<std::shared_ptr<DrivenRange>>;
+  Finished Cycle(Ranges ranges, const Together& together);
   static void ProposeTogether(const std::vector<Part>& parts, CycleOutput& out);
   void EnqueueLocked(std::shared_ptr<DrivenRange> range) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void DriveOnce() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  Status ApplyAwaited(const std::vector<std::shared_ptr<DrivenRange>>& ranges, CycleOutput& out);
-  Status WriteEffects(CycleOutput& out);
-  Status Persist(CycleOutput& out);
+  Status ApplyAwaited(const Ranges& ranges, CycleOutput& out);
+  void AnswerAhead(const Ranges& ranges);
+  Status WriteEffects(const Ranges& ranges, CycleOutput& out);
+  Status Persist(const Ranges& ranges, CycleOutput& out);
   Status WriteSynced(const storage::WriteBatch& log);
   Finished TakeFinished(CycleOutput& out) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Not under the mutex, which they want at once.

@@ -186,6 +186,7 @@ bool Replica::IsLeaseholder() const {
 BatchResponse Replica::Send(const runtime::Context& context, const BatchRequest& batch) {
   if (batch.requests.size() == 1 && std::holds_alternative<RecallLoanRequest>(batch.requests[0])) return GiveBackLoan();
   const ActiveRequest active(*this, batch);
+  if (const Status passed = answer_gate().Pass(context, batch.header); !passed.ok()) return Fail(passed, batch);
   BatchResponse response;
   if (ReadAtOnce(batch, response)) return response;
   if (WantsSomeOf(batch)) return TakeFirstFree(context, batch);
@@ -310,6 +311,7 @@ Status Replica::Execute(const runtime::Context& context, const BatchRequest& bat
 
 Status Replica::HoldPart(const runtime::Context& context, CommitPart& part) {
   part.active = std::make_shared<ActiveRequest>(*this, part.batch);
+  RETURN_IF_ERROR(answer_gate().Pass(context, part.batch.header));
   if (IsLeaving()) return NotTogether();
   RETURN_IF_ERROR(AwaitLease(context));
   RETURN_IF_ERROR(CheckMayLock(part.batch));

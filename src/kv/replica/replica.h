@@ -2,7 +2,7 @@
 //
 // The way of a batch: lease → latches and locks (ConcurrencyManager) → descriptor check (R1) → evaluation →
 //   read:  timestamp cache → latches released → lease checked again (T27) → answer
-//   write: proposal → [driver: log, sync, commit, apply] → latches released → answer
+//   write: proposal → [driver: log, sync, commit, apply] → latches released → answer (a commit's: ahead, T32)
 //
 // Thread safety: Send and the const accessors by many tasks; DrivenRange methods inside a cycle of the driver.
 // State is in three parts: `mutex_` guards what requests share; raft state belongs to the driver's cycle;
@@ -79,7 +79,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void Post(std::function<void(Replica&, CycleOutput&)> action);  // runs in the next cycle, before messages and proposals
   void Submit(std::shared_ptr<Proposal> proposal);
   void PostWake(WakeReason reason);
-  // Proposes and waits: OK once applied; NotLeaseholder: certainly not executed; Ambiguous.
+  // Proposes and waits: OK once applied (a commit: T32); NotLeaseholder: certainly not executed; Ambiguous.
   Status ProposeAndWait(const runtime::Context& context, const std::shared_ptr<Proposal>& proposal);
   void MaybeStall(const runtime::Context& context);
   // ---- DrivenRange
@@ -89,6 +89,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void RefuseTogether(std::shared_ptr<Proposal> proposal, CycleOutput& out) override;
   void Collect(CycleOutput& out) override;
   bool ApplyAwaited(CycleOutput& out) override;
+  void AnswerAhead(std::vector<std::shared_ptr<Proposal>>& answered) override;
   void PublishApplied(CycleOutput& out) override;
   void ApplyAlone(CycleOutput& out) override;
   void Persisted(CycleOutput& out) override;
@@ -210,7 +211,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void FailInFlight(const std::function<bool(const Proposal&)>& which, const Status& status, CycleOutput& out);
   void Quarantine(const Status& status, CycleOutput& out);
   Status DecodeCommand(std::string_view bytes, const raft::Entry& entry, Command& command);
-
   // replica_apply.cc: inside a cycle.
   void ApplyCommitted(CycleOutput& out);
   bool ApplyEntry(const raft::Entry& entry, CycleOutput& out);  // false: not yet, nor what comes behind it

@@ -258,6 +258,17 @@ void Replica::PublishState() {
   initialised_.store(descriptor_ != nullptr, std::memory_order_release);
 }
 
+// T32. Commits alone: a client waits for them, and has nothing more to say in that transaction.
+void Replica::AnswerAhead(std::vector<std::shared_ptr<Proposal>>& answered) {
+  for (const auto& [proposal, status] : completed_) {
+    const std::optional<TxnRecord>& record = proposal->local.record;
+    const bool commits = record && record->status == TxnStatus::kCommitted && record->meta.id == proposal->txn.id;
+    if (!commits || !status.ok() || std::exchange(proposal->is_answered, true)) continue;
+    if (!Planted(PlantedBug::kReadsBehindAnswers)) answer_gate().Close(record->meta.write_ts);
+    answered.push_back(proposal);
+  }
+}
+
 void Replica::PublishApplied(CycleOutput& out) {
   {
     ToWake to_wake;
@@ -275,10 +286,7 @@ void Replica::PublishApplied(CycleOutput& out) {
       proposal->request.reset();
     }
   }
-  for (auto& [proposal, status] : completed_) {
-    proposal->status = std::move(status);
-    out.finished.push_back(std::move(proposal));
-  }
+  for (auto& [proposal, status] : completed_) out.Finish(std::move(proposal), std::move(status));
   completed_.clear();
   if (!committed_.empty()) {
     raft_->OnApplied(committed_.back().index);
@@ -322,8 +330,7 @@ void Replica::OnStoreFailure(const Status& status, CycleOutput& out) {
     }
   }
   for (auto& [proposal, result] : completed_) {
-    proposal->status = result.ok() ? AmbiguousError("the store failed") : result;
-    out.finished.push_back(proposal);
+    out.Finish(proposal, result.ok() ? AmbiguousError("the store failed") : result);
   }
   completed_.clear();
   quarantined_ = true;
@@ -341,9 +348,7 @@ void Replica::Complete(const std::shared_ptr<Proposal>& proposal, Status status,
       Wake(woken);
       proposal->request.reset();
     }
-    proposal->status = std::move(status);
-    out.finished.push_back(proposal);
-    return;
+    return out.Finish(proposal, std::move(status));
   }
   completed_.emplace_back(proposal, std::move(status));
 }

@@ -20,6 +20,14 @@ constexpr Duration kPromiseBoundAhead = 1s;
 constexpr size_t kOutgoingSnapshotsQueued = 64;
 constexpr size_t kDigestsQueued = 16;  // each holds a snapshot of the store; an audit beyond them comes to nothing
 
+// T32: long enough for a client that has its answer to ask again, through another node.
+void MaybeStallAfterAnswers(const runtime::Context& context) {
+  constexpr uint64_t kStallMaxNs = 20'000'000;
+  runtime::Runtime& runtime = context.runtime();
+  if (!runtime.probes().Buggify("store: effects come long after their answers", 200)) return;
+  (void)runtime.scheduler().SleepFor(context, Duration(int64_t(runtime.random().Next() % kStallMaxNs))).ok();
+}
+
 }  // namespace
 
 std::unique_ptr<Store> Store::Create(const StoreOptions& options, StoreDeps deps) {
@@ -86,6 +94,7 @@ Status StoreImpl::Start(const runtime::Context& context) {
   hooks.cover_promise = [this](Timestamp promise, CycleOutput& out) { return CoverPromise(promise, out); };
   if (options_.planted == PlantedBug::kNoSync) hooks.log_sync = storage::SyncMode::kNoSync;
   hooks.effects_later = options_.planted == PlantedBug::kEffectsAfterCommit;
+  if (runtime_->probes().enabled()) hooks.after_answers = [this] { MaybeStallAfterAnswers(*context_); };
   driver_ = std::make_unique<RaftDriver>(deps_.engine, runtime_->clock(), std::move(hooks));
   ASSIGN_OR_RETURN(const auto bound, storage::ReadBound(deps_.engine, storage::kReadPromiseName));
   if (bound) initial_read_promise_ = promise_bound_ = *bound;

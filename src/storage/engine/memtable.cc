@@ -111,10 +111,12 @@ constexpr size_t kFingers = 64;
 // is another.
 class Memtable final : private ListHolder, public ReadOnlyList {
  public:
-  Memtable(Allocator* allocator, KindOfKey kind_of) : ReadOnlyList(allocator, ListHolder::list), kind_of_(kind_of) {}
+  Memtable(Allocator* allocator, KindOfKey kind_of, DurableCall& durable)
+      : ReadOnlyList(allocator, ListHolder::list), kind_of_(kind_of), durable_(durable) {}
 
   // Until it is inserted, an entry's height is kept where its lowest link will be.
   KeyHandle Allocate(const size_t bytes, char** packed) override {
+    durable_.OnInsert();
     const int height = list.TakeHeight();
     const size_t link_bytes = size_t(height) * sizeof(SortedList::Link);
     *packed = AllocateAligned(link_bytes + bytes) + link_bytes;
@@ -143,27 +145,29 @@ class Memtable final : private ListHolder, public ReadOnlyList {
   }
 
   const KindOfKey kind_of_;
+  DurableCall& durable_;
   SortedList::Finger* fingers_[kFingers] = {};  // in the allocator's memory
 };
 
 class MemtableFactory final : public rocksdb::MemTableRepFactory {
  public:
-  explicit MemtableFactory(KindOfKey kind_of) : kind_of_(kind_of) {}
+  MemtableFactory(KindOfKey kind_of, DurableCall& durable) : kind_of_(kind_of), durable_(durable) {}
   const char* Name() const override { return "OrreryMemtable"; }
   MemTableRep* CreateMemTableRep(const MemTableRep::KeyComparator&, Allocator* allocator, const rocksdb::SliceTransform*,
                                  rocksdb::Logger*) override {
-    return new Memtable(allocator, kind_of_);
+    return new Memtable(allocator, kind_of_, durable_);
   }
   bool CanHandleDuplicatedKey() const override { return true; }
 
  private:
   const KindOfKey kind_of_;
+  DurableCall& durable_;
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::MemTableRepFactory> MakeMemtableFactory(KindOfKey kind_of) {
-  return std::make_shared<MemtableFactory>(kind_of);
+std::shared_ptr<rocksdb::MemTableRepFactory> MakeMemtableFactory(KindOfKey kind_of, DurableCall& durable) {
+  return std::make_shared<MemtableFactory>(kind_of, durable);
 }
 
 }  // namespace orrery::storage

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "rocksdb/memtablerep.h"
+#include "storage/engine/durable_call.h"
 
 namespace orrery::storage {
 
@@ -19,7 +20,7 @@ using KindOfKey = std::string_view (*)(std::string_view user_key);
 // DB::GetApproximateMemTableStats counts no more entries of a memtable than these: enough to say that it are many.
 inline constexpr uint64_t kEntriesCountedMax = 2000;
 
-// `kind_of`: null if no key is of any kind.
-std::shared_ptr<rocksdb::MemTableRepFactory> MakeMemtableFactory(KindOfKey kind_of);
+// `kind_of`: null if no key is of any kind. `durable` hears of each entry, and outlives the memtables.
+std::shared_ptr<rocksdb::MemTableRepFactory> MakeMemtableFactory(KindOfKey kind_of, DurableCall& durable);
 
 }  // namespace orrery::storage

@@ -17,7 +17,9 @@
 #include "rocksdb/write_batch.h"
 #include "storage/engine/compaction_priority.h"
 #include "storage/engine/disk_room.h"
+#include "storage/engine/durable_call.h"
 #include "storage/engine/key_index.h"
+#include "storage/engine/lock_runs.h"
 #include "storage/engine/log_files.h"
 #include "storage/engine/memtable.h"
 #include "storage/engine/rocksdb_options.h"
@@ -283,61 +285,6 @@ class LoadFiles final : public PreparedLoad {
   std::vector<File> files_;
 };
 
-// Where a batch puts very many locks in the order of their keys, as a load's rows have them.
-class LockRuns {
- public:
-  struct Run {
-    size_t begin = 0;  // positions of operations in the batch
-    size_t end = 0;
-    std::string_view first;
-    std::string_view last;
-    size_t count = 0;
-  };
-  LockRuns(const WriteBatch& batch, const KeyIndex::Limits& limits) {
-    if (batch.op_count() < limits.run_min) return;
-    Run run;
-    bool goes_on = false;  // the last run, where that was long enough
-    const auto close = [&] {
-      if (run.count >= limits.run_min) {
-        runs_.push_back(run);
-      } else if (run.count > 0 && goes_on) {
-        runs_.back().end = run.end;
-        runs_.back().last = run.last;
-        runs_.back().count += run.count;
-      }
-      run.count = 0;
-    };
-    size_t position = 0;
-    batch.ForEach([&](const WriteBatch::Op& op) {
-      const size_t at = position++;
-      if (op.cf != ColumnFamily::kLock) return;
-      const bool put = op.kind == WriteBatch::OpKind::kPut && TerminatedBytes(op.key) > 0;
-      if (!put || (run.count > 0 && op.key <= run.last)) {
-        close();
-        goes_on = false;
-      } else if (run.count == limits.run_max) {
-        close();
-        goes_on = true;
-      }
-      if (!put) return;
-      if (run.count == 0) run = {at, at, op.key, op.key, 0};
-      run.end = at + 1;
-      run.last = op.key;
-      ++run.count;
-    });
-    close();
-  }
-  const std::vector<Run>& all() const { return runs_; }
-  // Whether the operation at this position puts one of the locks of a run.
-  bool Contain(size_t position, const WriteBatch::Op& op) const {
-    if (runs_.empty() || op.cf != ColumnFamily::kLock) return false;
-    return std::any_of(runs_.begin(), runs_.end(), [position](const Run& run) { return position >= run.begin && position < run.end; });
-  }
-
- private:
-  std::vector<Run> runs_;
-};
-
 class RocksDbEngineImpl;
 
 class RocksSnapshot final : public EngineSnapshot {
@@ -369,9 +316,10 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
     const auto cache = rocksdb::NewLRUCache(options.block_cache_bytes, kCacheShardBits);
     std::vector<rocksdb::ColumnFamilyDescriptor> families;
     families.emplace_back(rocksdb::kDefaultColumnFamilyName,
-                          MakeColumnFamilyOptions(ColumnFamily::kState, cache, options));
+                          MakeColumnFamilyOptions(ColumnFamily::kState, cache, options, durable_));
     for (size_t i = 0; i < kColumnFamilyCount; ++i) {
-      families.emplace_back(kColumnFamilyNames[i], MakeColumnFamilyOptions(ColumnFamily(i), cache, options));
+      families.emplace_back(kColumnFamilyNames[i],
+                            MakeColumnFamilyOptions(ColumnFamily(i), cache, options, durable_));
     }
     std::vector<rocksdb::ColumnFamilyHandle*> handles;
     rocksdb::DB* db = nullptr;
@@ -446,6 +394,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
           break;
       }
     });
+    const DurableCall::Scope told(durable_, sync == SyncMode::kSync ? batch.when_durable() : nullptr);
     const rocksdb::Status written = Put(rocks, sync);
     if (deletes_range) seekers_->Clear();
     if (deletes_indexed && written.ok()) NoteKeys(batch, runs);
@@ -740,6 +689,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
   const std::unique_ptr<rocksdb::Env> env_;  // of the store's files
   std::optional<DiskRoom> disk_room_;  // since Open
   const std::shared_ptr<Health> health_;
+  DurableCall durable_;
   const std::shared_ptr<SeekerPool> seekers_ = std::make_shared<SeekerPool>();
   std::atomic<uint64_t> next_load_{1};
   KeyIndex locks_;

@@ -22,10 +22,20 @@ class SlowEngine final : public storage::CachedEngine {
     if (sync == storage::SyncMode::kSync && sync_time_ > Duration(0)) {
       (void)context_.runtime().scheduler().SleepFor(context_, sync_time_).ok();
     }
+    if (options_.effect_time > Duration(0) && WritesRows(batch)) {
+      if (sync == storage::SyncMode::kSync && batch.when_durable() != nullptr) (*batch.when_durable())();
+      (void)context_.runtime().scheduler().SleepFor(context_, options_.effect_time).ok();
+    }
     return CachedEngine::Write(batch, sync);
   }
 
  private:
+  static bool WritesRows(const storage::WriteBatch& batch) {
+    bool rows = false;
+    batch.ForEach([&](const storage::WriteBatch::Op& op) { rows = rows || op.cf == storage::ColumnFamily::kMvcc; });
+    return rows;
+  }
+
   const ClusterOptions& options_;
   const Context& context_;
   const Duration& sync_time_;

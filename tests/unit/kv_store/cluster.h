@@ -71,6 +71,7 @@ struct ClusterOptions {
   uint64_t cache_bytes = 256ull << 10;  // 4 KiB keep next to nothing
   PlantedBug planted = PlantedBug::kNone;
   uint64_t replication = 0;  // the placement policy brings ranges to this many replicas; 0: no policy
+  Duration effect_time{0};   // a write of rows takes so long to be seen, after its sync if it has one
 };
 
 class Cluster {

@@ -175,9 +175,18 @@ TEST(SortedListTest, ReadersBesideAWriterSeeAllThatWasThere) {
   EXPECT_TRUE(status.ok()) << status.ToString();
 }
 
+std::string_view FirstLetterButC(std::string_view key) { return key.substr(0, key[0] == 'c' ? 0 : 1); }
+
+std::unique_ptr<rocksdb::DB> MustOpenDb(const rocksdb::Options& options, const std::string& path) {
+  rocksdb::DB* db = nullptr;
+  EXPECT_TRUE(rocksdb::DB::Open(options, path, &db).ok());
+  return std::unique_ptr<rocksdb::DB>(db);
+}
+
 // RocksDB over this memtable and over its own, with the same writes: the same answers, before and after flushes.
 TEST(MemtableTest, AnswersAsRocksDbsOwn) {
   const std::unique_ptr<rocksdb::Env> env(rocksdb::NewMemEnv(rocksdb::Env::Default()));
+  DurableCall durable;
   const auto open = [&](const std::string& path, bool ours) {
     rocksdb::Options options;
     options.env = env.get();
@@ -185,12 +194,10 @@ TEST(MemtableTest, AnswersAsRocksDbsOwn) {
     options.flush_verify_memtable_count = true;
     options.write_buffer_size = 64 << 10;
     if (ours) {
-      options.memtable_factory = MakeMemtableFactory([](std::string_view key) { return key.substr(0, key[0] == 'c' ? 0 : 1); });
+      options.memtable_factory = MakeMemtableFactory(FirstLetterButC, durable);
       options.allow_concurrent_memtable_write = false;
     }
-    rocksdb::DB* db = nullptr;
-    EXPECT_TRUE(rocksdb::DB::Open(options, path, &db).ok());
-    return std::unique_ptr<rocksdb::DB>(db);
+    return MustOpenDb(options, path);
   };
   const auto ours = open("/ours", true);
   const auto theirs = open("/theirs", false);

@@ -13,7 +13,7 @@
 // A transaction is staged once. It is committed, whatever the record says, from when all that the record names stands
 // (T14); so nothing but what has looked for that ends the record.
 //
-// Rules: T13 one-way; T15 acknowledged only once applied; T16 an absent record may be created only if no mark
+// Rules: T13 one-way; T15 acknowledged only once decided; T16 an absent record may be created only if no mark
 // forbids it, and "unknown" is never reported as aborted to a transaction's own coordinator; T22 abandoned
 // after 5 s without a heartbeat by the leaseholder's clock. Thread-safe (no state).
 #pragma once
