@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Applications as people build them, each by its own framework: what a program in applications/ prints against one
-node (or three) is what it prints against PostgreSQL 15, byte for byte."""
+"""Applications as people build them, each by its own framework: what a program in tests/clients/applications prints
+against one node (or three) is what it prints against PostgreSQL 15, byte for byte."""
 
 import difflib
 import os
@@ -12,7 +12,7 @@ from harness import servers
 from harness import run as run_module
 from harness.run import ROOT, check
 
-FOLDER = ROOT / "tests" / "cluster" / "applications"
+FOLDER = ROOT / "tests" / "clients" / "applications"
 PROGRAMS = {
     "chinook": ("/usr/bin/python3", "with_chinook.py"),
     "django": ("/usr/bin/python3", "with_django.py"),

@@ -14,7 +14,7 @@ from harness import run as run_module
 from harness.run import ROOT, check
 from harness.wire import ServerError, Session
 
-CLIENTS = ROOT / "tests" / "cluster" / "clients"
+CLIENTS = ROOT / "tests" / "clients" / "drivers"
 sys.path.append(str(CLIENTS))
 
 from log_in import DRIVERS, log_in  # noqa: E402

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Drivers of several languages against one node or PostgreSQL 15: each program in clients/ connects as the driver's
-documentation shows and checks what it gets."""
+"""Drivers of several languages against one node or PostgreSQL 15: each program in tests/clients/drivers connects as the
+driver's documentation shows and checks what it gets."""
 
 import os
 import subprocess
@@ -9,7 +9,7 @@ from harness import servers
 from harness import run as run_module
 from harness.run import ROOT, check
 
-FOLDER = ROOT / "tests" / "cluster" / "clients"
+FOLDER = ROOT / "tests" / "clients" / "drivers"
 BUILT = ROOT / "build" / "applications"
 PROGRAMS = {
     "asyncpg": ("/usr/bin/python3", FOLDER / "with_asyncpg.py"),

@@ -425,7 +425,7 @@ assert len(r.command()) == r.command_count()
 
 def with_node(run, port, *mode):
     """ioredis and node-redis. tools/dev/test.sh installs them with what applications.py needs."""
-    run.command(["node", ROOT / "tests" / "cluster" / "clients" / "with_redis.js", port, *mode],
+    run.command(["node", ROOT / "tests" / "clients" / "drivers" / "with_redis.js", port, *mode],
                 env={"NODE_PATH": str(ROOT / "build" / "applications" / "node_modules")})
 
 

@@ -72,7 +72,7 @@ def test(run):
     check(min(Counter(before.values()).values()) > SLOTS / 5, f"a node has few slots: {Counter(before.values())}")
 
     run.command(["/usr/bin/python3", "-c", PROGRAM, ports[1]])
-    run.command(["node", ROOT / "tests" / "cluster" / "clients" / "with_redis.js", ports[2], "cluster"],
+    run.command(["node", ROOT / "tests" / "clients" / "drivers" / "with_redis.js", ports[2], "cluster"],
                 env={"NODE_PATH": str(ROOT / "build" / "applications" / "node_modules")})
     check(run.command(["redis-cli", "-c", "-p", ports[3], "GET", "py7"]).strip() == "7", "redis-cli -c")
     with resp.Client(ports[1]) as client:

@@ -20,9 +20,9 @@ frameworks=(python3-django python3-sqlalchemy alembic ruby-activerecord)
 command -v npm >/dev/null || frameworks+=(nodejs npm)
 ensure_packages "${LINTERS[@]}" sysbench etcd-server linux-perf "${drivers[@]}" "${frameworks[@]}"
 
-# What tests/cluster/applications needs of npm, beside the build and only when its list has changed.
+# What tests/clients/applications needs of npm, beside the build and only when its list has changed.
 install_node_packages() {
-  local from=$ROOT/tests/cluster/applications to=$ROOT/build/applications
+  local from=$ROOT/tests/clients/applications to=$ROOT/build/applications
   cmp -s "$from/package-lock.json" "$to/installed.json" && return 0
   mkdir -p "$to"
   cp "$from/package.json" "$from/package-lock.json" "$to/"
