@@ -353,6 +353,31 @@ def one_database(run, cluster):
     run.say("one database alone")
 
 
+def policies_read_their_tables(run, cluster):
+    """What a policy's subquery reads has other ids in a restored database, and for a restored table."""
+    place = f"file://{run.folder}/teams"
+    with cluster.session(1, 60) as session:
+        session.query("CREATE DATABASE teams")
+        session.query("CREATE ROLE teammate")
+    with Session(cluster.nodes[1].port, database="teams", timeout=60) as teams:
+        teams.query("CREATE TABLE members AS SELECT 1 AS team; CREATE TABLE docs AS SELECT generate_series(1, 3) team; "
+                    "GRANT SELECT ON members, docs TO teammate; ALTER TABLE docs ENABLE ROW LEVEL SECURITY; "
+                    "CREATE POLICY p ON docs USING (EXISTS (SELECT FROM members m WHERE m.team = docs.team))")
+        dbctl(run, cluster, "backup", "create", place, "--database", "teams")
+        teams.query("DROP TABLE members CASCADE; CREATE TABLE members AS SELECT 2 AS team; "
+                    "GRANT SELECT ON members TO teammate")
+    dbctl(run, cluster, "restore", "--from", place, "--database", "teams", "--as-database", "teams_again")
+    dbctl(run, cluster, "restore", "--from", place, "--table", "teams.public.docs", "--as-table", "papers")
+    for database, table, team in (("teams_again", "docs", "1"), ("teams", "papers", "2")):
+        with Session(cluster.nodes[1].port, database=database, timeout=60) as session:
+            shown = session.value("SELECT qual FROM pg_policies")
+            check(f"(m.team = {table}.team)" in shown, f"the policy of {table} is {shown}")
+            session.query("SET ROLE teammate")
+            seen = session.rows(f"SELECT team FROM {table}")
+            check(seen == [(team,)], f"{table} of {database} shows {seen}")
+    run.say("restored policies read their tables")
+
+
 def keep_secrets(run, cluster):
     """Encrypted with a passphrase that stands on no command line; deleted when somebody says so."""
     place, folder = f"file://{run.folder}/secret", run.folder / "secret"
@@ -385,6 +410,7 @@ def test(run):
     schedule(run, cluster)
     rehearse(run, cluster)
     one_database(run, cluster)
+    policies_read_their_tables(run, cluster)
     keep_secrets(run, cluster)
     cluster.down()
 

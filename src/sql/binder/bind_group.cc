@@ -6,6 +6,7 @@
 #include "orrery/sql/types/ordered_set.h"
 #include "orrery/sql/types/record.h"
 #include "sql/binder/constant_evaluation.h"
+#include "sql/binder/query_notes.h"
 #include "sql/binder/same_query.h"
 #include "sql/binder/select_block.h"
 
@@ -338,6 +339,10 @@ Status StatementBinder::ApplyGroups(Block& block) {
     }
     for (ExprPtr& expr : window.partition_by) expr = rewriter.Rewrite(ReplaceSets(expr, block.expansions));
     for (SortKey& key : window.order_by) key.expr = rewriter.Rewrite(ReplaceSets(key.expr, block.expansions));
+  }
+  for (size_t i = written; notes_ != nullptr && i < block.groups.size(); ++i) {
+    const auto column = std::ranges::find(block.scope.columns, block.groups[i]->column, &ScopeColumn::id);
+    if (column != block.scope.columns.end()) notes_->ReadByKey(*column);
   }
   auto aggregate = std::make_shared<Relation>();
   aggregate->kind = Relation::Kind::kAggregate;

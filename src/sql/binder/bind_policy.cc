@@ -2,9 +2,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/parser/parsed_grants.h"
 #include "sql/binder/policy_binder.h"
+#include "sql/binder/query_notes.h"
 #include "sql/binder/schema_binder.h"
 
 namespace orrery::sql {
@@ -46,18 +49,30 @@ StatusOr<ExprPtr> StatementBinder::Policies::Condition(const std::string& sql, c
   StatementBinder& b = binder_;
   if (std::find(b.policies_.guarded.begin(), b.policies_.guarded.end(), table->id()) != b.policies_.guarded.end())
     return b.Error("42P17", "infinite recursion detected in policy for relation \"" + table->name() + "\"");
-  ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(sql));
-  Scope scope = b.RowScope(table, table->name(), row);
+  ParsedExprPtr parsed;
+  std::string alias = table->name();
+  if (IsKeptQuery(sql)) {
+    ASSIGN_OR_RETURN(const ParsedSelectPtr query, ParseQuery(sql));
+    parsed = std::move(query->targets[0].expr);
+    alias = query->from[0]->alias.name;
+  } else {
+    ASSIGN_OR_RETURN(parsed, ParseExpression(sql));
+  }
+  Scope scope = b.RowScope(table, alias, row);
   for (ScopeColumn& column : scope.columns) column.mention = 0;
   scope.clause = "policy expressions";
   CteFrame* const ctes = std::exchange(b.ctes_, nullptr);
   std::vector<const ParsedCte*> hidden = std::exchange(b.hidden_ctes_, {});
   const bool places = std::exchange(b.places_, false);
   const int outer_joins = std::exchange(b.outer_joins_, 0);
+  QueryNotes* const notes = std::exchange(b.notes_, nullptr);
+  std::string schema = std::exchange(b.policies_.schema, table->schema_name);
   b.policies_.guarded.push_back(table->id());
   auto bound = b.Bind(*parsed, scope);
   if (bound.ok()) bound = b.CoerceBool(*bound, "POLICY");
   b.policies_.guarded.pop_back();
+  b.policies_.schema = std::move(schema);
+  b.notes_ = notes;
   b.outer_joins_ = outer_joins;
   b.places_ = places;
   b.hidden_ctes_ = std::move(hidden);
@@ -82,9 +97,14 @@ StatusOr<StatementBinder::Policies::Conditions> StatementBinder::Policies::Of(co
                    [](const PolicyDescriptor* a, const PolicyDescriptor* b) { return a->name < b->name; });
   Conditions out;
   std::vector<ExprPtr> any;
+  const auto sql_of = [clause](const PolicyDescriptor* policy) -> const std::string& {
+    return clause == Clause::kWithCheck && !policy->with_check_sql.empty() ? policy->with_check_sql : policy->using_sql;
+  };
+  // Where nothing is permitted nothing is restricted either, and nobody needs the right to read what that would.
+  const auto permits = [&](const PolicyDescriptor* policy) { return !policy->restrictive && !sql_of(policy).empty(); };
+  if (std::ranges::none_of(policies, permits)) return out;
   for (const PolicyDescriptor* policy : policies) {
-    const std::string& sql =
-        clause == Clause::kWithCheck && !policy->with_check_sql.empty() ? policy->with_check_sql : policy->using_sql;
+    const std::string& sql = sql_of(policy);
     if (sql.empty()) continue;
     ASSIGN_OR_RETURN(ExprPtr condition, Condition(sql, table, row));
     if (policy->restrictive) out.restrictive.emplace_back(policy->name, std::move(condition));
@@ -206,7 +226,29 @@ StatusOr<std::string> SchemaBinder::PolicySql(const ParsedExprPtr& condition, co
   scope.clause = "policy expressions";
   ASSIGN_OR_RETURN(const ExprPtr bound, Bind(*condition, scope));
   ASSIGN_OR_RETURN(const ExprPtr test, CoerceBool(bound, "POLICY"));
-  return HasSubquery(*test) ? written : StoredSql(test);
+  if (!HasSubquery(*test)) return StoredSql(test);
+  // Kept as a view's query is, with its relations by id: no reader's search path may choose others.
+  ASSIGN_OR_RETURN(ParsedExprPtr again, ParseExpression(written));
+  QueryNotes notes;
+  notes_ = &notes;
+  const bool places = std::exchange(places_, false);
+  const auto noted = Bind(*again, scope);
+  notes_ = nullptr;
+  places_ = places;
+  RETURN_IF_ERROR(noted.status());
+  RETURN_IF_ERROR(notes.WriteInto(again));
+  const std::string from = QuoteIdentifier(kRelationsById) + "." + QuoteIdentifier(ToString(table->id()));
+  ASSIGN_OR_RETURN(const ParsedSelectPtr query, ParseQuery("SELECT 1 FROM " + from));
+  query->targets[0].expr = std::move(again);
+  query->from[0]->alias.name = table->name();
+  std::string kept = QueryText(*query, {.kept = true});
+  // What cannot be read again is refused now, and not with each statement on the table.
+  const auto read = ParseQuery(kept);
+  views_.emplace_back();  // for relations by id
+  const bool is_sound = IsKeptQuery(kept) && read.ok() && Bind(*(*read)->targets[0].expr, scope).ok();
+  views_.pop_back();
+  if (!is_sound) return UnsupportedError("a part of this subquery in a policy");
+  return kept;
 }
 
 StatusOr<BoundNode> SchemaBinder::Grants(const GrantStatementPtr& statement) {

@@ -98,13 +98,23 @@ Status ExpressionBinder::CheckDatabase(const ParsedTableName& name) const {
 
 StatusOr<TablePtr> ExpressionBinder::FindTable(const ParsedTableName& name) {
   RETURN_IF_ERROR(CheckDatabase(name));
-  if (name.schema == kRelationsById && !views_.empty()) {
+  const bool is_in_policy = !policies_.guarded.empty();
+  if (name.schema == kRelationsById && (!views_.empty() || is_in_policy)) {
     uint64_t id = 0;
     std::from_chars(name.name.data(), name.name.data() + name.name.size(), id);
     ASSIGN_OR_RETURN(TableUse use, options_.catalog.FindTableById(context_, DescriptorId(id)));
     return UseFound(std::move(use), name);
   }
-  ASSIGN_OR_RETURN(TableUse use, options_.catalog.FindTable(context_, name.schema, name.name));
+  // A policy that an older release has kept as it was written. Its reader's search path, on which temporary tables come
+  // first, must not say what it means.
+  if (is_in_policy && name.schema.empty()) {
+    for (const std::string_view schema : {std::string_view("pg_catalog"), std::string_view(policies_.schema)}) {
+      ASSIGN_OR_RETURN(TableUse use, options_.catalog.FindTable(context_, schema, name.name));
+      if (use.table) return UseFound(std::move(use), name);
+    }
+  }
+  const std::string_view schema = is_in_policy && name.schema.empty() ? std::string_view("public") : name.schema;
+  ASSIGN_OR_RETURN(TableUse use, options_.catalog.FindTable(context_, schema, name.name));
   return UseFound(std::move(use), name);
 }
 

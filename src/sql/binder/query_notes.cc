@@ -53,12 +53,12 @@ std::vector<std::string> QueryNotes::NamesOf(const ScopeColumn& column, const Sc
   return {column.name};
 }
 
-void QueryNotes::Read(const ScopeColumn& column) {
-  if (column.table_oid == 0) return;
+void QueryNotes::Read(const ScopeColumn& column) { Need(column.table_oid, column.number); }
+
+void QueryNotes::Need(uint32_t table, uint32_t column) {
+  if (table == 0) return;
   for (CatalogReader::Dependency& need : needs_) {
-    if (need.needed.value() != column.table_oid) continue;
-    if (std::find(need.columns.begin(), need.columns.end(), column.number) == need.columns.end())
-      need.columns.push_back(column.number);
+    if (need.needed.value() == table && std::ranges::count(need.columns, column) == 0) need.columns.push_back(column);
   }
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/catalog/query_text.h"
 #include "sql/binder/scopes.h"
 
 namespace orrery::sql {
@@ -25,11 +26,14 @@ class QueryNotes {
   void Columns(const ParsedFrom& item, const std::string& alias, std::vector<std::string> names);
   // The query needs the column, whether or not it says so.
   void Read(const ScopeColumn& column);
+  // It reads the column without being grouped by it, but by its table's primary key.
+  void ReadByKey(const ScopeColumn& column) { Need(column.table_oid, kPrimaryKeyPart); }
   void Using(const ParsedFrom& join, std::vector<std::string> names) { using_[&join] = std::move(names); }
   void Results(const ParsedSelect& query, const std::vector<ResultColumn>& columns);
 
   // Writes it all into the tree that was bound.
   Status WriteInto(ParsedSelect& query) const;
+  Status WriteInto(ParsedExprPtr& expression) const { return Expression(expression); }
   // What the query reads of tables and views.
   std::vector<CatalogReader::Dependency> Needs() const;
 
@@ -46,6 +50,7 @@ class QueryNotes {
   enum class Casts : uint8_t { kShown, kHidden };
 
   static std::vector<std::string> NamesOf(const ScopeColumn& column, const Scope& scope);
+  void Need(uint32_t table, uint32_t column);
   const Note* Find(const ParsedExpr& expr) const;
 
   Status Query(ParsedSelect& query, bool names_hidden) const;

@@ -16,6 +16,7 @@ namespace orrery::sql {
 struct PolicyState {
   std::optional<RoleId> made_for;     // BoundStatement::made_for
   std::vector<DescriptorId> guarded;  // tables whose policies are being bound
+  std::string schema;                 // of the last of them
 };
 
 class Requirements {

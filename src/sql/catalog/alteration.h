@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,7 +46,13 @@ Status NoSuchSchema(std::string_view name);
 
 // Policies that name the column: as "policy p on table t".
 std::vector<std::string> PoliciesOf(const TableDescriptor& table, std::string_view column);
-// The column's new name in the conditions of policies. 0A000 where a subquery has it, which is kept as it was written.
+// A view's query, and the conditions of policies that are kept as queries.
+std::vector<std::string*> KeptQueriesOf(TableDescriptor& relation);
+// A new name of the relation, or of its column, in those. False: none has it.
+StatusOr<bool> RenameInKeptQueries(TableDescriptor& user, const TableDescriptor& relation,
+                                   std::optional<uint32_t> column, const std::string& new_name);
+// The column's new name in the other conditions of policies. 0A000 where an older release has kept a subquery as it was
+// written.
 Status RenameInPolicies(TableDescriptor& table, std::string_view column, std::string_view new_name);
 // The same of the table's own name.
 Status CheckPoliciesOfRenamed(const TableDescriptor& table);

@@ -356,9 +356,12 @@ class CatalogInfoImpl final : public CatalogInfo {
     return OkStatus();
   }
 
-  std::string CheckText(CheckDescriptor check, Parentheses parentheses) const {
+  std::string CheckText(CheckDescriptor check, Parentheses parentheses) {
     const std::vector<std::string> path = catalog_.SearchPath();
-    check.sql = WithTypeNames(check.sql, &path);
+    check.sql = WithRelationNames(WithTypeNames(check.sql, &path), [this](Oid relation) {
+      const Text name = RelationName(relation);
+      return name.ok() ? *name : std::nullopt;
+    });
     return CheckDefinition(check, parentheses);
   }
   // The composite type that has the row in pg_class; null if there is none.

@@ -30,7 +30,6 @@ struct SequenceDefault {
   TablePtr table;
   uint32_t column_id = 0;
   std::string column;
-  TableDescriptor* next = nullptr;  // of a table that is being altered: it is written with that
 };
 
 class CatalogTxnImpl final : public CatalogTxnBase, public RelationSource {
@@ -102,6 +101,7 @@ class CatalogTxnImpl final : public CatalogTxnBase, public RelationSource {
   // Types that the table gets columns of stay until the transaction's end. 42704 for one that is gone.
   Status HoldTypes(const runtime::Context& context, const TableDescriptor* before, const TableDescriptor& after);
   class Naming;    // naming.h
+  class Dependents;  // dependents.h
   class DatabaseCopy;  // database_copy.h
   class ClusterRestore;  // cluster_restore.h
   class TableRestore;    // table_restore.h
@@ -120,6 +120,9 @@ class CatalogTxnImpl final : public CatalogTxnBase, public RelationSource {
   // What `dependent` needs from now on, in the place of what it has needed before; nothing: it is gone. Lock the needed
   // ones first (LockOut), or use them (FindTable): whoever drops them looks for such records when nobody else does.
   Status WriteNeeds(const runtime::Context& context, DescriptorId dependent, const std::vector<Dependency>& needs);
+  // The same for what a table's checks and policies name, if that has changed; and for what a view reads and names.
+  Status NoteNeeds(const runtime::Context& context, const TableDescriptor* before, const TableDescriptor& after);
+  Status NoteNeeds(const runtime::Context& context, DescriptorId view, const CreateViewCommand& command);
   // What needs the object, which is locked out: no others come.
   StatusOr<std::vector<Dependency>> FindDependents(const runtime::Context& context, DescriptorId needed);
   // A view that goes with a relation or a column.
@@ -131,7 +134,7 @@ class CatalogTxnImpl final : public CatalogTxnBase, public RelationSource {
   // order in which PostgreSQL tells of them. With CASCADE they are locked out.
   StatusOr<std::vector<ViewDependent>> ViewsOn(const runtime::Context& context, const std::vector<TablePtr>& relations,
                                                uint32_t column, bool cascade);
-  // Columns that have a new name, in the queries of views.
+  // Columns that have a new name, in the queries of views and of other tables' policies.
   Status RenameInViews(const runtime::Context& context, const Table& relation, std::optional<uint32_t> column,
                        const std::string& new_name);
   // ddl_role.cc
@@ -161,10 +164,8 @@ class CatalogTxnImpl final : public CatalogTxnBase, public RelationSource {
                      Ownership ownership);
   // Sequences go with the columns that own them, and begin anew with a table that is emptied.
   StatusOr<std::vector<TablePtr>> Owned(const runtime::Context& context, std::span<const ColumnDescriptor> columns);
-  Status DropOwned(const runtime::Context& context, const std::vector<TablePtr>& dropped_tables, bool cascade,
-                   DdlResult& result);
+  StatusOr<std::vector<TablePtr>> Owned(const runtime::Context& context, const std::vector<TablePtr>& tables);
   struct Alteration;  // alteration.h
-  Status DropOwned(Alteration& a, const ColumnDescriptor& column, bool cascade);
   Status Apply(Alteration& a, const IdentityCommand& action);
   StatusOr<TablePtr> IdentityOf(const runtime::Context& context, const ColumnDescriptor& column);
   Status RestartOwned(const runtime::Context& context, const Table& table);
@@ -172,11 +173,8 @@ class CatalogTxnImpl final : public CatalogTxnBase, public RelationSource {
   Status NoteDefaults(const runtime::Context& context, const TableDescriptor* before, const TableDescriptor* after);
   StatusOr<std::vector<SequenceDefault>> DefaultsOf(const runtime::Context& context,
                                                     const std::vector<TablePtr>& sequences);
-  Status DropDefault(const runtime::Context& context, const SequenceDefault& use);
-  // `object`: what is dropped, for the error about `defaults` that would have nothing to ask.
-  Status DropSequences(const runtime::Context& context, const std::vector<TablePtr>& sequences,
-                       const std::vector<SequenceDefault>& defaults, std::string_view object, bool cascade,
-                       DdlResult& result);
+  // Precondition: their Dependents are gone.
+  Status DropSequences(const runtime::Context& context, const std::vector<TablePtr>& sequences);
   StatusOr<TablePtr> OwnVersion(const runtime::Context& context, DescriptorId id);
   // ddl_alter.cc
   Status Run(const runtime::Context& context, const AlterTableCommand& command, DdlResult& result);

@@ -5,6 +5,8 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/types/relation_names.h"
+#include "sql/catalog/alteration.h"
 #include "sql/catalog/object_oids.h"
 
 namespace orrery::sql {
@@ -32,23 +34,19 @@ Status CatalogTxnImpl::DatabaseCopy::AssignIds(const TableDescriptor& d) {
 
 // Stored expressions name sequences by their ids: nextval('16400'::regclass).
 void CatalogTxnImpl::DatabaseCopy::RenameSequences(std::string& sql) const {
-  for (const DescriptorId id : RelationsIn(sql)) {
-    const std::string before = "'" + ToString(id) + "'";
-    const std::string after = "'" + ToString(New(id)) + "'";
-    for (size_t at = 0; (at = sql.find(before, at)) != std::string::npos; at += after.size())
-      sql.replace(at, before.size(), after);
-  }
+  sql = WithRelationNames(sql, [this](Oid relation) { return std::optional(ToString(New(DescriptorId(relation)))); });
 }
 
-Status CatalogTxnImpl::DatabaseCopy::DescribeQuery(TableDescriptor& view) const {
-  if (view.view.query_sql.empty()) return OkStatus();
-  ASSIGN_OR_RETURN(const ParsedSelectPtr query, ParseQuery(view.view.query_sql));
+Status CatalogTxnImpl::DatabaseCopy::DescribeQuery(TableDescriptor& relation) const {
   QueryStyle style{.kept = true};
   style.relation = [this](DescriptorId id) {
     return std::optional(ParsedTableName{.schema = std::string(kRelationsById), .name = ToString(New(id))});
   };
-  view.view.query_sql = QueryText(*query, style);
-  RenameSequences(view.view.query_sql);
+  for (std::string* const sql : KeptQueriesOf(relation)) {
+    ASSIGN_OR_RETURN(const ParsedSelectPtr query, ParseQuery(*sql));
+    *sql = QueryText(*query, style);
+  }
+  RenameSequences(relation.view.query_sql);
   return OkStatus();
 }
 
@@ -60,7 +58,12 @@ TableDescriptor CatalogTxnImpl::DatabaseCopy::Describe(const TableDescriptor& ol
   d.version = 1;
   d.rows_since = {};
   for (IndexDescriptor& index : d.indexes) index.id = New(index.id);
-  for (PolicyDescriptor& policy : d.policies) policy.id = New(policy.id);
+  for (CheckDescriptor& check : d.checks) RenameSequences(check.sql);
+  for (PolicyDescriptor& policy : d.policies) {
+    policy.id = New(policy.id);
+    RenameSequences(policy.using_sql);
+    RenameSequences(policy.with_check_sql);
+  }
   for (ForeignKeyDescriptor& key : d.foreign_keys) {
     key.id = New(key.id);
     key.parent = New(key.parent);
@@ -81,6 +84,7 @@ Status CatalogTxnImpl::DatabaseCopy::Copy(const TablePtr& listed) {
   if (!from) return OkStatus();  // dropped meanwhile
   RETURN_IF_ERROR(txn_.LockOut(context_, *from));
   TableDescriptor descriptor = Describe(from->descriptor);
+  RETURN_IF_ERROR(DescribeQuery(descriptor));
   const SchemaDescriptor* const schema = txn_.Names().FindSchema(descriptor.schema);
   if (schema != nullptr) descriptor.collation = txn_.Names().CollationOf(schema->database);
   txn_.drained_.emplace_back(descriptor.id, Timestamp());

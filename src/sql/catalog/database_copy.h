@@ -27,7 +27,7 @@ class CatalogTxnImpl::DatabaseCopy {
   DescriptorId New(DescriptorId old) const;  // what has no new one stays as it is, zero too
   TableDescriptor Describe(const TableDescriptor& old) const;
   // The query of a view, which Describe leaves as it was.
-  Status DescribeQuery(TableDescriptor& view) const;
+  Status DescribeQuery(TableDescriptor& relation) const;
 
  private:
   Status Copy(const TablePtr& listed);

@@ -399,6 +399,7 @@ StatusOr<TablePtr> CatalogTxnImpl::Publish(const runtime::Context& context, cons
   TablePtr table = MakeTable(std::move(after), std::move(schema));
   changes_.push_back({.before = before, .after = table, .starts_empty = storage == Storage::kEmpty});
   RETURN_IF_ERROR(NoteDefaults(context, before ? &before->descriptor : nullptr, &table->descriptor));
+  RETURN_IF_ERROR(NoteNeeds(context, before ? &before->descriptor : nullptr, table->descriptor));
   return table;
 }
 
@@ -497,7 +498,8 @@ Status CatalogTxnImpl::Run(const runtime::Context& context, const DropTablesComm
     RETURN_IF_ERROR(Drop(context, table));
     dropped.push_back(table);
   }
-  return DropOwned(context, dropped, command.cascade, result);
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> sequences, Owned(context, dropped));
+  return DropSequences(context, sequences);
 }
 
 Status CatalogTxnImpl::Run(const runtime::Context& context, const TruncateTablesCommand& command, DdlResult& result) {
@@ -600,10 +602,13 @@ Status CatalogTxnImpl::Run(const runtime::Context& context, const RenameCommand&
   else RETURN_IF_ERROR(RenameConstraint(*table, command, descriptor));
   if (whole && command.new_name == table->name()) return NameIsTaken(command.new_name);
   RETURN_IF_ERROR(LockOut(context, *table));
-  if (whole && !table->is_sequence()) RETURN_IF_ERROR(RenameInViews(context, *table, {}, command.new_name));
-  const int renamed = command.column.empty() ? -1 : table->FindColumn(command.column);
-  if (renamed >= 0)
-    RETURN_IF_ERROR(RenameInViews(context, *table, table->columns()[size_t(renamed)].id, command.new_name));
+  if (command.constraint.empty() && !table->is_sequence()) {
+    std::optional<uint32_t> column;
+    if (!whole) column = table->columns()[size_t(table->FindColumn(command.column))].id;
+    RETURN_IF_ERROR(RenameInViews(context, *table, column, command.new_name));
+    if (!descriptor.policies.empty())
+      RETURN_IF_ERROR(RenameInKeptQueries(descriptor, table->descriptor, column, command.new_name).status());
+  }
   return Publish(context, table, std::move(descriptor)).status();
 }
 

@@ -4,6 +4,7 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "sql/catalog/alteration.h"
+#include "sql/catalog/dependents.h"
 
 namespace orrery::sql {
 
@@ -93,6 +94,9 @@ Status CatalogTxnImpl::Apply(Alteration& a, const DropConstraintCommand& action)
   const std::string object = "constraint " + action.name + " on " + Described(a.context, *a.table);
   const Going going{.object = object, .needed = "index " + action.name, .cascade = action.cascade};
   if (!d.primary_key_name.empty() && action.name == d.primary_key_name) {
+    Dependents views(*this, a.context, action.cascade, &d);
+    RETURN_IF_ERROR(views.AddOfPart(a.table, kPrimaryKeyPart));
+    RETURN_IF_ERROR(views.Drop(object, a.result));
     RETURN_IF_ERROR(DropReferencesToIndex(a.context, d, {}, going, a.result));
     DropPrimaryKey(d);
     a.rewrites = true;
@@ -169,6 +173,11 @@ bool Involves(const IndexDescriptor& index, const ColumnDescriptor& column) {
          (!index.predicate_sql.empty() && UsesColumn(index.predicate_sql, column.name));
 }
 
+Status InPolicy(const std::string& policy, const std::string& column) {
+  return Status(Code::kFailedPrecondition, "0A000", "cannot alter type of a column used in a policy definition")
+      .WithDetail(policy + " depends on column \"" + column + "\"");
+}
+
 }  // namespace
 
 // Indexes and constraints of the table go with any of their columns; what is computed from it does so by CASCADE alone.
@@ -181,34 +190,29 @@ Status CatalogTxnImpl::Apply(Alteration& a, const DropColumnCommand& action) {
         "00000", "column \"" + action.name + "\" of relation \"" + a.table->name() + "\" does not exist"));
     return OkStatus();
   }
-  std::vector<Dependent> dependents;
+  Dependents dependents(*this, a.context, action.cascade, &d);
   std::vector<std::string> generated;
   const std::string of_table = " of " + Described(a.context, *a.table);
   for (const ColumnDescriptor& column : d.columns) {
     if (column.generated != Generated::kStored || !UsesColumn(*column.default_sql, action.name)) continue;
-    dependents.push_back({"column " + column.name + of_table, "column " + action.name + of_table});
+    dependents.Add({"column " + column.name + of_table, "column " + action.name + of_table});
     generated.push_back(column.name);
   }
-  for (const std::string& policy : PoliciesOf(d, action.name))
-    dependents.push_back({policy, "column " + action.name + of_table});
-  const std::vector<TablePtr> whole{a.table};
-  ASSIGN_OR_RETURN(const std::vector<ViewDependent> views,
-                   ViewsOn(a.context, whole, d.columns[size_t(ordinal)].id, action.cascade));
-  for (const ViewDependent& v : views)
-    dependents.push_back({Described(a.context, *v.view), v.on});
-  if (!dependents.empty() && !action.cascade) return StillNeeded("column " + action.name + of_table, dependents);
-  NoteCascade(dependents, a.result);
-  for (const ViewDependent& v : views) RETURN_IF_ERROR(Drop(a.context, v.view));
   const std::vector<std::string> policies = PoliciesOf(d, action.name);
+  for (const std::string& policy : policies) dependents.Add({policy, "column " + action.name + of_table});
+  const ColumnDescriptor column = d.columns[size_t(ordinal)];
+  RETURN_IF_ERROR(dependents.AddOfPart(a.table, column.id));
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> sequences, Owned(a.context, std::span(&column, 1)));
+  RETURN_IF_ERROR(dependents.AddOfSequences(sequences, column.id));
+  RETURN_IF_ERROR(dependents.Drop("column " + action.name + of_table, a.result));
   std::erase_if(d.policies, [&](const PolicyDescriptor& policy) {
     return std::find(policies.begin(), policies.end(), "policy " + policy.name + " on table " + d.name) !=
            policies.end();
   });
   for (const std::string& name : generated)
     RETURN_IF_ERROR(Apply(a, DropColumnCommand{.name = name, .cascade = true}));
-  const ColumnDescriptor column = d.columns[size_t(a.FindColumn(action.name))];
   RETURN_IF_ERROR(DropKeysOfColumn(a, column, action.cascade));
-  RETURN_IF_ERROR(DropOwned(a, column, action.cascade));
+  RETURN_IF_ERROR(DropSequences(a.context, sequences));
   std::erase_if(d.checks, [&](const CheckDescriptor& check) { return UsesColumn(check.sql, column.name); });
   std::erase_if(d.indexes, [&](const IndexDescriptor& index) { return Involves(index, column); });
   if (a.InKey(column.id)) {
@@ -257,10 +261,7 @@ Status CatalogTxnImpl::Apply(Alteration& a, const AlterColumnCommand& action) {
 Status CatalogTxnImpl::Apply(Alteration& a, const AlterTypeCommand& action) {
   const int ordinal = a.FindColumn(action.name);
   if (ordinal < 0) return a.NoSuchColumn(action.name);
-  if (const auto policies = PoliciesOf(a.descriptor, action.name); !policies.empty()) {
-    return Status(Code::kFailedPrecondition, "0A000", "cannot alter type of a column used in a policy definition")
-        .WithDetail(policies[0] + " depends on column \"" + action.name + "\"");
-  }
+  if (const auto own = PoliciesOf(a.descriptor, action.name); !own.empty()) return InPolicy(own[0], action.name);
   ColumnDescriptor& column = a.descriptor.columns[size_t(ordinal)];
   const std::vector<TablePtr> whole{a.table};
   ASSIGN_OR_RETURN(const std::vector<ViewDependent> views, ViewsOn(a.context, whole, column.id, false));
@@ -269,6 +270,9 @@ Status CatalogTxnImpl::Apply(Alteration& a, const AlterTypeCommand& action) {
         .WithDetail("rule _RETURN on " + Described(a.context, *views[0].view) + " depends on column \"" + action.name +
                     "\"");
   }
+  Dependents policies(*this, a.context, false);  // of other tables
+  RETURN_IF_ERROR(policies.AddOfPart(a.table, column.id));
+  if (const auto told = policies.Told(); !told.empty()) return InPolicy(told[0].object, action.name);
   if (column.is_identity()) {
     ASSIGN_OR_RETURN(const TablePtr sequence, IdentityOf(a.context, column));
     RETURN_IF_ERROR(ChangeOptions(a.context, sequence, {.type = action.type.oid}, SequenceChange::kAlterIdentity));

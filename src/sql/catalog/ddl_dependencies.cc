@@ -2,10 +2,12 @@
 // when a view is made. Whoever drops or alters an object reads them once nobody else uses it
 // (docs/formats/catalog.md).
 #include <algorithm>
+#include <iterator>
 
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/view_commands.h"
 #include "sql/catalog/alteration.h"
 
 namespace orrery::sql {
@@ -18,6 +20,24 @@ StatusOr<std::vector<DependencyRecord>> RecordsOf(const kv::Response& response) 
   for (auto cursor = rows.Begin(); cursor.Next();) {
     RETURN_IF_ERROR(wire::Decode(cursor.value(), out.emplace_back()).Annotate("dependency"));
   }
+  return out;
+}
+
+// In their order, each once; not the table itself, nor its columns' sequences, which know it.
+std::vector<DescriptorId> NamedByParts(const TableDescriptor* table) {
+  std::vector<DescriptorId> out;
+  if (table == nullptr) return out;
+  const auto add = [&](const std::string& sql) { std::ranges::copy(RelationsNamedBy(sql), std::back_inserter(out)); };
+  for (const CheckDescriptor& check : table->checks) add(check.sql);
+  for (const PolicyDescriptor& policy : table->policies) {
+    add(policy.using_sql);
+    add(policy.with_check_sql);
+  }
+  std::erase(out, table->id);
+  for (const ColumnDescriptor& column : table->columns)
+    for (const DescriptorId sequence : column.sequences) std::erase(out, sequence);
+  std::ranges::sort(out);
+  out.erase(std::unique(out.begin(), out.end()), out.end());
   return out;
 }
 
@@ -55,6 +75,29 @@ Status CatalogTxnImpl::WriteNeeds(const runtime::Context& context, DescriptorId 
     write.Put(NeedKey(dependent, need.needed), record);
   }
   return write.requests.empty() ? OkStatus() : txn_->Run(context, write);
+}
+
+// LoadById locks what is needed against whoever would drop it.
+Status CatalogTxnImpl::NoteNeeds(const runtime::Context& context, const TableDescriptor* before,
+                                 const TableDescriptor& after) {
+  const std::vector<DescriptorId> named = NamedByParts(&after);
+  if (named == NamedByParts(before)) return OkStatus();
+  std::vector<Dependency> needs;
+  for (const DescriptorId id : named) {
+    RETURN_IF_ERROR(LoadById(context, id).status());
+    needs.push_back({id, {}, {}});
+  }
+  return WriteNeeds(context, after.id, needs);
+}
+
+Status CatalogTxnImpl::NoteNeeds(const runtime::Context& context, DescriptorId view, const CreateViewCommand& command) {
+  std::vector<Dependency> needs = command.needs;
+  for (const DescriptorId id : RelationsIn(command.descriptor.view.query_sql)) {
+    if (id == view || std::ranges::count(needs, id, &Dependency::needed) > 0) continue;
+    ASSIGN_OR_RETURN(const TablePtr named, LoadById(context, id));
+    if (named) needs.push_back({id, {}, {}});
+  }
+  return WriteNeeds(context, view, needs);
 }
 
 // With locks: a record that has come since the transaction's snapshot is seen, or is a reason to begin anew.
@@ -101,26 +144,45 @@ StatusOr<std::vector<CatalogTxnImpl::ViewDependent>> CatalogTxnImpl::ViewsOn(con
     std::string name = Described(context, *relation);
     const int ordinal = relation->OrdinalOfId(column);
     if (column != 0 && ordinal >= 0) name = "column " + relation->columns()[size_t(ordinal)].name + " of " + name;
+    if (column == kPrimaryKeyPart) name = "constraint " + relation->descriptor.primary_key_name + " on " + name;
     RETURN_IF_ERROR(visit(*relation, column, name));
   }
   std::reverse(out.begin(), out.end());
   return out;
 }
 
+std::vector<std::string*> KeptQueriesOf(TableDescriptor& relation) {
+  std::vector<std::string*> queries;
+  if (!relation.view.query_sql.empty()) queries.push_back(&relation.view.query_sql);
+  for (PolicyDescriptor& policy : relation.policies)
+    for (std::string* const sql : {&policy.using_sql, &policy.with_check_sql})
+      if (IsKeptQuery(*sql)) queries.push_back(sql);
+  return queries;
+}
+
+StatusOr<bool> RenameInKeptQueries(TableDescriptor& user, const TableDescriptor& relation,
+                                   std::optional<uint32_t> column, const std::string& new_name) {
+  bool changed = false;
+  for (std::string* const sql : KeptQueriesOf(user)) {
+    ASSIGN_OR_RETURN(std::string renamed, column ? WithColumnRenamed(*sql, relation, *column, new_name)
+                                                 : WithRelationRenamed(*sql, relation, new_name));
+    changed = changed || renamed != *sql;
+    *sql = std::move(renamed);
+  }
+  return changed;
+}
+
 Status CatalogTxnImpl::RenameInViews(const runtime::Context& context, const Table& relation,
                                      std::optional<uint32_t> column, const std::string& new_name) {
   ASSIGN_OR_RETURN(const std::vector<Dependency> dependencies, FindDependents(context, relation.id()));
   for (const Dependency& dependency : dependencies) {
-    const auto& columns = dependency.columns;
-    if (column && std::find(columns.begin(), columns.end(), *column) == columns.end()) continue;
-    ASSIGN_OR_RETURN(const TablePtr view, LoadById(context, dependency.dependent));
-    if (!view || view->descriptor.view.query_sql.empty()) continue;
-    TableDescriptor descriptor = view->descriptor;
-    std::string& query_sql = descriptor.view.query_sql;
-    ASSIGN_OR_RETURN(query_sql, column ? WithColumnRenamed(query_sql, relation.descriptor, *column, new_name)
-                                       : WithRelationRenamed(query_sql, relation.descriptor, new_name));
-    if (query_sql == view->descriptor.view.query_sql) continue;
-    RETURN_IF_ERROR(Replace(context, view, std::move(descriptor)).status());
+    const auto& columns = dependency.columns;  // a table's record names none
+    if (column && !columns.empty() && std::ranges::count(columns, *column) == 0) continue;
+    ASSIGN_OR_RETURN(const TablePtr user, LoadById(context, dependency.dependent));
+    if (!user) continue;
+    TableDescriptor descriptor = user->descriptor;
+    ASSIGN_OR_RETURN(const bool changed, RenameInKeptQueries(descriptor, relation.descriptor, column, new_name));
+    if (changed) RETURN_IF_ERROR(Replace(context, user, std::move(descriptor)).status());
   }
   return OkStatus();
 }

@@ -19,29 +19,40 @@ bool Mentions(std::string_view sql, Oid type) {
   return sql.find(std::string(kTypesByOid) + ".\"" + std::to_string(type) + "\"") != std::string_view::npos;
 }
 
-// Expressions of the table that would be left without the type, beside those of columns that go with it.
-void AddExpressions(const Table& table, const TypeDescriptor& type, const std::string& name,
-                    std::vector<Dependent>& out) {
+// Takes the expressions out of the table that would be left without the type, beside those of columns that go with it,
+// and tells of them. `stays`: one that cannot be taken out so.
+void TakeExpressions(TableDescriptor& table, const TypeDescriptor& type, const std::string& name,
+                     std::vector<Dependent>& out, std::string& stays) {
   const Oid oid = Oid(type.id.value());
   std::vector<std::string> going;
-  for (const ColumnDescriptor& column : table.columns())
+  for (const ColumnDescriptor& column : table.columns)
     if (column.type == oid || column.type == type.array.value()) going.push_back(column.name);
   const auto goes = [&](std::string_view sql) {
     return std::any_of(going.begin(), going.end(), [&](const std::string& column) { return UsesColumn(sql, column); });
   };
-  for (const ColumnDescriptor& column : table.columns()) {
+  const auto tell = [&](const std::string& object) {
+    out.push_back({object, "type " + name});
+    return true;
+  };
+  for (ColumnDescriptor& column : table.columns) {
     const bool is_going = std::find(going.begin(), going.end(), column.name) != going.end();
-    if (column.default_sql && !is_going && Mentions(*column.default_sql, oid))
-      out.push_back({"default value for column " + column.name + " of table " + table.name(), "type " + name});
+    if (!column.default_sql || is_going || !Mentions(*column.default_sql, oid)) continue;
+    tell("default value for column " + column.name + " of table " + table.name);
+    if (column.generated == Generated::kStored) stays = "generated column " + column.name;
+    column.default_sql.reset();
   }
-  for (const CheckDescriptor& check : table.descriptor.checks)
-    if (Mentions(check.sql, oid) && !goes(check.sql))
-      out.push_back({"constraint " + check.name + " on table " + table.name(), "type " + name});
-  for (const IndexDescriptor& index : table.descriptor.indexes) {
+  std::erase_if(table.checks, [&](const CheckDescriptor& check) {
+    return Mentions(check.sql, oid) && !goes(check.sql) && tell("constraint " + check.name + " on table " + table.name);
+  });
+  for (const IndexDescriptor& index : table.indexes) {
     std::string sql = index.predicate_sql;
     for (const IndexPart& part : index.parts) sql += " " + part.expression_sql;
-    if (Mentions(sql, oid) && !goes(sql)) out.push_back({"index " + index.name, "type " + name});
+    if (Mentions(sql, oid) && !goes(sql) && tell("index " + index.name)) stays = "index " + index.name;
   }
+  std::erase_if(table.policies, [&](const PolicyDescriptor& policy) {
+    const bool has_it = Mentions(policy.using_sql, oid) || Mentions(policy.with_check_sql, oid);
+    return has_it && tell("policy " + policy.name + " on table " + table.name);
+  });
 }
 
 }  // namespace
@@ -80,7 +91,12 @@ Status CatalogTxnImpl::TypeChanges::CollectUsers(const TypeDescriptor& type, con
         out.dependents.push_back({"column " + column.name + " of " + txn_.Described(context_, *table), shown});
         going.push_back(column.name);
       }
-      if (oid == own) AddExpressions(*table, type, name, out.dependents);
+      if (oid == own) {
+        TableDescriptor without = table->descriptor;
+        const size_t told = out.dependents.size();
+        TakeExpressions(without, type, name, out.dependents, out.stays);
+        if (out.dependents.size() > told) out.expressions.emplace_back(table->id(), type);
+      }
       if (going.empty()) continue;
       const auto known = std::find_if(out.alterations.begin(), out.alterations.end(), [&](const AlterTableCommand& a) {
         return a.table.name == table->name() && a.table.schema == table->schema_name;
@@ -138,12 +154,7 @@ Status CatalogTxnImpl::TypeChanges::DropOne(const ParsedTypeName& name, const Dr
   Users users;
   RETURN_IF_ERROR(CollectUsers(*type, tables, users));
   if (!users.dependents.empty() && !action.cascade) return StillNeeded("type " + NameOf(*type), users.dependents);
-  for (const Dependent& dependent : users.dependents) {
-    static constexpr std::string_view kCanGo[] = {"column ", "type ", "view ", "materialized view "};
-    const auto begins = [&](std::string_view kind) { return dependent.object.starts_with(kind); };
-    if (std::any_of(std::begin(kCanGo), std::end(kCanGo), begins)) continue;
-    return UnsupportedError("DROP TYPE … CASCADE where a " + dependent.object + " has the type");
-  }
+  if (!users.stays.empty()) return UnsupportedError("DROP TYPE … CASCADE where " + users.stays + " has the type");
   NoteCascade(users.dependents, result_);
   for (DropViewsCommand* const views : {&users.views, &users.materialized}) {
     if (views->views.empty()) continue;
@@ -151,9 +162,16 @@ Status CatalogTxnImpl::TypeChanges::DropOne(const ParsedTypeName& name, const Dr
     const ViewCommandPtr drop = std::make_shared<const ViewCommand>(ViewCommand{std::move(*views)});
     RETURN_IF_ERROR(txn_.Run(context_, drop, told_already));
   }
+  for (const auto& user : users.expressions) {
+    RETURN_IF_ERROR(txn_.ChangeOther(context_, user.first, [&](TableDescriptor& table) {
+      Users told_already;
+      TakeExpressions(table, user.second, "", told_already.dependents, told_already.stays);
+    }));
+  }
   for (const AlterTableCommand& alteration : users.alterations) {
     DdlResult inner;
     RETURN_IF_ERROR(txn_.Run(context_, alteration, inner));
+    for (DdlNotice& notice : inner.notices) result_.notices.push_back(std::move(notice));  // of what needs the columns
     for (TableJob& job : inner.jobs) result_.jobs.push_back(std::move(job));
   }
   dropped.insert(dropped.end(), users.types.begin(), users.types.end());

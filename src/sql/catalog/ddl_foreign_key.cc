@@ -6,6 +6,7 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "sql/catalog/alteration.h"
+#include "sql/catalog/dependents.h"
 
 namespace orrery::sql {
 
@@ -381,8 +382,11 @@ Status CatalogTxnImpl::DropKeysOfTables(const runtime::Context& context, const D
   const auto goes = [&](DescriptorId id) {
     return std::any_of(tables.begin(), tables.end(), [&](const TablePtr& table) { return table->id() == id; });
   };
+  if (tables.empty()) return OkStatus();
+  for (const TablePtr& table : tables) RETURN_IF_ERROR(LockOut(context, *table));
+  Dependents dependents(*this, context, command.cascade);
+  RETURN_IF_ERROR(dependents.AddOfRelations(tables));
   std::vector<ReferenceDescriptor> gone;
-  std::vector<Dependent> dependents;
   for (auto table = tables.rbegin(); table != tables.rend(); ++table) {  // as PostgreSQL tells of them
     for (const ReferenceDescriptor& reference : (*table)->descriptor.referenced_by) {
       if (goes(reference.child)) continue;
@@ -390,20 +394,14 @@ Status CatalogTxnImpl::DropKeysOfTables(const runtime::Context& context, const D
       const ForeignKeyDescriptor* const key = child ? FindKey(child->descriptor, reference.foreign_key) : nullptr;
       if (key == nullptr) continue;
       gone.push_back(reference);
-      dependents.push_back(
-          {"constraint " + key->name + " on " + Described(context, *child), Described(context, **table)});
+      dependents.Add({"constraint " + key->name + " on " + Described(context, *child), Described(context, **table)},
+                     key->id);
     }
   }
-  for (const TablePtr& table : tables) RETURN_IF_ERROR(LockOut(context, *table));
-  ASSIGN_OR_RETURN(const std::vector<ViewDependent> views, ViewsOn(context, tables, 0, command.cascade));
-  const bool views_first = !gone.empty() && !views.empty() && views[0].view->id() < gone[0].foreign_key;
-  auto at = views_first ? dependents.begin() : dependents.end();  // the older ones come first
-  for (const ViewDependent& d : views)
-    at = dependents.insert(at, {Described(context, *d.view), d.on}) + 1;
-  if (!dependents.empty() && !command.cascade)
-    return StillNeeded(tables.size() > 1 ? std::string(kManyObjects) : Described(context, *tables[0]), dependents);
-  NoteCascade(dependents, result);
-  for (const ViewDependent& d : views) RETURN_IF_ERROR(Drop(context, d.view));
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> sequences, Owned(context, tables));
+  RETURN_IF_ERROR(dependents.AddOfSequences(sequences));
+  const std::string object = tables.size() > 1 ? std::string(kManyObjects) : Described(context, *tables[0]);
+  RETURN_IF_ERROR(dependents.Drop(object, result));
   for (const ReferenceDescriptor& reference : gone) {
     RETURN_IF_ERROR(ChangeOther(context, reference.child, [&](TableDescriptor& d) {
       std::erase_if(d.foreign_keys, [&](const ForeignKeyDescriptor& key) { return key.id == reference.foreign_key; });

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/catalog/query_text.h"
 #include "sql/catalog/alteration.h"
 #include "sql/catalog/granting.h"
 
@@ -36,23 +37,28 @@ bool HasWord(std::string_view text, std::string_view word) {
   return false;
 }
 
-// The binder writes no subqueries: text with one is the user's.
+// Older releases have kept a condition with a subquery in the user's words.
 bool IsAsWritten(std::string_view sql) {
+  if (IsKeptQuery(sql)) return false;
   std::string lower(sql);
   for (char& c : lower) c = c >= 'A' && c <= 'Z' ? char(c + 32) : c;
   return HasWord(lower, "select");
 }
 
 bool Names(std::string_view sql, std::string_view column) {
-  return !sql.empty() && (IsAsWritten(sql) ? HasWord(sql, column) : UsesColumn(sql, column));
+  return !sql.empty() && !IsKeptQuery(sql) && (IsAsWritten(sql) ? HasWord(sql, column) : UsesColumn(sql, column));
 }
 
 }  // namespace
 
 std::vector<std::string> PoliciesOf(const TableDescriptor& table, std::string_view column) {
   std::vector<std::string> out;
+  const auto found = std::ranges::find(table.columns, column, &ColumnDescriptor::name);
+  const auto needs = [&](const std::string& sql) {
+    return Names(sql, column) || (found != table.columns.end() && ReadsColumn(sql, table, found->id));
+  };
   for (const PolicyDescriptor& policy : table.policies)
-    if (Names(policy.using_sql, column) || Names(policy.with_check_sql, column))
+    if (needs(policy.using_sql) || needs(policy.with_check_sql))
       out.push_back("policy " + policy.name + " on table " + table.name);
   return out;
 }

@@ -16,6 +16,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/extension_types.h"
 #include "sql/catalog/comments.h"
+#include "sql/catalog/dependents.h"
 #include "sql/catalog/granting.h"
 #include "sql/catalog/naming.h"
 
@@ -177,6 +178,24 @@ StatusOr<std::vector<Dependent>> CatalogTxnImpl::Naming::DependentsOf(
   return out;
 }
 
+// Policies and checks of other schemas, and their views that are not told of yet.
+Status CatalogTxnImpl::Naming::AddUsersElsewhere(const std::vector<const SchemaDescriptor*>& schemas,
+                                                 std::vector<TablePtr> tables, std::vector<Dependent>& out) {
+  std::erase_if(tables, [&](const TablePtr& table) {
+    return std::ranges::count(schemas, table->descriptor.schema, &SchemaDescriptor::schema) == 0;
+  });
+  Dependents users(txn_, context_, false);
+  RETURN_IF_ERROR(users.AddOfRelations(tables));
+  for (Dependent& user : users.Told()) {
+    if (std::ranges::count(out, user.object, &Dependent::object) > 0) continue;
+    const auto needed = std::ranges::find(out, user.on, &Dependent::object);
+    const auto is_another = [&](const Dependent& next) { return next.on != user.on; };
+    const auto behind = needed == out.end() ? needed : std::find_if(needed + 1, out.end(), is_another);
+    out.insert(behind, std::move(user));
+  }
+  return OkStatus();
+}
+
 // Views first, and tables before sequences: those of their columns go with them.
 Status CatalogTxnImpl::Naming::DropContents(const std::vector<TablePtr>& contents) {
   DdlResult told_already;
@@ -203,6 +222,7 @@ Status CatalogTxnImpl::Naming::DropContents(const std::vector<TablePtr>& content
     if (left) sequences.sequences.push_back({left->schema_name, left->name()});
   }
   if (!sequences.sequences.empty()) RETURN_IF_ERROR(txn_.Run(context_, sequences, told_already));
+  for (TableJob& job : told_already.jobs) result_.jobs.push_back(std::move(job));  // of a sequence's domains
   return OkStatus();
 }
 
@@ -254,11 +274,12 @@ Status CatalogTxnImpl::Naming::Run(const DropSchemas& command) {
   RETURN_IF_ERROR(LockSchemas(schemas));
   ASSIGN_OR_RETURN(std::vector<TablePtr> tables, LatestTables());
   ASSIGN_OR_RETURN(std::vector<Dependent> dependents, DependentsOf(*latest, schemas, tables));
+  RETURN_IF_ERROR(AddUsersElsewhere(schemas, tables, dependents));
   for (const SchemaDescriptor* const schema : schemas)
     for (const ExtensionDescriptor& extension : access->descriptor().extensions)
       if (extension.schema == schema->schema && extension.database == txn_.database_)
         dependents.push_back(
-            {"extension " + QuoteIdentifier(extension.name), "schema " + QuoteIdentifier(schema->name)});
+            {"extension " + extension.name, "schema " + QuoteIdentifier(schema->name)});
   for (const SchemaDescriptor* const schema : schemas)
     for (const CollationDescriptor& collation : access->descriptor().collations)
       if (collation.schema == schema->schema)

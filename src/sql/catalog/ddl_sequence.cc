@@ -4,6 +4,7 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "sql/catalog/alteration.h"
+#include "sql/catalog/dependents.h"
 #include "sql/catalog/sequences.h"
 
 namespace orrery::sql {
@@ -246,29 +247,7 @@ StatusOr<std::vector<SequenceDefault>> CatalogTxnImpl::DefaultsOf(const runtime:
   return out;
 }
 
-Status CatalogTxnImpl::DropDefault(const runtime::Context& context, const SequenceDefault& use) {
-  if (use.next) {
-    FindById(*use.next, use.column_id)->default_sql.reset();
-    return OkStatus();
-  }
-  ASSIGN_OR_RETURN(const TablePtr table, LoadById(context, use.table->id()));
-  if (!table) return OkStatus();
-  TableDescriptor descriptor = table->descriptor;
-  FindById(descriptor, use.column_id)->default_sql.reset();
-  return Replace(context, table, std::move(descriptor)).status();
-}
-
-Status CatalogTxnImpl::DropSequences(const runtime::Context& context, const std::vector<TablePtr>& sequences,
-                                     const std::vector<SequenceDefault>& defaults, std::string_view object,
-                                     bool cascade, DdlResult& result) {
-  std::vector<Dependent> dependents;
-  for (const SequenceDefault& use : defaults) {
-    dependents.push_back({"default value for column " + use.column + " of " + Described(context, *use.table),
-                          Described(context, *use.sequence)});
-  }
-  if (!dependents.empty() && !cascade) return StillNeeded(object, dependents);
-  NoteCascade(dependents, result);
-  for (const SequenceDefault& use : defaults) RETURN_IF_ERROR(DropDefault(context, use));
+Status CatalogTxnImpl::DropSequences(const runtime::Context& context, const std::vector<TablePtr>& sequences) {
   for (const TablePtr& sequence : sequences) {
     ASSIGN_OR_RETURN(const TablePtr present, LoadById(context, sequence->id()));  // as the tables have left it
     RETURN_IF_ERROR(Drop(context, present));
@@ -288,32 +267,14 @@ StatusOr<std::vector<TablePtr>> CatalogTxnImpl::Owned(const runtime::Context& co
   return out;
 }
 
-Status CatalogTxnImpl::DropOwned(const runtime::Context& context, const std::vector<TablePtr>& tables, bool cascade,
-                                 DdlResult& result) {
+StatusOr<std::vector<TablePtr>> CatalogTxnImpl::Owned(const runtime::Context& context,
+                                                      const std::vector<TablePtr>& tables) {
   std::vector<TablePtr> sequences;
   for (const TablePtr& table : tables) {
     ASSIGN_OR_RETURN(std::vector<TablePtr> owned, Owned(context, table->columns()));
     std::move(owned.begin(), owned.end(), std::back_inserter(sequences));
   }
-  ASSIGN_OR_RETURN(const std::vector<SequenceDefault> defaults, DefaultsOf(context, sequences));
-  const std::string object = tables.size() == 1 ? Described(context, *tables[0]) : std::string(kManyObjects);
-  return DropSequences(context, sequences, defaults, object, cascade, result);
-}
-
-Status CatalogTxnImpl::DropOwned(Alteration& a, const ColumnDescriptor& column, bool cascade) {
-  ASSIGN_OR_RETURN(std::vector<TablePtr> sequences, Owned(a.context, std::span(&column, 1)));
-  if (sequences.empty()) return OkStatus();
-  ASSIGN_OR_RETURN(std::vector<SequenceDefault> defaults, DefaultsOf(a.context, sequences));
-  // The table's own columns are as earlier actions have left them.
-  std::erase_if(defaults, [&](const SequenceDefault& use) { return use.table->id() == a.table->id(); });
-  for (const ColumnDescriptor& other : a.descriptor.columns) {
-    if (other.id == column.id || !other.default_sql) continue;
-    const std::vector<DescriptorId> asked = RelationsIn(*other.default_sql);
-    for (const TablePtr& sequence : sequences)
-      if (Has(asked, sequence->id())) defaults.push_back({sequence, a.table, other.id, other.name, &a.descriptor});
-  }
-  const std::string object = "column " + column.name + " of table " + a.descriptor.name;
-  return DropSequences(a.context, sequences, defaults, object, cascade, a.result);
+  return sequences;
 }
 
 // ---------------------------------------------------------------------------------------------------------
@@ -351,9 +312,10 @@ Status CatalogTxnImpl::Apply(Alteration& a, const IdentityCommand& action) {
   column.generated = Generated::kNever;
   column.default_sql.reset();
   std::erase(column.sequences, sequence->id());
-  ASSIGN_OR_RETURN(std::vector<SequenceDefault> defaults, DefaultsOf(a.context, {sequence}));
-  std::erase_if(defaults, [&](const SequenceDefault& use) { return use.table->id() == a.table->id(); });
-  return DropSequences(a.context, {sequence}, defaults, "sequence " + sequence->name(), false, a.result);
+  Dependents dependents(*this, a.context, false, &a.descriptor);
+  RETURN_IF_ERROR(dependents.AddOfSequences({sequence}));
+  RETURN_IF_ERROR(dependents.Drop("sequence " + sequence->name(), a.result));
+  return DropSequences(a.context, {sequence});
 }
 
 Status CatalogTxnImpl::Run(const runtime::Context& context, const DropSequencesCommand& command, DdlResult& result) {
@@ -386,7 +348,10 @@ Status CatalogTxnImpl::Run(const runtime::Context& context, const DropSequencesC
         .WithHint("You can drop " + column + " instead.");
   }
   const std::string object = sequences.size() == 1 ? Described(context, *sequences[0]) : std::string(kManyObjects);
-  RETURN_IF_ERROR(DropSequences(context, sequences, defaults, object, command.cascade, result));
+  Dependents dependents(*this, context, command.cascade);
+  RETURN_IF_ERROR(dependents.AddOfSequences(sequences));
+  RETURN_IF_ERROR(dependents.Drop(object, result));
+  RETURN_IF_ERROR(DropSequences(context, sequences));
   for (const TablePtr& sequence : sequences) {
     const SequenceDescriptor& s = sequence->descriptor.sequence;
     if (s.owner_table)

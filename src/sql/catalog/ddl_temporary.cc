@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "orrery/sql/catalog/privilege_rules.h"
-#include "sql/catalog/catalog_txn.h"
+#include "sql/catalog/dependents.h"
 
 namespace orrery::sql {
 
@@ -66,12 +66,16 @@ Status CatalogTxnImpl::DropTemporaries(const runtime::Context& context, const st
   for (const TablePtr& table : found) {
     ASSIGN_OR_RETURN(const TablePtr present, LoadById(context, table->id()));
     if (!present) continue;
-    const std::vector<ColumnDescriptor> columns = present->columns();
-    ASSIGN_OR_RETURN(const std::vector<ViewDependent> views, ViewsOn(context, {present}, 0, true));
-    for (const ViewDependent& dependent : views) RETURN_IF_ERROR(Drop(context, dependent.view));
-    RETURN_IF_ERROR(Drop(context, present));
-    ASSIGN_OR_RETURN(const std::vector<TablePtr> owned, Owned(context, columns));
-    for (const TablePtr& sequence : owned) RETURN_IF_ERROR(Drop(context, sequence));
+    const std::vector<TablePtr> going{present};
+    ASSIGN_OR_RETURN(const std::vector<TablePtr> owned, Owned(context, going));
+    Dependents dependents(*this, context, true);
+    RETURN_IF_ERROR(present->is_sequence() ? dependents.AddOfSequences(going) : dependents.AddOfRelations(going));
+    RETURN_IF_ERROR(dependents.AddOfSequences(owned));
+    DdlResult untold;
+    RETURN_IF_ERROR(dependents.Drop("", untold));
+    ASSIGN_OR_RETURN(const TablePtr left, LoadById(context, present->id()));  // as its dependents have left it
+    RETURN_IF_ERROR(Drop(context, left));
+    RETURN_IF_ERROR(DropSequences(context, owned));
   }
   return OkStatus();
 }

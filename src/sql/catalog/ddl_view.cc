@@ -5,6 +5,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/view_commands.h"
 #include "sql/catalog/alteration.h"
+#include "sql/catalog/dependents.h"
 
 namespace orrery::sql {
 
@@ -73,7 +74,7 @@ Status CatalogTxnImpl::ReplaceView(const runtime::Context& context, const TableP
   for (size_t i = after.columns.size(); i < command.descriptor.columns.size(); ++i)
     after.columns.push_back(command.descriptor.columns[i]);
   after.next_column_id = command.descriptor.next_column_id;
-  RETURN_IF_ERROR(WriteNeeds(context, before->id(), command.needs));
+  RETURN_IF_ERROR(NoteNeeds(context, before->id(), command));
   return Replace(context, before, std::move(after)).status();
 }
 
@@ -113,7 +114,7 @@ Status CatalogTxnImpl::Run(const runtime::Context& context, const CreateViewComm
   if (descriptor.kind == RelationKind::kMaterializedView) descriptor.collation = access->CollationOf(database_);
   RETURN_IF_ERROR(GiveOwner(context, role_, descriptor));
   drained_.emplace_back(descriptor.id, Timestamp());
-  RETURN_IF_ERROR(WriteNeeds(context, descriptor.id, command.needs));
+  RETURN_IF_ERROR(NoteNeeds(context, descriptor.id, command));
   ASSIGN_OR_RETURN(result.made, Publish(context, nullptr, std::move(descriptor), Storage::kEmpty));
   return OkStatus();
 }
@@ -145,16 +146,11 @@ Status CatalogTxnImpl::Run(const runtime::Context& context, const DropViewsComma
     if (std::none_of(views.begin(), views.end(), is_it)) views.push_back(view);
   }
   for (const TablePtr& view : views) RETURN_IF_ERROR(LockOut(context, *view));
-  ASSIGN_OR_RETURN(const std::vector<ViewDependent> others, ViewsOn(context, views, 0, command.cascade));
-  std::vector<Dependent> dependents;
-  for (const ViewDependent& d : others)
-    dependents.push_back({Described(context, *d.view), d.on});
-  if (!dependents.empty() && !command.cascade) {
-    return StillNeeded(views.size() > 1 ? std::string(kManyObjects) : Described(context, *views[0]),
-                       dependents);
-  }
-  NoteCascade(dependents, result);
-  for (const ViewDependent& d : others) RETURN_IF_ERROR(Drop(context, d.view));
+  if (views.empty()) return OkStatus();
+  Dependents dependents(*this, context, command.cascade);
+  RETURN_IF_ERROR(dependents.AddOfRelations(views));
+  const std::string object = views.size() > 1 ? std::string(kManyObjects) : Described(context, *views[0]);
+  RETURN_IF_ERROR(dependents.Drop(object, result));
   for (const TablePtr& view : views) RETURN_IF_ERROR(Drop(context, view));
   return OkStatus();
 }

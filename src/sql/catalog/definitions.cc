@@ -119,8 +119,39 @@ std::string CheckDefinition(const CheckDescriptor& check, Parentheses parenthese
   return "CHECK (" + ShowExpression(check.sql, parentheses) + ")" + (check.not_valid ? " NOT VALID" : "");
 }
 
-std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size,
-                           const std::function<std::optional<ParsedTableName>(DescriptorId)>& relation,
+namespace {
+
+std::string WithShownNames(const std::string& text, const ShownRelation& relation,
+                           const std::vector<std::string>& path) {
+  const std::string named = WithRelationNames(text, [&](Oid oid) -> std::optional<std::string> {
+    const auto name = relation(DescriptorId(oid));
+    if (!name) return std::nullopt;
+    return (name->schema.empty() ? "" : QuoteIdentifier(name->schema) + ".") + QuoteIdentifier(name->name);
+  });
+  return WithTypeNames(named, &path);
+}
+
+// Outside subqueries there is one table, which PostgreSQL does not name.
+void LeaveOutTable(ParsedExpr& expression) {
+  if (expression.kind == ParsedExpr::Kind::kColumn && expression.names.size() == 2)
+    expression.names.erase(expression.names.begin());
+  for (const ParsedExprPtr& argument : expression.args)
+    if (argument) LeaveOutTable(*argument);
+}
+
+}  // namespace
+
+std::string PolicyCondition(const Table& table, std::string_view kept, const ShownRelation& relation,
+                            const std::vector<std::string>& path) {
+  const auto query = ParseQuery(kept);
+  if (!query.ok()) return "";
+  TellNamesApart(**query, table.name());  // which is another one than the query's after a restore
+  ParsedExpr& condition = *(*query)->targets[0].expr;
+  LeaveOutTable(condition);
+  return WithShownNames(ExpressionText(condition, {.relation = relation}), relation, path);
+}
+
+std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size, const ShownRelation& relation,
                            const std::vector<std::string>& path) {
   const std::string& sql = view.descriptor.view.query_sql;
   if (sql.empty()) return "";
@@ -130,13 +161,7 @@ std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_
   QueryStyle style{.parentheses = parentheses, .line_size = line_size, .relation = relation};
   for (const ColumnDescriptor& column : view.columns())
     if (!column.hidden) style.columns.push_back(column.name);
-  const std::string text = QueryText(**query, style) + ";";
-  const std::string named = WithRelationNames(text, [&](Oid oid) -> std::optional<std::string> {
-    const auto name = relation(DescriptorId(oid));
-    if (!name) return std::nullopt;
-    return (name->schema.empty() ? "" : QuoteIdentifier(name->schema) + ".") + QuoteIdentifier(name->name);
-  });
-  return WithTypeNames(named, &path);
+  return WithShownNames(QueryText(**query, style) + ";", relation, path);
 }
 
 std::vector<uint32_t> ColumnsOfExpression(const Table& table, std::string_view sql) {

@@ -39,10 +39,13 @@ std::string IndexColumn(const Table& table, const IndexDescriptor& index, size_t
 std::string KeyDefinition(const Table& table, const IndexDescriptor& index);
 // "CHECK ((a > 0)) NOT VALID", pretty: "CHECK (a > 0) NOT VALID".
 std::string CheckDefinition(const CheckDescriptor& check, Parentheses parentheses);
-// " SELECT t.a\n   FROM t;". `relation`: as in QueryStyle; `path`: the reader's. Empty for what is no view.
-std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size,
-                           const std::function<std::optional<ParsedTableName>(DescriptorId)>& relation,
+using ShownRelation = std::function<std::optional<ParsedTableName>(DescriptorId)>;  // as in QueryStyle
+// " SELECT t.a\n   FROM t;". `path`: the reader's. Empty for what is no view.
+std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size, const ShownRelation& relation,
                            const std::vector<std::string>& path);
+// The same of a condition of the table's policy that is kept as a query.
+std::string PolicyCondition(const Table& table, std::string_view kept, const ShownRelation& relation,
+                            const std::vector<std::string>& path);
 // The rule that PostgreSQL has for each view: pg_rewrite.oid.
 inline Oid RuleOid(const Table& view) { return Oid(view.id().value()) + 1; }
 // Visible columns that an expression names, as attnums.

@@ -50,6 +50,8 @@ class CatalogTxnImpl::Naming {
   // All relations, what was committed a moment ago included.
   StatusOr<std::vector<TablePtr>> LatestTables();
   // What is in the schemas, and what elsewhere needs it, in PostgreSQL's order and words.
+  Status AddUsersElsewhere(const std::vector<const SchemaDescriptor*>& schemas, std::vector<TablePtr> tables,
+                           std::vector<Dependent>& out);
   StatusOr<std::vector<Dependent>> DependentsOf(const Access& access,
                                                 const std::vector<const SchemaDescriptor*>& schemas,
                                                 const std::vector<TablePtr>& tables);

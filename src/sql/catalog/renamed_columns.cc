@@ -6,6 +6,7 @@
 
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/parser/parser.h"
+#include "sql/catalog/sequences.h"
 
 namespace orrery::sql {
 
@@ -18,11 +19,19 @@ class Renamer {
       : relation_(&relation), id_(std::to_string(relation.id.value())), alias_(relation.name) {}
 
   void RenameColumn(ParsedSelect& query, uint32_t column, const std::string& new_name) {
-    for (const ColumnDescriptor& c : relation_->columns)
-      if (c.id == column) old_name_ = c.name;
+    size_t place = 0;
+    for (const ColumnDescriptor& c : relation_->columns) {
+      if (c.id == column) {
+        old_name_ = c.name;
+        place_ = place;
+      }
+      if (!c.hidden) ++place;
+    }
     new_name_ = new_name;
     Query(query);
   }
+
+  bool has_met_column() const { return has_met_column_; }  // by RenameColumn, or a list of names that counts it
 
   // Where the table goes by its own name, it follows, unless the query calls something else so.
   void RenameRelation(ParsedSelect& query, const std::string& new_name) {
@@ -33,7 +42,8 @@ class Renamer {
   }
 
   // As PostgreSQL shows queries: no name stands for two things, not even where one hides the other.
-  void TellApart(ParsedSelect& query) {
+  void TellApart(ParsedSelect& query, const std::string& first) {
+    first_ = first;
     tells_apart_ = true;
     Query(query);
   }
@@ -127,12 +137,14 @@ class Renamer {
       for (const ColumnDescriptor& column : relation_->columns)
         if (!column.hidden) item.alias.columns.push_back(column.name);
     }
+    if (IsRelation(item) && place_ < item.alias.columns.size()) has_met_column_ = true;
     if (item.alias.name.empty() && item.kind == ParsedFrom::Kind::kTable) item.alias.name = item.table.name;
     if (item.alias.name.empty()) return;
     names_.insert(item.alias.name);
     Alias alias{item.alias.name, IsRelation(item) && item.alias.columns.empty(), item.alias.name};
     if (IsRelation(item) && item.alias.name == relation_->name) alias.becomes = alias_;
-    if (tells_apart_) shown_.back().insert(alias.becomes = Unique(alias.name));
+    if (!first_.empty()) alias.becomes = std::exchange(first_, {});
+    if (tells_apart_) shown_.back().insert(alias.becomes = Unique(alias.becomes));
     item.alias.name = alias.becomes;
     scopes_.back().push_back(std::move(alias));
   }
@@ -158,7 +170,10 @@ class Renamer {
       const auto found =
           std::find_if(scope->begin(), scope->end(), [&](const Alias& alias) { return alias.name == e.names[0]; });
       if (found == scope->end()) continue;
-      if (found->is_relation && e.names.size() == 2 && e.names[1] == old_name_) e.names[1] = new_name_;
+      if (found->is_relation && e.names.size() == 2 && e.names[1] == old_name_) {
+        e.names[1] = new_name_;
+        has_met_column_ = true;
+      }
       e.names[0] = found->becomes;
       if (tells_apart_ && e.names.size() == 1) e.kind = ParsedExpr::Kind::kStar;  // a whole row
       ++found->reads;
@@ -196,8 +211,11 @@ class Renamer {
   const TableDescriptor* relation_ = nullptr;
   std::string id_;
   std::string old_name_, new_name_;         // of the column
+  size_t place_ = SIZE_MAX;                 // of that among those that a list of names counts
   std::string alias_;                       // what the relation's own name becomes
+  std::string first_;                       // what the next item of FROM becomes, if not empty
   bool tells_apart_ = false;
+  bool has_met_column_ = false;
   std::set<std::string> names_, merged_;    // what FROM calls its items, and the columns of USING
   std::vector<std::set<std::string>> shown_;  // what TellApart calls them, by query; the innermost last
   std::vector<std::vector<Alias>> scopes_;  // the innermost last
@@ -210,6 +228,29 @@ StatusOr<ParsedSelectPtr> ParseQuery(std::string_view sql) {
   auto* const query = statements.size() == 1 ? std::get_if<ParsedSelectPtr>(&statements[0].node) : nullptr;
   if (!query || !*query) return InternalError("the query of a view is none");
   return std::move(*query);
+}
+
+bool IsKeptQuery(std::string_view sql) { return sql.starts_with(" SELECT ") || sql.starts_with(" SELECT\n"); }
+
+std::vector<DescriptorId> RelationsNamedBy(std::string_view sql) {
+  std::vector<DescriptorId> out = RelationsIn(sql);
+  if (!IsKeptQuery(sql)) return out;
+  const auto query = ParseQuery(sql);
+  QueryStyle style{.kept = true};
+  style.relation = [&](DescriptorId id) -> std::optional<ParsedTableName> {
+    out.push_back(id);
+    return std::nullopt;
+  };
+  if (query.ok()) QueryText(**query, style);
+  return out;
+}
+
+bool ReadsColumn(std::string_view sql, const TableDescriptor& relation, uint32_t column) {
+  if (!IsKeptQuery(sql)) return false;
+  const auto query = ParseQuery(sql);
+  Renamer renamer(relation);
+  if (query.ok()) renamer.RenameColumn(**query, column, "");
+  return renamer.has_met_column();
 }
 
 StatusOr<std::string> WithColumnRenamed(std::string_view query_sql, const TableDescriptor& relation, uint32_t column,
@@ -226,6 +267,6 @@ StatusOr<std::string> WithRelationRenamed(std::string_view query_sql, const Tabl
   return QueryText(*query, {.kept = true});
 }
 
-void TellNamesApart(ParsedSelect& query) { Renamer().TellApart(query); }
+void TellNamesApart(ParsedSelect& query, const std::string& first) { Renamer().TellApart(query, first); }
 
 }  // namespace orrery::sql

@@ -7,6 +7,7 @@
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/query_text.h"
 #include "sql/catalog/alteration.h"
 #include "sql/catalog/cluster_restore.h"
 
@@ -36,13 +37,18 @@ StatusOr<CatalogReader::Dependency> CatalogTxnImpl::TableRestore::FindNeed(const
   if (schema == nullptr) return DataLossError("view " + view.name + " reads what the backup does not have");
   ASSIGN_OR_RETURN(const TableUse now, txn_.FindTable(context_, schema->name, before->name));
   const auto missing = [&](const std::string& what) {
-    return Status(Code::kNotFound, "42P01", "view \"" + view.name + "\" reads " + what + ", which is not here")
-        .WithHint("A view comes back where the tables are that it reads: restore these before.");
+    const std::string kind = view.kind == RelationKind::kTable ? "table" : "view";
+    return Status(Code::kNotFound, "42P01", kind + " \"" + view.name + "\" reads " + what + ", which is not here")
+        .WithHint("A " + kind + " comes back where the tables are that it reads: restore these before.");
   };
   const std::string name = schema->name + "." + before->name;
   if (!now.table) return missing("table " + name);
   CatalogReader::Dependency need{now.table->id(), {}, {}};
   for (const uint32_t id : record.columns) {
+    if (id == kPrimaryKeyPart) {
+      need.columns.push_back(id);
+      continue;
+    }
     const auto column = std::find_if(before->columns.begin(), before->columns.end(),
                                      [&](const ColumnDescriptor& c) { return c.id == id; });
     if (column == before->columns.end()) return DataLossError("view " + view.name + " reads a column of no table");

@@ -75,16 +75,19 @@ class ConstantTable final : public VirtualTable {
   const std::vector<Row> rows_;
 };
 
-// The view's query with its relations as the reader would call them.
+// Relations as the reader would call them.
+ShownRelation ShownOn(const Relations& relations, const std::vector<std::string>& path) {
+  return [&](DescriptorId id) -> std::optional<ParsedTableName> {
+    const RelationEntry* const found = relations.Find(Oid(id.value()));
+    if (found == nullptr || found->index != nullptr) return std::nullopt;
+    const Table& table = *found->table;
+    const bool is_visible = relations.IsVisible(*found, path);
+    return ParsedTableName{.schema = is_visible ? "" : table.schema_name, .name = table.name()};
+  };
+}
+
 Datum ViewQuery(const Table& view, const Relations& relations, const std::vector<std::string>& path) {
-  const std::string text =
-      ViewDefinition(view, Parentheses::kAll, 0, [&](DescriptorId id) -> std::optional<ParsedTableName> {
-        const RelationEntry* const found = relations.Find(Oid(id.value()));
-        if (found == nullptr || found->index != nullptr) return std::nullopt;
-        const Table& table = *found->table;
-        const bool is_visible = relations.IsVisible(*found, path);
-        return ParsedTableName{.schema = is_visible ? "" : table.schema_name, .name = table.name()};
-      }, path);
+  const std::string text = ViewDefinition(view, Parentheses::kAll, 0, ShownOn(relations, path), path);
   return text.empty() ? Datum() : Text(text);
 }
 
@@ -166,6 +169,9 @@ class ComputedTable final : public FindingTable {
     };
     const std::vector<std::string> path = source.catalog.SearchPath();
     view.definition = [&](const Table& table) { return ViewQuery(table, *view.relations, path); };
+    view.condition = [&](const Table& table, std::string_view kept) {
+      return PolicyCondition(table, kept, ShownOn(*view.relations, path), path);
+    };
     view.name_of = [&](Oid oid) -> std::optional<std::string> {
       const RelationEntry* const found = view.relations->Find(oid);
       if (found == nullptr) return std::nullopt;

@@ -80,6 +80,7 @@ struct CatalogView {
   std::function<std::optional<int64_t>(const Table&)> last_value;  // of a sequence; nullopt before its first number
   const TemporarySchema* temporary = nullptr;  // of the session
   std::function<Datum(const Table&)> definition = {};              // of a view
+  std::function<std::string(const Table&, std::string_view)> condition = {};  // of a policy, from its kept query
   std::function<std::optional<std::string>(Oid)> name_of = {};     // a relation's, as the reader would call it
   std::vector<CatalogReader::Dependency> dependencies = {};        // for makers that ask for them
   StatisticsBook* statistics = nullptr;                            // null: none are known

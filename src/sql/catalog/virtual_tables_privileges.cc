@@ -2,8 +2,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/types/acl_item.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/relation_names.h"
 #include "orrery/sql/types/shown_expression.h"
 #include "sql/catalog/definitions.h"
 #include "sql/catalog/object_oids.h"
@@ -154,8 +156,13 @@ void DefaultAcl(const CatalogView& view, std::vector<Row>& rows) {
   }
 }
 
-Datum PolicyExpression(const std::string& sql) {
-  return sql.empty() ? Datum() : Text(ShowExpression(sql, Parentheses::kAll));
+// For pg_get_expr, which leaves what has a subquery as it is.
+Datum StoredCondition(const CatalogView& view, const Table& table, const std::string& sql) {
+  return sql.empty() ? Datum() : Text(IsKeptQuery(sql) ? view.condition(table, sql) : sql);
+}
+Datum ShownCondition(const CatalogView& view, const Table& table, const std::string& sql) {
+  if (sql.empty() || IsKeptQuery(sql)) return StoredCondition(view, table, sql);
+  return Text(ShowExpression(WithRelationNames(WithTypeNames(sql), view.name_of), Parentheses::kAll));
 }
 
 void Policy(const CatalogView& view, std::vector<Row>& rows) {
@@ -168,8 +175,8 @@ void Policy(const CatalogView& view, std::vector<Row>& rows) {
       rows.push_back({Datum::Int(int64_t(policy.id.value())), Text(policy.name), Datum::Int(TableOid(*table)),
                       Char(kCommands[size_t(policy.command)]), Datum::Bool(!policy.restrictive),
                       Array::OfList(oid::kOid, std::move(roles)).Pack(),
-                      policy.using_sql.empty() ? Datum() : Text(policy.using_sql),
-                      policy.with_check_sql.empty() ? Datum() : Text(policy.with_check_sql)});
+                      StoredCondition(view, *table, policy.using_sql),
+                      StoredCondition(view, *table, policy.with_check_sql)});
     }
   }
 }
@@ -184,7 +191,8 @@ void Policies(const CatalogView& view, std::vector<Row>& rows) {
       rows.push_back({Text(table->schema_name), Text(table->name()), Text(policy.name),
                       Text(policy.restrictive ? "RESTRICTIVE" : "PERMISSIVE"),
                       Array::OfList(oid::kName, std::move(roles)).Pack(), Text(kCommands[size_t(policy.command)]),
-                      PolicyExpression(policy.using_sql), PolicyExpression(policy.with_check_sql)});
+                      ShownCondition(view, *table, policy.using_sql),
+                      ShownCondition(view, *table, policy.with_check_sql)});
     }
   }
 }

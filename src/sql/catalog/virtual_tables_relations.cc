@@ -392,6 +392,15 @@ void Depend(const CatalogView& view, std::vector<Row>& rows) {
     for (const DescriptorId id : RelationsIn(*column.default_sql))
       if (FindSequence(view, id)) add(kAttrdefCatalogOid, oid, kClassOid, Oid(id.value()), 0, 'n');
   });
+  for (const TablePtr& table : view.tables) {
+    for (const CheckDescriptor& check : table->descriptor.checks) {
+      for (const DescriptorId id : RelationsIn(check.sql)) {
+        if (!FindSequence(view, id)) continue;
+        const Oid oid = view.relations->OidOf(HashedObject::kCheck, *table, check.name);
+        add(kConstraintCatalogOid, oid, kClassOid, Oid(id.value()), 0, 'n');
+      }
+    }
+  }
   for (const TablePtr& sequence : view.sequences) {
     const SequenceDescriptor& s = sequence->descriptor.sequence;
     if (!s.owner_table) continue;

@@ -8,6 +8,7 @@
 #include "orrery/sql/types/shown_expression.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/catalog/comments.h"
+#include "sql/catalog/sequences.h"
 #include "sql/catalog/shown_privileges.h"
 #include "sql/catalog/shown_types.h"
 #include "sql/catalog/virtual_tables.h"
@@ -309,6 +310,11 @@ void AddTypeDependencies(const CatalogView& view, std::vector<Row>& rows) {
   for (const TypeDescriptor& type : TypesOf(view)) {
     add(kTypeClass, type.array.value(), 0, type.id.value(), 'i');
     add(kTypeClass, type.id.value(), 0, type.base, 'n');
+    for (const DescriptorId id : RelationsIn(type.default_sql.value_or(""))) {
+      if (!FindSequence(view, id)) continue;
+      rows.push_back({Number(kTypeClass), Number(type.id.value()), Number(0), Number(kRelationClass),
+                      Number(id.value()), Datum::Int(0), Char('n')});
+    }
     for (const DomainCheck& check : type.checks) add(kConstraintClass, check.oid, 0, type.id.value(), 'a');
     if (type.kind != UserTypeKind::kComposite) continue;
     add(kRelationClass, type.relation.value(), 0, type.id.value(), 'i');

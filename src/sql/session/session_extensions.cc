@@ -148,7 +148,8 @@ StatusOr<std::vector<std::string>> Session::Extensions::UsersOf(const ExtensionD
     const auto look = [&](std::string_view sql, const std::string& what) {
       for (const std::string_view function : functions) {
         if (!Calls(sql, function)) continue;
-        users.push_back(what + " of table " + table->name() + " depends on function " + std::string(function));
+        const std::string object = what.empty() ? std::string(KindName(*table)) : what + " of table";
+        users.push_back(object + " " + table->name() + " depends on function " + std::string(function));
         return;
       }
     };
@@ -158,6 +159,9 @@ StatusOr<std::vector<std::string>> Session::Extensions::UsersOf(const ExtensionD
         users.push_back("column " + column.name + " of table " + table->name() + " depends on type " + extension.name);
       if (column.default_sql) look(*column.default_sql, "default value for column " + column.name);
     }
+    look(table->descriptor.view.query_sql, "");
+    for (const PolicyDescriptor& policy : table->descriptor.policies)
+      look(policy.using_sql + " " + policy.with_check_sql, "policy " + policy.name);
     for (const CheckDescriptor& check : table->descriptor.checks) look(check.sql, "constraint " + check.name);
     for (const Table::Index& index : table->indexes) {
       look(index.descriptor.predicate_sql, "index " + index.descriptor.name);

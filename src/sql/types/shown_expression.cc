@@ -142,7 +142,7 @@ class PhraseReader {
       if (rest_.starts_with('"')) word += Quoted();
       else word += Take(NumberOrWordSize());
     } while (good_ && rest_.starts_with('.') && !(word += Take(1)).empty());
-    if (word.empty()) good_ = false;
+    if (word.empty() || word == "SELECT" || word == "VALUES") good_ = false;  // a subquery has its lines already
     if (word == "CASE") return Case();
     if (word == "ARRAY" && TakeIf("[")) return Enclosed({PieceKind::kArray}, "]");
     if (TakeIf("(")) return Enclosed({PieceKind::kCall, std::move(word)}, ")");

@@ -80,3 +80,15 @@ ALTER TABLE parent REPLICA IDENTITY USING INDEX parent_pkey;
 ALTER TABLE options REPLICA IDENTITY NOTHING;
 CREATE UNIQUE INDEX kinds_uid ON kinds (id, txt);
 ALTER TABLE kinds REPLICA IDENTITY USING INDEX kinds_uid;
+-- What has to be restored behind things that come later in a dump's own order.
+CREATE SEQUENCE z_tickets;
+CREATE VIEW a_ticket AS SELECT nextval('z_tickets') AS n;
+CREATE DOMAIN a_number AS bigint DEFAULT nextval('z_tickets');
+CREATE TABLE a_bounded (a bigint CHECK (a <= currval('z_tickets')));
+CREATE TABLE writers (id int PRIMARY KEY, name text, team int, m mood);
+CREATE VIEW a_by_key AS SELECT w.id, w.name, count(*) AS n FROM writers w GROUP BY w.id;
+CREATE POLICY within ON writers USING (team IN (SELECT id FROM kinds WHERE txt = current_user) AND id > 0);
+CREATE POLICY beside ON writers USING (EXISTS (SELECT 1 FROM seen_kinds s WHERE s.id = team AND m = 'sad'))
+  WITH CHECK (name = (SELECT current_setting('app.name', true)));
+CREATE POLICY itself ON writers FOR DELETE USING (id > ALL (SELECT id FROM writers UNION SELECT id FROM a_by_key));
+CREATE POLICY counted ON writers FOR UPDATE USING (id < currval('z_tickets'));

@@ -35,9 +35,13 @@ def _grant(rng: random.Random, table: Table) -> tuple[str, str]:
     return f"GRANT {what} ON {table.name} TO {_ROLE}", f"REVOKE {what} ON {table.name} FROM {_ROLE}"
 
 
-def _policy(rng: random.Random, table: Table) -> list[str]:
+def _policy(rng: random.Random, table: Table, other: Table) -> list[str]:
     column = rng.choice(table.columns).name
     condition = rng.choice((f"{column} IS NOT NULL", f"{column} IS NULL", "true", f"{column} = {column}"))
+    if other is not table and rng.random() < 0.5:
+        read = f"FROM {other.name} o WHERE o.{rng.choice(other.columns).name} IS NOT NULL"
+        count = f"(SELECT count(*) {read} AND {table.name}.{column} IS NOT NULL) > 1"
+        condition = rng.choice((f"EXISTS (SELECT 1 {read} AND {table.name}.{column} IS NOT NULL)", count))
     command = rng.choice(("", "", " FOR SELECT", " FOR UPDATE", " FOR DELETE"))
     kind = rng.choice(("", "", " AS RESTRICTIVE"))
     return [
@@ -53,7 +57,7 @@ def statements(rng: random.Random, tables: Sequence[Table]) -> list[tuple[str, b
     taken, given_back = _restricted(rng) if rng.random() < 0.4 else ([], [])
     out = [(f"CREATE ROLE {_ROLE}", False), *((grant, False) for grant, _ in granted), *((s, False) for s in taken)]
     if guarded:
-        out += [(s, False) for s in _policy(rng, guarded)]
+        out += [(s, False) for s in _policy(rng, guarded, rng.choice(tables))]
     out.append((f"SET ROLE {_ROLE}", False))
     for _ in range(rng.randrange(2, 7)):
         if rng.random() < 0.6:

@@ -2,7 +2,8 @@
 // pg_get_viewdef() shows of it. Pure functions.
 //
 // A kept query says all that the binder has found out: columns by their tables, casts, names of results; relations with
-// rows of their own by id, so that they may be called otherwise: "#"."16384".
+// rows of their own by id, so that they may be called otherwise: "#"."16384". A policy's condition with a subquery is
+// kept as the one result of such a query over its table.
 #pragma once
 
 #include <functional>
@@ -21,6 +22,9 @@ namespace orrery::sql {
 // The schema of relations in kept queries: no other has this name there.
 inline constexpr std::string_view kRelationsById = "#";
 
+// Among the columns that a view needs of a table: its primary key, by which it reads columns that it does not group by.
+inline constexpr uint32_t kPrimaryKeyPart = UINT32_MAX;
+
 struct QueryStyle {
   bool kept = false;  // for a descriptor: BETWEEN and IN as they are
   Parentheses parentheses = Parentheses::kAll;
@@ -33,6 +37,13 @@ struct QueryStyle {
 std::string QueryText(const ParsedSelect& query, const QueryStyle& style);
 std::string ExpressionText(const ParsedExpr& expression, const QueryStyle& style);
 
+// Of a table's stored expression: whether it is a kept query.
+bool IsKeptQuery(std::string_view sql);
+// The relations that a kept query reads, and those that it or a stored expression has as constants of regclass.
+std::vector<DescriptorId> RelationsNamedBy(std::string_view sql);
+// Whether it is a kept query that cannot do without that column.
+bool ReadsColumn(std::string_view sql, const TableDescriptor& relation, uint32_t column);
+
 // A kept query again.
 StatusOr<ParsedSelectPtr> ParseQuery(std::string_view sql);
 // The same with a column of a relation that is called otherwise from now on.
@@ -42,6 +53,7 @@ StatusOr<std::string> WithColumnRenamed(std::string_view query_sql, const TableD
 StatusOr<std::string> WithRelationRenamed(std::string_view query_sql, const TableDescriptor& relation,
                                           const std::string& new_name);
 // For those who read it: what FROM of an inner query calls as an outer one does gets a number, as in PostgreSQL.
-void TellNamesApart(ParsedSelect& query);
+// `first`: what the first item of its own FROM is called from now on; empty: as it is.
+void TellNamesApart(ParsedSelect& query, const std::string& first = {});
 
 }  // namespace orrery::sql
