@@ -362,6 +362,7 @@ def policies_read_their_tables(run, cluster):
     with Session(cluster.nodes[1].port, database="teams", timeout=60) as teams:
         teams.query("CREATE TABLE members AS SELECT 1 AS team; CREATE TABLE docs AS SELECT generate_series(1, 3) team; "
                     "GRANT SELECT ON members, docs TO teammate; ALTER TABLE docs ENABLE ROW LEVEL SECURITY; "
+                    "ALTER TABLE docs ADD CHECK (team::oid <> 'pg_class'::regclass); "
                     "CREATE POLICY p ON docs USING (EXISTS (SELECT FROM members m WHERE m.team = docs.team))")
         dbctl(run, cluster, "backup", "create", place, "--database", "teams")
         teams.query("DROP TABLE members CASCADE; CREATE TABLE members AS SELECT 2 AS team; "

@@ -67,6 +67,8 @@ StatusOr<std::map<DescriptorId, DescriptorId>> CatalogTxnImpl::TableRestore::Fin
   std::map<DescriptorId, DescriptorId> ids;
   for (const DependencyRecord& record : backup_.dependencies) {
     if (record.dependent != view.id) continue;
+    // A check or a policy may name what has no descriptor: a system catalog, an index.
+    if (view.kind == RelationKind::kTable && backup_.Find(record.needed) == nullptr) continue;
     ASSIGN_OR_RETURN(CatalogReader::Dependency need, FindNeed(record, view));
     ids[record.needed] = need.needed;
     needs_.push_back(std::move(need));
