@@ -14,7 +14,7 @@ template <class Visit>
 void ForAllForeignKeys(const CatalogView& view, const Visit& visit) {
   for (const TablePtr& child : view.tables) {
     for (const ForeignKeyDescriptor& key : child->descriptor.foreign_keys) {
-      const Table* const parent = view.relations->FindTable(key.parent);
+      const Table* const parent = view.relations().FindTable(key.parent);
       if (parent != nullptr) visit(*child, *parent, key);
     }
   }

@@ -14,7 +14,7 @@ using By = FindingColumn::By;
 
 class WantedRelations {
  public:
-  explicit WantedRelations(const CatalogView& view) : view_(view), relations_(*view.relations) {}
+  explicit WantedRelations(const CatalogView& view) : view_(view), relations_(view.relations()) {}
 
   // False: rows with that value may be about any relation.
   bool Add(By by, const Datum& value) {

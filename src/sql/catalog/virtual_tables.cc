@@ -131,12 +131,11 @@ class ComputedTable final : public FindingTable {
 
   Status SetRelations(const runtime::Context& context, VirtualContext& source, const WantedRows* wanted,
                       CatalogView& view) const {
-    ASSIGN_OR_RETURN(view.relations, FindRelations(context, source.catalog));
     const FindingColumn::By* const way = wanted != nullptr ? WayOf(wanted->ordinal) : nullptr;
     if (way == nullptr || !Narrow(view, *way, wanted->values)) {
-      view.tables = view.relations->tables();
-      view.sequences = view.relations->sequences();
-      view.virtual_tables = view.relations->virtual_tables();
+      view.tables = view.relations().tables();
+      view.sequences = view.relations().sequences();
+      view.virtual_tables = view.relations().virtual_tables();
     }
     if (maker_.relation.ends_with("description")) {
       ASSIGN_OR_RETURN(view.comments, source.catalog.ListComments(context));
@@ -160,23 +159,32 @@ class ComputedTable final : public FindingTable {
     if (maker_.reads == RowMaker::Reads::kDependencies) {
       ASSIGN_OR_RETURN(view.dependencies, source.catalog.ListDependencies(context));
     }
-    if (maker_.reads != RowMaker::Reads::kNoTables) RETURN_IF_ERROR(SetRelations(context, source, wanted, view));
     Status status;
+    RelationsPtr relations;
+    view.relations = [&]() -> const Relations& {
+      if (relations) return *relations;
+      auto found = FindRelations(context, source.catalog);
+      if (!found.ok()) status = found.status();
+      relations = found.ok() ? *found : std::make_shared<Relations>(std::vector<TablePtr>(), std::span<TablePtr>());
+      return *relations;
+    };
+    if (maker_.reads != RowMaker::Reads::kNoTables) RETURN_IF_ERROR(SetRelations(context, source, wanted, view));
+    RETURN_IF_ERROR(status);
     view.last_value = [&](const Table& sequence) -> std::optional<int64_t> {
       const auto state = source.catalog.ReadSequence(context, sequence);
       if (!state.ok()) status = state.status();
       return state.ok() && state->is_called ? std::optional(state->last_value) : std::nullopt;
     };
     const std::vector<std::string> path = source.catalog.SearchPath();
-    view.definition = [&](const Table& table) { return ViewQuery(table, *view.relations, path); };
+    view.definition = [&](const Table& table) { return ViewQuery(table, view.relations(), path); };
     view.condition = [&](const Table& table, std::string_view kept) {
-      return PolicyCondition(table, kept, ShownOn(*view.relations, path), path);
+      return PolicyCondition(table, kept, ShownOn(view.relations(), path), path);
     };
     view.name_of = [&](Oid oid) -> std::optional<std::string> {
-      const RelationEntry* const found = view.relations->Find(oid);
+      const RelationEntry* const found = view.relations().Find(oid);
       if (found == nullptr) return std::nullopt;
       const std::string schema =
-          view.relations->IsVisible(*found, path) ? "" : QuoteIdentifier(found->table->schema_name) + ".";
+          view.relations().IsVisible(*found, path) ? "" : QuoteIdentifier(found->table->schema_name) + ".";
       return schema + QuoteIdentifier(found->name());
     };
     if (source.statistics != nullptr && (maker_.relation.ends_with("pg_class") || maker_.relation.ends_with("_tables"))) {

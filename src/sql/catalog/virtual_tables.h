@@ -75,7 +75,9 @@ struct CatalogView {
   std::vector<TablePtr> tables;          // ordinary ones, by id
   std::vector<TablePtr> virtual_tables;
   std::vector<TablePtr> sequences;       // by id
-  RelationsPtr relations;                // all, also those that the reader may not see
+  // All, also those that the reader may not see. Read at the first call, so any maker may ask; if they cannot be read
+  // there are none, and the statement fails.
+  std::function<const Relations&()> relations;
   std::vector<CatalogReader::Comment> comments;
   std::function<std::optional<int64_t>(const Table&)> last_value;  // of a sequence; nullopt before its first number
   const TemporarySchema* temporary = nullptr;  // of the session
@@ -96,7 +98,7 @@ void ForSchemas(const CatalogView& view, const Visit& visit) {
 }
 // Null if it is none.
 inline const Table* FindSequence(const CatalogView& view, DescriptorId id) {
-  const Table* const found = view.relations->FindTable(id);
+  const Table* const found = view.relations().FindTable(id);
   return found != nullptr && found->is_sequence() ? found : nullptr;
 }
 

@@ -27,7 +27,7 @@ void Descriptions(const CatalogView& view, std::vector<Row>& rows) {
   for (const TablePtr& table : view.tables) {
     for (const CheckDescriptor& check : table->descriptor.checks) {
       if (!check.comment.empty())
-        add(view.relations->OidOf(HashedObject::kCheck, *table, check.name), kConstraintClass, 0, check.comment);
+        add(view.relations().OidOf(HashedObject::kCheck, *table, check.name), kConstraintClass, 0, check.comment);
     }
   }
 }

@@ -40,7 +40,7 @@ constexpr int kInsertChange = 8;  // as ChangesOf() says it
 int ChangesHere(const CatalogView& view, const Table& table) {
   if (table.virtual_table) return 0;
   return ChangesOf(table, view.functions, [&](DescriptorId id) -> const Table* {
-    const Table* const found = view.relations->FindTable(id);
+    const Table* const found = view.relations().FindTable(id);
     return found == nullptr || found->is_sequence() || found->virtual_table ? nullptr : found;
   });
 }

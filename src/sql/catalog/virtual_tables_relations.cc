@@ -213,7 +213,7 @@ void ForAllDefaults(const CatalogView& view, const Visit& visit) {
   for (const TablePtr& table : view.tables) {
     for (const ColumnDescriptor& column : table->columns()) {
       if (HasShownDefault(column))
-        visit(*table, column, view.relations->OidOf(HashedObject::kDefault, *table, std::to_string(column.id)));
+        visit(*table, column, view.relations().OidOf(HashedObject::kDefault, *table, std::to_string(column.id)));
     }
   }
 }
@@ -346,7 +346,7 @@ void Constraint(const CatalogView& view, std::vector<Row>& rows) {
       row[kConKey] = Int2Array(ColumnsOfIndex(d, IndexColumns::kKey));
     }
     for (const CheckDescriptor& check : table->descriptor.checks) {
-      const Oid oid = view.relations->OidOf(HashedObject::kCheck, *table, check.name);
+      const Oid oid = view.relations().OidOf(HashedObject::kCheck, *table, check.name);
       Row& row = rows.emplace_back(MakeConstraintRow(oid, check.name, *table, 'c'));
       row[kConValidated] = Datum::Bool(!check.not_valid);
       row[kConKey] = Int2Array(ColumnsOfExpression(*table, check.sql));
@@ -396,7 +396,7 @@ void Depend(const CatalogView& view, std::vector<Row>& rows) {
     for (const CheckDescriptor& check : table->descriptor.checks) {
       for (const DescriptorId id : RelationsIn(check.sql)) {
         if (!FindSequence(view, id)) continue;
-        const Oid oid = view.relations->OidOf(HashedObject::kCheck, *table, check.name);
+        const Oid oid = view.relations().OidOf(HashedObject::kCheck, *table, check.name);
         add(kConstraintCatalogOid, oid, kClassOid, Oid(id.value()), 0, 'n');
       }
     }

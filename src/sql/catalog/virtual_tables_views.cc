@@ -58,7 +58,7 @@ void InformationViews(const CatalogView& view, std::vector<Row>& rows) {
                     no, no, no, no});
   }
   const auto find = [&](DescriptorId id) -> const Table* {
-    const Table* const found = view.relations->FindTable(id);
+    const Table* const found = view.relations().FindTable(id);
     return found == nullptr || found->is_sequence() || found->virtual_table ? nullptr : found;
   };
   for (const TablePtr& table : view.tables) {
