@@ -140,6 +140,14 @@ struct alignas(64) CachedEngine::Shard {
     return it == table.end() ? nullptr : it->entry;
   }
 
+  // Asks memory for what the end of a write looks at, which comes while the engine below writes.
+  void ExpectWrite(uint64_t hash) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+    table.prefetch(HashAlone{hash});
+    if (hand >= ring.size()) return;
+    __builtin_prefetch(ring[hand]);  // who makes room, and who takes its slot
+    __builtin_prefetch(ring.back());
+  }
+
   bool IsBeingWritten(const Probe& probe) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     if (writers == 0) return false;
     const auto holds = [&](const KeySpan& span) { return span.first <= probe.prefix && probe.prefix <= span.last; };
@@ -532,10 +540,16 @@ void CachedEngine::EndLearning(uint64_t ticket, std::string_view upper, const En
 }
 
 void CachedEngine::BeginWrite(const MvccOps& ops, const ShardSet& shards) {
+  for (const uint8_t i : shards.list()) {
+    for (size_t at = 0; at < sizeof(Shard); at += alignof(Shard)) {
+      __builtin_prefetch(reinterpret_cast<const char*>(&shards_[i]) + at);
+    }
+  }
   absent_->BeginWrite(ops);
   for (const uint8_t i : shards.list()) {
     MutexLock lock(shards_[i].mutex);
     ++shards_[i].writers;
+    __builtin_prefetch(shards_[i].ring.data() + std::min(shards_[i].hand, shards_[i].ring.size()));
     if (shards.has_intervals()) ++shards_[i].interval_writers;
   }
   if (shards.has_intervals()) return;
@@ -545,6 +559,7 @@ void CachedEngine::BeginWrite(const MvccOps& ops, const ShardSet& shards) {
     Shard& shard = ShardOf(hash);
     MutexLock lock(shard.mutex);
     shard.written.push_back(hash);
+    shard.ExpectWrite(hash);
   });
 }
 

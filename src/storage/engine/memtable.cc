@@ -1,12 +1,10 @@
 #include "storage/engine/memtable.h"
 
 #include <cstdint>
-#include <cstring>
 #include <new>
 #include <string_view>
 
 #include "orrery/base/assert.h"
-#include "orrery/base/hash.h"
 #include "storage/engine/sorted_list.h"
 
 namespace orrery::storage {
@@ -25,7 +23,7 @@ class ListIterator final : public MemTableRep::Iterator {
   explicit ListIterator(const SortedList& list) : list_(list) {}
   bool Valid() const override { return at_ != nullptr; }
   const char* key() const override { return at_; }
-  void Next() override { at_ = list_.Next(at_); }
+  void Next() override { at_ = SortedList::Next(at_); }
   void Prev() override { at_ = list_.LastBefore(SortedList::KeyOf(at_)); }
   void Seek(const Slice& internal_key, const char* packed) override {
     at_ = list_.FirstAtOrAfter(Target(internal_key, packed));
@@ -64,7 +62,9 @@ class ReadOnlyList : public MemTableRep {
     const SortedList::Key last = SortedList::KeyOfInternal(ToView(end));
     uint64_t count = 0;
     SortedList::Entry at = list_.FirstAtOrAfter(SortedList::KeyOfInternal(ToView(start)));
-    for (; at != nullptr && count < kEntriesCountedMax && SortedList::KeyOf(at) < last; at = list_.Next(at)) ++count;
+    for (; at != nullptr && count < kEntriesCountedMax && SortedList::KeyOf(at) < last; at = SortedList::Next(at)) {
+      ++count;
+    }
     return count;
   }
   void Get(const rocksdb::LookupKey& key, void* arguments, bool (*visit)(void*, const char*)) override;
@@ -77,7 +77,7 @@ class ReadOnlyList : public MemTableRep {
  protected:
   char* AllocateAligned(size_t bytes) {
     constexpr size_t kAlign = alignof(SortedList::Link);
-    static_assert(alignof(ListIterator) <= kAlign && alignof(SortedList::Finger) <= kAlign);
+    static_assert(alignof(ListIterator) <= kAlign);
     char* memory = nullptr;
     MemTableRep::Allocate(bytes + kAlign - 1, &memory);
     return memory + (kAlign - reinterpret_cast<uintptr_t>(memory) % kAlign) % kAlign;
@@ -104,70 +104,42 @@ struct ListHolder {
   SortedList list;
 };
 
-// One for each of the kinds that are written at a time. More kinds share them: then a search begins at a worse place.
-constexpr size_t kFingers = 64;
-
-// RocksDB's own hints (InsertKeyWithHint) are not used: it hands those of a memtable to that of range deletions, too, whose list
-// is another.
 class Memtable final : private ListHolder, public ReadOnlyList {
  public:
-  Memtable(Allocator* allocator, KindOfKey kind_of, DurableCall& durable)
-      : ReadOnlyList(allocator, ListHolder::list), kind_of_(kind_of), durable_(durable) {}
+  Memtable(Allocator* allocator, DurableCall& durable)
+      : ListHolder{SortedList([this](size_t bytes) { return AllocateAligned(bytes); })},
+        ReadOnlyList(allocator, ListHolder::list), durable_(durable) {}
 
-  // Until it is inserted, an entry's height is kept where its lowest link will be.
   KeyHandle Allocate(const size_t bytes, char** packed) override {
     durable_.OnInsert();
-    const int height = list.TakeHeight();
-    const size_t link_bytes = size_t(height) * sizeof(SortedList::Link);
-    *packed = AllocateAligned(link_bytes + bytes) + link_bytes;
-    std::memcpy(*packed - sizeof(height), &height, sizeof(height));
+    *packed = AllocateAligned(sizeof(SortedList::Link) + bytes) + sizeof(SortedList::Link);
     return *packed;
   }
   void Insert(KeyHandle entry) override { InsertKey(entry); }
-  bool InsertKey(KeyHandle handle) override {
-    const auto entry = static_cast<SortedList::Entry>(handle);
-    const int height = HeightOf(entry);
-    const std::string_view kind = kind_of_ != nullptr ? kind_of_(SortedList::KeyOf(entry).user) : std::string_view();
-    if (kind.empty()) return list.Insert(entry, height);
-    return list.InsertAt(FingerOf(kind), entry, height);
-  }
+  bool InsertKey(KeyHandle entry) override { return list.Insert(static_cast<SortedList::Entry>(entry)); }
 
  private:
-  static int HeightOf(SortedList::Entry entry) {
-    int height = 0;
-    std::memcpy(&height, entry - sizeof(height), sizeof(height));
-    return height;
-  }
-  SortedList::Finger& FingerOf(std::string_view kind) {
-    auto& finger = fingers_[Hash64(kind) % kFingers];
-    if (finger == nullptr) finger = new (AllocateAligned(sizeof(SortedList::Finger))) SortedList::Finger(list);
-    return *finger;
-  }
-
-  const KindOfKey kind_of_;
   DurableCall& durable_;
-  SortedList::Finger* fingers_[kFingers] = {};  // in the allocator's memory
 };
 
 class MemtableFactory final : public rocksdb::MemTableRepFactory {
  public:
-  MemtableFactory(KindOfKey kind_of, DurableCall& durable) : kind_of_(kind_of), durable_(durable) {}
+  explicit MemtableFactory(DurableCall& durable) : durable_(durable) {}
   const char* Name() const override { return "OrreryMemtable"; }
   MemTableRep* CreateMemTableRep(const MemTableRep::KeyComparator&, Allocator* allocator, const rocksdb::SliceTransform*,
                                  rocksdb::Logger*) override {
-    return new Memtable(allocator, kind_of_, durable_);
+    return new Memtable(allocator, durable_);
   }
   bool CanHandleDuplicatedKey() const override { return true; }
 
  private:
-  const KindOfKey kind_of_;
   DurableCall& durable_;
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::MemTableRepFactory> MakeMemtableFactory(KindOfKey kind_of, DurableCall& durable) {
-  return std::make_shared<MemtableFactory>(kind_of, durable);
+std::shared_ptr<rocksdb::MemTableRepFactory> MakeMemtableFactory(DurableCall& durable) {
+  return std::make_shared<MemtableFactory>(durable);
 }
 
 }  // namespace orrery::storage

@@ -37,28 +37,6 @@ class KeyPrefixTransform final : public rocksdb::SliceTransform {
   bool InDomain(const rocksdb::Slice& key) const override { return TerminatedBytes({key.data(), key.size()}) != 0; }
 };
 
-// Where the last insert of a kind was is where the next one goes: entries of one log, the state that each command writes anew.
-constexpr size_t kLogKeyPrefixBytes = 9;     // range, kind: kv's local_keys
-constexpr size_t kRangeRecordKeyBytes = 10;  // "by range", range, kind; keys of other records are longer
-
-std::string_view KindOfLogKey(std::string_view key) {
-  return key.size() < kLogKeyPrefixBytes ? std::string_view() : key.substr(0, kLogKeyPrefixBytes);
-}
-std::string_view KindOfStateKey(std::string_view key) {
-  return key.size() == kRangeRecordKeyBytes ? key : std::string_view();
-}
-
-KindOfKey KindsOf(ColumnFamily cf) {
-  switch (cf) {
-    case ColumnFamily::kRaft:
-      return KindOfLogKey;
-    case ColumnFamily::kState:
-      return KindOfStateKey;
-    default:
-      return nullptr;
-  }
-}
-
 constexpr uint64_t kMiB = 1ull << 20;
 
 }  // namespace
@@ -138,7 +116,7 @@ rocksdb::ColumnFamilyOptions MakeColumnFamilyOptions(ColumnFamily cf,
     table.whole_key_filtering = cf == ColumnFamily::kLock;
   }
   if (cf == ColumnFamily::kMvcc) family.table_properties_collector_factories.push_back(MakeSuffixCollectorFactory());
-  family.memtable_factory = MakeMemtableFactory(KindsOf(cf), durable);
+  family.memtable_factory = MakeMemtableFactory(durable);
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return family;
 }

@@ -1,9 +1,122 @@
 #include "storage/engine/sorted_list.h"
 
+#include <array>
 #include <bit>
 #include <new>
 
 namespace orrery::storage {
+namespace {
+
+constexpr size_t kSlots = 32;
+constexpr size_t kLineBytes = 64;
+
+// Eight bytes of the key from `offset` on, zeros behind its end, as a number that sorts as they do.
+uint64_t ExcerptOf(std::string_view user, size_t offset) {
+  uint64_t bytes = 0;
+  if (offset + sizeof(bytes) <= user.size()) {
+    std::memcpy(&bytes, user.data() + offset, sizeof(bytes));
+  } else if (offset < user.size()) {
+    std::memcpy(&bytes, user.data() + offset, user.size() - offset);
+  }
+  return __builtin_bswap64(bytes);
+}
+
+}  // namespace
+
+// A node is for the keys from its first entry, which it keeps for good, to `end`. They all begin alike for `shared`
+// bytes; an excerpt of what follows stands in the node, so that a search seldom has to fetch an entry from memory.
+//
+// What a reader may rely on beside the writer: slots below `count` are filled; a slot is only ever given a lower entry
+// than it had, and its child before that. Excerpts may be of another offset for a moment, and mislead.
+struct SortedList::Node {
+  explicit Node(bool leaf) : is_leaf(leaf) {}
+
+  size_t size() const { return count.load(std::memory_order_acquire); }
+  Entry At(size_t slot) const { return entries[slot].load(std::memory_order_acquire); }
+  Node* Child(size_t slot) const;
+  void Prefetch() const {
+    const char* const begin = reinterpret_cast<const char*>(this);
+    for (size_t at = 0; at < sizeof(Node); at += kLineBytes) __builtin_prefetch(begin + at);
+  }
+
+  // The last slot whose entry is before `key`, given that the first one's is.
+  size_t SlotBefore(const Key& key, Compare compare) const {
+    size_t low = 0;
+    size_t high = size() - 1;
+    if (compare == Compare::kExcerptsFirst) {
+      const uint64_t wanted = ExcerptOf(key.user, shared.load(std::memory_order_relaxed));
+      size_t not_above = 0;
+      for (size_t slot = 1; slot <= high; ++slot) {
+        const uint64_t excerpt = excerpts[slot].load(std::memory_order_relaxed);
+        low += size_t(excerpt < wanted);
+        not_above += size_t(excerpt <= wanted);
+      }
+      high = not_above;
+    }
+    // Among keys that look alike a log's next entry comes last, and a key's newest version first.
+    if (low == high || KeyOf(At(high)) < key) return high;
+    if (low == --high || !(KeyOf(At(low + 1)) < key)) return low;
+    for (++low; low < high;) {
+      const size_t middle = high - (high - low) / 2;
+      if (KeyOf(At(middle)) < key) {
+        low = middle;
+      } else {
+        high = middle - 1;
+      }
+    }
+    return low;
+  }
+
+  void Set(size_t slot, Entry entry, uint64_t excerpt, Node* child);
+  void CopySlot(size_t to, const Node& source, size_t from) {
+    Set(to, source.At(from), source.excerpts[from].load(std::memory_order_relaxed), source.Child(from));
+  }
+  // Precondition: there is room.
+  void InsertAt(size_t slot, Entry entry, Node* child) {
+    const size_t old_size = size();
+    const uint64_t excerpt = ExcerptOf(KeyOf(entry).user, shared.load(std::memory_order_relaxed));
+    for (size_t to = old_size; to > slot; --to) CopySlot(to, *this, to - 1);
+    Set(slot, entry, excerpt, child);
+    count.store(uint8_t(old_size + 1), std::memory_order_release);
+  }
+
+  // Its keys may have more in common then.
+  void EndAt(Entry new_end) {
+    end = new_end;
+    if (end == nullptr) return;
+    const std::string_view first = KeyOf(At(0)).user;
+    const auto alike = size_t(std::ranges::mismatch(first, KeyOf(end).user).in1 - first.begin());
+    if (alike == shared.load(std::memory_order_relaxed)) return;
+    for (size_t slot = 0; slot < size(); ++slot) __builtin_prefetch(At(slot));
+    for (size_t slot = 0; slot < size(); ++slot) {
+      excerpts[slot].store(ExcerptOf(KeyOf(At(slot)).user, alike), std::memory_order_relaxed);
+    }
+    shared.store(uint32_t(alike), std::memory_order_relaxed);
+  }
+
+  const bool is_leaf;
+  std::atomic<uint8_t> count{0};
+  std::atomic<uint32_t> shared{0};
+  Entry end = nullptr;  // the first entry of the next node, if there is one; the writer's alone
+  std::array<std::atomic<uint64_t>, kSlots> excerpts{};
+  std::array<std::atomic<Entry>, kSlots> entries{};
+};
+
+// A slot's entry is the first one of its child.
+struct SortedList::Inner : Node {
+  Inner() : Node(false) {}
+  std::array<std::atomic<Node*>, kSlots> children{};
+};
+
+SortedList::Node* SortedList::Node::Child(size_t slot) const {
+  return is_leaf ? nullptr : static_cast<const Inner*>(this)->children[slot].load(std::memory_order_acquire);
+}
+
+void SortedList::Node::Set(size_t slot, Entry entry, uint64_t excerpt, Node* child) {
+  if (!is_leaf) static_cast<Inner*>(this)->children[slot].store(child, std::memory_order_release);
+  entries[slot].store(entry, std::memory_order_release);
+  excerpts[slot].store(excerpt, std::memory_order_relaxed);
+}
 
 SortedList::Key SortedList::KeyOfInternal(std::string_view internal) {
   static_assert(std::endian::native == std::endian::little, "the trailer is stored so");
@@ -25,102 +138,91 @@ SortedList::Key SortedList::KeyOf(Entry entry) {
   return KeyOfInternal({entry, length});
 }
 
-// xorshift64 (G. Marsaglia, 2003); a level has a quarter of the entries of the one below.
-int SortedList::TakeHeight() {
-  random_ ^= random_ << 13;
-  random_ ^= random_ >> 7;
-  random_ ^= random_ << 17;
-  return 1 + std::min(kHeightMax - 1, std::countr_zero(random_) / 2);
+SortedList::Node* SortedList::NewNode(bool is_leaf) {
+  static_assert(alignof(Inner) <= alignof(Link));
+  if (is_leaf) return new (allocate_(sizeof(Node))) Node(true);
+  return new (allocate_(sizeof(Inner))) Inner();
 }
 
-SortedList::Entry SortedList::Walk(Entry from, int level, const Key& key, Entry& behind) const {
-  Entry next = LinkOf(from, level).load(std::memory_order_acquire);
-  while (next != nullptr && next != behind) {
-    // What is looked at next, whatever comes of the comparison: each is a cache miss in a large list.
-    const Entry after = LinkOf(next, level).load(std::memory_order_acquire);
-    __builtin_prefetch(after);
-    if (level > 0) __builtin_prefetch(LinkOf(from, level - 1).load(std::memory_order_relaxed));
-    if (!(KeyOf(next) < key)) break;
-    from = next;
-    next = after;
-  }
-  behind = next;
-  return from;
+// A full root gets a parent, which the insertion then splits it in.
+SortedList::Node* SortedList::RootWithRoom() {
+  Node* const old = root_.load(std::memory_order_relaxed);
+  if (old != nullptr && old->size() < kSlots) return old;
+  Node* const root = NewNode(old == nullptr);
+  root->InsertAt(0, Front(), old);
+  root_.store(root, std::memory_order_release);
+  return root;
 }
 
-int SortedList::Climb(const Finger& finger, int levels, const Key& key) const {
-  Entry not_before = nullptr;
-  Entry before = nullptr;
-  for (int level = 0; level < levels; ++level) {
-    const Entry from = finger.before_[size_t(level)];
-    if (from == not_before) continue;
-    if (from != Head() && !(KeyOf(from) < key)) {
-      not_before = from;
+// The child keeps its first `kept` slots. It gives the others up when the parent leads to their new node.
+void SortedList::Split(Inner& parent, size_t slot, size_t kept) {
+  Node& left = *parent.Child(slot);
+  Node& right = *NewNode(left.is_leaf);
+  for (size_t from = kept; from < kSlots; ++from) right.CopySlot(from - kept, left, from);
+  right.count.store(uint8_t(kSlots - kept), std::memory_order_relaxed);
+  right.shared.store(left.shared.load(std::memory_order_relaxed), std::memory_order_relaxed);
+  right.EndAt(left.end);
+  parent.InsertAt(slot + 1, right.At(0), &right);
+  left.count.store(uint8_t(kept), std::memory_order_release);
+  left.EndAt(right.At(0));
+}
+
+// Full nodes are split on the way down, so the one above always has room.
+bool SortedList::Insert(Entry entry) {
+  const Key key = KeyOf(entry);
+  Node* node = RootWithRoom();
+  size_t slot = node->SlotBefore(key, Compare::kExcerptsFirst);
+  while (!node->is_leaf) {
+    Node* const child = node->Child(slot);
+    child->Prefetch();
+    const size_t below = child->SlotBefore(key, Compare::kExcerptsFirst);
+    if (child->size() < kSlots) {
+      node = child;
+      slot = below;
       continue;
     }
-    const Entry next = LinkOf(from, level).load(std::memory_order_relaxed);
-    if (next == nullptr) return level;
-    if (next == before) continue;
-    if (!(KeyOf(next) < key)) return level;
-    before = next;
+    // Keys that come in order leave full nodes behind them.
+    const size_t kept = below == kSlots - 1 ? below : kSlots / 2;
+    Split(*static_cast<Inner*>(node), slot, kept);
+    node = below < kept ? child : node->Child(slot + 1);
+    slot = below < kept ? below : below - kept;
   }
-  return levels;
-}
-
-bool SortedList::InsertFrom(Finger& finger, int climb_max, Entry entry, int height) {
-  const Key key = KeyOf(entry);
-  const int top = std::max(height, height_.load(std::memory_order_relaxed));
-  auto& before = finger.before_;
-  const int levels = std::min(climb_max, top);
-  const int found = Climb(finger, levels, key);
-  Entry behind = nullptr;
-  if (found == levels) {
-    Entry from = Head();
-    for (int level = top - 1; level >= 0; --level) before[size_t(level)] = from = Walk(from, level, key, behind);
-  } else {
-    // Below, from there down. Above, the finger is before the key, but entries may have come between.
-    Entry from = before[size_t(found)];
-    behind = LinkOf(from, found).load(std::memory_order_relaxed);
-    for (int level = found - 1; level >= 0; --level) before[size_t(level)] = from = Walk(from, level, key, behind);
-    for (int level = found + 1; level < height; ++level) {
-      Entry above = nullptr;
-      before[size_t(level)] = Walk(before[size_t(level)], level, key, above);
-    }
-  }
-  const Entry next = Next(before[0]);
-  if (next != nullptr && !(key < KeyOf(next))) return false;
-  for (int level = 0; level < height; ++level) {
-    Link& above = LinkOf(before[size_t(level)], level);
-    new (&LinkOf(entry, level)) Link(above.load(std::memory_order_relaxed));
-  }
-  height_.store(top, std::memory_order_relaxed);
-  for (int level = 0; level < height; ++level) {
-    LinkOf(before[size_t(level)], level).store(entry, std::memory_order_release);
-    before[size_t(level)] = entry;
-  }
+  const bool is_last = slot + 1 == node->size();
+  const Entry next = is_last ? node->end : node->At(slot + 1);
+  const uint64_t excerpt = ExcerptOf(key.user, node->shared.load(std::memory_order_relaxed));
+  const bool may_be_same = is_last ? next != nullptr : node->excerpts[slot + 1].load() == excerpt;
+  if (may_be_same && !(key < KeyOf(next))) return false;
+  new (&LinkOf(entry)) Link(next);
+  LinkOf(node->At(slot)).store(entry, std::memory_order_release);
+  node->InsertAt(slot + 1, entry, nullptr);
   return true;
 }
 
-SortedList::Entry SortedList::LastBefore(const Key& key) const {
-  Entry from = Head();
-  Entry behind = nullptr;
-  for (int level = height_.load(std::memory_order_relaxed) - 1; level >= 0; --level) from = Walk(from, level, key, behind);
-  return ToPublic(from);
+SortedList::Entry SortedList::Descend(const Key& key, Compare compare) const {
+  const Node* node = root_.load(std::memory_order_acquire);
+  if (node == nullptr) return Front();
+  while (!node->is_leaf) {
+    node = node->Child(node->SlotBefore(key, compare));
+    node->Prefetch();
+  }
+  return node->At(node->SlotBefore(key, compare));
 }
 
-SortedList::Entry SortedList::FirstAtOrAfter(const Key& key) const {
-  Entry from = Head();
-  Entry behind = nullptr;
-  for (int level = height_.load(std::memory_order_relaxed) - 1; level >= 0; --level) from = Walk(from, level, key, behind);
-  return behind;
+SortedList::Neighbours SortedList::Around(const Key& key) const {
+  Entry before = Descend(key, Compare::kExcerptsFirst);
+  if (before != Front() && !(KeyOf(before) < key)) before = Descend(key, Compare::kWholeKeys);
+  Entry behind = Next(before);
+  for (; behind != nullptr && KeyOf(behind) < key; behind = Next(behind)) before = behind;
+  return {before, behind};
 }
 
 SortedList::Entry SortedList::Last() const {
-  Entry from = Head();
-  for (int level = height_.load(std::memory_order_relaxed) - 1; level >= 0; --level) {
-    while (const Entry next = LinkOf(from, level).load(std::memory_order_acquire)) from = next;
-  }
-  return ToPublic(from);
+  const Node* node = root_.load(std::memory_order_acquire);
+  if (node == nullptr) return nullptr;
+  while (!node->is_leaf) node = node->Child(node->size() - 1);
+  Entry last = node->At(node->size() - 1);
+  while (const Entry next = Next(last)) last = next;
+  return ToPublic(last);
 }
 
 }  // namespace orrery::storage

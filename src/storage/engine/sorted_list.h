@@ -1,15 +1,17 @@
-// SortedList: a skip list (W. Pugh, "Skip Lists: A Probabilistic Alternative to Balanced Trees", CACM 1990) of entries packed as
-// RocksDB's memtables have them: length of the internal key (varint32) · user key · trailer (sequence number and type, 8 bytes,
-// little-endian) · value. Whoever inserts owns the memory; an entry's links stand right before its bytes.
+// SortedList: a linked list of entries in the order of their keys, and a B+ tree that finds places in it. Entries are
+// packed as RocksDB's memtables have them: length of the internal key (varint32) · user key · trailer (sequence number
+// and type, 8 bytes, little-endian) · value. Whoever inserts owns the memory; an entry's link stands right before it.
 //
-// Thread safety: one thread at a time inserts, any number read meanwhile. Invariant: an entry never goes, moves or changes.
+// Thread safety: one thread at a time inserts, any number read meanwhile, and none ever waits for another.
+// Invariants: an entry never goes, moves or changes, and no node goes. The list alone says what is there: of the tree a
+// reader takes an entry that it has seen to be before its key, and walks on from there.
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <cstdint>
 #include <cstring>
+#include <functional>
 #include <string_view>
 
 namespace orrery::storage {
@@ -18,7 +20,8 @@ class SortedList {
  public:
   using Entry = const char*;  // its packed bytes
   using Link = std::atomic<Entry>;
-  static constexpr int kHeightMax = 12;
+  // Memory for the tree, which begins at a multiple of alignof(Link) and lasts as long as the list.
+  using Allocate = std::function<void*(size_t bytes)>;
 
   // By user key, bytewise, then by trailer, descending: the newest version of a key comes first.
   struct Key {
@@ -36,54 +39,47 @@ class SortedList {
   // `internal`: user key and trailer.
   static Key KeyOfInternal(std::string_view internal);
 
-  // Where one kind of entries was inserted last: a good place to begin the search for the next one's.
-  class Finger {
-   public:
-    explicit Finger(const SortedList& list) { before_.fill(list.Head()); }
-
-   private:
-    friend class SortedList;
-    // At each level an entry before the last inserted one, or that one; never behind that of the level below.
-    std::array<Entry, kHeightMax> before_;
-  };
-
-  SortedList() : last_insert_(*this) {}
+  // Nothing is allocated before the first insertion.
+  explicit SortedList(Allocate allocate) : allocate_(std::move(allocate)) {}
   SortedList(const SortedList&) = delete;
   SortedList& operator=(const SortedList&) = delete;
 
-  // How many links the next entry has.
-  int TakeHeight();
-  // `entry`: behind room for `height` links, which begin at a multiple of alignof(Link). False: its key is there already.
-  bool Insert(Entry entry, int height) { return InsertFrom(last_insert_, 1, entry, height); }
-  // Looks for the place from the finger on, upward as far as needed, and leaves the finger there.
-  bool InsertAt(Finger& finger, Entry entry, int height) { return InsertFrom(finger, kHeightMax, entry, height); }
+  // `entry`: behind room for a Link. False: its key is there already.
+  bool Insert(Entry entry);
 
   // Null: there is none.
-  Entry First() const { return Next(Head()); }
+  Entry First() const { return Next(Front()); }
   Entry Last() const;
-  Entry Next(Entry entry) const { return LinkOf(entry, 0).load(std::memory_order_acquire); }
-  Entry FirstAtOrAfter(const Key& key) const;
-  Entry LastBefore(const Key& key) const;
+  static Entry Next(Entry entry) { return LinkOf(entry).load(std::memory_order_acquire); }
+  Entry FirstAtOrAfter(const Key& key) const { return Around(key).behind; }
+  Entry LastBefore(const Key& key) const { return ToPublic(Around(key).before); }
 
  private:
-  // No packed entry, but with links as one.
-  Entry Head() const { return reinterpret_cast<Entry>(&head_[kHeightMax]); }
-  static Link& LinkOf(Entry entry, int level) {
-    return *(reinterpret_cast<Link*>(const_cast<char*>(entry)) - 1 - level);
-  }
-  Entry ToPublic(Entry entry) const { return entry == Head() ? nullptr : entry; }
+  struct Node;
+  struct Inner;
+  struct Neighbours {
+    Entry before;
+    Entry behind;
+  };
+  enum class Compare : uint8_t { kExcerptsFirst, kWholeKeys };
 
-  bool InsertFrom(Finger& finger, int climb_max, Entry entry, int height);
-  // The lowest level at which `key` lies between finger and the next entry; `levels` if none of those does.
-  int Climb(const Finger& finger, int levels, const Key& key) const;
-  // The last entry of the level that is before `key`, from `from` on, which is before it. `behind`: an entry known not to be before `key`,
-  // or null; becomes the next one of the level.
-  Entry Walk(Entry from, int level, const Key& key, Entry& behind) const;
+  // Before all entries. It has a link, and reads as one with an empty user key.
+  Entry Front() const { return front_.packed; }
+  static Link& LinkOf(Entry entry) { return *(reinterpret_cast<Link*>(const_cast<char*>(entry)) - 1); }
+  Entry ToPublic(Entry entry) const { return entry == Front() ? nullptr : entry; }
 
-  Link head_[kHeightMax + 1] = {};
-  std::atomic<int> height_{1};
-  uint64_t random_ = 0x9e3779b97f4a7c15;
-  Finger last_insert_;
+  Entry Descend(const Key& key, Compare compare) const;
+  Neighbours Around(const Key& key) const;
+  Node* NewNode(bool is_leaf);
+  Node* RootWithRoom();
+  void Split(Inner& parent, size_t slot, size_t kept);
+
+  struct {
+    Link link{nullptr};
+    char packed[1 + sizeof(uint64_t)] = {sizeof(uint64_t)};
+  } front_;
+  std::atomic<Node*> root_{nullptr};
+  const Allocate allocate_;
 };
 
 }  // namespace orrery::storage

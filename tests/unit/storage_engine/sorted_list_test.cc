@@ -1,8 +1,9 @@
-// The skip list under our memtables, beside a std::set, with readers beside a writer; and the memtable under RocksDB.
+// The list under our memtables, beside a std::set, with readers beside a writer; and the memtable under RocksDB.
 #include "storage/engine/sorted_list.h"
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <atomic>
 #include <memory>
 #include <optional>
@@ -40,24 +41,26 @@ class OwnedList {
     return OrderOf(key.user, key.trailer);
   }
 
-  enum class Way { kPlain, kFinger };
-  bool Insert(std::string_view user, uint64_t trailer, Way way = Way::kPlain, size_t finger = 0) {
+  bool Insert(std::string_view user, uint64_t trailer) {
     const std::string packed = Packed(user, trailer);
-    const int height = list_.TakeHeight();
-    const size_t links = size_t(height);
-    auto& memory = memory_.emplace_back(new uint64_t[links + (packed.size() + 7) / 8]);
-    char* const entry = reinterpret_cast<char*>(memory.get() + links);
+    char* const entry = Allocate(sizeof(SortedList::Link) + packed.size()) + sizeof(SortedList::Link);
     std::memcpy(entry, packed.data(), packed.size());
-    if (way == Way::kPlain) return list_.Insert(entry, height);
-    while (fingers_.size() <= finger) fingers_.emplace_back(list_);
-    return list_.InsertAt(fingers_[finger], entry, height);
+    return list_.Insert(entry);
   }
+  size_t tree_bytes() const { return tree_bytes_; }
   const SortedList& list() const { return list_; }
 
  private:
-  SortedList list_;
+  char* Allocate(size_t bytes) {
+    return reinterpret_cast<char*>(memory_.emplace_back(new uint64_t[(bytes + 7) / 8]).get());
+  }
+
   std::vector<std::unique_ptr<uint64_t[]>> memory_;
-  std::vector<SortedList::Finger> fingers_;
+  size_t tree_bytes_ = 0;
+  SortedList list_{[this](size_t bytes) {
+    tree_bytes_ += bytes;
+    return Allocate(bytes);
+  }};
 };
 
 // Against the set: every step forward and back, and a search before, at and behind each key.
@@ -67,7 +70,7 @@ void ExpectSame(const SortedList& list, const std::set<OwnedList::Order>& model)
     ASSERT_NE(at, nullptr);
     ASSERT_EQ(OwnedList::OrderOf(at), want);
     ASSERT_EQ(list.FirstAtOrAfter(SortedList::KeyOf(at)), at);
-    const SortedList::Entry next = list.Next(at);
+    const SortedList::Entry next = SortedList::Next(at);
     if (next == nullptr) {
       ASSERT_EQ(list.Last(), at);
     } else {
@@ -102,39 +105,66 @@ TEST(SortedListTest, NewestVersionsComeFirstAndLongKeysAreRead) {
   EXPECT_EQ(SortedList::KeyOf(list.Last()).trailer, 5u);
 }
 
-// Sequences of all kinds: single logs that grow, several by turns, deletions far behind, and random keys among them.
-TEST(SortedListTest, IsAsASetWhateverTheFingers) {
-  for (uint64_t seed = 1; seed <= 60; ++seed) {
+// Keys of all kinds: logs that grow by turns, keys far behind their ends, versions of a few rows, keys that differ only
+// behind a long beginning, and those that are the beginnings of others or end in zeros, which excerpts take for alike.
+std::string RandomKey(std::mt19937_64& random, std::array<uint64_t, 4>& logs) {
+  const size_t which = random() % logs.size();
+  const std::string log = std::string("the log of range ") + char('a' + which);
+  switch (random() % 8) {
+    case 0: return std::to_string(random() % 3000);
+    case 1: return log + std::to_string(100'000 + random() % logs[which]);
+    case 2: return "hot" + std::to_string(which);
+    case 3: return std::string(random() % 40, 'k') + std::to_string(random() % 50);
+    case 4: {
+      std::string bytes(random() % 14, '\0');
+      for (char& byte : bytes) byte = random() % 4 != 0 ? '\0' : '\xff';
+      return bytes;
+    }
+    default: return log + std::to_string(100'000 + logs[which]++);
+  }
+}
+
+TEST(SortedListTest, IsAsASet) {
+  for (uint64_t seed = 1; seed <= 24; ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
     std::mt19937_64 random(seed);
     OwnedList owned;
     std::set<OwnedList::Order> model;
-    uint64_t log[4] = {100, 100, 100, 100};
-    for (int i = 0; i < 400; ++i) {
-      const size_t which = random() % 4;
-      std::string user = std::string("log") + char('a' + which);
-      bool fingered = true;
-      switch (random() % 4) {
-        case 0: user = std::to_string(random() % 300); fingered = random() % 4 == 0; break;
-        case 1: user += std::to_string(1000 + random() % log[which]); break;
-        default: user += std::to_string(1000 + log[which]++); break;
-      }
-      const uint64_t trailer = random() % 3;
-      const bool is_new = model.insert(OwnedList::OrderOf(user, trailer)).second;
-      ASSERT_EQ(owned.Insert(user, trailer, fingered ? OwnedList::Way::kFinger : OwnedList::Way::kPlain, which), is_new)
-          << "seed " << seed << " step " << i;
+    std::array<uint64_t, 4> logs = {100, 100, 100, 100};
+    const uint64_t count = seed == 1 ? 50'000 : seed * seed * 8;  // trees of one to four levels
+    const auto trailer_at = [&](uint64_t step) { return random() % 2 == 0 ? random() % 3 : step; };
+    for (uint64_t step = 0; step < count; ++step) {
+      const std::string user = RandomKey(random, logs);
+      const uint64_t trailer = trailer_at(step);
+      ASSERT_EQ(owned.Insert(user, trailer), model.insert(OwnedList::OrderOf(user, trailer)).second) << step;
     }
     ExpectSame(owned.list(), model);
+    for (const auto& [user, inverted] : model) ASSERT_FALSE(owned.Insert(user, ~inverted)) << "it is there";
     for (int i = 0; i < 400; ++i) {
-      const std::string user = std::to_string(random() % 400);
-      const uint64_t trailer = random() % 3;
+      const std::string user = RandomKey(random, logs);
+      const uint64_t trailer = trailer_at(random() % count);
       const auto want = model.lower_bound(OwnedList::OrderOf(user, trailer));
       const SortedList::Entry found = owned.list().FirstAtOrAfter({user, trailer});
-      ASSERT_EQ(found == nullptr, want == model.end()) << "seed " << seed;
+      ASSERT_EQ(found == nullptr, want == model.end());
       if (found != nullptr) {
-        ASSERT_EQ(OwnedList::OrderOf(found), *want) << "seed " << seed;
+        ASSERT_EQ(OwnedList::OrderOf(found), *want);
       }
     }
   }
+}
+
+// A slot is 16 bytes. Keys in order fill their nodes; in the reverse order, as versions come, half of each.
+TEST(SortedListTest, TheTreeTakesLittleMemory) {
+  constexpr uint64_t kCount = 20'000;
+  OwnedList ascending;
+  OwnedList versions;
+  EXPECT_EQ(ascending.tree_bytes(), 0u);
+  for (uint64_t i = 0; i < kCount; ++i) {
+    ASSERT_TRUE(ascending.Insert(std::to_string(100'000 + i), 1));
+    ASSERT_TRUE(versions.Insert("row", i));
+  }
+  EXPECT_LT(ascending.tree_bytes(), 19 * kCount);
+  EXPECT_LT(versions.tree_bytes(), 37 * kCount);
 }
 
 // What a reader has been told is there, it finds, and in order, while the list grows.
@@ -157,7 +187,7 @@ TEST(SortedListTest, ReadersBesideAWriterSeeAllThatWasThere) {
         SortedList::Entry at = owned.list().FirstAtOrAfter(key);
         if (at == nullptr || SortedList::KeyOf(at).user != user) return InternalError("lost " + user);
         for (int step = 0; step < 20 && at != nullptr; ++step) {
-          const SortedList::Entry next = owned.list().Next(at);
+          const SortedList::Entry next = SortedList::Next(at);
           if (next != nullptr && !(SortedList::KeyOf(at) < SortedList::KeyOf(next))) return InternalError("out of order");
           at = next;
         }
@@ -168,14 +198,40 @@ TEST(SortedListTest, ReadersBesideAWriterSeeAllThatWasThere) {
     });
   }
   for (uint64_t i = 0; i < kCount; ++i) {
-    ASSERT_TRUE(owned.Insert(user_of(i), 1, i % 2 == 0 ? OwnedList::Way::kPlain : OwnedList::Way::kFinger));
+    ASSERT_TRUE(owned.Insert(user_of(i), 1));
     written.store(i + 1, std::memory_order_release);
   }
   const Status status = group.Join();
   EXPECT_TRUE(status.ok()) << status.ToString();
 }
 
-std::string_view FirstLetterButC(std::string_view key) { return key.substr(0, key[0] == 'c' ? 0 : 1); }
+// Readers ask for the very places at which the writer splits nodes, and gives them other excerpts.
+TEST(SortedListTest, ReadersAreNotMisledByNodesThatChange) {
+  constexpr uint64_t kCount = 200'000;
+  const auto runtime = runtime::ThreadsRuntime::Create();
+  const runtime::Context root(*runtime);
+  OwnedList owned;
+  std::atomic<uint64_t> written{0};
+  const auto user_of = [](uint64_t i) { return std::to_string(9'000'000 - i) + "/and what makes it long"; };
+  runtime::TaskGroup group(root, "readers");
+  group.Spawn({}, [&](const runtime::Context&) {
+    std::mt19937_64 random(1);
+    for (uint64_t seen = 0; seen < kCount;) {
+      seen = written.load(std::memory_order_acquire);
+      if (seen == 0) continue;
+      const std::string user = user_of(seen - 1 - random() % std::min<uint64_t>(seen, 40));
+      const SortedList::Entry at = owned.list().FirstAtOrAfter({user, 1});
+      if (at == nullptr || SortedList::KeyOf(at).user != user) return InternalError("lost " + user);
+    }
+    return OkStatus();
+  });
+  for (uint64_t i = 0; i < kCount; ++i) {
+    EXPECT_TRUE(owned.Insert(user_of(i), 1));
+    written.store(i + 1, std::memory_order_release);
+  }
+  const Status status = group.Join();
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
 
 std::unique_ptr<rocksdb::DB> MustOpenDb(const rocksdb::Options& options, const std::string& path) {
   rocksdb::DB* db = nullptr;
@@ -194,7 +250,7 @@ TEST(MemtableTest, AnswersAsRocksDbsOwn) {
     options.flush_verify_memtable_count = true;
     options.write_buffer_size = 64 << 10;
     if (ours) {
-      options.memtable_factory = MakeMemtableFactory(FirstLetterButC, durable);
+      options.memtable_factory = MakeMemtableFactory(durable);
       options.allow_concurrent_memtable_write = false;
     }
     return MustOpenDb(options, path);
