@@ -6,6 +6,10 @@
 # for is the instruction cache, so code that is smaller is faster (docs/design/performance.md).
 option(ORRERY_PROFILE "compile by cmake/profile/release.tar.xz" OFF)
 option(ORRERY_TRAIN "count branches into <build folder>/profile, for a new cmake/profile/release.tar.xz" OFF)
+option(ORRERY_WHOLE_PROGRAM "with the profile: optimise dbserver across its files, which takes minutes at each link" ON)
+# The limits of -O2 are for calls of which nobody knows whether they are hot, and leave those of inner loops in.
+set(ORRERY_INLINE_LIMITS
+  --param=max-inline-insns-auto=50 --param=max-inline-insns-single=150 --param=inline-unit-growth=100)
 
 # What one version of GCC has counted no other can read.
 if(ORRERY_PROFILE AND NOT (CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION MATCHES "^12\\."))
@@ -13,6 +17,8 @@ if(ORRERY_PROFILE AND NOT (CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMP
   set(ORRERY_PROFILE OFF)
 endif()
 if(ORRERY_PROFILE)
+  # With an index, which mold does without and GNU ld does not.
+  set(CMAKE_CXX_ARCHIVE_CREATE "<CMAKE_AR> qcT <TARGET> <LINK_FLAGS> <OBJECTS>")
   set(ORRERY_PROFILE_ARCHIVE ${CMAKE_SOURCE_DIR}/cmake/profile/release.tar.xz)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${ORRERY_PROFILE_ARCHIVE})
   file(SHA256 ${ORRERY_PROFILE_ARCHIVE} ORRERY_PROFILE_HASH)
@@ -48,10 +54,23 @@ function(orrery_use_profile target)
       -fprofile-correction -fprofile-partial-training -Wno-missing-profile -Wno-coverage-mismatch
       -fno-unroll-loops -fno-peel-loops -fno-tracer -fno-unswitch-loops -fno-split-loops -fno-tree-loop-vectorize
       -fno-tree-slp-vectorize -fno-ipa-cp-clone -fno-align-loops -fno-align-jumps)
-    # The limits of -O2 are for calls of which nobody knows whether they are hot, and leave those of inner loops in.
-    target_compile_options(${target} PRIVATE --param=max-inline-insns-auto=50 --param=max-inline-insns-single=150
-      --param=inline-unit-growth=100)
-    # What is hot lies together, on a tenth of the program's pages.
-    target_link_options(${target} INTERFACE -Wl,-z,keep-text-section-prefix)
+    target_compile_options(${target} PRIVATE ${ORRERY_INLINE_LIMITS})
+    # Objects have both code and what it is made from: a program chooses when it is linked.
+    target_compile_options(${target} PRIVATE -flto -ffat-lto-objects)
+    # What is hot lies together, on a tenth of the program's pages. GNU ld sees to that by itself.
+    target_link_options(${target} INTERFACE
+      "$<$<NOT:$<BOOL:$<TARGET_PROPERTY:ORRERY_IS_WHOLE>>>:-fno-lto;-Wl,-z,keep-text-section-prefix>")
   endif()
+endfunction()
+
+# The program is optimised as a whole when it is linked, and each of its segments begins a huge page. That takes GNU ld,
+# as mold 1.10 fails an assertion of its own, and GNU ld looks at a library only once unless they all are one group.
+function(orrery_link_whole target)
+  set_target_properties(${target} PROPERTIES ORRERY_IS_WHOLE ON)
+  # Warnings were given when the files were compiled.
+  target_link_options(${target} PRIVATE -fuse-ld=bfd -flto=auto -w --param=hot-bb-count-ws-permille=999
+    ${ORRERY_INLINE_LIMITS} LINKER:-z,max-page-size=0x200000,-z,separate-code)
+  string(REPLACE "<LINK_LIBRARIES>" "-Wl,--start-group <LINK_LIBRARIES> -Wl,--end-group" rule
+    "${CMAKE_CXX_LINK_EXECUTABLE}")
+  set(CMAKE_CXX_LINK_EXECUTABLE "${rule}" PARENT_SCOPE)
 endfunction()
