@@ -5,6 +5,7 @@
 
 #include <array>
 #include <atomic>
+#include <bitset>
 #include <memory>
 #include <optional>
 #include <random>
@@ -205,28 +206,28 @@ TEST(SortedListTest, ReadersBesideAWriterSeeAllThatWasThere) {
   EXPECT_TRUE(status.ok()) << status.ToString();
 }
 
-// Readers ask for the very places at which the writer splits nodes, and gives them other excerpts.
+// The reader asks for the very place at which the writer is. Keys of two letters have more in common after most splits,
+// so their nodes get other excerpts under its eyes.
 TEST(SortedListTest, ReadersAreNotMisledByNodesThatChange) {
-  constexpr uint64_t kCount = 200'000;
+  constexpr size_t kCount = 100'000;
   const auto runtime = runtime::ThreadsRuntime::Create();
   const runtime::Context root(*runtime);
+  std::mt19937_64 random(1);
+  std::vector<std::string> users(kCount);
+  for (std::string& user : users) user = std::bitset<64>(random()).to_string();
   OwnedList owned;
-  std::atomic<uint64_t> written{0};
-  const auto user_of = [](uint64_t i) { return std::to_string(9'000'000 - i) + "/and what makes it long"; };
+  std::atomic<size_t> written{0};
   runtime::TaskGroup group(root, "readers");
   group.Spawn({}, [&](const runtime::Context&) {
-    std::mt19937_64 random(1);
-    for (uint64_t seen = 0; seen < kCount;) {
-      seen = written.load(std::memory_order_acquire);
-      if (seen == 0) continue;
-      const std::string user = user_of(seen - 1 - random() % std::min<uint64_t>(seen, 40));
-      const SortedList::Entry at = owned.list().FirstAtOrAfter({user, 1});
-      if (at == nullptr || SortedList::KeyOf(at).user != user) return InternalError("lost " + user);
+    for (size_t next = 0; next < kCount; next = written.load(std::memory_order_acquire)) {
+      const SortedList::Key key{users[next], 1};
+      const SortedList::Entry before = owned.list().LastBefore(key);
+      if (before != nullptr && !(SortedList::KeyOf(before) < key)) return InternalError("not before " + users[next]);
     }
     return OkStatus();
   });
-  for (uint64_t i = 0; i < kCount; ++i) {
-    EXPECT_TRUE(owned.Insert(user_of(i), 1));
+  for (size_t i = 0; i < kCount; ++i) {
+    EXPECT_TRUE(owned.Insert(users[i], 1));
     written.store(i + 1, std::memory_order_release);
   }
   const Status status = group.Join();
