@@ -1,6 +1,6 @@
 // SortedList: a linked list of entries in the order of their keys, and a B+ tree that finds places in it. Entries are
-// packed as RocksDB's memtables have them: length of the internal key (varint32) · user key · trailer (sequence number
-// and type, 8 bytes, little-endian) · value. Whoever inserts owns the memory; an entry's link stands right before it.
+// packed as RocksDB's memtables have them: length of the internal key (varint32), user key, trailer (sequence number
+// and type, 8 bytes, little-endian), value. Whoever inserts owns the memory; an entry's link stands right before it.
 //
 // Thread safety: one thread at a time inserts, any number read meanwhile, and none ever waits for another.
 // Invariants: an entry never goes, moves or changes, and no node goes. The list alone says what is there: of the tree a
