@@ -139,8 +139,10 @@ Status CatalogTxnImpl::Dependents::GatherDomains(const Table& sequence, Entries&
     const SchemaDescriptor* const schema = access->FindSchema(type.schema);
     if (schema == nullptr || !type.default_sql || !NamesRelation(*type.default_sql, sequence)) continue;
     // Its columns may be of the altered table, whose descriptor is written later, as the statement has it.
-    if (cascade_ && altered_ != nullptr)
-      return UnsupportedError("DROP COLUMN … CASCADE where the default of domain " + type.name + " asks its sequence");
+    if (cascade_ && altered_ != nullptr) {
+      return UnsupportedError("DROP COLUMN … CASCADE where the default of domain " + type.name +
+                              " asks its sequence");
+    }
     DropTypes types{.types = {}, .if_exists = true, .cascade = true};
     types.types.emplace_back().names = {schema->name, type.name};
     const auto statement = std::make_shared<const TypeStatement>(
