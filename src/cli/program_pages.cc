@@ -45,7 +45,7 @@ uint64_t AskForHugeProgramPages() {
     void* const begin = reinterpret_cast<void*>(segment.begin);  // NOLINT(performance-no-int-to-ptr): as ELF tells it
     const size_t mapped = RoundedUp(segment.bytes, size_t(sysconf(_SC_PAGESIZE)));
     size_t bytes = RoundedUp(segment.bytes, kHugePageBytes);
-    // The hot code is near the end. The linker has filled the file up to the next segment, which makes that page whole.
+    // mold puts hot code near the end. The file is filled up to the next segment, which makes that page whole.
     if (bytes > mapped && mremap(begin, mapped, bytes, 0) == MAP_FAILED) bytes -= kHugePageBytes;
     // The first is for later, too: what the kernel drops, or cannot do now, it gathers by and by.
     (void)madvise(begin, bytes, MADV_HUGEPAGE);
