@@ -17,6 +17,7 @@
 #include "orrery/runtime/sync.h"
 #include "storage/engine/absent_keys.h"
 #include "storage/engine/key_groups.h"
+#include "storage/engine/key_intervals.h"
 #include "storage/engine/mvcc_ops.h"
 #include "storage/engine/rocksdb_options.h"
 #include "storage/engine/scan_cache.h"
@@ -32,6 +33,12 @@ constexpr size_t kShards = size_t{1} << kShardBits;
 size_t ShardNumber(uint64_t hash) { return hash >> (64 - kShardBits); }
 // Of an entry beside its own memory: its places in table and ring, and the allocator's header.
 constexpr size_t kPlaceBytes = 40;
+// Of a shard's entries, so many are looked at for deleted ones with each interval that is deleted, and with each key
+// that is taken in.
+constexpr size_t kSweptByInterval = 32;
+constexpr size_t kSweptByKey = 8;
+// With more deleted intervals a shard looks at all its entries at once. Each at another number, up to twice this one.
+constexpr size_t kDeletedIntervalsMax = 64;
 
 // A user key and what is known of it, in one piece of memory: header, then prefix, suffix and value.
 struct Entry {
@@ -118,6 +125,9 @@ struct KeySpan {
 // Entries with a clock's hand over them. A write may take as long as a sync, and only of its own keys nobody can say meanwhile
 // what the engine below would answer: `written` names them. `epoch` keeps answers from below out that may be older than a
 // write: they are taken in only if no write of the key was under way, and none of the shard ended, since the engine was asked.
+//
+// Entries of deleted intervals go by and by: a look at all of a million would hold the log up for 50 ms. Until then
+// they stand among the ring's first `unswept`, and are not found.
 struct alignas(64) CachedEngine::Shard {
   mutable runtime::Mutex mutex{"cached_engine"};
   absl::flat_hash_set<Place, PlaceHash, PlaceEq> table ABSL_GUARDED_BY(mutex);
@@ -125,19 +135,39 @@ struct alignas(64) CachedEngine::Shard {
   size_t hand ABSL_GUARDED_BY(mutex) = 0;
   uint64_t bytes ABSL_GUARDED_BY(mutex) = 0;
   uint64_t bytes_max = 0;  // set once
+  size_t unswept ABSL_GUARDED_BY(mutex) = 0;
   uint64_t epoch ABSL_GUARDED_BY(mutex) = 0;
   uint32_t writers ABSL_GUARDED_BY(mutex) = 0;
   uint32_t interval_writers ABSL_GUARDED_BY(mutex) = 0;  // of them, those that delete intervals: of any key
   std::vector<uint64_t> written ABSL_GUARDED_BY(mutex);  // hashes of all writers' keys
   std::vector<KeySpan> written_spans ABSL_GUARDED_BY(mutex);  // in the place of `written`, of loads that nobody asked for
   KeyGroups* groups = nullptr;  // set once
+  KeyIntervals deleted ABSL_GUARDED_BY(mutex);
+  size_t deleted_max = 0;  // set once
   uint64_t hits ABSL_GUARDED_BY(mutex) = 0;
   uint64_t misses ABSL_GUARDED_BY(mutex) = 0;
   uint64_t broken_promises ABSL_GUARDED_BY(mutex) = 0;
 
-  Entry* Find(const Probe& probe) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+  Entry* Find(const Probe& probe) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     const auto it = table.find(probe);
-    return it == table.end() ? nullptr : it->entry;
+    if (it == table.end()) return nullptr;
+    if (it->entry->slot >= unswept || !IsDeleted(*it->entry)) return it->entry;
+    Erase(it->entry);
+    return nullptr;
+  }
+
+  bool IsDeleted(const Entry& entry) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+    return entry.key_bytes != 0 && deleted.Contains(entry.key());
+  }
+
+  // Each entry is a place of its own in memory, and is asked for ahead.
+  void Sweep(size_t count) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+    for (; count > 0 && unswept > 0; --count) {
+      Entry* const entry = ring[--unswept];
+      if (unswept >= kSweptByKey) __builtin_prefetch(ring[unswept - kSweptByKey]);
+      if (IsDeleted(*entry)) Erase(entry);
+    }
+    if (unswept == 0) deleted.Clear();
   }
 
   // Asks memory for what the end of a write looks at, which comes while the engine below writes.
@@ -160,6 +190,7 @@ struct alignas(64) CachedEngine::Shard {
     ring[entry->slot] = ring.back();
     ring[entry->slot]->slot = entry->slot;
     ring.pop_back();
+    unswept = std::min(unswept, ring.size());
     bytes -= entry->memory();
     ::operator delete(entry);
   }
@@ -176,6 +207,7 @@ struct alignas(64) CachedEngine::Shard {
     const bool recent = entry != nullptr && entry->recent;
     if (entry != nullptr) Erase(entry);
     if (MemoryFor(needed) > bytes_max / 8) return;
+    Sweep(kSweptByKey);
     entry = new (::operator new(sizeof(Entry) + needed)) Entry;
     entry->hash = probe.hash;
     entry->capacity = uint32_t(needed);
@@ -219,23 +251,17 @@ struct alignas(64) CachedEngine::Shard {
   // What another write under way has put, an entry does not show yet: then all of them go.
   void EraseInterval(std::string_view begin, std::string_view end) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     if (writers > 1) return Clear();
-    // Each entry is a place of its own in memory: asked for ahead, or a million of them cost a tenth of a second.
-    constexpr size_t kAhead = 16;
-    for (size_t i = 0; i < ring.size();) {
-      if (i + kAhead < ring.size()) __builtin_prefetch(ring[i + kAhead]);
-      Entry* const entry = ring[i];
-      if (entry->key_bytes != 0 && begin <= entry->key() && entry->key() < end) {
-        Erase(entry);  // the last one takes its place
-      } else {
-        ++i;
-      }
-    }
+    if (deleted.size() >= deleted_max) Sweep(unswept);
+    deleted.Add(begin, end);
+    unswept = ring.size();
+    Sweep(kSweptByInterval);
   }
 
   void Clear() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     for (Entry* entry : ring) ::operator delete(entry);
     ring.clear();
     table.clear();
+    unswept = 0;
     bytes = 0;
   }
 
@@ -245,6 +271,7 @@ struct alignas(64) CachedEngine::Shard {
     Entry* entry = Find(probe);
     if (entry == nullptr) {
       if (!promised || op.kind != WriteBatch::OpKind::kPut) return;
+      Sweep(kSweptByKey);  // or deleted rows that were read would keep their room
       while (bytes + MemoryFor(op.key.size() + op.value.size()) > bytes_max) {
         if (!EvictUnread(room)) return;
       }
@@ -339,6 +366,7 @@ CachedEngine::CachedEngine(Engine& base, uint64_t bytes_max, uint64_t scan_bytes
   for (size_t i = 0; i < kShards; ++i) {
     shards_[i].bytes_max = bytes_max / kShards;
     shards_[i].groups = groups_.get();
+    shards_[i].deleted_max = kDeletedIntervalsMax + i % kDeletedIntervalsMax;
   }
 }
 

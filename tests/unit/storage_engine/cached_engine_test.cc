@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "storage/engine/absent_keys.h"
+#include "storage/engine/key_intervals.h"
 #include "storage/engine/mvcc_ops.h"
 #include "unit/storage_engine/interrupted_engine.h"
 #include "unit/storage_engine/random_ops.h"
@@ -472,6 +473,85 @@ TEST(CachedEngineTest, StaysWithinItsMemory) {
   EXPECT_LE(metrics.bytes, kBytesMax);
   EXPECT_GT(metrics.bytes, kBytesMax / 2);
   EXPECT_GT(metrics.entries, 1000u);
+}
+
+// So many rows that a shard cannot look at all of its own while an interval is deleted.
+class ManyRowsTest : public ::testing::Test {
+ protected:
+  static constexpr int kRows = 40'000;
+
+  static std::string Row(int number) { return std::to_string(1'000'000 + number) + std::string("\0\x01", 2); }
+  void Put(int from, int to, std::string_view value) {
+    WriteBatch batch;
+    for (int i = from; i < to; ++i) batch.Put(kMvcc, Row(i) + char(next_suffix_), value);
+    --next_suffix_;
+    batch.PromiseNewestVersions();
+    ASSERT_TRUE(cached_.Write(batch, SyncMode::kNoSync).ok());
+  }
+  void Delete(int from, int to) {
+    WriteBatch batch;
+    batch.DeleteRange(kMvcc, Row(from), Row(to));
+    ASSERT_TRUE(cached_.Write(batch, SyncMode::kNoSync).ok());
+  }
+  static std::string Newest(const Engine& engine, int number) {
+    const std::string row = Row(number);
+    std::string key;
+    std::string value;
+    const auto found = engine.SeekInPrefix(kMvcc, row, row.size(), key, value);
+    return found.ok() && *found ? key + value : "none";
+  }
+
+  MemEngine base_;
+  CachedEngine cached_{base_, 64 << 20};
+  uint8_t next_suffix_ = 255;
+};
+
+TEST_F(ManyRowsTest, DeletedOnesGoAsOthersCome) {
+  Put(0, kRows, "old");
+  Delete(0, kRows);
+  EXPECT_GT(cached_.metrics().entries, uint64_t{kRows / 2});  // the deletion has not waited for them
+  Put(kRows, kRows + kRows / 4, "new");
+  EXPECT_EQ(cached_.metrics().entries, uint64_t{kRows / 4});
+}
+
+TEST_F(ManyRowsTest, DeletedOnesAreNeverFound) {
+  std::mt19937_64 random(1);
+  const auto below = [&](int bound) { return int(random() % uint64_t(bound)); };
+  Put(0, kRows, "old");
+  for (int step = 0; step < 240; ++step) {  // more intervals than a shard keeps
+    const int from = below(kRows);
+    const int to = from + below(step % 60 == 0 ? 4000 : 40);
+    Delete(from, to);
+    if (step % 4 == 0) Put(from + below(10), from + 10, "again");
+    for (int i = 0; i < 8; ++i) {
+      const int row = from - 2 + below(to - from + 4);
+      ASSERT_EQ(Newest(cached_, row), Newest(base_, row)) << "step " << step << ", row " << row;
+    }
+  }
+  const uint64_t hits = cached_.metrics().hits;
+  for (int row = 0; row < kRows; ++row) ASSERT_EQ(Newest(cached_, row), Newest(base_, row)) << "row " << row;
+  EXPECT_GT(cached_.metrics().hits - hits, uint64_t{kRows / 2});  // the others have stayed
+}
+
+TEST(KeyIntervalsTest, HoldWhatWasAdded) {
+  constexpr char kKeys = 40;
+  for (uint64_t seed = 1; seed <= 200; ++seed) {
+    std::mt19937_64 random(seed);
+    KeyIntervals intervals;
+    std::vector<bool> held(kKeys);
+    for (int step = 0; step < 12; ++step) {
+      const char begin = char(random() % kKeys);
+      const char end = std::min(kKeys, char(begin + random() % 9));
+      intervals.Add(std::string(1, begin), std::string(1, end));
+      std::fill(held.begin() + begin, held.begin() + end, true);
+      size_t stretches = 0;
+      for (char key = 0; key < kKeys; ++key) {
+        ASSERT_EQ(intervals.Contains(std::string(1, key)), held[size_t(key)]) << "seed " << seed;
+        stretches += held[size_t(key)] && (key == 0 || !held[size_t(key - 1)]);
+      }
+      ASSERT_EQ(intervals.size(), stretches) << "seed " << seed;
+    }
+  }
 }
 
 // However many they are, and so whether they are kept or read again: those of kMvcc, in order, with their user keys.
