@@ -52,10 +52,12 @@ std::optional<MemoryShares> ShareMemory(uint64_t usable, const MemoryWishes& wis
   MemoryShares shares;
   shares.all = wishes.all ? *wishes.all * kMib : (usable == 0 ? kUnknown : usable) / 4 * 3;
   shares.block_cache = wishes.block_cache * kMib;
-  shares.version_cache = wishes.version_cache ? *wishes.version_cache * kMib : std::min(512 * kMib, shares.all / 6);
   shares.memtables = std::min(128 * kMib, shares.all / 8);
-  const uint64_t taken = shares.block_cache + shares.version_cache + shares.memtables + shares.all / 8;
-  const uint64_t left = shares.all - std::min(shares.all, taken);
+  const uint64_t spare = shares.all - std::min(shares.all, shares.block_cache + shares.memtables + shares.all / 8);
+  // Beside a very large block cache it does not take what statements need.
+  const uint64_t usual_cache = std::min(shares.all / 6, std::max(512 * kMib, spare / 4));
+  shares.version_cache = wishes.version_cache ? *wishes.version_cache * kMib : usual_cache;
+  const uint64_t left = spare - std::min(spare, shares.version_cache);
   // Who asks for no limit gets a node that starts, however small the machine.
   if (wishes.all && left < kStatementBytesMin) return std::nullopt;
   shares.statements = std::max(left, kStatementBytesMin);

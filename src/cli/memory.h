@@ -16,7 +16,7 @@ uint64_t UsableMemoryBytes(const std::filesystem::path& root = "/");
 struct MemoryWishes {
   std::optional<uint64_t> all;            // of the process; else three quarters of what is usable
   uint64_t block_cache = 0;
-  std::optional<uint64_t> version_cache;  // else a sixth of `all`, at most 512
+  std::optional<uint64_t> version_cache;  // else a sixth of `all`, or less where the block cache has most of it
 };
 
 // In bytes; together with an eighth for what nobody counts they are `all`.

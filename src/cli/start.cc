@@ -476,7 +476,7 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
   app.add_option("--s3-secret-key", s.s3_secret_key, "Its secret. Better in the file or the environment: others see a command line");
   app.add_option("--s3-session-token", s.s3_session_token, "Of temporary keys");
   app.add_option("--cache", s.cache_mib, "Block cache in MiB")->capture_default_str();
-  app.add_option("--version-cache", s.version_cache_mib, "Cache of hot rows in MiB (default: a sixth of --max-memory, at most 512)");
+  app.add_option("--version-cache", s.version_cache_mib, "Cache of hot rows in MiB (default: a sixth of --max-memory)");
   app.add_option("--max-memory", s.max_memory_mib,
                  "What the node takes at most, caches included, in MiB (default: three quarters of the machine's or container's)");
   app.add_option("--disk-reserve", s.disk_reserve_mib,

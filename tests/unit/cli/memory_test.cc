@@ -61,6 +61,20 @@ TEST(MemorySharesTest, AContainerIsNotFilled) {
   ExpectWithin(*shares);
 }
 
+TEST(MemorySharesTest, TheCacheGrowsWithTheMachine) {
+  const auto shares = ShareMemory(64'000 * kMib, {.block_cache = 64});
+  ASSERT_TRUE(shares);
+  EXPECT_EQ(shares->version_cache, 8000 * kMib);
+  ExpectWithin(*shares);
+}
+
+TEST(MemorySharesTest, ALargeBlockCacheLeavesRoomForStatements) {
+  const auto shares = ShareMemory(0, {.all = 64'000, .block_cache = 55'000});
+  ASSERT_TRUE(shares);
+  EXPECT_EQ(shares->version_cache, 512 * kMib);
+  ExpectWithin(*shares);
+}
+
 TEST(MemorySharesTest, AWishIsKeptOrRefused) {
   const auto small = ShareMemory(64'000 * kMib, {.all = 300, .block_cache = 64});
   ASSERT_TRUE(small);

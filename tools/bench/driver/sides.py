@@ -15,9 +15,13 @@ from harness.servers import Cluster, PostgresServer
 from . import metrics
 from .relay import Relay
 
+# As much as a node of ours takes for its version cache: an eighth of the machine's memory.
+SHARED_BUFFERS_MIB = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") // 8 // 2**20
+
 # Room enough that PostgreSQL is not slowed by its small defaults; durability is what it is by default, and is checked.
-POSTGRES_SETTINGS = ("shared_buffers=512MB", "max_wal_size=4GB", "max_connections=300", "fsync=on", "synchronous_commit=on",
-                     "full_page_writes=on", "wal_level=replica", "max_wal_senders=8", "hot_standby=on")
+POSTGRES_SETTINGS = (f"shared_buffers={SHARED_BUFFERS_MIB}MB", "max_wal_size=4GB", "max_connections=300", "fsync=on",
+                     "synchronous_commit=on", "full_page_writes=on", "wal_level=replica", "max_wal_senders=8",
+                     "hot_standby=on")
 
 
 STATEMENT_SECONDS = 600  # the longest that a single statement of the preparations may take
