@@ -13,6 +13,10 @@ namespace {
 // Evaluations at ever later timestamps: each repeats only because somebody has read one of the keys since.
 constexpr int kAttemptsMax = 4;
 
+// Room for so many is taken at once: parts and requests are large things to move.
+constexpr size_t kUsualParts = 4;
+constexpr size_t kUsualRequests = 8;
+
 // Of all parts' names in each other's commands, for which Replica::MayProposeTogether keeps room.
 constexpr size_t kNamesBytesMax = 2048;
 constexpr size_t kNameBytes = 40;  // beside the range's first key
@@ -73,6 +77,7 @@ bool StoreImpl::MayBeJoint(const RangeDescriptor& range) const {
 std::vector<CommitPart> StoreImpl::CutByRange(const BatchRequest& request) const {
   std::vector<CommitPart> parts;
   if (!eval::IsOnePhase(request)) return {};
+  parts.reserve(std::min(request.requests.size(), kUsualParts));
   const auto part_of = [&](std::string_view key) -> CommitPart* {
     for (CommitPart& part : parts) {
       if (part.descriptor->ContainsKey(key)) return &part;
@@ -82,14 +87,15 @@ std::vector<CommitPart> StoreImpl::CutByRange(const BatchRequest& request) const
     if (!descriptor || !descriptor->ContainsKey(key)) return nullptr;
     if (!replica->OwnsLease() || !MayBeJoint(*descriptor)) return nullptr;
     if (!parts.empty() && !AreOnSameStores(*parts.front().descriptor, *descriptor)) return nullptr;
-    CommitPart part;
+    CommitPart& part = parts.emplace_back();
+    part.batch.requests.reserve(std::min(request.requests.size(), kUsualRequests));
     part.batch.header = request.header;
     part.batch.header.range = descriptor->range;
     part.batch.header.generation = descriptor->generation;
     part.batch.header.can_forward_read = 0;  // for all parts or for none
     part.replica = std::move(replica);
     part.descriptor = std::move(descriptor);
-    return &parts.emplace_back(std::move(part));
+    return &part;
   };
   for (size_t i = 0; i + 1 < request.requests.size(); ++i) {
     CommitPart* part = part_of(KeyOf(request.requests[i]));
