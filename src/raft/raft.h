@@ -103,6 +103,7 @@ class Raft {
   Status CheckProposal() const;
   EntryId AppendAsLeader(EntryKind kind, std::string payload, CommitNews news = CommitNews::kAtOnce);
   void FlushAppends();
+  RaftIndex CommitToTell();
   bool MayFill(const Progress& peer) const;
   bool WantsAppend(const Progress& peer) const;
   bool HasAppendsToSend() const;
@@ -193,6 +194,8 @@ class Raft {
   Fifo<Uncommitted> uncommitted_;
   size_t uncommitted_bytes_ = 0;
   RaftIndex news_;               // committed, and to be told at once
+  RaftIndex told_commit_;        // what appends say is committed
+  int64_t told_period_ = 0;      // since which commit_news_period
   RaftIndex pending_conf_;       // no membership change is proposed before this is applied
   ReplicaId transfer_target_;
   MonoTime transfer_deadline_;

@@ -1,5 +1,6 @@
 // The leader's side of replication (§5.3, §5.4.2).
 #include <algorithm>
+#include <utility>
 
 #include "raft/raft.h"
 
@@ -54,6 +55,17 @@ void Raft::FlushAppends() {
   MaybeSendTimeoutNow();
 }
 
+// Followers apply what they hear of, and many entries at once cost less than each by itself. Periods begin at the same
+// moments for all groups of a node, whose joint entries wait for each other.
+RaftIndex Raft::CommitToTell() {
+  if (config_.commit_news_period <= Duration(0)) return log_.committed();
+  const int64_t period = now_.ns / config_.commit_news_period.count();
+  // Who gets a change of membership hears that the one before it is committed, be that of an earlier term.
+  const bool is_urgent = told_commit_ < std::max(news_, term_start_);
+  if (std::exchange(told_period_, period) != period || is_urgent) told_commit_ = log_.committed();
+  return told_commit_;
+}
+
 bool Raft::MayFill(const Progress& peer) const {
   return peer.next <= log_.last_index() && !peer.inflights.Full(config_);
 }
@@ -83,7 +95,7 @@ bool Raft::SendAppend(ReplicaId to, Progress& peer) {
   Message m = MessageFromLeader(MessageType::kApp, to);
   m.index = peer.next.Prev();
   m.log_term = *previous_term;
-  m.commit = log_.committed();
+  m.commit = CommitToTell();
   if (MayFill(peer)) {
     auto entries = log_.Slice(peer.next, log_.last_index().Next(), config_.max_message_bytes);
     if (!entries.ok()) {

@@ -46,6 +46,7 @@ struct Config {
 
   Duration election_timeout = 1000ms;   // the least; each wait is in [1, 2) times this
   Duration heartbeat_interval = 200ms;  // at most election_timeout / 2
+  Duration commit_news_period{0};       // appends tell of further commits once in each; 0: always (CommitNews)
   // lease_duration * (1 + clock rate error) < election_timeout (B12).
   Duration lease_duration = 800ms;
   uint32_t clock_rate_error_ppm = 10'000;  // monotonic clocks run within 1 ± this of true time
@@ -181,8 +182,8 @@ struct GroupStatus {
 // How followers hear that an entry of the leader is committed.
 enum class CommitNews : uint8_t {
   kAtOnce,    // by a message of its own, if nothing else is to be sent
-  kWithNext,  // with whatever is sent next, a heartbeat at the latest: halves the messages of a busy group.
-              // For entries that nobody waits for at followers
+  kWithNext,  // with the first append of a later commit_news_period, a heartbeat at the latest. For entries that
+              // nobody waits for at followers
 };
 
 class RawNode {

@@ -19,6 +19,7 @@ class Replica;
 struct ReplicaLimits {
   Duration election_timeout;
   Duration heartbeat_interval;
+  Duration commit_news_period;
   Duration lease_duration;
   Duration proposal_timeout;
   Duration push_delay;

@@ -51,6 +51,7 @@ Status Replica::Load(raft::StartMode mode, Timestamp read_promise, LoadAs as) {
   config.start_mode = mode;
   config.election_timeout = host_.limits().election_timeout;
   config.heartbeat_interval = host_.limits().heartbeat_interval;
+  config.commit_news_period = host_.limits().commit_news_period;
   config.lease_duration = host_.limits().lease_duration;
   config.initial_read_promise = read_promise;
   config.max_uncommitted_bytes = host_.limits().proposed_bytes_max;

@@ -68,6 +68,7 @@ StoreImpl::StoreImpl(const StoreOptions& options, StoreDeps deps)
       sync_watch_(options.slow_sync) {
   limits_.election_timeout = options.election_timeout;
   limits_.heartbeat_interval = options.heartbeat_interval;
+  limits_.commit_news_period = options.spare_wait;
   limits_.lease_duration = options.lease_duration;
   limits_.proposal_timeout = options.proposal_timeout;
   limits_.push_delay = options.push_delay;

@@ -55,7 +55,8 @@ void ClusterSim::Start(Node& node) {
   node.seen_commit = RaftIndex();
   Config config{.id = node.id, .applied = node.applied, .start_time = NowOf(node), .seed = rng_(),
                 .start_mode = node.lives++ == 0 ? StartMode::kFresh : StartMode::kRestarted,
-                .election_timeout = 100ms, .heartbeat_interval = 20ms, .lease_duration = 85ms,
+                .election_timeout = 100ms, .heartbeat_interval = 20ms,
+                .commit_news_period = node.lives % 3 * 15ms, .lease_duration = 85ms,
                 .clock_rate_error_ppm = rate_error_ppm_, .initial_read_promise = node.promise_bound,
                 .max_message_bytes = 200, .max_apply_bytes = 400, .max_inflight_messages = 4,
                 .max_inflight_bytes = 2000, .max_uncommitted_bytes = 4000, .max_cached_bytes = 100,

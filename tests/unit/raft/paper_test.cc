@@ -25,12 +25,14 @@ ConfState ConfOf(uint64_t n) {
 // Replica 1 of `voters`, its peers being played by the test.
 class Replica {
  public:
-  explicit Replica(uint64_t voters, std::vector<Entry> log = {}, StartMode mode = StartMode::kFresh, uint64_t seed = 0)
+  explicit Replica(uint64_t voters, std::vector<Entry> log = {}, StartMode mode = StartMode::kFresh, uint64_t seed = 0,
+                   Duration commit_news_period = {})
       : storage_(ConfOf(voters)) {
     if (!log.empty()) storage_.SetHardState({log.back().term, ReplicaId(), kI10});
     storage_.Append(log);
-    auto raw = RawNode::Create(
-        {.id = ReplicaId(1), .applied = kI10, .start_time = now, .seed = seed, .start_mode = mode}, storage_);
+    auto raw = RawNode::Create({.id = ReplicaId(1), .applied = kI10, .start_time = now, .seed = seed,
+                                .start_mode = mode, .commit_news_period = commit_news_period},
+                               storage_);
     raw_ = std::move(*raw);
   }
   // Everything this replica sends, its writes done at once.
@@ -242,6 +244,35 @@ TEST(RaftPaper, CommitNewsGoWithTheNextMessage) {
   ASSERT_TRUE(r.raw().Propose("urgent").ok());
   r.Drain();
   EXPECT_FALSE(ack(r.status().last_index).empty());
+}
+
+// Nor this: followers hear of such commits once a period, and of all before an urgent one with that.
+TEST(RaftPaper, CommitNewsOfAPeriodGoTogether) {
+  constexpr Duration kPeriod = 25ms;
+  Replica r(3, {}, StartMode::kFresh, 0, kPeriod);
+  r.Lead(3);
+  const auto ack = [&] {
+    const GroupStatus status = r.status();
+    return r.Step({.type = MessageType::kAppResp, .from = ReplicaId(2), .term = status.term, .index = status.last_index});
+  };
+  const auto told_with = [&](CommitNews news) {
+    EXPECT_TRUE(r.raw().Propose("entry", news).ok());
+    return r.Drain().at(0).commit;
+  };
+  ack();
+  const RaftIndex opened = r.status().commit;
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_EQ(told_with(CommitNews::kWithNext), opened);
+    EXPECT_TRUE(ack().empty());
+  }
+  const RaftIndex in_first_period = r.status().commit;
+  ASSERT_EQ(in_first_period.value(), opened.value() + 3);
+  r.now = r.now + kPeriod;
+  r.raw().Tick(r.now);
+  EXPECT_EQ(told_with(CommitNews::kWithNext), in_first_period);
+  ack();
+  EXPECT_EQ(told_with(CommitNews::kAtOnce), in_first_period);
+  EXPECT_EQ(ack().at(0).commit, r.status().last_index);
 }
 
 // Whoever holds a change of membership must know after a restart that the one before it is committed: the commit

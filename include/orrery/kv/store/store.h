@@ -44,7 +44,8 @@ struct StoreOptions {
   Duration heartbeat_interval = 200ms;
   Duration lease_duration = 800ms;
   uint64_t seed = 0;  // of election jitter
-  Duration spare_wait = 25ms;  // the follower that no majority needs hears of entries this much later; 0: at once
+  // Followers hear so much later of what no commit waits for: the spare one of entries, all of commits. 0: at once.
+  Duration spare_wait = 25ms;
   // A range without requests for this long goes quiet: no ticks, no messages, and no lease until somebody asks.
   // Needs StoreDeps::liveness. 0: never.
   Duration quiesce_after = 2s;
