@@ -252,8 +252,8 @@ TEST(RaftPaper, CommitNewsOfAPeriodGoTogether) {
   Replica r(3, {}, StartMode::kFresh, 0, kPeriod);
   r.Lead(3);
   const auto ack = [&] {
-    const GroupStatus status = r.status();
-    return r.Step({.type = MessageType::kAppResp, .from = ReplicaId(2), .term = status.term, .index = status.last_index});
+    const GroupStatus own = r.status();
+    return r.Step({.type = MessageType::kAppResp, .from = ReplicaId(2), .term = own.term, .index = own.last_index});
   };
   const auto told_with = [&](CommitNews news) {
     EXPECT_TRUE(r.raw().Propose("entry", news).ok());
