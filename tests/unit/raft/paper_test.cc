@@ -275,6 +275,27 @@ TEST(RaftPaper, CommitNewsOfAPeriodGoTogether) {
   EXPECT_EQ(ack().at(0).commit, r.status().last_index);
 }
 
+// A change of membership of the term before may be among the commits that were kept back.
+TEST(RaftPaper, ALeaderOfANewTermKeepsNoCommitBack) {
+  Replica r(3, {}, StartMode::kFresh, 0, std::chrono::hours(1));
+  r.Lead(3);
+  const auto hear = [&](MessageType type, RaftTerm term) {
+    return r.Step({.type = type, .from = ReplicaId(2), .term = term, .index = r.status().last_index});
+  };
+  hear(MessageType::kAppResp, r.status().term);
+  ASSERT_TRUE(r.raw().Propose("kept back", CommitNews::kWithNext).ok());
+  r.Drain();
+  ASSERT_TRUE(hear(MessageType::kAppResp, r.status().term).empty());
+  const RaftIndex committed = r.status().commit;
+  hear(MessageType::kAppResp, r.status().term.Next());
+  r.now = r.now + 2 * Config().election_timeout;
+  r.Lead(3);
+  ASSERT_EQ(r.status().commit, committed);
+  const Message append = hear(MessageType::kHeartbeatResp, r.status().term).at(0);
+  ASSERT_EQ(append.type, MessageType::kApp);
+  EXPECT_EQ(append.commit, committed);
+}
+
 // Whoever holds a change of membership must know after a restart that the one before it is committed: the commit
 // index is written with entries (7b), though not by itself.
 TEST(RaftPaper, TheCommitIndexIsWrittenWithEntries) {
