@@ -99,6 +99,7 @@ kv::NodeLoad NodeImpl::Load() {
   // Once it is ready, `resp_` stays as it is.
   if (options_.resp_cluster && ready_ && resp_)
     load.resp_address = ToldClientAddress(options_.advertise_address, resp_->address());
+  if (ready_) load.client_count = sql_->active_clients().Count(runtime_.clock().MonoNow());
   if (!store_) return load;
   const auto metrics = store_->GetMetrics();
   load.range_count = metrics.range_count;

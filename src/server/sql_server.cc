@@ -41,7 +41,7 @@ void SqlServer::Serve(const runtime::Context& context, std::unique_ptr<runtime::
     return;
   }
   auto handler = sql::pgwire::NewStreamHandler(sessions_, {}, std::move(*visit));
-  streams_->Add(std::move(stream), std::move(handler));
+  streams_->Add(std::move(stream), active_clients_.Counted(std::move(handler)));
 }
 
 Status SqlServer::AcceptLoop(const runtime::Context& context) {

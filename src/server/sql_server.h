@@ -10,6 +10,7 @@
 #include "orrery/runtime/stream_server.h"
 #include "orrery/sql/pgwire/gatekeeper.h"
 #include "orrery/sql/session/client_session.h"
+#include "server/active_clients.h"
 
 namespace orrery::server {
 
@@ -23,6 +24,7 @@ class SqlServer {
   void Stop();
   std::string address() const { return listener_->address(); }
   size_t connection_count() const { return streams_ ? streams_->stream_count() : 0; }
+  ActiveClients& active_clients() { return active_clients_; }
 
  private:
   Status AcceptLoop(const runtime::Context& context);
@@ -33,6 +35,7 @@ class SqlServer {
   sql::pgwire::Gatekeeper& gate_;
   const size_t streams_max_;
   bool is_crowded_ = false;  // by connections that stay
+  ActiveClients active_clients_;
   std::unique_ptr<runtime::Listener> listener_;
   std::optional<runtime::Context::Cancellable> connections_;
   std::unique_ptr<runtime::StreamServer> streams_;

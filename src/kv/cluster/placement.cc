@@ -9,6 +9,14 @@ namespace {
 constexpr Duration kBalancingInterval = 1s;
 constexpr size_t kLeaseMovesMax = 100;
 
+// A client at another node makes fewer requests than one beside the lease, but not so many times fewer. Where a node's
+// clients do, most of them are busy with other ranges.
+constexpr double kSlowerClientMax = 8;
+constexpr uint64_t kLeaseSurplusMax = 64;  // of the node with the most clients: room for two companies of the largest
+constexpr int kLooksToFollowClients = 3;   // counts of clients lag behind by up to two, when a load begins or ends
+constexpr Duration kPullPauseMin = 10s;
+constexpr Duration kPullPauseMax = std::chrono::minutes(10);
+
 const PlacementNode* FindNode(const std::vector<PlacementNode>& nodes, NodeId id) {
   for (const auto& n : nodes) {
     if (n.node == id) return &n;
@@ -73,6 +81,10 @@ std::optional<PlacementAction> EvenOutReplicas(const PlacementOptions& options, 
   return PlacementAction{.add = OnNode(*target), .remove = *fullest};
 }
 
+bool MayTakeLease(const PlacementNode& node, const std::vector<NodeId>& active_voters) {
+  return node.live && !node.draining && !node.retired && std::ranges::count(active_voters, node.node) > 0;
+}
+
 std::optional<PlacementAction> EvenOutLeases(const PlacementOptions& options, const std::vector<PlacementNode>& nodes,
                                              NodeId self, const std::vector<NodeId>& active_voters) {
   const PlacementNode* mine = FindNode(nodes, self);
@@ -80,7 +92,7 @@ std::optional<PlacementAction> EvenOutLeases(const PlacementOptions& options, co
   const PlacementNode* best = nullptr;
   for (const NodeId voter : active_voters) {
     const PlacementNode* node = FindNode(nodes, voter);
-    if (voter == self || !node || !node->live || node->draining || node->retired) continue;
+    if (voter == self || !node || !MayTakeLease(*node, active_voters)) continue;
     if (!best || node->lease_count < best->lease_count) best = node;
   }
   if (!best || mine->lease_count < best->lease_count + options.imbalance_min) return std::nullopt;
@@ -93,8 +105,7 @@ std::optional<PlacementAction> FollowRequests(const std::vector<PlacementNode>& 
   if (!main_gateway) return std::nullopt;
   if (main_gateway == self) return PlacementAction{};
   const PlacementNode* node = FindNode(nodes, main_gateway);
-  const bool votes = std::find(active_voters.begin(), active_voters.end(), main_gateway) != active_voters.end();
-  if (!votes || !node || !node->live || node->draining || node->retired) return std::nullopt;
+  if (!node || !MayTakeLease(*node, active_voters)) return std::nullopt;
   return PlacementAction{.move_lease_to = main_gateway};
 }
 
@@ -129,6 +140,27 @@ PlacementAction DecidePlacement(const PlacementOptions& options, const std::vect
   if (auto action = FollowRequests(nodes, self, active_voters, main_gateway)) return *action;
   if (is_in_company) return {};
   return EvenOutLeases(options, nodes, self, active_voters).value_or(PlacementAction{});
+}
+
+NodeId NodeWithMoreClients(const std::vector<PlacementNode>& nodes, NodeId self, const PlacementQuestion& question) {
+  const auto requests_a_client = [&](const PlacementNode& node) {
+    const auto sent = question.requests.find(node.node);
+    if (sent == question.requests.end()) return 0.0;
+    return double(sent->second) / double(std::max<uint64_t>(node.client_count, 1));
+  };
+  const PlacementNode* mine = FindNode(nodes, self);
+  double fastest = 0;
+  for (const PlacementNode& node : nodes) fastest = std::max(fastest, requests_a_client(node));
+  if (!mine || fastest == 0) return {};
+  const PlacementNode* best = nullptr;
+  for (const PlacementNode& node : nodes) {
+    if (node.node == self || !MayTakeLease(node, question.active_voters)) continue;
+    if (requests_a_client(node) * kSlowerClientMax < fastest) continue;
+    if (node.lease_count >= mine->lease_count + kLeaseSurplusMax) continue;
+    if (node.client_count > (best ? best->client_count : 0)) best = &node;
+  }
+  const uint64_t own_clients = requests_a_client(*mine) == 0 ? 0 : std::max<uint64_t>(mine->client_count, 1);
+  return best && best->client_count * 2 >= own_clients * 3 ? best->node : NodeId();
 }
 
 bool IsNeededForRepair(const std::vector<PlacementNode>& nodes, NodeId self, const RangeDescriptor& descriptor) {
@@ -173,7 +205,8 @@ std::vector<PlacementNode> PlacementNodes(const std::vector<NodeState>& states, 
                      .draining = state.load.draining != 0,
                      .retired = state.retired,
                      .range_count = state.load.range_count,
-                     .lease_count = state.load.lease_count});
+                     .lease_count = state.load.lease_count,
+                     .client_count = state.load.client_count});
   }
   return nodes;
 }
@@ -197,6 +230,24 @@ void MembershipPlacement::LearnFrom(const PlacementQuestion& question) {
   added_.erase(added);
 }
 
+// Ranges that are alone stay spread over the nodes; a company is at one node anyhow. A look that finds few requests
+// says nothing. A range that comes back, as its company has stayed, is sent less and less often.
+NodeId MembershipPlacement::FollowClients(const std::vector<PlacementNode>& nodes, const PlacementQuestion& question) {
+  if (!question.is_in_company || question.requests.empty()) return {};
+  const MonoTime now = clock_.MonoNow();
+  std::erase_if(pulls_, [&](const auto& pull) { return now - pull.second.again > kPullPauseMax; });
+  const NodeId to = question.main_gateway ? NodeId() : NodeWithMoreClients(nodes, membership_.self(), question);
+  if (!to && !pulls_.contains(question.descriptor.range)) return {};
+  Pull& pull = pulls_.try_emplace(question.descriptor.range, Pull{.to = to, .again = now}).first->second;
+  pull.looks = pull.to == to ? std::min(pull.looks + 1, kLooksToFollowClients) : 1;
+  pull.to = to;
+  if (!to || pull.looks < kLooksToFollowClients || now < pull.again) return {};
+  pull.looks = 0;
+  pull.pause = std::clamp(2 * pull.pause, kPullPauseMin, kPullPauseMax);
+  pull.again = now + pull.pause;
+  return to;
+}
+
 PlacementAction MembershipPlacement::Decide(const PlacementQuestion& question) {
   auto nodes = PlacementNodes(membership_.Nodes(), options_.dead_timeout);
   {
@@ -216,6 +267,7 @@ PlacementAction MembershipPlacement::Decide(const PlacementQuestion& question) {
   const bool evens_out = action.move_lease_to && action.move_lease_to != question.main_gateway;
   const bool balancing = evens_out || (action.add && action.remove && !is_repair(*action.remove));
   runtime::MutexLock lock(mutex_);
+  if (const NodeId to = action.empty() ? FollowClients(nodes, question) : NodeId()) return {.move_lease_to = to};
   const auto begin = [&] {
     if (action.add) added_[question.descriptor.range] = action.add->node;
     return action;

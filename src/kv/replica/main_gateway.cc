@@ -21,6 +21,16 @@ NodeId MainGateway::Now(const RangeDescriptor& range, MonoTime now) const {
   return found == range.replicas.end() ? NodeId() : found->node;
 }
 
+std::map<NodeId, uint64_t> MainGateway::Requests(const RangeDescriptor& range) const {
+  std::map<NodeId, uint64_t> requests;
+  uint64_t total = 0;
+  for (const ReplicaDescriptor& replica : range.replicas) {
+    total += requests[replica.node] = counts_[replica.node.value() % kNodesMax].load(std::memory_order_relaxed);
+  }
+  if (total < kRequestsMin) requests.clear();
+  return requests;
+}
+
 NodeId MainGateway::Take(const RangeDescriptor& range, MonoTime now) {
   const NodeId main = Now(range, now);
   uint64_t total = 0;

@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 
 #include "orrery/base/time.h"
 #include "orrery/kv/api/descriptor.h"
@@ -18,7 +19,9 @@ class MainGateway {
   // The node that has sent nearly all requests since the last Take; none, if they come from all over. Few requests
   // change nothing for some seconds: a pause of the clients is no reason to send the lease elsewhere.
   NodeId Now(const RangeDescriptor& range, MonoTime now) const;
-  // The same, and counts anew: at each look at the range.
+  // What each node with a replica has sent since then; nothing, if there were few requests.
+  std::map<NodeId, uint64_t> Requests(const RangeDescriptor& range) const;
+  // As Now, and counts anew: at each look at the range.
   NodeId Take(const RangeDescriptor& range, MonoTime now);
   // The lease has come to this node: its clients may not have begun yet.
   void Begin(NodeId self, MonoTime now) { Remember(self, now); }

@@ -107,11 +107,13 @@ Status StoreImpl::MaybeReplicate(const runtime::Context& context, const ReplicaP
   }
   if (!deps_.placement) return OkStatus();
   const MonoTime now = mono_clock().MonoNow();
+  auto requests = replica->main_gateway().Requests(*descriptor);  // before they are taken
   PlacementQuestion question{.descriptor = *descriptor,
                              .range_bytes = replica->applied_state().stats.TotalBytes(),
                              .active_voters = {},
                              .main_gateway = replica->main_gateway().Take(*descriptor, now),
-                             .is_in_company = written_together_.WasLately(replica->range(), now)};
+                             .is_in_company = written_together_.WasLately(replica->range(), now),
+                             .requests = std::move(requests)};
   const raft::GroupStatus status = replica->raft_status();
   for (const auto& peer : status.peers) {
     const auto* r = descriptor->FindReplica(peer.id);

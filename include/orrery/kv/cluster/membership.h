@@ -31,7 +31,10 @@ struct NodeLoad {
   uint64_t lease_count = 0;
   uint8_t draining = 0;
   std::string resp_address;  // where Redis clients that know of all nodes reach it; empty: they do not
-  template <class V> void Visit(V& v) { v(1, range_count); v(2, lease_count); v(3, draining); v(4, resp_address); }
+  uint64_t client_count = 0;  // SQL connections that have said something within a second or two
+  template <class V> void Visit(V& v) {
+    v(1, range_count); v(2, lease_count); v(3, draining); v(4, resp_address); v(5, client_count);
+  }
 };
 
 // A node that is to leave the cluster for good, or has left it. Node ids are not used again, so this is never taken

@@ -22,6 +22,7 @@ struct PlacementNode {
   uint64_t range_count = 0;
   uint64_t lease_count = 0;
   bool is_doubtful = false;  // a replica that was made there lately came to nothing, or was damaged: others first
+  uint64_t client_count = 0;
 };
 
 struct PlacementOptions {
@@ -38,6 +39,11 @@ PlacementAction DecidePlacement(const PlacementOptions& options, const std::vect
                                 const RangeDescriptor& descriptor, const std::vector<NodeId>& active_voters,
                                 NodeId main_gateway = NodeId(), const std::vector<NodeId>& damaged = {},
                                 bool is_in_company = false);
+
+// The voter that has half as many clients again as `self`, and whose clients use the range; of several, the one with
+// most. None if there is no such node, or if it leads far more ranges already. Requests alone do not tell where the
+// clients are: those beside the lease are the faster ones.
+NodeId NodeWithMoreClients(const std::vector<PlacementNode>& nodes, NodeId self, const PlacementQuestion& question);
 
 // Nodes as DecidePlacement wants them. A node is gone at once if a live node with another id that is younger, or
 // speaks while it is silent, uses its address: its store was replaced.
@@ -61,6 +67,17 @@ class MembershipPlacement : public PlacementPolicy {
 
  private:
   void LearnFrom(const PlacementQuestion& question) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Where the lease of a range in company goes for its clients' sake, now; mostly nowhere.
+  NodeId FollowClients(const std::vector<PlacementNode>& nodes, const PlacementQuestion& question)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
+  // Of a range whose lease would rather be elsewhere, or was sent there.
+  struct Pull {
+    NodeId to;
+    int looks = 0;   // in a row that have said so
+    MonoTime again;  // not before
+    Duration pause{0};
+  };
 
   const Membership& membership_;
   const runtime::Clock& clock_;
@@ -70,6 +87,7 @@ class MembershipPlacement : public PlacementPolicy {
   size_t moves_left_ ABSL_GUARDED_BY(mutex_) = 0;  // until then
   std::map<RangeId, NodeId> added_ ABSL_GUARDED_BY(mutex_);  // where its last new replica was to be, until it is
   std::map<NodeId, MonoTime> doubted_until_ ABSL_GUARDED_BY(mutex_);
+  std::map<RangeId, Pull> pulls_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace orrery::kv

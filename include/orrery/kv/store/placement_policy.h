@@ -3,6 +3,7 @@
 // never depends on its answers (R13): a change that does not fit is refused where it is applied.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -20,6 +21,7 @@ struct PlacementQuestion {
   std::vector<NodeId> damaged = {};  // whose replicas must be replaced
   // Its lease is where those of other ranges are that the same transactions write: it is not moved for balance.
   bool is_in_company = false;
+  std::map<NodeId, uint64_t> requests = {};  // by gateway, since the last question; none if there were few
 };
 
 // At most one step at a time. `add` and `remove` may come together: a replacement.
