@@ -27,15 +27,32 @@ Status Follow(const runtime::Context& context, HybridClock& clock, Timestamp rem
   return status;
 }
 
+// With room for a usual one from the start: a string that grows to it is made anew five times.
+template <class Message>
+std::string Encoded(const Message& message) {
+  constexpr size_t kUsualBytes = 512;
+  std::string bytes;
+  bytes.reserve(kUsualBytes);
+  wire::EncodeTo(message, bytes);
+  return bytes;
+}
+
+// A BatchRequest on the wire, with a header of its own: the requests may be megabytes, and are not copied.
+struct StampedRequest {
+  BatchHeader header;
+  const std::vector<Request>& requests;
+  template <class V> void Visit(V& v) { v(1, header); v(2, requests); }
+};
+
 class TransportNodeSender : public NodeSender {
  public:
   explicit TransportNodeSender(HybridClock& clock) : clock_(clock) {}
 
   BatchResponse SendTo(const runtime::Context& context, NodeId node, const BatchRequest& request) override {
-    BatchRequest stamped = request;
+    StampedRequest stamped{request.header, request.requests};
     stamped.header.now = clock_.Peek();
     BatchResponse response;
-    auto bytes = context.runtime().transport().Call(context, node, runtime::Method::kKvBatch, wire::Encode(stamped));
+    auto bytes = context.runtime().transport().Call(context, node, runtime::Method::kKvBatch, Encoded(stamped));
     if (!bytes.ok()) return ErrorResponse(bytes.status());
     if (Status s = wire::Decode(*bytes, response); !s.ok()) {
       // It was executed, only we do not understand with what result.
@@ -74,7 +91,7 @@ StatusOr<std::string> ServeKvBatch(Sender& local, HybridClock& clock, const runt
     response = local.Send(context, batch);
   }
   if (response.now.IsZero()) response.now = clock.Peek();
-  return wire::Encode(response);
+  return Encoded(response);
 }
 
 }  // namespace orrery::kv

@@ -30,7 +30,11 @@ void StoreImpl::SendMessages(NodeId to, RaftMessageBatch batch) {
 
 void StoreImpl::Transmit(NodeId to, RaftMessageBatch batch) {
   batch.incarnation_mark = options_.incarnation_mark;
-  runtime_->transport().Send(to, runtime::Method::kRaftMessages, wire::Encode(batch));
+  constexpr size_t kUsualBytes = 2048;  // of a few commits
+  std::string bytes;
+  bytes.reserve(kUsualBytes);
+  wire::EncodeTo(batch, bytes);
+  runtime_->transport().Send(to, runtime::Method::kRaftMessages, std::move(bytes));
 }
 
 BatchResponse StoreImpl::Call(const runtime::Context& context, NodeId node, const BatchRequest& request) {
