@@ -73,6 +73,26 @@ def work(run, cluster, gateways):
     check(joint > run.options.stay, f"only {joint:.0f} joint commits within {run.options.stay} s")
 
 
+def follow_clients(run, cluster):
+    """A node that leads no table gets five of nine clients: too few for its requests alone to bring the leases."""
+    def led_under_load(clients):
+        started = [pgbench.start(cluster.nodes[n].port, "-n", "-M", "prepared", "-c", count, "-R", 20 * count,
+                                 "-T", 2 * LOOK + 1) for n, count in clients.items()]
+        leaders(cluster)
+        led = leaders(cluster)
+        check(all([pgbench.finish(client, 90).clean for client in started]), "pgbench failed")
+        return led
+    tables = led_under_load({n: 2 for n in cluster.nodes})
+    first = cluster.ranges()[min(tables)].leaseholder
+    most = max(n for n in cluster.nodes if n != first)
+
+    def have_followed():
+        led = led_under_load({n: 5 if n == most else 2 for n in cluster.nodes})
+        return are_together(led) and set(led.values()) == {most}
+    run.wait_until(have_followed, run.options.gather, f"node {most}, which has most clients, leads all four tables")
+    run.say(f"the tables have gone from node {first} to node {most}, which has most clients")
+
+
 def insert_child(session, answers):
     try:
         answers.append(session.query("INSERT INTO child VALUES (1, 1)").tag)
@@ -185,7 +205,8 @@ def test(run):
     pgbench.initialise(run, cluster.nodes[1].port, 1, 120)
     work(run, cluster, [2])
     work(run, cluster, [1, 2, 3])
+    follow_clients(run, cluster)
     cluster.down()
 
 
-run_module.main(test, "led_together", deadline=240, add_options=add_options)
+run_module.main(test, "led_together", deadline=300, add_options=add_options)

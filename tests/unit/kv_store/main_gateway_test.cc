@@ -28,6 +28,14 @@ TEST_F(MainGatewayTest, IsWhoSendsNearlyAllOfMany) {
   EXPECT_EQ(TakeAfter({0, 0, 0, 500}), NodeId());  // it has no replica
 }
 
+TEST_F(MainGatewayTest, TellsWhoHasSentHowManyOfMany) {
+  for (int i = 0; i < 60; ++i) gateway_.Count(NodeId(1));
+  EXPECT_TRUE(gateway_.Requests(range_).empty());
+  for (int i = 0; i < 50; ++i) gateway_.Count(NodeId(3));
+  const std::map<NodeId, uint64_t> sent = {{NodeId(1), 60}, {NodeId(2), 0}, {NodeId(3), 50}};
+  EXPECT_EQ(gateway_.Requests(range_), sent);
+}
+
 // By the clock, not by the looks: at a quiet range among thousands the next look comes after minutes.
 TEST_F(MainGatewayTest, APauseChangesNothingForTenSeconds) {
   EXPECT_EQ(TakeAfter({0, 200, 0}), NodeId(2));
