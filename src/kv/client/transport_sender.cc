@@ -43,6 +43,8 @@ struct StampedRequest {
   const std::vector<Request>& requests;
   template <class V> void Visit(V& v) { v(1, header); v(2, requests); }
 };
+static_assert(sizeof(BatchRequest) == sizeof(BatchHeader) + sizeof(std::vector<Request>),
+              "a new field of BatchRequest belongs in StampedRequest, too, or other nodes never see it");
 
 class TransportNodeSender : public NodeSender {
  public:
