@@ -1,5 +1,8 @@
 orrery_library(cli_memory SOURCES memory.cc descriptors.cc)
 orrery_library(cli_allocator SOURCES allocator.cc)
+# What jemalloc tells the kernel goes through allocator.cc, which the linker would not look at again once it is past it.
+target_link_options(orrery_cli_allocator INTERFACE LINKER:--wrap=madvise,-u,__wrap_madvise)
+set_source_files_properties(allocator.cc PROPERTIES COMPILE_OPTIONS -fno-lto)
 orrery_library(cli_program_pages SOURCES program_pages.cc)
 # Each segment of the program begins a huge page (docs/design/performance.md, "Huge pages").
 set(ORRERY_HUGE_SEGMENTS LINKER:-z,max-page-size=0x200000,-z,separate-loadable-segments CACHE INTERNAL "")

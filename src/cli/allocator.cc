@@ -1,9 +1,12 @@
 #include "cli/allocator.h"
 
+#include <sys/mman.h>
 #include <sys/prctl.h>
 
 #include <cstddef>
 #include <cstdint>
+
+#include "cli/program_pages.h"
 
 extern "C" {
 // jemalloc's settings, which it looks for by this name. What has not been used for ten seconds is the system's to take whenever it
@@ -17,6 +20,25 @@ const char* const malloc_conf = "oversize_threshold:0,muzzy_decay_ms:-1,thp:alwa
 }
 
 namespace orrery::cli {
+namespace {
+
+bool MayHaveHugePages() { return prctl(PR_GET_THP_DISABLE, 0, 0, 0, 0) == 0; }
+
+}  // namespace
+
+// The linker puts Advise in the place of madvise, and the C library's under this name.
+int AdviseKernel(void* address, size_t bytes, int advice) __asm__("__real_madvise");
+int Advise(void* address, size_t bytes, int advice) __asm__("__wrap_madvise");
+
+// Linux splits a huge page of which a part is freed, and hardly ever joins it again. So only whole ones are the system's
+// to take; MADV_FREE promises nothing about what a page holds afterwards.
+[[gnu::used]] int Advise(void* address, size_t bytes, int advice) {
+  if (advice != MADV_FREE || !MayHaveHugePages()) return AdviseKernel(address, bytes, advice);
+  const size_t before_first = (kHugePageBytes - reinterpret_cast<uintptr_t>(address) % kHugePageBytes) % kHugePageBytes;
+  if (bytes < before_first + kHugePageBytes) return 0;
+  const size_t whole = (bytes - before_first) / kHugePageBytes * kHugePageBytes;
+  return AdviseKernel(static_cast<char*>(address) + before_first, whole, advice);
+}
 
 // The first arena, where every eighth thread of a machine with two processors allocates, is made before jemalloc has read the
 // settings, and keeps the default of 8 MiB (5.3.0).
@@ -30,7 +52,10 @@ void ReturnFreedMemory() {
   if (mallctl != nullptr) (void)mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);  // MALLCTL_ARENAS_ALL
 }
 
-void ForgoHugePages() { (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0); }
+void ForgoHugePages() {
+  if (!MayHaveHugePages() || prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0) != 0) return;
+  ReturnFreedMemory();  // what Advise has kept, the allocator takes for given away
+}
 
 HeapBytes MeasureHeap() {
   if (mallctl == nullptr) return {};

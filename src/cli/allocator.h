@@ -13,7 +13,7 @@ void KeepLargeBlocks();
 void ReturnFreedMemory();
 
 // From now on the process gets no huge pages. They keep memory that the allocator has given back or never used, and
-// that it does not count. Any thread.
+// that it does not count; what was freed in them goes back now. Any thread.
 void ForgoHugePages();
 
 struct HeapBytes {

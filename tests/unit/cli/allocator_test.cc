@@ -1,5 +1,6 @@
 #include "cli/allocator.h"
 
+#include <sys/prctl.h>
 #include <sys/resource.h>
 
 #include <cstddef>
@@ -7,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <vector>
 
 #include "gtest/gtest.h"
 
@@ -65,6 +67,46 @@ std::string LineOf(const std::string& file, const std::string& name, const void*
   return {};
 }
 
+// What the system may take of the process when it needs memory.
+size_t LazilyFreedBytes() {
+  const std::string name = "LazyFree:";
+  return std::stoul(LineOf("smaps_rollup", name).substr(name.size())) << 10;
+}
+
+// As if the ten seconds were over for which the allocator keeps what this thread has freed.
+void LetDecay() {
+  unsigned arena = 0;
+  size_t bytes = sizeof(arena);
+  ASSERT_EQ(mallctl("thread.arena", &arena, &bytes, nullptr, 0), 0);
+  const std::string number = std::to_string(arena);
+  const auto decay_within = [&](ssize_t ms) {
+    ASSERT_EQ(mallctl(("arena." + number + ".dirty_decay_ms").c_str(), nullptr, nullptr, &ms, sizeof(ms)), 0);
+  };
+  decay_within(1);  // with none it gives all back for good
+  bytes = sizeof(size_t);
+  for (size_t kept = 1; kept > 0;) {
+    ASSERT_EQ(mallctl(("arena." + number + ".decay").c_str(), nullptr, nullptr, nullptr, 0), 0);
+    (void)MeasureHeap();  // renews the statistics
+    ASSERT_EQ(mallctl(("stats.arenas." + number + ".pdirty").c_str(), &kept, &bytes, nullptr, 0), 0);
+  }
+  decay_within(10'000);
+}
+
+// A node that had loaded a table had half of its heap on small pages, and all that it had allocated first.
+TEST(Allocator, OnlyWholeHugePagesAreLeftToTheSystem) {
+  if (prctl(PR_GET_THP_DISABLE, 0, 0, 0, 0) != 0) GTEST_SKIP() << "this process gets no huge pages";
+  constexpr size_t kPieceBytes = 256 << 10;
+  ReturnFreedMemory();
+  std::vector<std::string> pieces(128, std::string(kPieceBytes, 'x'));
+  const size_t before = LazilyFreedBytes();
+  for (size_t i = 0; i < pieces.size(); i += 2) std::string().swap(pieces[i]);
+  LetDecay();
+  EXPECT_LT(LazilyFreedBytes(), before + 16 * kPieceBytes);
+  UseBlock();
+  LetDecay();
+  EXPECT_GE(LazilyFreedBytes(), before + kBlockBytes / 2);
+}
+
 TEST(Allocator, TheHeapAsksForHugePagesUntilTheyAreForgone) {
   if (!std::filesystem::exists("/sys/kernel/mm/transparent_hugepage")) GTEST_SKIP() << "this kernel has none";
   void* const block = std::malloc(kBlockBytes);
@@ -75,7 +117,11 @@ TEST(Allocator, TheHeapAsksForHugePagesUntilTheyAreForgone) {
     EXPECT_NE(LineOf("smaps", "VmFlags:", block).find(" hg"), std::string::npos);
   }
   std::free(block);
+  UseBlock();
+  LetDecay();
+  const bool had_them = prctl(PR_GET_THP_DISABLE, 0, 0, 0, 0) == 0;
   ForgoHugePages();
+  EXPECT_TRUE(!had_them || LazilyFreedBytes() < kBlockBytes / 2) << "what the allocator does not count goes back";
   EXPECT_EQ(LineOf("status", "THP_enabled:"), "THP_enabled:\t0");
 }
 
