@@ -139,7 +139,7 @@ struct alignas(64) CachedEngine::Shard {
   uint64_t epoch ABSL_GUARDED_BY(mutex) = 0;
   uint32_t writers ABSL_GUARDED_BY(mutex) = 0;
   uint32_t interval_writers ABSL_GUARDED_BY(mutex) = 0;  // of them, those that delete intervals: of any key
-  std::vector<uint64_t> written ABSL_GUARDED_BY(mutex);  // hashes of all writers' keys
+  absl::InlinedVector<uint64_t, 2> written ABSL_GUARDED_BY(mutex);  // hashes of all writers' keys
   std::vector<KeySpan> written_spans ABSL_GUARDED_BY(mutex);  // in the place of `written`, of loads that nobody asked for
   KeyGroups* groups = nullptr;  // set once
   KeyIntervals deleted ABSL_GUARDED_BY(mutex);
@@ -171,11 +171,21 @@ struct alignas(64) CachedEngine::Shard {
   }
 
   // Asks memory for what the end of a write looks at, which comes while the engine below writes.
-  void ExpectWrite(uint64_t hash) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+  void ExpectWrite(uint64_t hash, size_t op_bytes) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     table.prefetch(HashAlone{hash});
-    if (hand >= ring.size()) return;
+    if (bytes + MemoryFor(op_bytes) <= bytes_max || hand >= ring.size()) return;
     __builtin_prefetch(ring[hand]);  // who makes room, and who takes its slot
     __builtin_prefetch(ring.back());
+  }
+
+  // The step after a prefetch of the table.
+  void ExpectEntry(uint64_t hash) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+    constexpr size_t kLineBytes = 64;
+    constexpr size_t kNearBytes = 4 * kLineBytes;  // most rows are shorter
+    const auto place = table.find(HashAlone{hash});
+    if (place == table.end()) return;
+    const char* const entry = reinterpret_cast<const char*>(place->entry);
+    for (size_t at = 0; at < kNearBytes; at += kLineBytes) __builtin_prefetch(entry + at);
   }
 
   bool IsBeingWritten(const Probe& probe) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
@@ -390,6 +400,7 @@ StatusOr<bool> CachedEngine::SeekInPrefix(ColumnFamily cf, std::string_view targ
   bool may_learn = false;
   {
     MutexLock lock(shard.mutex);
+    shard.table.prefetch(probe);  // a search would fetch the table's two parts one after the other
     const bool uncertain = shard.IsBeingWritten(probe);
     Entry* const entry = uncertain ? nullptr : shard.Find(probe);
     if (entry != nullptr) {
@@ -544,8 +555,6 @@ NewestEntries::Walked CachedEngine::Walk(std::string_view lower, std::string_vie
 }
 // First where the table has them, then the entries themselves. A shard's table may move as soon as its mutex is free.
 void CachedEngine::Expect(std::span<const uint64_t> prefix_hashes) const {
-  constexpr size_t kLineBytes = 64;
-  constexpr size_t kNearBytes = 4 * kLineBytes;  // of an entry: most rows are shorter
   for (const uint64_t hash : prefix_hashes) {
     Shard& shard = ShardOf(hash);
     MutexLock lock(shard.mutex);
@@ -554,10 +563,7 @@ void CachedEngine::Expect(std::span<const uint64_t> prefix_hashes) const {
   for (const uint64_t hash : prefix_hashes) {
     Shard& shard = ShardOf(hash);
     MutexLock lock(shard.mutex);
-    const auto place = shard.table.find(HashAlone{hash});
-    if (place == shard.table.end()) continue;
-    const char* const entry = reinterpret_cast<const char*>(place->entry);
-    for (size_t at = 0; at < kNearBytes; at += kLineBytes) __builtin_prefetch(entry + at);
+    shard.ExpectEntry(hash);
   }
 }
 uint64_t CachedEngine::BeginLearning(std::string_view lower, std::string_view upper) const {
@@ -587,7 +593,15 @@ void CachedEngine::BeginWrite(const MvccOps& ops, const ShardSet& shards) {
     Shard& shard = ShardOf(hash);
     MutexLock lock(shard.mutex);
     shard.written.push_back(hash);
-    shard.ExpectWrite(hash);
+    shard.ExpectWrite(hash, op.key.size() + op.value.size());
+  });
+  // Each key's place is on its way by now, so the entries are fetched side by side, too.
+  ops.ForEach([&](const MvccOp& op) {
+    if (op.prefix.empty()) return;
+    const uint64_t hash = op.hash();
+    const Shard& shard = ShardOf(hash);
+    MutexLock lock(shard.mutex);
+    shard.ExpectEntry(hash);
   });
 }
 

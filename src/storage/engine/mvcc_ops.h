@@ -46,7 +46,7 @@ class MvccOps {
   }
 
  private:
-  static constexpr size_t kKeptMax = 64;
+  static constexpr size_t kKeptMax = 1024;  // a follower applies some hundred at a time
 
   template <class F>
   void Read(F&& f) const {
