@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "orrery/base/assert.h"
-#include "storage/engine/sorted_list.h"
+#include "storage/engine/sorted_on_demand.h"
 
 namespace orrery::storage {
 namespace {
@@ -18,30 +18,35 @@ using rocksdb::Slice;
 
 std::string_view ToView(const Slice& slice) { return {slice.data(), slice.size()}; }
 
+// Each search asks for the list anew: an iterator that RocksDB has refreshed must find later entries, too.
 class ListIterator final : public MemTableRep::Iterator {
  public:
-  explicit ListIterator(const SortedList& list) : list_(list) {}
+  explicit ListIterator(SortedOnDemand& list) : list_(list) {}
   bool Valid() const override { return at_ != nullptr; }
   const char* key() const override { return at_; }
-  void Next() override { at_ = SortedList::Next(at_); }
-  void Prev() override { at_ = list_.LastBefore(SortedList::KeyOf(at_)); }
+  void Next() override {
+    at_ = SortedList::Next(at_);
+    if (at_ != nullptr) SortedList::Prefetch(SortedList::Next(at_));  // neighbours in the list are none in memory
+  }
+  void Prev() override { at_ = list_.Sorted().LastBefore(SortedList::KeyOf(at_)); }
   void Seek(const Slice& internal_key, const char* packed) override {
-    at_ = list_.FirstAtOrAfter(Target(internal_key, packed));
+    at_ = list_.Sorted().FirstAtOrAfter(Target(internal_key, packed));
   }
   void SeekForPrev(const Slice& internal_key, const char* packed) override {
     const SortedList::Key target = Target(internal_key, packed);
-    at_ = list_.FirstAtOrAfter(target);
-    if (at_ == nullptr || target < SortedList::KeyOf(at_)) at_ = list_.LastBefore(target);
+    const SortedList& list = list_.Sorted();
+    at_ = list.FirstAtOrAfter(target);
+    if (at_ == nullptr || target < SortedList::KeyOf(at_)) at_ = list.LastBefore(target);
   }
-  void SeekToFirst() override { at_ = list_.First(); }
-  void SeekToLast() override { at_ = list_.Last(); }
+  void SeekToFirst() override { at_ = list_.Sorted().First(); }
+  void SeekToLast() override { at_ = list_.Sorted().Last(); }
 
  private:
   static SortedList::Key Target(const Slice& internal_key, const char* packed) {
     return packed != nullptr ? SortedList::KeyOf(packed) : SortedList::KeyOfInternal(ToView(internal_key));
   }
 
-  const SortedList& list_;
+  SortedOnDemand& list_;
   SortedList::Entry at_ = nullptr;
 };
 
@@ -49,19 +54,20 @@ class ListIterator final : public MemTableRep::Iterator {
 // through MemTableRep's own functions.
 class ReadOnlyList : public MemTableRep {
  public:
-  ReadOnlyList(Allocator* allocator, const SortedList& list) : MemTableRep(allocator), list_(list) {}
+  ReadOnlyList(Allocator* allocator, SortedOnDemand& list) : MemTableRep(allocator), list_(list) {}
 
   void Insert(KeyHandle) override { ORRERY_ASSERT(false, "a memtable's reader inserts nothing"); }
   bool Contains(const char* packed) const override {
     const SortedList::Key key = SortedList::KeyOf(packed);
-    const SortedList::Entry found = list_.FirstAtOrAfter(key);
+    const SortedList::Entry found = list_.Sorted().FirstAtOrAfter(key);
     return found != nullptr && !(key < SortedList::KeyOf(found));
   }
-  size_t ApproximateMemoryUsage() override { return 0; }  // beyond the allocator's
+  // Beyond the allocator's. RocksDB counts on it that neither grows behind the last entry.
+  size_t ApproximateMemoryUsage() override { return list_.TreeBytes(); }
   uint64_t ApproximateNumEntries(const Slice& start, const Slice& end) override {
     const SortedList::Key last = SortedList::KeyOfInternal(ToView(end));
     uint64_t count = 0;
-    SortedList::Entry at = list_.FirstAtOrAfter(SortedList::KeyOfInternal(ToView(start)));
+    SortedList::Entry at = list_.Sorted().FirstAtOrAfter(SortedList::KeyOfInternal(ToView(start)));
     for (; at != nullptr && count < kEntriesCountedMax && SortedList::KeyOf(at) < last; at = SortedList::Next(at)) {
       ++count;
     }
@@ -83,13 +89,13 @@ class ReadOnlyList : public MemTableRep {
     return memory + (kAlign - reinterpret_cast<uintptr_t>(memory) % kAlign) % kAlign;
   }
 
-  const SortedList& list_;
+  SortedOnDemand& list_;
 };
 
 // MemTableRep::Get, which knows what a LookupKey is, seeks with the iterator it is given here and does not delete it.
 class LookupInList final : public ReadOnlyList {
  public:
-  explicit LookupInList(const SortedList& list) : ReadOnlyList(nullptr, list), iterator_(list) {}
+  explicit LookupInList(SortedOnDemand& list) : ReadOnlyList(nullptr, list), iterator_(list) {}
   Iterator* GetDynamicPrefixIterator(Arena*) override { return &iterator_; }
 
  private:
@@ -101,22 +107,20 @@ void ReadOnlyList::Get(const rocksdb::LookupKey& key, void* arguments, bool (*vi
 }
 
 struct ListHolder {
-  SortedList list;
+  SortedOnDemand list;
 };
 
 class Memtable final : private ListHolder, public ReadOnlyList {
  public:
   Memtable(Allocator* allocator, DurableCall& durable)
-      : ListHolder{SortedList([this](size_t bytes) { return AllocateAligned(bytes); })},
-        ReadOnlyList(allocator, ListHolder::list), durable_(durable) {}
+      : ReadOnlyList(allocator, ListHolder::list), durable_(durable) {}
 
   KeyHandle Allocate(const size_t bytes, char** packed) override {
     durable_.OnInsert();
     *packed = AllocateAligned(sizeof(SortedList::Link) + bytes) + sizeof(SortedList::Link);
     return *packed;
   }
-  void Insert(KeyHandle entry) override { InsertKey(entry); }
-  bool InsertKey(KeyHandle entry) override { return list.Insert(static_cast<SortedList::Entry>(entry)); }
+  void Insert(KeyHandle entry) override { list.Add(static_cast<SortedList::Entry>(entry)); }
 
  private:
   DurableCall& durable_;
@@ -130,7 +134,6 @@ class MemtableFactory final : public rocksdb::MemTableRepFactory {
                                  rocksdb::Logger*) override {
     return new Memtable(allocator, durable_);
   }
-  bool CanHandleDuplicatedKey() const override { return true; }
 
  private:
   DurableCall& durable_;

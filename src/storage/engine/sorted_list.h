@@ -51,6 +51,13 @@ class SortedList {
   Entry First() const { return Next(Front()); }
   Entry Last() const;
   static Entry Next(Entry entry) { return LinkOf(entry).load(std::memory_order_acquire); }
+  // Asks memory for the entry's link and the beginning of its key. It may be null.
+  static void Prefetch(Entry entry) {
+    constexpr size_t kKeyBytes = 48;  // of most, with their length
+    if (entry == nullptr) return;
+    __builtin_prefetch(entry - sizeof(Link));
+    __builtin_prefetch(entry + kKeyBytes);
+  }
   Entry FirstAtOrAfter(const Key& key) const { return Around(key).behind; }
   Entry LastBefore(const Key& key) const { return ToPublic(Around(key).before); }
 
