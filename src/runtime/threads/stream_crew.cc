@@ -14,6 +14,7 @@ namespace {
 constexpr size_t kParkedMax = 64;            // more than these end
 constexpr int kSurplusMax = 64;              // signs of being too many before a member parks
 constexpr Duration kTick = 4ms;              // of the watcher; a handler is long that runs through a whole one
+constexpr Duration kGrace = 2ms;             // in which a member may come by and tick, which spares a wake-up
 constexpr int kQuietTicksMax = 50;           // then the watcher sleeps until something happens
 constexpr uint64_t kShortTurnsTicks = 25;    // without a long handler, before turns are taken for short ones again
 constexpr Duration kPreciseWaitMax = 2 * kTick;  // a wait that ends sooner keeps its thread: the watcher might see its deadline too late
@@ -112,7 +113,7 @@ void StreamCrew::Nudge() {
 
 // Pairs with the watcher, which says that it sleeps before it looks for a last time: all sequentially consistent.
 void StreamCrew::KeepWatching() {
-  if (!watching_.load() && !watching_.exchange(true)) watcher_.Unpark();
+  if (!watching_.load() && !watching_.exchange(true)) alarm_.Ring();
 }
 
 void StreamCrew::BeginRunning(Member& member) {
@@ -221,27 +222,45 @@ void StreamCrew::ReapLocked() {
 }
 
 void StreamCrew::Watch() {
-  MonoTime tick = MonoTime::Infinite();  // no tick while nothing happens
-  int quiet_ticks = 0;
   while (!ending_.load(std::memory_order_acquire)) {
-    MonoTime next = on_tick_();
-    const MonoTime now = context_.runtime().clock().MonoNow();
-    if (fibers_) next = std::min(next, fibers_->ExpireUntil(now));
-    if (now >= tick) {
-      quiet_ticks = MarkLongRunning() ? 0 : quiet_ticks + 1;
-      tick = now + kTick;
+    {
+      RawLock lock(watch_mutex_);
+      // No member has come by. If one runs, its handler may be a long one, and the next tick tells.
+      Look(RunningOf(load_.load()) > 0 ? Duration(0) : kGrace);
     }
-    if (quiet_ticks >= kQuietTicksMax) {
-      quiet_ticks = 0;
-      tick = MonoTime::Infinite();
-      if (fibers_) fibers_->Trim();
-      watching_.store(false);
-      if (RunningOf(load_.load()) > 0) watching_.store(true);
-      if (fibers_) next = std::min(next, fibers_->ExpireUntil(now));
-    }
-    if (tick == MonoTime::Infinite() && watching_.load()) tick = now + kTick;
-    watcher_.ParkUntil(std::min(next, tick));
+    alarm_.Wait();
   }
+}
+
+bool StreamCrew::TickIfDue(MonoTime now) {
+  if (now < next_tick_.load(std::memory_order_relaxed) || !watch_mutex_.TryLock()) return false;
+  quiet_ticks_ = 0;
+  Look(kGrace);
+  watch_mutex_.Unlock();
+  return true;
+}
+
+void StreamCrew::Look(Duration grace) {
+  static_assert(kTick + kGrace < kPreciseWaitMax, "a fiber's deadline is seen before it has come");
+  MonoTime next = on_tick_();
+  const MonoTime now = context_.runtime().clock().MonoNow();
+  if (fibers_) next = std::min(next, fibers_->ExpireUntil(now));
+  MonoTime tick = next_tick_.load(std::memory_order_relaxed);
+  if (now >= tick) {
+    quiet_ticks_ = MarkLongRunning() ? 0 : quiet_ticks_ + 1;
+    tick = now + kTick;
+  }
+  if (quiet_ticks_ >= kQuietTicksMax) {
+    quiet_ticks_ = 0;
+    tick = MonoTime::Infinite();
+    if (fibers_) fibers_->Trim();
+    watching_.store(false);
+    if (RunningOf(load_.load()) > 0) watching_.store(true);
+    if (fibers_) next = std::min(next, fibers_->ExpireUntil(now));
+  }
+  if (tick == MonoTime::Infinite() && watching_.load()) tick = now + kTick;
+  next_tick_.store(tick, std::memory_order_relaxed);
+  alarm_.Set(tick == MonoTime::Infinite() ? next : std::min(next, tick + grace));
 }
 
 bool StreamCrew::MarkLongRunning() {
@@ -281,7 +300,7 @@ void StreamCrew::End(const std::function<void()>& wake_pollers) {
     parked_.clear();
   }
   wake_pollers();
-  watcher_.Unpark();
+  alarm_.Ring();
   watcher_task_->Join();
   watcher_task_.reset();
   // Nobody is appointed any more, so the list is ours.

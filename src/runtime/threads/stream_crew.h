@@ -6,6 +6,9 @@
 // when it was the last. More than one, up to running_max, come when a member that returns to polling
 // finds an event that had to wait for it; they leave when they have been too many for a while.
 //
+// The watcher is a part that is played: by a member between two handlers if one comes by in time, else by a thread of
+// its own, which so sleeps on while the crew is busy with short requests.
+//
 // A member that wakes for an event lets whoever runs on its processor have his turn; one that has slept with its thread in the middle
 // of a handler (at a mutex, a full socket, for a few ms) may push him aside (ThreadPolicy). So may all while a handler runs for long
 // (a load, a big query): turns are long, then.
@@ -22,6 +25,7 @@
 
 #include "orrery/runtime/runtime.h"
 #include "runtime/raw_mutex.h"
+#include "runtime/threads/alarm.h"
 #include "runtime/threads/blocking.h"
 #include "runtime/threads/fd.h"
 #include "runtime/threads/fibers.h"
@@ -72,6 +76,8 @@ class StreamCrew {
   // Before a poll, after what is ready has been gone on with. False: the crew ends, and so must `work`. May sleep until the thread
   // is needed.
   bool StayOn(Fiber& self);
+  // Behind StayOn. True: the watcher's tick was due, this thread has seen to it, and StayOn is to be asked again.
+  bool TickIfDue(MonoTime now);
   // Around a poll that may sleep. False: something has become ready meanwhile.
   bool BeginPoll(Fiber& self);
   void EndPoll() { sleepers_.fetch_sub(1); }
@@ -86,7 +92,7 @@ class StreamCrew {
   // thread goes on with it at once.
   void GoOnWith(Fiber& self, Parker::Sleeper sleeper, Found found);
   // Lets the watcher tick soon. Any thread.
-  void WakeWatcher() { watcher_.Unpark(); }
+  void WakeWatcher() { alarm_.Ring(); }
   // Members that sleep in the kernel must be woken by the caller: `wake_pollers`. Waits for all.
   void End(const std::function<void()>& wake_pollers);
 
@@ -119,6 +125,9 @@ class StreamCrew {
   bool Park(Member& member);
   void ReapLocked();
   void Watch();
+  // The watcher's work, under `watch_mutex_`. Its thread is woken for the next tick unless a member has come within
+  // `grace` of it.
+  void Look(Duration grace);
   // Whether anything has happened since the last time.
   bool MarkLongRunning();
 
@@ -136,7 +145,10 @@ class StreamCrew {
   std::atomic<bool> nudged_{false};     // its event is under way
   std::atomic<size_t> sleepers_{0};     // members between BeginPoll and EndPoll
   std::unique_ptr<Fibers> fibers_;      // null without them
-  Parker watcher_;
+  RawMutex watch_mutex_;                // who holds it is the watcher; before all other mutexes
+  std::atomic<MonoTime> next_tick_{MonoTime::Infinite()};  // written by the watcher; no tick while nothing happens
+  int quiet_ticks_ = 0;                                    // the watcher's
+  Alarm alarm_;                                            // of the watcher's own thread
   std::unique_ptr<Task> watcher_task_;
   mutable RawMutex mutex_;
   std::list<std::unique_ptr<Member>> members_;  // guarded by mutex_

@@ -108,10 +108,10 @@ void SocketStreamServer::Wake(uint64_t key) {
 void SocketStreamServer::Work(internal::Fiber& self) {
   const Clock& clock = context_.runtime().clock();
   while (crew_.StayOn(self)) {
-    if (!crew_.BeginPoll(self)) continue;
     // Whether the event was there already is told by the time: asking first whether the thread would sleep costs
     // a system call more than reading the clock twice.
     const MonoTime before = clock.MonoNow();
+    if (crew_.TickIfDue(before) || !crew_.BeginPoll(self)) continue;
     epoll_event event;
     const int n = ::epoll_wait(poll_set_->epoll_fd(), &event, 1, -1);
     const auto found = clock.MonoNow() - before < kAtOnce ? Found::kAtOnce : Found::kAfterSleep;

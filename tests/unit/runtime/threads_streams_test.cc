@@ -2,6 +2,8 @@
 #include <sched.h>
 #include <sys/socket.h>
 
+#include <filesystem>
+#include <fstream>
 #include <vector>
 
 #include "orrery/runtime/kernel_wait.h"
@@ -365,6 +367,48 @@ TEST_P(Streams, HandlersThatComputeForLongHoldNobodyUp) {
   Client other = Connect();
   for (int i = 0; i < 10; ++i) EXPECT_EQ(Say(other, "echo alive"), "alive");
   go_on = false;
+}
+
+// How often the thread of that name has gone to sleep; -1 if there is none.
+long SleepsOfThread(const std::string& name) {
+  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
+    std::ifstream status(task.path() / "status");
+    std::string word;
+    if (!std::getline(status, word) || word != "Name:\t" + name) continue;
+    long sleeps = -1;
+    while (status >> word && word != "voluntary_ctxt_switches:") continue;
+    status >> sleeps;
+    return sleeps;
+  }
+  return -1;
+}
+
+// Whenever the machine holds the client up, the watcher's thread ticks. So one calm stretch is enough.
+TEST_P(Streams, ABusyCrewTicksWithoutItsWatchersThread) {
+  constexpr Duration kStretch = 100ms;  // 25 ticks
+  Client client = Connect();
+  long fewest = LONG_MAX;
+  for (int stretch = 0; stretch < 100 && fewest > 5; ++stretch) {
+    const long before = SleepsOfThread("echo watch");
+    const MonoTime end = runtime_->clock().MonoNow() + kStretch;
+    while (runtime_->clock().MonoNow() < end) ASSERT_EQ(Say(client, "echo busy"), "busy");
+    if (before >= 0) fewest = std::min(fewest, SleepsOfThread("echo watch") - before);
+  }
+  EXPECT_LE(fewest, 5);
+}
+
+TEST_P(Streams, SilenceEndsAStreamWhileOthersKeepTheCrewBusy) {
+  Client busy = Connect();
+  Client silent = Connect();
+  EXPECT_EQ(Say(silent, "silence 50\necho set"), "set");
+  const auto alive = [&] {
+    MutexLock lock(world_.mutex);
+    return world_.alive;
+  };
+  const MonoTime late = runtime_->clock().MonoNow() + 30s;
+  while (alive() == 2 && runtime_->clock().MonoNow() < late) ASSERT_EQ(Say(busy, "echo busy"), "busy");
+  EXPECT_EQ(alive(), 1);
+  EXPECT_EQ(Hear(silent), "idle");
 }
 
 // Says under which policy of the system's scheduler it runs, sleeps, and runs again.
