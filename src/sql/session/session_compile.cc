@@ -223,6 +223,7 @@ Status Session::Revalidate(CompiledStatementPtr& compiled) {
   if (compiled->parsed == nullptr) return OkStatus();
   // What a FETCH gives was settled as it was prepared, whatever its cursor has become.
   if (std::holds_alternative<ParsedFetch>(compiled->parsed->node)) return OkStatus();
+  if (std::holds_alternative<ParsedTransaction>(compiled->parsed->node)) return OkStatus();  // it rests on nothing
   RETURN_IF_ERROR(names_.Refresh());
   const bool is_of_now = compiled->as_of.empty();
   if (is_of_now && compiled->names == names_.key() && Rights(*this).KnowsTypes(*compiled) &&
