@@ -30,8 +30,8 @@ bool MayHaveHugePages() { return prctl(PR_GET_THP_DISABLE, 0, 0, 0, 0) == 0; }
 int AdviseKernel(void* address, size_t bytes, int advice) __asm__("__real_madvise");
 int Advise(void* address, size_t bytes, int advice) __asm__("__wrap_madvise");
 
-// Linux splits a huge page of which a part is freed, and hardly ever joins it again. So only whole ones are the system's
-// to take; MADV_FREE promises nothing about what a page holds afterwards.
+// Linux splits a huge page of which a part is freed, and hardly ever joins it again. So only whole ones are the
+// system's to take; MADV_FREE promises nothing about what a page holds afterwards.
 [[gnu::used]] int Advise(void* address, size_t bytes, int advice) {
   if (advice != MADV_FREE || !MayHaveHugePages()) return AdviseKernel(address, bytes, advice);
   const size_t before_first = (kHugePageBytes - reinterpret_cast<uintptr_t>(address) % kHugePageBytes) % kHugePageBytes;

@@ -1,5 +1,5 @@
-// The memtable of our stores: a SortedList in the place of RocksDB's skip list, whose search fetches some twenty places
-// from memory, one after the other (docs/design/storage.md, "The memtable").
+// The memtable of our stores: a SortedOnDemand in the place of RocksDB's skip list, whose search fetches some twenty
+// places from memory, one after the other (docs/design/storage.md, "The memtable").
 //
 // Thread safety: as RocksDB asks of a memtable, one thread inserts (allow_concurrent_memtable_write must be off), any number
 // read meanwhile. Keys are compared bytewise, whatever the family's comparator says: ours have no other.

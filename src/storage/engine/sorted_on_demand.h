@@ -2,8 +2,8 @@
 // at a time finds the tree's nodes gone from the processor's cache; many in a row share them (docs/design/storage.md,
 // "The memtable").
 //
-// Thread safety: one thread at a time adds, any number read meanwhile. Whoever finds entries that wait inserts them, and
-// others who need these wait for it. RocksDB's own threads are among them, so the lock is none of the runtime's.
+// Thread safety: one thread at a time adds, any number read meanwhile. Whoever finds entries that wait inserts them,
+// and others who need these wait for it. RocksDB's own threads are among them, so the lock is none of the runtime's.
 // Invariant: the first `sorted_` entries are in the list, the others up to `added_` in the ring.
 #pragma once
 
