@@ -30,7 +30,8 @@ SHORT = ("--seconds", "1", "--pairs", "1")
 TRIES = {
     "oltp": (None, ("oltp", "--workloads", "simple-update", "--modes", "prepared", "--clients", "2", "--scale", "1", *SHORT)),
     "sysbench": ("sysbench", ("sysbench", "--workloads", "read_write", "--threads", "2", "--tables", "1", "--rows", "100", *SHORT)),
-    "cluster": ("sysbench", ("cluster", "--workloads", "write_only", "--clients", "3", "--tables", "1", "--rows", "100", *SHORT)),
+    "cluster": ("sysbench", ("cluster", "--workloads", "write_only", "--clients", "3", "--tables", "1", "--rows", "100",
+                             "--gateways", "all", *SHORT)),
     "catalog": (None, ("catalog", "--tables", "10", "--ways", "describe,list", *SHORT)),
     "apps": (None, ("apps", "--documents", "100", "--clients", "2", *SHORT)),
     "copy": (None, ("copy", "--rows", "2000", "--pairs", "1")),

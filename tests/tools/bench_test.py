@@ -100,6 +100,12 @@ class LoadsTest(unittest.TestCase):
         self.assertEqual(sample.latency_us, {"p50": 500.0, "p95": 4000.0, "p99": 80000.0})
         self.assertEqual(sample.more, {"repeated": 3})
 
+    def test_sysbench_on_several_nodes(self):
+        sample = loads.sysbench_sample(SYSBENCH + SYSBENCH.replace("0.500", "8.000"), 0)
+        self.assertEqual((sample.rate, sample.transactions, sample.work), (100.26, 200, 1200))
+        self.assertEqual(sample.latency_us, {"p50": 4000.0, "p95": 8000.0, "p99": 80000.0})
+        self.assertEqual(sample.more, {"repeated": 6})
+
     def test_sysbench_that_failed(self):
         self.assertFalse(loads.sysbench_sample(SYSBENCH, 1).clean)
         self.assertFalse(loads.sysbench_sample("FATAL: no server", 0).clean)

@@ -1,6 +1,7 @@
 """Clients: pgbench, sysbench and bench_puts, run against a side for some seconds, and what they report made one kind of Sample."""
 
 import json
+import random
 import re
 import subprocess
 
@@ -66,41 +67,60 @@ def spread(ports, clients):
 
 
 class Sysbench(Load):
-    """The OLTP scripts of Debian's package, with its tables as they come: serial ids and an index on k."""
+    """The OLTP scripts of Debian's package, with its tables as they come: serial ids and an index on k. Clients go to
+    `ports(side)`, in turn."""
 
-    def __init__(self, run, script, threads, tables, rows):
+    def __init__(self, run, script, threads, tables, rows, ports=lambda side: [side.port]):
         self.run_, self.script, self.threads, self.tables, self.rows = run, script, threads, tables, rows
+        self.ports = ports
 
-    def _command(self, side, *more):
-        return ["sysbench", f"oltp_{self.script}", "--db-driver=pgsql", "--pgsql-host=127.0.0.1", f"--pgsql-port={side.port}",
+    def _command(self, port, *more):
+        return ["sysbench", f"oltp_{self.script}", "--db-driver=pgsql", "--pgsql-host=127.0.0.1", f"--pgsql-port={port}",
                 "--pgsql-user=postgres", "--pgsql-db=postgres", f"--tables={self.tables}", f"--table-size={self.rows}",
                 *more]
 
     def prepare(self, side):
-        self.run_.command(self._command(side, f"--threads={min(4, self.tables)}", "prepare"), 60 + self.tables * self.rows // 500)
+        command = self._command(side.port, f"--threads={min(4, self.tables)}", "prepare")
+        self.run_.command(command, 60 + self.tables * self.rows // 500)
+
+    def _start(self, port, threads, seconds):
+        # Its own seed is the second in which it starts: all processes would ask for the same rows in the same order.
+        command = self._command(port, f"--threads={threads}", f"--time={seconds}", "--histogram=on",
+                                f"--rand-seed={random.randrange(1, 2**31)}", "run")
+        return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                text=True)
 
     def run(self, side, seconds):
-        command = self._command(side, f"--threads={self.threads}", f"--time={seconds}", "--histogram=on", "run")
+        started = [self._start(port, threads, seconds) for port, threads in spread(self.ports(side), self.threads)]
         try:
-            done = subprocess.run(command, capture_output=True, text=True, timeout=seconds + 120, stdin=subprocess.DEVNULL, check=False)
+            text = "".join(process.communicate(timeout=seconds + 120)[0] for process in started)
         except subprocess.TimeoutExpired as error:
-            raise Failure(f"sysbench does not end: {' '.join(command)}") from error
-        if done.returncode != 0:
-            self.run_.say(f"{side.name}: not clean: {' '.join(l for l in done.stdout.splitlines() if 'FATAL' in l)[:300]} {done.stderr[:300]}")
-        return sysbench_sample(done.stdout, done.returncode)
+            raise Failure(f"sysbench does not end: {' '.join(error.cmd)}") from error
+        finally:
+            for process in started:
+                process.kill()
+                process.wait()
+        status = next((process.returncode for process in started if process.returncode != 0), 0)
+        if status != 0:
+            reasons = " ".join(line for line in text.splitlines() if "FATAL" in line) or text[-300:]
+            self.run_.say(f"{side.name}: not clean: {reasons[:300]}")
+        return sysbench_sample(text, status)
 
 
 def sysbench_sample(text, status):
-    """What sysbench printed. Transactions that it began anew (40001, 40P01, 23505) are counted as `repeated`."""
-    transactions = re.search(r"transactions:\s+(\d+)\s+\(([0-9.]+) per sec", text)
-    queries = re.search(r"queries:\s+(\d+)\s+\(", text)
-    repeated = re.search(r"ignored errors:\s+(\d+)", text)
+    """What one sysbench printed, or several that ran side by side. Transactions that they began anew (40001, 40P01,
+    23505) are counted as `repeated`."""
+    def total(pattern, number=int):
+        return sum(map(number, re.findall(pattern, text)))
+
+    transactions = total(r"transactions:\s+(\d+)\s+\(")
     if status != 0 or not transactions:
         return Sample(0.0, 0, 0, clean=False)
     buckets = [(1000 * float(ms), int(count)) for ms, count in re.findall(r"^\s*([0-9.]+) \|\**\s+(\d+)$", text, re.M)]
     check(bool(buckets), f"sysbench printed no histogram:\n{text[:1000]}")
-    return Sample(float(transactions[2]), int(transactions[1]), int(queries[1]), True, histogram_percentiles(buckets),
-                  {"repeated": int(repeated[1]) if repeated else 0})
+    rate = total(r"transactions:\s+\d+\s+\(([0-9.]+) per sec", float)
+    return Sample(rate, transactions, total(r"queries:\s+(\d+)\s+\("), True, histogram_percentiles(buckets),
+                  {"repeated": total(r"ignored errors:\s+(\d+)")})
 
 
 def puts(run, server, ports, clients, keys, seconds=0, count=0, value_bytes=100):

@@ -1,6 +1,6 @@
 """Three nodes beside PostgreSQL 15 with two synchronous standbys (ANY 1): pgbench's scripts and sysbench's writing ones.
 
-A commit is on two disks before it is acknowledged, on both sides. Writing clients of pgbench go to one node (--gateways all:
+A commit is on two disks before it is acknowledged, on both sides. Writing clients go to one node (--gateways all:
 to all three), select-only's are spread over all three. PostgreSQL's go to its primary: a standby may answer with old rows,
 which no node here does (--peer-reads all spreads them, too).
 
@@ -23,7 +23,7 @@ def add_options(parser):
     parser.add_argument("--workloads", type=names(WORKLOADS), default=list(WORKLOADS), help="default: " + ",".join(WORKLOADS))
     oltp.add_schema_option(parser)
     parser.add_argument("--gateways", type=names(("one", "all")), default=["one"],
-                        help="nodes of ours that pgbench's writing clients go to: one, or all, or one after the other (default one)")
+                        help="nodes of ours that writing clients go to: one, or all, or one after the other (default one)")
     parser.add_argument("--mode", choices=("prepared", "extended", "simple"), default="prepared", help="pgbench's (default prepared)")
     parser.add_argument("--scale", type=int, default=10, help="pgbench's (default 10)")
     parser.add_argument("--tables", type=int, default=4, help="sysbench's (default 4)")
@@ -51,17 +51,16 @@ def bench(run):
 
 
 def gateways(options, workload):
-    if workload in SYSBENCH:
-        return ["one"]
     return ["all"] if workload == "select-only" else options.gateways
 
 
 def load(run, cell):
     options, workload, clients = run.options, cell["workload"], cell["clients"]
-    if workload in SYSBENCH:
-        return Sysbench(run, workload, clients, options.tables, options.rows)
+
     def ports(side):
         if cell["gateways"] == "one":
             return [side.port]
         return side.all_ports if workload == "select-only" and options.peer_reads == "all" else side.ports
+    if workload in SYSBENCH:
+        return Sysbench(run, workload, clients, options.tables, options.rows, ports)
     return Pgbench(run, workload, options.mode, clients, ports)
