@@ -75,9 +75,9 @@ class Sysbench(Load):
         self.ports = ports
 
     def _command(self, port, *more):
-        return ["sysbench", f"oltp_{self.script}", "--db-driver=pgsql", "--pgsql-host=127.0.0.1", f"--pgsql-port={port}",
-                "--pgsql-user=postgres", "--pgsql-db=postgres", f"--tables={self.tables}", f"--table-size={self.rows}",
-                *more]
+        return ["sysbench", f"oltp_{self.script}", "--db-driver=pgsql", "--pgsql-host=127.0.0.1",
+                f"--pgsql-port={port}", "--pgsql-user=postgres", "--pgsql-db=postgres", f"--tables={self.tables}",
+                f"--table-size={self.rows}", *more]
 
     def prepare(self, side):
         command = self._command(side.port, f"--threads={min(4, self.tables)}", "prepare")

@@ -23,7 +23,8 @@ def add_options(parser):
     parser.add_argument("--workloads", type=names(WORKLOADS), default=list(WORKLOADS), help="default: " + ",".join(WORKLOADS))
     oltp.add_schema_option(parser)
     parser.add_argument("--gateways", type=names(("one", "all")), default=["one"],
-                        help="nodes of ours that writing clients go to: one, or all, or one after the other (default one)")
+                        help="nodes of ours that writing clients go to: one, or all, or one after the other "
+                             "(default one)")
     parser.add_argument("--mode", choices=("prepared", "extended", "simple"), default="prepared", help="pgbench's (default prepared)")
     parser.add_argument("--scale", type=int, default=10, help="pgbench's (default 10)")
     parser.add_argument("--tables", type=int, default=4, help="sysbench's (default 4)")
