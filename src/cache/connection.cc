@@ -380,7 +380,7 @@ void Connection::Shrink() {
 Duration Connection::IdleTimeout() const {
   if (wait_.is_on()) return Duration(0);
   if (!is_known()) return std::max(Duration(1), visit_->deadline() - visit_->gate().Now());
-  return links_.begin()->second->session().IdleTimeout();
+  return links_.begin()->second->session().IdleTimeout(Duration::zero());  // as in Redis, a push ends a silence, too
 }
 
 std::optional<runtime::Keepalive> Connection::keepalive() const {

@@ -2,6 +2,7 @@
 """Many connections on few threads (docs/design/runtime.md): idle ones cost memory alone; statements that wait, compute for long or are
 not read hold nobody up; timeouts, cancel requests and a stop end what they should, with PostgreSQL's SQLSTATE."""
 
+import concurrent.futures
 import os
 import signal
 import socket
@@ -79,12 +80,31 @@ def timeouts(run, session):
     three = session()
     three.query("SET transaction_timeout = '300ms'")
     three.query("BEGIN")
-    check(sqlstate(three) == "25P04", "a silent block ends with its transaction's time")
+    state = sqlstate(three)
+    check(state == "25P04", f"a silent block ends with its transaction's time: {state}")
     check(sqlstate(three) == "lost", "and the session with it")
     four = session()
     four.query("SET transaction_timeout = '300ms'")
     check(sqlstate(four, "SELECT pg_sleep(60)") == "25P04", "a statement is a transaction")
+    woken(session)
     run.say("silences ended")
+
+
+def woken(session):
+    """What wakes a silent session neither shortens its transaction's time nor prolongs its silence."""
+    teller = session()
+    for setting, statement, expected in (("transaction_timeout", "BEGIN", "25P04"),
+                                         ("idle_session_timeout", "SELECT 1", "57P05")):
+        silent = session()
+        silent.query(f"LISTEN news; SET {setting} = '1s'")
+        begin = time.monotonic()
+        silent.query(statement)
+        ending = concurrent.futures.ThreadPoolExecutor(1).submit(sqlstate, silent)
+        while not ending.done() and time.monotonic() < begin + 20:
+            teller.query("NOTIFY news")
+        check(ending.done(), f"{setting} ends a session that is told news all the time")
+        check(ending.result() == expected, f"{setting} ends a session that is told news with {ending.result()}")
+        check(time.monotonic() >= begin + 1, f"{setting} ends it before its time")
 
 
 def waiting(run, node, session):

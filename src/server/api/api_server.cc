@@ -89,10 +89,11 @@ class Alarm {
 // client that is silent for too long.
 StatusOr<std::optional<v1::QueryRequest>> AwaitRequest(const runtime::Context& context, runtime::RpcCall& call,
                                                        sql::ClientSession& session, Alarm& alarm) {
-  for (;;) {
+  const runtime::Clock& clock = context.runtime().clock();
+  for (const MonoTime silent_since = clock.MonoNow();;) {
     const runtime::Context waiting = alarm.Set();
     RETURN_IF_ERROR(session.end_reason());
-    const Duration patience = session.IdleTimeout();
+    const Duration patience = session.IdleTimeout(clock.MonoNow() - silent_since);
     auto request = ReadMessage<v1::QueryRequest>(
         patience == Duration::zero() ? waiting : waiting.WithTimeout(patience), call);
     if (request.ok() || context.cancelled()) return request;

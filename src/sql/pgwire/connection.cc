@@ -80,9 +80,9 @@ class Connection::Impl {
     else visit_->gate().Tell({.peer = visit_->peer(), .outcome = peer.status().Annotate("TLS")});
   }
 
-  Duration IdleTimeout() const {
+  Duration IdleTimeout(Duration silent_for) const {
     if (phase_ < Phase::kReady && visit_) return std::max(Duration(1), visit_->deadline() - visit_->gate().Now());
-    return session_ && phase_ == Phase::kReady ? session_->IdleTimeout() : Duration::zero();
+    return session_ && phase_ == Phase::kReady ? session_->IdleTimeout(silent_for) : Duration::zero();
   }
   void Fatal(const Status& status) {
     sessions_.OnError(status.sqlstate());
@@ -567,7 +567,7 @@ std::string Connection::TakeReceived() { return impl_->TakeReceived(); }
 void Connection::OnTls(const StatusOr<runtime::TlsPeer>& peer) { impl_->OnTls(peer); }
 void Connection::Shrink() { impl_->Shrink(); }
 bool Connection::finished() const { return impl_->finished(); }
-Duration Connection::IdleTimeout() const { return impl_->IdleTimeout(); }
+Duration Connection::IdleTimeout(Duration silent_for) const { return impl_->IdleTimeout(silent_for); }
 void Connection::OnIdleTimeout() { impl_->OnIdleTimeout(); }
 std::optional<runtime::Keepalive> Connection::keepalive() const {
   return impl_->session() ? std::optional(impl_->session()->keepalive()) : std::nullopt;

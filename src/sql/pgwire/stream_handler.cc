@@ -1,5 +1,4 @@
 // The stream handler: from a stream's events to the connection and back.
-#include <algorithm>
 #include <utility>
 
 #include "orrery/runtime/runtime.h"
@@ -80,11 +79,10 @@ class ConnectionHandler final : public runtime::StreamHandler {
 
   // For how long the client may be silent from now on. What it is told meanwhile does not count.
   Duration Silence(const Context& context, bool has_spoken) {
-    const Duration allowed = connection_.IdleTimeout();
-    if (allowed == Duration::zero()) return allowed;
+    if (connection_.IdleTimeout() == Duration::zero()) return Duration::zero();  // mostly, and without the clock
     const MonoTime now = context.runtime().clock().MonoNow();
     if (has_spoken) silent_since_ = now;
-    return std::max(Duration(1), silent_since_ + allowed - now);
+    return connection_.IdleTimeout(now - silent_since_);
   }
 
   bool ShakeHands(const Context& context, ByteStream& stream) {

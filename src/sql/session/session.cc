@@ -433,10 +433,11 @@ Status Session::Sync(const runtime::Context&) {
 }
 
 // In a transaction, the earlier of its two timeouts.
-Duration Session::IdleTimeout() const {
+Duration Session::IdleTimeout(Duration silent_for) const {
   Duration idle = transaction_.in_block() ? settings_.hot().idle_in_transaction_timeout
                   : transaction_.state() == SessionTransaction::State::kNone ? settings_.hot().idle_session_timeout
                                                                              : Duration::zero();
+  if (idle != Duration::zero()) idle = std::max(Duration(1), idle - silent_for);
   if (transaction_.deadline == MonoTime::Infinite()) return idle;
   const Duration left = std::max(Duration(1), transaction_.deadline - runtime_.clock().MonoNow());
   return idle == Duration::zero() ? left : std::min(idle, left);

@@ -70,7 +70,7 @@ class Session final : public ClientSession, private RequestState, private Sessio
   std::vector<Notification> TakeNotifications() override;
   void SetWaker(std::function<void()> wake) override { slot_->SetWaker(std::move(wake)); }
   Status end_reason() const override { return slot_->end_reason(); }
-  Duration IdleTimeout() const override;
+  Duration IdleTimeout(Duration silent_for) const override;
   Status IdleTimeoutError() const override;
   static Status TransactionTimeoutError();
   runtime::Keepalive keepalive() const override { return settings_.hot().keepalive; }

@@ -86,7 +86,7 @@ class ScriptedSession final : public ClientSession {
   TransactionStatus transaction_status() const override { return TransactionStatus::kIdle; }
   Encoding client_encoding() const override { return encoding; }
   std::vector<std::pair<std::string, std::string>> TakeReportedParameters() override { return {}; }
-  Duration IdleTimeout() const override { return Duration::zero(); }
+  Duration IdleTimeout(Duration) const override { return Duration::zero(); }
   Status IdleTimeoutError() const override { return {Code::kDeadlineExceeded, "25P03", "idle"}; }
   runtime::Keepalive keepalive() const override { return {}; }
   int32_t backend_pid() const override { return 7; }

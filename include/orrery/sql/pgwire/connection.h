@@ -60,8 +60,8 @@ class Connection {
   void Shrink();
   // The conversation is over: send output(), then close.
   bool finished() const;
-  // How long to wait for the client's next bytes; zero: for ever. OnIdleTimeout when it passes.
-  Duration IdleTimeout() const;
+  // How long from now on to wait for the client's next bytes; zero: for ever. OnIdleTimeout when it passes.
+  Duration IdleTimeout(Duration silent_for = Duration::zero()) const;
   void OnIdleTimeout();
   // Gets OnWoken called while the client is silent: any task may use it until the connection is destroyed.
   void SetWaker(std::function<void()> wake);

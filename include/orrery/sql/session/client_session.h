@@ -160,8 +160,9 @@ class ClientSession {
   virtual Status end_reason() const { return OkStatus(); }
   // For the client, in order. None while it is in a transaction.
   virtual std::vector<Notification> TakeNotifications() { return {}; }
-  // How long the client may be silent now, and the error that ends it then (25P03). Zero: for ever.
-  virtual Duration IdleTimeout() const = 0;
+  // How long from now on a client may be silent that has been so for `silent_for`, and the error that ends it then
+  // (25P03). Zero: for ever.
+  virtual Duration IdleTimeout(Duration silent_for) const = 0;
   virtual Status IdleTimeoutError() const = 0;
   // How the connection finds out that the client has gone without a word.
   virtual runtime::Keepalive keepalive() const = 0;
