@@ -10,6 +10,14 @@ namespace orrery::sql {
 using Kind = Expr::Kind;
 using Value = ConstantEvaluation::Value;
 
+namespace {
+
+StatusOr<Value> OpenIfTooLarge(const Status& error) {
+  return error.sqlstate() == "53200" ? StatusOr<Value>(Value()) : error;
+}
+
+}  // namespace
+
 ConstantEvaluation::ConstantEvaluation(const FormatContext& format, std::span<const Datum> parameters)
     : eval_{.format = format, .cache = &cache_}, parameters_(parameters) {
   cache_.set_text_bytes_max(kFoldedBytesMax);
@@ -26,8 +34,18 @@ StatusOr<Value> ConstantEvaluation::Of(const Expr& expr) {
     case Kind::kOr: return Logic(expr);
     case Kind::kCase: return Case(expr);
     case Kind::kCoalesce: return Coalesce(expr);
+    case Kind::kCast: return Cast(expr);
     default: return Other(expr);
   }
+}
+
+// Without the copy of the expression that Other makes: most parameters that are written to a column come by here.
+StatusOr<Value> ConstantEvaluation::Cast(const Expr& expr) {
+  ASSIGN_OR_RETURN(const Value value, Of(*expr.args[0]));
+  if (!value || OwnVolatility(expr) != Volatility::kImmutable) return Value();
+  Datum out;
+  const Status status = EvaluateCast(eval_, *expr.cast, *value, &out);
+  return status.ok() ? Value(out.Owned()) : OpenIfTooLarge(status);
 }
 
 StatusOr<Value> ConstantEvaluation::Other(const Expr& expr) {
@@ -57,7 +75,7 @@ StatusOr<Value> ConstantEvaluation::Other(const Expr& expr) {
   if (!is_constant || OwnVolatility(expr) != Volatility::kImmutable) return Value();
   auto value = EvaluateConstant(eval_, simplified ? *simplified : expr);
   if (value.ok()) return Value(value->Owned());
-  return value.status().sqlstate() == "53200" ? StatusOr<Value>(Value()) : value.status();
+  return OpenIfTooLarge(value.status());
 }
 
 // A row of constants is a constant itself, and the test of it is left to the executor. Else one field may decide.

@@ -43,6 +43,7 @@ class ConstantEvaluation {
   StatusOr<Value> Logic(const Expr& expr);
   StatusOr<Value> Case(const Expr& expr);
   StatusOr<Value> Coalesce(const Expr& expr);
+  StatusOr<Value> Cast(const Expr& expr);
   StatusOr<Value> Other(const Expr& expr);
 
   EvalCache cache_;
