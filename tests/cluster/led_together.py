@@ -176,23 +176,33 @@ def delete_parent_of_new_child(run, cluster):
     run.say("a child that came just after the snapshot is told, though its table is led elsewhere by now")
 
 
-def gather_at_later_table(run, cluster):
-    """Each commit writes one of two tables, and a third, which was made after them. The two begin apart."""
-    first, second, journal = (new_table(run, cluster, f"CREATE TABLE {name} (n int)")
-                              for name in ("first", "second", "journal"))
-    lead_apart(run, cluster, "second", second, first)
+def gather(run, cluster, names, commits):
+    """New tables, of which the first two begin apart, are written through all nodes: in `commits`, some at a time."""
+    made = [new_table(run, cluster, f"CREATE TABLE {name} (n int)") for name in names]
+    lead_apart(run, cluster, names[1], made[1], made[0])
     with contextlib.ExitStack() as stack:
         sessions = [stack.enter_context(cluster.session(n)) for n in cluster.nodes]
 
         def write():
-            for _ in range(30):
-                for session, table in itertools.product(sessions, ("first", "second")):
-                    session.query(f"INSERT INTO {table} VALUES (1); INSERT INTO journal VALUES (1)")
+            for session in sessions:
+                for tables in itertools.islice(itertools.cycle(commits), 60):
+                    session.query("; ".join(f"INSERT INTO {table} VALUES (1)" for table in tables))
             now = cluster.ranges()
-            return len({now[r].leaseholder for r in (first, second, journal)}) == 1
-        run.wait_until(write, run.options.gather, "one node leads the journal and both tables")
-        sessions[0].query("DROP TABLE first, second, journal")
+            return len({now[r].leaseholder for r in made}) == 1
+        run.wait_until(write, run.options.gather, f"one node leads all of {names}")
+        sessions[0].query(f"DROP TABLE {', '.join(names)}")
+
+
+def gather_at_later_table(run, cluster):
+    gather(run, cluster, ("first", "second", "journal"), [("first", "journal"), ("second", "journal")])
     run.say("two tables have come to the journal that is written with each")
+
+
+def gather_any_two(run, cluster):
+    """As in sysbench, no table is in most commits of another."""
+    names = ("north", "east", "south", "west")
+    gather(run, cluster, names, list(itertools.combinations(names, 2)))
+    run.say("four tables have come together of which each commit writes any two")
 
 
 def test(run):
@@ -202,6 +212,7 @@ def test(run):
     delete_parent_meanwhile(run, cluster)
     delete_parent_of_new_child(run, cluster)
     gather_at_later_table(run, cluster)
+    gather_any_two(run, cluster)
     pgbench.initialise(run, cluster.nodes[1].port, 1, 120)
     work(run, cluster, [2])
     work(run, cluster, [1, 2, 3])

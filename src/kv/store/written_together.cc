@@ -76,6 +76,49 @@ RangeId WrittenTogether::HeadOf(const Meetings& all, RangeId range) {
   return way.back();
 }
 
+// Whether one node could lead all that it meets, what these meet, and so on.
+bool WrittenTogether::IsInSmallCircle(const Meetings& all, RangeId range) {
+  std::vector<RangeId> circle{range};
+  for (size_t i = 0; i < circle.size(); ++i) {
+    for (const auto& [other, shared] : all.at(circle[i]).others) {
+      if (std::ranges::find(circle, other) != circle.end()) continue;
+      if (circle.size() == kCompanyMax) return false;
+      circle.push_back(other);
+    }
+  }
+  return true;
+}
+
+// Where the ranges that follow none should be led. Some tables of which each commit writes any two or three have no
+// head in common, and most of their commits stay apart. They choose one after the other, each knowing the choices
+// before it: so every move brings more together than it parts, and no two change places.
+WrittenTogether::Leaders WrittenTogether::PlaceHeads(const Meetings& all) {
+  Leaders heads;
+  for (const auto& [range, met] : all) {
+    if (HeadOf(all, range) == range) heads[range] = met.leader;
+  }
+  for (auto head = heads.rbegin(); head != heads.rend(); ++head) {
+    auto& [range, leader] = *head;
+    const Met& met = all.at(range);
+    std::map<NodeId, uint64_t> met_at;
+    uint64_t apart = 0;
+    for (const auto& [other, shared] : met.others) {
+      const auto found = heads.find(other);
+      if (found == heads.end()) continue;
+      met_at[found->second] += shared;
+      if (found->second != leader) apart += shared;
+    }
+    if (met.commits < kCommitsMin || apart * 2 < met.commits || !IsInSmallCircle(all, range)) continue;
+    uint64_t most = met_at[leader];
+    for (const auto& [node, shared] : met_at) {
+      if (shared <= most) continue;
+      most = shared;
+      leader = node;
+    }
+  }
+  return heads;
+}
+
 std::vector<WrittenTogether::LedRange> WrittenTogether::TakeWishes(MonoTime now) {
   Meetings ranges;
   {
@@ -83,13 +126,14 @@ std::vector<WrittenTogether::LedRange> WrittenTogether::TakeWishes(MonoTime now)
     ranges.swap(met_);
     is_counting_.store(false, std::memory_order_relaxed);
   }
+  const Leaders heads = PlaceHeads(ranges);
   std::vector<LedRange> wishes;
   std::map<RangeId, size_t> company;  // by the range that it gathers at
   for (const auto& [range, met] : ranges) {
     if (met.commits < kCommitsMin) continue;
     const RangeId head = HeadOf(ranges, range);
-    if (head == range || ++company[head] > kCompanyMax) continue;
-    const NodeId leader = ranges.at(head).leader;
+    if (head != range && ++company[head] > kCompanyMax) continue;
+    const NodeId leader = heads.contains(head) ? heads.at(head) : ranges.at(head).leader;  // or a long way ends there
     if (leader != met.leader) wishes.push_back({range, leader});
   }
   MutexLock lock(mutex_);

@@ -33,7 +33,8 @@ class WrittenTogether {
 
   // Leases that should go to another node, by the commits since the last call: a range follows one that nearly all its
   // commits write, too. Of two that are so for each other, the later follows the first. So everybody who looks says
-  // the same. Where other requests take a range back each time, the same wish comes less and less often.
+  // the same. One that follows none goes where most of its changing company is led, if that is not too large. Where
+  // other requests take a range back each time, the same wish comes less and less often.
   std::vector<LedRange> TakeWishes(MonoTime now);
 
  private:
@@ -45,6 +46,9 @@ class WrittenTogether {
   using Meetings = std::map<RangeId, Met>;
   static RangeId FollowedBy(const Meetings& all, RangeId range);
   static RangeId HeadOf(const Meetings& all, RangeId range);
+  static bool IsInSmallCircle(const Meetings& all, RangeId range);
+  using Leaders = std::map<RangeId, NodeId>;
+  static Leaders PlaceHeads(const Meetings& all);
 
   std::atomic<bool> is_counting_{false};  // `met_` has something
   mutable runtime::Mutex mutex_{"written_together"};

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <random>
+#include <set>
 
 namespace orrery::kv {
 namespace {
@@ -98,15 +99,66 @@ TEST(WrittenTogether, CommitsThatAreLedTogetherCostNothingByThemselves) {
   EXPECT_FALSE(together.IsCounting());
 }
 
-// Where everything meets everything, one node would have to lead it all.
-TEST(WrittenTogether, ChanceMeetingsMoveNothing) {
-  std::vector<std::vector<uint64_t>> commits;
-  std::map<uint64_t, uint64_t> before;
-  for (uint64_t a = 1; a <= 12; ++a) {
-    before[a] = 1 + a % 3;
-    for (uint64_t b = 1; b < a; ++b) commits.push_back({b, a});
+// Each pair of `count` ranges, which begin spread over three nodes.
+struct AnyTwo {
+  explicit AnyTwo(uint64_t count) {
+    for (uint64_t a = 1; a <= count; ++a) {
+      before[a] = 1 + a % 3;
+      for (uint64_t b = 1; b < a; ++b) commits.push_back({b, a});
+    }
   }
-  EXPECT_EQ(Settle(before, commits), before);
+  std::map<uint64_t, uint64_t> before;
+  std::vector<std::vector<uint64_t>> commits;
+};
+
+// Where everything meets everything, one node would have to lead it all.
+TEST(WrittenTogether, ChanceMeetingsOfManyMoveNothing) {
+  const AnyTwo many(33);
+  EXPECT_EQ(Settle(many.before, many.commits), many.before);
+}
+
+TEST(WrittenTogether, ChanceMeetingsOfFewBringThemTogether) {
+  for (uint64_t count = 2; count <= 32; ++count) {
+    const AnyTwo few(count);
+    const auto leaders = Settle(few.before, few.commits);
+    for (const auto& [id, leader] : leaders) ASSERT_EQ(leader, leaders.begin()->second) << count << " ranges";
+  }
+}
+
+// As sysbench's: each of three statements takes any table. Three gateways see commits of their own, and all wish before
+// any lease has moved.
+TEST(WrittenTogether, GatewaysAgreeOnTablesThatAreTakenAtRandom) {
+  for (uint64_t seed = 1; seed <= 200; ++seed) {
+    std::mt19937_64 random(seed);
+    std::vector<uint64_t> leaders(3 + random() % 14);
+    for (uint64_t& leader : leaders) leader = 1 + random() % 3;
+    for (int second = 0; second < 6; ++second) {
+      const std::vector<uint64_t> before = leaders;
+      for (int gateway = 0; gateway < 3; ++gateway) {
+        WrittenTogether together;
+        for (int commit = 0; commit < 150; ++commit) {
+          const std::set<uint64_t> tables{random() % before.size(), random() % before.size(), random() % before.size()};
+          std::vector<LedRange> ranges;
+          for (const uint64_t table : tables) ranges.push_back(Led(table + 1, before[table]));
+          if (ranges.size() > 1) together.Note(ranges);
+        }
+        for (const LedRange& wish : together.TakeWishes(kBegin)) leaders[wish.range.value() - 1] = wish.leader.value();
+      }
+    }
+    ASSERT_EQ(std::ranges::count(leaders, leaders.front()), std::ssize(leaders)) << "seed " << seed;
+  }
+}
+
+// Three warehouses of three tables each. One order in ten takes stock of another warehouse.
+TEST(WrittenTogether, CompaniesThatSeldomMeetStayApart) {
+  std::vector<std::vector<uint64_t>> commits;
+  for (const uint64_t first : {10, 20, 30}) {
+    commits.insert(commits.end(), 9, {first, first + 1, first + 2});
+    commits.push_back({first, first + 1, first + 2, first % 30 + 10});
+  }
+  const auto leaders =
+      Settle({{10, 1}, {11, 2}, {12, 3}, {20, 2}, {21, 3}, {22, 1}, {30, 3}, {31, 1}, {32, 2}}, commits);
+  for (const auto& [range, leader] : leaders) EXPECT_EQ(leader, range / 10) << range;
 }
 
 TEST(WrittenTogether, AFewCommitsSayNothing) {
