@@ -205,6 +205,27 @@ def gather_any_two(run, cluster):
     run.say("four tables have come together of which each commit writes any two")
 
 
+def gather_at_busy_table(run, cluster):
+    """The log, which the other table is to follow, has too few requests to follow these to their node."""
+    log = new_table(run, cluster, "CREATE TABLE log (n int)")
+    busy = new_table(run, cluster, "CREATE TABLE busy (n int)")
+    node = lead_apart(run, cluster, "busy", busy, log)
+    script = run.folder / "busy.sql"
+    script.write_text("SELECT FROM busy WHERE n < 0;\n" * 10 +
+                      "BEGIN;\nINSERT INTO log VALUES (1);\nINSERT INTO busy VALUES (1);\nCOMMIT;\n")
+
+    def write():
+        report = pgbench.bench(cluster.nodes[node].port, "-n", "-M", "prepared", "-f", script, "-c", 3, "-R", 25,
+                               "-T", 2 * LOOK, timeout=90)
+        check(report.clean, f"pgbench: {report.text}{report.errors[:500]}")
+        now = cluster.ranges()
+        return now[log].leaseholder == now[busy].leaseholder
+    run.wait_until(write, run.options.gather, "one node leads the log and the busy table")
+    with cluster.session(node) as session:
+        session.query("DROP TABLE log, busy")
+    run.say("a log with few requests has come to the busy table that is written with it")
+
+
 def test(run):
     os.environ["ORRERY_TABLE_RANGES"] = "own"
     cluster = servers.Cluster(run, 3)
@@ -213,6 +234,7 @@ def test(run):
     delete_parent_of_new_child(run, cluster)
     gather_at_later_table(run, cluster)
     gather_any_two(run, cluster)
+    gather_at_busy_table(run, cluster)
     pgbench.initialise(run, cluster.nodes[1].port, 1, 120)
     work(run, cluster, [2])
     work(run, cluster, [1, 2, 3])
@@ -220,4 +242,4 @@ def test(run):
     cluster.down()
 
 
-run_module.main(test, "led_together", deadline=300, add_options=add_options)
+run_module.main(test, "led_together", deadline=360, add_options=add_options)

@@ -35,7 +35,9 @@ NodeId MainGateway::Take(const RangeDescriptor& range, MonoTime now) {
   const NodeId main = Now(range, now);
   uint64_t total = 0;
   for (auto& count : counts_) total += count.exchange(0, std::memory_order_relaxed);
-  if (total >= kRequestsMin) Remember(main, now);
+  if (total < kRequestsMin) return main;
+  Remember(main, now);
+  is_new_.store(false, std::memory_order_relaxed);
   return main;
 }
 

@@ -1,7 +1,7 @@
 // MainGateway: through which node a range's requests come, so that its lease can go there (kv/cluster/placement.cc). A
 // hint, and cheap to count.
 //
-// Thread safety: Count and Now, by many tasks; Take, by one at a time.
+// Thread safety: Count, Now and Shown, by many tasks; Take, by one at a time.
 #pragma once
 
 #include <atomic>
@@ -19,12 +19,19 @@ class MainGateway {
   // The node that has sent nearly all requests since the last Take; none, if they come from all over. Few requests
   // change nothing for some seconds: a pause of the clients is no reason to send the lease elsewhere.
   NodeId Now(const RangeDescriptor& range, MonoTime now) const;
+  // As Now, but none for a lease that has only just come: requests have shown it.
+  NodeId Shown(const RangeDescriptor& range, MonoTime now) const {
+    return is_new_.load(std::memory_order_relaxed) ? NodeId() : Now(range, now);
+  }
   // What each node with a replica has sent since then; nothing, if there were few requests.
   std::map<NodeId, uint64_t> Requests(const RangeDescriptor& range) const;
   // As Now, and counts anew: at each look at the range.
   NodeId Take(const RangeDescriptor& range, MonoTime now);
   // The lease has come to this node: its clients may not have begun yet.
-  void Begin(NodeId self, MonoTime now) { Remember(self, now); }
+  void Begin(NodeId self, MonoTime now) {
+    Remember(self, now);
+    is_new_.store(true, std::memory_order_relaxed);
+  }
 
  private:
   static constexpr size_t kNodesMax = 16;  // by their numbers, modulo
@@ -36,6 +43,7 @@ class MainGateway {
   std::atomic<uint32_t> counts_[kNodesMax] = {};
   std::atomic<uint64_t> last_{0};      // what counts while requests are few,
   std::atomic<int64_t> until_ns_{0};   // and until when
+  std::atomic<bool> is_new_{false};    // no look has found many requests since Begin
 };
 
 }  // namespace orrery::kv

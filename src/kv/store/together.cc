@@ -183,9 +183,23 @@ void StoreImpl::NoteCommit(const BatchRequest& request, bool may_be_apart) {
   written_together_.Note(led);
 }
 
+namespace {
+
+bool StaysAt(NodeId self, Replica& replica, MonoTime now) {
+  return replica.rest().leads && replica.main_gateway().Shown(*replica.descriptor(), now) == self;
+}
+
+}  // namespace
+
 // At each round of the queues. The leaseholders are asked, as by an administrator.
 void StoreImpl::GatherLeases(const runtime::Context& context) {
-  for (const WrittenTogether::LedRange& wish : written_together_.TakeWishes(mono_clock().MonoNow())) {
+  const MonoTime now = mono_clock().MonoNow();
+  for (WrittenTogether::Wish wish : written_together_.TakeWishes(now)) {
+    // One that stays with its requests would refuse. Its head may have too few of its own to follow them here.
+    if (const ReplicaPtr follower = Find(wish.range); follower && StaysAt(options_.node, *follower, now)) {
+      wish.range = wish.head;
+      wish.leader = options_.node;
+    }
     const ReplicaPtr replica = Find(wish.range);
     const Rest rest = replica ? replica->rest() : Rest();
     const NodeId leader = rest.leads ? options_.node : rest.leader;

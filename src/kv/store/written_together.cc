@@ -119,7 +119,7 @@ WrittenTogether::Leaders WrittenTogether::PlaceHeads(const Meetings& all) {
   return heads;
 }
 
-std::vector<WrittenTogether::LedRange> WrittenTogether::TakeWishes(MonoTime now) {
+std::vector<WrittenTogether::Wish> WrittenTogether::TakeWishes(MonoTime now) {
   Meetings ranges;
   {
     MutexLock lock(mutex_);
@@ -127,14 +127,14 @@ std::vector<WrittenTogether::LedRange> WrittenTogether::TakeWishes(MonoTime now)
     is_counting_.store(false, std::memory_order_relaxed);
   }
   const Leaders heads = PlaceHeads(ranges);
-  std::vector<LedRange> wishes;
+  std::vector<Wish> wishes;
   std::map<RangeId, size_t> company;  // by the range that it gathers at
   for (const auto& [range, met] : ranges) {
     if (met.commits < kCommitsMin) continue;
     const RangeId head = HeadOf(ranges, range);
     if (head != range && ++company[head] > kCompanyMax) continue;
     const NodeId leader = heads.contains(head) ? heads.at(head) : ranges.at(head).leader;  // or a long way ends there
-    if (leader != met.leader) wishes.push_back({range, leader});
+    if (leader != met.leader) wishes.push_back({{range, leader}, head});
   }
   MutexLock lock(mutex_);
   std::erase_if(wishes, [&](const LedRange& wish) { return !MayWish(wish, now); });

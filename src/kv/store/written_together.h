@@ -20,6 +20,9 @@ class WrittenTogether {
     RangeId range;
     NodeId leader;
   };
+  struct Wish : LedRange {
+    RangeId head;  // the range that it is to follow there; itself, if it follows none
+  };
 
   // A commit over several ranges. One that a single node leads counts only beside those that are led apart: it tells
   // which of their ranges has other company, too.
@@ -35,7 +38,7 @@ class WrittenTogether {
   // commits write, too. Of two that are so for each other, the later follows the first. So everybody who looks says
   // the same. One that follows none goes where most of its changing company is led, if that is not too large. Where
   // other requests take a range back each time, the same wish comes less and less often.
-  std::vector<LedRange> TakeWishes(MonoTime now);
+  std::vector<Wish> TakeWishes(MonoTime now);
 
  private:
   struct Met {

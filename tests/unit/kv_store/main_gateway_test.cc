@@ -55,5 +55,13 @@ TEST_F(MainGatewayTest, ALeaseThatHasJustComeWaitsForItsClients) {
   EXPECT_EQ(TakeAfter({200, 0, 0}), NodeId(1));  // but they are elsewhere
 }
 
+TEST_F(MainGatewayTest, OnlyRequestsShowWhereALeaseBelongs) {
+  gateway_.Begin(NodeId(3), now_);
+  EXPECT_EQ(TakeAfter({0, 0, 5}), NodeId(3));
+  EXPECT_EQ(gateway_.Shown(range_, now_), NodeId());
+  EXPECT_EQ(TakeAfter({0, 0, 200}), NodeId(3));
+  EXPECT_EQ(gateway_.Shown(range_, now_), NodeId(3));
+}
+
 }  // namespace
 }  // namespace orrery::kv
