@@ -50,6 +50,7 @@ struct ReplicaCounters {
   std::atomic<uint64_t> keys_collected{0};
   std::atomic<uint64_t> recounts{0};
   std::atomic<uint64_t> locks_inherited{0};
+  std::atomic<uint64_t> locks_lost{0};
   std::atomic<uint64_t> splits{0};
   std::atomic<uint64_t> snapshots_sent{0};
   std::atomic<uint64_t> snapshots_installed{0};

@@ -15,7 +15,14 @@ struct Leaving {                   // our lease, which goes to another replica
   LeaseMove move;
   MonoTime patience;               // for the requests under way to end
   bool proposed = false;           // the command that carries the locks
+  size_t locks_carried = 0;        // by that command
 };
+
+inline size_t CountLocks(const LockHandover& handed_over) {
+  size_t count = 0;
+  for (const TxnLocks& of : handed_over.txns) count += of.locks.size();
+  return count;
+}
 
 struct Inherited {
   LeaseSequence sequence;          // of the lease that was handed over

@@ -13,6 +13,8 @@ namespace {
 
 // What one command carries. More locks than this are a bulk change's.
 constexpr size_t kHandOverBytesMax = 1 << 20;
+// The end of a lease that is held and not valid: `UpdateServing` renews it, or stops serving.
+constexpr int64_t kRunOutNs = 1;
 
 }  // namespace
 
@@ -41,6 +43,9 @@ Status Replica::BeginHandOver(ReplicaId target, LeaseMove move, MonoTime now) {
       leaving_ = Leaving{.target = target, .move = move, .patience = now + patience};
       closed_until_ = now + 2 * host_.limits().election_timeout;
       closed_.store(true, std::memory_order_release);
+    } else if (serving) {
+      // Nothing carries a lock that is taken from now on, so its request must find the lease run out (T27).
+      serving_until_ns_.store(kRunOutNs, std::memory_order_release);
     }
   }
   return leaving_ ? OkStatus() : TransferNow(target, now);
@@ -90,6 +95,7 @@ void Replica::ContinueHandOver(MonoTime now) {
   if (!idle) return (void)TransferNow(target, now).ok();
   auto proposal = std::make_shared<Proposal>();
   proposal->command.lease_sequence = current_lease_.sequence;
+  const size_t carried = CountLocks(locks.locks);
   proposal->command.lock_handover = std::move(locks.locks);
   if (!ProposeOne(*proposal).ok()) {
     if (required) return (void)TransferNow(target, now).ok();
@@ -98,6 +104,7 @@ void Replica::ContinueHandOver(MonoTime now) {
   in_flight_.emplace(proposal->entry, std::move(proposal));
   // From here on nothing is served or proposed under this lease, whatever becomes of the proposal.
   leaving_->proposed = true;
+  leaving_->locks_carried = carried;
   ended_lease_ = current_lease_.sequence;
   UpdateServing(now);
 }
@@ -128,8 +135,8 @@ void Replica::TakeOver(const Lease& lease, Holder holder) {
     concurrency_.ImportLocks(inherited->locks);
     for (const TxnLocks& of : inherited->locks.txns) {
       if (of.record) reads_.AllowRecord(of.txn.id, of.txn.min_ts, *of.record);
-      host_.counters().locks_inherited.fetch_add(of.locks.size(), std::memory_order_relaxed);
     }
+    host_.counters().locks_inherited.fetch_add(CountLocks(inherited->locks), std::memory_order_relaxed);
   }
   Wake(woken);
 }

@@ -599,6 +599,9 @@ void Replica::StopServing() {
   serving_until_ns_.store(0, std::memory_order_release);
   promised_wall_ns_.store(0, std::memory_order_release);
   MutexLock lock(mutex_);
+  const size_t held = CountLocks(concurrency_.ExportLocks("", SIZE_MAX).locks);
+  const size_t carried = leaving_ ? std::min(leaving_->locks_carried, held) : 0;
+  host_.counters().locks_lost.fetch_add(held - carried, std::memory_order_relaxed);
   Woken woken;
   concurrency_.OnLeaseLost(woken);
   Wake(woken);

@@ -368,6 +368,7 @@ StoreMetrics StoreImpl::GetMetrics() const {
   metrics.entries_synced = driver_->metrics().entries_synced;
   metrics.splits = counters_.splits;
   metrics.locks_inherited = counters_.locks_inherited;
+  metrics.locks_lost = counters_.locks_lost;
   metrics.snapshots_sent = counters_.snapshots_sent;
   metrics.snapshots_installed = counters_.snapshots_installed;
   metrics.ambiguous_results = counters_.ambiguous_results;

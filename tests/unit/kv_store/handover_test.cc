@@ -91,6 +91,13 @@ Status Split(Cluster& cluster, const Context& context, const std::string& at) {
   return response.error ? ToStatus(*response.error) : OkStatus();
 }
 
+BatchRequest WithRange(Cluster& cluster, NodeId node, const std::string& key, BatchRequest batch) {
+  for (const auto& status : cluster.store(node)->ListRanges()) {
+    if (status.descriptor.ContainsKey(key)) batch.header.range = status.descriptor.range;
+  }
+  return batch;
+}
+
 NodeId Another(NodeId node) { return NodeId(node.value() % 3 + 1); }
 
 uint64_t LocksInherited(Cluster& cluster) {
@@ -133,6 +140,7 @@ void HoldsAcross(std::function<Status(Cluster&, const Context&)> change) {
       ASSIGN_OR_RETURN(const auto value, cluster.Get(context, kOther));
       if (order != "holder locked locked locked " || value != "1ccc") return InternalError(order + value.value_or("-"));
       CLUSTER_CHECK(LocksInherited(cluster) > 0);
+      for (const NodeId id : cluster.nodes()) CLUSTER_CHECK(cluster.store(id)->GetMetrics().locks_lost == 0);
       return cluster.CheckReplicasAgree(context);
     });
     EXPECT_TRUE(status.ok()) << "seed " << seed << ": " << status.ToString();
@@ -208,6 +216,22 @@ TEST(Handover, ACrashLosesTheLocksAndNoUpdate) {
     });
     EXPECT_TRUE(status.ok()) << "seed " << seed << ": " << status.ToString();
   }
+}
+
+TEST(Handover, ALeaderWithoutQuorumCountsItsLocksAsLost) {
+  Cluster cluster({.nodes = 3, .replication = 3});
+  const Status status = cluster.Run([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(cluster.Put(context, kKey, "0"));
+    CLUSTER_CHECK(cluster.Eventually(context, 60s, [&] { return cluster.OnThreeVoters(kKey); }));
+    RETURN_IF_ERROR(Buffered::Begin(cluster, context, kKey).status());
+    const NodeId leader = cluster.LeaseholderOf(kKey);
+    cluster.Crash(Another(leader));
+    cluster.Crash(Another(Another(leader)));
+    CLUSTER_CHECK(cluster.Eventually(context, 10s, [&] { return cluster.store(leader)->GetMetrics().locks_lost > 0; }));
+    CLUSTER_CHECK(cluster.store(leader)->GetMetrics().locks_lost == 1);
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
 }
 
 // The lease after the next one knows nothing of what became of locks that were handed to the next: a transaction that
@@ -294,6 +318,38 @@ TEST(Handover, NobodyFailsWhileTheLeaseGoesRound) {
   }
 }
 
+// The lock is asked for at the instant at which a lease without locks goes: it is granted by the next lease, or taken
+// along.
+TEST(Handover, NoLockIsGrantedAsTheLeaseGoes) {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    Cluster cluster({.seed = seed, .nodes = 3, .replication = 3});
+    const Status status = cluster.Run([&](const Context& context) -> Status {
+      auto& scheduler = context.runtime().scheduler();
+      RETURN_IF_ERROR(cluster.Put(context, kKey, ""));
+      CLUSTER_CHECK(cluster.Eventually(context, 60s, [&] { return cluster.OnThreeVoters(kKey); }));
+      for (int i = 0; i < 100; ++i) {
+        RETURN_IF_ERROR(cluster.Get(context, kKey).status());
+        RETURN_IF_ERROR(scheduler.SleepFor(context, 20ms));
+        const NodeId from = cluster.LeaseholderOf(kKey);
+        Buffered holder{cluster.NewTxn(kKey, uint8_t(IsolationLevel::kReadCommitted)), kKey, ""};
+        const BatchRequest lock = WithRange(cluster, from, kKey, InTxn(holder.txn, {Lock(kKey)}));
+        runtime::TaskGroup group(context, "mover");
+        group.Spawn({.name = "mover"}, [&](const Context& c) { return MoveLease(cluster, c, kKey, Another(from)); });
+        for (int turn = 0; turn < i % 20; ++turn) scheduler.Yield();
+        const uint64_t before = LocksInherited(cluster);
+        const bool is_granted = !cluster.store(from)->Send(context, lock).error;
+        RETURN_IF_ERROR(group.Join());
+        if (!is_granted) continue;
+        CLUSTER_CHECK(LocksInherited(cluster) == before + 1);
+        RETURN_IF_ERROR(holder.Commit(cluster, context, ""));
+      }
+      CLUSTER_CHECK(LocksInherited(cluster) > 0);
+      return OkStatus();
+    });
+    EXPECT_TRUE(status.ok()) << "seed " << seed << ": " << status.ToString();
+  }
+}
+
 // ---- Where the next lease starts (R6). One that started where the promise to readers ends, up to 300 ms ahead of every
 // clock, made all nodes write and read there; whoever had heard less of the others then committed below snapshots that
 // were taken before (seen as isolation.sqltest, on three nodes, right after a split).
@@ -304,13 +360,6 @@ Timestamp LeaseStartOf(Cluster& cluster, const std::string& key) {
     if (status.descriptor.ContainsKey(key)) return status.lease.start;
   }
   return Timestamp::Max();
-}
-
-BatchRequest WithRange(Cluster& cluster, NodeId node, const std::string& key, BatchRequest batch) {
-  for (const auto& status : cluster.store(node)->ListRanges()) {
-    if (status.descriptor.ContainsKey(key)) batch.header.range = status.descriptor.range;
-  }
-  return batch;
 }
 
 // The change makes a new lease for kOther, of a range that is read all the time.
