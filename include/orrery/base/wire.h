@@ -49,41 +49,42 @@ template <class T> struct IsStrongId<StrongId<T>> : std::true_type {};
 template <class T>
 inline constexpr bool kIsString = std::is_same_v<T, std::string> || std::is_same_v<T, SharedBytes>;
 
-inline void AppendTag(std::string& out, uint32_t field, WireType type) {
-  AppendVarint(out, uint64_t(field) << 3 | type);
-}
+constexpr uint64_t Tag(uint32_t field, WireType type) { return uint64_t(field) << 3 | type; }
 
-// Replaces the byte before `body` by the number of bytes from there on, which does not fit into it.
-void InsertLength(std::string& out, size_t body, size_t bytes);
-
-// A message within a message: its bytes are written where they stay, behind one byte for their number, which nearly always
-// fits in there.
-class Nested {
+// Appends fields to a string. Most are a few bytes, which cost less to gather here than to append one by one.
+class Writer {
  public:
-  Nested(std::string& out, uint32_t field) : out_(out), start_(out.size()) {
-    AppendTag(out, field, kBytes);
-    out.push_back(0);
-    body_ = out.size();
-  }
+  explicit Writer(std::string& out) : out_(out) {}
+
+  void Number(uint64_t tag, uint64_t value);
+  void Fixed64(uint64_t tag, uint64_t bits);
+  void Bytes(uint64_t tag, std::string_view bytes);
+
+  // A message within a message: its bytes are written where they stay, behind one byte for their number, which nearly
+  // always fits in there.
+  struct Nested {
+    size_t start;  // of its tag
+    size_t body;
+  };
+  Nested Begin(uint64_t tag);
   // An empty one is left out, unless it is to be kept.
-  void End(bool keep_empty) const {
-    const size_t bytes = out_.size() - body_;
-    if (bytes == 0 && !keep_empty) return out_.resize(start_);
-    if (bytes < 0x80) {
-      out_[body_ - 1] = char(bytes);
-    } else {
-      InsertLength(out_, body_, bytes);
-    }
-  }
+  void End(Nested nested, bool keep_empty);
+
+  // The string has all that was written only after this.
+  void Flush();
 
  private:
+  static constexpr size_t kGatheredMax = 512;
+
+  size_t size() const { return out_.size() + gathered_bytes_; }
+
   std::string& out_;
-  const size_t start_;
-  size_t body_;
+  size_t gathered_bytes_ = 0;
+  char gathered_[kGatheredMax];
 };
 
 struct Encoder {
-  std::string& out;
+  Writer& out;
   bool keep_default = false;  // elements of vectors, optionals and variants are written even when zero
 
   template <class T>
@@ -96,27 +97,23 @@ struct Encoder {
       uint64_t bits;
       std::memcpy(&bits, &value, 8);
       if (bits == 0 && !keep_default) return;
-      AppendTag(out, field, kFixed64);
-      for (int i = 0; i < 8; ++i) out.push_back(char(bits >> (8 * i)));
+      out.Fixed64(Tag(field, kFixed64), bits);
     } else if constexpr (std::is_integral_v<T> || std::is_enum_v<T> || IsStrongId<T>::value) {
       const uint64_t raw = Raw(value);
       if (raw == 0 && !keep_default) return;
-      AppendTag(out, field, kVarint);
-      AppendVarint(out, raw);
+      out.Number(Tag(field, kVarint), raw);
     } else if constexpr (kIsString<T>) {
       if (value.empty() && !keep_default) return;
-      AppendTag(out, field, kBytes);
-      AppendVarint(out, value.size());
-      out.append(value);
+      out.Bytes(Tag(field, kBytes), value);
     } else if constexpr (IsVariant<T>::value) {
-      const Nested nested(out, field);
+      const Writer::Nested nested = out.Begin(Tag(field, kBytes));
       std::visit([&](const auto& v) { Encoder{out, true}(uint32_t(value.index() + 1), v); }, value);
-      nested.End(true);
+      out.End(nested, true);
     } else {
-      const Nested nested(out, field);
+      const Writer::Nested nested = out.Begin(Tag(field, kBytes));
       Encoder inner{out};
       const_cast<T&>(value).Visit(inner);
-      nested.End(keep_default);
+      out.End(nested, keep_default);
     }
   }
 
@@ -138,6 +135,8 @@ struct Field {
 };
 // Splits the next field off `in`. False on malformed input.
 bool NextField(std::string_view& in, Field& field);
+// How many fields in a row at the front of `in` have this number.
+size_t CountRepeated(std::string_view in, uint32_t number);
 
 // `unknown`: null, or decoding ends at a field that the structure does not have, and its number is put there.
 template <class T>
@@ -145,6 +144,7 @@ bool DecodeInto(std::string_view in, T& out, int depth, uint32_t* unknown);
 
 struct FieldSetter {
   const Field& field;
+  const std::string_view& behind;  // the fields that follow it
   int depth;
   uint32_t* unknown;
   bool ok = true;
@@ -159,6 +159,7 @@ struct FieldSetter {
   template <class T>
   bool Set(T& value) {
     if constexpr (IsVector<T>::value) {
+      if (value.empty()) value.reserve(1 + CountRepeated(behind, field.number));
       return Set(value.emplace_back());
     } else if constexpr (std::is_same_v<T, std::vector<bool>>) {
       static_assert(!sizeof(T), "use std::vector<uint8_t>");
@@ -208,7 +209,7 @@ bool DecodeInto(std::string_view in, T& out, int depth, uint32_t* unknown) {
   Field field;
   while (!in.empty()) {
     if (!NextField(in, field)) return false;
-    FieldSetter setter{field, depth, unknown};
+    FieldSetter setter{field, in, depth, unknown};
     out.Visit(setter);
     if (!setter.ok) return false;
     if (unknown && !setter.known) {
@@ -223,8 +224,10 @@ bool DecodeInto(std::string_view in, T& out, int depth, uint32_t* unknown) {
 // Appends the encoding of `value` to `out`.
 template <class T>
 void EncodeTo(const T& value, std::string& out) {
-  internal::Encoder encoder{out};
+  internal::Writer writer(out);
+  internal::Encoder encoder{writer};
   const_cast<T&>(value).Visit(encoder);  // an Encoder only reads
+  writer.Flush();
 }
 template <class T>
 std::string Encode(const T& value) {

@@ -82,6 +82,51 @@ TEST(Wire, NestedMessagesHaveTheirLengthBefore) {
   }
 }
 
+std::string VarintByBytes(uint64_t value) {
+  std::string bytes;
+  for (; value >= 0x80; value >>= 7) bytes.push_back(char(value | 0x80));
+  return bytes + char(value);
+}
+
+TEST(Wire, VarintsOfEveryLengthWhateverFollows) {
+  std::mt19937_64 rng(5);
+  for (size_t round = 0; round < 20000; ++round) {
+    const uint64_t value = (round % 3 == 0 ? UINT64_MAX : rng()) >> round % 64;
+    std::string bytes;
+    wire::AppendVarint(bytes, value);
+    ASSERT_EQ(bytes, VarintByBytes(value)) << value;
+    uint64_t back = 0;
+    std::string_view in = std::string_view(bytes).substr(0, bytes.size() - 1);
+    ASSERT_FALSE(wire::ReadVarint(in, back)) << value;
+    const std::string behind(rng() % 10, char(rng()));
+    in = bytes += behind;
+    ASSERT_TRUE(wire::ReadVarint(in, back)) << value;
+    ASSERT_EQ(back, value);
+    ASSERT_EQ(in, behind) << value;
+  }
+  uint64_t value = 0;
+  std::string_view too_large = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\x02";
+  EXPECT_FALSE(wire::ReadVarint(too_large, value));
+}
+
+// Fields are gathered before they reach the string: a message may begin before that, and end or be left out behind it.
+TEST(Wire, MessagesAreTheSameAtEveryPlace) {
+  Tree tail = Sample();
+  tail.maybe.reset();
+  tail.leaves.clear();
+  for (const Timestamp at : {Timestamp(), tail.at}) {
+    tail.at = at;
+    std::string leaves;
+    Tree tree = tail;
+    for (size_t count = 1; count < 600; ++count) {
+      tree.leaves.push_back({0, std::string(1 + count % 3, 'x')});
+      const std::string leaf = wire::Encode(tree.leaves.back());
+      leaves += "\x12" + VarintByBytes(leaf.size()) + leaf;
+      ASSERT_EQ(wire::Encode(tree), leaves + wire::Encode(tail)) << count;
+    }
+  }
+}
+
 TEST(Wire, UnknownFieldsAreSkipped) {
   Other other;
   ASSERT_TRUE(wire::Decode(wire::Encode(Tree{.range = RangeId(3), .real = 1}), other).ok());
