@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 
 namespace orrery {
 
@@ -25,5 +26,8 @@ struct StringEq {
   using is_transparent = void;
   bool operator()(std::string_view a, std::string_view b) const { return a == b; }
 };
+// Its values stay where they are, in no order.
+template <class Value>
+using StringMap = std::unordered_map<std::string, Value, StringHash, StringEq>;
 
 }  // namespace orrery

@@ -3,13 +3,13 @@
 // (session_copy.cc). Not thread-safe, but for its CancelSlot.
 #pragma once
 
-#include <atomic>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "orrery/base/hash.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/catalog/object_names.h"
@@ -292,7 +292,7 @@ class Session final : public ClientSession, private RequestState, private Sessio
   EvalContext eval_;
   SessionTransaction transaction_;
   mutable std::unique_ptr<CatalogInfo> catalog_info_;  // of the present statement, made when asked for
-  std::map<std::string, Prepared, std::less<>> statements_;
+  StringMap<Prepared> statements_;
   std::map<std::string, Portal, std::less<>> portals_;
   std::optional<CopyIn> copy_in_;
 };

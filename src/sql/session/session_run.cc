@@ -88,6 +88,7 @@ std::unique_ptr<VirtualContext> Session::NewVirtualContext(const std::vector<Tab
     row.from_sql = prepared.from_sql;
     context->prepared_statements.push_back(std::move(row));
   }
+  std::ranges::sort(context->prepared_statements, {}, &PreparedStatementRow::name);
   return context;
 }
 
