@@ -88,6 +88,7 @@ ReadMark TimestampCache::GetMax(SpanRef span) const {
 }
 
 Timestamp TimestampCache::WritableAt(std::string_view key, Timestamp ts, std::string_view txn_id) const {
+  if (ts > Summarize().keys) return ts;  // as most commits are, which take the present time
   const ReadMark mark = GetMax(key);
   if (ts > mark.ts) return ts;
   return !txn_id.empty() && mark.txn_id == txn_id ? mark.ts : mark.ts.Next();

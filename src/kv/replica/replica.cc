@@ -473,6 +473,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
       return concurrency_.WouldWaitAt(*request, key, strength);
     };
     const auto sorted = eval::ReaderInKeyOrder(host_.engine(), batch);
+    if (!sorted && !attempt.part) eval::ExpectRows(host_.engine(), batch);
     storage::OverlayBatch overlay(sorted ? static_cast<const storage::Reader&>(*sorted) : host_.engine());
     const storage::Reader& reader =
         attempt.writes ? static_cast<const storage::Reader&>(overlay) : host_.engine();

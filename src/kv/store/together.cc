@@ -129,6 +129,7 @@ std::vector<CommitPart> StoreImpl::CutByRange(const BatchRequest& request) const
 BatchResponse StoreImpl::CommitTogether(const runtime::Context& context, const BatchRequest& request) {
   std::vector<CommitPart> parts = CutByRange(request);
   if (parts.empty()) return Refused(NotTogether());
+  eval::ExpectRows(deps_.engine, request);
   const TxnMeta& txn = request.header.txn->meta;
   Timestamp write_ts = txn.write_ts;
   if (IsolationLevel(txn.isolation) != IsolationLevel::kSerializable) write_ts.Forward(deps_.clock.Now());

@@ -170,6 +170,12 @@ struct alignas(64) CachedEngine::Shard {
     if (unswept == 0) deleted.Clear();
   }
 
+  void Prefetch() const {
+    for (size_t at = 0; at < sizeof(Shard); at += alignof(Shard)) {
+      __builtin_prefetch(reinterpret_cast<const char*>(this) + at);
+    }
+  }
+
   // Asks memory for what the end of a write looks at, which comes while the engine below writes.
   void ExpectWrite(uint64_t hash, size_t op_bytes) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     table.prefetch(HashAlone{hash});
@@ -553,8 +559,10 @@ Status CachedEngine::Ingest(const WriteBatch& rows, std::unique_ptr<PreparedLoad
 NewestEntries::Walked CachedEngine::Walk(std::string_view lower, std::string_view upper, Visitor& visitor) const {
   return scans_->Walk(lower, upper, visitor);
 }
-// First where the table has them, then the entries themselves. A shard's table may move as soon as its mutex is free.
+// First their shards, then where the table has them, then the entries themselves. A shard's table may move as soon as
+// its mutex is free.
 void CachedEngine::Expect(std::span<const uint64_t> prefix_hashes) const {
+  for (const uint64_t hash : prefix_hashes) ShardOf(hash).Prefetch();
   for (const uint64_t hash : prefix_hashes) {
     Shard& shard = ShardOf(hash);
     MutexLock lock(shard.mutex);
@@ -574,11 +582,7 @@ void CachedEngine::EndLearning(uint64_t ticket, std::string_view upper, const En
 }
 
 void CachedEngine::BeginWrite(const MvccOps& ops, const ShardSet& shards) {
-  for (const uint8_t i : shards.list()) {
-    for (size_t at = 0; at < sizeof(Shard); at += alignof(Shard)) {
-      __builtin_prefetch(reinterpret_cast<const char*>(&shards_[i]) + at);
-    }
-  }
+  for (const uint8_t i : shards.list()) shards_[i].Prefetch();
   absent_->BeginWrite(ops);
   for (const uint8_t i : shards.list()) {
     MutexLock lock(shards_[i].mutex);

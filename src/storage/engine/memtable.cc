@@ -118,11 +118,18 @@ class Memtable final : private ListHolder, public ReadOnlyList {
   KeyHandle Allocate(const size_t bytes, char** packed) override {
     durable_.OnInsert();
     *packed = AllocateAligned(sizeof(SortedList::Link) + bytes) + sizeof(SortedList::Link);
+    // An arena gives its memory out downwards, and none of it has been touched lately.
+    for (size_t below = kLineBytes; below <= kNextEntryBytes; below += kLineBytes) {
+      __builtin_prefetch(reinterpret_cast<const void*>(reinterpret_cast<uintptr_t>(*packed) - below), 1);
+    }
     return *packed;
   }
   void Insert(KeyHandle entry) override { list.Add(static_cast<SortedList::Entry>(entry)); }
 
  private:
+  static constexpr size_t kLineBytes = 64;
+  static constexpr size_t kNextEntryBytes = 6 * kLineBytes;
+
   DurableCall& durable_;
 };
 

@@ -29,15 +29,14 @@ uint64_t ExcerptOf(std::string_view user, size_t offset) {
 // What a reader may rely on beside the writer: slots below `count` are filled; a slot is only ever given a lower entry
 // than it had, and its child before that. Excerpts may be of another offset for a moment, and mislead.
 struct SortedList::Node {
-  explicit Node(bool leaf) : is_leaf(leaf) {}
+  explicit Node(uint8_t levels_below) : height(levels_below) {}
 
+  bool is_leaf() const { return height == 0; }
   size_t size() const { return count.load(std::memory_order_acquire); }
   Entry At(size_t slot) const { return entries[slot].load(std::memory_order_acquire); }
   Node* Child(size_t slot) const;
-  void Prefetch() const {
-    const char* const begin = reinterpret_cast<const char*>(this);
-    for (size_t at = 0; at < sizeof(Node); at += kLineBytes) __builtin_prefetch(begin + at);
-  }
+  // As Child, and asks memory for all of it at once.
+  Node* FetchChild(size_t slot) const;
 
   // The last slot whose entry is before `key`, given that the first one's is.
   size_t SlotBefore(const Key& key, Compare compare) const {
@@ -53,6 +52,7 @@ struct SortedList::Node {
       }
       high = not_above;
     }
+    if (low < high) __builtin_prefetch(At(low + 1));
     // Among keys that look alike a log's next entry comes last, and a key's newest version first.
     if (low == high || KeyOf(At(high)) < key) return high;
     if (low == --high || !(KeyOf(At(low + 1)) < key)) return low;
@@ -94,7 +94,7 @@ struct SortedList::Node {
     shared.store(uint32_t(alike), std::memory_order_relaxed);
   }
 
-  const bool is_leaf;
+  const uint8_t height;
   std::atomic<uint8_t> count{0};
   std::atomic<uint32_t> shared{0};
   Entry end = nullptr;  // the first entry of the next node, if there is one; the writer's alone
@@ -104,16 +104,24 @@ struct SortedList::Node {
 
 // A slot's entry is the first one of its child.
 struct SortedList::Inner : Node {
-  Inner() : Node(false) {}
+  using Node::Node;
   std::array<std::atomic<Node*>, kSlots> children{};
 };
 
 SortedList::Node* SortedList::Node::Child(size_t slot) const {
-  return is_leaf ? nullptr : static_cast<const Inner*>(this)->children[slot].load(std::memory_order_acquire);
+  return is_leaf() ? nullptr : static_cast<const Inner*>(this)->children[slot].load(std::memory_order_acquire);
+}
+
+SortedList::Node* SortedList::Node::FetchChild(size_t slot) const {
+  Node* const child = Child(slot);
+  const size_t bytes = height == 1 ? sizeof(Node) : sizeof(Inner);
+  for (size_t at = 0; at < bytes; at += kLineBytes) __builtin_prefetch(reinterpret_cast<const char*>(child) + at);
+  __builtin_prefetch(reinterpret_cast<const char*>(child) + bytes - 1);  // a node does not begin a line
+  return child;
 }
 
 void SortedList::Node::Set(size_t slot, Entry entry, uint64_t excerpt, Node* child) {
-  if (!is_leaf) static_cast<Inner*>(this)->children[slot].store(child, std::memory_order_release);
+  if (!is_leaf()) static_cast<Inner*>(this)->children[slot].store(child, std::memory_order_release);
   entries[slot].store(entry, std::memory_order_release);
   excerpts[slot].store(excerpt, std::memory_order_relaxed);
 }
@@ -138,17 +146,17 @@ SortedList::Key SortedList::KeyOf(Entry entry) {
   return KeyOfInternal({entry, length});
 }
 
-SortedList::Node* SortedList::NewNode(bool is_leaf) {
+SortedList::Node* SortedList::NewNode(uint8_t height) {
   static_assert(alignof(Inner) <= alignof(Link));
-  if (is_leaf) return new (allocate_(sizeof(Node))) Node(true);
-  return new (allocate_(sizeof(Inner))) Inner();
+  if (height == 0) return new (allocate_(sizeof(Node))) Node(height);
+  return new (allocate_(sizeof(Inner))) Inner(height);
 }
 
 // A full root gets a parent, which the insertion then splits it in.
 SortedList::Node* SortedList::RootWithRoom() {
   Node* const old = root_.load(std::memory_order_relaxed);
   if (old != nullptr && old->size() < kSlots) return old;
-  Node* const root = NewNode(old == nullptr);
+  Node* const root = NewNode(old == nullptr ? 0 : old->height + 1);
   root->InsertAt(0, Front(), old);
   root_.store(root, std::memory_order_release);
   return root;
@@ -157,7 +165,7 @@ SortedList::Node* SortedList::RootWithRoom() {
 // The child keeps its first `kept` slots. It gives the others up when the parent leads to their new node.
 void SortedList::Split(Inner& parent, size_t slot, size_t kept) {
   Node& left = *parent.Child(slot);
-  Node& right = *NewNode(left.is_leaf);
+  Node& right = *NewNode(left.height);
   for (size_t from = kept; from < kSlots; ++from) right.CopySlot(from - kept, left, from);
   right.count.store(uint8_t(kSlots - kept), std::memory_order_relaxed);
   right.shared.store(left.shared.load(std::memory_order_relaxed), std::memory_order_relaxed);
@@ -172,9 +180,8 @@ bool SortedList::Insert(Entry entry) {
   const Key key = KeyOf(entry);
   Node* node = RootWithRoom();
   size_t slot = node->SlotBefore(key, Compare::kExcerptsFirst);
-  while (!node->is_leaf) {
-    Node* const child = node->Child(slot);
-    child->Prefetch();
+  while (!node->is_leaf()) {
+    Node* const child = node->FetchChild(slot);
     const size_t below = child->SlotBefore(key, Compare::kExcerptsFirst);
     if (child->size() < kSlots) {
       node = child;
@@ -201,10 +208,7 @@ bool SortedList::Insert(Entry entry) {
 SortedList::Entry SortedList::Descend(const Key& key, Compare compare) const {
   const Node* node = root_.load(std::memory_order_acquire);
   if (node == nullptr) return Front();
-  while (!node->is_leaf) {
-    node = node->Child(node->SlotBefore(key, compare));
-    node->Prefetch();
-  }
+  while (!node->is_leaf()) node = node->FetchChild(node->SlotBefore(key, compare));
   return node->At(node->SlotBefore(key, compare));
 }
 
@@ -219,7 +223,7 @@ SortedList::Neighbours SortedList::Around(const Key& key) const {
 SortedList::Entry SortedList::Last() const {
   const Node* node = root_.load(std::memory_order_acquire);
   if (node == nullptr) return nullptr;
-  while (!node->is_leaf) node = node->Child(node->size() - 1);
+  while (!node->is_leaf()) node = node->Child(node->size() - 1);
   Entry last = node->At(node->size() - 1);
   while (const Entry next = Next(last)) last = next;
   return ToPublic(last);

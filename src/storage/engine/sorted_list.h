@@ -77,7 +77,7 @@ class SortedList {
 
   Entry Descend(const Key& key, Compare compare) const;
   Neighbours Around(const Key& key) const;
-  Node* NewNode(bool is_leaf);
+  Node* NewNode(uint8_t height);  // 0: a leaf
   Node* RootWithRoom();
   void Split(Inner& parent, size_t slot, size_t kept);
 

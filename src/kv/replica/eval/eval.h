@@ -125,6 +125,8 @@ struct Evaluation {
 
 // A one-phase commit that happened already and is asked for again (T19): answers it without any effect.
 bool AnswerReplay(Evaluation& e, const BatchRequest& batch);
+// Rows that an index names, or a commit writes, lie anywhere in memory: all are asked for before the first is read.
+void ExpectRows(const storage::Reader& reader, const BatchRequest& batch);
 // Runs all requests in order. A failure carries storage's or kv's typed payload; `failed_index` says which.
 Status EvaluateBatch(Evaluation& e, const BatchRequest& batch, size_t& failed_index);
 // Whether the whole transaction is this batch: its writes, then its commit, and no lock elsewhere. `beside`: keys that it has

@@ -97,26 +97,34 @@ StatusOr<size_t> WriteAtOnce(Evaluation& e, const BatchRequest& batch) {
   return done;
 }
 
-// Rows that an index names lie anywhere in memory: all are asked for before the first is read.
+// Of a request that looks at one row; else empty.
+std::string_view RowOf(const Request& request) {
+  if (const auto* get = std::get_if<GetRequest>(&request)) return get->key;
+  if (const auto* put = std::get_if<PutRequest>(&request)) return put->key;
+  if (const auto* cput = std::get_if<ConditionalPutRequest>(&request)) return cput->key;
+  if (const auto* del = std::get_if<DeleteRequest>(&request)) return del->key;
+  return {};
+}
+
+}  // namespace
+
 void ExpectRows(const storage::Reader& reader, const BatchRequest& batch) {
   constexpr size_t kRowsMin = 3;
   constexpr size_t kRowsMax = 64;  // of more, the first would be pushed out again
-  if (batch.requests.size() < kRowsMin || !std::holds_alternative<GetRequest>(batch.requests.front())) return;
+  if (batch.requests.size() < kRowsMin || RowOf(batch.requests[kRowsMin - 1]).empty()) return;
   const auto* known = dynamic_cast<const storage::NewestEntries*>(&reader);
   if (known == nullptr) return;
   absl::InlinedVector<uint64_t, kRowsMax> hashes;
   std::string prefix;
   for (const Request& request : batch.requests) {
-    const auto* get = std::get_if<GetRequest>(&request);
-    if (get == nullptr || hashes.size() == kRowsMax) break;
+    const std::string_view row = RowOf(request);
+    if (row.empty() || hashes.size() == kRowsMax) break;
     prefix.clear();
-    storage::AppendKeyPrefix(prefix, get->key);
+    storage::AppendKeyPrefix(prefix, row);
     hashes.push_back(Hash64(prefix));
   }
   known->Expect(hashes);
 }
-
-}  // namespace
 
 Status EvaluateBatch(Evaluation& e, const BatchRequest& batch, size_t& failed_index) {
   e.keys_limited = e.header.max_keys != 0;
@@ -124,7 +132,6 @@ Status EvaluateBatch(Evaluation& e, const BatchRequest& batch, size_t& failed_in
   e.bytes_left = e.header.max_bytes == 0 ? e.view.scan_bytes_max : std::min(e.header.max_bytes, e.view.scan_bytes_max);
   e.responses.reserve(batch.requests.size());
   const bool counts = e.txn && batch.requests.size() > 1 && !OnlyReads(batch);
-  ExpectRows(e.reader, batch);
   ASSIGN_OR_RETURN(const size_t done, WriteAtOnce(e, batch));
   if (done > 0) e.txn->sequence += uint32_t(std::min(done, batch.requests.size() - 1));
   for (size_t i = done; i < batch.requests.size(); ++i) {
