@@ -4,6 +4,14 @@
 #include <array>
 
 namespace orrery::kv {
+namespace {
+
+// As few as the commits that gather a company (written_together.cc). The range that the others follow may have no
+// other requests, and they all come back to it if it stays behind.
+constexpr uint64_t kTellingMin = 10;
+constexpr Duration kTimeToCount = std::chrono::seconds(2);  // has a whole period between two looks in it
+
+}  // namespace
 
 NodeId MainGateway::Now(const RangeDescriptor& range, MonoTime now) const {
   std::array<uint32_t, kNodesMax> counts{};
@@ -21,13 +29,18 @@ NodeId MainGateway::Now(const RangeDescriptor& range, MonoTime now) const {
   return found == range.replicas.end() ? NodeId() : found->node;
 }
 
+NodeId MainGateway::Likely(const RangeDescriptor& range, MonoTime now) const {
+  const bool is_counting = (now + (kRemembered - kTimeToCount)).ns < until_ns_.load(std::memory_order_relaxed);
+  return is_counting ? Now(range, now) : Shown(range, now);
+}
+
 std::map<NodeId, uint64_t> MainGateway::Requests(const RangeDescriptor& range) const {
   std::map<NodeId, uint64_t> requests;
   uint64_t total = 0;
   for (const ReplicaDescriptor& replica : range.replicas) {
     total += requests[replica.node] = counts_[replica.node.value() % kNodesMax].load(std::memory_order_relaxed);
   }
-  if (total < kRequestsMin) requests.clear();
+  if (total < kTellingMin) requests.clear();
   return requests;
 }
 

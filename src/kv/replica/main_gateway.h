@@ -1,7 +1,7 @@
 // MainGateway: through which node a range's requests come, so that its lease can go there (kv/cluster/placement.cc). A
 // hint, and cheap to count.
 //
-// Thread safety: Count, Now and Shown, by many tasks; Take, by one at a time.
+// Thread safety: Take, by one task at a time; the others, by many.
 #pragma once
 
 #include <atomic>
@@ -23,6 +23,8 @@ class MainGateway {
   NodeId Shown(const RangeDescriptor& range, MonoTime now) const {
     return is_new_.load(std::memory_order_relaxed) ? NodeId() : Now(range, now);
   }
+  // As Shown, once a lease that has come has had the time to count its requests; until then as Now.
+  NodeId Likely(const RangeDescriptor& range, MonoTime now) const;
   // What each node with a replica has sent since then; nothing, if there were few requests.
   std::map<NodeId, uint64_t> Requests(const RangeDescriptor& range) const;
   // As Now, and counts anew: at each look at the range.

@@ -143,7 +143,7 @@ namespace {
 // it come back, and while it travels the company goes on to meet it where it was.
 bool StaysWithItsRequests(Replica& replica, const AdminTransferLeaseRequest& move, MonoTime now) {
   if (move.for_company == 0) return false;
-  const NodeId gateway = replica.main_gateway().Now(*replica.descriptor(), now);
+  const NodeId gateway = replica.main_gateway().Likely(*replica.descriptor(), now);
   return gateway && gateway != move.target;
 }
 

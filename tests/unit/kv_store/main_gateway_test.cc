@@ -28,11 +28,11 @@ TEST_F(MainGatewayTest, IsWhoSendsNearlyAllOfMany) {
   EXPECT_EQ(TakeAfter({0, 0, 0, 500}), NodeId());  // it has no replica
 }
 
-TEST_F(MainGatewayTest, TellsWhoHasSentHowManyOfMany) {
-  for (int i = 0; i < 60; ++i) gateway_.Count(NodeId(1));
+TEST_F(MainGatewayTest, TellsWhoHasSentHowManyFromTenOn) {
+  for (int i = 0; i < 6; ++i) gateway_.Count(NodeId(1));
   EXPECT_TRUE(gateway_.Requests(range_).empty());
-  for (int i = 0; i < 50; ++i) gateway_.Count(NodeId(3));
-  const std::map<NodeId, uint64_t> sent = {{NodeId(1), 60}, {NodeId(2), 0}, {NodeId(3), 50}};
+  for (int i = 0; i < 5; ++i) gateway_.Count(NodeId(3));
+  const std::map<NodeId, uint64_t> sent = {{NodeId(1), 6}, {NodeId(2), 0}, {NodeId(3), 5}};
   EXPECT_EQ(gateway_.Requests(range_), sent);
 }
 
@@ -61,6 +61,16 @@ TEST_F(MainGatewayTest, OnlyRequestsShowWhereALeaseBelongs) {
   EXPECT_EQ(gateway_.Shown(range_, now_), NodeId());
   EXPECT_EQ(TakeAfter({0, 0, 200}), NodeId(3));
   EXPECT_EQ(gateway_.Shown(range_, now_), NodeId(3));
+}
+
+TEST_F(MainGatewayTest, ALeaseThatHasJustComeIsLikelyToBelongHereForTwoSeconds) {
+  gateway_.Begin(NodeId(3), now_);
+  EXPECT_EQ(gateway_.Likely(range_, now_ + 1s), NodeId(3));
+  now_ = now_ + 2s;
+  EXPECT_EQ(TakeAfter({30, 0, 0}), NodeId(3));
+  EXPECT_EQ(gateway_.Likely(range_, now_), NodeId());
+  EXPECT_EQ(TakeAfter({0, 0, 200}), NodeId(3));
+  EXPECT_EQ(gateway_.Likely(range_, now_ + 5s), NodeId(3));
 }
 
 }  // namespace
