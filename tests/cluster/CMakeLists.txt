@@ -37,6 +37,8 @@ if(TARGET dbserver AND TARGET dbctl)
   cluster_test(idle 240 idle)
   cluster_test(many_ranges 300 many_ranges --ranges 1000)
   cluster_test(led_together 360 led_together)
+  # Leases move by requests and commits a second, which other tests must not take from it.
+  set_tests_properties(cluster_led_together PROPERTIES RUN_SERIAL ON)
   cluster_test(copy_load 240 copy_load)
   cluster_test(kill_all 420 kill_all --rounds 3)
   cluster_test(two_phase 240 two_phase)

@@ -22,7 +22,7 @@ ENTRIES_MIN = 10  # in the log of a range that pgbench writes to, between two lo
 
 def add_options(parser):
     parser.add_argument("--rate", type=int, default=60, help="transactions a second in all; 0: as many as there can be")
-    parser.add_argument("--gather", type=int, default=40, help="seconds until one node goes on leading all tables")
+    parser.add_argument("--gather", type=int, default=90, help="seconds until one node goes on leading all tables")
     parser.add_argument("--stay", type=int, default=6, help="seconds for which it has to go on so")
 
 
@@ -74,23 +74,25 @@ def work(run, cluster, gateways):
 
 
 def follow_clients(run, cluster):
-    """A node that leads no table gets five of nine clients: too few for its requests alone to bring the leases."""
-    def led_under_load(clients):
-        started = [pgbench.start(cluster.nodes[n].port, "-n", "-M", "prepared", "-c", count, "-R", 20 * count,
-                                 "-T", 2 * LOOK + 1) for n, count in clients.items()]
-        leaders(cluster)
-        led = leaders(cluster)
-        check(all([pgbench.finish(client, 90).clean for client in started]), "pgbench failed")
-        return led
-    tables = led_under_load({n: 2 for n in cluster.nodes})
-    first = cluster.ranges()[min(tables)].leaseholder
-    most = max(n for n in cluster.nodes if n != first)
+    """A node that leads no table gets five of nine clients: too few for its requests alone to bring the leases.
+
+    The history, which the others follow, has one request a transaction: fewer than would show a main gateway.
+    """
+    def start(node, clients):
+        return pgbench.start(cluster.nodes[node].port, "-n", "-M", "prepared", "-c", clients, "-R", 7 * clients,
+                             "-T", 600)
 
     def have_followed():
-        led = led_under_load({n: 5 if n == most else 2 for n in cluster.nodes})
+        led = leaders(cluster)
         return are_together(led) and set(led.values()) == {most}
-    run.wait_until(have_followed, run.options.gather, f"node {most}, which has most clients, leads all four tables")
-    run.say(f"the tables have gone from node {first} to node {most}, which has most clients")
+    started = [start(n, 2) for n in cluster.nodes]
+    run.wait_until(lambda: are_together(leaders(cluster)), run.options.gather, "one node leads all four tables")
+    first = min(leaders(cluster).values())
+    most = max(n for n in cluster.nodes if n != first)
+    started.append(start(most, 3))
+    took = run.wait_until(have_followed, run.options.gather, f"node {most}, with most clients, leads all four tables")
+    check(all([pgbench.stop(client, 90).clean for client in started]), "pgbench failed")
+    run.say(f"the tables have gone from node {first} to node {most}, which has most clients, within {took:.0f} s")
 
 
 def insert_child(session, answers):
@@ -211,7 +213,7 @@ def gather_at_busy_table(run, cluster):
     busy = new_table(run, cluster, "CREATE TABLE busy (n int)")
     node = lead_apart(run, cluster, "busy", busy, log)
     script = run.folder / "busy.sql"
-    script.write_text("SELECT FROM busy WHERE n < 0;\n" * 10 +
+    script.write_text("SELECT FROM busy LIMIT 1;\n" * 6 +
                       "BEGIN;\nINSERT INTO log VALUES (1);\nINSERT INTO busy VALUES (1);\nCOMMIT;\n")
 
     def write():

@@ -2,6 +2,7 @@
 
 import os
 import re
+import signal
 import subprocess
 
 from .run import Failure, check
@@ -51,6 +52,12 @@ def finish(process, timeout):
         text, errors = process.communicate()
         raise Failure(f"pgbench does not end:\n{text}{errors}") from error
     return Report(text, errors, process.returncode)
+
+
+def stop(process, timeout):
+    """Ends it as if its time (-T) were up."""
+    process.send_signal(signal.SIGALRM)
+    return finish(process, timeout)
 
 
 def bench(port, *arguments, timeout):
