@@ -11,6 +11,7 @@ namespace orrery::cli {
 namespace {
 
 constexpr uint64_t kNoLimit = std::numeric_limits<uint64_t>::max();
+constexpr uint64_t kMib = uint64_t{1} << 20;
 
 // The lowest limit from the group to the root of its hierarchy. Groups around a container have no file that it could see.
 uint64_t LimitOfGroup(const std::filesystem::path& hierarchy, std::filesystem::path group, const char* file) {
@@ -23,7 +24,24 @@ uint64_t LimitOfGroup(const std::filesystem::path& hierarchy, std::filesystem::p
   }
 }
 
+// What memtables get beyond the 128 MiB of a small node (docs/design/storage.md, "RocksDB's settings"). `left`: what
+// statements would have without that, most of which stays theirs.
+uint64_t MoreForMemtables(const MemoryShares& shares, uint64_t disk, uint64_t left) {
+  constexpr uint64_t kBytesMax = 512 * kMib;  // a start reads them from the log again
+  const uint64_t wanted = std::min({kBytesMax, shares.all / 32, disk / 64});
+  return std::min(wanted - std::min(wanted, shares.memtables), (left - std::min(left, kStatementBytesMin)) / 16);
+}
+
 }  // namespace
+
+uint64_t DiskBytes(const std::filesystem::path& folder) {
+  std::error_code error;
+  for (auto path = std::filesystem::absolute(folder, error);; path = path.parent_path()) {
+    const auto disk = std::filesystem::space(path, error);
+    if (!error) return disk.capacity;
+    if (!path.has_relative_path()) return 0;
+  }
+}
 
 uint64_t UsableMemoryBytes(const std::filesystem::path& root) {
   uint64_t bytes = kNoLimit;
@@ -46,8 +64,7 @@ uint64_t UsableMemoryBytes(const std::filesystem::path& root) {
   return bytes == kNoLimit ? 0 : bytes;
 }
 
-std::optional<MemoryShares> ShareMemory(uint64_t usable, const MemoryWishes& wishes) {
-  constexpr uint64_t kMib = uint64_t{1} << 20;
+std::optional<MemoryShares> ShareMemory(uint64_t usable, const MemoryWishes& wishes, uint64_t disk) {
   constexpr uint64_t kUnknown = 4096 * kMib;  // a machine that does not say what it has
   MemoryShares shares;
   shares.all = wishes.all ? *wishes.all * kMib : (usable == 0 ? kUnknown : usable) / 4 * 3;
@@ -60,7 +77,9 @@ std::optional<MemoryShares> ShareMemory(uint64_t usable, const MemoryWishes& wis
   const uint64_t left = spare - std::min(spare, shares.version_cache);
   // Who asks for no limit gets a node that starts, however small the machine.
   if (wishes.all && left < kStatementBytesMin) return std::nullopt;
-  shares.statements = std::max(left, kStatementBytesMin);
+  const uint64_t more = MoreForMemtables(shares, disk, left);
+  shares.memtables += more;
+  shares.statements = std::max(left - more, kStatementBytesMin);
   return shares;
 }
 

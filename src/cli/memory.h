@@ -12,6 +12,9 @@ namespace orrery::cli {
 // `root`: where /proc and /sys are.
 uint64_t UsableMemoryBytes(const std::filesystem::path& root = "/");
 
+// In bytes, the whole size of the disk on which the folder is, or would be made. 0 if nothing says.
+uint64_t DiskBytes(const std::filesystem::path& folder);
+
 // In MiB. Unset: as the rest allows.
 struct MemoryWishes {
   std::optional<uint64_t> all;            // of the process; else three quarters of what is usable
@@ -28,8 +31,9 @@ struct MemoryShares {
   uint64_t statements = 0;  // of all sessions together
 };
 
-// Nothing if the wishes leave less than kStatementBytesMin to statements. `usable`: UsableMemoryBytes().
+// Nothing if the wishes leave less than kStatementBytesMin to statements. `usable`: UsableMemoryBytes(). `disk`:
+// DiskBytes() of the store, whose log grows with the memtables.
 inline constexpr uint64_t kStatementBytesMin = uint64_t{32} << 20;
-std::optional<MemoryShares> ShareMemory(uint64_t usable, const MemoryWishes& wishes);
+std::optional<MemoryShares> ShareMemory(uint64_t usable, const MemoryWishes& wishes, uint64_t disk = 0);
 
 }  // namespace orrery::cli

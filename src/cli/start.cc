@@ -169,9 +169,9 @@ DescriptorShares TakeDescriptors(uint64_t connections_max) {
 bool MayUseHugePages(const MemoryShares& memory) { return memory.all >= uint64_t{1} << 30; }
 
 StatusOr<MemoryShares> TakeMemory(const StartSettings& settings) {
-  const auto shares = ShareMemory(UsableMemoryBytes(), {.all = settings.max_memory_mib,
-                                                        .block_cache = settings.cache_mib,
-                                                        .version_cache = settings.version_cache_mib});
+  const MemoryWishes wishes{
+      .all = settings.max_memory_mib, .block_cache = settings.cache_mib, .version_cache = settings.version_cache_mib};
+  const auto shares = ShareMemory(UsableMemoryBytes(), wishes, DiskBytes(settings.store));
   if (shares && !MayUseHugePages(*shares)) ForgoHugePages();
   if (shares) return *shares;
   return InvalidArgumentError("--max-memory " + std::to_string(*settings.max_memory_mib) +
@@ -184,9 +184,7 @@ uint64_t DiskReserveBytes(const StartSettings& settings) {
   if (settings.disk_reserve_mib) return *settings.disk_reserve_mib << 20;
   constexpr uint64_t kBytesMin = 64ull << 20;
   constexpr uint64_t kBytesMax = 1ull << 30;
-  std::error_code error;
-  const auto disk = std::filesystem::space(settings.store, error);
-  return error ? kBytesMin : std::clamp<uint64_t>(disk.capacity / 20, kBytesMin, kBytesMax);
+  return std::clamp<uint64_t>(DiskBytes(settings.store) / 20, kBytesMin, kBytesMax);
 }
 
 // A process that was killed a moment ago holds its locks until the system has done away with it: who starts the next one at once

@@ -1,5 +1,6 @@
 #include "storage/engine/rocksdb_options.h"
 
+#include <algorithm>
 #include <cstring>
 
 #include "rocksdb/cache.h"
@@ -71,7 +72,8 @@ rocksdb::DBOptions MakeDbOptions(rocksdb::Env& env, const StoreOptions& options)
 
   db.db_write_buffer_size = 0;
   db.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(options.memtable_bytes);
-  db.max_total_wal_size = 2 * options.memtable_bytes;
+  // A start reads all of it, so large memtables get no more beyond their size than small ones.
+  db.max_total_wal_size = options.memtable_bytes + std::min(options.memtable_bytes, 128 * kMiB);
   db.max_background_jobs = 2;
   db.max_open_files = options.open_files_max;
   db.bytes_per_sync = kMiB;

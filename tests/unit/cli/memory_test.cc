@@ -75,6 +75,44 @@ TEST(MemorySharesTest, ALargeBlockCacheLeavesRoomForStatements) {
   ExpectWithin(*shares);
 }
 
+constexpr uint64_t kLargeDisk = 1'000'000 * kMib;
+
+TEST(MemorySharesTest, MemtablesGrowWithMemoryAndDisk) {
+  const auto memtables_mib = [](uint64_t all_mib, uint64_t disk) {
+    const MemoryShares shares = ShareMemory(0, {.all = all_mib, .block_cache = 64}, disk).value_or(MemoryShares());
+    ExpectWithin(shares);
+    return shares.memtables / kMib;
+  };
+  EXPECT_EQ(memtables_mib(512, kLargeDisk), 64U);
+  EXPECT_EQ(memtables_mib(4096, kLargeDisk), 128U);
+  EXPECT_EQ(memtables_mib(8192, kLargeDisk), 256U);
+  EXPECT_EQ(memtables_mib(16'384, kLargeDisk), 512U);
+  EXPECT_EQ(memtables_mib(640'000, kLargeDisk), 512U);
+  EXPECT_EQ(memtables_mib(640'000, 16'384 * kMib), 256U);
+  EXPECT_EQ(memtables_mib(640'000, 500 * kMib), 128U);
+  EXPECT_EQ(memtables_mib(640'000, 0), 128U);
+}
+
+// Options that a node starts with on a small disk hold on a large one, too.
+TEST(MemorySharesTest, LargeMemtablesTakeNothingFromCachesAndLittleFromStatements) {
+  for (uint64_t block_cache = 0; block_cache <= 64'000; block_cache += 50) {
+    const MemoryWishes wishes{.all = 64'000, .block_cache = block_cache};
+    const auto small = ShareMemory(0, wishes, 0);
+    const auto large = ShareMemory(0, wishes, kLargeDisk);
+    ASSERT_EQ(small.has_value(), large.has_value()) << block_cache;
+    if (!small || !large) continue;
+    EXPECT_EQ(large->version_cache, small->version_cache) << block_cache;
+    EXPECT_GE(large->statements, small->statements / 16 * 15) << block_cache;
+    ExpectWithin(*large);
+  }
+}
+
+TEST_F(MemoryTest, AFolderThatIsYetToBeMadeHasTheDiskOfItsParent) {
+  Write("file", "");
+  EXPECT_EQ(DiskBytes(root_ / "new" / "store"), std::filesystem::space(root_).capacity);
+  EXPECT_EQ(DiskBytes("no-such-folder"), std::filesystem::space(".").capacity);
+}
+
 TEST(MemorySharesTest, AWishIsKeptOrRefused) {
   const auto small = ShareMemory(64'000 * kMib, {.all = 300, .block_cache = 64});
   ASSERT_TRUE(small);
