@@ -92,6 +92,20 @@ TEST_P(RocksDbDiskTest, SyncWritesReachTheDiskAndOthersDoNotWait) {
   EXPECT_EQ(env.faults.sync_count, before + 2);
 }
 
+// What docs/guide/options.md says of the log on disk, which a start has to read.
+TEST(RocksDbStoreTest, TheLogIsAtMost128MibLargerThanTheMemtables) {
+  const auto log_mib = [](uint64_t memtable_mib) -> uint64_t {
+    FaultyEnv env;
+    StoreOptions options = SmallStore();
+    options.memtable_bytes = memtable_mib << 20;
+    const auto store = MustOpen(env.get(), options);
+    return store ? store->db().GetDBOptions().max_total_wal_size >> 20 : 0;
+  };
+  EXPECT_EQ(log_mib(32), 64U);
+  EXPECT_EQ(log_mib(128), 256U);
+  EXPECT_EQ(log_mib(512), 640U);
+}
+
 TEST(RocksDbStoreTest, MustExistRefusesAnEmptyFolder) {
   FaultyEnv env;
   StoreOptions options = SmallStore();
