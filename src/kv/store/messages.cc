@@ -52,7 +52,7 @@ void StoreImpl::HandleRaftMessages(const runtime::Context&, NodeId from, std::st
   RaftMessageBatch batch;
   if (!driver_ || !wire::Decode(message, batch).ok()) return;  // as if it had been lost
   if (deps_.is_current && !deps_.is_current(from, batch.incarnation_mark)) return;
-  spare_appends_.Hear(from, mono_clock().MonoNow());
+  spare_appends_.Hear(from, batch.messages, mono_clock().MonoNow());
   HearOfLogs(from, batch);
   HearOfRest(from, batch);
   for (auto& envelope : batch.messages) {

@@ -15,6 +15,10 @@ namespace {
 
 constexpr Duration kSilentAfter = 20ms;  // who has said nothing for so long may be gone
 constexpr size_t kHeldBytesMax = size_t{256} << 10;
+constexpr int kWaitsMax = 4;
+// Raft makes no more appends for a follower that has 128 to answer, and then nothing here would tell of a commit that
+// waits.
+constexpr size_t kAppendsForLongerMax = 64;
 
 size_t BytesOf(const raft::Message& message) {
   size_t bytes = 0;
@@ -27,8 +31,7 @@ bool Join(RaftEnvelope& first, RaftEnvelope& second) {
   raft::Message& to = first.message;
   raft::Message& from = second.message;
   const bool goes_on = first.range == second.range && to.from == from.from && to.to == from.to &&
-                       to.term == from.term &&
-                       to.index.value() + to.entries.size() == from.index.value();
+                       to.term == from.term && to.index.value() + to.entries.size() == from.index.value();
   if (!goes_on) return false;
   std::vector<raft::Entry> entries = std::move(to.entries);
   std::move(from.entries.begin(), from.entries.end(), std::back_inserter(entries));
@@ -54,7 +57,16 @@ void SpareAppends::Hold(Held& held, RaftEnvelope envelope, MonoTime now) {
     held.since = now;
     held_cv_.NotifyOne();
   }
+  held.latest = now;
   held.bytes += BytesOf(envelope.message);
+  Progress& progress = held.ranges[envelope.range];
+  progress.needed = envelope.enough;
+  ++progress.appends;
+  progress.last = RaftIndex(envelope.message.index.value() + envelope.message.entries.size());
+  if (progress.awaited_since == MonoTime::Infinite()) {
+    progress.awaited = progress.last;
+    progress.awaited_since = now;
+  }
   const auto same = [&](const RaftEnvelope& each) { return each.range == envelope.range; };
   const auto last = std::find_if(held.messages.rbegin(), held.messages.rend(), same);
   if (last == held.messages.rend() || !Join(*last, envelope)) held.messages.push_back(std::move(envelope));
@@ -87,23 +99,44 @@ void SpareAppends::Send(NodeId to, RaftMessageBatch batch, MonoTime now) {
   if (!batch.empty()) transmit_(to, std::move(batch));
 }
 
-void SpareAppends::Hear(NodeId from, MonoTime now) {
+void SpareAppends::Hear(NodeId from, std::span<const RaftEnvelope> messages, MonoTime now) {
   if (wait_ == Duration(0)) return;
   MutexLock lock(mutex_);
   heard_[from] = now;
+  for (const RaftEnvelope& envelope : messages) {
+    const raft::Message& answer = envelope.message;
+    if (answer.type != raft::MessageType::kAppResp || answer.reject) continue;
+    for (auto& [node, held] : held_) {
+      const auto found = held.ranges.find(envelope.range);
+      if (found == held.ranges.end()) continue;
+      Progress& progress = found->second;
+      if (progress.needed != from || answer.index < progress.awaited) continue;
+      progress.awaited = progress.last;
+      progress.awaited_since = answer.index < progress.last ? now : MonoTime::Infinite();
+    }
+  }
 }
 
+MonoTime SpareAppends::DueAt(const Held& held) const {
+  MonoTime from = std::min(held.latest, held.since + (kWaitsMax - 1) * wait_);
+  for (const auto& [range, progress] : held.ranges) {
+    from = std::min(from, progress.appends > kAppendsForLongerMax ? held.since : progress.awaited_since);
+  }
+  return from + wait_;
+}
+
+// It sleeps for one wait at most, so an entry that comes meanwhile is not overdue when it looks.
 void SpareAppends::Run(const runtime::Context& context) {
   MutexLock lock(mutex_);
   while (WaitUntil(context, mutex_, held_cv_, [this] { return !held_.empty(); }).ok()) {
-    const auto earlier = [](const auto& a, const auto& b) { return a.second.since < b.second.since; };
-    const MonoTime due = std::min_element(held_.begin(), held_.end(), earlier)->second.since + wait_;
+    MonoTime look = MonoTime::Infinite();
+    for (const auto& [node, held] : held_) look = std::min(look, DueAt(held));
     mutex_.Unlock();
-    const Status slept = context.runtime().scheduler().SleepUntil(context, due);
+    const Status slept = context.runtime().scheduler().SleepUntil(context, look);
     mutex_.Lock();
     if (!slept.ok()) return;
     for (auto it = held_.begin(); it != held_.end();) {
-      if (it->second.since + wait_ > due) {
+      if (DueAt(it->second) > look) {
         ++it;
         continue;
       }

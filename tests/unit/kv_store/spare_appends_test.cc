@@ -3,8 +3,10 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <functional>
 
+#include "orrery/raft/raw_node.h"
 #include "orrery/runtime/scheduler.h"
 #include "orrery/runtime/sim/simulator.h"
 
@@ -56,7 +58,7 @@ TEST(SpareAppends, WaitOnlyWhileTheNeededFollowerSpeaks) {
     const MonoTime start{1'000'000'000};
     world.appends.Send(kSpare, SpareBatch(SpareAppend(1, 10, 1)), start);
     EXPECT_EQ(world.sent.size(), 1u);  // nobody has heard of the other one yet
-    world.appends.Hear(kNeeded, start);
+    world.appends.Hear(kNeeded, {}, start);
     world.appends.Send(kSpare, SpareBatch(SpareAppend(1, 11, 1)), start + 1ms);
     EXPECT_EQ(world.sent.size(), 1u);
     // It has fallen silent: all goes at once, what has waited first.
@@ -72,7 +74,7 @@ TEST(SpareAppends, OtherMessagesOvertakeThem) {
   InOneSimulation([](const runtime::Context&) {
     SpareWorld world;
     const MonoTime start{1'000'000'000};
-    world.appends.Hear(kNeeded, start);
+    world.appends.Hear(kNeeded, {}, start);
     RaftMessageBatch batch = SpareBatch(SpareAppend(1, 10, 1));
     batch.messages.push_back(SpareAppend(2, 5, 0));
     batch.messages.back().message.type = raft::MessageType::kAppResp;
@@ -92,7 +94,7 @@ TEST(SpareAppends, GoTogetherAfterTheWait) {
       return OkStatus();
     });
     runtime::Clock& clock = context.runtime().clock();
-    world.appends.Hear(kNeeded, clock.MonoNow());
+    world.appends.Hear(kNeeded, {}, clock.MonoNow());
     for (uint64_t i = 0; i < 3; ++i) {
       world.appends.Send(kSpare, SpareBatch(SpareAppend(1, 10 + 2 * i, 2)), clock.MonoNow());
       world.appends.Send(kSpare, SpareBatch(SpareAppend(2, 20 + i, 1)), clock.MonoNow());
@@ -110,6 +112,73 @@ TEST(SpareAppends, GoTogetherAfterTheWait) {
     tasks.Cancel();
     return tasks.Join();
   });
+}
+
+// An append to range 1 and one to range 2 each millisecond, for `busy`. Those to range 2 are acknowledged; of the
+// others `acknowledged` tells how far, given the last one.
+struct SpareLoad {
+  Duration wait = 10ms;
+  Duration busy = 1s;
+  std::function<uint64_t(uint64_t last)> acknowledged = [](uint64_t last) { return last; };
+  NodeId answers_from = kNeeded;
+  bool rejects = false;
+};
+
+// In milliseconds: when the spare follower first hears of it.
+int64_t FirstSentAt(const SpareLoad& load) {
+  int64_t millisecond = 0;
+  InOneSimulation([&](const runtime::Context& context) -> Status {
+    SpareWorld world(load.wait);
+    runtime::TaskGroup tasks(context, "world");
+    tasks.Spawn({.name = "spare appends"}, [&](const runtime::Context& c) {
+      world.appends.Run(c);
+      return OkStatus();
+    });
+    runtime::Clock& clock = context.runtime().clock();
+    const MonoTime start = clock.MonoNow();
+    const auto answer = [&](uint64_t range, uint64_t index, NodeId from, bool rejects) {
+      RaftEnvelope envelope = SpareAppend(range, index, 0);
+      envelope.message.type = raft::MessageType::kAppResp;
+      envelope.message.reject = rejects;
+      world.appends.Hear(from, std::span(&envelope, 1), clock.MonoNow());
+    };
+    world.appends.Hear(kNeeded, {}, start);
+    for (uint64_t last = 101; world.sent.empty() && millisecond < 1000; ++last, ++millisecond) {
+      if (millisecond * 1ms < load.busy) {
+        world.appends.Send(kSpare, SpareBatch(SpareAppend(1, last - 1, 1)), clock.MonoNow());
+        world.appends.Send(kSpare, SpareBatch(SpareAppend(2, last - 1, 1)), clock.MonoNow());
+        answer(1, load.acknowledged(last), load.answers_from, load.rejects);
+        answer(2, last, kNeeded, false);
+      }
+      // Between two milliseconds, so that nothing is due at the instant of a look.
+      const MonoTime next = start + (millisecond + 1) * 1ms - 500us;
+      EXPECT_TRUE(context.runtime().scheduler().SleepUntil(context, next).ok());
+    }
+    tasks.Cancel();
+    return tasks.Join();
+  });
+  return millisecond - 1;
+}
+
+TEST(SpareAppends, WaitFourTimesAsLongWhileCommitsGoOnWithoutThem) {
+  EXPECT_NEAR(FirstSentAt({}), 40, 1);
+  EXPECT_NEAR(FirstSentAt({.acknowledged = [](uint64_t last) { return last - 3; }}), 40, 1);
+}
+
+TEST(SpareAppends, GoOneWaitAfterTheLastOne) { EXPECT_NEAR(FirstSentAt({.busy = 15ms}), 24, 1); }
+
+// The needed follower speaks all the time, and keeps up with another range.
+TEST(SpareAppends, ACommitThatNeedsThemWaitsOnce) {
+  EXPECT_NEAR(FirstSentAt({.acknowledged = [](uint64_t last) { return last - 100; }}), 10, 1);
+  EXPECT_NEAR(FirstSentAt({.acknowledged = [](uint64_t last) { return std::min<uint64_t>(last, 112); }}), 22, 1);
+  EXPECT_NEAR(FirstSentAt({.answers_from = NodeId(4)}), 10, 1);
+  EXPECT_NEAR(FirstSentAt({.rejects = true}), 10, 1);
+}
+
+TEST(SpareAppends, GoBeforeRaftsWindowIsFull) {
+  const int64_t sent_at = FirstSentAt({.wait = 50ms});
+  EXPECT_GT(sent_at, 64);
+  EXPECT_LT(sent_at, int64_t(raft::Config().max_inflight_messages));
 }
 
 }  // namespace
