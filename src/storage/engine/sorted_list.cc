@@ -38,19 +38,24 @@ struct SortedList::Node {
   // As Child, and asks memory for all of it at once.
   Node* FetchChild(size_t slot) const;
 
+  // The last of the first `filled` slots whose excerpt is below `bound`; 0 if there is none. It has no branch to guess.
+  size_t SlotBelow(uint64_t bound, size_t filled) const {
+    size_t slot = 0;
+    for (size_t step = kSlots / 2; step > 0; step /= 2) {
+      const size_t next = slot + step;
+      slot += step * size_t(next < filled) * size_t(excerpts[next].load(std::memory_order_relaxed) < bound);
+    }
+    return slot;
+  }
+
   // The last slot whose entry is before `key`, given that the first one's is.
   size_t SlotBefore(const Key& key, Compare compare) const {
     size_t low = 0;
     size_t high = size() - 1;
     if (compare == Compare::kExcerptsFirst) {
       const uint64_t wanted = ExcerptOf(key.user, shared.load(std::memory_order_relaxed));
-      size_t not_above = 0;
-      for (size_t slot = 1; slot <= high; ++slot) {
-        const uint64_t excerpt = excerpts[slot].load(std::memory_order_relaxed);
-        low += size_t(excerpt < wanted);
-        not_above += size_t(excerpt <= wanted);
-      }
-      high = not_above;
+      if (wanted != UINT64_MAX) high = SlotBelow(wanted + 1, high + 1);
+      low = SlotBelow(wanted, high + 1);
     }
     if (low < high) __builtin_prefetch(At(low + 1));
     // Among keys that look alike a log's next entry comes last, and a key's newest version first.
