@@ -23,9 +23,9 @@
 namespace orrery::storage {
 
 struct WitnessRecord {
-  uint64_t slot_number = 0;        // grows with every write; the larger of two intact slots counts
+  uint64_t slot_number = 0;  // grows with every write; the larger of two intact slots counts
   StoreId store;
-  uint64_t synced_sequence = 0;    // Engine::LastSequence() as read before a sync began
+  uint64_t synced_sequence = 0;  // Engine::LastSequence() as read before a sync began
   template <class V>
   void Visit(V& v) {
     v(1, slot_number);
@@ -37,8 +37,7 @@ struct WitnessRecord {
 class DurabilityWitness {
  public:
   // Reads `path`. DataLoss if the file is there but holds no intact slot, or that of another store.
-  static StatusOr<std::unique_ptr<DurabilityWitness>> Open(runtime::FileSystem& files, std::string path,
-                                                           StoreId store);
+  static StatusOr<std::unique_ptr<DurabilityWitness>> Open(runtime::FileSystem& files, std::string path, StoreId store);
 
   // The newest intact record; nullopt for a new store.
   const std::optional<WitnessRecord>& last() const { return last_; }
@@ -61,8 +60,10 @@ class DurabilityWitness {
   std::atomic<uint64_t> synced_{0};
 };
 
-// Body of a background task: when something was synced (`sync_count` grew), syncs the engine and writes the
-// witness. It looks every 100 ms, on an idle store every second, and a last time when the context is cancelled,
+// Body of a background task: when something was synced (`sync_count` grew), sees that all is synced and writes the
+// witness. `sync_count`: how many syncs of the engine have ended, of which each began after the one before it was
+// counted. Where they are frequent, the task waits for one of them in the place of making its own.
+// It looks every 100 ms, on an idle store every second, and a last time when the context is cancelled,
 // which ends it. A write that fails is tried again; the store is safe without, it is merely watched less closely,
 // so `on_failure` tells and nothing stops.
 void KeepWitness(const runtime::Context& context, Engine& engine, DurabilityWitness& witness,

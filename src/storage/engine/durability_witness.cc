@@ -15,10 +15,14 @@ constexpr size_t kSlotBytes = 4096;
 constexpr size_t kSlotHeaderBytes = 5;
 constexpr Duration kInterval = 100ms;
 constexpr Duration kIdleInterval = 1s;
+// A store that syncs so often in an interval is likely to sync twice more in a moment.
+constexpr uint64_t kBusySyncs = 25;
+constexpr Duration kMoment = 10ms;
 
 // A replica that forgot votes or acknowledgements must not take part again under its old name (B58).
 constexpr const char* kReplaceStore =
-    "Check the disk. If other nodes hold this node's data, move the store's folder away and start the node with an empty "
+    "Check the disk. If other nodes hold this node's data, move the store's folder away and start the node with an "
+    "empty "
     "one: it joins anew and gets its replicas back. Otherwise restore a backup.";
 
 std::string EncodeSlot(const WitnessRecord& record) {
@@ -44,10 +48,16 @@ std::optional<WitnessRecord> DecodeSlot(std::string_view slot) {
   return record;
 }
 
+// Whether all that was written before the call is synced a moment later. The next sync to end may have begun earlier.
+bool IsSyncedByOthers(const runtime::Context& context, const std::function<uint64_t()>& sync_count) {
+  const uint64_t before = sync_count();
+  return context.runtime().scheduler().SleepFor(context, kMoment).ok() && sync_count() >= before + 2;
+}
+
 }  // namespace
 
-StatusOr<std::unique_ptr<DurabilityWitness>> DurabilityWitness::Open(runtime::FileSystem& files,
-                                                                     std::string path, StoreId store) {
+StatusOr<std::unique_ptr<DurabilityWitness>> DurabilityWitness::Open(runtime::FileSystem& files, std::string path,
+                                                                     StoreId store) {
   std::unique_ptr<DurabilityWitness> witness(new DurabilityWitness(files, std::move(path), store));
   const StatusOr<std::string> contents = files.ReadFile(witness->path_);
   if (!contents.ok()) {
@@ -67,8 +77,8 @@ StatusOr<std::unique_ptr<DurabilityWitness>> DurabilityWitness::Open(runtime::Fi
     return DataLossError("durability witness " + witness->path_ + " holds no intact record").WithHint(kReplaceStore);
   }
   if (witness->last_->store != store) {
-    return DataLossError("durability witness " + witness->path_ + " is of store " +
-                         ToString(witness->last_->store) + ", not of store " + ToString(store));
+    return DataLossError("durability witness " + witness->path_ + " is of store " + ToString(witness->last_->store) +
+                         ", not of store " + ToString(store));
   }
   return witness;
 }
@@ -106,7 +116,8 @@ void KeepWitness(const runtime::Context& context, Engine& engine, DurabilityWitn
     wait = count != seen ? kInterval : std::min(2 * wait, kIdleInterval);
     if (count == seen) continue;
     const uint64_t sequence = engine.LastSequence();
-    Status status = engine.SyncAll();
+    const bool is_synced = count - seen >= kBusySyncs && IsSyncedByOthers(context, sync_count);
+    Status status = is_synced ? OkStatus() : engine.SyncAll();
     if (status.ok()) status = witness.Write(sequence);
     if (status.ok()) {
       seen = count;

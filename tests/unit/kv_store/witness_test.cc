@@ -22,7 +22,8 @@ TEST(KeepWitness, WhatTheTaskWritesDownSurvivesAnyCrash) {
       ASSIGN_OR_RETURN(auto witness, DurabilityWitness::Open(files, "/store/w", StoreId(1)));
       runtime::TaskGroup group(context, "store");
       group.Spawn({.name = "witness"}, [&](const runtime::Context& c) {
-        KeepWitness(c, engine, *witness, [&] { return syncs; }, [](const Status& s) { ADD_FAILURE() << s.ToString(); });
+        KeepWitness(
+            c, engine, *witness, [&] { return syncs; }, [](const Status& s) { ADD_FAILURE() << s.ToString(); });
         return OkStatus();
       });
       for (uint64_t i = 0; i < 40; ++i) {
@@ -38,6 +39,53 @@ TEST(KeepWitness, WhatTheTaskWritesDownSurvivesAnyCrash) {
       }
       RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 2s));
       EXPECT_TRUE(witness->last() && witness->last()->synced_sequence >= last_synced) << "seed " << seed;
+      group.Cancel();
+      return group.Join();
+    };
+    const Status status = simulator.Run(run);
+    ASSERT_TRUE(status.ok()) << "seed " << seed << ": " << status.ToString();
+  }
+}
+
+// A sync is counted when it has ended, and more may be written before that. Bursts of them end at any moment.
+TEST(KeepWitness, ABusyStoreIsNotSyncedForIt) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    runtime::Simulator simulator(seed, {});
+    MemEngine engine;
+    uint64_t syncs = 0;
+    int own_syncs = 0;  // of the task
+    const auto run = [&](const runtime::Context& context) -> Status {
+      auto& files = context.runtime().file_system();
+      RETURN_IF_ERROR(files.CreateFolder("/store"));
+      ASSIGN_OR_RETURN(auto witness, DurabilityWitness::Open(files, "/store/w", StoreId(1)));
+      runtime::TaskGroup group(context, "store");
+      group.Spawn({.name = "witness"}, [&](const runtime::Context& c) {
+        KeepWitness(
+            c, engine, *witness, [&] { return syncs; }, [](const Status& s) { ADD_FAILURE() << s.ToString(); });
+        return OkStatus();
+      });
+      WriteBatch batch;
+      batch.Put(ColumnFamily::kState, "k", "v");
+      const auto burst = [&](uint64_t count) -> Status {
+        for (uint64_t i = 0; i < count; ++i) {
+          RETURN_IF_ERROR(engine.Write(batch, SyncMode::kSync));
+          RETURN_IF_ERROR(engine.Write(batch, SyncMode::kNoSync));
+          RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 2ms));
+          own_syncs += int(engine.UnsyncedWriteCount() == 0);
+          ++syncs;
+        }
+        return OkStatus();
+      };
+      RETURN_IF_ERROR(burst(500));
+      EXPECT_EQ(own_syncs, 0) << "seed " << seed;
+      EXPECT_GT(witness->synced(), engine.LastSequence() * 8 / 10) << "seed " << seed;
+      for (int i = 0; i < 30; ++i) {
+        RETURN_IF_ERROR(burst(30 + context.runtime().random().Below(50)));
+        RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 40ms));
+        EXPECT_TRUE(witness->CheckRecovered(engine.CrashImage({}).sequence).ok()) << "seed " << seed << ", burst " << i;
+      }
+      RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 2s));
+      EXPECT_EQ(witness->synced(), engine.LastSequence()) << "seed " << seed;
       group.Cancel();
       return group.Join();
     };
