@@ -152,8 +152,8 @@ void Replica::Collect(CycleOutput& out) {
     if (envelope.digest) fitness_.digests().Hear(envelope.from.replica, *envelope.digest);
     if (envelope.health == ReplicaHealth::kLogLost) continue;
     if (NotePeerSpace(envelope)) UpdateSpace(out);
-    const bool from_leader =
-        envelope.message.type == raft::MessageType::kApp || envelope.message.type == raft::MessageType::kHeartbeat;
+    const bool from_leader = envelope.message.type == raft::MessageType::kApp ||
+                             envelope.message.type == raft::MessageType::kHeartbeat;
     if (from_leader) {
       MutexLock lock(mutex_);
       leader_contact_ = out.now;
@@ -355,9 +355,9 @@ void Replica::Complete(const std::shared_ptr<Proposal>& proposal, Status status,
 }
 
 // What waits has not entered the log: certainly not executed.
-void Replica::FailInFlight(const std::function<bool(const Proposal&)>& which, const Status& status, CycleOutput& out) {
-  const auto stays =
-      std::stable_partition(waiting_.begin(), waiting_.end(), [&](const auto& proposal) { return !which(*proposal); });
+void Replica::FailInFlight(const std::function<bool(const Proposal&)>& which, const Status& status,
+                           CycleOutput& out) {
+  const auto stays = std::stable_partition(waiting_.begin(), waiting_.end(), [&](const auto& proposal) { return !which(*proposal); });
   for (auto it = stays; it != waiting_.end(); ++it) Complete(*it, NotLeaseholder(), out);
   waiting_.erase(stays, waiting_.end());
   for (auto it = in_flight_.begin(); it != in_flight_.end();) {
@@ -395,7 +395,7 @@ bool Replica::WaitingMayGoOn() const {
   Command& command = waiting_.front()->command;
   const auto fits = [&](size_t bytes) { return raft_->MayPropose(bytes).code() != Code::kResourceExhausted; };
   if (!fits(command.effects.size())) return false;  // nearly always, and without another look
-  constexpr size_t kLengthBytes = 16;               // of the effects, and numbers that grow until they are proposed
+  constexpr size_t kLengthBytes = 16;  // of the effects, and numbers that grow until they are proposed
   std::string effects = std::exchange(command.effects, {});
   const size_t others = wire::Encode(command).size() + kLengthBytes;
   command.effects = std::move(effects);
@@ -472,8 +472,7 @@ void Replica::MaybeProposeLease(CycleOutput& out) {
 // A8: keeps what live followers still need, unless the log has grown over its limit. A bulk load's entries go as soon as nobody needs
 // them: what is dropped while it is still in a memtable is never written to a table, nor compacted.
 void Replica::MaybeTruncate() {
-  if (soft_state_.role != raft::Role::kLeader || truncation_proposed_ || current_lease_.term != soft_state_.term)
-    return;
+  if (soft_state_.role != raft::Role::kLeader || truncation_proposed_ || current_lease_.term != soft_state_.term) return;
   const auto& limits = host_.limits();
   const uint64_t held = state_.index.value() - log_.FirstIndex().Prev().value();
   const bool over_limit = log_.bytes() > limits.raft_log_bytes_max;
@@ -491,8 +490,7 @@ void Replica::MaybeTruncate() {
   if (log_.bytes() > std::max(patience, held_bytes)) keep_from = state_.index;
   if (keep_from < log_.FirstIndex()) return;
   const uint64_t behind = many && !large ? limits.raft_log_entries_min : 1;
-  const uint64_t target =
-      std::min(keep_from.value(), state_.index.value() > behind ? state_.index.value() - behind : 0);
+  const uint64_t target = std::min(keep_from.value(), state_.index.value() > behind ? state_.index.value() - behind : 0);
   const uint64_t first = log_.FirstIndex().value();
   if (large ? target < first : target <= first + behind) return;
   const auto term = log_.Term(RaftIndex(target));
@@ -544,8 +542,7 @@ void Replica::UpdateSpace(CycleOutput& out) {
                                                             : SpaceLevel::kFull;
     space = {std::max(own, majority), own >= majority};
     const bool leads_in_vain = majority_has_space_ && own != SpaceLevel::kEnough;
-    if (leads_in_vain && successor)
-      (void)BeginHandOver(successor, LeaseMove::kRequired, out.now).ok();  // or at the next tick
+    if (leads_in_vain && successor) (void)BeginHandOver(successor, LeaseMove::kRequired, out.now).ok();  // or at the next tick
   }
   space_.store(space, std::memory_order_relaxed);
 }
@@ -650,14 +647,8 @@ void Replica::Route(std::vector<raft::Message> messages, std::map<NodeId, RaftMe
     if (!peer) continue;
     const bool has_entries = message.type == raft::MessageType::kApp && !message.entries.empty();
     if (has_entries && majority_has_space_ && full_peers_.contains(message.to)) continue;
-    RaftEnvelope envelope{range_,
-                          self,
-                          *peer,
-                          std::move(message),
-                          uint8_t(host_.disk_space()),
-                          Care(*this).health(),
-                          fitness_.digests().OwnAt(host_.mono_clock().MonoNow()),
-                          {}};
+    RaftEnvelope envelope{range_, self, *peer, std::move(message), uint8_t(host_.disk_space()), Care(*this).health(),
+                          fitness_.digests().OwnAt(host_.mono_clock().MonoNow()), {}};
     // A lease that is leaving admits nobody until its successor has the whole log.
     if (envelope.message.type == raft::MessageType::kApp && !leaving_) {
       envelope.enough = EnoughWithout(current_descriptor_.get(), host_.node(), peer->node);

@@ -22,8 +22,7 @@ constexpr Duration kMoment = 10ms;
 // A replica that forgot votes or acknowledgements must not take part again under its old name (B58).
 constexpr const char* kReplaceStore =
     "Check the disk. If other nodes hold this node's data, move the store's folder away and start the node with an "
-    "empty "
-    "one: it joins anew and gets its replicas back. Otherwise restore a backup.";
+    "empty one: it joins anew and gets its replicas back. Otherwise restore a backup.";
 
 std::string EncodeSlot(const WitnessRecord& record) {
   const std::string message = wire::Encode(record);
