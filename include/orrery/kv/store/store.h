@@ -45,6 +45,7 @@ struct StoreOptions {
   Duration lease_duration = 800ms;
   uint64_t seed = 0;  // of election jitter
   // Followers hear so much later of what no commit waits for: the spare one of entries, all of commits. 0: at once.
+  // The spare one waits up to four times as long while the other one keeps up (SpareAppends).
   Duration spare_wait = 25ms;
   // A range without requests for this long goes quiet: no ticks, no messages, and no lease until somebody asks.
   // Needs StoreDeps::liveness. 0: never.
