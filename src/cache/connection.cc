@@ -44,7 +44,8 @@ Connection::Connection(ServerState& state, std::unique_ptr<sql::pgwire::Visit> v
     : state_(state),
       visit_(std::move(visit)),
       entry_(state.clients.Add(visit_->peer(), state.services.runtime.clock().MonoNow())),
-      reply_(output_),
+      memory_(state, entry_),
+      reply_(output_, &memory_.account()),
       directory_(state.services.catalog),
       reads_(std::make_unique<PointReads>(*this)) {
   reader_.SetKnown(false);
@@ -75,7 +76,7 @@ Status Connection::Authenticate(const runtime::Context& context, std::string_vie
   must_log_in_ = false;
   if (waker_) result->session->SetWaker([waker = waker_] { waker->Wake(); });
   (void)result->session->TakeReportedParameters();
-  links_.emplace(state_.options.database, std::make_unique<SqlLink>(std::move(result->session)));
+  links_.emplace(state_.options.database, std::make_unique<SqlLink>(std::move(result->session), memory_.account()));
   reader_.SetKnown(true);
   runtime::MutexLock lock(entry_->mutex);
   entry_->user = user_;
@@ -101,7 +102,7 @@ StatusOr<SqlLink*> Connection::LinkTo(const runtime::Context& context, const std
         {.user = user_, .database = database, .password = {}, .is_proven = is_proven_, .tls = tls_, .client_name = {}});
     RETURN_IF_ERROR(result.status());
     if (waker_) result->session->SetWaker([waker = waker_] { waker->Wake(); });
-    found = links_.emplace(database, std::make_unique<SqlLink>(std::move(result->session))).first;
+    found = links_.emplace(database, std::make_unique<SqlLink>(std::move(result->session), memory_.account())).first;
   }
   if (only_link_ != nullptr && only_link_ != found->second.get())
     return Refusal("ERR the keys of one transaction must be of one database");
@@ -228,7 +229,9 @@ Status Connection::RunCommand(const runtime::Context& context, std::span<const s
   Call call{.context = context, .connection = *this, .reply = reply, .words = words};
   is_writing_ = command.Has(Command::kWrites);
   const size_t mark = reply.mark();
-  Status status = command.run(call);
+  // The reply to a change is refused only within a transaction, which undoes the change.
+  const bool may_refuse = !is_writing_ || only_link_ != nullptr;
+  Status status = may_refuse ? reply.IfItFits([&] { return command.run(call); }) : command.run(call);
   // Within a transaction EXEC does that.
   for (int i = 0; IsNeedOfTables(status) && only_link_ == nullptr && i < kMakingsMax; ++i) {
     status = MakeTables(context, *this, *wanted_);
@@ -282,6 +285,7 @@ void Connection::Handle(const runtime::Context& context, std::span<const std::st
   if (command.ok() && !transaction_.is_open) tracking_.NoteKeys(context, **command, words);
   if (command.ok() && reads_->Add(context, **command, words)) return tracking_.ForgetChoice();
   reads_->Answer(context);
+  if (is_finished_) return;
   runtime::Clock& clock = state_.services.runtime.clock();
   const MonoTime begun = clock.MonoNow();
   entry_->last_ns = begun.ns;
@@ -308,7 +312,8 @@ void Connection::Handle(const runtime::Context& context, std::span<const std::st
   else state_.errors.Add();
 }
 
-Status Connection::Consume(const runtime::Context& context, std::string_view bytes, const Send& send) {
+Status Connection::Consume(const runtime::Context& context, std::string_view bytes, runtime::ByteStream& stream) {
+  stream_ = &stream;
   reader_.Append(bytes);
   if (!std::exchange(has_spoken_, true)) {
     if (reader_.BeginsWithTls() && visit_->address() && !tls_ && state_.services.runtime.network().has_tls()) {
@@ -330,23 +335,43 @@ Status Connection::Consume(const runtime::Context& context, std::string_view byt
     }
     if (!*words) break;
     Handle(context, **words);
-    if (output_.size() <= kOutputBytesMax) continue;
-    RETURN_IF_ERROR(send(output_));
-    output_.clear();
+    FlushIfLarge(context);
   }
   reads_->Answer(context);
+  if (const Status charged = ChargeInput(); !charged.ok()) {
+    reply_.Error(ErrorText(charged));
+    state_.errors.Add();
+    Finish();
+  }
   for (const auto& [database, link] : links_) link->session().OnAnswered();
   return OkStatus();
 }
 
-Status Connection::GoOn(const runtime::Context& context, const Send& send) {
+Status Connection::ChargeInput() {
+  return memory_.ResizeInput(reader_.needed_bytes() + transaction_.bytes + transaction_.watched_bytes);
+}
+
+Status Connection::Flush(const runtime::Context& context, runtime::ByteStream& stream) {
+  if (output_.empty()) return OkStatus();
+  for (const auto& [database, link] : links_) link->ReleaseRows();
+  Status sent = memory_.Send(context, stream, output_);
+  reply_.Clear(2 * kOutputBytesMax);
+  return sent;
+}
+
+bool Connection::FlushIfLarge(const runtime::Context& context) {
+  if (output_.size() > kOutputBytesMax && !Flush(context, *stream_).ok()) Finish();
+  return !is_finished_;
+}
+
+Status Connection::GoOn(const runtime::Context& context, runtime::ByteStream& stream) {
   if (!wait_.is_on()) return OkStatus();
   const size_t mark = reply_.mark();
   if (const Status status = wait_.RunAgain(context); !status.ok()) {
     reply_.Rewind(mark);
     reply_.Error(ErrorText(status));
   }
-  return wait_.is_on() ? OkStatus() : Consume(context, "", send);
+  return wait_.is_on() ? OkStatus() : Consume(context, "", stream);
 }
 
 // ---- the stream --------------------------------------------------------------------------------------------
@@ -373,7 +398,7 @@ void Connection::OnWoken() {
 }
 
 void Connection::Shrink() {
-  if (output_.capacity() > kSilentBytes) output_ = std::string();
+  reply_.Clear(kSilentBytes);
   reader_.Shrink(kSilentBytes);
 }
 

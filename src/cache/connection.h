@@ -1,4 +1,4 @@
-// Connection: one Redis client's conversation. Bytes go in by Consume, replies stand in output(). What commands do
+// Connection: one Redis client's conversation. Bytes go in by Consume, replies go out by Flush. What commands do
 // stands in the files *_commands.cc; this is what they share. Not thread-safe: one task at a time.
 #pragma once
 
@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "cache/client_memory.h"
 #include "cache/client_tracking.h"
 #include "cache/client_wait.h"
 #include "cache/commands.h"
@@ -40,15 +41,14 @@ class PointReads;
 
 class Connection {
  public:
-  using Send = std::function<Status(std::string_view)>;
-
   Connection(ServerState& state, std::unique_ptr<sql::pgwire::Visit> visit);
   ~Connection();
 
   // An error: the client has gone.
-  Status Consume(const runtime::Context& context, std::string_view bytes, const Send& send);
-  std::string_view output() const { return output_; }
-  void ClearOutput() { output_.clear(); }
+  Status Consume(const runtime::Context& context, std::string_view bytes, runtime::ByteStream& stream);
+  // Sends the replies. An error: the client has gone.
+  Status Flush(const runtime::Context& context, runtime::ByteStream& stream);
+  ClientMemory& memory() { return memory_; }
   bool finished() const { return is_finished_; }
   bool wants_tls() const { return wants_tls_; }
   std::string TakeReceived() { return reader_.TakeRest(); }
@@ -57,7 +57,7 @@ class Connection {
   // Somebody wants the conversation to end, or its session's to be looked at.
   void OnWoken();
   // As Consume, when a client that waits may have its answer.
-  Status GoOn(const runtime::Context& context, const Send& send);
+  Status GoOn(const runtime::Context& context, runtime::ByteStream& stream);
   void Shrink();
   Duration IdleTimeout() const;  // zero: none
   std::optional<runtime::Keepalive> keepalive() const;
@@ -102,6 +102,7 @@ class Connection {
     std::vector<std::vector<std::string>> requests;
     size_t bytes = 0;
     std::vector<std::pair<std::string, std::string>> watched;  // keys, and what was there
+    size_t watched_bytes = 0;
   };
   Transaction& transaction() { return transaction_; }
   // A request of the queue, again with its command.
@@ -112,6 +113,8 @@ class Connection {
   // A request has been answered.
   void Note(const Command& command, std::span<const std::string_view> words, Duration took, bool is_ok);
   ReplyWriter& reply() { return reply_; }
+  // Between two requests: sends the replies if they are large. False: the connection has ended.
+  bool FlushIfLarge(const runtime::Context& context);
 
  private:
   // The table that keys with that beginning name.
@@ -135,10 +138,13 @@ class Connection {
   Status Execute(const runtime::Context& context, std::span<const std::string_view> words, const Command& command);
   Status Run(const runtime::Context& context, std::span<const std::string_view> words, const Command& command);
   Status Queue(std::span<const std::string_view> words);
+  Status ChargeInput();
 
   ServerState& state_;
   const std::unique_ptr<sql::pgwire::Visit> visit_;
   const ClientEntryPtr entry_;
+  ClientMemory memory_;
+  runtime::ByteStream* stream_ = nullptr;  // valid during Consume
   RequestReader reader_;
   std::string output_;
   ReplyWriter reply_;

@@ -77,6 +77,7 @@ Section AboutStats(Call& call) {
   Section section("Stats");
   section.Add("total_connections_received", state.connections_total).Add("total_commands_processed", commands);
   section.Add("rejected_connections", 0).Add("expired_keys", state.expired.value()).Add("evicted_keys", 0);
+  section.Add("evicted_clients", state.evicted_clients.value());
   section.Add("keyspace_hits", state.hits.value()).Add("keyspace_misses", state.misses.value());
   return section.Add("total_error_replies", state.errors.value());
 }

@@ -76,30 +76,6 @@ StatusOr<bool> GetTogether(Call& call, const std::vector<Target>& targets) {
   return true;
 }
 
-// Strings of one namespace come by one statement, which is one snapshot.
-Status GetStrings(Call& call, const std::vector<Target>& targets) {
-  std::vector<std::string> keys;
-  for (const Target& target : targets) keys.push_back(target.parts[0]);
-  const TableShape& table = *targets[0].table;
-  const std::string text = "SELECT key, value, expires_at FROM " + table.from + " AS t WHERE key = ANY ($1::text[])" +
-                           (table.has_types ? " AND type IS NULL" : "");
-  const std::string array = ArrayOfText(keys);
-  const Parameter parameters[] = {{array}};
-  ASSIGN_OR_RETURN(const Rows* const rows, targets[0].link->Run(call.context, text, parameters, Rows::Form::kRaw));
-  absl::flat_hash_map<std::string_view, size_t, StringHash, StringEq> found;
-  const int64_t now_us = call.connection.WallNowUs();
-  for (size_t i = 0; i < rows->count(); ++i) {
-    if (IsAlive(*rows, i, 2, now_us)) found.emplace(*rows->at(i, 0), i);
-  }
-  call.reply.Array(keys.size());
-  for (const std::string& key : keys) {
-    const auto at = found.find(std::string_view(key));
-    call.connection.CountLookup(at != found.end());
-    call.reply.BulkOrNull(at == found.end() ? std::nullopt : rows->at(at->second, 1));
-  }
-  return OkStatus();
-}
-
 }  // namespace
 
 Status Get(Call& call) {
@@ -120,7 +96,6 @@ Status MGet(Call& call) {
   if (is_one_table) {
     ASSIGN_OR_RETURN(const bool is_answered, GetTogether(call, targets));
     if (is_answered) return OkStatus();
-    if (targets[0].is_string()) return GetStrings(call, targets);
   }
   const size_t mark = call.reply.mark();
   return call.connection.InTransaction(call.context, *targets[0].link, SqlLink::Mode::kSnapshot, [&]() -> Status {

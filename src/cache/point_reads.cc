@@ -85,9 +85,17 @@ bool PointReads::AnswerTogether(const runtime::Context& context) {
   const auto rows =
       first.link->ReadRows(context, first.table->read_all, parameters_, targets_.size(), FormOf(first, form_));
   if (!rows.ok() || *rows == nullptr) return false;
-  int64_t row = 0;
-  for (size_t i = 0; i < targets_.size(); ++i)
-    AnswerRow(connection_, targets_[i], form_, **rows, (*rows)->found()[i] ? row++ : -1);
+  const size_t mark = connection_.reply().mark();
+  const Status written = connection_.reply().IfItFits([&] {
+    int64_t row = 0;
+    for (size_t i = 0; i < targets_.size(); ++i)
+      AnswerRow(connection_, targets_[i], form_, **rows, (*rows)->found()[i] ? row++ : -1);
+    return OkStatus();
+  });
+  if (!written.ok()) {
+    connection_.reply().Rewind(mark);
+    return false;
+  }
   const Duration took = connection_.state().services.runtime.clock().MonoNow() - begun_;
   for (size_t i = 0; i < targets_.size(); ++i) Note(i, took, true);
   return true;
@@ -97,7 +105,7 @@ void PointReads::Answer(const runtime::Context& context) {
   if (targets_.empty()) return;
   if (targets_.size() == 1 || !AnswerTogether(context)) {
     runtime::Clock& clock = connection_.state().services.runtime.clock();
-    for (size_t i = 0; i < targets_.size(); ++i) {
+    for (size_t i = 0; i < targets_.size() && connection_.FlushIfLarge(context); ++i) {
       const MonoTime begun = i == 0 ? begun_ : clock.MonoNow();
       const bool is_ok = AnswerAlone(context, i);
       Note(i, clock.MonoNow() - begun, is_ok);
@@ -120,9 +128,16 @@ bool PointReads::AnswerAlone(const runtime::Context& context, size_t i) {
       rows = read(targets_[i]);
     }
   }
-  if (rows.ok()) AnswerRow(connection_, targets_[i], form_, **rows, (*rows)->count() > 0 ? 0 : -1);
-  else connection_.reply().Error(ErrorText(rows.status()));
-  return rows.ok();
+  ReplyWriter& reply = connection_.reply();
+  const size_t mark = reply.mark();
+  const Status status = reply.IfItFits([&] {
+    if (rows.ok()) AnswerRow(connection_, targets_[i], form_, **rows, (*rows)->count() > 0 ? 0 : -1);
+    return rows.status();
+  });
+  if (status.ok()) return true;
+  reply.Rewind(mark);
+  reply.Error(ErrorText(status));
+  return false;
 }
 
 }  // namespace orrery::cache

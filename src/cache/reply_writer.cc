@@ -1,5 +1,6 @@
 #include "cache/reply_writer.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include "cache/float_text.h"
@@ -12,6 +13,31 @@ std::string_view Digits(int64_t value, char (&buffer)[24]) {
 }
 
 }  // namespace
+
+bool ReplyWriter::Grow(size_t bytes) {
+  if (!refusal_.ok()) return false;
+  const size_t capacity = std::max(out_.size() + bytes, 2 * out_.capacity());
+  if (memory_ != nullptr) {
+    constexpr size_t kReplyBytesMax = size_t{512} << 20;
+    Status charged = out_.size() + bytes > kReplyBytesMax
+                         ? Status(Code::kResourceExhausted, "53200", "the answer is too large")
+                         : memory_->Resize(charged_bytes_, capacity);
+    if (!charged.ok() && may_refuse_) {
+      refusal_ = std::move(charged);
+      (void)memory_->Resize(charged_bytes_, out_.capacity()).ok();
+      return false;
+    }
+  }
+  out_.reserve(capacity);
+  return true;
+}
+
+void ReplyWriter::Clear(size_t kept_bytes) {
+  out_.clear();
+  if (out_.capacity() <= kept_bytes) return;
+  std::string().swap(out_);
+  if (memory_ != nullptr) memory_->Release(std::exchange(charged_bytes_, 0));
+}
 
 void ReplyWriter::AppendHead(char type, int64_t value) {
   char buffer[24];
@@ -33,6 +59,8 @@ void ReplyWriter::Error(std::string_view code_and_text) {
 }
 
 void ReplyWriter::Bulk(std::string_view bytes) {
+  constexpr size_t kFramingBytes = 32;
+  if (!Reserve(bytes.size() + kFramingBytes)) return;
   AppendHead('$', int64_t(bytes.size()));
   out_ += bytes;
   out_ += "\r\n";

@@ -6,6 +6,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+
+#include "orrery/base/status.h"
+#include "orrery/sql/exec/memory.h"
 
 namespace orrery::cache {
 
@@ -13,7 +17,21 @@ enum class Protocol : uint8_t { kResp2 = 2, kResp3 = 3 };
 
 class ReplyWriter {
  public:
-  explicit ReplyWriter(std::string& out) : out_(out) {}
+  // `memory`, if any, is charged for the buffer.
+  explicit ReplyWriter(std::string& out, sql::MemoryAccount* memory = nullptr) : out_(out), memory_(memory) {}
+
+  // Runs `write`, and fails with 53200 if there is no memory for its reply, which the caller must then rewind. Other
+  // replies are always written: they report changes that cannot be undone.
+  template <class Write>
+  Status IfItFits(const Write& write) {
+    const bool outer = std::exchange(may_refuse_, true);
+    Status status = write();
+    may_refuse_ = outer;
+    return refusal_.ok() ? status : std::exchange(refusal_, OkStatus());
+  }
+  bool is_refused() const { return !refusal_.ok(); }
+  // Empties the buffer, and frees it if it is larger than `kept_bytes`.
+  void Clear(size_t kept_bytes);
 
   void SetProtocol(Protocol protocol) { protocol_ = protocol; }
   Protocol protocol() const { return protocol_; }
@@ -40,15 +58,23 @@ class ReplyWriter {
   size_t mark() const { return out_.size(); }
   void Rewind(size_t mark) { out_.resize(mark); }
   // Replies that were written elsewhere.
-  void Append(std::string_view replies) { out_ += replies; }
+  void Append(std::string_view replies) {
+    if (Reserve(replies.size())) out_ += replies;
+  }
   // What was written since the mark becomes the elements of an array: for those whose number shows last.
   void WrapArray(size_t mark, size_t count);
   void InsertBulk(size_t mark, std::string_view bytes);
 
  private:
   void AppendHead(char type, int64_t value);
+  bool Reserve(size_t bytes) { return out_.size() + bytes <= out_.capacity() || Grow(bytes); }
+  bool Grow(size_t bytes);
 
   std::string& out_;
+  sql::MemoryAccount* const memory_;
+  uint64_t charged_bytes_ = 0;
+  bool may_refuse_ = false;
+  Status refusal_;
   Protocol protocol_ = Protocol::kResp2;
 };
 

@@ -113,9 +113,9 @@ void RequestReader::Shrink(size_t kept_bytes) {
   position_ -= consumed_;
   consumed_ = 0;
   if (typed_.capacity() + words_.capacity() + places_.capacity() > kept_bytes / sizeof(std::string_view)) {
-    typed_ = {};
-    words_ = {};
-    if (places_.empty()) places_ = {};
+    typed_ = decltype(typed_)();
+    words_ = decltype(words_)();
+    if (places_.empty()) places_ = decltype(places_)();
   }
 }
 

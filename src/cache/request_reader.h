@@ -35,12 +35,15 @@ class RequestReader {
   // The client is silent: gives back memory beyond `kept_bytes`.
   void Shrink(size_t kept_bytes);
   size_t buffered_bytes() const { return buffer_.size() - consumed_; }
+  // What the request being read will occupy while it runs: commands keep some state for each word.
+  size_t needed_bytes() const { return buffered_bytes() + places_.size() * kWordBytes; }
   size_t capacity_bytes() const { return buffer_.capacity(); }
   // All that has come and was not used, for TLS.
   std::string TakeRest();
   bool BeginsWithTls() const;
 
  private:
+  static constexpr size_t kWordBytes = 160;
   enum class Got : uint8_t { kNothing, kSomething, kRequest };
   StatusOr<Got> ReadLine();
   StatusOr<Got> ReadCount();

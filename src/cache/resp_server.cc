@@ -29,23 +29,22 @@ class ClientHandler final : public runtime::StreamHandler {
 
   StreamNext Handle(const Context& context, ByteStream& stream, StreamEvent event) override {
     if (event == StreamEvent::kIdleTimeout || event == StreamEvent::kStopping) return {StreamNext::Action::kClose};
+    connection_.memory().OnActive();
     if (event == StreamEvent::kWoken) connection_.OnWoken();
     return connection_.finished() ? StreamNext{StreamNext::Action::kClose} : OnReadable(context, stream, event);
   }
 
  private:
   StreamNext OnReadable(const Context& context, ByteStream& stream, StreamEvent event) {
-    const auto send = [&](std::string_view bytes) { return stream.Write(context, bytes); };
-    if (event == StreamEvent::kWoken && !connection_.GoOn(context, send).ok()) return {StreamNext::Action::kClose};
+    if (event == StreamEvent::kWoken && !connection_.GoOn(context, stream).ok()) return {StreamNext::Action::kClose};
     char buffer[kReadBytes];
     for (int i = 0; i < kReadsMax && !context.cancelled(); ++i) {
       const auto count = stream.TryRead(buffer, sizeof buffer);
       if (!count.ok() || (*count && **count == 0)) return {StreamNext::Action::kClose};  // the client has gone
       if (!*count) break;
-      if (!connection_.Consume(context, std::string_view(buffer, **count), send).ok())
+      if (!connection_.Consume(context, std::string_view(buffer, **count), stream).ok())
         return {StreamNext::Action::kClose};
-      if (!connection_.output().empty() && !send(connection_.output()).ok()) return {StreamNext::Action::kClose};
-      connection_.ClearOutput();
+      if (!connection_.Flush(context, stream).ok()) return {StreamNext::Action::kClose};
       if (connection_.wants_tls()) {
         const std::string received = connection_.TakeReceived();
         connection_.OnTls(stream.StartTls(context.WithTimeout(connection_.IdleTimeout()), received));
@@ -53,9 +52,9 @@ class ClientHandler final : public runtime::StreamHandler {
       if (connection_.finished()) return {StreamNext::Action::kClose};
     }
     connection_.tracking().AppendNews();
-    if (!connection_.output().empty() && !send(connection_.output()).ok()) return {StreamNext::Action::kClose};
-    connection_.ClearOutput();
+    if (!connection_.Flush(context, stream).ok()) return {StreamNext::Action::kClose};
     connection_.Shrink();
+    connection_.memory().OnIdle();
     StreamNext next{.idle_timeout = connection_.IdleTimeout()};
     if (const auto keepalive = connection_.keepalive(); keepalive != keepalive_)
       next.keepalive = keepalive_ = keepalive;

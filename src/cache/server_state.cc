@@ -167,6 +167,8 @@ ServerState::ServerState(const RespServices& all, RespOptions chosen)
       misses(
           all.metrics.GetCounter("orrery_resp_misses_total", "Keys that Redis clients read and that were not there.")),
       expired(all.metrics.GetCounter("orrery_resp_expired_total", "Rows of expired strings that this node removed.")),
+      evicted_clients(all.metrics.GetCounter("orrery_resp_evicted_clients_total",
+                                             "Stalled Redis clients that were disconnected to free memory.")),
       latency(all.metrics.GetHistogram("orrery_resp_latency_seconds",
                                        "From a Redis client's request, as it was read, to its answer.",
                                        observability::HistogramUnit::kNanoseconds)) {}

@@ -18,6 +18,7 @@
 #include "cache/commands.h"
 #include "cache/hot_keys.h"
 #include "cache/shared_writes.h"
+#include "cache/stalled_clients.h"
 #include "orrery/cache/resp_server.h"
 #include "orrery/observability/metrics.h"
 #include "orrery/runtime/stream_server.h"
@@ -180,6 +181,7 @@ struct ServerState {
   SlowLog slow_log;
   HotKeys hot_keys;
   SharedWrites shared_writes;
+  StalledClients stalled_clients{services.memory.limit_bytes() / 2};
   std::vector<CommandUse> uses;  // in the order of AllCommands
   std::atomic<uint64_t> connections_total{0};
   observability::Counter& reads;
@@ -189,6 +191,7 @@ struct ServerState {
   observability::Counter& hits;
   observability::Counter& misses;
   observability::Counter& expired;
+  observability::Counter& evicted_clients;
   observability::Histogram& latency;
 };
 

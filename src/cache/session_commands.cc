@@ -56,6 +56,13 @@ StatusOr<std::string> SeenElements(const runtime::Context& context, const Target
   return std::to_string(hashes[0]) + std::to_string(hashes[1]);
 }
 
+// A short value itself, and two hashes of a long one: a connection may watch many keys.
+std::string Fingerprint(std::string_view value) {
+  constexpr size_t kCopiedBytesMax = 64;
+  if (value.size() <= kCopiedBytesMax) return std::string(value);
+  return std::to_string(Hash64(value, 0)) + "," + std::to_string(Hash64(value, 1));
+}
+
 // What stands under a watched key: another value means that somebody has written it.
 StatusOr<std::string> Seen(const runtime::Context& context, Connection& connection, std::string_view key) {
   ASSIGN_OR_RETURN(const Target target, connection.Find(context, key));
@@ -64,7 +71,7 @@ StatusOr<std::string> Seen(const runtime::Context& context, Connection& connecti
   std::string seen;
   for (size_t i = 0; rows->count() > 0 && i < rows->width(); ++i) {
     const auto value = rows->at(0, i);
-    seen += value ? "=" + std::to_string(value->size()) + ":" + std::string(*value) : "-";
+    seen += value ? "=" + std::to_string(value->size()) + ":" + Fingerprint(*value) : "-";
   }
   if (!target.is_string() || rows->count() == 0 || TypeIn(*rows, 0).empty()) return seen;
   ASSIGN_OR_RETURN(const std::string elements, SeenElements(context, target));
@@ -197,6 +204,7 @@ Status Watch(Call& call) {
   if (transaction.watched.size() + call.words.size() > kWatchedMax) return Refusal("ERR too many watched keys");
   for (const std::string_view key : call.words.subspan(1)) {
     ASSIGN_OR_RETURN(std::string seen, Seen(call.context, call.connection, key));
+    transaction.watched_bytes += key.size() + seen.size();
     transaction.watched.emplace_back(key, std::move(seen));
   }
   call.reply.Ok();
@@ -205,6 +213,7 @@ Status Watch(Call& call) {
 
 Status Unwatch(Call& call) {
   call.connection.transaction().watched.clear();
+  call.connection.transaction().watched_bytes = 0;
   call.reply.Ok();
   return OkStatus();
 }

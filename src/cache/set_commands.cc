@@ -9,13 +9,8 @@
 namespace orrery::cache {
 namespace {
 
-// So many at random, each once, or with repetitions.
-std::vector<std::string> Drawn(runtime::Random& random, std::vector<std::string> members, size_t count, bool repeats) {
-  std::vector<std::string> drawn;
-  if (repeats) {
-    while (drawn.size() < count && !members.empty()) drawn.push_back(members[random.Below(members.size())]);
-    return drawn;
-  }
+// `count` distinct members, chosen at random.
+std::vector<std::string> Drawn(runtime::Random& random, std::vector<std::string> members, size_t count) {
   count = std::min(count, members.size());
   for (size_t i = 0; i < count; ++i) std::swap(members[i], members[i + random.Below(members.size() - i)]);
   members.resize(count);
@@ -34,7 +29,7 @@ Status PopMembers(Call& call) {
   const auto change = [&](Entry&) -> StatusOr<Left> {
     ASSIGN_OR_RETURN(std::vector<std::string> members, ListMembers(call, target));
     const size_t all = members.size();
-    popped = Drawn(call.connection.state().services.runtime.random(), std::move(members), size_t(count), false);
+    popped = Drawn(call.connection.state().services.runtime.random(), std::move(members), size_t(count));
     const std::vector<std::string_view> words(popped.begin(), popped.end());
     if (!words.empty()) RETURN_IF_ERROR(RemoveMembers(call, target, words).status());
     return popped.size() == all ? Left::kNothing : Left::kSomething;
@@ -102,8 +97,14 @@ Status SRandMember(Call& call) {
     return OkStatus();
   }
   ASSIGN_OR_RETURN(std::vector<std::string> members, ListMembers(call, target));
-  const std::vector<std::string> drawn = Drawn(call.connection.state().services.runtime.random(), std::move(members),
-                                               size_t(*count < 0 ? -*count : *count), *count < 0);
+  runtime::Random& random = call.connection.state().services.runtime.random();
+  if (*count < 0 && !members.empty()) {
+    call.reply.Array(size_t(-*count));
+    for (int64_t i = *count; i < 0 && !call.reply.is_refused(); ++i)
+      call.reply.Bulk(members[random.Below(members.size())]);
+    return OkStatus();
+  }
+  const std::vector<std::string> drawn = Drawn(random, std::move(members), size_t(std::max<int64_t>(*count, 0)));
   call.reply.Array(drawn.size());
   for (const std::string& member : drawn) call.reply.Bulk(member);
   return OkStatus();

@@ -139,6 +139,9 @@ StatusOr<std::optional<int64_t>> RankOf(Call& call, const Target& target, std::s
 }
 
 Status AnswerRank(Call& call, Order order) {
+  const bool with_score = call.words.size() == 4 && Lowercase(call.word(3)) == "withscore";
+  if (call.words.size() > 3 && !with_score)
+    return Refusal("ERR wrong number of arguments for '" + Lowercase(call.word(0)) + "' command");
   ASSIGN_OR_RETURN(const Target target, FindString(call, call.word(1)));
   return ReadTogether(call, target, [&]() -> Status {
     ASSIGN_OR_RETURN(const auto entry, ReadCollection(call, target, kSortedSetType));
@@ -146,8 +149,20 @@ Status AnswerRank(Call& call, Order order) {
     if (entry) {
       ASSIGN_OR_RETURN(rank, RankOf(call, target, call.word(2), order));
     }
-    if (rank) call.reply.Integer(*rank);
-    else call.reply.Null();
+    if (!with_score) {
+      if (rank) call.reply.Integer(*rank);
+      else call.reply.Null();
+      return OkStatus();
+    }
+    if (!rank) {
+      call.reply.NullArray();
+      return OkStatus();
+    }
+    ASSIGN_OR_RETURN(const auto scores, ReadScores(call, target, call.words.subspan(2, 1)));
+    if (scores.empty()) return InternalError("a member with a rank has no score");
+    call.reply.Array(2);
+    call.reply.Integer(*rank);
+    call.reply.Double(scores.begin()->second);
     return OkStatus();
   });
 }

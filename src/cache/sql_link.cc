@@ -14,7 +14,7 @@ namespace {
 constexpr size_t kStatementsMax = 256;               // prepared ones of a connection
 constexpr size_t kRowsBytesMax = size_t{256} << 20;  // of one answer
 constexpr int kAttemptsMax = 100;                    // of a transaction that loses to others
-constexpr size_t kKeptBytes = size_t{64} << 10;
+constexpr size_t kKeptBytes = size_t{16} << 10;
 
 }  // namespace
 
@@ -28,7 +28,11 @@ void Rows::Begin(Form form) {
   form_ = form;
   columns_ = {};
   names_.clear();
-  if (bytes_.capacity() > kKeptBytes) bytes_ = std::string();
+  if (charged_bytes_ > kKeptBytes) {
+    std::string().swap(bytes_);
+    std::vector<Cell>().swap(cells_);
+    memory_.Release(std::exchange(charged_bytes_, 0));
+  }
   bytes_.clear();
   cells_.clear();
   found_.clear();
@@ -56,6 +60,9 @@ void Rows::StartRows(std::span<const sql::ResultColumn> columns, const sql::Form
 
 void Rows::Append(sql::Oid type, const sql::Datum& value) {
   if (type == sql::oid::kText || (form_ == Form::kRaw && type == sql::oid::kBytea)) {
+    constexpr size_t kFollowingBytes = 64;  // small columns after a large value must not double the buffer
+    const size_t size = bytes_.size() + value.as_bytes().size();
+    if (size > bytes_.capacity()) bytes_.reserve(size + kFollowingBytes);
     bytes_ += value.as_bytes();
   } else if (form_ == Form::kRaw && type == sql::oid::kTimestamptz) {
     char digits[24];
@@ -85,8 +92,10 @@ Status Rows::Row(std::span<const sql::Datum> values) {
     Append(columns_[i].type.oid, values[i]);
     cell.size = bytes_.size() - cell.begin;
   }
-  if (bytes_.size() <= kRowsBytesMax) return OkStatus();
-  return {Code::kResourceExhausted, "53200", "the answer is too large"};
+  if (bytes_.size() > kRowsBytesMax) return {Code::kResourceExhausted, "53200", "the answer is too large"};
+  // Commands copy most elements once more, each into a string.
+  const size_t bytes = bytes_.capacity() + cells_.capacity() * (sizeof(Cell) + sizeof(std::string));
+  return memory_.Resize(charged_bytes_, bytes);
 }
 
 bool Rows::Rewind(uint64_t mark) {
@@ -166,6 +175,7 @@ StatusOr<const Rows*> SqlLink::ReadRows(const runtime::Context& context, std::st
     SetParameters(parameters);
     const StatusOr<bool> done = session_->ReadByKeys(context, name, bind_, count, rows_.found_, rows_);
     if (done.ok() && *done) return &rows_;
+    if (count > 1 && done.status().code() == Code::kResourceExhausted) return static_cast<const Rows*>(nullptr);
     // Run prepares anew what has got other columns.
     if (!done.ok() && done.status().sqlstate() != "0A000") return done.status();
   }

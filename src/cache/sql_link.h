@@ -14,6 +14,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/status_or.h"
+#include "orrery/sql/exec/memory.h"
 #include "orrery/sql/session/client_session.h"
 
 namespace orrery::cache {
@@ -26,6 +27,11 @@ class Rows final : public sql::ResultSink {
     kRaw,   // bytea as its bytes, timestamptz as microseconds since 2000
     kJson,  // one value: the row as an object, as row_to_json has it
   };
+
+  explicit Rows(sql::MemoryAccount& memory) : memory_(memory) {}
+  ~Rows() override { memory_.Release(charged_bytes_); }
+  Rows(const Rows&) = delete;
+  Rows& operator=(const Rows&) = delete;
 
   size_t count() const { return width() == 0 ? 0 : cells_.size() / width(); }
   size_t width() const { return names_.size(); }
@@ -61,6 +67,8 @@ class Rows final : public sql::ResultSink {
   void Append(sql::Oid type, const sql::Datum& value);
   Status AppendObject(std::span<const sql::Datum> values);
 
+  sql::MemoryAccount& memory_;
+  uint64_t charged_bytes_ = 0;
   Form form_ = Form::kText;
   std::span<const sql::ResultColumn> columns_;  // while the statement runs
   const sql::FormatContext* format_ = nullptr;
@@ -82,7 +90,9 @@ class SqlLink {
  public:
   enum class Mode : uint8_t { kSnapshot, kWrite };  // a read-only one may not write
 
-  explicit SqlLink(std::unique_ptr<sql::ClientSession> session) : session_(std::move(session)) {}
+  // `memory` is charged for the rows, and outlives the link.
+  SqlLink(std::unique_ptr<sql::ClientSession> session, sql::MemoryAccount& memory)
+      : session_(std::move(session)), rows_(memory) {}
 
   // One statement, alone or in the transaction under way. The rows stay until the next one.
   StatusOr<const Rows*> Run(const runtime::Context& context, std::string_view text,
@@ -105,6 +115,9 @@ class SqlLink {
   static bool WantsAnew(const Status& status);
   // Statements without parameters and rows.
   Status Say(const runtime::Context& context, std::string_view statements);
+
+  // Frees the rows of the last statement.
+  void ReleaseRows() { rows_.Begin(Rows::Form::kText); }
 
   sql::ClientSession& session() { return *session_; }
 

@@ -7,6 +7,7 @@
 #include "cli/commands.h"
 #include "cli/dbctl.h"
 #include "cli/table_file/late_libpq.h"
+#include "cli/table_file/load.h"
 #include "orrery/cache/namespace_sql.h"
 
 namespace orrery::cli {
@@ -32,7 +33,7 @@ Status Execute(const std::string& url, const std::string& sql) {
 }
 
 Status MakeNamespace(const NamespaceSettings& settings) {
-  const std::string sql = cache::NamespaceSql(settings.name, settings.as_text ? "text" : "bytea");
+  const std::string sql = cache::NamespaceSql(QuotedParts(settings.name), settings.as_text ? "text" : "bytea");
   if (settings.only_shows) {
     std::printf("%s;\n", sql.c_str());
     return OkStatus();

@@ -11,6 +11,7 @@ Status NodeImpl::StartResp(runtime::TaskGroup& group) {
                                                      .gate = *gate_,
                                                      .catalog = *catalog_,
                                                      .metrics = metrics_,
+                                                     .memory = sql_memory_,
                                                      .tracker = &tracked_keys_,
                                                      .follows = [this](auto key) { return store_->Follows(key); },
                                                      .silent_nodes = [this] { return SilentNodes(); },

@@ -14,6 +14,7 @@
 #include "orrery/observability/metrics.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/exec/memory_pool.h"
 #include "orrery/sql/pgwire/gatekeeper.h"
 #include "orrery/sql/session/client_session.h"
 
@@ -42,6 +43,7 @@ struct RespServices {
   sql::pgwire::Gatekeeper& gate;
   sql::Catalog& catalog;
   observability::Registry& metrics;
+  sql::MemoryPool& memory;                              // shared with SQL statements
   KeyTracker* tracker;                                  // never null: hears of what this node's replicas apply
   std::function<bool(std::string_view)> follows;        // whether one of them has the row with that key of the store
   std::function<std::vector<uint64_t>()> silent_nodes;  // those that nobody has heard of lately

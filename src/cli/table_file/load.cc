@@ -20,27 +20,17 @@ std::string Quoted(std::string_view name) {
 }
 
 std::string QuotedPart(std::string part) {
-  if (part.starts_with('"')) return part;
+  if (part.size() >= 2 && part.front() == '"' && part.back() == '"') {
+    std::string name;
+    for (size_t i = 1; i + 1 < part.size(); ++i) {
+      name += part[i];
+      if (part[i] == '"' && part[i + 1] == '"') ++i;
+    }
+    return Quoted(name);
+  }
   for (char& c : part)
     if (c >= 'A' && c <= 'Z') c = char(c - 'A' + 'a');
   return Quoted(part);
-}
-
-// sales.order as "sales"."order": words that mean something to SQL are good names, too.
-std::string QuotedParts(std::string_view table) {
-  std::string out;
-  std::string part;
-  bool is_quoted = false;
-  for (const char c : table) {
-    if (c == '"') is_quoted = !is_quoted;
-    if (c != '.' || is_quoted) {
-      part.push_back(c);
-      continue;
-    }
-    out += QuotedPart(part) + ".";
-    part.clear();
-  }
-  return out + QuotedPart(part);
 }
 
 // The server's message, with its detail and hint.
@@ -189,6 +179,22 @@ StatusOr<uint64_t> CopyRows(PGconn* connection, const std::string& table, const 
 }
 
 }  // namespace
+
+std::string QuotedParts(std::string_view table) {
+  std::string out;
+  std::string part;
+  bool is_quoted = false;
+  for (const char c : table) {
+    if (c == '"') is_quoted = !is_quoted;
+    if (c != '.' || is_quoted) {
+      part.push_back(c);
+      continue;
+    }
+    out += QuotedPart(part) + ".";
+    part.clear();
+  }
+  return out + QuotedPart(part);
+}
 
 std::string CreateTableSql(const std::string& table, const FileTable& file) {
   std::string columns;

@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "cli/table_file/columns.h"
 
@@ -23,6 +24,9 @@ struct LoadResult {
 using OpenReader = std::function<StatusOr<std::unique_ptr<RecordReader>>()>;
 StatusOr<LoadResult> Load(const LoadTarget& target, const OpenReader& open, const ReadingRules& rules, FileTable& file,
                           const std::function<void(double)>& progress);
+
+// sales.order as "sales"."order". The result is a name in SQL, whatever the text contains.
+std::string QuotedParts(std::string_view table);
 
 // What makes the table that such a file needs.
 std::string CreateTableSql(const std::string& table, const FileTable& file);

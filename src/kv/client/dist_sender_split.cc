@@ -4,6 +4,7 @@
 
 #include "kv/client/dist_sender_internal.h"
 #include "kv/client/routing.h"
+#include "orrery/kv/api/get_limit.h"
 
 namespace orrery::kv {
 namespace {
@@ -147,7 +148,8 @@ Status DistSender::SendPieces(const runtime::Context& context, std::vector<Piece
 }
 
 BatchResponse DistSender::RouteInPieces(const runtime::Context& context, const BatchRequest& request, Effort& effort) {
-  if (request.header.max_keys != 0 || request.header.max_bytes != 0) return RouteWithLimits(context, request, effort);
+  const bool is_paged = request.header.max_keys != 0 || (request.header.max_bytes != 0 && !LimitsGets(request));
+  if (is_paged) return RouteWithLimits(context, request, effort);
   std::vector<Piece> pieces;
   if (Status s = SplitByRange(context, request, pieces); !s.ok()) return ErrorResponse(effort.Verdict(s));
   if (Status s = SendPieces(context, pieces, effort); !s.ok()) return ErrorResponse(effort.Verdict(s));

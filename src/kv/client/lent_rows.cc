@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "orrery/kv/api/get_limit.h"
 #include "orrery/kv/api/sender.h"
 
 namespace orrery::kv {
@@ -30,11 +31,13 @@ bool LentRows::Read(const BatchRequest& batch, Timestamp ts, MonoTime now, Batch
   Loan* const loan = CurrentLocked(batch.header.range, LentPartOf(batch), now);
   if (loan == nullptr || ts > loan->read_max) return false;
   response.responses.reserve(batch.requests.size());
+  uint64_t bytes = 0;
   for (const Request& request : batch.requests) {
     const auto found = by_key_.find(std::string_view(KeyOf(request)));
     const bool is_true = found != by_key_.end() && found->second->range == batch.header.range &&
                          (found->second->state == loan->state || planted_ == PlantedBug::kMixesStates);
-    if (!is_true) {
+    if (is_true && found->second->value) bytes += found->second->value->size();
+    if (!is_true || ExceedsGetLimit(batch, bytes)) {
       response.responses.clear();
       return false;
     }

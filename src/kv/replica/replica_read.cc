@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/replica/replica.h"
+#include "orrery/kv/api/get_limit.h"
 #include "orrery/storage/mvcc.h"
 
 namespace orrery::kv {
@@ -15,9 +16,11 @@ bool Replica::GetAll(const BatchRequest& batch, Timestamp ts, Timestamp local_li
   storage::MvccReadOptions options;
   options.uncertainty_limit = host_.clock().UncertaintyLimit(ts);
   options.local_limit = local_limit;
+  uint64_t bytes = 0;
   for (const Request& request : batch.requests) {
     auto value = storage::MvccGet(host_.engine(), std::get<GetRequest>(request).key, ts, options);
-    if (!value.ok()) {
+    if (value.ok() && *value) bytes += (*value)->value.size();
+    if (!value.ok() || ExceedsGetLimit(batch, bytes)) {
       response.responses.clear();
       return false;
     }

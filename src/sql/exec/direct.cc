@@ -337,6 +337,8 @@ Status RunKeyReads(const runtime::Context& context, const ExecutablePlan& plan, 
     found[i] = possible;
   }
   if (batch.requests.empty()) return OkStatus();
+  constexpr uint64_t kKeyReadBytesMax = uint64_t{1} << 20;  // the caller reads larger rows one at a time
+  if (batch.requests.size() > 1) batch.max_bytes = kKeyReadBytesMax;
   RETURN_IF_ERROR(SendKv(context, env, batch, node.table.get()));
   uint64_t page_bytes = 0;  // until `env.memory` ends
   RETURN_IF_ERROR(env.memory.Resize(page_bytes, BytesOfPage(batch)));

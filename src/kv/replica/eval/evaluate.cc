@@ -4,6 +4,7 @@
 #include "kv/replica/eval/eval.h"
 #include "kv/replica/local_keys.h"
 #include "orrery/base/hash.h"
+#include "orrery/kv/api/get_limit.h"
 #include "orrery/storage/mvcc/keys.h"
 #include "orrery/storage/mvcc/write_many.h"
 #include "orrery/storage/newest_entries.h"
@@ -134,6 +135,7 @@ Status EvaluateBatch(Evaluation& e, const BatchRequest& batch, size_t& failed_in
   const bool counts = e.txn && batch.requests.size() > 1 && !OnlyReads(batch);
   ASSIGN_OR_RETURN(const size_t done, WriteAtOnce(e, batch));
   if (done > 0) e.txn->sequence += uint32_t(std::min(done, batch.requests.size() - 1));
+  uint64_t got_bytes = 0;
   for (size_t i = done; i < batch.requests.size(); ++i) {
     failed_index = i;
     // T19: each request is a step of its own, so that a replay finds its own traces.
@@ -147,6 +149,8 @@ Status EvaluateBatch(Evaluation& e, const BatchRequest& batch, size_t& failed_in
         },
         batch.requests[i]);
     if (!response.ok()) return response.status();
+    if (const auto* get = std::get_if<GetResponse>(&*response); get && get->value) got_bytes += get->value->size();
+    if (ExceedsGetLimit(batch, got_bytes)) return Status(Code::kResourceExhausted, "53200", "the rows are too large");
     e.responses.push_back(std::move(*response));
     if (counts && i + 1 < batch.requests.size()) ++e.txn->sequence;
   }
