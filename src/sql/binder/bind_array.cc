@@ -81,7 +81,8 @@ StatusOr<ExprPtr> ExpressionBinder::SubscriptExpr(const P& expr, const Scope& sc
       ASSIGN_OR_RETURN(bound, Coerce(bound, {oid::kInt4}, CastContext::kAssignment));
     } else {
       const ExprPtr dimension = MakeConstant({oid::kInt4}, Datum::Int(int64_t((i + 1) / 2)));
-      ASSIGN_OR_RETURN(bound, CallFunction(i % 2 == 1 ? "array_lower" : "array_upper", {array, dimension}, expr.position));
+      ASSIGN_OR_RETURN(bound,
+                       CallFunction(i % 2 == 1 ? "array_lower" : "array_upper", {array, dimension}, expr.position));
       // An empty array has no bounds, and its slices are empty.
       auto known = New(Expr::Kind::kCoalesce, {oid::kInt4}, expr.position);
       known->args = {std::move(bound), MakeConstant({oid::kInt4}, Datum::Int(1))};
@@ -137,8 +138,7 @@ ExprPtr ExpressionBinder::RowOf(std::string_view table, const Scope& level, int 
     if (column.access != Reach::kOpen || (table.empty() ? column.merged : column.table != table)) continue;
     const std::string name = column.table.empty() ? column.name : column.table + "." + column.name;
     required_.Need(column.mention, privilege::kSelect, column.number);
-    out->args.push_back(
-        BeginningAt(column.value ? column.value : MakeColumn(column.id, column.type, name), position));
+    out->args.push_back(BeginningAt(column.value ? column.value : MakeColumn(column.id, column.type, name), position));
     names.push_back(column.name);
   }
   out->value = PackFieldNames(names);
@@ -163,6 +163,24 @@ ExprPtr ExpressionBinder::PresenceOf(const ScopeTable& table, const std::vector<
   return some;
 }
 
+StatusOr<ExprPtr> ExpressionBinder::StoredWholeRow(const P& expr, const Scope& scope) {
+  const std::string& alias = expr.names.back();
+  for (const Scope* level = &scope; level; level = level->parent) {
+    for (const ScopeTable& table : level->tables) {
+      if (table.alias != alias || table.access != Reach::kOpen) continue;
+      Scope fields;
+      for (const ScopeColumn& column : level->columns) {
+        const size_t next = 2 * fields.columns.size();
+        if (column.table != alias || column.access != Reach::kOpen) continue;
+        if (next < expr.arg_names.size() && column.name == expr.arg_names[next])
+          fields.columns.emplace_back(column).name = expr.arg_names[next + 1];
+      }
+      return WholeRowOf(table, fields, expr.position);
+    }
+  }
+  return MissingTable(alias, scope, expr.position);
+}
+
 // A reference to a whole row: NULL where an outer join found none, which is not a row of NULLs. A join has no row of its
 // own: its name means the columns.
 ExprPtr ExpressionBinder::WholeRowOf(const ScopeTable& table, const Scope& level, int position) {
@@ -184,15 +202,15 @@ StatusOr<ExprPtr> ExpressionBinder::AnyArray(const P& expr, const Scope& scope) 
   ASSIGN_OR_RETURN(ExprPtr right, Bind(*expr.args[1], scope));
   Oid element = oid::kUnknown;
   if (right->type.oid != oid::kUnknown) element = ElementTypeOf(right->type.oid);
-  if (element == oid::kInvalid)
-    return Error("42809", "op ANY/ALL (array) requires array on right side", expr.position);
+  if (element == oid::kInvalid) return Error("42809", "op ANY/ALL (array) requires array on right side", expr.position);
   auto resolved = ResolveOperator(options_.functions, name, left->type.oid, element);
   if (!resolved.ok()) return At(resolved.status(), expr.position);
   if (resolved->result != oid::kBool)
     return Error("42809", "op ANY/ALL (array) requires operator to yield boolean", expr.position);
   ASSIGN_OR_RETURN(left, Coerce(left, {resolved->left}, CastContext::kImplicit));
   if (ArrayTypeOf(resolved->right) == oid::kInvalid)
-    return Error("42704", "could not find array type for data type " + std::string(TypeName(resolved->right)), expr.position);
+    return Error("42704", "could not find array type for data type " + std::string(TypeName(resolved->right)),
+                 expr.position);
   ASSIGN_OR_RETURN(right, Coerce(right, {ArrayTypeOf(resolved->right)}, CastContext::kImplicit));
   std::vector<ExprPtr> list;
   if (right->kind == Expr::Kind::kFunction && right->function == &ArrayConstructor()) {
@@ -202,8 +220,8 @@ StatusOr<ExprPtr> ExpressionBinder::AnyArray(const P& expr, const Scope& scope) 
       list.push_back(MakeConstant({resolved->right}, value));
   }
   const bool in = resolved->left == resolved->right && (all ? name == "<>" : name == "=");
-  const bool elements_only = std::all_of(list.begin(), list.end(),
-                                         [&](const ExprPtr& e) { return e->type.oid == resolved->right; });
+  const bool elements_only =
+      std::all_of(list.begin(), list.end(), [&](const ExprPtr& e) { return e->type.oid == resolved->right; });
   if (in && !list.empty() && list.size() <= kListMax && elements_only) {
     auto out = New(Expr::Kind::kIn, {oid::kBool}, expr.position);
     out->negated = all;

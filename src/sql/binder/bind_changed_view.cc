@@ -40,11 +40,10 @@ StatusOr<TablePtr> StatementBinder::TargetOfView(const TablePtr& view, Privilege
   TablePtr at = view;
   while (at->is_view()) {
     RETURN_IF_ERROR(stack_.Check());
-    ASSIGN_OR_RETURN(ParsedSelectPtr query, ParseQuery(at->descriptor.view.query_sql));
+    ASSIGN_OR_RETURN(ParsedSelectPtr query, StoredQuery(at->descriptor.view.query_sql));
     const std::string_view hindrance = HindranceTo(
         *query, options_.functions, [this](const ParsedExpr& call) { return ReturnsSet(call.names.back()); });
-    if (!hindrance.empty())
-      return NotChangeable(*at, needed, hindrance);
+    if (!hindrance.empty()) return NotChangeable(*at, needed, hindrance);
     if (!at->descriptor.view.security_invoker) through->owner = OwnerOf(at->descriptor);
     required_.ActFor(through->owner);
     views_.push_back(at->id());
@@ -127,8 +126,8 @@ StatusOr<ViewedRow> StatementBinder::RowThroughView(const TablePtr& table, const
   hidden_ctes_ = std::move(hidden);
   ctes_ = ctes;
   RETURN_IF_ERROR(status);
-  out.scope.tables.push_back({.alias = alias, .schema = through->view()->schema_name,
-                              .table_name = through->view()->name()});
+  out.scope.tables.push_back(
+      {.alias = alias, .schema = through->view()->schema_name, .table_name = through->view()->name()});
   for (ScopeColumn& column : out.scope.columns) {
     column.table = alias;
     column.mention = through->mention;

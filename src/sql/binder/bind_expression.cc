@@ -2,9 +2,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/stored_names.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/binder/constant_evaluation.h"
 #include "sql/binder/query_notes.h"
@@ -50,7 +52,7 @@ StatusOr<ExprPtr> ExpressionBinder::BindKind(const P& expr, const Scope& scope) 
     case Kind::kParameter: return Parameter(expr);
     case Kind::kColumn: return Column(expr, scope);
     case Kind::kOperator: return Operator(expr, scope);
-    case Kind::kFunction: return Function(expr, scope);
+    case Kind::kFunction: return expr.names[0] == kTypesByOid ? StoredRow(expr, scope) : Function(expr, scope);
     case Kind::kCast: return Cast(expr, scope);
     case Kind::kAnd:
     case Kind::kOr:
@@ -99,7 +101,8 @@ StatusOr<ExprPtr> ExpressionBinder::Literal(const P& expr) {
       break;
     case P::Kind::kDecimal: {
       // The grammar takes a minus sign into the number: -2147483648 comes this way, and is an integer.
-      const bool digits = expr.text.find_first_not_of("0123456789", expr.text.starts_with('-') ? 1 : 0) == std::string::npos;
+      const bool digits =
+          expr.text.find_first_not_of("0123456789", expr.text.starts_with('-') ? 1 : 0) == std::string::npos;
       if (digits && expr.text.size() < 21) {
         auto big = ParseText({oid::kInt8}, expr.text, options_.format);
         if (big.ok()) {
@@ -135,6 +138,7 @@ StatusOr<ExprPtr> ExpressionBinder::Parameter(const P& expr) {
 }
 
 StatusOr<ExprPtr> ExpressionBinder::Column(const P& expr, const Scope& scope) {
+  if (expr.star) return StoredWholeRow(expr, scope);
   return expr.names.size() > 1 ? QualifiedColumn(expr, scope) : PlainColumn(expr, scope);
 }
 
@@ -224,7 +228,7 @@ Status ExpressionBinder::MissingTable(std::string_view table, const Scope& scope
 StatusOr<ExprPtr> ExpressionBinder::Field(const P& expr, const Scope& scope) {
   const P& of = *expr.args[0];
   const bool is_star = of.kind == P::Kind::kStar && of.args.empty();  // (t.*).a
-  if ((is_star || of.kind == P::Kind::kColumn) && of.names.size() == 1) {
+  if ((is_star || of.kind == P::Kind::kColumn) && of.names.size() == 1 && !ParsePartName(expr.text)) {
     const std::string& name = of.names[0];
     for (const Scope* level = &scope; level; level = level->parent) {
       const auto is_column = [&](const ScopeColumn& column) {
@@ -260,7 +264,8 @@ StatusOr<ExprPtr> ExpressionBinder::FieldOfScalar(const ExprPtr& value, const P&
   auto call = CallFunction(expr.text, {value}, expr.position);
   if (call.ok() || call.status().sqlstate() != "42883") return call;
   const std::string type(TypeName(value->type.oid));
-  return Error("42809", "column notation ." + expr.text + " applied to type " + type + ", which is not a composite type",
+  return Error("42809",
+               "column notation ." + expr.text + " applied to type " + type + ", which is not a composite type",
                expr.position);
 }
 
@@ -299,7 +304,10 @@ StatusOr<ExprPtr> ExpressionBinder::Keyword(const P& expr) {
 
 StatusOr<ExprPtr> ExpressionBinder::Cast(const P& expr, const Scope& scope) {
   ASSIGN_OR_RETURN(const Type type, ResolveType(expr.type));
-  if (auto value = StoredLabels(expr, type)) return MakeConstant(type, std::move(*value));
+  if (auto value = StoredLabels(expr, type)) {
+    ExprPtr constant = MakeConstant(type, std::move(*value));
+    return HoldsComposite(type.oid) ? Ruled(std::move(constant)) : ExprOr(std::move(constant));
+  }
   const int position = expr.position >= 0 ? expr.position : expr.type.position;
   const bool array = expr.args[0]->kind == P::Kind::kArray && ElementTypeOf(type.oid) != oid::kInvalid;
   ASSIGN_OR_RETURN(const ExprPtr arg, array ? ArrayExpr(*expr.args[0], scope, {BaseTypeOf(type.oid), type.typmod})
@@ -440,7 +448,7 @@ StatusOr<ExprPtr> ExpressionBinder::Case(const P& expr, const Scope& scope) {
 }
 
 StatusOr<ExprPtr> ExpressionBinder::Common(const P& expr, const Scope& scope, Expr::Kind kind,
-                                          std::string_view construct) {
+                                           std::string_view construct) {
   auto out = New(kind, {oid::kUnknown}, expr.position);
   const int sets_before = sets_;
   for (const ParsedExprPtr& arg : expr.args) {
@@ -500,8 +508,8 @@ StatusOr<ExprPtr> ExpressionBinder::Between(const P& expr, const Scope& scope) {
 }
 
 // A long list as an array: value = ANY (ARRAY[…]). Constants make one constant.
-StatusOr<ExprPtr> ExpressionBinder::InArray(const ExprPtr& value, std::vector<ExprPtr> elements, const sql::Operator& equal,
-                                           Oid type, const P& expr) {
+StatusOr<ExprPtr> ExpressionBinder::InArray(const ExprPtr& value, std::vector<ExprPtr> elements,
+                                            const sql::Operator& equal, Oid type, const P& expr) {
   auto array = New(Expr::Kind::kFunction, {ArrayTypeOf(type)}, expr.position);
   array->function = &ArrayConstructor();
   for (const ExprPtr& element : elements) {

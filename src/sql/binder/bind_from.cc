@@ -125,23 +125,11 @@ StatusOr<RelationPtr> StatementBinder::FromTable(const ParsedFrom& item, Scope& 
                               " columns available but " + std::to_string(item.alias.columns.size()) +
                               " columns specified");
   for (size_t i = 0; i < item.alias.columns.size(); ++i) scope.columns[first + i].name = item.alias.columns[i];
-  if (notes_ && !item.alias.columns.empty()) NoteColumns(item, alias, first, scope);
   if (!table->virtual_table) scan->lock = lock;
-  if (table->is_sequence() && locks)
-    return Error("42809", "cannot lock rows in sequence \"" + table->name() + "\"");
+  if (table->is_sequence() && locks) return Error("42809", "cannot lock rows in sequence \"" + table->name() + "\"");
   const Policies::Use use = locks ? Policies::Use::kLock : Policies::Use::kRead;
   ASSIGN_OR_RETURN(RelationPtr seen, Policies(*this).Guarded(scan, use));
   return item.sample_method.empty() ? seen : Sampled(std::move(seen), item, scope);
-}
-
-// What a list of names gives each column, those behind its end too.
-void StatementBinder::NoteColumns(const ParsedFrom& item, const std::string& alias, size_t first, const Scope& scope) {
-  std::vector<std::string> names;
-  for (size_t i = first; i < scope.columns.size(); ++i) {
-    notes_->Read(scope.columns[i]);
-    names.push_back(scope.columns[i].name);
-  }
-  notes_->Columns(item, alias, std::move(names));
 }
 
 Status StatementBinder::AddOutput(const Output& output, const ParsedAlias& alias, std::string_view fallback,
@@ -164,8 +152,9 @@ Status StatementBinder::AddOutput(const Output& output, const ParsedAlias& alias
 
 StatusOr<RelationPtr> StatementBinder::FromSubquery(const ParsedFrom& item, Scope& scope) {
   if (item.alias.name.empty())
-    return Error("42601", std::string(item.subquery->values.empty() ? "subquery" : "VALUES") +
-                              " in FROM must have an alias", item.position)
+    return Error("42601",
+                 std::string(item.subquery->values.empty() ? "subquery" : "VALUES") + " in FROM must have an alias",
+                 item.position)
         .WithHint(item.subquery->values.empty() ? "For example, FROM (SELECT ...) [AS] foo."
                                                 : "For example, FROM (VALUES ...) [AS] foo.");
   // Without LATERAL the subquery does not see what stands beside it; hints know of it all the same.

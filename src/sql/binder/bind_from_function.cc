@@ -3,7 +3,9 @@
 
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/user_types.h"
+#include "sql/binder/query_notes.h"
 #include "sql/binder/select_block.h"
+#include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
 
@@ -70,6 +72,7 @@ StatusOr<std::vector<RowColumn>> StatementBinder::DefinedColumns(std::span<const
   std::vector<RowColumn> out;
   for (const ParsedFrom::Definition& definition : definitions) {
     ASSIGN_OR_RETURN(const Type type, ResolveType(definition.type));
+    if (notes_) notes_->DefinedTypes(definition.type, type);
     ASSIGN_OR_RETURN(const auto rules, RulesWithin(type.oid));
     if (rules) return At(UnsupportedError("a domain in a column definition list"), definition.type.position);
     const auto same = [&](const RowColumn& column) { return column.name == definition.name; };
@@ -130,6 +133,15 @@ RelationPtr StatementBinder::WithFieldsApart(RelationPtr relation) {
   return project;
 }
 
+// The names of a function's columns, and which of them are attributes.
+void StatementBinder::NoteColumns(const ParsedFrom& item, const Relation& rows, size_t first, const Scope& scope) {
+  std::vector<std::string> names, attributes;
+  for (size_t i = first; i < scope.columns.size(); ++i) names.push_back(scope.columns[i].name);
+  for (const ExprPtr& expr : rows.exprs) attributes.push_back(StoredAttribute(*expr));
+  notes_->Columns(item, scope.tables.back().alias, std::move(names));
+  notes_->Attributes(item, std::move(attributes));
+}
+
 StatusOr<RelationPtr> StatementBinder::FromFunction(const ParsedFrom& item, Scope& scope) {
   RETURN_IF_ERROR(CheckDefinitions(item));
   auto relation = std::make_shared<Relation>();
@@ -179,7 +191,7 @@ StatusOr<RelationPtr> StatementBinder::FromFunction(const ParsedFrom& item, Scop
   for (const RelationColumn& column : relation->columns) output.result.push_back({column.name, column.type, 0, 0});
   const size_t first = scope.columns.size();
   RETURN_IF_ERROR(AddOutput(output, item.alias, name, scope));
-  if (notes_) NoteColumns(item, scope.tables.back().alias, first, scope);
+  if (notes_) NoteColumns(item, *relation, first, scope);
   scope.tables.back().unlockable = "a function";
   scope.tables.back().is_value = is_value;
   return WithPresence(std::move(relation), scope);

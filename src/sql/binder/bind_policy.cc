@@ -5,6 +5,7 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/parser/parsed_grants.h"
 #include "sql/binder/policy_binder.h"
 #include "sql/binder/query_notes.h"
@@ -39,8 +40,7 @@ StatusOr<bool> StatementBinder::Policies::Apply(const Table& table) const {
   const Status refused(Code::kPermissionDenied, "42501",
                        "query would be affected by row-level security policy for table \"" + table.name() + "\"");
   if (!IsOwner(*access, role, OwnerOf(table.descriptor))) return refused;
-  return refused.WithHint(
-      "To disable the policy for the table's owner, use ALTER TABLE NO FORCE ROW LEVEL SECURITY.");
+  return refused.WithHint("To disable the policy for the table's owner, use ALTER TABLE NO FORCE ROW LEVEL SECURITY.");
 }
 
 // In the policy's own words: nothing of the statement's is to be seen from there.
@@ -52,7 +52,7 @@ StatusOr<ExprPtr> StatementBinder::Policies::Condition(const std::string& sql, c
   ParsedExprPtr parsed;
   std::string alias = table->name();
   if (IsKeptQuery(sql)) {
-    ASSIGN_OR_RETURN(const ParsedSelectPtr query, ParseQuery(sql));
+    ASSIGN_OR_RETURN(const ParsedSelectPtr query, b.StoredQuery(sql));
     parsed = std::move(query->targets[0].expr);
     alias = query->from[0]->alias.name;
   } else {
@@ -241,9 +241,9 @@ StatusOr<std::string> SchemaBinder::PolicySql(const ParsedExprPtr& condition, co
   ASSIGN_OR_RETURN(const ParsedSelectPtr query, ParseQuery("SELECT 1 FROM " + from));
   query->targets[0].expr = std::move(again);
   query->from[0]->alias.name = table->name();
-  std::string kept = QueryText(*query, {.kept = true});
+  ASSIGN_OR_RETURN(std::string kept, WriteStoredQuery(*query, LookupIn(context_, options_.catalog), QueryForm::kIds));
   // What cannot be read again is refused now, and not with each statement on the table.
-  const auto read = ParseQuery(kept);
+  const auto read = StoredQuery(kept);
   views_.emplace_back();  // for relations by id
   const bool is_sound = IsKeptQuery(kept) && read.ok() && Bind(*(*read)->targets[0].expr, scope).ok();
   views_.pop_back();
@@ -261,8 +261,7 @@ StatusOr<BoundNode> SchemaBinder::Grants(const GrantStatementPtr& statement) {
   const auto* const policy = std::get_if<ChangePolicy>(&statement->what);
   if (!policy || (!policy->using_condition && !policy->with_check)) return BoundNode(BoundDdl{statement, {}});
   folds_ = false;
-  ASSIGN_OR_RETURN(const TableUse use,
-                   options_.catalog.FindTable(context_, policy->table.schema, policy->table.name));
+  ASSIGN_OR_RETURN(const TableUse use, options_.catalog.FindTable(context_, policy->table.schema, policy->table.name));
   if (!use.table || use.table->virtual_table) return BoundNode(BoundDdl{statement, {}});  // the catalog has the error
   ChangePolicy checked{.creates = policy->creates,
                        .name = policy->name,

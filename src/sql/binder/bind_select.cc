@@ -140,7 +140,6 @@ std::string TableMeantBy(const ParsedExpr& row, const Scope& scope) {
 Status StatementBinder::ExpandStar(Block& block, const P& star) {
   const std::string row = star.args.empty() ? "" : TableMeantBy(*star.args[0], block.scope);
   if (!star.args.empty() && row.empty()) {
-    if (notes_) return At(UnsupportedError("(…).* in a view"), star.position);
     ASSIGN_OR_RETURN(const std::vector<ExprPtr> fields, FieldsOfValue(*star.args[0], block.scope));
     for (const ExprPtr& field : fields) block.targets.push_back({.expr = field, .name = field->name});
     return OkStatus();
@@ -175,6 +174,8 @@ Status StatementBinder::OuterStar(Block& block, const P& star) {
     for (const ScopeTable& candidate : level->tables) {
       if (candidate.alias != table || candidate.access == Reach::kHidden) continue;
       if (candidate.access == Reach::kBadLateral) return BadLateral(table, star.position);
+      for (const ScopeColumn& column : level->columns)
+        if (notes_ && column.access == Reach::kOpen && column.table == table) notes_->Star(star, column, *level);
       const ExprPtr row = RowOf(table, *level, star.position);
       for (const ExprPtr& field : row->args)
         block.targets.push_back({.expr = field, .name = field->name.substr(field->name.find('.') + 1)});
@@ -210,8 +211,9 @@ StatusOr<int> StatementBinder::Block::Find(const StatementBinder& binder, const 
                                            std::string_view clause) const {
   if (expr.kind == ParsedExpr::Kind::kInteger) {
     if (expr.integer < 1 || size_t(expr.integer) > visible)
-      return binder.Error("42P10", std::string(clause) + " position " + std::to_string(expr.integer) +
-                                       " is not in select list", expr.position);
+      return binder.Error("42P10",
+                          std::string(clause) + " position " + std::to_string(expr.integer) + " is not in select list",
+                          expr.position);
     return int(expr.integer) - 1;
   }
   if (expr.kind == ParsedExpr::Kind::kString || expr.kind == ParsedExpr::Kind::kDecimal ||
@@ -244,8 +246,7 @@ Status StatementBinder::OrderBy(Block& block) {
       RETURN_IF_ERROR(CheckOneCollation(*expr));
       index = int(block.AddHidden(std::move(expr)));
     }
-    RETURN_IF_ERROR(
-        CheckCompares(block.targets[size_t(index)].expr->type.oid, Needs::kOrder, item.expr->position));
+    RETURN_IF_ERROR(CheckCompares(block.targets[size_t(index)].expr->type.oid, Needs::kOrder, item.expr->position));
     if (block.select.distinct && block.select.distinct_on.empty() && size_t(index) >= block.visible)
       return Error("42P10", "for SELECT DISTINCT, ORDER BY expressions must appear in select list",
                    block.targets[size_t(index)].expr->position);

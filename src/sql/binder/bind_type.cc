@@ -8,8 +8,10 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/relation_names.h"
+#include "orrery/sql/types/stored_names.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/binder/domain_rules.h"
+#include "sql/binder/query_notes.h"
 #include "sql/binder/statement_binder.h"
 
 namespace orrery::sql {
@@ -51,6 +53,10 @@ StatusOr<Oid> ExpressionBinder::MadeType(const ParsedTypeName& name) {
 std::optional<Datum> ExpressionBinder::StoredLabels(const ParsedExpr& cast, Type type) const {
   const std::vector<std::string>& names = cast.type.names;
   if (names.size() != 2 || names[0] != kTypesByOid || cast.args[0]->kind != P::Kind::kString) return std::nullopt;
+  if (HoldsComposite(type.oid)) {
+    auto row = ParseStoredRow(type.oid, cast.args[0]->text, options_.format);
+    return row.ok() ? std::optional(std::move(*row)) : std::nullopt;
+  }
   const Oid element = ElementTypeOf(type.oid);
   if (FindEnum(element == oid::kInvalid ? type.oid : element) == nullptr) return std::nullopt;
   const Oid number = element == oid::kInvalid ? oid::kInt8 : ArrayTypeOf(oid::kInt8);
@@ -189,9 +195,14 @@ StatusOr<ExprPtr> ExpressionBinder::DomainDefault(const ColumnDescriptor& column
 
 StatusOr<ExprPtr> ExpressionBinder::FieldOfType(const ExprPtr& row, const std::string& name, int position) {
   names_types_ = true;
-  const UserType* const type = FindComposite(row->type.oid);
+  const UserType* type = FindComposite(row->type.oid);
+  const bool may_differ = type != nullptr && type->is_changing.load() && options_.format.session != nullptr;
+  const UserTypePtr own = may_differ ? options_.format.session->TypeAsChanged(type->info.oid) : nullptr;
+  if (own) type = own.get();
+  const std::optional<PartId> id = ParsePartName(name);
   for (size_t i = 0; type != nullptr && i < type->fields.size(); ++i) {
-    if (type->fields[i].dropped || type->fields[i].name != name) continue;
+    const bool is_it = id && id->object == type->info.oid ? id->number == i + 1 : type->fields[i].name == name;
+    if (type->fields[i].dropped || !is_it) continue;
     auto out = New(Expr::Kind::kFunction, type->fields[i].type, position);
     out->function = &RecordField();
     out->args = {row, MakeConstant({oid::kInt4}, Datum::Int(int64_t(i)))};
@@ -199,6 +210,25 @@ StatusOr<ExprPtr> ExpressionBinder::FieldOfType(const ExprPtr& row, const std::s
   }
   return Error("42703", "column \"" + name + "\" not found in data type " + std::string(TypeName(row->type.oid)),
                position);
+}
+
+// The arguments are the attributes by position, dropped ones included. Attributes that were added since are NULL.
+StatusOr<ExprPtr> ExpressionBinder::StoredRow(const P& call, const Scope& scope) {
+  ASSIGN_OR_RETURN(const Oid oid, MadeType({.names = call.names, .position = call.position}));
+  const UserType* const type = FindComposite(oid);
+  if (type == nullptr || call.args.size() > type->fields.size() || call.over) return Function(call, scope);
+  auto out = New(Expr::Kind::kFunction, {type->info.oid, -1}, call.position);
+  out->function = &RecordConstructor();
+  for (size_t i = 0; i < type->fields.size(); ++i) {
+    const UserType::Field& field = type->fields[i];
+    ExprPtr value = MakeConstant({field.type.oid, -1}, Datum());
+    if (i < call.args.size() && !field.dropped) {
+      ASSIGN_OR_RETURN(const ExprPtr bound, Bind(*call.args[i], scope));
+      ASSIGN_OR_RETURN(value, Coerce(bound, field.type, CastContext::kExplicit));
+    }
+    out->args.push_back(std::move(value));
+  }
+  return Fold(std::move(out));
 }
 
 // Of a row that is made here the field is what it is made of.
@@ -212,14 +242,13 @@ ExprPtr ExpressionBinder::FieldOfRecord(const ExprPtr& row, size_t number, Type 
 }
 
 StatusOr<std::vector<ExprPtr>> ExpressionBinder::FieldsOfValue(const P& expr, const Scope& scope) {
-  if (notes_) return At(UnsupportedError("(…).* in a view"), expr.position);
   ASSIGN_OR_RETURN(const ExprPtr row, Bind(expr, scope));
   const UserType* const type = FindComposite(row->type.oid);
   const std::vector<RowColumn> columns = ColumnsOfRow(*row);
   if (RepresentedAs(row->type.oid) != oid::kRecord)
     return Error("42809", "type " + std::string(TypeName(row->type.oid)) + " is not composite", -1);
-  if (type == nullptr && columns.empty())
-    return At(UnsupportedError("expansion of composite values"), expr.position);
+  if (type == nullptr && columns.empty()) return At(UnsupportedError("expansion of composite values"), expr.position);
+  if (notes_ && type == nullptr) return At(UnsupportedError("(…).* of a record in a view"), expr.position);
   std::vector<ExprPtr> out;
   for (size_t i = 0; i < columns.size() && type == nullptr; ++i) {
     const auto field = std::make_shared<Expr>(*FieldOfRecord(row, i, columns[i].type, expr.position));
@@ -270,7 +299,9 @@ StatusOr<ExprPtr> ExpressionBinder::BindAs(const P& expr, const Scope& scope, Ty
     out->args.push_back(std::move(value));
   }
   if (next < expr.args.size()) return mismatch("Input has too many columns.", expr.position);
-  return Fold(std::move(out));
+  ExprPtr row = Fold(std::move(out));
+  if (notes_) notes_->Bound(expr, row, scope);
+  return row;
 }
 
 }  // namespace orrery::sql

@@ -4,6 +4,7 @@
 
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/stored_definitions.h"
 #include "sql/binder/statement_binder.h"
 
 namespace orrery::sql {
@@ -15,11 +16,15 @@ Status StatementBinder::CheckPopulated(const Table& table) const {
       .WithHint("Use the REFRESH MATERIALIZED VIEW command.");
 }
 
+StatusOr<ParsedSelectPtr> ExpressionBinder::StoredQuery(std::string_view sql) {
+  return ReadStoredQuery(sql, LookupIn(context_, options_.catalog), QueryUse::kBind);
+}
+
 // In the view's own words: nothing of the statement's is to be seen from there.
 StatusOr<Output> StatementBinder::ViewOutput(const Table& view, const LockClauses& locking) {
   if (std::find(views_.begin(), views_.end(), view.id()) != views_.end())
     return Error("42P17", "infinite recursion detected in rules for relation \"" + view.name() + "\"");
-  ASSIGN_OR_RETURN(ParsedSelectPtr query, ParseQuery(view.descriptor.view.query_sql));
+  ASSIGN_OR_RETURN(ParsedSelectPtr query, StoredQuery(view.descriptor.view.query_sql));
   view_queries_.push_back(std::move(query));
   const ParsedSelect& kept = *view_queries_.back();
   const RoleId owner = view.descriptor.view.security_invoker ? view_owner_ : OwnerOf(view.descriptor);
@@ -62,7 +67,6 @@ StatusOr<RelationPtr> StatementBinder::FromView(const ParsedFrom& item, const Ta
   scope.tables.back().schema = view->schema_name;
   scope.tables.back().table_name = view->name();
   for (size_t i = first; i < scope.columns.size(); ++i) scope.columns[i].mention = mention;
-  if (notes_ && !item.alias.columns.empty()) NoteColumns(item, alias, first, scope);
   if (view->descriptor.view.security_barrier) {  // no condition moves below a limit
     auto barrier = std::make_shared<Relation>();
     barrier->kind = Relation::Kind::kLimit;

@@ -4,6 +4,7 @@
 #include "orrery/sql/catalog/changeable_views.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/catalog/view_commands.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/parser/parsed_views.h"
@@ -57,7 +58,10 @@ Status SchemaBinder::Keep(const ParsedStatement& statement, CreateViewCommand& c
   notes_ = nullptr;
   RETURN_IF_ERROR(bound);
   RETURN_IF_ERROR(notes.WriteInto(*query));
-  view.view.query_sql = QueryText(*query, {.kept = true});
+  auto stored = WriteStoredQuery(*query, LookupIn(context_, options_.catalog), QueryForm::kIds);
+  if (!stored.ok() && stored.status().code() == Code::kNotFound)
+    return UnsupportedError("a part of this query in a view");
+  ASSIGN_OR_RETURN(view.view.query_sql, std::move(stored));
   command.needs = notes.Needs();
   // What has been written has to mean the same.
   const Table read{.descriptor = view};
@@ -117,8 +121,8 @@ StatusOr<BoundDdl> SchemaBinder::View(const CreateView& create, const ParsedStat
                                       [](const std::string& option) { return option.starts_with("check_option="); });
   if (!is_checked) return ViewDdl(std::move(command));
   ASSIGN_OR_RETURN(const ParsedSelectPtr kept, ParseQuery(command.descriptor.view.query_sql));
-  const std::string_view hindrance = HindranceTo(
-      *kept, options_.functions, [this](const ParsedExpr& call) { return ReturnsSet(call.names.back()); });
+  const std::string_view hindrance =
+      HindranceTo(*kept, options_.functions, [this](const ParsedExpr& call) { return ReturnsSet(call.names.back()); });
   if (hindrance.empty()) return ViewDdl(std::move(command));
   return Error("0A000", "WITH CHECK OPTION is supported only on automatically updatable views").WithHint(hindrance);
 }

@@ -49,6 +49,7 @@ class ExpressionBinder {
   StatusOr<std::string> Stored(StatusOr<std::string> sql) const;
   ColumnId NewColumn() { return next_column_++; }
   StatusOr<TablePtr> FindTable(const ParsedTableName& name);
+  StatusOr<ParsedSelectPtr> StoredQuery(std::string_view sql);  // of a view, ready to be bound
   // Whether a name's first part of three is that of the session's database. 0A000, at `position`, if it is another's.
   Status CheckDatabase(const ParsedTableName& name) const;
   Status NoRelation(const ParsedTableName& name) const;  // bind_with.cc
@@ -66,6 +67,7 @@ class ExpressionBinder {
   ExprOr CoerceToDomain(const ExprPtr& expr, Oid domain, CastContext context);
   ExprOr DomainDefault(const ColumnDescriptor& column);
   ExprOr FieldOfType(const ExprPtr& row, const std::string& name, int position);
+  ExprOr StoredRow(const P& call, const Scope& scope);  // pg_type."16400"(a, b)
   ExprOr FieldOfScalar(const ExprPtr& value, const P& expr);
   ExprOr BindAs(const P& expr, const Scope& scope, Type target, CastContext context, int cast_position = -1);
   ExprPtr RowOfSubquery(const Output& output, int position);
@@ -170,6 +172,7 @@ class ExpressionBinder {
   ExprPtr RowOf(std::string_view table, const Scope& level, int position);
   ExprPtr PresenceOf(const ScopeTable& table, const std::vector<ExprPtr>& columns, int position);
   ExprPtr WholeRowOf(const ScopeTable& table, const Scope& level, int position);
+  ExprOr StoredWholeRow(const P& expr, const Scope& scope);  // as ReadStoredQuery gives it
   ExprOr ArrayExpr(const P& expr, const Scope& scope, Type target);
   ExprOr SubscriptExpr(const P& expr, const Scope& scope);
   // bind_subscripts.cc: those of jsonb
@@ -222,20 +225,20 @@ class ExpressionBinder {
   bool cacheable_ = true;
   bool names_types_ = false;  // BoundStatement's
   std::map<Oid, std::shared_ptr<const DomainRules>> domains_;
-  bool alters_ = false;  // a table that is there
+  bool alters_ = false;        // a table that is there
   bool reads_writer_ = false;  // ScopeTable::writer of some table
-  bool places_ = true;   // errors say where in the query
+  bool places_ = true;         // errors say where in the query
   // Constants are worked out: not in expressions that the catalog keeps, which shows them as they were written.
   bool folds_ = true;
   QueryNotes* notes_ = nullptr;  // of a query that is to be kept
   bool keeps_ = false;           // the query is not to be run now
   RoleId view_owner_ = 0;
-  std::shared_ptr<const ChangedView> through_;  // null: the statement names the table itself
-  std::vector<DescriptorId> views_;             // whose queries are being bound
-  std::vector<ParsedSelectPtr> view_queries_;   // others point into them
+  std::shared_ptr<const ChangedView> through_;        // null: the statement names the table itself
+  std::vector<DescriptorId> views_;                   // whose queries are being bound
+  std::vector<ParsedSelectPtr> view_queries_;         // others point into them
   const std::vector<ParsedCte>* top_ctes_ = nullptr;  // of the statement itself
   CteFrame* ctes_ = nullptr;                          // the innermost one to be seen
-  std::vector<const ParsedCte*> hidden_ctes_;  // of the same WITH, but not before the one that is being bound
+  std::vector<const ParsedCte*> hidden_ctes_;         // of the same WITH, but not before the one that is being bound
   uint32_t next_common_ = 0;
   std::map<const ParsedSelect*, std::string> scalar_names_;  // what scalar subqueries call their column
   // Set-returning functions met so far in the present query, and where the last one stands.
@@ -247,8 +250,8 @@ class ExpressionBinder {
     int position = -1;
   };
   std::map<ColumnId, std::vector<RowColumn>> row_columns_;  // of columns that are rows, where these are known
-  Disagreeing disagreeing_;  // collations that were last found to be no single one
-  Status collation_fault_;   // of an expression that has been made since Bind was asked for it
+  Disagreeing disagreeing_;                                 // collations that were last found to be no single one
+  Status collation_fault_;  // of an expression that has been made since Bind was asked for it
 };
 
 }  // namespace orrery::sql

@@ -5,6 +5,8 @@
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/record.h"
+#include "orrery/sql/types/stored_names.h"
 #include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
@@ -40,6 +42,16 @@ Status WrapInCast(ParsedExprPtr& expr, Type type) {
   expr = std::move(cast);
   return OkStatus();
 }
+
+// A type that users make may get another name.
+void UseTypeId(Oid type, ParsedTypeName& name) {
+  const UserType* const made = FindUserType(type);
+  if (made == nullptr) return;
+  name.names = {std::string(kTypesByOid), std::to_string(made->info.oid)};
+  name.array_dimensions = made->info.oid == type ? 0 : 1;
+}
+
+bool IsStarOfValue(const ParsedExpr& expr) { return expr.kind == ExprKind::kStar && !expr.args.empty(); }
 
 }  // namespace
 
@@ -104,7 +116,8 @@ void QueryNotes::FromTable(const ParsedFrom& item, const Table& table, const std
   if (std::none_of(needs_.begin(), needs_.end(), is_it)) needs_.push_back({table.id(), {}, {}});
 }
 
-// A list of names counts columns, so all of these are needed from now on.
+void QueryNotes::DefinedTypes(const ParsedTypeName& name, Type type) { defined_[&name] = type; }
+
 void QueryNotes::Columns(const ParsedFrom& item, const std::string& alias, std::vector<std::string> names) {
   tables_[&item].alias = alias;
   tables_[&item].columns = std::move(names);
@@ -145,7 +158,7 @@ Status QueryNotes::Clauses(ParsedSelect& query, bool names_hidden) const {
   const bool is_block = query.set_operation == SetOperation::kNone && query.values.empty();
   if (query.left) RETURN_IF_ERROR(Query(*query.left, names_hidden));
   if (query.right) RETURN_IF_ERROR(Query(*query.right, names_hidden));
-  for (auto& row : query.values) RETURN_IF_ERROR(List(row));
+  for (auto& row : query.values) RETURN_IF_ERROR(Row(row));
   if (is_block) RETURN_IF_ERROR(Targets(query, names_hidden));
   for (ParsedFromPtr& item : query.from) RETURN_IF_ERROR(FromItem(*item));
   if (query.where) RETURN_IF_ERROR(Expression(query.where));
@@ -164,6 +177,12 @@ Status QueryNotes::Targets(ParsedSelect& query, bool names_hidden) const {
   std::vector<ParsedTarget> targets;
   for (ParsedTarget& target : query.targets) {
     const auto star = stars_.find(target.expr.get());
+    if (star == stars_.end() && IsStarOfValue(*target.expr)) {
+      std::vector<ParsedExprPtr> attributes;
+      RETURN_IF_ERROR(ExpandAttributes(std::move(target.expr), attributes));
+      for (ParsedExprPtr& attribute : attributes) targets.push_back({.expr = std::move(attribute), .alias = ""});
+      continue;
+    }
     if (star == stars_.end()) {
       RETURN_IF_ERROR(Expression(target.expr));
       targets.push_back(std::move(target));
@@ -200,7 +219,9 @@ Status QueryNotes::Key(ParsedSelect& query, ParsedExprPtr& key) const {
   const bool is_block = query.set_operation == SetOperation::kNone && query.values.empty();
   const ParsedExpr* result = is_block ? query.targets[index].expr.get() : nullptr;
   while (result && result->kind == ExprKind::kCast) result = result->args[0].get();
-  const bool by_number = !result || IsLiteralKind(result->kind) || HasQuery(*result);
+  const bool is_bare =
+      result && result->kind == ExprKind::kColumn && result->names.size() == 1;  // a result may hide it
+  const bool by_number = !result || is_bare || IsLiteralKind(result->kind) || HasQuery(*result);
   if (by_number) {
     key = std::make_unique<ParsedExpr>(ExprKind::kInteger);
     key->integer = int64_t(index) + 1;
@@ -222,6 +243,10 @@ Status QueryNotes::FromItem(ParsedFrom& item) const {
     item.using_columns = names->second;
   }
   RETURN_IF_ERROR(List(item.functions));
+  for (std::vector<ParsedFrom::Definition>& columns : item.definitions)
+    for (ParsedFrom::Definition& column : columns)
+      if (const auto type = defined_.find(&column.type); type != defined_.end())
+        UseTypeId(type->second.oid, column.type);
   for (ParsedExprPtr& argument : item.sample_arguments) RETURN_IF_ERROR(Expression(argument, Casts::kHidden));
   if (item.sample_seed) RETURN_IF_ERROR(Expression(item.sample_seed, Casts::kHidden));
   if (item.subquery) RETURN_IF_ERROR(Query(*item.subquery, false));
@@ -229,7 +254,7 @@ Status QueryNotes::FromItem(ParsedFrom& item) const {
   if (note == tables_.end()) return OkStatus();
   if (!note->second.name.name.empty()) item.table = note->second.name;
   item.alias.name = note->second.alias;
-  item.alias.columns = note->second.columns;
+  if (!note->second.columns.empty()) item.alias.columns = note->second.columns;
   return OkStatus();
 }
 
@@ -261,7 +286,48 @@ Status QueryNotes::Literal(ParsedExprPtr& expr, const Note& note) const {
   return OkStatus();
 }
 
+// ROW(a, b) of a composite type becomes pg_type."16400"(a, b), with NULL for each dropped attribute.
+Status QueryNotes::TypedRow(ParsedExprPtr& row, Oid type) const {
+  RETURN_IF_ERROR(Parts(*row));
+  auto call = std::make_unique<ParsedExpr>(ExprKind::kFunction);
+  call->names = {std::string(kTypesByOid), std::to_string(type)};
+  size_t next = 0;
+  for (const UserType::Field& field : FindUserType(type)->fields) {
+    const bool is_given = !field.dropped && next < row->args.size();
+    call->args.push_back(is_given ? std::move(row->args[next++]) : std::make_unique<ParsedExpr>(ExprKind::kNull));
+  }
+  row = std::move(call);
+  return OkStatus();
+}
+
+// (value).* stands for the attributes that its type has now.
+Status QueryNotes::ExpandAttributes(ParsedExprPtr star, std::vector<ParsedExprPtr>& out) const {
+  const Note* const note = Find(*star->args[0]);
+  const UserType* const type = note ? FindUserType(BaseTypeOf(note->bound->type.oid)) : nullptr;
+  if (type == nullptr) return InternalError("the type of a value with attributes was not noted");
+  RETURN_IF_ERROR(Expression(star->args[0]));
+  const std::string text = "(" + ExpressionText(*star->args[0], {.kept = true}) + ").";
+  for (uint32_t i = 0; i < type->fields.size(); ++i) {
+    if (type->fields[i].dropped) continue;
+    copied_bytes_ += text.size();
+    if (copied_bytes_ > kCopiedBytesMax) return {Code::kResourceExhausted, "54001", "statement too complex"};
+    ASSIGN_OR_RETURN(out.emplace_back(), ParseExpression(text + QuoteIdentifier(PartName({type->info.oid, i + 1}))));
+  }
+  return OkStatus();
+}
+
+Status QueryNotes::Row(std::vector<ParsedExprPtr>& fields) const {
+  std::vector<ParsedExprPtr> out;
+  for (ParsedExprPtr& field : fields) {
+    if (IsStarOfValue(*field)) RETURN_IF_ERROR(ExpandAttributes(std::move(field), out));
+    else RETURN_IF_ERROR(Expression(out.emplace_back(std::move(field))));
+  }
+  fields = std::move(out);
+  return OkStatus();
+}
+
 Status QueryNotes::Parts(ParsedExpr& expr) const {
+  if (expr.kind == ExprKind::kRow) return Row(expr.args);
   // What a cast is about, and what CASE compares, is shown without the type it gets there.
   const bool begins_plain = expr.kind == ExprKind::kCase || expr.kind == ExprKind::kCast;
   if (begins_plain && expr.args[0]) RETURN_IF_ERROR(Expression(expr.args[0], Casts::kHidden));
@@ -276,6 +342,8 @@ Status QueryNotes::Parts(ParsedExpr& expr) const {
 Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
   const Note* const note = Find(*expr);
   if (!note) return Parts(*expr);
+  if (expr->kind == ExprKind::kRow && HoldsComposite(note->bound->type.oid))
+    return TypedRow(expr, note->bound->type.oid);
   const ExprPtr bound = note->bound, last = note->last;
   const bool is_literal = IsLiteralKind(expr->kind);
   const bool is_typed = expr->kind == ExprKind::kCast && IsLiteralKind(expr->args[0]->kind) &&
@@ -286,11 +354,12 @@ Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
   } else {
     if (!note->names.empty()) expr->names = note->names;
     RETURN_IF_ERROR(Parts(*expr));
-    const UserType* const made = expr->kind == ExprKind::kCast ? FindUserType(bound->type.oid) : nullptr;
-    if (made) {  // which may get another name
-      expr->type.names = {std::string(kTypesByOid), std::to_string(made->info.oid)};
-      expr->type.array_dimensions = made->info.oid == bound->type.oid ? 0 : 1;
-    }
+    if (expr->kind == ExprKind::kCast) UseTypeId(bound->type.oid, expr->type);
+    const bool is_row_cast = expr->kind == ExprKind::kCast && expr->args[0]->kind == ExprKind::kFunction &&
+                             expr->args[0]->names == expr->type.names && expr->type.array_dimensions == 0;
+    if (is_row_cast) expr = ParsedExprPtr(std::move(expr->args[0]));
+    if (const std::string attribute = StoredAttribute(*bound); expr->kind == ExprKind::kField && !attribute.empty())
+      expr->text = attribute;
   }
   if (expr->kind == ExprKind::kCase && !expr->args.back()) {  // PostgreSQL says what there is otherwise
     ASSIGN_OR_RETURN(expr->args.back(), ParseExpression("NULL::" + StoredTypeName({bound->type.oid, -1})));

@@ -24,6 +24,9 @@ class QueryNotes {
   void FromTable(const ParsedFrom& item, const Table& table, const std::string& alias);
   // Names of a function's or a table's columns as they are seen.
   void Columns(const ParsedFrom& item, const std::string& alias, std::vector<std::string> names);
+  // For each column of a function, the PartName of the attribute that it is, or an empty string.
+  void Attributes(const ParsedFrom& item, std::vector<std::string> names) { using_[&item] = std::move(names); }
+  void DefinedTypes(const ParsedTypeName& name, Type type);
   // The query needs the column, whether or not it says so.
   void Read(const ScopeColumn& column);
   // It reads the column without being grouped by it, but by its table's primary key.
@@ -61,6 +64,9 @@ class QueryNotes {
   Status Expression(ParsedExprPtr& expr, Casts casts = Casts::kShown) const;
   Status Literal(ParsedExprPtr& expr, const Note& note) const;
   Status Parts(ParsedExpr& expr) const;
+  Status TypedRow(ParsedExprPtr& row, Oid type) const;
+  Status ExpandAttributes(ParsedExprPtr star, std::vector<ParsedExprPtr>& out) const;
+  Status Row(std::vector<ParsedExprPtr>& fields) const;
   Status List(std::vector<ParsedExprPtr>& list) const;
   Status Window(ParsedWindow& window) const;
   Status Sort(std::vector<ParsedSortItem>& items) const;
@@ -72,9 +78,10 @@ class QueryNotes {
   std::unordered_map<const ParsedFrom*, TableNote> tables_;
   std::unordered_map<const ParsedFrom*, std::vector<std::string>> using_;
   std::unordered_map<const ParsedSelect*, std::vector<std::string>> results_;
+  std::unordered_map<const ParsedTypeName*, Type> defined_;
   std::vector<CatalogReader::Dependency> needs_;
-  mutable int depth_ = 0;             // of set operations and subqueries, while they are written
-  mutable size_t copied_bytes_ = 0;   // of results that are keys, too
+  mutable int depth_ = 0;            // of set operations and subqueries, while they are written
+  mutable size_t copied_bytes_ = 0;  // of results that are keys, too
 };
 
 }  // namespace orrery::sql

@@ -28,11 +28,15 @@ class SchemaBinder final : public StatementBinder {
   using StatementBinder::StatementBinder;
 
   StatusOr<std::optional<BoundDdl>> NextStep(const ParsedStatement& statement, SchemaSteps& steps);  // bind_alter.cc
+  // definition_upgrade.cc: a stored text, which is a member of the descriptor, with references by id. One call each.
+  StatusOr<std::string> QueryById(const std::string& sql, CreateViewCommand& view);
+  StatusOr<std::string> ExpressionById(const std::string& sql, const TableDescriptor& table);
+  StatusOr<std::string> ExpressionById(const std::string& sql, const TypeDescriptor& domain);
 
  private:
   // bind_schema.cc
   StatusOr<BoundNode> Node(const ParsedStatement& statement) override;
-  struct StoredKind {  // of an expression that a table's descriptor keeps, for errors
+  struct StoredKind {         // of an expression that a table's descriptor keeps, for errors
     std::string_view clause;  // "check constraints"
     std::string_view name;    // "check constraint"
   };

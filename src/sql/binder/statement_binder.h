@@ -67,7 +67,7 @@ class StatementBinder : public ExpressionBinder {
   RelationPtr WithPresence(RelationPtr relation, Scope& scope);
   Status AddOutput(const Output& output, const ParsedAlias& alias, std::string_view fallback, Scope& scope);
   Status AddTable(Scope& scope, ScopeTable table);
-  void NoteColumns(const ParsedFrom& item, const std::string& alias, size_t first, const Scope& scope);
+  void NoteColumns(const ParsedFrom& item, const Relation& rows, size_t first, const Scope& scope);
   StatusOr<RelationPtr> ScanOf(const TablePtr& table, const std::string& alias, uint32_t mention, Scope& scope);
 
   // bind_view.cc
@@ -198,8 +198,8 @@ class StatementBinder : public ExpressionBinder {
   StatusOr<ExplainOptions> ExplainOptionsOf(const std::vector<ParsedOption>& options) const;
 
   // bind_sequence.cc
-  class Sequences;  // sequence_binder.h
-  class Policies;   // policy_binder.h
+  class Sequences;                                      // sequence_binder.h
+  class Policies;                                       // policy_binder.h
   StatusOr<bool> IsTaken(const ParsedTableName& name);  // 3F000 without its schema
 
   // bind_copy.cc

@@ -3,6 +3,7 @@
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/stored_names.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/binder/statement_binder.h"
 
@@ -12,6 +13,7 @@ namespace {
 
 // The numbers of labels in their place.
 std::string ValueText(Oid type, const Datum& value) {
+  if (HoldsComposite(type)) return StoredRowText(type, value);
   if (FindEnum(type) != nullptr) return std::to_string(value.as_int());
   const Oid element = ElementTypeOf(type);
   if (element == oid::kInvalid || FindEnum(element) == nullptr) return FormatText(type, value, FormatContext());
@@ -41,7 +43,19 @@ std::string StoredConstant(const Expr& constant) {
   return out + "::" + StoredTypeName(constant.type);
 }
 
+std::string StoredAttribute(const Expr& field) {
+  if (field.function != &RecordField() || !IsConstant(*field.args[1])) return "";
+  const UserType* const type = FindUserType(BaseTypeOf(field.args[0]->type.oid));
+  return type == nullptr ? "" : PartName({type->info.oid, uint32_t(field.args[1]->value.as_int() + 1)});
+}
+
 ExprPtr WithStoredType(const ExprPtr& expr) {
+  if (const std::string attribute = StoredAttribute(*expr); !attribute.empty()) {
+    auto out = New(Expr::Kind::kFunction, expr->type, expr->position);
+    out->function = &UniqueRowIdFunction();
+    out->name = "(" + ExprToSql(*expr->args[0]) + ").\"" + attribute + "\"";
+    return out;
+  }
   const UserType* const type = FindUserType(expr->type.oid);
   const bool is_constant = expr->kind == Expr::Kind::kConstant;
   const bool is_row = expr->function == &RecordConstructor();
@@ -54,12 +68,11 @@ ExprPtr WithStoredType(const ExprPtr& expr) {
   }
   if (is_row) {
     for (size_t i = 0; i < expr->args.size(); ++i)
-      if (!type->fields[i].dropped) out->name += (out->name.empty() ? "" : ", ") + ExprToSql(*expr->args[i]);
-    out->name = "ROW(" + out->name + ")";
-  } else {
-    out->name = "(" + ExprToSql(*expr->args[0]) + ")";
+      out->name += (i == 0 ? "" : ", ") + (type->fields[i].dropped ? "NULL" : ExprToSql(*expr->args[i]));
+    out->name = StoredTypeName(expr->type) + "(" + out->name + ")";
+    return out;
   }
-  out->name += "::" + StoredTypeName(expr->type);
+  out->name = "(" + ExprToSql(*expr->args[0]) + ")::" + StoredTypeName(expr->type);
   return out;
 }
 

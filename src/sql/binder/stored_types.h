@@ -11,7 +11,9 @@ namespace orrery::sql {
 // Other types as FormatType has them.
 std::string StoredTypeName(Type type);
 std::string StoredConstant(const Expr& constant);
-// A constant, row or cast of such a type in that form; other expressions as they are.
+// The PartName of the attribute that the expression selects; empty if it is no such expression.
+std::string StoredAttribute(const Expr& field);
+// A constant, row, attribute or cast of such a type in that form; other expressions as they are.
 ExprPtr WithStoredType(const ExprPtr& expr);
 
 }  // namespace orrery::sql

@@ -16,7 +16,7 @@ struct CatalogTxnImpl::Alteration {
   TablePtr table;              // before
   TableDescriptor descriptor;  // so far
   DdlResult& result;
-  bool rewrites = false;       // all rows go to a new storage
+  bool rewrites = false;  // all rows go to a new storage
   std::vector<TableJob::Computed> computed = {};
   std::vector<DescriptorId> new_indexes = {};  // still without entries
 
@@ -48,12 +48,8 @@ Status NoSuchSchema(std::string_view name);
 std::vector<std::string> PoliciesOf(const TableDescriptor& table, std::string_view column);
 // A view's query, and the conditions of policies that are kept as queries.
 std::vector<std::string*> KeptQueriesOf(TableDescriptor& relation);
-// A new name of the relation, or of its column, in those. False: none has it.
-StatusOr<bool> RenameInKeptQueries(TableDescriptor& user, const TableDescriptor& relation,
-                                   std::optional<uint32_t> column, const std::string& new_name);
-// The column's new name in the other conditions of policies. 0A000 where an older release has kept a subquery as it was
-// written.
-Status RenameInPolicies(TableDescriptor& table, std::string_view column, std::string_view new_name);
+// 0A000 for a new name of the column where an older release has stored a policy's subquery as it was written.
+Status CheckPoliciesOfRenamed(const TableDescriptor& table, std::string_view column);
 // The same of the table's own name.
 Status CheckPoliciesOfRenamed(const TableDescriptor& table);
 

@@ -26,7 +26,10 @@ class CatalogInfoImpl final : public CatalogInfo {
  public:
   CatalogInfoImpl(const runtime::Context& context, CatalogReader& catalog, const FunctionCatalog& functions,
                   SizeSources sizes, SessionSources session)
-      : context_(context), catalog_(catalog), functions_(functions), sizes_(context, std::move(sizes)),
+      : context_(context),
+        catalog_(catalog),
+        functions_(functions),
+        sizes_(context, std::move(sizes)),
         session_(std::move(session)) {}
 
   Text IndexDefinition(Oid index, Style style) override {
@@ -64,23 +67,15 @@ class CatalogInfoImpl final : public CatalogInfo {
     ASSIGN_OR_RETURN(const AccessPtr access, catalog_.FindAccess(context_));
     for (const TypeDescriptor& type : access->types())
       for (const DomainCheck& own : type.checks)
-        if (own.oid == constraint)
-          return std::optional(CheckText({own.name, own.sql, own.not_valid}, Of(style)));
+        if (own.oid == constraint) return std::optional(CheckText({own.name, own.sql, own.not_valid}, Of(style)));
     return std::optional<std::string>();
   }
 
   Text ViewDefinition(Oid view, Style style, int64_t line_size) override {
     ASSIGN_OR_RETURN(const RelationEntry* const relation, Find(view));
     if (relation == nullptr || relation->index) return std::optional<std::string>();
-    const std::string text = sql::ViewDefinition(
-        *relation->table, Of(style), int(std::clamp<int64_t>(line_size, -1, 1 << 20)),
-        [&](DescriptorId id) -> std::optional<ParsedTableName> {
-          const RelationEntry* const found = relations_->Find(Oid(id.value()));
-          if (found == nullptr || found->index) return std::nullopt;
-          const Table& table = *found->table;
-          return ParsedTableName{.schema = IsShownPlain(*found) ? "" : table.schema_name, .name = table.name()};
-        },
-        catalog_.SearchPath());
+    const int width = int(std::clamp<int64_t>(line_size, -1, 1 << 20));
+    const std::string text = sql::ViewDefinition(*relation->table, Of(style), width, *relations_, path_);
     return text.empty() ? std::nullopt : std::optional(text);
   }
 
@@ -126,8 +121,8 @@ class CatalogInfoImpl final : public CatalogInfo {
     const RelationEntry* const view = relations_->FindOwner(rule);
     if (view == nullptr || RuleOid(*view->table) != rule) return std::optional<std::string>();
     ASSIGN_OR_RETURN(const std::optional<std::string> query, ViewDefinition(TableOid(*view->table), style, 0));
-    const std::string schema = style == Style::kPretty && IsShownPlain(*view) ? ""
-                                                                             : QuoteIdentifier(view->table->schema_name) + ".";
+    const std::string schema =
+        style == Style::kPretty && IsShownPlain(*view) ? "" : QuoteIdentifier(view->table->schema_name) + ".";
     return std::optional("CREATE RULE \"_RETURN\" AS\n    ON SELECT TO " + schema + QuoteIdentifier(view->name()) +
                          " DO INSTEAD " + query.value_or(""));
   }
@@ -155,9 +150,8 @@ class CatalogInfoImpl final : public CatalogInfo {
   StatusOr<int64_t> ChangesOf(Oid oid) override {
     ASSIGN_OR_RETURN(const RelationEntry* const relation, Find(oid));
     if (relation == nullptr || relation->index || RelationKind(*relation->table) == 'm') return 0;
-    return sql::ChangesOf(*relation->table, functions_, [&](DescriptorId id) -> const Table* {
-      return relations_->FindTable(id);
-    });
+    return sql::ChangesOf(*relation->table, functions_,
+                          [&](DescriptorId id) -> const Table* { return relations_->FindTable(id); });
   }
 
   StatusOr<std::vector<Column>> Columns(Oid oid) override {
@@ -180,9 +174,9 @@ class CatalogInfoImpl final : public CatalogInfo {
     const Table* const table = relation == nullptr || relation->index ? nullptr : relation->table.get();
     const int ordinal = table == nullptr ? -1 : table->FindColumn(name);
     if (ordinal < 0) {
-      return Status(Code::kNotFound, "42703",
-                    "column \"" + std::string(name) + "\" of relation \"" + (table ? table->name() : "") +
-                        "\" does not exist");
+      return Status(
+          Code::kNotFound, "42703",
+          "column \"" + std::string(name) + "\" of relation \"" + (table ? table->name() : "") + "\" does not exist");
     }
     const std::vector<DescriptorId>& owned = table->columns()[size_t(ordinal)].sequences;
     if (owned.empty()) return std::optional<std::string>();
@@ -396,7 +390,8 @@ class CatalogInfoImpl final : public CatalogInfo {
     RETURN_IF_ERROR(Find(0).status());
     ASSIGN_OR_RETURN(const std::vector<CatalogReader::Comment> comments, catalog_.ListComments(context_));
     for (const CatalogReader::Comment& comment : comments)
-      comments_.emplace(std::tuple(Oid(comment.object.value()), int64_t(comment.part), comment.class_oid), comment.text);
+      comments_.emplace(std::tuple(Oid(comment.object.value()), int64_t(comment.part), comment.class_oid),
+                        comment.text);
     relations_->ForChecks([&](Oid oid, const CheckDescriptor& check) {
       if (!check.comment.empty()) comments_.emplace(std::tuple(oid, int64_t{0}, kConstraintClass), check.comment);
     });
@@ -412,7 +407,7 @@ class CatalogInfoImpl final : public CatalogInfo {
   AccessPtr access_;  // null until a role is asked for
   bool has_comments_ = false;
   std::map<std::tuple<Oid, int64_t, Oid>, std::string> comments_;  // by object, part and class
-  RelationsPtr relations_;  // null until one is asked for
+  RelationsPtr relations_;                                         // null until one is asked for
   std::vector<std::string> path_;
 };
 

@@ -64,9 +64,7 @@ class CatalogImpl final : public Catalog {
   SequenceCounters& sequences() { return sequences_; }
   RelationCache& relations() { return relations_; }
   // Whether descriptors may have what older releases would skip (schema_objects.h).
-  bool has_schema_objects() const {
-    return version_ == nullptr || version_->IsActive(kv::Feature::kSchemaObjects);
-  }
+  bool has_schema_objects() const { return version_ == nullptr || version_->IsActive(kv::Feature::kSchemaObjects); }
   // Whether there may be roles beside the first, and privileges.
   bool has_access() const { return version_ == nullptr || version_->IsActive(kv::Feature::kAccess); }
   // Whether there may be databases, schemas and types that users have made, and comments.
@@ -75,12 +73,12 @@ class CatalogImpl final : public Catalog {
   bool has_deferrable_keys() const { return version_ == nullptr || version_->IsActive(kv::Feature::kDeferrableKeys); }
   // Whether tables may have what ALTER TABLE sets beside a definition.
   bool has_table_tuning() const { return version_ == nullptr || version_->IsActive(kv::Feature::kTableTuning); }
+  // Whether stored definitions refer to columns and attributes by id.
+  bool has_definition_ids() const;
   // Whether functions, built-in types and languages may have privileges.
   bool has_built_in_rights() const { return version_ == nullptr || version_->IsActive(kv::Feature::kBuiltInRights); }
   // Whether all nodes tell of changed relations (relation_cache.h): they do from the release that has parallel commits.
-  bool hears_of_relations() const {
-    return version_ == nullptr || version_->IsActive(kv::Feature::kParallelCommits);
-  }
+  bool hears_of_relations() const { return version_ == nullptr || version_->IsActive(kv::Feature::kParallelCommits); }
   // For work that no caller waits for by a context of his own.
   const runtime::Context& context() const { return scope_.context; }
   const std::vector<TablePtr>& virtual_tables() const { return virtual_tables_; }

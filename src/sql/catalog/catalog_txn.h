@@ -16,13 +16,15 @@
 
 namespace orrery::sql {
 
-class RoleChanges;  // role_changes.h
-struct DropOwned;   // parsed_roles.h
-struct CommentId;   // comments.h
+class RoleChanges;         // role_changes.h
+struct DropOwned;          // parsed_roles.h
+struct CommentId;          // comments.h
 struct CreateViewCommand;  // view_commands.h
 struct DropViewsCommand;
 struct AlterViewCommand;
 struct RefreshViewCommand;
+struct UpgradedRelation;
+struct UpgradeDefinitionsCommand;
 
 // A column whose default asks a sequence.
 struct SequenceDefault {
@@ -96,21 +98,22 @@ class CatalogTxnImpl final : public CatalogTxnBase, public RelationSource {
   Status Run(const runtime::Context& context, const NameStatementPtr& statement, DdlResult& result);   // ddl_names.cc
   Status Run(const runtime::Context& context, const ViewCommandPtr& command, DdlResult& result);       // ddl_view.cc
   Status Run(const runtime::Context& context, const TypeCommandPtr& command, DdlResult& result);       // ddl_type.cc
-  class Granting;  // granting.h
-  class TypeChanges;  // type_changes.h
+  class Granting;                                                                                      // granting.h
+  class TypeChanges;                                                                                   // type_changes.h
   // Types that the table gets columns of stay until the transaction's end. 42704 for one that is gone.
   Status HoldTypes(const runtime::Context& context, const TableDescriptor* before, const TableDescriptor& after);
-  class Naming;    // naming.h
-  class Dependents;  // dependents.h
-  class DatabaseCopy;  // database_copy.h
-  class ClusterRestore;  // cluster_restore.h
-  class TableRestore;    // table_restore.h
+  class Naming;           // naming.h
+  class Dependents;       // dependents.h
+  class DatabaseCopy;     // database_copy.h
+  class ClusterRestore;   // cluster_restore.h
+  class TableRestore;     // table_restore.h
   class DatabaseRestore;  // database_restore.h
   // ddl_view.cc
   Status Run(const runtime::Context& context, const CreateViewCommand& command, DdlResult& result);
   Status Run(const runtime::Context& context, const DropViewsCommand& command, DdlResult& result);
   Status Run(const runtime::Context& context, const AlterViewCommand& command, DdlResult& result);
   Status Run(const runtime::Context& context, const RefreshViewCommand& command, DdlResult& result);
+  Status Run(const runtime::Context& context, const UpgradeDefinitionsCommand& command, DdlResult& result);
   Status CheckConcurrentRefresh(const runtime::Context& context, const TableName& name, DdlResult& result);
   Status ReplaceView(const runtime::Context& context, const TablePtr& before, const CreateViewCommand& command);
   // The view of that name; null, with a notice, if IF EXISTS has nothing to do. 42P01, 42809.
@@ -134,9 +137,7 @@ class CatalogTxnImpl final : public CatalogTxnBase, public RelationSource {
   // order in which PostgreSQL tells of them. With CASCADE they are locked out.
   StatusOr<std::vector<ViewDependent>> ViewsOn(const runtime::Context& context, const std::vector<TablePtr>& relations,
                                                uint32_t column, bool cascade);
-  // Columns that have a new name, in the queries of views and of other tables' policies.
-  Status RenameInViews(const runtime::Context& context, const Table& relation, std::optional<uint32_t> column,
-                       const std::string& new_name);
+  class Definitions;  // definition_forms.h
   // ddl_role.cc
   Status Run(const runtime::Context& context, const RoleStatementPtr& statement, DdlResult& result);
   Status DropRoles(const runtime::Context& context, const std::vector<RoleId>& roles, RoleChanges& changes);

@@ -5,6 +5,7 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "sql/catalog/definition_forms.h"
 
 namespace orrery::sql {
 
@@ -133,7 +134,7 @@ Status CatalogTxnImpl::ClusterRestore::WriteRelations(std::vector<TableDescripto
       result_.notices.push_back("index " + index.name + ": it was not finished");
     }
     RETURN_IF_ERROR(txn_.WriteNames(context_, nullptr, &to, write));
-    write.Put(DescriptorKey(to.id), wire::Encode(to));
+    write.Put(DescriptorKey(to.id), Definitions(txn_, context_).Encode(to));
     RETURN_IF_ERROR(WriteIfMany(write));
     std::string schema = txn_.SchemaNameOf(to.schema);
     TablePtr table = MakeTable(std::move(to), std::move(schema));

@@ -5,7 +5,10 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/types/relation_names.h"
+#include "orrery/sql/types/stored_names.h"
+#include "orrery/sql/types/user_types.h"
 #include "sql/catalog/alteration.h"
 #include "sql/catalog/object_oids.h"
 
@@ -38,14 +41,18 @@ void CatalogTxnImpl::DatabaseCopy::RenameSequences(std::string& sql) const {
 }
 
 Status CatalogTxnImpl::DatabaseCopy::DescribeQuery(TableDescriptor& relation) const {
-  QueryStyle style{.kept = true};
-  style.relation = [this](DescriptorId id) {
-    return std::optional(ParsedTableName{.schema = std::string(kRelationsById), .name = ToString(New(id))});
+  const ReplaceName new_relation = [this](std::string_view name) -> std::optional<std::string> {
+    const DescriptorId id = IdOfRelation({.schema = std::string(kRelationsById), .name = std::string(name)});
+    if (!id) return std::nullopt;
+    return "\"" + std::string(kRelationsById) + "\".\"" + ToString(New(id)) + "\"";
   };
-  for (std::string* const sql : KeptQueriesOf(relation)) {
-    ASSIGN_OR_RETURN(const ParsedSelectPtr query, ParseQuery(*sql));
-    *sql = QueryText(*query, style);
-  }
+  const ReplaceName new_column = [this](std::string_view name) -> std::optional<std::string> {
+    const auto part = ParsePartName(name);
+    if (!part || FindUserType(part->object) != nullptr) return std::nullopt;
+    return "\"" + PartName({Oid(New(DescriptorId(part->object)).value()), part->number}) + "\"";
+  };
+  for (std::string* const sql : KeptQueriesOf(relation))
+    *sql = WithQuotedNames(WithQuotedNames(*sql, kRelationsById, new_relation), "", new_column);
   RenameSequences(relation.view.query_sql);
   return OkStatus();
 }
@@ -69,8 +76,7 @@ TableDescriptor CatalogTxnImpl::DatabaseCopy::Describe(const TableDescriptor& ol
     key.parent = New(key.parent);
     key.parent_index = New(key.parent_index);
   }
-  for (ReferenceDescriptor& reference : d.referenced_by)
-    reference = {New(reference.child), New(reference.foreign_key)};
+  for (ReferenceDescriptor& reference : d.referenced_by) reference = {New(reference.child), New(reference.foreign_key)};
   d.sequence.owner_table = New(d.sequence.owner_table);
   for (ColumnDescriptor& column : d.columns) {
     for (DescriptorId& sequence : column.sequences) sequence = New(sequence);

@@ -12,6 +12,7 @@
 #include "orrery/sql/types/collation.h"
 #include "sql/catalog/alteration.h"
 #include "sql/catalog/comments.h"
+#include "sql/catalog/definition_forms.h"
 #include "sql/catalog/key_collations.h"
 #include "sql/catalog/object_oids.h"
 
@@ -32,9 +33,9 @@ DdlNotice Skipping(std::string_view sqlstate, const std::string& message) {
 
 // Why a statement about tables cannot have this one: it is a system catalog, a sequence or a view.
 Status SystemCatalog(const Table& table) {
-  if (table.descriptor.kind != RelationKind::kTable) return {Code::kInvalidArgument, "42809", "\"" + table.name() + "\" is not a table"};
-  return Status(Code::kPermissionDenied, "42501",
-                "permission denied: \"" + table.name() + "\" is a system catalog");
+  if (table.descriptor.kind != RelationKind::kTable)
+    return {Code::kInvalidArgument, "42809", "\"" + table.name() + "\" is not a table"};
+  return Status(Code::kPermissionDenied, "42501", "permission denied: \"" + table.name() + "\" is a system catalog");
 }
 
 std::string HintToDrop(const Table& relation) {
@@ -133,7 +134,7 @@ StatusOr<DescriptorId> CatalogTxnBase::NewId(const runtime::Context& context, ui
 
 Status CatalogTxnImpl::WriteDescriptor(const runtime::Context& context, const TableDescriptor& descriptor) {
   kv::Batch write;
-  write.Put(DescriptorKey(descriptor.id), wire::Encode(descriptor));
+  write.Put(DescriptorKey(descriptor.id), Definitions(*this, context).Encode(descriptor));
   return txn_->Run(context, write);
 }
 
@@ -268,7 +269,8 @@ namespace {
 // What an older release would skip: rows written by it would lack entries, checks or values.
 bool NeedsAccess(const TableDescriptor& d) {
   return d.owner != 0 || d.grants || d.row_security || d.force_row_security || !d.policies.empty() ||
-         std::any_of(d.columns.begin(), d.columns.end(), [](const ColumnDescriptor& c) { return c.grants.has_value(); });
+         std::any_of(d.columns.begin(), d.columns.end(),
+                     [](const ColumnDescriptor& c) { return c.grants.has_value(); });
 }
 bool NeedsSchemaObjects(const TableDescriptor& d) {
   return !d.indexes.empty() || !d.foreign_keys.empty() || !d.referenced_by.empty() || d.kind != RelationKind::kTable ||
@@ -385,9 +387,11 @@ StatusOr<TablePtr> CatalogTxnImpl::Publish(const runtime::Context& context, cons
   RETURN_IF_ERROR(CheckMayUseTypes(context, before ? &before->descriptor : nullptr, after));
   RETURN_IF_ERROR(HoldTypes(context, before ? &before->descriptor : nullptr, after));
   if (temporary_ != nullptr && temporary_->id && after.schema == temporary_->id) after.temporary = true;
+  const Definitions definitions(*this, context);
+  RETURN_IF_ERROR(definitions.Fit(after, after));
   kv::Batch write;
   RETURN_IF_ERROR(WriteNames(context, before ? &before->descriptor : nullptr, &after, write));
-  write.Put(DescriptorKey(after.id), wire::Encode(after));
+  write.Put(DescriptorKey(after.id), definitions.Encode(after));
   const Status status = txn_->Run(context, write);
   if (const auto* failed = kv::GetError<kv::ConditionFailedError>(status)) {
     for (const auto& [name, record] : NamesOf(after))
@@ -416,8 +420,9 @@ Status CatalogTxnImpl::Run(const runtime::Context& context, const CreateTableCom
   ASSIGN_OR_RETURN(const AccessPtr access, FindAccess(context));
   if (access->FindType(SchemaIdOf(schema), name) != nullptr) {
     return Status(Code::kAlreadyExists, "42710", "type \"" + name + "\" already exists")
-        .WithHint("A relation has an associated type of the same name, so you must use a name that doesn't conflict "
-                  "with any existing type.");
+        .WithHint(
+            "A relation has an associated type of the same name, so you must use a name that doesn't conflict "
+            "with any existing type.");
   }
   TableDescriptor descriptor = command.descriptor;
   constexpr uint64_t kIdsOfTable = 4;
@@ -527,18 +532,11 @@ Status RenameColumn(const Table& table, const RenameCommand& command, TableDescr
     return {Code::kAlreadyExists, "42701",
             "column \"" + command.new_name + "\" of relation \"" + table.name() + "\" already exists"};
   }
+  RETURN_IF_ERROR(CheckPoliciesOfRenamed(descriptor, command.column));
+  UseColumnIds(descriptor);
   descriptor.columns[size_t(ordinal)].name = command.new_name;
-  const auto rewrite = [&](std::string& sql) {
-    if (!sql.empty()) sql = WithColumnRenamed(sql, command.column, command.new_name);
-  };
-  for (CheckDescriptor& check : descriptor.checks) rewrite(check.sql);
-  for (ColumnDescriptor& column : descriptor.columns)
-    if (column.generated == Generated::kStored) rewrite(*column.default_sql);
-  for (IndexDescriptor& index : descriptor.indexes) {
-    rewrite(index.predicate_sql);
-    for (IndexPart& part : index.parts) rewrite(part.expression_sql);
-  }
-  return RenameInPolicies(descriptor, command.column, command.new_name);
+  UseColumnNames(descriptor);
+  return OkStatus();
 }
 
 Status RenameConstraint(const Table& table, const RenameCommand& command, TableDescriptor& descriptor) {
@@ -553,8 +551,7 @@ Status RenameConstraint(const Table& table, const RenameCommand& command, TableD
   };
   if (is_index(command.constraint) && is_index(command.new_name)) return NameIsTaken(command.new_name);
   if (HasConstraint(descriptor, command.new_name)) {
-    return {Code::kAlreadyExists, "42710",
-            "constraint \"" + command.new_name + "\"" + relation + "already exists"};
+    return {Code::kAlreadyExists, "42710", "constraint \"" + command.new_name + "\"" + relation + "already exists"};
   }
   if (!descriptor.primary_key_name.empty() && descriptor.primary_key_name == command.constraint) {
     descriptor.primary_key_name = command.new_name;
@@ -602,13 +599,8 @@ Status CatalogTxnImpl::Run(const runtime::Context& context, const RenameCommand&
   else RETURN_IF_ERROR(RenameConstraint(*table, command, descriptor));
   if (whole && command.new_name == table->name()) return NameIsTaken(command.new_name);
   RETURN_IF_ERROR(LockOut(context, *table));
-  if (command.constraint.empty() && !table->is_sequence()) {
-    std::optional<uint32_t> column;
-    if (!whole) column = table->columns()[size_t(table->FindColumn(command.column))].id;
-    RETURN_IF_ERROR(RenameInViews(context, *table, column, command.new_name));
-    if (!descriptor.policies.empty())
-      RETURN_IF_ERROR(RenameInKeptQueries(descriptor, table->descriptor, column, command.new_name).status());
-  }
+  if (command.constraint.empty() && !table->is_sequence())
+    RETURN_IF_ERROR(Definitions(*this, context).KeepMeanings(*table, descriptor));
   return Publish(context, table, std::move(descriptor)).status();
 }
 

@@ -4,6 +4,7 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "sql/catalog/alteration.h"
+#include "sql/catalog/definition_forms.h"
 #include "sql/catalog/dependents.h"
 
 namespace orrery::sql {
@@ -25,6 +26,11 @@ Status CatalogTxnImpl::Run(const runtime::Context& context, const AlterTableComm
   RETURN_IF_ERROR(LockOut(context, *table));
   Alteration a{context, table, table->descriptor, result};
   ++a.descriptor.version;
+  const auto changes_columns = [](const AlterAction& action) {
+    return std::holds_alternative<AddColumnCommand>(action) || std::holds_alternative<DropColumnCommand>(action);
+  };
+  if (catalog_.has_definition_ids() && std::ranges::any_of(command.actions, changes_columns))
+    RETURN_IF_ERROR(Definitions(*this, context).KeepMeanings(*table, a.descriptor));
   for (const AlterAction& action : command.actions)
     RETURN_IF_ERROR(std::visit([&](const auto& one) { return Apply(a, one); }, action));
   if (a.rewrites) {
@@ -53,8 +59,7 @@ Status CatalogTxnImpl::MakePrimaryKey(Alteration& a, const std::vector<std::stri
     if (a.FindColumn(column) < 0)
       return {Code::kNotFound, "42703", "column \"" + column + "\" named in key does not exist"};
   if (!PrimaryKeyColumns(d).empty()) {
-    return {Code::kFailedPrecondition, "42P16",
-            "multiple primary keys for table \"" + d.name + "\" are not allowed"};
+    return {Code::kFailedPrecondition, "42P16", "multiple primary keys for table \"" + d.name + "\" are not allowed"};
   }
   std::vector<KeyColumn> key;
   for (const std::string& column_name : columns) {
@@ -135,8 +140,7 @@ Status CatalogTxnImpl::Apply(Alteration& a, const ValidateConstraintCommand& act
 Status CatalogTxnImpl::Apply(Alteration& a, const AddColumnCommand& action) {
   ColumnDescriptor column = action.column;
   if (a.FindColumn(column.name) >= 0) {
-    const std::string message =
-        "column \"" + column.name + "\" of relation \"" + a.table->name() + "\" already exists";
+    const std::string message = "column \"" + column.name + "\" of relation \"" + a.table->name() + "\" already exists";
     if (!action.if_not_exists) return {Code::kAlreadyExists, "42701", message};
     a.result.notices.push_back(Skipping("42701", message));
     return OkStatus();
@@ -186,8 +190,8 @@ Status CatalogTxnImpl::Apply(Alteration& a, const DropColumnCommand& action) {
   const int ordinal = a.FindColumn(action.name);
   if (ordinal < 0) {
     if (!action.if_exists) return a.NoSuchColumn(action.name);
-    a.result.notices.push_back(Skipping(
-        "00000", "column \"" + action.name + "\" of relation \"" + a.table->name() + "\" does not exist"));
+    a.result.notices.push_back(
+        Skipping("00000", "column \"" + action.name + "\" of relation \"" + a.table->name() + "\" does not exist"));
     return OkStatus();
   }
   Dependents dependents(*this, a.context, action.cascade, &d);
@@ -209,8 +213,7 @@ Status CatalogTxnImpl::Apply(Alteration& a, const DropColumnCommand& action) {
     return std::find(policies.begin(), policies.end(), "policy " + policy.name + " on table " + d.name) !=
            policies.end();
   });
-  for (const std::string& name : generated)
-    RETURN_IF_ERROR(Apply(a, DropColumnCommand{.name = name, .cascade = true}));
+  for (const std::string& name : generated) RETURN_IF_ERROR(Apply(a, DropColumnCommand{.name = name, .cascade = true}));
   RETURN_IF_ERROR(DropKeysOfColumn(a, column, action.cascade));
   RETURN_IF_ERROR(DropSequences(a.context, sequences));
   std::erase_if(d.checks, [&](const CheckDescriptor& check) { return UsesColumn(check.sql, column.name); });

@@ -3,10 +3,66 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/catalog/type_names.h"
+#include "sql/catalog/dependents.h"
 #include "sql/catalog/type_changes.h"
 
 namespace orrery::sql {
+
+Status CatalogTxnImpl::TypeChanges::DropAttribute(TypeDescriptor& type, size_t position, WithDependents behavior) {
+  const PartId attribute{Oid(type.id.value()), uint32_t(position + 1)};
+  const std::string object = "column " + type.attributes[position].name + " of composite type " + NameOf(type);
+  const bool cascade = behavior == WithDependents::kCascade;
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, txn_.ListTables(context_));
+  Dependents dependents(txn_, context_, cascade);
+  RETURN_IF_ERROR(dependents.AddOfAttribute(attribute, object, tables));
+  for (TypeDescriptor& domain : types_) {
+    if (domain.default_sql && NamesPart(*domain.default_sql, attribute)) {
+      if (cascade)
+        return UnsupportedError("DROP ATTRIBUTE … CASCADE where the default of domain " + domain.name + " uses it");
+      dependents.Add({"type " + NameOf(domain), object}, domain.id);
+    }
+    const size_t dropped = std::erase_if(domain.checks, [&](const DomainCheck& check) {
+      if (!NamesPart(check.sql, attribute)) return false;
+      dependents.Add({"constraint " + check.name, object}, DescriptorId(check.oid));
+      return true;
+    });
+    if (dropped > 0) ++domain.version;
+  }
+  RETURN_IF_ERROR(dependents.Drop(object, result_));
+  type.attributes[position].dropped = true;
+  return OkStatus();
+}
+
+Status CatalogTxnImpl::TypeChanges::CheckMayRetype(const TypeDescriptor& type, size_t position) {
+  const PartId attribute{Oid(type.id.value()), uint32_t(position + 1)};
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, txn_.ListTables(context_));
+  for (const TablePtr& table : tables) {
+    for (const ColumnDescriptor& c : table->columns()) {
+      if (table->is_view() || !UsesType(c.type, attribute.object)) continue;
+      return {
+          Code::kUnimplemented, "0A000",
+          "cannot alter type \"" + type.name + "\" because column \"" + table->name() + "." + c.name + "\" uses it"};
+    }
+  }
+  const auto in_use = [&](const std::string& how, const std::string& user) {
+    return Status(Code::kUnimplemented, "0A000", "cannot alter type of a column used " + how)
+        .WithDetail(user + " depends on column \"" + type.attributes[position].name + "\"");
+  };
+  Dependents dependents(txn_, context_, false);
+  RETURN_IF_ERROR(dependents.AddOfAttribute(attribute, "", tables));
+  if (const std::vector<Dependent> told = dependents.Told(); !told.empty()) {
+    const std::string& user = told[0].object;
+    if (user.starts_with("view ") || user.starts_with("materialized view "))
+      return in_use("by a view or rule", "rule _RETURN on " + user);
+    return in_use(user.starts_with("policy ") ? "in a policy definition" : "in a stored expression", user);
+  }
+  for (TypeDescriptor& domain : types_)
+    for (const std::string* const sql : DefinitionsOf(domain))
+      if (NamesPart(*sql, attribute)) return in_use("in a stored expression", "type " + NameOf(domain));
+  return OkStatus();
+}
 
 Status CatalogTxnImpl::TypeChanges::Apply(const AlterAttributes& action) {
   using Kind = ParsedAlterTable::Kind;
@@ -26,21 +82,14 @@ Status CatalogTxnImpl::TypeChanges::Apply(const AlterAttributes& action) {
       result_.notices.push_back(Skipping("00000", column + " does not exist"));
       continue;
     }
+    const auto position = size_t(found - type->attributes.begin());
     if (command.kind == Kind::kDropColumn) {
-      found->dropped = true;
+      RETURN_IF_ERROR(
+          DropAttribute(*type, position, command.cascade ? WithDependents::kCascade : WithDependents::kRestrict));
       continue;
     }
     const TypeAttribute& changed = command_.made.attributes[next++];
-    const Oid oid = Oid(type->id.value());
-    ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, txn_.ListTables(context_));
-    for (const TablePtr& table : tables) {
-      for (const ColumnDescriptor& c : table->columns()) {
-        if (!UsesType(c.type, oid)) continue;
-        return {
-            Code::kUnimplemented, "0A000",
-            "cannot alter type \"" + type->name + "\" because column \"" + table->name() + "." + c.name + "\" uses it"};
-      }
-    }
+    RETURN_IF_ERROR(CheckMayRetype(*type, position));
     found->type = changed.type;
     found->typmod = changed.typmod;
   }

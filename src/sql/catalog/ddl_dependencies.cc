@@ -9,6 +9,7 @@
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/view_commands.h"
 #include "sql/catalog/alteration.h"
+#include "sql/catalog/definition_forms.h"
 
 namespace orrery::sql {
 
@@ -50,8 +51,7 @@ StatusOr<std::vector<CatalogReader::Dependency>> CatalogTxnImpl::ListDependencie
   read.Scan(AllDependencies());
   RETURN_IF_ERROR(txn_ ? txn_->Run(context, read) : catalog_.db().Read(context, read));
   ASSIGN_OR_RETURN(std::vector<DependencyRecord> records, RecordsOf(read.responses[0]));
-  for (DependencyRecord& record : records)
-    out.push_back({record.needed, record.dependent, std::move(record.columns)});
+  for (DependencyRecord& record : records) out.push_back({record.needed, record.dependent, std::move(record.columns)});
   return out;
 }
 
@@ -97,6 +97,14 @@ Status CatalogTxnImpl::NoteNeeds(const runtime::Context& context, DescriptorId v
     ASSIGN_OR_RETURN(const TablePtr named, LoadById(context, id));
     if (named) needs.push_back({id, {}, {}});
   }
+  const Definitions definitions(*this, context);
+  TableDescriptor stored = command.descriptor;
+  RETURN_IF_ERROR(definitions.Fit(stored, stored));
+  for (const PartId part : PartsReadBy(stored.view.query_sql, definitions.LookupWith(stored))) {
+    const auto need = std::ranges::find(needs, DescriptorId(part.object), &Dependency::needed);
+    if (need == needs.end() || std::ranges::binary_search(need->columns, part.number)) continue;
+    need->columns.insert(std::ranges::lower_bound(need->columns, part.number), part.number);
+  }
   return WriteNeeds(context, view, needs);
 }
 
@@ -109,8 +117,7 @@ StatusOr<std::vector<CatalogReader::Dependency>> CatalogTxnImpl::FindDependents(
   read.Scan(DependenciesOn(needed), kv::Direction::kForward, kv::LockStrength::kShared);
   RETURN_IF_ERROR(txn_->Run(context, read));
   ASSIGN_OR_RETURN(std::vector<DependencyRecord> records, RecordsOf(read.responses[0]));
-  for (DependencyRecord& record : records)
-    out.push_back({record.needed, record.dependent, std::move(record.columns)});
+  for (DependencyRecord& record : records) out.push_back({record.needed, record.dependent, std::move(record.columns)});
   return out;
 }
 
@@ -158,33 +165,6 @@ std::vector<std::string*> KeptQueriesOf(TableDescriptor& relation) {
     for (std::string* const sql : {&policy.using_sql, &policy.with_check_sql})
       if (IsKeptQuery(*sql)) queries.push_back(sql);
   return queries;
-}
-
-StatusOr<bool> RenameInKeptQueries(TableDescriptor& user, const TableDescriptor& relation,
-                                   std::optional<uint32_t> column, const std::string& new_name) {
-  bool changed = false;
-  for (std::string* const sql : KeptQueriesOf(user)) {
-    ASSIGN_OR_RETURN(std::string renamed, column ? WithColumnRenamed(*sql, relation, *column, new_name)
-                                                 : WithRelationRenamed(*sql, relation, new_name));
-    changed = changed || renamed != *sql;
-    *sql = std::move(renamed);
-  }
-  return changed;
-}
-
-Status CatalogTxnImpl::RenameInViews(const runtime::Context& context, const Table& relation,
-                                     std::optional<uint32_t> column, const std::string& new_name) {
-  ASSIGN_OR_RETURN(const std::vector<Dependency> dependencies, FindDependents(context, relation.id()));
-  for (const Dependency& dependency : dependencies) {
-    const auto& columns = dependency.columns;  // a table's record names none
-    if (column && !columns.empty() && std::ranges::count(columns, *column) == 0) continue;
-    ASSIGN_OR_RETURN(const TablePtr user, LoadById(context, dependency.dependent));
-    if (!user) continue;
-    TableDescriptor descriptor = user->descriptor;
-    ASSIGN_OR_RETURN(const bool changed, RenameInKeptQueries(descriptor, relation.descriptor, column, new_name));
-    if (changed) RETURN_IF_ERROR(Replace(context, user, std::move(descriptor)).status());
-  }
-  return OkStatus();
 }
 
 }  // namespace orrery::sql

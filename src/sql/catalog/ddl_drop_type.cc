@@ -187,9 +187,9 @@ Status CatalogTxnImpl::TypeChanges::Apply(const DropTypes& action) {
       return made != nullptr && std::find(dropped.begin(), dropped.end(), made->info.oid) != dropped.end();
     };
     for (TypeDescriptor& type : types_)
-      for (TypeAttribute& attribute : type.attributes) {
-        if (attribute.dropped || !goes(attribute.type)) continue;
-        attribute.dropped = true;
+      for (size_t i = 0; i < type.attributes.size(); ++i) {
+        if (type.attributes[i].dropped || !goes(type.attributes[i].type)) continue;
+        RETURN_IF_ERROR(DropAttribute(type, i, WithDependents::kCascade));
         ++type.version;
       }
     for (const Oid oid : dropped)

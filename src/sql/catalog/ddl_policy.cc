@@ -63,25 +63,15 @@ std::vector<std::string> PoliciesOf(const TableDescriptor& table, std::string_vi
   return out;
 }
 
-Status RenameInPolicies(TableDescriptor& table, std::string_view column, std::string_view new_name) {
-  for (PolicyDescriptor& policy : table.policies) {
-    for (std::string* const sql : {&policy.using_sql, &policy.with_check_sql}) {
-      if (!Names(*sql, column)) continue;
-      if (IsAsWritten(*sql))
+Status CheckPoliciesOfRenamed(const TableDescriptor& table, std::string_view column) {
+  for (const PolicyDescriptor& policy : table.policies)
+    for (const std::string* const sql : {&policy.using_sql, &policy.with_check_sql})
+      if (IsAsWritten(*sql) && HasWord(*sql, column))
         return UnsupportedError("renaming what a subquery of policy \"" + policy.name + "\" names");
-      *sql = WithColumnRenamed(*sql, column, new_name);
-    }
-  }
   return OkStatus();
 }
 
-Status CheckPoliciesOfRenamed(const TableDescriptor& table) {
-  for (const PolicyDescriptor& policy : table.policies)
-    for (const std::string* const sql : {&policy.using_sql, &policy.with_check_sql})
-      if (IsAsWritten(*sql) && HasWord(*sql, table.name))
-        return UnsupportedError("renaming what a subquery of policy \"" + policy.name + "\" names");
-  return OkStatus();
-}
+Status CheckPoliciesOfRenamed(const TableDescriptor& table) { return CheckPoliciesOfRenamed(table, table.name); }
 
 StatusOr<TablePtr> CatalogTxnImpl::Granting::TableOfPolicy(const ParsedTableName& name) {
   ASSIGN_OR_RETURN(TablePtr table, txn_.LoadForChange(context_, {name.schema, name.name}));

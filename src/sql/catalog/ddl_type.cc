@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/catalog/records.h"
@@ -49,6 +50,8 @@ Status CatalogTxnImpl::Run(const runtime::Context& context, const TypeCommandPtr
 Status CatalogTxnImpl::TypeChanges::Run() {
   RETURN_IF_ERROR(std::visit([&](const auto& action) { return Apply(action); }, command_.statement->action));
   if (!changes_) return OkStatus();
+  for (size_t i = 0; i < types_.size() && !txn_.catalog_.has_definition_ids(); ++i)
+    for (std::string* const sql : DefinitionsOf(types_[i])) *sql = WithAttributeNames(*sql);
   return txn_.PublishAccess(context_, *access_, access_->descriptor(), access_->roles(), std::move(types_));
 }
 
@@ -88,8 +91,7 @@ Status CatalogTxnImpl::HoldTypes(const runtime::Context& context, const TableDes
   RETURN_IF_ERROR(WaitForLocks(context, [&](const runtime::Context& limited) { return txn_->Run(limited, hold); }));
   for (size_t i = 0; i < types.size(); ++i) {
     if (std::get<kv::GetResponse>(hold.responses[i]).value) continue;
-    return {Code::kNotFound, "42704",
-            "type \"" + std::string(TypeName(Oid(types[i].value()))) + "\" does not exist"};
+    return {Code::kNotFound, "42704", "type \"" + std::string(TypeName(Oid(types[i].value()))) + "\" does not exist"};
   }
   return OkStatus();
 }
@@ -133,8 +135,8 @@ std::string CatalogTxnImpl::TypeChanges::NameOf(const TypeDescriptor& type) cons
 }
 
 TypeDescriptor* CatalogTxnImpl::TypeChanges::FindById(Oid oid) {
-  const auto it = std::find_if(types_.begin(), types_.end(),
-                               [&](const TypeDescriptor& type) { return type.id.value() == oid; });
+  const auto it =
+      std::find_if(types_.begin(), types_.end(), [&](const TypeDescriptor& type) { return type.id.value() == oid; });
   return it == types_.end() ? nullptr : &*it;
 }
 

@@ -5,6 +5,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/view_commands.h"
 #include "sql/catalog/alteration.h"
+#include "sql/catalog/definition_forms.h"
 #include "sql/catalog/dependents.h"
 
 namespace orrery::sql {
@@ -75,6 +76,8 @@ Status CatalogTxnImpl::ReplaceView(const runtime::Context& context, const TableP
     after.columns.push_back(command.descriptor.columns[i]);
   after.next_column_id = command.descriptor.next_column_id;
   RETURN_IF_ERROR(NoteNeeds(context, before->id(), command));
+  if (after.columns.size() > before->columns().size() && catalog_.has_definition_ids())
+    RETURN_IF_ERROR(Definitions(*this, context).KeepMeanings(*before, after));
   return Replace(context, before, std::move(after)).status();
 }
 
@@ -195,8 +198,7 @@ Status CatalogTxnImpl::CheckConcurrentRefresh(const runtime::Context& context, c
     return {Code::kUnimplemented, "0A000", "\"" + view.name() + "\" is not a materialized view"};
   RETURN_IF_ERROR(CheckOwner(context, view));
   if (view.descriptor.view.awaits_refresh) {
-    return {Code::kUnimplemented, "0A000",
-            "CONCURRENTLY cannot be used when the materialized view is not populated"};
+    return {Code::kUnimplemented, "0A000", "CONCURRENTLY cannot be used when the materialized view is not populated"};
   }
   const bool has_key = std::any_of(view.indexes.begin() + 1, view.indexes.end(), [](const Table::Index& index) {
     return index.descriptor.unique && index.is_plain();

@@ -5,10 +5,12 @@
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/relation_names.h"
+#include "sql/catalog/relations.h"
 
 namespace orrery::sql {
 
@@ -121,6 +123,31 @@ std::string CheckDefinition(const CheckDescriptor& check, Parentheses parenthese
 
 namespace {
 
+using ShownRelation = std::function<std::optional<ParsedTableName>(DescriptorId)>;  // as in QueryStyle
+
+// Relations as the reader would call them.
+ShownRelation ShownOnPath(const Relations& relations, const std::vector<std::string>& path) {
+  return [&](DescriptorId id) -> std::optional<ParsedTableName> {
+    const RelationEntry* const found = relations.Find(Oid(id.value()));
+    if (found == nullptr || found->index != nullptr) return std::nullopt;
+    const Table& table = *found->table;
+    const bool is_visible = relations.IsVisible(*found, path);
+    return ParsedTableName{.schema = is_visible ? "" : table.schema_name, .name = table.name()};
+  };
+}
+
+RelationLookup LookupAmong(const Relations& relations) {
+  return [&](const ParsedTableName& name) -> StatusOr<DescriptorPtr> {
+    if (const DescriptorId id = IdOfRelation(name)) {
+      const RelationEntry* const found = relations.Find(Oid(id.value()));
+      return found == nullptr ? DescriptorPtr() : DescriptorOf(found->table);
+    }
+    for (const TablePtr& table : relations.virtual_tables())
+      if (table->name() == name.name && table->schema_name == name.schema) return DescriptorOf(table);
+    return DescriptorPtr();
+  };
+}
+
 std::string WithShownNames(const std::string& text, const ShownRelation& relation,
                            const std::vector<std::string>& path) {
   const std::string named = WithRelationNames(text, [&](Oid oid) -> std::optional<std::string> {
@@ -141,23 +168,23 @@ void LeaveOutTable(ParsedExpr& expression) {
 
 }  // namespace
 
-std::string PolicyCondition(const Table& table, std::string_view kept, const ShownRelation& relation,
+std::string PolicyCondition(const Table& table, std::string_view kept, const Relations& relations,
                             const std::vector<std::string>& path) {
-  const auto query = ParseQuery(kept);
+  const auto query = ReadStoredQuery(kept, LookupAmong(relations), QueryUse::kShow, table.name());
   if (!query.ok()) return "";
-  TellNamesApart(**query, table.name());  // which is another one than the query's after a restore
+  const ShownRelation relation = ShownOnPath(relations, path);
   ParsedExpr& condition = *(*query)->targets[0].expr;
   LeaveOutTable(condition);
   return WithShownNames(ExpressionText(condition, {.relation = relation}), relation, path);
 }
 
-std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size, const ShownRelation& relation,
+std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size, const Relations& relations,
                            const std::vector<std::string>& path) {
   const std::string& sql = view.descriptor.view.query_sql;
   if (sql.empty()) return "";
-  const auto query = ParseQuery(sql);
+  const auto query = ReadStoredQuery(sql, LookupAmong(relations), QueryUse::kShow);
   if (!query.ok()) return "";
-  TellNamesApart(**query);
+  const ShownRelation relation = ShownOnPath(relations, path);
   QueryStyle style{.parentheses = parentheses, .line_size = line_size, .relation = relation};
   for (const ColumnDescriptor& column : view.columns())
     if (!column.hidden) style.columns.push_back(column.name);

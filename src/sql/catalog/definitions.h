@@ -14,6 +14,8 @@
 
 namespace orrery::sql {
 
+class Relations;  // relations.h
+
 // All but the index of a hidden row id. The first is the primary key's if there is one.
 inline std::span<const Table::Index> ShownIndexes(const Table& table) {
   return std::span(table.indexes).subspan(table.has_primary_key() ? 0 : 1);
@@ -39,12 +41,11 @@ std::string IndexColumn(const Table& table, const IndexDescriptor& index, size_t
 std::string KeyDefinition(const Table& table, const IndexDescriptor& index);
 // "CHECK ((a > 0)) NOT VALID", pretty: "CHECK (a > 0) NOT VALID".
 std::string CheckDefinition(const CheckDescriptor& check, Parentheses parentheses);
-using ShownRelation = std::function<std::optional<ParsedTableName>(DescriptorId)>;  // as in QueryStyle
 // " SELECT t.a\n   FROM t;". `path`: the reader's. Empty for what is no view.
-std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size, const ShownRelation& relation,
+std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size, const Relations& relations,
                            const std::vector<std::string>& path);
 // The same of a condition of the table's policy that is kept as a query.
-std::string PolicyCondition(const Table& table, std::string_view kept, const ShownRelation& relation,
+std::string PolicyCondition(const Table& table, std::string_view kept, const Relations& relations,
                             const std::vector<std::string>& path);
 // The rule that PostgreSQL has for each view: pg_rewrite.oid.
 inline Oid RuleOid(const Table& view) { return Oid(view.id().value()) + 1; }

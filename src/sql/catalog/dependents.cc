@@ -56,6 +56,69 @@ Status CatalogTxnImpl::Dependents::AddOfSequences(const std::vector<TablePtr>& s
   return OkStatus();
 }
 
+Status CatalogTxnImpl::Dependents::AddOfAttribute(PartId attribute, const std::string& on,
+                                                  const std::vector<TablePtr>& relations) {
+  for (const TablePtr& listed : relations) {
+    if (Goes(listed->id())) continue;
+    if (!NamesPart(listed->descriptor.view.query_sql, attribute)) {
+      GatherOfAttribute(*listed, attribute, on);
+      continue;
+    }
+    ASSIGN_OR_RETURN(const TablePtr view, txn_.LoadById(context_, listed->id()));
+    if (!view) continue;
+    if (cascade_) RETURN_IF_ERROR(txn_.LockOut(context_, *view));
+    going_.push_back(view->id());
+    entries_.push_back({{txn_.Described(context_, *view), on}, view->id(), view});
+    const size_t first = entries_.size();
+    RETURN_IF_ERROR(Gather({view}, 0, entries_));
+    for (size_t i = first; i < entries_.size(); ++i) entries_[i].is_on_view = true;
+  }
+  return OkStatus();
+}
+
+void CatalogTxnImpl::Dependents::GatherOfAttribute(const Table& table, PartId attribute, const std::string& on) {
+  const auto needs = [&](const std::string& sql) { return NamesPart(sql, attribute); };
+  const auto add = [&](const std::string& object, DescriptorId age, Change change) {
+    Insert(entries_, {.told = {object, on}, .age = age, .drop = Changing(table.id(), std::move(change))});
+  };
+  const auto described = [&] { return txn_.Described(context_, table); };
+  for (const ColumnDescriptor& column : table.columns()) {
+    if (!column.default_sql || !needs(*column.default_sql)) continue;
+    const std::string object = "column " + column.name + " of " + described();
+    if (column.generated != Generated::kStored) {
+      add("default value for " + object, table.id(), [id = column.id](TableDescriptor& d) {
+        for (ColumnDescriptor& other : d.columns)
+          if (other.id == id) other.default_sql.reset();
+      });
+      continue;
+    }
+    const AlterTableCommand command{
+        .table = {table.schema_name, table.name()},
+        .actions = {DropColumnCommand{.name = column.name, .if_exists = true, .cascade = true}}};
+    Insert(entries_, {.told = {object, on}, .age = table.id(), .drop = [this, command](DdlResult& result) {
+                        return txn_.Run(context_, command, result);
+                      }});
+  }
+  for (const CheckDescriptor& check : table.descriptor.checks) {
+    if (!needs(check.sql)) continue;
+    add("constraint " + check.name + " on " + described(), table.id(), [name = check.name](TableDescriptor& d) {
+      std::erase_if(d.checks, [&](const CheckDescriptor& other) { return other.name == name; });
+    });
+  }
+  for (const IndexDescriptor& index : table.descriptor.indexes) {
+    if (!needs(index.predicate_sql) && std::ranges::none_of(index.parts, needs, &IndexPart::expression_sql)) continue;
+    add("index " + index.name, index.id, [id = index.id](TableDescriptor& d) {
+      std::erase_if(d.indexes, [&](const IndexDescriptor& other) { return other.id == id; });
+    });
+  }
+  for (const PolicyDescriptor& policy : table.descriptor.policies) {
+    if (!needs(policy.using_sql) && !needs(policy.with_check_sql)) continue;
+    add("policy " + policy.name + " on " + described(), policy.id, [id = policy.id](TableDescriptor& d) {
+      std::erase_if(d.policies, [&](const PolicyDescriptor& other) { return other.id == id; });
+    });
+  }
+}
+
 Status CatalogTxnImpl::Dependents::Gather(const std::vector<TablePtr>& relations, uint32_t column, Entries& out) {
   ASSIGN_OR_RETURN(const std::vector<ViewDependent> views, txn_.ViewsOn(context_, relations, column, cascade_));
   std::vector<std::string> names;
@@ -140,8 +203,7 @@ Status CatalogTxnImpl::Dependents::GatherDomains(const Table& sequence, Entries&
     if (schema == nullptr || !type.default_sql || !NamesRelation(*type.default_sql, sequence)) continue;
     // Its columns may be of the altered table, whose descriptor is written later, as the statement has it.
     if (cascade_ && altered_ != nullptr) {
-      return UnsupportedError("DROP COLUMN … CASCADE where the default of domain " + type.name +
-                              " asks its sequence");
+      return UnsupportedError("DROP COLUMN … CASCADE where the default of domain " + type.name + " asks its sequence");
     }
     DropTypes types{.types = {}, .if_exists = true, .cascade = true};
     types.types.emplace_back().names = {schema->name, type.name};

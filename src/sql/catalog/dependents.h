@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/types/stored_names.h"
 #include "sql/catalog/alteration.h"
 
 namespace orrery::sql {
@@ -26,6 +27,8 @@ class CatalogTxnImpl::Dependents {
   Status AddOfPart(const TablePtr& table, uint32_t column);
   // Of sequences; after the above, where they go with these. `going_column`: of the altered table, 0 if none.
   Status AddOfSequences(const std::vector<TablePtr>& sequences, uint32_t going_column = 0);
+  // Of an attribute of a composite type, among the relations. `on`: "column a of composite type t".
+  Status AddOfAttribute(PartId attribute, const std::string& on, const std::vector<TablePtr>& relations);
   // Something that the caller drops itself. `age`: the id that was new when it was made.
   void Add(Dependent told, DescriptorId age = {}) { Insert(entries_, {.told = std::move(told), .age = age}); }
 
@@ -50,6 +53,7 @@ class CatalogTxnImpl::Dependents {
   Status Gather(const std::vector<TablePtr>& relations, uint32_t column, Entries& out);
   Status GatherParts(const Table& relation, uint32_t column, Entries& out);
   Status GatherDefaults(const std::vector<TablePtr>& sequences, uint32_t going_column, Entries& out);
+  void GatherOfAttribute(const Table& table, PartId attribute, const std::string& on);
   Status GatherDomains(const Table& sequence, Entries& out);
   // The table as the statement has it by now; null if it is gone.
   StatusOr<TablePtr> Present(DescriptorId table);

@@ -22,15 +22,6 @@ std::vector<std::string> ColumnsOf(std::string_view sql) {
   if (parsed.ok()) CollectColumns(parsed->get(), out);
   return out;
 }
-
-// Where the parsed text names the column.
-void FindColumn(const ParsedExpr* expr, std::string_view column, std::vector<size_t>& places) {
-  constexpr int kBeforeText = 7;  // ParseExpression reads it behind "SELECT "
-  if (!expr) return;
-  if (expr->kind == ParsedExpr::Kind::kColumn && expr->names.size() == 1 && expr->names[0] == column)
-    places.push_back(size_t(expr->position - kBeforeText));
-  for (const ParsedExprPtr& arg : expr->args) FindColumn(arg.get(), column, places);
-}
 }  // namespace
 
 bool UsesColumn(std::string_view expression_sql, std::string_view column) {
@@ -134,27 +125,6 @@ std::string IndexNameFor(const TableDescriptor& table, const IndexDescriptor& in
     columns += (columns.empty() ? "" : "_") + name;
   }
   return MakeObjectName(table.name, columns, (index.constraint == IndexConstraint::kNone ? "idx" : "key") + number);
-}
-
-std::string WithColumnRenamed(std::string_view expression_sql, std::string_view column, std::string_view new_name) {
-  std::string out(expression_sql);
-  const auto parsed = ParseExpression(expression_sql);
-  if (!parsed.ok()) return out;
-  std::vector<size_t> places;
-  FindColumn(parsed->get(), column, places);
-  std::sort(places.rbegin(), places.rend());  // from the end: places before it stay where they are
-  for (const size_t at : places) {
-    size_t end = at + 1;
-    if (out[at] == '"') {
-      while (end < out.size() && (out[end] != '"' || (end + 1 < out.size() && out[end + 1] == '"')))
-        end += out[end] == '"' ? 2 : 1;
-      ++end;
-    } else {
-      end = std::min(out.find_first_of(" ()[],.:+-*/<>=~!@#%^&|`?'\"", at), out.size());
-    }
-    out.replace(at, end - at, QuoteIdentifier(new_name));
-  }
-  return out;
 }
 
 }  // namespace orrery::sql

@@ -6,6 +6,7 @@
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/schemas.h"
+#include "orrery/sql/catalog/stored_definitions.h"
 #include "sql/catalog/kept_storage.h"
 #include "sql/catalog/records.h"
 
@@ -39,7 +40,10 @@ void AdoptPresent(const TableDescriptor& now, TableDescriptor& then) {
   then.grants = now.grants;
   then.row_security = now.row_security;
   then.force_row_security = now.force_row_security;
-  then.policies = now.policies;
+  TableDescriptor by_id = now;  // its columns may have had other names then
+  UseColumnIds(by_id);
+  then.policies = std::move(by_id.policies);
+  UseColumnNames(then);
   for (ColumnDescriptor& column : then.columns) {
     const auto same = std::ranges::find(now.columns, column.id, &ColumnDescriptor::id);
     column.grants = same != now.columns.end() ? same->grants : std::nullopt;
@@ -146,8 +150,7 @@ class PastCatalog final : public CatalogTxn {
  private:
   // Until the end of the transaction it is not erased.
   Status HoldStorage(const runtime::Context& context, const TableDescriptor& then, bool is_there) {
-    ASSIGN_OR_RETURN(auto reader,
-                     KeptStorageReader::Begin(context, database_, then.storage, then_->read_timestamp()));
+    ASSIGN_OR_RETURN(auto reader, KeptStorageReader::Begin(context, database_, then.storage, then_->read_timestamp()));
     if (!reader) return IsGone(then, is_there ? "truncated or rewritten" : "dropped");
     held_.push_back(std::move(reader));
     return OkStatus();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/base/wire.h"
+#include "orrery/sql/catalog/stored_definitions.h"
 #include "sql/catalog/comments.h"
 
 namespace orrery::sql {
@@ -148,6 +149,7 @@ StatusOr<TableDescriptor> DecodeDescriptor(std::string_view bytes) {
   for (const ColumnDescriptor& column : out.columns)  // types that users make may not be known here yet
     good = good && (column.type >= kFirstUserOid || FindType(column.type) != nullptr);
   if (!good) return DataLossError("table descriptor " + ToString(out.id) + " is damaged");
+  UseColumnNames(out);
   return out;
 }
 

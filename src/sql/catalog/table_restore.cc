@@ -10,6 +10,7 @@
 #include "orrery/sql/catalog/query_text.h"
 #include "sql/catalog/alteration.h"
 #include "sql/catalog/cluster_restore.h"
+#include "sql/catalog/definition_forms.h"
 
 namespace orrery::sql {
 
@@ -74,6 +75,50 @@ StatusOr<std::map<DescriptorId, DescriptorId>> CatalogTxnImpl::TableRestore::Fin
     needs_.push_back(std::move(need));
   }
   return ids;
+}
+
+namespace {
+
+// The relation as it is here, with the ids that its columns of the same names have in the backup.
+TableDescriptor WithFormerColumnIds(TableDescriptor now, const TableDescriptor& before) {
+  now.next_column_id = before.next_column_id;
+  for (ColumnDescriptor& column : now.columns) {
+    const auto same = std::ranges::find_if(
+        before.columns, [&](const ColumnDescriptor& c) { return !c.hidden && c.name == column.name; });
+    column.id = same != before.columns.end() ? same->id : now.next_column_id++;
+  }
+  return now;
+}
+
+}  // namespace
+
+Status CatalogTxnImpl::TableRestore::MatchColumns(const std::map<DescriptorId, DescriptorId>& ids,
+                                                  TableDescriptor& relation) {
+  const DescriptorPtr own = std::make_shared<const TableDescriptor>(relation);
+  const RelationLookup stored = Definitions(txn_, context_).LookupWith({});
+  const RelationLookup here = [&](const ParsedTableName& name) -> StatusOr<DescriptorPtr> {
+    const DescriptorId id = IdOfRelation(name);
+    if (!id) return stored(name);
+    if (!ids.contains(id)) return id == own->id ? own : DescriptorPtr();
+    ASSIGN_OR_RETURN(const DescriptorPtr found, stored({.schema = name.schema, .name = ToString(ids.at(id))}));
+    if (!found) return found;
+    const auto renumbered = std::make_shared<TableDescriptor>(*found);
+    renumbered->id = id;  // DescribeQuery changes the ids of relations
+    return DescriptorPtr(renumbered);
+  };
+  const RelationLookup former = [&](const ParsedTableName& name) -> StatusOr<DescriptorPtr> {
+    ASSIGN_OR_RETURN(const DescriptorPtr found, here(name));
+    const TableDescriptor* const before = backup_.Find(IdOfRelation(name));
+    if (!found || before == nullptr) return found;
+    return std::make_shared<const TableDescriptor>(WithFormerColumnIds(*found, *before));
+  };
+  for (std::string* const sql : KeptQueriesOf(relation)) {
+    const QueryForm form = FormOfQuery(*sql);
+    if (form == QueryForm::kNames) continue;
+    ASSIGN_OR_RETURN(const ParsedSelectPtr query, ReadStoredQuery(*sql, former, QueryUse::kShow));
+    ASSIGN_OR_RETURN(*sql, WriteStoredQuery(*query, here, form));
+  }
+  return OkStatus();
 }
 
 // ---- names
@@ -239,10 +284,11 @@ Status CatalogTxnImpl::TableRestore::Make() {
   RETURN_IF_ERROR(rights_->CheckTypes(*source));
   std::string name;
   ASSIGN_OR_RETURN(const std::string schema, ChoosePlace(*source, name));
-  const std::vector<TableDescriptor> family = FamilyOf(*source);
+  std::vector<TableDescriptor> family = FamilyOf(*source);
   if (name != source->name) RETURN_IF_ERROR(CheckPoliciesOfRenamed(family.front()));
   NoteReferences(*source);
   ASSIGN_OR_RETURN(auto ids, FindWhatIsRead(*source));
+  RETURN_IF_ERROR(MatchColumns(ids, family.front()));
   if (command_.dry_run) {
     for (const TableDescriptor& relation : family)
       AddStorage(relation, MakeTable(relation, schema), command_.database, result_);

@@ -32,6 +32,8 @@ class CatalogTxnImpl::TableRestore {
   // What a view reads, by its ids in the backup: the relations of these names here. In use until the end.
   StatusOr<std::map<DescriptorId, DescriptorId>> FindWhatIsRead(const TableDescriptor& view);
   StatusOr<CatalogReader::Dependency> FindNeed(const DependencyRecord& record, const TableDescriptor& view);
+  // Queries refer to the columns that have, here, the names that theirs had in the backup. `ids`: FindWhatIsRead's.
+  Status MatchColumns(const std::map<DescriptorId, DescriptorId>& ids, TableDescriptor& relation);
   // The table, then the sequences of its columns, without what others have to do with them.
   std::vector<TableDescriptor> FamilyOf(const TableDescriptor& table);
   StatusOr<std::string> ChoosePlace(const TableDescriptor& table, std::string& name);
@@ -60,7 +62,7 @@ class CatalogTxnImpl::TableRestore {
   AccessPtr access_;
   std::optional<RestoredRights> rights_;
   std::vector<CatalogReader::Dependency> needs_;  // of a view, here
-  std::set<std::string, std::less<>> names_;       // that the family has taken
+  std::set<std::string, std::less<>> names_;      // that the family has taken
 };
 
 }  // namespace orrery::sql

@@ -53,11 +53,16 @@ class CatalogTxnImpl::TypeChanges {
   std::string ArrayNameFor(DescriptorId schema, const std::string& name) const;
   bool IsTaken(DescriptorId schema, std::string_view name) const;
 
+  // ddl_composite.cc. `position`: in `attributes`.
+  enum class WithDependents : uint8_t { kRestrict, kCascade };
+  Status DropAttribute(TypeDescriptor& type, size_t position, WithDependents behavior);
+  Status CheckMayRetype(const TypeDescriptor& type, size_t position);
+
   // ddl_drop_type.cc
   struct Users {  // of a type: what DROP has to do with
     std::vector<Dependent> dependents;
     std::vector<std::pair<DescriptorId, TypeDescriptor>> expressions;  // tables with some that have the type
-    std::string stays;  // one of these that CASCADE cannot take along
+    std::string stays;                                                 // one of these that CASCADE cannot take along
     std::vector<AlterTableCommand> alterations;
     DropViewsCommand views = {.views = {}, .if_exists = true, .cascade = true};
     DropViewsCommand materialized = {.views = {}, .materialized = true, .if_exists = true, .cascade = true};

@@ -75,19 +75,8 @@ class ConstantTable final : public VirtualTable {
   const std::vector<Row> rows_;
 };
 
-// Relations as the reader would call them.
-ShownRelation ShownOn(const Relations& relations, const std::vector<std::string>& path) {
-  return [&](DescriptorId id) -> std::optional<ParsedTableName> {
-    const RelationEntry* const found = relations.Find(Oid(id.value()));
-    if (found == nullptr || found->index != nullptr) return std::nullopt;
-    const Table& table = *found->table;
-    const bool is_visible = relations.IsVisible(*found, path);
-    return ParsedTableName{.schema = is_visible ? "" : table.schema_name, .name = table.name()};
-  };
-}
-
 Datum ViewQuery(const Table& view, const Relations& relations, const std::vector<std::string>& path) {
-  const std::string text = ViewDefinition(view, Parentheses::kAll, 0, ShownOn(relations, path), path);
+  const std::string text = ViewDefinition(view, Parentheses::kAll, 0, relations, path);
   return text.empty() ? Datum() : Text(text);
 }
 
@@ -122,7 +111,8 @@ class ComputedTable final : public FindingTable {
       const Datum& cell = row[wanted->ordinal];
       const auto is_it = [&](const Datum& value) {
         if (value.is_null() || cell.is_null()) return false;
-        return cell.kind() == Datum::Kind::kBytes ? cell.as_bytes() == value.as_bytes() : cell.as_int() == value.as_int();
+        return cell.kind() == Datum::Kind::kBytes ? cell.as_bytes() == value.as_bytes()
+                                                  : cell.as_int() == value.as_int();
       };
       if (std::ranges::any_of(wanted->values, is_it)) out.push_back(row);
     }
@@ -147,11 +137,21 @@ class ComputedTable final : public FindingTable {
   StatusOr<std::vector<Row>> MakeRows(const runtime::Context& context, VirtualContext& source,
                                       const WantedRows* wanted) const {
     ASSIGN_OR_RETURN(AccessPtr access, source.catalog.FindAccess(context));
-    CatalogView view{source.functions,           source.settings, source.cursors,
-                     source.prepared_statements, source.activity, source.locks,
-                     std::move(access),          source.role,     source.catalog.database(),
-                     {},                         {},              {},
-                     {},                         {},              {},
+    CatalogView view{source.functions,
+                     source.settings,
+                     source.cursors,
+                     source.prepared_statements,
+                     source.activity,
+                     source.locks,
+                     std::move(access),
+                     source.role,
+                     source.catalog.database(),
+                     {},
+                     {},
+                     {},
+                     {},
+                     {},
+                     {},
                      {}};
     view.temporary = source.catalog.temporary();
     if (const DatabaseDescriptor* const database = view.access->FindDatabase(view.database))
@@ -178,7 +178,7 @@ class ComputedTable final : public FindingTable {
     const std::vector<std::string> path = source.catalog.SearchPath();
     view.definition = [&](const Table& table) { return ViewQuery(table, view.relations(), path); };
     view.condition = [&](const Table& table, std::string_view kept) {
-      return PolicyCondition(table, kept, ShownOn(view.relations(), path), path);
+      return PolicyCondition(table, kept, view.relations(), path);
     };
     view.name_of = [&](Oid oid) -> std::optional<std::string> {
       const RelationEntry* const found = view.relations().Find(oid);
@@ -187,7 +187,8 @@ class ComputedTable final : public FindingTable {
           view.relations().IsVisible(*found, path) ? "" : QuoteIdentifier(found->table->schema_name) + ".";
       return schema + QuoteIdentifier(found->name());
     };
-    if (source.statistics != nullptr && (maker_.relation.ends_with("pg_class") || maker_.relation.ends_with("_tables"))) {
+    if (source.statistics != nullptr &&
+        (maker_.relation.ends_with("pg_class") || maker_.relation.ends_with("_tables"))) {
       ASSIGN_OR_RETURN(view.summaries, source.statistics->List(context));
     }
     if (source.prepared_transactions && maker_.relation.ends_with("pg_prepared_xacts")) {
@@ -231,10 +232,10 @@ class ComputedTable final : public FindingTable {
 class Builder {
  public:
   Builder() {
-    for (const auto makers : {RelationRowMakers(), ViewRowMakers(), FunctionRowMakers(), ServerRowMakers(),
-                              CollationRowMakers(), InformationRowMakers(), SequenceRowMakers(), CommentRowMakers(),
-                              RoleRowMakers(), StatisticsRowMakers(), PrivilegeRowMakers(), TypeRowMakers(),
-                              ExtensionRowMakers(), RoutineRowMakers()})
+    for (const auto makers :
+         {RelationRowMakers(), ViewRowMakers(), FunctionRowMakers(), ServerRowMakers(), CollationRowMakers(),
+          InformationRowMakers(), SequenceRowMakers(), CommentRowMakers(), RoleRowMakers(), StatisticsRowMakers(),
+          PrivilegeRowMakers(), TypeRowMakers(), ExtensionRowMakers(), RoutineRowMakers()})
       for (const RowMaker& maker : makers) makers_.emplace(maker.relation, &maker);
     for (const ConstantRows& rows : ConstantCatalogRows()) constants_.emplace(rows.relation, rows.rows);
   }

@@ -5,6 +5,7 @@
 
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "sql/session/definition_upgrader.h"
 #include "sql/session/session_parts.h"
 #include "sql/session/statistics_keeper.h"
 
@@ -19,8 +20,7 @@ class SessionManager final : public SessionFactory {
     ORRERY_ASSERT(shared_.slots.empty(), "sessions end before their manager");
   }
 
-  StatusOr<std::unique_ptr<ClientSession>> Open(const runtime::Context& context,
-                                                const SessionStart& start) override {
+  StatusOr<std::unique_ptr<ClientSession>> Open(const runtime::Context& context, const SessionStart& start) override {
     auto found = shared_.services.catalog.FindAccess(context);
     if (!found.ok()) return ToSqlError(found.status());
     AccessPtr access = std::move(*found);
@@ -74,13 +74,14 @@ class SessionManager final : public SessionFactory {
   Status Run(const runtime::Context& context) override {
     runtime::TaskGroup group(context, "sessions");
     if (shared_.services.list_locks) {
-      group.Spawn({.name = "deadlocks"}, [this](const runtime::Context& c) {
-        return shared_.deadlocks.Run(c, shared_.services.list_locks);
-      });
+      group.Spawn({.name = "deadlocks"},
+                  [this](const runtime::Context& c) { return shared_.deadlocks.Run(c, shared_.services.list_locks); });
     }
     group.Spawn({.name = "notifications"}, [this](const runtime::Context& c) {
       return shared_.notifications.Run(c, shared_.services.tell_notified);
     });
+    group.Spawn({.name = "definitions"},
+                [this](const runtime::Context& c) { return UpgradeAllDefinitions(c, shared_); });
     if (shared_.services.statistics != nullptr) {
       group.Spawn({.name = "statistics"},
                   [this](const runtime::Context& c) { return KeepStatistics(c, shared_.services, *this); });
@@ -112,8 +113,7 @@ class SessionManager final : public SessionFactory {
       const auto is_in_it = [&](const auto& entry) { return entry.second->database() == database.id; };
       const auto open = uint64_t(std::count_if(shared_.slots.begin(), shared_.slots.end(), is_in_it));
       if (open >= *database.sessions_max) {
-        return Status(Code::kResourceExhausted, "53300",
-                      "too many connections for database \"" + database.name + "\"");
+        return Status(Code::kResourceExhausted, "53300", "too many connections for database \"" + database.name + "\"");
       }
     }
     constexpr int32_t kCounterMax = (1 << kPidCounterBits) - 1;

@@ -7,10 +7,11 @@
 #include <utility>
 
 #include "orrery/kv/api/errors.h"
-#include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/table_audit.h"
 #include "orrery/sql/exec/table_jobs.h"
+#include "orrery/sql/parser/parsed_names.h"
+#include "sql/session/definition_upgrader.h"
 #include "sql/session/held_tables.h"
 #include "sql/session/session_current_row.h"
 #include "sql/session/session_foreign_keys.h"
@@ -26,8 +27,10 @@ namespace orrery::sql {
 using State = SessionTransaction::State;
 
 Session::Running::Running(Session& session, CompiledStatementPtr statement, std::vector<Datum> values, kv::Txn* txn)
-    : compiled(std::move(statement)), parameters(std::move(values)),
-      memory(session.shared_.limits.statement_memory_bytes, session.memory_), env(session.MakeEnv(parameters, txn, memory)),
+    : compiled(std::move(statement)),
+      parameters(std::move(values)),
+      memory(session.shared_.limits.statement_memory_bytes, session.memory_),
+      env(session.MakeEnv(parameters, txn, memory)),
       execution(compiled->plan, env) {}
 
 ExecEnv Session::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn, MemoryAccount& memory) {
@@ -481,7 +484,8 @@ Status Session::CheckMayRun(const ParsedNode& schema_change) const {
     else if (reindex->kind == ParsedReindex::Kind::kSchema) command = "REINDEX SCHEMA";
     else if (reindex->kind == ParsedReindex::Kind::kDatabase) command = "REINDEX DATABASE";
   } else if (const auto* names = std::get_if<NameStatementPtr>(&schema_change)) {
-    if (std::holds_alternative<CreateDatabase>((*names)->action) || std::holds_alternative<DropDatabase>((*names)->action))
+    if (std::holds_alternative<CreateDatabase>((*names)->action) ||
+        std::holds_alternative<DropDatabase>((*names)->action))
       command = (*names)->command;
   }
   if (command.empty()) return OkStatus();
@@ -503,6 +507,10 @@ Status Session::RunSchemaChange(const ParsedStatement& statement, ResultSink& si
                  .role = has_query ? Rights(*this).planning_role() : 0,
                  .row_security = !has_query || Rights(*this).HasRowSecurityOn(),
                  .collation = names_.collation()});
+  RETURN_IF_ERROR(UpgradeDefinitionsBefore(
+      context_, statement.node, shared_.services,
+      {.functions = Functions(), .catalog = Catalog(), .format = eval_.format, .collation = names_.collation()},
+      Catalog()));
   SchemaSteps steps;
   while (true) {
     ASSIGN_OR_RETURN(const std::optional<BoundDdl> step, binder.BindNextStep(context_, statement, steps));
@@ -577,16 +585,14 @@ Status Session::RunJob(const TableJob& job, std::string_view command) {
   ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = Functions()}));
   MemoryAccount memory(shared_.limits.statement_memory_bytes, memory_);
   ExecEnv env = MakeEnv({}, transaction_.txn.get(), memory);
-  const JobWrites writes = !beside                             ? JobWrites::kInTxn
+  const JobWrites writes = !beside                            ? JobWrites::kInTxn
                            : transaction_.statements_run == 1 ? JobWrites::kAllBeside
                                                               : JobWrites::kBeside;
   const uint64_t table = job.to->id().value();
-  const Status status =
-      RunTableJob(context_, job, plan, env, writes,
-                  [&](const JobProgress& p) {
-                    slot_->activity().SetIndexProgress(
-                        IndexProgressRow{table, p.index.value(), command, p.writes, p.rows_total, p.rows_done});
-                  });
+  const Status status = RunTableJob(context_, job, plan, env, writes, [&](const JobProgress& p) {
+    slot_->activity().SetIndexProgress(
+        IndexProgressRow{table, p.index.value(), command, p.writes, p.rows_total, p.rows_done});
+  });
   slot_->activity().SetIndexProgress(std::nullopt);
   RETURN_IF_ERROR(status);
   return Catalog().NoteRowsBeside(context_, *job.to);
@@ -608,8 +614,8 @@ StatusOr<std::vector<IndexFaultRow>> Session::FindFaultsOfIndexes() {
     ASSIGN_OR_RETURN(std::vector<IndexFault> faults,
                      FindIndexFaults(context_, shared_.services.database, *plan, eval_, kFaultsMax));
     for (IndexFault& fault : faults) {
-      out.push_back({listed->schema_name, listed->name(), std::move(fault.index), std::move(fault.key),
-                     std::move(fault.fault)});
+      out.push_back(
+          {listed->schema_name, listed->name(), std::move(fault.index), std::move(fault.key), std::move(fault.fault)});
     }
   }
   return out;
@@ -687,9 +693,8 @@ namespace {
 bool IsReadInPortal(const ParsedNode& node) {
   return !(std::holds_alternative<ParsedSelectPtr>(node) || std::holds_alternative<ParsedInsert>(node) ||
            std::holds_alternative<ParsedUpdate>(node) || std::holds_alternative<ParsedDelete>(node) ||
-           std::holds_alternative<MergeStatementPtr>(node) ||
-           std::holds_alternative<ParsedExplain>(node) || std::holds_alternative<ParsedDeclareCursor>(node) ||
-           std::holds_alternative<ParsedUnsupported>(node));
+           std::holds_alternative<MergeStatementPtr>(node) || std::holds_alternative<ParsedExplain>(node) ||
+           std::holds_alternative<ParsedDeclareCursor>(node) || std::holds_alternative<ParsedUnsupported>(node));
 }
 }  // namespace
 
@@ -731,8 +736,8 @@ StatusOr<Progress> Session::RunQueue(ResultSink& sink) {
       sink.Describe(compiled->result, formats);
       sink.StartRows(compiled->result, formats, eval_.format);
     }
-    return Timed(KindOfCommand(compiled->command),
-                 RunCompiled(compiled, queue_literals_, formats, single ? Commit::kWithStatement : Commit::kLater, sink));
+    return Timed(KindOfCommand(compiled->command), RunCompiled(compiled, queue_literals_, formats,
+                                                               single ? Commit::kWithStatement : Commit::kLater, sink));
   };
   while (queue_next_ < queue_.size()) {
     in_portal = nullptr;

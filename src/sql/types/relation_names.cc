@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/stored_names.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/types/string_helpers.h"
@@ -59,6 +60,8 @@ std::string TypeNameOnPath(Oid type, const std::vector<std::string>& path) {
 
 std::string WithTypeNames(std::string_view sql, const std::vector<std::string>* path) {
   constexpr std::string_view kBegin = "pg_type.\"";
+  const std::string with_attributes = WithAttributeNames(sql);
+  sql = with_attributes;
   std::string out;
   for (size_t at = sql.find(kBegin); at != std::string_view::npos; at = sql.find(kBegin)) {
     const size_t digits = at + kBegin.size();

@@ -80,7 +80,8 @@ class PhraseReader {
 
   std::vector<Piece> List() {
     std::vector<Piece> out;
-    do out.push_back(Phrase()); while (good_ && TakeIf(","));
+    do out.push_back(Phrase());
+    while (good_ && TakeIf(","));
     return out;
   }
 
@@ -174,8 +175,9 @@ class PhraseReader {
 
   // Names of types have blanks and a modifier in them: "timestamp(3) without time zone".
   std::string TypeWords() {
-    static constexpr std::string_view kFurther[] = {"varying", "precision", "without", "with", "time", "zone", "year",
-                                                    "month",   "day",       "hour",    "minute", "second", "to"};
+    static constexpr std::string_view kFurther[] = {"varying", "precision", "without", "with", "time",
+                                                    "zone",    "year",      "month",   "day",  "hour",
+                                                    "minute",  "second",    "to"};
     std::string out = rest_.starts_with('"') ? Quoted() : Take(WordSize());
     while (good_ && TakeIf(".")) out += "." + (rest_.starts_with('"') ? Quoted() : Take(WordSize()));
     while (!out.empty()) {
@@ -365,7 +367,8 @@ std::string ShowExpression(std::string_view sql, Parentheses parentheses) {
 
 bool IsBareCall(std::string_view sql) {
   std::vector<Piece> phrases;
-  if (!PhraseReader(sql).Read(phrases) || phrases.size() != 1) return false;
+  const std::string named = WithTypeNames(sql);
+  if (!PhraseReader(named).Read(phrases) || phrases.size() != 1) return false;
   const Piece& phrase = phrases[0];
   if (phrase.parts.size() != 1) return false;
   const Piece& only = phrase.parts[0];

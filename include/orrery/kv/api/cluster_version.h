@@ -15,24 +15,25 @@ namespace orrery::kv {
 
 // Each has the number of the version that brings it.
 enum class Feature : uint32_t {
-  kKeyLocks = 2,  // FOR KEY SHARE, FOR NO KEY UPDATE, and writes that keep the key (storage/mvcc/txn_meta.h)
-  kIncarnations = 3,  // every node's raft messages say of which start of its store they are (A11)
-  kAudits = 3,    // replicas compare their data (Command::audit)
-  kSchemaObjects = 4,  // tables have indexes and foreign keys, and there are sequences (sql/catalog/schema_objects.h)
-  kAccess = 5,  // roles other than the first, owners and privileges (sql/catalog/access.h)
-  kExports = 6,  // ExportRequest
-  kNames = 6,  // databases, schemas, views and types that users make; comments (sql/catalog/access.h)
+  kKeyLocks = 2,         // FOR KEY SHARE, FOR NO KEY UPDATE, and writes that keep the key (storage/mvcc/txn_meta.h)
+  kIncarnations = 3,     // every node's raft messages say of which start of its store they are (A11)
+  kAudits = 3,           // replicas compare their data (Command::audit)
+  kSchemaObjects = 4,    // tables have indexes and foreign keys, and there are sequences (sql/catalog/schema_objects.h)
+  kAccess = 5,           // roles other than the first, owners and privileges (sql/catalog/access.h)
+  kExports = 6,          // ExportRequest
+  kNames = 6,            // databases, schemas, views and types that users make; comments (sql/catalog/access.h)
   kParallelCommits = 7,  // STAGING records, QueryIntent, RecoverTxn
-  kJointEntries = 8,  // transactions over ranges of several voters commit in one phase (Command::siblings)
+  kJointEntries = 8,     // transactions over ranges of several voters commit in one phase (Command::siblings)
   kPreparedTransactions = 9,  // records that need no heartbeat (kv/api/prepared.h)
-  kBuiltInRights = 9,  // GRANT on functions, built-in types and languages (sql/catalog/access.h)
-  kDeferrableKeys = 9,  // PRIMARY KEY … DEFERRABLE (IndexDescriptor::is_deferrable)
-  kTableTuning = 10,  // what ALTER TABLE sets beside a definition (statistics targets, storage, REPLICA IDENTITY)
+  kBuiltInRights = 9,         // GRANT on functions, built-in types and languages (sql/catalog/access.h)
+  kDeferrableKeys = 9,        // PRIMARY KEY … DEFERRABLE (IndexDescriptor::is_deferrable)
+  kTableTuning = 10,    // what ALTER TABLE sets beside a definition (statistics targets, storage, REPLICA IDENTITY)
+  kDefinitionIds = 11,  // stored definitions refer to columns and attributes by id (docs/design/definitions.md)
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 10;
+inline constexpr uint32_t kNewestClusterVersion = 11;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }

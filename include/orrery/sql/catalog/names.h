@@ -22,8 +22,6 @@ std::string MakeObjectName(std::string first, std::string second, std::string_vi
 // What an index without a name would like to be called: "t_a_b_idx", "t_a_key", "t_pkey". Where that is taken, a number
 // follows the label.
 std::string IndexNameFor(const TableDescriptor& table, const IndexDescriptor& index, int attempt);
-// The expression with a column's new name in it.
-std::string WithColumnRenamed(std::string_view expression_sql, std::string_view column, std::string_view new_name);
 // The columns of PRIMARY KEY, by id. One that is deferrable is an index like others, and rows lie under a hidden row id.
 std::vector<uint32_t> PrimaryKeyColumns(const TableDescriptor& table);
 // Makes a hidden row id the table's key.

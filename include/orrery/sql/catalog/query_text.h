@@ -44,16 +44,7 @@ std::vector<DescriptorId> RelationsNamedBy(std::string_view sql);
 // Whether it is a kept query that cannot do without that column.
 bool ReadsColumn(std::string_view sql, const TableDescriptor& relation, uint32_t column);
 
-// A kept query again.
+// The tree of a stored query, for its structure alone: ReadStoredQuery resolves what it refers to.
 StatusOr<ParsedSelectPtr> ParseQuery(std::string_view sql);
-// The same with a column of a relation that is called otherwise from now on.
-StatusOr<std::string> WithColumnRenamed(std::string_view query_sql, const TableDescriptor& relation, uint32_t column,
-                                        const std::string& new_name);
-// The same with the relation itself called otherwise, where the query has no other name for it.
-StatusOr<std::string> WithRelationRenamed(std::string_view query_sql, const TableDescriptor& relation,
-                                          const std::string& new_name);
-// For those who read it: what FROM of an inner query calls as an outer one does gets a number, as in PostgreSQL.
-// `first`: what the first item of its own FROM is called from now on; empty: as it is.
-void TellNamesApart(ParsedSelect& query, const std::string& first = {});
 
 }  // namespace orrery::sql

@@ -11,8 +11,8 @@
 namespace orrery::sql {
 
 struct CreateViewCommand {
-  std::string schema;  // as written; empty: the first schema of the search path
-  TableDescriptor descriptor;  // without ids of view and schema
+  std::string schema;                            // as written; empty: the first schema of the search path
+  TableDescriptor descriptor;                    // without ids of view and schema
   std::vector<CatalogReader::Dependency> needs;  // `dependent` is this view
   bool replace = false;
   bool if_not_exists = false;  // of a materialized view
@@ -40,8 +40,19 @@ struct RefreshViewCommand {
   bool concurrently = false;  // the rows are changed, and readers see the old ones until then: only checked here
 };
 
+// Definitions of an older release, converted to references by id. Descriptors have the version that was read.
+struct UpgradedRelation {
+  CreateViewCommand view;   // the descriptor, of a table as well, and what a view needs
+  bool is_changed = false;  // if not, it is stored again only if its expressions name its columns
+};
+struct UpgradeDefinitionsCommand {
+  std::vector<UpgradedRelation> relations;
+  std::vector<TypeDescriptor> domains;
+};
+
 struct ViewCommand {
-  std::variant<CreateViewCommand, DropViewsCommand, AlterViewCommand, RefreshViewCommand> what;
+  std::variant<CreateViewCommand, DropViewsCommand, AlterViewCommand, RefreshViewCommand, UpgradeDefinitionsCommand>
+      what;
 };
 
 }  // namespace orrery::sql

@@ -1,0 +1,15 @@
+// Converts the definitions that were stored before cluster version 11 to references by id (docs/design/definitions.md).
+// A definition that no longer binds stays as it is. Holds no state between calls.
+#pragma once
+
+#include <span>
+
+#include "orrery/sql/binder/binder.h"
+
+namespace orrery::sql {
+
+// The command that converts these relations and types, to be run in the transaction of `options.catalog`.
+StatusOr<DdlCommand> BindDefinitionUpgrade(const runtime::Context& context, const BinderOptions& options,
+                                           std::span<const TablePtr> relations, std::span<const TypeDescriptor> types);
+
+}  // namespace orrery::sql

@@ -1,0 +1,34 @@
+// CatalogTxnImpl::Definitions: stores definitions in the form that the cluster's version allows: by names while older
+// nodes may read them, by ids from then on (docs/design/definitions.md). Lives within a statement.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "orrery/sql/catalog/stored_definitions.h"
+#include "sql/catalog/catalog_txn.h"
+
+namespace orrery::sql {
+
+class CatalogTxnImpl::Definitions {
+ public:
+  Definitions(CatalogTxnImpl& txn, const runtime::Context& context) : txn_(txn), context_(context) {}
+
+  std::string Encode(TableDescriptor descriptor) const;
+  // Before cluster version 11, puts names in the place of ids. `changed`: a relation as it is about to be stored.
+  Status Fit(TableDescriptor& relation, const TableDescriptor& changed) const;
+  // Before names of the relation change or columns come and go: converts the queries that still refer to it by names,
+  // those of other relations and its own, in `after`.
+  Status KeepMeanings(const Table& before, TableDescriptor& after) const;
+  Status Upgrade(const UpgradedRelation& upgraded) const;
+  // Reads descriptors without locks or leases; `relation` is taken as it is.
+  RelationLookup LookupWith(const TableDescriptor& relation) const;
+
+ private:
+  StatusOr<std::optional<std::string>> Read(DescriptorId id) const;
+
+  CatalogTxnImpl& txn_;
+  const runtime::Context& context_;
+};
+
+}  // namespace orrery::sql

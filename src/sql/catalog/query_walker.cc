@@ -1,0 +1,227 @@
+#include "sql/catalog/query_walker.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "orrery/sql/catalog/query_text.h"
+
+namespace orrery::sql {
+
+namespace {
+
+std::vector<std::string> OutputNamesOf(const ParsedSelect& query) {
+  const ParsedSelect* block = &query;
+  while (block->left) block = block->left.get();
+  std::vector<std::string> names;
+  for (size_t i = 0; !block->values.empty() && i < block->values[0].size(); ++i)
+    names.push_back("column" + std::to_string(i + 1));
+  for (const ParsedTarget& target : block->targets) {
+    const bool is_column = target.expr->kind == ParsedExpr::Kind::kColumn;
+    names.push_back(!target.alias.empty() ? target.alias : is_column ? target.expr->names.back() : "?column?");
+  }
+  return names;
+}
+
+std::vector<std::string> OutputNamesOf(const ParsedCte& cte) {
+  std::vector<std::string> names = cte.query ? OutputNamesOf(*cte.query) : std::vector<std::string>();
+  std::copy_n(cte.columns.begin(), std::min(names.size(), cte.columns.size()), names.begin());
+  if (cte.search) names.push_back(cte.search->sequence);
+  if (cte.cycle) names.insert(names.end(), {cte.cycle->mark, cte.cycle->path});
+  return names;
+}
+
+}  // namespace
+
+void QueryWalker::Fail(const Status& status) {
+  if (status_.ok()) status_ = status;
+}
+
+bool QueryWalker::NamesSystemColumn(std::string_view name) {
+  return name == "tableoid" || name == "ctid" || name == "xmin" || name == "xmax" || name == "cmin" || name == "cmax";
+}
+
+void QueryWalker::NoColumn(std::string_view name) {
+  Fail({Code::kNotFound, "42703", "column \"" + std::string(name) + "\" of a stored query does not exist"});
+}
+
+std::string QueryWalker::KeyInJoin(const Item& side, const Column& column) {
+  return side.is_join() ? column.key : std::to_string(side.number) + "." + column.key;
+}
+
+void QueryWalker::AddMerged(Item& join, const std::string& name, Column* left, Column* right) {
+  const std::string key = std::to_string(join.number) + "." + std::to_string(join.columns.size() + 1);
+  join.columns.push_back({.key = key, .own = name, .left = left, .right = right});
+}
+
+void QueryWalker::AddUnmerged(Item& join) {
+  std::set<const Column*> merged;
+  for (const Column& column : join.columns) merged.insert({column.left, column.right});
+  for (Item* const side : {join.left, join.right}) {
+    for (Column& column : side->columns) {
+      if (merged.contains(&column)) continue;
+      join.columns.push_back({.key = KeyInJoin(*side, column), .own = column.name, .is_new = column.is_new});
+      (side == join.left ? join.columns.back().left : join.columns.back().right) = &column;
+    }
+  }
+}
+
+const TableDescriptor* QueryWalker::RowTableOf(const Column& column) {
+  return column.source() != nullptr ? RowTableOf(*column.source()) : column.row_of;
+}
+
+QueryWalker::Common* QueryWalker::FindCommon(const ParsedFrom& from) {
+  if (from.kind != ParsedFrom::Kind::kTable || !from.table.schema.empty()) return nullptr;
+  const auto found = std::find_if(commons_.rbegin(), commons_.rend(), [&](const Common& common) {
+    return common.is_visible && common.cte->name == from.table.name;
+  });
+  return found == commons_.rend() ? nullptr : &*found;
+}
+
+void QueryWalker::AddColumns(Item& item) {
+  const ParsedFrom& from = *item.from;
+  const Common* const common = FindCommon(from);
+  if (common != nullptr || from.subquery) {
+    for (std::string& name : common != nullptr ? OutputNamesOf(*common->cte) : OutputNamesOf(*from.subquery))
+      item.columns.push_back({.key = std::to_string(item.columns.size() + 1), .own = std::move(name)});
+    return;
+  }
+  if (from.kind != ParsedFrom::Kind::kTable) return;
+  auto found = lookup_(from.table);
+  if (!found.ok()) return Fail(found.status());
+  if (!*found) return Fail({Code::kNotFound, "42P01", "relation \"" + from.table.name + "\" does not exist"});
+  item.table = tables_.emplace_back(std::move(*found));
+  const auto id = Oid(IdOfRelation(from.table).value());
+  for (const ColumnDescriptor& column : item.table->columns) {
+    if (column.hidden) continue;
+    // Columns of system catalogs keep their names from release to release, but not their numbers.
+    const std::string key = id != 0 ? std::to_string(column.id) : column.name;
+    item.columns.push_back({.key = key, .own = column.name, .part = {id, column.id}});
+  }
+}
+
+QueryWalker::Item& QueryWalker::AddItem(ParsedFrom& from, Level& level) {
+  Item* const left = from.left ? &AddItem(*from.left, level) : nullptr;
+  Item* const right = from.right ? &AddItem(*from.right, level) : nullptr;
+  level.items.push_back({.from = &from, .number = level.items.size() + 1, .left = left, .right = right});
+  AddColumns(level.items.back());
+  Describe(level.items.back());
+  return level.items.back();
+}
+
+void QueryWalker::With(ParsedSelect& query, size_t first) {
+  for (size_t i = 0; i < query.ctes.size(); ++i) commons_[first + i].is_visible = query.ctes[i].recursive;
+  for (size_t i = 0; i < query.ctes.size(); ++i) {
+    RowTables rows = query.ctes[i].query ? Query(*query.ctes[i].query) : RowTables();
+    commons_[first + i].rows = std::move(rows);
+    commons_[first + i].is_visible = true;
+  }
+}
+
+QueryWalker::RowTables QueryWalker::Query(ParsedSelect& query) {
+  const size_t first_common = commons_.size();
+  for (const ParsedCte& cte : query.ctes) commons_.push_back({.cte = &cte});
+  Level level;
+  for (const ParsedFromPtr& from : query.from) level.roots.push_back(&AddItem(*from, level));
+  Begin(query, level);
+  With(query, first_common);
+  RowTables rows = query.left ? Query(*query.left) : RowTables();
+  if (query.right && Query(*query.right) != rows) rows.clear();
+  if (!query.from.empty()) levels_.push_back(&level);
+  for (Item* const root : level.roots) {
+    FromItem(*root, level);
+    level.visible.push_back(root);
+  }
+  for (ParsedTarget& target : query.targets) {
+    if (target.alias.empty() && target.expr->kind == ParsedExpr::Kind::kColumn)
+      target.alias = target.expr->names.back();
+    if (target.expr->kind == ParsedExpr::Kind::kStar) NoColumn("*");
+    rows.push_back(Expression(target.expr.get(), Position::kList));
+  }
+  Clauses(query);
+  End(query, level);
+  if (!query.from.empty()) levels_.pop_back();
+  commons_.resize(first_common);
+  return rows;
+}
+
+void QueryWalker::Clauses(ParsedSelect& query) {
+  for (auto& row : query.values) List(row, Position::kList);
+  Expression(query.where.get());
+  List(query.group_by);
+  List(query.distinct_on);
+  Expression(query.having.get());
+  for (ParsedWindow& window : query.windows) Window(window);
+  Sort(query.order_by);
+  Expression(query.limit.get());
+  Expression(query.offset.get());
+}
+
+void QueryWalker::FromItem(Item& item, Level& level) {
+  ParsedFrom& from = *item.from;
+  if (item.is_join()) {
+    FromItem(*item.left, level);
+    level.visible.push_back(item.left);
+    FromItem(*item.right, level);
+    level.visible.pop_back();
+    std::vector<Item*> beside = std::exchange(level.visible, {item.left, item.right});
+    Expression(from.on.get());
+    level.visible = std::move(beside);
+    return;
+  }
+  const int reads = level.reads;
+  List(from.functions);
+  if (level.reads > reads) from.lateral = true;  // a function may leave out the word
+  List(from.sample_arguments);
+  Expression(from.sample_seed.get());
+  RowTables rows;
+  if (const Common* const common = FindCommon(from)) rows = common->rows;
+  if (from.subquery) {
+    std::vector<Item*> beside = level.visible;
+    if (!from.lateral) level.visible.clear();
+    rows = Query(*from.subquery);
+    level.visible = std::move(beside);
+  }
+  for (size_t i = 0; i < rows.size() && i < item.columns.size(); ++i) item.columns[i].row_of = rows[i];
+}
+
+const TableDescriptor* QueryWalker::Expression(ParsedExpr* expr, Position position) {
+  using Kind = ParsedExpr::Kind;
+  if (expr == nullptr) return nullptr;
+  if (expr->kind == Kind::kColumn || (expr->kind == Kind::kStar && expr->args.empty()))
+    return Reference(*expr, position);
+  if (expr->kind == Kind::kField) return Field(*expr);
+  if (expr->kind == Kind::kRow) ExpandStars(expr->args);
+  std::set<const TableDescriptor*> tables;
+  for (const ParsedExprPtr& arg : expr->args)
+    tables.insert(Expression(arg.get(), expr->kind == Kind::kRow ? Position::kList : Position::kValue));
+  tables.erase(nullptr);
+  Sort(expr->order_by);
+  Expression(expr->filter.get());
+  if (expr->over) Window(*expr->over);
+  if (expr->subquery) {
+    const RowTables rows = Query(*expr->subquery);
+    return expr->subquery_kind == ParsedExpr::SubqueryKind::kScalar && !rows.empty() ? rows[0] : nullptr;
+  }
+  const bool chooses = expr->kind == Kind::kCase || expr->kind == Kind::kCoalesce || expr->kind == Kind::kNullIf ||
+                       expr->kind == Kind::kGreatest || expr->kind == Kind::kLeast;
+  return chooses && tables.size() == 1 ? *tables.begin() : nullptr;
+}
+
+void QueryWalker::List(std::vector<ParsedExprPtr>& list, Position position) {
+  if (position == Position::kList) ExpandStars(list);
+  for (const ParsedExprPtr& expr : list) Expression(expr.get(), position);
+}
+
+void QueryWalker::Sort(std::vector<ParsedSortItem>& items) {
+  for (const ParsedSortItem& item : items) Expression(item.expr.get());
+}
+
+void QueryWalker::Window(ParsedWindow& window) {
+  List(window.partition_by);
+  Sort(window.order_by);
+  Expression(window.start_offset.get());
+  Expression(window.end_offset.get());
+}
+
+}  // namespace orrery::sql

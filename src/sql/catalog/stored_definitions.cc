@@ -1,0 +1,196 @@
+#include "orrery/sql/catalog/stored_definitions.h"
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/parser/parser.h"
+#include "sql/catalog/query_walker.h"
+#include "sql/catalog/sequences.h"
+
+namespace orrery::sql {
+
+namespace {
+
+// A query by ids begins with a comment that lists the parts that it depends on.
+constexpr std::string_view kIdsHeader = "/*ids";
+constexpr std::string_view kColumnIdsHeader = "/*column ids";
+
+uint64_t IdInText(std::string_view text) {
+  uint64_t id = 0;
+  const char* const end = text.data() + text.size();
+  return std::from_chars(text.data(), end, id).ptr == end ? id : 0;
+}
+
+std::vector<std::string*> RowExpressionsOf(TableDescriptor& table) {
+  std::vector<std::string*> out = DefinitionsOf(table);
+  std::erase_if(out, [&](const std::string* sql) { return sql == &table.view.query_sql || IsKeptQuery(*sql); });
+  for (ColumnDescriptor& column : table.columns)
+    if (column.default_sql && column.generated != Generated::kStored) std::erase(out, &*column.default_sql);
+  return out;
+}
+
+// The columns that an expression names, by their offsets in its text.
+void FindColumnNames(const ParsedExpr* expr, std::map<size_t, std::string>& places) {
+  constexpr int kBeforeText = 7;  // ParseExpression reads it after "SELECT "
+  if (expr == nullptr) return;
+  if (expr->kind == ParsedExpr::Kind::kColumn && expr->names.size() == 1)
+    places[size_t(expr->position - kBeforeText)] = expr->names[0];
+  for (const ParsedExprPtr& arg : expr->args) FindColumnNames(arg.get(), places);
+}
+
+std::string WithColumnIds(const std::string& sql, const TableDescriptor& table) {
+  const auto parsed = ParseExpression(sql);
+  std::map<size_t, std::string> places;
+  if (parsed.ok()) FindColumnNames(parsed->get(), places);
+  std::string out;
+  size_t done = 0;
+  for (const auto& place : places) {
+    const size_t at = place.first;
+    const std::string& name = place.second;
+    const auto column =
+        std::ranges::find_if(table.columns, [&](const ColumnDescriptor& c) { return !c.hidden && c.name == name; });
+    if (column == table.columns.end() || at < done || at >= sql.size()) continue;
+    out.append(sql, done, at - done).append("\"#\".\"" + std::to_string(column->id) + "\"");
+    done = at + name.size() + (sql[at] == '"' ? 2 + size_t(std::ranges::count(name, '"')) : 0);
+  }
+  return out.append(sql, std::min(done, sql.size()));
+}
+
+}  // namespace
+
+DescriptorPtr DescriptorOf(const TablePtr& table) { return table ? DescriptorPtr(table, &table->descriptor) : nullptr; }
+
+DescriptorId IdOfRelation(const ParsedTableName& name) {
+  return DescriptorId(name.schema == kRelationsById ? IdInText(name.name) : 0);
+}
+
+RelationLookup LookupIn(const runtime::Context& context, CatalogReader& catalog) {
+  return [&context, &catalog](const ParsedTableName& name) -> StatusOr<DescriptorPtr> {
+    const DescriptorId id = IdOfRelation(name);
+    ASSIGN_OR_RETURN(const TableUse use,
+                     id ? catalog.FindTableById(context, id) : catalog.FindTable(context, name.schema, name.name));
+    return DescriptorOf(use.table);
+  };
+}
+
+QueryForm FormOfQuery(std::string_view sql) {
+  if (sql.starts_with(kIdsHeader)) return QueryForm::kIds;
+  return sql.starts_with(kColumnIdsHeader) ? QueryForm::kColumnIds : QueryForm::kNames;
+}
+
+bool IsKeptQuery(std::string_view sql) {
+  return FormOfQuery(sql) != QueryForm::kNames || sql.starts_with(" SELECT ") || sql.starts_with(" SELECT\n");
+}
+
+StatusOr<ParsedSelectPtr> ParseQuery(std::string_view sql) {
+  ASSIGN_OR_RETURN(std::vector<ParsedStatement> statements, Parse(sql));
+  auto* const query = statements.size() == 1 ? std::get_if<ParsedSelectPtr>(&statements[0].node) : nullptr;
+  if (query == nullptr || !*query) return InternalError("the stored text of a view is not a query");
+  return std::move(*query);
+}
+
+StatusOr<std::string> WriteStoredQuery(ParsedSelect& query, const RelationLookup& lookup, QueryForm form) {
+  std::vector<PartId> parts;
+  RETURN_IF_ERROR(ReferByIds(query, lookup, form, parts));
+  std::string out(form == QueryForm::kIds ? kIdsHeader : kColumnIdsHeader);
+  for (const PartId part : parts) out += " \"" + PartName(part) + "\"";
+  return out + "*/" + QueryText(query, {.kept = true});
+}
+
+StatusOr<ParsedSelectPtr> ReadStoredQuery(std::string_view sql, const RelationLookup& lookup, QueryUse use,
+                                          const std::string& first) {
+  ASSIGN_OR_RETURN(ParsedSelectPtr query, ParseQuery(sql));
+  if (FormOfQuery(sql) == QueryForm::kNames) {
+    if (use == QueryUse::kBind) return query;
+    std::vector<PartId> parts;
+    // One that an older release has broken is shown as it is.
+    if (!ReferByIds(*query, lookup, QueryForm::kColumnIds, parts).ok()) return ParseQuery(sql);
+  }
+  RETURN_IF_ERROR(ReferByNames(*query, lookup, use, first));
+  return query;
+}
+
+StatusOr<std::string> QueryByNames(std::string_view sql, const RelationLookup& lookup) {
+  if (FormOfQuery(sql) == QueryForm::kNames) return std::string(sql);
+  ASSIGN_OR_RETURN(const ParsedSelectPtr query, ReadStoredQuery(sql, lookup, QueryUse::kShow));
+  return WithAttributeNames(QueryText(*query, {.kept = true}));
+}
+
+std::vector<PartId> PartsReadBy(std::string_view sql, const RelationLookup& lookup) {
+  std::vector<PartId> parts;
+  if (FormOfQuery(sql) == QueryForm::kNames) {
+    // What can be resolved is found even if the rest cannot.
+    if (const auto query = ParseQuery(sql); query.ok())
+      (void)ReferByIds(**query, lookup, QueryForm::kNames, parts).ok();
+    return parts;
+  }
+  WithQuotedNames(sql.substr(0, sql.find("*/")), "", [&](std::string_view name) {
+    if (const auto part = ParsePartName(name)) parts.push_back(*part);
+    return std::optional<std::string>();
+  });
+  return parts;
+}
+
+std::vector<DescriptorId> RelationsNamedBy(std::string_view sql) {
+  std::vector<DescriptorId> out = RelationsIn(sql);
+  if (!IsKeptQuery(sql)) return out;
+  WithQuotedNames(sql, kRelationsById, [&](std::string_view name) {
+    if (const uint64_t id = IdInText(name)) out.emplace_back(id);
+    return std::optional<std::string>();
+  });
+  return out;
+}
+
+bool ReadsColumn(std::string_view sql, const TableDescriptor& relation, uint32_t column) {
+  if (!IsKeptQuery(sql)) return false;
+  const RelationLookup only = [&](const ParsedTableName& name) -> StatusOr<DescriptorPtr> {
+    return IdOfRelation(name) == relation.id ? std::make_shared<const TableDescriptor>(relation) : DescriptorPtr();
+  };
+  return std::ranges::count(PartsReadBy(sql, only), PartId{Oid(relation.id.value()), column}) > 0;
+}
+
+bool UseColumnIds(TableDescriptor& table) {
+  bool changed = false;
+  for (std::string* const sql : RowExpressionsOf(table)) {
+    std::string by_id = WithColumnIds(*sql, table);
+    changed = changed || by_id != *sql;
+    *sql = std::move(by_id);
+  }
+  return changed;
+}
+
+void UseColumnNames(TableDescriptor& table) {
+  for (std::string* const sql : RowExpressionsOf(table)) {
+    *sql = WithQuotedNames(*sql, kRelationsById, [&](std::string_view id) {
+      const auto column = std::ranges::find(table.columns, IdInText(id), &ColumnDescriptor::id);
+      return column == table.columns.end() ? std::nullopt : std::optional(QuoteIdentifier(column->name));
+    });
+  }
+}
+
+std::vector<std::string*> DefinitionsOf(TableDescriptor& relation) {
+  std::vector<std::string*> out{&relation.view.query_sql};
+  for (ColumnDescriptor& column : relation.columns)
+    if (column.default_sql) out.push_back(&*column.default_sql);
+  for (CheckDescriptor& check : relation.checks) out.push_back(&check.sql);
+  for (IndexDescriptor& index : relation.indexes) {
+    out.push_back(&index.predicate_sql);
+    for (IndexPart& part : index.parts) out.push_back(&part.expression_sql);
+  }
+  for (PolicyDescriptor& policy : relation.policies) out.insert(out.end(), {&policy.using_sql, &policy.with_check_sql});
+  std::erase_if(out, [](const std::string* sql) { return sql->empty(); });
+  return out;
+}
+
+std::vector<std::string*> DefinitionsOf(TypeDescriptor& domain) {
+  std::vector<std::string*> out;
+  if (domain.default_sql) out.push_back(&*domain.default_sql);
+  for (DomainCheck& check : domain.checks) out.push_back(&check.sql);
+  return out;
+}
+
+}  // namespace orrery::sql

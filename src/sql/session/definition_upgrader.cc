@@ -1,0 +1,134 @@
+#include "sql/session/definition_upgrader.h"
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <span>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "orrery/sql/binder/definition_upgrade.h"
+#include "orrery/sql/catalog/stored_definitions.h"
+#include "orrery/sql/parser/parsed_types.h"
+#include "orrery/sql/types/extensions.h"
+
+namespace orrery::sql {
+
+namespace {
+
+constexpr Duration kUpgradeLockTimeout = 500ms;  // statements on the relation queue behind the upgrade for so long
+constexpr Duration kUpgradeFirstPause = 1s;
+constexpr Duration kUpgradeLongestPause = 5min;
+
+bool HasDefinitionIds(const SqlServices& services) {
+  return services.version == nullptr || services.version->IsActive(kv::Feature::kDefinitionIds);
+}
+
+std::vector<TypeDescriptor> TypesOfDatabase(const Access& access, DescriptorId database) {
+  std::vector<TypeDescriptor> out;
+  for (const TypeDescriptor& type : access.types()) {
+    const SchemaDescriptor* const schema = access.FindSchema(type.schema);
+    if (schema != nullptr && schema->database == database) out.push_back(type);
+  }
+  return out;
+}
+
+Status RunUpgrade(const runtime::Context& context, const BinderOptions& options, CatalogTxn& catalog,
+                  std::span<const TablePtr> relations, std::span<const TypeDescriptor> types) {
+  ASSIGN_OR_RETURN(const DdlCommand command, BindDefinitionUpgrade(context, options, relations, types));
+  DdlResult result;
+  return catalog.RunDdl(context, command, result);
+}
+
+Status InUpgradeTransaction(const runtime::Context& context, const SqlServices& services, DescriptorId database,
+                            const std::function<Status(CatalogTxn&)>& body) {
+  std::unique_ptr<CatalogTxn> catalog;
+  const Status status = services.database.RunTxn(context, "upgrade definitions", [&](kv::Txn& txn) {
+    if (catalog) catalog->OnRolledBack(CatalogTxn::End::kRolledBack);
+    catalog = services.catalog.BeginTxn();
+    catalog->SetDatabase(database);
+    catalog->SetLockTimeout(kUpgradeLockTimeout);
+    catalog->SetTxn(&txn);
+    Status done = body(*catalog);
+    txn.LimitCommit(catalog->CommitDeadline());
+    return done;
+  });
+  if (catalog && status.ok()) catalog->OnCommitted(context);
+  else if (catalog) catalog->OnRolledBack(CatalogTxn::End::kUnknown);
+  return status;
+}
+
+// A relation that is busy does not hold up the others.
+Status UpgradeDatabase(const runtime::Context& context, SharedSessions& shared, const Access& access,
+                       DescriptorId database) {
+  uint32_t extensions = 0;
+  for (const ExtensionDescriptor& extension : access.descriptor().extensions) {
+    const BuiltinExtension* const builtin = FindBuiltinExtension(extension.name);
+    if (builtin != nullptr && extension.database == database) extensions |= builtin->bit;
+  }
+  const FormatContext format;
+  Status first_error;
+  const auto upgrade = [&](std::span<const TablePtr> relations, std::span<const TypeDescriptor> types) {
+    const Status status = InUpgradeTransaction(context, shared.services, database, [&](CatalogTxn& catalog) {
+      const BinderOptions options{.functions = shared.Functions(extensions),
+                                  .catalog = catalog,
+                                  .format = format,
+                                  .collation = access.CollationOf(database)};
+      return RunUpgrade(context, options, catalog, relations, types);
+    });
+    if (first_error.ok()) first_error = status;
+  };
+  const std::unique_ptr<CatalogTxn> reader = shared.services.catalog.BeginTxn();
+  reader->SetDatabase(database);
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, reader->ListTables(context));
+  for (const TablePtr& relation : relations) {
+    RETURN_IF_ERROR(context.Check());
+    if (TableDescriptor descriptor = relation->descriptor; !DefinitionsOf(descriptor).empty())
+      upgrade({&relation, 1}, {});
+  }
+  if (const std::vector<TypeDescriptor> types = TypesOfDatabase(access, database); !types.empty()) upgrade({}, types);
+  return first_error;
+}
+
+bool UpgradeDatabases(const runtime::Context& context, SharedSessions& shared) {
+  const auto access = shared.services.catalog.FindAccess(context);
+  if (!access.ok()) return false;
+  bool is_complete = true;
+  for (const DatabaseDescriptor& database : (*access)->databases())
+    is_complete = UpgradeDatabase(context, shared, **access, database.id).ok() && is_complete;
+  return is_complete;
+}
+
+bool ChangesAttributesOrLabels(const ParsedNode& statement) {
+  const auto* const types = std::get_if<TypeStatementPtr>(&statement);
+  if (types == nullptr) return false;
+  const auto& action = (*types)->action;
+  const auto* const rename = std::get_if<RenameInType>(&action);
+  const auto* const drop = std::get_if<DropTypes>(&action);
+  return std::holds_alternative<AlterAttributes>(action) || std::holds_alternative<RenameEnumLabel>(action) ||
+         (rename != nullptr && rename->part == RenameInType::Part::kAttribute) || (drop != nullptr && drop->cascade);
+}
+
+}  // namespace
+
+Status UpgradeAllDefinitions(const runtime::Context& context, SharedSessions& shared) {
+  Duration pause = kUpgradeFirstPause;
+  while (context.runtime().scheduler().SleepFor(context, pause).ok()) {
+    if (!HasDefinitionIds(shared.services)) continue;
+    if (UpgradeDatabases(context, shared)) break;
+    pause = std::min(2 * pause, kUpgradeLongestPause);
+  }
+  return OkStatus();
+}
+
+Status UpgradeDefinitionsBefore(const runtime::Context& context, const ParsedNode& statement,
+                                const SqlServices& services, const BinderOptions& options, CatalogTxn& catalog) {
+  if (!ChangesAttributesOrLabels(statement) || !HasDefinitionIds(services)) return OkStatus();
+  ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccess(context));
+  if (std::ranges::count(access->types(), UserTypeKind::kComposite, &TypeDescriptor::kind) == 0) return OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, catalog.ListTables(context));
+  return RunUpgrade(context, options, catalog, relations, TypesOfDatabase(*access, catalog.database()));
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,90 @@
+#!/usr/bin/python3
+"""Definitions that release 111b397e stored by name are converted to ids: those in its store by a task of the node, those
+from its backup by the first statement that could change their meaning. Those that it has broken block nothing.
+"""
+
+import tarfile
+
+from harness import run as run_module, servers
+from harness.run import ROOT, check
+
+ARCHIVE = ROOT / "tests" / "cluster" / "definitions" / "111b397e.tar.xz"
+BY_NAMES = "SELECT string_agg(ev_class::regclass::text, ',') FROM pg_rewrite WHERE ev_action::text NOT LIKE '/*ids%'"
+CHANGES = """
+    ALTER TABLE pipe RENAME a TO spare; ALTER TABLE pipe RENAME b TO a; ALTER TABLE pipe RENAME spare TO b;
+    ALTER TABLE part ADD a int DEFAULT 7;
+    ALTER TYPE size RENAME ATTRIBUTE low TO spare; ALTER TYPE size RENAME ATTRIBUTE high TO low;
+    ALTER TYPE tone RENAME VALUE 'pale' TO 'light'; ALTER TYPE size ADD ATTRIBUTE gloss bool;
+    INSERT INTO pipe (id, a, b) VALUES (2, 600, 6); REFRESH MATERIALIZED VIEW highs;
+    DROP VIEW broken; DROP INDEX broken_index"""
+ANSWERS = {
+    "SELECT * FROM joined": ["5|300"],
+    "SELECT * FROM lows ORDER BY 1": ["1|(1,300)", "10|(1,300)"],
+    "SELECT * FROM highs ORDER BY 1": ["80", "90"],
+    "SELECT s, bore FROM pipe WHERE (s).low = 90 AND b > 0": ["(1,90,light,)|7"],
+    "SELECT '(1,90,dark,)'::small": ["(1,90,dark,)"],
+    "SELECT pg_get_indexdef('pipe_high'::regclass) LIKE '%(s).low%WHERE (b > 0)'": ["t"],
+    "SELECT * FROM depot": ["1|(Ashby,100)"],
+}
+
+
+def expect(session, query, wanted):
+    found = ["|".join(value or "" for value in row) for row in session.rows(query)]
+    check(found == wanted, f"{query}\nshows  {found}\nwanted {wanted}")
+
+
+def run_each(session, statements):
+    for statement in statements.split(";"):
+        session.query(statement)
+
+
+def change_and_read(session):
+    run_each(session, CHANGES)
+    for query, wanted in ANSWERS.items():
+        expect(session, query, wanted)
+    session.query("SET ROLE reader")
+    expect(session, "SELECT price FROM part", ["300"])
+    session.query("RESET ROLE")
+
+
+def open_store(run, files):
+    cluster = servers.Cluster(run, 1, "store")
+    sql, rpc, http = (f"127.0.0.1:{cluster.base_port + step}" for step in (0, 100, 200))
+    node = servers.Node(1, f"postgresql://postgres@{sql}/postgres", f"http://{http}", 0)
+    cluster.store(1).parent.mkdir(parents=True, exist_ok=True)
+    (files / "store").rename(cluster.store(1))
+    node.command = [str(run.bin / "dbserver"), "start", "--store", str(cluster.store(1)), "--sql-addr", sql,
+                    "--rpc-addr", rpc, "--http-addr", http]
+    cluster.nodes = {1: node}
+    cluster.start(1)
+    run.wait_until(lambda: cluster.readiness(1)[0], 60, "the node is ready")
+    with cluster.session(1, 60) as session:
+        run.wait_until(lambda: session.value(BY_NAMES) == "broken", 60, "only the broken view is stored by names")
+        change_and_read(session)
+    cluster.down()
+
+
+def restore_backup(run, files):
+    cluster = servers.Cluster(run, 1, "restored")
+    cluster.up()
+    cluster.dbctl("restore", "--from", f"file://{files}/backup")
+    with cluster.session(1, 60) as session:
+        change_and_read(session)
+        # A view that is restored alone reads the columns of the same names, whatever their ids are now.
+        cluster.dbctl("backup", "create", f"file://{files}/today")
+        run_each(session, """DROP TABLE part CASCADE; CREATE TABLE part (other int, price int, ref int);
+                             INSERT INTO part VALUES (0, 400, 1)""")
+        cluster.dbctl("restore", "--from", f"file://{files}/today", "--table", "joined")
+        expect(session, "SELECT * FROM joined", ["5|400"])
+    cluster.down()
+
+
+def test(run):
+    files = run.folder / "files"
+    with tarfile.open(ARCHIVE) as archive:
+        archive.extractall(files)
+    open_store(run, files)
+    restore_backup(run, files)
+
+
+run_module.main(test, "old_definitions", deadline=180)
