@@ -17,7 +17,7 @@ NAMES = ["a", "b", "c", "d", "e", "t", "u", "j"]  # of columns and attributes; t
 TABLES = ["t", "u", "s", "p", "q"]
 LABELS = ["red", "green", "it's", "a b", "{x}"]
 OURS = "(SELECT oid FROM pg_namespace WHERE nspname LIKE 'home%')"
-CLEAN = ["RESET ROLE", "DROP SCHEMA IF EXISTS home1, home2, home3 CASCADE", "DROP ROLE IF EXISTS reader"]
+CLEAN = ["ROLLBACK", "RESET ROLE", "DROP SCHEMA IF EXISTS home1, home2, home3 CASCADE", "DROP ROLE IF EXISTS reader"]
 SETUP = [
     "CREATE ROLE reader",
     "CREATE SCHEMA home1",

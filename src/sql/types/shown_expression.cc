@@ -22,6 +22,7 @@ struct Piece {
     kArray,     // ARRAY[…]
     kCase,      // parts: operators WHEN, THEN, ELSE and phrases
     kCast,      // parts[0]::text
+    kField,     // parts[0].text
     kElement,   // parts[0][parts[1]]
   };
   Kind kind = Kind::kWord;
@@ -118,11 +119,14 @@ class PhraseReader {
     Piece out = Primary();
     while (good_) {
       if (TakeIf("::")) out = Piece{PieceKind::kCast, TypeWords(), {std::move(out)}};
+      else if (TakeIf(".")) out = Piece{PieceKind::kField, Identifier(), {std::move(out)}};
       else if (TakeIf("[")) out = Piece{PieceKind::kElement, "", {std::move(out), Element()}};
       else break;
     }
     return out;
   }
+
+  std::string Identifier() { return rest_.starts_with('"') ? Quoted() : Take(WordSize()); }
 
   Piece Element() {  // a slice has a colon
     Piece out = Phrase();
@@ -290,6 +294,12 @@ class PhraseWriter {
         return;
       case PieceKind::kCase: return Case(piece);
       case PieceKind::kCast: return Cast(piece, outer);
+      case PieceKind::kField:  // its parentheses always stay
+        out_ += "(";
+        if (piece.parts[0].kind == PieceKind::kGroup) List(piece.parts[0].parts);
+        else Operand(piece.parts[0], {}, true);
+        out_ += ")." + piece.text;
+        return;
       case PieceKind::kElement: {
         const Piece& base = piece.parts[0];
         const bool is_word = base.kind == PieceKind::kGroup && base.parts.size() == 1 &&

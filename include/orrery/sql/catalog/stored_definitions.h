@@ -1,5 +1,5 @@
-// Stored definitions refer to relations, columns, types, attributes and labels by id, so a rename rewrites nothing and a
-// new column cannot capture a name. This is the translation between that form and names; docs/design/definitions.md
+// Stored definitions refer to relations, columns, types, attributes and labels by id, so a rename rewrites nothing and
+// a new column cannot capture a name. This is the translation between that form and names; docs/design/definitions.md
 // explains it, docs/formats/catalog.md has the syntax. Pure functions, apart from the lookups that they are given.
 //
 // Invariant: ReadStoredQuery gives a query in which every name means exactly the object that was stored.
