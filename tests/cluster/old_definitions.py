@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Definitions that release 111b397e stored by name are converted to ids: those in its store by a task of the node, those
-from its backup by the first statement that could change their meaning. Those that it has broken block nothing.
+"""Definitions that release 111b397e stored by name are converted to ids: those in its store by a task of the node,
+those from its backup by the first statement that could change their meaning. Broken ones block nothing.
 """
 
 import tarfile

@@ -67,6 +67,7 @@ class World:
             if kind == "r"
         ]
         self.views = [(name, kind) for name, kind in relations if kind in "vm"]
+        self.with_x = {c[0] for c in columns if c[1] == "x" and (c[0], "v") in self.views}
         self.composite = next(name for name, kind in relations if kind == "c")
         self.attributes = [(c[1], c[2] == "t") for c in columns if c[0] == self.composite]
         self.labels = [
@@ -76,7 +77,8 @@ class World:
                 f"WHERE typnamespace IN {OURS} ORDER BY enumsortorder"
             )
         ]
-        self.domains = [r[0] for r in pair.ask(f"SELECT typname FROM pg_type WHERE typnamespace IN {OURS} AND typtype = 'd'")]
+        domains = pair.ask(f"SELECT typname FROM pg_type WHERE typnamespace IN {OURS} AND typtype = 'd' ORDER BY oid")
+        self.domains = [row[0] for row in domains]
 
     def column(self, table: Table) -> str:
         return self.rng.choice(table.numbers or ["id"])
@@ -160,7 +162,8 @@ def random_change(w: World) -> list[str]:
     free_label = rng.choice([s for s in (s.replace("'", "''") for s in LABELS) if s not in w.labels] or ["more"])
 
     def swap(statement: str, one: str, two: str) -> list[str]:
-        return [statement.format(*names) for names in ((one, "spare"), (two, one), ("spare", two))] if one != two else []
+        renames = [(one, "spare"), (two, one), ("spare", two)] if one != two else []
+        return [statement.format(*names) for names in renames]
 
     changes = [
         [f"ALTER TABLE {x} ADD {new} int DEFAULT {rng.randrange(50, 60)}"],
@@ -199,7 +202,7 @@ def uses(w: World, n: int) -> list[str]:
     for name, kind in w.views:
         out.append(f"REFRESH MATERIALIZED VIEW {name}" if kind == "m" else f"DELETE FROM {name} WHERE false")
         out += [f"SELECT * FROM {name}", f"SELECT pg_get_viewdef('{name}'::regclass)"]
-        if kind == "v":
+        if name in w.with_x:
             out += ["BEGIN", f"UPDATE {name} SET x = x RETURNING *", "ROLLBACK"]
     out += [f"SELECT ({w.row(str(rng.randrange(6)))})::{domain}" for domain in w.domains]
     return out + SHOWN

@@ -5,6 +5,7 @@
 
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/catalog/type_names.h"
+#include "orrery/sql/types/relation_names.h"
 #include "sql/catalog/dependents.h"
 #include "sql/catalog/type_changes.h"
 
@@ -12,7 +13,8 @@ namespace orrery::sql {
 
 Status CatalogTxnImpl::TypeChanges::DropAttribute(TypeDescriptor& type, size_t position, WithDependents behavior) {
   const PartId attribute{Oid(type.id.value()), uint32_t(position + 1)};
-  const std::string object = "column " + type.attributes[position].name + " of composite type " + NameOf(type);
+  const std::string object = "column " + type.attributes[position].name + " of composite type " +
+                             TypeNameOnPath(attribute.object, txn_.SearchPath());
   const bool cascade = behavior == WithDependents::kCascade;
   ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, txn_.ListTables(context_));
   Dependents dependents(txn_, context_, cascade);

@@ -137,6 +137,7 @@ Status CatalogTxnImpl::TypeChanges::DropOne(const ParsedTypeName& name, const Dr
         {Code::kNotFound, "42704", "type \"" + (schema.empty() ? "" : schema + ".") + last + "\" does not exist"});
   }
   TypeDescriptor* const type = FindById(*found);
+  if (type == nullptr && access_->FindType(DescriptorId(*found)) != nullptr) return OkStatus();  // with an earlier one
   if (type == nullptr) {
     const std::string of = std::string(TypeName(ElementTypeOf(*found)));
     return needed(of + "[]", "type " + of + " requires it", "You can drop type " + of + " instead.");

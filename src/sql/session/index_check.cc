@@ -15,7 +15,12 @@ Status CheckIndexes(const runtime::Context& context, kv::Database& database, con
   if (table->indexes.size() < 2) return OkStatus();
   EvalContext eval;
   Binder binder({.functions = functions, .catalog = catalog, .format = eval.format});
-  ASSIGN_OR_RETURN(const BoundStatement bound, binder.BindJob(context, {.from = table, .to = table}));
+  auto job = binder.BindJob(context, {.from = table, .to = table});
+  // An older release has broken one of the table's expressions, by changing a composite type. Entries cannot be
+  // computed to compare with, and that must not block a restore.
+  for (const std::string_view broken : {"42703", "42846", "42883", "42804", "22P02"})
+    if (!job.ok() && job.status().sqlstate() == broken) return OkStatus();
+  ASSIGN_OR_RETURN(const BoundStatement bound, std::move(job));
   ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = functions}));
   ASSIGN_OR_RETURN(const std::vector<IndexFault> faults, FindIndexFaults(context, database, *plan, eval, 1));
   if (faults.empty()) return OkStatus();
