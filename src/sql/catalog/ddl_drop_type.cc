@@ -137,6 +137,7 @@ Status CatalogTxnImpl::TypeChanges::DropOne(const ParsedTypeName& name, const Dr
         {Code::kNotFound, "42704", "type \"" + (schema.empty() ? "" : schema + ".") + last + "\" does not exist"});
   }
   TypeDescriptor* const type = FindById(*found);
+  if (type == nullptr && access_->FindType(DescriptorId(*found)) != nullptr) return OkStatus();  // with an earlier one
   if (type == nullptr) {
     const std::string of = std::string(TypeName(ElementTypeOf(*found)));
     return needed(of + "[]", "type " + of + " requires it", "You can drop type " + of + " instead.");
@@ -187,9 +188,9 @@ Status CatalogTxnImpl::TypeChanges::Apply(const DropTypes& action) {
       return made != nullptr && std::find(dropped.begin(), dropped.end(), made->info.oid) != dropped.end();
     };
     for (TypeDescriptor& type : types_)
-      for (TypeAttribute& attribute : type.attributes) {
-        if (attribute.dropped || !goes(attribute.type)) continue;
-        attribute.dropped = true;
+      for (size_t i = 0; i < type.attributes.size(); ++i) {
+        if (type.attributes[i].dropped || !goes(type.attributes[i].type)) continue;
+        RETURN_IF_ERROR(DropAttribute(type, i, WithDependents::kCascade));
         ++type.version;
       }
     for (const Oid oid : dropped)

@@ -22,6 +22,7 @@ struct Piece {
     kArray,     // ARRAY[…]
     kCase,      // parts: operators WHEN, THEN, ELSE and phrases
     kCast,      // parts[0]::text
+    kField,     // parts[0].text
     kElement,   // parts[0][parts[1]]
   };
   Kind kind = Kind::kWord;
@@ -80,7 +81,8 @@ class PhraseReader {
 
   std::vector<Piece> List() {
     std::vector<Piece> out;
-    do out.push_back(Phrase()); while (good_ && TakeIf(","));
+    do out.push_back(Phrase());
+    while (good_ && TakeIf(","));
     return out;
   }
 
@@ -117,11 +119,14 @@ class PhraseReader {
     Piece out = Primary();
     while (good_) {
       if (TakeIf("::")) out = Piece{PieceKind::kCast, TypeWords(), {std::move(out)}};
+      else if (TakeIf(".")) out = Piece{PieceKind::kField, Identifier(), {std::move(out)}};
       else if (TakeIf("[")) out = Piece{PieceKind::kElement, "", {std::move(out), Element()}};
       else break;
     }
     return out;
   }
+
+  std::string Identifier() { return rest_.starts_with('"') ? Quoted() : Take(WordSize()); }
 
   Piece Element() {  // a slice has a colon
     Piece out = Phrase();
@@ -174,8 +179,9 @@ class PhraseReader {
 
   // Names of types have blanks and a modifier in them: "timestamp(3) without time zone".
   std::string TypeWords() {
-    static constexpr std::string_view kFurther[] = {"varying", "precision", "without", "with", "time", "zone", "year",
-                                                    "month",   "day",       "hour",    "minute", "second", "to"};
+    static constexpr std::string_view kFurther[] = {"varying", "precision", "without", "with", "time",
+                                                    "zone",    "year",      "month",   "day",  "hour",
+                                                    "minute",  "second",    "to"};
     std::string out = rest_.starts_with('"') ? Quoted() : Take(WordSize());
     while (good_ && TakeIf(".")) out += "." + (rest_.starts_with('"') ? Quoted() : Take(WordSize()));
     while (!out.empty()) {
@@ -288,6 +294,12 @@ class PhraseWriter {
         return;
       case PieceKind::kCase: return Case(piece);
       case PieceKind::kCast: return Cast(piece, outer);
+      case PieceKind::kField:  // its parentheses always stay
+        out_ += "(";
+        if (piece.parts[0].kind == PieceKind::kGroup) List(piece.parts[0].parts);
+        else Operand(piece.parts[0], {}, true);
+        out_ += ")." + piece.text;
+        return;
       case PieceKind::kElement: {
         const Piece& base = piece.parts[0];
         const bool is_word = base.kind == PieceKind::kGroup && base.parts.size() == 1 &&
@@ -365,7 +377,8 @@ std::string ShowExpression(std::string_view sql, Parentheses parentheses) {
 
 bool IsBareCall(std::string_view sql) {
   std::vector<Piece> phrases;
-  if (!PhraseReader(sql).Read(phrases) || phrases.size() != 1) return false;
+  const std::string named = WithTypeNames(sql);
+  if (!PhraseReader(named).Read(phrases) || phrases.size() != 1) return false;
   const Piece& phrase = phrases[0];
   if (phrase.parts.size() != 1) return false;
   const Piece& only = phrase.parts[0];
