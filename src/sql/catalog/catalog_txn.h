@@ -17,7 +17,6 @@
 namespace orrery::sql {
 
 class RoleChanges;  // role_changes.h
-struct DropOwned;   // parsed_roles.h
 struct CommentId;   // comments.h
 struct CreateViewCommand;  // view_commands.h
 struct DropViewsCommand;
@@ -141,10 +140,8 @@ class CatalogTxnImpl final : public CatalogTxnBase, public RelationSource {
   Status Run(const runtime::Context& context, const RoleStatementPtr& statement, DdlResult& result);
   Status DropRoles(const runtime::Context& context, const std::vector<RoleId>& roles, RoleChanges& changes);
   Status Reassign(const runtime::Context& context, const std::vector<RoleId>& from, RoleId to);
-  Status DropOwnedBy(const runtime::Context& context, const std::vector<RoleId>& roles, bool cascade,
-                     RoleChanges& changes, DdlResult& result);
-  Status DropOwnedSchemas(const runtime::Context& context, const sql::DropOwned& command, RoleId session,
-                          DdlResult& result);
+  Status RevokeFromRoles(const runtime::Context& context, const std::vector<RoleId>& roles, RoleChanges& changes);
+  class OwnedObjects;  // owned_objects.h
   // ddl_sequence.cc
   Status Run(const runtime::Context& context, const CreateSequenceCommand& command, DdlResult& result);
   Status Run(const runtime::Context& context, const AlterSequenceCommand& command, DdlResult& result);

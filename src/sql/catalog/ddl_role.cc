@@ -5,10 +5,9 @@
 #include <utility>
 
 #include "orrery/sql/catalog/privilege_rules.h"
-#include "orrery/sql/catalog/view_commands.h"
 #include "orrery/sql/types/password.h"
 #include "sql/catalog/catalog_txn.h"
-#include "sql/catalog/naming.h"
+#include "sql/catalog/owned_objects.h"
 #include "sql/catalog/role_changes.h"
 
 namespace orrery::sql {
@@ -133,37 +132,13 @@ Status CatalogTxnImpl::Reassign(const runtime::Context& context, const std::vect
   return OkStatus();
 }
 
-Status CatalogTxnImpl::DropOwnedBy(const runtime::Context& context, const std::vector<RoleId>& roles, bool cascade,
-                                   RoleChanges& changes, DdlResult& result) {
-  const auto is_owner = [&](const TablePtr& table) {
-    return std::find(roles.begin(), roles.end(), OwnerOf(table->descriptor)) != roles.end();
-  };
-  for (const TypeDescriptor& type : changes.access()->types())
-    if (std::find(roles.begin(), roles.end(), type.owner) != roles.end())
-      return UnsupportedError("DROP OWNED BY a role that owns types");
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ListTables(context));
-  DropTablesCommand drop{.tables = {}, .if_exists = false, .cascade = cascade};
-  for (const bool materialized : {false, true}) {
-    const auto kind = materialized ? RelationKind::kMaterializedView : RelationKind::kView;
-    DropViewsCommand views{.views = {}, .materialized = materialized, .if_exists = true, .cascade = cascade};
-    for (const TablePtr& table : tables)
-      if (table->descriptor.kind == kind && is_owner(table)) views.views.push_back({table->schema_name, table->name()});
-    if (!views.views.empty()) RETURN_IF_ERROR(Run(context, views, result));
-  }
-  for (const TablePtr& table : tables) {
-    const bool is_table = table->descriptor.kind == RelationKind::kTable;
-    if (is_table && is_owner(table)) drop.tables.push_back({table->schema_name, table->name()});
-  }
-  if (!drop.tables.empty()) RETURN_IF_ERROR(Run(context, drop, result));
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> left, ListTables(context));  // sequences went with their columns
-  DropSequencesCommand sequences{.sequences = {}, .if_exists = false, .cascade = cascade};
-  for (const TablePtr& table : left)
-    if (table->is_sequence() && is_owner(table)) sequences.sequences.push_back({table->schema_name, table->name()});
-  if (!sequences.sequences.empty()) RETURN_IF_ERROR(Run(context, sequences, result));
+Status CatalogTxnImpl::RevokeFromRoles(const runtime::Context& context, const std::vector<RoleId>& roles,
+                                       RoleChanges& changes) {
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> left, ListTables(context));
   for (const RoleId role : roles) {
     changes.DropRights(role);
     for (const TablePtr& listed : left) {
-      if (is_owner(listed) || !HasRights(listed->descriptor, role)) continue;
+      if (!HasRights(listed->descriptor, role)) continue;
       ASSIGN_OR_RETURN(const TablePtr table, LoadById(context, listed->id()));
       if (!table) continue;
       TableDescriptor descriptor = table->descriptor;
@@ -174,32 +149,16 @@ Status CatalogTxnImpl::DropOwnedBy(const runtime::Context& context, const std::v
   return OkStatus();
 }
 
-// With all that is in them, whoever owns that.
-Status CatalogTxnImpl::DropOwnedSchemas(const runtime::Context& context, const sql::DropOwned& command, RoleId session,
-                                        DdlResult& result) {
-  ASSIGN_OR_RETURN(const AccessPtr access, FindAccess(context));
-  const RoleChanges roles(access, {.current = role_, .session = session, .database = database_}, result);
-  ASSIGN_OR_RETURN(const std::vector<RoleId> owners, roles.Resolve(command.roles));
-  if (!CheckOwners(roles, owners, "", "").ok()) return OkStatus();  // the caller has the error
-  DropSchemas drop{.names = {}, .if_exists = false, .cascade = command.cascade};
-  for (const SchemaDescriptor& schema : access->schemas())
-    if (schema.database == database_ && std::find(owners.begin(), owners.end(), schema.owner) != owners.end())
-      drop.names.push_back(schema.name);
-  if (drop.names.empty()) return OkStatus();
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ListTables(context));
-  const bool has_others = std::any_of(tables.begin(), tables.end(), [&](const TablePtr& table) {
-    const bool goes = std::find(drop.names.begin(), drop.names.end(), table->schema_name) != drop.names.end();
-    return goes && std::find(owners.begin(), owners.end(), OwnerOf(table->descriptor)) == owners.end();
-  });
-  if (!has_others) drop.cascade = true;  // the roles own all of it, so nothing more goes than was said
-  DdlResult unsaid;
-  const NameStatement statement{.command = "DROP OWNED", .action = {}};
-  return Naming(*this, context, statement, has_others ? result : unsaid).Run(drop);
-}
-
 Status CatalogTxnImpl::Run(const runtime::Context& context, const RoleStatementPtr& statement, DdlResult& result) {
-  if (const auto* owned = std::get_if<sql::DropOwned>(&statement->action))
-    RETURN_IF_ERROR(DropOwnedSchemas(context, *owned, statement->session_role, result));
+  std::vector<RoleId> owners;
+  if (const auto* owned = std::get_if<sql::DropOwned>(&statement->action)) {  // first: each drop publishes its change
+    ASSIGN_OR_RETURN(const AccessPtr access, FindAccessForChange(context));
+    const RoleChanges roles(access, {.current = role_, .session = statement->session_role, .database = database_},
+                            result);
+    ASSIGN_OR_RETURN(owners, roles.Resolve(owned->roles));
+    RETURN_IF_ERROR(CheckOwners(roles, owners, "permission denied to drop objects", "drop"));
+    RETURN_IF_ERROR(OwnedObjects(*this, context, owners, result).Drop(*owned));
+  }
   ASSIGN_OR_RETURN(const AccessPtr before, FindAccessForChange(context));
   RoleChanges changes(before, {.current = role_, .session = statement->session_role, .database = database_}, result);
   const auto salt = [&] { return NewSalt(context); };
@@ -229,10 +188,8 @@ Status CatalogTxnImpl::Run(const runtime::Context& context, const RoleStatementP
     if (!changes.access()->Inherits(role_, to)) return {Code::kPermissionDenied, "42501", kDenied};
     RETURN_IF_ERROR(Reassign(context, from, to));
     for (const RoleId role : from) changes.GiveSchemas(role, to);
-  } else if (const auto* owned = std::get_if<sql::DropOwned>(&action)) {
-    ASSIGN_OR_RETURN(const std::vector<RoleId> roles, changes.Resolve(owned->roles));
-    RETURN_IF_ERROR(CheckOwners(changes, roles, "permission denied to drop objects", "drop"));
-    RETURN_IF_ERROR(DropOwnedBy(context, roles, owned->cascade, changes, result));
+  } else if (std::holds_alternative<sql::DropOwned>(action)) {
+    RETURN_IF_ERROR(RevokeFromRoles(context, owners, changes));
   }
   if (changes.access() == before) return OkStatus();
   return PublishAccess(context, *before, changes.access()->descriptor(), changes.access()->roles(),

@@ -5,6 +5,7 @@
 
 #include "orrery/sql/catalog/descriptor.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/superuser_settings.h"
 #include "orrery/sql/types/password.h"
 #include "sql/catalog/access_changes.h"
 
@@ -213,7 +214,9 @@ Status RoleChanges::Set(const AlterRoleSetting& command) {
   if (!command.role && !in_database && !IsSuperuser()) return Denied("must be superuser to alter settings globally");
   const auto change = [&](std::vector<std::string>& settings) {
     if (command.name.empty()) {
-      settings.clear();
+      std::erase_if(settings, [&](const std::string& setting) {
+        return IsSuperuser() || !IsSuperuserSetting(std::string_view(setting).substr(0, setting.find('=')));
+      });
       return;
     }
     const std::string begin = command.name + "=";
@@ -385,14 +388,20 @@ void RoleChanges::DropRights(RoleId role) {
   std::erase_if(descriptor.defaults, [&](const DefaultGrants& defaults) { return defaults.role == role; });
   for (DefaultGrants& defaults : descriptor.defaults)
     std::erase_if(defaults.grants.list, [&](const sql::Grant& grant) { return grant.grantee == role; });
-  access_ = std::make_shared<const Access>(std::move(descriptor), access_->roles(), access_->types());
+  std::vector<TypeDescriptor> types = access_->types();
+  for (TypeDescriptor& type : types) {
+    if (!IsHere(type.schema) || !HasGrantee(type.grants, role)) continue;
+    RemoveGrantee(type.grants, role);
+    ++type.version;
+  }
+  access_ = std::make_shared<const Access>(std::move(descriptor), access_->roles(), std::move(types));
 }
 
 void RoleChanges::GiveSchemas(RoleId from, RoleId to) {
   std::vector<TypeDescriptor> types = access_->types();
   bool has_types = false;
   for (TypeDescriptor& type : types) {
-    if ((type.owner == 0 ? kRoleOid : type.owner) != from) continue;
+    if ((type.owner == 0 ? kRoleOid : type.owner) != from || !IsHere(type.schema)) continue;
     has_types = true;
     type.owner = to == kRoleOid ? 0 : to;
     if (type.grants) ChangeOwner(type.grants->list, from, to);
@@ -407,6 +416,15 @@ void RoleChanges::GiveSchemas(RoleId from, RoleId to) {
     if (schema.grants) ChangeOwner(schema.grants->list, from, to);
     changes = true;
   }
+  const auto give = [&](RoleId& owner) {
+    if (owner != from) return;
+    owner = to;
+    changes = true;
+  };
+  for (CollationDescriptor& collation : descriptor.collations)
+    if (IsHere(collation.schema)) give(collation.owner);
+  for (ExtensionDescriptor& extension : descriptor.extensions)
+    if (extension.database == actor_.database) give(extension.owner);
   for (DatabaseDescriptor& database : descriptor.databases) {
     if (database.owner != from) continue;
     database.owner = to;
@@ -424,10 +442,19 @@ bool RoleChanges::IsHere(DescriptorId id) const {
 std::vector<std::string> RoleChanges::DependentsOf(RoleId role, const std::vector<std::string>& of_tables,
                                                    std::map<DescriptorId, uint64_t> elsewhere) const {
   std::vector<std::string> out;
+  const auto add = [&](DescriptorId schema_id, std::string line) {
+    const SchemaDescriptor* const schema = access_->FindSchema(schema_id);
+    if (schema != nullptr && !IsHere(schema_id)) ++elsewhere[schema->database];
+    else out.push_back(std::move(line));
+  };
   for (const TypeDescriptor& type : access_->types()) {
-    if (type.owner == role) out.push_back("owner of type " + type.name);
-    if (HasGrantee(type.grants, role)) out.push_back("privileges for type " + type.name);
+    if (type.owner == role) add(type.schema, "owner of type " + type.name);
+    else if (HasGrantee(type.grants, role)) add(type.schema, "privileges for type " + type.name);
   }
+  for (const CollationDescriptor& collation : access_->descriptor().collations)
+    if (collation.owner == role) add(collation.schema, "owner of collation " + collation.name);
+  for (const ExtensionDescriptor& extension : access_->descriptor().extensions)
+    if (extension.owner == role) add(extension.schema, "owner of extension " + extension.name);
   for (const BuiltInGrants& built_in : access_->descriptor().built_ins) {
     constexpr std::string_view kWords[] = {"function ", "type ", "language "};
     if (!HasGrantee(built_in.grants, role)) continue;

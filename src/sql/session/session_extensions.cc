@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "orrery/sql/catalog/extension_users.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/extensions.h"
@@ -16,16 +17,6 @@ std::string Quoted(std::string_view name) { return "extension \"" + std::string(
 Status NoExtension(std::string_view name) { return {Code::kNotFound, "42704", Quoted(name) + " does not exist"}; }
 Status ExtensionExists(std::string_view name) {
   return {Code::kAlreadyExists, "42710", Quoted(name) + " already exists"};
-}
-
-// Whether the expression calls a function of that name.
-bool Calls(std::string_view sql, std::string_view function) {
-  const auto is_name = [](char c) { return c == '_' || std::isalnum(uint8_t(c)) != 0; };
-  for (size_t at = sql.find(function); at != std::string_view::npos; at = sql.find(function, at + 1)) {
-    const size_t end = at + function.size();
-    if ((at == 0 || !is_name(sql[at - 1])) && end < sql.size() && sql[end] == '(') return true;
-  }
-  return false;
 }
 
 }  // namespace
@@ -135,45 +126,8 @@ Status Session::Extensions::Alter(const AlterExtension& node, ResultSink& sink) 
 }
 
 StatusOr<std::vector<std::string>> Session::Extensions::UsersOf(const ExtensionDescriptor& extension) {
-  std::vector<std::string> users;
-  const BuiltinExtension* const builtin = FindBuiltinExtension(extension.name);
-  if (builtin == nullptr || builtin->bit == 0) return users;
-  const ExtensionType* const brought = FindExtensionType(extension.name);
-  std::vector<std::string_view> functions;
-  for (const Function* function : session_.shared_.Functions(builtin->bit).functions())
-    if (function->oid >= kExtensionFunctionOids && function->oid < kExtensionFunctionOidsEnd)
-      functions.push_back(function->name);
   ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, session_.Catalog().ListTables(session_.context_));
-  for (const TablePtr& table : tables) {
-    const auto look = [&](std::string_view sql, const std::string& what) {
-      for (const std::string_view function : functions) {
-        if (!Calls(sql, function)) continue;
-        const std::string object = what.empty() ? std::string(KindName(*table)) : what + " of table";
-        users.push_back(object + " " + table->name() + " depends on function " + std::string(function));
-        return;
-      }
-    };
-    for (const ColumnDescriptor& column : table->columns()) {
-      const Oid type = BaseTypeOf(column.type);
-      if (brought != nullptr && brought->has(type))
-        users.push_back("column " + column.name + " of table " + table->name() + " depends on type " + extension.name);
-      if (column.default_sql) look(*column.default_sql, "default value for column " + column.name);
-    }
-    look(table->descriptor.view.query_sql, "");
-    for (const PolicyDescriptor& policy : table->descriptor.policies)
-      look(policy.using_sql + " " + policy.with_check_sql, "policy " + policy.name);
-    for (const CheckDescriptor& check : table->descriptor.checks) look(check.sql, "constraint " + check.name);
-    for (const Table::Index& index : table->indexes) {
-      look(index.descriptor.predicate_sql, "index " + index.descriptor.name);
-      for (const IndexPart& part : index.descriptor.parts) {
-        look(part.expression_sql, "index " + index.descriptor.name);
-        if (extension.name == "pg_trgm" && part.operator_class == "gin_trgm_ops")
-          users.push_back("index " + index.descriptor.name +
-                          " depends on operator class gin_trgm_ops for access method gin");
-      }
-    }
-  }
-  return users;
+  return UsersOfExtension(extension, tables);
 }
 
 Status Session::Extensions::Drop(const DropExtensions& node, ResultSink& sink) {

@@ -1,0 +1,40 @@
+// CatalogTxnImpl::OwnedObjects: the objects of the current database that DROP OWNED drops. For one statement.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "orrery/sql/parser/parsed_roles.h"
+#include "sql/catalog/catalog_txn.h"
+
+namespace orrery::sql {
+
+class CatalogTxnImpl::OwnedObjects {
+ public:
+  // All must outlive it.
+  OwnedObjects(CatalogTxnImpl& txn, const runtime::Context& context, const std::vector<RoleId>& owners,
+               DdlResult& result)
+      : txn_(txn), context_(context), owners_(owners), result_(result) {}
+
+  // 2BP01 if another role's object depends on one of them and the statement has no CASCADE.
+  Status Drop(const DropOwned& statement);
+
+ private:
+  // Drops an object if it still exists; 2BP01 while others depend on it, unless it cascades.
+  using Dropper = std::function<Status(bool cascade, DdlResult& result)>;
+
+  bool IsOwned(RoleId owner) const;
+  void AddRelations(const std::vector<TablePtr>& relations);
+  void AddTypes(const Access& access);
+  void AddSchemasAndTheirObjects(const Access& access);
+  Status DropExtension(const ExtensionDescriptor& extension, bool cascade);
+  Status Run(const Dropper& drop, bool cascade);
+
+  CatalogTxnImpl& txn_;
+  const runtime::Context& context_;
+  const std::vector<RoleId>& owners_;
+  DdlResult& result_;
+  std::vector<Dropper> pending_;  // likely dependents first
+};
+
+}  // namespace orrery::sql
