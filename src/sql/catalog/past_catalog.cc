@@ -7,6 +7,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "sql/catalog/kept_storage.h"
+#include "sql/catalog/past_types.h"
 #include "sql/catalog/records.h"
 
 namespace orrery::sql {
@@ -72,7 +73,10 @@ class PastCatalog final : public CatalogTxn {
   }
   StatusOr<TableUse> FindTableById(const runtime::Context& context, DescriptorId id) override {
     const auto found = std::ranges::find_if(found_, [&](const TablePtr& table) { return table->id() == id; });
-    if (found != found_.end()) return TableUse{.table = *found};
+    if (found != found_.end()) {
+      RETURN_IF_ERROR(LoadTypes(context, (*found)->descriptor));
+      return TableUse{.table = *found};
+    }
     kv::Batch read;
     read.Get(DescriptorKey(id));
     RETURN_IF_ERROR(then_->Run(context, read));
@@ -88,6 +92,7 @@ class PastCatalog final : public CatalogTxn {
     now.table ? AdoptPresent(now.table->descriptor, then) : LeaveToOwner(then);
     if (is_given_up) then.indexes.clear();  // one that was dropped before has been erased by itself
     ASSIGN_OR_RETURN(std::string schema, NameOfSchema(context, then.schema));
+    RETURN_IF_ERROR(LoadTypes(context, then));
     found_.push_back(MakeTable(std::move(then), std::move(schema)));
     return TableUse{.table = found_.back()};
   }
@@ -113,7 +118,10 @@ class PastCatalog final : public CatalogTxn {
   DescriptorId database() const override { return present_->database(); }
   const TemporarySchema* temporary() const override { return present_->temporary(); }
   std::vector<std::string> SearchPath() const override { return present_->SearchPath(); }
-  StatusOr<AccessPtr> FindAccess(const runtime::Context& context) override { return present_->FindAccess(context); }
+  StatusOr<AccessPtr> FindAccess(const runtime::Context& context) override {
+    ASSIGN_OR_RETURN(AccessPtr present, present_->FindAccess(context));
+    return types_.Find(context, std::move(present));
+  }
 
   void SetTxn(kv::Txn*) override {}  // it has its own
   void SetSearchPath(const std::vector<std::string>& schemas) override { present_->SetSearchPath(schemas); }
@@ -144,6 +152,12 @@ class PastCatalog final : public CatalogTxn {
   void RollBackChanges(size_t) override {}
 
  private:
+  // Values are printed without a look at the catalog, unless FindAccess has marked their type.
+  Status LoadTypes(const runtime::Context& context, const TableDescriptor& table) {
+    const auto has_user_type = [](const ColumnDescriptor& column) { return column.type >= kFirstUserOid; };
+    return std::ranges::any_of(table.columns, has_user_type) ? FindAccess(context).status() : OkStatus();
+  }
+
   // Until the end of the transaction it is not erased.
   Status HoldStorage(const runtime::Context& context, const TableDescriptor& then, bool is_there) {
     ASSIGN_OR_RETURN(auto reader,
@@ -156,12 +170,12 @@ class PastCatalog final : public CatalogTxn {
   StatusOr<bool> MayUse(const runtime::Context& context, std::string_view schema) {
     const DescriptorId id = present_->FindSchema(schema);
     if (role_ == kRoleOid || !id || IsTemporary(id)) return true;
-    ASSIGN_OR_RETURN(const AccessPtr access, FindAccess(context));
+    ASSIGN_OR_RETURN(const AccessPtr access, present_->FindAccess(context));
     return access->descriptor().schemas.empty() || (SchemaPrivileges(*access, role_, id).held & privilege::kUsage) != 0;
   }
   bool IsTemporary(DescriptorId schema) const { return temporary() != nullptr && schema && schema == temporary()->id; }
   StatusOr<std::string> NameOfSchema(const runtime::Context& context, DescriptorId id) {
-    ASSIGN_OR_RETURN(const AccessPtr access, FindAccess(context));
+    ASSIGN_OR_RETURN(const AccessPtr access, present_->FindAccess(context));
     const SchemaDescriptor* const schema = access->FindSchema(id);
     return schema != nullptr ? schema->name : std::string();
   }
@@ -187,6 +201,7 @@ class PastCatalog final : public CatalogTxn {
 
   const std::unique_ptr<CatalogTxn> present_;
   const std::unique_ptr<kv::Txn> then_;
+  PastTypes types_{*then_};
   kv::Database& database_;
   std::vector<std::unique_ptr<KeptStorageReader>> held_;
   RoleId role_ = kRoleOid;
