@@ -7,6 +7,7 @@
 #include "orrery/runtime/transport.h"
 #include "server/quorum_watch.h"
 #include "server/shortage_news.h"
+#include "server/statement_logging.h"
 #include "server/told_address.h"
 
 namespace orrery::server {
@@ -515,6 +516,8 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
   services.on_deadlock = [this](const Status& deadlock, std::string_view statement) {
     log_.Info("deadlock detected", {{"detail", deadlock.fields().detail}, {"statement", statement}});
   };
+  services.log_statement = [this](const sql::LoggedStatement& logged) { LogStatement(log_, logged); };
+  services.offers_tls = options_.certificates != nullptr;
   StartBackups(context, services);
   RETURN_IF_ERROR(OpenAudit());
   services.audit = audit_.get();

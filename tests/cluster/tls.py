@@ -149,6 +149,7 @@ def serves_clients(run, cluster, certificates):
     shown = psql_value(run, cluster, "SELECT ssl, version, bits, client_dn, client_serial > 0, issuer_dn <> '' FROM "
                        "pg_stat_ssl WHERE pid = pg_backend_pid()", **full, **mine)
     check(shown == "t|TLSv1.3|256|/CN=postgres|t|t", f"pg_stat_ssl: {shown}")
+    check(psql_value(run, cluster, "SHOW ssl", **full, **mine) == "on", "SHOW ssl on a node with certificates")
     for host, environment, why in (
             ("elsewhere.example", {**full, "PGHOSTADDR": "127.0.0.1"}, 'does not match host name "elsewhere.example"'),
             ("localhost", {**full, "PGSSLROOTCERT": foreign / "ca" / "ca.crt"}, "certificate verify failed"),

@@ -4,6 +4,7 @@
 
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/names.h"
+#include "sql/binder/alter_steps.h"
 #include "sql/binder/collations.h"
 #include "sql/binder/schema_binder.h"
 #include "sql/binder/sequence_binder.h"
@@ -13,35 +14,7 @@ namespace orrery::sql {
 
 namespace {
 
-using Command = ParsedAlterTable::Command;
 using Kind = ParsedAlterTable::Kind;
-
-enum class Step : uint8_t { kDrop, kAlterType, kAddColumn, kNotNull, kKeys, kConstraints, kRest };
-constexpr int kStepCount = int(Step::kRest) + 1;
-
-Step StepOf(const ParsedConstraint& constraint) {
-  const bool is_key = constraint.kind == ParsedConstraint::Kind::kPrimaryKey ||
-                      constraint.kind == ParsedConstraint::Kind::kUnique;
-  return is_key ? Step::kKeys : Step::kConstraints;
-}
-
-Step StepOf(const Command& command) {
-  switch (command.kind) {
-    case Kind::kDropColumn:
-    case Kind::kDropConstraint:
-    case Kind::kDropDefault:
-    case Kind::kDropNotNull:
-    case Kind::kDropExpression:
-    case Kind::kDropIdentity: return Step::kDrop;
-    case Kind::kAlterType: return Step::kAlterType;
-    case Kind::kAddColumn: return Step::kAddColumn;
-    case Kind::kSetNotNull: return Step::kNotNull;
-    case Kind::kAddConstraint: return StepOf(command.constraint);
-    case Kind::kSetDefault:
-    case Kind::kAddIdentity: return Step::kConstraints;
-    default: return Step::kRest;
-  }
-}
 
 std::string TableSql(const Table& table) {
   return QuoteIdentifier(table.schema_name) + "." + QuoteIdentifier(table.name());
@@ -93,6 +66,14 @@ BoundDdl::Validation Holds(const Table& table, const std::string& check_sql, con
                    table, "", name)};
 }
 
+// Whether the expression goes with a column that this step drops; a step does so after USING has read it.
+bool UsesDroppedColumn(const AlterTableCommand& step, std::string_view sql) {
+  return std::ranges::any_of(step.actions, [&](const AlterAction& action) {
+    const auto* const drop = std::get_if<DropColumnCommand>(&action);
+    return drop != nullptr && UsesColumn(sql, drop->name);
+  });
+}
+
 // Whether a stored value of one type is one of the other as it is.
 bool KeepsValues(Type from, Type to) {
   const auto is_text = [](Oid type) { return type == oid::kText || type == oid::kVarchar; };
@@ -123,8 +104,9 @@ StatusOr<std::optional<BoundDdl>> SchemaBinder::NextStep(const ParsedStatement& 
     ASSIGN_OR_RETURN(BoundNode node, Node(statement));
     return std::optional(std::get<BoundDdl>(std::move(node)));
   }
-  while (steps.next < kStepCount) {
-    ASSIGN_OR_RETURN(BoundDdl step, AlterStep(*alter, steps.next++, steps));
+  const std::vector<AlterStepItems> plan = PlanAlterSteps(*alter);
+  while (size_t(steps.next) < plan.size()) {
+    ASSIGN_OR_RETURN(BoundDdl step, AlterStep(*alter, plan[size_t(steps.next++)], steps));
     const auto& command = std::get<AlterTableCommand>(step.command);
     if (!command.actions.empty() || !step.validations.empty()) return std::optional(std::move(step));
     if (steps.next == 1 && alter->if_exists) return std::optional(std::move(step));  // the catalog may have a notice
@@ -136,8 +118,9 @@ StatusOr<std::optional<BoundDdl>> SchemaBinder::NextStep(const ParsedStatement& 
 StatusOr<BoundNode> SchemaBinder::AlterTable(const ParsedAlterTable& alter) {
   BoundDdl all;
   SchemaSteps steps;
-  for (int i = 0; i < kStepCount; ++i) {
-    ASSIGN_OR_RETURN(BoundDdl step, AlterStep(alter, i, steps));
+  const std::vector<AlterStepItems> plan = PlanAlterSteps(alter);
+  for (size_t i = 0; i < plan.size(); ++i) {
+    ASSIGN_OR_RETURN(BoundDdl step, AlterStep(alter, plan[i], steps));
     auto& command = std::get<AlterTableCommand>(step.command);
     if (i == 0) {
       all = std::move(step);
@@ -151,7 +134,8 @@ StatusOr<BoundNode> SchemaBinder::AlterTable(const ParsedAlterTable& alter) {
   return BoundNode(std::move(all));
 }
 
-StatusOr<BoundDdl> SchemaBinder::AlterStep(const ParsedAlterTable& alter, int step, SchemaSteps& steps) {
+StatusOr<BoundDdl> SchemaBinder::AlterStep(const ParsedAlterTable& alter, const std::vector<AlterItem>& items,
+                                           SchemaSteps& steps) {
   folds_ = false;
   alters_ = true;
   AlterTableCommand command{.table = {alter.table.schema, alter.table.name}, .if_exists = alter.if_exists};
@@ -169,13 +153,10 @@ StatusOr<BoundDdl> SchemaBinder::AlterStep(const ParsedAlterTable& alter, int st
   }
   RETURN_IF_ERROR(Sequences(*this).CheckAlteration(alter, *use.table));
   AlterState state{.table = *use.table, .command = std::move(command), .steps = steps};
-  for (const Command& parsed : alter.commands) {
-    if (StepOf(parsed) == Step(step)) RETURN_IF_ERROR(AlterAction(parsed, state));
-    const bool is_present = std::find(steps.present_columns.begin(), steps.present_columns.end(), parsed.name) !=
-                            steps.present_columns.end();
-    if (parsed.kind != Kind::kAddColumn || is_present) continue;
-    for (const ParsedConstraint& constraint : parsed.column.constraints)
-      if (StepOf(constraint) == Step(step)) RETURN_IF_ERROR(AddConstraint(constraint, state));
+  for (const AlterItem& item : items) {
+    if (item.column_constraint == nullptr) RETURN_IF_ERROR(AlterAction(*item.command, state));
+    else if (std::ranges::count(steps.present_columns, item.command->column.name) == 0)
+      RETURN_IF_ERROR(AddConstraint(*item.column_constraint, state));
   }
   state.command.reads_rows = !state.validations.empty();
   return BoundDdl{std::move(state.command), std::move(state.validations)};
@@ -209,8 +190,11 @@ Status SchemaBinder::AddColumnAction(const ParsedAlterTable::Command& parsed, Al
       command.computed_sql = *column.default_sql;
     } else {  // now() is the same for all rows
       EvalContext eval{.format = options_.format};
-      ASSIGN_OR_RETURN(const Datum missing, EvaluateConstant(eval, *value));
-      command.missing = missing.Owned();
+      const auto missing = EvaluateConstant(eval, *value);
+      const bool breaks_domain = missing.status().sqlstate() == "23502" || missing.status().sqlstate() == "23514";
+      if (missing.ok()) command.missing = missing->Owned();
+      else if (!breaks_domain) return missing.status();
+      else state.validations.push_back({"SELECT NULL FROM " + TableSql(table) + " LIMIT 1", missing.status()});
     }
   } else if (column.type >= kFirstUserOid) {
     ASSIGN_OR_RETURN(const ExprPtr value, DomainDefault(column));
@@ -335,7 +319,7 @@ Status SchemaBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand
     if (changes) command.indexes.push_back(std::move(index));
   }
   for (CheckDescriptor check : table.checks) {
-    if (!UsesColumn(check.sql, command.name)) continue;
+    if (!UsesColumn(check.sql, command.name) || UsesDroppedColumn(state.command, check.sql)) continue;
     ASSIGN_OR_RETURN(check.sql, ConditionAgain(check.sql, table, {"check constraints", "check constraint"}));
     command.checks.push_back(std::move(check));
   }
@@ -355,6 +339,11 @@ Status SchemaBinder::AlterType(const ParsedAlterTable::Command& parsed, AlterSta
   const Table& table = state.table;
   const ColumnDescriptor& old = table.columns()[size_t(table.FindColumn(parsed.name))];
   const std::string quoted = "column \"" + old.name + "\"";
+  for (const sql::AlterAction& action : state.command.actions) {
+    const auto* const earlier = std::get_if<AlterTypeCommand>(&action);
+    if (earlier != nullptr && earlier->name == old.name && earlier->type != old.full_type())
+      return Error("0A000", "cannot alter type of " + quoted + " twice");
+  }
   AlterTypeCommand command{.name = old.name};
   {
     const Unplaced unplaced(*this);
@@ -397,6 +386,7 @@ Status SchemaBinder::AlterType(const ParsedAlterTable::Command& parsed, AlterSta
   }
   for (const ColumnDescriptor& other : table.columns()) {
     if (other.generated != Generated::kStored || !UsesColumn(*other.default_sql, old.name)) continue;
+    if (UsesDroppedColumn(state.command, QuoteIdentifier(other.name))) continue;
     return Error("0A000", "cannot alter type of a column used by a generated column")
         .WithDetail("Column \"" + old.name + "\" is used by generated column \"" + other.name + "\".");
   }
@@ -436,6 +426,7 @@ Status SchemaBinder::AlterColumn(const ParsedAlterTable::Command& parsed, AlterS
     case Kind::kSetDefault: {
       command.kind = Change::kSetDefault;
       ASSIGN_OR_RETURN(command.default_sql, Stored(DefaultSql(parsed.expr, column)));
+      if (IsNoDefault(command.default_sql, column)) command.kind = Change::kDropDefault;
       break;
     }
     case Kind::kDropDefault: command.kind = Change::kDropDefault; break;

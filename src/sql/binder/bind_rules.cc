@@ -11,6 +11,7 @@ Scope StatementBinder::StoredScope(const Table& table, std::span<const ColumnId>
   scope.clause = clause;
   for (size_t i = 0; i < row.size(); ++i) {
     const ColumnDescriptor& column = table.columns()[i];
+    if (column.hidden) continue;  // a user's column may have the same name
     scope.columns.push_back({.table = "", .name = column.name, .id = row[i], .type = column.full_type()});
   }
   return scope;

@@ -80,6 +80,12 @@ StatusOr<std::string> SchemaBinder::DefaultSql(const ParsedExprPtr& expr, const 
   return StoredSql(bound);
 }
 
+// DEFAULT NULL is stored only where it overrides something: the default of a domain.
+bool SchemaBinder::IsNoDefault(std::string_view default_sql, const ColumnDescriptor& column) {
+  const TypeInfo* const type = FindType(column.type);
+  return default_sql.starts_with("NULL::") && (type == nullptr || type->kind != 'd');
+}
+
 StatusOr<ExprPtr> SchemaBinder::RowExpression(const ParsedExpr& expr, const TableDescriptor& table,
                                                  const StoredKind& kind) {
   Scope scope;
@@ -186,7 +192,7 @@ StatusOr<ColumnDescriptor> SchemaBinder::ColumnOf(const ParsedColumnDefinition& 
   }
   if (parsed.default_value) {
     ASSIGN_OR_RETURN(out.default_sql, Stored(DefaultSql(parsed.default_value, out)));
-    if (out.default_sql->starts_with("NULL::")) out.default_sql.reset();
+    if (IsNoDefault(*out.default_sql, out)) out.default_sql.reset();
   }
   return out;
 }

@@ -46,6 +46,7 @@ StatusOr<BoundDdl> SchemaBinder::TableAs(const CreateTableAs& create) {
   command.schema = create.table.schema;
   command.if_not_exists = create.if_not_exists;
   command.descriptor.name = create.table.name;
+  command.descriptor.on_commit = create.on_commit;
   ASSIGN_OR_RETURN(command.descriptor.options, ReadStorageParameters(create.options));
   const Status fault = AddResultColumns(output.result, create.columns, command.descriptor);
   if (!fault.ok()) {
@@ -78,6 +79,7 @@ StatusOr<BoundDdl> SchemaBinder::RowsOf(Output output, const TablePtr& table) {
   rows->command = "INSERT";
   rows->node = std::move(insert);
   rows->constant_errors = FindConstantErrors(rows->node, options_.format);
+  RETURN_IF_ERROR(FinishParameters(*rows));
   rows->uses = std::move(uses_);
   rows->privileges = required_.Take();
   rows->made_for = policies_.made_for;

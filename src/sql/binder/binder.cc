@@ -275,8 +275,9 @@ StatusOr<BoundStatement> Binder::Bind(const runtime::Context& context, const Par
 
 StatusOr<std::optional<BoundDdl>> Binder::BindNextStep(const runtime::Context& context,
                                                        const ParsedStatement& statement, SchemaSteps& steps) {
-  if (statement.parameter_count > 0) return Status(Code::kNotFound, "42P02", "there is no parameter $1");
-  SchemaBinder binder(options_, context, *statement.source, {}, 0);
+  if (size_t(statement.parameter_count) > steps.parameter_types.size())
+    return Status(Code::kNotFound, "42P02", "there is no parameter $1");
+  SchemaBinder binder(options_, context, *statement.source, steps.parameter_types, statement.parameter_count);
   return binder.NextStep(statement, steps);
 }
 

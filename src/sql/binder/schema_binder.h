@@ -13,6 +13,7 @@
 
 namespace orrery::sql {
 
+struct AlterItem;
 struct GrantPrivileges;
 struct GrantedObject;
 struct GrantedRoutine;
@@ -44,6 +45,7 @@ class SchemaBinder final : public StatementBinder {
   StatusOr<Oid> CollationOfColumn(const ParsedColumnDefinition& column, Type type);
   StatusOr<ColumnDescriptor> ColumnOf(const ParsedColumnDefinition& column, std::string_view table);
   StatusOr<std::string> DefaultSql(const ParsedExprPtr& expr, const ColumnDescriptor& column);
+  static bool IsNoDefault(std::string_view default_sql, const ColumnDescriptor& column);
   StatusOr<std::string> CheckSql(const ParsedExpr& expr, const TableDescriptor& table);
   ExprOr RowExpression(const ParsedExpr& expr, const TableDescriptor& table, const StoredKind& kind);
   static std::string StoredSql(const ExprPtr& expr);
@@ -106,7 +108,7 @@ class SchemaBinder final : public StatementBinder {
   // bind_alter.cc
   struct AlterState;
   StatusOr<BoundNode> AlterTable(const ParsedAlterTable& alter);
-  StatusOr<BoundDdl> AlterStep(const ParsedAlterTable& alter, int step, SchemaSteps& steps);
+  StatusOr<BoundDdl> AlterStep(const ParsedAlterTable& alter, const std::vector<AlterItem>& items, SchemaSteps& steps);
   Status AlterAction(const ParsedAlterTable::Command& command, AlterState& state);
   Status AddColumnAction(const ParsedAlterTable::Command& command, AlterState& state);
   Status AddConstraint(const ParsedConstraint& constraint, AlterState& state);

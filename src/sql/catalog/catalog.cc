@@ -212,9 +212,9 @@ bool CatalogTxnBase::IsOfDatabase(const TableDescriptor& relation) const {
 std::vector<std::string> CatalogTxnBase::SearchPath() const {
   std::vector<std::string> path = search_path_;
   if (std::find(path.begin(), path.end(), "pg_catalog") == path.end()) path.insert(path.begin(), "pg_catalog");
-  const bool has_temporary = temporary_ != nullptr && temporary_->id;
-  if (has_temporary && std::none_of(path.begin(), path.end(), [&](const std::string& s) { return IsTemporary(s); }))
-    path.insert(path.begin(), temporary_->name);
+  if (temporary_ == nullptr || !temporary_->id) return path;
+  std::ranges::replace(path, std::string("pg_temp"), temporary_->name);
+  if (std::ranges::find(path, temporary_->name) == path.end()) path.insert(path.begin(), temporary_->name);
   return path;
 }
 
@@ -241,6 +241,7 @@ StatusOr<TableUse> CatalogTxnImpl::FindIn(const runtime::Context& context, std::
   if (TablePtr table = catalog_.FindVirtual(schema, name)) return TableUse{table, nullptr};
   const DescriptorId id = FindSchema(schema);
   if (!id || IsSystemSchema(id)) return TableUse{};
+  if (IsTemporary(schema)) schema = temporary_->name;  // a lease remembers the name of the schema
   TablePtr own;
   if (OwnChange(id, name, own)) {
     if (own) NoteTemporaryUse(*own);
@@ -268,13 +269,13 @@ StatusOr<TableUse> CatalogTxnImpl::FindIn(const runtime::Context& context, std::
     }));
   }
   if (!lease) return TableUse{};
+  NoteTemporaryUse(*lease->table);
   if (lease->table->is_sequence()) {  // used for a moment at a time: nobody waits for the transaction's end
     catalog_.leases().Unpin(*lease);
     return TableUse{lease->table, lease};
   }
   pins_.push_back(lease);
   catalog_.RenewIfDue();
-  NoteTemporaryUse(*lease->table);
   return AsOfSnapshot(context, {lease->table, lease});
 }
 
@@ -285,9 +286,9 @@ StatusOr<TableUse> CatalogTxnImpl::FindTable(const runtime::Context& context, st
     if (!may_use) return PermissionDenied("schema", schema);
     return FindIn(context, schema, name);
   }
-  if (HasTemporary(name)) {
+  const auto is_temporary = [&](const std::string& candidate) { return IsTemporary(candidate); };
+  if (HasTemporary(name) && std::ranges::none_of(search_path_, is_temporary)) {
     ASSIGN_OR_RETURN(TableUse use, FindIn(context, temporary_->name, name));
-    use.may_be_hidden = true;  // it is this session's alone, and so is the plan
     if (use.table) return use;
   }
   if (std::find(search_path_.begin(), search_path_.end(), "pg_catalog") == search_path_.end())
@@ -295,7 +296,7 @@ StatusOr<TableUse> CatalogTxnImpl::FindTable(const runtime::Context& context, st
   DescriptorId searched;  // in vain: somebody may make such a relation there
   for (const std::string& candidate : search_path_) {
     ASSIGN_OR_RETURN(const bool may_use, MayUseSchema(context, candidate));
-    if (!may_use) continue;
+    if (!may_use || (is_temporary(candidate) && !HasTemporary(name))) continue;  // the key of a plan covers those
     ASSIGN_OR_RETURN(TableUse use, FindIn(context, candidate, name));
     const DescriptorId id = FindSchema(candidate);
     use.may_be_hidden = searched && searched != id;
@@ -372,6 +373,8 @@ StatusOr<RelationsPtr> CatalogTxnImpl::FindRelations(const runtime::Context& con
 
 bool CatalogTxnImpl::Use(const std::vector<TableUse>& uses) {
   for (const TableUse& use : uses) {
+    const bool may_be_hidden = !changes_.empty() && use.table && !use.table->descriptor.temporary;
+    if (may_be_hidden && HasTemporary(use.table->name())) return false;
     if (!use.lease) {
       if (use.table && use.table->virtual_table && !use.table->is_sequence()) continue;
       return false;
@@ -380,7 +383,6 @@ bool CatalogTxnImpl::Use(const std::vector<TableUse>& uses) {
     if (!changes_.empty()) {
       TablePtr own;
       if (OwnChange(use.table->descriptor.schema, use.table->name(), own)) return false;
-      if (!use.table->descriptor.temporary && HasTemporary(use.table->name())) return false;
     }
     NoteTemporaryUse(*use.table);
     if (std::find(pins_.begin(), pins_.end(), use.lease) != pins_.end()) continue;

@@ -138,6 +138,7 @@ class CatalogInfoImpl final : public CatalogInfo {
     return DescribeObject({*access, *relations_, functions_, path_, catalog_.database()}, {class_oid, object, part});
   }
 
+  std::string_view CurrentQuery() const override { return session_.query ? session_.query() : std::string_view(); }
   Connection ConnectionNow() const override { return session_.connection ? session_.connection() : Connection(); }
   StatusOr<std::vector<int32_t>> BlockersOf(int32_t pid) override {
     return session_.blockers ? session_.blockers(pid) : std::vector<int32_t>();

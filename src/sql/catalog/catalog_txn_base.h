@@ -110,6 +110,7 @@ class CatalogTxnBase : public CatalogTxn {
   kv::Txn* txn_ = nullptr;
   DescriptorId database_ = kDatabaseId;
   TemporarySchema* temporary_ = nullptr;
+  bool used_temporary_ = false;  // no rollback to a savepoint clears it, as in PostgreSQL
   mutable AccessPtr names_;  // what was last known, but for own changes; null: not looked yet
   std::vector<std::string> search_path_{"public"};
   Duration lock_timeout_{0};

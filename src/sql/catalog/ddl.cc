@@ -74,6 +74,7 @@ StatusOr<std::string> CatalogTxnImpl::SchemaForCreation(const runtime::Context& 
   if (IsTemporary(schema)) return TemporaryForCreation(context);
   std::string chosen(schema);
   for (size_t i = 0; chosen.empty() && i < search_path_.size(); ++i) {
+    if (IsTemporary(search_path_[i])) return TemporaryForCreation(context);
     if (!SchemaIdOf(search_path_[i])) continue;
     ASSIGN_OR_RETURN(const bool may_use, MayUseSchema(context, search_path_[i]));
     if (may_use) chosen = search_path_[i];
@@ -178,7 +179,8 @@ StatusOr<TablePtr> CatalogTxnImpl::LoadById(const runtime::Context& context, Des
   if (!bytes) return TablePtr();
   ASSIGN_OR_RETURN(TableDescriptor descriptor, DecodeDescriptor(*bytes));
   std::string schema(SchemaNameOf(descriptor.schema));
-  return loaded_.emplace_back(MakeTable(std::move(descriptor), std::move(schema)));
+  NoteTemporaryUse(*loaded_.emplace_back(MakeTable(std::move(descriptor), std::move(schema))));
+  return loaded_.back();
 }
 
 StatusOr<TablePtr> CatalogTxnImpl::TakeLoaded(const runtime::Context& context, DescriptorId id) {
@@ -397,6 +399,7 @@ StatusOr<TablePtr> CatalogTxnImpl::Publish(const runtime::Context& context, cons
   if (before) RETURN_IF_ERROR(ForgetCommentsOfParts(context, before->descriptor, after));
   std::string schema(SchemaNameOf(after.schema));
   TablePtr table = MakeTable(std::move(after), std::move(schema));
+  NoteTemporaryUse(*table);
   changes_.push_back({.before = before, .after = table, .starts_empty = storage == Storage::kEmpty});
   RETURN_IF_ERROR(NoteDefaults(context, before ? &before->descriptor : nullptr, &table->descriptor));
   RETURN_IF_ERROR(NoteNeeds(context, before ? &before->descriptor : nullptr, table->descriptor));

@@ -204,7 +204,8 @@ Status CatalogTxnImpl::AddForeignKey(const runtime::Context& context, const AddF
                                      const std::string& schema, TableDescriptor& child, DescriptorId* key_id) {
   const TableName name{command.parent_schema, command.parent};
   TablePtr parent;
-  const bool is_self = name.name == child.name && (name.schema.empty() || name.schema == schema);
+  const bool is_self =
+      name.name == child.name && (name.schema.empty() || SchemaIdOf(name.schema) == SchemaIdOf(schema));
   if (!is_self) {
     ASSIGN_OR_RETURN(parent, LoadForChange(context, name));
     if (!parent) return NoTable(name);

@@ -21,8 +21,9 @@ bool CatalogTxnImpl::HasTemporary(std::string_view relation) const {
 }
 
 void CatalogTxnImpl::NoteTemporaryUse(const Table& table) {
-  if (temporary_ != nullptr && table.descriptor.on_commit == OnCommit::kDeleteRows)
-    temporary_->to_empty.insert(table.id());
+  if (!table.descriptor.temporary || temporary_ == nullptr || table.descriptor.schema != temporary_->id) return;
+  used_temporary_ = true;
+  if (table.descriptor.on_commit == OnCommit::kDeleteRows) temporary_->to_empty.insert(table.id());
 }
 
 StatusOr<std::string> CatalogTxnImpl::TemporaryForCreation(const runtime::Context& context) {

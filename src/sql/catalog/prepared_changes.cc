@@ -27,10 +27,6 @@ struct DescribedChanges {
   template <class V> void Visit(V& v) { v(1, changes); }
 };
 
-Status HasUsedTemporary() {
-  return {Code::kUnimplemented, "0A000", "cannot PREPARE a transaction that has operated on temporary objects"};
-}
-
 DescribedTable Describe(const TablePtr& table) {
   return table ? DescribedTable{wire::Encode(table->descriptor), table->schema_name} : DescribedTable();
 }
@@ -45,9 +41,10 @@ StatusOr<TablePtr> TableOf(DescribedTable described) {
 
 // Holds end with their node; a lock on the descriptor, which every schema change needs for itself, does not.
 Status CatalogTxnImpl::HoldTablesForGood(const runtime::Context& context) {
+  if (used_temporary_)
+    return {Code::kUnimplemented, "0A000", "cannot PREPARE a transaction that has operated on temporary objects"};
   kv::Batch hold;
   for (const auto& pin : pins_) {
-    if (pin->table->descriptor.temporary) return HasUsedTemporary();
     hold.Get(DescriptorKey(pin->table->id()), kv::LockStrength::kShared, kv::LockDurability::kReplicated);
   }
   if (hold.requests.empty()) return OkStatus();
@@ -59,8 +56,6 @@ StatusOr<std::string> CatalogTxnImpl::DescribeChanges() const {
   for (const Change& change : changes_) {
     if (change.access || !kept_storages_.empty())
       return UnsupportedError("PREPARE TRANSACTION after changes of roles, schemas, types or extensions");
-    for (const TablePtr& table : {change.before, change.after})
-      if (table && table->descriptor.temporary) return HasUsedTemporary();
     out.changes.push_back({Describe(change.before), Describe(change.after), change.starts_empty});
   }
   return out.changes.empty() ? std::string() : wire::Encode(out);

@@ -62,8 +62,9 @@ std::string DatabaseOf(const CatalogView& view, const ActivityRow& activity) {
   return database != nullptr ? database->name : "";
 }
 
-std::string_view StateName(ActivityRow::State state) {
-  switch (state) {
+std::string_view StateName(const ActivityRow& activity) {
+  if (activity.state_changed == 0) return "disabled";
+  switch (activity.state) {
     case ActivityRow::State::kActive: return "active";
     case ActivityRow::State::kIdle: return "idle";
     case ActivityRow::State::kInTransaction: return "idle in transaction";
@@ -95,7 +96,7 @@ void Activity(const CatalogView& view, std::vector<Row>& rows) {
     for (Datum& value : Row{address.ok() ? *address : null, null, Datum::Int(a.client_port),
                             time(a.started), time(a.transaction_started), time(a.query_started), time(a.state_changed),
                             waits_for_client ? Text("Client") : null, waits_for_client ? Text("ClientRead") : null,
-                            Text(StateName(a.state)), null, null, null, Text(a.query), Text("client backend")})
+                            Text(StateName(a)), null, null, null, Text(a.query), Text("client backend")})
       row.push_back(std::move(value));
   }
 }

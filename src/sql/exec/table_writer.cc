@@ -116,7 +116,7 @@ Status TableWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, 
   for (uint32_t i = 0; i < row.size(); ++i) {
     if (!row[i].is_null()) continue;
     const ColumnDescriptor& column = table_.columns()[i];
-    if (column.hidden && column.name == kRowIdColumn) {
+    if (column.hidden) {
       row[i] = Datum::Int(env.next_row_id());
     } else if (column.not_null || table_.KeyPosition(i) >= 0) {
       return NotNullViolation(env, i, row);

@@ -37,11 +37,8 @@ ParsedNode PostgresTree::CreateTableAs(const ::CreateTableAsStmt* node) {
   struct CreateTableAs out;
   out.materialized_view = node->objtype == OBJECT_MATVIEW;
   out.if_not_exists = node->if_not_exists;
-  if (!IsA(node->query, SelectStmt)) {
-    Unsupported("CREATE TABLE … AS EXECUTE", node->into->rel->location);
-    return ParsedUnsupported{status_};
-  }
-  out.query = Select(node->query);
+  if (IsA(node->query, SelectStmt)) out.query = Select(node->query);
+  else out.execute = std::get<ParsedExecute>(Execute(As<::ExecuteStmt>(node->query)));
   return MakeTableAs(node->into, std::move(out),
                      out.materialized_view ? "CREATE MATERIALIZED VIEW" : "CREATE TABLE AS");
 }

@@ -6,11 +6,6 @@
 namespace orrery::sql {
 namespace {
 
-bool IsWordCharacter(char c) {
-  return (LowerAscii(c) >= 'a' && LowerAscii(c) <= 'z') || (c >= '0' && c <= '9') || c == '_' || c == '$' ||
-         uint8_t(c) >= 0x80;
-}
-
 size_t EndOfString(std::string_view text, size_t quote, bool has_escapes) {
   for (size_t i = quote + 1; i < text.size(); ++i) {
     if (has_escapes && text[i] == '\\') ++i;

@@ -44,6 +44,13 @@ void SessionActivity::Run(std::string_view query, TimestampUs now, TimestampUs t
   row_.transaction_started = transaction_start;
 }
 
+void SessionActivity::Disable() {
+  runtime::MutexLock lock(mutex_);
+  row_.state = ActivityRow::State::kActive;
+  row_.query.clear();
+  row_.state_changed = row_.query_started = row_.transaction_started = 0;
+}
+
 void SessionActivity::Rest(TransactionStatus status, TimestampUs now) {
   runtime::MutexLock lock(mutex_);
   row_.state = status == TransactionStatus::kIdle      ? ActivityRow::State::kIdle

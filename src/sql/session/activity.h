@@ -22,6 +22,8 @@ class SessionActivity {
   void SetApplicationName(std::string_view name);
   // A statement begins; `transaction_start` is its transaction's.
   void Run(std::string_view query, TimestampUs now, TimestampUs transaction_start);
+  // Instead of Run and Rest while track_activities is off.
+  void Disable();
   // The client has its answer and may send the next.
   void Rest(TransactionStatus status, TimestampUs now);
   void SetIndexProgress(const std::optional<IndexProgressRow>& progress);

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "orrery/base/time.h"
@@ -30,6 +32,14 @@ class RequestState {
   // What TypeAsChanged has answered last, and by which Access.
   mutable std::shared_ptr<const UserType> changed_type_;
   mutable AccessPtr changed_type_of_;
+  std::string_view query_text_;  // as the client sent it, for current_query(); empty between requests
+  // Of the running statement, if its duration may be logged (session_statement_log.h).
+  struct PendingLog {
+    std::string statement;
+    std::string parameters;
+    bool is_logged = false;  // by log_statement
+  };
+  std::optional<PendingLog> pending_log_;
   MonoTime statement_begun_;
   MonoTime transaction_deadline_ = MonoTime::Infinite();  // transaction_timeout's, of the present request
   // The statements of a Query message that are still to run.

@@ -30,7 +30,10 @@ class Session::Scope {
       session.eval_.format.transaction_time = session.eval_.statement_time;
     }
   }
-  ~Scope() { (void)session_.slot_->Finish(); }
+  ~Scope() {
+    session_.query_text_ = {};
+    (void)session_.slot_->Finish();
+  }
   Scope(const Scope&) = delete;
   Scope& operator=(const Scope&) = delete;
 

@@ -8,11 +8,12 @@
 #include "orrery/sql/parser/hidden_passwords.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/client_text.h"
+#include "orrery/sql/types/quoted_identifiers.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/scope.h"
 #include "sql/session/session_literals.h"
 #include "sql/session/session_rights.h"
-#include "sql/session/session_triggers.h"
+#include "sql/session/session_statement_log.h"
 
 namespace orrery::sql {
 
@@ -136,6 +137,7 @@ uint64_t SharedSessions::SessionsIn(uint64_t database) {
 
 Status Session::ApplyStart(const SessionStart& start, AccessPtr access) {
   names_.Enter(slot_->database(), slot_->pid());
+  if (shared_.services.offers_tls) RETURN_IF_ERROR(settings_.SetDefault("ssl", "on"));
   const RoleId role = access->Find(start.user)->id;
   slot_->activity().SetRole(role);
   roles_.Enter(role, std::move(access));
@@ -144,7 +146,7 @@ Status Session::ApplyStart(const SessionStart& start, AccessPtr access) {
       RETURN_IF_ERROR(roles_.Set(ToLower(name), value, SettingScope::kDefault));
       continue;
     }
-    RETURN_IF_ERROR(Triggers(*this).CheckSetting(name));
+    RETURN_IF_ERROR(roles_.CheckMaySet(name));
     // Checked as SET would, kept as what RESET goes back to.
     RETURN_IF_ERROR(settings_.Set(name, value, SettingScope::kSession));
     RETURN_IF_ERROR(settings_.Reset(name));
@@ -161,23 +163,41 @@ std::vector<std::pair<std::string, std::string>> Session::TakeReportedParameters
   return changed;
 }
 
+void Session::OnAnswered() {
+  if (settings_.hot().tracks_activity) slot_->activity().Rest(transaction_.status(), WallNow());
+  else slot_->activity().Disable();
+}
+
 void Session::NoteStatement(std::string_view text) {
   notes_.clear();
+  pending_log_.reset();
+  query_text_ = text;
+  if (!settings_.hot().tracks_activity) return slot_->activity().Disable();
   const bool begins = transaction_.state() == SessionTransaction::State::kNone;
   std::string shown;  // others see it, and logs have it
   if (MayHavePasswords(text)) text = shown = WithoutPasswords(text);
   slot_->activity().Run(text, eval_.statement_time, begins ? eval_.statement_time : eval_.format.transaction_time);
 }
 
+void Session::NoteQueued(const ParsedStatement& next) {
+  if (query_text_.empty()) query_text_ = *next.source;  // the query continues after COPY
+  if (!settings_.hot().logging.is_on) return;
+  // A cached plan may have been parsed from another text.
+  StatementLog(*this).Begin(next, queue_.size() == 1 ? query_text_ : next.text(), nullptr);
+}
+
 StatusOr<Progress> Session::Timed(StatementKind kind, StatusOr<Progress> progress) {
-  if (progress.ok() && *progress == Progress::kDone)
-    shared_.metrics.Answered(kind, runtime_.clock().MonoNow() - statement_begun_);
+  if (!progress.ok() || *progress != Progress::kDone) return progress;
+  const Duration duration = runtime_.clock().MonoNow() - statement_begun_;
+  shared_.metrics.Answered(kind, duration);
+  if (pending_log_) StatementLog(*this).End(duration);
   return progress;
 }
 
 StatusOr<Progress> Session::Query(const runtime::Context&, std::string_view text, ResultSink& sink) {
   Scope scope(*this);
   NoteStatement(text);
+  WarnOfLongIdentifiers(text, sink);
   statements_.erase("");
   queue_.clear();
   queue_next_ = 0;
@@ -208,8 +228,9 @@ StatusOr<Progress> Session::Query(const runtime::Context&, std::string_view text
 }
 
 Status Session::Parse(const runtime::Context&, std::string_view name, std::string_view text,
-                      std::span<const Oid> parameter_types, ResultSink&) {
+                      std::span<const Oid> parameter_types, ResultSink& sink) {
   Scope scope(*this);
+  WarnOfLongIdentifiers(text, sink);
   auto parse = [&]() -> Status {
     if (name.empty()) statements_.erase("");  // whatever becomes of the new one
     RETURN_IF_ERROR(CheckText(text));
@@ -246,18 +267,6 @@ Status InParameter(const Status& status, std::string_view portal, size_t index, 
   if (status.message() != "incorrect binary data format") return status.WithFields(std::move(fields));
   const std::string message = std::string(status.message()) + " in bind parameter " + number;
   return Status(status.code(), status.sqlstate(), message).WithFields(std::move(fields));
-}
-
-// As much of a value as log_parameter_max_length_on_error allows; −1: all.
-std::string ShownValue(std::string_view value, int64_t length_max) {
-  const bool is_cut = length_max >= 0 && size_t(length_max) < value.size();
-  if (is_cut) {
-    value = value.substr(0, size_t(length_max));
-    while (!value.empty() && !CheckText(value).ok()) value.remove_suffix(1);  // no part of a character
-  }
-  std::string out = " = '";
-  for (const char c : value) out.append(c == '\'' ? 2 : 1, c);
-  return out + (is_cut ? "...'" : "'");
 }
 
 }  // namespace
@@ -335,7 +344,7 @@ StatusOr<Datum> Session::ReadParameter(Type type, std::string_view bytes, bool i
   RETURN_IF_ERROR(CheckText(bytes));
   auto value = ParseText(type, bytes, eval_.format);
   if (!value.ok() && shown) {
-    *shown = ShownValue(bytes, std::atoll(Setting("log_parameter_max_length_on_error").value_or("0").c_str()));
+    *shown = " = " + ShownParameter(bytes, std::atoll(Setting("log_parameter_max_length_on_error").value_or("0").c_str()));
   }
   return value;
 }
@@ -390,6 +399,7 @@ StatusOr<Progress> Session::Execute(const runtime::Context&, std::string_view na
   const StatementKind kind = KindOfCommand(compiled.command);
   Status allowed = CheckNotFailed(compiled.parsed->node);
   if (!allowed.ok()) return scope.Finish(allowed);
+  if (settings_.hot().logging.is_on) StatementLog(*this).Begin(*compiled.parsed, compiled.text, &portal);
   sink.StartRows(compiled.result, portal.formats, eval_.format);
   const CompiledStatementPtr told = portal.position == 0 ? portal.compiled : nullptr;  // once, not with each portion
   if (portal.is_open) return audit_.Tell(told, scope.Finish(Timed(kind, RunPortal(portal, row_limit, sink))));
@@ -497,7 +507,8 @@ CatalogInfo* Session::catalog_info() const {
                                     if (!list_locks) return {};
                                     return FindBlockers(list_locks(context_), pid);
                                   },
-                                  .export_snapshot = [this] { return ExportSnapshot(); }});
+                                  .export_snapshot = [this] { return ExportSnapshot(); },
+                                  .query = [this] { return query_text_; }});
   return catalog_info_.get();
 }
 
@@ -522,11 +533,13 @@ std::shared_ptr<const UserType> Session::TypeAsChanged(Oid type) const {
 }
 
 std::optional<std::string> Session::RegName(Oid reg_type, Oid value) const {
-  if (reg_type != oid::kRegclass) return Names().NameOf(reg_type, value);
-  CatalogInfo* const catalog = catalog_info();
-  if (catalog == nullptr) return std::nullopt;
-  auto name = catalog->RelationName(value);
-  return name.ok() ? *name : std::nullopt;
+  std::optional<std::string> name;
+  if (reg_type != oid::kRegclass) {
+    name = Names().NameOf(reg_type, value);
+  } else if (CatalogInfo* const catalog = catalog_info()) {
+    if (auto found = catalog->RelationName(value); found.ok()) name = std::move(*found);
+  }
+  return name && settings_.hot().quotes_all_identifiers ? WithAllIdentifiersQuoted(*name) : name;
 }
 
 StatusOr<Oid> Session::RegLookup(Oid reg_type, std::string_view name) const { return Names().Find(reg_type, name); }

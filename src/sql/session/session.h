@@ -66,7 +66,7 @@ class Session final : public ClientSession, private RequestState, private Sessio
   void FailTransaction(const runtime::Context&) override { Fail(); }
   TransactionStatus transaction_status() const override { return transaction_.status(); }
   std::vector<std::pair<std::string, std::string>> TakeReportedParameters() override;
-  void OnAnswered() override { slot_->activity().Rest(transaction_.status(), WallNow()); }
+  void OnAnswered() override;
   std::vector<Notification> TakeNotifications() override;
   void SetWaker(std::function<void()> wake) override { slot_->SetWaker(std::move(wake)); }
   Status end_reason() const override { return slot_->end_reason(); }
@@ -85,11 +85,10 @@ class Session final : public ClientSession, private RequestState, private Sessio
   struct Prepared;
   struct Portal;
   enum class Commit : uint8_t { kWithStatement, kLater };
-  // The scope of one request: cancellation, timeouts, the clock of now().
-  class Scope;
+  class Scope;  // of one request: cancellation, timeouts, the clock of now()
   class ForeignKeys;  // each in a file of its own: session_foreign_keys.h, …
   class Rights; class Extensions; class Past; class Analysis; class CurrentRow; class Triggers; class Literals;
-  class TwoPhase; class AbsentObjects;
+  class TwoPhase; class AbsentObjects; class Temporaries; class StatementLog; class PreparedCall;
 
   Status CheckBind(const CompiledStatement& compiled, std::string_view name, size_t value_count) const;
   Status FillPortal(Portal& target, std::string_view name, Prepared& prepared, const BindParameters& parameters,
@@ -100,6 +99,7 @@ class Session final : public ClientSession, private RequestState, private Sessio
   StatusOr<bool> ReadRows(Prepared& prepared, const BindParameters& parameters, size_t count, std::vector<bool>& found,
                           ResultSink& sink);  // ReadByKeys
   void NoteStatement(std::string_view text);
+  void NoteQueued(const ParsedStatement& next);
   // Hands the result on; one that completes a statement is timed. A portal read in portions counts with its last one.
   StatusOr<Progress> Timed(StatementKind kind, StatusOr<Progress> progress);
   // session_compile.cc
@@ -134,8 +134,7 @@ class Session final : public ClientSession, private RequestState, private Sessio
   // `tag`: of the command, where it is about rows.
   Status RunSchemaChange(const ParsedStatement& statement, ResultSink& sink, std::string& tag);
   Status RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResult& result);
-  // Makes what CREATE SCHEMA has in it, in that schema.
-  Status RunElements(const ParsedStatement& statement, ResultSink& sink);
+  Status RunElements(const ParsedStatement& statement, ResultSink& sink);  // of CREATE SCHEMA, in that schema
   StatusOr<uint64_t> CountSessionsIn(uint64_t database, bool ends);  // session_names.cc
   Status RunJob(const TableJob& job, std::string_view command);
   StatusOr<std::vector<IndexFaultRow>> FindFaultsOfIndexes();
@@ -186,8 +185,8 @@ class Session final : public ClientSession, private RequestState, private Sessio
   Status RunClose(const ParsedClose& node);
   FormatCodes SimpleFormats(const ParsedNode& node) const;
   // session_fill.cc
-  Status FillTable(const BoundStatement& rows, ResultSink& sink, uint64_t& row_count);
-  Status FillBeside(const CompiledStatement& compiled, const Table& table, uint64_t& row_count);
+  Status FillTable(const BoundStatement& rows, std::span<const Datum> values, ResultSink& sink, uint64_t& row_count);
+  Status FillBeside(const CompiledStatement&, std::span<const Datum> values, const Table& table, uint64_t& row_count);
   // session_utility.cc
   StatusOr<Progress> RunUtility(const CompiledStatement& compiled, const FormatCodes& formats, Commit commit, ResultSink& sink);
   Status RunTransaction(const ParsedTransaction& node, ResultSink& sink);
@@ -202,9 +201,8 @@ class Session final : public ClientSession, private RequestState, private Sessio
   Status RunPrepare(const ParsedPrepare& node, const CompiledStatement& compiled);
   StatusOr<Progress> RunExecute(const ParsedExecute& node, const FormatCodes& formats, Commit commit, ResultSink& sink);
   Status RunDeallocate(const ParsedDeallocate& node);
-  Status RunDiscard(const ParsedDiscard& node);
-  // The statements of one Query are a transaction of their own.
-  bool IsAmongOthers() const { return in_query_ && queue_.size() > 1; }
+  Status RunDiscard(const ParsedDiscard& node, ResultSink& sink);
+  bool IsAmongOthers() const { return in_query_ && queue_.size() > 1; }  // in one Query, which is one transaction
   void Warn(ResultSink& sink, Severity severity, std::string_view sqlstate, std::string_view message,
             std::string_view detail = {}) const;
   StatusOr<std::string> ShowValue(std::string_view name) const;
@@ -263,6 +261,8 @@ class Session final : public ClientSession, private RequestState, private Sessio
   bool HasNewExtensions(const Status& error);
   void NeedTransaction();
   void NoteWarning(std::string_view sqlstate, std::string_view message);
+  void NoteIfIgnored(std::string_view setting, std::string_view value);
+  void WarnOfLongIdentifiers(std::string_view text, ResultSink& sink) const;
   void SendNotes(ResultSink& sink);
   Status DeadlockError(const SessionDeadlock& deadlock) const;
   Status EndForLostLocks();

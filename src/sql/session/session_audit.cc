@@ -73,7 +73,7 @@ void SessionAudit::Tell(const CompiledStatement& compiled, const Status& outcome
 
 void SessionAudit::TellPart(AuditClass what, std::string_view command, const Status& outcome) const {
   if (session_.shared_.services.audit == nullptr) return;
-  Write(what, command, "", session_.slot_->activity().Row().query, outcome);
+  Write(what, command, "", session_.query_text_, outcome);
 }
 
 void SessionAudit::Write(AuditClass what, std::string_view command, std::string_view tables, std::string_view statement,

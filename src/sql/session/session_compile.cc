@@ -161,7 +161,7 @@ StatusOr<CompiledStatementPtr> Session::CompileHere(std::shared_ptr<const Parsed
   }
   const MonoTime start = runtime_.clock().MonoNow();
   RETURN_IF_ERROR(names_.Refresh());
-  compiled->names = names_.key();
+  compiled->names = names_.KeyOfPlan();
   compiled->statistics = Analysis(*this).version();
   Binder binder({.functions = Functions(),
                  .catalog = Catalog(),
@@ -185,7 +185,8 @@ StatusOr<CompiledStatementPtr> Session::CompileHere(std::shared_ptr<const Parsed
     ASSIGN_OR_RETURN(const Access* const known, access());
     // Another transaction may get the same number for other changes.
     const bool is_own = transaction_.catalog && transaction_.catalog->has_changes();
-    compiled->made_with = is_own && compiled->names_types ? 0 : known->version();
+    const bool has_own_types = compiled->names_types && (is_own || !transaction_.read_at.IsZero());
+    compiled->made_with = has_own_types ? 0 : known->version();
   }
   compiled->result = shared_bound->result();
   compiled->declared = Declared(compiled->result);
@@ -226,7 +227,7 @@ Status Session::Revalidate(CompiledStatementPtr& compiled) {
   if (std::holds_alternative<ParsedTransaction>(compiled->parsed->node)) return OkStatus();  // it rests on nothing
   RETURN_IF_ERROR(names_.Refresh());
   const bool is_of_now = compiled->as_of.empty();
-  if (is_of_now && compiled->names == names_.key() && Rights(*this).KnowsTypes(*compiled) &&
+  if (is_of_now && names_.IsCurrent(compiled->names) && Rights(*this).KnowsTypes(*compiled) &&
       Analysis(*this).IsPlannedByLatest(*compiled) &&
       (compiled->uses.empty() || (Rights(*this).Fits(*compiled) && Catalog().Use(compiled->uses)))) {
     return OkStatus();

@@ -21,28 +21,30 @@ class NoResult final : public RowSink {
 
 }  // namespace
 
-Status Session::FillTable(const BoundStatement& rows, ResultSink& sink, uint64_t& row_count) {
+Status Session::FillTable(const BoundStatement& rows, std::span<const Datum> values, ResultSink& sink,
+                          uint64_t& row_count) {
   ASSIGN_OR_RETURN(PhysicalPlanPtr plan, Optimize(rows, {.functions = shared_.services.functions}));
   CompiledStatement compiled;
   compiled.uses = rows.uses;
   compiled.privileges = rows.privileges;
   compiled.constant_errors = rows.constant_errors;
   compiled.plan = CompilePlan(std::move(plan));
-  RETURN_IF_ERROR(CheckStart(compiled, {}));
+  RETURN_IF_ERROR(CheckStart(compiled, values));
   const PhysicalNode& root = *PlanOf(*compiled.plan).root;
   const TablePtr table = root.kind == PhysicalKind::kInsert ? root.As<PhysicalInsert>().table : nullptr;
   const bool changes_others = PlanOf(*compiled.plan).hides_own_writes;  // inside WITH
-  if (table && !changes_others && MayCopyBeside(*table)) return FillBeside(compiled, *table, row_count);
+  if (table && !changes_others && MayCopyBeside(*table)) return FillBeside(compiled, values, *table, row_count);
   RunResult result;
-  RETURN_IF_ERROR(RunPlanOnce(compiled, {}, Commit::kLater, transaction_.txn.get(), sink, result));
+  RETURN_IF_ERROR(RunPlanOnce(compiled, values, Commit::kLater, transaction_.txn.get(), sink, result));
   row_count = result.row_count;
   return OkStatus();
 }
 
-Status Session::FillBeside(const CompiledStatement& compiled, const Table& table, uint64_t& row_count) {
+Status Session::FillBeside(const CompiledStatement& compiled, std::span<const Datum> values, const Table& table,
+                           uint64_t& row_count) {
   MemoryAccount memory(shared_.limits.statement_memory_bytes, memory_);
   RETURN_IF_ERROR(memory.Charge((kv::Loader::kWriters + 1) * kFilledBlockBytes));
-  ExecEnv env = MakeEnv({}, transaction_.txn.get(), memory);
+  ExecEnv env = MakeEnv(values, transaction_.txn.get(), memory);
   const std::unique_ptr<VirtualContext> virtual_context = NewVirtualContext(compiled.uses);
   env.virtual_context = virtual_context.get();
   kv::LoadedRows loaded;

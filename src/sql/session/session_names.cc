@@ -2,17 +2,44 @@
 
 #include <utility>
 
+#include "orrery/base/hash.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/session/session_parts.h"
 
 namespace orrery::sql {
 
+namespace {
+
+// Plans refer to these without a lease.
+uint64_t HashOfExtensionsAndCollations(const Access& access) {
+  std::string names;
+  for (const ExtensionDescriptor& extension : access.descriptor().extensions)
+    names += std::to_string(extension.id) + ":" + ToString(extension.schema) + ",";
+  for (const CollationDescriptor& collation : access.descriptor().collations)
+    names += ToString(collation.id) + ":" + ToString(collation.schema) + ":" + collation.name + ",";
+  return names.empty() ? 0 : Hash64(names);
+}
+
+}  // namespace
+
+bool SessionNames::IsCurrent(const std::string& plan_key) const {
+  const auto& catalog = session_.transaction_.catalog;
+  return catalog && catalog->has_changes() ? plan_key == KeyOfPlan() : plan_key == key_;
+}
+
+std::string SessionNames::KeyOfPlan() const {
+  const SessionTransaction& transaction = session_.transaction_;
+  if (!transaction.catalog || !transaction.catalog->has_changes()) return key_;
+  return key_ + ";" + std::to_string(transaction.catalog->change_count()) + "@" + std::to_string(epoch_);
+}
+
 Status SessionNames::Refresh() {
   const auto found = session_.access();
   const AccessPtr& known = session_.roles_.known();
   const uint64_t changes = session_.settings_.hot().changes;
-  const bool is_same = seen_ == known && seen_changes_ == changes && seen_temporary_ == temporary_.relations;
+  const bool is_same = seen_ == known && seen_changes_ == changes && seen_temporary_id_ == temporary_.id &&
+                       seen_temporary_ == temporary_.relations;
   if (found.ok() && is_same) return OkStatus();
   seen_ = nullptr;
   const Status status = found.ok() ? Read(*known) : found.status();
@@ -22,6 +49,7 @@ Status SessionNames::Refresh() {
   }
   seen_ = known;
   seen_changes_ = changes;
+  seen_temporary_id_ = temporary_.id;
   seen_temporary_ = temporary_.relations;
   return OkStatus();
 }
@@ -34,6 +62,11 @@ Status SessionNames::Read(const Access& access) {
   key_ = std::to_string(database_.value()) + ":" + std::to_string(access.HashOfSchemas(database_));
   current_schema_.clear();
   for (const std::string& name : hot.search_path) {
+    if (name == "pg_temp" || name == temporary_.name) {
+      key_ += ",t";
+      if (current_schema_.empty()) current_schema_ = temporary_.name;
+      continue;
+    }
     const SchemaDescriptor* const schema = access.FindSchema(database_, name);
     if (schema == nullptr) continue;
     const bool may_use = hot.acting_role == kRoleOid ||
@@ -42,10 +75,11 @@ Status SessionNames::Read(const Access& access) {
     key_ += "," + std::to_string(schema->schema.value());
     if (current_schema_.empty()) current_schema_ = name;
   }
-  plan_settings_ = key_;
-  for (const std::string& name : temporary_.relations)
-    plan_settings_ += ",t" + QuoteIdentifier(name);  // they hide others
-  plan_settings_ += '\0' + hot.plan_key;
+  // They hide other relations, and a plan that uses them is of no use to another session.
+  if (!temporary_.relations.empty()) key_ += ";" + ToString(temporary_.id);
+  for (const std::string& name : temporary_.relations) key_ += "," + QuoteIdentifier(name);
+  key_ += ";" + std::to_string(HashOfExtensionsAndCollations(access));
+  plan_settings_ = key_ + '\0' + hot.plan_key;
   return OkStatus();
 }
 

@@ -26,9 +26,13 @@ class SessionNames {
   // Looks whether names mean something else by now: a comparison where nothing has changed. The others tell what it
   // found. 3D000 if the database is gone.
   Status Refresh();
-  // While it is the same, a name means the same schema.
-  const std::string& key() const { return key_; }
-  // That, and the settings that binding reads: for the keys of cached plans.
+  // While it is the same, a name means the same schema and the same temporary relation; uncommitted schema changes
+  // count too.
+  std::string KeyOfPlan() const;
+  bool IsCurrent(const std::string& plan_key) const;  // whether it is KeyOfPlan()
+  // At the end of a transaction and at a rollback to a savepoint: later schema changes may come to the same number.
+  void NextEpoch() { ++epoch_; }
+  // What is committed of that, and the settings that binding reads: for the keys of cached plans.
   const std::string& plan_settings() const { return plan_settings_; }
   // The first of the search path that exists and may be used; empty: none.
   std::string_view current_schema() const { return current_schema_; }
@@ -43,11 +47,13 @@ class SessionNames {
   TemporarySchema temporary_;
   AccessPtr seen_;
   uint64_t seen_changes_ = 0;  // of settings
+  DescriptorId seen_temporary_id_;
   std::set<std::string, std::less<>> seen_temporary_;
   std::string key_;
   std::string plan_settings_;
   std::string current_schema_;
   uint32_t collation_ = 0;
+  uint64_t epoch_ = 0;
 };
 
 }  // namespace orrery::sql

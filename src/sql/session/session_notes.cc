@@ -1,5 +1,7 @@
 // What functions and statements ask of their session, or do to it, beside their result.
+#include "orrery/sql/parser/long_identifiers.h"
 #include "orrery/sql/types/extensions.h"
+#include "orrery/sql/types/text_io.h"
 #include "sql/session/session_parts.h"
 
 namespace orrery::sql {
@@ -41,6 +43,20 @@ void Session::NoteWarning(std::string_view sqlstate, std::string_view message) {
   constexpr size_t kNotesMax = 1000;  // of one statement; who has read these knows
   if (Severity::kWarning < settings_.hot().client_min_messages || notes_.size() >= kNotesMax) return;
   notes_.push_back({Severity::kWarning, Status(Code::kInternal, sqlstate, message)});
+}
+
+void Session::NoteIfIgnored(std::string_view name, std::string_view value) {
+  const std::string key = ToLower(name);
+  if (!IsIgnoredSetting(key, settings_.Canonical(key, value))) return;
+  NoteWarning("01000", "parameter \"" + key + "\" has no effect on this server");
+}
+
+void Session::WarnOfLongIdentifiers(std::string_view text, ResultSink& sink) const {
+  for (const LongIdentifier& identifier : FindLongIdentifiers(text)) {
+    if (!CheckText(identifier.name).ok()) return;  // the query is refused
+    Warn(sink, Severity::kNotice, "42622",
+         "identifier \"" + identifier.name + "\" will be truncated to \"" + identifier.truncated + "\"");
+  }
 }
 
 void Session::SendNotes(ResultSink& sink) {

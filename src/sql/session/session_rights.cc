@@ -80,6 +80,7 @@ bool Session::Rights::Fits(const CompiledStatement& compiled) {
 
 bool Session::Rights::KnowsTypes(const CompiledStatement& compiled) {
   if (!compiled.names_types) return true;
+  if (!session_.transaction_.read_at.IsZero()) return false;  // they may have been different then
   const auto known = session_.access();
   return known.ok() && (*known)->version() == compiled.made_with;
 }

@@ -3,10 +3,10 @@
 #include <memory>
 #include <utility>
 
+#include "orrery/sql/catalog/superuser_settings.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/session_parts.h"
-#include "sql/session/session_triggers.h"
 
 namespace orrery::sql {
 
@@ -108,12 +108,18 @@ Status CheckMaySignal(const Access& access, const SessionSignal& signal, RoleId 
               " or member of pg_signal_backend"};
 }
 
+Status SessionRoles::CheckMaySet(std::string_view name) const {
+  if (session_.settings_.hot().is_superuser || !IsSuperuserSetting(ToLower(name))) return OkStatus();
+  return {Code::kPermissionDenied, "42501", "permission denied to set parameter \"" + std::string(name) + "\""};
+}
+
 StatusOr<RoleStatementPtr> SessionRoles::Complete(const RoleStatementPtr& statement) const {
   RoleStatement out = *statement;
   out.session_role = session_role();
   if (auto* const setting = std::get_if<AlterRoleSetting>(&out.action); setting && !setting->name.empty()) {
-    if (setting->value) RETURN_IF_ERROR(Session::Triggers(session_).CheckSetting(setting->name));
+    RETURN_IF_ERROR(CheckMaySet(setting->name));
     if (setting->value) RETURN_IF_ERROR(session_.settings_.CheckStored(setting->name, *setting->value));
+    if (setting->value) session_.NoteIfIgnored(setting->name, *setting->value);
     setting->name = Settings::DisplayName(setting->name);
   }
   auto* const create = std::get_if<CreateRole>(&out.action);

@@ -40,6 +40,9 @@ class SessionRoles {
   // Adds to a statement about roles what the catalog does not know of the session.
   StatusOr<RoleStatementPtr> Complete(const RoleStatementPtr& statement) const;
 
+  // 42501 unless the acting role may set or reset the parameter: by SET, at connection start, or by ALTER ROLE.
+  Status CheckMaySet(std::string_view name) const;
+
  private:
   void AdoptSettings(const std::vector<std::string>& settings);
 

@@ -16,8 +16,10 @@
 #include "sql/session/session_foreign_keys.h"
 #include "sql/session/session_parts.h"
 #include "sql/session/session_past.h"
+#include "sql/session/session_prepared_call.h"
 #include "sql/session/session_rights.h"
 #include "sql/session/session_statistics.h"
+#include "sql/session/session_temporaries.h"
 #include "sql/session/session_two_phase.h"
 #include "sql/session/setting_values.h"
 
@@ -129,6 +131,7 @@ void Session::EndTransaction(bool committed) {
   settings_.EndTransaction(committed);
   EndPortals(committed);  // their executions use the transaction
   transaction_.Clear();
+  names_.NextEpoch();
   locks_.RollBackTo(0);
   notifications_.End(context_, committed_at);
   TemporarySchema& temporary = names_.temporary();
@@ -157,6 +160,7 @@ Status Session::CommitTransaction() {
   if (!transaction_.deferred.work.empty())
     status = WithRetries(Commit::kLater, nullptr, [&](kv::Txn&) { return ForeignKeys(*this).SettleDeferred(); });
   if (status.ok()) status = KeepHeldCursors();
+  if (status.ok()) status = Temporaries(*this).CheckOnCommit();
   if (status.ok()) status = notifications_.BeginListening(context_);
   if (status.ok() && *notifications_.has_messages()) (void)OpenTxn();
   ClosePortals();
@@ -254,7 +258,7 @@ Status Session::NameStatements(const Status& deadlock, std::span<const uint32_t>
 
 Status Session::CheckWritable(const PhysicalPlan& plan) const {
   bool read_only = transaction_.state() == State::kNone ? settings_.hot().default_read_only : transaction_.read_only;
-  if (!read_only || plan.read_only) return OkStatus();
+  if (!read_only || plan.read_only || WritesOnlyTemporaryTables(plan)) return OkStatus();
   std::string command(plan.command);
   if (command == "SELECT" && plan.locks != RowLock::kNone) command.append(" ").append(NameOf(plan.locks));
   return {Code::kFailedPrecondition, "25006", "cannot execute " + command + " in a read-only transaction"};
@@ -432,6 +436,7 @@ StatusOr<Progress> Session::RunCompiled(const CompiledStatementPtr& compiled, st
     tag = compiled->command;
     RETURN_IF_ERROR(RunSchemaChange(*compiled->parsed, sink, tag));
     if (!alone) return OkStatus();
+    RETURN_IF_ERROR(Temporaries(*this).CheckOnCommit());
     // Within the retries: a commit that has to start over does so with its statement.
     RETURN_IF_ERROR(CommitKv(txn));
     if (transaction_.catalog) transaction_.catalog->OnCommitted(context_);
@@ -494,7 +499,16 @@ static bool HasQuery(const ParsedNode& node) {
   return std::holds_alternative<ViewStatementPtr>(node) || (create && !create->likes.empty());
 }
 
-Status Session::RunSchemaChange(const ParsedStatement& statement, ResultSink& sink, std::string& tag) {
+Status Session::RunSchemaChange(const ParsedStatement& written, ResultSink& sink, std::string& tag) {
+  PreparedCall call;
+  ParsedStatement substituted;
+  SchemaSteps steps;
+  if (const ParsedExecute* const execute = PreparedCall::InTableAs(written)) {
+    ASSIGN_OR_RETURN(call, PreparedCall::Of(*this, *execute));
+    ASSIGN_OR_RETURN(substituted, call.SubstituteIn(written));
+    for (const Type& type : call.compiled()->parameter_types) steps.parameter_types.push_back(type.oid);
+  }
+  const ParsedStatement& statement = call.compiled() ? substituted : written;
   RETURN_IF_ERROR(names_.Refresh());  // Functions() is of what was asked last
   const bool has_query = HasQuery(statement.node);
   Binder binder({.functions = Functions(),
@@ -503,19 +517,19 @@ Status Session::RunSchemaChange(const ParsedStatement& statement, ResultSink& si
                  .role = has_query ? Rights(*this).planning_role() : 0,
                  .row_security = !has_query || Rights(*this).HasRowSecurityOn(),
                  .collation = names_.collation()});
-  SchemaSteps steps;
   while (true) {
     ASSIGN_OR_RETURN(const std::optional<BoundDdl> step, binder.BindNextStep(context_, statement, steps));
     if (!step) return RunElements(statement, sink);
     if (step->rows) {
       uint64_t count = 0;
-      RETURN_IF_ERROR(FillTable(*step->rows, sink, count));
+      RETURN_IF_ERROR(FillTable(*step->rows, call.parameters(), sink, count));
       if (tag != "REFRESH MATERIALIZED VIEW") tag = "SELECT " + std::to_string(count);
       continue;
     }
     DdlResult result;
     RETURN_IF_ERROR(RunDdl(*step, sink, result));
     if (result.skipped) return OkStatus();
+    if (call.compiled()) tag = "SELECT 0";  // as in PostgreSQL, even WITH NO DATA
     steps.made = result.made;
   }
 }
@@ -555,6 +569,7 @@ Status Session::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResult& ddl_res
   } else {
     RETURN_IF_ERROR(Catalog().RunDdl(context_, ddl.command, ddl_result));
   }
+  SendNotes(sink);
   for (const DdlNotice& notice : ddl_result.notices) {
     Warn(sink, notice.severity == "WARNING" ? Severity::kWarning : Severity::kNotice, notice.sqlstate, notice.message,
          notice.detail);
@@ -738,6 +753,7 @@ StatusOr<Progress> Session::RunQueue(ResultSink& sink) {
     in_portal = nullptr;
     started = nullptr;
     statement_begun_ = runtime_.clock().MonoNow();
+    NoteQueued(*queue_[queue_next_]);
     auto progress = run_next(queue_[queue_next_++]);
     if (progress.ok() && started) audit_.Tell(*started, OkStatus());
     if (!progress.ok()) {

@@ -9,12 +9,13 @@
 
 namespace orrery::sql {
 
-Status SessionSequences::CheckWritable(std::string_view function) const {
+Status SessionSequences::CheckWritable(std::string_view function, Oid sequence) const {
   const SessionTransaction& transaction = session_.transaction_;
   const bool read_only = transaction.state() == SessionTransaction::State::kNone
                              ? session_.settings_.hot().default_read_only
                              : transaction.read_only;
   if (!read_only) return OkStatus();
+  if (const auto found = Find(sequence); found.ok() && (*found)->descriptor.temporary) return OkStatus();
   return {Code::kFailedPrecondition, "25006",
           "cannot execute " + std::string(function) + "() in a read-only transaction"};
 }
@@ -58,7 +59,7 @@ StatusOr<int64_t> SessionSequences::Next(Oid sequence) {
 }
 
 StatusOr<int64_t> SessionSequences::NextOfIdentity(Oid sequence) {
-  RETURN_IF_ERROR(CheckWritable("nextval"));
+  RETURN_IF_ERROR(CheckWritable("nextval", sequence));
   std::optional<int64_t> value = TakeAgain(sequence);
   if (!value) {
     const StatusOr<int64_t> next = session_.Catalog().NextValue(session_.context_, DescriptorId(sequence));
@@ -116,7 +117,7 @@ StatusOr<std::optional<int64_t>> SessionSequences::Given(Oid sequence) {
 
 Status SessionSequences::Set(Oid sequence, int64_t value, bool is_called) {
   RETURN_IF_ERROR(CheckMay(sequence, privilege::kUpdate));
-  RETURN_IF_ERROR(CheckWritable("setval"));
+  RETURN_IF_ERROR(CheckWritable("setval", sequence));
   const SequenceState state{.last_value = value, .is_called = is_called};
   const Status set = session_.Catalog().SetSequence(session_.context_, DescriptorId(sequence), state);
   if (!set.ok()) return NoSequence(set, sequence);

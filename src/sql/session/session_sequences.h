@@ -44,7 +44,7 @@ class SessionSequences final : public SequenceSource {
     given_.clear();
     again_.clear();
   }
-  Status CheckWritable(std::string_view function) const;
+  Status CheckWritable(std::string_view function, Oid sequence) const;
   StatusOr<TablePtr> Find(Oid sequence) const;
   // The error, unless the number is that of an index: 42809.
   Status NoSequence(const Status& error, Oid relation) const;

@@ -49,10 +49,4 @@ void Session::Triggers::LeaveOut(std::vector<ForeignKeyWork>& work) const {
   });
 }
 
-Status Session::Triggers::CheckSetting(std::string_view given) const {
-  const std::string name = ToLower(given);
-  if ((name != kRole && name != kTables) || session_.settings_.hot().is_superuser) return OkStatus();
-  return {Code::kPermissionDenied, "42501", "permission denied to set parameter \"" + std::string(given) + "\""};
-}
-
 }  // namespace orrery::sql

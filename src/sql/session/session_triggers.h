@@ -18,8 +18,6 @@ class Session::Triggers {
   Status Run(const SwitchTriggers& statement);
   // Takes out what nobody looks after.
   void LeaveOut(std::vector<ForeignKeyWork>& work) const;
-  // 42501 unless the role may set it: by SET, as it connects, or for later sessions by ALTER ROLE.
-  Status CheckSetting(std::string_view given) const;
 
  private:
   Session& session_;

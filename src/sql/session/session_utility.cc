@@ -7,8 +7,9 @@
 #include "sql/session/session_foreign_keys.h"
 #include "sql/session/session_parts.h"
 #include "sql/session/session_past.h"
+#include "sql/session/session_prepared_call.h"
 #include "sql/session/session_statistics.h"
-#include "sql/session/session_triggers.h"
+#include "sql/session/session_temporaries.h"
 #include "sql/session/session_two_phase.h"
 #include "sql/session/set_authentication_rules.h"
 
@@ -60,7 +61,7 @@ StatusOr<Progress> Session::RunUtility(const CompiledStatement& compiled, const 
   } else if (const auto* constraints = std::get_if<ParsedSetConstraints>(&node)) {
     status = ForeignKeys(*this).SetConstraints(*constraints, sink);
   } else if (const auto* discard = std::get_if<ParsedDiscard>(&node)) {
-    status = RunDiscard(*discard);
+    status = RunDiscard(*discard, sink);
   } else if (const auto* vacuum = std::get_if<ParsedVacuum>(&node)) {
     ASSIGN_OR_RETURN(tag, Analysis(*this).Run(*vacuum, sink));
   } else if (const auto* about = std::get_if<SessionStatementPtr>(&node)) {
@@ -70,6 +71,7 @@ StatusOr<Progress> Session::RunUtility(const CompiledStatement& compiled, const 
     status = UnsupportedError(compiled.command);
   }
   RETURN_IF_ERROR(status);
+  SendNotes(sink);
   sink.CommandComplete(tag);
   return Progress::kDone;
 }
@@ -166,6 +168,7 @@ Status Session::RunSavepoint(const ParsedTransaction& node) {
 Status Session::RollBackTo(const runtime::Context& context, const SessionSavepoint& savepoint) {
   if (transaction_.catalog && transaction_.catalog->has_changes()) roles_.ForgetOwn();
   if (transaction_.catalog) transaction_.catalog->RollBackChanges(savepoint.catalog_changes);
+  names_.NextEpoch();
   transaction_.deferred.RollBackTo(savepoint.deferred);
   locks_.RollBackTo(savepoint.advisory_locks);
   notifications_.RollBackTo(savepoint.notifications);
@@ -262,6 +265,7 @@ Status Session::RunSet(const ParsedSet& node, ResultSink& sink) {
       break;
     case ParsedSet::Kind::kReset:
     case ParsedSet::Kind::kDefault:
+      RETURN_IF_ERROR(roles_.CheckMaySet(node.name));
       RETURN_IF_ERROR(settings_.Reset(node.name));
       break;
     case ParsedSet::Kind::kValue: {
@@ -283,8 +287,9 @@ Status Session::SetParameter(const std::string& name, const std::string& value, 
     return ApplyModes({{.name = name, .value = value, .has_value = true}});
   }
   if (SessionRoles::IsIdentity(name)) return roles_.Set(name, value, scope);
-  RETURN_IF_ERROR(Triggers(*this).CheckSetting(name));
+  RETURN_IF_ERROR(roles_.CheckMaySet(name));
   RETURN_IF_ERROR(settings_.Set(name, value, scope));
+  NoteIfIgnored(name, value);
   if (name == "transaction_timeout") AdoptTransactionTimeout();
   AdoptFormat();
   return OkStatus();
@@ -400,29 +405,9 @@ Status Session::RunPrepare(const ParsedPrepare& node, const CompiledStatement& c
 }
 
 StatusOr<Progress> Session::RunExecute(const ParsedExecute& node, const FormatCodes& formats, Commit commit, ResultSink& sink) {
-  auto it = statements_.find(node.name);
-  if (it == statements_.end()) {
-    return Status(Code::kNotFound, "26000", "prepared statement \"" + node.name + "\" does not exist");
-  }
-  RETURN_IF_ERROR(Revalidate(it->second.compiled));
-  CompiledStatementPtr compiled = it->second.compiled;
-  if (node.arguments.size() != compiled->parameter_types.size()) {
-    return Status(Code::kInvalidArgument, "42601",
-                  "wrong number of parameters for prepared statement \"" + node.name + "\"")
-        .WithDetail("Expected " + std::to_string(compiled->parameter_types.size()) + " parameters but got " +
-                    std::to_string(node.arguments.size()) + ".");
-  }
-  std::vector<Datum> parameters;
-  Binder binder(
-      {.functions = Functions(), .catalog = Catalog(), .format = eval_.format, .collation = names_.collation()});
-  for (size_t i = 0; i < node.arguments.size(); ++i) {
-    ASSIGN_OR_RETURN(ExprPtr expr,
-                     binder.BindExpression(context_, *node.arguments[i], compiled->parameter_types[i]));
-    ASSIGN_OR_RETURN(Datum value, EvaluateConstant(eval_, *expr));
-    parameters.push_back(value.Owned());
-  }
-  RETURN_IF_ERROR(CheckStart(*compiled, parameters));
-  return RunCompiled(compiled, parameters, formats, commit, sink);
+  ASSIGN_OR_RETURN(const PreparedCall call, PreparedCall::Of(*this, node));
+  RETURN_IF_ERROR(CheckStart(*call.compiled(), call.parameters()));
+  return RunCompiled(call.compiled(), call.parameters(), formats, commit, sink);
 }
 
 Status Session::RunDeallocate(const ParsedDeallocate& node) {
@@ -434,24 +419,32 @@ Status Session::RunDeallocate(const ParsedDeallocate& node) {
   return {Code::kNotFound, "26000", "prepared statement \"" + node.name + "\" does not exist"};
 }
 
-Status Session::RunDiscard(const ParsedDiscard& node) {
-  if (node.kind == ParsedDiscard::Kind::kPlans) return OkStatus();
-  if (node.kind == ParsedDiscard::Kind::kSequences) sequences_.Discard();
-  if (node.kind == ParsedDiscard::Kind::kTemp) {
-    if (transaction_.in_block()) return UnsupportedError("DISCARD TEMP inside a transaction block");
-    ReleaseCatalog();  // it may hold the tables
-    return shared_.services.catalog.DropTemporary(context_, names_.temporary());
+Status Session::RunDiscard(const ParsedDiscard& node, ResultSink& sink) {
+  switch (node.kind) {
+    case ParsedDiscard::Kind::kPlans:
+      for (auto& [name, prepared] : statements_) {
+        auto stale = std::make_shared<CompiledStatement>(*prepared.compiled);  // other sessions may share it
+        stale->names.clear();
+        prepared.compiled = std::move(stale);
+      }
+      return OkStatus();
+    case ParsedDiscard::Kind::kSequences: sequences_.Discard(); return OkStatus();
+    case ParsedDiscard::Kind::kTemp: return Temporaries(*this).Discard(sink);
+    case ParsedDiscard::Kind::kAll: break;
   }
-  if (node.kind != ParsedDiscard::Kind::kAll) return OkStatus();
-  if (transaction_.in_block()) {
+  if (transaction_.in_block() || IsAmongOthers())
     return {Code::kFailedPrecondition, "25001", "DISCARD ALL cannot run inside a transaction block"};
-  }
+  if (transaction_.state() != State::kNone)
+    return {Code::kFailedPrecondition, "25001", "DISCARD ALL cannot be executed within a pipeline"};
   RETURN_IF_ERROR(settings_.Reset("session_authorization"));
   settings_.ResetAll();
+  AdoptFormat();
   statements_.clear();
   sequences_.Discard();
   RETURN_IF_ERROR(locks_.UnlockAll());
   RETURN_IF_ERROR(notifications_.Unlisten(""));
+  notifications_.End(context_, Timestamp());  // it commits at once
+  (void)slot_->TakeNotifications();
   RETURN_IF_ERROR(RunClose(ParsedClose{}));
   ReleaseCatalog();
   return shared_.services.catalog.DropTemporary(context_, names_.temporary());

@@ -132,6 +132,20 @@ std::vector<SettingDefinition> OwnDefinitions() {
       {"quote_all_identifiers", K::kBool, "off", "When generating SQL fragments, quote all identifiers."},
       {"log_statement", K::kEnum, "none", "Sets the type of statements logged.", kUser, false,
        "none|ddl|mod|all"},
+      {"log_duration", K::kBool, "off", "Logs the duration of each completed SQL statement."},
+      {"log_min_duration_statement", K::kInt, "-1",
+       "Sets the minimum execution time above which all statements will be logged.", kUser, false, "", -1, 2147483647,
+       "ms"},
+      {"log_min_duration_sample", K::kInt, "-1",
+       "Sets the minimum execution time above which a sample of statements will be logged.", kUser, false, "", -1,
+       2147483647, "ms"},
+      {"log_statement_sample_rate", K::kReal, "1",
+       "Fraction of statements exceeding log_min_duration_sample to be logged.", kUser, false, "", 0, 1},
+      {"log_parameter_max_length", K::kInt, "-1", "Sets the maximum length of parameter values that are logged.", kUser,
+       false, "", -1, 1073741823, "B"},
+      {"log_parameter_max_length_on_error", K::kInt, "0", "Sets the maximum length of parameter values in errors.",
+       kUser, false, "", -1, 1073741823, "B"},
+      {"track_activities", K::kBool, "on", "Collects information about executing commands."},
   };
 }
 

@@ -1,5 +1,7 @@
 // Parameters of PostgreSQL that steer parts which this server does not have. Clients set them as they connect or
 // restore a dump, so they are checked and shown like the others.
+#include <algorithm>
+#include <iterator>
 #include <limits>
 
 #include "sql/session/settings.h"
@@ -71,20 +73,14 @@ constexpr InertSetting kRows[] = {
     {"join_collapse_limit", K::kInt, "8", "", 1, 2147483647},
     {"lo_compat_privileges", K::kBool, "off"},
     {"local_preload_libraries", K::kString, ""},
-    {"log_duration", K::kBool, "off"},
     {"log_error_verbosity", K::kEnum, "default", "terse|default|verbose"},
     {"log_executor_stats", K::kBool, "off"},
     {"log_lock_waits", K::kBool, "off"},
-    {"log_min_duration_sample", K::kInt, "-1", "", -1, 2147483647, "ms"},
-    {"log_min_duration_statement", K::kInt, "-1", "", -1, 2147483647, "ms"},
     {"log_min_error_statement", K::kEnum, "error",
      "debug5|debug4|debug3|debug2|debug1|info|notice|warning|error|log|fatal|panic"},
-    {"log_parameter_max_length", K::kInt, "-1", "", -1, 1073741823, "B"},
-    {"log_parameter_max_length_on_error", K::kInt, "0", "", -1, 1073741823, "B"},
     {"log_parser_stats", K::kBool, "off"},
     {"log_planner_stats", K::kBool, "off"},
     {"log_replication_commands", K::kBool, "off"},
-    {"log_statement_sample_rate", K::kReal, "1", "", 0, 1},
     {"log_statement_stats", K::kBool, "off"},
     {"log_temp_files", K::kInt, "-1", "", -1, 2147483647, "kB"},
     {"log_transaction_sample_rate", K::kReal, "0", "", 0, 1},
@@ -106,7 +102,6 @@ constexpr InertSetting kRows[] = {
     {"temp_tablespaces", K::kString, ""},
     {"trace_notify", K::kBool, "off"},
     {"trace_sort", K::kBool, "off"},
-    {"track_activities", K::kBool, "on"},
     {"track_counts", K::kBool, "on"},
     {"track_functions", K::kEnum, "none", "none|pl|all"},
     {"track_io_timing", K::kBool, "off"},
@@ -131,6 +126,51 @@ constexpr InertSetting kRows[] = {
 };
 
 }  // namespace
+
+bool IsIgnoredSetting(std::string_view name, std::string_view value) {
+  // With any value but the default.
+  static constexpr std::string_view kVisible[] = {
+      "allow_system_table_mods",
+      "client_connection_check_interval",
+      "deadlock_timeout",
+      "debug_print_parse",
+      "debug_print_plan",
+      "debug_print_rewritten",
+      "dynamic_library_path",
+      "gin_fuzzy_search_limit",
+      "jit_dump_bitcode",
+      "lo_compat_privileges",
+      "local_preload_libraries",
+      "log_error_verbosity",
+      "log_executor_stats",
+      "log_lock_waits",
+      "log_min_error_statement",
+      "log_min_messages",
+      "log_parser_stats",
+      "log_planner_stats",
+      "log_replication_commands",
+      "log_statement_stats",
+      "log_temp_files",
+      "log_transaction_sample_rate",
+      "password_encryption",
+      "session_preload_libraries",
+      "temp_file_limit",
+      "trace_notify",
+      "trace_sort",
+      "track_counts",
+      "track_functions",
+      "track_io_timing",
+      "track_wal_io_timing",
+  };
+  const bool is_plain_locale = value.empty() || value == "C" || value == "POSIX" || value.starts_with("C.");
+  if (name == "lc_messages") return !is_plain_locale && !value.starts_with("en");
+  if (name == "lc_monetary" || name == "lc_numeric" || name == "lc_time") return !is_plain_locale;
+  if (name == "compute_query_id") return value != "auto" && value != "off";
+  if (name == "temp_tablespaces") return !value.empty() && value != "pg_default" && value != "\"\"";
+  if (std::ranges::find(kVisible, name) == std::end(kVisible)) return false;
+  const auto definition = std::ranges::find(SettingDefinitions(), name, &SettingDefinition::name);
+  return definition != SettingDefinitions().end() && value != definition->default_value;
+}
 
 std::vector<SettingDefinition> InertSettingDefinitions() {
   std::vector<SettingDefinition> definitions;

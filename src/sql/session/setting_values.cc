@@ -1,3 +1,4 @@
+#include "orrery/sql/catalog/superuser_settings.h"
 #include "sql/session/setting_values.h"
 
 #include <cmath>
@@ -174,7 +175,9 @@ std::vector<SettingRow> SettingRows(const Settings& settings) {
                     .value = value(from.value),
                     .unit = UnitOf(d),
                     .description = d.description,
-                    .context = d.access == SettingDefinition::Access::kReadOnly ? "internal" : "user",
+                    .context = d.access == SettingDefinition::Access::kReadOnly ? "internal"
+                               : IsSuperuserSetting(d.name)                      ? "superuser"
+                                                                                 : "user",
                     .type = type,
                     .source = from.source,
                     .min = limit(d.min),

@@ -280,6 +280,7 @@ Status Settings::Set(std::string_view name, std::string_view value, SettingScope
   std::string canonical(value);
   if (definition == nullptr) {
     if (key.find('.') == std::string::npos) return Unrecognized(name);
+    defaults_.try_emplace(key);  // as in PostgreSQL it exists from now on, and is reset to the empty string
   } else {
     if (definition->access == SettingDefinition::Access::kReadOnly) return CannotChange(*definition);
     ASSIGN_OR_RETURN(canonical, Validate(*definition, value));
@@ -298,6 +299,13 @@ Status Settings::Set(std::string_view name, std::string_view value, SettingScope
 Status Settings::Check(std::string_view name, std::string_view value) const {
   const SettingDefinition* const definition = FindDefinition(ToLower(name));
   return definition == nullptr ? Unrecognized(name) : Validate(*definition, value).status();
+}
+
+std::string Settings::Canonical(std::string_view name, std::string_view value) const {
+  const SettingDefinition* const definition = FindDefinition(ToLower(name));
+  if (definition == nullptr) return std::string(value);
+  const auto canonical = Validate(*definition, value);
+  return canonical.ok() ? *canonical : std::string(value);
 }
 
 Status Settings::CheckStored(std::string_view name, std::string_view value) const {
@@ -345,7 +353,8 @@ Status Settings::SetDefault(std::string_view name, std::string_view value) {
 Status Settings::Reset(std::string_view name) {
   std::string key = ToLower(name);
   const SettingDefinition* definition = FindDefinition(key);
-  if (definition == nullptr && !session_.contains(key) && !local_.contains(key)) return Unrecognized(name);
+  if (definition == nullptr && key.find('.') == std::string::npos) return Unrecognized(name);
+  if (definition == nullptr) defaults_.try_emplace(key);
   if (definition != nullptr && definition->access == SettingDefinition::Access::kReadOnly) {
     return CannotChange(*definition);
   }
@@ -493,11 +502,36 @@ void Settings::Changed() {
     hot_.search_path.push_back(schema == "$user" ? user : std::move(schema));
   }
   RefreshFormat();
+  RefreshLogging();
+  hot_.quotes_all_identifiers = Get("quote_all_identifiers") == "on";
   ++hot_.changes;
   hot_.plan_key = hot_.format.time_zone->name() + '\0' +
                   Get("datestyle").value_or("") + '\0' + Get("intervalstyle").value_or("") + '\0' +
                   Get("bytea_output").value_or("") + '\0' +
-                  Get("extra_float_digits").value_or("");
+                  Get("extra_float_digits").value_or("") + (hot_.quotes_all_identifiers ? "q" : "");
+}
+
+void Settings::RefreshLogging() {
+  const auto is = [this](std::string_view key, std::string_view value) {
+    const std::string* const found = Find(key);
+    return found != nullptr && *found == value;
+  };
+  const auto threshold = [this](std::string_view key) -> std::optional<Duration> {
+    const std::string* const value = Find(key);
+    if (value == nullptr || value->starts_with('-')) return std::nullopt;
+    return Duration(int64_t(MillisecondsOf(*value) * 1e6));
+  };
+  Logging& logging = hot_.logging;
+  logging.statements = is("log_statement", "all")   ? LoggedStatements::kAll
+                       : is("log_statement", "mod") ? LoggedStatements::kMod
+                       : is("log_statement", "ddl") ? LoggedStatements::kDdl
+                                                    : LoggedStatements::kNone;
+  logging.durations = is("log_duration", "on");
+  logging.min_duration = threshold("log_min_duration_statement");
+  logging.min_sample_duration = threshold("log_min_duration_sample");
+  logging.is_on = logging.statements != LoggedStatements::kNone || logging.durations || logging.min_duration ||
+                  logging.min_sample_duration;
+  hot_.tracks_activity = !is("track_activities", "off");
 }
 
 void Settings::RefreshFormat() {

@@ -43,6 +43,10 @@ std::vector<SettingDefinition> InertSettingDefinitions();
 // Whether EXPLAIN (SETTINGS) shows it where it is not the default: PostgreSQL's planner goes by it.
 bool IsPlannerSetting(std::string_view name);
 
+// Whether PostgreSQL would visibly behave differently with that value while this server does not: SET warns of it.
+// Mere tuning of PostgreSQL's internals does not count. `name` is in lower case, `value` as SHOW prints it.
+bool IsIgnoredSetting(std::string_view name, std::string_view value);
+
 // Until RESET; until the transaction ends; what RESET goes back to.
 enum class SettingScope : uint8_t { kSession, kLocal, kDefault };
 
@@ -55,6 +59,8 @@ class Settings {
   Status Set(std::string_view name, std::string_view value, SettingScope scope);
   // Whether Set would take it.
   Status Check(std::string_view name, std::string_view value) const;
+  // The value as SHOW would print it; as it is if Set would not take it.
+  std::string Canonical(std::string_view name, std::string_view value) const;
   // Whether a role may have it as a default: 42704, 22023, 55P02.
   Status CheckStored(std::string_view name, std::string_view value) const;
   // `role` or `session_authorization`, which ends the former: what SHOW prints, and beside it the role's id, which no SET
@@ -93,6 +99,14 @@ class Settings {
 
   // plan_cache_mode: what texts that differ in literals alone share (session_literals.h).
   enum class SharedPlans : uint8_t { kWhereTheyAreAsGood, kAlways, kNever };
+  enum class LoggedStatements : uint8_t { kNone, kDdl, kMod, kAll };
+  struct Logging {
+    LoggedStatements statements = LoggedStatements::kNone;
+    bool durations = false;
+    std::optional<Duration> min_duration;         // log_min_duration_statement
+    std::optional<Duration> min_sample_duration;  // log_min_duration_sample
+    bool is_on = false;                           // any of these
+  };
   struct Hot {
     Duration statement_timeout{0};
     Duration transaction_timeout{0};
@@ -104,6 +118,9 @@ class Settings {
     bool default_deferrable = false;
     Severity client_min_messages = Severity::kNotice;
     SharedPlans shared_plans = SharedPlans::kWhereTheyAreAsGood;
+    Logging logging;
+    bool tracks_activity = true;
+    bool quotes_all_identifiers = false;
     runtime::Keepalive keepalive;
     Encoding client_encoding = Encoding::kUtf8;
     uint32_t session_role = 10;  // RoleIds of SESSION_USER and CURRENT_USER
@@ -123,6 +140,7 @@ class Settings {
   void Changed();
   void RefreshIdentity();
   void RefreshFormat();
+  void RefreshLogging();
   const std::string* Find(std::string_view key) const;  // the value in force; null: the definition's
 
   const TimeZoneDatabase* time_zones_;

@@ -6,6 +6,7 @@
 
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/extension_types.h"
+#include "orrery/sql/types/quoted_identifiers.h"
 #include "orrery/sql/types/relation_names.h"
 #include "orrery/sql/types/shown_expression.h"
 #include "orrery/sql/types/text_io.h"
@@ -45,12 +46,28 @@ Status SetOptional(CatalogInfo::Text text, Datum* out) {
   return OkStatus();
 }
 
+// For a function that returns generated SQL.
+template <Status (*kGenerate)(EvalContext&, Args, Datum*)>
+Status Quoting(EvalContext& c, Args a, Datum* out) {
+  RETURN_IF_ERROR(kGenerate(c, a, out));
+  if (out->is_null() || !QuotesAllIdentifiers(c.format)) return OkStatus();
+  return SetText(WithAllIdentifiersQuoted(out->as_bytes()), out);
+}
+
+Status CurrentQuery(EvalContext& c, Args, Datum* out) {
+  ASSIGN_OR_RETURN(const CatalogInfo* const catalog, CatalogOf(c));
+  const std::string_view query = catalog->CurrentQuery();
+  return query.empty() ? Null(c, {}, out) : SetText(query, out);
+}
+
 Status CurrentSchemas(EvalContext& c, Args a, Datum* out) {
   std::vector<Datum> schemas;
   const std::vector<std::string> path = SessionOf(c).SearchPath();
   for (size_t i = 0; i < path.size(); ++i) {
     // Where search_path names neither, temporary tables come first, then pg_catalog.
-    const bool is_implicit = path[i] == "pg_catalog" || (i == 0 && path[i].starts_with("pg_temp_"));
+    const bool is_implicit_temporary =
+        i == 0 && path[i].starts_with("pg_temp_") && SessionOf(c).current_schema() != path[i];
+    const bool is_implicit = path[i] == "pg_catalog" || is_implicit_temporary;
     if (!is_implicit || a[0].as_bool()) schemas.push_back(Datum::Bytes(path[i]));
   }
   *out = Array::OfList(oid::kName, std::move(schemas)).Pack();
@@ -213,19 +230,20 @@ void RegisterDefinitions(EvaluatorTable& table) {
   table.Add("pg_column_is_updatable", &ColumnIsUpdatable);
   table.Add("row_security_active", &RowSecurityActive);
   table.Add("row_security_active_name", &RowSecurityActive);
-  table.Add("pg_get_indexdef", &IndexDef);
-  table.Add("pg_get_indexdef_ext", &IndexDef);
-  table.Add("pg_get_constraintdef", &ConstraintDef);
-  table.Add("pg_get_constraintdef_ext", &ConstraintDef);
-  table.Add("pg_get_expr", &GetExpr);
-  table.Add("pg_get_serial_sequence", &SerialSequence);
+  table.Add("current_query", &CurrentQuery);
+  table.Add("pg_get_indexdef", &Quoting<IndexDef>);
+  table.Add("pg_get_indexdef_ext", &Quoting<IndexDef>);
+  table.Add("pg_get_constraintdef", &Quoting<ConstraintDef>);
+  table.Add("pg_get_constraintdef_ext", &Quoting<ConstraintDef>);
+  table.Add("pg_get_expr", &Quoting<GetExpr>);
+  table.Add("pg_get_serial_sequence", &Quoting<SerialSequence>);
   table.Add("pg_get_function_arguments", &FunctionArguments);
   table.Add("pg_get_function_identity_arguments", &FunctionArguments);
   table.Add("pg_get_function_result", &FunctionResult);
   table.Add("pg_get_functiondef", &FunctionDefinition);
   for (const char* symbol : {"pg_get_viewdef", "pg_get_viewdef_name", "pg_get_viewdef_ext", "pg_get_viewdef_name_ext"})
-    table.Add(symbol, &ViewDef);
-  table.Add("pg_get_viewdef_wrap", &WrappedViewDef);
+    table.Add(symbol, &Quoting<ViewDef>);
+  table.Add("pg_get_viewdef_wrap", &Quoting<WrappedViewDef>);
   // Triggers, statistics objects, partitions and compressed values do not exist here.
   for (const char* symbol : {"pg_partition_root", "pg_column_compression", "pg_get_triggerdef", "pg_get_triggerdef_ext",
                              "pg_get_statisticsobjdef", "pg_get_statisticsobjdef_columns",

@@ -8,6 +8,7 @@
 #include "orrery/sql/types/cluster_settings.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/json_text.h"
+#include "orrery/sql/types/quoted_identifiers.h"
 #include "orrery/sql/types/relation_names.h"
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/text_io.h"
@@ -93,6 +94,12 @@ Status FormatTypeOf(EvalContext& c, Args a, Datum* out) {
     return SetText(TypeNameOnPath(type, SessionOf(c).SearchPath()), out);
   if (a[1].is_null()) return SetText(TypeName(type), out);
   return SetText(FormatType({type, int32_t(a[1].as_int())}), out);
+}
+
+Status QuotedFormatType(EvalContext& c, Args a, Datum* out) {
+  RETURN_IF_ERROR(FormatTypeOf(c, a, out));
+  if (out->is_null() || !QuotesAllIdentifiers(c.format)) return OkStatus();
+  return SetText(WithAllIdentifiersQuoted(out->as_bytes()), out);
 }
 
 Status SetAuthenticationRules(EvalContext& c, Args a, Datum* out) {
@@ -309,7 +316,7 @@ void RegisterSessionFunctions(EvaluatorTable& table) {
   table.Add("orrery_schedule_rehearsal", &Administer<kScheduleRehearsal>);
   table.Add("orrery_drop_rehearsal", &Administer<kDropRehearsal>);
   table.Add("gen_random_uuid", &RandomUuid);
-  table.Add("format_type", &FormatTypeOf);
+  table.Add("format_type", &QuotedFormatType);
   table.Add("getdatabaseencoding", [](EvalContext&, Args, Datum* out) -> Status {
     return SetText("UTF8", out);
   });

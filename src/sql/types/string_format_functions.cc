@@ -5,6 +5,7 @@
 #include <charconv>
 #include <string>
 
+#include "orrery/sql/types/quoted_identifiers.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
@@ -14,6 +15,11 @@
 
 namespace orrery::sql {
 namespace {
+
+std::string QuoteForSession(const EvalContext& context, std::string_view name) {
+  std::string quoted = QuoteIdent(name);
+  return quoted[0] != '"' && QuotesAllIdentifiers(context.format) ? '"' + quoted + '"' : quoted;
+}
 
 // Key words that PostgreSQL quotes when they are used as names (all but the unreserved), sorted.
 constexpr std::string_view kQuotedWords[] = {
@@ -357,7 +363,7 @@ Status Format(EvalContext& context, Args a, Datum* out) {
       value = spec.type == 'L' ? "NULL" : "";
     } else {
       AppendAny(context, a, next, value);
-      if (spec.type == 'I') value = QuoteIdent(value);
+      if (spec.type == 'I') value = QuoteForSession(context, value);
       if (spec.type == 'L') value = QuoteLiteral(value);
     }
     AppendPadded(value, spec, text);
@@ -404,8 +410,8 @@ void RegisterStringFormatFunctions(EvaluatorTable& table) {
   table.AddTyped("text_concat_ws", &ConcatWithSeparator);
   table.AddTyped("text_format", &Format);
   table.AddTyped("text_format_nv", &Format);
-  table.Add("quote_ident", [](EvalContext&, Args a, Datum* out) -> Status {
-    return SetText(QuoteIdent(a[0].as_bytes()), out);
+  table.Add("quote_ident", [](EvalContext& c, Args a, Datum* out) -> Status {
+    return SetText(QuoteForSession(c, a[0].as_bytes()), out);
   });
   table.Add("quote_literal", [](EvalContext&, Args a, Datum* out) -> Status {
     return SetText(QuoteLiteral(a[0].as_bytes()), out);

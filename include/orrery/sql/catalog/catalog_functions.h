@@ -21,6 +21,7 @@ struct SessionSources {
   std::function<CatalogInfo::Connection()> connection = {};
   std::function<std::vector<int32_t>(int32_t pid)> blockers = {};
   std::function<StatusOr<std::string>()> export_snapshot = {};
+  std::function<std::string_view()> query = {};
 };
 
 // `context`, `catalog` and `functions` must outlive it. May wait for KV at its first call.

@@ -99,7 +99,7 @@ struct ActivityRow {
   TimestampUs started = 0;
   TimestampUs transaction_started = 0;
   TimestampUs query_started = 0;
-  TimestampUs state_changed = 0;
+  TimestampUs state_changed = 0;  // 0: track_activities is off
   std::string query;
   std::optional<ActivityTls> tls;
   std::optional<IndexProgressRow> index_progress;  // stays on its node

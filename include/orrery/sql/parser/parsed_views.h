@@ -20,6 +20,7 @@ struct CreateTableAs {
   std::vector<std::string> columns;  // fewer than the query has: the others keep their names
   std::vector<ParsedOption> options;
   ParsedSelectPtr query;
+  std::optional<ParsedExecute> execute;  // instead of `query`, which the session takes from the prepared statement
   bool with_data = true;
 };
 struct CreateView {

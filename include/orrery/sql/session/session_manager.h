@@ -5,7 +5,9 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "orrery/base/ids.h"
 #include "orrery/kv/api/cluster_version.h"
@@ -23,6 +25,16 @@
 #include "orrery/sql/types/time_zone.h"
 
 namespace orrery::sql {
+
+// What log_statement, log_duration and their kin ask for. Valid during the call.
+struct LoggedStatement {
+  int32_t pid = 0;
+  std::string_view user;
+  std::string_view database;
+  std::string_view statement;        // without passwords; empty: only the duration is logged
+  std::string_view parameters;       // "$1 = '7', $2 = NULL"
+  std::optional<Duration> duration;  // absent: the statement is about to run
+};
 
 struct SqlServices {
   kv::Database& database;
@@ -62,6 +74,9 @@ struct SqlServices {
   AuditLog* audit = nullptr;
   // What ANALYZE finds, and plans are made by. Null: nothing is known of any table.
   StatisticsBook* statistics = nullptr;
+  // Writes a line of the log. May be empty.
+  std::function<void(const LoggedStatement&)> log_statement = {};
+  bool offers_tls = false;  // SHOW ssl
 };
 
 struct SessionLimits {

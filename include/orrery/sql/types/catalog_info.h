@@ -98,6 +98,8 @@ class CatalogInfo {
     Address server;
   };
   virtual Connection ConnectionNow() const { return {}; }
+  // The query text that the client has sent; empty: there is none.
+  virtual std::string_view CurrentQuery() const { return {}; }
   // The sessions whose locks the one of that pid waits for.
   virtual StatusOr<std::vector<int32_t>> BlockersOf(int32_t /*pid*/) { return std::vector<int32_t>(); }
   // What SET TRANSACTION SNAPSHOT takes, to read what the present transaction reads.

@@ -1,0 +1,29 @@
+// Session::PreparedCall: a prepared statement with the values of its parameters, as EXECUTE and CREATE TABLE AS EXECUTE
+// name it.
+#pragma once
+
+#include <vector>
+
+#include "orrery/sql/parser/parsed_views.h"
+#include "sql/session/session.h"
+
+namespace orrery::sql {
+
+class Session::PreparedCall {
+ public:
+  // Revalidates the statement and evaluates the arguments. 26000 if there is no such statement.
+  static StatusOr<PreparedCall> Of(Session& session, const ParsedExecute& execute);
+  // The EXECUTE of CREATE TABLE AS EXECUTE; null for other statements.
+  static const ParsedExecute* InTableAs(const ParsedStatement& statement);
+
+  const CompiledStatementPtr& compiled() const { return compiled_; }
+  const std::vector<Datum>& parameters() const { return parameters_; }
+  // `table_as` with the prepared query in the place of its EXECUTE. 42809 if that is no SELECT.
+  StatusOr<ParsedStatement> SubstituteIn(const ParsedStatement& table_as) const;
+
+ private:
+  CompiledStatementPtr compiled_;
+  std::vector<Datum> parameters_;
+};
+
+}  // namespace orrery::sql
