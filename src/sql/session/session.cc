@@ -344,7 +344,8 @@ StatusOr<Datum> Session::ReadParameter(Type type, std::string_view bytes, bool i
   RETURN_IF_ERROR(CheckText(bytes));
   auto value = ParseText(type, bytes, eval_.format);
   if (!value.ok() && shown) {
-    *shown = " = " + ShownParameter(bytes, std::atoll(Setting("log_parameter_max_length_on_error").value_or("0").c_str()));
+    *shown =
+        " = " + ShownParameter(bytes, std::atoll(Setting("log_parameter_max_length_on_error").value_or("0").c_str()));
   }
   return value;
 }
