@@ -19,8 +19,8 @@ foreach(program dbserver dbctl)
   target_compile_options(${program} PRIVATE ${ORRERY_WARNINGS})
   target_link_libraries(${program} PRIVATE orrery_cli orrery_server CLI11::CLI11)
 endforeach()
-target_sources(dbctl PRIVATE dbctl_ask.cc dbctl_backup.cc dbctl_cache.cc dbctl_cert.cc dbctl_events.cc dbctl_import.cc
-  dbctl_job.cc api_client.cc table_printer.cc dbctl_settings.cc dbctl_sql.cc dbctl_user.cc)
+target_sources(dbctl PRIVATE dbctl_account.cc dbctl_ask.cc dbctl_backup.cc dbctl_cache.cc dbctl_cert.cc dbctl_events.cc
+  dbctl_import.cc dbctl_job.cc api_client.cc table_printer.cc dbctl_settings.cc dbctl_sql.cc dbctl_user.cc)
 target_link_libraries(dbctl PRIVATE orrery_cli_words orrery_cli_backup_words orrery_cli_table_file orrery_api_messages
   nlohmann_json::nlohmann_json)
 target_include_directories(dbctl SYSTEM PRIVATE ${PostgreSQL_INCLUDE_DIRS})

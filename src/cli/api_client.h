@@ -4,6 +4,7 @@
 #include <google/protobuf/message.h>
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -13,8 +14,6 @@
 namespace orrery::cli {
 
 struct ApiSettings : Settings {
-  std::string user = "postgres";
-  std::string password_file;  // empty: PGPASSWORD has it, or there is none
   std::string database = "postgres";
 };
 
@@ -27,6 +26,9 @@ using TakeAnswer = std::function<Status(std::string_view bytes)>;
 // `method`: "Sql/Query". Errors have the server's fields.
 Status CallApi(const ApiSettings& settings, std::string_view method, const google::protobuf::Message& request,
                const TakeAnswer& take);
+// An administrative method (server/administration.h) with a login. Nothing: the node takes no login for it.
+std::optional<StatusOr<std::string>> AskWithLogin(const Settings& settings, runtime::Method method,
+                                                  std::string_view request);
 template <class Response>
 StatusOr<Response> AskApi(const ApiSettings& settings, std::string_view method,
                           const google::protobuf::Message& request) {

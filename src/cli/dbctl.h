@@ -22,12 +22,17 @@ struct Settings {
   std::string format = "table";
   uint64_t timeout_s = 30;
   std::string certs;  // a folder; empty: without TLS
+  std::string user = "postgres";
+  std::string password_file;  // empty: PGPASSWORD has it, or there is none
+  // From a node that requires a login, for the job that this command has started there.
+  mutable std::string job_ticket;
 };
 
 // Says what went wrong; the exit status.
 int Fail(const Status& status);
 
-// One question to one node. Errors say what is wrong with --host, where it is that.
+// One question to one node, with a login if the node requires one. Errors say what is wrong with --host, where it is
+// that.
 StatusOr<std::string> AskBytes(const Settings& settings, runtime::Method method, std::string_view request);
 template <class Request, class Response>
 Status Ask(const Settings& settings, runtime::Method method, const Request& request, Response& response) {

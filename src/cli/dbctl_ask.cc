@@ -4,9 +4,11 @@
 #include <memory>
 #include <utility>
 
+#include "cli/api_client.h"
 #include "cli/commands.h"
 #include "cli/dbctl.h"
 #include "orrery/runtime/threads_runtime.h"
+#include "server/administration.h"
 
 namespace orrery::cli {
 
@@ -73,13 +75,18 @@ StatusOr<std::shared_ptr<runtime::Certificates>> OpenCertificates(const std::str
 StatusOr<std::string> AskBytes(const Settings& settings, runtime::Method method, std::string_view request) {
   std::shared_ptr<runtime::Certificates> certificates;
   if (!settings.certs.empty()) {
-    ASSIGN_OR_RETURN(certificates, OpenCertificates(settings.certs));
+    auto opened = OpenCertificates(settings.certs);
+    // A login needs only ca.crt.
+    if (!opened.ok()) return AskWithLogin(settings, method, request).value_or(opened.status());
+    certificates = std::move(*opened);
   }
   auto runtime = runtime::ThreadsRuntime::Create({.certificates = certificates});
   const runtime::Context context = runtime::Context(*runtime).WithTimeout(std::chrono::seconds(settings.timeout_s));
   auto bytes = runtime->transport().CallAddress(context, settings.host, method, request);
   runtime->transport().Stop();
   if (bytes.ok()) return bytes;
+  if (bytes.status().sqlstate() == server::kLoginRequiredState)
+    return AskWithLogin(settings, method, request).value_or(bytes.status());
   const Code code = bytes.status().code();
   if (code == Code::kUnavailable || code == Code::kDeadlineExceeded)
     return Explain(*runtime, settings.host, bytes.status());
@@ -96,6 +103,8 @@ void AddOptions(CLI::App& command, Settings& settings, const std::vector<std::st
       ->capture_default_str();
   command.add_option("--certs", settings.certs, "Folder with certificates, if the cluster uses TLS")
       ->envname("ORRERY_CERTS");
+  command.add_option("--user", settings.user, "The role that logs in")->envname("PGUSER")->capture_default_str();
+  command.add_option("--password-file", settings.password_file, "A file with its password; or set PGPASSWORD");
   command.add_option("--format", settings.format, names)->check(CLI::IsMember(formats))->capture_default_str();
   command.add_option("--timeout", settings.timeout_s, "Seconds to wait for the answer")->capture_default_str();
 }

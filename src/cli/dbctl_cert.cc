@@ -12,6 +12,7 @@
 
 #include "cli/commands.h"
 #include "cli/dbctl.h"
+#include "cli/dbctl_account.h"
 #include "orrery/runtime/certificate_authority.h"
 #include "orrery/runtime/threads_runtime.h"
 #include "server/certificate_desk.h"
@@ -186,10 +187,15 @@ int Show(const CertSettings& settings) {
 
 // On the machine of the node that will be asked: it has the authority's key in its folder.
 int CreateToken(const CertSettings& settings, uint64_t hours) {
+  if (const Status became = BecomeOwnerOfTokens(settings.folder); !became.ok()) return Fail(became);
   CertFiles files(settings);
   const int64_t expires_at_s = files.now_s() + int64_t(hours) * 60 * 60;
   const auto token = server::MakeJoinToken(files.files(), settings.folder, expires_at_s);
   if (!token.ok()) return Fail(token.status());
+  if (const auto is_node = files.files().Exists(settings.folder + "/node.crt"); is_node.ok() && !*is_node) {
+    std::fprintf(stderr, "dbctl: warning: %s has no node.crt; only a node started with this folder accepts the token\n",
+                 settings.folder.c_str());
+  }
   if (settings.format == "json") {
     std::printf("%s\n",
                 nlohmann::json{{"token", token->ToString()}, {"expires", DateText(expires_at_s)}}.dump().c_str());

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
 #include <memory>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include "orrery/runtime/threads_runtime.h"
@@ -43,6 +45,23 @@ StatusOr<std::string> Ask(const std::string& address, const std::string& authori
   return answer;
 }
 
+Status WriteCertificateFile(const std::string& folder, const std::string& name, std::string_view text) {
+  const auto runtime = runtime::ThreadsRuntime::Create({});
+  const std::string path = folder + "/" + name;
+  Status written = runtime->file_system().CreateFolder(folder);
+  if (written.ok()) written = runtime->file_system().WriteFileAtomic(path, text);
+  if (!written.ok()) {
+    return written.WithHint("The folder of --certs must belong to the node's account; under systemd it must also be "
+                            "among the service's ReadWritePaths.");
+  }
+  std::error_code ignored;  // the node itself can read the file
+  if (name.ends_with(".crt")) {
+    std::filesystem::permissions(path, std::filesystem::perms::group_read | std::filesystem::perms::others_read,
+                                 std::filesystem::perm_options::add, ignored);
+  }
+  return OkStatus();
+}
+
 // The secret goes to nobody but a node of the token's authority: its certificate comes first, from whoever answers,
 // and is known by its fingerprint; the next connection is checked by it.
 Status FetchFrom(const std::string& address, const server::JoinToken& token, const StartSettings& settings) {
@@ -51,18 +70,16 @@ Status FetchFrom(const std::string& address, const server::JoinToken& token, con
   if (facts.fingerprint != token.fingerprint)
     return Status(Code::kPermissionDenied, "the cluster there has another authority than the one that the token is of");
   ASSIGN_OR_RETURN(const std::string key, runtime::MakePrivateKey());
+  // Before the token is spent, since these writes may fail.
+  RETURN_IF_ERROR(WriteCertificateFile(settings.certs, "ca.crt", authority));
+  RETURN_IF_ERROR(WriteCertificateFile(settings.certs, "node.key", key));
   server::CertificateRequest request{
       .token = token.name, .secret = token.secret, .public_key = {}, .hosts = HostsOf(settings)};
   ASSIGN_OR_RETURN(request.public_key, runtime::PublicKeyOf(key));
   ASSIGN_OR_RETURN(const std::string bytes, Ask(address, authority, server::kCertificateMethod, wire::Encode(request)));
   server::CertificateResponse response;
   RETURN_IF_ERROR(wire::Decode(bytes, response));
-  const auto runtime = runtime::ThreadsRuntime::Create({});
-  runtime::FileSystem& files = runtime->file_system();
-  RETURN_IF_ERROR(files.CreateFolder(settings.certs));
-  RETURN_IF_ERROR(files.WriteFileAtomic(settings.certs + "/ca.crt", authority));
-  RETURN_IF_ERROR(files.WriteFileAtomic(settings.certs + "/node.key", key));
-  return files.WriteFileAtomic(settings.certs + "/node.crt", response.certificate);
+  return WriteCertificateFile(settings.certs, "node.crt", response.certificate);
 }
 
 }  // namespace
@@ -78,13 +95,13 @@ Status FetchCertificate(const StartSettings& settings) {
     if (exists) return OkStatus();  // started again by the same command
   }
   ASSIGN_OR_RETURN(const server::JoinToken token, server::JoinToken::Parse(settings.token));
-  Status last;
+  Status first;  // the node that has the token is named first, so its refusal is the one that matters
   for (const std::string& address : settings.join) {
-    last = FetchFrom(address, token, settings);
-    if (last.ok()) return last;
-    last = last.Annotate("getting a certificate from " + address);
+    const Status fetched = FetchFrom(address, token, settings);
+    if (fetched.ok()) return OkStatus();
+    if (first.ok()) first = fetched.Annotate("getting a certificate from " + address);
   }
-  return last;
+  return first;
 }
 
 }  // namespace orrery::cli

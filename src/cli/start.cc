@@ -145,6 +145,7 @@ server::NodeOptions MakeNodeOptions(const StartSettings& settings, JoinMode mode
   options.descriptor_shortage = descriptors.shortage;
   options.sql_memory_bytes = memory.statements;
   options.trusts_others = settings.insecure_listen;
+  options.requires_login = settings.require_login;
   options.audit_log = settings.audit_log;
   options.audit_classes = settings.audit_classes;
   options.table_ranges = settings.table_ranges == "own" ? kv::TableRanges::kOwn : kv::TableRanges::kShared;
@@ -348,7 +349,7 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
   // A quarter of the rows' memory is for those that are scanned.
   const uint64_t row_bytes = memory->version_cache;
   storage::CachedEngine cached(**engine, row_bytes / 4 * 3, row_bytes / 4);
-  if (settings.insecure_listen) {
+  if (settings.insecure_listen && !settings.require_login) {
     log.Warning("--insecure-listen: whoever reaches the node without TLS is superuser, unless rules of authentication say otherwise");
   }
   server::NodeOptions options = MakeNodeOptions(settings, mode, descriptors, *memory);
@@ -451,6 +452,9 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
   app.add_flag("--insecure-listen", s.insecure_listen,
                "Allow addresses that other machines can reach without TLS: whoever connects is superuser, reads and "
                "destroys everything, until rules of authentication say otherwise. Only for networks of trusted machines and containers");
+  app.add_flag("--require-login", s.require_login,
+               "Ask every client for a password, on this machine too, and dbctl for a superuser's login. "
+               "A certificate replaces a password only by the method cert");
   app.add_option("--certs", s.certs, "Folder with ca.crt, node.crt and node.key (dbctl cert): TLS for everybody");
   app.add_flag("--plaintext-too", s.plaintext_too,
                "With --certs: take connections without TLS as well, until all nodes have certificates");

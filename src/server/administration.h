@@ -1,6 +1,9 @@
-// What dbctl asks of nodes: with TLS an administrator's certificate is enough for these methods, and for no other.
+// What dbctl asks of nodes: with TLS an administrator's certificate admits to these methods, and to no other. A node
+// with --require-login also demands a login for most of them, which dbctl gives by gRPC (server/api/dbctl_calls.h).
 #pragma once
 
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "orrery/server/admin_messages.h"
@@ -13,6 +16,16 @@ inline std::vector<runtime::Method> AdministrativeMethods() {
   using runtime::Method;
   return {Method::kBootstrap, Method::kStoreStatus, kRangeSplitMethod, kRetireNodeMethod, kEventListMethod,
           kStartJobMethod,    kJobMethod,           kJobListMethod,    kBackupListMethod, kArchiveMethod};
+}
+
+inline constexpr std::string_view kDbctlService = "/orrery.Dbctl/";
+inline constexpr std::string_view kJobTicketHeader = "job-ticket";
+// The SQLSTATE with which a node refuses a call by address that needs a login.
+inline constexpr std::string_view kLoginRequiredState = "28000";
+
+// The name of the method in gRPC.
+inline std::string DbctlPathOf(runtime::Method method) {
+  return std::string(kDbctlService) + std::to_string(static_cast<int>(method));
 }
 
 }  // namespace orrery::server

@@ -45,8 +45,12 @@ StatusOr<JoinToken> JoinToken::Parse(std::string_view text) {
 StatusOr<JoinToken> MakeJoinToken(runtime::FileSystem& files, const std::string& folder, int64_t expires_at_s) {
   for (const char* file : {"/ca.key", "/ca.crt"}) {
     const auto text = files.ReadFile(folder + file);
-    if (!text.ok())
-      return text.status().WithHint("Tokens are made where the authority's key is: --certs names its folder.");
+    if (text.status().code() == Code::kPermissionDenied)
+      return text.status().WithHint("The node's account must be able to read the file: chown it to that account.");
+    if (!text.ok()) {
+      return text.status().WithHint(
+          "--certs names the folder of the node that the new machine will ask. Copy the authority's ca.key into it.");
+    }
   }
   ASSIGN_OR_RETURN(const std::string authority, files.ReadFile(folder + "/ca.crt"));
   ASSIGN_OR_RETURN(const runtime::CertificateFacts facts, runtime::ReadCertificate(authority));
@@ -72,12 +76,17 @@ Status CertificateDesk::Use(const CertificateRequest& request) {
   const std::string path = PathOf(folder_, request.token);
   const runtime::MutexLock lock(mutex_);
   const auto kept = runtime_.file_system().ReadFile(path);
+  if (kept.status().code() == Code::kPermissionDenied) {
+    return {Code::kPermissionDenied, "the node cannot read its tokens: chown the folder \"tokens\" beside its "
+                                     "certificate, and the files in it, to the node's account"};
+  }
   if (!kept.ok()) return unknown;
   const size_t space = kept->find(' ');
   if (space == std::string::npos || !AreEqual(kept->substr(0, space), request.secret)) return unknown;
   int64_t expires_at_s = 0;
   std::from_chars(kept->data() + space + 1, kept->data() + kept->size(), expires_at_s);
-  RETURN_IF_ERROR(runtime_.file_system().Remove(path));
+  if (const Status removed = runtime_.file_system().Remove(path); !removed.ok())
+    return removed.Annotate("the node must be able to remove a used token (under systemd: ReadWritePaths)");
   if (runtime_.clock().WallNowNs() / 1'000'000'000 < expires_at_s) return OkStatus();
   return Status(Code::kPermissionDenied, "the token has expired");
 }
@@ -89,6 +98,8 @@ StatusOr<std::string> CertificateDesk::Issue(std::string_view bytes) {
     return InvalidArgumentError("a node has 1 to 64 names");
   runtime::FileSystem& files = runtime_.file_system();
   const auto key = files.ReadFile(folder_ + "/ca.key");
+  if (key.status().code() == Code::kPermissionDenied)
+    return FailedPreconditionError("this node cannot read the authority's key: chown ca.key to the node's account");
   if (!key.ok())
     return FailedPreconditionError("this node has not the authority's key: ask the one where the token was made");
   if (const Status used = Use(request); !used.ok()) {

@@ -1,5 +1,8 @@
 #include "server/http_server.h"
 
+#include <algorithm>
+#include <cctype>
+
 #include "orrery/base/status_or.h"
 #include "server/connection_tasks.h"
 
@@ -10,6 +13,8 @@ std::string_view ReasonPhrase(int status) {
   switch (status) {
     case 200: return "OK";
     case 400: return "Bad Request";
+    case 401: return "Unauthorized";
+    case 403: return "Forbidden";
     case 404: return "Not Found";
     case 405: return "Method Not Allowed";
     case 503: return "Service Unavailable";
@@ -18,6 +23,17 @@ std::string_view ReasonPhrase(int status) {
 }
 
 constexpr char kTlsFirstByte = 0x16;  // RFC 8446, 5.1
+
+// `start`: the line break before the header, its name in lower case, and the colon.
+std::string_view HeaderValue(std::string_view head, std::string_view start) {
+  const auto found = std::ranges::search(
+      head, start, [](char given, char lower) { return std::tolower(static_cast<unsigned char>(given)) == lower; });
+  if (found.empty()) return {};
+  std::string_view value(found.end(), head.end());
+  value = value.substr(0, value.find("\r\n"));
+  value.remove_prefix(std::min(value.find_first_not_of(" \t"), value.size()));
+  return value.substr(0, value.find_last_not_of(" \t") + 1);
+}
 
 }  // namespace
 
@@ -33,6 +49,7 @@ StatusOr<HttpRequest> ParseHttpHead(std::string_view head) {
   std::string_view path = line.substr(first + 1, second - first - 1);
   request.path = path.substr(0, path.find('?'));
   if (request.method.empty() || !request.path.starts_with('/')) return InvalidArgumentError("malformed request line");
+  request.authorization = HeaderValue(head, "\r\nauthorization:");
   return request;
 }
 
@@ -40,6 +57,7 @@ std::string FormatHttpResponse(const HttpResponse& response, bool with_body) {
   std::string out = "HTTP/1.1 " + std::to_string(response.status) + " " + std::string(ReasonPhrase(response.status));
   out += "\r\nContent-Type: " + response.content_type;
   out += "\r\nContent-Length: " + std::to_string(response.body.size());
+  if (response.status == 401) out += "\r\nWWW-Authenticate: Basic realm=\"OrreryDB\"";
   out += "\r\nConnection: close\r\n\r\n";
   if (with_body) out += response.body;
   return out;
@@ -70,19 +88,18 @@ Status HttpServer::AcceptLoop(const runtime::Context& context) {
 }
 
 // Up to the empty line.
-StatusOr<std::string> HttpServer::ReadHead(const runtime::Context& context, runtime::ByteStream& stream) {
+StatusOr<std::string> HttpServer::ReadHead(const runtime::Context& context, runtime::ByteStream& stream,
+                                           std::optional<runtime::TlsPeer>& tls) {
   std::string head;
   char buffer[4096];
-  bool secure = false;
   while (head.find("\r\n\r\n") == std::string::npos) {
     ASSIGN_OR_RETURN(const size_t n, stream.Read(context, buffer, sizeof buffer));
     if (n == 0) return InvalidArgumentError("connection closed before the end of the request");
-    if (!secure && buffer[0] == kTlsFirstByte && context.runtime().network().has_tls()) {
-      RETURN_IF_ERROR(stream.StartTls(context, {buffer, n}).status());
-      secure = true;
+    if (!tls && buffer[0] == kTlsFirstByte && context.runtime().network().has_tls()) {
+      ASSIGN_OR_RETURN(tls, stream.StartTls(context, std::string_view(buffer, n)));
       continue;
     }
-    if (!secure && !limits_.plaintext_too) return InvalidArgumentError("this port speaks HTTPS");
+    if (!tls && !limits_.plaintext_too) return InvalidArgumentError("this port speaks HTTPS");
     head.append(buffer, n);
     if (head.size() > limits_.head_bytes_max) return InvalidArgumentError("request head too long");
   }
@@ -91,8 +108,13 @@ StatusOr<std::string> HttpServer::ReadHead(const runtime::Context& context, runt
 
 void HttpServer::Serve(const runtime::Context& context, runtime::ByteStream& stream) {
   const runtime::Context limited = context.WithTimeout(limits_.request_timeout);
-  const auto head = ReadHead(limited, stream);
+  std::optional<runtime::TlsPeer> tls;
+  const auto head = ReadHead(limited, stream, tls);
   StatusOr<HttpRequest> request = head.ok() ? ParseHttpHead(*head) : StatusOr<HttpRequest>(head.status());
+  if (request.ok()) {
+    request->peer = stream.peer();
+    request->tls = std::move(tls);
+  }
   const HttpResponse response =
       request.ok() ? Answer(limited, *request)
                    : HttpResponse{400, "text/plain; charset=utf-8", std::string(request.status().message()) + "\n"};
@@ -106,7 +128,7 @@ HttpResponse HttpServer::Answer(const runtime::Context& context, const HttpReque
     return {405, "text/plain; charset=utf-8", "only GET and HEAD are served here\n"};
   }
   const auto handler = handlers_.find(request.path);
-  if (handler != handlers_.end()) return handler->second(context);
+  if (handler != handlers_.end()) return handler->second(context, request);
   std::string body = "no such page: " + request.path + "\nThere are:\n";
   for (const auto& [path, unused] : handlers_) body += "  " + path + "\n";
   return {404, "text/plain; charset=utf-8", std::move(body)};

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -19,7 +20,6 @@ struct HttpResponse {
   std::string content_type = "application/json";
   std::string body;
 };
-using HttpHandler = std::function<HttpResponse(const runtime::Context&)>;
 
 struct HttpLimits {
   size_t head_bytes_max = 16 << 10;
@@ -32,7 +32,12 @@ struct HttpLimits {
 struct HttpRequest {
   std::string method;
   std::string path;  // without the query
+  std::string authorization;  // the value of that header; empty: none
+  // Of the connection; ParseHttpHead leaves them empty.
+  std::string peer;
+  std::optional<runtime::TlsPeer> tls;
 };
+using HttpHandler = std::function<HttpResponse(const runtime::Context&, const HttpRequest&)>;
 // InvalidArgument with the reason if the head is not an HTTP/1.x request.
 StatusOr<HttpRequest> ParseHttpHead(std::string_view head);
 std::string FormatHttpResponse(const HttpResponse& response, bool with_body);
@@ -51,7 +56,8 @@ class HttpServer {
   Status AcceptLoop(const runtime::Context& context);
   void Serve(const runtime::Context& context, runtime::ByteStream& stream);
   // The head of a request, by TLS if the client begins so.
-  StatusOr<std::string> ReadHead(const runtime::Context& context, runtime::ByteStream& stream);
+  StatusOr<std::string> ReadHead(const runtime::Context& context, runtime::ByteStream& stream,
+                                 std::optional<runtime::TlsPeer>& tls);
   HttpResponse Answer(const runtime::Context& context, const HttpRequest& request);
 
   const HttpLimits limits_;

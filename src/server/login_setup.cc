@@ -83,7 +83,14 @@ void LoginSetup::Reset(const runtime::Context& context, std::string_view file, s
 
 void LoginSetup::LookForResets(const runtime::Context& context) {
   runtime::FileSystem& files = context.runtime().file_system();
-  auto password = files.ReadFile(folder_ + "/" + std::string(kPasswordFile));
+  const std::string path = folder_ + "/" + std::string(kPasswordFile);
+  auto password = files.ReadFile(path);
+  const bool is_unreadable = password.status().code() == Code::kPermissionDenied;
+  if (is_unreadable && !reported_unreadable_) {
+    log_.Error("the password is not reset, because the node cannot read the file: chown it to the node's account",
+               {{"file", path}, {"error", password.status()}});
+  }
+  reported_unreadable_ = is_unreadable;
   while (password.ok() && (password->ends_with('\n') || password->ends_with('\r'))) password->pop_back();
   if (password.ok() && !password->empty()) {  // empty: somebody is about to write it
     const std::string salt = RandomBytes(context.runtime().random(), sql::kScramSaltBytes);

@@ -26,7 +26,7 @@ class LoginSetup {
   // The cluster's secret (GatekeeperOptions). If it has none yet, this is its first start: `first_password`, a verifier
   // or nothing, becomes that of `postgres`.
   StatusOr<std::string> FindSecret(const runtime::Context& context, std::string_view first_password);
-  // Does what the files ask for, and removes them. What fails is tried again by the next call.
+  // Does what the files ask for, and removes them. What fails is tried again by the next call. One task at a time.
   void LookForResets(const runtime::Context& context);
 
  private:
@@ -40,6 +40,7 @@ class LoginSetup {
   sql::SessionFactory& sessions_;
   observability::Logger& log_;
   const std::string folder_;
+  bool reported_unreadable_ = false;  // the password file, which is logged once
 };
 
 }  // namespace orrery::server

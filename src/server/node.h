@@ -89,6 +89,12 @@ class NodeImpl final : public Node {
   Status BuildGate(const runtime::Context& context, runtime::TaskGroup& group);
   void TellLogin(const sql::pgwire::LoginReport& report);
   void StartApi();
+  sql::BuiltInRules ChooseBuiltInRules() const;
+  // Registers a method for dbctl and for other nodes. With --require-login it refuses calls by address.
+  void ServeAdministration(runtime::Method method, runtime::CallHandler handler);
+  StatusOr<std::string> HandleStatus(const runtime::Context& context, NodeId from, std::string_view bytes);
+  void CheckLoginSettings(const runtime::Context& context);
+  void WarnOfOptionalLogins();
   Status StartResp(runtime::TaskGroup& group);  // node_resp.cc, as the next
   std::vector<cache::RespNode> RespNodes() const;
   std::vector<uint64_t> SilentNodes() const;
@@ -128,10 +134,13 @@ class NodeImpl final : public Node {
   std::vector<sql::JobRow> JobRows(const runtime::Context& context);
   StatusOr<std::vector<sql::BackupScheduleRow>> BackupScheduleRows(const runtime::Context& context);
   StatusOr<std::vector<sql::RehearsalRow>> RehearsalRows(const runtime::Context& context);
+  // node_http.cc
   void RegisterHttp();
+  HttpResponse Readiness();
+  HttpResponse ShowRanges(const runtime::Context& context, const HttpRequest& request);
+
   void RegisterMetrics();
   void RegisterNodeMetrics();  // node_metrics.cc
-  HttpResponse Readiness();
   StatusParts Parts();
   void TellAddresses(kv::NodeDescriptor& self) const;  // as the options have them
   ClockAnswer TellTime();
@@ -185,6 +194,8 @@ class NodeImpl final : public Node {
   std::unique_ptr<LoginSetup> login_setup_;
   std::unique_ptr<sql::pgwire::Gatekeeper> gate_;
   std::unique_ptr<SqlServer> sql_;
+  std::unique_ptr<CallerLogin> caller_login_;
+  std::unique_ptr<DbctlCalls> dbctl_calls_;  // null: dbctl needs no login
   std::unique_ptr<ApiServer> api_;  // null: none is wanted
   std::unique_ptr<cache::RespServer> resp_;  // null: none is wanted
   std::unique_ptr<StatusService> status_;
@@ -196,6 +207,7 @@ class NodeImpl final : public Node {
   std::atomic<bool> kv_built_{false};  // the handlers of peers may use clock, membership, client and store
   std::atomic<bool> ready_{false};
   std::atomic<bool> waits_for_clock_{false};
+  std::atomic<bool> warned_of_logins_{false};
   std::atomic<uint64_t> crowd_refusals_{0};  // clients that were sent away as the node had no room for them
   std::atomic<Phase> phase_{Phase::kStarting};
   runtime::Mutex mutex_{"node"};

@@ -46,21 +46,19 @@ sql::TimestampUs TimeOrNone(int64_t wall_ns) { return wall_ns == 0 ? 0 : sql::Fr
 
 void NodeImpl::RegisterBackupHandlers() {
   const auto serve = [this](runtime::Method method, auto handle) {
-    runtime_.transport().Serve(method,
-                               [this, handle](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
-                                 if (!ready_) return Unready();
-                                 return (backups_->desk().*handle)(c, b);
-                               });
+    ServeAdministration(method, [this, handle](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
+      if (!ready_) return Unready();
+      return (backups_->desk().*handle)(c, b);
+    });
   };
   serve(kStartJobMethod, &BackupDesk::HandleStart);
   serve(kJobMethod, &BackupDesk::HandleJob);
   serve(kJobListMethod, &BackupDesk::HandleJobList);
   serve(kBackupListMethod, &BackupDesk::HandleBackupList);
-  runtime_.transport().Serve(kArchiveMethod,
-                             [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
-                               if (!ready_) return Unready();
-                               return backups_->HandleArchive(c, b);
-                             });
+  ServeAdministration(kArchiveMethod, [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
+    if (!ready_) return Unready();
+    return backups_->HandleArchive(c, b);
+  });
   runtime_.transport().Serve(kUnchangedMethod,
                              [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
                                if (!ready_) return Unready();

@@ -55,7 +55,7 @@ sql::ServerViews NodeImpl::MakeViews() {
           .rehearsals = [this](const Context& c) { return RehearsalRows(c); },
           .cache = [this](const Context& c) { return CacheRows(c); },
           .cache_keys = [this](const Context& c) { return CachedKeyRows(c); },
-          .plain_others = options_.trusts_others ? sql::PlainOthers::kTrusted : sql::PlainOthers::kRefused};
+          .built_in_rules = ChooseBuiltInRules()};
 }
 
 }  // namespace orrery::server

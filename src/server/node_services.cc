@@ -4,8 +4,6 @@
 #include <map>
 #include <utility>
 
-#include <nlohmann/json.hpp>
-
 #include "server/cluster_id.h"
 #include "server/node.h"
 #include "server/range_admin.h"
@@ -91,14 +89,14 @@ void NodeImpl::RegisterHandlers() {
     if (!kv_built_) return Unready();
     return membership_->Handle(bytes);
   });
-  transport.Serve(Method::kStoreStatus, [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
-    return status_->Handle(c, bytes);
+  transport.Serve(Method::kStoreStatus, [this](const Context& c, NodeId from, std::string_view bytes) {
+    return HandleStatus(c, from, bytes);
   });
   transport.Serve(Method::kSqlCancel, [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
     HandleCancel(c, bytes);
     return std::string();
   });
-  transport.Serve(kRangeSplitMethod, [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
+  ServeAdministration(kRangeSplitMethod, [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
     RangeSplitRequest request;
     RETURN_IF_ERROR(wire::Decode(bytes, request));
     if (!ready_) return Unready();
@@ -108,7 +106,7 @@ void NodeImpl::RegisterHandlers() {
   transport.Serve(kClockMethod, [this](const Context&, NodeId, std::string_view) -> StatusOr<std::string> {
     return wire::Encode(TellTime());
   });
-  transport.Serve(kRetireNodeMethod, [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
+  ServeAdministration(kRetireNodeMethod, [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
     if (!ready_) return Unready();
     return retirement_->Handle(c, bytes);
   });
@@ -118,8 +116,8 @@ void NodeImpl::RegisterHandlers() {
     if (!kv_built_) return Unready();
     return wire::Encode(LockListResponse{store_->ListLocks(std::min<uint64_t>(request.reports_max, kLocksListedMax))});
   });
-  transport.Serve(kEventListMethod,
-                  [this](const Context& c, NodeId, std::string_view bytes) { return HandleEventList(c, bytes); });
+  ServeAdministration(kEventListMethod,
+                      [this](const Context& c, NodeId, std::string_view bytes) { return HandleEventList(c, bytes); });
   transport.ServeOneWay(Method::kRaftMessages, [this](const Context& c, NodeId from, std::string_view bytes) {
     if (!kv_built_) return;
     membership_->NoteHeard(from);
@@ -256,43 +254,6 @@ StatusParts NodeImpl::Parts() {
   parts.self.version = options_.version;
   parts.self.understands = options_.understands;
   return parts;
-}
-
-HttpResponse NodeImpl::Readiness() {
-  constexpr const char* kReasons[] = {"starting", "waiting for a cluster: run dbctl init, or start the nodes to join",
-                                      "ready", "draining"};
-  const Phase phase = phase_;
-  bool ready = phase == Phase::kReady;
-  std::string reason = kReasons[size_t(phase)];
-  auto conditions = nlohmann::json::array();
-  for (const auto& condition : health_.Conditions()) {
-    conditions.push_back({{"condition", condition.name}, {"reason", condition.reason}});
-    if (condition.effect != observability::Health::Effect::kBlocks) continue;
-    if (std::exchange(ready, false) || conditions.size() == 1) reason = condition.reason;
-  }
-  return {ready ? 200 : 503, "application/json",
-          nlohmann::json{{"ready", ready}, {"reason", reason}, {"conditions", conditions}}.dump() + "\n"};
-}
-
-void NodeImpl::RegisterHttp() {
-  const auto live = [](const Context&) { return HttpResponse{200, "application/json", "{\"live\":true}\n"}; };
-  const auto ready = [this](const Context&) { return Readiness(); };
-  const auto metrics = [this](const Context&) {
-    return HttpResponse{200, "text/plain; version=0.0.4; charset=utf-8", metrics_.PrometheusText()};
-  };
-  const auto status = [this](uint8_t with_ranges) {
-    return [this, with_ranges](const Context& c) {
-      return HttpResponse{200, "application/json",
-                          StatusToJson(status_->Collect(c, {StatusScope::kCluster, with_ranges}))};
-    };
-  };
-  http_.Handle("/healthz", live);
-  http_.Handle("/health", live);  // other databases' name for it
-  http_.Handle("/readyz", ready);
-  http_.Handle("/metrics", metrics);
-  http_.Handle("/_status/vars", metrics);
-  http_.Handle("/api/nodes", status(0));
-  http_.Handle("/api/ranges", status(1));
 }
 
 void NodeImpl::RegisterMetrics() {

@@ -114,12 +114,6 @@ StatusResponse StatusService::Collect(const runtime::Context& context, const Sta
   return response;
 }
 
-StatusOr<std::string> StatusService::Handle(const runtime::Context& context, std::string_view bytes) {
-  StatusRequest request;
-  RETURN_IF_ERROR(wire::Decode(bytes, request));
-  return wire::Encode(Collect(context, request));
-}
-
 std::string StatusToJson(const StatusResponse& status) {
   Json nodes = Json::array();
   for (const auto& node : status.nodes) {

@@ -33,8 +33,6 @@ struct StatusSources {
 class StatusService {
  public:
   explicit StatusService(StatusSources sources) : sources_(std::move(sources)) {}
-  // Handler of Method::kStoreStatus.
-  StatusOr<std::string> Handle(const runtime::Context& context, std::string_view bytes);
   StatusResponse Collect(const runtime::Context& context, const StatusRequest& request);
 
  private:

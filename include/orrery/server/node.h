@@ -44,6 +44,7 @@ struct NodeOptions {
   std::string descriptor_shortage;      // why there are no more; empty: nobody wants more
   uint64_t sql_memory_bytes = sql::MemoryPool::kUnlimited;  // of all statements together
   bool trusts_others = false;           // of other machines, without TLS and password, until somebody sets rules
+  bool requires_login = false;          // no client is trusted, on any port (docs/guide/security.md)
   std::string first_password;           // of `postgres`, at the cluster's first start: a verifier; empty: none
   std::string audit_log;                // a file, or "log" for the node's own; empty: none
   std::string audit_classes;            // "login,role"

@@ -38,14 +38,16 @@ std::vector<CertificatePointer> ParseCertificates(std::string_view pem) {
   return all;
 }
 
-// PostgreSQL's rules for its key (ssl_key_file).
+// PostgreSQL's rules for its key (ssl_key_file). In addition root may use the key of any account, as dbctl does with a
+// node's folder.
 Status CheckKeyMode(const std::string& path) {
   struct stat info {};
   if (::stat(path.c_str(), &info) != 0) return OkStatus();  // reading it tells why
   if (!S_ISREG(info.st_mode)) return FailedPreconditionError("private key file \"" + path + "\" is not a regular file");
-  if (info.st_uid != ::geteuid() && info.st_uid != 0)
+  const bool acts_as_owner = info.st_uid == ::geteuid() || ::geteuid() == 0;
+  if (!acts_as_owner && info.st_uid != 0)
     return FailedPreconditionError("private key file \"" + path + "\" must be owned by the database user or root");
-  const mode_t forbidden = info.st_uid == ::geteuid() ? S_IRWXG | S_IRWXO : S_IWGRP | S_IXGRP | S_IRWXO;
+  const mode_t forbidden = acts_as_owner ? S_IRWXG | S_IRWXO : S_IWGRP | S_IXGRP | S_IRWXO;
   if ((info.st_mode & forbidden) == 0) return OkStatus();
   return FailedPreconditionError("private key file \"" + path + "\" has group or world access")
       .WithHint("chmod 600 if the database user owns it; 640 or less if root does.");

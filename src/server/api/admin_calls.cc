@@ -10,6 +10,7 @@
 #include "orrery/runtime/runtime.h"
 #include "orrery/v1/admin.pb.h"
 #include "server/api/message_rows.h"
+#include "server/api/public_status.h"
 #include "server/api/sql_statement.h"
 #include "server/api/timestamps.h"
 
@@ -81,6 +82,8 @@ class AdminCall {
   }
   // 42501: the caller is no member of pg_monitor.
   Status CheckMonitors();
+  // As much of it as the caller may see.
+  StatusOr<StatusResponse> ReadStatus(const StatusRequest& request);
 
   const runtime::Context& context_;
   runtime::RpcCall& call_;
@@ -97,6 +100,17 @@ Status AdminCall::CheckMonitors() {
       .WithHint("GRANT pg_monitor TO the user.");
 }
 
+StatusOr<StatusResponse> AdminCall::ReadStatus(const StatusRequest& request) {
+  RETURN_IF_ERROR(CheckMonitors());
+  StatusResponse status = sources_.status(context_, request);
+  if (!sources_.hides_row_data) return status;
+  FirstValue superuser;
+  RETURN_IF_ERROR(RunStatement(context_, session_, "SELECT pg_catalog.current_setting('is_superuser')::pg_catalog.bool",
+                               {}, superuser));
+  if (!superuser.is_true()) HideRowData(status);
+  return status;
+}
+
 v1::Node::State StateOf(const NodeReport& node) {
   if (!node.live) return v1::Node::DOWN;
   if (node.draining) return v1::Node::DRAINING;
@@ -107,8 +121,7 @@ v1::Node::State StateOf(const NodeReport& node) {
 }
 
 Status AdminCall::ListNodes() {
-  RETURN_IF_ERROR(CheckMonitors());
-  const StatusResponse status = sources_.status(context_, {StatusScope::kCluster, 0});
+  ASSIGN_OR_RETURN(const StatusResponse status, ReadStatus(StatusRequest{StatusScope::kCluster, 0}));
   v1::ListNodesResponse response;
   response.set_cluster(status.cluster_id);
   for (const NodeReport& report : status.nodes) {
@@ -135,8 +148,7 @@ Status AdminCall::ListNodes() {
 
 // Each replica is told of; whose node serves the range knows best.
 Status AdminCall::ListRanges() {
-  RETURN_IF_ERROR(CheckMonitors());
-  const StatusResponse status = sources_.status(context_, {StatusScope::kCluster, 1});
+  ASSIGN_OR_RETURN(const StatusResponse status, ReadStatus(StatusRequest{StatusScope::kCluster, 1}));
   std::map<std::string_view, std::pair<const RangeReport*, NodeId>> ranges;  // by their start
   for (const NodeReport& node : status.nodes) {
     for (const RangeReport& range : node.ranges) {

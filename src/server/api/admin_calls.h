@@ -15,6 +15,7 @@ namespace orrery::server {
 struct AdminSources {
   std::function<StatusResponse(const runtime::Context&, const StatusRequest&)> status;
   std::string certificate_folder;  // empty: no TLS
+  bool hides_row_data = false;     // from callers that are no superusers
 };
 
 // 0A000: there is no such method.

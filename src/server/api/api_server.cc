@@ -2,42 +2,13 @@
 
 #include <optional>
 
-#include "orrery/sql/types/password.h"
-#include "orrery/sql/types/text_io.h"
 #include "orrery/v1/sql.pb.h"
+#include "server/administration.h"
 #include "server/api/result_stream.h"
 #include "server/api/sql_statement.h"
 
 namespace orrery::server {
 namespace {
-
-constexpr std::string_view kBasic = "Basic ";
-
-struct Caller {
-  std::string user;
-  std::optional<std::string> password;
-};
-
-// By the header `authorization`, or else by the certificate.
-StatusOr<Caller> CallerOf(const runtime::RpcCall& call) {
-  const auto header = call.Header("authorization");
-  if (!header) {
-    if (call.tls() && !call.tls()->common_name.empty()) return Caller{call.tls()->common_name, std::nullopt};
-    return Status(Code::kPermissionDenied, "28000", "the call does not say whose it is")
-        .WithHint("Send the metadata \"authorization: Basic …\" with base64 of \"user:password\", or show a "
-                  "certificate whose common name is the user.");
-  }
-  const auto words = header->starts_with(kBasic) ? sql::FromBase64(std::string_view(*header).substr(kBasic.size()))
-                                                 : std::nullopt;
-  const size_t colon = words ? words->find(':') : std::string::npos;
-  if (colon == std::string::npos || !sql::CheckText(*words).ok()) {
-    return Status(Code::kPermissionDenied, "28000",
-                  "the metadata \"authorization\" are not \"Basic \" and base64 of \"user:password\"");
-  }
-  Caller caller{words->substr(0, colon), words->substr(colon + 1)};
-  if (caller.password->empty()) caller.password.reset();
-  return caller;
-}
 
 template <class Message>
 StatusOr<std::optional<Message>> ReadMessage(const runtime::Context& context, runtime::RpcCall& call) {
@@ -104,22 +75,11 @@ StatusOr<std::optional<v1::QueryRequest>> AwaitRequest(const runtime::Context& c
 
 }  // namespace
 
-ApiServer::ApiServer(ApiServices services, std::string secret)
-    : services_(std::move(services)), proven_(services_.runtime.clock(), std::move(secret)) {}
+ApiServer::ApiServer(ApiServices services) : services_(std::move(services)) {}
 
 StatusOr<std::unique_ptr<sql::ClientSession>> ApiServer::OpenSession(const runtime::Context& context,
                                                                      const runtime::RpcCall& call) {
-  ASSIGN_OR_RETURN(const Caller caller, CallerOf(call));
-  ASSIGN_OR_RETURN(const auto visit, services_.gate.Admit(call.peer()));
-  sql::pgwire::PlainCredentials credentials{.user = caller.user,
-                                            .database = call.Header("database").value_or("postgres"),
-                                            .password = caller.password,
-                                            .tls = call.tls(),
-                                            .client_name = {},
-                                            .certificate_is_enough = true};
-  ASSIGN_OR_RETURN(auto login,
-                   sql::pgwire::LogInPlainly(context, services_.sessions, *visit, credentials, &proven_));
-  return std::move(login.session);
+  return services_.login.OpenSession(context, CredentialsOf(call));
 }
 
 Status ApiServer::Query(const runtime::Context& context, runtime::RpcCall& call) {
@@ -157,6 +117,7 @@ runtime::RpcEnd ApiServer::Serve(const runtime::Context& context, runtime::RpcCa
   if (method == "/orrery.v1.Sql/Query") status = Query(context, call);
   else if (method == "/orrery.v1.Sql/Session") status = Converse(context, call);
   else if (method.starts_with("/orrery.v1.Admin/")) status = Administer(context, call);
+  else if (method.starts_with(kDbctlService) && services_.dbctl) status = services_.dbctl->Serve(context, call);
   else status = Status(Code::kUnimplemented, "0A000", "there is no method " + std::string(method));
   if (!status.ok()) services_.sessions.OnError(status.sqlstate());
   return EndWith(status);

@@ -4,26 +4,26 @@
 #pragma once
 
 #include <memory>
-#include <string>
 
 #include "orrery/runtime/rpc.h"
-#include "orrery/sql/pgwire/plain_login.h"
 #include "orrery/sql/session/client_session.h"
 #include "server/api/admin_calls.h"
+#include "server/api/caller_login.h"
+#include "server/api/dbctl_calls.h"
 
 namespace orrery::server {
 
 // All outlive the server.
 struct ApiServices {
-  runtime::Runtime& runtime;
   sql::SessionFactory& sessions;
-  sql::pgwire::Gatekeeper& gate;
+  CallerLogin& login;
+  DbctlCalls* dbctl = nullptr;  // null: dbctl needs no login
   AdminSources admin;
 };
 
 class ApiServer {
  public:
-  ApiServer(ApiServices services, std::string secret);
+  explicit ApiServer(ApiServices services);
   // RpcPort::Handler.
   runtime::RpcEnd Serve(const runtime::Context& context, runtime::RpcCall& call);
 
@@ -36,7 +36,6 @@ class ApiServer {
   Status Converse(const runtime::Context& context, runtime::RpcCall& call);
 
   const ApiServices services_;
-  sql::pgwire::ProvenPasswords proven_;
 };
 
 }  // namespace orrery::server

@@ -295,6 +295,12 @@ constexpr std::string_view kBuiltIn =
     "host all all ::1/128 trust\n"
     "hostssl all all all scram-sha-256\n"
     "hostnossl all all all trust\n";
+constexpr std::string_view kBuiltInWithLogin =
+    "local all all scram-sha-256\n"
+    "host all all 127.0.0.0/8 scram-sha-256\n"
+    "host all all ::1/128 scram-sha-256\n"
+    "hostssl all all all scram-sha-256\n"
+    "hostnossl all all all scram-sha-256\n";
 
 }  // namespace
 
@@ -340,9 +346,9 @@ Status CheckAuthenticationRules(std::string_view text) {
   return OkStatus();
 }
 
-std::string_view BuiltInAuthenticationRules(PlainOthers others) {
-  if (others == PlainOthers::kTrusted) return kBuiltIn;
-  return kBuiltIn.substr(0, kBuiltIn.find("hostnossl"));
+std::string_view BuiltInAuthenticationRules(BuiltInRules which) {
+  const std::string_view rules = which.requires_login ? kBuiltInWithLogin : kBuiltIn;
+  return which.admits_plain_others ? rules : rules.substr(0, rules.find("hostnossl"));
 }
 
 const AuthenticationRule* FindRule(std::span<const AuthenticationRule> rules, const LoginAttempt& attempt,

@@ -184,14 +184,14 @@ Datum NameArray(const std::vector<AuthenticationRule::Name>& names) {
 // The cluster's rules in the place of a file's.
 class AuthenticationRulesView final : public VirtualTable {
  public:
-  explicit AuthenticationRulesView(PlainOthers plain_others) : plain_others_(plain_others) {}
+  explicit AuthenticationRulesView(BuiltInRules built_in) : built_in_(built_in) {}
 
   StatusOr<std::vector<Row>> Rows(const runtime::Context& context, VirtualContext& source) const override {
     ASSIGN_OR_RETURN(const AccessPtr access, source.catalog.FindAccess(context));
     const std::string& own = access->descriptor().authentication_rules;
     std::vector<Row> rows;
     for (const AuthenticationRule& rule :
-         ParseAuthenticationRules(own.empty() ? BuiltInAuthenticationRules(plain_others_) : own)) {
+         ParseAuthenticationRules(own.empty() ? BuiltInAuthenticationRules(built_in_) : own)) {
       rows.push_back(RowOf(rule));
     }
     return rows;
@@ -219,7 +219,7 @@ class AuthenticationRulesView final : public VirtualTable {
             {}};
   }
 
-  const PlainOthers plain_others_;
+  const BuiltInRules built_in_;
 };
 
 }  // namespace
@@ -229,7 +229,7 @@ std::vector<TablePtr> BuildVirtualTables(const ServerViews& views) {
   for (TablePtr& table : tables) {
     if (table->name() != "pg_hba_file_rules") continue;
     auto rules = std::make_shared<Table>(*table);
-    rules->virtual_table = std::make_shared<AuthenticationRulesView>(views.plain_others);
+    rules->virtual_table = std::make_shared<AuthenticationRulesView>(views.built_in_rules);
     table = std::move(rules);
   }
   auto events = MakeVirtualTable({"orrery", kOrrerySchemaId}, kEvents);

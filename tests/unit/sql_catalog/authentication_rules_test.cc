@@ -80,7 +80,7 @@ TEST(AuthenticationRulesTest, ReadsWhatPostgresqlReads) {
 
 TEST(AuthenticationRulesTest, TextsWithErrorsAreRefusedWithTheLine) {
   EXPECT_TRUE(CheckAuthenticationRules("").ok());
-  EXPECT_TRUE(CheckAuthenticationRules(BuiltInAuthenticationRules(PlainOthers::kTrusted)).ok());
+  EXPECT_TRUE(CheckAuthenticationRules(BuiltInAuthenticationRules({.admits_plain_others = true})).ok());
   const Status status = CheckAuthenticationRules("local all all trust\n\nhost all all all tryst\n");
   EXPECT_EQ(status.sqlstate(), "F0000");
   EXPECT_EQ(status.message(), "line 3: invalid authentication method \"tryst\"");
@@ -132,21 +132,22 @@ TEST(AuthenticationRulesTest, TheFirstThatSpeaksOfTheClientCounts) {
 }
 
 TEST(AuthenticationRulesTest, BuiltInOnesTrustTheMachineAlone) {
-  const auto method = [](PlainOthers others, std::string_view peer, bool has_tls) {
-    const auto rules = ParseAuthenticationRules(BuiltInAuthenticationRules(others));
+  const auto method = [](BuiltInRules which, std::string_view peer, bool has_tls) {
+    const auto rules = ParseAuthenticationRules(BuiltInAuthenticationRules(which));
     const AccessPtr access = SomeAccess();
     const AuthenticationRule* const rule =
         FindRule(rules, {.address = ParseIpAddress(peer), .has_tls = has_tls, .user = "ann", .database = "x"}, *access);
     return rule == nullptr ? std::string("none") : rule->method_name;
   };
   for (const std::string_view own : {"", "127.0.0.1", "127.9.9.9", "::1"}) {
-    EXPECT_EQ(method(PlainOthers::kRefused, own, false), "trust") << own;
+    EXPECT_EQ(method(BuiltInRules(), own, false), "trust") << own;
+    EXPECT_EQ(method(BuiltInRules{.requires_login = true}, own, false), "scram-sha-256") << own;
   }
   for (const std::string_view other : {"10.0.0.1", "2001:db8::1", "0.0.0.0"}) {
-    EXPECT_EQ(method(PlainOthers::kRefused, other, false), "none");
-    EXPECT_EQ(method(PlainOthers::kRefused, other, true), "scram-sha-256");
-    EXPECT_EQ(method(PlainOthers::kTrusted, other, false), "trust");
-    EXPECT_EQ(method(PlainOthers::kTrusted, other, true), "scram-sha-256");
+    EXPECT_EQ(method(BuiltInRules(), other, false), "none");
+    EXPECT_EQ(method(BuiltInRules(), other, true), "scram-sha-256");
+    EXPECT_EQ(method(BuiltInRules{.admits_plain_others = true}, other, false), "trust");
+    EXPECT_EQ(method(BuiltInRules{.admits_plain_others = true}, other, true), "scram-sha-256");
   }
 }
 

@@ -59,9 +59,12 @@ std::vector<AuthenticationRule> ParseAuthenticationRules(std::string_view text);
 // F0000 with the first error and its line.
 Status CheckAuthenticationRules(std::string_view text);
 
-// What holds while nobody has set any. `others`: how whoever comes from another machine without TLS is met.
-enum class PlainOthers : uint8_t { kRefused, kTrusted };
-std::string_view BuiltInAuthenticationRules(PlainOthers others);
+// Selects the rules that apply while the cluster has none of its own.
+struct BuiltInRules {
+  bool admits_plain_others = false;  // clients of other machines may connect without TLS
+  bool requires_login = false;       // no client is trusted
+};
+std::string_view BuiltInAuthenticationRules(BuiltInRules which);
 
 struct LoginAttempt {
   std::optional<IpAddress> address;  // absent: a unix socket

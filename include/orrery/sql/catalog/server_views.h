@@ -100,7 +100,7 @@ struct ServerViews {
   std::function<std::vector<CacheRow>(const runtime::Context&)> cache = {};           // by node; likewise
   std::function<std::vector<CachedKeyRow>(const runtime::Context&)> cache_keys = {};  // of each node the hottest first
   // What pg_hba_file_rules shows until somebody sets rules.
-  PlainOthers plain_others = PlainOthers::kRefused;
+  BuiltInRules built_in_rules = {};
 };
 
 // NewCatalog with these views.

@@ -24,7 +24,7 @@ namespace orrery::sql::pgwire {
 inline constexpr Duration kAccessTimeout = 5s;  // for the roles, when the cluster does not answer
 
 struct GatekeeperOptions {
-  PlainOthers plain_others = PlainOthers::kRefused;  // of the built-in rules
+  BuiltInRules built_in_rules = {};
   // Of the cluster, the same on all nodes, known to nobody else: users who do not exist are asked for their passwords
   // as those who do, and must look the same everywhere.
   std::string secret;
