@@ -10,6 +10,8 @@ x-settings: &settings
   ORRERY_CLUSTER: compose
   ORRERY_JOIN: node1:15532,node2:15532,node3:15532
   ORRERY_MAX_MEMORY: ${MAX_MEMORY_MIB:-1024}
+  # Empty: true for new volumes, while those of earlier releases keep their rules (entrypoint.sh).
+  ORRERY_REQUIRE_LOGIN: ${REQUIRE_LOGIN:-}
   POSTGRES_PASSWORD_FILE: /secrets/password
 
 services:

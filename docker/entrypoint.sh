@@ -1,12 +1,15 @@
 #!/bin/bash
 # Starts a node by the environment that the `postgres` image has (https://hub.docker.com/_/postgres): POSTGRES_PASSWORD,
-# POSTGRES_USER, POSTGRES_HOST_AUTH_METHOD, and _FILE behind each; files of /docker-entrypoint-initdb.d run once, at the
-# cluster's first start. Settings of dbserver are ORRERY_…, as everywhere.
+# POSTGRES_USER, POSTGRES_DB (each also with _FILE) and POSTGRES_HOST_AUTH_METHOD; files of /docker-entrypoint-initdb.d
+# run once, at the cluster's first start. Settings of dbserver are ORRERY_…, as everywhere.
 set -euo pipefail
 
 readonly INIT_FOLDER=/docker-entrypoint-initdb.d
 readonly DATA=${ORRERY_STORE%/*}
-readonly PREPARING=/tmp/orrery-preparing  # is there until those files have run
+# Exists until the database is prepared. Empty until the first step begins; then it names the current step.
+readonly PREPARING=$DATA/preparing
+# Exists in volumes that began with --require-login. Those of earlier releases keep their rules.
+readonly REQUIRES_LOGIN=$DATA/require-login
 readonly PORT=${ORRERY_SQL_ADDR##*:}
 
 say() { printf 'entrypoint: %s\n' "$*" >&2; }
@@ -25,48 +28,112 @@ take() {
   fi
 }
 
-# As the administrator, in the way that the settings have left open for this machine.
-run_psql() { PGPASSWORD=${POSTGRES_PASSWORD:-} psql -X -w -q -v ON_ERROR_STOP=1 -h 127.0.0.1 -p "$PORT" -U postgres -d postgres "$@"; }
+# libpq's variables select the role and the database.
+run_psql() { psql -X -w -q -v ON_ERROR_STOP=1 "$@"; }
+
+begin_step() {
+  say "$1"
+  echo "$1" >"$PREPARING"
+  sync "$PREPARING"
+}
 
 run_file() {
   case $1 in
     *.sh)
-      say "running $1"
+      begin_step "running $1"
       if [ -x "$1" ]; then "$1"; else . "$1"; fi ;;
-    *.sql) say "running $1"; run_psql -f "$1" ;;
-    *.sql.gz) say "running $1"; gunzip -c "$1" | run_psql ;;
+    *.sql) begin_step "running $1"; run_psql -f "$1" ;;
+    *.sql.gz) begin_step "running $1"; gunzip -c "$1" | run_psql ;;
     *) say "passing over $1" ;;
   esac
 }
 
-# What the `postgres` image does with a server of its own before the real one; here the node serves already, and is not
-# healthy before this is done.
-prepare_database() {
-  until pg_isready -q -h 127.0.0.1 -p "$PORT"; do sleep 0.2; done
-  # A node that has lost its disk is new, its cluster is not.
-  if [ "$(run_psql -At -c "SELECT count(*) FROM pg_tables WHERE schemaname = 'public'")" = 0 ]; then
-    if [ "$POSTGRES_USER" != postgres ]; then
-      run_psql <<'SQL'
+# Sleeps briefly; ends the calling subshell if the node has ended.
+pause_while_node_runs() {
+  kill -0 "$node" 2>/dev/null || exit 1
+  sleep 0.2
+}
+
+# A node that has lost its disk is new, but its cluster is not: that has objects, or other passwords or rules by now.
+is_new_cluster() {
+  [ -n "${ORRERY_JOIN:-}" ] || return 0
+  local answer
+  until answer=$(LC_ALL=C run_psql -At 2>&1 <<'SQL'
+SELECT NOT EXISTS (SELECT FROM pg_roles WHERE rolname !~ '^(postgres$|pg_)')
+   AND NOT EXISTS (SELECT FROM pg_database WHERE datname NOT IN ('postgres', 'template0', 'template1'))
+   AND NOT EXISTS (SELECT FROM pg_namespace WHERE nspname !~ '^(public$|orrery$|information_schema$|pg_)')
+   AND NOT EXISTS (SELECT FROM pg_class WHERE relnamespace IN (SELECT oid FROM pg_namespace WHERE nspname = 'public'))
+   AND NOT EXISTS (SELECT FROM pg_type WHERE typnamespace IN (SELECT oid FROM pg_namespace WHERE nspname = 'public'));
+SQL
+  ); do
+    say "$answer"
+    [[ $answer != *FATAL* || $answer == *"cannot say who may connect"* ]] || return 1
+    pause_while_node_runs
+  done
+  [ "$answer" = t ]
+}
+
+create_user_and_database() {
+  begin_step "creating role $POSTGRES_USER and database $POSTGRES_DB"
+  run_psql <<'SQL'
 \getenv name POSTGRES_USER
+\getenv database POSTGRES_DB
 \getenv password POSTGRES_PASSWORD
-\if :{?password}
-CREATE ROLE :"name" LOGIN SUPERUSER PASSWORD :'password';
-\else
-CREATE ROLE :"name" LOGIN SUPERUSER;
+SELECT :'name' <> 'postgres' AS needs_role,
+       NOT EXISTS (SELECT FROM pg_database WHERE datname = :'database') AS needs_database \gset
+\if :needs_role
+  \if :{?password}
+    CREATE ROLE :"name" LOGIN SUPERUSER PASSWORD :'password';
+  \else
+    CREATE ROLE :"name" LOGIN SUPERUSER;
+  \endif
+\endif
+\if :needs_database
+  CREATE DATABASE :"database" OWNER :"name";
 \endif
 SQL
-    fi
-    export PGHOST=127.0.0.1 PGPORT=$PORT PGUSER=postgres PGDATABASE=postgres PGPASSWORD=${POSTGRES_PASSWORD:-}
+}
+
+# The `postgres` image does this with a temporary server; here the node already serves, but is not healthy yet.
+prepare_database() {
+  export PGHOST=127.0.0.1 PGPORT=$PORT PGUSER=postgres PGDATABASE=postgres PGPASSWORD=${POSTGRES_PASSWORD:-}
+  until pg_isready -q; do pause_while_node_runs; done
+  if is_new_cluster; then
+    [ "$POSTGRES_USER/$POSTGRES_DB" = postgres/postgres ] || create_user_and_database
+    export PGUSER=$POSTGRES_USER PGDATABASE=$POSTGRES_DB
+    set +u  # scripts written for the `postgres` image may read unset variables
     local file
     for file in "$INIT_FOLDER"/*; do run_file "$file"; done
+  else
+    say "the cluster is not new: the init scripts do not run"
   fi
   rm -f "$PREPARING"
 }
 
-prepare_or_stop() {
-  (set -e; prepare_database) && return
-  say "preparing the database failed: the container ends. Remove its volume to begin anew"
-  kill -TERM "$1"
+refuse_half_prepared() {
+  [ ! -s "$PREPARING" ] || die "the database is incomplete: its first start failed or was interrupted while $(<"$PREPARING").
+Correct the cause and remove the volume (in a cluster, those of all nodes). To keep the database as it is, remove $PREPARING."
+}
+
+# This shell remains the node's parent, so that the container can end with an error when a step fails.
+start_and_prepare() {
+  [ ! -d "$INIT_FOLDER" ] || ls "$INIT_FOLDER" >/dev/null  # an unreadable folder must not pass for an empty one
+  local node status=0
+  setpriv --pdeathsig KILL "$@" &
+  node=$!
+  trap 'kill -TERM "$node" 2>/dev/null || true' TERM INT
+  trap '' HUP
+  (
+    set +e
+    # Not part of a condition or of an && list, where `set -e` would have no effect.
+    (set -e; prepare_database)
+    [ ! -e "$PREPARING" ] || kill -TERM "$node" 2>/dev/null
+  ) &
+  # A signal interrupts `wait`.
+  while kill -0 "$node" 2>/dev/null; do wait "$node" || true; done
+  wait "$node" || status=$?
+  refuse_half_prepared
+  exit "$status"
 }
 
 make_authority() { [ -e "$1/ca.key" ] || dbctl cert create-ca --certs "$1" >&2; }
@@ -101,12 +168,17 @@ is_first() {
   [ "${first%:*}" = "${own%:*}" ]
 }
 
+is_new_store() { [ ! -e "$ORRERY_STORE/engine" ]; }
+
 start_node() {
+  if is_new_store && ! { mkdir -p "$DATA" && [ -w "$DATA" ]; }; then
+    die "ORRERY_STORE=$ORRERY_STORE: the folder above it must be writable. Name a subfolder of the volume."
+  fi
   take POSTGRES_PASSWORD
   take POSTGRES_USER
   take POSTGRES_DB
   export POSTGRES_USER=${POSTGRES_USER:-postgres}
-  [ "${POSTGRES_DB:-postgres}" = postgres ] || die "POSTGRES_DB=$POSTGRES_DB: there is one database, postgres"
+  export POSTGRES_DB=${POSTGRES_DB:-$POSTGRES_USER}
   if [ "${POSTGRES_HOST_AUTH_METHOD:-}" = trust ]; then
     export ORRERY_INSECURE_LISTEN=true
   elif [ -z "${POSTGRES_PASSWORD:-}" ]; then
@@ -114,6 +186,8 @@ start_node() {
 Add -e POSTGRES_PASSWORD=… to \`docker run\`; or, in a network of trusted machines alone, -e POSTGRES_HOST_AUTH_METHOD=trust."
   else
     export ORRERY_PASSWORD=$POSTGRES_PASSWORD
+    if is_new_store; then : >"$REQUIRES_LOGIN"; fi
+    if [ -e "$REQUIRES_LOGIN" ]; then export ORRERY_REQUIRE_LOGIN=${ORRERY_REQUIRE_LOGIN:-true}; fi
     # Passwords travel encrypted. A single node can be its own authority.
     if [ -z "${ORRERY_CERTS:-}" ]; then
       [ -z "${ORRERY_JOIN:-}" ] || die "nodes of a cluster need certificates of one authority: set ORRERY_CERTS (dbctl cert --help)"
@@ -124,11 +198,9 @@ Add -e POSTGRES_PASSWORD=… to \`docker run\`; or, in a network of trusted mach
   fi
   if [ -n "${ORRERY_JOIN:-}" ]; then export ORRERY_AUTO_INIT=${ORRERY_AUTO_INIT:-true}; fi
 
-  rm -f "$PREPARING"
-  if [ ! -e "$ORRERY_STORE/engine" ] && is_first; then
-    touch "$PREPARING"
-    (prepare_or_stop $$ &)  # not the node's child, which would have to bury it
-  fi
+  if is_new_store && is_first; then : >"$PREPARING"; fi
+  refuse_half_prepared
+  if [ -e "$PREPARING" ]; then start_and_prepare "$@"; fi
   exec "$@"
 }
 

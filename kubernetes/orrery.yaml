@@ -86,6 +86,7 @@ spec:
             - name: ORRERY_JOIN  # the first three, also when there are more
               value: orrery-0.orrery-nodes:15532,orrery-1.orrery-nodes:15532,orrery-2.orrery-nodes:15532
             - {name: ORRERY_CERTS, value: /secrets}
+            - {name: ORRERY_REQUIRE_LOGIN, value: "true"}
             - {name: POSTGRES_PASSWORD_FILE, value: /secrets/password}
           resources:
             requests: {cpu: "1", memory: 2Gi}

@@ -106,10 +106,9 @@ def test(run):
         return
     engine = Engine(run)
     refuses(engine, ["run", "--rm", "orrerydb"], "POSTGRES_PASSWORD")
-    trusting = ["-e", "POSTGRES_HOST_AUTH_METHOD=trust"]
-    refuses(engine, ["run", "--rm", *trusting, "-e", "POSTGRES_DB=shop", "orrerydb"], "there is one database")
     single(run, engine, "POSTGRES_HOST_AUTH_METHOD=trust")
-    single(run, engine, "POSTGRES_PASSWORD=it's \"secret\"", "POSTGRES_USER=ann", password="it's \"secret\"")
+    single(run, engine, "POSTGRES_PASSWORD=it's \"secret\"", "POSTGRES_USER=ann", "POSTGRES_DB=postgres",
+           password="it's \"secret\"")
     cluster(run, engine)
 
 

@@ -5,11 +5,13 @@ set -euo pipefail
 mount -t proc proc /proc
 
 fail() { echo "FAILED: $*" >&2; cat /tmp/log >&2 || true; exit 1; }
-sql() { psql -X -At -h 127.0.0.1 -p 15432 -U postgres -c "$1" postgres; }
+sql() { PGPASSWORD=secret psql -X -w -At -h 127.0.0.1 -p 15432 -U postgres -c "$1" postgres; }
 command=$(sed -n 's/^ExecStart=//p' /lib/systemd/system/orrery.service)
 start() {
   setpriv --reuid=orrery --regid=orrery --clear-groups $command >>/tmp/log 2>&1 &
   node=$!
+  for ((i = 0; i < 300; i++)); do pg_isready -q -h 127.0.0.1 -p 15432 && break; sleep 0.1; done
+  echo secret | install -o orrery -m 600 /dev/stdin /var/lib/orrery/store/reset-password
   for ((i = 0; i < 300; i++)); do sql 'SELECT 1' >/dev/null 2>&1 && return; sleep 0.1; done
   fail "no answer"
 }

@@ -149,11 +149,11 @@ def package(run):
     run.command([ROOT / "dev", "package", "--preset", "dev", "--output", deb], 120, env={"ORRERY_BIN": str(run.bin)})
     tree = run.folder / "tree"
     run.command(["dpkg-deb", "--raw-extract", deb, tree], 60)
-    check((tree / "DEBIAN" / "conffiles").read_text(encoding="ascii") == "/etc/orrery/dbserver.conf\n", "conffiles")
+    check(not (tree / "etc" / "orrery" / "dbserver.conf").exists(), "an upgrade would replace the settings")
     api = {path.name for path in (tree / "usr" / "share" / "orrery" / "proto" / "orrery" / "v1").glob("*")}
     check(api == {path.name for path in (ROOT / "proto" / "orrery" / "v1").iterdir()}, f"the API's files: {api}")
     program = tree / "usr" / "bin" / "dbserver"
-    shown = run.command([program, "config", "--config", tree / "etc" / "orrery" / "dbserver.conf"], 30)
+    shown = run.command([program, "config", "--config", tree / "usr" / "share" / "orrery" / "dbserver.conf"], 30)
     check(re.search(r"^store +/var/lib/orrery/store ", shown, re.M), f"the package's settings:\n{shown}")
     if shutil.which("systemd-analyze"):
         # It looks for the program where the service will have it.

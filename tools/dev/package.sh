@@ -33,7 +33,8 @@ version+=$(git -C "$ROOT" log -1 --format=+%cd.%h --abbrev=12 --date=format:%Y%m
 architecture=$(dpkg --print-architecture)
 
 packaging=$ROOT/packaging
-install -D -m 644 "$packaging/dbserver.conf" "$tree/etc/orrery/dbserver.conf"
+install -D -m 644 "$packaging/dbserver.conf" "$tree/usr/share/orrery/dbserver.conf"  # postinst copies it
+install -d "$tree/etc/orrery"
 install -D -m 644 "$packaging/systemd/orrery.service" "$tree/lib/systemd/system/orrery.service"
 install -D -m 644 "$packaging/systemd/orrery.sysusers" "$tree/usr/lib/sysusers.d/orrery.conf"
 
@@ -53,8 +54,7 @@ control=$tree/DEBIAN
 install -d "$control"
 for script in postinst prerm postrm; do install -m 755 "$packaging/debian/$script" "$control/$script"; done
 install -m 644 "$packaging/debian/templates" "$control/templates"
-echo /etc/orrery/dbserver.conf >"$control/conffiles"
-(cd "$tree" && find usr lib etc -type f ! -path etc/orrery/dbserver.conf -print0 | sort -z | xargs -0 md5sum) >"$control/md5sums"
+(cd "$tree" && find usr lib -type f -print0 | sort -z | xargs -0 md5sum) >"$control/md5sums"
 sed -e "s/@VERSION@/$version/" -e "s/@ARCHITECTURE@/$architecture/" \
   -e "s/@SIZE@/$(du -sk --exclude=DEBIAN "$tree" | cut -f1)/" "$packaging/debian/control" >"$control/control"
 find "$tree" -type d -exec chmod 755 {} +

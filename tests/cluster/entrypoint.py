@@ -1,0 +1,133 @@
+#!/usr/bin/python3
+"""docker/entrypoint.sh outside of a container, under an unprivileged account: the variables of the `postgres` image,
+init scripts that fail, and which volumes get --require-login."""
+
+import os
+import pwd
+import shutil
+
+from harness.lone_node import READY, LoneNode, attempt, fails, succeeds
+from harness.run import ROOT, check, main
+
+NOBODY = pwd.getpwnam("nobody")
+ACCOUNT = {"user": NOBODY.pw_uid, "group": NOBODY.pw_gid, "extra_groups": []} if os.geteuid() == 0 else {}
+
+
+class Container(LoneNode):
+    def __init__(self, run, name, scripts, **variables):
+        super().__init__(run, name)
+        folder = self.folder / "initdb.d"
+        folder.mkdir()
+        for file, text in scripts.items():
+            (folder / file).write_text(text, encoding="utf-8")
+        self.entrypoint = self.folder / "entrypoint.sh"
+        text = (ROOT / "docker" / "entrypoint.sh").read_text(encoding="utf-8")
+        self.entrypoint.write_text(text.replace("=/docker-entrypoint-initdb.d", f"={folder}"), encoding="utf-8")
+        self.env = {"PATH": f"{run.folder / 'bin'}:{os.environ['PATH']}", "HOME": str(self.folder),
+                    "ORRERY_STORE": str(self.store), "ORRERY_SQL_ADDR": f"127.0.0.1:{self.port}",
+                    "ORRERY_RPC_ADDR": self.rpc, "ORRERY_HTTP_ADDR": self.http, "POSTGRES_PASSWORD": "secret",
+                    **variables}
+        if ACCOUNT:
+            os.chown(self.folder, NOBODY.pw_uid, NOBODY.pw_gid)
+
+    def launch(self):
+        self.spawn(["bash", self.entrypoint, "dbserver", "start"], self.env, cwd=self.folder, **ACCOUNT)
+
+    def is_healthy(self):
+        return attempt(["bash", self.entrypoint, "is-healthy"], self.env)[0] == 0
+
+    def wait_healthy(self):
+        self.wait_logged(READY)
+        self.run.wait_until(lambda: self.process.poll() is not None or self.is_healthy(), 120, "healthy", 0.2)
+        check(self.process.poll() is None, f"{self.name} has ended")
+
+    def up(self):
+        self.launch()
+        self.wait_healthy()
+
+    def ends_with_error(self, expected):
+        self.launch()
+        self.run.wait_until(lambda: self.process.poll() is not None or self.is_healthy(), 120, "an outcome", 0.2)
+        check(self.process.poll() is not None, f"{self.name} is healthy")
+        fails((self.process.returncode, self.log()), expected)
+
+
+def failing_scripts(run):
+    for name, text in (("1.sql", "CREATE TABLE a (x int); SELECT 1/0; CREATE TABLE b (x int);"),
+                       ("1.sh", "psql -c 'CREATE TABLE a (x int)'\nfalse\npsql -c 'CREATE TABLE b (x int)'\n")):
+        container = Container(run, f"fails{name}", {name: text, "2.sql": "CREATE TABLE c (x int);"})
+        container.ends_with_error(f"while running {container.folder}/initdb.d/{name}")
+        container.ends_with_error("the database is incomplete")
+    (container.folder / "preparing").unlink()
+    container.up()
+    tables = succeeds(container.psql("SELECT tablename FROM pg_tables WHERE schemaname = 'public'", "secret"))
+    check(tables == "a", f"the scripts went on after the failure: {tables}")
+    container.stop()
+    run.say("a failing init script ends the container, at the next start too")
+
+
+def user_and_database(run):
+    scripts = {"1.sql": "CREATE TABLE made AS SELECT current_user::text AS name;",
+               "2.sh": 'psql -U "$POSTGRES_USER" -d "$POSTGRES_DB" -c "INSERT INTO made VALUES (\'sh$UNSET\')"\n'}
+    for user, database, variables in (("shop", "shop", {"POSTGRES_USER": "shop"}),
+                                      ("postgres", 'my "Shop"', {"POSTGRES_DB": 'my "Shop"'})):
+        container = Container(run, user, scripts, **variables)
+        for _ in range(2):
+            container.up()
+            rows = succeeds(container.psql("SELECT name FROM made", "secret", user, database))
+            check(sorted(rows.split()) == sorted([user, "sh"]), f"{variables}: {rows}")
+            fails(container.psql("SELECT 1", "wrong"), "password authentication failed")
+            container.stop()
+    run.say("POSTGRES_USER and POSTGRES_DB are created, the scripts run there once, and a login is required")
+
+
+def without_logins(run):
+    upgraded = Container(run, "upgraded", {"1.sql": "SELECT 1/0;"})
+    upgraded.spawn([run.folder / "bin" / "dbserver", "start"], {**upgraded.env, "ORRERY_PASSWORD": "secret"}, **ACCOUNT)
+    upgraded.wait_logged(READY)
+    upgraded.stop()
+    trusting = Container(run, "trusting", {}, POSTGRES_HOST_AUTH_METHOD="trust", POSTGRES_PASSWORD="",
+                         POSTGRES_USER="ann")
+    for container in (upgraded, trusting):
+        container.up()
+        succeeds(container.psql("SELECT 1", "wrong"))
+        container.stop()
+    run.say("a volume of an earlier release, and POSTGRES_HOST_AUTH_METHOD=trust, need no login")
+
+
+def lost_volume(run):
+    """The scripts would fail if they ran twice."""
+    nodes = [Container(run, f"node{k}", {"1.sql": "CREATE TABLE made (x int);"}, POSTGRES_DB="shop") for k in range(3)]
+    secrets = nodes[0].folder
+    for words in (["create-ca"], ["create-node", "127.0.0.1"]):
+        run.command([run.folder / "bin" / "dbctl", "cert", *words, "--certs", secrets / "certs"], **ACCOUNT)
+    for k, node in enumerate(nodes):
+        # The entrypoint recognizes the first node by its host name.
+        node.env |= {"ORRERY_JOIN": ",".join(n.rpc for n in nodes), "ORRERY_CERTS": str(secrets / "certs"),
+                     "ORRERY_ADVERTISE_ADDR": "localhost" if k else "127.0.0.1"}
+        node.launch()
+    for node in nodes:
+        node.wait_healthy()
+    succeeds(nodes[1].psql("INSERT INTO made VALUES (7)", "secret", database="shop"))
+    fails(nodes[1].psql("SELECT 1", "wrong"), "password authentication failed")
+    succeeds(nodes[1].dbctl("range", "list", "--certs", secrets / "certs", password="secret"))
+    nodes[0].stop()
+    shutil.rmtree(nodes[0].store)
+    nodes[0].up()
+    succeeds(nodes[0].psql("SELECT x FROM made", "secret", database="shop"), "7")
+    run.say("in a cluster the scripts run once, even if the first node loses its volume")
+
+
+def test(run):
+    (run.folder / "bin").mkdir()
+    for program in ("dbserver", "dbctl"):  # the account may have no access to the build
+        shutil.copy(run.bin / program, run.folder / "bin")
+    failing_scripts(run)
+    user_and_database(run)
+    without_logins(run)
+    lost_volume(run)
+    check(" ca-certificates " in (ROOT / "docker" / "Dockerfile").read_text(encoding="utf-8"), "the image's packages")
+
+
+if __name__ == "__main__":
+    main(test, "entrypoint", 300)
