@@ -64,7 +64,11 @@ KEYS = (
 def keys(session):
     session.query("CREATE TABLE n (a numeric PRIMARY KEY, b numeric UNIQUE, c numeric, d char(3) DEFAULT 'x', "
                   "UNIQUE (c, d))")
-    for *before, last, detail in KEYS:
+    details(session, KEYS)
+
+
+def details(session, cases):
+    for *before, last, detail in cases:
         for statement in before:
             session.query(statement)
         try:
@@ -73,6 +77,32 @@ def keys(session):
         except ServerError as error:
             got = error.fields.get("D")
         check(got == detail, f"{last}: {got}; expected: {detail}")
+
+
+# As KEYS, for a role that may read only some of the columns.
+HIDDEN = (
+    ("CREATE TABLE staff (id int PRIMARY KEY, floor int CHECK (floor < 90), pay int)",
+     "CREATE TABLE desks (staff int REFERENCES staff)", "INSERT INTO staff VALUES (1, 1, 4200)",
+     "INSERT INTO desks VALUES (1)", "CREATE VIEW low AS SELECT id, floor FROM staff WHERE floor < 9 WITH CHECK OPTION",
+     "GRANT INSERT, UPDATE, DELETE ON staff, low TO keeper", "GRANT ALL ON desks TO keeper", "SET ROLE keeper",
+     "UPDATE low SET floor = 50", "Failing row contains (floor) = (50)."),
+    ("INSERT INTO staff (floor) VALUES (2)", "Failing row contains (floor) = (2)."),
+    ("DELETE FROM staff", 'Key is still referenced from table "desks".'),
+    ("INSERT INTO desks VALUES (2)", 'Key (staff)=(2) is not present in table "staff".'),
+    ("RESET ROLE", "GRANT SELECT (id) ON staff TO keeper", "SET ROLE keeper",
+     "DELETE FROM staff", 'Key (id)=(1) is still referenced from table "desks".'),
+    ("WITH other AS (UPDATE staff SET pay = 0, floor = 0 WHERE false) UPDATE staff SET floor = 99",
+     "Failing row contains (id, floor) = (1, 99)."),
+    ("RESET ROLE", "ALTER TABLE staff ENABLE ROW LEVEL SECURITY", "CREATE POLICY every ON staff USING (true)",
+     "SET ROLE keeper", "UPDATE low SET floor = 50", None),
+    ("DELETE FROM staff", 'Key is still referenced from table "desks".'),
+)
+# PostgreSQL shows the stored value of every column that the INSERT names, here the pay.
+UPSERT = (
+    ("RESET ROLE", "ALTER TABLE staff DISABLE ROW LEVEL SECURITY", "SET ROLE keeper",
+     "INSERT INTO staff VALUES (1, 1, 0) ON CONFLICT (id) DO UPDATE SET floor = 99",
+     "Failing row contains (id, floor) = (1, 99)."),
+)
 
 
 # A name that no column has, and the HINT: what is nearest by up to three letters, and not by half of them.
@@ -118,12 +148,14 @@ def indexes(session):
         check(got == position, f"{statement}: {got}; expected: {position}")
 
 
-def deadlock(cluster, run):
-    """Who is the victim is the server's choice."""
+def deadlock(cluster, run, role):
+    """Who is the victim is the server's choice. Only a superuser is told the statements."""
     first, second = cluster.session(1), cluster.session(len(cluster.nodes))
     last = {first: "UPDATE k SET v = 'from one' WHERE id = 4", second: "UPDATE k SET v = 'from two' WHERE id = 3"}
-    first.query("INSERT INTO k VALUES (4, 'a', 1)")
+    first.query("INSERT INTO k VALUES (4, 'a', 1) ON CONFLICT DO NOTHING")
+    first.query("GRANT ALL ON k TO keeper")
     for session, own in ((first, 3), (second, 4)):
+        session.query(f"SET ROLE {role}")
         session.query("BEGIN")
         session.query(f"UPDATE k SET v = 'own' WHERE id = {own}")
     for session, text in last.items():
@@ -138,7 +170,7 @@ def deadlock(cluster, run):
     fields = victims[0].fields
     for session, text in last.items():
         line = f"Process {session.backend_key[0]}: {text}"
-        check(line in fields["D"], f"the detail of a deadlock lacks {line!r}: {fields['D']}")
+        check((line in fields["D"]) == (role == "NONE"), f"{line!r} and a deadlock of role {role}: {fields['D']}")
     check(fields.get("H") == "See server log for query details.", f"a deadlock's hint: {fields}")
     logs = [cluster.log(number) for number in cluster.nodes]
     check(any("deadlock detected" in log and "from one" in log and "from two" in log for log in logs),
@@ -156,9 +188,11 @@ def test(run):
         keys(session)
         names(session)
         indexes(session)
+        details(session, HIDDEN + UPSERT if isinstance(cluster, servers.Cluster) else HIDDEN)
     run.say("COPY's errors say where, those of keys which")
     if isinstance(cluster, servers.Cluster):  # PostgreSQL tells the statements in its log alone
-        deadlock(cluster, run)
+        deadlock(cluster, run, "NONE")
+        deadlock(cluster, run, "keeper")
     cluster.down()
 
 

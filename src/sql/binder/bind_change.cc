@@ -1,6 +1,7 @@
 // INSERT, UPDATE and DELETE.
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "orrery/sql/types/record.h"
 #include "sql/binder/constant_parts.h"
@@ -66,9 +67,10 @@ StatusOr<std::vector<uint32_t>> StatementBinder::InsertColumns(std::span<const P
                                                                const Table& table) const {
   std::vector<uint32_t> out;
   if (names.empty() && through_) {  // up to what the view computes
-    for (const ChangedView::Column& column : through_->columns) {
-      if (column.ordinal < 0) break;
-      out.push_back(uint32_t(column.ordinal));
+    for (const ColumnDescriptor& column : through_->view()->columns()) {
+      const StatusOr<int> ordinal = TargetOrdinal(table, column.name, privilege::kInsert);
+      if (!ordinal.ok()) break;
+      out.push_back(uint32_t(*ordinal));
     }
     return out;
   }
@@ -86,7 +88,7 @@ StatusOr<std::vector<uint32_t>> StatementBinder::InsertColumns(std::span<const P
     const auto earlier = std::find(out.begin(), out.end(), uint32_t(ordinal));
     const bool are_parts = earlier != out.end() && !column.steps.empty() &&
                            !names[size_t(earlier - out.begin())].steps.empty();
-    if (earlier != out.end() && !are_parts)
+    if (earlier != out.end() && !are_parts && names[size_t(earlier - out.begin())].name == column.name)
       return Error("42701", "column \"" + column.name + "\" specified more than once", column.position);
     out.push_back(uint32_t(ordinal));
   }
@@ -114,6 +116,32 @@ Status StatementBinder::CheckGivenValues(const ParsedInsert& insert, const Table
   return OkStatus();
 }
 
+// The first `values` target columns are written. Too many values are the caller's to report.
+Status StatementBinder::NeedOfInsert(const ParsedInsert& insert, const Table& table, size_t values) {
+  const std::vector<ColumnDescriptor>& all = (through_ ? *through_->view() : table).columns();
+  const bool has_names = !insert.columns.empty();
+  if (values > (has_names ? insert.columns.size() : all.size())) return OkStatus();
+  std::vector<const std::string*> name_of(table.columns().size());  // two columns of a view may be one of the table
+  for (size_t i = 0; i < values && (has_names || !all[i].hidden); ++i) {
+    const std::string& name = has_names ? insert.columns[i].name : all[i].name;
+    ASSIGN_OR_RETURN(const int ordinal, TargetOrdinal(table, name, privilege::kInsert));
+    const std::string* const earlier = std::exchange(name_of[size_t(ordinal)], &name);
+    if (earlier != nullptr && *earlier != name)
+      return Error("42601", "multiple assignments to same column \"" + table.columns()[size_t(ordinal)].name + "\"");
+    NeedOfTarget(privilege::kInsert, table, name);
+  }
+  return OkStatus();
+}
+
+StatusOr<std::vector<ExprPtr>> StatementBinder::InsertDefaults(const ParsedInsert& insert, const Table& table) {
+  std::vector<ExprPtr> row(table.columns().size());
+  for (uint32_t i = 0; i < row.size(); ++i) {
+    ASSIGN_OR_RETURN(row[i], Default(table, i));
+  }
+  RETURN_IF_ERROR(AddViewDefaults(insert, table, row));
+  return row;
+}
+
 // VALUES are bound cell by cell against the column they go to: DEFAULT has a meaning here, and literals take
 // the column's type.
 StatusOr<RelationPtr> StatementBinder::InsertValues(const ParsedInsert& insert, const Table& table,
@@ -122,10 +150,7 @@ StatusOr<RelationPtr> StatementBinder::InsertValues(const ParsedInsert& insert, 
   values->kind = Relation::Kind::kValues;
   for (const ColumnDescriptor& column : table.columns())
     values->columns.push_back({NewColumn(), column.name, column.full_type()});
-  std::vector<ExprPtr> defaults(table.columns().size());
-  for (uint32_t i = 0; i < defaults.size(); ++i) {
-    ASSIGN_OR_RETURN(defaults[i], Default(table, i));
-  }
+  ASSIGN_OR_RETURN(std::vector<ExprPtr> defaults, InsertDefaults(insert, table));
   if (!insert.source) {
     values->rows.push_back(std::move(defaults));
     return values;
@@ -133,6 +158,7 @@ StatusOr<RelationPtr> StatementBinder::InsertValues(const ParsedInsert& insert, 
   Scope scope;
   scope.clause = "VALUES";
   const auto& rows = insert.source->values;
+  RETURN_IF_ERROR(NeedOfInsert(insert, table, rows[0].size()));
   for (const auto& parsed_row : rows) {
     if (parsed_row.size() != rows[0].size())
       return Error("42601", "VALUES lists must all be the same length",
@@ -151,7 +177,6 @@ StatusOr<RelationPtr> StatementBinder::InsertValues(const ParsedInsert& insert, 
                    insert.columns[parsed_row.size()].position);
     std::vector<ExprPtr>& row = values->rows.emplace_back(defaults);
     for (size_t i = 0; i < parsed_row.size(); ++i) {
-      NeedOfTarget(privilege::kInsert, table, columns[i]);
       if (i < insert.columns.size() && !insert.columns[i].steps.empty()) {  // the rest is NULL, not the default
         const auto before = columns.begin() + ptrdiff_t(i);
         ExprPtr& cell = row[columns[i]];
@@ -186,6 +211,7 @@ StatusOr<RelationPtr> StatementBinder::InsertSelect(const ParsedInsert& insert, 
   for (const ParsedInsert::Column& column : insert.columns)
     if (!column.steps.empty()) return At(UnsupportedError("INSERT … SELECT into a part of a column"), column.position);
   ASSIGN_OR_RETURN(Output output, Select(*insert.source, nullptr, Unknowns::kKeep));
+  RETURN_IF_ERROR(NeedOfInsert(insert, table, output.result.size()));
   if (output.result.size() > columns.size())
     return Error("42601", "INSERT has more expressions than target columns", output.PositionOf(columns.size()));
   if (output.result.size() < columns.size() && !insert.columns.empty())
@@ -198,13 +224,9 @@ StatusOr<RelationPtr> StatementBinder::InsertSelect(const ParsedInsert& insert, 
     types.push_back(output.result[i].type.oid == oid::kUnknown ? Type{table.columns()[columns[i]].type}
                                                                : output.result[i].type);
   RETURN_IF_ERROR(CoerceOutput(output, types, CastContext::kAssignment, "INSERT"));
-  std::vector<ExprPtr> exprs(table.columns().size());
-  for (uint32_t i = 0; i < exprs.size(); ++i) {
-    ASSIGN_OR_RETURN(exprs[i], Default(table, i));
-  }
+  ASSIGN_OR_RETURN(std::vector<ExprPtr> exprs, InsertDefaults(insert, table));
   for (size_t i = 0; i < output.result.size(); ++i) {
     const RelationColumn& column = output.root->columns[i];
-    NeedOfTarget(privilege::kInsert, table, columns[i]);
     ASSIGN_OR_RETURN(const bool is_stored, Sequences(*this).TakesValue(insert.overriding, table.columns()[columns[i]]));
     if (!is_stored) continue;
     const ExprPtr value = BeginningAt(MakeColumn(column.id, column.type, column.name), output.PositionOf(i));
@@ -238,11 +260,12 @@ StatusOr<BoundNode> StatementBinder::Insert(const ParsedInsert& insert) {
   reads_writer_ = false;
   RETURN_IF_ERROR(Returning(insert.returning, scope, out.returning, out.result));
   const bool returns_writer = std::exchange(reads_writer_, false);
-  NoteReadThroughView();
+  RETURN_IF_ERROR(NeedOfViews(may_update ? ViewConditions::kAll : ViewConditions::kOfCheckOptions));
   RETURN_IF_ERROR(ForOwnerOfTarget([&] {
     return Policies(*this).AddChecks(table, out.new_row, PolicyCommand::kInsert, may_update, out.rules.checks);
   }));
-  RETURN_IF_ERROR(AddViewChecks(table, out.new_row, out.rules.checks));
+  RETURN_IF_ERROR(AddViewChecks(table, out.new_row, CheckKind::kView, out.rules.checks));
+  if (may_update) RETURN_IF_ERROR(AddViewChecks(table, out.new_row, CheckKind::kVisible, out.rules.checks));
   if (returns_writer) out.new_row.push_back(writer);
   out.input = LeaveWith(frames, std::move(out.input));
   return BoundNode(std::move(out));
@@ -352,22 +375,21 @@ StatusOr<std::vector<BoundAssignment>> StatementBinder::Assignments(const std::v
       return other.ordinal == uint32_t(ordinal);
     });
     if (earlier != out.end() && (assignment.steps.empty() || whole.contains(uint32_t(ordinal))))
-      return Error("42601", "multiple assignments to same column \"" + assignment.column + "\"");
+      return Error("42601", "multiple assignments to same column \"" + table.columns()[size_t(ordinal)].name + "\"");
     BoundAssignment& bound = earlier != out.end() ? *earlier : out.emplace_back();
     bound.ordinal = uint32_t(ordinal);
+    NeedOfTarget(privilege::kUpdate, table, assignment.column);
     if (!assignment.steps.empty()) {  // of the value so far
-      NeedOfTarget(privilege::kUpdate, table, bound.ordinal);
       if (assignment.fields > 0)
         return At(UnsupportedError("assignment of a subquery to parts of columns"), assignment.position);
-      for (const ScopeColumn& column : scope.columns)
-        if (!bound.expr && column.table_oid == table.id().value() && column.number == table.columns()[bound.ordinal].id)
-          bound.expr = MakeColumn(column.id, column.type, column.name);
+      // The target's columns come first in the scope.
+      const ScopeColumn& old = *std::ranges::find(scope.columns, assignment.column, &ScopeColumn::name);
+      if (!bound.expr) bound.expr = MakeColumn(old.id, old.type, old.name);
       ASSIGN_OR_RETURN(bound.expr, AssignPart(bound.expr, {table.columns()[bound.ordinal], assignment.steps,
                                                            *assignment.expr, assignment.position}, inner));
       continue;
     }
     whole.insert(bound.ordinal);
-    NeedOfTarget(privilege::kUpdate, table, bound.ordinal);
     if (!assignment.expr || assignment.expr->kind != P::Kind::kDefault)
       RETURN_IF_ERROR(Sequences(*this).CheckAssigned(table.columns()[bound.ordinal]));
     if (assignment.fields > 0) {
@@ -386,7 +408,7 @@ StatusOr<std::vector<BoundAssignment>> StatementBinder::Assignments(const std::v
       continue;
     }
     if (assignment.expr->kind == P::Kind::kDefault) {
-      ASSIGN_OR_RETURN(bound.expr, Default(table, bound.ordinal));
+      ASSIGN_OR_RETURN(bound.expr, DefaultOfUpdate(table, bound.ordinal, assignment.column));
       continue;
     }
     const Type target = table.columns()[bound.ordinal].full_type();
@@ -482,12 +504,12 @@ StatusOr<BoundNode> StatementBinder::Update(const ParsedUpdate& update) {
   after.tables = scope.tables;
   after.columns.insert(after.columns.end(), scope.columns.begin() + ptrdiff_t(own_columns), scope.columns.end());
   RETURN_IF_ERROR(Returning(update.returning, after, out.returning, out.result));
-  NoteReadThroughView();
+  RETURN_IF_ERROR(NeedOfViews(ViewConditions::kAll));
   RETURN_IF_ERROR(ForOwnerOfTarget([&]() -> Status {
     RETURN_IF_ERROR(policies.Guard(*target, table, out.old_row, Policies::Use::kUpdate));
     return policies.AddChecks(table, out.new_row, PolicyCommand::kUpdate, false, out.rules.checks);
   }));
-  RETURN_IF_ERROR(AddViewChecks(table, out.new_row, out.rules.checks));
+  RETURN_IF_ERROR(AddViewChecks(table, out.new_row, CheckKind::kView, out.rules.checks));
   out.input = LeaveWith(frames, std::move(out.input));
   return BoundNode(std::move(out));
 }
@@ -527,7 +549,7 @@ StatusOr<BoundNode> StatementBinder::Delete(const ParsedDelete& statement) {
   ASSIGN_OR_RETURN(out.rules, RowRules(table, out.old_row, RowChange::kDelete));
   scope.tables.front().is_deleted = true;
   RETURN_IF_ERROR(Returning(statement.returning, scope, out.returning, out.result));
-  NoteReadThroughView();
+  RETURN_IF_ERROR(NeedOfViews(ViewConditions::kAll));
   RETURN_IF_ERROR(
       ForOwnerOfTarget([&] { return policies.Guard(*target, table, out.old_row, Policies::Use::kDelete); }));
   out.input = LeaveWith(frames, std::move(out.input));

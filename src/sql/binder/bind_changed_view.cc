@@ -1,12 +1,13 @@
 // Changes of rows through views, where PostgreSQL takes them: one table, plain columns (rewriteTargetView).
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "orrery/sql/catalog/changeable_views.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/query_text.h"
-#include "sql/binder/changed_view.h"
-#include "sql/binder/statement_binder.h"
+#include "sql/binder/changed_view_binder.h"
+#include "sql/binder/sequence_binder.h"
 
 namespace orrery::sql {
 
@@ -21,6 +22,30 @@ ChangeWords WordsOf(Privileges needed) {
   return {"delete from", "deleting from", "DELETE"};
 }
 
+// The table's column that a column of the view at `level` stands for; −1: some view on the way computes it.
+int OrdinalInTable(const ChangedView& through, size_t level, int ordinal) {
+  for (; level < through.levels.size() && ordinal >= 0; ++level) ordinal = through.levels[level].in_base[ordinal];
+  return ordinal;
+}
+
+// Precondition: OrdinalInTable is −1.
+Status ComputedViewColumn(const ChangedView& through, size_t level, int ordinal, Privileges change) {
+  for (; through.levels[level].in_base[ordinal] >= 0; ++level) ordinal = through.levels[level].in_base[ordinal];
+  const Table& view = *through.levels[level].view;
+  return Status(Code::kUnimplemented, "0A000",
+                "cannot " + std::string(WordsOf(change).cannot) + " column \"" + view.columns()[ordinal].name +
+                    "\" of view \"" + view.name() + "\"")
+      .WithDetail("View columns that are not columns of their base relation are not updatable.");
+}
+
+// WITH CHECK OPTION: LOCAL is about the view's own condition, CASCADED about those below it too.
+bool HasCheckOption(const ChangedView& through, size_t level) {
+  using Check = ViewDescriptor::Check;
+  const auto check_of = [](const ChangedView::Level& one) { return one.view->descriptor.view.check; };
+  return check_of(through.levels[level]) != Check::kNone ||
+         std::ranges::count(std::span(through.levels).first(level), Check::kCascaded, check_of) > 0;
+}
+
 }  // namespace
 
 Status StatementBinder::NotChangeable(const Table& view, Privileges needed, std::string_view detail) const {
@@ -32,102 +57,53 @@ Status StatementBinder::NotChangeable(const Table& view, Privileges needed, std:
                 " DO INSTEAD rule.");
 }
 
-// The table behind the view. Each view's owner needs the privilege on what the view is of.
+// The table behind the view. Each view's owner needs the privilege on its base relation; with security_invoker the
+// current user does, whichever views are above it.
 StatusOr<TablePtr> StatementBinder::TargetOfView(const TablePtr& view, Privileges needed) {
   auto through = std::make_shared<ChangedView>();
-  const RoleId before = required_.acting();
   through->mention = required_.Mention(*view, needed);
   TablePtr at = view;
   while (at->is_view()) {
-    RETURN_IF_ERROR(stack_.Check());
+    if (std::ranges::count(through->levels, at->id(), [](const auto& level) { return level.view->id(); }) > 0)
+      return Error("42P17", "infinite recursion detected in rules for relation \"" + at->name() + "\"");
     ASSIGN_OR_RETURN(ParsedSelectPtr query, StoredQuery(at->descriptor.view.query_sql));
     const std::string_view hindrance = HindranceTo(
         *query, options_.functions, [this](const ParsedExpr& call) { return ReturnsSet(call.names.back()); });
-    if (!hindrance.empty()) return NotChangeable(*at, needed, hindrance);
-    if (!at->descriptor.view.security_invoker) through->owner = OwnerOf(at->descriptor);
-    required_.ActFor(through->owner);
-    views_.push_back(at->id());
-    const auto next = FindTable(query->from[0]->table);
-    views_.pop_back();
-    if (!next.ok()) return next.status();
-    const bool has_rows = (*next)->is_view() || (*next)->descriptor.kind == RelationKind::kTable;
-    if (!has_rows)
+    if (!hindrance.empty())
+      return NotChangeable(*at, needed, hindrance);
+    ChangedView::Level& level = through->levels.emplace_back();
+    level.view = at;
+    level.query = std::move(query);
+    level.owner = at->descriptor.view.security_invoker ? 0 : OwnerOf(at->descriptor);
+    const ViewLevel inside(*this, level);
+    ASSIGN_OR_RETURN(level.base, FindTable(level.query->from[0]->table));
+    if (!level.base->is_view() && level.base->descriptor.kind != RelationKind::kTable)
       return NotChangeable(*at, needed,
                            "Views that do not select from a single table or view are not automatically updatable.");
-    through->levels.push_back({at, std::move(query)});
-    at = *next;
-    if (at->is_view()) required_.Mention(*at, needed);
+    RETURN_IF_ERROR(inside.Describe(level));
+    if (!(needed & privilege::kDelete) && std::ranges::all_of(level.in_base, [](int ordinal) { return ordinal < 0; }))
+      return NotChangeable(*at, needed, "Views that have no updatable columns are not automatically updatable.");
+    required_.MentionTarget(*level.base, needed);  // the last one is the table
+    level.base_mention = required_.target();
+    at = level.base;
   }
   if (at->virtual_table) return Error("42501", "permission denied: \"" + at->name() + "\" is a system catalog");
-  required_.MentionTarget(*at, needed);
-  required_.ActFor(before);
   through_ = through;
-  std::vector<ColumnId> row;
-  for (size_t i = 0; i < at->columns().size(); ++i) row.push_back(NewColumn());
-  ASSIGN_OR_RETURN(const ViewedRow viewed, RowThroughView(at, view->name(), row));
-  for (const ScopeColumn& column : viewed.scope.columns) {
-    const auto found = std::find(row.begin(), row.end(), column.id);
-    const bool is_plain = !column.value && found != row.end();
-    through->columns.push_back({column.name, column.number, is_plain ? int(found - row.begin()) : -1});
-  }
-  const bool has_plain = std::any_of(through->columns.begin(), through->columns.end(),
-                                     [](const ChangedView::Column& column) { return column.ordinal >= 0; });
-  if (!has_plain && !(needed & privilege::kDelete))
-    return NotChangeable(*view, needed, "Views that have no updatable columns are not automatically updatable.");
   return at;
 }
 
-// Each view's columns are bound over those of what it is of, from the table outwards.
+// Each view's columns are bound over those of its base relation, from the table outwards.
 StatusOr<ViewedRow> StatementBinder::RowThroughView(const TablePtr& table, const std::string& alias,
                                                     std::span<const ColumnId> row) {
   const std::shared_ptr<const ChangedView> through = through_;
   ViewedRow out;
   out.scope = RowScope(table, table->name(), row);
-  CteFrame* const ctes = std::exchange(ctes_, nullptr);
-  std::vector<const ParsedCte*> hidden = std::exchange(hidden_ctes_, {});
-  const bool places = std::exchange(places_, false);
-  const auto bind = [&]() -> Status {
-    for (auto level = through->levels.rbegin(); level != through->levels.rend(); ++level) {
-      const ParsedAlias& name = level->query->from[0]->alias;
-      Scope& inner = out.scope;
-      inner.tables.assign(1, {.alias = name.name});
-      inner.clause = "SELECT";
-      for (size_t i = 0; i < inner.columns.size(); ++i) {
-        inner.columns[i].table = name.name;
-        inner.columns[i].mention = 0;
-        if (i < name.columns.size()) inner.columns[i].name = name.columns[i];
-      }
-      Scope outer;
-      const std::vector<ColumnDescriptor>& columns = level->view->columns();
-      for (size_t i = 0; i < level->query->targets.size() && i < columns.size(); ++i) {
-        ASSIGN_OR_RETURN(const ExprPtr bound, Bind(*level->query->targets[i].expr, inner));
-        ASSIGN_OR_RETURN(const ExprPtr expr, KnownType(bound));
-        const bool is_plain = expr->kind == Expr::Kind::kColumn;
-        outer.columns.push_back({.name = columns[i].name,
-                                 .id = is_plain ? expr->column : NewColumn(),
-                                 .type = expr->type,
-                                 .table_oid = uint32_t(level->view->id().value()),
-                                 .number = uint16_t(columns[i].id),
-                                 .value = is_plain ? nullptr : expr});
-      }
-      if (level->query->where) {
-        ASSIGN_OR_RETURN(const ExprPtr where, Bind(*level->query->where, inner));
-        ASSIGN_OR_RETURN(ExprPtr condition, CoerceBool(where, "WHERE"));
-        out.conditions.push_back({level->view, std::move(condition)});
-      }
-      out.scope = std::move(outer);
-    }
-    return OkStatus();
-  };
-  views_.push_back(through->view()->id());
-  const Status status = bind();
-  views_.pop_back();
-  places_ = places;
-  hidden_ctes_ = std::move(hidden);
-  ctes_ = ctes;
-  RETURN_IF_ERROR(status);
-  out.scope.tables.push_back(
-      {.alias = alias, .schema = through->view()->schema_name, .table_name = through->view()->name()});
+  out.conditions.resize(through->levels.size());
+  for (size_t i = through->levels.size(); i-- > 0;) {
+    ASSIGN_OR_RETURN(out.conditions[i], ViewLevel(*this, through->levels[i]).Apply(out.scope));
+  }
+  out.scope.tables.push_back({.alias = alias, .schema = through->view()->schema_name,
+                              .table_name = through->view()->name()});
   for (ScopeColumn& column : out.scope.columns) {
     column.table = alias;
     column.mention = through->mention;
@@ -148,58 +124,100 @@ std::string StatementBinder::TargetName(const Table& table) const {
 
 StatusOr<int> StatementBinder::TargetOrdinal(const Table& table, const std::string& name, Privileges change) const {
   if (!through_) return table.FindColumn(name);
-  for (const ChangedView::Column& column : through_->columns) {
-    if (column.name != name) continue;
-    if (column.ordinal >= 0) return column.ordinal;
-    return Error("0A000", "cannot " + std::string(WordsOf(change).cannot) + " column \"" + name + "\" of view \"" +
-                              through_->view()->name() + "\"")
-        .WithDetail("View columns that are not columns of their base relation are not updatable.");
+  const int of_view = through_->view()->FindColumn(name);
+  const int ordinal = OrdinalInTable(*through_, 0, of_view);
+  if (of_view >= 0 && ordinal < 0) return ComputedViewColumn(*through_, 0, of_view, change);
+  return ordinal;
+}
+
+// The privilege is needed on the column at every level. Precondition: TargetOrdinal has found it.
+void StatementBinder::NeedOfTarget(Privileges change, const Table& table, const std::string& name) {
+  if (!through_) return required_.Need(required_.target(), change, table.columns()[table.FindColumn(name)].id);
+  int ordinal = through_->view()->FindColumn(name);
+  required_.Need(through_->mention, change, through_->view()->columns()[ordinal].id);
+  for (const ChangedView::Level& level : through_->levels) {
+    ordinal = level.in_base[ordinal];
+    required_.Need(level.base_mention, change, level.base->columns()[ordinal].id);
   }
-  return -1;
 }
 
-void StatementBinder::NeedOfTarget(Privileges change, const Table& table, uint32_t ordinal) {
-  required_.Need(required_.target(), change, table.columns()[ordinal].id);
-  if (!through_) return;
-  for (const ChangedView::Column& column : through_->columns)
-    if (column.ordinal == int(ordinal)) return required_.Need(through_->mention, change, column.id);
+// A statement that reads any column of the view needs SELECT, at each level, on all columns that the view's query
+// names. Subqueries and functions in the views count only where the statement uses them.
+Status StatementBinder::NeedOfViews(ViewConditions conditions) {
+  if (!through_) return OkStatus();
+  const bool reads = required_.Reads(through_->mention);
+  std::vector<uint32_t> used = required_.ColumnsRead(through_->mention);
+  for (size_t i = 0; i < through_->levels.size(); ++i) {
+    const ChangedView::Level& level = through_->levels[i];
+    if (reads) {
+      required_.Need(level.base_mention, privilege::kSelect);
+      for (const uint32_t id : level.read) required_.Need(level.base_mention, privilege::kSelect, id);
+    }
+    const bool is_tested = conditions == ViewConditions::kAll || HasCheckOption(*through_, i);
+    ASSIGN_OR_RETURN(used, ViewLevel(*this, level).Require(used, is_tested));
+  }
+  return OkStatus();
 }
 
-// What is read of the view is read of the table.
-void StatementBinder::NoteReadThroughView() {
-  if (through_ && required_.Reads(through_->mention)) required_.Need(required_.target(), privilege::kSelect);
+// The default of the outermost view that has one replaces the table's. A domain's default counts as the view's own.
+Status StatementBinder::AddViewDefaults(const ParsedInsert& insert, const Table& table, std::vector<ExprPtr>& row) {
+  if (!through_) return OkStatus();
+  ASSIGN_OR_RETURN(const AccessPtr access, options_.catalog.FindAccess(context_));
+  for (size_t level = through_->levels.size(); level-- > 0;) {
+    const Table& view = *through_->levels[level].view;
+    for (uint32_t i = 0; i < view.columns().size(); ++i) {
+      const ColumnDescriptor& column = view.columns()[i];
+      const int ordinal = OrdinalInTable(*through_, level, int(i));
+      const TypeDescriptor* const type = access->FindType(DescriptorId(column.type));
+      names_types_ = names_types_ || type != nullptr;
+      if (!column.default_sql && (ordinal < 0 || type == nullptr || !type->default_sql)) continue;
+      if (ordinal < 0) return ComputedViewColumn(*through_, level, int(i), privilege::kInsert);
+      const uint32_t target[] = {uint32_t(ordinal)};
+      RETURN_IF_ERROR(CheckNotGenerated(table, target));
+      ASSIGN_OR_RETURN(const bool is_stored, Sequences(*this).TakesValue(insert.overriding, table.columns()[ordinal]));
+      if (!is_stored) continue;
+      ASSIGN_OR_RETURN(row[ordinal], Default(view, i));
+    }
+  }
+  return OkStatus();
 }
 
+// SET name = DEFAULT. Through a view that is the view's own default, or else NULL, as in PostgreSQL.
+StatusOr<ExprPtr> StatementBinder::DefaultOfUpdate(const Table& table, uint32_t ordinal, const std::string& name) {
+  if (!through_) return Default(table, ordinal);
+  const ColumnDescriptor& column = table.columns()[ordinal];
+  RETURN_IF_ERROR(Sequences(*this).CheckAssigned(column));
+  if (column.generated == Generated::kStored) return Default(table, ordinal);
+  return Default(*through_->view(), uint32_t(through_->view()->FindColumn(name)));
+}
+
+// The conditions of a security barrier, and of the views below it, are tested before those above it.
 StatusOr<RelationPtr> StatementBinder::ShownThroughView(const TablePtr& table, std::span<const ColumnId> row,
                                                         RelationPtr rows) {
   if (!through_) return rows;
-  ASSIGN_OR_RETURN(ViewedRow viewed, RowThroughView(table, table->name(), row));
-  for (ViewedRow::Condition& condition : viewed.conditions) {
+  ASSIGN_OR_RETURN(const ViewedRow viewed, RowThroughView(table, table->name(), row));
+  const auto is_barrier = [](const ChangedView::Level& level) { return level.view->descriptor.view.security_barrier; };
+  const auto barrier = size_t(std::ranges::find_if(through_->levels, is_barrier) - through_->levels.begin());
+  for (size_t i = viewed.conditions.size(); i-- > 0;) {
+    if (!viewed.conditions[i]) continue;
     auto filter = std::make_shared<Relation>();
     filter->kind = Relation::Kind::kFilter;
     filter->columns = rows->columns;
-    filter->condition = std::move(condition.expr);
+    filter->condition = i >= barrier ? MakeGuard(viewed.conditions[i]) : viewed.conditions[i];
     filter->inputs = {std::move(rows)};
     rows = std::move(filter);
   }
   return rows;
 }
 
-// WITH CHECK OPTION: LOCAL is about the view's own condition, CASCADED about those below it too.
-Status StatementBinder::AddViewChecks(const TablePtr& table, std::span<const ColumnId> row,
+// The innermost view's come first.
+Status StatementBinder::AddViewChecks(const TablePtr& table, std::span<const ColumnId> row, CheckKind kind,
                                       std::vector<BoundCheck>& checks) {
   if (!through_) return OkStatus();
-  ASSIGN_OR_RETURN(ViewedRow viewed, RowThroughView(table, table->name(), row));
-  for (ViewedRow::Condition& condition : viewed.conditions) {
-    bool wanted = false;
-    for (const ChangedView::Level& level : through_->levels) {
-      using Check = ViewDescriptor::Check;
-      const Check check = level.view->descriptor.view.check;
-      const bool is_it = level.view == condition.view;
-      wanted = wanted || check == Check::kCascaded || (is_it && check == Check::kLocal);
-      if (is_it) break;
-    }
-    if (wanted) checks.push_back({std::move(condition.expr), condition.view->name(), CheckKind::kView});
+  ASSIGN_OR_RETURN(const ViewedRow viewed, RowThroughView(table, table->name(), row));
+  for (size_t i = viewed.conditions.size(); i-- > 0;) {
+    if (viewed.conditions[i] && (kind == CheckKind::kVisible || HasCheckOption(*through_, i)))
+      checks.push_back({viewed.conditions[i], through_->levels[i].view->name(), kind});
   }
   return OkStatus();
 }

@@ -57,15 +57,17 @@ StatusOr<std::vector<uint32_t>> StatementBinder::Arbiters(const ParsedOnConflict
                                                           const std::string& alias) {
   const Table& table = *insert.table;
   std::vector<uint32_t> out;
-  if (!conflict.constraint.empty()) return ArbiterOfConstraint(conflict, table);
+  if (!conflict.constraint.empty()) return ArbiterOfConstraint(conflict, through_ ? *through_->view() : table);
   ConflictTarget target;
-  for (const std::string& name : conflict.columns) {
-    ASSIGN_OR_RETURN(const int ordinal, TargetOrdinal(table, name, privilege::kInsert));
-    if (ordinal < 0) return Error("42703", "column \"" + name + "\" does not exist", conflict.position);
-    target.columns.push_back(uint32_t(ordinal));
-    required_.Need(required_.target(), privilege::kSelect, table.columns()[size_t(ordinal)].id);
-  }
   ASSIGN_OR_RETURN(Scope scope, TargetRow(insert.table, alias, insert.new_row));
+  for (const std::string& name : conflict.columns) {
+    const auto column = std::ranges::find(scope.columns, name, &ScopeColumn::name);
+    if (column == scope.columns.end())
+      return Error("42703", "column \"" + name + "\" does not exist", conflict.position);
+    ExprPtr value = ColumnExpr(*column, -1);
+    if (column->value) target.expressions.push_back(std::move(value));  // a view computes it
+    else target.columns.push_back(uint32_t(std::ranges::find(insert.new_row, column->id) - insert.new_row.begin()));
+  }
   scope.clause = "ON CONFLICT";
   for (const ParsedExprPtr& parsed : conflict.expressions) {
     ASSIGN_OR_RETURN(ExprPtr expr, Bind(*parsed, scope));

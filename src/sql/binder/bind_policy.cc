@@ -17,15 +17,6 @@ namespace {
 
 ExprPtr False() { return MakeConstant({oid::kBool}, Datum::Bool(false)); }
 
-// AND's parts one by one: they are what the optimizer moves about.
-ExprPtr Guarding(const ExprPtr& expr) {
-  auto out = std::make_shared<Expr>(*expr);
-  out->guards = true;
-  if (expr->kind == Expr::Kind::kAnd)
-    for (ExprPtr& arg : out->args) arg = Guarding(arg);
-  return out;
-}
-
 }  // namespace
 
 StatusOr<bool> StatementBinder::Policies::Apply(const Table& table) const {
@@ -123,11 +114,11 @@ Status StatementBinder::Policies::AddConjuncts(const TablePtr& table, std::span<
                                                PolicyCommand command, std::vector<ExprPtr>& out) const {
   ASSIGN_OR_RETURN(Conditions conditions, Of(table, row, command, Clause::kUsing));
   if (!conditions.permissive) {
-    out.push_back(Guarding(False()));
+    out.push_back(MakeGuard(False()));
     return OkStatus();
   }
-  for (const auto& [name, condition] : conditions.restrictive) out.push_back(Guarding(condition));
-  out.push_back(Guarding(conditions.permissive));
+  for (const auto& [name, condition] : conditions.restrictive) out.push_back(MakeGuard(condition));
+  out.push_back(MakeGuard(conditions.permissive));
   return OkStatus();
 }
 

@@ -128,6 +128,7 @@ Status StatementBinder::Sequences::CheckAlteration(const ParsedAlterTable& alter
   if (kind == RelationKind::kTable) return OkStatus();
   for (const ParsedAlterTable::Command& command : alter.commands) {
     if (kind == RelationKind::kMaterializedView && command.kind >= Kind::kSetStatistics) continue;
+    if (table.is_view() && (command.kind == Kind::kSetDefault || command.kind == Kind::kDropDefault)) continue;
     std::string_view action;
     switch (command.kind) {
       case Kind::kAddColumn: action = "ADD COLUMN"; break;

@@ -82,6 +82,7 @@ StatusOr<BoundDdl> SchemaBinder::RowsOf(Output output, const TablePtr& table) {
   RETURN_IF_ERROR(FinishParameters(*rows));
   rows->uses = std::move(uses_);
   rows->privileges = required_.Take();
+  rows->functions = required_.functions();
   rows->made_for = policies_.made_for;
   rows->cacheable = false;
   BoundDdl out;

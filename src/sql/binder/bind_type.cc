@@ -38,7 +38,14 @@ StatusOr<Oid> ExpressionBinder::MadeType(const ParsedTypeName& name) {
   if (schema == "pg_catalog") return Oid{oid::kInvalid};
   names_types_ = true;
   if (schema != kTypesByOid) {
-    auto found = FindTypeNamed(context_, options_.catalog, schema, last);
+    if (!schema.empty()) policies_.made_for = options_.role;  // another role may lack USAGE on the schema
+    ASSIGN_OR_RETURN(const AccessPtr access, options_.catalog.FindAccess(context_));
+    // Schema changes are bound for no role, but the names in them are the current user's. Those in stored queries
+    // were checked when they were written.
+    const bool is_stored = !views_.empty() || !policies_.guarded.empty();
+    const SessionInfo* const session = is_stored ? nullptr : options_.format.session;
+    const RoleDescriptor* const user = session != nullptr ? access->Find(session->current_user()) : nullptr;
+    auto found = FindTypeNamed(context_, options_.catalog, user != nullptr ? user->id : kRoleOid, schema, last);
     return found.ok() ? found : At(found.status(), name.position);
   }
   Oid oid = oid::kInvalid;

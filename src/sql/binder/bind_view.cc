@@ -27,19 +27,15 @@ StatusOr<Output> StatementBinder::ViewOutput(const Table& view, const LockClause
   ASSIGN_OR_RETURN(ParsedSelectPtr query, StoredQuery(view.descriptor.view.query_sql));
   view_queries_.push_back(std::move(query));
   const ParsedSelect& kept = *view_queries_.back();
-  const RoleId owner = view.descriptor.view.security_invoker ? view_owner_ : OwnerOf(view.descriptor);
+  const Requirements::InView in_view(required_, view.descriptor.view.security_invoker ? 0 : OwnerOf(view.descriptor));
   CteFrame* const ctes = std::exchange(ctes_, nullptr);
   std::vector<const ParsedCte*> hidden = std::exchange(hidden_ctes_, {});
   QueryNotes* const notes = std::exchange(notes_, nullptr);
   const bool places = std::exchange(places_, false);
   const bool folds = std::exchange(folds_, true);
-  const RoleId before = std::exchange(view_owner_, owner);
-  required_.ActFor(owner);
   views_.push_back(view.id());
   auto output = Select(kept, nullptr, Unknowns::kToText, locking);
   views_.pop_back();
-  required_.ActFor(before);
-  view_owner_ = before;
   folds_ = folds;
   places_ = places;
   notes_ = notes;
@@ -67,11 +63,11 @@ StatusOr<RelationPtr> StatementBinder::FromView(const ParsedFrom& item, const Ta
   scope.tables.back().schema = view->schema_name;
   scope.tables.back().table_name = view->name();
   for (size_t i = first; i < scope.columns.size(); ++i) scope.columns[i].mention = mention;
-  if (view->descriptor.view.security_barrier) {  // no condition moves below a limit
+  if (view->descriptor.view.security_barrier) {  // only leakproof conditions move below this limit
     auto barrier = std::make_shared<Relation>();
     barrier->kind = Relation::Kind::kLimit;
     barrier->columns = output.root->columns;
-    barrier->offset = MakeConstant({oid::kInt8}, Datum::Int(0));
+    barrier->offset = MakeGuard(MakeConstant({oid::kInt8}, Datum::Int(0)));
     barrier->inputs = {std::move(output.root)};
     output.root = std::move(barrier);
   }

@@ -57,7 +57,14 @@ void SplitConjuncts(const ExprPtr& expr, std::vector<ExprPtr>& out) {
     out.push_back(expr);
     return;
   }
-  for (const ExprPtr& arg : expr->args) SplitConjuncts(arg, out);
+  for (const ExprPtr& arg : expr->args) SplitConjuncts(expr->guards ? MakeGuard(arg) : arg, out);
+}
+
+ExprPtr MakeGuard(const ExprPtr& condition) {
+  if (condition->guards) return condition;
+  auto out = std::make_shared<Expr>(*condition);
+  out->guards = true;
+  return out;
 }
 
 ExprPtr MakeAnd(std::vector<ExprPtr> conjuncts) {

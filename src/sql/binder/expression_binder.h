@@ -232,7 +232,6 @@ class ExpressionBinder {
   bool folds_ = true;
   QueryNotes* notes_ = nullptr;  // of a query that is to be kept
   bool keeps_ = false;           // the query is not to be run now
-  RoleId view_owner_ = 0;
   std::shared_ptr<const ChangedView> through_;        // null: the statement names the table itself
   std::vector<DescriptorId> views_;                   // whose queries are being bound
   std::vector<ParsedSelectPtr> view_queries_;         // others point into them

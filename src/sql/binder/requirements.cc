@@ -12,11 +12,17 @@ uint32_t Requirements::Mention(const Table& table, Privileges needed) {
                        .depth = depth_,
                        .common = common_,
                        .acting = acting_,
+                       .is_in_view = is_in_view_,
                        .needed = needed,
                        .read = {},
                        .inserted = {},
                        .updated = {}});
   return uint32_t(mentions_.size());
+}
+
+uint32_t Requirements::Probe(const Table& table) {
+  const Unused unused(*this);
+  return Mention(table, 0);
 }
 
 void Requirements::Need(uint32_t mention, Privileges needed) {
@@ -50,9 +56,9 @@ std::vector<RequiredPrivilege> Requirements::Take() const {
   std::vector<const Mentioned*> ordered;
   for (const Mentioned& m : mentions_)
     if (std::find(read.begin(), read.end(), m.common) != read.end()) ordered.push_back(&m);
-  // Those of views come last, so that whoever checks the list sees by its end whether there are any.
+  // What the statement itself lacks is reported before what its views lack.
   std::stable_sort(ordered.begin(), ordered.end(), [](const Mentioned* a, const Mentioned* b) {
-    return std::pair(a->acting != 0, a->depth) < std::pair(b->acting != 0, b->depth);
+    return std::pair(a->is_in_view, a->depth) < std::pair(b->is_in_view, b->depth);
   });
   std::vector<RequiredPrivilege> out;
   const auto add = [&](RequiredPrivilege need) {

@@ -62,8 +62,33 @@ class Requirements {
     const bool outer_;
   };
 
-  // In whose place the statement acts from now on: the owner of a view, while its query is bound. 0: nobody's.
-  void ActFor(RoleId role) { acting_ = role; }
+  // For its lifetime nothing asks for a privilege: what is bound may never be computed.
+  class Unused {
+   public:
+    explicit Unused(Requirements& all) : common_(all, kNeverRead), uncalled_(all) {}
+
+   private:
+    const Common common_;
+    const Uncalled uncalled_;
+  };
+
+  // The query of a view, for its lifetime: `owner` needs the privileges. 0: the current user does.
+  class InView {
+   public:
+    InView(Requirements& all, RoleId owner)
+        : all_(all), outer_(std::exchange(all.acting_, owner)), was_in_view_(std::exchange(all.is_in_view_, true)) {}
+    ~InView() {
+      all_.acting_ = outer_;
+      all_.is_in_view_ = was_in_view_;
+    }
+    InView(const InView&) = delete;
+    InView& operator=(const InView&) = delete;
+
+   private:
+    Requirements& all_;
+    const RoleId outer_;
+    const bool was_in_view_;
+  };
   RoleId acting() const { return acting_; }
 
   // A mention of a table, and what the statement does with it as a whole. The number it gets is never 0.
@@ -79,14 +104,19 @@ class Requirements {
   const std::vector<Oid>& functions() const { return functions_; }
   // Whether SELECT is among it.
   bool Reads(uint32_t mention) const;
+  // A mention that asks for nothing, and only collects the columns that are read.
+  uint32_t Probe(const Table& table);
+  std::vector<uint32_t> ColumnsRead(uint32_t mention) const { return mentions_[mention - 1].read; }
 
   std::vector<RequiredPrivilege> Take() const;
 
  private:
+  static constexpr int kNeverRead = -1;  // as the number of a common table
   struct Mentioned {
     DescriptorId table;
     int depth = 0, common = 0;
     RoleId acting = 0;
+    bool is_in_view = false;
     Privileges needed = 0;
     // Of SELECT, INSERT and UPDATE.
     std::vector<uint32_t> read, inserted, updated;
@@ -97,6 +127,7 @@ class Requirements {
   uint32_t target_ = 0;
   int depth_ = 0, common_ = 0;
   RoleId acting_ = 0;
+  bool is_in_view_ = false;
   bool is_called_ = true;  // what is bound
 };
 

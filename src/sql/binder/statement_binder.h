@@ -76,9 +76,12 @@ class StatementBinder : public ExpressionBinder {
   StatusOr<RelationPtr> FromView(const ParsedFrom& item, const TablePtr& view, Scope& scope);
   Status CheckPopulated(const Table& table) const;
   // Whose rights and policies count: a view's owner, while its query is bound.
-  RoleId acting_role() const { return options_.role != 0 && view_owner_ != 0 ? view_owner_ : options_.role; }
+  RoleId acting_role() const {
+    return options_.role != 0 && required_.acting() != 0 ? required_.acting() : options_.role;
+  }
 
   // bind_changed_view.cc
+  class ViewLevel;  // changed_view_binder.h
   Status NotChangeable(const Table& view, Privileges needed, std::string_view detail) const;
   StatusOr<TablePtr> TargetOfView(const TablePtr& view, Privileges needed);
   StatusOr<ViewedRow> RowThroughView(const TablePtr& table, const std::string& alias, std::span<const ColumnId> row);
@@ -86,18 +89,20 @@ class StatementBinder : public ExpressionBinder {
   StatusOr<Scope> TargetRow(const TablePtr& table, const std::string& alias, std::span<const ColumnId> row);
   std::string TargetName(const Table& table) const;
   StatusOr<int> TargetOrdinal(const Table& table, const std::string& name, Privileges change) const;
-  void NeedOfTarget(Privileges change, const Table& table, uint32_t ordinal);
-  void NoteReadThroughView();
+  void NeedOfTarget(Privileges change, const Table& table, const std::string& name);
+  enum class ViewConditions : uint8_t { kAll, kOfCheckOptions };  // which of them the statement tests
+  Status NeedOfViews(ViewConditions conditions);
+  Status AddViewDefaults(const ParsedInsert& insert, const Table& table, std::vector<ExprPtr>& row);
+  ExprOr DefaultOfUpdate(const Table& table, uint32_t ordinal, const std::string& name);
   StatusOr<RelationPtr> ShownThroughView(const TablePtr& table, std::span<const ColumnId> row, RelationPtr rows);
-  Status AddViewChecks(const TablePtr& table, std::span<const ColumnId> row, std::vector<BoundCheck>& checks);
+  Status AddViewChecks(const TablePtr& table, std::span<const ColumnId> row, CheckKind kind,
+                       std::vector<BoundCheck>& checks);
   // Runs what row security has to do with the changed table.
   template <class Fn>
   auto ForOwnerOfTarget(const Fn& fn) {
-    const RoleId before = view_owner_;
-    if (through_) view_owner_ = through_->owner;
-    auto out = fn();
-    view_owner_ = before;
-    return out;
+    if (!through_) return fn();
+    const Requirements::InView in_view(required_, through_->levels.back().owner);
+    return fn();
   }
 
   // bind_with.cc
@@ -157,6 +162,8 @@ class StatementBinder : public ExpressionBinder {
   Status CheckNotGenerated(const Table& table, std::span<const uint32_t> columns) const;
   Status CheckGivenValues(const ParsedInsert& insert, const Table& table, std::span<const uint32_t> columns) const;
   StatusOr<std::vector<uint32_t>> InsertColumns(std::span<const ParsedInsert::Column> names, const Table& table) const;
+  Status NeedOfInsert(const ParsedInsert& insert, const Table& table, size_t values);
+  StatusOr<std::vector<ExprPtr>> InsertDefaults(const ParsedInsert& insert, const Table& table);
   StatusOr<RelationPtr> InsertValues(const ParsedInsert& insert, const Table& table, std::span<const uint32_t> columns);
   StatusOr<RelationPtr> InsertSelect(const ParsedInsert& insert, const Table& table, std::span<const uint32_t> columns);
   StatusOr<BoundOnConflict> OnConflict(const ParsedOnConflict& conflict, const BoundInsert& insert,

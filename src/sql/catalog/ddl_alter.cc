@@ -21,7 +21,8 @@ Status CatalogTxnImpl::Run(const runtime::Context& context, const AlterTableComm
   if (table->is_sequence() && command.actions.empty()) return OkStatus();
   const bool of_owner = !command.actions.empty() && std::holds_alternative<SetOwnerCommand>(command.actions[0]);
   if (table->virtual_table && !(table->is_sequence() && of_owner)) return SystemCatalog(*table);
-  if (table->is_view() && !of_owner) return SystemCatalog(*table);
+  const bool of_default = !command.actions.empty() && std::holds_alternative<AlterColumnCommand>(command.actions[0]);
+  if (table->is_view() && !of_owner && !of_default && !command.actions.empty()) return SystemCatalog(*table);
   if (command.actions.empty()) return OkStatus();
   RETURN_IF_ERROR(LockOut(context, *table));
   Alteration a{context, table, table->descriptor, result};

@@ -124,8 +124,8 @@ Status CatalogTxnImpl::TypeChanges::DropOne(const ParsedTypeName& name, const Dr
     const Status status(Code::kFailedPrecondition, "2BP01", "cannot drop type " + type + " because " + by);
     return hint.empty() ? status : status.WithHint(hint);
   };
-  const auto found = FindTypeNamed(context_, txn_, schema, last);
-  if (!found.ok()) return missing(found.status());
+  const auto found = FindTypeNamed(context_, txn_, txn_.role_, schema, last);
+  if (!found.ok()) return found.status().code() == Code::kNotFound ? missing(found.status()) : found.status();
   const TypeInfo* const built_in = schema.empty() || schema == "pg_catalog" ? FindTypeByName(last) : nullptr;
   if (built_in != nullptr) return needed(std::string(built_in->sql_name), "it is required by the database system", "");
   if (*found == oid::kInvalid) {

@@ -148,7 +148,7 @@ StatusOr<TypeDescriptor*> CatalogTxnImpl::TypeChanges::Find(const ParsedTypeName
   };
   const TypeInfo* const built_in = schema.empty() || schema == "pg_catalog" ? FindTypeByName(last) : nullptr;
   if (built_in != nullptr && !wanted.empty()) return is_not(built_in->sql_name);
-  ASSIGN_OR_RETURN(const Oid oid, FindTypeNamed(context_, txn_, schema, last));
+  ASSIGN_OR_RETURN(const Oid oid, FindTypeNamed(context_, txn_, txn_.role_, schema, last));
   if (TypeDescriptor* const found = FindById(oid)) return found;
   if (oid != oid::kInvalid && !wanted.empty()) return is_not(TypeName(oid));
   if (wanted.empty()) return static_cast<TypeDescriptor*>(nullptr);

@@ -101,7 +101,7 @@ StatusOr<Oid> ObjectNames::FindTypeOid(std::string_view text) const {
   auto parts = SplitQualifiedName(name);
   if (catalog_ == nullptr || !parts.ok() || parts->size() > 2) return Missing("42704", "type", Trim(text));
   const std::string schema = parts->size() == 2 ? parts->front() : "";
-  ASSIGN_OR_RETURN(const Oid found, FindTypeNamed(context_, *catalog_, schema, parts->back()));
+  ASSIGN_OR_RETURN(const Oid found, FindTypeNamed(context_, *catalog_, role_, schema, parts->back()));
   const TypeInfo* const type = FindType(found);
   if (type == nullptr) return Missing("42704", "type", Trim(text));
   return is_array && type->element == oid::kInvalid ? type->array_oid : found;
@@ -145,7 +145,8 @@ StatusOr<Oid> ObjectNames::FindRelation(std::string_view text) const {
     if (use.table) return Oid(use.table->id().value());
     ASSIGN_OR_RETURN(const DescriptorId index, catalog_->FindIndex(context_, name.schema, name.name));
     if (index) return Oid(index.value());
-    const auto type = FindTypeNamed(context_, *catalog_, name.schema, name.name);  // a composite one is a relation too
+    // A composite type is a relation too.
+    const auto type = FindTypeNamed(context_, *catalog_, role_, name.schema, name.name);
     const AccessPtr access = FindAccess();
     const TypeDescriptor* const composite = type.ok() ? access->FindType(DescriptorId(*type)) : nullptr;
     if (composite != nullptr && composite->relation) return Oid(composite->relation.value());

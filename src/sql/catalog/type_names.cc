@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/catalog/catalog_impl.h"
 
@@ -17,18 +18,23 @@ Oid FindTypeNamed(const Access& access, DescriptorId schema, std::string_view na
   return oid::kInvalid;
 }
 
-StatusOr<Oid> FindTypeNamed(const runtime::Context& context, CatalogReader& catalog, std::string_view schema,
-                            std::string_view name) {
+StatusOr<Oid> FindTypeNamed(const runtime::Context& context, CatalogReader& catalog, RoleId role,
+                            std::string_view schema, std::string_view name) {
   ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccess(context));
+  const auto may_use = [&](DescriptorId id) {
+    const bool is_temporary = catalog.temporary() != nullptr && catalog.temporary()->id == id;
+    return role == kRoleOid || is_temporary || (SchemaPrivileges(*access, role, id).held & privilege::kUsage) != 0;
+  };
   if (!schema.empty()) {
     const DescriptorId id = catalog.FindSchema(schema);
     if (!id) return Status(Code::kNotFound, "3F000", "schema \"" + std::string(schema) + "\" does not exist");
+    if (!may_use(id)) return PermissionDenied("schema", schema);
     return FindTypeNamed(*access, id, name);
   }
   if (access->types().empty()) return Oid{oid::kInvalid};
   for (const std::string& candidate : catalog.SearchPath()) {
     const DescriptorId id = catalog.FindSchema(candidate);
-    if (const Oid found = id ? FindTypeNamed(*access, id, name) : oid::kInvalid) return found;
+    if (const Oid found = id && may_use(id) ? FindTypeNamed(*access, id, name) : oid::kInvalid) return found;
   }
   return Oid{oid::kInvalid};
 }

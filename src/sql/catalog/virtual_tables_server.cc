@@ -132,6 +132,9 @@ void IndexProgress(const CatalogView& view, std::vector<Row>& rows) {
                     Datum::Int(int64_t(p.table)), Datum::Int(int64_t(p.index)), Text(p.command), Text(phase), zero,
                     zero, zero, zero, zero, Datum::Int(int64_t(p.rows_total)), Datum::Int(int64_t(p.rows_done)), zero,
                     zero});
+    if (view.access->Inherits(view.role, kReadsAllStatistics) || view.access->Inherits(view.role, a.role)) continue;
+    constexpr size_t kPublicColumns = 3;  // the process and its database
+    std::fill(rows.back().begin() + kPublicColumns, rows.back().end(), Datum());
   }
 }
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/text_io.h"
@@ -60,13 +61,16 @@ double ShownDistinct(const ColumnStatistics& c, double rows) {
   return c.distinct > 0.1 * rows && rows > 0 ? -c.distinct / rows : c.distinct;
 }
 
+// Statistics are made of the values of all rows: they are for roles that may read those.
 void Stats(const CatalogView& view, std::vector<Row>& rows) {
   for (const TablePtr& table : view.tables) {
+    if (IsUnderRowSecurity(*view.access, view.role, table->descriptor)) continue;
     const TableStatisticsPtr known = table->is_view() ? nullptr : view.statistics_of(*table);
     if (!known) continue;
     for (const ColumnDescriptor& column : table->columns()) {
       const ColumnStatistics* const c = column.hidden ? nullptr : known->Find(column.id);
-      if (c == nullptr) continue;
+      const RequiredPrivilege need{.object = table->id(), .needed = privilege::kSelect, .columns = {column.id}};
+      if (c == nullptr || !HasRequired(*view.access, view.role, *table, need)) continue;
       rows.push_back({Text(table->schema_name), Text(table->name()), Text(column.name), Datum::Bool(false),
                       Datum::Float(c->null_part), Datum::Int(std::lround(c->width)),
                       Datum::Float(ShownDistinct(*c, known->rows)), Values(column.type, c->common),

@@ -152,11 +152,11 @@ Status ConflictResolver::Update(ExecEnv& env, ExprEnv& expr, const Look& look, s
   const std::span<const Datum> existing(both.data(), width);
   RETURN_IF_ERROR(reader_.Read(look.row_key, *look.row_value, std::span<Datum>(both.data(), width)));
   std::copy(excluded.begin(), excluded.end(), both.begin() + ptrdiff_t(width));
+  RETURN_IF_ERROR(writer_.CheckConflicting(expr, existing));  // before the client's expressions see the row
   if (clause_.where) {
     ASSIGN_OR_RETURN(const bool wanted, IsTrue(*clause_.where, expr, both));
     if (!wanted) return OkStatus();
   }
-  RETURN_IF_ERROR(writer_.CheckPolicies(expr, existing, CheckKind::kExisting));
   std::vector<Datum> row(existing.begin(), existing.end());
   for (const PhysicalAssignment& assignment : clause_.set) {
     RETURN_IF_ERROR(Evaluate(*assignment.expr, expr, both, &row[assignment.ordinal]));

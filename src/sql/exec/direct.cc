@@ -162,6 +162,13 @@ class DirectRun {
     return status.ok() ? status : plan_.writer->ConvertError(status, batch, env_);
   }
 
+  // The writes before the fault may have one too, which only sending them shows.
+  Status FirstFault(kv::Batch& batch, const Status& fault) {
+    if (batch.requests.empty()) return fault;
+    const Status status = SendKv(context_, env_, batch, &plan_.writer->table());
+    return status.ok() ? fault : plan_.writer->ConvertError(status, batch, env_);
+  }
+
   Status MakeRow(const std::vector<ExprPtr>& exprs, std::vector<Datum>& row) {
     for (size_t i = 0; i < exprs.size(); ++i) RETURN_IF_ERROR(Evaluate(*exprs[i], expr_, {}, &row[i]));
     return plan_.writer->Complete(env_, expr_, row);
@@ -228,11 +235,12 @@ Status DirectRun::Update(const PhysicalPointUpdate& node) {
   // All values stand before the first column changes: an assignment may read another one.
   for (size_t i = 0; i < values.size(); ++i) row[node.set[i].ordinal] = values[i];
   RETURN_IF_ERROR(plan_.writer->Complete(env_, expr_, Cells(row), CheckKind::kUpdated));
-  Row returned;
-  RETURN_IF_ERROR(EvaluateAll(node.returning, Cells(row), returned));
   kv::Batch write;
   const std::string& key = std::get<kv::GetRequest>(read.requests[0]).key;
-  RETURN_IF_ERROR(plan_.writer->Update(expr_, key, Cells(before), Cells(row), write));
+  Status fault = plan_.writer->Update(expr_, key, Cells(before), Cells(row), write);
+  Row returned;
+  if (fault.ok()) fault = EvaluateAll(node.returning, Cells(row), returned);
+  if (!fault.ok()) return FirstFault(write, fault);
   RETURN_IF_ERROR(Write(write));
   result_.row_count = 1;
   return node.returning.empty() ? OkStatus() : sink_.Row(Cells(returned));
@@ -288,11 +296,7 @@ Status DirectRun::Insert(const PhysicalPointInsert& node) {
     fault = status;  // it comes before those of the next rows
     break;
   }
-  if (!fault.ok()) {  // a row before may have one too, which only its write shows
-    if (write.requests.empty()) return fault;
-    const Status status = SendKv(context_, env_, write, node.table.get());
-    return status.ok() ? fault : plan_.writer->ConvertError(status, write, env_);
-  }
+  if (!fault.ok()) return FirstFault(write, fault);
   RETURN_IF_ERROR(Write(write));
   result_.row_count = rows.size();
   for (Row& values : returned) RETURN_IF_ERROR(sink_.Row(Cells(values)));

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/kv/api/seen_rows.h"
+#include "orrery/sql/exec/error_values.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/exec/index_entries.h"
@@ -350,9 +351,9 @@ Status MissingParent(const ForeignKeyUse& use, std::span<const Datum> key, const
                               "\" violates foreign key constraint \"" + foreign_key.name + "\"";
   if (std::any_of(key.begin(), key.end(), [](const Datum& value) { return value.is_null(); }))
     return Violation(use, message, "MATCH FULL does not allow mixing of null and nonnull key values.");
-  return Violation(use, message,
-                   "Key " + Shown(*use.child, foreign_key.columns, key, format) + " is not present in table \"" +
-                       use.parent->name() + "\".");
+  const std::string rest = "is not present in table \"" + use.parent->name() + "\".";
+  const std::string detail = "Key " + Shown(*use.child, foreign_key.columns, key, format) + " " + rest;
+  return ShowingKey(Violation(use, message, detail), *use.child, foreign_key.columns, "Key " + rest);
 }
 
 Status DuplicateKey(const ForeignKeyUse& use, std::span<const Datum> key, const FormatContext& format) {
@@ -362,16 +363,18 @@ Status DuplicateKey(const ForeignKeyUse& use, std::span<const Datum> key, const 
   fields.table = use.child->name();
   fields.constraint = use.child->indexes[use.foreign_key].descriptor.name;
   std::string message = "duplicate key value violates unique constraint \"" + fields.constraint + "\"";
-  return Status(Code::kAlreadyExists, "23505", std::move(message)).WithFields(std::move(fields));
+  const Status error = Status(Code::kAlreadyExists, "23505", std::move(message)).WithFields(std::move(fields));
+  return ShowingKey(error, *use.child, ColumnsOfKey(use), "");
 }
 
 Status RemainingChild(const ForeignKeyUse& use, std::span<const Datum> key, const FormatContext& format) {
   const ForeignKeyDescriptor& foreign_key = use.child->descriptor.foreign_keys[use.foreign_key];
-  return Violation(use,
-                   "update or delete on table \"" + use.parent->name() + "\" violates foreign key constraint \"" +
-                       foreign_key.name + "\" on table \"" + use.child->name() + "\"",
-                   "Key " + Shown(*use.parent, foreign_key.parent_columns, key, format) +
-                       " is still referenced from table \"" + use.child->name() + "\".");
+  const std::string message = "update or delete on table \"" + use.parent->name() +
+                              "\" violates foreign key constraint \"" + foreign_key.name + "\" on table \"" +
+                              use.child->name() + "\"";
+  const std::string rest = "is still referenced from table \"" + use.child->name() + "\".";
+  const std::string detail = "Key " + Shown(*use.parent, foreign_key.parent_columns, key, format) + " " + rest;
+  return ShowingKey(Violation(use, message, detail), *use.parent, foreign_key.parent_columns, "Key " + rest);
 }
 
 }  // namespace orrery::sql

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/kv/api/errors.h"
+#include "orrery/sql/exec/error_values.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/numeric.h"
@@ -95,13 +96,16 @@ std::string DescribeKey(const Table& table, const Table::Index& index, const std
   return "Key (" + names + ")=(" + values + ")";
 }
 
-Status OfIndex(Status status, const Table& table, const Table::Index& index, std::string detail) {
+Status OfIndex(Status status, const Table& table, const Table::Index& index, std::string detail,
+               std::string hidden_detail) {
   ErrorFields fields;
   fields.detail = std::move(detail);
   fields.schema = table.schema_name;
   fields.table = table.name();
   fields.constraint = index.descriptor.name;
-  return status.WithFields(std::move(fields));
+  std::vector<uint32_t> columns;
+  for (const IndexPart& part : index.descriptor.parts) columns.push_back(part.column_id);
+  return ShowingKey(status.WithFields(std::move(fields)), table, std::move(columns), std::move(hidden_detail));
 }
 
 const Table::Index& IndexOf(const Table& table, std::string_view key) {
@@ -138,14 +142,15 @@ Status UniqueViolation(const Table& table, std::string_view key, std::string_vie
   const Table::Index& index = IndexOf(table, key);
   const Status status(Code::kAlreadyExists, "23505",
                       "duplicate key value violates unique constraint \"" + index.descriptor.name + "\"");
-  return OfIndex(status, table, index, DescribeKey(table, index, key, value, format) + " already exists.");
+  return OfIndex(status, table, index, DescribeKey(table, index, key, value, format) + " already exists.", "");
 }
 
 Status DuplicateInIndex(const Table& table, std::string_view key, std::string_view value,
                         const FormatContext& format) {
   const Table::Index& index = IndexOf(table, key);
   const Status status(Code::kAlreadyExists, "23505", "could not create unique index \"" + index.descriptor.name + "\"");
-  return OfIndex(status, table, index, DescribeKey(table, index, key, value, format) + " is duplicated.");
+  return OfIndex(status, table, index, DescribeKey(table, index, key, value, format) + " is duplicated.",
+                 "Duplicate keys exist.");
 }
 
 }  // namespace orrery::sql

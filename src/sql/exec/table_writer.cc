@@ -6,7 +6,6 @@
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
-#include "orrery/sql/types/text_io.h"
 
 namespace orrery::sql {
 
@@ -36,7 +35,7 @@ TableWriter::TableWriter(const Table& table, const PhysicalRowRules& rules, std:
 bool IsFaultOfRow(const Status& status) {
   const std::string_view state = status.sqlstate();
   return !status.ok() && (state.starts_with("21") || state.starts_with("22") || state.starts_with("23") ||
-                          state == "42501");  // row security
+                          state == "42501" || state == "44000" || state == "55000");  // row security, views
 }
 
 Status KeyCameMeanwhile(const ExecEnv& env) {
@@ -48,48 +47,44 @@ Status KeyCameMeanwhile(const ExecEnv& env) {
   return ToSqlError(kv::ToStatus(error));
 }
 
-std::string TableWriter::FailingRow(const ExecEnv& env, std::span<const Datum> row) const {
-  std::string out = "Failing row contains (";
-  bool first = true;
-  for (size_t i = 0; i < row.size(); ++i) {
-    const ColumnDescriptor& column = table_.columns()[i];
-    if (column.hidden) continue;
-    if (!first) out += ", ";
-    first = false;
-    if (row[i].is_null()) {
-      out += "null";
-      continue;
-    }
-    std::string text = FormatText(column.type, row[i], env.eval.format);
-    // PostgreSQL shows at most 64 bytes of each value.
-    constexpr size_t kValueBytesMax = 64;
-    out += text.size() > kValueBytesMax ? text.substr(0, kValueBytesMax) + "..." : text;
-  }
-  return out + ").";
-}
+namespace {
 
-Status TableWriter::NotNullViolation(const ExecEnv& env, uint32_t ordinal, std::span<const Datum> row) const {
-  const ColumnDescriptor& column = table_.columns()[ordinal];
-  ErrorFields fields;
-  fields.detail = FailingRow(env, row);
-  fields.schema = table_.schema_name;
-  fields.table = table_.name();
-  fields.column = column.name;
+Status NotNullViolation(const Table& table, const ColumnDescriptor& column) {
   return Status(Code::kInvalidArgument, "23502",
-                "null value in column \"" + column.name + "\" of relation \"" + table_.name() +
+                "null value in column \"" + column.name + "\" of relation \"" + table.name() +
                     "\" violates not-null constraint")
-      .WithFields(std::move(fields));
+      .WithFields({.schema = table.schema_name, .table = table.name(), .column = column.name});
 }
 
-Status TableWriter::CheckViolation(const ExecEnv& env, const PhysicalCheck& check, std::span<const Datum> row) const {
-  ErrorFields fields;
-  fields.detail = FailingRow(env, row);
-  fields.schema = table_.schema_name;
-  fields.table = table_.name();
-  fields.constraint = check.name;
+Status CheckViolation(const Table& table, const PhysicalCheck& check) {
   return Status(Code::kInvalidArgument, "23514",
-                "new row for relation \"" + table_.name() + "\" violates check constraint \"" + check.name + "\"")
-      .WithFields(std::move(fields));
+                "new row for relation \"" + table.name() + "\" violates check constraint \"" + check.name + "\"")
+      .WithFields({.schema = table.schema_name, .table = table.name(), .constraint = check.name});
+}
+
+}  // namespace
+
+Status TableWriter::CheckViewOptions(ExprEnv& expr, std::span<const Datum> row, RowOrigin origin) const {
+  for (const PhysicalCheck& check : rules_.checks) {
+    if (check.kind != CheckKind::kView) continue;
+    ASSIGN_OR_RETURN(const bool passes, IsTrue(*check.expr, expr, row));
+    if (passes) continue;
+    const Status error(Code::kInvalidArgument, "44000",
+                       "new row violates check option for view \"" + check.name + "\"");
+    return WithFailingRow(error, table_, row, origin, expr.eval.format);
+  }
+  return OkStatus();
+}
+
+Status TableWriter::CheckConflicting(ExprEnv& expr, std::span<const Datum> row) const {
+  RETURN_IF_ERROR(CheckPolicies(expr, row, CheckKind::kExisting));
+  for (const PhysicalCheck& check : rules_.checks) {
+    if (check.kind != CheckKind::kVisible) continue;
+    ASSIGN_OR_RETURN(const bool passes, IsTrue(*check.expr, expr, row));
+    if (!passes)
+      return {Code::kFailedPrecondition, "55000", "conflicting row is not visible through view \"" + check.name + "\""};
+  }
+  return OkStatus();
 }
 
 Status TableWriter::CheckPolicies(ExprEnv& expr, std::span<const Datum> row, CheckKind kind) const {
@@ -113,28 +108,22 @@ Status TableWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, 
     row[a.ordinal] = value.Owned();
   }
   RETURN_IF_ERROR(CheckPolicies(expr, row, made));
+  const RowOrigin origin = made == CheckKind::kInserted ? RowOrigin::kInserted : RowOrigin::kUpdated;
   for (uint32_t i = 0; i < row.size(); ++i) {
     if (!row[i].is_null()) continue;
     const ColumnDescriptor& column = table_.columns()[i];
     if (column.hidden) {
       row[i] = Datum::Int(env.next_row_id());
     } else if (column.not_null || table_.KeyPosition(i) >= 0) {
-      return NotNullViolation(env, i, row);
+      return WithFailingRow(NotNullViolation(table_, column), table_, row, origin, env.eval.format);
     }
   }
   for (const PhysicalCheck& check : rules_.checks) {
     if (check.kind != CheckKind::kConstraint) continue;
     Datum result;
     RETURN_IF_ERROR(Evaluate(*check.expr, expr, row, &result));
-    if (!result.is_null() && !result.as_bool()) return CheckViolation(env, check, row);
-  }
-  for (const PhysicalCheck& check : rules_.checks) {
-    if (check.kind != CheckKind::kView) continue;
-    ASSIGN_OR_RETURN(const bool passes, IsTrue(*check.expr, expr, row));
-    if (passes) continue;
-    return Status(Code::kInvalidArgument, "44000",
-                  "new row violates check option for view \"" + check.name + "\"")
-        .WithDetail(FailingRow(env, row));
+    if (!result.is_null() && !result.as_bool())
+      return WithFailingRow(CheckViolation(table_, check), table_, row, origin, env.eval.format);
   }
   return OkStatus();
 }
@@ -165,7 +154,7 @@ Status TableWriter::Insert(ExprEnv& expr, std::span<const Datum> row, kv::Batch&
       batch.PutEntry(key, value);
     }
   }
-  return OkStatus();
+  return CheckViewOptions(expr, row, RowOrigin::kInserted);
 }
 
 Status TableWriter::Update(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
@@ -183,7 +172,7 @@ Status TableWriter::Update(ExprEnv& expr, std::string_view key, std::span<const 
   for (const IndexEntries& entries : entries_) {
     if (entries.MayDiffer(before, after)) RETURN_IF_ERROR(UpdateEntry(entries, expr, before, after, batch));
   }
-  return OkStatus();
+  return CheckViewOptions(expr, after, RowOrigin::kUpdated);
 }
 
 // Others may look for the key, whatever row they have: the condition makes a write that waits for the commit lock it now.

@@ -9,6 +9,7 @@
 
 #include "orrery/kv/client/database.h"
 #include "orrery/kv/client/loader.h"
+#include "orrery/sql/exec/error_values.h"
 #include "orrery/sql/optimizer/physical_plan.h"
 #include "sql/exec/evaluate.h"
 #include "sql/exec/index_entries.h"
@@ -35,11 +36,14 @@ class TableWriter {
   // Fills in the hidden row id and generated columns, and tests row security (42501), NOT NULL (23502) and CHECK
   // (23514). `made`: whether INSERT or UPDATE has made the row.
   Status Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made = CheckKind::kInserted) const;
-  // What row security says of a row that is written, or that ON CONFLICT has found.
+  // What row security says of a row that is written, or that MERGE has found.
   Status CheckPolicies(ExprEnv& expr, std::span<const Datum> row, CheckKind kind) const;
+  // Whether row security (42501) and views (55000) let ON CONFLICT DO UPDATE see the row that it has found.
+  Status CheckConflicting(ExprEnv& expr, std::span<const Datum> row) const;
 
   // Each appends the writes of one row to the batch: the row's first, then those of its entries that change. Rows are
   // full and completed; `key` is that of the row as it is stored. What that means for foreign keys is noted in `expr`.
+  // WITH CHECK OPTION (44000) is tested last, with the writes in the batch: a duplicate key is reported before it.
   Status Insert(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const;
   Status Update(ExprEnv& expr, std::string_view key, std::span<const Datum> before, std::span<const Datum> after,
                 kv::Batch& batch) const;
@@ -77,9 +81,7 @@ class TableWriter {
                                std::span<const Datum> after, kv::Batch& batch);
   static Status UpdateEntry(const IndexEntries& entries, ExprEnv& expr, std::span<const Datum> before,
                             std::span<const Datum> after, kv::Batch& batch);
-  Status NotNullViolation(const ExecEnv& env, uint32_t ordinal, std::span<const Datum> row) const;
-  Status CheckViolation(const ExecEnv& env, const PhysicalCheck& check, std::span<const Datum> row) const;
-  std::string FailingRow(const ExecEnv& env, std::span<const Datum> row) const;
+  Status CheckViewOptions(ExprEnv& expr, std::span<const Datum> row, RowOrigin origin) const;
 
   const Table& table_;
   const PhysicalRowRules& rules_;

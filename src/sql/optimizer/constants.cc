@@ -128,10 +128,7 @@ ExprPtr SimplifiedParts(const ExprPtr& expr) {
 ExprPtr Simplified(const ExprPtr& expr) {
   if (expr->args.empty() || expr->index != 0) return expr;  // the index marks what stays as it was written
   ExprPtr out = SimplifiedParts(expr);
-  if (out->guards == expr->guards) return out;
-  auto guard = std::make_shared<Expr>(*out);  // a condition of row security stays one
-  guard->guards = expr->guards;
-  return guard;
+  return expr->guards ? MakeGuard(out) : out;
 }
 
 RelationPtr WithoutConstants(const RelationPtr& root) {

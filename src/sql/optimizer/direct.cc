@@ -30,7 +30,9 @@ std::optional<PointAccess> AsPointAccess(const Relation& r) {
   std::vector<ExprPtr> conjuncts;
   const Relation* scan = &r;
   while (scan->kind == Relation::Kind::kFilter) {
-    SplitConjuncts(scan->condition, conjuncts);
+    std::vector<ExprPtr> inner;  // they come first: they may guard the outer ones
+    SplitConjuncts(scan->condition, inner);
+    conjuncts.insert(conjuncts.begin(), inner.begin(), inner.end());
     scan = scan->inputs[0].get();
   }
   if (scan->kind != Relation::Kind::kScan || scan->table->virtual_table) return std::nullopt;
@@ -188,8 +190,10 @@ StatusOr<PhysicalNodePtr> TryPointInsert(Builder& builder, const BoundInsert& in
   }
   ASSIGN_OR_RETURN(node->rules, TranslateRules(builder, insert.rules, insert.new_row));
   ASSIGN_OR_RETURN(node->on_conflict, TranslateOnConflict(builder, *insert.table, insert.on_conflict));
-  // RETURNING tells new rows from updated ones (xmax): somebody has to look.
-  if (node->on_conflict && insert.new_row.size() > insert.table->columns().size())
+  // RETURNING tells new rows from updated ones (xmax): somebody has to look. So do the checks of a view.
+  const auto is_of_view = [](const BoundCheck& check) { return check.kind == CheckKind::kVisible; };
+  if (node->on_conflict && (insert.new_row.size() > insert.table->columns().size() ||
+                            std::ranges::any_of(insert.rules.checks, is_of_view)))
     node->on_conflict->replaces_row = false;
   ASSIGN_OR_RETURN(node->returning, builder.TranslateAll(insert.returning, insert.new_row));
   SetResult(*node, insert.result);

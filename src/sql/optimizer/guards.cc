@@ -2,7 +2,22 @@
 
 #include <algorithm>
 
+#include "sql/optimizer/columns.h"
+
 namespace orrery::sql::optimizer {
+namespace {
+
+bool IsStoredColumn(const Relation& r, ColumnId id) {
+  const auto column = std::ranges::find(r.columns, id, &RelationColumn::id);
+  if (column == r.columns.end()) return false;
+  if (r.kind == Relation::Kind::kScan) return true;
+  if (r.kind != Relation::Kind::kProject)
+    return std::ranges::any_of(r.inputs, [&](const RelationPtr& input) { return IsStoredColumn(*input, id); });
+  const Expr& value = *r.exprs[size_t(column - r.columns.begin())];
+  return value.kind == Expr::Kind::kColumn && IsStoredColumn(*r.inputs[0], value.column);
+}
+
+}  // namespace
 
 bool HasGuard(const std::vector<ExprPtr>& conjuncts) {
   return std::any_of(conjuncts.begin(), conjuncts.end(), [](const ExprPtr& e) { return e->guards; });
@@ -35,6 +50,11 @@ bool IsLeakproof(const Expr& expr) {
     default: return false;
   }
   return std::all_of(expr.args.begin(), expr.args.end(), [](const ExprPtr& arg) { return !arg || IsLeakproof(*arg); });
+}
+
+bool IsLeakproofIn(const Relation& relation, const ExprPtr& expr) {
+  return IsLeakproof(*expr) &&
+         std::ranges::all_of(Reads(expr), [&](ColumnId id) { return IsStoredColumn(relation, id); });
 }
 
 }  // namespace orrery::sql::optimizer

@@ -97,12 +97,7 @@ RelationPtr WithRest(const RelationPtr& input, Conjuncts conjuncts) {
 }
 
 // A rewritten condition guards if the one it was made of does.
-ExprPtr SameGuard(ExprPtr made, const Expr& of) {
-  if (made->guards == of.guards) return made;
-  auto out = std::make_shared<Expr>(*made);
-  out->guards = of.guards;
-  return out;
-}
+ExprPtr SameGuard(const ExprPtr& made, const Expr& of) { return of.guards ? MakeGuard(made) : made; }
 
 bool Movable(const ExprPtr& e) { return VolatilityOf(*e) != Volatility::kVolatile; }
 
@@ -474,6 +469,14 @@ RelationPtr StopAt(const Relation& r, Conjuncts conjuncts) {
   return WithRest(std::move(copy), std::move(conjuncts));
 }
 
+// A security barrier is a limit that removes no rows. Leakproof conditions pass it, so that keys can find the rows.
+RelationPtr PushThroughLimit(const Relation& r, Conjuncts conjuncts) {
+  if (!r.offset || !r.offset->guards) return StopAt(r, std::move(conjuncts));
+  auto copy = Copy(r);
+  copy->inputs[0] = Push(r.inputs[0], Take(conjuncts, [&](const ExprPtr& e) { return IsLeakproofIn(r, e); }));
+  return WithRest(std::move(copy), std::move(conjuncts));
+}
+
 // The relation with what is known now of how many rows a common table has.
 RelationPtr WithCommonRows(const RelationPtr& r, uint32_t common, double rows) {
   RelationPtr out = r;
@@ -510,8 +513,8 @@ RelationPtr PushInto(const RelationPtr& r, Conjuncts conjuncts) {
       SplitConjuncts(r->condition, all);
       const bool guards = HasGuard(all);
       for (ExprPtr& e : all) e = SameGuard(JoinAlternatives(e), *e);
-      const Conjuncts late =
-          guards ? Take(conjuncts, [](const ExprPtr& e) { return !e->guards && !IsLeakproof(*e); }) : Conjuncts();
+      // Outer guards wait too: a barrier view's owner is not trusted with the rows that a policy below it hides.
+      const Conjuncts late = guards ? Take(conjuncts, [](const ExprPtr& e) { return !IsLeakproof(*e); }) : Conjuncts();
       all.insert(all.end(), conjuncts.begin(), conjuncts.end());
       return WithRest(Push(r->inputs[0], std::move(all)), late);
     }
@@ -527,6 +530,7 @@ RelationPtr PushInto(const RelationPtr& r, Conjuncts conjuncts) {
     case Relation::Kind::kWith: return PushThroughWith(*r, std::move(conjuncts));
     case Relation::Kind::kJoin:
       return PushIntoJoin(r, std::move(conjuncts));
+    case Relation::Kind::kLimit: return PushThroughLimit(*r, std::move(conjuncts));
     case Relation::Kind::kLock:
     case Relation::Kind::kSort: {
       auto copy = Copy(*r);

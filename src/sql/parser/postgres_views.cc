@@ -87,7 +87,7 @@ namespace {
 std::string_view AlterCommandOf(bool materialized) { return materialized ? "ALTER MATERIALIZED VIEW" : "ALTER VIEW"; }
 }  // namespace
 
-// Some of what can be altered is about columns and indexes, which a materialized view has as a table does.
+// Some of what can be altered is about columns and indexes, which views and materialized views have as a table does.
 std::optional<ParsedNode> PostgresTree::TuneView(const ::AlterTableStmt* node) {
   ParsedAlterTable out;
   out.table = TableName(node->relation);
@@ -96,7 +96,9 @@ std::optional<ParsedNode> PostgresTree::TuneView(const ::AlterTableStmt* node) {
   for (int i = 0; i < list_length(node->cmds); ++i) {
     const auto* const command = Element<::AlterTableCmd>(node->cmds, i);
     ParsedAlterTable::Command tuning;
-    if (!TuningCommand(command, tuning)) return std::nullopt;
+    const bool is_beside_others = command->subtype == AT_ChangeOwner && list_length(node->cmds) > 1;
+    if (command->subtype != AT_ColumnDefault && !is_beside_others && !TuningCommand(command, tuning))
+      return std::nullopt;
     out.commands.push_back(AlterCommand(command, out.table.name));
   }
   return out;

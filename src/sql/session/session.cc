@@ -546,7 +546,7 @@ std::optional<std::string> Session::RegName(Oid reg_type, Oid value) const {
 StatusOr<Oid> Session::RegLookup(Oid reg_type, std::string_view name) const { return Names().Find(reg_type, name); }
 
 ObjectNames Session::Names() const {
-  return {context_, transaction_.catalog.get(), Functions(), database_};
+  return {context_, transaction_.catalog.get(), Functions(), database_, acting_role()};
 }
 
 Status Session::Sleep(Duration duration) { return runtime_.scheduler().SleepFor(context_, duration); }

@@ -9,6 +9,7 @@
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/scope.h"
 #include "sql/session/session_foreign_keys.h"
+#include "sql/session/session_rights.h"
 #include "sql/session/session_statistics.h"
 
 namespace orrery::sql {
@@ -126,7 +127,7 @@ Status Session::RunCopyOut(const CompiledStatement& compiled, const BoundCopy& c
     env.virtual_context = virtual_context.get();
     if (!NamesObjects(copy.column_types) && !virtual_context) env.read_ahead = ReadAhead::kAllowed;
     Execution execution(compiled.plan, env);
-    RETURN_IF_ERROR(execution.Run(context_, 0, lines));
+    RETURN_IF_ERROR(Rights(*this).WithoutHiddenValues(execution.Run(context_, 0, lines), compiled.privileges));
     rows = execution.row_count();
     return ForeignKeys(*this).Settle(changes);
   }));
@@ -275,7 +276,8 @@ Status Session::RunCopyRows(bool& more) {
     Status Row(std::span<const Datum>) override { return OkStatus(); }
     Status CopyOut(std::string_view) override { return OkStatus(); }
   } nothing;
-  const Status status = execution.Run(context_, 0, nothing);
+  const Status status =
+      Rights(*this).WithoutHiddenValues(execution.Run(context_, 0, nothing), copy_in_->compiled->privileges);
   const uint64_t encoded = execution.row_count();
   copy_in_->lines.EndRun(encoded);
   if (!status.ok()) return CopyErrorAt(status, copy_in_->lines.Where(encoded));

@@ -27,6 +27,7 @@ Status Session::FillTable(const BoundStatement& rows, std::span<const Datum> val
   CompiledStatement compiled;
   compiled.uses = rows.uses;
   compiled.privileges = rows.privileges;
+  compiled.functions = rows.functions;
   compiled.constant_errors = rows.constant_errors;
   compiled.plan = CompilePlan(std::move(plan));
   RETURN_IF_ERROR(CheckStart(compiled, values));

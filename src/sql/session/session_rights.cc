@@ -1,10 +1,10 @@
 #include "sql/session/session_rights.h"
 
 #include <algorithm>
-#include <string_view>
-#include <vector>
+#include <span>
 
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/exec/error_values.h"
 
 namespace orrery::sql {
 
@@ -16,26 +16,15 @@ const Table* TableOf(const CompiledStatement& compiled, DescriptorId id) {
   return nullptr;
 }
 
-// Empty if the table has no such index.
-std::vector<uint32_t> ColumnsOfIndex(const Table& table, std::string_view index_name) {
-  std::vector<uint32_t> columns;
-  for (const Table::Index& index : table.indexes) {
-    if (index.descriptor.name != index_name) continue;
-    for (const IndexPart& part : index.descriptor.parts) columns.push_back(part.column_id);
-    if (&index != &table.indexes[0] || !columns.empty()) return columns;
-    for (const KeyColumn& part : table.descriptor.primary_key) columns.push_back(part.column_id);
-  }
-  return columns;
-}
-
 }  // namespace
 
 // The first role is a superuser for ever: most statements end their check with that comparison.
 Status Session::Rights::Check(const CompiledStatement& compiled) {
   const RoleId role = session_.acting_role();
-  // What views need of tables is asked of their owners, whoever reads the view; it comes last in the list.
+  // What views need of tables is asked of their owners, whoever reads the view.
   const bool calls = role != kRoleOid && !compiled.functions.empty();
-  const bool reads = !compiled.privileges.empty() && (role != kRoleOid || compiled.privileges.back().acting != 0);
+  const bool reads = std::ranges::any_of(
+      compiled.privileges, [role](const RequiredPrivilege& need) { return role != kRoleOid || need.acting != 0; });
   if (!calls && !reads) return OkStatus();
   ASSIGN_OR_RETURN(const Access* const known, session_.access());
   const bool is_superuser = known->IsSuperuser(role);
@@ -81,27 +70,16 @@ bool Session::Rights::Fits(const CompiledStatement& compiled) {
 bool Session::Rights::KnowsTypes(const CompiledStatement& compiled) {
   if (!compiled.names_types) return true;
   if (!session_.transaction_.read_at.IsZero()) return false;  // they may have been different then
+  if (compiled.made_for && *compiled.made_for != planning_role()) return false;  // this role may lack USAGE on a schema
   const auto known = session_.access();
   return known.ok() && (*known)->version() == compiled.made_with;
 }
 
-Status Session::Rights::WithoutHiddenValues(const Status& status) {
-  const RoleId role = session_.acting_role();
-  const ErrorFields& fields = status.fields();
-  const std::string_view state = status.sqlstate();
-  const bool shows_values = state == "23502" || state == "23503" || state == "23505" || state == "23514";
-  if (role == kRoleOid || !shows_values || fields.detail.empty() || fields.table.empty()) return status;
+Status Session::Rights::WithoutHiddenValues(const Status& status, std::span<const RequiredPrivilege> statement) {
+  if (!ShowsValues(status)) return status;
   const auto known = session_.access();
-  const auto use = session_.Catalog().FindTable(session_.context_, fields.schema, fields.table);
-  if (known.ok() && use.ok() && use->table) {
-    RequiredPrivilege need{.object = use->table->id(), .needed = privilege::kSelect};
-    if (state == "23505") need.columns = ColumnsOfIndex(*use->table, fields.constraint);  // of which alone it tells
-    const bool sees = HasRequired(**known, role, *use->table, need);
-    if (sees && !IsUnderRowSecurity(**known, role, use->table->descriptor)) return status;
-  }
-  ErrorFields shown = fields;
-  shown.detail.clear();
-  return status.WithFields(std::move(shown));
+  if (!known.ok()) return status.WithDetail("").WithPayload(nullptr);
+  return sql::WithoutHiddenValues(status, **known, session_.acting_role(), statement);
 }
 
 // A plan for one role stands under the role's own key too: else two that take turns would always plan anew.

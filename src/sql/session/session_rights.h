@@ -21,7 +21,8 @@ class Session::Rights {
   // Whether types that users make are what they were when it was compiled.
   bool KnowsTypes(const CompiledStatement& compiled);
   // Details of errors show a row's values, or a key's: not to whom the table does not show them.
-  Status WithoutHiddenValues(const Status& status);
+  // `statement`: the privileges of the one that has made the row, where that is known.
+  Status WithoutHiddenValues(const Status& status, std::span<const RequiredPrivilege> statement = {});
 
   CompiledStatementPtr FindPlan(const PlanKey& key);
   void KeepPlan(const PlanKey& key, const CompiledStatementPtr& compiled);

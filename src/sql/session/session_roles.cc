@@ -72,6 +72,10 @@ std::string_view SessionRoles::NameOf(RoleId role) {
 }
 
 Status SessionRoles::Set(std::string_view setting, std::string_view role, SettingScope scope) {
+  if (session_.settings_.IsRestricted()) {
+    return {Code::kPermissionDenied, "42501",
+            "cannot set parameter \"" + std::string(setting) + "\" within security-restricted operation"};
+  }
   if (setting == "role" && role == "none") {
     session_.settings_.SetIdentity("role", {.role = 0, .name = "none"}, scope);
     return OkStatus();

@@ -4,15 +4,19 @@
 #include <cstdio>
 #include <functional>
 #include <limits>
+#include <optional>
 #include <utility>
 
 #include "orrery/kv/api/errors.h"
+#include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/table_audit.h"
 #include "orrery/sql/exec/table_jobs.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "sql/session/definition_upgrader.h"
 #include "sql/session/held_tables.h"
+#include "sql/session/restricted_operation.h"
 #include "sql/session/session_current_row.h"
 #include "sql/session/session_foreign_keys.h"
 #include "sql/session/session_parts.h"
@@ -240,7 +244,7 @@ Status Session::TranslateError(Status status) {
   return Rights(*this).WithoutHiddenValues(status);
 }
 
-// PostgreSQL writes the statements into its log alone.
+// PostgreSQL writes the statements into its log alone. Here a superuser sees them too; they may be of other roles.
 Status Session::NameStatements(const Status& deadlock, std::span<const uint32_t> owners) const {
   std::string detail = deadlock.fields().detail;
   for (const uint32_t owner : owners) {
@@ -256,7 +260,7 @@ Status Session::NameStatements(const Status& deadlock, std::span<const uint32_t>
   }
   const Status named = deadlock.WithDetail(detail).WithHint("See server log for query details.");
   if (shared_.services.on_deadlock) shared_.services.on_deadlock(named, slot_->activity().Row().query);
-  return named;
+  return settings_.hot().is_superuser ? named : named.WithDetail(deadlock.fields().detail);
 }
 
 Status Session::CheckWritable(const PhysicalPlan& plan) const {
@@ -335,13 +339,14 @@ Status Session::RunPlanOnce(const CompiledStatement& compiled, std::span<const D
   if (PlanOf(*compiled.plan).direct) {
     const LastWrite last =
         commit == Commit::kWithStatement && txn != nullptr ? LastWrite::kCommit : LastWrite::kLeaveOpen;
-    RETURN_IF_ERROR(RunDirect(context_, *compiled.plan, env, last, sink, result));
+    const Status status = RunDirect(context_, *compiled.plan, env, last, sink, result);
+    if (!status.ok()) return Rights(*this).WithoutHiddenValues(status, compiled.privileges);
     return ForeignKeys(*this).Settle(changes);
   }
   const std::unique_ptr<VirtualContext> virtual_context = NewVirtualContext(compiled.uses);
   env.virtual_context = virtual_context.get();
   Execution execution(compiled.plan, env);
-  RETURN_IF_ERROR(execution.Run(context_, 0, sink));
+  RETURN_IF_ERROR(Rights(*this).WithoutHiddenValues(execution.Run(context_, 0, sink), compiled.privileges));
   result.row_count = execution.row_count();
   return ForeignKeys(*this).Settle(changes);
 }
@@ -515,17 +520,19 @@ Status Session::RunSchemaChange(const ParsedStatement& written, ResultSink& sink
   const ParsedStatement& statement = call.compiled() ? substituted : written;
   RETURN_IF_ERROR(names_.Refresh());  // Functions() is of what was asked last
   const bool has_query = HasQuery(statement.node);
-  Binder binder({.functions = Functions(),
-                 .catalog = Catalog(),
-                 .format = eval_.format,
-                 .role = has_query ? Rights(*this).planning_role() : 0,
-                 .row_security = !has_query || Rights(*this).HasRowSecurityOn(),
-                 .collation = names_.collation()});
   RETURN_IF_ERROR(UpgradeDefinitionsBefore(
       context_, statement.node, shared_.services,
       {.functions = Functions(), .catalog = Catalog(), .format = eval_.format, .collation = names_.collation()},
       Catalog()));
+  std::optional<RestrictedOperation> as_owner;
   while (true) {
+    RETURN_IF_ERROR(names_.Refresh());  // Functions() is of what was asked last
+    Binder binder({.functions = Functions(),
+                   .catalog = Catalog(),
+                   .format = eval_.format,
+                   .role = has_query ? Rights(*this).planning_role() : 0,
+                   .row_security = !has_query || Rights(*this).HasRowSecurityOn(),
+                   .collation = names_.collation()});
     ASSIGN_OR_RETURN(const std::optional<BoundDdl> step, binder.BindNextStep(context_, statement, steps));
     if (!step) return RunElements(statement, sink);
     if (step->rows) {
@@ -539,6 +546,10 @@ Status Session::RunSchemaChange(const ParsedStatement& written, ResultSink& sink
     if (result.skipped) return OkStatus();
     if (call.compiled()) tag = "SELECT 0";  // as in PostgreSQL, even WITH NO DATA
     steps.made = result.made;
+    if (has_query && steps.made && steps.made->descriptor.kind == RelationKind::kMaterializedView) {  // its rows follow
+      ASSIGN_OR_RETURN(const Access* const known, access());
+      as_owner.emplace(*this, *known, OwnerOf(steps.made->descriptor));
+    }
   }
 }
 
@@ -687,7 +698,7 @@ Status Session::RunExplain(const CompiledStatement& compiled, std::span<const Da
       env.traffic = &traffic;
       Execution execution(compiled.plan, env, Execution::Analyze::kOn);
       CountingSink rows;
-      RETURN_IF_ERROR(execution.Run(context_, 0, rows));
+      RETURN_IF_ERROR(Rights(*this).WithoutHiddenValues(execution.Run(context_, 0, rows), compiled.privileges));
       run.nodes.clear();
       for (const Execution::NodeStatistics& s : execution.statistics())
         run.nodes.push_back({.node = s.node, .rows = s.rows, .loops = s.loops, .time = s.time, .traffic = s.traffic});

@@ -384,7 +384,7 @@ Status Session::RunPrepare(const ParsedPrepare& node, const CompiledStatement& c
     const TypeInfo* info = type.names.empty() ? nullptr : FindTypeByName(type.names.back());
     if (info == nullptr && !type.names.empty()) {
       const std::string schema = type.names.size() > 1 ? type.names[type.names.size() - 2] : "";
-      ASSIGN_OR_RETURN(const Oid made, FindTypeNamed(context_, Catalog(), schema, type.names.back()));
+      ASSIGN_OR_RETURN(const Oid made, FindTypeNamed(context_, Catalog(), acting_role(), schema, type.names.back()));
       info = FindType(made);
     }
     if (info != nullptr && type.array_dimensions > 0 && info->element == oid::kInvalid) info = FindType(info->array_oid);

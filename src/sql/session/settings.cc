@@ -141,6 +141,7 @@ StatusOr<std::string> CanonicalEncoding(std::string_view value) {
 // Of the roles' ids. Names that anybody can say are in lower case here.
 constexpr std::string_view kRoleKey = "ROLE";
 constexpr std::string_view kSessionRoleKey = "SESSION_AUTHORIZATION";
+constexpr std::string_view kRestrictedRoleKey = "RESTRICTED_ROLE";
 
 // A number of hours east of Greenwich, as SET TIME ZONE takes it: the POSIX zone that PostgreSQL names it by.
 std::optional<std::string> ZoneOfHours(std::string_view text) {
@@ -337,6 +338,13 @@ void Settings::SetIdentity(std::string_view setting, const Identity& identity, S
   Changed();
 }
 
+void Settings::Restrict(const Identity& owner) {
+  local_[std::string(kRestrictedRoleKey)] = std::to_string(owner.role) + (owner.is_superuser ? "+" : "");
+  Changed();
+}
+
+bool Settings::IsRestricted() const { return local_.contains(kRestrictedRoleKey); }
+
 Status Settings::SetDefault(std::string_view name, std::string_view value) {
   std::string key = ToLower(name);
   const SettingDefinition* definition = FindDefinition(key);
@@ -462,6 +470,7 @@ void Settings::RefreshIdentity() {
   read(kSessionRoleKey, hot_.session_role);
   hot_.acting_role = hot_.session_role;
   read(kRoleKey, hot_.acting_role);
+  read(kRestrictedRoleKey, hot_.acting_role);
 }
 
 void Settings::Changed() {

@@ -71,6 +71,9 @@ class Settings {
     bool is_superuser = false;
   };
   void SetIdentity(std::string_view setting, const Identity& identity, SettingScope scope);
+  // A security-restricted operation: this role acts, whatever `role` says, until the next RollbackTo.
+  void Restrict(const Identity& owner);
+  bool IsRestricted() const;
   // What RESET goes back to; no access check.
   Status SetDefault(std::string_view name, std::string_view value);
   Status Reset(std::string_view name);

@@ -38,6 +38,7 @@ enum class CheckKind : uint8_t {
   kExisting,  // of the row that ON CONFLICT DO UPDATE has found
   kView,      // WITH CHECK OPTION, of a row that is written through a view
   kMatched,   // of the row that MERGE is about to change
+  kVisible,   // of the row that ON CONFLICT DO UPDATE has found: the view that the statement names must show it
 };
 struct BoundCheck {
   ExprPtr expr;  // over the new row's columns

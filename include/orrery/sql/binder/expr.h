@@ -61,7 +61,8 @@ struct Expr {
   Kind kind = Kind::kConstant;
   Type type;
   bool negated = false;
-  // A condition of row security: it is tested before all that might tell of the rows it hides (MakeAnd).
+  // A condition of row security or of a security barrier: it is tested before all that might reveal the rows it hides
+  // (MakeAnd). On the offset of a limit: the limit is a security barrier.
   bool guards = false;
   ParsedExpr::Test test = ParsedExpr::Test::kTrue;
   SubqueryKind subquery_kind = SubqueryKind::kScalar;
@@ -85,8 +86,9 @@ ExprPtr MakeColumn(ColumnId column, Type type, std::string name);
 ExprPtr MakeSlot(uint32_t slot, Type type, std::string name = "");
 ExprPtr MakeAnd(std::vector<ExprPtr> conjuncts);  // flattens; null for none; those that guard come first
 ExprPtr MakeNot(ExprPtr arg);
+ExprPtr MakeGuard(const ExprPtr& condition);  // the same with `guards` set
 
-// Appends the conjuncts of `expr` (nothing for null).
+// Appends the conjuncts of `expr` (nothing for null). Those of a guard are guards.
 void SplitConjuncts(const ExprPtr& expr, std::vector<ExprPtr>& out);
 // The worst volatility of all functions below (stable for casts that read settings).
 Volatility VolatilityOf(const Expr& expr);

@@ -19,10 +19,11 @@ StatusOr<std::vector<std::string>> SplitQualifiedName(std::string_view text);
 
 class ObjectNames {
  public:
-  // All must outlive it; `catalog` may be null: then there are no relations.
+  // All must outlive it; `catalog` may be null: then there are no relations. Types are looked for with the
+  // privileges of `role`.
   ObjectNames(const runtime::Context& context, CatalogReader* catalog, const FunctionCatalog& functions,
-              std::string_view database)
-      : context_(context), catalog_(catalog), functions_(functions), database_(database) {}
+              std::string_view database, RoleId role = kRoleOid)
+      : context_(context), catalog_(catalog), functions_(functions), database_(database), role_(role) {}
 
   // kNotFound where there is no such object; other codes for what is no name. May wait for KV.
   StatusOr<Oid> Find(Oid reg_type, std::string_view text) const;
@@ -48,6 +49,7 @@ class ObjectNames {
   CatalogReader* const catalog_;
   const FunctionCatalog& functions_;
   const std::string_view database_;
+  const RoleId role_;
 };
 
 }  // namespace orrery::sql

@@ -10,9 +10,10 @@ namespace orrery::sql {
 
 // The OID of the type, or of the array type, that the schema has under the name; 0 if there is none.
 Oid FindTypeNamed(const Access& access, DescriptorId schema, std::string_view name);
-// The same along the search path, if `schema` is empty. 3F000 for a schema that there is not.
-StatusOr<Oid> FindTypeNamed(const runtime::Context& context, CatalogReader& catalog, std::string_view schema,
-                            std::string_view name);
+// The same along the search path, if `schema` is empty: in the schemas on which the role has USAGE. 3F000 for a schema
+// that does not exist, 42501 for one without USAGE.
+StatusOr<Oid> FindTypeNamed(const runtime::Context& context, CatalogReader& catalog, RoleId role,
+                            std::string_view schema, std::string_view name);
 
 // Whether values of the column's type have such of the other one in them: they are, or have them in elements or fields.
 bool UsesType(Oid column, Oid type);
