@@ -1,5 +1,5 @@
-// The conditions of row security and security barriers (Expr::guards) are tested before all that might reveal a row they
-// hide: by an error with its value in it, or by whether there is one.
+// The conditions of row security and security barriers (Expr::guards) are tested before all that might reveal a row
+// they hide: by an error with its value in it, or by whether there is one.
 #pragma once
 
 #include <vector>

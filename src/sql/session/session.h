@@ -86,10 +86,9 @@ class Session final : public ClientSession, private RequestState, private Sessio
   struct Portal;
   enum class Commit : uint8_t { kWithStatement, kLater };
   class Scope;  // of one request: cancellation, timeouts, the clock of now()
-  class ForeignKeys;  // each in a file of its own: session_foreign_keys.h, …
+  class ForeignKeys; class RestrictedOperation;  // each in a file of its own: session_foreign_keys.h, …
   class Rights; class Extensions; class Past; class Analysis; class CurrentRow; class Triggers; class Literals;
   class TwoPhase; class AbsentObjects; class Temporaries; class StatementLog; class PreparedCall;
-  class RestrictedOperation;
 
   Status CheckBind(const CompiledStatement& compiled, std::string_view name, size_t value_count) const;
   Status FillPortal(Portal& target, std::string_view name, Prepared& prepared, const BindParameters& parameters,
