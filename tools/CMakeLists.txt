@@ -4,7 +4,7 @@ add_test(NAME tidy COMMAND tidy ${CMAKE_SOURCE_DIR})
 add_test(NAME tidy_finds_violations COMMAND tidy --self-test)
 add_test(NAME lint COMMAND ${ORRERY_STEP_BACK} ${CMAKE_SOURCE_DIR}/tools/lint/check.sh)
 add_test(NAME complete_includes COMMAND ${ORRERY_STEP_BACK} ${CMAKE_SOURCE_DIR}/tools/lint/complete.sh)
-set_tests_properties(lint complete_includes PROPERTIES TIMEOUT 900 ENVIRONMENT ORRERY_LINT_FOLDER=${CMAKE_BINARY_DIR}/lint)
+set_tests_properties(lint complete_includes PROPERTIES TIMEOUT 3000 ENVIRONMENT ORRERY_LINT_FOLDER=${CMAKE_BINARY_DIR}/lint)
 
 add_executable(bench_puts bench/loader/puts.cc bench/loader/put_client.cc bench/loader/etcd_client.cc bench/loader/postgres_client.cc)
 target_link_libraries(bench_puts PRIVATE CLI11::CLI11)

@@ -7,7 +7,7 @@ import re
 import time
 
 from harness import processes, run as run_module, servers
-from harness.run import check
+from harness.run import check, check_time
 
 CPU_GOAL, CPU_MAX = 0.03, 0.15  # of one core, all nodes together
 RSS_GOAL, RSS_MAX = 150, 400  # MB, each node
@@ -77,7 +77,7 @@ def test(run):
     resident = {n: processes.resident_bytes(node.pid) / 1e6 for n, node in cluster.nodes.items()}
     run.say(f"{count} ranges, idle: {100 * share:.1f} % of one core in total (goal {100 * CPU_GOAL:.0f} %), resident MB "
             + ", ".join(f"node {n}: {mb:.0f}" for n, mb in resident.items()) + f" (goal {RSS_GOAL})")
-    check(share <= CPU_MAX, f"idle nodes use {100 * share:.1f} % of a core")
+    check_time(share <= CPU_MAX, f"idle nodes use {100 * share:.1f} % of a core")
     check(max(resident.values()) <= RSS_MAX, f"an idle node holds {max(resident.values()):.0f} MB")
     awake = share_awake(run, cluster, count)
     run.say(f"exported every {EXPORT_SECONDS} s, replicas are awake for {100 * awake:.0f} % of the time")

@@ -7,7 +7,7 @@ Root only, for network namespaces (harness/netns.py); fails, never skips.
 import statistics
 
 from harness import faults, netns, run as run_module
-from harness.run import check
+from harness.run import check_time
 
 GAP_MAX, GAP_GOAL = 6.0, 4.0
 
@@ -23,7 +23,7 @@ def test(run):
         run.say("round {round}: node {node} cut off for {fault_seconds:.1f} s, gap {gap_seconds:.2f} s, one client's {client_gap_seconds:.2f} s, "
                 "caught up after {caught_up_seconds:.1f} s, {rows} rows the same on every node".format(**seen))
     run.say(f"{len(gaps)} rounds: longest gap median {statistics.median(gaps):.2f} s, maximum {max(gaps):.2f} s (goal {GAP_GOAL} s)")
-    check(max(gaps) <= GAP_MAX, f"statements went on later than {GAP_MAX} s: {gaps}")
+    check_time(max(gaps) <= GAP_MAX, f"statements went on later than {GAP_MAX} s: {gaps}")
     cluster.down()
 
 

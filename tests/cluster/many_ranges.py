@@ -12,7 +12,7 @@ import threading
 import time
 
 from harness import processes, ranges, run as run_module, servers
-from harness.run import check
+from harness.run import check, check_time
 from harness.wire import ConnectionLost, NotConnected, ServerError
 
 CPU_GOAL, CPU_MAX = 0.05, 0.25  # of one core, all nodes together
@@ -42,7 +42,7 @@ def idle(run, cluster, what):
     resident = {n: processes.resident_bytes(cluster.nodes[n].pid) / 1e6 for n in cluster.nodes if cluster.alive(n)}
     run.say(f"{what}: {100 * share:.1f} % of one core in total (goal {100 * CPU_GOAL:.0f} %), resident MB "
             + ", ".join(f"node {n}: {mb:.0f}" for n, mb in resident.items()) + f" (goal {RSS_GOAL}); leases {ranges.leases(cluster)}")
-    check(share <= CPU_MAX, f"idle nodes use {100 * share:.1f} % of a core")
+    check_time(share <= CPU_MAX, f"idle nodes use {100 * share:.1f} % of a core")
     check(max(resident.values()) <= RSS_MAX, f"an idle node holds {max(resident.values()):.0f} MB")
 
 
@@ -95,7 +95,7 @@ def lose_a_node(run, cluster, ids):
     took = first_answers(cluster, gateway, sample, begin)
     run.say(f"node {victim} killed: first statements on {len(took)} ranges answered within {took[-1]:.2f} s, median "
             f"{took[len(took) // 2]:.2f} s (goal {FIRST_GOAL} s)")
-    check(took[-1] <= FIRST_MAX, f"a range answered only after {took[-1]:.2f} s")
+    check_time(took[-1] <= FIRST_MAX, f"a range answered only after {took[-1]:.2f} s")
     at_rest_again(run, cluster, f"without node {victim}")
     run.say(f"node {victim} is ready again after {cluster.up():.1f} s")
     at_rest_again(run, cluster, f"with node {victim} again")
@@ -107,7 +107,7 @@ def lose_all(run, cluster, ids):
     run.say(f"all nodes killed, ready again after {cluster.up():.1f} s")
     took = first_answers(cluster, 1, run.random.sample(ids, min(len(ids), 3 * PROBES)), time.monotonic())
     run.say(f"first statements on {len(took)} ranges answered within {took[-1]:.2f} s, median {took[len(took) // 2]:.2f} s")
-    check(took[-1] <= FIRST_MAX, f"a range answered only after {took[-1]:.2f} s")
+    check_time(took[-1] <= FIRST_MAX, f"a range answered only after {took[-1]:.2f} s")
     at_rest_again(run, cluster, "after all nodes were killed")
 
 

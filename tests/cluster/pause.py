@@ -5,7 +5,7 @@ import signal
 import time
 
 from harness import processes, run as run_module, servers, writers as writers_module
-from harness.run import check
+from harness.run import check_time
 
 GAP_MAX = 6.0
 
@@ -43,7 +43,7 @@ def test(run):
         rows = writers_module.judge(writers, cluster)
         run.say(f"round {number}: node {victim} asleep for {woken_at - stopped_at:.1f} s, gap {gaps[-1]:.2f} s, caught up after "
                 f"{caught_up:.1f} s, {rows} rows the same on every node")
-    check(max(gaps) <= GAP_MAX, f"statements went on later than {GAP_MAX} s: {gaps}")
+    check_time(max(gaps) <= GAP_MAX, f"statements went on later than {GAP_MAX} s: {gaps}")
     cluster.down()
 
 

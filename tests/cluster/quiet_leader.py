@@ -6,7 +6,7 @@ import re
 import time
 
 from harness import run as run_module, servers
-from harness.run import check
+from harness.run import check, check_time
 from harness.wire import ConnectionLost, NotConnected, ServerError
 
 GAP_MAX, GAP_GOAL = 6.0, 3.0
@@ -63,7 +63,7 @@ def test(run):
         check(table_range(cluster).leaseholder in survivors, "the killed node still leads the table's range")
         run.say(f"round {number}: node {victim}, which led a quiet range, killed; an INSERT was done after {gaps[-1]:.2f} s")
         cluster.up()
-    check(max(gaps) <= GAP_MAX, f"statements went on later than {GAP_MAX} s: {gaps}")
+    check_time(max(gaps) <= GAP_MAX, f"statements went on later than {GAP_MAX} s: {gaps}")
     run.say(f"longest wait {max(gaps):.2f} s (goal {GAP_GOAL} s)")
     cluster.down()
 

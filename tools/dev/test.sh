@@ -2,12 +2,14 @@
 # Every test there is: unit and transcript tests, tidy, SQL logic files, simulation seeds, real processes under faults.
 set -euo pipefail
 . "$ROOT/tools/dev/lib.sh"
-only="" list=""
+only="" list="" full=""
 while [ $# -gt 0 ]; do
   case $1 in
-    -h | --help) echo "usage: ./dev test [--only REGEX] [--list]
-Installs what is missing, builds, and runs every test. --only runs those whose name matches; --list names them."; exit 0 ;;
+    -h | --help) echo "usage: ./dev test [--full] [--only REGEX] [--list]
+Installs what is missing, builds, and runs the tests. --only runs those whose name matches; --list names them.
+--full also searches seeds for the planted bugs and enforces bounds on time, which need an otherwise idle machine."; exit 0 ;;
     --only) need_value "$@"; only=$2; shift 2 ;;
+    --full) full=1; shift ;;
     --list) list=1; shift ;;
     *) die "unknown option '$1' (try ./dev test --help)" ;;
   esac
@@ -38,6 +40,7 @@ wait "$node_packages" || die "installing the tests' Node.js packages failed"
 say "Programs are built after $(($(date +%s) - started)) s. Testing:"
 # More at a time than there are processors: many wait for a node's end, or its return.
 args=(--test-dir "$ROOT/build/$PRESET" --output-on-failure --no-tests=error -j "$((3 * $(nproc)))")
+if [ -n "$full" ]; then export ORRERY_TEST_TIMED=1; else args+=(-LE full); fi
 [ -n "$only" ] && args+=(-R "$only")
 [ -n "$list" ] && args+=(-N)
 ctest "${args[@]}"

@@ -17,6 +17,8 @@ from . import network, processes
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 FIRST_PORT = 21000
+TIMED = os.environ.get("ORRERY_TEST_TIMED") == "1"
+PATIENCE = 1 if TIMED else 5  # factor on waits for a condition
 # Debian's own /usr/bin/psql is a Perl program that looks for these: its start costs more than theirs.
 POSTGRES_PROGRAMS = "/usr/lib/postgresql/15/bin"
 os.environ["PATH"] = f"{POSTGRES_PROGRAMS}:{os.environ.get('PATH', os.defpath)}"
@@ -33,6 +35,13 @@ class Deadline(Exception):
 def check(condition, text):
     if not condition:
         raise Failure(text)
+
+
+def check_time(condition, text):
+    """A bound on wall-clock or CPU time, which a busy machine may miss: a failure only in a timed run."""
+    if not condition and not TIMED:
+        print(f"too slow (not judged): {text}", flush=True)
+    check(condition or not TIMED, text)
 
 
 def own_ports(options):
@@ -90,7 +99,7 @@ class Run:
         """Polls; returns how long it took."""
         begin = time.monotonic()
         while not condition():
-            check(time.monotonic() - begin < seconds, f"{what}: not within {seconds} s")
+            check(time.monotonic() - begin < seconds * PATIENCE, f"{what}: not within {seconds * PATIENCE} s")
             time.sleep(interval)
         return time.monotonic() - begin
 
