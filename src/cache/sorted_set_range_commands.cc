@@ -158,7 +158,7 @@ Status AnswerRank(Call& call, Order order) {
       call.reply.NullArray();
       return OkStatus();
     }
-    ASSIGN_OR_RETURN(const auto scores, ReadScores(call, target, call.words.subspan(2, 1)));
+    ASSIGN_OR_RETURN(const auto scores, ReadScores(call, target, call.words.subspan(2, 1), EntryLock::kNone));
     if (scores.empty()) return InternalError("a member with a rank has no score");
     call.reply.Array(2);
     call.reply.Integer(*rank);
