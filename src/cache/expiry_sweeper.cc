@@ -26,7 +26,8 @@ void ExpirySweeper::Run(const runtime::Context& context) {
                                                            .peer = "unix:node",
                                                            .is_node = true});
     if (!session.ok()) continue;
-    SqlLink link(std::move(*session));
+    sql::MemoryAccount memory(sql::MemoryPool::kUnlimited, &state_.services.memory);
+    SqlLink link(std::move(*session), memory);
     auto at_end = Step(context, link);
     while (at_end.ok() && !*at_end && scheduler.SleepFor(context, kPageInterval).ok()) at_end = Step(context, link);
     last_.reset();

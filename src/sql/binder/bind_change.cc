@@ -82,12 +82,11 @@ StatusOr<std::vector<uint32_t>> StatementBinder::InsertColumns(std::span<const P
   for (const ParsedInsert::Column& column : names) {
     ASSIGN_OR_RETURN(const int ordinal, TargetOrdinal(table, column.name, privilege::kInsert));
     if (ordinal < 0)
-      return Error("42703",
-                   "column \"" + column.name + "\" of relation \"" + TargetName(table) + "\" does not exist",
+      return Error("42703", "column \"" + column.name + "\" of relation \"" + TargetName(table) + "\" does not exist",
                    column.position);
     const auto earlier = std::find(out.begin(), out.end(), uint32_t(ordinal));
-    const bool are_parts = earlier != out.end() && !column.steps.empty() &&
-                           !names[size_t(earlier - out.begin())].steps.empty();
+    const bool are_parts =
+        earlier != out.end() && !column.steps.empty() && !names[size_t(earlier - out.begin())].steps.empty();
     if (earlier != out.end() && !are_parts && names[size_t(earlier - out.begin())].name == column.name)
       return Error("42701", "column \"" + column.name + "\" specified more than once", column.position);
     out.push_back(uint32_t(ordinal));
@@ -181,8 +180,10 @@ StatusOr<RelationPtr> StatementBinder::InsertValues(const ParsedInsert& insert, 
         const auto before = columns.begin() + ptrdiff_t(i);
         ExprPtr& cell = row[columns[i]];
         if (std::find(columns.begin(), before, columns[i]) == before) cell = nullptr;
-        ASSIGN_OR_RETURN(cell, AssignPart(cell, {table.columns()[columns[i]], insert.columns[i].steps, *parsed_row[i],
-                                                 insert.columns[i].position}, scope));
+        ASSIGN_OR_RETURN(cell, AssignPart(cell,
+                                          {table.columns()[columns[i]], insert.columns[i].steps, *parsed_row[i],
+                                           insert.columns[i].position},
+                                          scope));
         continue;
       }
       if (parsed_row[i]->kind == P::Kind::kDefault) continue;
@@ -371,9 +372,8 @@ StatusOr<std::vector<BoundAssignment>> StatementBinder::Assignments(const std::v
                    "column \"" + assignment.column + "\" of relation \"" + TargetName(table) + "\" does not exist",
                    assignment.position);
     }
-    const auto earlier = std::find_if(out.begin(), out.end(), [&](const BoundAssignment& other) {
-      return other.ordinal == uint32_t(ordinal);
-    });
+    const auto earlier = std::find_if(out.begin(), out.end(),
+                                      [&](const BoundAssignment& other) { return other.ordinal == uint32_t(ordinal); });
     if (earlier != out.end() && (assignment.steps.empty() || whole.contains(uint32_t(ordinal))))
       return Error("42601", "multiple assignments to same column \"" + table.columns()[size_t(ordinal)].name + "\"");
     BoundAssignment& bound = earlier != out.end() ? *earlier : out.emplace_back();
@@ -385,8 +385,10 @@ StatusOr<std::vector<BoundAssignment>> StatementBinder::Assignments(const std::v
       // The target's columns come first in the scope.
       const ScopeColumn& old = *std::ranges::find(scope.columns, assignment.column, &ScopeColumn::name);
       if (!bound.expr) bound.expr = MakeColumn(old.id, old.type, old.name);
-      ASSIGN_OR_RETURN(bound.expr, AssignPart(bound.expr, {table.columns()[bound.ordinal], assignment.steps,
-                                                           *assignment.expr, assignment.position}, inner));
+      ASSIGN_OR_RETURN(
+          bound.expr,
+          AssignPart(bound.expr,
+                     {table.columns()[bound.ordinal], assignment.steps, *assignment.expr, assignment.position}, inner));
       continue;
     }
     whole.insert(bound.ordinal);

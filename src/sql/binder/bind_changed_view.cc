@@ -69,8 +69,7 @@ StatusOr<TablePtr> StatementBinder::TargetOfView(const TablePtr& view, Privilege
     ASSIGN_OR_RETURN(ParsedSelectPtr query, StoredQuery(at->descriptor.view.query_sql));
     const std::string_view hindrance = HindranceTo(
         *query, options_.functions, [this](const ParsedExpr& call) { return ReturnsSet(call.names.back()); });
-    if (!hindrance.empty())
-      return NotChangeable(*at, needed, hindrance);
+    if (!hindrance.empty()) return NotChangeable(*at, needed, hindrance);
     ChangedView::Level& level = through->levels.emplace_back();
     level.view = at;
     level.query = std::move(query);
@@ -102,8 +101,8 @@ StatusOr<ViewedRow> StatementBinder::RowThroughView(const TablePtr& table, const
   for (size_t i = through->levels.size(); i-- > 0;) {
     ASSIGN_OR_RETURN(out.conditions[i], ViewLevel(*this, through->levels[i]).Apply(out.scope));
   }
-  out.scope.tables.push_back({.alias = alias, .schema = through->view()->schema_name,
-                              .table_name = through->view()->name()});
+  out.scope.tables.push_back(
+      {.alias = alias, .schema = through->view()->schema_name, .table_name = through->view()->name()});
   for (ScopeColumn& column : out.scope.columns) {
     column.table = alias;
     column.mention = through->mention;

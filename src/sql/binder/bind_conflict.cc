@@ -22,9 +22,9 @@ const IndexExprs* ExprsOf(const BoundRowRules& rules, uint32_t index) {
 }
 
 struct ConflictTarget {
-  std::vector<uint32_t> columns;     // ordinals
+  std::vector<uint32_t> columns;  // ordinals
   std::vector<ExprPtr> expressions;
-  std::vector<ExprPtr> conjuncts;    // of its WHERE
+  std::vector<ExprPtr> conjuncts;  // of its WHERE
 };
 
 // The index is over just these columns and expressions, in any order, and has all rows that the condition is about.
@@ -79,9 +79,9 @@ StatusOr<std::vector<uint32_t>> StatementBinder::Arbiters(const ParsedOnConflict
     SplitConjuncts(condition, target.conjuncts);
   }
   for (uint32_t i = table.has_primary_key() ? 0 : 1; i < table.indexes.size(); ++i) {
-    const bool wanted = conflict.has_target ? Matches(table.indexes[i], ExprsOf(insert.rules, i), target)
-                                            : table.indexes[i].descriptor.unique ||
-                                                  table.indexes[i].descriptor.is_deferrable();
+    const bool wanted = conflict.has_target
+                            ? Matches(table.indexes[i], ExprsOf(insert.rules, i), target)
+                            : table.indexes[i].descriptor.unique || table.indexes[i].descriptor.is_deferrable();
     if (wanted && table.indexes[i].descriptor.is_deferrable()) return IsNoArbiter();
     if (wanted) out.push_back(i);
   }

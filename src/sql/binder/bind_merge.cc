@@ -67,7 +67,7 @@ class StatementBinder::Merging {
     const Policies policies(binder_);
     if (HasAction(merge_, ActionKind::kInsert)) {
       ASSIGN_OR_RETURN(out.inserted, binder_.RowRules(out.table, out.new_row, RowChange::kWrite));
-      RETURN_IF_ERROR(policies.AddChecks(out.table, out.new_row, PolicyCommand::kInsert, false, out.inserted.checks));
+      RETURN_IF_ERROR(policies.AddUnmatched(out.table, out.new_row, out.inserted.checks));
     }
     if (HasAction(merge_, ActionKind::kUpdate)) {
       ASSIGN_OR_RETURN(out.updated, binder_.RowRules(out.table, out.new_row, RowChange::kWrite));
@@ -125,7 +125,8 @@ class StatementBinder::Merging {
       binder_.required_.Need(binder_.required_.target(), privilege::kInsert, column.id);
       if (action.values[i]->kind == P::Kind::kDefault) continue;
       RETURN_IF_ERROR(binder_.CheckNotGenerated(table, std::span(columns).subspan(i, 1)));
-      ASSIGN_OR_RETURN(const ExprPtr value, binder_.Bind(*action.values[i], scope));
+      ASSIGN_OR_RETURN(const ExprPtr value,
+                       binder_.BindAs(*action.values[i], scope, column.full_type(), CastContext::kAssignment));
       ASSIGN_OR_RETURN(const bool is_stored, Sequences(binder_).TakesValue(action.overriding, column));
       if (!is_stored) continue;
       ASSIGN_OR_RETURN(row[columns[i]].expr, binder_.Assign(value, column, action.values[i]->position));

@@ -205,6 +205,13 @@ Status StatementBinder::Policies::AddMatched(const TablePtr& table, std::span<co
   return apply ? AddChecksOf(table, row, command, Clause::kUsing, CheckKind::kMatched, out) : OkStatus();
 }
 
+Status StatementBinder::Policies::AddUnmatched(const TablePtr& table, std::span<const ColumnId> row,
+                                               std::vector<BoundCheck>& out) const {
+  ASSIGN_OR_RETURN(const bool apply, Apply(*table));
+  if (!apply) return OkStatus();
+  return AddChecksOf(table, row, PolicyCommand::kInsert, Clause::kWithCheck, CheckKind::kInserted, out);
+}
+
 // ---- CREATE POLICY
 
 // In the binder's words where it has some: a subquery stays as it was written.

@@ -21,8 +21,8 @@ struct Serial {
   std::string_view name;
   Oid type;
 };
-constexpr Serial kSerials[] = {{"serial", oid::kInt4},      {"serial4", oid::kInt4}, {"bigserial", oid::kInt8},
-                               {"serial8", oid::kInt8},     {"smallserial", oid::kInt2}, {"serial2", oid::kInt2}};
+constexpr Serial kSerials[] = {{"serial", oid::kInt4},  {"serial4", oid::kInt4},     {"bigserial", oid::kInt8},
+                               {"serial8", oid::kInt8}, {"smallserial", oid::kInt2}, {"serial2", oid::kInt2}};
 
 }  // namespace
 
@@ -105,16 +105,15 @@ StatusOr<BoundNode> StatementBinder::Sequences::Create(const ParsedCreateSequenc
 }
 
 StatusOr<BoundNode> StatementBinder::Sequences::Alter(const ParsedAlterSequence& alter) const {
-  AlterSequenceCommand command{
-      {alter.sequence.schema, alter.sequence.name}, alter.if_exists, {}, alter.new_name};
+  AlterSequenceCommand command{{alter.sequence.schema, alter.sequence.name}, alter.if_exists, {}, alter.new_name};
   if (alter.gives) {
     AlterTableCommand given{.table = command.sequence, .if_exists = alter.if_exists};
     given.actions.push_back(SetOwnerCommand{alter.owner});
     return BoundNode(BoundDdl{std::move(given), {}});
   }
   // Without a sequence of that name, the catalog's error comes before any about the options.
-  ASSIGN_OR_RETURN(const TableUse use, binder_.options_.catalog.FindTable(binder_.context_, alter.sequence.schema,
-                                                                          alter.sequence.name));
+  ASSIGN_OR_RETURN(const TableUse use,
+                   binder_.options_.catalog.FindTable(binder_.context_, alter.sequence.schema, alter.sequence.name));
   if (use.table && use.table->is_sequence()) {
     ASSIGN_OR_RETURN(command.options, OptionsOf(alter.options));
   }
@@ -158,8 +157,9 @@ Status StatementBinder::Sequences::CheckAlteration(const ParsedAlterTable& alter
       case Kind::kReplicaIdentity: action = "REPLICA IDENTITY"; break;
       case Kind::kOwner: continue;
     }
-    return binder_.Error("42809", "ALTER action " + std::string(action) + " cannot be performed on relation \"" +
-                              table.name() + "\"")
+    return binder_
+        .Error("42809",
+               "ALTER action " + std::string(action) + " cannot be performed on relation \"" + table.name() + "\"")
         .WithDetail("This operation is not supported for " + std::string(KindName(table)) + "s.");
   }
   return OkStatus();

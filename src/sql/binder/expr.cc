@@ -107,8 +107,7 @@ Volatility CastVolatility(const CastPath& cast) {
   if (cast.function) worst = cast.function->volatility;
   if (cast.element) worst = std::max(worst, CastVolatility(*cast.element));
   if (cast.domain || !cast.fields.empty()) worst = std::max(worst, Volatility::kStable);
-  if (cast.method == CastPath::Method::kText &&
-      (DependsAsText(cast.source) || DependsWhenRead(cast.target.oid)))
+  if (cast.method == CastPath::Method::kText && (DependsAsText(cast.source) || DependsWhenRead(cast.target.oid)))
     worst = std::max(worst, Volatility::kStable);
   return worst;
 }

@@ -30,6 +30,8 @@ class StatementBinder::Policies {
   // Of the rows that MERGE finds and is about to change: one that the role may not change is an error.
   Status AddMatched(const TablePtr& table, std::span<const ColumnId> row, PolicyCommand command,
                     std::vector<BoundCheck>& out) const;
+  // Of the rows that MERGE inserts: it does not read them.
+  Status AddUnmatched(const TablePtr& table, std::span<const ColumnId> row, std::vector<BoundCheck>& out) const;
 
  private:
   enum class Clause : uint8_t { kUsing, kWithCheck };  // kWithCheck: USING in its place if there is none

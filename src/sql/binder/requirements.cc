@@ -69,11 +69,7 @@ std::vector<RequiredPrivilege> Requirements::Take() const {
     if (whole != 0) add({.object = m->table, .needed = whole, .acting = m->acting});
     const auto of_columns = [&](Privileges one, const std::vector<uint32_t>& columns) {
       if ((m->needed & one) == 0) return;
-      add({.object = m->table,
-           .needed = one,
-           .columns = columns,
-           .any_column = columns.empty(),
-           .acting = m->acting});
+      add({.object = m->table, .needed = one, .columns = columns, .any_column = columns.empty(), .acting = m->acting});
     };
     of_columns(kSelect, m->read);
     of_columns(kInsert, m->inserted);

@@ -379,6 +379,13 @@ StatusOr<TablePtr> CatalogTxnImpl::Publish(const runtime::Context& context, cons
                   "until every node runs this release")
         .WithHint("A node of an older release would forget them with its next change of the table.");
   }
+  const auto has_default = [](const ColumnDescriptor& column) { return column.default_sql.has_value(); };
+  if (after.kind == RelationKind::kView && !catalog_.has_view_defaults() &&
+      std::ranges::any_of(after.columns, has_default)) {
+    return Status(Code::kFailedPrecondition, "55000",
+                  "defaults of views have to wait until every node runs this release")
+        .WithHint("A node of an older release would insert the table's defaults instead.");
+  }
   if (!catalog_.has_access() && NeedsAccess(after)) RETURN_IF_ERROR(FindAccessForChange(context).status());  // 55000
   if (!catalog_.has_names() && NeedsNames(after)) {
     return Status(Code::kFailedPrecondition, "55000",

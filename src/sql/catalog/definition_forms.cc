@@ -36,6 +36,10 @@ Status UseIdsInQueries(TableDescriptor& relation, const RelationLookup& lookup) 
 
 }  // namespace
 
+bool CatalogImpl::has_view_defaults() const {
+  return version_ == nullptr || version_->IsActive(kv::Feature::kViewDefaults);
+}
+
 bool CatalogImpl::has_definition_ids() const {
   return version_ == nullptr || version_->IsActive(kv::Feature::kDefinitionIds);
 }

@@ -80,7 +80,6 @@ StatusOr<Signature> SplitSignature(std::string_view text) {
   return signature;
 }
 
-
 std::string Arguments(std::span<const Oid> types) {
   std::string list;
   for (const Oid type : types) {
@@ -129,8 +128,7 @@ StatusOr<ObjectNames::Qualified> ObjectNames::Split(std::string_view text, std::
   }
   if (names.size() == 3 && names[0] != database_) {
     const std::string shown = names[0] + "." + names[1] + "." + names[2];
-    return Status(Code::kInvalidArgument, "0A000",
-                  "cross-database references are not implemented: \"" + shown + "\"");
+    return Status(Code::kInvalidArgument, "0A000", "cross-database references are not implemented: \"" + shown + "\"");
   }
   Qualified found{names.size() > 1 ? names[names.size() - 2] : "", names.back()};
   const bool known = found.schema.empty() || catalog_ == nullptr || catalog_->FindSchema(found.schema);

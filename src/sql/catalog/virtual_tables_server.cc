@@ -18,7 +18,7 @@ namespace orrery::sql {
 
 namespace {
 
-constexpr int64_t kUtf8 = 6;                 // pg_enc of PostgreSQL's pg_wchar.h
+constexpr int64_t kUtf8 = 6;  // pg_enc of PostgreSQL's pg_wchar.h
 constexpr int64_t kDefaultTablespace = 1663;
 
 void Namespace(const CatalogView& view, std::vector<Row>& rows) {
@@ -28,8 +28,8 @@ void Namespace(const CatalogView& view, std::vector<Row>& rows) {
                     rights.is_unchanged ? Datum() : GrantItems(rights.grants)});
   });
   if (view.temporary != nullptr && view.temporary->id)
-    rows.push_back({Datum::Int(int64_t(view.temporary->id.value())), Text(view.temporary->name), Datum::Int(kRoleOid),
-                    Datum()});
+    rows.push_back(
+        {Datum::Int(int64_t(view.temporary->id.value())), Text(view.temporary->name), Datum::Int(kRoleOid), Datum()});
 }
 
 void Database(const CatalogView& view, std::vector<Row>& rows) {
@@ -83,9 +83,9 @@ void Activity(const CatalogView& view, std::vector<Row>& rows) {
   const auto time = [](TimestampUs at) { return at == 0 ? Datum() : Datum::Int(at); };
   for (const ActivityRow& a : view.activity()) {
     const bool waits_for_client = a.state != ActivityRow::State::kActive;
-    Row& row = rows.emplace_back(Row{Datum::Int(int64_t(a.database.value())), Text(DatabaseOf(view, a)), Datum::Int(a.pid),
-                                     null, Datum::Int(a.role), Text(view.access->NameOf(a.role)),
-                                     Text(a.application_name)});
+    Row& row =
+        rows.emplace_back(Row{Datum::Int(int64_t(a.database.value())), Text(DatabaseOf(view, a)), Datum::Int(a.pid),
+                              null, Datum::Int(a.role), Text(view.access->NameOf(a.role)), Text(a.application_name)});
     if (!sees_all && !view.access->Inherits(view.role, a.role)) {
       constexpr size_t kQueryColumn = 20;
       row.resize(kQueryColumn + 2);
@@ -93,8 +93,8 @@ void Activity(const CatalogView& view, std::vector<Row>& rows) {
       continue;
     }
     const auto address = ParseText({oid::kInet, -1}, a.client_address, FormatContext());
-    for (Datum& value : Row{address.ok() ? *address : null, null, Datum::Int(a.client_port),
-                            time(a.started), time(a.transaction_started), time(a.query_started), time(a.state_changed),
+    for (Datum& value : Row{address.ok() ? *address : null, null, Datum::Int(a.client_port), time(a.started),
+                            time(a.transaction_started), time(a.query_started), time(a.state_changed),
                             waits_for_client ? Text("Client") : null, waits_for_client ? Text("ClientRead") : null,
                             Text(StateName(a)), null, null, null, Text(a.query), Text("client backend")})
       row.push_back(std::move(value));
@@ -194,8 +194,8 @@ void Locks(const CatalogView& view, std::vector<Row>& rows) {
     const auto after = tables.upper_bound(lock.key);
     if (after == tables.begin() || !lock.key.starts_with(std::prev(after)->first)) continue;  // of the system itself
     const uint32_t pid = kv::OwnerOf(lock.txn.id);
-    rows.push_back({Text("tuple"), Datum::Int(int64_t(view.database.value())), Datum::Int(std::prev(after)->second), null,
-                    null, null, null, null, null, null, Datum::Bytes(TransactionOf(lock)).Owned(),
+    rows.push_back({Text("tuple"), Datum::Int(int64_t(view.database.value())), Datum::Int(std::prev(after)->second),
+                    null, null, null, null, null, null, null, Datum::Bytes(TransactionOf(lock)).Owned(),
                     pid == 0 ? null : Datum::Int(int32_t(pid)), Text(ModeOf(lock.strength)),
                     Datum::Bool(lock.granted != 0), Datum::Bool(false), null});
   }
@@ -252,8 +252,8 @@ void PreparedStatements(const CatalogView& view, std::vector<Row>& rows) {
 void PreparedRows(const CatalogView& view, std::vector<Row>& rows) {
   for (const PreparedTransactionRow& p : view.prepared_transactions) {
     const DatabaseDescriptor* const database = view.access->FindDatabase(p.database);
-    rows.push_back({Datum::Int(p.number), Text(p.identifier), Datum::Int(p.prepared), Text(view.access->NameOf(p.owner)),
-                    database != nullptr ? Text(database->name) : Datum()});
+    rows.push_back({Datum::Int(p.number), Text(p.identifier), Datum::Int(p.prepared),
+                    Text(view.access->NameOf(p.owner)), database != nullptr ? Text(database->name) : Datum()});
   }
 }
 

@@ -24,11 +24,28 @@ void StatTables(const CatalogView& view, std::vector<Row>& rows) {
     const TableSummary* const known = SummaryOf(view, table->id());
     const TableSummary summary = known == nullptr ? TableSummary() : *known;
     const auto zero = Datum::Int(0);
-    rows.push_back({Datum::Int(TableOid(*table)), Text(table->schema_name), Text(table->name()), Datum(), Datum(),
-                    Datum(), Datum(), Datum::Int(int64_t(changes.inserted)), Datum::Int(int64_t(changes.updated)),
-                    Datum::Int(int64_t(changes.deleted)), zero, Datum::Int(int64_t(summary.rows)), zero,
-                    Datum::Int(int64_t(since)), zero, Datum(), Datum(), TimeOrNull(summary.analyzed),
-                    TimeOrNull(summary.autoanalyzed), zero, zero, Datum::Int(int64_t(summary.analyze_count)),
+    rows.push_back({Datum::Int(TableOid(*table)),
+                    Text(table->schema_name),
+                    Text(table->name()),
+                    Datum(),
+                    Datum(),
+                    Datum(),
+                    Datum(),
+                    Datum::Int(int64_t(changes.inserted)),
+                    Datum::Int(int64_t(changes.updated)),
+                    Datum::Int(int64_t(changes.deleted)),
+                    zero,
+                    Datum::Int(int64_t(summary.rows)),
+                    zero,
+                    Datum::Int(int64_t(since)),
+                    zero,
+                    Datum(),
+                    Datum(),
+                    TimeOrNull(summary.analyzed),
+                    TimeOrNull(summary.autoanalyzed),
+                    zero,
+                    zero,
+                    Datum::Int(int64_t(summary.analyze_count)),
                     Datum::Int(int64_t(summary.autoanalyze_count))});
   }
 }

@@ -6,6 +6,7 @@
 
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/exec/executor.h"
+#include "orrery/sql/exec/kv_errors.h"
 #include "sql/exec/changed_rows.h"
 
 namespace orrery::sql {
@@ -13,8 +14,9 @@ namespace {
 
 Status AffectedTwice() {
   return Status(Code::kInvalidArgument, "21000", "ON CONFLICT DO UPDATE command cannot affect row a second time")
-      .WithHint("Ensure that no rows proposed for insertion within the same command have duplicate constrained "
-                "values.");
+      .WithHint(
+          "Ensure that no rows proposed for insertion within the same command have duplicate constrained "
+          "values.");
 }
 
 std::vector<Datum> WithWriter(std::span<const Datum> row, int64_t writer) {
@@ -125,6 +127,30 @@ void ConflictResolver::Note(const kv::Batch& batch, size_t from) {
   }
 }
 
+// A write that finds an arbiter's key taken makes the statement run again, which never helps a key that DO UPDATE has
+// assigned. So such keys are looked up first; on a duplicate the row's writes, from `from` on, are taken back.
+Status ConflictResolver::CheckNewKeys(ExecEnv& env, const Send& send, kv::Batch& batch, size_t from) const {
+  const Table& table = writer_.table();
+  for (size_t i = from; i < batch.requests.size(); ++i) {
+    const auto* const insert = std::get_if<kv::ConditionalPutRequest>(&batch.requests[i]);
+    if (insert == nullptr || insert->expected) continue;
+    const auto is_its = [&](uint32_t index) { return &table.indexes[index] == table.IndexOfKey(insert->key); };
+    if (std::ranges::none_of(clause_.arbiters, is_its)) continue;
+    bool is_taken = IsWritten(insert->key);
+    if (!written_.contains(insert->key)) {
+      kv::Batch read;
+      read.Get(insert->key, kv::LockStrength::kExclusive, kv::LockDurability::kUnreplicated);
+      RETURN_IF_ERROR(send(read));
+      is_taken = std::get<kv::GetResponse>(read.responses[0]).value.has_value();
+    }
+    if (!is_taken) continue;
+    const Status duplicate = UniqueViolation(table, insert->key, insert->value, env.eval.format);
+    batch.requests.erase(batch.requests.begin() + ptrdiff_t(from), batch.requests.end());
+    return duplicate;
+  }
+  return OkStatus();
+}
+
 Status ConflictResolver::Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows,
                                  const Send& send, kv::Batch& batch, std::vector<std::vector<Datum>>& affected) {
   RETURN_IF_ERROR(LookUp(env, expr, rows, send));
@@ -138,7 +164,9 @@ Status ConflictResolver::Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<
     } else if (clause_.action == ParsedOnConflict::Action::kUpdate) {
       const bool by_others = expr.changed_rows && expr.changed_rows->Has(conflict->row_key);
       if (by_others || IsWritten(conflict->key) || IsWritten(conflict->row_key)) return AffectedTwice();
-      RETURN_IF_ERROR(Update(env, expr, *conflict, rows[i], batch, affected));
+      const Status updated = Update(env, expr, *conflict, rows[i], batch, affected);
+      RETURN_IF_ERROR(CheckNewKeys(env, send, batch, before));
+      RETURN_IF_ERROR(updated);
     }
     Note(batch, before);
   }

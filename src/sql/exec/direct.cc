@@ -66,12 +66,12 @@ void ExecutablePlan::CompilePoint(const PhysicalNode& root) {
     }
     case PhysicalKind::kPointInsert: {
       const auto& node = root.As<PhysicalPointInsert>();
-      writer.emplace(*node.table, node.rules,
-                     node.on_conflict ? std::span<const uint32_t>(node.on_conflict->arbiters) : std::span<const uint32_t>());
+      writer.emplace(
+          *node.table, node.rules,
+          node.on_conflict ? std::span<const uint32_t>(node.on_conflict->arbiters) : std::span<const uint32_t>());
       return;
     }
-    default:
-      return;  // RunDirect answers with an error
+    default: return;  // RunDirect answers with an error
   }
 }
 
@@ -84,8 +84,17 @@ class DirectRun {
  public:
   DirectRun(const runtime::Context& context, const ExecutablePlan& plan, ExecEnv& env, LastWrite last_write,
             RowSink& sink, RunResult& result)
-      : context_(context), plan_(plan), env_(env), last_write_(last_write), sink_(sink), result_(result),
-        expr_{.eval = env.eval, .parameters = env.parameters, .variables = {}, .subplans = nullptr, .lists = {},
+      : context_(context),
+        plan_(plan),
+        env_(env),
+        last_write_(last_write),
+        sink_(sink),
+        result_(result),
+        expr_{.eval = env.eval,
+              .parameters = env.parameters,
+              .variables = {},
+              .subplans = nullptr,
+              .lists = {},
               .foreign_keys = env.foreign_keys} {}
 
   Status Get(const PhysicalPointGet& node);
@@ -112,8 +121,8 @@ class DirectRun {
 
   // Reads the row at the key into `row`, locking as asked; `found` tells whether it is there and passes the
   // filter. `batch` keeps the bytes that the row borrows.
-  Status Read(const PhysicalPoint& node, kv::LockStrength strength, kv::LockDurability durability,
-              kv::Batch& batch, Row& row, bool& found) {
+  Status Read(const PhysicalPoint& node, kv::LockStrength strength, kv::LockDurability durability, kv::Batch& batch,
+              Row& row, bool& found) {
     found = false;
     std::string key;
     bool possible = false;

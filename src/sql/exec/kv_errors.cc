@@ -21,9 +21,7 @@ constexpr std::string_view kRestart = "could not serialize access: restart trans
 Status Retry(const Status& status, const kv::TxnRetryError& error) {
   Status converted;
   switch (error.reason) {
-    case kv::RetryReason::kDeadlock:
-      converted = Status(Code::kAborted, "40P01", "deadlock detected");
-      break;
+    case kv::RetryReason::kDeadlock: converted = Status(Code::kAborted, "40P01", "deadlock detected"); break;
     case kv::RetryReason::kWriteTooOld:
       converted = Status(Code::kAborted, "40001", "could not serialize access due to concurrent update");
       break;
@@ -133,8 +131,7 @@ Status ToSqlError(const Status& status, const Table* table) {
     case Code::kAmbiguous:
       if (status.message() == kCompletionUnknown) return status;  // one of ours: its detail tells why
       return Status(Code::kAmbiguous, "40003", kCompletionUnknown).WithDetail(status.message());
-    default:
-      return status;
+    default: return status;
   }
 }
 
@@ -145,8 +142,7 @@ Status UniqueViolation(const Table& table, std::string_view key, std::string_vie
   return OfIndex(status, table, index, DescribeKey(table, index, key, value, format) + " already exists.", "");
 }
 
-Status DuplicateInIndex(const Table& table, std::string_view key, std::string_view value,
-                        const FormatContext& format) {
+Status DuplicateInIndex(const Table& table, std::string_view key, std::string_view value, const FormatContext& format) {
   const Table::Index& index = IndexOf(table, key);
   const Status status(Code::kAlreadyExists, "23505", "could not create unique index \"" + index.descriptor.name + "\"");
   return OfIndex(status, table, index, DescribeKey(table, index, key, value, format) + " is duplicated.",

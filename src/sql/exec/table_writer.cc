@@ -25,8 +25,8 @@ TableWriter::TableWriter(const Table& table, const PhysicalRowRules& rules, std:
   for (const PhysicalAssignment& a : rules.generated) generates_referenced_ |= table.MayBeReferenced(a.ordinal);
   entries_.reserve(table.indexes.size() - 1);
   for (uint32_t i = 1; i < table.indexes.size(); ++i) {
-    const auto exprs = std::find_if(rules.indexes.begin(), rules.indexes.end(),
-                                    [&](const IndexExprs& e) { return e.index == i; });
+    const auto exprs =
+        std::find_if(rules.indexes.begin(), rules.indexes.end(), [&](const IndexExprs& e) { return e.index == i; });
     entries_.emplace_back(table, i, exprs == rules.indexes.end() ? nullptr : &*exprs);
     has_unique_entries_ |= table.indexes[i].descriptor.unique;
   }
@@ -40,10 +40,8 @@ bool IsFaultOfRow(const Status& status) {
 
 Status KeyCameMeanwhile(const ExecEnv& env) {
   kv::KvError error;
-  error.detail = kv::TxnRetryError{.reason = kv::RetryReason::kWriteTooOld,
-                                   .txn_id = env.txn->id(),
-                                   .retry_ts = env.database.Now(),
-                                   .detail = {}};
+  error.detail = kv::TxnRetryError{
+      .reason = kv::RetryReason::kWriteTooOld, .txn_id = env.txn->id(), .retry_ts = env.database.Now(), .detail = {}};
   return ToSqlError(kv::ToStatus(error));
 }
 
@@ -308,8 +306,8 @@ Status TableWriter::ConvertError(const Status& status, const kv::Batch& batch, c
   // An entry that was to be there: the row's lock was lost, and somebody has changed both.
   const auto* const payload = status.payload<kv::KvErrorPayload>();
   const std::optional<uint32_t> at = payload != nullptr ? payload->error().request_index : std::nullopt;
-  const auto* cput = at && *at < batch.requests.size() ? std::get_if<kv::ConditionalPutRequest>(&batch.requests[*at])
-                                                       : nullptr;
+  const auto* cput =
+      at && *at < batch.requests.size() ? std::get_if<kv::ConditionalPutRequest>(&batch.requests[*at]) : nullptr;
   const bool is_of_key = cput != nullptr && cput->key == failed->key;
   if (looked || (is_of_key && cput->expected)) return KeyCameMeanwhile(env);
   return InsertError(status, table_, env.eval.format, is_of_key ? std::string_view(cput->value) : std::string_view());

@@ -164,7 +164,8 @@ StatusOr<PhysicalNodePtr> TryPointGet(Builder& builder, const Relation& query, P
   plan.locks = node->lock.strength;
   if (plan.locks != RowLock::kNone) plan.read_only = false;
   for (size_t i = 0; i < root.columns.size(); ++i) {
-    const ExprPtr expr = project ? root.exprs[i] : MakeColumn(root.columns[i].id, root.columns[i].type, root.columns[i].name);
+    const ExprPtr expr =
+        project ? root.exprs[i] : MakeColumn(root.columns[i].id, root.columns[i].type, root.columns[i].name);
     ASSIGN_OR_RETURN(ExprPtr translated, builder.Translate(expr, access->row));
     node->exprs.push_back(std::move(translated));
     node->output.push_back({root.columns[i].name, root.columns[i].type});
@@ -192,8 +193,8 @@ StatusOr<PhysicalNodePtr> TryPointInsert(Builder& builder, const BoundInsert& in
   ASSIGN_OR_RETURN(node->on_conflict, TranslateOnConflict(builder, *insert.table, insert.on_conflict));
   // RETURNING tells new rows from updated ones (xmax): somebody has to look. So do the checks of a view.
   const auto is_of_view = [](const BoundCheck& check) { return check.kind == CheckKind::kVisible; };
-  if (node->on_conflict && (insert.new_row.size() > insert.table->columns().size() ||
-                            std::ranges::any_of(insert.rules.checks, is_of_view)))
+  if (node->on_conflict &&
+      (insert.new_row.size() > insert.table->columns().size() || std::ranges::any_of(insert.rules.checks, is_of_view)))
     node->on_conflict->replaces_row = false;
   ASSIGN_OR_RETURN(node->returning, builder.TranslateAll(insert.returning, insert.new_row));
   SetResult(*node, insert.result);

@@ -48,8 +48,9 @@ Status CheckNullableSides(const Relation& join) {
                            join.join == JoinType::kLeft || join.join == JoinType::kFull};
   for (size_t i = 0; i < 2; ++i) {
     if (!nullable[i] || !HasLocked(*join.inputs[i])) continue;
-    return {Code::kUnimplemented, "0A000", std::string(NameOf(StrengthBelow(*join.inputs[i]))) +
-                                               " cannot be applied to the nullable side of an outer join"};
+    return {Code::kUnimplemented, "0A000",
+            std::string(NameOf(StrengthBelow(*join.inputs[i]))) +
+                " cannot be applied to the nullable side of an outer join"};
   }
   return OkStatus();
 }
@@ -73,13 +74,14 @@ class Builder::LockedInput {
     }
     switch (r->kind) {
       case Relation::Kind::kScan: return TakeTable(r);
-      case Relation::Kind::kJoin:
-        RETURN_IF_ERROR(CheckNullableSides(*r));
-        return TakeInner(r);
+      case Relation::Kind::kJoin: RETURN_IF_ERROR(CheckNullableSides(*r)); return TakeInner(r);
       case Relation::Kind::kFilter:
       case Relation::Kind::kProject:
       case Relation::Kind::kSort: return TakeInner(r);
       case Relation::Kind::kWith: return TakeWith(r);
+      case Relation::Kind::kLimit:
+        if (r->offset && r->offset->guards) return TakeInner(r);  // a security barrier, which removes no rows
+        [[fallthrough]];
       default: return UnsupportedError("row locks below this kind of query");
     }
   }

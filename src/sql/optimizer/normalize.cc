@@ -28,8 +28,8 @@ RelationPtr Copy(const Relation& r) { return std::make_shared<Relation>(r); }
 
 // What PostgreSQL has no function for: to make a row or an array, and to take one apart.
 bool IsMadeOfParts(const Expr& e) {
-  const Function* const free[] = {&RecordConstructor(), &WholeRow(), &RecordField(), &ArrayConstructor(), &ArraySubscript(),
-                                  &ArraySlice()};
+  const Function* const free[] = {&RecordConstructor(), &WholeRow(),       &RecordField(),
+                                  &ArrayConstructor(),  &ArraySubscript(), &ArraySlice()};
   return std::find(std::begin(free), std::end(free), e.function) != std::end(free);
 }
 
@@ -286,8 +286,9 @@ Conjuncts TakeOwn(Conjuncts& conjuncts, const Relation& relation, const ColumnSe
     const ColumnSet reads = Reads(e);
     if (!Movable(e)) return false;
     if (IsSubset(reads, input)) return true;
-    const bool is_own = !HasSubquery(*e) && Intersects(reads, input) &&
-                        std::ranges::none_of(reads, [&](ColumnId id) { return all.contains(id) && !input.contains(id); });
+    const bool is_own = !HasSubquery(*e) && Intersects(reads, input) && std::ranges::none_of(reads, [&](ColumnId id) {
+      return all.contains(id) && !input.contains(id);
+    });
     return is_own && (is_apart || FindsBy(relation, *e, all));
   });
 }
@@ -391,9 +392,8 @@ RelationPtr OrderJoins(const JoinInputs& tree) {
 
 // A condition of a left join about the right side alone decides which right rows there are to match.
 Conjuncts TakeForRight(Conjuncts& on, const ColumnSet& left, const ColumnSet& right) {
-  return Take(on, [&](const ExprPtr& e) {
-    return Movable(e) && !Intersects(Reads(e), left) && IsSubset(Reads(e), right);
-  });
+  return Take(on,
+              [&](const ExprPtr& e) { return Movable(e) && !Intersects(Reads(e), left) && IsSubset(Reads(e), right); });
 }
 
 // What else follows for the right side from the conditions and from what all left rows have passed: by what keys system
@@ -418,7 +418,8 @@ RelationPtr MakeLeftJoin(RelationPtr left, const LaterJoin& later) {
     to_right = TakeForRight(on, left_columns, Outputs(*later.right));
     AddGivenToRight(left, later.right, on, to_right);
   }
-  auto join = std::make_shared<Relation>(*MakeInnerJoin(std::move(left), Push(later.right, std::move(to_right)), std::move(on)));
+  auto join = std::make_shared<Relation>(
+      *MakeInnerJoin(std::move(left), Push(later.right, std::move(to_right)), std::move(on)));
   join->join = JoinType::kLeft;
   join->lateral = is_lateral;
   return OrNothing(std::move(join));
@@ -458,7 +459,8 @@ RelationPtr PushIntoJoin(const RelationPtr& r, Conjuncts conjuncts) {
   if (!IsInnerJoin(*r)) return PushIntoOuterJoin(*r, std::move(conjuncts));
   const JoinInputs tree = TakeApart(*r, std::move(conjuncts));
   RelationPtr joined = OrderJoins(tree);
-  for (auto next = tree.later.rbegin(); next != tree.later.rend(); ++next) joined = MakeLeftJoin(std::move(joined), *next);
+  for (auto next = tree.later.rbegin(); next != tree.later.rend(); ++next)
+    joined = MakeLeftJoin(std::move(joined), *next);
   return WithColumnsOf(*r, std::move(joined), tree.computed);
 }
 
@@ -518,18 +520,15 @@ RelationPtr PushInto(const RelationPtr& r, Conjuncts conjuncts) {
       all.insert(all.end(), conjuncts.begin(), conjuncts.end());
       return WithRest(Push(r->inputs[0], std::move(all)), late);
     }
-    case Relation::Kind::kProject:
-      return PushThroughProject(*r, std::move(conjuncts));
-    case Relation::Kind::kAggregate:
-      return PushThroughAggregate(*r, std::move(conjuncts));
+    case Relation::Kind::kProject: return PushThroughProject(*r, std::move(conjuncts));
+    case Relation::Kind::kAggregate: return PushThroughAggregate(*r, std::move(conjuncts));
     case Relation::Kind::kDistinct:
       return PushThroughGroups(*r, ColumnSet(r->on.begin(), r->on.end()), std::move(conjuncts));
     case Relation::Kind::kWindow: return PushThroughGroups(*r, PartitionColumns(*r), std::move(conjuncts));
     case Relation::Kind::kSetOp: return PushThroughSetOperation(*r, std::move(conjuncts));
     case Relation::Kind::kProjectSet: return PushThroughSets(*r, std::move(conjuncts));
     case Relation::Kind::kWith: return PushThroughWith(*r, std::move(conjuncts));
-    case Relation::Kind::kJoin:
-      return PushIntoJoin(r, std::move(conjuncts));
+    case Relation::Kind::kJoin: return PushIntoJoin(r, std::move(conjuncts));
     case Relation::Kind::kLimit: return PushThroughLimit(*r, std::move(conjuncts));
     case Relation::Kind::kLock:
     case Relation::Kind::kSort: {
@@ -537,8 +536,7 @@ RelationPtr PushInto(const RelationPtr& r, Conjuncts conjuncts) {
       copy->inputs[0] = Push(r->inputs[0], std::move(conjuncts));
       return copy;
     }
-    default:
-      return StopAt(*r, std::move(conjuncts));
+    default: return StopAt(*r, std::move(conjuncts));
   }
 }
 
@@ -621,8 +619,7 @@ double EstimateRows(const Relation& r) {
       return rows;
     }
     case Relation::Kind::kJoin: return JoinedRows(r, EstimateRows(*r.inputs[0]), EstimateRows(*r.inputs[1]));
-    default:
-      return r.inputs.empty() ? 1 : EstimateRows(*r.inputs[0]);
+    default: return r.inputs.empty() ? 1 : EstimateRows(*r.inputs[0]);
   }
 }
 

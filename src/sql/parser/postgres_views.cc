@@ -126,8 +126,7 @@ ParsedNode PostgresTree::AlterView(const ::AlterTableStmt* node) {
 ParsedNode PostgresTree::RenameView(const ::RenameStmt* node) {
   struct AlterView out;
   out.view = TableName(node->relation);
-  out.materialized =
-      (node->renameType == OBJECT_COLUMN ? node->relationType : node->renameType) == OBJECT_MATVIEW;
+  out.materialized = (node->renameType == OBJECT_COLUMN ? node->relationType : node->renameType) == OBJECT_MATVIEW;
   out.if_exists = node->missing_ok;
   if (node->renameType == OBJECT_COLUMN) out.column = Text(node->subname);
   out.new_name = Text(node->newname);

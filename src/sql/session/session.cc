@@ -1,5 +1,3 @@
-#include "sql/session/session_parts.h"
-
 #include <algorithm>
 
 #include "orrery/sql/catalog/catalog_functions.h"
@@ -12,6 +10,7 @@
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/scope.h"
 #include "sql/session/session_literals.h"
+#include "sql/session/session_parts.h"
 #include "sql/session/session_rights.h"
 #include "sql/session/session_statement_log.h"
 
@@ -101,9 +100,14 @@ std::unique_ptr<runtime::Random> NewSessionRandom(runtime::Random& random) {
 
 Session::Session(SharedSessions& shared, std::shared_ptr<CancelSlot> slot, const runtime::Context& context,
                  const SessionStart& start)
-    : shared_(shared), slot_(std::move(slot)), runtime_(context.runtime()), context_(context),
-      random_(NewSessionRandom(context.runtime().random())), database_(start.database),
-      memory_(MemoryPool::kUnlimited, shared.services.memory), settings_(shared.services.time_zones) {
+    : shared_(shared),
+      slot_(std::move(slot)),
+      runtime_(context.runtime()),
+      context_(context),
+      random_(NewSessionRandom(context.runtime().random())),
+      database_(start.database),
+      memory_(MemoryPool::kUnlimited, shared.services.memory),
+      settings_(shared.services.time_zones) {
   is_node_ = start.is_node;
   slot_->activity().Open(start, slot_->pid(), WallNow(), slot_->database());
   eval_.volatile_source = this;
@@ -238,10 +242,9 @@ Status Session::Parse(const runtime::Context&, std::string_view name, std::strin
     if (!name.empty() && statements_.contains(name)) {
       return {Code::kAlreadyExists, "42P05", "prepared statement \"" + std::string(name) + "\" already exists"};
     }
-    statements_.insert_or_assign(std::string(name),
-                                 Prepared{.compiled = std::move(compiled),
-                                          .text = name.empty() ? "" : WithoutPasswords(text),
-                                          .created = eval_.statement_time});
+    statements_.insert_or_assign(std::string(name), Prepared{.compiled = std::move(compiled),
+                                                             .text = name.empty() ? "" : WithoutPasswords(text),
+                                                             .created = eval_.statement_time});
     return OkStatus();
   };
   return scope.Finish(parse());
@@ -336,8 +339,8 @@ StatusOr<Datum> Session::ReadParameter(Type type, std::string_view bytes, bool i
   const Encoding client = client_encoding();
   std::string utf8;
   if (client != Encoding::kUtf8) {
-    ASSIGN_OR_RETURN(utf8, is_text ? DecodeText(bytes, client)
-                                   : RecodeBinary(type.oid, bytes, client, TextDirection::kFromClient));
+    ASSIGN_OR_RETURN(
+        utf8, is_text ? DecodeText(bytes, client) : RecodeBinary(type.oid, bytes, client, TextDirection::kFromClient));
     bytes = utf8;
   }
   if (!is_text) return ReceiveBinary(type, bytes);
@@ -521,8 +524,8 @@ std::vector<std::string> Session::SearchPath() const {
 }
 
 std::shared_ptr<const UserType> Session::TypeAsChanged(Oid type) const {
-  const auto access = transaction_.catalog ? transaction_.catalog->FindAccess(context_)
-                                           : shared_.services.catalog.FindAccess(context_);
+  const auto access =
+      transaction_.catalog ? transaction_.catalog->FindAccess(context_) : shared_.services.catalog.FindAccess(context_);
   if (!access.ok()) return nullptr;
   if (changed_type_ && changed_type_of_ == *access && changed_type_->info.oid == type) return changed_type_;
   const TypeDescriptor* const found = (*access)->FindType(DescriptorId(type));

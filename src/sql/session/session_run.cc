@@ -9,7 +9,6 @@
 
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/catalog/privilege_rules.h"
-#include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/table_audit.h"
 #include "orrery/sql/exec/table_jobs.h"

@@ -24,7 +24,8 @@ void Session::Warn(ResultSink& sink, Severity severity, std::string_view sqlstat
   sink.SendNotice({severity, detail.empty() ? notice : notice.WithDetail(detail)});
 }
 
-StatusOr<Progress> Session::RunUtility(const CompiledStatement& compiled, const FormatCodes& formats, Commit commit, ResultSink& sink) {
+StatusOr<Progress> Session::RunUtility(const CompiledStatement& compiled, const FormatCodes& formats, Commit commit,
+                                       ResultSink& sink) {
   const ParsedNode& node = compiled.parsed->node;
   if (const auto* execute = std::get_if<ParsedExecute>(&node)) return RunExecute(*execute, formats, commit, sink);
   std::string tag(compiled.command);
@@ -260,9 +261,7 @@ Status Session::RunSet(const ParsedSet& node, ResultSink& sink) {
         RETURN_IF_ERROR(settings_.Set("default_" + mode.name, mode.value, SettingScope::kSession));
       }
       return OkStatus();
-    case ParsedSet::Kind::kResetAll:
-      settings_.ResetAll();
-      break;
+    case ParsedSet::Kind::kResetAll: settings_.ResetAll(); break;
     case ParsedSet::Kind::kReset:
     case ParsedSet::Kind::kDefault:
       RETURN_IF_ERROR(roles_.CheckMaySet(node.name));
@@ -317,9 +316,10 @@ void Session::AdoptFormat() {
 StatusOr<std::string> Session::ChangeSetting(std::string_view name, std::string_view value, SettingReach reach) {
   if (name == kAuthenticationRules) {
     const bool has_changes = transaction_.catalog && transaction_.catalog->has_changes();  // it would wait for itself
-    const Status set = has_changes ? Status(Code::kFailedPrecondition, "25001",
-                                            "the rules of authentication cannot change after the schema in one transaction")
-                                   : SetAuthenticationRules(context_, shared_.services, current_user(), value);
+    const Status set = has_changes
+                           ? Status(Code::kFailedPrecondition, "25001",
+                                    "the rules of authentication cannot change after the schema in one transaction")
+                           : SetAuthenticationRules(context_, shared_.services, current_user(), value);
     audit_.TellPart(AuditClass::kRole, name, set);
     if (!set.ok()) return set;
     return std::string(value);
@@ -355,8 +355,7 @@ StatusOr<std::string> Session::ShowValue(std::string_view name) const {
   }
   auto value = settings_.Get(lower);
   if (!value) {
-    return Status(Code::kNotFound, "42704",
-                  "unrecognized configuration parameter \"" + std::string(name) + "\"");
+    return Status(Code::kNotFound, "42704", "unrecognized configuration parameter \"" + std::string(name) + "\"");
   }
   return *value;
 }
@@ -387,9 +386,11 @@ Status Session::RunPrepare(const ParsedPrepare& node, const CompiledStatement& c
       ASSIGN_OR_RETURN(const Oid made, FindTypeNamed(context_, Catalog(), acting_role(), schema, type.names.back()));
       info = FindType(made);
     }
-    if (info != nullptr && type.array_dimensions > 0 && info->element == oid::kInvalid) info = FindType(info->array_oid);
+    if (info != nullptr && type.array_dimensions > 0 && info->element == oid::kInvalid)
+      info = FindType(info->array_oid);
     if (info == nullptr) {
-      return {Code::kNotFound, "42704", "type \"" + (type.names.empty() ? "" : type.names.back()) + "\" does not exist"};
+      return {Code::kNotFound, "42704",
+              "type \"" + (type.names.empty() ? "" : type.names.back()) + "\" does not exist"};
     }
     declared.push_back(info->oid);
   }

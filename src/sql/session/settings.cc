@@ -262,10 +262,8 @@ StatusOr<std::string> Settings::Validate(const SettingDefinition& d, std::string
     case Kind::kInt:
     case Kind::kReal:
     case Kind::kDuration:
-    case Kind::kBytes:
-      return CanonicalNumber(d, value);
-    case Kind::kString:
-      return ValidateString(d, value);
+    case Kind::kBytes: return CanonicalNumber(d, value);
+    case Kind::kString: return ValidateString(d, value);
     case Kind::kEnum: {
       ASSIGN_OR_RETURN(std::string canonical, CanonicalChoice(d, value));
       RETURN_IF_ERROR(CheckMeansSomething(d, canonical));
@@ -319,9 +317,7 @@ Status Settings::CheckStored(std::string_view name, std::string_view value) cons
 
 void Settings::SetIdentity(std::string_view setting, const Identity& identity, SettingScope scope) {
   if (scope == SettingScope::kLocal && !in_transaction_) return;
-  Values& layer = scope == SettingScope::kLocal     ? local_
-                  : scope == SettingScope::kDefault ? defaults_
-                                                    : session_;
+  Values& layer = scope == SettingScope::kLocal ? local_ : scope == SettingScope::kDefault ? defaults_ : session_;
   const auto set = [&](std::string_view name, std::string_view key, const Identity& value) {
     layer.insert_or_assign(std::string(name), value.name);
     layer.insert_or_assign(std::string(key), std::to_string(value.role) + (value.is_superuser ? "+" : ""));
@@ -489,8 +485,8 @@ void Settings::Changed() {
                     .interval = std::chrono::seconds(number("tcp_keepalives_interval")),
                     .count = number("tcp_keepalives_count"),
                     .unacknowledged = std::chrono::milliseconds(number("tcp_user_timeout"))};
-  hot_.default_isolation = ParseIsolation(Get("default_transaction_isolation").value_or(""))
-                               .value_or(kv::IsolationLevel::kReadCommitted);
+  hot_.default_isolation =
+      ParseIsolation(Get("default_transaction_isolation").value_or("")).value_or(kv::IsolationLevel::kReadCommitted);
   hot_.default_deferrable = Get("default_transaction_deferrable") == "on";
   hot_.default_read_only = Get("default_transaction_read_only") == "on";
   std::string level = Get("client_min_messages").value_or("notice");

@@ -29,11 +29,11 @@ struct SettingDefinition {
   std::string_view default_value;
   std::string_view description;
   Access access = Access::kUser;
-  bool reported = false;               // ParameterStatus
-  std::string_view choices = {};       // kEnum: "a|b|c"
+  bool reported = false;          // ParameterStatus
+  std::string_view choices = {};  // kEnum: "a|b|c"
   double min = -2147483648.0;
   double max = 2147483647.0;
-  std::string_view unit = {};          // of kInt and kReal: s, 8kB …; kDuration has ms, kBytes kB
+  std::string_view unit = {};  // of kInt and kReal: s, 8kB …; kDuration has ms, kBytes kB
 };
 // By name, in either case.
 const std::vector<SettingDefinition>& SettingDefinitions();
@@ -84,7 +84,7 @@ class Settings {
   static std::string DisplayName(std::string_view name);
   struct Row {
     const SettingDefinition* definition;
-    std::string value;        // as SHOW prints it
+    std::string value;  // as SHOW prints it
     std::string reset_value;
     std::string_view source;  // default, client, session
   };
@@ -128,11 +128,11 @@ class Settings {
     Encoding client_encoding = Encoding::kUtf8;
     uint32_t session_role = 10;  // RoleIds of SESSION_USER and CURRENT_USER
     uint32_t acting_role = 10;
-    bool is_superuser = true;    // the latter
-    FormatContext format;                    // session and transaction_time are the caller's
-    std::vector<std::string> search_path;    // names as they are written; SessionNames knows what they come to
-    std::string plan_key;                    // what else binding reads: part of a cached plan's key
-    uint64_t changes = 0;                    // grows with each change of any setting
+    bool is_superuser = true;              // the latter
+    FormatContext format;                  // session and transaction_time are the caller's
+    std::vector<std::string> search_path;  // names as they are written; SessionNames knows what they come to
+    std::string plan_key;                  // what else binding reads: part of a cached plan's key
+    uint64_t changes = 0;                  // grows with each change of any setting
   };
   const Hot& hot() const { return hot_; }
 

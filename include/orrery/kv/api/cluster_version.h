@@ -29,6 +29,7 @@ enum class Feature : uint32_t {
   kDeferrableKeys = 9,        // PRIMARY KEY … DEFERRABLE (IndexDescriptor::is_deferrable)
   kTableTuning = 10,    // what ALTER TABLE sets beside a definition (statistics targets, storage, REPLICA IDENTITY)
   kDefinitionIds = 11,  // stored definitions refer to columns and attributes by id (docs/design/definitions.md)
+  kViewDefaults = 11,   // defaults of the columns of views
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;

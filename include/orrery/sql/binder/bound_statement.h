@@ -19,7 +19,7 @@ namespace orrery::sql {
 struct ResultColumn {
   std::string name;
   Type type;
-  uint32_t table_oid = 0;    // 0: not a plain column
+  uint32_t table_oid = 0;  // 0: not a plain column
   uint16_t column_number = 0;
   // What a prepared statement tells before it has a plan, where that differs from type.typmod.
   std::optional<int32_t> declared_modifier = std::nullopt;
@@ -141,17 +141,17 @@ struct CopyOptions {
   bool header_match = false;
   char quote = '"';
   char escape = '"';
-  std::vector<uint32_t> force_quote;      // positions among the copied columns
+  std::vector<uint32_t> force_quote;  // positions among the copied columns
   bool force_quote_all = false;
   std::vector<uint32_t> force_not_null;
   std::vector<uint32_t> force_null;
-  std::optional<Encoding> encoding;       // of the file; else the client's
+  std::optional<Encoding> encoding;  // of the file; else the client's
 };
 struct BoundStatement;
 struct BoundCopy {
   bool from = false;
   CopyOptions options;
-  std::vector<std::string> column_names;    // as copied, for HEADER
+  std::vector<std::string> column_names;  // as copied, for HEADER
   std::vector<Type> column_types;
   // FROM: an INSERT whose input has a kExternal leaf of these columns. TO: a query.
   std::shared_ptr<const BoundStatement> statement;
@@ -194,8 +194,8 @@ using BoundNode = std::variant<BoundQuery, BoundInsert, BoundUpdate, BoundDelete
 
 struct BoundStatement {
   BoundNode node;
-  std::vector<Type> parameter_types;  // final: none is unknown
-  std::vector<TableUse> uses;         // tables it was bound against
+  std::vector<Type> parameter_types;          // final: none is unknown
+  std::vector<TableUse> uses;                 // tables it was bound against
   std::vector<RequiredPrivilege> privileges;  // that whoever runs it must have
   std::vector<Oid> functions;                 // and that it calls: the same must have EXECUTE on them
   // Row security has a say in it: the plan is for this role, and for Access as it is now.
@@ -204,8 +204,8 @@ struct BoundStatement {
   bool names_types = false;
   // False if its plan depends on more than text, types and `uses` (settings folded in): do not cache it.
   bool cacheable = true;
-  std::string_view command;           // "SELECT", "INSERT": how the command tag begins
-  ConstantErrors constant_errors;     // of a query or data change: whoever runs it looks first
+  std::string_view command;        // "SELECT", "INSERT": how the command tag begins
+  ConstantErrors constant_errors;  // of a query or data change: whoever runs it looks first
 
   // The result columns; empty for statements without rows.
   const std::vector<ResultColumn>& result() const;
