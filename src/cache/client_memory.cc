@@ -9,6 +9,13 @@ namespace {
 // A connection that holds less is never disconnected, and takes no shared mutex.
 constexpr uint64_t kStalledBytesMin = uint64_t{64} << 10;
 
+// An account keeps up to twice its usage drawn from the pool, unless it is emptied. A stalled one must not.
+void ReturnSurplus(sql::MemoryAccount& account) {
+  const uint64_t used = account.used_bytes();
+  account.Release(used);
+  (void)account.Charge(used).ok();
+}
+
 }  // namespace
 
 ClientMemory::ClientMemory(ServerState& state, ClientEntryPtr entry)
@@ -16,6 +23,7 @@ ClientMemory::ClientMemory(ServerState& state, ClientEntryPtr entry)
 
 Status ClientMemory::Send(const runtime::Context& context, runtime::ByteStream& stream, std::string_view replies) {
   if (account_.used_bytes() < kStalledBytesMin) return stream.Write(context, replies);
+  ReturnSurplus(account_);
   const runtime::Context::Cancellable writing = context.WithCancel();
   const StalledClients::Wait wait(state_.stalled_clients, account_.used_bytes(), [&] {
     Disconnect();
@@ -26,6 +34,7 @@ Status ClientMemory::Send(const runtime::Context& context, runtime::ByteStream& 
 
 void ClientMemory::OnIdle() {
   if (account_.used_bytes() < kStalledBytesMin) return;
+  ReturnSurplus(account_);
   idle_.emplace(state_.stalled_clients, account_.used_bytes(), [this] { Disconnect(); });
 }
 
