@@ -31,7 +31,9 @@ class Container(LoneNode):
             os.chown(self.folder, NOBODY.pw_uid, NOBODY.pw_gid)
 
     def launch(self):
-        self.spawn(["bash", self.entrypoint, "dbserver", "start"], self.env, cwd=self.folder, **ACCOUNT)
+        # The harness finds the processes of a run by its folder in their arguments.
+        words = ["bash", self.entrypoint, "dbserver", "start", "--store", self.store]
+        self.spawn(words, self.env, cwd=self.folder, **ACCOUNT)
 
     def is_healthy(self):
         return attempt(["bash", self.entrypoint, "is-healthy"], self.env)[0] == 0
@@ -83,7 +85,8 @@ def user_and_database(run):
 
 def without_logins(run):
     upgraded = Container(run, "upgraded", {"1.sql": "SELECT 1/0;"})
-    upgraded.spawn([run.folder / "bin" / "dbserver", "start"], {**upgraded.env, "ORRERY_PASSWORD": "secret"}, **ACCOUNT)
+    upgraded.spawn([run.folder / "bin" / "dbserver", "start", "--store", upgraded.store],
+                   {**upgraded.env, "ORRERY_PASSWORD": "secret"}, **ACCOUNT)
     upgraded.wait_logged(READY)
     upgraded.stop()
     trusting = Container(run, "trusting", {}, POSTGRES_HOST_AUTH_METHOD="trust", POSTGRES_PASSWORD="",
