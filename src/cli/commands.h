@@ -38,6 +38,7 @@ struct StartSettings {
   std::string s3_access_key;     // ThreadsRuntimeOptions
   std::string s3_secret_key;
   std::string s3_session_token;
+  bool s3_instance_metadata = false;
   uint64_t cache_mib = 64;
   std::optional<uint64_t> version_cache_mib;  // none: cli/memory.h
   std::optional<uint64_t> max_memory_mib;     // likewise

@@ -40,7 +40,8 @@ std::string VariableOf(const std::string& name) {
 // what Kubernetes (and Docker's links) tell each container of a service whose name begins with "orrery".
 bool IsForOthers(const std::string& variable) {
   static const std::regex kOthers(
-      "ORRERY_(PASSWORD|HOST|BIN|PRESET|DIFFERENCES|REWRITE|(TEST|SIM|RAFT|FAILOVER|LINT)_.*)|"
+      "ORRERY_(PASSWORD|HOST|BACKUP_PASSPHRASE|BIN|PRESET|DIFFERENCES|REWRITE|COMMIT_SEEDS)|"
+      "ORRERY_(TEST|SIM|RAFT|FAILOVER|LINT)_.*|"
       "ORRERY(_.*)?_(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT(_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?)");
   return std::regex_match(variable, kOthers);
 }

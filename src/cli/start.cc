@@ -3,6 +3,7 @@
 #include <climits>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <optional>
@@ -101,6 +102,7 @@ Status PrepareFolder(runtime::FileSystem& files, const std::string& folder) {
   for (const auto& name : *names) {
     if (name == "engine" || name == "lock") return OkStatus();
   }
+  std::erase(*names, "lost+found");  // of a new file system that is mounted here
   if (names->empty()) return OkStatus();
   return FailedPreconditionError("the folder " + folder + " is not empty and holds no OrreryDB store (found \"" +
                                  names->front() + "\")")
@@ -291,6 +293,8 @@ runtime::ThreadsRuntimeOptions MakeRuntimeOptions(const StartSettings& settings,
           .s3_access_key = settings.s3_access_key,
           .s3_secret_key = settings.s3_secret_key,
           .s3_session_token = settings.s3_session_token,
+          .s3_environment = Environment(),
+          .s3_instance_metadata = settings.s3_instance_metadata,
           .wall_offset_file = settings.test_clock};
 }
 
@@ -318,6 +322,12 @@ StatusOr<std::unique_ptr<storage::Engine>> OpenEngine(const runtime::Context& co
   return std::unique_ptr<storage::Engine>(std::make_unique<storage::MemEngine>());
 }
 
+void WarnOfBackupPassphrase(observability::Logger& log) {
+  if (const char* const passphrase = std::getenv("ORRERY_BACKUP_PASSPHRASE"); passphrase && *passphrase != '\0') {
+    log.Warning("only dbctl reads ORRERY_BACKUP_PASSPHRASE: in SQL, backups are encrypted by passphrase_file alone");
+  }
+}
+
 enum class Next : uint8_t { kEnd, kStartAnew };
 
 // One life of the node. Returns the exit status.
@@ -331,7 +341,7 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
   if (!format.ok() || !level.ok()) return Fail(format.ok() ? level.status() : format.status());
   auto sink = observability::NewStderrSink();
   observability::Logger log(runtime->clock(), *sink, *format, *level);
-
+  WarnOfBackupPassphrase(log);
   const DescriptorShares descriptors = TakeDescriptors(settings.max_connections);
   const auto memory = TakeMemory(settings);
   if (!memory.ok()) return Fail(memory.status());
@@ -473,6 +483,8 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
                  "For backups in S3-compatible services; or AWS_ACCESS_KEY_ID and its companions have these three");
   app.add_option("--s3-secret-key", s.s3_secret_key, "Its secret. Better in the file or the environment: others see a command line");
   app.add_option("--s3-session-token", s.s3_session_token, "Of temporary keys");
+  app.add_flag("--s3-instance-metadata", s.s3_instance_metadata,
+               "Ask the machine's instance metadata service for S3 credentials if no other source has any");
   app.add_option("--cache", s.cache_mib, "Block cache in MiB")->capture_default_str();
   app.add_option("--version-cache", s.version_cache_mib, "Cache of hot rows in MiB (default: a sixth of --max-memory)");
   app.add_option("--max-memory", s.max_memory_mib,

@@ -38,6 +38,9 @@ struct ThreadsRuntimeOptions {
   std::string s3_access_key;
   std::string s3_secret_key;
   std::string s3_session_token;
+  // Without those: "NAME=value" each, where the variables of AWS name other sources of credentials.
+  std::vector<std::string> s3_environment;
+  bool s3_instance_metadata = false;      // the last of these sources is the machine's metadata service
   std::string wall_offset_file;           // tests: 8 bytes, the nanoseconds by which the wall clock is wrong at present
 };
 

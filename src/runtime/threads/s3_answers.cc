@@ -136,11 +136,31 @@ S3Error ParseError(int64_t status, std::string_view xml) {
   return error;
 }
 
+bool IsErrorDocument(std::string_view body) {
+  // While it works, the service sends white space to keep the connection open.
+  const auto skip_space = [&] { body.remove_prefix(std::min(body.find_first_not_of(" \t\r\n"), body.size())); };
+  skip_space();
+  if (const size_t end = body.starts_with("<?xml") ? body.find("?>") : body.npos; end != body.npos) {
+    body.remove_prefix(end + 2);
+    skip_space();
+  }
+  return body.starts_with("<Error>") || body.starts_with("<Error ") || body.starts_with("<Error/");
+}
+
+bool ConfirmsUpload(std::string_view xml) { return Inside(xml, "CompleteMultipartUploadResult").has_value(); }
+
+bool RejectsCredentials(const S3Error& error) {
+  constexpr std::array<std::string_view, 5> kCodes = {"ExpiredToken", "InvalidToken", "TokenRefreshRequired",
+                                                      "InvalidAccessKeyId", "SignatureDoesNotMatch"};
+  return std::ranges::count(kCodes, error.code) > 0;
+}
+
 bool MayPass(const S3Error& error) {
   constexpr std::array<std::string_view, 5> kCodes = {"RequestTimeout", "SlowDown", "InternalError",
                                                       "ServiceUnavailable", "OperationAborted"};
   const bool is_overload = error.status == 408 || error.status == 429 || (error.status >= 500 && error.status != 501);
-  return is_overload || std::ranges::count(kCodes, error.code) > 0;
+  const bool is_cut_off = error.status / 100 == 2 && error.code.empty();
+  return is_overload || is_cut_off || std::ranges::count(kCodes, error.code) > 0;
 }
 
 Status StatusOf(const S3Error& error) {
@@ -154,6 +174,7 @@ Status StatusOf(const S3Error& error) {
   }
   std::string text = "the service answers " + std::to_string(error.status);
   if (!error.code.empty()) text += " " + error.code + ": " + error.message;
+  else if (error.status / 100 == 2) text += " with an error in its body";
   if (MayPass(error)) return UnavailableError(text);
   if (error.status == 404 && error.code.empty()) return NotFoundError(text);
   if (error.status == 401 || error.status == 403) return {Code::kPermissionDenied, text};

@@ -32,7 +32,13 @@ struct S3Error {
   std::string region;  // where the bucket is, if it is elsewhere
 };
 S3Error ParseError(int64_t status, std::string_view xml);
+// Whether the root element is Error, even if the document is cut off. It can come with the status 200.
+bool IsErrorDocument(std::string_view body);
+// Whether this is the whole answer to a CompleteMultipartUpload that has succeeded.
+bool ConfirmsUpload(std::string_view xml);
 
+// Whether other credentials may succeed because these have expired or been replaced.
+bool RejectsCredentials(const S3Error& error);
 // Whether the same request may succeed a little later.
 bool MayPass(const S3Error& error);
 // NotFound is for a missing object alone.

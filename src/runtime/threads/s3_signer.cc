@@ -3,6 +3,7 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
+#include <algorithm>
 #include <array>
 #include <ctime>
 
@@ -74,6 +75,12 @@ std::string TimeText(int64_t seconds) {
 }
 
 }  // namespace
+
+bool FitsInHeader(const S3Credentials& credentials) {
+  const auto is_visible = [](char c) { return c > ' ' && c <= '~'; };
+  return std::ranges::all_of(credentials.access_key, is_visible) &&
+         std::ranges::all_of(credentials.session_token, is_visible);
+}
 
 std::string TargetOf(const S3Request& request) {
   const std::string query = EscapedQuery(request);

@@ -13,7 +13,11 @@ struct S3Credentials {
   std::string access_key;
   std::string secret_key;
   std::string session_token;  // of temporary ones
+  bool operator==(const S3Credentials&) const = default;
 };
+
+// Whether the access key and the session token can be sent in a header as they are.
+bool FitsInHeader(const S3Credentials& credentials);
 
 struct S3Request {
   std::string_view method;

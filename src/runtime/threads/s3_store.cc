@@ -24,8 +24,9 @@ constexpr Duration kAbortMax = 10s;
 
 class S3Store final : public ObjectStore, public VersionedObjects {
  public:
-  S3Store(HttpClient& client, BucketLocation location, S3Credentials credentials)
-      : client_(client), location_(std::move(location)), credentials_(std::move(credentials)) {
+  // `renewed`: null if the `fixed` credentials are to be used.
+  S3Store(HttpClient& client, BucketLocation location, S3Credentials fixed, S3CredentialCache* renewed)
+      : client_(client), location_(std::move(location)), fixed_(std::move(fixed)), renewed_(renewed) {
     const size_t scheme_end = location_.endpoint.find("://") + 3;
     scheme_ = location_.endpoint.substr(0, scheme_end);
     host_ = (location_.path_style ? "" : location_.bucket + ".") + location_.endpoint.substr(scheme_end);
@@ -89,7 +90,8 @@ class S3Store final : public ObjectStore, public VersionedObjects {
   }
 
   // An answer that says yes. Tries again what may pass.
-  StatusOr<HttpAnswer> Ask(const Context& context, S3Request request, size_t answer_bytes_max = kTellingBytesMax) {
+  StatusOr<HttpAnswer> Ask(const Context& context, const S3Request& request,
+                           size_t answer_bytes_max = kTellingBytesMax) {
     Duration pause = kFirstPause;
     for (int attempt = 1;; ++attempt) {
       auto answer = AskOnce(context, request, answer_bytes_max);
@@ -103,26 +105,47 @@ class S3Store final : public ObjectStore, public VersionedObjects {
     }
   }
 
-  StatusOr<HttpAnswer> AskOnce(const Context& context, S3Request& request, size_t answer_bytes_max) {
+  StatusOr<HttpAnswer> AskOnce(const Context& context, const S3Request& request, size_t answer_bytes_max) {
+    S3Credentials credentials = fixed_;
+    if (renewed_ != nullptr) {
+      ASSIGN_OR_RETURN(credentials, renewed_->Get(context));
+    }
+    ASSIGN_OR_RETURN(HttpAnswer answer, Send(context, request, credentials, answer_bytes_max));
+    // A service may begin a successful answer before it knows how the request ends.
+    if (answer.status >= 200 && answer.status < 300 && !IsErrorDocument(answer.body)) {
+      const bool completes_upload = request.method == "POST" && request.query.contains("uploadId");
+      if (!completes_upload || ConfirmsUpload(answer.body)) return answer;
+      return UnavailableError("the service has not confirmed that the upload is complete");
+    }
+    const S3Error error = ParseError(answer.status, answer.body);
+    if (renewed_ != nullptr && RejectsCredentials(error)) {
+      renewed_->Reject(credentials);
+      ASSIGN_OR_RETURN(const S3Credentials fresh, renewed_->Get(context));
+      if (fresh != credentials) return UnavailableError(StatusOf(error).message());
+    }
+    return StatusOf(error);
+  }
+
+  // `request` is a copy, so that no header of an earlier signature stays in the next attempt.
+  StatusOr<HttpAnswer> Send(const Context& context, S3Request request, const S3Credentials& credentials,
+                            size_t answer_bytes_max) {
     request.headers["host"] = host_;
     request.headers["content-type"] = "application/octet-stream";
     if (request.method == "PUT") request.headers["content-md5"] = ContentMd5(request.body);
-    SignRequest(request, credentials_, location_.region, context.runtime().clock().WallNowNs() / 1'000'000'000);
+    SignRequest(request, credentials, location_.region, context.runtime().clock().WallNowNs() / 1'000'000'000);
     HttpRequest sent{.method = std::string(request.method),
                      .url = scheme_ + host_ + TargetOf(request),
                      .body = request.body,
                      .answer_bytes_max = answer_bytes_max};
     for (const auto& [name, value] : request.headers) sent.headers.push_back(name + ": " + value);
-    ASSIGN_OR_RETURN(HttpAnswer answer, client_.Call(context, sent));
-    if (answer.status >= 200 && answer.status < 300) return answer;
-    return StatusOf(ParseError(answer.status, answer.body));
+    return client_.Call(context, sent);
   }
 
   Status PutInParts(const Context& context, std::string_view name, std::string_view bytes) {
     if (bytes.size() > kUploadPartBytes * kUploadPartsMax) return ResourceExhaustedError("the object is too large");
     S3Request begin = RequestFor("POST", name);
     begin.query["uploads"] = "";
-    ASSIGN_OR_RETURN(const HttpAnswer begun, Ask(context, std::move(begin)));
+    ASSIGN_OR_RETURN(const HttpAnswer begun, Ask(context, begin));
     const auto upload = XmlText(begun.body, "UploadId");
     if (!upload || upload->empty()) return FailedPreconditionError("the service has begun an upload without naming it");
     const Status status = PutParts(context, name, bytes, *upload);
@@ -141,21 +164,19 @@ class S3Store final : public ObjectStore, public VersionedObjects {
       bytes.remove_prefix(part.size());
       S3Request request = RequestFor("PUT", name, part);
       request.query = {{"partNumber", std::to_string(number)}, {"uploadId", upload}};
-      ASSIGN_OR_RETURN(const HttpAnswer stored, Ask(context, std::move(request)));
+      ASSIGN_OR_RETURN(const HttpAnswer stored, Ask(context, request));
       parts += "<Part><PartNumber>" + std::to_string(number) + "</PartNumber><ETag>" + stored.tag + "</ETag></Part>";
     }
     const std::string list = "<CompleteMultipartUpload>" + parts + "</CompleteMultipartUpload>";
     S3Request complete = RequestFor("POST", name, list);
     complete.query["uploadId"] = upload;
-    ASSIGN_OR_RETURN(const HttpAnswer answer, Ask(context, std::move(complete)));
-    // It begins to answer before it knows how this ends.
-    const S3Error error = ParseError(answer.status, answer.body);
-    return error.code.empty() ? OkStatus() : StatusOf(error);
+    return Ask(context, complete).status();
   }
 
   HttpClient& client_;
   const BucketLocation location_;
-  const S3Credentials credentials_;
+  const S3Credentials fixed_;
+  S3CredentialCache* const renewed_;
   std::atomic<bool> keeps_versions_ = false;
   std::string scheme_;  // "http://"
   std::string host_;
@@ -168,16 +189,18 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenS3Store(HttpClient& client, BucketLoc
                                                    S3Credentials credentials) {
   if (credentials.access_key.empty() || credentials.secret_key.empty()) {
     return InvalidArgumentError("there is no access key, or no secret key, for " + StoreName(location))
-        .WithHint("They are given with the address, or to each node: --s3-access-key and --s3-secret-key.");
+        .WithHint("They are given with the address, or to each node: --s3-access-key and --s3-secret-key, the "
+                  "variables and files of AWS, or --s3-instance-metadata.");
   }
-  // They become part of a header.
-  for (const std::string& text : {credentials.access_key, credentials.session_token}) {
-    if (std::ranges::any_of(text, [](char c) { return c <= ' ' || c > '~'; })) {
-      return InvalidArgumentError("the access key or the session token for " + StoreName(location) +
-                                  " has a space or another character that none has");
-    }
+  if (!FitsInHeader(credentials)) {
+    return InvalidArgumentError("the access key or the session token for " + StoreName(location) +
+                                " has a space or another character that none has");
   }
-  return std::make_unique<S3Store>(client, std::move(location), std::move(credentials));
+  return std::make_unique<S3Store>(client, std::move(location), std::move(credentials), nullptr);
+}
+
+std::unique_ptr<ObjectStore> OpenS3Store(HttpClient& client, BucketLocation location, S3CredentialCache& credentials) {
+  return std::make_unique<S3Store>(client, std::move(location), S3Credentials(), &credentials);
 }
 
 }  // namespace orrery::runtime

@@ -7,6 +7,7 @@
 #include "orrery/runtime/object_store.h"
 #include "runtime/object_location.h"
 #include "runtime/threads/http_client.h"
+#include "runtime/threads/s3_credential_cache.h"
 #include "runtime/threads/s3_signer.h"
 
 namespace orrery::runtime {
@@ -14,5 +15,7 @@ namespace orrery::runtime {
 // InvalidArgument without credentials. `client` outlives it.
 StatusOr<std::unique_ptr<ObjectStore>> OpenS3Store(HttpClient& client, BucketLocation location,
                                                    S3Credentials credentials);
+// With credentials that are renewed. `credentials` outlives it, too.
+std::unique_ptr<ObjectStore> OpenS3Store(HttpClient& client, BucketLocation location, S3CredentialCache& credentials);
 
 }  // namespace orrery::runtime

@@ -16,6 +16,8 @@
 #include "runtime/threads/grpc_transport.h"
 #include "runtime/threads/http_client.h"
 #include "runtime/threads/posix_file_system.h"
+#include "runtime/threads/s3_credential_cache.h"
+#include "runtime/threads/s3_credential_sources.h"
 #include "runtime/threads/s3_store.h"
 #include "runtime/threads/scheduler.h"
 #include "runtime/threads/socket_network.h"
@@ -73,7 +75,10 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
   explicit ThreadsRuntimeImpl(const ThreadsRuntimeOptions& options)
       : clock_(options.wall_offset_file), random_(options.random_seed),
         network_(std::static_pointer_cast<CertificateFolder>(options.certificates)),
-        s3_credentials_{options.s3_access_key, options.s3_secret_key, options.s3_session_token},
+        s3_keys_{options.s3_access_key, options.s3_secret_key, options.s3_session_token},
+        s3_sources_({.variables = options.s3_environment, .instance_metadata = options.s3_instance_metadata},
+                    file_system_, http_client_),
+        s3_credentials_([this](const Context& context) { return s3_sources_.Fetch(context); }),
         scheduler_(options.stack_bytes, options.idle_threads_max),
         transport_(NewGrpcTransport(*this, options)) {
     ORRERY_ASSERT(ProcessMode() == Mode::kThreads, "ThreadsRuntime: not in a simulation's process");
@@ -92,7 +97,11 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
     ASSIGN_OR_RETURN(ObjectLocation location, ParseObjectAddress(address.url));
     if (auto* const folder = std::get_if<FolderLocation>(&location)) return NewFolderStore(std::move(*folder));
     S3Credentials credentials{address.access_key, address.secret_key, address.session_token};
-    if (address.access_key.empty() && address.secret_key.empty()) credentials = s3_credentials_;
+    if (address.access_key.empty() && address.secret_key.empty()) credentials = s3_keys_;
+    if (credentials.access_key.empty() && credentials.secret_key.empty()) {
+      ASSIGN_OR_RETURN(const bool has_source, s3_sources_.HasAny());
+      if (has_source) return OpenS3Store(http_client_, std::get<BucketLocation>(std::move(location)), s3_credentials_);
+    }
     return OpenS3Store(http_client_, std::get<BucketLocation>(std::move(location)), std::move(credentials));
   }
 
@@ -102,8 +111,10 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
   ProbeRegistry probes_;
   PosixFileSystem file_system_;
   SocketNetwork network_;
-  const S3Credentials s3_credentials_;
   HttpClient http_client_;  // one for all stores, so that connections are used again
+  const S3Credentials s3_keys_;
+  const S3CredentialSources s3_sources_;
+  S3CredentialCache s3_credentials_;
   ThreadsScheduler scheduler_;
   std::unique_ptr<Transport> transport_;  // last: its tasks end before the scheduler
 };

@@ -48,6 +48,10 @@ class LockedBucket:
         self._server.server_close()
         self._thread.join(10)
 
+    def intercept(self, request):
+        """For subclasses: the status and the error code to answer with instead of serving the request, or None."""
+        del request
+
     def put(self, name, body):
         with self.lock:
             all_of_it = self.versions.setdefault(name, [])
@@ -88,6 +92,15 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
     def _refuse(self, status, code, message):
         self._answer(status, f"<Error><Code>{code}</Code><Message>{message}</Message></Error>".encode())
+
+    def parse_request(self):
+        if not super().parse_request():
+            return False
+        refusal = self.bucket.intercept(self)
+        if refusal:
+            self.rfile.read(int(self.headers["Content-Length"] or 0))
+            self._refuse(*refusal, "no")
+        return not refusal
 
     def _target(self):
         """The object's name and the query."""

@@ -20,6 +20,10 @@ FIRST_PORT = 21000
 # Debian's own /usr/bin/psql is a Perl program that looks for these: its start costs more than theirs.
 POSTGRES_PROGRAMS = "/usr/lib/postgresql/15/bin"
 os.environ["PATH"] = f"{POSTGRES_PROGRAMS}:{os.environ.get('PATH', os.defpath)}"
+# No node of a test uses the developer's credentials for S3, or asks a service for any.
+for _name in [name for name in os.environ if name.startswith("AWS_") or name == "ORRERY_S3_INSTANCE_METADATA"]:
+    del os.environ[_name]
+os.environ.update(AWS_SHARED_CREDENTIALS_FILE=os.devnull, AWS_CONFIG_FILE=os.devnull)
 
 
 class Failure(Exception):

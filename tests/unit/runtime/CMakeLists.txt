@@ -6,6 +6,6 @@ orrery_test(runtime_threads DEPS base runtime runtime_threads
 # Its waits are real: the machine to itself.
 set_tests_properties(runtime_threads PROPERTIES RUN_SERIAL ON)
 orrery_test(runtime_objects DEPS base runtime runtime_threads
-  SOURCES object_location_test.cc folder_store_test.cc s3_signer_test.cc s3_store_test.cc)
+  SOURCES object_location_test.cc folder_store_test.cc s3_credentials_test.cc s3_signer_test.cc s3_store_test.cc)
 orrery_test(runtime_sim DEPS base runtime runtime_sim
   SOURCES sim_loop_test.cc sim_world_test.cc sim_streams_test.cc sim_determinism_test.cc sim_objects_test.cc)

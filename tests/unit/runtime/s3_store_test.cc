@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdlib>
 #include <fstream>
@@ -46,10 +47,15 @@ class ScriptedServer {
       (*stream)->Close();
     }
   }
+  static std::string_view EndOf(std::string_view request) {
+    if (request.starts_with("PUT")) return "THE END";
+    return request.starts_with("POST") && request.find("?uploadId") != request.npos ? "</CompleteMultipartUpload>"
+                                                                                    : "\r\n\r\n";
+  }
   bool ServeOne(const Context& context, ByteStream& stream) {
     std::string request;
     std::array<char, 4096> buffer{};
-    while (!request.ends_with(request.starts_with("PUT") ? "THE END" : "\r\n\r\n")) {
+    while (!request.ends_with(EndOf(request))) {
       const auto count = stream.Read(context, buffer.data(), buffer.size());
       if (!count.ok() || *count == 0) return false;
       request.append(buffer.data(), *count);
@@ -93,6 +99,32 @@ TEST_F(S3StoreTest, WhatMayPassIsTriedAgain) {
   server.Stop();
   EXPECT_EQ(server.requests(), std::vector<std::string>(5, "PUT /bucket/prefix/a%20b HTTP/1.1"));
   EXPECT_EQ(server.connection_count(), 2) << "a connection is used again, also after an error";
+}
+
+TEST_F(S3StoreTest, AnErrorInASuccessfulAnswerIsAnError) {
+  const std::string failed = Answer("200 OK", " \n<?xml version=\"1.0\"?>\n<Error><Code>InternalError</Code></Error>");
+  ScriptedServer server(context_, {failed, Answer("200 OK", "<Error><Co"), Answer("200 OK"), failed,
+                                   Answer("200 OK", "whole"), Answer("200 OK", "<Error><Code>Odd</Code></Error>")});
+  const auto store = Open(server.url());
+  EXPECT_TRUE(store->Put(context_, "a", "THE END").ok());
+  EXPECT_EQ(store->Get(context_, "a").value(), "whole");
+  EXPECT_EQ(store->Delete(context_, "a").code(), Code::kFailedPrecondition);
+}
+
+TEST_F(S3StoreTest, AnUploadIsCompleteWhenTheServiceSaysSo) {
+  constexpr size_t kPartBytes = 32 << 20;
+  std::string large(2 * kPartBytes, 'x');
+  large.replace(kPartBytes - 7, 7, "THE END").replace(2 * kPartBytes - 7, 7, "THE END").append("THE END");
+  const std::string stored = Answer("200 OK", "", "ETag: t\r\n");
+  const std::string result = "<CompleteMultipartUploadResult><ETag>t</ETag>";
+  ScriptedServer server(context_,
+                        {Answer("200 OK", "<UploadId>u</UploadId>"), stored, stored, stored, Answer("200 OK"),
+                         Answer("200 OK", "<Error><Code>InternalError</Code></Error>"), Answer("200 OK", result),
+                         Answer("200 OK", result + "</CompleteMultipartUploadResult>")});
+  const Status status = Open(server.url())->Put(context_.WithTimeout(120s), "a", large);
+  EXPECT_TRUE(status.ok()) << status.ToString();
+  server.Stop();
+  EXPECT_EQ(std::ranges::count(server.requests(), "POST /bucket/prefix/a?uploadId=u HTTP/1.1"), 4);
 }
 
 TEST_F(S3StoreTest, WhatDoesNotPassIsToldAtOnce) {
