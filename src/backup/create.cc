@@ -311,6 +311,7 @@ StatusOr<Manifest> CreateBackup(const Context& context, const ServiceDeps& deps,
   if (!options.table.empty() && options.schema.empty()) options.schema = "public";
   if (options.table.empty() && !options.schema.empty()) return UnsupportedError("a backup of one schema");
   ASSIGN_OR_RETURN(const auto repository, Repository::Open(context, options.place));
+  RETURN_IF_ERROR(repository->CheckPassphrase(context));  // before any row leaves the node
   std::optional<Manifest> parent;
   if (options.incremental) {
     ASSIGN_OR_RETURN(parent, FindParent(context, deps, options, *repository));

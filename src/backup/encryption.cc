@@ -61,7 +61,17 @@ std::string NonceOf(std::string_view key, std::string_view plain) {
   return out;
 }
 
+struct MismatchPayload final : ErrorPayload {
+  std::string DebugString() const override { return "passphrase mismatch"; }
+};
+
 }  // namespace
+
+Status PassphraseMismatch(std::string_view message) {
+  return Status(Code::kPermissionDenied, message).WithPayload(std::make_shared<MismatchPayload>());
+}
+
+bool IsPassphraseMismatch(const Status& status) { return status.payload<MismatchPayload>() != nullptr; }
 
 std::string Sha256(std::string_view bytes) {
   std::string out(32, '\0');
@@ -116,10 +126,10 @@ void Keyring::Seal(std::string_view plain, std::string& out) {
 StatusOr<std::string> Keyring::Open(std::string_view bytes, size_t at) {
   const size_t body = at + kSaltBytes + kKeyCheckBytes + kNonceBytes;
   if (bytes.size() < body + kTagBytes) return DataLossError("its end is missing");
-  if (!encrypts()) return Status(Code::kPermissionDenied, "it is encrypted, and there is no passphrase");
+  if (!encrypts()) return PassphraseMismatch("it is encrypted, and there is no passphrase");
   const Keys& keys = KeysFor(bytes.substr(at, kSaltBytes));
   if (bytes.substr(at + kSaltBytes, kKeyCheckBytes) != keys.check) {
-    return Status(Code::kPermissionDenied, "it is encrypted with another passphrase");
+    return PassphraseMismatch("it is encrypted with another passphrase");
   }
   GoOnWith(bytes.substr(at, kSaltBytes));
   const std::string_view nonce = bytes.substr(at + kSaltBytes + kKeyCheckBytes, kNonceBytes);

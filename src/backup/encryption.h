@@ -2,6 +2,7 @@
 // in all that is written: so nobody has to agree on one, and nothing is lost with a file of keys. Thread-safe.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
@@ -18,14 +19,24 @@ inline constexpr size_t kTagBytes = 16;
 
 std::string Sha256(std::string_view bytes);
 
+// PermissionDenied for an object that is intact, but not encrypted the way its reader expects. It can be told apart
+// from a refusal by the store.
+Status PassphraseMismatch(std::string_view message);
+bool IsPassphraseMismatch(const Status& status);
+
 class Keyring {
  public:
+  // Whether objects that are not encrypted may be read although there is a passphrase.
+  enum class Unencrypted : uint8_t { kRefused, kAccepted };
+
   // An empty passphrase: nothing is encrypted. `salt`: random, for what this one writes, unless it reads something
   // before: then it goes on with the salt of that. A key takes a tenth of a second to make, and a place where each
   // writer had another salt would need as many keys as it has backups.
-  Keyring(std::string_view passphrase, std::string_view salt) : passphrase_(passphrase), salt_(salt) {}
+  Keyring(std::string_view passphrase, std::string_view salt, Unencrypted unencrypted = Unencrypted::kRefused)
+      : passphrase_(passphrase), unencrypted_(unencrypted), salt_(salt) {}
 
   bool encrypts() const { return !passphrase_.empty(); }
+  bool accepts_unencrypted() const { return !encrypts() || unencrypted_ == Unencrypted::kAccepted; }
   // Of the keys that this one writes with: tells whether a passphrase is the right one. Empty if nothing is encrypted.
   std::string KeyCheck();
   // Appends salt, check, nonce, the encrypted bytes and their tag to `out`, all of which the tag vouches for.
@@ -45,6 +56,7 @@ class Keyring {
   std::string SaltToWriteWith();
 
   const std::string passphrase_;
+  const Unencrypted unencrypted_;
   runtime::Mutex mutex_{"backup_keys"};
   std::string salt_ ABSL_GUARDED_BY(mutex_);
   bool has_settled_ ABSL_GUARDED_BY(mutex_) = false;  // on that salt

@@ -83,7 +83,11 @@ std::string Pack(Keyring& keyring, std::string_view content) {
 
 StatusOr<std::string> Unpack(Keyring& keyring, std::string_view bytes) {
   if (bytes.size() < kHeaderBytes || !bytes.starts_with(kMagic)) return DataLossError("it is no object of a backup");
-  if (bytes[kHeaderBytes - 1] == kPlain) return Decompress(bytes.substr(kHeaderBytes));
+  if (bytes[kHeaderBytes - 1] == kPlain) {
+    // Anyone who can write to the store can forge such an object; the passphrase does not vouch for it.
+    if (!keyring.accepts_unencrypted()) return PassphraseMismatch("it is not encrypted, but a passphrase was given");
+    return Decompress(bytes.substr(kHeaderBytes));
+  }
   if (bytes[kHeaderBytes - 1] != kEncrypted) return DataLossError("it is no object of a backup");
   ASSIGN_OR_RETURN(const std::string packed, keyring.Open(bytes, kHeaderBytes));
   return Decompress(packed);

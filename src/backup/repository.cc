@@ -23,10 +23,20 @@ constexpr size_t kReadersMax = 8;  // of manifests, at a time
 // looked at, too.
 constexpr size_t kSegmentsBeyond = 16;
 
+constexpr std::string_view kMixedHint =
+    "The place holds backups with different passphrases, or with and without one. With --allow-mixed, dbctl uses the "
+    "unencrypted ones and those that the passphrase opens.";
+constexpr std::string_view kOnePassphraseHint =
+    "All backups in a place have the same passphrase, or none has one. Give that of the existing backups, or use a new "
+    "place.";
+
 class ObjectRepository final : public Repository {
  public:
-  ObjectRepository(std::unique_ptr<runtime::ObjectStore> store, std::string_view passphrase, std::string_view salt)
-      : store_(std::move(store)), keyring_(passphrase, salt) {}
+  ObjectRepository(std::unique_ptr<runtime::ObjectStore> store, const Place& place, std::string_view salt)
+      : store_(std::move(store)),
+        allows_mixed_(place.allow_mixed),
+        keyring_(place.passphrase, salt,
+                 place.allow_mixed ? Keyring::Unencrypted::kAccepted : Keyring::Unencrypted::kRefused) {}
 
   StatusOr<std::vector<Manifest>> ListBackups(const Context& context) override {
     Status damage;
@@ -48,6 +58,7 @@ class ObjectRepository final : public Repository {
   }
 
   StatusOr<std::vector<Manifest>> FindChain(const Context& context, Timestamp to) override;
+  Status CheckPassphrase(const Context& context) override;
 
   StatusOr<KvBlock> Read(const Context& context, const DataObject& object) override {
     const auto bytes = Get(context, object.name);
@@ -88,10 +99,14 @@ class ObjectRepository final : public Repository {
     if (status.code() != Code::kPermissionDenied) return status;
     return status.WithHint("The store keeps it: by a lock, which has to end first, or as the key may not delete.");
   }
+  StatusOr<runtime::ObjectPage> ListPage(const Context& context, std::string_view prefix, std::string_view after);
   // Names below the prefix, which comes off.
   StatusOr<std::vector<std::string>> List(const Context& context, std::string_view prefix, std::string_view after);
 
   StatusOr<StoredManifest> ReadManifest(const Context& context, Kind kind, std::string_view id);
+  // One result for each id.
+  StatusOr<std::vector<StatusOr<StoredManifest>>> ReadEach(const Context& context, Kind kind,
+                                                           const std::vector<std::string>& ids);
   // Those of these ids that are there, by `to`. `damage`: why one could not be read.
   StatusOr<StoredManifests> ReadManifests(const Context& context, Kind kind, const std::vector<std::string>& ids,
                                           Status& damage);
@@ -103,15 +118,20 @@ class ObjectRepository final : public Repository {
   // `chain`: what comes closest; it ends at `reached`.
   Status NotCovered(const StoredManifests& backups, Timestamp to, const std::vector<Manifest>& chain,
                     Timestamp reached);
+  Status CheckPassphraseOf(const Context& context, Kind kind, std::vector<std::string> ids);
+  Status PutFirstOfItsPassphrase(const Context& context, const Manifest& backup, std::string_view bytes);
   Status DeleteObjects(const Context& context, std::string_view id, bool& found);
   Status DeleteSegments(const Context& context, const Manifest& deleted, const StoredManifests& backups);
 
   const std::unique_ptr<runtime::ObjectStore> store_;
+  const bool allows_mixed_;
   Keyring keyring_;
   Duration patience_ = kUsualPatience;
   runtime::Mutex mutex_{"backup_repository"};
   // By the manifest that is to come: a listing may not show them yet when a failed backup is deleted.
   std::map<std::string, std::set<std::string>, std::less<>> written_ ABSL_GUARDED_BY(mutex_);
+  // Manifests that have been opened, and that CheckPassphrase need not read again. Segments are too many to remember.
+  std::set<std::string, std::less<>> opened_backups_ ABSL_GUARDED_BY(mutex_);
 };
 
 // A store that keeps objects may refuse one that is there already: an answer was lost, or another node has written it.
@@ -145,17 +165,23 @@ StatusOr<std::string> ObjectRepository::Get(const Context& context, std::string_
   return bytes;
 }
 
+StatusOr<runtime::ObjectPage> ObjectRepository::ListPage(const Context& context, std::string_view prefix,
+                                                         std::string_view after) {
+  runtime::ObjectPage page;
+  const Status status = Retry(context, [&]() -> Status {
+    ASSIGN_OR_RETURN(page, store_->List(context, prefix, after));
+    return OkStatus();
+  });
+  if (!status.ok()) return status.Annotate("listing " + std::string(prefix) + " in " + store_->name());
+  return page;
+}
+
 StatusOr<std::vector<std::string>> ObjectRepository::List(const Context& context, std::string_view prefix,
                                                           std::string_view after) {
   std::vector<std::string> out;
   std::string last(after);
   while (true) {
-    runtime::ObjectPage page;
-    const Status status = Retry(context, [&]() -> Status {
-      ASSIGN_OR_RETURN(page, store_->List(context, prefix, last));
-      return OkStatus();
-    });
-    if (!status.ok()) return status.Annotate("listing " + std::string(prefix) + " in " + store_->name());
+    ASSIGN_OR_RETURN(const runtime::ObjectPage page, ListPage(context, prefix, last));
     for (const runtime::ObjectInfo& object : page.objects) {
       if (object.name.starts_with(prefix)) out.push_back(object.name.substr(prefix.size()));
     }
@@ -174,11 +200,15 @@ StatusOr<StoredManifest> ObjectRepository::ReadManifest(const Context& context, 
   if (!bytes.ok()) return bytes.status();
   auto manifest = UnpackManifest(keyring_, id, *bytes);
   if (!manifest.ok()) return Named(name, manifest.status());
+  if (kind != Kind::kSegment) {
+    const runtime::MutexLock lock(mutex_);
+    opened_backups_.emplace(id);
+  }
   return StoredManifest{*std::move(manifest), HashOfManifest(*bytes)};
 }
 
-StatusOr<StoredManifests> ObjectRepository::ReadManifests(const Context& context, Kind kind,
-                                                          const std::vector<std::string>& ids, Status& damage) {
+StatusOr<std::vector<StatusOr<StoredManifest>>> ObjectRepository::ReadEach(const Context& context, Kind kind,
+                                                                           const std::vector<std::string>& ids) {
   std::vector<StatusOr<StoredManifest>> read(ids.size(), NotFoundError("not read yet"));
   runtime::TaskGroup readers(context, "read manifests");
   const size_t count = std::min(kReadersMax, ids.size());
@@ -189,16 +219,30 @@ StatusOr<StoredManifests> ObjectRepository::ReadManifests(const Context& context
     });
   }
   RETURN_IF_ERROR(readers.Join());
+  return read;
+}
+
+StatusOr<StoredManifests> ObjectRepository::ReadManifests(const Context& context, Kind kind,
+                                                          const std::vector<std::string>& ids, Status& damage) {
+  ASSIGN_OR_RETURN(auto read, ReadEach(context, kind, ids));
   StoredManifests out;
+  Status mismatch;
   for (auto& manifest : read) {
     const Code code = manifest.status().code();
-    if (code == Code::kDataLoss || code == Code::kUnimplemented) {
+    if (IsPassphraseMismatch(manifest.status())) {
+      if (mismatch.ok()) mismatch = manifest.status();
+    } else if (code == Code::kDataLoss || code == Code::kUnimplemented) {
       if (damage.ok()) damage = manifest.status();
     } else if (manifest.ok()) {
       out.push_back(*std::move(manifest));
     } else if (code != Code::kNotFound) {  // then it was deleted since it was listed
       return manifest.status();
     }
+  }
+  if (!mismatch.ok()) {
+    const runtime::MutexLock lock(mutex_);
+    if (opened_backups_.empty() && out.empty()) return mismatch;  // simply the wrong passphrase
+    if (!allows_mixed_) return mismatch.WithHint(kMixedHint);
   }
   std::ranges::stable_sort(out, {}, [](const StoredManifest& one) { return one.manifest.to; });
   return out;
@@ -285,6 +329,45 @@ Status ObjectRepository::NotCovered(const StoredManifests& backups, Timestamp to
   return OutOfRangeError(message).WithDetail(all);
 }
 
+// A damaged manifest does not tell its passphrase, and must not keep a new backup from being written.
+Status ObjectRepository::CheckPassphraseOf(const Context& context, Kind kind, std::vector<std::string> ids) {
+  if (kind != Kind::kSegment) {
+    const runtime::MutexLock lock(mutex_);
+    std::erase_if(ids, [&](const std::string& id) { return opened_backups_.contains(id); });
+  }
+  ASSIGN_OR_RETURN(const auto read, ReadEach(context, kind, ids));
+  for (const auto& manifest : read) {
+    const Status& status = manifest.status();
+    if (IsPassphraseMismatch(status)) return status.WithHint(kOnePassphraseHint);
+    const Code code = status.code();
+    if (code != Code::kNotFound && code != Code::kDataLoss && code != Code::kUnimplemented) RETURN_IF_ERROR(status);
+  }
+  return OkStatus();
+}
+
+Status ObjectRepository::CheckPassphrase(const Context& context) {
+  if (allows_mixed_) return InvalidArgumentError("a mixed place can only be read");
+  ASSIGN_OR_RETURN(const std::vector<std::string> backups, List(context, kBackupFolder, ""));
+  RETURN_IF_ERROR(CheckPassphraseOf(context, Kind::kFull, backups));
+  // An archive can outlive the backup that it began with. Its first segment after the newest backup stands for all.
+  const std::string after = backups.empty() ? "" : ManifestName(Kind::kSegment, backups.back());
+  ASSIGN_OR_RETURN(const runtime::ObjectPage segments, ListPage(context, kSegmentFolder, after));
+  if (segments.objects.empty()) return OkStatus();
+  return CheckPassphraseOf(context, Kind::kSegment, {segments.objects.front().name.substr(kSegmentFolder.size())});
+}
+
+// Stores have no conditional write. Of two backups that race into an empty place with different passphrases, at least
+// one sees the other after it has written its manifest, and withdraws.
+Status ObjectRepository::PutFirstOfItsPassphrase(const Context& context, const Manifest& backup,
+                                                 std::string_view bytes) {
+  const std::string name = ManifestName(backup.kind, backup.id);
+  RETURN_IF_ERROR(Put(context, name, bytes));
+  const Status checked = CheckPassphrase(context);
+  if (!IsPassphraseMismatch(checked)) return OkStatus();  // the backup is whole, whatever else the store answers
+  RETURN_IF_ERROR(Erase(context, name).Annotate(checked.message()));
+  return checked;
+}
+
 StatusOr<DataObject> ObjectRepository::Write(const Context& context, std::string_view manifest_id, const kv::Span& span,
                                              const KvBlock& versions) {
   const std::string content = wire::Encode(versions);
@@ -309,9 +392,17 @@ Status ObjectRepository::Publish(const Context& context, Manifest& manifest) {
     if (!parent.ok()) return parent.status();
     manifest.parent_hash = parent->hash;
   }
+  // A segment has the passphrase of its parent, which has just been opened.
+  bool is_first = false;
+  if (manifest.kind != Kind::kSegment) {
+    RETURN_IF_ERROR(CheckPassphrase(context));
+    const runtime::MutexLock lock(mutex_);
+    is_first = opened_backups_.empty();
+  }
   manifest.key_check = HexEncode(keyring_.KeyCheck());
   const std::string bytes = PackManifest(keyring_, manifest);
-  RETURN_IF_ERROR(Put(context, ManifestName(manifest.kind, manifest.id), bytes));
+  RETURN_IF_ERROR(is_first ? PutFirstOfItsPassphrase(context, manifest, bytes)
+                           : Put(context, ManifestName(manifest.kind, manifest.id), bytes));
   runtime::MutexLock lock(mutex_);
   written_.erase(manifest.id);
   return OkStatus();
@@ -370,6 +461,10 @@ Status ObjectRepository::Delete(const Context& context, std::string_view id) {
   const auto manifest = ReadManifest(context, Kind::kFull, id);
   const Code code = manifest.status().code();
   if (!manifest.ok() && code != Code::kNotFound && code != Code::kDataLoss) return manifest.status();
+  if (manifest.ok() && allows_mixed_ && !keyring_.encrypts()) {
+    return InvalidArgumentError("deleting a backup from a mixed place needs the passphrase")
+        .WithHint("Encrypted backups there may depend on unencrypted ones.");
+  }
   Status damage;
   StoredManifests backups;
   if (code != Code::kNotFound) {
@@ -416,7 +511,7 @@ StatusOr<std::unique_ptr<Repository>> Repository::Open(const Context& context, c
     const uint64_t random = context.runtime().random().Next();
     for (int i = 0; i < 8; ++i) salt.push_back(char(random >> (8 * i) & 0xff));
   }
-  return std::unique_ptr<Repository>(std::make_unique<ObjectRepository>(std::move(store), place.passphrase, salt));
+  return std::unique_ptr<Repository>(std::make_unique<ObjectRepository>(std::move(store), place, salt));
 }
 
 }  // namespace orrery::backup

@@ -10,12 +10,14 @@
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/counter.h"
+#include "orrery/sql/catalog/schemas.h"
 
 namespace orrery::backup {
 
 namespace {
 
 constexpr size_t kRestoreBlockBytes = 4 << 20;  // of rows that are read at once
+constexpr size_t kSchemaNameBytesMax = 63;      // SQL truncates a longer name, and could not refer to the schema
 // Once it has begun to read, an outage of the store does not end it: it goes on where it was.
 constexpr Duration kPatience = std::chrono::minutes(30);
 
@@ -139,6 +141,31 @@ Status RestoreJob::MakeDatabase() {
     ASSIGN_OR_RETURN(const sql::AccessPtr access, change.catalog().FindAccess(context_));
     const sql::DatabaseDescriptor& database = *access->FindDatabase(command_.to_database);
     return progress_->NoteDatabase(context_, change.txn(), database.name, database.id);
+  }));
+  return change.Commit();
+}
+
+// In a short transaction of its own: every change of roles, privileges or schemas waits for it.
+Status RestoreJob::ProvideSchema() {
+  const std::string& name = command_.to_schema.empty() ? command_.schema : command_.to_schema;
+  RestoreChange change(context_, deps_);
+  sql::CatalogTxn& catalog = change.catalog();
+  RETURN_IF_ERROR(ChooseDatabase(catalog));
+  ASSIGN_OR_RETURN(const sql::AccessPtr before, catalog.FindAccess(context_));
+  const bool is_system =
+      name.starts_with("pg_") || std::ranges::count(sql::kSystemSchemas, name, &sql::Schema::name) > 0;
+  if (is_system || before->FindSchema(catalog.database(), name) != nullptr) return OkStatus();
+  if (name.size() > kSchemaNameBytesMax)
+    return {Code::kInvalidArgument, "42622", "schema name \"" + name + "\" is too long"};
+  made_notices_.push_back("schema " + name + (options_.dry_run ? ": it would be created" : ": it was created"));
+  if (options_.dry_run) return OkStatus();
+  RETURN_IF_ERROR(change.Run([&]() -> Status {
+    sql::DdlResult result;
+    RETURN_IF_ERROR(catalog.RunDdl(context_, sql::CreateRestoredSchema(name), result));
+    ASSIGN_OR_RETURN(const sql::AccessPtr after, catalog.FindAccess(context_));
+    const sql::SchemaDescriptor* const schema = after->FindSchema(catalog.database(), name);
+    if (result.skipped || schema == nullptr) return OkStatus();  // another session was faster
+    return progress_->NoteSchema(context_, change.txn(), schema->schema);
   }));
   return change.Commit();
 }
@@ -381,6 +408,7 @@ Status RestoreJob::Publish(RestoreChange& change) {
 StatusOr<RestoreReport> RestoreJob::RestoreAll() {
   const bool makes_database = !command_.to_database.empty() && progress_ && progress_->restore().database.empty();
   if (makes_database) RETURN_IF_ERROR(MakeDatabase());
+  if (!command_.table.empty()) RETURN_IF_ERROR(ProvideSchema());
   RestoreChange change(context_, deps_);
   return Fill(change);
 }

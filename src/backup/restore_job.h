@@ -48,6 +48,8 @@ class RestoreJob {
   void SetCommand();
   // A new database, which is there before what is in it.
   Status MakeDatabase();
+  // Creates the schema that one table is restored in, if it is missing.
+  Status ProvideSchema();
   StatusOr<RestoreReport> RestoreAll();
   StatusOr<RestoreReport> Fill(RestoreChange& change);
   // Goes on with an earlier try of the same.
@@ -87,7 +89,7 @@ class RestoreJob {
   std::unique_ptr<RestoreProgress> progress_;  // null: a dry run
   MonoTime next_note_;
   sql::RestoreResult made_;
-  std::vector<std::string> made_notices_;  // about the new database
+  std::vector<std::string> made_notices_;  // about the new database or schema
   std::vector<Copy> copies_;  // by `from_prefix`
   std::vector<std::pair<std::string, uint64_t>> objects_;  // to read: the ends of their spans, and their bytes
   size_t objects_read_ = 0;

@@ -38,6 +38,21 @@ Status DropMadeDatabase(const Context& context, const ServiceDeps& deps, const U
   return change.Commit();
 }
 
+// Fails if the schema has been used for something else meanwhile.
+Status DropCreatedSchema(const Context& context, const ServiceDeps& deps, const UnfinishedRestore& restore) {
+  if (!restore.schema_id) return OkStatus();
+  RestoreChange change(context, deps);
+  RETURN_IF_ERROR(change.Run([&]() -> Status {
+    ASSIGN_OR_RETURN(const sql::AccessPtr access, change.catalog().FindAccess(context));
+    const sql::SchemaDescriptor* const schema = access->FindSchema(restore.schema_id);
+    if (schema == nullptr) return OkStatus();
+    change.catalog().SetDatabase(schema->database);
+    sql::DdlResult result;
+    return change.catalog().RunDdl(context, sql::DropRestoredSchema(schema->name), result);
+  }));
+  return change.Commit();
+}
+
 // `owner`: as the record has it. False: it is finished, or somebody else's.
 StatusOr<bool> DiscardRestore(const Context& context, const ServiceDeps& deps, const UnfinishedRestore& restore,
                               std::string_view owner) {
@@ -52,6 +67,8 @@ StatusOr<bool> DiscardRestore(const Context& context, const ServiceDeps& deps, c
     deps.log.Warning("a database that could not be restored is left over",
                      {{"database", restore.database}, {"cause", dropped}});
   }
+  if (const Status left = DropCreatedSchema(context, deps, restore); !left.ok())
+    deps.log.Warning("the schema of a table that could not be restored is left over", {{"cause", left}});
   RETURN_IF_ERROR(Forget<UnfinishedRestore>(context, deps.database, restore.id()));
   return true;
 }
@@ -122,6 +139,11 @@ Status RestoreProgress::ReadReached(const Context& context) {
 Status RestoreProgress::NoteDatabase(const Context& context, kv::Txn& txn, const std::string& name, DescriptorId id) {
   restore_.database = name;
   restore_.database_id = id;
+  return RewriteWith(context, txn, restore_);
+}
+
+Status RestoreProgress::NoteSchema(const Context& context, kv::Txn& txn, DescriptorId id) {
+  restore_.schema_id = id;
   return RewriteWith(context, txn, restore_);
 }
 

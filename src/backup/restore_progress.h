@@ -29,6 +29,8 @@ class RestoreProgress {
 
   // A part of the transaction that makes the database.
   Status NoteDatabase(const runtime::Context& context, kv::Txn& txn, const std::string& name, DescriptorId id);
+  // A part of the transaction that creates the schema.
+  Status NoteSchema(const runtime::Context& context, kv::Txn& txn, DescriptorId id);
   // Before anything is written there.
   Status NoteStorages(const runtime::Context& context, std::vector<UnfinishedRestore::Storage> storages);
   Status NoteLoaded(const runtime::Context& context, std::string reached, std::vector<TableTotals> sums);

@@ -46,9 +46,11 @@ struct UnfinishedRestore {
   std::string database;     // that was made for it; empty: none was
   DescriptorId database_id;
   std::vector<Storage> storages;  // none: they are not made yet
+  DescriptorId schema_id;         // of the schema that was created for a table; none: it existed
   const std::string& id() const { return name; }
   template <class V> void Visit(V& v) {
     v(1, name); v(2, url); v(3, owner); v(4, what); v(5, database); v(6, database_id); v(7, storages);
+    v(8, schema_id);
   }
 };
 

@@ -29,6 +29,7 @@ using backup::ExtentName;
 
 constexpr const char* kUrlHelp =
     "Where the backups are: s3://bucket/folder?endpoint=https://host&region=name, or file:///folder";
+constexpr const char* kPassphraseVariable = "ORRERY_BACKUP_PASSPHRASE";
 constexpr int64_t kSecondNs = 1'000'000'000;
 
 struct BackupWords {
@@ -47,6 +48,7 @@ struct BackupWords {
   bool dry_run = false;
   bool verify = true;
   bool yes = false;
+  bool allow_mixed = false;
 };
 using Run = int (*)(const Settings&, const BackupWords&);
 
@@ -65,7 +67,8 @@ StatusOr<backup::Place> PlaceOf(const BackupWords& words) {
     place.address.secret_key = Variable("AWS_SECRET_ACCESS_KEY");
     place.address.session_token = Variable("AWS_SESSION_TOKEN");
   }
-  place.passphrase = Variable("ORRERY_BACKUP_PASSPHRASE");
+  place.allow_mixed = words.allow_mixed;
+  place.passphrase = Variable(kPassphraseVariable);
   if (words.passphrase_file.empty()) return place;
   std::ifstream file(words.passphrase_file);
   place.passphrase.assign(std::istreambuf_iterator<char>(file), {});
@@ -212,8 +215,9 @@ int Verify(const Settings& settings, const BackupWords& words) {
   if (!place.ok()) return Fail(place.status());
   const auto done = RunJob(settings, {.kind = JobKind::kVerify, .place = std::move(*place), .id = words.id});
   if (!done.ok()) return Fail(done.status());
-  const std::string what =
-      words.id.empty() ? "all backups and the archive" : "backup " + words.id + " and all that it rests on";
+  const std::string all =
+      words.allow_mixed ? "all that is unencrypted or has this passphrase" : "all backups and the archive";
+  const std::string what = words.id.empty() ? all : "backup " + words.id + " and all that it rests on";
   if (settings.format == "json") return Print({{"verified", words.id.empty() ? Json("all") : Json(words.id)}});
   std::printf("Read %s: every object is there and as it was written.\n", what.c_str());
   return 0;
@@ -401,6 +405,16 @@ int Archive(const Settings& settings, const BackupWords& words) {
   return 0;
 }
 
+// The cluster stores no secret, and any node may have to continue the archive long after dbctl has ended.
+int StartArchive(const Settings& settings, const BackupWords& words) {
+  if (words.passphrase_file.empty() && !Variable(kPassphraseVariable).empty()) {
+    return Fail(InvalidArgumentError(std::string("the archive cannot take its passphrase from ") + kPassphraseVariable)
+                    .WithHint("Put it in a file on every node, and name that with --passphrase-file. For an archive "
+                              "that is not encrypted, unset the variable."));
+  }
+  return Archive<server::ArchiveStep::kStart>(settings, words);
+}
+
 struct Command {
   CLI::App* app;
   std::shared_ptr<BackupWords> words;
@@ -421,6 +435,12 @@ Command AddWithPlace(CLI::App& parent, const char* name, const char* help, Run r
   return command;
 }
 
+void AddAllowMixed(const Command& command) {
+  command.app->add_flag("--allow-mixed", command.words->allow_mixed,
+                        "For a place that an older release has mixed: accept unencrypted backups in spite of the "
+                        "passphrase, and skip those that it does not open");
+}
+
 void AddRestore(CLI::App& app) {
   const Command restore = Add(app, "restore", "Bring back the cluster, or one table, as it was at a moment", &Restore);
   BackupWords& words = *restore.words;
@@ -429,7 +449,8 @@ void AddRestore(CLI::App& app) {
                           "The moment: a time as PostgreSQL reads it (UTC), or -10m; by default the newest there is");
   restore.app->add_option("--table", words.table,
                           "Only this table, sequence or view, beside what is there: orders, shop.orders");
-  restore.app->add_option("--as-schema", words.as_schema, "The schema that the table comes back in");
+  restore.app->add_option("--as-schema", words.as_schema,
+                          "The schema that the table comes back in; created if missing");
   restore.app->add_option("--as-table", words.as_table, "The name that it comes back under");
   restore.app->add_option("--database", words.database, "Only this database, beside what is there");
   restore.app->add_option("--as-database", words.as_database, "The new database that it comes back in");
@@ -439,6 +460,7 @@ void AddRestore(CLI::App& app) {
                         "--no-verify brings back what does not pass");
   restore.app->add_option("--passphrase-file", words.passphrase_file,
                           "A file with the passphrase of encrypted backups; else ORRERY_BACKUP_PASSPHRASE has it");
+  AddAllowMixed(restore);
 }
 
 }  // namespace
@@ -454,7 +476,7 @@ void AddBackupCommands(CLI::App& app) {
                        "Go on with one that a lost node has begun, half a minute later or more, if there is any: "
                        "it is as of then");
   create.app->add_option("--database", create.words->database, "Only this database");
-  AddWithPlace(*backup, "list", "The backups of a place", &List);
+  const Command list = AddWithPlace(*backup, "list", "The backups of a place", &List);
   const Command show = AddWithPlace(*backup, "show", "A backup with its tables", &Show);
   show.app->add_option("id", show.words->id, "As backup list shows it; by default the newest");
   const Command verify =
@@ -477,12 +499,13 @@ void AddBackupCommands(CLI::App& app) {
       ->type_size(2)
       ->expected(1, 1000)
       ->allow_extra_args(false);
+  for (const Command& command : {list, show, verify, remove, rehearse}) AddAllowMixed(command);
   AddRestore(app);
   auto* const archive = app.add_subcommand("archive", "The archive of all changes, to go back to any moment");
   archive->require_subcommand(1);
   Add(*archive, "status", "Where it is, from when to when it goes, and its gaps",
       &Archive<server::ArchiveStep::kStatus>);
-  const Command start = Add(*archive, "start", "Begin it", &Archive<server::ArchiveStep::kStart>);
+  const Command start = Add(*archive, "start", "Begin it", &StartArchive);
   start.app->add_option("url", start.words->url, kUrlHelp)->required();
   start.app->add_option("--passphrase-file", start.words->passphrase_file,
                         "A file with the passphrase, which every node has under this name");

@@ -1,6 +1,6 @@
 // Repository: backups and an archive in one place of an object store: finds, reads, writes and deletes them.
 // Thread-safe. Everything read is checked: bytes that are not what their manifest says are DataLoss and name the
-// object.
+// object. An object that is not encrypted the way the Place says is PermissionDenied.
 #pragma once
 
 #include <functional>
@@ -19,7 +19,10 @@ namespace orrery::backup {
 struct Place {
   runtime::ObjectStoreAddress address;
   std::string passphrase;  // objects are encrypted with a key made of it; empty: they are not
-  template <class V> void Visit(V& v) { v(1, address); v(2, passphrase); }
+  // For reading a place that an older release has mixed: unencrypted objects are accepted in spite of the passphrase,
+  // and manifests that it does not open are skipped.
+  bool allow_mixed = false;
+  template <class V> void Visit(V& v) { v(1, address); v(2, passphrase); v(3, allow_mixed); }
 };
 // With the node's own keys of the store. `passphrase_file`: of this node; empty: nothing is encrypted.
 StatusOr<Place> ReadPlace(const runtime::Context& context, const std::string& url, const std::string& passphrase_file);
@@ -37,11 +40,14 @@ class Repository {
   // it without a gap. OutOfRange, and from when to when there is anything, if that moment is not covered.
   virtual StatusOr<std::vector<Manifest>> FindChain(const runtime::Context& context, Timestamp to) = 0;
 
+  // PermissionDenied if a backup written now would be encrypted differently from what the place holds.
+  virtual Status CheckPassphrase(const runtime::Context& /*context*/) { return OkStatus(); }
+
   // The versions of an object, by key.
   virtual StatusOr<KvBlock> Read(const runtime::Context& context, const DataObject& object) = 0;
   virtual StatusOr<DataObject> Write(const runtime::Context& context, std::string_view manifest_id,
                                      const kv::Span& span, const KvBlock& versions) = 0;
-  // From now on the backup, or segment, counts. Fills in the parent's hash.
+  // From now on the backup, or segment, counts. Fills in the parent's hash. A backup has to pass CheckPassphrase.
   virtual Status Publish(const runtime::Context& context, Manifest& manifest) = 0;
   // A backup with all that needs it, or what a failed one has left; the manifest goes first (W10). PermissionDenied:
   // the store does not let all of it go, and the message says what stays. Once it does, the same call removes that.

@@ -47,10 +47,14 @@ Status ArchiveKeeper::Start(const Context& context, const std::string& url, cons
   if (url.empty()) return InvalidArgumentError("it is not said where the archive is to be");
   ASSIGN_OR_RETURN(const backup::Place place, backup::ReadPlace(context, url, passphrase_file));
   const auto repository = work_.open(context, place);
-  const Status readable = repository.ok() ? (*repository)->ListBackups(context).status() : repository.status();
-  if (!readable.ok())
-    return readable.Annotate("the nodes cannot use " + url)
-        .WithHint("Any node may have to write the archive: each needs the keys of the store in its own environment.");
+  Status usable = repository.ok() ? (*repository)->CheckPassphrase(context) : repository.status();
+  if (usable.ok()) usable = (*repository)->ListBackups(context).status();
+  if (!usable.ok()) {
+    const std::string advice = usable.fields().hint.empty() ? "" : usable.fields().hint + " ";
+    return usable.Annotate("the nodes cannot use " + url)
+        .WithHint(advice +
+                  "Any node may have to write the archive: each needs the keys of the store in its own environment.");
+  }
   RETURN_IF_ERROR(backup::StartArchive(context, database_, {.url = url, .passphrase_file = passphrase_file}));
   log_.Event("the archive was started", {{"place", url}});
   Wake();

@@ -70,6 +70,7 @@ StatusOr<std::string> Backups::CreateBackup(const Context& context, Arguments& a
 Status Backups::CheckPlace(const Context& context, const BackupSchedule& schedule) {
   ASSIGN_OR_RETURN(const backup::Place place, backup::ReadPlace(context, schedule.url, schedule.passphrase_file));
   ASSIGN_OR_RETURN(const auto repository, work_.open(context, place));
+  RETURN_IF_ERROR(repository->CheckPassphrase(context));
   return repository->ListBackups(context).status();
 }
 

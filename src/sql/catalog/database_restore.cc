@@ -18,6 +18,16 @@ DdlCommand DropRestoredDatabase(const std::string& name) {
       NameStatement{.command = "DROP DATABASE", .action = DropDatabase{.name = name}});
 }
 
+DdlCommand CreateRestoredSchema(const std::string& name) {
+  return std::make_shared<const NameStatement>(
+      NameStatement{.command = "CREATE SCHEMA", .action = CreateSchema{.name = name, .if_not_exists = true}});
+}
+
+DdlCommand DropRestoredSchema(const std::string& name) {
+  return std::make_shared<const NameStatement>(
+      NameStatement{.command = "DROP SCHEMA", .action = DropSchemas{.names = {name}, .if_exists = true}});
+}
+
 StatusOr<const DatabaseDescriptor*> CatalogTxnImpl::DatabaseRestore::FindSource() const {
   const DatabaseDescriptor* const database = backup_.access->FindDatabase(command_.database);
   if (database != nullptr) return database;

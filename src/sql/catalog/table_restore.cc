@@ -86,9 +86,12 @@ StatusOr<bool> CatalogTxnImpl::TableRestore::IsTaken(const std::string& schema, 
 
 StatusOr<std::string> CatalogTxnImpl::TableRestore::ChoosePlace(const TableDescriptor& table, std::string& name) {
   const std::string& wanted = command_.to_schema.empty() ? command_.schema : command_.to_schema;
-  ASSIGN_OR_RETURN(std::string schema, txn_.SchemaForCreation(context_, wanted));
-  if (txn_.IsTemporary(schema)) return UnsupportedError("restoring a table as a temporary one");
   name = command_.to_name.empty() ? table.name : command_.to_name;
+  const StatusOr<std::string> found = txn_.SchemaForCreation(context_, wanted);
+  // A real restore has created the schema by now.
+  if (command_.dry_run && found.status().sqlstate() == "3F000" && !wanted.starts_with("pg_")) return wanted;
+  ASSIGN_OR_RETURN(std::string schema, found);
+  if (txn_.IsTemporary(schema)) return UnsupportedError("restoring a table as a temporary one");
   ASSIGN_OR_RETURN(const bool is_taken, IsTaken(schema, name));
   if (is_taken) {
     return Status(Code::kAlreadyExists, "42P07",

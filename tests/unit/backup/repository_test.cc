@@ -56,6 +56,7 @@ class RepositoryTest : public BackupFixture {
 TEST_F(RepositoryTest, ReadsWhatWasWrittenAndNamesWhatIsDamaged) {
   Run([&](const Context& context) -> Status {
     for (const std::string passphrase : {"", "secret"}) {
+      for (const std::string& name : objects_.Names()) objects_.Remove(name);  // a place has one passphrase
       const auto repository = Open(context, passphrase);
       const std::vector<TestVersion> versions = {{"a", 1, "1"}, {"b", 2, std::nullopt}};
       ASSIGN_OR_RETURN(const Manifest manifest, Store(context, *repository, Full(10), {versions}));

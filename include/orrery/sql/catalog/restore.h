@@ -63,5 +63,8 @@ struct RestoreResult {
 
 // Takes a database back that was made for a restore which has failed.
 DdlCommand DropRestoredDatabase(const std::string& name);
+// Create the schema that a restored table needs, and drop it, if it is empty, after the restore has failed.
+DdlCommand CreateRestoredSchema(const std::string& name);
+DdlCommand DropRestoredSchema(const std::string& name);
 
 }  // namespace orrery::sql
