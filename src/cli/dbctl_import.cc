@@ -2,15 +2,18 @@
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <array>
 #include <cctype>
+#include <charconv>
 #include <cstdio>
 #include <fstream>
-#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "cli/commands.h"
 #include "cli/dbctl.h"
@@ -32,7 +35,12 @@ struct ImportSettings {
   std::string names = "auto";
   std::string decimal = "auto";
   std::string dates = "auto";
+  std::string blanks = "auto";
   std::string null_text;
+  std::vector<std::string> skip;
+  std::vector<std::string> keep;
+  std::vector<std::string> text;
+  bool round = false;
   std::string format = "table";
   bool dry_run = false;
 };
@@ -64,53 +72,73 @@ class InputFile {
   bool is_whole_ = true;
 };
 
-enum class FileKind : uint8_t { kDelimited, kWorkbook, kOldWorkbook, kJsonLines };
-
 // By the content: names of files are often wrong.
-FileKind KindOf(const std::string& path) {
+StatusOr<FileKind> KindOf(const std::string& path, const ImportSettings& settings) {
   std::ifstream file(path, std::ios::binary);
-  std::array<char, 512> start{};
-  file.read(start.data(), start.size());
-  const std::string_view text(start.data(), size_t(file.gcount()));
+  std::string text(size_t(1) << 16, '\0');
+  file.read(text.data(), std::streamsize(text.size()));
+  text.resize(size_t(file.gcount()));
   if (text.starts_with("PK\3\4")) return FileKind::kWorkbook;
-  if (text.starts_with("\xD0\xCF\x11\xE0")) return FileKind::kOldWorkbook;
-  std::string characters;  // without a byte-order mark, and without the zeros of UTF-16
-  for (const char c : text)
-    if (c != '\0' && uint8_t(c) < 0x80 && std::isspace(uint8_t(c)) == 0) characters.push_back(c);
-  const bool is_json = characters.starts_with("{\"") || characters.starts_with("[{") || characters == "{}";
-  return is_json ? FileKind::kJsonLines : FileKind::kDelimited;
+  if (text.starts_with("\xD0\xCF\x11\xE0"))
+    return Status(InvalidArgumentError("the file is a workbook of before 2007 (.xls): save it as .xlsx"));
+  std::erase_if(text, [](char c) { return c == '\0' || uint8_t(c) >= 0x80; });  // a byte-order mark, UTF-16's zeros
+  if (settings.delimiter.empty() && HasJsonLine(text)) return FileKind::kJsonLines;
+  std::erase_if(text, [](char c) { return std::isspace(uint8_t(c)) != 0; });
+  return text.starts_with("{\"") || text.starts_with("[{") ? FileKind::kJsonLines : FileKind::kDelimited;
 }
 
 StatusOr<char> DelimiterOf(const std::string& text) {
   if (text.empty()) return '\0';
   if (text == "tab" || text == "\\t") return '\t';
+  if (text == "none") return kNoDelimiter;
   if (text.size() == 1 && text != "\"" && text != "\n") return text[0];
-  return Status(InvalidArgumentError("--delimiter is one character, or tab"));
+  return Status(InvalidArgumentError("--delimiter is one character, tab or none"));
+}
+
+// Each word is "7" or "1-3".
+StatusOr<LineSet> LinesOf(const std::vector<std::string>& words, const std::string& option) {
+  LineSet lines;
+  for (const std::string& word : words) {
+    const char* const end = word.data() + word.size();
+    uint64_t first = 0;
+    const char* at = std::from_chars(word.data(), end, first).ptr;
+    uint64_t last = at == end ? first : 0;
+    if (at != end && *at == '-') at = std::from_chars(at + 1, end, last).ptr;
+    if (at != end || first == 0 || last < first)
+      return Status(InvalidArgumentError(option + " takes numbers of lines, such as 1-3,7; not \"" + word + "\""));
+    lines.ranges.emplace_back(first, last);
+  }
+  return lines;
 }
 
 StatusOr<std::unique_ptr<RecordReader>> OpenFile(const std::string& path, const ImportSettings& settings,
-                                                 char delimiter) {
-  switch (KindOf(path)) {
-    case FileKind::kWorkbook: return OpenWorkbook(path, settings.sheet);
-    case FileKind::kOldWorkbook:
-      return Status(InvalidArgumentError("the file is a workbook of before 2007 (.xls): save it as .xlsx"));
-    case FileKind::kJsonLines: {
-      ASSIGN_OR_RETURN(std::unique_ptr<JsonLinesReader> reader, JsonLinesReader::Open(path, settings.encoding));
-      return std::unique_ptr<RecordReader>(std::move(reader));
-    }
-    case FileKind::kDelimited: break;
+                                                 ReadingRules& rules) {
+  if (rules.kind == FileKind::kWorkbook) return OpenWorkbook(path, settings.sheet);
+  std::unique_ptr<RecordReader> reader;
+  if (rules.kind == FileKind::kJsonLines) {
+    ASSIGN_OR_RETURN(reader, JsonLinesReader::Open(path, settings.encoding, rules.skipped));
+  } else {
+    ASSIGN_OR_RETURN(reader, DelimitedReader::Open(path, settings.encoding, rules));
   }
-  ASSIGN_OR_RETURN(std::unique_ptr<DelimitedReader> reader, DelimitedReader::Open(path, settings.encoding, delimiter));
-  return std::unique_ptr<RecordReader>(std::move(reader));
+  return reader;
 }
 
-ReadingRules RulesOf(const ImportSettings& settings) {
+StatusOr<ReadingRules> RulesOf(const std::string& path, const ImportSettings& settings) {
   ReadingRules rules;
+  ASSIGN_OR_RETURN(rules.kind, KindOf(path, settings));
+  ASSIGN_OR_RETURN(const char delimiter, DelimiterOf(settings.delimiter));
+  if (rules.kind == FileKind::kDelimited) rules.delimiter = delimiter;
+  rules.is_delimiter_given = delimiter != 0;
+  if (settings.blanks != "auto") rules.trims_blanks = settings.blanks == "trim";
   if (settings.names != "auto") rules.has_names = settings.names == "yes";
   if (settings.decimal != "auto") rules.mark = settings.decimal == "comma" ? DecimalMark::kComma : DecimalMark::kPoint;
   if (settings.dates != "auto")
     rules.order = settings.dates == "day-first" ? DateOrder::kDayFirst : DateOrder::kMonthFirst;
   rules.null_text = settings.null_text;
+  ASSIGN_OR_RETURN(rules.skipped, LinesOf(settings.skip, "--skip"));
+  ASSIGN_OR_RETURN(rules.kept, LinesOf(settings.keep, "--keep"));
+  rules.text_columns = settings.text;
+  rules.may_round = settings.round;
   return rules;
 }
 
@@ -137,17 +165,20 @@ void Tell(const ImportSettings& settings, const std::string& description, const 
                                   {"columns", nlohmann::ordered_json::array()}};
     for (const FileColumn& column : file.columns)
       out["columns"].push_back({{"name", column.name}, {"type", SqlName(column.type)}, {"heading", column.heading}});
+    out["title"] = nlohmann::ordered_json::array();
+    for (const TitleLine& title : file.title) out["title"].push_back({{"line", title.line}, {"text", title.text}});
     std::printf("%s\n", out.dump().c_str());
     return;
   }
   std::printf("%s: %s%s%s\n", settings.file.c_str(), description.c_str(),
               file.first_line > 1 ? (", the table begins in line " + std::to_string(file.first_line)).c_str() : "",
               file.has_names ? "" : ", no line with names");
+  for (const TitleLine& title : file.title)
+    std::printf("Line %s is left out as a title: %s\n", std::to_string(title.line).c_str(), title.text.c_str());
   for (const FileColumn& column : file.columns) {
-    const bool is_comma = column.mark == DecimalMark::kComma &&
-                          (column.type == ColumnType::kNumeric || column.type == ColumnType::kBigint);
-    const bool is_month = column.order == DateOrder::kMonthFirst &&
-                          (column.type == ColumnType::kDate || column.type == ColumnType::kTimestamp);
+    const bool is_comma = column.mark == DecimalMark::kComma && HoldsNumbers(column.type);
+    const bool is_month =
+        column.order == DateOrder::kMonthFirst && HoldsMoments(column.type) && column.type != ColumnType::kTime;
     std::string how;
     if (column.heading != column.name) how += "  from \"" + column.heading + "\"";
     if (is_comma) how += "  decimal comma";
@@ -164,16 +195,14 @@ void Tell(const ImportSettings& settings, const std::string& description, const 
 Status Import(const ImportSettings& settings) {
   const InputFile input(settings.file);
   if (!input.is_whole()) return ResourceExhaustedError("no room for a copy of the input: give the file's name instead");
-  ASSIGN_OR_RETURN(const char delimiter, DelimiterOf(settings.delimiter));
-  ReadingRules rules = RulesOf(settings);
-  const OpenReader open = [&] { return OpenFile(input.path(), settings, delimiter); };
+  ASSIGN_OR_RETURN(ReadingRules rules, RulesOf(input.path(), settings));
+  const OpenReader open = [&] { return OpenFile(input.path(), settings, rules); };
   ASSIGN_OR_RETURN(const std::unique_ptr<RecordReader> reader, open());
-  const auto* const delimited = dynamic_cast<const DelimitedReader*>(reader.get());
-  rules.commas_part_columns = delimited != nullptr && delimited->delimiter() == ',';
-  if (KindOf(input.path()) == FileKind::kJsonLines) rules.has_names = true;
   ASSIGN_OR_RETURN(FileTable file, Survey(*reader, rules));
   LoadResult result;
-  if (!settings.dry_run) {
+  if (settings.dry_run) {
+    RETURN_IF_ERROR(SettleColumns(file, rules));
+  } else {
     ProgressLine line;
     const auto progress = [&line](double done) { line.Show(done); };
     ASSIGN_OR_RETURN(result, Load({settings.url, settings.table}, open, rules, file, progress));
@@ -194,7 +223,9 @@ void AddImportCommand(CLI::App& app) {
       ->envname("DATABASE_URL")->capture_default_str();
   command->add_option("--encoding", settings->encoding,
                       "What the text is in, where the file does not say: windows-1252");
-  command->add_option("--delimiter", settings->delimiter, "What stands between the columns: a character, or tab");
+  command->add_option("--delimiter", settings->delimiter, "What stands between the columns: a character, tab, or none");
+  command->add_option("--blanks", settings->blanks, "Whether blanks around the values of a text file are left out")
+      ->check(CLI::IsMember({"auto", "trim", "keep"}))->capture_default_str();
   command->add_option("--sheet", settings->sheet, "Of a workbook; by default the first");
   command->add_option("--names", settings->names, "Whether the first row has the columns' names")
       ->check(CLI::IsMember({"auto", "yes", "no"}))->capture_default_str();
@@ -203,6 +234,13 @@ void AddImportCommand(CLI::App& app) {
   command->add_option("--dates", settings->dates, "What 3/4/2024 is")
       ->check(CLI::IsMember({"auto", "day-first", "month-first"}))->capture_default_str();
   command->add_option("--null", settings->null_text, "A text that means NULL, beside the empty field: NA");
+  command->add_option("--skip", settings->skip, "Lines that are not part of the table: 1-3,7")
+      ->delimiter(',')->allow_extra_args(false);
+  command->add_option("--keep", settings->keep, "Lines that are part of it, although they look like a title or totals")
+      ->delimiter(',')->allow_extra_args(false);
+  command->add_option("--text", settings->text, "A column that stays text, as it is written; may be repeated")
+      ->allow_extra_args(false);
+  command->add_flag("--round", settings->round, "Let the server round or cut values to what their columns hold");
   command->add_option("--format", settings->format, "How to print what was done")
       ->check(CLI::IsMember({"table", "json"}))->capture_default_str();
   command->add_flag("--dry-run", settings->dry_run, "Only say what the file has");

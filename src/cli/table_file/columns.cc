@@ -1,316 +1,230 @@
 #include "cli/table_file/columns.h"
 
 #include <algorithm>
-#include <map>
+#include <optional>
+#include <set>
+#include <string_view>
 #include <utility>
+
+#include "cli/table_file/layout.h"
+#include "cli/table_file/values.h"
 
 namespace orrery::cli {
 
 namespace {
 
 constexpr size_t kSampleRows = 100;  // that show where the table begins, and whether it has names
-constexpr std::array<DecimalMark, 2> kMarks = {DecimalMark::kPoint, DecimalMark::kComma};
-constexpr std::array<DateOrder, 2> kOrders = {DateOrder::kDayFirst, DateOrder::kMonthFirst};
+constexpr size_t kFooterRowsMax = 20;
 
-bool IsNull(const Field& field, const ReadingRules& rules) {
-  if (field.empty()) return true;
-  return field.form != FieldForm::kText && !rules.null_text.empty() && field.text == rules.null_text;
+// Every JSON object is a row, and so is "", which is how a file of one column writes an empty value.
+bool HasContent(const Record& record, const ReadingRules& rules) {
+  return rules.kind == FileKind::kJsonLines || record.FirstFilled() < record.fields.size() ||
+         (record.fields.size() == 1 && record.fields[0].form == FieldForm::kQuoted);
 }
 
-size_t WidthOf(const Record& record) {
-  size_t width = record.fields.size();
-  while (width > 0 && record.fields[width - 1].empty()) --width;
-  return width;
-}
-
-// Whether a value says by itself that it is no name of a column.
-bool IsValue(const Field& field) {
-  if (field.form == FieldForm::kExact || field.form == FieldForm::kJson) return true;
-  const std::string_view text = Trimmed(field.text);
-  return ReadNumber(text, DecimalMark::kPoint) || ReadNumber(text, DecimalMark::kComma) ||
-         ReadMoment(text, DateOrder::kDayFirst) || ReadMoment(text, DateOrder::kMonthFirst) || ReadTruth(text);
-}
-
-// A reading of a column's values, for each of two ways: the first value that they read differently.
-struct Doubt {
-  uint64_t line = 0;  // 0: there is none
-  std::string text;
-};
-
-// All that is known of a column's values.
-class ColumnSurvey {
+// Gives the records that are neither blank nor skipped.
+class FilledRecords {
  public:
-  void Add(const Field& field, uint64_t line) {
-    is_empty_ = false;
-    if (field.form == FieldForm::kText) return void(is_text_ = true);
-    if (field.form == FieldForm::kJson) return void(is_json_ = true);
-    has_values_ = true;
-    const std::string_view text = Trimmed(field.text);
-    is_truth_ = is_truth_ && ReadTruth(text).has_value();
-    AddNumber(field, text, line);
-    AddMoment(text, line);
-  }
+  FilledRecords(RecordReader& reader, const ReadingRules& rules) : reader_(reader), rules_(rules) {}
 
-  // kText where the values agree on nothing else.
-  ColumnType TypeFor(DecimalMark mark, DateOrder order) const {
-    if (is_json_) return has_values_ || is_text_ ? ColumnType::kText : ColumnType::kJson;
-    if (is_empty_ || is_text_) return ColumnType::kText;
-    if (is_truth_) return ColumnType::kBoolean;
-    const Numbers& numbers = numbers_[size_t(mark)];
-    constexpr size_t kBigintDigits = 18;
-    if (numbers.fit && numbers.has_exponent) return ColumnType::kDouble;
-    const bool is_wide = numbers.has_fraction || numbers.digits > kBigintDigits;
-    if (numbers.fit) return is_wide ? ColumnType::kNumeric : ColumnType::kBigint;
-    const Moments& moments = moments_[size_t(order)];
-    if (!moments.fit) return ColumnType::kText;
-    using Kind = Moment::Kind;
-    const bool has_time_alone = moments.seen[size_t(Kind::kTime)];
-    const bool has_date = moments.seen[size_t(Kind::kDate)];
-    const bool has_zone = moments.seen[size_t(Kind::kTimestampWithZone)];
-    const bool has_both = moments.seen[size_t(Kind::kTimestamp)];
-    if (has_time_alone) return has_date || has_both || has_zone ? ColumnType::kText : ColumnType::kTime;
-    if (has_zone) return has_date || has_both ? ColumnType::kText : ColumnType::kTimestampWithZone;
-    return has_both ? ColumnType::kTimestamp : ColumnType::kDate;
+  StatusOr<bool> Next(FilledRecord& record) {
+    record.follows_gap = false;
+    while (true) {
+      ASSIGN_OR_RETURN(const bool more, reader_.Next(record));
+      if (!more) return false;
+      const bool lacks_rows = rules_.kind == FileKind::kWorkbook && record.line > line_ + 1;
+      const bool is_blank = !HasContent(record, rules_);
+      record.follows_gap = record.follows_gap || lacks_rows || is_blank;
+      line_ = record.line;
+      if (!is_blank && !rules_.skipped.Has(record.line)) return true;
+    }
   }
-
-  bool FitsMark(DecimalMark mark) const { return !is_text_ && has_values_ && numbers_[size_t(mark)].fit; }
-  bool FitsOrder(DateOrder order) const { return !is_text_ && has_values_ && moments_[size_t(order)].fit; }
-  const Doubt& number_doubt() const { return number_doubt_; }
-  const Doubt& date_doubt() const { return date_doubt_; }
 
  private:
-  struct Numbers {
-    bool fit = true;
-    bool has_fraction = false;
-    bool has_exponent = false;
-    size_t digits = 0;
-  };
-  struct Moments {
-    bool fit = true;
-    std::array<bool, 4> seen{};  // by Moment::Kind
-  };
-
-  void AddNumber(const Field& field, std::string_view text, uint64_t line) {
-    std::array<std::optional<std::string>, 2> read;
-    for (const DecimalMark mark : kMarks) {
-      Numbers& numbers = numbers_[size_t(mark)];
-      if (!numbers.fit) continue;
-      // Exact ones have a point, whatever the others have.
-      auto& value = read[size_t(mark)];
-      value = ReadNumber(text, field.form == FieldForm::kExact ? DecimalMark::kPoint : mark);
-      numbers.fit = value.has_value();
-      if (!value) continue;
-      numbers.has_fraction = numbers.has_fraction || value->find('.') != std::string::npos;
-      numbers.has_exponent = numbers.has_exponent || value->find('e') != std::string::npos;
-      numbers.digits = std::max(numbers.digits, value->size());
-    }
-    if (read[0] && read[1] && *read[0] != *read[1] && number_doubt_.line == 0)
-      number_doubt_ = {line, std::string(text)};
-  }
-
-  void AddMoment(std::string_view text, uint64_t line) {
-    std::array<std::optional<Moment>, 2> read;
-    for (const DateOrder order : kOrders) {
-      Moments& moments = moments_[size_t(order)];
-      if (!moments.fit) continue;
-      auto& value = read[size_t(order)];
-      value = ReadMoment(text, order);
-      moments.fit = value.has_value();
-      if (value) moments.seen[size_t(value->kind)] = true;
-    }
-    if (read[0] && read[1] && read[0]->text != read[1]->text && date_doubt_.line == 0)
-      date_doubt_ = {line, std::string(text)};
-  }
-
-  bool is_empty_ = true;
-  bool has_values_ = false;  // that may be more than text
-  bool is_text_ = false;
-  bool is_json_ = false;
-  bool is_truth_ = true;
-  std::array<Numbers, 2> numbers_;
-  std::array<Moments, 2> moments_;
-  Doubt number_doubt_;
-  Doubt date_doubt_;
+  RecordReader& reader_;
+  const ReadingRules& rules_;
+  uint64_t line_ = 0;
 };
 
-// The way that a column's values leave open is the way of the columns beside it. Nothing: they do not tell.
-template <class Way, class Fits>
-std::optional<Way> WayOfOthers(const std::vector<ColumnSurvey>& columns, const std::array<Way, 2>& ways,
-                               const Fits& fits) {
-  std::array<bool, 2> used{};
-  for (const ColumnSurvey& column : columns) {
-    const bool first = fits(column, ways[0]);
-    const bool second = fits(column, ways[1]);
-    used[0] = used[0] || (first && !second);
-    used[1] = used[1] || (second && !first);
+// Surveys the rows of a table. Those that may be units, totals or notes are held back until the others are known.
+class RowSurvey {
+ public:
+  // `names`: null if the table has none.
+  RowSurvey(FileTable& table, const Record* names, const ReadingRules& rules)
+      : table_(table), names_(names), rules_(rules) {}
+
+  Status Add(FilledRecord row) {
+    RETURN_IF_ERROR(CheckFields(row));
+    const bool is_first = table_.row_count++ == 0;
+    if (rules_.kind == FileKind::kJsonLines) return Accept(row);
+    if (RepeatsNames(row)) RETURN_IF_ERROR(Doubt(row, row.line, "the names of the columns again"));
+    if (is_first && names_ != nullptr && !HasValues(row)) {
+      below_names_ = std::move(row);
+      return OkStatus();
+    }
+    if (footer_.size() == kFooterRowsMax || (row.FilledCount() > 1 && !HasTotalsLabel(row))) {
+      for (const FilledRecord& held : footer_) {
+        const size_t first = held.FirstFilled();
+        if (first < table_.surveys.size() && table_.surveys[first].IsTyped() && HasTotalsLabel(held))
+          RETURN_IF_ERROR(Doubt(held, held.line, "a row of totals"));
+        RETURN_IF_ERROR(Accept(held));
+      }
+      footer_.clear();
+    }
+    footer_.push_back(std::move(row));
+    return OkStatus();
   }
-  if (used[0] == used[1]) return std::nullopt;
-  return used[0] ? ways[0] : ways[1];
-}
 
-Status InDoubt(const Doubt& doubt, const std::string& heading, const std::string& readings) {
-  return InvalidArgumentError("line " + std::to_string(doubt.line) + ", column \"" + heading + "\": " + doubt.text +
-                              " may be " + readings);
-}
+  Status Finish() {
+    for (const FilledRecord& row : footer_) {
+      const uint64_t last = footer_.back().line;
+      if (LooksLikeTotals(row, table_.surveys)) RETURN_IF_ERROR(Doubt(row, last, "a row of totals"));
+      if (LooksLikeNote(row, table_.surveys)) RETURN_IF_ERROR(Doubt(row, last, "a note below the table"));
+      RETURN_IF_ERROR(Accept(row));
+    }
+    if (!below_names_) return OkStatus();
+    if (LooksLikeUnits(*below_names_, table_.surveys))
+      RETURN_IF_ERROR(Doubt(*below_names_, below_names_->line, "units or a second row of names"));
+    return Accept(*below_names_);
+  }
 
-StatusOr<DecimalMark> MarkOf(const ColumnSurvey& column, std::optional<DecimalMark> others, const ReadingRules& rules,
-                             const std::string& heading) {
-  if (rules.mark) return *rules.mark;
-  const bool point = column.FitsMark(DecimalMark::kPoint);
-  const bool comma = column.FitsMark(DecimalMark::kComma);
-  if (point != comma) return point ? DecimalMark::kPoint : DecimalMark::kComma;
-  if (!point || column.number_doubt().line == 0) return DecimalMark::kPoint;
-  if (others) return *others;
-  if (rules.commas_part_columns) return DecimalMark::kPoint;
-  const std::string& text = column.number_doubt().text;
-  return InDoubt(column.number_doubt(), heading,
-                 *ReadNumber(text, DecimalMark::kPoint) + " or " + *ReadNumber(text, DecimalMark::kComma) +
-                     ": say --decimal point or --decimal comma");
-}
+ private:
+  Status CheckFields(const Record& row) const {
+    if (row.Width() <= table_.surveys.size()) return OkStatus();
+    return InvalidArgumentError(rules_.Place(row.line) + " has " + std::to_string(row.Width()) +
+                                " columns, the table " + std::to_string(table_.surveys.size()))
+        .WithHint(std::string(rules_.kind == FileKind::kDelimited ? "--delimiter names another delimiter, or none; " : "") +
+                  "--skip " + std::to_string(row.line) + " leaves it out.");
+  }
 
-StatusOr<DateOrder> OrderOf(const ColumnSurvey& column, std::optional<DateOrder> others, const ReadingRules& rules,
-                            const std::string& heading) {
-  if (rules.order) return *rules.order;
-  const bool day = column.FitsOrder(DateOrder::kDayFirst);
-  const bool month = column.FitsOrder(DateOrder::kMonthFirst);
-  if (day != month) return day ? DateOrder::kDayFirst : DateOrder::kMonthFirst;
-  if (!day || column.date_doubt().line == 0) return DateOrder::kDayFirst;
-  if (others) return *others;
-  const std::string& text = column.date_doubt().text;
-  return InDoubt(column.date_doubt(), heading,
-                 ReadMoment(text, DateOrder::kDayFirst)->text + " or " +
-                     ReadMoment(text, DateOrder::kMonthFirst)->text +
-                     ": say --dates day-first or --dates month-first");
-}
+  bool RepeatsNames(const Record& row) const {
+    if (names_ == nullptr || row.Width() != names_->Width() || row.Width() < 2) return false;
+    for (size_t i = 0; i < row.Width(); ++i)
+      if (row.fields[i].text != names_->fields[i].text) return false;
+    return true;
+  }
 
-// How many columns most rows fill.
-size_t UsualWidth(const std::vector<Record>& sample) {
-  std::map<size_t, size_t> rows_by_width;
-  for (const Record& record : sample) ++rows_by_width[WidthOf(record)];
-  size_t width = 0;
-  size_t count = 0;
-  for (const auto& [candidate, rows] : rows_by_width)
-    if (rows >= count) width = candidate, count = rows;
-  return width;
-}
+  // An error, unless the user has said that the row is data.
+  Status Doubt(const Record& row, uint64_t last_line, const std::string& what) const {
+    if (rules_.kept.Has(row.line)) return OkStatus();
+    const std::string lines = std::to_string(row.line) + (last_line > row.line ? "-" + std::to_string(last_line) : "");
+    return InvalidArgumentError(rules_.Place(row.line) + " looks like " + what + ": say --skip " + lines +
+                                " to leave it out, or --keep " + lines + " to load it");
+  }
 
-// Names stand above values of another kind; where all is text, the first row is taken for names.
-bool HasNames(const std::vector<Record>& sample, size_t first) {
-  const Record& top = sample[first];
-  const auto has_value = [](const Field& field) { return !field.empty() && IsValue(field); };
-  if (std::any_of(top.fields.begin(), top.fields.end(), has_value)) return false;
-  return sample.size() > first + 1 || top.FilledCount() > 1;
-}
+  Status Accept(const Record& row) {
+    for (size_t i = 0; i < std::min(table_.surveys.size(), row.fields.size()); ++i) {
+      const Field& field = row.fields[i];
+      if (field.form == FieldForm::kFormula) {
+        return InvalidArgumentError(rules_.Place(row.line) + " has a formula without a stored result (" + field.text +
+                                    "): open the workbook in a spreadsheet program and save it, or say --skip " +
+                                    std::to_string(row.line));
+      }
+      if (!field.IsBlank() && !rules_.IsNullText(field)) table_.surveys[i].Add(field, row.line);
+    }
+    return OkStatus();
+  }
 
-void NameColumns(const Record* names, size_t width, FileTable& table) {
-  std::map<std::string, size_t> used;
-  for (size_t i = 0; i < width; ++i) {
+  FileTable& table_;
+  const Record* names_;
+  const ReadingRules& rules_;
+  std::optional<FilledRecord> below_names_;
+  std::vector<FilledRecord> footer_;  // the last full row, and what follows it
+};
+
+// Columns at the edges that have neither a name nor a value are not part of the table.
+void NameColumns(const Record* names, const ReadingRules& rules, FileTable& table) {
+  const auto heading = [names](size_t i) { return std::string(names == nullptr ? "" : Trimmed(names->At(i).text)); };
+  const auto is_unused = [&](size_t i) { return heading(i).empty() && table.surveys[i].count() == 0; };
+  size_t begin = 0;
+  size_t end = table.surveys.size();
+  if (rules.kind != FileKind::kJsonLines) {
+    while (end > 1 && is_unused(end - 1)) --end;
+    while ((names != nullptr || rules.kind == FileKind::kWorkbook) && begin + 1 < end && is_unused(begin)) ++begin;
+  }
+  std::set<std::string> used;
+  for (size_t i = begin; i < end; ++i) {
     FileColumn& column = table.columns.emplace_back();
-    if (names != nullptr && i < names->fields.size()) column.heading = std::string(Trimmed(names->fields[i].text));
-    const std::string name = column.heading.empty() ? "column_" + std::to_string(i + 1) : NameFor(column.heading);
-    const size_t earlier = used[name]++;
-    column.name = earlier == 0 ? name : name + "_" + std::to_string(earlier + 1);
+    column.field = i;
+    column.heading = heading(i);
+    const std::string name =
+        column.heading.empty() ? "column_" + std::to_string(table.columns.size()) : NameFor(column.heading);
+    column.name = name;
+    for (size_t number = 2; !used.insert(column.name).second; ++number)
+      column.name = name + "_" + std::to_string(number);
     if (column.heading.empty()) column.heading = column.name;
   }
 }
 
+TitleLine TitleOf(const Record& record) {
+  TitleLine title{.line = record.line, .text = ""};
+  for (const Field& field : record.fields)
+    if (!field.IsBlank()) title.text += (title.text.empty() ? "" : " ") + std::string(Trimmed(field.text));
+  return title;
+}
+
 }  // namespace
 
-std::string_view SqlName(ColumnType type) {
-  constexpr std::array<std::string_view, 10> kNames = {
-      "text", "boolean", "bigint", "numeric", "double precision", "date", "time", "timestamp",
-      "timestamp with time zone", "jsonb"};
-  return kNames[size_t(type)];
-}
-
-std::string NameFor(std::string_view heading) {
-  std::string out;
-  for (const char c : heading) {
-    const bool is_letter = (c >= 'a' && c <= 'z') || uint8_t(c) >= 0x80;
-    if (c >= 'A' && c <= 'Z') out.push_back(char(c - 'A' + 'a'));
-    else if (is_letter || (c >= '0' && c <= '9')) out.push_back(c);
-    else if (!out.empty() && out.back() != '_') out.push_back('_');
-  }
-  while (!out.empty() && out.back() == '_') out.pop_back();
-  if (out.empty() || (out[0] >= '0' && out[0] <= '9')) out.insert(0, "_");
-  return out;
-}
-
-bool IsRow(const FileTable& table, const Record& record) {
-  return record.line >= table.first_line + (table.has_names ? 1 : 0) && record.FilledCount() > 0;
+bool IsRow(const FileTable& table, const Record& record, const ReadingRules& rules) {
+  const bool is_empty_row = table.surveys.size() > 1 && rules.kind != FileKind::kJsonLines &&
+                               record.FirstFilled() == record.fields.size();
+  return record.line >= table.first_line + (table.has_names ? 1 : 0) && HasContent(record, rules) &&
+         !is_empty_row && !rules.skipped.Has(record.line);
 }
 
 StatusOr<FileTable> Survey(RecordReader& reader, const ReadingRules& rules) {
-  std::vector<Record> sample;
-  Record record;
+  FilledRecords records(reader, rules);
+  std::vector<FilledRecord> sample;
+  FilledRecord record;
   bool more = true;
   while (more && sample.size() < kSampleRows) {
-    ASSIGN_OR_RETURN(more, reader.Next(record));
-    if (more && record.FilledCount() > 0) sample.push_back(record);
+    ASSIGN_OR_RETURN(more, records.Next(record));
+    if (more) sample.push_back(record);
   }
   if (sample.empty()) return Status(InvalidArgumentError("the file has no rows"));
+  Layout layout{.first = 0, .has_names = true, .width = sample[0].fields.size()};
+  if (rules.kind != FileKind::kJsonLines) {
+    ASSIGN_OR_RETURN(layout, FindLayout(sample, rules));
+  }
   FileTable table;
-  size_t width = UsualWidth(sample);
-  size_t first = 0;  // a title fills less than half of the columns
-  while (first + 1 < sample.size() && sample[first].FilledCount() * 2 <= width) ++first;
-  table.first_line = sample[first].line;
-  table.has_names = rules.has_names.value_or(HasNames(sample, first));
-  width = std::max(width, WidthOf(sample[first]));
-  NameColumns(table.has_names ? &sample[first] : nullptr, width, table);
+  for (size_t i = 0; i < layout.first; ++i) table.title.push_back(TitleOf(sample[i]));
+  table.first_line = sample[layout.first].line;
+  table.has_names = layout.has_names;
+  table.surveys.resize(layout.width);
 
-  std::vector<ColumnSurvey> surveys(width);
-  const auto add = [&](const Record& row) -> Status {
-    if (!IsRow(table, row)) return OkStatus();
-    ++table.row_count;
-    if (WidthOf(row) > width) {
-      return InvalidArgumentError("line " + std::to_string(row.line) + " has " + std::to_string(WidthOf(row)) +
-                                  " columns, the table " + std::to_string(width));
-    }
-    for (size_t i = 0; i < std::min(width, row.fields.size()); ++i)
-      if (!IsNull(row.fields[i], rules)) surveys[i].Add(row.fields[i], row.line);
-    return OkStatus();
-  };
-  for (const Record& row : sample) RETURN_IF_ERROR(add(row));
+  const Record* const names = layout.has_names ? &sample[layout.first] : nullptr;
+  RowSurvey rows(table, names, rules);
+  for (const FilledRecord& row : sample)
+    if (IsRow(table, row, rules)) RETURN_IF_ERROR(rows.Add(row));
   while (more) {
-    ASSIGN_OR_RETURN(more, reader.Next(record));
-    if (more) RETURN_IF_ERROR(add(record));
+    FilledRecord row;
+    ASSIGN_OR_RETURN(more, records.Next(row));
+    if (more && IsRow(table, row, rules)) RETURN_IF_ERROR(rows.Add(std::move(row)));
   }
-
-  const auto mark = WayOfOthers(surveys, kMarks, [](const auto& column, DecimalMark m) { return column.FitsMark(m); });
-  const auto order = WayOfOthers(surveys, kOrders, [](const auto& column, DateOrder o) { return column.FitsOrder(o); });
-  for (size_t i = 0; i < width; ++i) {
-    FileColumn& column = table.columns[i];
-    ASSIGN_OR_RETURN(column.mark, MarkOf(surveys[i], mark, rules, column.heading));
-    ASSIGN_OR_RETURN(column.order, OrderOf(surveys[i], order, rules, column.heading));
-    column.type = surveys[i].TypeFor(column.mark, column.order);
-  }
+  RETURN_IF_ERROR(rows.Finish());
+  NameColumns(names, rules, table);
   return table;
 }
 
-std::optional<std::string> ValueOf(const Field& field, const FileColumn& column, const ReadingRules& rules) {
-  if (IsNull(field, rules)) {
-    const bool is_text = column.type == ColumnType::kText && field.empty();
-    const bool was_given = field.form == FieldForm::kQuoted || field.form == FieldForm::kText;
-    return is_text && was_given ? std::optional<std::string>("") : std::nullopt;
-  }
-  const std::string_view text = Trimmed(field.text);
-  switch (column.type) {
-    case ColumnType::kBigint:
-    case ColumnType::kNumeric:
-    case ColumnType::kDouble: {
-      const auto number = ReadNumber(text, field.form == FieldForm::kExact ? DecimalMark::kPoint : column.mark);
-      return number ? *number : std::string(text);
+Status SettleColumns(FileTable& table, const ReadingRules& rules) {
+  std::vector<bool> is_text(table.surveys.size(), false);
+  for (const std::string& name : rules.text_columns) {
+    const auto found = std::find_if(table.columns.begin(), table.columns.end(), [&](const FileColumn& column) {
+      return column.heading == name || column.name == NameFor(name);
+    });
+    if (found == table.columns.end()) return InvalidArgumentError("--text: the file has no column \"" + name + "\"");
+    if (found->type != ColumnType::kText) {
+      return InvalidArgumentError("--text: column \"" + found->name + "\" of the table is of type " +
+                                  std::string(SqlName(found->type)));
     }
-    case ColumnType::kDate:
-    case ColumnType::kTime:
-    case ColumnType::kTimestamp:
-    case ColumnType::kTimestampWithZone: {
-      const auto moment = ReadMoment(text, column.order);
-      return moment ? moment->text : std::string(text);
-    }
-    case ColumnType::kBoolean: return std::string(text);
-    default: return field.text;
+    is_text[found->field] = true;
   }
+  Conventions conventions;
+  for (const FileColumn& column : table.columns)
+    if (!is_text[column.field]) table.surveys[column.field].AddTo(conventions);
+  for (FileColumn& column : table.columns)
+    if (!is_text[column.field]) RETURN_IF_ERROR(table.surveys[column.field].Settle(conventions, rules, column));
+  return OkStatus();
 }
 
 }  // namespace orrery::cli

@@ -1,58 +1,41 @@
-// What the columns of a file are: where the table begins in it, names, types, and how its numbers and dates are to be
-// read. Everything is looked at once before a row is loaded, so that nothing has to be guessed from a sample.
+// The table in a file: its rows, and the names and types of its columns. The whole file is examined before a row is
+// loaded, so that no type is guessed from a sample.
 #pragma once
 
-#include <array>
 #include <cstdint>
-#include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
+#include "cli/table_file/column.h"
+#include "cli/table_file/column_survey.h"
 #include "cli/table_file/record.h"
-#include "cli/table_file/values.h"
+#include "cli/table_file/rules.h"
+#include "orrery/base/status.h"
+#include "orrery/base/status_or.h"
 
 namespace orrery::cli {
 
-enum class ColumnType : uint8_t {
-  kText, kBoolean, kBigint, kNumeric, kDouble, kDate, kTime, kTimestamp, kTimestampWithZone, kJson,
-};
-std::string_view SqlName(ColumnType type);
-
-// Absent: found out, or else asked for.
-struct ReadingRules {
-  std::optional<bool> has_names;  // in the first row
-  std::optional<DecimalMark> mark;
-  std::optional<DateOrder> order;
-  std::string null_text;          // NULL beside the empty field
-  bool commas_part_columns = false;  // whoever writes so has points in numbers
-};
-
-struct FileColumn {
-  std::string heading;  // as the file has it
-  std::string name;     // what a new table calls it: order_id for "Order ID"
-  ColumnType type = ColumnType::kText;
-  DecimalMark mark = DecimalMark::kPoint;
-  DateOrder order = DateOrder::kDayFirst;
+struct TitleLine {
+  uint64_t line = 0;
+  std::string text;
 };
 
 struct FileTable {
   std::vector<FileColumn> columns;
+  std::vector<ColumnSurvey> surveys;  // by FileColumn::field
+  std::vector<TitleLine> title;       // left out
   bool has_names = false;
-  uint64_t first_line = 1;  // of the table; what is above it is a title
+  uint64_t first_line = 1;
   uint64_t row_count = 0;
 };
 
-// Reads the whole file. Errors name the line, and the option that helps.
+// Reads the whole file; the columns have no types yet. Errors name the line, and the option that helps.
 StatusOr<FileTable> Survey(RecordReader& reader, const ReadingRules& rules);
 
-// Whether the record is a row of the table: not above it, not its names, not blank.
-bool IsRow(const FileTable& table, const Record& record);
+// Decides how the values of each column are read, and the types that an existing table has not declared.
+Status SettleColumns(FileTable& table, const ReadingRules& rules);
 
-// The value in SQL's spelling; nullopt: NULL. What does not fit the type stays as it is written.
-std::optional<std::string> ValueOf(const Field& field, const FileColumn& column, const ReadingRules& rules);
-
-// "Order ID" → order_id.
-std::string NameFor(std::string_view heading);
+// Whether the record is a row of the table: not above it, not its names, not skipped, not blank.
+bool IsRow(const FileTable& table, const Record& record, const ReadingRules& rules);
 
 }  // namespace orrery::cli

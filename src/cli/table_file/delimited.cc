@@ -3,6 +3,10 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <tuple>
+#include <vector>
+
+#include "cli/table_file/values.h"
 
 namespace orrery::cli {
 
@@ -28,58 +32,134 @@ char DeclaredDelimiter(std::string_view text) {
   return rest.empty() || rest[0] == '\r' || rest[0] == '\n' ? text[kWord.size()] : '\0';
 }
 
+// The records up to the first error, without those that are blank or skipped.
+std::vector<Record> RecordsOf(std::string_view text, Dialect dialect, const ReadingRules& rules) {
+  DelimitedReader reader(std::string(text), dialect);
+  std::vector<Record> records;
+  for (Record record;;) {
+    const StatusOr<bool> more = reader.Next(record);
+    if (!more.ok() || !*more) return records;
+    if (record.FilledCount() > 0 && !rules.skipped.Has(record.line)) records.push_back(record);
+  }
+}
+
+// Blanks belong to the delimiter if one follows each. The names may lack them where numbers have them.
+bool HasPadding(std::string_view text, char delimiter, const ReadingRules& rules) {
+  const std::vector<Record> records = RecordsOf(text, {delimiter, false}, rules);
+  size_t padded = 0;
+  bool has_padded_value = false;
+  uint64_t bare_line = 0;
+  for (const Record& record : records) {
+    bool in_quotes = false;  // that follow a blank, and are not recognised yet
+    for (size_t i = 1; i < record.fields.size(); ++i) {
+      const Field& field = record.fields[i];
+      const bool is_continued = in_quotes;
+      if (in_quotes || field.text.starts_with(" \""))
+        in_quotes = in_quotes != (std::count(field.text.begin(), field.text.end(), '"') % 2 == 1);
+      if (in_quotes && i + 1 == record.fields.size()) return padded > 0 && bare_line == 0;  // they span lines
+      if (is_continued || field.empty() || field.form == FieldForm::kQuoted) continue;
+      if (field.text[0] == ' ') {
+        ++padded;
+        has_padded_value = has_padded_value || IsValue(Trimmed(field.text));
+      } else if (padded > 0 || (bare_line != 0 && bare_line != record.line)) {
+        return false;
+      } else {
+        bare_line = record.line;
+      }
+    }
+  }
+  return padded > 0 && (bare_line == 0 || has_padded_value);
+}
+
+// How well a delimiter divides the text.
+struct Division {
+  Dialect dialect;
+  double evenness = 0;  // the share of the rows that have the most common number of fields, if that is two or more
+  uint64_t line = 0;    // the first such row
+  bool is_clean = true;  // other delimiters remain only in quotes, in numbers, or as the commas of prose
+  size_t values = 0;
+};
+
+Division Divide(std::string_view text, Dialect dialect, const ReadingRules& rules) {
+  const std::vector<Record> records = RecordsOf(text, dialect, rules);
+  std::map<size_t, size_t> rows_by_width;
+  for (const Record& record : records) ++rows_by_width[record.fields.size()];
+  size_t width = 0;
+  size_t alike = 0;
+  for (const auto& [columns, count] : rows_by_width)
+    if (columns > 1 && count > alike) width = columns, alike = count;
+  Division division{.dialect = dialect, .evenness = alike == 0 ? 0 : double(alike) / double(records.size())};
+  if (alike == 0) return division;
+  for (const Record& record : records) {
+    if (division.line == 0 && record.fields.size() == width) division.line = record.line;
+    for (const Field& field : record.fields) {
+      const bool is_value = IsValue(Trimmed(field.text));
+      division.values += is_value ? 1 : 0;
+      if (is_value || field.form == FieldForm::kQuoted) continue;
+      for (size_t at = 0; (at = field.text.find_first_of(kDelimiters, at)) != std::string::npos; ++at)
+        division.is_clean = division.is_clean && field.text.compare(at, 2, ", ") == 0;
+    }
+  }
+  return division;
+}
+
 }  // namespace
 
-char GuessDelimiter(std::string_view text) {
-  char best = ',';
-  double best_score = 0;
+StatusOr<Dialect> FindDialect(std::string_view text, const ReadingRules& rules) {
+  const auto dialect_of = [&](char delimiter) {
+    return Dialect{delimiter, rules.trims_blanks ? *rules.trims_blanks : HasPadding(text, delimiter, rules)};
+  };
+  if (rules.delimiter != 0) return dialect_of(rules.delimiter);
+  std::vector<Division> divisions;
+  double best = 0;
   for (const char delimiter : kDelimiters) {
-    DelimitedReader reader(std::string(text), delimiter);
-    std::map<size_t, size_t> rows_by_width;
-    size_t rows = 0;
-    Record record;
-    while (true) {
-      const StatusOr<bool> more = reader.Next(record);
-      if (!more.ok() || !*more) break;
-      if (record.FilledCount() == 0) continue;
-      ++rows;
-      ++rows_by_width[record.fields.size()];
-    }
-    size_t width = 1;
-    size_t alike = 0;
-    for (const auto& [columns, count] : rows_by_width) {
-      if (columns > 1 && count > alike) width = columns, alike = count;
-    }
-    if (rows == 0 || width == 1) continue;
-    const double score = double(alike) / double(rows) + double(std::min<size_t>(width, 100)) / 1000;
-    if (score > best_score) best = delimiter, best_score = score;
+    if (text.find(delimiter) == std::string_view::npos) continue;
+    divisions.push_back(Divide(text, dialect_of(delimiter), rules));
+    best = std::max(best, divisions.back().evenness);
   }
-  return best;
+  if (best == 0) return dialect_of(',');
+  constexpr double kNearlyAsEven = 0.9;
+  std::erase_if(divisions, [&](const Division& division) { return division.evenness < best * kNearlyAsEven; });
+  const auto rank = [](const Division& d) { return std::tuple(d.is_clean, d.evenness, d.values); };
+  const auto is_worse = [&](const Division& a, const Division& b) { return rank(a) < rank(b); };
+  const Division& winner = *std::max_element(divisions.begin(), divisions.end(), is_worse);
+  for (const Division& rival : divisions) {
+    if (&rival == &winner || is_worse(rival, winner)) continue;
+    return InvalidArgumentError("line " + std::to_string(winner.line) + ": " + NameOf(winner.dialect.delimiter) +
+                                " or " + NameOf(rival.dialect.delimiter) +
+                                " may stand between the columns: say which with --delimiter");
+  }
+  return winner.dialect;
 }
 
 StatusOr<std::unique_ptr<DelimitedReader>> DelimitedReader::Open(const std::string& path, const std::string& encoding,
-                                                                 char delimiter) {
+                                                                 ReadingRules& rules) {
   ASSIGN_OR_RETURN(std::unique_ptr<TextSource> source, TextSource::Open(path, encoding));
-  auto reader = std::make_unique<DelimitedReader>("", delimiter);
-  ASSIGN_OR_RETURN(const bool any, source->Read(reader->text_));
-  (void)any;
+  auto reader = std::make_unique<DelimitedReader>("", Dialect());
+  RETURN_IF_ERROR(source->Read(reader->text_).status());
+  std::string start = reader->text_;
+  // The last row of the piece is cut off somewhere.
+  const size_t last_end = start.find_last_of("\r\n");
+  if (source->Progress() < 1 && last_end != std::string::npos) start.resize(last_end);
   if (const char declared = DeclaredDelimiter(reader->text_)) {
-    if (delimiter == 0) reader->delimiter_ = declared;
-    reader->at_ = std::min(reader->text_.find('\n'), reader->text_.size() - 1) + 1;
-    reader->line_ = 2;
-  } else if (delimiter == 0) {
-    // The last row of the piece is cut off somewhere.
-    const std::string_view whole = reader->text_;
-    const size_t end = whole.rfind('\n');
-    reader->delimiter_ = GuessDelimiter(end == std::string_view::npos ? whole : whole.substr(0, end + 1));
+    if (rules.delimiter == 0) rules.delimiter = declared;
+    rules.is_delimiter_given = true;
+    const size_t end = std::min(reader->text_.find_first_of("\r\n"), reader->text_.size());
+    start.erase(0, end);
+    reader->at_ = end;
   }
+  ASSIGN_OR_RETURN(reader->dialect_, FindDialect(start, rules));
+  rules.delimiter = reader->dialect_.delimiter;
+  rules.trims_blanks = reader->dialect_.trims_blanks;
   reader->source_ = std::move(source);
   return reader;
 }
 
 std::string DelimitedReader::Description() const {
   const std::string encoding = source_ == nullptr ? "text" : source_->encoding();
-  return encoding + ", " + NameOf(delimiter_) + " between the columns";
+  const std::string columns =
+      dialect_.delimiter == kNoDelimiter ? "one column" : NameOf(dialect_.delimiter) + " between the columns";
+  return encoding + ", " + columns + (dialect_.trims_blanks ? ", blanks around the values left out" : "");
 }
 
 StatusOr<int> DelimitedReader::Peek() {
@@ -102,21 +182,39 @@ StatusOr<bool> DelimitedReader::Next(Record& record) {
   return true;
 }
 
-Status DelimitedReader::ReadField(Record& record, bool& ends_record) {
-  Field& field = record.fields.emplace_back();
-  ASSIGN_OR_RETURN(int c, Peek());
-  if (c == '"') RETURN_IF_ERROR(ReadQuoted(field));
-  const char ends[] = {delimiter_, '\n', '\r'};
+Status DelimitedReader::SkipBlanks() {
+  for (;; ++at_) {
+    ASSIGN_OR_RETURN(const int c, Peek());
+    if (c != ' ' || c == dialect_.delimiter) return OkStatus();
+  }
+}
+
+Status DelimitedReader::ReadUpToDelimiter(std::string& text, uint64_t line) {
+  const char ends[] = {dialect_.delimiter, '\n', '\r'};
   while (true) {
     const size_t end = std::min(text_.find_first_of(std::string_view(ends, std::size(ends)), at_), text_.size());
-    field.text.append(text_, at_, end - at_);
+    text.append(text_, at_, end - at_);
     at_ = end;
-    if (field.text.size() > kRecordBytesMax)
-      return InvalidArgumentError("line " + std::to_string(record.line) + " is longer than 64 MiB");
-    ASSIGN_OR_RETURN(c, Peek());
+    if (text.size() > kRecordBytesMax)
+      return InvalidArgumentError("line " + std::to_string(line) + " is longer than 64 MiB");
+    ASSIGN_OR_RETURN(const int c, Peek());
     if (c == kEnd || std::find(std::begin(ends), std::end(ends), char(c)) != std::end(ends)) break;
   }
-  ends_record = c != delimiter_;
+  if (dialect_.trims_blanks) text.erase(text.find_last_not_of(' ') + 1);
+  return OkStatus();
+}
+
+Status DelimitedReader::ReadField(Record& record, bool& ends_record) {
+  Field& field = record.fields.emplace_back();
+  if (dialect_.trims_blanks) RETURN_IF_ERROR(SkipBlanks());
+  ASSIGN_OR_RETURN(int c, Peek());
+  if (c == '"') RETURN_IF_ERROR(ReadQuoted(field));
+  std::string rest;
+  RETURN_IF_ERROR(ReadUpToDelimiter(rest, record.line));
+  if (field.form != FieldForm::kQuoted) field.text = std::move(rest);
+  else if (!Trimmed(rest).empty()) field = {'"' + field.text + '"' + rest, FieldForm::kWritten};  // "Big" bolt
+  ASSIGN_OR_RETURN(c, Peek());
+  ends_record = c != dialect_.delimiter || c == kNoDelimiter;
   if (c == kEnd) return OkStatus();
   ++at_;
   if (!ends_record) return OkStatus();

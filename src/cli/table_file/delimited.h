@@ -7,35 +7,44 @@
 #include <utility>
 
 #include "cli/table_file/record.h"
+#include "cli/table_file/rules.h"
 #include "cli/table_file/text_source.h"
 
 namespace orrery::cli {
 
-// What stands between the columns, judging by the beginning of the text: the character that gives the most even rows.
-char GuessDelimiter(std::string_view text);
+// No character stands between columns: each line is one field.
+constexpr char kNoDelimiter = '\n';
+
+struct Dialect {
+  char delimiter = ',';
+  bool trims_blanks = false;  // around fields that are not quoted, and outside the quotes of those that are
+};
+// Completes what `rules` leave open, judging by `text`, the first lines of a file.
+StatusOr<Dialect> FindDialect(std::string_view text, const ReadingRules& rules);
 
 class DelimitedReader final : public RecordReader {
  public:
-  // `delimiter` 0: guessed.
+  // Notes the file's dialect in `rules`.
   static StatusOr<std::unique_ptr<DelimitedReader>> Open(const std::string& path, const std::string& encoding,
-                                                         char delimiter);
+                                                         ReadingRules& rules);
   // Of a text that is all there.
-  DelimitedReader(std::string text, char delimiter) : delimiter_(delimiter), text_(std::move(text)) {}
+  DelimitedReader(std::string text, Dialect dialect) : dialect_(dialect), text_(std::move(text)) {}
 
   StatusOr<bool> Next(Record& record) override;
   std::string Description() const override;
   double Progress() const override { return source_ == nullptr ? 1 : source_->Progress(); }
-  char delimiter() const { return delimiter_; }
 
  private:
   static constexpr int kEnd = -1;
   // The next character, which stays; kEnd at the end.
   StatusOr<int> Peek();
+  Status SkipBlanks();
+  Status ReadUpToDelimiter(std::string& text, uint64_t line);
   Status ReadField(Record& record, bool& ends_record);
   Status ReadQuoted(Field& field);
 
   std::unique_ptr<TextSource> source_;  // null: all is in text_
-  char delimiter_;
+  Dialect dialect_;
   std::string text_;
   size_t at_ = 0;
   uint64_t line_ = 1;

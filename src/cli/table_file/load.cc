@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <map>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -72,42 +73,82 @@ ColumnType TypeOf(const std::string& type) {
   static const std::map<std::string, ColumnType, std::less<>> kTypes = {
       {"smallint", ColumnType::kBigint},          {"integer", ColumnType::kBigint},
       {"bigint", ColumnType::kBigint},            {"numeric", ColumnType::kNumeric},
-      {"real", ColumnType::kDouble},              {"double precision", ColumnType::kDouble},
+      {"real", ColumnType::kReal},              {"double precision", ColumnType::kDouble},
       {"boolean", ColumnType::kBoolean},          {"date", ColumnType::kDate},
       {"time without time zone", ColumnType::kTime}, {"timestamp without time zone", ColumnType::kTimestamp},
       {"timestamp with time zone", ColumnType::kTimestampWithZone}, {"jsonb", ColumnType::kJson},
-      {"json", ColumnType::kJson}};
+      {"json", ColumnType::kJson}, {"interval", ColumnType::kInterval}};
   const auto found = kTypes.find(type);
   return found == kTypes.end() ? ColumnType::kText : found->second;
 }
 
-// Gives the columns of the file the names and types of the table's; false if there is no table of that name.
-StatusOr<bool> MatchTable(PGconn* connection, const std::string& table, FileTable& file) {
+struct TableColumn {
+  std::string name;
+  std::string type;  // of a domain: its base type
+  int modifier = -1;
+};
+
+// None if there is no table of that name.
+StatusOr<std::vector<TableColumn>> ColumnsOf(PGconn* connection, const std::string& table) {
   ASSIGN_OR_RETURN(const PqResult found,
-                   Run(connection, "SELECT a.attname, format_type(a.atttypid, NULL) FROM pg_catalog.pg_attribute a "
-                                   "WHERE a.attrelid = to_regclass($1) AND a.attnum > 0 AND NOT a.attisdropped "
-                                   "ORDER BY a.attnum", {table}));
-  const int count = PQntuples(found.get());
-  if (count == 0) return false;
-  std::string all;
-  for (int i = 0; i < count; ++i) all += (i == 0 ? "" : ", ") + std::string(PQgetvalue(found.get(), i, 0));
-  std::vector<bool> is_used(size_t(count), false);
-  for (size_t i = 0; i < file.columns.size(); ++i) {
-    FileColumn& column = file.columns[i];
-    int match = file.has_names ? -1 : int(i) < count ? int(i) : -1;
-    for (int j = 0; file.has_names && j < count && match < 0; ++j) {
-      const std::string_view name = PQgetvalue(found.get(), j, 0);
-      if (name == column.heading || NameFor(name) == NameFor(column.heading)) match = j;
+                   Run(connection,
+                       "SELECT a.attname, format_type(a.atttypid, NULL), a.atttypmod, t.typbasetype, t.typtypmod "
+                       "FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = a.atttypid "
+                       "WHERE a.attrelid = to_regclass($1) AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum",
+                       {table}));
+  std::vector<TableColumn> columns;
+  for (int i = 0; i < PQntuples(found.get()); ++i) {
+    const auto value = [&](int index) { return PQgetvalue(found.get(), i, index); };
+    TableColumn column{value(0), value(1), std::atoi(value(2))};
+    std::string base = value(3);
+    for (int modifier = std::atoi(value(4)); base != "0";) {
+      ASSIGN_OR_RETURN(const PqResult type,
+                       Run(connection,
+                           "SELECT format_type(oid, NULL), typbasetype, typtypmod FROM pg_catalog.pg_type WHERE oid = $1",
+                           {base}));
+      if (PQntuples(type.get()) == 0) break;
+      column.type = PQgetvalue(type.get(), 0, 0);
+      column.modifier = modifier;
+      base = PQgetvalue(type.get(), 0, 1);
+      modifier = std::atoi(PQgetvalue(type.get(), 0, 2));
     }
-    if (match < 0 || is_used[size_t(match)]) {
-      return Status(InvalidArgumentError("the table has no column for \"" + column.heading +
-                                         "\" of the file; it has " + all));
-    }
-    is_used[size_t(match)] = true;
-    column.name = PQgetvalue(found.get(), match, 0);
-    column.type = TypeOf(PQgetvalue(found.get(), match, 1));
+    columns.push_back(std::move(column));
   }
-  return true;
+  return columns;
+}
+
+std::optional<int> ScaleOf(ColumnType type, int modifier) {
+  if (modifier < 0) return std::nullopt;
+  if (HoldsMoments(type)) return modifier;
+  if (type != ColumnType::kNumeric) return std::nullopt;
+  return (((modifier - 4) & 0x7ff) ^ 0x400) - 0x400;  // after a header of 4, the low 11 bits, signed
+}
+
+// Gives the columns of the file the names and types of the table's.
+Status MatchTable(const std::vector<TableColumn>& table, FileTable& file) {
+  // Without names, columns are matched by position; the margin of a sheet counts only if the table has room for it.
+  const size_t margin = file.columns.back().field < table.size() ? 0 : file.columns.front().field;
+  std::vector<bool> is_used(table.size(), false);
+  for (FileColumn& column : file.columns) {
+    const auto find = [&](const auto& matches) {
+      return size_t(std::find_if(table.begin(), table.end(), matches) - table.begin());
+    };
+    size_t match = column.field - margin;
+    if (file.has_names) match = find([&](const TableColumn& c) { return c.name == column.heading; });
+    if (file.has_names && match == table.size())
+      match = find([&](const TableColumn& c) { return NameFor(c.name) == NameFor(column.heading); });
+    if (match >= table.size() || is_used[match]) {
+      std::string all;
+      for (const TableColumn& c : table) all += (all.empty() ? "" : ", ") + c.name;
+      return InvalidArgumentError("the table has no column for \"" + column.heading + "\" of the file; it has " + all);
+    }
+    is_used[match] = true;
+    column.name = table[match].name;
+    column.type = TypeOf(table[match].type);
+    column.scale = ScaleOf(column.type, table[match].modifier);
+    column.is_declared = true;
+  }
+  return OkStatus();
 }
 
 // In COPY's text format.
@@ -128,7 +169,8 @@ void AppendValue(const std::optional<std::string>& value, std::string& out) {
 }
 
 // The line of the file that the server means by "COPY t, line 17".
-StatusOr<uint64_t> LineOfRow(const OpenReader& open, const FileTable& file, const std::string& context) {
+StatusOr<uint64_t> LineOfRow(const OpenReader& open, const FileTable& file, const ReadingRules& rules,
+ const std::string& context) {
   constexpr std::string_view kWord = ", line ";
   const size_t at = context.find(kWord);
   if (!context.starts_with("COPY ") || at == std::string::npos) return Status(NotFoundError("no line"));
@@ -138,7 +180,7 @@ StatusOr<uint64_t> LineOfRow(const OpenReader& open, const FileTable& file, cons
   while (row > 0) {
     ASSIGN_OR_RETURN(const bool more, reader->Next(record));
     if (!more) return Status(NotFoundError("no line"));
-    if (IsRow(file, record)) --row;
+    if (IsRow(file, record, rules)) --row;
   }
   return record.line;
 }
@@ -157,11 +199,12 @@ Status SendRows(PGconn* connection, RecordReader& reader, const ReadingRules& ru
   while (true) {
     ASSIGN_OR_RETURN(const bool more, reader.Next(record));
     if (!more) break;
-    if (!IsRow(file, record)) continue;
-    record.fields.resize(file.columns.size());
-    for (size_t i = 0; i < file.columns.size(); ++i) {
-      if (i > 0) out.push_back('\t');
-      AppendValue(ValueOf(record.fields[i], file.columns[i], rules), out);
+    if (!IsRow(file, record, rules)) continue;
+    for (const FileColumn& column : file.columns) {
+      if (&column != &file.columns.front()) out.push_back('\t');
+      const StatusOr<SqlValue> value = ValueOf(record.At(column.field), column, rules);
+      if (!value.ok()) return value.status().Annotate(rules.Place(record.line, column.heading));
+      AppendValue(*value, out);
     }
     out.push_back('\n');
     if (out.size() >= kPieceBytes && !send()) return OkStatus();  // the server's answer says why
@@ -184,8 +227,8 @@ StatusOr<uint64_t> CopyRows(PGconn* connection, const std::string& table, const 
   if (PQresultStatus(result.get()) == PGRES_COMMAND_OK) return std::strtoull(PQcmdTuples(result.get()), nullptr, 10);
   const Status refusal = Refusal(result.get(), connection);
   const char* const context = PQresultErrorField(result.get(), PG_DIAG_CONTEXT);
-  const StatusOr<uint64_t> line = LineOfRow(open, file, context == nullptr ? "" : context);
-  return line.ok() ? refusal.Annotate("line " + std::to_string(*line)) : refusal;
+  const StatusOr<uint64_t> line = LineOfRow(open, file, rules, context == nullptr ? "" : context);
+  return line.ok() ? refusal.Annotate(rules.Place(*line)) : refusal;
 }
 
 }  // namespace
@@ -208,9 +251,11 @@ StatusOr<LoadResult> Load(const LoadTarget& target, const OpenReader& open, cons
   LoadResult result;
   const std::string table = QuotedParts(target.table);
   RETURN_IF_ERROR(Run(connection.get(), "BEGIN").status());
-  ASSIGN_OR_RETURN(const bool exists, MatchTable(connection.get(), table, file));
-  result.made_table = !exists;
-  if (!exists) RETURN_IF_ERROR(Run(connection.get(), CreateTableSql(table, file)).status());
+  ASSIGN_OR_RETURN(const std::vector<TableColumn> existing, ColumnsOf(connection.get(), table));
+  result.made_table = existing.empty();
+  if (!result.made_table) RETURN_IF_ERROR(MatchTable(existing, file));
+  RETURN_IF_ERROR(SettleColumns(file, rules));
+  if (result.made_table) RETURN_IF_ERROR(Run(connection.get(), CreateTableSql(table, file)).status());
   ASSIGN_OR_RETURN(result.rows, CopyRows(connection.get(), table, open, rules, file, progress));
   RETURN_IF_ERROR(Run(connection.get(), "COMMIT").status());
   return result;

@@ -18,7 +18,8 @@ struct LoadResult {
   uint64_t rows = 0;
 };
 
-// `open` gives the file from its beginning. `columns` get the types of the table's, where there is one already.
+// `open` gives the file from its beginning. The columns of `file` are settled here, since an existing table
+// decides their types.
 // `progress` is told, now and then, how far the file is read (0 to 1).
 using OpenReader = std::function<StatusOr<std::unique_ptr<RecordReader>>()>;
 StatusOr<LoadResult> Load(const LoadTarget& target, const OpenReader& open, const ReadingRules& rules, FileTable& file,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <cmath>
 #include <cstdio>
 
 namespace orrery::cli {
@@ -11,6 +12,8 @@ namespace {
 
 constexpr std::string_view kHardBlank = "\xC2\xA0";         // U+00A0
 constexpr std::string_view kNarrowBlank = "\xE2\x80\xAF";   // U+202F
+constexpr std::string_view kCurlyApostrophe = "\xE2\x80\x99";  // U+2019
+constexpr std::string_view kMinusSign = "\xE2\x88\x92";  // U+2212
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 char Lower(char c) { return c >= 'A' && c <= 'Z' ? char(c - 'A' + 'a') : c; }
@@ -20,6 +23,7 @@ class Cursor {
  public:
   explicit Cursor(std::string_view text) : rest_(text) {}
   bool done() const { return rest_.empty(); }
+  std::string_view rest() const { return rest_; }
   char peek() const { return rest_.empty() ? '\0' : rest_[0]; }
   bool Take(char c) { return peek() == c && c != '\0' && (rest_.remove_prefix(1), true); }
   bool TakeWord(std::string_view word) {
@@ -36,7 +40,7 @@ class Cursor {
   void SkipBlanks() { (void)TakeWhile([](char c) { return c == ' '; }); }
   // What parts thousands: a comma or point (`mark`), a blank of any kind, an apostrophe.
   std::string_view TakeSeparator(char mark) {
-    for (const std::string_view blank : {kHardBlank, kNarrowBlank})
+    for (const std::string_view blank : {kHardBlank, kNarrowBlank, kCurlyApostrophe})
       if (rest_.starts_with(blank)) return Remove(blank.size());
     return peek() == mark || peek() == ' ' || peek() == '\'' ? Remove(1) : "";
   }
@@ -76,7 +80,9 @@ bool ReadWhole(Cursor& in, char separator, std::string& out) {
     out += group;
     in = ahead;
   }
-  return first.size() <= 1 || first[0] != '0';
+  const bool has_groups = !used.empty();
+  if (has_groups && (in.peek() == 'e' || in.peek() == 'E')) return false;
+  return !first.starts_with('0') || (first.size() == 1 && !has_groups);
 }
 
 std::optional<int> MonthOf(std::string_view word) {
@@ -149,7 +155,7 @@ std::optional<std::string> ReadDate(Cursor& in, DateOrder order) {
   if (first.size() == 4 && is_short(second) && is_short(third))
     return Spelled({IntOf(first), IntOf(second), IntOf(third)});
   if (!is_short(first) || !is_short(second) || (third.size() != 2 && third.size() != 4)) return std::nullopt;
-  const bool day_first = separator == '.' || order == DateOrder::kDayFirst;
+  const bool day_first = order == DateOrder::kDayFirst;
   return Spelled({FullYear(third), IntOf(day_first ? second : first), IntOf(day_first ? first : second)});
 }
 
@@ -219,7 +225,7 @@ std::string_view Trimmed(std::string_view text) {
 std::optional<std::string> ReadNumber(std::string_view text, DecimalMark mark) {
   Cursor in(text);
   std::string out;
-  if (in.Take('-')) out = "-";
+  if (in.Take('-') || in.TakeWord(kMinusSign)) out = "-";
   else (void)in.Take('+');
   const size_t sign = out.size();
   const bool point = mark == DecimalMark::kPoint;
@@ -236,11 +242,59 @@ std::optional<std::string> ReadNumber(std::string_view text, DecimalMark mark) {
     if (in.Take('-')) out += "-";
     else (void)in.Take('+');
     const std::string_view exponent = in.TakeDigits();
-    if (exponent.empty()) return std::nullopt;
+    constexpr size_t kExponentDigitsMax = 3;
+    if (exponent.empty() || exponent.size() > kExponentDigitsMax) return std::nullopt;
     out += exponent;
   }
   if (!in.done()) return std::nullopt;
   return out;
+}
+
+std::optional<Digits> DigitsOf(std::string_view number) {
+  Cursor in(number);
+  (void)(in.Take('-') || in.Take('+'));
+  Digits out{.significant = std::string(in.TakeDigits()), .exponent = 0};
+  if (in.Take('.')) {
+    const std::string_view fraction = in.TakeDigits();
+    out.significant += fraction;
+    out.exponent = -int(fraction.size());
+  }
+  if (in.Take('e') || in.Take('E')) {
+    const bool is_negative = in.Take('-');
+    if (!is_negative) (void)in.Take('+');
+    constexpr size_t kIntDigits = 8;
+    const std::string_view exponent = in.TakeDigits();
+    if (exponent.empty() || exponent.size() > kIntDigits) return std::nullopt;
+    out.exponent += is_negative ? -IntOf(exponent) : IntOf(exponent);
+  }
+  if (!in.done() || out.significant.empty()) return std::nullopt;
+  out.significant.erase(0, out.significant.find_first_not_of('0'));
+  if (out.significant.empty()) return Digits();
+  for (; out.significant.back() == '0'; ++out.exponent) out.significant.pop_back();
+  return out;
+}
+
+bool Digits::Equal(double value) const {
+  if (significant.empty()) return value == 0;
+  char shown[64];
+  (void)std::snprintf(shown, sizeof shown, "%.*e", int(std::min<size_t>(significant.size(), 40)) - 1, std::abs(value));
+  const std::optional<Digits> other = DigitsOf(shown);
+  return other && other->significant == significant && other->exponent == exponent;
+}
+
+std::optional<std::string> WithIsoDate(std::string_view text, DateOrder order) {
+  Cursor in(text);
+  const auto date = ReadDate(in, order);
+  if (!date) return std::nullopt;
+  if (in.done()) return *date;
+  if (!in.Take('T') && !in.Take(',') && in.peek() != ' ') return std::nullopt;
+  in.SkipBlanks();
+  return *date + " " + std::string(in.rest());
+}
+
+bool IsValue(std::string_view text) {
+  return ReadNumber(text, DecimalMark::kPoint) || ReadNumber(text, DecimalMark::kComma) ||
+         ReadMoment(text, DateOrder::kDayFirst) || ReadMoment(text, DateOrder::kMonthFirst) || ReadTruth(text);
 }
 
 std::optional<Moment> ReadMoment(std::string_view text, DateOrder order) {

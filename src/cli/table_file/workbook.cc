@@ -4,9 +4,6 @@
 #include <expat.h>
 
 #include <algorithm>
-#include <chrono>
-#include <cmath>
-#include <cstdio>
 #include <cstdlib>
 #include <deque>
 #include <fstream>
@@ -17,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/table_file/cell_format.h"
 #include "cli/table_file/zip_archive.h"
 
 namespace orrery::cli {
@@ -91,8 +89,10 @@ Status ReadXml(const ZipArchive& archive, const std::string& name, XmlReader::Ha
 struct Workbook {
   ZipArchive archive;
   std::vector<std::string> strings;    // that cells share
-  std::vector<bool> styles_are_dates;  // by the number that a cell has
+  std::vector<CellFormat> styles;  // by the number that a cell has
   bool from_1904 = false;
+  bool is_uncalculated = false;  // it asks to be calculated when it is opened
+  std::string description = "a workbook";
 };
 
 Status ReadStrings(Workbook& book) {
@@ -117,28 +117,28 @@ Status ReadStrings(Workbook& book) {
                       }});
 }
 
-bool IsBuiltInDateFormat(int format) {
-  return (format >= 14 && format <= 22) || (format >= 27 && format <= 36) || (format >= 45 && format <= 47) ||
-         (format >= 50 && format <= 58);
-}
-
 Status ReadStyles(Workbook& book) {
   if (!book.archive.Has("xl/styles.xml")) return OkStatus();
-  std::map<std::string, bool> formats;
+  std::map<std::string, std::string> codes;
   bool in_cells = false;
   return ReadXml(book.archive, "xl/styles.xml",
                  {.begin =
                       [&](const std::string& name, const Attributes& attributes) {
                         const std::string format = ValueOf(attributes, "numFmtId");
-                        if (name == "numFmt") formats[format] = IsDateFormat(ValueOf(attributes, "formatCode"));
+                        if (name == "numFmt") codes[format] = ValueOf(attributes, "formatCode");
                         if (name == "cellXfs") in_cells = true;
                         if (name != "xf" || !in_cells) return;
-                        const auto known = formats.find(format);
-                        book.styles_are_dates.push_back(
-                            known != formats.end() ? known->second : IsBuiltInDateFormat(std::atoi(format.c_str())));
+                        const auto known = codes.find(format);
+                        book.styles.push_back(known != codes.end() ? CellFormat(known->second)
+                                                                   : CellFormat::BuiltIn(std::atoi(format.c_str())));
                       },
                   .end = [&](const std::string& name) { in_cells = in_cells && name != "cellXfs"; },
                   .text = nullptr});
+}
+
+bool IsSet(const Attributes& attributes, std::string_view name) {
+  const std::string value = ValueOf(attributes, name);
+  return value == "1" || value == "true";
 }
 
 // Where in the archive the sheet is.
@@ -152,8 +152,9 @@ StatusOr<std::string> FindSheet(Workbook& book, const std::string& wanted) {
   RETURN_IF_ERROR(ReadXml(book.archive, "xl/workbook.xml",
                           {.begin =
                                [&](const std::string& name, const Attributes& attributes) {
-                                 const std::string dates = ValueOf(attributes, "date1904");
-                                 if (name == "workbookPr") book.from_1904 = dates == "1" || dates == "true";
+                                 // Extensions have a workbookPr of their own, without the attribute.
+                                 if (name == "workbookPr" && IsSet(attributes, "date1904")) book.from_1904 = true;
+                                 if (name == "calcPr") book.is_uncalculated = IsSet(attributes, "fullCalcOnLoad");
                                  const std::string state = ValueOf(attributes, "state");
                                  if (name == "sheet")
                                    sheets.push_back({ValueOf(attributes, "name"), ValueOf(attributes, "id"),
@@ -169,6 +170,7 @@ StatusOr<std::string> FindSheet(Workbook& book, const std::string& wanted) {
     for (const Sheet& sheet : sheets) names += (names.empty() ? "\"" : ", \"") + sheet.name + "\"";
     return NotFoundError("the workbook has no sheet \"" + wanted + "\"; it has " + names);
   }
+  if (sheets.size() > 1) book.description += ", sheet \"" + found->name + "\" of " + std::to_string(sheets.size());
   std::string path;
   RETURN_IF_ERROR(ReadXml(book.archive, "xl/_rels/workbook.xml.rels",
                           {.begin =
@@ -212,7 +214,7 @@ class SheetReader final : public RecordReader {
     rows_.pop_front();
     return true;
   }
-  std::string Description() const override { return "a workbook"; }
+  std::string Description() const override { return book_->description; }
   double Progress() const override { return sheet_->Progress(); }
 
  private:
@@ -231,6 +233,12 @@ class SheetReader final : public RecordReader {
       type_ = ValueOf(attributes, "t");
       style_ = size_t(std::atoi(ValueOf(attributes, "s").c_str()));
       text_.clear();
+      reference_ = reference;
+      has_formula_ = has_result_ = false;
+    } else if (name == "f") {
+      has_formula_ = true;
+    } else if (name == "v" || name == "is") {
+      has_result_ = true;
     } else if (name == "rPh") {
       in_phonetic_ = true;
     }
@@ -241,29 +249,32 @@ class SheetReader final : public RecordReader {
     in_value_ = false;
     if (name == "rPh") in_phonetic_ = false;
     if (name == "row") rows_.push_back(std::move(row_));
-    if (name != "c" || text_.empty() || column_ >= kColumnsMax) return;
+    if (name != "c" || (text_.empty() && !LacksResult()) || column_ >= kColumnsMax) return;
     if (row_.fields.size() <= column_) row_.fields.resize(column_ + 1);
     row_.fields[column_] = CellOf();
   }
 
+  // Programs that write formulas without calculating them store nothing, or 0. Only a text result can be empty.
+  bool LacksResult() const {
+    if (!has_formula_) return false;
+    if (type_ == "str" || type_ == "inlineStr") return !has_result_;
+    return text_.empty() || (book_->is_uncalculated && type_.empty() && text_ == "0");
+  }
+
   Field CellOf() {
+    if (LacksResult()) return {"cell " + reference_, FieldForm::kFormula};
     if (type_ == "s") {
       const size_t index = std::strtoull(text_.c_str(), nullptr, 10);
-      if (index < book_->strings.size()) return {book_->strings[index], FieldForm::kText};
+      if (index < book_->strings.size()) return {UnescapedCellText(book_->strings[index]), FieldForm::kString};
       fault_ = DataLossError("row " + std::to_string(line_) + ": the workbook lacks the text of a cell");
       return {};
     }
-    if (type_ == "str" || type_ == "inlineStr") return {text_, FieldForm::kText};
-    if (type_ == "b") return {text_ == "1" ? "true" : "false", FieldForm::kExact};
-    if (type_ == "e") return {text_, FieldForm::kText};  // #DIV/0!
+    if (type_ == "str" || type_ == "inlineStr") return {UnescapedCellText(text_), FieldForm::kString};
+    if (type_ == "b") return {text_ == "1" || text_ == "true" ? "true" : "false", FieldForm::kExact};
+    if (type_ == "e") return {text_, FieldForm::kString};  // #DIV/0!
     if (type_ == "d") return {text_, FieldForm::kExact};
-    const double number = std::strtod(text_.c_str(), nullptr);
-    if (style_ < book_->styles_are_dates.size() && book_->styles_are_dates[style_])
-      return {MomentOfSerial(number, book_->from_1904), FieldForm::kExact};
-    // A spreadsheet shows and counts 15 digits, and writes 17: 0.1 as 0.10000000000000001.
-    char shown[32];
-    const int size = std::snprintf(shown, sizeof shown, "%.15g", number);
-    return {std::string(shown, size_t(size)), FieldForm::kExact};
+    const DateSystem dates = book_->from_1904 ? DateSystem::k1904 : DateSystem::k1900;
+    return style_ < book_->styles.size() ? book_->styles[style_].Read(text_, dates) : CellFormat("").Read(text_, dates);
   }
 
   std::unique_ptr<Workbook> book_;
@@ -276,7 +287,10 @@ class SheetReader final : public RecordReader {
   uint64_t line_ = 0;
   size_t column_ = 0;
   size_t next_column_ = 0;
+  std::string reference_;
   std::string type_;
+  bool has_formula_ = false;
+  bool has_result_ = false;
   size_t style_ = 0;
   std::string text_;
   bool in_value_ = false;
@@ -284,47 +298,6 @@ class SheetReader final : public RecordReader {
 };
 
 }  // namespace
-
-bool IsDateFormat(std::string_view format) {
-  bool in_quotes = false;
-  for (size_t i = 0; i < format.size(); ++i) {
-    const char c = format[i];
-    if (c == '"') in_quotes = !in_quotes;
-    if (in_quotes) continue;
-    if (c == '\\' || c == '_' || c == '*') {
-      ++i;
-    } else if (c == '[') {  // a colour or a condition, but [h] is a time
-      const size_t end = format.find(']', i);
-      if (end == std::string_view::npos) return false;
-      const std::string_view inside = format.substr(i + 1, end - i - 1);
-      if (!inside.empty() && inside.find_first_not_of("hmsHMS") == std::string_view::npos) return true;
-      i = end;
-    } else if (std::string_view("dmyhsDMYHS").find(c) != std::string_view::npos) {
-      return true;
-    }
-  }
-  return false;
-}
-
-std::string MomentOfSerial(double serial, bool from_1904) {
-  constexpr int64_t kSecondsPerDay = 86400;
-  const auto seconds = int64_t(std::llround(serial * double(kSecondsPerDay)));
-  int64_t days = seconds / kSecondsPerDay;
-  const int64_t time = seconds % kSecondsPerDay;
-  char shown[64];
-  char clock[16];
-  (void)std::snprintf(clock, sizeof clock, "%02d:%02d:%02d", int(time / 3600), int(time / 60 % 60), int(time % 60));
-  if (days == 0 && !from_1904) return clock;
-  // Spreadsheets count 29 February 1900, a day that never was: 60.
-  constexpr int64_t kFrom1904 = 1462;
-  if (from_1904) days += kFrom1904;
-  else if (days < 60) ++days;
-  constexpr int64_t kUnixEpoch = 25569;
-  const std::chrono::year_month_day date{std::chrono::sys_days(std::chrono::days(days - kUnixEpoch))};
-  (void)std::snprintf(shown, sizeof shown, "%04d-%02u-%02u", int(date.year()), unsigned(date.month()),
-                      unsigned(date.day()));
-  return time == 0 ? shown : std::string(shown) + " " + clock;
-}
 
 StatusOr<std::unique_ptr<RecordReader>> OpenWorkbook(const std::string& path, const std::string& sheet) {
   std::ifstream file(path, std::ios::binary);

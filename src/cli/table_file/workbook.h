@@ -11,9 +11,4 @@ namespace orrery::cli {
 // `sheet`: its name; empty: the first one that is not hidden.
 StatusOr<std::unique_ptr<RecordReader>> OpenWorkbook(const std::string& path, const std::string& sheet);
 
-// A day number of a spreadsheet, with the time as its fraction, in SQL's spelling. `from_1904`: how old Macs count.
-std::string MomentOfSerial(double serial, bool from_1904);
-// Whether numbers in that format are dates or times: "dd.mm.yyyy", "[h]:mm".
-bool IsDateFormat(std::string_view format);
-
 }  // namespace orrery::cli

@@ -1,9 +1,9 @@
 #include <gtest/gtest.h>
 
+#include "cli/table_file/cell_format.h"
 #include "cli/table_file/columns.h"
 #include "cli/table_file/delimited.h"
 #include "cli/table_file/values.h"
-#include "cli/table_file/workbook.h"
 
 namespace orrery::cli {
 namespace {
@@ -21,14 +21,14 @@ TEST(Values, NumbersAreReadUnderAMark) {
   EXPECT_EQ(Number("1 234 567", DecimalMark::kComma), "1234567");
   EXPECT_EQ(Number("-.5", DecimalMark::kPoint), "-0.5");
   EXPECT_EQ(Number("1.5E+12", DecimalMark::kPoint), "1.5e12");
-  for (const char* text : {"007", "", "-", "1,23", "12,34,567", "1.", "5 apples", "0x10"})
+  for (const char* text : {"007", "", "-", "1,23", "0,125", "12,34,567", "1.", "5 apples", "0x10"})
     EXPECT_EQ(Number(text, DecimalMark::kPoint), "none") << text;
 }
 
 TEST(Values, DatesAreReadInAnOrder) {
   EXPECT_EQ(When("3/4/2024"), "2024-04-03");
   EXPECT_EQ(When("3/4/2024", DateOrder::kMonthFirst), "2024-03-04");
-  EXPECT_EQ(When("03.04.24", DateOrder::kMonthFirst), "2024-04-03");
+  EXPECT_EQ(When("03.04.24", DateOrder::kMonthFirst), "2024-03-04");
   EXPECT_EQ(When("2024-02-29T17:05:00Z"), "2024-02-29 17:05:00+00");
   EXPECT_EQ(When("31-Jan-99 5:07 PM"), "1999-01-31 17:07:00");
   EXPECT_EQ(When("January 31, 2024"), "2024-01-31");
@@ -37,22 +37,28 @@ TEST(Values, DatesAreReadInAnOrder) {
     EXPECT_EQ(When(text), "none") << text;
 }
 
+std::string Cell(const std::string& stored, std::string_view format, DateSystem dates = DateSystem::k1900) {
+  return CellFormat(format).Read(stored, dates).text;
+}
+
 TEST(Workbook, DaysAreCountedAsSpreadsheetsDo) {
-  EXPECT_EQ(MomentOfSerial(45322, false), "2024-01-31");
-  EXPECT_EQ(MomentOfSerial(43860, true), "2024-01-31");
-  EXPECT_EQ(MomentOfSerial(1, false), "1900-01-01");
-  EXPECT_EQ(MomentOfSerial(61, false), "1900-03-01");
-  EXPECT_EQ(MomentOfSerial(45322.75, false), "2024-01-31 18:00:00");
-  EXPECT_EQ(MomentOfSerial(0.5, false), "12:00:00");
-  EXPECT_TRUE(IsDateFormat("[$-407]d. mmm yyyy"));
-  EXPECT_TRUE(IsDateFormat("[h]:mm"));
-  EXPECT_FALSE(IsDateFormat("#,##0.00 \"days\""));
-  EXPECT_FALSE(IsDateFormat("[Red]0.0"));
+  EXPECT_EQ(Cell("45322", "[$-407]d. mmm yyyy"), "2024-01-31");
+  EXPECT_EQ(Cell("43860", "d/m/y", DateSystem::k1904), "2024-01-31");
+  EXPECT_EQ(Cell("1", "d/m/y"), "1900-01-01");
+  EXPECT_EQ(Cell("61", "d/m/y"), "1900-03-01");
+  EXPECT_EQ(Cell("45322.75", "d/m/y"), "2024-01-31 18:00:00");
+  EXPECT_EQ(Cell("0.5", "h:mm"), "12:00:00");
+  EXPECT_EQ(Cell("1.5", "[h]:mm"), "36:00:00");
+  EXPECT_EQ(Cell("1.5", "#,##0.00 \"days\""), "1.5");
+  EXPECT_EQ(Cell("1.5", "[Red]0.0"), "1.5");
 }
 
 StatusOr<FileTable> SurveyOf(const std::string& text, const ReadingRules& rules = {}) {
-  DelimitedReader reader(text, GuessDelimiter(text));
-  return Survey(reader, rules);
+  ASSIGN_OR_RETURN(const Dialect dialect, FindDialect(text, rules));
+  DelimitedReader reader(text, dialect);
+  ASSIGN_OR_RETURN(FileTable table, Survey(reader, rules));
+  RETURN_IF_ERROR(SettleColumns(table, rules));
+  return table;
 }
 std::string Types(const FileTable& table) {
   std::string out;

@@ -1,0 +1,218 @@
+#!/usr/bin/python3
+"""`dbctl import` never changes or drops a value silently: each small file here loads as stated, or is refused with
+its line and the option that decides. The rules are those of docs/guide/import.md."""
+
+import io
+import subprocess
+import zipfile
+from xml.sax.saxutils import escape, quoteattr
+
+from harness import run as run_module, servers
+from harness.run import check
+
+
+def sheet(*rows, start=1, head="", tail=""):
+    """A workbook. A cell is None, a text, XML that begins with "<", a number, or (stored number, format)."""
+    formats, lines = ["General"], []
+    for number, row in enumerate(rows, start):
+        cells = []
+        for column, value in zip("ABCDEF", row):
+            place = f'<c r="{column}{number}"'
+            if isinstance(value, str):
+                cells.append(f"{place}>{value}</c>" if value.startswith("<") else
+                             f'{place} t="inlineStr"><is><t>{escape(value)}</t></is></c>')
+            elif value is not None:
+                stored, code = value if isinstance(value, tuple) else (value, "General")
+                formats.append(code)
+                cells.append(f'{place} s="{len(formats) - 1}"><v>{stored}</v></c>')
+        lines.append(f'<row r="{number}">{"".join(cells)}</row>')
+    codes = "".join(f'<numFmt numFmtId="{164 + i}" formatCode={quoteattr(code)}/>'
+                    for i, code in enumerate(formats) if isinstance(code, str))
+    styles = "".join(f'<xf numFmtId="{164 + i if isinstance(code, str) else code}"/>' for i, code in enumerate(formats))
+    out = io.BytesIO()
+    with zipfile.ZipFile(out, "w") as archive:
+        archive.writestr("xl/workbook.xml", f'<workbook>{head}<sheets><sheet name="S" id="x"/></sheets>{tail}</workbook>')
+        archive.writestr("xl/_rels/workbook.xml.rels", '<Rs><Relationship Id="x" Target="s.xml"/></Rs>')
+        archive.writestr("xl/styles.xml", f"<s><numFmts>{codes}</numFmts><cellXfs>{styles}</cellXfs></s>")
+        archive.writestr("xl/s.xml", f'<worksheet><sheetData>{"".join(lines)}</sheetData></worksheet>')
+    return out.getvalue()
+
+
+def loads(content, columns, rows, options="", into=None):
+    """`rows`: "|" between the values, " / " between the rows, "~" for NULL. `into`: the table exists, with `columns`."""
+    return content, options, into and columns, (columns, rows), None
+
+
+def refused(content, *words, options="", into=None):
+    return content, options, into, None, words
+
+
+MAC = '<workbookPr date1904="1"/>'
+TOTALS = "id,item,n\n1,bolt,4\n2,nut,7\nTotal,,11\n"
+SPARSE = "1,bolt,,\n2,nut,,\n3,washer,40,box\n4,screw,15,bag\n5,rivet,60,box\n"
+SPARSE_TABLE = ("column_1 bigint, column_2 text, column_3 bigint, column_4 text",
+                "1|bolt|~|~ / 2|nut|~|~ / 3|washer|40|box / 4|screw|15|bag / 5|rivet|60|box")
+
+DELIMITERS = [
+    refused("amount\n1,5\n20,75\n3,25\n", "line 1", "--delimiter"),
+    loads("amount\n1,5\n20,75\n", "amount numeric", "1.5 / 20.75", "--delimiter none"),
+    refused("Name\nSmith, John\nDoe, Jane\n", "line 1", "--delimiter"),
+    refused("item,price\nbolt,1,5\nnut,20,75\n", "line 1", "--delimiter"),
+    loads("1;2,5;10,25\n2;3,5;11,75\n", "column_1 bigint, column_2 numeric, column_3 numeric",
+          "1|2.5|10.25 / 2|3.5|11.75"),
+    loads("1\t2,5\n2\t3,5\n", "column_1 bigint, column_2 numeric", "1|2.5 / 2|3.5"),
+    loads("a;b\n" + "1,5;2,5\n" * 2000, "a numeric, b numeric", " / ".join(["1.5|2.5"] * 2000)),
+    loads("id,tags\n1,a;b;c\n2,d;e;f\n", "id bigint, tags text", "1|a;b;c / 2|d;e;f"),
+    refused("a,b;c\nd,e;f\n", "line 1", "--delimiter"),
+    loads('id, item, n\n1, bolt, 4\n2, "nut, big", \n', "id bigint, item text, n bigint", "1|bolt|4 / 2|nut, big|~"),
+    loads("id, item\n1, bolt\n", "id bigint, item text", "1| bolt", "--blanks keep"),
+    loads("id,item\n1, bolt \n2,nut\n", "id bigint, item text", "1| bolt  / 2|nut"),
+    loads('id,item\n1,"Big" bolt\n', "id bigint, item text", '1|"Big" bolt'),
+]
+
+LAYOUTS = [
+    loads(SPARSE, *SPARSE_TABLE),
+    loads(SPARSE, *SPARSE_TABLE, "--names no"),
+    loads("bolt,,\nnut,4,box\npin,5,bag\n", "column_1 text, column_2 bigint, column_3 text",
+          "bolt|~|~ / nut|4|box / pin|5|bag", "--names no"),
+    loads(",colour\nbolt,grey\nnut,black\n", "column_1 text, colour text", "bolt|grey / nut|black"),
+    loads(",n\n0,4\n1,7\n", "column_1 bigint, n bigint", "0|4 / 1|7"),
+    refused("item,\nbolt,grey\nnut,black\n", "line 1", "--skip 1", "--keep 1"),
+    loads("item,\nbolt,grey\n", "item text, column_2 text", "bolt|grey", "--keep 1"),
+    loads("Report\nitem,colour\nbolt,grey\n", "item text, colour text", "bolt|grey"),
+    loads("# a\n# b\n# c\nid,item\n1,bolt\n", "id bigint, item text", "1|bolt"),
+    refused("Exported,2024-01-31\n\nid,item\n1,bolt\n2,nut\n", "line 3", "--skip 1-2"),
+    loads(sheet([None, None, "id", "item"], [None, None, 1, "bolt"], [None, None, 2, "nut"], start=3),
+          "id bigint, item text", "1|bolt / 2|nut"),
+    refused("region,2023,2024\nnorth,10,12\nsouth,7,9\n", "line 1", "--names"),
+    refused(sheet(["id", (45322, 14)], [1, 10], [2, 7]), "row 1", "--names"),
+    loads("region,2023\nnorth,10\n", "region text, _2023 bigint", "north|10", "--names yes"),
+    loads("bolt,2023\nnut,2021\n", "column_1 text, column_2 bigint", "bolt|2023 / nut|2021"),
+    refused("007,bolt\n008,nut\n", "line 1", "--names"),
+    loads("id,item\n1,bolt\n   \n , \n2,nut\n", "id bigint, item text", "1|bolt / 2|nut"),
+    loads("a,a,a_2\n1,2,3\n", "a bigint, a_2 bigint, a_2_2 bigint", "1|2|3"),
+    refused(TOTALS, "line 4", "--skip 4", "--keep 4"),
+    loads(TOTALS, "id bigint, item text, n bigint", "1|bolt|4 / 2|nut|7", "--skip 4"),
+    loads(TOTALS, "id text, item text, n bigint", "1|bolt|4 / 2|nut|7 / Total|~|11", "--keep 4"),
+    refused("item;n\nbolt;4,5\nnut;7\nSumme;11,5\n", "line 4", "--skip"),
+    refused("item,n\nbolt,4\nnut,7\n,11\n", "line 4", "--skip", into="item text, n integer"),
+    refused("item,colour,n\nbolt,grey,4\nnut,red,7\nTotal,,11\n", "line 4", "--skip"),
+    loads("firm,n\nShell,4\nBP,7\nTotal,5\n", "firm text, n bigint", "BP|7 / Shell|4 / Total|5"),
+    loads("id,item,n\n1,a,1\n2,b,2\n3,,3\n", "id bigint, item text, n bigint", "1|a|1 / 2|b|2 / 3|~|3"),
+    refused("id,item\n1,bolt\n2,nut\n(2 rows)\n", "line 4", "--skip"),
+    refused("id,item\n1,bolt\nid,item\n2,nut\n", "line 3", "--skip"),
+    refused("id,weight\n,kg\n1,4\n2,7\n", "line 2", "--skip 2"),
+    loads("item,size\nshirt,XL\nshoe,42\n", "item text, size text", "shirt|XL / shoe|42"),
+]
+
+NUMBERS = [
+    loads('id,share\n1,"0,125"\n2,"0,750"\n', "id bigint, share numeric", "1|0.125 / 2|0.750"),
+    loads("id\tshare\n1\t0.125\n2\t1.750\n", "id bigint, share numeric", "1|0.125 / 2|1.750"),
+    loads("address,load\n192.168.100.101,1.250\n", "address text, load numeric", "192.168.100.101|1.250"),
+    refused("phone,load\n555.123.456,1.250\n", "line 2", "--decimal"),
+    loads("a;b\n1.234.567.890;1.250\n", "a bigint, b bigint", "1234567890|1250"),
+    loads("code\n12E3\n9007199254740993\n", "code text", "12E3 / 9007199254740993"),
+    loads("a,b\n1.5e3,1.5e3\n2,9007199254740993\n", "a double precision, b numeric", "1500|1500 / 2|9007199254740993"),
+    loads("phone,change\n+15550100,+5\n15550101,-3\n", "phone text, change bigint", "+15550100|5 / 15550101|-3"),
+    loads("n\n+5\n007\n12.0\n", "n integer", "12 / 5 / 7", into=True),
+    refused("id;n\n1;1,5\n2;2.5\n", "line 2", "line 3", "--decimal", into="id integer, n numeric"),
+    loads("id;n\n1;1.250\n", "id integer, n text", "1|1.250", into=True),
+    refused("n\n1.50\n1.2345\n", "line 3", "--round", into="n numeric(6,2)"),
+    refused("n\n1.2345\n", "line 2", "--round", into="n price"),
+    loads("n\n1.2345\n", "n numeric(6,2)", "1.23", "--round", into=True),
+    refused("n\n0.1\n16777217\n", "line 3", "--round", into="n real"),
+]
+
+DATES = [
+    loads(sheet(["day"], ["3/4/2024"], ["12/25/2024"]), "day date", "2024-03-04 / 2024-12-25", into=True),
+    loads('{"day":"3/4/2024"}\n{"day":"25/12/2024"}\n', "day date", "2024-04-03 / 2024-12-25", into=True),
+    refused('{"day":"3/4/2024"}\n', "line 1", "--dates", into="day date"),
+    refused("day\n25/12/2024\n12/26/2024\n3/4/2024\n", "line 2", "line 3", "--dates", into="day date"),
+    refused("day\n3/4/2024\n12/26/2024\n", "line 3", "--dates", options="--dates day-first", into="day date"),
+    loads("at\n3/4/2024 10:00 UTC\n25/4/2024 10:00 UTC\n", "at timestamp with time zone",
+          "2024-04-03 10:00:00+00 / 2024-04-25 10:00:00+00", into=True),
+    loads("day\n3/4/2024\n", "day text", "3/4/2024", into=True),
+    loads("day\n03.04.2024\n", "day date", "2024-03-04", "--dates month-first"),
+    loads("day\n03.04.24\n", "day date", "2024-04-03"),
+    refused("version\n1.2.10\n3.11.12\n", "line 2", "--dates", "--text version"),
+    loads("version\n1.2.10\n3.11.12\n", "version text", "1.2.10 / 3.11.12", "--text version"),
+    loads("version\n1.2.10\n3.14.12\n", "version text", "1.2.10 / 3.14.12"),
+    refused("day\n2024-01-31 00:00\n2024-01-31 10:30\n", "line 3", "--round", into="day date"),
+    refused("at\n2024-01-31T10:30:00+02:00\n", "line 2", "--round", into="at timestamp"),
+    refused("at\n2024-01-31 10:30:00.123456789\n", "line 2", "--round", "--text at"),
+]
+
+WORKBOOKS = [
+    loads(sheet(["day", "opens"], [(43860, 14), (0.3541666666666667, 20)], head=MAC, tail="<x15:workbookPr/>"),
+          "day date, opens time without time zone", "2024-01-31|08:30:00"),
+    loads(sheet(["a", "b", "c"], [(1.5625, "[h]:mm"), (0.5, 46), (0.5, 20)], [(-0.25, "[mm]:ss"), (2, 46), (1, 20)]),
+          "a interval, b interval, c interval", "-06:00:00|48:00:00|24:00:00 / 37:30:00|12:00:00|12:00:00"),
+    loads(sheet(["at"], [(45322.500002893518, "yyyy-mm-dd hh:mm:ss.000")], [(45322.354167, 22)]),
+          "at timestamp without time zone", "2024-01-31 08:30:00 / 2024-01-31 12:00:00.25"),
+    loads(sheet(["a", "b"], [4000123412341234, 0.1 + 0.2], [("4.000123412341233E+15", 1), 1234567890123.456]),
+          "a bigint, b numeric", "4000123412341233|1234567890123.456 / 4000123412341234|0.3"),
+    loads(sheet(["zip", "ssn", "n"], [(420, "00000"), (1234567, "000\\-00\\-0000"), (0.15, "0%")]),
+          "zip text, ssn text, n numeric", "00420|001-23-4567|0.15"),
+    loads(sheet(["zip"], [(420, "00000")]), "zip integer", "420", into=True),
+    refused(sheet(["n", "twice"], [4, "<f>A2*2</f><v></v>"]), "row 2", "formula"),
+    refused(sheet(["n", "twice"], [4, "<f>A2*2</f><v>0</v>"], tail='<calcPr fullCalcOnLoad="1"/>'), "row 2", "formula"),
+    loads(sheet(["n", "twice"], [4, "<f>A2*2</f><v>8</v>"]), "n bigint, twice bigint", "4|8"),
+    loads(sheet(["n", "day", "t"], ["1,5", "31.01.2024", "a_x000D_b"], [2.5, (45323, 14), "007"]),
+          "n numeric, day date, t text", "1.5|2024-01-31|a\rb / 2.5|2024-02-01|007"),
+]
+
+JSON = [
+    loads('{"item":"bolt","n":4}\n{"item":"","n":null}\n{}\n', "item text, n bigint", "bolt|4 / |~ / ~|~"),
+    loads('{"a":1}\n{"b":1,"c":2,"d":3}\n', "a bigint, b bigint, c bigint, d bigint", "1|~|~|~ / ~|1|2|3"),
+    refused('# export\n{"id":1,"item":"bolt"}\n', "line 1", "JSON", "--skip 1"),
+    loads('# export\n{"id":1,"item":"bolt"}\n', "id bigint, item text", "1|bolt", "--skip 1"),
+    refused("[1,2]\n[3,4]\n", "line 1", "object"),
+    loads('{"a":123456789012345678901,"b":1234567890123456.78,"c":{"d":[1234567890123456.78,"x",{}],"e":null}}\n',
+          "a numeric, b numeric, c jsonb",
+          '123456789012345678901|1234567890123456.78|{"d": [1234567890123456.78, "x", {}], "e": null}'),
+    loads('{"n":"1.250","day":"Jan 31, 2024","v":"1.2.10","t":"true"}\n', "n numeric, day date, v text, t text",
+          "1.250|2024-01-31|1.2.10|true"),
+    loads('{"j":"123"}\n{"j":123}\n', "j jsonb", '"123" / 123', into=True),
+    refused('{"a":1}\n{"a":1,"a":2}\n', "line 2", "twice"),
+    refused('{"a":' + "[" * 100000 + "]" * 100000 + "}\n", "line 1", "nested"),
+]
+
+
+def fault(run, url, session, table, case):
+    """What is wrong with the outcome of the case, or None."""
+    content, options, existing, wanted, words = case
+    path = run.folder / table
+    path.write_bytes(content if isinstance(content, bytes) else content.encode())
+    if existing:
+        session.query(f"CREATE TABLE {table} ({existing})")
+    done = subprocess.run([str(run.bin / "dbctl"), "import", str(path), table, "--url", url, *options.split()],
+                          capture_output=True, text=True, check=False)
+    if done.returncode != (0 if wanted else 1):
+        return f"status {done.returncode}: {done.stdout}{done.stderr}"
+    if not wanted:
+        left = f"SELECT count(*) FROM {table}" if existing else f"SELECT count(to_regclass('{table}'))"
+        is_right = all(word in done.stderr for word in words) and session.rows(left) == [("0",)]
+        return None if is_right else done.stderr
+    columns = session.rows(f"SELECT attname || ' ' || format_type(atttypid, atttypmod) FROM pg_attribute "
+                           f"WHERE attrelid = '{table}'::regclass AND attnum > 0 ORDER BY attnum")
+    rows = sorted("|".join("~" if value is None else value for value in row)
+                  for row in session.rows(f"SELECT * FROM {table}"))
+    got = (", ".join(column for column, in columns), " / ".join(rows))
+    return None if got == wanted else str(got)[:300]
+
+
+def test(run):
+    cluster = servers.make(run, 1)
+    cluster.up()
+    cases = DELIMITERS + LAYOUTS + NUMBERS + DATES + WORKBOOKS + JSON
+    faults = []
+    with cluster.session(1) as session:
+        session.query("CREATE DOMAIN price AS numeric(6,2)")
+        for number, case in enumerate(cases):
+            if found := fault(run, cluster.nodes[1].url, session, f"t{number}", case):
+                faults.append(f"t{number} {case[0][:60]!r} {case[1]}: {found}")
+    check(not faults, f"{len(faults)} of {len(cases)} files:\n" + "\n".join(faults))
+    cluster.down()
+
+
+run_module.main(test, "import_rules", deadline=240)
