@@ -159,9 +159,13 @@ class ProgressLine {
 void Tell(const ImportSettings& settings, const std::string& description, const FileTable& file,
           const LoadResult& result) {
   if (settings.format == "json") {
-    nlohmann::ordered_json out = {{"table", settings.table}, {"rows", settings.dry_run ? file.row_count : result.rows},
-                                  {"made_table", result.made_table}, {"loaded", !settings.dry_run},
-                                  {"file", description}, {"first_line", file.first_line}, {"has_names", file.has_names},
+    nlohmann::ordered_json out = {{"table", settings.table},
+                                  {"rows", settings.dry_run ? file.row_count : result.rows},
+                                  {"made_table", result.made_table},
+                                  {"loaded", !settings.dry_run},
+                                  {"file", description},
+                                  {"first_line", file.first_line},
+                                  {"has_names", file.has_names},
                                   {"columns", nlohmann::ordered_json::array()}};
     for (const FileColumn& column : file.columns)
       out["columns"].push_back({{"name", column.name}, {"type", SqlName(column.type)}, {"heading", column.heading}});
@@ -220,29 +224,37 @@ void AddImportCommand(CLI::App& app) {
   command->add_option("file", settings->file, "The file; - for standard input")->required();
   command->add_option("table", settings->table, "The table, as SQL writes it")->required();
   command->add_option("--url", settings->url, "Where the database is, as psql takes it")
-      ->envname("DATABASE_URL")->capture_default_str();
+      ->envname("DATABASE_URL")
+      ->capture_default_str();
   command->add_option("--encoding", settings->encoding,
                       "What the text is in, where the file does not say: windows-1252");
   command->add_option("--delimiter", settings->delimiter, "What stands between the columns: a character, tab, or none");
   command->add_option("--blanks", settings->blanks, "Whether blanks around the values of a text file are left out")
-      ->check(CLI::IsMember({"auto", "trim", "keep"}))->capture_default_str();
+      ->check(CLI::IsMember({"auto", "trim", "keep"}))
+      ->capture_default_str();
   command->add_option("--sheet", settings->sheet, "Of a workbook; by default the first");
   command->add_option("--names", settings->names, "Whether the first row has the columns' names")
-      ->check(CLI::IsMember({"auto", "yes", "no"}))->capture_default_str();
+      ->check(CLI::IsMember({"auto", "yes", "no"}))
+      ->capture_default_str();
   command->add_option("--decimal", settings->decimal, "The decimal mark of numbers")
-      ->check(CLI::IsMember({"auto", "point", "comma"}))->capture_default_str();
+      ->check(CLI::IsMember({"auto", "point", "comma"}))
+      ->capture_default_str();
   command->add_option("--dates", settings->dates, "What 3/4/2024 is")
-      ->check(CLI::IsMember({"auto", "day-first", "month-first"}))->capture_default_str();
+      ->check(CLI::IsMember({"auto", "day-first", "month-first"}))
+      ->capture_default_str();
   command->add_option("--null", settings->null_text, "A text that means NULL, beside the empty field: NA");
   command->add_option("--skip", settings->skip, "Lines that are not part of the table: 1-3,7")
-      ->delimiter(',')->allow_extra_args(false);
+      ->delimiter(',')
+      ->allow_extra_args(false);
   command->add_option("--keep", settings->keep, "Lines that are part of it, although they look like a title or totals")
-      ->delimiter(',')->allow_extra_args(false);
+      ->delimiter(',')
+      ->allow_extra_args(false);
   command->add_option("--text", settings->text, "A column that stays text, as it is written; may be repeated")
       ->allow_extra_args(false);
   command->add_flag("--round", settings->round, "Let the server round or cut values to what their columns hold");
   command->add_option("--format", settings->format, "How to print what was done")
-      ->check(CLI::IsMember({"table", "json"}))->capture_default_str();
+      ->check(CLI::IsMember({"table", "json"}))
+      ->capture_default_str();
   command->add_flag("--dry-run", settings->dry_run, "Only say what the file has");
   command->callback([settings] {
     const Status status = Import(*settings);

@@ -31,7 +31,8 @@ def sheet(*rows, start=1, head="", tail=""):
     styles = "".join(f'<xf numFmtId="{164 + i if isinstance(code, str) else code}"/>' for i, code in enumerate(formats))
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w") as archive:
-        archive.writestr("xl/workbook.xml", f'<workbook>{head}<sheets><sheet name="S" id="x"/></sheets>{tail}</workbook>')
+        archive.writestr("xl/workbook.xml",
+                         f'<workbook>{head}<sheets><sheet name="S" id="x"/></sheets>{tail}</workbook>')
         archive.writestr("xl/_rels/workbook.xml.rels", '<Rs><Relationship Id="x" Target="s.xml"/></Rs>')
         archive.writestr("xl/styles.xml", f"<s><numFmts>{codes}</numFmts><cellXfs>{styles}</cellXfs></s>")
         archive.writestr("xl/s.xml", f'<worksheet><sheetData>{"".join(lines)}</sheetData></worksheet>')
@@ -39,7 +40,8 @@ def sheet(*rows, start=1, head="", tail=""):
 
 
 def loads(content, columns, rows, options="", into=None):
-    """`rows`: "|" between the values, " / " between the rows, "~" for NULL. `into`: the table exists, with `columns`."""
+    """`rows`: "|" between the values, " / " between the rows, "~" for NULL.
+    `into`: the table exists, with `columns`."""
     return content, options, into and columns, (columns, rows), None
 
 
@@ -56,6 +58,7 @@ SPARSE_TABLE = ("column_1 bigint, column_2 text, column_3 bigint, column_4 text"
 DELIMITERS = [
     refused("amount\n1,5\n20,75\n3,25\n", "line 1", "--delimiter"),
     loads("amount\n1,5\n20,75\n", "amount numeric", "1.5 / 20.75", "--delimiter none"),
+    refused("1,5\n20\n3,25\n", "line 1", "--delimiter"),
     refused("Name\nSmith, John\nDoe, Jane\n", "line 1", "--delimiter"),
     refused("item,price\nbolt,1,5\nnut,20,75\n", "line 1", "--delimiter"),
     loads("1;2,5;10,25\n2;3,5;11,75\n", "column_1 bigint, column_2 numeric, column_3 numeric",
@@ -79,6 +82,8 @@ LAYOUTS = [
     loads(",n\n0,4\n1,7\n", "column_1 bigint, n bigint", "0|4 / 1|7"),
     refused("item,\nbolt,grey\nnut,black\n", "line 1", "--skip 1", "--keep 1"),
     loads("item,\nbolt,grey\n", "item text, column_2 text", "bolt|grey", "--keep 1"),
+    refused(",,c,\na,b,e,f\ng,h,i,j\n", "line 1", "--keep 1"),
+    loads("word,meaning\nword,Wort\n", "word text, meaning text", "word|Wort"),
     loads("Report\nitem,colour\nbolt,grey\n", "item text, colour text", "bolt|grey"),
     loads("# a\n# b\n# c\nid,item\n1,bolt\n", "id bigint, item text", "1|bolt"),
     refused("Exported,2024-01-31\n\nid,item\n1,bolt\n2,nut\n", "line 3", "--skip 1-2"),
@@ -134,6 +139,8 @@ DATES = [
     loads("day\n3/4/2024\n", "day text", "3/4/2024", into=True),
     loads("day\n03.04.2024\n", "day date", "2024-03-04", "--dates month-first"),
     loads("day\n03.04.24\n", "day date", "2024-04-03"),
+    loads("day\n31.12.24\n1.2.24\n", "day date", "2024-02-01 / 2024-12-31"),
+    refused("version\n20.10.17\n", "line 2", "--text version"),
     refused("version\n1.2.10\n3.11.12\n", "line 2", "--dates", "--text version"),
     loads("version\n1.2.10\n3.11.12\n", "version text", "1.2.10 / 3.11.12", "--text version"),
     loads("version\n1.2.10\n3.14.12\n", "version text", "1.2.10 / 3.14.12"),

@@ -93,8 +93,8 @@ int64_t MillisecondsOf(const std::string& stored, double days) {
 std::string ClockText(int64_t milliseconds) {
   const long long size = std::llabs(milliseconds);
   char text[64];
-  (void)std::snprintf(text, sizeof text, "%s%02lld:%02lld:%02lld.%03lld", milliseconds < 0 ? "-" : "",
-                      size / 3'600'000, size / 60'000 % 60, size / 1000 % 60, size % 1000);
+  (void)std::snprintf(text, sizeof text, "%s%02lld:%02lld:%02lld.%03lld", milliseconds < 0 ? "-" : "", size / 3'600'000,
+                      size / 60'000 % 60, size / 1000 % 60, size % 1000);
   const std::string out = text;
   return size % 1000 == 0 ? out.substr(0, out.find('.')) : out;
 }

@@ -35,8 +35,9 @@ StatusOr<std::string> SqlNumber(const Field& field, const FileColumn& column, co
   if (column.scale && -digits->exponent > *column.scale) return WouldChange(text, "digits", column);
   // A floating-point column is expected to approximate fractions, but not identifiers and counts.
   if (is_whole && number.find('e') == std::string::npos) {
-    const bool is_changed = (column.type == ColumnType::kDouble && !digits->Equal(std::strtod(number.c_str(), nullptr))) ||
-                            (column.type == ColumnType::kReal && !digits->Equal(std::strtof(number.c_str(), nullptr)));
+    const bool is_changed =
+        (column.type == ColumnType::kDouble && !digits->Equal(std::strtod(number.c_str(), nullptr))) ||
+        (column.type == ColumnType::kReal && !digits->Equal(std::strtof(number.c_str(), nullptr)));
     if (is_changed) return WouldChange(text, "digits", column);
   }
   return number;
@@ -83,9 +84,12 @@ StatusOr<std::string> SqlMoment(std::string_view text, const FileColumn& column,
 }  // namespace
 
 std::string_view SqlName(ColumnType type) {
-  constexpr std::array<std::string_view, 12> kNames = {
-      "text", "boolean", "bigint", "numeric", "real", "double precision", "date", "time", "timestamp",
-      "timestamp with time zone", "interval", "jsonb"};
+  constexpr std::array<std::string_view, 12> kNames = {"text",      "boolean",
+                                                       "bigint",    "numeric",
+                                                       "real",      "double precision",
+                                                       "date",      "time",
+                                                       "timestamp", "timestamp with time zone",
+                                                       "interval",  "jsonb"};
   return kNames[size_t(type)];
 }
 

@@ -30,7 +30,9 @@ enum class ColumnType : uint8_t {
 };
 std::string_view SqlName(ColumnType type);
 inline bool HoldsNumbers(ColumnType type) { return type >= ColumnType::kBigint && type <= ColumnType::kDouble; }
-inline bool HoldsMoments(ColumnType type) { return type >= ColumnType::kDate && type <= ColumnType::kTimestampWithZone; }
+inline bool HoldsMoments(ColumnType type) {
+  return type >= ColumnType::kDate && type <= ColumnType::kTimestampWithZone;
+}
 
 struct FileColumn {
   size_t field = 0;     // its index in a record

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdlib>
+#include <initializer_list>
 #include <vector>
 
 namespace orrery::cli {
@@ -33,6 +34,12 @@ bool IsAddress(std::string_view text) {
   return !groups.empty() && std::all_of(groups.begin(), groups.end(), [](std::string_view group) {
     return group.size() < 3 || (group <= "255" && group != "000");
   });
+}
+
+bool NameHasWord(const FileColumn& column, std::initializer_list<const char*> words) {
+  const std::string name = "_" + column.name + "_";
+  return std::any_of(words.begin(), words.end(),
+                     [&](const char* word) { return name.find("_" + std::string(word) + "_") != std::string::npos; });
 }
 
 template <class Way>
@@ -105,7 +112,9 @@ void ColumnSurvey::AddSpelling(const Field& field, std::string_view text) {
   constexpr size_t kPhoneDigits = 7;
   const size_t exponent = text.find_first_of("eE");
   const bool is_phone = text.starts_with('+') && text.size() > kPhoneDigits;
-  has_code_ = has_code_ || is_phone || (exponent != std::string_view::npos && (exponent > 1 || text[exponent] == 'E'));
+  const bool is_power = exponent == 1 && text[exponent] == 'e';  // 1e5
+  has_quantity_ = has_quantity_ || is_power;
+  has_code_ = has_code_ || is_phone || exponent != std::string_view::npos;
 }
 
 void ColumnSurvey::AddMoment(std::string_view text, uint64_t line) {
@@ -131,7 +140,8 @@ void ColumnSurvey::AddMoment(std::string_view text, uint64_t line) {
   }
   if (!version_) version_ = {line, std::string(text)};
   has_short_part_ = has_short_part_ || parts[0].size() == 1 || parts[1].size() == 1;
-  has_late_day_ = has_late_day_ || (parts[0].size() == 2 && parts[0] > "12") || (parts[1].size() == 2 && parts[1] > "12");
+  has_late_day_ =
+      has_late_day_ || (parts[0].size() == 2 && parts[0] > "12") || (parts[1].size() == 2 && parts[1] > "12");
 }
 
 bool ColumnSurvey::IsSum(const Field& field, double tolerance) const {
@@ -241,14 +251,15 @@ Status ColumnSurvey::InferType(const Conventions& conventions, const ReadingRule
     column.type = NumberType(column.mark);
   }
   if (!HasMoments() || MomentType() == ColumnType::kText) return OkStatus();
-  if (version_ && !has_sure_date_ && !rules.order) {
-    if ((has_points_ && !orders_.Fits(0)) || (MayBeVersions() && has_strings_)) return OkStatus();
-    if (MayBeVersions()) {
+  if (version_ && !has_sure_date_ && !rules.order && !NameHasWord(column, {"date", "day", "datum", "fecha"})) {
+    const bool is_doubtful = MayBeVersions() || NameHasWord(column, {"version", "release", "build"});
+    if ((has_points_ && !orders_.Fits(0)) || (is_doubtful && has_strings_)) return OkStatus();
+    if (is_doubtful) {
       const DateOrder order = orders_.Fits(0) ? DateOrder::kDayFirst : DateOrder::kMonthFirst;
-      return InvalidArgumentError(rules.Place(version_.line, column.heading) + ": " + version_.text +
-                                  " may be the date " + WithIsoDate(version_.text, order).value_or("") +
-                                  " or a text such as a version: say --dates day-first, --dates month-first or --text " +
-                                  column.name);
+      return InvalidArgumentError(
+          rules.Place(version_.line, column.heading) + ": " + version_.text + " may be the date " +
+          WithIsoDate(version_.text, order).value_or("") +
+          " or a text such as a version: say --dates day-first, --dates month-first or --text " + column.name);
     }
   }
   ASSIGN_OR_RETURN(column.order, OrderOf(conventions, rules, column));

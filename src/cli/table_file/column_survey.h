@@ -19,8 +19,8 @@ namespace orrery::cli {
 
 // The conventions that the columns of a file prove, for a column whose own values leave them open.
 struct Conventions {
-  std::array<bool, 2> marks{};   // by DecimalMark
-  std::array<bool, 2> orders{};  // by DateOrder
+  std::array<bool, 2> marks{};     // by DecimalMark
+  std::array<bool, 2> orders{};    // by DateOrder
   bool has_decimal_comma = false;  // a comma was seen, not only points between thousands
 };
 
@@ -90,9 +90,9 @@ class ColumnSurvey {
   Evidence orders_;
   std::array<bool, 4> kinds_{};  // by Moment::Kind
   bool has_duration_ = false;
-  bool has_points_ = false;      // 3.4.2024
+  bool has_points_ = false;       // 3.4.2024
   bool has_other_dates_ = false;  // 3/4/2024, 3-4-2024
-  Example version_;              // 1.2.10: a date, or three numbers
+  Example version_;               // 1.2.10: a date, or three numbers
   bool has_sure_date_ = false;
   bool has_short_part_ = false;  // a day or month of one digit
   bool has_late_day_ = false;    // a first part above 12

@@ -22,6 +22,16 @@ bool HasContent(const Record& record, const ReadingRules& rules) {
          (record.fields.size() == 1 && record.fields[0].form == FieldForm::kQuoted);
 }
 
+Status CheckFormulas(const Record& row, const ReadingRules& rules) {
+  for (const Field& field : row.fields) {
+    if (field.form != FieldForm::kFormula) continue;
+    return InvalidArgumentError(rules.Place(row.line) + " has a formula without a stored result (" + field.text +
+                                "): open the workbook in a spreadsheet program and save it, or say --skip " +
+                                std::to_string(row.line));
+  }
+  return OkStatus();
+}
+
 // Gives the records that are neither blank nor skipped.
 class FilledRecords {
  public:
@@ -54,7 +64,7 @@ class RowSurvey {
       : table_(table), names_(names), rules_(rules) {}
 
   Status Add(FilledRecord row) {
-    RETURN_IF_ERROR(CheckFields(row));
+    RETURN_IF_ERROR(CheckWidth(row));
     const bool is_first = table_.row_count++ == 0;
     if (rules_.kind == FileKind::kJsonLines) return Accept(row);
     if (RepeatsNames(row)) RETURN_IF_ERROR(Doubt(row, row.line, "the names of the columns again"));
@@ -89,12 +99,13 @@ class RowSurvey {
   }
 
  private:
-  Status CheckFields(const Record& row) const {
+  Status CheckWidth(const Record& row) const {
     if (row.Width() <= table_.surveys.size()) return OkStatus();
     return InvalidArgumentError(rules_.Place(row.line) + " has " + std::to_string(row.Width()) +
                                 " columns, the table " + std::to_string(table_.surveys.size()))
-        .WithHint(std::string(rules_.kind == FileKind::kDelimited ? "--delimiter names another delimiter, or none; " : "") +
-                  "--skip " + std::to_string(row.line) + " leaves it out.");
+        .WithHint(
+            std::string(rules_.kind == FileKind::kDelimited ? "--delimiter names another delimiter, or none; " : "") +
+            "--skip " + std::to_string(row.line) + " leaves it out.");
   }
 
   bool RepeatsNames(const Record& row) const {
@@ -113,13 +124,9 @@ class RowSurvey {
   }
 
   Status Accept(const Record& row) {
+    RETURN_IF_ERROR(CheckFormulas(row, rules_));
     for (size_t i = 0; i < std::min(table_.surveys.size(), row.fields.size()); ++i) {
       const Field& field = row.fields[i];
-      if (field.form == FieldForm::kFormula) {
-        return InvalidArgumentError(rules_.Place(row.line) + " has a formula without a stored result (" + field.text +
-                                    "): open the workbook in a spreadsheet program and save it, or say --skip " +
-                                    std::to_string(row.line));
-      }
       if (!field.IsBlank() && !rules_.IsNullText(field)) table_.surveys[i].Add(field, row.line);
     }
     return OkStatus();
@@ -166,10 +173,10 @@ TitleLine TitleOf(const Record& record) {
 }  // namespace
 
 bool IsRow(const FileTable& table, const Record& record, const ReadingRules& rules) {
-  const bool is_empty_row = table.surveys.size() > 1 && rules.kind != FileKind::kJsonLines &&
-                               record.FirstFilled() == record.fields.size();
-  return record.line >= table.first_line + (table.has_names ? 1 : 0) && HasContent(record, rules) &&
-         !is_empty_row && !rules.skipped.Has(record.line);
+  const bool is_empty_row =
+      table.surveys.size() > 1 && rules.kind != FileKind::kJsonLines && record.FirstFilled() == record.fields.size();
+  return record.line >= table.first_line + (table.has_names ? 1 : 0) && HasContent(record, rules) && !is_empty_row &&
+         !rules.skipped.Has(record.line);
 }
 
 StatusOr<FileTable> Survey(RecordReader& reader, const ReadingRules& rules) {
@@ -193,6 +200,7 @@ StatusOr<FileTable> Survey(RecordReader& reader, const ReadingRules& rules) {
   table.surveys.resize(layout.width);
 
   const Record* const names = layout.has_names ? &sample[layout.first] : nullptr;
+  if (names != nullptr) RETURN_IF_ERROR(CheckFormulas(*names, rules));
   RowSurvey rows(table, names, rules);
   for (const FilledRecord& row : sample)
     if (IsRow(table, row, rules)) RETURN_IF_ERROR(rows.Add(row));

@@ -74,10 +74,11 @@ bool HasPadding(std::string_view text, char delimiter, const ReadingRules& rules
 // How well a delimiter divides the text.
 struct Division {
   Dialect dialect;
-  double evenness = 0;  // the share of the rows that have the most common number of fields, if that is two or more
-  uint64_t line = 0;    // the first such row
+  double evenness = 0;   // the share of the rows that have the most common number of fields, if that is two or more
+  uint64_t line = 0;     // the first such row
   bool is_clean = true;  // other delimiters remain only in quotes, in numbers, or as the commas of prose
   size_t values = 0;
+  bool splits_values = true;  // each line is one value as a whole: 1,5
 };
 
 Division Divide(std::string_view text, Dialect dialect, const ReadingRules& rules) {
@@ -92,6 +93,9 @@ Division Divide(std::string_view text, Dialect dialect, const ReadingRules& rule
   if (alike == 0) return division;
   for (const Record& record : records) {
     if (division.line == 0 && record.fields.size() == width) division.line = record.line;
+    std::string whole = record.fields[0].text;
+    for (size_t i = 1; i < record.fields.size(); ++i) whole += dialect.delimiter + record.fields[i].text;
+    division.splits_values = division.splits_values && IsValue(whole);
     for (const Field& field : record.fields) {
       const bool is_value = IsValue(Trimmed(field.text));
       division.values += is_value ? 1 : 0;
@@ -128,6 +132,11 @@ StatusOr<Dialect> FindDialect(std::string_view text, const ReadingRules& rules) 
     return InvalidArgumentError("line " + std::to_string(winner.line) + ": " + NameOf(winner.dialect.delimiter) +
                                 " or " + NameOf(rival.dialect.delimiter) +
                                 " may stand between the columns: say which with --delimiter");
+  }
+  if (winner.splits_values && winner.evenness < 1) {
+    return InvalidArgumentError("line " + std::to_string(winner.line) +
+                                " may have one value or several: say --delimiter none or --delimiter " +
+                                winner.dialect.delimiter);
   }
   return winner.dialect;
 }

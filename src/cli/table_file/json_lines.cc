@@ -1,10 +1,9 @@
 #include "cli/table_file/json_lines.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <unordered_set>
 #include <utility>
-
-#include <nlohmann/json.hpp>
 
 #include "cli/table_file/values.h"
 
@@ -15,7 +14,7 @@ namespace {
 using Json = nlohmann::json;
 using Members = std::vector<std::pair<std::string, Field>>;
 
-constexpr size_t kJsonDepthMax = 10000;
+constexpr size_t kJsonDepthMax = 1000;  // as the server's jsonb
 
 // Collects the members of an object as the parser meets them. No tree is built: numbers keep their digits, and
 // nesting needs no stack.
@@ -89,8 +88,9 @@ class MemberCollector final : public nlohmann::json_sax<Json> {
 StatusOr<Members> ParseObject(const std::string& line, uint64_t number) {
   MemberCollector collector;
   if (Json::sax_parse(line, &collector)) return std::move(collector.members());
-  return InvalidArgumentError("line " + std::to_string(number) + ": " + collector.fault())
-      .WithHint("--skip " + std::to_string(number) + " leaves the line out.");
+  const Status fault = InvalidArgumentError("line " + std::to_string(number) + ": " + collector.fault());
+  if (Trimmed(line).starts_with('{') || Trimmed(line).starts_with('[')) return fault;
+  return fault.WithHint("--skip " + std::to_string(number) + " leaves the line out.");
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ using Sample = std::vector<FilledRecord>;
 // Lists of words, each between bars.
 constexpr std::string_view kMissingWords = "|-|--|?|n/a|n.a.|na|nan|null|none|nil|unknown|missing|tbd|#n/a|\\n|";
 constexpr std::string_view kTotalsWords =
-    "|total|totals|subtotal|grand total|sum|average|mean|summe|gesamt|gesamtsumme|gesamtergebnis|insgesamt|"
+    "|total|totals|subtotal|grand total|sum|all|overall|average|mean|summe|gesamt|gesamtsumme|gesamtergebnis|insgesamt|"
     "zwischensumme|somme|totaux|total général|totale|totaal|totalt|suma|soma|summa|razem|celkem|yhteensä|összesen|"
     "toplam|Итого|ИТОГО|Всего|合计|总计|合計|총계|합계|";
 constexpr std::string_view kUnitWords =
@@ -110,7 +110,7 @@ class TitleJudge {
     const Record& row = sample_[index];
     if (rules_.kept.Has(row.line)) return Verdict::kTable;
     const std::string_view text = Trimmed(row.At(row.FirstFilled()).text);
-    if (IsComment(text) || text.ends_with(':')) return Verdict::kTitle;
+    if (text.empty() || IsComment(text) || text.ends_with(':')) return Verdict::kTitle;
     const bool is_apart = std::any_of(sample_.begin() + ptrdiff_t(index) + 1, sample_.begin() + ptrdiff_t(top_) + 1,
                                       [](const FilledRecord& below) { return below.follows_gap; });
     const bool lacks_first_name = row.FirstFilled() > span_.begin && row.Width() >= span_.end;
@@ -130,10 +130,12 @@ class TitleJudge {
   Verdict JudgeAdjacent(const Record& row, std::string_view text) const {
     const bool is_single = row.FilledCount() == 1;
     const bool is_phrase = is_single && text.find(' ') != std::string_view::npos;
-    if (rules_.has_names == false) return !Fits(row) ? Verdict::kTitle : is_phrase ? Verdict::kUnclear : Verdict::kTable;
+    if (rules_.has_names == false)
+      return !Fits(row) ? Verdict::kTitle : is_phrase ? Verdict::kUnclear : Verdict::kTable;
     const bool has_names_below = rules_.has_names == true || !HasValues(sample_[top_]);
     if (!is_single) return HasValues(sample_[top_]) ? Verdict::kTable : Verdict::kUnclear;
-    if (has_names_below) return is_phrase || span_.size() > 2 ? Verdict::kTitle : Verdict::kUnclear;
+    const bool is_in_corner = span_.size() > 2 && row.FirstFilled() == span_.begin;
+    if (has_names_below) return is_phrase || is_in_corner ? Verdict::kTitle : Verdict::kUnclear;
     return is_phrase && !Fits(row) ? Verdict::kTitle : Verdict::kUnclear;
   }
 
@@ -262,8 +264,11 @@ bool WordsMayBeData(const Sample& sample, size_t first) {
   for (size_t i = top.FirstFilled(); i < top.fields.size(); ++i) {
     const Field& field = top.fields[i];
     if (HoldsValues(sample, first + 1, i)) return true;  // a missing value, since it is not a word
-    for (size_t row = first + 1; row < sample.size() && IsWord(field); ++row)
-      if (sample[row].At(i).text == field.text || (is_code(field) && is_code(sample[row].At(i)))) return true;
+    size_t repeats = 0;
+    for (size_t row = first + 1; row < sample.size() && IsWord(field); ++row) {
+      repeats += sample[row].At(i).text == field.text ? 1 : 0;
+      if (repeats >= 2 || (is_code(field) && is_code(sample[row].At(i)))) return true;
+    }
   }
   return false;
 }
@@ -305,7 +310,7 @@ StatusOr<Layout> FindLayout(const std::vector<FilledRecord>& sample, const Readi
 bool HasValues(const Record& row) { return std::any_of(row.fields.begin(), row.fields.end(), IsValueField); }
 
 bool LooksLikeUnits(const Record& row, const std::vector<ColumnSurvey>& columns) {
-  size_t words = 0;       // in typed columns
+  size_t words = 0;  // in typed columns
   bool has_misfit = false;
   bool has_unit = false;
   bool has_text = false;  // in the other columns
@@ -350,7 +355,7 @@ bool LooksLikeTotals(const Record& row, const std::vector<ColumnSurvey>& columns
     if (is_first) is_first_odd = is_odd;
     is_first = false;
   }
-  if (has_label && is_odd) return true;
+  if (has_label && (is_odd || sums > 0)) return true;
   if (sums == 0 || rows < 2) return false;
   // Without other signs, only several sums of several rows are more than chance: 1 + 2 = 3.
   return mentions_total || is_first_odd || (sums >= 2 && sums == values && rows >= 3 && !IsValueField(row.At(0)));

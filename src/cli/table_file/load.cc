@@ -71,13 +71,20 @@ StatusOr<PqResult> Run(PGconn* connection, const std::string& sql, const std::ve
 // How values of a type that the table has are to be written.
 ColumnType TypeOf(const std::string& type) {
   static const std::map<std::string, ColumnType, std::less<>> kTypes = {
-      {"smallint", ColumnType::kBigint},          {"integer", ColumnType::kBigint},
-      {"bigint", ColumnType::kBigint},            {"numeric", ColumnType::kNumeric},
-      {"real", ColumnType::kReal},              {"double precision", ColumnType::kDouble},
-      {"boolean", ColumnType::kBoolean},          {"date", ColumnType::kDate},
-      {"time without time zone", ColumnType::kTime}, {"timestamp without time zone", ColumnType::kTimestamp},
-      {"timestamp with time zone", ColumnType::kTimestampWithZone}, {"jsonb", ColumnType::kJson},
-      {"json", ColumnType::kJson}, {"interval", ColumnType::kInterval}};
+      {"smallint", ColumnType::kBigint},
+      {"integer", ColumnType::kBigint},
+      {"bigint", ColumnType::kBigint},
+      {"numeric", ColumnType::kNumeric},
+      {"real", ColumnType::kReal},
+      {"double precision", ColumnType::kDouble},
+      {"boolean", ColumnType::kBoolean},
+      {"date", ColumnType::kDate},
+      {"time without time zone", ColumnType::kTime},
+      {"timestamp without time zone", ColumnType::kTimestamp},
+      {"timestamp with time zone", ColumnType::kTimestampWithZone},
+      {"jsonb", ColumnType::kJson},
+      {"json", ColumnType::kJson},
+      {"interval", ColumnType::kInterval}};
   const auto found = kTypes.find(type);
   return found == kTypes.end() ? ColumnType::kText : found->second;
 }
@@ -102,10 +109,10 @@ StatusOr<std::vector<TableColumn>> ColumnsOf(PGconn* connection, const std::stri
     TableColumn column{value(0), value(1), std::atoi(value(2))};
     std::string base = value(3);
     for (int modifier = std::atoi(value(4)); base != "0";) {
-      ASSIGN_OR_RETURN(const PqResult type,
-                       Run(connection,
-                           "SELECT format_type(oid, NULL), typbasetype, typtypmod FROM pg_catalog.pg_type WHERE oid = $1",
-                           {base}));
+      ASSIGN_OR_RETURN(
+          const PqResult type,
+          Run(connection,
+              "SELECT format_type(oid, NULL), typbasetype, typtypmod FROM pg_catalog.pg_type WHERE oid = $1", {base}));
       if (PQntuples(type.get()) == 0) break;
       column.type = PQgetvalue(type.get(), 0, 0);
       column.modifier = modifier;
@@ -170,7 +177,7 @@ void AppendValue(const std::optional<std::string>& value, std::string& out) {
 
 // The line of the file that the server means by "COPY t, line 17".
 StatusOr<uint64_t> LineOfRow(const OpenReader& open, const FileTable& file, const ReadingRules& rules,
- const std::string& context) {
+                             const std::string& context) {
   constexpr std::string_view kWord = ", line ";
   const size_t at = context.find(kWord);
   if (!context.starts_with("COPY ") || at == std::string::npos) return Status(NotFoundError("no line"));
@@ -247,7 +254,8 @@ StatusOr<LoadResult> Load(const LoadTarget& target, const OpenReader& open, cons
     return Refusal(nullptr, connection.get())
         .WithHint("--url is the address that psql takes: postgresql://user@host:port/database.");
   }
-  PQsetNoticeProcessor(connection.get(), [](void*, const char*) {}, nullptr);
+  PQsetNoticeProcessor(
+      connection.get(), [](void*, const char*) {}, nullptr);
   LoadResult result;
   const std::string table = QuotedParts(target.table);
   RETURN_IF_ERROR(Run(connection.get(), "BEGIN").status());

@@ -10,10 +10,10 @@ namespace orrery::cli {
 
 namespace {
 
-constexpr std::string_view kHardBlank = "\xC2\xA0";         // U+00A0
-constexpr std::string_view kNarrowBlank = "\xE2\x80\xAF";   // U+202F
+constexpr std::string_view kHardBlank = "\xC2\xA0";            // U+00A0
+constexpr std::string_view kNarrowBlank = "\xE2\x80\xAF";      // U+202F
 constexpr std::string_view kCurlyApostrophe = "\xE2\x80\x99";  // U+2019
-constexpr std::string_view kMinusSign = "\xE2\x88\x92";  // U+2212
+constexpr std::string_view kMinusSign = "\xE2\x88\x92";        // U+2212
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 char Lower(char c) { return c >= 'A' && c <= 'Z' ? char(c - 'A' + 'a') : c; }
@@ -37,7 +37,9 @@ class Cursor {
   std::string_view TakeLetters() {
     return TakeWhile([](char c) { return Lower(c) >= 'a' && Lower(c) <= 'z'; });
   }
-  void SkipBlanks() { (void)TakeWhile([](char c) { return c == ' '; }); }
+  void SkipBlanks() {
+    (void)TakeWhile([](char c) { return c == ' '; });
+  }
   // What parts thousands: a comma or point (`mark`), a blank of any kind, an apostrophe.
   std::string_view TakeSeparator(char mark) {
     for (const std::string_view blank : {kHardBlank, kNarrowBlank, kCurlyApostrophe})
@@ -86,9 +88,9 @@ bool ReadWhole(Cursor& in, char separator, std::string& out) {
 }
 
 std::optional<int> MonthOf(std::string_view word) {
-  constexpr std::array<std::string_view, 12> kMonths = {
-      "january", "february", "march",     "april",   "may",      "june",
-      "july",    "august",   "september", "october", "november", "december"};
+  constexpr std::array<std::string_view, 12> kMonths = {"january",   "february", "march",    "april",
+                                                        "may",       "june",     "july",     "august",
+                                                        "september", "october",  "november", "december"};
   constexpr size_t kShortest = 3;
   if (word.size() < kShortest) return std::nullopt;
   for (size_t i = 0; i < kMonths.size(); ++i) {

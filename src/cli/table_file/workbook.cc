@@ -88,8 +88,8 @@ Status ReadXml(const ZipArchive& archive, const std::string& name, XmlReader::Ha
 
 struct Workbook {
   ZipArchive archive;
-  std::vector<std::string> strings;    // that cells share
-  std::vector<CellFormat> styles;  // by the number that a cell has
+  std::vector<std::string> strings;  // that cells share
+  std::vector<CellFormat> styles;    // by the number that a cell has
   bool from_1904 = false;
   bool is_uncalculated = false;  // it asks to be calculated when it is opened
   std::string description = "a workbook";
@@ -200,7 +200,10 @@ class SheetReader final : public RecordReader {
         sheet_(std::move(sheet)),
         xml_({.begin = [this](const std::string& name, const Attributes& attributes) { Begin(name, attributes); },
               .end = [this](const std::string& name) { End(name); },
-              .text = [this](std::string_view text) { if (in_value_) text_ += text; }}) {}
+              .text =
+                  [this](std::string_view text) {
+                    if (in_value_) text_ += text;
+                  }}) {}
 
   StatusOr<bool> Next(Record& record) override {
     while (rows_.empty() && !is_done_) {
