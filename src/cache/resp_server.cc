@@ -8,6 +8,7 @@
 #include "cache/key_place.h"
 #include "cache/key_watch.h"
 #include "cache/row_keys.h"
+#include "orrery/base/stack_limit.h"
 
 namespace orrery::cache {
 namespace {
@@ -91,8 +92,9 @@ class RespServerImpl final : public RespServer {
     ASSIGN_OR_RETURN(listener_, network.Listen(address));
     state_.address = listener_->address();
     connections_.emplace(group.context().WithCancel());
-    streams_ = network.NewStreamServer(connections_->context,
-                                       {.name = "resp", .first_timeout = state_.services.gate.login_timeout()});
+    streams_ = network.NewStreamServer(connections_->context, {.name = "resp",
+                                                               .stack_bytes = StackLimit::kStackBytes,
+                                                               .first_timeout = state_.services.gate.login_timeout()});
     state_.services.metrics.AddCallbackGauge("orrery_resp_connections", "Open connections of Redis clients.",
                                              [this] { return double(connection_count()); });
     group.Spawn({.name = "expired strings"}, [this](const Context& context) {

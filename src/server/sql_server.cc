@@ -1,5 +1,6 @@
 #include "server/sql_server.h"
 
+#include "orrery/base/stack_limit.h"
 #include "orrery/sql/pgwire/connection.h"
 
 namespace orrery::server {
@@ -8,7 +9,9 @@ Status SqlServer::Start(runtime::TaskGroup& group, std::string_view address) {
   runtime::Network& network = group.context().runtime().network();
   ASSIGN_OR_RETURN(listener_, network.Listen(address));
   connections_.emplace(group.context().WithCancel());
-  streams_ = network.NewStreamServer(connections_->context, {.name = "sql", .first_timeout = gate_.login_timeout()});
+  streams_ = network.NewStreamServer(
+      connections_->context,
+      {.name = "sql", .stack_bytes = StackLimit::kStackBytes, .first_timeout = gate_.login_timeout()});
   group.Spawn({.name = "sql accept"}, [this](const runtime::Context& context) { return AcceptLoop(context); });
   return OkStatus();
 }

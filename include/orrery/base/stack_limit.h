@@ -11,8 +11,10 @@ namespace orrery {
 
 class StackLimit {
  public:
-  // Half of a session's stack (1 MiB): what is called at the deepest point needs the rest.
-  static constexpr size_t kBytesMax = size_t{512} << 10;
+  // The stack of a task that runs SQL. It is address space: only the pages that were used take memory.
+  static constexpr size_t kStackBytes = size_t{64} << 20;
+  // The rest is for what is called at the deepest point, and for passes over the same trees that have no check.
+  static constexpr size_t kBytesMax = kStackBytes / 4;
 
   StackLimit() : start_(Here()) {}
 

@@ -16,7 +16,7 @@ namespace orrery::runtime {
 
 struct TaskOptions {
   std::string_view name;     // shown in logs, deadlock reports and stack dumps; copied
-  size_t stack_bytes = 0;    // 0: the back end's default (256 KiB fibers). Sessions ask for 1 MiB
+  size_t stack_bytes = 0;    // 0: the back end's default (256 KiB fibers). Sessions ask for more
 };
 
 // A running task. Join it before dropping it: an abandoned task is an assertion failure.

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/base/stack_limit.h"
 #include "orrery/base/status_or.h"
 #include "orrery/runtime/certificates.h"
 #include "orrery/runtime/rpc.h"
@@ -18,7 +19,8 @@
 namespace orrery::runtime {
 
 struct ThreadsRuntimeOptions {
-  size_t stack_bytes = 1 << 20;           // of a task that asks for less; address space, not memory
+  // Of a task that asks for less. Any task may evaluate or free an expression that a table stores.
+  size_t stack_bytes = StackLimit::kStackBytes;
   size_t idle_threads_max = 64;           // more than these end when their task ends
   size_t call_tasks_max = 4096;           // calls of peers handled at once; beyond: Unavailable to the caller
   size_t peer_queue_bytes_max = 128 << 20;  // unsent bytes for one peer; beyond: messages drop, calls Unavailable

@@ -7,6 +7,7 @@
 #include "orrery/base/assert.h"
 #include "runtime/sync_backend.h"
 #include "runtime/threads/parker.h"
+#include "runtime/threads/stack_pages.h"
 
 namespace orrery::runtime::internal {
 namespace {
@@ -16,6 +17,15 @@ namespace bctx = boost::context;
 constexpr size_t kRestingMax = 256;
 constexpr size_t kRestingAfterTrim = 4;
 constexpr Duration kExpiryRetry = 1ms;  // of a wait whose fiber is just going or just coming
+
+struct SmallPagedStack : bctx::protected_fixedsize_stack {
+  using basic_protected_fixedsize_stack::basic_protected_fixedsize_stack;
+  bctx::stack_context allocate() {
+    const bctx::stack_context stack = basic_protected_fixedsize_stack::allocate();
+    UseSmallPages(static_cast<char*>(stack.sp) - stack.size, stack.size);
+    return stack;
+  }
+};
 
 }  // namespace
 
@@ -29,12 +39,12 @@ Fibers::~Fibers() {
 
 std::unique_ptr<Fiber> Fibers::Make() {
   auto fiber = std::make_unique<Fiber>(this);
-  fiber->context_ = bctx::fiber(std::allocator_arg, bctx::protected_fixedsize_stack(stack_bytes_),
-                                [this, self = fiber.get()](bctx::fiber&& nobody) {
-                                  hooks_.body(*self);
-                                  ORRERY_ASSERT(false, "a fiber's body rests for ever");
-                                  return std::move(nobody);
-                                });
+  fiber->context_ =
+      bctx::fiber(std::allocator_arg, SmallPagedStack(stack_bytes_), [this, self = fiber.get()](bctx::fiber&& nobody) {
+        hooks_.body(*self);
+        ORRERY_ASSERT(false, "a fiber's body rests for ever");
+        return std::move(nobody);
+      });
   return fiber;
 }
 

@@ -10,6 +10,7 @@
 
 #include "orrery/base/assert.h"
 #include "runtime/cancel_scope.h"
+#include "runtime/threads/stack_pages.h"
 
 namespace orrery::runtime {
 
@@ -126,6 +127,7 @@ void ThreadsScheduler::StartThread(std::unique_ptr<Worker> worker) {
 void* ThreadsScheduler::ThreadMain(void* argument) {
   std::unique_ptr<Worker> worker(static_cast<Worker*>(argument));
   ThreadsScheduler& scheduler = *worker->scheduler;
+  internal::UseSmallPagesForOwnStack();
   if (scheduler.ordinary_) internal::SetThreadPolicy(internal::ThreadPolicy::kOrdinary);  // its maker was a crew's, perhaps
   do {
     scheduler.RunJob(*worker);

@@ -48,6 +48,14 @@ StatusOr<ExprPtr> ExpressionBinder::ArrayExpr(const P& expr, const Scope& scope,
   return Fold(std::move(out));
 }
 
+StatusOr<ExprPtr> ExpressionBinder::ArrayIndex(const P& subscript, const Scope& scope) {
+  ASSIGN_OR_RETURN(const ExprPtr bound, Bind(subscript, scope));
+  if (bound->type.oid != oid::kUnknown &&
+      !CanCast(options_.functions, bound->type.oid, oid::kInt4, CastContext::kAssignment))
+    return Error("42804", "array subscript must have type integer", bound->position);
+  return Coerce(bound, {oid::kInt4}, CastContext::kAssignment);
+}
+
 StatusOr<ExprPtr> ExpressionBinder::SubscriptExpr(const P& expr, const Scope& scope) {
   ASSIGN_OR_RETURN(const ExprPtr array, Bind(*expr.args[0], scope));
   if (array->type.oid == oid::kJsonb) return JsonSubscriptExpr(expr, array, scope);
@@ -66,19 +74,14 @@ StatusOr<ExprPtr> ExpressionBinder::SubscriptExpr(const P& expr, const Scope& sc
         "cannot subscript type " + std::string(TypeName(array->type.oid)) + " because it does not support subscripting",
         array->position);
   const size_t given = (expr.args.size() - 1) / (expr.slice ? 2 : 1);
-  if (given > Array::kDimensionsMax)
-    return Error("54000", "number of array dimensions (" + std::to_string(given) + ") exceeds the maximum allowed (6)");
+  if (given > Array::kDimensionsMax) return TooManyDimensions(given);
   auto out = New(Expr::Kind::kFunction, expr.slice ? array->type : Type{element, array->type.typmod}, expr.position);
   out->function = expr.slice ? &ArraySlice() : &ArraySubscript();
   out->args.push_back(array);
   for (size_t i = 1; i < expr.args.size(); ++i) {
     ExprPtr bound;
     if (expr.args[i]) {
-      ASSIGN_OR_RETURN(bound, Bind(*expr.args[i], scope));
-      if (bound->type.oid != oid::kUnknown &&
-          !CanCast(options_.functions, bound->type.oid, oid::kInt4, CastContext::kAssignment))
-        return Error("42804", "array subscript must have type integer", bound->position);
-      ASSIGN_OR_RETURN(bound, Coerce(bound, {oid::kInt4}, CastContext::kAssignment));
+      ASSIGN_OR_RETURN(bound, ArrayIndex(*expr.args[i], scope));
     } else {
       const ExprPtr dimension = MakeConstant({oid::kInt4}, Datum::Int(int64_t((i + 1) / 2)));
       ASSIGN_OR_RETURN(bound, CallFunction(i % 2 == 1 ? "array_lower" : "array_upper", {array, dimension}, expr.position));

@@ -133,6 +133,7 @@ StatusOr<RelationPtr> StatementBinder::InsertValues(const ParsedInsert& insert, 
   Scope scope;
   scope.clause = "VALUES";
   const auto& rows = insert.source->values;
+  if (rows.size() == 1) scope.allowed |= Scope::kSets;
   for (const auto& parsed_row : rows) {
     if (parsed_row.size() != rows[0].size())
       return Error("42601", "VALUES lists must all be the same length",
@@ -168,7 +169,7 @@ StatusOr<RelationPtr> StatementBinder::InsertValues(const ParsedInsert& insert, 
       ASSIGN_OR_RETURN(row[columns[i]], Assign(expr, table.columns()[columns[i]], parsed_row[i]->position));
     }
   }
-  return values;
+  return sets_ > 0 && rows.size() == 1 ? ExpandRow(std::move(values)) : values;
 }
 
 RelationPtr StatementBinder::FullRow(const Table& table, RelationPtr input, std::vector<ExprPtr> exprs) {

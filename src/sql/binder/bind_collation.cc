@@ -132,8 +132,15 @@ StatusOr<ExprPtr> ExpressionBinder::CollationFor(const ExprPtr& value, int posit
 }
 
 uint32_t ExpressionBinder::MergedCollation(std::span<const ExprPtr> exprs) {
+  // A subquery's column whose collation is indeterminate has none: it takes that of the other values.
+  const auto has_none = [](const ExprPtr& e) {
+    return e && e->kind == Expr::Kind::kColumn && e->type.collation == kUnclearCollation;
+  };
+  const auto has_one = [&](const ExprPtr& e) { return e && !has_none(e) && IsCollatable(e->type.oid); };
+  const bool yields = std::ranges::any_of(exprs, has_none) && std::ranges::any_of(exprs, has_one);
   uint32_t merged = 0;
   for (const ExprPtr& expr : exprs) {
+    if (yields && has_none(expr)) continue;
     const uint32_t before = merged;
     if (!expr || MergeInto(merged, expr->type.collation) == Merge::kAgree) {
       if (merged == kUnclearCollation && before != merged && expr->type.collation != merged)

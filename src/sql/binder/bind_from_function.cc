@@ -3,6 +3,7 @@
 
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/user_types.h"
+#include "sql/binder/domain_rules.h"
 #include "sql/binder/select_block.h"
 
 namespace orrery::sql {
@@ -70,8 +71,6 @@ StatusOr<std::vector<RowColumn>> StatementBinder::DefinedColumns(std::span<const
   std::vector<RowColumn> out;
   for (const ParsedFrom::Definition& definition : definitions) {
     ASSIGN_OR_RETURN(const Type type, ResolveType(definition.type));
-    ASSIGN_OR_RETURN(const auto rules, RulesWithin(type.oid));
-    if (rules) return At(UnsupportedError("a domain in a column definition list"), definition.type.position);
     const auto same = [&](const RowColumn& column) { return column.name == definition.name; };
     if (std::any_of(out.begin(), out.end(), same))
       return Error("42701", "column name \"" + definition.name + "\" specified more than once");
@@ -101,19 +100,50 @@ Status StatementBinder::SetColumns(const P& call, std::span<const RowColumn> def
   return OkStatus();
 }
 
-// A function that gives a composite type has the columns of that.
-RelationPtr StatementBinder::WithFieldsApart(RelationPtr relation) {
+// Checks the domains in the columns that functions build from JSON.
+StatusOr<RelationPtr> StatementBinder::WithDomainsChecked(RelationPtr relation) {
+  std::vector<bool> is_unchecked;
+  for (const SetCall& set : relation->sets)
+    is_unchecked.insert(is_unchecked.end(), set.outputs.size(), set.function && BuildsUncheckedValues(*set.function));
+  is_unchecked.resize(relation->columns.size());
   auto project = std::make_shared<Relation>();
   project->kind = Relation::Kind::kProject;
-  for (const RelationColumn& column : relation->columns) {
+  project->columns = relation->columns;
+  bool checks = false;
+  for (size_t i = 0; i < project->columns.size(); ++i) {
+    RelationColumn& column = project->columns[i];
+    ExprPtr& value = project->exprs.emplace_back(MakeColumn(column.id, column.type, column.name));
+    ASSIGN_OR_RETURN(const ExprPtr checked, is_unchecked[i] ? Ruled(value) : ExprOr(value));
+    if (checked == value) continue;
+    auto call = New(Expr::Kind::kFunction, column.type, -1);
+    call->function = &AlwaysEvaluated();
+    call->args = {checked};
+    value = std::move(call);
+    column.id = NewColumn();
+    checks = true;
+  }
+  if (!checks) return relation;
+  project->inputs = {std::move(relation)};
+  return project;
+}
+
+// A function that returns a composite type has its fields as columns. A column of a definition list stays whole;
+// `is_whole` tells those by position.
+RelationPtr StatementBinder::WithFieldsApart(RelationPtr relation, const std::vector<bool>& is_whole) {
+  auto project = std::make_shared<Relation>();
+  project->kind = Relation::Kind::kProject;
+  bool spreads = false;
+  for (size_t at = 0; at < relation->columns.size(); ++at) {
+    const RelationColumn& column = relation->columns[at];
     const ExprPtr value = MakeColumn(column.id, column.type, column.name);
-    const UserType* const type =
-        RepresentedAs(column.type.oid) == oid::kRecord ? FindUserType(BaseTypeOf(column.type.oid)) : nullptr;
+    const bool is_row = RepresentedAs(column.type.oid) == oid::kRecord && !is_whole[at];
+    const UserType* const type = is_row ? FindUserType(BaseTypeOf(column.type.oid)) : nullptr;
     if (!type) {
       project->columns.push_back(column);
       project->exprs.push_back(value);
       continue;
     }
+    spreads = true;
     names_types_ = true;
     for (size_t i = 0; i < type->fields.size(); ++i) {
       if (type->fields[i].dropped) continue;
@@ -124,8 +154,7 @@ RelationPtr StatementBinder::WithFieldsApart(RelationPtr relation) {
       project->exprs.push_back(std::move(field));
     }
   }
-  if (project->columns.size() == relation->columns.size() && project->columns[0].id == relation->columns[0].id)
-    return relation;
+  if (!spreads) return relation;
   project->inputs = {std::move(relation)};
   return project;
 }
@@ -136,6 +165,7 @@ StatusOr<RelationPtr> StatementBinder::FromFunction(const ParsedFrom& item, Scop
   relation->kind = Relation::Kind::kProjectSet;
   relation->with_ordinality = item.with_ordinality;
   scope.Enter("functions in FROM");
+  std::vector<bool> is_whole;
   for (size_t i = 0; i < item.functions.size(); ++i) {
     const P& call = *item.functions[i];
     ASSIGN_OR_RETURN(std::vector<RowColumn> defined, PopulatedTable(call));
@@ -161,7 +191,9 @@ StatusOr<RelationPtr> StatementBinder::FromFunction(const ParsedFrom& item, Scop
       set.function = is_set ? value->function : nullptr;
       set.args = is_set ? value->args : std::vector<ExprPtr>{value};
       RETURN_IF_ERROR(SetColumns(call, defined, set));
+      is_whole.insert(is_whole.end(), set.outputs.size(), true);
       if (!set.outputs.empty()) continue;
+      is_whole.push_back(false);
       // A column without a name of its own has that of the only function's alias.
       const bool has_alias = item.functions.size() == 1 && values.size() == 1 && !item.alias.name.empty();
       set.outputs.push_back({NewColumn(), has_alias ? item.alias.name : name, value->type});
@@ -174,7 +206,8 @@ StatusOr<RelationPtr> StatementBinder::FromFunction(const ParsedFrom& item, Scop
   const bool is_value = relation->columns.size() == 1 && relation->sets[0].outputs.size() == 1 &&
                         item.definitions.empty() && RepresentedAs(relation->columns[0].type.oid) != oid::kRecord;
   const std::string name = relation->sets[0].function_name;
-  relation = WithFieldsApart(std::move(relation));
+  ASSIGN_OR_RETURN(relation, WithDomainsChecked(std::move(relation)));
+  relation = WithFieldsApart(std::move(relation), is_whole);
   Output output{relation, {}};
   for (const RelationColumn& column : relation->columns) output.result.push_back({column.name, column.type, 0, 0});
   const size_t first = scope.columns.size();

@@ -9,6 +9,7 @@
 #include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/ordered_set.h"
 #include "sql/binder/constant_evaluation.h"
+#include "sql/binder/domain_rules.h"
 #include "sql/binder/missing_functions.h"
 #include "sql/binder/same_query.h"
 #include "sql/binder/select_block.h"
@@ -233,35 +234,62 @@ StatusOr<std::vector<ExprPtr>> ExpressionBinder::Arguments(const P& expr, const 
     if (bound->kind == Expr::Kind::kParameter && bound->type.oid == oid::kVoid) continue;
     args.push_back(std::move(bound));
   }
-  return expr.variadic ? Spread(expr, std::move(args)) : StatusOr<std::vector<ExprPtr>>(std::move(args));
-}
-
-namespace {
-
-// The function whose last parameter is VARIADIC text[]; null if there is none. Such a name has no other overloads.
-const sql::Function* OfArray(std::span<const sql::Function* const> overloads) {
-  const bool found = overloads.size() == 1 && overloads[0]->variadic_any && !overloads[0]->arguments.empty() &&
-                     overloads[0]->arguments.back() != oid::kAny;
-  return found ? overloads[0] : nullptr;
-}
-
-}  // namespace
-
-// f(a, VARIADIC array) as f(a, element, element…), for an array that is written out or constant.
-StatusOr<std::vector<ExprPtr>> ExpressionBinder::Spread(const P& expr, std::vector<ExprPtr> args) const {
-  if (OfArray(options_.functions.Overloads(expr.names.back()))) return args;
-  const ExprPtr array = args.back();
-  const Oid element = ElementTypeOf(array->type.oid);
-  if (element == oid::kInvalid) return Error("42804", "VARIADIC argument must be an array", array->position);
-  args.pop_back();
-  if (array->function == &ArrayConstructor() && array->args[0]->type.oid == element) {
-    args.insert(args.end(), array->args.begin(), array->args.end());
-    return args;
-  }
-  if (!IsConstant(*array) || array->value.is_null())
-    return At(UnsupportedError("VARIADIC with an array that is not constant"), expr.position);
-  for (const Datum& value : Array::Unpack(array->value).elements) args.push_back(MakeConstant({element}, value));
   return args;
+}
+
+// f(a, VARIADIC array) calls the variadic function of that name with the array as it is. The keyword has no effect on
+// other functions.
+StatusOr<ResolvedFunction> ExpressionBinder::ResolveVariadic(const P& expr, std::span<const ExprPtr> args) const {
+  std::vector<Oid> types;
+  for (const ExprPtr& arg : args) types.push_back(arg->type.oid);
+  const auto overloads = options_.functions.Overloads(expr.names.back());
+  const auto variadic = std::ranges::find_if(overloads, &sql::Function::variadic_any);
+  const sql::Function* const form =
+      variadic == overloads.end() ? nullptr : options_.functions.FindVariadicForm(**variadic);
+  if (form == nullptr) {
+    auto resolved = ResolveFunction(options_.functions, expr.names.back(), types);
+    return resolved.ok() ? resolved : At(resolved.status(), expr.position);
+  }
+  if (args.size() != form->arguments.size()) return NoSuchFunction(expr, args);
+  ResolvedFunction resolved{form, form->arguments, form->result};
+  if (form->arguments.back() == oid::kAnyarray) {
+    resolved.argument_types.back() = BaseTypeOf(types.back());
+    if (ElementTypeOf(resolved.argument_types.back()) == oid::kInvalid)
+      return Error("42804", "VARIADIC argument must be an array", args.back()->position);
+  }
+  for (size_t i = 0; i < types.size(); ++i) {
+    if (!CanCast(options_.functions, types[i], resolved.argument_types[i], CastContext::kImplicit))
+      return NoSuchFunction(expr, args);
+  }
+  return resolved;
+}
+
+// type(value) is a cast unless a function of that name takes exactly that argument (PostgreSQL documentation, section
+// 10.3). A cast that needs a function yields to functions that the argument can be converted for. Null: it is no cast.
+StatusOr<ExprPtr> ExpressionBinder::FunctionStyleCast(const P& expr, const ExprPtr& value) {
+  const std::string& name = expr.names.back();
+  const auto overloads = options_.functions.Overloads(name);
+  const TypeInfo* type = expr.names.size() == 1 || expr.names[0] == "pg_catalog" ? FindTypeByName(name) : nullptr;
+  const bool is_in_schema = expr.names.size() > 1 && expr.names[0] != "pg_catalog";
+  if (type == nullptr && (overloads.empty() || is_in_schema)) {
+    ParsedTypeName type_name;
+    type_name.names = expr.names;
+    ASSIGN_OR_RETURN(const Oid made, MadeType(type_name));
+    type = FindType(made);
+    if (type != nullptr && notes_)
+      return At(UnsupportedError("a function-style cast to a user-defined type in a view"), expr.position);
+  }
+  if (type == nullptr || type->kind == 'c') return ExprPtr();
+  const Type target{type->oid};
+  const Oid source = value->type.oid;
+  const auto takes_exactly = [&](const sql::Function* f) { return f->arguments == std::vector{source}; };
+  if (std::ranges::any_of(overloads, takes_exactly)) return ExprPtr();
+  const auto path = FindCast(options_.functions, source, target, CastContext::kExplicit);
+  if (!path.ok()) return ExprPtr();
+  const bool is_direct = source == oid::kUnknown ? IsConstant(*value) : path->function == nullptr;
+  if (!is_direct && ResolveFunction(options_.functions, name, std::span(&source, 1)).ok()) return ExprPtr();
+  RETURN_IF_ERROR(NoAggregateSyntax(expr));
+  return Coerce(value, target, CastContext::kExplicit);
 }
 
 // What was given for a last parameter VARIADIC text[] is one array.
@@ -283,12 +311,16 @@ bool ExpressionBinder::IsOfExtension(std::string_view function) const {
   });
 }
 
-// Users have made no functions: what a schema is said to have is not there, or not even the schema.
-Status ExpressionBinder::MissingInSchema(const P& expr, const Scope& scope) {
+// There are no user-defined functions, so schema.name(…) is a cast to a type of that schema, or an error.
+StatusOr<ExprPtr> ExpressionBinder::CallInSchema(const P& expr, const Scope& scope) {
   const std::string& schema = expr.names[expr.names.size() - 2];
   if (!options_.catalog.FindSchema(schema))
     return Error("3F000", "schema \"" + schema + "\" does not exist", expr.position);
   ASSIGN_OR_RETURN(const std::vector<ExprPtr> args, Arguments(expr, scope));
+  if (args.size() == 1) {
+    ASSIGN_OR_RETURN(ExprPtr cast, FunctionStyleCast(expr, args[0]));
+    if (cast) return cast;
+  }
   return NoSuchFunction(expr, args);
 }
 
@@ -300,7 +332,7 @@ StatusOr<ExprPtr> ExpressionBinder::Function(const P& expr, const Scope& scope) 
     return Error("42883", "function " + std::string(is_of_orrery ? "orrery." : "") + name + " does not exist", expr.position);
   if (expr.names.size() > 1 && expr.names[0] != "pg_catalog" && name != "_pg_expandarray" && !is_of_orrery &&
       !IsOfExtension(name))
-    return MissingInSchema(expr, scope);
+    return CallInSchema(expr, scope);
   if (expr.within_group) return WithinGroup(expr, scope);
   if (expr.over) return WindowExpr(expr, scope);
   if (ReturnsSet(name)) return SetReturning(expr, scope);
@@ -331,35 +363,39 @@ StatusOr<ExprPtr> ExpressionBinder::Function(const P& expr, const Scope& scope) 
     types[0] = args[0]->type.oid;
   }
   if (name == "pg_collation_for" && args.size() == 1) return CollationFor(args[0], expr.position);
-  const sql::Function* const whole = expr.variadic ? OfArray(overloads) : nullptr;
-  if (whole && args.size() != whole->arguments.size()) return NoSuchFunction(expr, args);
-  auto resolved = whole ? StatusOr<ResolvedFunction>(ResolvedFunction{whole, whole->arguments, whole->result})
-                        : ResolveFunction(options_.functions, name, types);
+  if (args.size() == 1 && !aggregate) {
+    ASSIGN_OR_RETURN(ExprPtr cast, FunctionStyleCast(expr, args[0]));
+    if (cast) return cast;
+  }
+  auto resolved = expr.variadic ? ResolveVariadic(expr, args) : ResolveFunction(options_.functions, name, types);
   if (!resolved.ok()) {
-    // type(x) is a cast where no function of that name fits.
-    const TypeInfo* type = args.size() == 1 ? FindTypeByName(name) : nullptr;
-    if (type && CanCast(options_.functions, types[0], type->oid, CastContext::kExplicit))
-      return Coerce(args[0], {type->oid}, CastContext::kExplicit);
+    if (expr.variadic) return resolved.status();
     if (overloads.empty() && IsMissingFunction(name)) return At(UnsupportedError("function " + name), expr.position);
     return At(resolved.status(), expr.position);
   }
   for (size_t i = 0; i < args.size(); ++i) {
     ASSIGN_OR_RETURN(args[i], Coerce(args[i], {resolved->argument_types[i]}, CastContext::kImplicit));
   }
-  if (!whole) PackVariadic(*resolved->function, args);
+  if (!expr.variadic) PackVariadic(*resolved->function, args);
   if (resolved->function->kind == FunctionKind::kAggregate) {
     ASSIGN_OR_RETURN(ExprPtr value, Aggregate(expr, *resolved, std::move(args), scope));
     if (collected == oid::kInvalid) return value;
     return Represented(value, ElementTypeOf(collected) != oid::kInvalid ? collected : ArrayTypeOf(collected));
   }
+  return ScalarCall(expr, *resolved, std::move(args));
+}
+
+StatusOr<ExprPtr> ExpressionBinder::ScalarCall(const P& expr, const ResolvedFunction& resolved,
+                                               std::vector<ExprPtr> args) {
   RETURN_IF_ERROR(NoAggregateSyntax(expr));
-  auto out = New(Expr::Kind::kFunction, {resolved->result}, expr.position);
-  out->function = resolved->function;
+  auto out = New(Expr::Kind::kFunction, {resolved.result}, expr.position);
+  out->function = resolved.function;
   out->args = std::move(args);
   // The grammar turns these words into calls that are qualified.
-  if (expr.names.size() > 1 && name == "timezone") out->name = "AT TIME ZONE";
-  if (expr.names.size() > 1 && name == "extract") out->name = "EXTRACT";
-  return Fold(std::move(out));
+  if (expr.names.size() > 1 && expr.names.back() == "timezone") out->name = "AT TIME ZONE";
+  if (expr.names.size() > 1 && expr.names.back() == "extract") out->name = "EXTRACT";
+  ExprPtr call = Fold(std::move(out));
+  return BuildsUncheckedValues(*resolved.function) ? Ruled(std::move(call)) : ExprOr(std::move(call));
 }
 
 // What only an aggregate may have.
@@ -529,8 +565,10 @@ StatusOr<ExprPtr> ExpressionBinder::Subquery(const P& expr, const Scope& scope) 
     if (output.result.size() != 1) return Error("42601", "subquery must return only one column", expr.position);
     const Oid element = output.result[0].type.oid;
     const TypeInfo* info = FindType(element);
-    out->type = {info ? info->array_oid : oid::kInvalid, output.result[0].type.typmod};
-    if (info && info->element != oid::kInvalid) return At(UnsupportedError("ARRAY(subquery) of arrays"), expr.position);
+    out->type = output.result[0].type;  // arrays are stacked to an array of their own type
+    out->type.collation &= ~kExplicitCollation;
+    if (info == nullptr || info->element == oid::kInvalid || info->array_oid != oid::kInvalid)
+      out->type.oid = info ? info->array_oid : oid::kInvalid;
     if (out->type.oid == oid::kInvalid)
       return Error("42704", "could not find array type for data type " + std::string(TypeName(element)), expr.position);
   }
@@ -616,7 +654,11 @@ StatusOr<ExprPtr> ExpressionBinder::QuantifiedSubquery(const P& expr, const Scop
   // (a, b) <> ALL (…) is NOT ((a, b) = ANY (…)).
   const bool turned = left.size() > 1 && name == "<>" && expr.subquery_kind == P::SubqueryKind::kAll;
   const ExprPtr pair[] = {left[0], MakeColumn(0, output.result[0].type, "")};
-  const bool by_rules = name != "=" && name != "<>" && SortsByRules(Effective(MergedCollation(pair)));
+  bool by_rules = name != "=" && name != "<>" && SortsByRules(Effective(MergedCollation(pair)));
+  for (size_t i = 0; i < left.size(); ++i) {  // without a collation the comparison fails, so it cannot be hashed
+    const ExprPtr sides[] = {left[i], MakeColumn(0, output.result[i].type, "")};
+    by_rules = by_rules || MergedCollation(sides) == kUnclearCollation;
+  }
   if ((left.size() > 1 && name != "=" && !turned) || by_rules) {
     // Each row is compared inside the subquery; ANY and ALL are then over what came out.
     RETURN_IF_ERROR(CompareInside(name, left, expr.position, output));

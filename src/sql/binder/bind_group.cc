@@ -48,10 +48,11 @@ class Grouping {
   Grouping(const Scope& scope, const std::vector<ExprPtr>& groups, const Sets& sets)
       : scope_(scope), groups_(groups), sets_(sets) {
     for (const ScopeTable& table : scope.tables) AddDependent(table);
+    for (const ExprPtr& group : groups) has_subqueries_ = has_subqueries_ || HasSubquery(*group);
   }
 
   const ExprPtr* GroupLike(const Expr& expr) const {
-    const bool has_subquery = HasSubquery(expr);
+    const bool has_subquery = has_subqueries_ && HasSubquery(expr);
     const auto is_same = [&](const ExprPtr& group) {
       return SameExpr(*group, expr) || (has_subquery && SameWithSubqueries(*group, expr));
     };
@@ -112,6 +113,7 @@ class Grouping {
   const std::vector<ExprPtr>& groups_;
   const Sets& sets_;
   std::vector<ColumnId> dependent_;
+  bool has_subqueries_ = false;  // in the groups
 };
 
 // The columns of both rows of `(a, b) < (c, d)`, which is bound as a < c OR (a = c AND b < d). Empty: something else.
@@ -344,6 +346,7 @@ Status StatementBinder::ApplyGroups(Block& block) {
     const auto column = std::ranges::find(block.scope.columns, block.groups[i]->column, &ScopeColumn::id);
     if (column != block.scope.columns.end()) notes_->ReadByKey(*column);
   }
+  block.ProjectGroupsForDirectArguments(*this);
   auto aggregate = std::make_shared<Relation>();
   aggregate->kind = Relation::Kind::kAggregate;
   aggregate->columns = std::move(outputs);

@@ -1,7 +1,11 @@
 // GROUPING SETS: which groups each set has, and GROUPING(), which tells a row's set from the others.
 #include <algorithm>
+#include <functional>
+#include <map>
 
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/ordered_set.h"
+#include "sql/binder/same_query.h"
 #include "sql/binder/select_block.h"
 
 namespace orrery::sql {
@@ -13,7 +17,40 @@ Status NoGroupingExpression() {
 }
 }  // namespace
 
-void StatementBinder::Block::SetGroupingSets(const std::vector<uint32_t>& group_of) {
+// In SELECT a AS x, a AS y … GROUP BY x, ROLLUP (y), a set can have x without y. The later target is therefore made an
+// expression that equals no other; an item that is written out means the first.
+void StatementBinder::Block::SeparateRepeatedTargets(std::vector<GroupItem>& items) {
+  const auto first_like = [&](const Expr& expr) {
+    return int(std::ranges::find_if(targets, [&](const Target& t) { return SameExpr(*t.expr, expr); }) -
+               targets.begin());
+  };
+  std::vector<int> first, meant;
+  std::map<int, int> earliest;  // of the equal targets that items mean, by the first of all
+  for (const GroupItem& item : items) {
+    first.push_back(first_like(*item.expr));
+    meant.push_back(item.target >= 0 ? item.target : first.back());
+    int& known = earliest.try_emplace(first.back(), meant.back()).first->second;
+    known = std::min(known, meant.back());
+  }
+  for (size_t i = 0; i < items.size(); ++i) {
+    if (items[i].target < 0 || size_t(first[i]) == targets.size() || meant[i] == earliest[first[i]]) continue;
+    const Type type = items[i].expr->type;
+    auto copy = New(Expr::Kind::kCast, type, items[i].expr->position);
+    copy->cast = std::make_shared<const CastPath>(CastPath{.source = type.oid, .target = {type.oid}});
+    copy->index = uint32_t(meant[i]);
+    copy->args = {items[i].expr};
+    items[i].expr = targets[size_t(meant[i])].expr = std::move(copy);
+  }
+}
+
+void StatementBinder::Block::SetGroups(std::vector<GroupItem> items) {
+  if (select.grouping_sets.size() > 1) SeparateRepeatedTargets(items);
+  std::vector<uint32_t> group_of;
+  for (GroupItem& item : items) {
+    const auto known = std::ranges::find_if(groups, [&](const ExprPtr& group) { return SameExpr(*group, *item.expr); });
+    group_of.push_back(uint32_t(known - groups.begin()));
+    if (known == groups.end()) groups.push_back(std::move(item.expr));
+  }
   for (const std::vector<uint32_t>& parsed : select.grouping_sets) {
     std::vector<uint32_t> set;
     for (const uint32_t item : parsed) set.push_back(group_of[item]);
@@ -23,6 +60,38 @@ void StatementBinder::Block::SetGroupingSets(const std::vector<uint32_t>& group_
     if (!select.group_distinct || !is_known) grouping_sets.push_back(std::move(set));
   }
   if (grouping_sets.size() == 1) grouping_sets.clear();  // a plain GROUP BY, or one group of all rows
+}
+
+// The direct arguments of an ordered-set aggregate see NULL for a group that is not in the row's set. The executor can
+// hide input columns only, so groups that are expressions become columns below the aggregation.
+void StatementBinder::Block::ProjectGroupsForDirectArguments(StatementBinder& binder) {
+  const auto is_ordered_set = [](const AggregateCall& call) { return OrderedSetOf(*call.function).has_value(); };
+  if (grouping_sets.empty() || std::ranges::none_of(query.aggregates, is_ordered_set)) return;
+  auto project = std::make_shared<Relation>();
+  project->kind = Relation::Kind::kProject;
+  project->columns = relation->columns;
+  for (const RelationColumn& column : relation->columns)
+    project->exprs.push_back(MakeColumn(column.id, column.type, column.name));
+  Expansions columns;
+  for (ExprPtr& group : groups) {
+    if (group->kind == Expr::Kind::kColumn) continue;
+    const RelationColumn& column =
+        project->columns.emplace_back(RelationColumn{binder.NewColumn(), "?column?", group->type});
+    project->exprs.push_back(group);
+    columns.emplace_back(group, MakeColumn(column.id, column.type, column.name));
+    group = columns.back().second;
+  }
+  const std::function<ExprPtr(const ExprPtr&)> over_columns = [&](const ExprPtr& expr) {
+    for (const auto& [group, column] : columns)
+      if (SameMeaning(*group, *expr)) return column;
+    return MapChildren(expr, over_columns);
+  };
+  for (AggregateCall& call : query.aggregates) {
+    if (!is_ordered_set(call)) continue;
+    for (ExprPtr& arg : call.args) arg = over_columns(arg);
+  }
+  project->inputs = {std::move(relation)};
+  relation = std::move(project);
 }
 
 // The column stands for the call until the groups are known (GroupingValues).

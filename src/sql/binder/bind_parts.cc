@@ -1,4 +1,6 @@
 // Assignment to a part of a column: SET c.field = …, SET a[2] = …
+#include <algorithm>
+
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/user_types.h"
@@ -9,6 +11,8 @@ namespace orrery::sql {
 StatusOr<ExprPtr> ExpressionBinder::AssignPart(ExprPtr old, const AssignedPart& part, const Scope& scope) {
   const Type type = part.column.full_type();
   if (!old) old = MakeConstant(type, Datum());
+  // Of several assignments to parts of one column only the last result has to satisfy the column's domain.
+  if (old->kind == Expr::Kind::kCast && old->cast->domain_type == type.oid) old = ExprPtr(old->args[0]);
   ASSIGN_OR_RETURN(const ExprPtr value, AssignStep(old, type, part, 0, scope));
   return Assign(value, part.column, part.position);
 }
@@ -16,10 +20,15 @@ StatusOr<ExprPtr> ExpressionBinder::AssignPart(ExprPtr old, const AssignedPart& 
 StatusOr<ExprPtr> ExpressionBinder::AssignStep(const ExprPtr& old, Type type, const AssignedPart& part, size_t step,
                                               const Scope& scope) {
   RETURN_IF_ERROR(stack_.Check());
-  if (step < part.steps.size())
-    return part.steps[step].field.empty() ? AssignElement(old, type, part, step, scope)
-                                          : AssignField(old, type, part, step, scope);
-  if (part.value.kind == P::Kind::kDefault) return Error("0A000", "cannot set a subfield to DEFAULT", part.position);
+  if (step < part.steps.size()) {
+    ASSIGN_OR_RETURN(const ExprPtr changed, part.steps[step].field.empty() ? AssignElement(old, type, part, step, scope)
+                                                                           : AssignField(old, type, part, step, scope));
+    return step == 0 ? ExprOr(changed) : Coerce(changed, type, CastContext::kAssignment);
+  }
+  if (part.value.kind == P::Kind::kDefault) {
+    const std::string what = part.steps.back().field.empty() ? "an array element" : "a subfield";
+    return Error("0A000", "cannot set " + what + " to DEFAULT", part.position);
+  }
   ASSIGN_OR_RETURN(const ExprPtr value, BindAs(part.value, scope, type, CastContext::kAssignment));
   if (value->type.oid != oid::kUnknown &&
       !CanCast(options_.functions, value->type.oid, type.oid, CastContext::kAssignment)) {
@@ -74,14 +83,19 @@ StatusOr<ExprPtr> ExpressionBinder::AssignElement(const ExprPtr& old, Type type,
         "cannot subscript type " + std::string(TypeName(type.oid)) + " because it does not support subscripting",
         part.position);
   ASSIGN_OR_RETURN(const ExprPtr array, Coerce(old, {array_type}, CastContext::kImplicit));
+  size_t next = step;
+  while (next < part.steps.size() && part.steps[next].field.empty()) ++next;
+  const std::span<const ParsedStep> steps = part.steps.subspan(step, next - step);
+  if (steps.size() > Array::kDimensionsMax) return TooManyDimensions(steps.size());
+  if (std::ranges::any_of(steps, &ParsedStep::slice)) {
+    ASSIGN_OR_RETURN(ExprPtr value, AssignStep(array, {array_type, type.typmod}, part, next, scope));
+    return AssignSlice(array, std::move(value), steps, scope);
+  }
   auto before = New(Expr::Kind::kFunction, element, part.position);
   before->function = &ArraySubscript();
   before->args = {array};
-  size_t next = step;
-  for (; next < part.steps.size() && part.steps[next].field.empty(); ++next) {
-    if (part.steps[next].slice) return At(UnsupportedError("assignment to a slice of an array"), part.position);
-    ASSIGN_OR_RETURN(const ExprPtr bound, Bind(*part.steps[next].upper, scope));
-    ASSIGN_OR_RETURN(ExprPtr subscript, Coerce(bound, {oid::kInt4}, CastContext::kAssignment));
+  for (const ParsedStep& one : steps) {
+    ASSIGN_OR_RETURN(ExprPtr subscript, ArrayIndex(*one.upper, scope));
     before->args.push_back(std::move(subscript));
   }
   ASSIGN_OR_RETURN(ExprPtr value, AssignStep(before, element, part, next, scope));
@@ -89,6 +103,25 @@ StatusOr<ExprPtr> ExpressionBinder::AssignElement(const ExprPtr& old, Type type,
   out->function = &ArrayAssignment();
   out->args = {array, std::move(value)};
   out->args.insert(out->args.end(), before->args.begin() + 1, before->args.end());
+  return ExprPtr(std::move(out));
+}
+
+// Beside a slice, a single subscript n means 1:n.
+StatusOr<ExprPtr> ExpressionBinder::AssignSlice(const ExprPtr& array, ExprPtr value, std::span<const ParsedStep> steps,
+                                                const Scope& scope) {
+  auto out = New(Expr::Kind::kFunction, {array->type.oid}, value->position);
+  out->function = &ArraySliceAssignment();
+  out->args = {array, std::move(value)};
+  for (const ParsedStep& step : steps) {
+    for (const P* const bound : {step.lower.get(), step.upper.get()}) {
+      ExprPtr subscript = MakeConstant({oid::kInt4}, Datum::Int(1));
+      if (bound != nullptr) {
+        ASSIGN_OR_RETURN(subscript, ArrayIndex(*bound, scope));
+      }
+      out->args.push_back(MakeConstant({oid::kBool}, Datum::Bool(bound != nullptr || !step.slice)));
+      out->args.push_back(std::move(subscript));
+    }
+  }
   return ExprPtr(std::move(out));
 }
 

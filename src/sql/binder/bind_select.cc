@@ -255,9 +255,10 @@ Status StatementBinder::OrderBy(Block& block) {
 }
 
 Status StatementBinder::GroupBy(Block& block) {
-  std::vector<uint32_t> group_of;
+  std::vector<Block::GroupItem> items;
   for (const ParsedExprPtr& item : block.select.group_by) {
     ExprPtr expr;
+    int target = -1;
     const bool plain = item->kind == P::Kind::kColumn && item->names.size() == 1;
     const bool input =
         plain && std::any_of(block.scope.columns.begin(), block.scope.columns.end(), [&](const ScopeColumn& c) {
@@ -266,6 +267,7 @@ Status StatementBinder::GroupBy(Block& block) {
     if (!input) {
       ASSIGN_OR_RETURN(const int index, block.Find(*this, *item, "GROUP BY"));
       if (index >= 0) {
+        target = index;
         expr = block.targets[size_t(index)].expr;
         std::vector<ColumnId> ids;
         CollectColumns(*expr, ids);
@@ -285,12 +287,9 @@ Status StatementBinder::GroupBy(Block& block) {
     ASSIGN_OR_RETURN(expr, KnownType(expr));
     RETURN_IF_ERROR(CheckOneCollation(*expr));
     RETURN_IF_ERROR(CheckCompares(expr->type.oid, Needs::kEquality, item->position));
-    const auto known = std::find_if(block.groups.begin(), block.groups.end(),
-                                    [&](const ExprPtr& group) { return SameExpr(*group, *expr); });
-    group_of.push_back(uint32_t(known - block.groups.begin()));
-    if (known == block.groups.end()) block.groups.push_back(std::move(expr));
+    items.push_back({std::move(expr), target});
   }
-  block.SetGroupingSets(group_of);
+  block.SetGroups(std::move(items));
   return OkStatus();
 }
 

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <span>
+#include <utility>
 
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/record.h"
+#include "sql/binder/domain_rules.h"
 #include "sql/binder/statement_binder.h"
 
 namespace orrery::sql {
@@ -91,7 +93,7 @@ StatusOr<ExprPtr> ExpressionBinder::SetReturning(const P& expr, const Scope& sco
                  expr.position);
   ++sets_;
   last_set_position_ = expr.position;
-  return out;
+  return out->function && BuildsUncheckedValues(*out->function) ? Ruled(std::move(out)) : ExprOr(std::move(out));
 }
 
 // CASE and COALESCE may leave a function out: how many rows there would be then is undefined.
@@ -264,6 +266,20 @@ void StatementBinder::ExpandSets(RelationPtr& relation, std::span<ExprPtr* const
     for (ExprPtr* const expr : exprs) *expr = ReplaceSets(*expr, here);
     known.insert(known.end(), here.begin(), here.end());
   }
+}
+
+// The only row of INSERT's VALUES is like a select list: set-returning functions make several rows of it.
+RelationPtr StatementBinder::ExpandRow(RelationPtr values) {
+  auto project = std::make_shared<Relation>();
+  project->kind = Relation::Kind::kProject;
+  project->columns = std::exchange(values->columns, {});
+  project->exprs = std::exchange(values->rows[0], {});
+  std::vector<ExprPtr*> exprs;
+  for (ExprPtr& expr : project->exprs) exprs.push_back(&expr);
+  Expansions known;
+  ExpandSets(values, exprs, known);
+  project->inputs = {std::move(values)};
+  return project;
 }
 
 }  // namespace orrery::sql

@@ -126,9 +126,11 @@ StatusOr<std::shared_ptr<const CastPath>> ExpressionBinder::RulesWithin(Oid type
   if (FindDomain(type) != nullptr) {
     path->source = BaseTypeOf(type);
     path->target = {path->source, -1};
+    ASSIGN_OR_RETURN(const auto within, RulesWithin(path->source));
+    if (within) *path = *within;
     path->domain_type = type;
     ASSIGN_OR_RETURN(path->domain, RulesOf(type));
-    return path->domain ? path : std::shared_ptr<const CastPath>();
+    return path->domain || within ? path : std::shared_ptr<const CastPath>();
   }
   if (const Oid element = ElementTypeOf(type); element != oid::kInvalid) {
     path->method = CastPath::Method::kArray;
@@ -162,6 +164,10 @@ StatusOr<ExprPtr> ExpressionBinder::Ruled(ExprPtr expr) {
 Status ExpressionBinder::AddRules(CastPath& path) {
   if (path.domain_type != 0 && !path.domain) {
     ASSIGN_OR_RETURN(path.domain, RulesOf(path.domain_type));
+  }
+  if (path.method == CastPath::Method::kText) {  // input functions do not check domains
+    ASSIGN_OR_RETURN(path.element, RulesWithin(path.target.oid));
+    return OkStatus();
   }
   if (!path.element) return OkStatus();
   auto element = std::make_shared<CastPath>(*path.element);

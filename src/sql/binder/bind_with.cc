@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <string_view>
+#include <unordered_map>
 #include <utility>
 
 #include "sql/binder/constant_parts.h"
@@ -31,6 +33,39 @@ struct ColumnUse {
   }
 };
 
+// How deep a query is, expressions included, with the WITH queries that are inlined into it.
+class InlinedDepth {
+ public:
+  // A deeper query is computed by itself. A chain of any length is thus planned in pieces, in linear time, and leaves
+  // room for what reads it (IsShallow).
+  bool MayInline(const Relation& query) const { return Of(query, 0) <= kMax; }
+  void Inlined(const Relation& scan, const Relation& query) { below_[&scan] = Of(query, 0); }
+
+ private:
+  static constexpr size_t kPerRelation = 16;  // in levels of expressions
+  static constexpr size_t kMax = 640 * kPerRelation;
+
+  // Both stop once the depth exceeds kMax.
+  size_t Of(const Relation& relation, size_t above) const {
+    const size_t here = above + kPerRelation;
+    if (here > kMax) return here;
+    const auto inlined = below_.find(&relation);
+    if (inlined != below_.end()) return here + inlined->second;
+    size_t depth = here;
+    VisitExprs(relation, [&](const ExprPtr& expr) { depth = std::max(depth, Of(*expr, here)); });
+    for (const RelationPtr& input : relation.inputs) depth = std::max(depth, Of(*input, here));
+    return depth;
+  }
+  size_t Of(const Expr& expr, size_t above) const {
+    size_t depth = expr.query ? Of(*expr.query, above) : above;
+    for (const ExprPtr& arg : expr.args)
+      if (arg) depth = std::max(depth, Of(*arg, above + 1));
+    return depth;
+  }
+
+  std::unordered_map<const Relation*, size_t> below_;  // by the scan that a query replaces
+};
+
 }  // namespace
 
 std::vector<ExprPtr> OuterColumns(const Relation& relation) {
@@ -43,20 +78,20 @@ std::vector<ExprPtr> OuterColumns(const Relation& relation) {
 }
 
 Status StatementBinder::EnterWith(const std::vector<ParsedCte>& ctes, const Scope* parent, CteFrames& frames) {
+  if (ctes.empty()) return OkStatus();
+  std::set<std::string_view> names;
   for (const ParsedCte& cte : ctes)
-    for (const ParsedCte* other = ctes.data(); other != &cte; ++other)
-      if (other->name == cte.name)
-        return Error("42712", "WITH query name \"" + cte.name + "\" specified more than once", cte.position);
+    if (!names.insert(cte.name).second)
+      return Error("42712", "WITH query name \"" + cte.name + "\" specified more than once", cte.position);
   const WithOrder order = OrderOf(ctes);
   if (!order.message.empty()) return Error(order.sqlstate, order.message, order.position);
-  for (size_t i = 0; i < order.ctes.size(); ++i) {
-    const ParsedCte& cte = *order.ctes[i];
+  hidden_ctes_.insert(hidden_ctes_.end(), order.ctes.rbegin(), order.ctes.rend());
+  for (const ParsedCte* const next : order.ctes) {
+    const ParsedCte& cte = *next;
     auto frame = std::make_unique<CteFrame>();
     frame->cte = &cte;
     frame->outer = ctes_;
     frame->parent = parent;
-    const size_t hidden = hidden_ctes_.size();
-    hidden_ctes_.insert(hidden_ctes_.end(), order.ctes.begin() + ptrdiff_t(i), order.ctes.end());
     frame->number = next_common_++;
     RETURN_IF_ERROR(BindCte(*frame));
     if (cte.change) {  // it runs, whoever reads it
@@ -65,7 +100,7 @@ Status StatementBinder::EnterWith(const std::vector<ParsedCte>& ctes, const Scop
         return Error("0A000", "WITH clause containing a data-modifying statement must be at the top level",
                      cte.position);
     }
-    hidden_ctes_.resize(hidden);
+    hidden_ctes_.pop_back();
     ctes_ = frame.get();
     frames.push_back(std::move(frame));
   }
@@ -132,7 +167,7 @@ StatusOr<RelationPtr> StatementBinder::FromCte(CteFrame& frame, const ParsedFrom
   if (frame.cte->change && frame.output.result.empty())
     return Error("0A000", "WITH query \"" + name + "\" does not have a RETURNING clause", item.position);
   const bool in_place = frame.cte->materialized == ParsedCte::Materialized::kNever && !frame.is_recursive;
-  if (in_place && !HasSideEffects(*frame.output.root)) {
+  if (in_place && InlinedDepth().MayInline(*frame.output.root) && !HasSideEffects(*frame.output.root)) {
     // Put in place for every reader, each with columns of its own.
     Output output = frame.output;
     if (!frame.scans.empty()) RETURN_IF_ERROR(BindCte(frame));
@@ -165,16 +200,24 @@ RelationPtr StatementBinder::LeaveWith(const CteFrames& frames, RelationPtr root
   with->kind = Relation::Kind::kWith;
   with->columns = root->columns;
   with->inputs = {root};
+  InlinedDepth depth;
+  std::vector<const CteFrame*> inlined;  // afterwards, so that no query is looked at again as a part of the next
   for (const auto& frame : frames) {
     const bool changes = frame->cte->change != nullptr;
     if (!changes && (frame->scans.empty() || !frame->scans[0])) continue;
     const RelationPtr& query = frame->output.root;
     if (changes || frame->scans.size() > 1 || frame->is_recursive ||
-        frame->cte->materialized == ParsedCte::Materialized::kAlways || HasSideEffects(*query)) {
+        frame->cte->materialized == ParsedCte::Materialized::kAlways || !depth.MayInline(*query) ||
+        HasSideEffects(*query)) {
       with->commons.push_back(frame->number);
       with->inputs.push_back(query);
       continue;
     }
+    depth.Inlined(*frame->scans[0], *query);
+    inlined.push_back(frame.get());
+  }
+  for (const CteFrame* const frame : inlined) {
+    const RelationPtr& query = frame->output.root;
     Relation& scan = *frame->scans[0];  // the tree above holds this very node
     scan.kind = Relation::Kind::kProject;
     scan.commons.clear();

@@ -95,28 +95,7 @@ class Search {
   std::vector<ExprPtr> with_parameters_;
 };
 
-void AddQueries(const ExprPtr& expr, std::vector<const Relation*>& out) {
-  if (expr->query) out.push_back(expr->query.get());
-  for (const ExprPtr& arg : expr->args)
-    if (arg) AddQueries(arg, out);
-}
-
 }  // namespace
-
-bool IsShallow(const Relation& root) {
-  constexpr size_t kDepthMax = 400;
-  std::vector<std::pair<const Relation*, size_t>> rest = {{&root, 1}};
-  while (!rest.empty()) {
-    const auto [relation, depth] = rest.back();
-    rest.pop_back();
-    if (depth > kDepthMax) return false;
-    std::vector<const Relation*> below;
-    for (const RelationPtr& input : relation->inputs) below.push_back(input.get());
-    VisitExprs(*relation, [&](const ExprPtr& expr) { AddQueries(expr, below); });
-    for (const Relation* const next : below) rest.emplace_back(next, depth + 1);
-  }
-  return true;
-}
 
 ConstantErrors FindConstantErrors(const BoundNode& node, const FormatContext& format) {
   const Relation* root = nullptr;

@@ -18,9 +18,6 @@ inline constexpr size_t kFoldedBytesMax = size_t{1} << 20;
 // Of a query or data change; nothing for other statements.
 ConstantErrors FindConstantErrors(const BoundNode& node, const FormatContext& format);
 
-// Whether it is safe to recur over the tree. One that is deeper gets no plan: a long FROM list makes such.
-bool IsShallow(const Relation& root);
-
 // planned_modifiers.cc: sets the modifiers that a query's columns have once it is planned; `expr`: of one column.
 void PlanModifiers(const Relation& root, const FormatContext& format, std::vector<ResultColumn>& result);
 void PlanModifier(const Expr& expr, const FormatContext& format, ResultColumn& column);

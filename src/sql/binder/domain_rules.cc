@@ -26,6 +26,26 @@ const Function& CheckedValue() {
   return kFunction;
 }
 
+const Function& AlwaysEvaluated() {
+  static const Function kFunction = [] {
+    Function f;
+    f.name = "checked";
+    f.variadic_any = true;
+    f.volatility = Volatility::kVolatile;
+    f.evaluate = [](EvalContext&, std::span<const Datum> args, Datum* out) {
+      *out = args[0];
+      return OkStatus();
+    };
+    return f;
+  }();
+  return kFunction;
+}
+
+bool BuildsUncheckedValues(const Function& function) {
+  return function.name.starts_with("json") &&
+         (function.name.ends_with("_record") || function.name.ends_with("_recordset"));
+}
+
 Status BoundDomain::Check(EvalContext& context, const Datum& value) const {
   const auto fault = [&](std::string_view sqlstate, const std::string& message, const std::string& constraint) {
     ErrorFields fields;

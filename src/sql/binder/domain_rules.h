@@ -13,6 +13,12 @@ namespace orrery::sql {
 // VALUE in a condition: what EvalContext::checked_value has.
 const Function& CheckedValue();
 
+// Whether the function fills fields from text, so that its caller has to check the domains in the result.
+bool BuildsUncheckedValues(const Function& function);
+
+// Returns its argument. It is volatile, so the checks inside the argument run even if the query reads no such column.
+const Function& AlwaysEvaluated();
+
 // Immutable: plans share it.
 class BoundDomain final : public DomainRules {
  public:

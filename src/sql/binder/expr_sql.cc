@@ -79,7 +79,12 @@ std::string FunctionSql(const Expr& expr) {
   if (expr.function == &ArraySubscript() || expr.function == &ArraySlice() || expr.function == &NameByte())
     return BracketSql(expr);
   if (std::string field = FieldSql(expr); !field.empty()) return field;
-  return QuoteIdentifier(expr.function->name) + "(" + List(expr.args) + ")";
+  const std::vector<Oid>& declared = expr.function->arguments;
+  if (!expr.function->variadic_any || declared.empty() || declared.back() == oid::kAny)
+    return QuoteIdentifier(expr.function->name) + "(" + List(expr.args) + ")";
+  std::string out = QuoteIdentifier(expr.function->name) + "(";
+  for (size_t i = 0; i + 1 < expr.args.size(); ++i) out += ExprToSql(*expr.args[i]) + ", ";
+  return out + "VARIADIC " + ExprToSql(*expr.args.back()) + ")";
 }
 
 std::string CaseSql(const Expr& expr) {

@@ -83,6 +83,7 @@ class ExpressionBinder {
   ExprOr AssignStep(const ExprPtr& old, Type type, const AssignedPart& part, size_t step, const Scope& scope);
   ExprOr AssignField(const ExprPtr& old, Type type, const AssignedPart& part, size_t step, const Scope& scope);
   ExprOr AssignElement(const ExprPtr& old, Type type, const AssignedPart& part, size_t step, const Scope& scope);
+  ExprOr AssignSlice(const ExprPtr& array, ExprPtr value, std::span<const ParsedStep> steps, const Scope& scope);
 
   // bind_expression.cc: dispatch and leaves
   ExprOr Bind(const P& expr, const Scope& scope);
@@ -125,7 +126,9 @@ class ExpressionBinder {
   ExprOr Function(const P& expr, const Scope& scope);
   static ExprPtr Represented(const ExprPtr& expr, Oid type);
   StatusOr<std::vector<ExprPtr>> Arguments(const P& expr, const Scope& scope);
-  StatusOr<std::vector<ExprPtr>> Spread(const P& expr, std::vector<ExprPtr> args) const;
+  StatusOr<ResolvedFunction> ResolveVariadic(const P& expr, std::span<const ExprPtr> args) const;
+  ExprOr FunctionStyleCast(const P& expr, const ExprPtr& value);
+  ExprOr ScalarCall(const P& expr, const ResolvedFunction& resolved, std::vector<ExprPtr> args);
   static void PackVariadic(const sql::Function& function, std::vector<ExprPtr>& args);
   static bool IsWindowFunction(std::string_view name);  // bind_window.cc
   bool IsOfExtension(std::string_view function) const;
@@ -142,7 +145,7 @@ class ExpressionBinder {
   Status NestedAggregate(const AggregateCall& call, ColumnId inner) const;
   Status NoAggregateSyntax(const P& expr) const;
   Status NoSuchFunction(const P& expr, std::span<const ExprPtr> args) const;
-  Status MissingInSchema(const P& expr, const Scope& scope);
+  ExprOr CallInSchema(const P& expr, const Scope& scope);
 
   // bind_row_fields.cc
   std::vector<RowColumn> ColumnsOfRow(const Expr& row) const;
@@ -171,6 +174,7 @@ class ExpressionBinder {
   ExprPtr PresenceOf(const ScopeTable& table, const std::vector<ExprPtr>& columns, int position);
   ExprPtr WholeRowOf(const ScopeTable& table, const Scope& level, int position);
   ExprOr ArrayExpr(const P& expr, const Scope& scope, Type target);
+  ExprOr ArrayIndex(const P& subscript, const Scope& scope);
   ExprOr SubscriptExpr(const P& expr, const Scope& scope);
   // bind_subscripts.cc: those of jsonb
   ExprOr JsonSubscript(const P& subscript, const Scope& scope);

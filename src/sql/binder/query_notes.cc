@@ -24,6 +24,14 @@ bool HasQuery(const ParsedExpr& e) {
   return e.subquery || has(e.filter) || std::any_of(e.args.begin(), e.args.end(), has);
 }
 
+// Grouping sets tell equal targets apart, which only their numbers can express.
+bool RepeatsTarget(const ParsedSelect& query, size_t index) {
+  if (query.grouping_sets.size() < 2) return false;
+  const std::string text = ExpressionText(*query.targets[index].expr, {.kept = true});
+  return std::any_of(query.targets.begin(), query.targets.begin() + ptrdiff_t(index),
+                     [&](const ParsedTarget& other) { return ExpressionText(*other.expr, {.kept = true}) == text; });
+}
+
 ParsedExprPtr ColumnByNames(std::vector<std::string> names) {
   auto out = std::make_unique<ParsedExpr>(ExprKind::kColumn);
   out->names = std::move(names);
@@ -200,7 +208,7 @@ Status QueryNotes::Key(ParsedSelect& query, ParsedExprPtr& key) const {
   const bool is_block = query.set_operation == SetOperation::kNone && query.values.empty();
   const ParsedExpr* result = is_block ? query.targets[index].expr.get() : nullptr;
   while (result && result->kind == ExprKind::kCast) result = result->args[0].get();
-  const bool by_number = !result || IsLiteralKind(result->kind) || HasQuery(*result);
+  const bool by_number = !result || IsLiteralKind(result->kind) || HasQuery(*result) || RepeatsTarget(query, index);
   if (by_number) {
     key = std::make_unique<ParsedExpr>(ExprKind::kInteger);
     key->integer = int64_t(index) + 1;

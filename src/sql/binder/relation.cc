@@ -1,6 +1,8 @@
 #include "orrery/sql/binder/relation.h"
 
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 namespace orrery::sql {
 
@@ -36,6 +38,12 @@ void VisitExprs(const Relation& relation, const std::function<void(const ExprPtr
 }
 
 namespace {
+void AddQueries(const ExprPtr& expr, std::vector<const Relation*>& out) {
+  if (expr->query) out.push_back(expr->query.get());
+  for (const ExprPtr& arg : expr->args)
+    if (arg) AddQueries(arg, out);
+}
+
 bool HasSideEffects(const Expr& expr) {
   // A subquery is as its own expressions are; anything else says it itself.
   if (expr.kind == Expr::Kind::kSubquery && expr.query && HasSideEffects(*expr.query)) return true;
@@ -50,6 +58,21 @@ bool HasSideEffects(const Relation& relation) {
   VisitExprs(relation, [&](const ExprPtr& expr) { found = found || HasSideEffects(*expr); });
   return found || std::any_of(relation.inputs.begin(), relation.inputs.end(),
                               [](const RelationPtr& input) { return HasSideEffects(*input); });
+}
+
+bool IsShallow(const Relation& root) {
+  constexpr size_t kDepthMax = 1000;
+  std::vector<std::pair<const Relation*, size_t>> rest = {{&root, 1}};
+  while (!rest.empty()) {
+    const auto [relation, depth] = rest.back();
+    rest.pop_back();
+    if (depth > kDepthMax) return false;
+    std::vector<const Relation*> below;
+    for (const RelationPtr& input : relation->inputs) below.push_back(input.get());
+    VisitExprs(*relation, [&](const ExprPtr& expr) { AddQueries(expr, below); });
+    for (const Relation* const next : below) rest.emplace_back(next, depth + 1);
+  }
+  return true;
 }
 
 }  // namespace orrery::sql

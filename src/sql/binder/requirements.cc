@@ -1,6 +1,8 @@
 #include "sql/binder/requirements.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <utility>
 
 namespace orrery::sql {
@@ -43,13 +45,17 @@ bool Requirements::Reads(uint32_t mention) const {
 }
 
 std::vector<RequiredPrivilege> Requirements::Take() const {
-  std::vector<int> read = {0};  // grows while it is walked: a common table may read others
-  for (size_t i = 0; i < read.size(); ++i)
-    for (const auto& [reader, number] : readers_)
-      if (reader == read[i] && std::find(read.begin(), read.end(), number) == read.end()) read.push_back(number);
+  const std::multimap<int, int> reads(readers_.begin(), readers_.end());
+  std::set<int> read = {0};
+  for (std::vector<int> rest = {0}; !rest.empty();) {  // a common table may read others
+    const auto [first, last] = reads.equal_range(rest.back());
+    rest.pop_back();
+    for (auto next = first; next != last; ++next)
+      if (read.insert(next->second).second) rest.push_back(next->second);
+  }
   std::vector<const Mentioned*> ordered;
   for (const Mentioned& m : mentions_)
-    if (std::find(read.begin(), read.end(), m.common) != read.end()) ordered.push_back(&m);
+    if (read.contains(m.common)) ordered.push_back(&m);
   // Those of views come last, so that whoever checks the list sees by its end whether there are any.
   std::stable_sort(ordered.begin(), ordered.end(), [](const Mentioned* a, const Mentioned* b) {
     return std::pair(a->acting != 0, a->depth) < std::pair(b->acting != 0, b->depth);

@@ -39,8 +39,14 @@ struct StatementBinder::Block {
 
   StatusOr<int> Find(const StatementBinder& binder, const ParsedExpr& expr, std::string_view clause) const;
   size_t AddHidden(ExprPtr expr);
-  // `group_of`: of each item of GROUP BY, in `groups`.
-  void SetGroupingSets(const std::vector<uint32_t>& group_of);
+  struct GroupItem {
+    ExprPtr expr;
+    int target = -1;  // that it refers to by name or number
+  };
+  // Fills `groups` and `grouping_sets` from the items of GROUP BY.
+  void SetGroups(std::vector<GroupItem> items);
+  void SeparateRepeatedTargets(std::vector<GroupItem>& items);
+  void ProjectGroupsForDirectArguments(StatementBinder& binder);
   // What each GROUPING() is, over `set_number`; then, once `relation` has groups, adds them to it.
   StatusOr<std::vector<ExprPtr>> GroupingValues(StatementBinder& binder);
   void AddGroupings(const std::vector<ExprPtr>& values);

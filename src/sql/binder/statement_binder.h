@@ -34,6 +34,7 @@ class StatementBinder : public ExpressionBinder {
   StatusOr<TablePtr> FindTarget(const ParsedTableName& name, Privileges needed);
 
   void ExpandSets(RelationPtr& relation, std::span<ExprPtr* const> exprs, Expansions& known);  // bind_sets.cc
+  RelationPtr ExpandRow(RelationPtr values);
 
   // bind_window.cc
   struct WindowParts;
@@ -63,7 +64,8 @@ class StatementBinder : public ExpressionBinder {
   StatusOr<std::vector<RowColumn>> PopulatedTable(const P& call);
   StatusOr<std::vector<RowColumn>> DefinedColumns(std::span<const ParsedFrom::Definition> definitions);
   Status SetColumns(const P& call, std::span<const RowColumn> defined, SetCall& set);
-  RelationPtr WithFieldsApart(RelationPtr relation);
+  StatusOr<RelationPtr> WithDomainsChecked(RelationPtr relation);
+  RelationPtr WithFieldsApart(RelationPtr relation, const std::vector<bool>& is_whole);
   RelationPtr WithPresence(RelationPtr relation, Scope& scope);
   Status AddOutput(const Output& output, const ParsedAlias& alias, std::string_view fallback, Scope& scope);
   Status AddTable(Scope& scope, ScopeTable table);

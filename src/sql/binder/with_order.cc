@@ -1,6 +1,7 @@
 #include "sql/binder/with_order.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -165,27 +166,33 @@ void CheckForm(const ParsedCte& cte, WithOrder& out) {
 
 WithOrder OrderOf(const std::vector<ParsedCte>& ctes) {
   WithOrder out;
-  std::vector<std::pair<const ParsedCte*, std::set<std::string>>> left;  // with what it still waits for
-  for (const ParsedCte& cte : ctes) {
-    auto& [self, waits] = left.emplace_back(&cte, std::set<std::string>());
-    if (!cte.recursive || !cte.query) continue;
-    const std::vector<Reference> references = References::Of(*cte.query);
-    for (const ParsedCte& other : ctes) {
-      if (&other != &cte && Reads(references, other.name)) waits.insert(other.name);
+  std::map<std::string_view, size_t> by_name;
+  for (size_t i = 0; i < ctes.size(); ++i) by_name.emplace(ctes[i].name, i);
+  std::vector<size_t> waits(ctes.size());  // for how many references to queries that are not in `out` yet
+  std::vector<std::vector<size_t>> readers(ctes.size());
+  std::set<size_t> ready;
+  for (size_t i = 0; i < ctes.size(); ++i) {
+    const bool sees_all = ctes[i].recursive && ctes[i].query;
+    for (const Reference& reference : sees_all ? References::Of(*ctes[i].query) : std::vector<Reference>()) {
+      const auto other = by_name.find(reference.name);
+      if (other == by_name.end() || other->second == i) continue;
+      readers[other->second].push_back(i);
+      ++waits[i];
     }
+    if (waits[i] == 0) ready.insert(i);
   }
-  while (!left.empty()) {
-    const auto next = std::find_if(left.begin(), left.end(), [](const auto& one) { return one.second.empty(); });
-    if (next == left.end()) {
-      out.sqlstate = "0A000";
-      out.message = "mutual recursion between WITH items is not implemented";
-      out.position = left[0].first->position;
-      return out;
-    }
-    const ParsedCte& cte = *next->first;
-    out.ctes.push_back(&cte);
-    left.erase(next);
-    for (auto& [other, waits] : left) waits.erase(cte.name);
+  while (!ready.empty()) {
+    const size_t next = ready.extract(ready.begin()).value();
+    out.ctes.push_back(&ctes[next]);
+    for (const size_t reader : readers[next])
+      if (--waits[reader] == 0) ready.insert(reader);
+  }
+  for (size_t i = 0; i < ctes.size(); ++i) {
+    if (waits[i] == 0) continue;
+    out.sqlstate = "0A000";
+    out.message = "mutual recursion between WITH items is not implemented";
+    out.position = ctes[i].position;
+    return out;
   }
   for (const ParsedCte& cte : ctes) {
     if (!cte.recursive || !cte.query || !Reads(References::Of(*cte.query), cte.name)) continue;

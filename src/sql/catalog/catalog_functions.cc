@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "orrery/sql/catalog/changeable_views.h"
+#include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parser.h"
@@ -47,6 +48,20 @@ class CatalogInfoImpl final : public CatalogInfo {
     ASSIGN_OR_RETURN(const RelationEntry* const relation, Find(index));
     if (relation == nullptr || !relation->index) return std::optional<std::string>();
     return std::optional(sql::IndexColumn(*relation->table, *relation->index, size_t(position), Of(style)));
+  }
+
+  StatusOr<std::optional<IndexShape>> ShapeOf(Oid index) override {
+    ASSIGN_OR_RETURN(const RelationEntry* const relation, Find(index));
+    if (relation == nullptr || !relation->index) return std::optional<IndexShape>();
+    IndexShape shape;
+    if (relation->index->asked_for_hash) shape.method = IndexShape::Method::kHash;
+    if (IsInverted(*relation->index)) shape.method = IndexShape::Method::kGin;
+    for (const IndexPart& part : relation->index->parts) {
+      const bool is_descending = part.direction == ordered::Direction::kDescending;
+      shape.keys.push_back({is_descending, is_descending != part.nulls_moved});
+    }
+    shape.included = relation->index->included.size();
+    return std::optional(std::move(shape));
   }
 
   Text ConstraintDefinition(Oid constraint, Style style) override {

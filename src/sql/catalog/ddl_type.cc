@@ -5,6 +5,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parser.h"
+#include "sql/catalog/enum_numbers.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/type_changes.h"
 
@@ -12,8 +13,6 @@ namespace orrery::sql {
 
 namespace {
 
-// Labels lie so far apart at first: as often can another one be put beside the same neighbour.
-constexpr int64_t kLabelGap = int64_t{1} << 24;
 constexpr size_t kNameBytesMax = 63;
 
 Status AlreadyExists(const std::string& what) { return {Code::kAlreadyExists, "42710", what + " already exists"}; }
@@ -23,6 +22,10 @@ Status InvalidLabel(const std::string& label) {
 }
 Status NoLabel(const std::string& label) {
   return {Code::kInvalidArgument, "22023", "\"" + label + "\" is not an existing enum label"};
+}
+Status NoRoomForLabel(const std::string& label) {
+  return Status(Code::kResourceExhausted, "54000", "there is no room for enum label \"" + label + "\" at this position")
+      .WithHint("Make a new type with all labels, and ALTER TABLE … ALTER COLUMN … TYPE with USING.");
 }
 
 auto FindLabel(std::vector<EnumLabel>& labels, std::string_view name) {
@@ -287,7 +290,11 @@ Status CatalogTxnImpl::TypeChanges::Apply(const CreateEnum& action) {
     if (label.size() > kNameBytesMax) return InvalidLabel(label);
   RETURN_IF_ERROR(Create());
   TypeDescriptor& type = types_.back();
-  for (size_t i = 0; i < type.labels.size(); ++i) type.labels[i].order = int64_t(i + 1) * kLabelGap;
+  for (size_t i = 0; i < type.labels.size(); ++i) {
+    const std::optional<int64_t> number = NumberForLabel(std::span(type.labels).first(i), i);
+    if (!number) return NoRoomForLabel(type.labels[i].name);
+    type.labels[i].order = *number;
+  }
   std::vector<std::string> sorted = action.labels;
   std::sort(sorted.begin(), sorted.end());
   if (const auto twice = std::adjacent_find(sorted.begin(), sorted.end()); twice != sorted.end()) {
@@ -315,19 +322,9 @@ Status CatalogTxnImpl::TypeChanges::Apply(const AddEnumLabel& action) {
     if (place == labels.end()) return NoLabel(action.neighbour);
     if (action.is_after) ++place;
   }
-  EnumLabel added{.oid = 0, .order = kLabelGap, .name = action.label, .is_new = true};
-  if (!labels.empty()) {
-    const bool is_first = place == labels.begin(), is_last = place == labels.end();
-    const int64_t before = is_first ? labels.front().order - 2 * kLabelGap : std::prev(place)->order;
-    const int64_t after = is_last ? labels.back().order + 2 * kLabelGap : place->order;
-    added.order = before + (after - before) / 2;
-    if (added.order == before) {
-      return Status(Code::kResourceExhausted, "54000",
-                    "there is no room for another label between \"" + std::prev(place)->name + "\" and \"" +
-                        place->name + "\"")
-          .WithHint("Make a new type with all labels, and ALTER TABLE … ALTER COLUMN … TYPE with USING.");
-    }
-  }
+  const std::optional<int64_t> number = NumberForLabel(labels, size_t(place - labels.begin()));
+  if (!number) return NoRoomForLabel(action.label);
+  EnumLabel added{.oid = 0, .order = *number, .name = action.label, .is_new = true};
   ASSIGN_OR_RETURN(const DescriptorId oid, txn_.NewId(context_, 1));
   added.oid = uint32_t(oid.value());
   labels.insert(place, std::move(added));

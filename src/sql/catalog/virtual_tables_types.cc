@@ -8,6 +8,7 @@
 #include "orrery/sql/types/shown_expression.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/catalog/comments.h"
+#include "sql/catalog/enum_numbers.h"
 #include "sql/catalog/sequences.h"
 #include "sql/catalog/shown_privileges.h"
 #include "sql/catalog/shown_types.h"
@@ -119,11 +120,13 @@ void Types(const CatalogView& view, std::vector<Row>& rows) {
 
 // enumsortorder: the first labels have 1, 2, 3, and one that came between two of them has the number half-way.
 void Enums(const CatalogView& view, std::vector<Row>& rows) {
-  constexpr double kGap = double(int64_t{1} << 24);  // ddl_type.cc
-  for (const TypeDescriptor& type : TypesOf(view))
-    for (const EnumLabel& label : type.labels)
-      rows.push_back({Number(label.oid), Number(type.id.value()),
-                      Datum::Float(double(float(double(label.order) / kGap))), Text(label.name)});
+  for (const TypeDescriptor& type : TypesOf(view)) {
+    const std::vector<float> orders = SortOrdersOf(type.labels);
+    for (size_t i = 0; i < orders.size(); ++i) {
+      const EnumLabel& label = type.labels[i];
+      rows.push_back({Number(label.oid), Number(type.id.value()), Datum::Float(orders[i]), Text(label.name)});
+    }
+  }
 }
 
 void SetPrecision(const Precision& p, Row& row, size_t characters, size_t digits) {

@@ -160,12 +160,9 @@ class AggregateState {
     return OkStatus();
   }
 
- private:
-  const Aggregate& aggregate() const { return *call_->function->aggregate; }
-
   // The arguments that are alike in all rows of the group; without a row they read none.
   Status ReadDirect(ExecState& state, std::span<const Datum> row) {
-    if (direct_.size() == call_->args.size()) return OkStatus();
+    if (!set_ || direct_.size() == call_->args.size()) return OkStatus();
     for (const ExprPtr& arg : call_->args) {
       Datum value;
       RETURN_IF_ERROR(Evaluate(*arg, state.expr, row, &value));
@@ -173,6 +170,10 @@ class AggregateState {
     }
     return OkStatus();
   }
+
+ private:
+  const Aggregate& aggregate() const { return *call_->function->aggregate; }
+
   Status FinalOfSet(ExecState& state, std::span<const std::span<const Datum>> rows, Datum* out) {
     RETURN_IF_ERROR(ReadDirect(state, {}));
     std::vector<OrderedSetKey> keys;
@@ -268,7 +269,8 @@ class AggregateOperator final : public RowOperator {
       if (!node_.grouping_sets[i].empty()) continue;
       in_set_.assign(node_.groups.size() + 1, Datum());
       in_set_.back() = Datum::Int(int64_t(i) + 1);
-      RETURN_IF_ERROR(GroupOf(state, in_set_, KeptPins::Cells::kCopied).status());
+      ASSIGN_OR_RETURN(const size_t index, GroupOf(state, in_set_, KeptPins::Cells::kCopied));
+      RETURN_IF_ERROR(ReadDirect(state, index, {}, std::vector<Datum>(node_.inputs[0]->output.size())));
     }
     return OkStatus();
   }
@@ -297,7 +299,9 @@ class AggregateOperator final : public RowOperator {
       in_set_.assign(group.size() + 1, Datum());
       for (const uint32_t at : node_.grouping_sets[i]) in_set_[at] = group[at];
       in_set_.back() = Datum::Int(int64_t(i) + 1);
+      const size_t known = groups_.size();
       ASSIGN_OR_RETURN(const size_t index, GroupOf(state, in_set_, cells));
+      if (index == known) RETURN_IF_ERROR(ReadDirect(state, index, node_.grouping_sets[i], row));
       RETURN_IF_ERROR(Update(state, index, row));
     }
     if (!node_.grouping_sets.empty()) return OkStatus();
@@ -306,6 +310,20 @@ class AggregateOperator final : public RowOperator {
       ASSIGN_OR_RETURN(index, GroupOf(state, group, cells));
     }
     return Update(state, index, row);
+  }
+
+  // The direct arguments of ordered-set aggregates see NULL in the grouped columns that are not in the set.
+  Status ReadDirect(ExecState& state, size_t index, std::span<const uint32_t> set, std::span<const Datum> row) {
+    const auto is_ordered_set = [](const PhysicalAggregateCall& call) { return call.function->aggregate == nullptr; };
+    if (std::ranges::none_of(node_.aggregates, is_ordered_set)) return OkStatus();
+    std::vector<Datum> visible(row.begin(), row.end());
+    for (uint32_t i = 0; i < node_.groups.size(); ++i) {
+      const bool is_hidden = node_.groups[i]->kind == Expr::Kind::kSlot && std::ranges::find(set, i) == set.end();
+      if (is_hidden) visible[node_.groups[i]->index] = Datum();
+    }
+    for (size_t i = 0; i < node_.aggregates.size(); ++i)
+      RETURN_IF_ERROR(states_[index * node_.aggregates.size() + i].ReadDirect(state, visible));
+    return OkStatus();
   }
 
   Status Update(ExecState& state, size_t index, std::span<const Datum> row) {

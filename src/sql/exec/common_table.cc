@@ -56,6 +56,7 @@ class CommonTable {
 
  private:
   Status Read(ExecState& state, RowOperator& from) {
+    RETURN_IF_ERROR(state.stack.Check());  // each common table of a chain reads the one before
     if (!opened_) RETURN_IF_ERROR(from.Open(state));
     opened_ = true;
     RETURN_IF_ERROR(from.Next(state, batch_));

@@ -141,7 +141,11 @@ Status Subplans::Answer(const Expr& e, Subplan& subplan, std::span<const Datum> 
       std::vector<Datum> elements;
       elements.reserve(subplan.rows.size());
       for (const OwnedRow& row : subplan.rows) elements.push_back(row[0]);
-      *out = Array::OfList(ElementTypeOf(e.type.oid), std::move(elements)).Pack();
+      if (state_->plan.subplans[e.index].root->output[0].type.oid == e.type.oid) {
+        ASSIGN_OR_RETURN(*out, StackArrays(ElementTypeOf(e.type.oid), elements));
+      } else {
+        *out = Array::OfList(ElementTypeOf(e.type.oid), std::move(elements)).Pack();
+      }
       return OkStatus();
     }
     case Kind::kAny:

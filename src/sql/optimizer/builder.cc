@@ -5,6 +5,7 @@
 
 #include "sql/optimizer/access.h"
 #include "sql/optimizer/alternatives.h"
+#include "sql/optimizer/expression_growth.h"
 #include "sql/optimizer/keys.h"
 #include "sql/optimizer/normalize.h"
 #include "sql/optimizer/virtual_keys.h"
@@ -292,7 +293,7 @@ struct OuterEquality {
 };
 std::optional<OuterEquality> AsOuterEquality(const ExprPtr& e, const ColumnSet& columns) {
   if (e->kind != Expr::Kind::kFunction || !e->op || e->op->name != "=" || !e->op->hashes) return std::nullopt;
-  if (VolatilityOf(*e) == Volatility::kVolatile) return std::nullopt;  // subqueries too
+  if (VolatilityOf(*e) == Volatility::kVolatile || LacksCollation(*e)) return std::nullopt;  // subqueries too
   for (const bool swapped : {false, true}) {
     const ColumnSet own = Reads(e->args[swapped ? 1 : 0]);
     const ColumnSet outer = Reads(e->args[swapped ? 0 : 1]);
@@ -370,17 +371,12 @@ StatusOr<Built> Builder::BuildFilter(const Relation& r, const Wish& wish) {
 }
 
 StatusOr<Built> Builder::BuildProject(const Relation& r, const Wish& wish) {
-  Wish below{.row_count = wish.row_count, .may_need_more = wish.may_need_more};
-  Substitution with;
-  for (size_t i = 0; i < r.columns.size(); ++i) with[r.columns[i].id] = r.exprs[i];
-  for (const SortKey& key : wish.order) {
-    below.order.push_back(key);
-    below.order.back().expr = Substitute(key.expr, with);
-  }
+  const auto order = OrderBelow(r, wish.order);
+  const Wish below = order ? Wish{*order, wish.row_count, wish.may_need_more} : Wish{};
   ASSIGN_OR_RETURN(Built input, Build(*r.inputs[0], below));
   auto node = std::make_unique<PhysicalProject>();
   Built built;
-  built.ordered = input.ordered;
+  built.ordered = order && input.ordered;
   bool identity = true;
   for (size_t i = 0; i < r.columns.size(); ++i) {
     if (!needed_.contains(r.columns[i].id) && VolatilityOf(*r.exprs[i]) != Volatility::kVolatile) continue;

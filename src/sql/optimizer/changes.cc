@@ -46,8 +46,7 @@ StatusOr<Built> BuildTarget(Builder& builder, const RelationPtr& input, const st
 
 StatusOr<RelationPtr> Prepare(Builder& builder, const RelationPtr& input) {
   // Rewriting and running recur over the tree, on a session's stack.
-  constexpr size_t kDepthMax = 400;
-  if (DepthOf(*input) > kDepthMax) {
+  if (!IsShallow(*input)) {
     return Status(Code::kResourceExhausted, "54001", "stack depth limit exceeded")
         .WithHint("Use fewer tables, windows and subqueries in one statement.");
   }

@@ -2,15 +2,10 @@
 
 #include <algorithm>
 
+#include "orrery/sql/types/collation.h"
+
 namespace orrery::sql::optimizer {
 namespace {
-
-void AddQueries(const ExprPtr& expr, std::vector<const Relation*>& out) {
-  if (expr->query) out.push_back(expr->query.get());
-  for (const auto& arg : expr->args) {
-    if (arg) AddQueries(arg, out);
-  }
-}
 
 void AddDefined(const Relation& r, ColumnSet& out) {
   for (const auto& column : r.columns) out.insert(column.id);
@@ -18,21 +13,6 @@ void AddDefined(const Relation& r, ColumnSet& out) {
 }
 
 }  // namespace
-
-size_t DepthOf(const Relation& relation) {
-  size_t depth = 0;
-  std::vector<std::pair<const Relation*, size_t>> rest = {{&relation, 1}};
-  while (!rest.empty()) {
-    const auto [at, level] = rest.back();
-    rest.pop_back();
-    depth = std::max(depth, level);
-    for (const auto& input : at->inputs) rest.emplace_back(input.get(), level + 1);
-    std::vector<const Relation*> queries;
-    VisitExprs(*at, [&](const ExprPtr& e) { AddQueries(e, queries); });
-    for (const Relation* query : queries) rest.emplace_back(query, level + 1);
-  }
-  return depth;
-}
 
 void AddAllReads(const ExprPtr& expr, ColumnSet& out) {
   if (!expr) return;
@@ -160,5 +140,9 @@ ExprPtr Substitute(const ExprPtr& expr, const Substitution& with) {
 }
 
 bool CanSubstitute(const ExprPtr& expr) { return !HasSubquery(*expr) && VolatilityOf(*expr) != Volatility::kVolatile; }
+
+bool LacksCollation(const Expr& comparison) {
+  return !comparison.args.empty() && CollationOfType(comparison.args[0]->type.oid) == kUnclearCollation;
+}
 
 }  // namespace orrery::sql::optimizer

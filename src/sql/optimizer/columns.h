@@ -21,9 +21,6 @@ ColumnSet Outputs(const Relation& relation);
 void AddAllReads(const Relation& relation, ColumnSet& out);
 void AddAllReads(const ExprPtr& expr, ColumnSet& out);
 
-// How many relations lie on top of each other, those of subqueries included.
-size_t DepthOf(const Relation& relation);
-
 // Whether the expression is worth the same however often it is evaluated for the same columns. A subquery that reads no
 // column of outer queries is run once, whatever it does.
 bool IsSteady(const ExprPtr& expr);
@@ -41,5 +38,8 @@ bool Intersects(const ColumnSet& a, const ColumnSet& b);
 using Substitution = std::unordered_map<ColumnId, ExprPtr>;
 ExprPtr Substitute(const ExprPtr& expr, const Substitution& with);
 bool CanSubstitute(const ExprPtr& expr);
+
+// Whether it compares strings whose collation is indeterminate. That is an error, which no index or hash table may skip.
+bool LacksCollation(const Expr& comparison);
 
 }  // namespace orrery::sql::optimizer

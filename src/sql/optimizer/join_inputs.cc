@@ -1,8 +1,10 @@
 #include "sql/optimizer/join_inputs.h"
 
 #include <algorithm>
+#include <unordered_map>
 #include <utility>
 
+#include "sql/optimizer/expression_growth.h"
 #include "sql/optimizer/guards.h"
 
 namespace orrery::sql::optimizer {
@@ -18,7 +20,7 @@ bool IsColumnItself(const RelationColumn& column, const Expr& e) {
 
 class Taker {
  public:
-  explicit Taker(std::vector<ExprPtr> above) {
+  explicit Taker(std::vector<ExprPtr> above) : size_(ExpressionSize::OfLargest(above)) {
     for (const ExprPtr& e : above) Keep(e);
     out_.conjuncts = std::move(above);
   }
@@ -32,8 +34,11 @@ class Taker {
     } else if (r->kind == NodeKind::kProject && MayOpen(*r)) {
       for (size_t i = 0; i < r->columns.size(); ++i)
         if (!IsColumnItself(r->columns[i], *r->exprs[i])) computed_.emplace_back(r->columns[i].id, r->exprs[i]);
+      const ExpressionSize above = std::exchange(size_, size_.With(ExpressionSize::OfLargest(r->exprs)));
       Take(r->inputs[0], into);
+      size_ = above;
     } else {
+      size_above_[r.get()] = size_;
       into.push_back(r);
     }
   }
@@ -62,6 +67,7 @@ class Taker {
         Keep(join->condition);
         out_.later.push_back({join->inputs[1], join->condition});
         std::vector<RelationPtr> left;
+        size_ = size_above_.at(join.get());
         Take(join->inputs[0], left);
         inputs[i] = left[0];
         inputs.insert(inputs.end(), left.begin() + 1, left.end());
@@ -95,6 +101,7 @@ class Taker {
     for (size_t i = 0; i < r.columns.size(); ++i) {
       if (IsColumnItself(r.columns[i], *r.exprs[i])) continue;
       if (!CanSubstitute(r.exprs[i]) || kept_.contains(r.columns[i].id)) return false;
+      if (size_.IsLarge() && !r.exprs[i]->args.empty()) return false;
     }
     return true;
   }
@@ -114,6 +121,8 @@ class Taker {
   JoinInputs out_;
   std::vector<std::pair<ColumnId, ExprPtr>> computed_;  // from outside to inside
   ColumnSet kept_;
+  ExpressionSize size_;  // that the projections opened above the present node give a condition or column
+  std::unordered_map<const Relation*, ExpressionSize> size_above_;  // of the relations that were not opened
 };
 
 }  // namespace

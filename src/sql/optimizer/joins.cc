@@ -4,6 +4,7 @@
 
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/types/alike.h"
+#include "orrery/sql/types/collation.h"
 #include "sql/optimizer/access.h"
 #include "sql/optimizer/builder.h"
 #include "sql/optimizer/guards.h"
@@ -263,6 +264,8 @@ StatusOr<Built> Builder::BuildJoin(const Relation& r, const Wish& wish) {
   }
   if (r.join == JoinType::kFull && !AreConstants(rest) &&
       std::none_of(hash->left_keys.begin(), hash->left_keys.end(), IsHashed)) {
+    if (std::ranges::any_of(rest, [](const ExprPtr& e) { return LacksCollation(*e); }))
+      return UnclearCollation("string hashing");
     return Status(Code::kUnimplemented, "0A000",
                   "FULL JOIN is only supported with merge-joinable or hash-joinable join conditions");
   }

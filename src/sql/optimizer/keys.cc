@@ -159,7 +159,7 @@ class PartMatcher {
   }
   std::optional<Comparison> AsComparison(const ExprPtr& e) const {
     if (e->kind != Expr::Kind::kFunction || !e->op || e->args.size() != 2) return std::nullopt;
-    if (!IsComparison(e->op->name)) return std::nullopt;
+    if (!IsComparison(e->op->name) || LacksCollation(*e)) return std::nullopt;
     // Equal is equal in any order.
     if (e->op->name != "=" && CollationOfType(e->args[0]->type.oid) != collation_) return std::nullopt;
     for (const bool swapped : {false, true}) {
@@ -381,7 +381,7 @@ const ExprPtr& Plain(const ExprPtr& expr) {
     if (e.kind != Expr::Kind::kCast || !e.cast || e.cast->method != CastPath::Method::kRelabel) return false;
     const Oid from = e.args[0]->type.oid;
     if (e.type.oid == oid::kTid) return IntegerWidth(from) != 0;
-    return IsText(e.type.oid) && IsText(from) && e.type.typmod < 0;
+    return IsText(e.type.oid) && IsText(from) && e.type.typmod < 0 && CollationOfType(e.type.oid) != kUnclearCollation;
   };
   const ExprPtr* e = &expr;
   while (is_same_key(**e)) e = &(*e)->args[0];

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <functional>
 #include <iterator>
+#include <unordered_map>
 
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/types/array.h"
@@ -11,6 +12,7 @@
 #include "sql/optimizer/alternatives.h"
 #include "sql/optimizer/columns.h"
 #include "sql/optimizer/constants.h"
+#include "sql/optimizer/expression_growth.h"
 #include "sql/optimizer/given_keys.h"
 #include "sql/optimizer/guards.h"
 #include "sql/optimizer/join_inputs.h"
@@ -117,7 +119,7 @@ RelationPtr PushThroughProject(const Relation& r, Conjuncts conjuncts) {
     if (!CanSubstitute(r.exprs[i])) unmovable.insert(r.columns[i].id);
   }
   const Conjuncts movable = Take(conjuncts, [&](const ExprPtr& e) {
-    if (!Movable(e) || Intersects(Reads(e), unmovable)) return false;
+    if (!Movable(e) || Intersects(Reads(e), unmovable) || WouldOutgrow(*e, with)) return false;
     // A subquery's columns are not substituted: it may only read what the projection passes through as it is.
     if (!HasSubquery(*e)) return true;
     return !Intersects(Reads(e), Outputs(r));
@@ -195,7 +197,7 @@ RelationPtr PushThroughAggregate(const Relation& r, Conjuncts conjuncts) {
     for (const ColumnId id : Reads(e)) {
       if (outputs.contains(id)) local.insert(id);
     }
-    return !local.empty() && IsSubset(local, groups);
+    return !local.empty() && IsSubset(local, groups) && !WouldOutgrow(*e, with);
   });
   Conjuncts below;
   for (const auto& e : movable) below.push_back(Substitute(e, with));
@@ -474,15 +476,15 @@ RelationPtr StopAt(const Relation& r, Conjuncts conjuncts) {
   return WithRest(std::move(copy), std::move(conjuncts));
 }
 
-// The relation with what is known now of how many rows a common table has.
-RelationPtr WithCommonRows(const RelationPtr& r, uint32_t common, double rows) {
+// The relation with what is known now of how many rows common tables have.
+RelationPtr WithCommonRows(const RelationPtr& r, const std::unordered_map<uint32_t, double>& rows) {
   RelationPtr out = r;
-  if (r->kind == Relation::Kind::kCommonScan && r->commons[0] == common) {
+  if (r->kind == Relation::Kind::kCommonScan && rows.contains(r->commons[0])) {
     out = Copy(*r);
-    out->expected_rows = rows;
+    out->expected_rows = rows.at(r->commons[0]);
   }
   for (size_t i = 0; i < r->inputs.size(); ++i) {
-    RelationPtr input = WithCommonRows(r->inputs[i], common, rows);
+    RelationPtr input = WithCommonRows(r->inputs[i], rows);
     if (input == r->inputs[i]) continue;
     if (out == r) out = Copy(*r);
     out->inputs[i] = std::move(input);
@@ -490,16 +492,15 @@ RelationPtr WithCommonRows(const RelationPtr& r, uint32_t common, double rows) {
   return out;
 }
 
+// A common table reads only those before it, and perhaps itself.
 RelationPtr PushThroughWith(const Relation& r, Conjuncts conjuncts) {
   auto copy = Copy(r);
+  std::unordered_map<uint32_t, double> rows;
   for (size_t i = 1; i < copy->inputs.size(); ++i) {
-    copy->inputs[i] = Push(copy->inputs[i], {});
-    const double rows = EstimateRows(*copy->inputs[i]);
-    for (RelationPtr& input : copy->inputs) {
-      if (input != copy->inputs[i]) input = WithCommonRows(input, r.commons[i - 1], rows);
-    }
+    copy->inputs[i] = Push(WithCommonRows(copy->inputs[i], rows), {});
+    rows[r.commons[i - 1]] = EstimateRows(*copy->inputs[i]);
   }
-  copy->inputs[0] = Push(copy->inputs[0], std::move(conjuncts));
+  copy->inputs[0] = Push(WithCommonRows(copy->inputs[0], rows), std::move(conjuncts));
   return copy;
 }
 

@@ -5,6 +5,7 @@
 
 #include "sql/optimizer/columns.h"
 #include "sql/optimizer/constants.h"
+#include "sql/optimizer/expression_growth.h"
 
 namespace orrery::sql::optimizer {
 namespace {
@@ -23,7 +24,8 @@ Conjuncts BelowProject(const Relation& project, const Conjuncts& above) {
     else opaque.insert(id);
   }
   for (const ExprPtr& e : above)
-    if (!HasSubquery(*e) && !Intersects(Reads(e), opaque)) out.push_back(Simplified(Substitute(e, with)));
+    if (!HasSubquery(*e) && !Intersects(Reads(e), opaque) && !WouldOutgrow(*e, with))
+      out.push_back(Simplified(Substitute(e, with)));
   return out;
 }
 

@@ -244,7 +244,7 @@ RelationPtr AttachScalarJoins(RelationPtr r, std::vector<ExprPtr>& exprs) {
 
 namespace {
 std::optional<EquiPair> PairOf(const ExprPtr& e, const ColumnSet& left, const ColumnSet& right) {
-  if (e->kind != Expr::Kind::kFunction || !e->op || e->op->name != "=") return std::nullopt;
+  if (e->kind != Expr::Kind::kFunction || !e->op || e->op->name != "=" || LacksCollation(*e)) return std::nullopt;
   // Values of one type can be hashed wherever PostgreSQL can sort them; money is such a type.
   if (!e->op->hashes && !(e->op->merges && e->op->left == e->op->right)) return std::nullopt;
   const ColumnSet a = Reads(e->args[0]);

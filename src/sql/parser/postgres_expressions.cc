@@ -14,7 +14,7 @@ std::vector<std::string> Strings(const ::List* list) {
 }
 
 bool PostgresTree::TooDeep() {
-  if (depth_ <= limits_.depth_max) return false;
+  if (depth_ <= limits_.depth_max && expression_depth_ <= kExpressionDepthMax) return false;
   Fail(Status(Code::kResourceExhausted, "54001", "stack depth limit exceeded")
            .WithHint("Nest expressions and subqueries less deeply."));
   return true;
@@ -31,9 +31,10 @@ std::nullptr_t PostgresTree::SyntaxError(std::string_view message, int location)
 
 ParsedExprPtr PostgresTree::Expression(const ::Node* node) {
   if (!node || !status_.ok()) return nullptr;
-  Level level(*this);
-  if (TooDeep()) return nullptr;
-  return ExpressionOfKind(node);
+  ++expression_depth_;
+  ParsedExprPtr out = TooDeep() ? nullptr : ExpressionOfKind(node);
+  --expression_depth_;
+  return out;
 }
 
 void PostgresTree::Expressions(const ::List* list, std::vector<ParsedExprPtr>& out) {

@@ -225,6 +225,7 @@ class PostgresTree {
   const ::IntoClause* into_ = nullptr;  // of SELECT INTO: the one that may be there
   const ParserLimits& limits_;
   int depth_ = 0;
+  int expression_depth_ = 0;
   int parameter_count_ = 0;
   Status status_;
 };

@@ -254,14 +254,33 @@ uint64_t HashArray(const Datum& array, uint64_t seed) {
   return hash;
 }
 
-namespace {
-
-using Args = std::span<const Datum>;
-
 Status TooManyDimensions(size_t count) {
   return {Code::kResourceExhausted, "54000", "number of array dimensions (" + std::to_string(count) +
                                                  ") exceeds the maximum allowed (6)"};
 }
+
+StatusOr<Datum> StackArrays(Oid element, std::span<const Datum> parts) {
+  Array whole;
+  whole.element = element;
+  for (const Datum& value : parts) {
+    if (value.is_null()) return Status(Code::kInvalidArgument, "22004", "cannot accumulate null arrays");
+    Array part = Array::Unpack(value);
+    if (whole.dimensions.empty()) {
+      if (part.dimensions.empty()) return Status(Code::kInvalidArgument, "2202E", "cannot accumulate empty arrays");
+      if (part.dimensions.size() == Array::kDimensionsMax) return TooManyDimensions(Array::kDimensionsMax + 1);
+      whole.dimensions = {{int32_t(parts.size()), 1}};
+      whole.dimensions.insert(whole.dimensions.end(), part.dimensions.begin(), part.dimensions.end());
+    }
+    if (!std::ranges::equal(std::span(whole.dimensions).subspan(1), part.dimensions))
+      return Status(Code::kInvalidArgument, "2202E", "cannot accumulate arrays of different dimensionality");
+    for (Datum& one : part.elements) whole.elements.push_back(std::move(one));
+  }
+  return whole.Pack();
+}
+
+namespace {
+
+using Args = std::span<const Datum>;
 
 // ARRAY[a, b]: of elements, or of arrays of equal dimensions one level down.
 Status Construct(EvalContext& context, Args args, Datum* out) {
@@ -395,6 +414,82 @@ Status AssignElement(EvalContext& context, Args args, Datum* out) {
   return OkStatus();
 }
 
+Status BadSubscript(std::string_view message) { return {Code::kInvalidArgument, "2202E", message}; }
+
+// The slice that AssignSlice's `bounds` describe. A bound that is not given is the array's own.
+StatusOr<std::vector<ArrayDimension>> AssignedSlice(const Array& array, Args bounds) {
+  constexpr size_t kPerDimension = 4;
+  const size_t given = bounds.size() / kPerDimension;
+  std::vector<ArrayDimension> slice = array.dimensions;
+  if (!slice.empty() && given > slice.size()) return BadSubscript("wrong number of array subscripts");
+  slice.resize(std::max(slice.size(), given));
+  for (size_t i = 0; i < given; ++i) {
+    const Args own = bounds.subspan(i * kPerDimension, kPerDimension);
+    if (array.dimensions.empty() && !(own[0].as_bool() && own[2].as_bool()))
+      return BadSubscript("array slice subscript must provide both boundaries")
+          .WithDetail("When assigning to a slice of an empty array value, slice boundaries must be fully specified.");
+    const int64_t lower = own[0].as_bool() ? own[1].as_int() : slice[i].lower;
+    const int64_t upper = own[2].as_bool() ? own[3].as_int() : int64_t(slice[i].lower) + slice[i].length - 1;
+    const bool is_empty_of_empty = array.dimensions.empty() && upper + 1 == lower;
+    if (lower > upper && !is_empty_of_empty) return BadSubscript("upper bound cannot be less than lower bound");
+    if (upper - lower + 1 >= kElementsMax) return TooLarge();
+    if (upper == INT32_MAX)
+      return Status(Code::kResourceExhausted, "54000", "array lower bound is too large: " + std::to_string(lower));
+    slice[i] = {int32_t(upper - lower + 1), int32_t(lower)};
+  }
+  return slice;
+}
+
+// Only an array of one dimension grows; an empty one takes the bounds of the slice.
+Status MakeRoomForSlice(Array& array, const std::vector<ArrayDimension>& slice, size_t source_count) {
+  const auto last = [](const ArrayDimension& d) { return int64_t(d.lower) + d.length - 1; };
+  for (size_t i = 0; array.dimensions.size() > 1 && i < slice.size(); ++i) {
+    if (slice[i].lower < array.dimensions[i].lower || last(slice[i]) > last(array.dimensions[i]))
+      return BadSubscript("array subscript out of range");
+  }
+  int64_t count = 1;
+  for (const ArrayDimension& d : slice) {
+    count *= d.length;
+    if (count >= kElementsMax) return TooLarge();
+  }
+  if (size_t(count) > source_count) return BadSubscript("source array too small");
+  if (array.dimensions.size() == 1) {
+    RETURN_IF_ERROR(ExtendTo(array, slice[0].lower));
+    return ExtendTo(array, last(slice[0]));
+  }
+  if (array.dimensions.empty() && count > 0) {
+    array.dimensions = slice;
+    array.elements.resize(size_t(count));
+  }
+  return OkStatus();
+}
+
+Status AssignSlice(EvalContext& context, Args args, Datum* out) {
+  const Args bounds = args.subspan(2);
+  if (std::ranges::any_of(bounds, &Datum::is_null))
+    return {Code::kInvalidArgument, "22004", "array subscript in assignment must not be null"};
+  Array array;
+  array.element = ElementTypeOf(context.argument_types[0]);
+  if (!args[0].is_null()) array = Array::Unpack(args[0]);
+  if (!args[1].is_null()) {  // assigning NULL to a slice changes nothing
+    Array source = Array::Unpack(args[1]);
+    ASSIGN_OR_RETURN(const std::vector<ArrayDimension> slice, AssignedSlice(array, bounds));
+    RETURN_IF_ERROR(MakeRoomForSlice(array, slice, source.elements.size()));
+    size_t next = 0;
+    for (size_t at = 0; at < array.elements.size(); ++at) {
+      bool is_inside = true;
+      for (size_t i = slice.size(), rest = at; is_inside && i-- > 0; rest /= size_t(array.dimensions[i].length)) {
+        const ArrayDimension& d = array.dimensions[i];
+        const int64_t offset = int64_t(rest % size_t(d.length)) + d.lower - slice[i].lower;
+        is_inside = offset >= 0 && offset < slice[i].length;
+      }
+      if (is_inside) array.elements[at] = std::move(source.elements[next++]);
+    }
+  }
+  *out = array.Pack();
+  return OkStatus();
+}
+
 Function Bracket(std::string_view name, Evaluator evaluate) {
   Function f;
   f.name = name;
@@ -417,6 +512,10 @@ const Function& ArraySubscript() {
 }
 const Function& ArrayAssignment() {
   static const Function kFunction = Bracket("array_assignment", &AssignElement);
+  return kFunction;
+}
+const Function& ArraySliceAssignment() {
+  static const Function kFunction = Bracket("array_slice_assignment", &AssignSlice);
   return kFunction;
 }
 const Function& ArraySlice() {

@@ -250,6 +250,10 @@ Status Convert(EvalContext& context, const CastPath& path, const Datum& value, D
         const std::string text = FormatText(path.source, value, context.format);
         ASSIGN_OR_RETURN(*out, ParseText(type, text, context.format));
       }
+      if (path.element) {
+        const Datum parsed = std::move(*out);
+        RETURN_IF_ERROR(EvaluateCast(context, *path.element, parsed, out));
+      }
       break;
     }
   }

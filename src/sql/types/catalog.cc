@@ -7,12 +7,16 @@
 #include "orrery/sql/types/citext.h"
 #include "orrery/sql/types/functions.h"
 #include "orrery/sql/types/ordered_set.h"
+#include "orrery/sql/types/text_io.h"
 #include "sql/types/acl_forms.h"
 #include "sql/types/builtin_tables.h"
 #include "sql/types/collated_functions.h"
 #include "sql/types/evaluators.h"
 #include "sql/types/extension_contents.h"
+#include "sql/types/index_properties.h"
+#include "sql/types/normalize_functions.h"
 #include "sql/types/range_functions.h"
+#include "sql/types/variadic_forms.h"
 
 namespace orrery::sql {
 
@@ -27,6 +31,7 @@ struct FunctionCatalog::Rep {
   std::set<std::string_view, std::less<>> unsupported;
   std::vector<CastRow> casts;  // by (source, target)
   std::unordered_map<const Function*, std::unique_ptr<const CollatedFunction>> collated;
+  std::unordered_map<const Function*, Function> variadic_forms;
 };
 
 namespace {
@@ -45,6 +50,13 @@ std::vector<Oid> ParseOids(std::string_view text) {
 
 Volatility VolatilityOf(char c) {
   return c == 'i' ? Volatility::kImmutable : c == 's' ? Volatility::kStable : Volatility::kVolatile;
+}
+
+// The send functions of all types: the binary format of the protocol.
+Status SendValue(EvalContext& context, Args args, Datum* out) {
+  std::string bytes;
+  AppendBinary(context.argument_types[0], args[0], bytes);
+  return SetText(bytes, out);
 }
 
 }  // namespace
@@ -91,6 +103,8 @@ class FunctionCatalogBuilder {
     RegisterAdvisoryFunctions(table_);
     RegisterAclFunctions(table_);
     RegisterRangeFunctions(table_);
+    RegisterNormalizeFunctions(table_);
+    RegisterIndexProperties(table_);
     for (const ExtraFunction& e : extra) {
       ORRERY_ASSERT(e.evaluate != nullptr && IsBuiltinSymbol(e.symbol),
                     "ExtraFunction: evaluates a function of pg_proc");
@@ -166,12 +180,16 @@ class FunctionCatalogBuilder {
     } else if (const EvaluatorTable::Entry* entry = table_.Find(row.symbol)) {
       f->evaluate = entry->evaluate;
       f->needs_argument_types = entry->needs_argument_types;
+    } else if (row.name.ends_with("send")) {
+      f->evaluate = &SendValue;
+      f->needs_argument_types = true;
     }
     if (f->evaluate == nullptr && f->aggregate == nullptr && !OrderedSetOf(*f)) {
       rep().unsupported.insert(row.name);
       return;
     }
     AddCollatedForm(*f, row.symbol);
+    if (auto form = MakeVariadicForm(*f, row.symbol)) rep().variadic_forms.emplace(f.get(), std::move(*form));
     rep().functions.push_back(f.get());
     rep().function_storage.push_back(std::move(f));
   }
@@ -291,6 +309,13 @@ const CollatedFunction* FunctionCatalog::FindCollated(const Function& function) 
 const Operator* FunctionCatalog::FindOperator(Oid oid) const {
   const auto it = std::ranges::lower_bound(rep_->operators, oid, {}, &Operator::oid);
   return it != rep_->operators.end() && (*it)->oid == oid ? *it : nullptr;
+}
+
+const Function* FunctionCatalog::FindVariadicForm(const Function& function) const {
+  if (!function.variadic_any) return nullptr;
+  if (function.arguments.back() != oid::kAny) return &function;
+  const auto it = rep_->variadic_forms.find(&function);
+  return it == rep_->variadic_forms.end() ? nullptr : &it->second;
 }
 
 std::span<const Function* const> FunctionCatalog::Overloads(std::string_view name) const {

@@ -272,6 +272,11 @@ std::span<const FunctionRow> CatalogFunctionRows() {
       {2763, "regexp_matches", "regexp_matches_no_flags", "25 25", 1009, 'f', 'i', true, false, 0},
       {2764, "regexp_matches", "regexp_matches", "25 25 25", 1009, 'f', 'i', true, false, 0},
       {2509, "pg_get_expr", "pg_get_expr", "25 26 16", 25, 'f', 's', true, false, 0},
+      {324, "json_send", "json_send", "114", 17, 'f', 'i', true, false, 0},
+      {3803, "jsonb_send", "jsonb_send", "3802", 17, 'f', 'i', true, false, 0},
+      {4004, "jsonpath_send", "jsonpath_send", "4072", 17, 'f', 'i', true, false, 0},
+      {3837, "range_send", "range_send", "3831", 17, 'f', 's', true, false, 0},
+      {4234, "multirange_send", "multirange_send", "4537", 17, 'f', 's', true, false, 0},
   };
   return kRows;
 }

@@ -3,6 +3,7 @@
 
 #include "sql/types/datetime.h"
 #include "sql/types/patterns.h"
+#include "sql/types/zone_abbreviations.h"
 
 namespace orrery::sql {
 namespace {
@@ -221,7 +222,11 @@ int64_t DateFromTimestamp(int64_t timestamp) {
 
 namespace {
 StatusOr<std::shared_ptr<const TimeZone>> LookForZone(const EvalContext& context, std::string_view name) {
-  auto abbreviation = TimeZoneDatabase::FindAbbreviation(name);
+  const TimeZoneDatabase* const zones = context.format.time_zones;
+  // The optimizer evaluates constants without the database, and leaves what fails to the executor.
+  if (zones == nullptr && !ZoneOfAbbreviation(name).empty())
+    return UnsupportedError("this time zone without a database");
+  auto abbreviation = zones ? zones->FindAbbreviationWithHistory(name) : TimeZoneDatabase::FindAbbreviation(name);
   if (abbreviation.ok()) return abbreviation;
   if (name == context.format.time_zone->name()) return context.format.time_zone;
   if (context.format.time_zones != nullptr) return context.format.time_zones->Find(name);

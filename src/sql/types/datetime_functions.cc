@@ -11,6 +11,7 @@
 #include "sql/types/evaluators.h"
 #include "sql/types/extract.h"
 #include "sql/types/scalar_io.h"
+#include "sql/types/zone_abbreviations.h"
 
 namespace orrery::sql {
 namespace {
@@ -376,7 +377,8 @@ void AddTruncation(EvaluatorTable& table) {
   });
   table.Add("timestamptz_trunc_zone", [](EvalContext& c, Args a, Datum* out) -> Status {
     if (!IsFiniteTimestamp(a[1].as_int())) return SetInt(a[1].as_int(), out);
-    ASSIGN_OR_RETURN(const auto zone, FindZone(c, a[2].as_bytes()));
+    const std::string_view abbreviated = ZoneOfAbbreviation(a[2].as_bytes());  // here it means the zone itself
+    ASSIGN_OR_RETURN(const auto zone, FindZone(c, abbreviated.empty() ? a[2].as_bytes() : abbreviated));
     return SetInt(TruncateInZone(a[0].as_bytes(), a[1].as_int(), *zone), out);
   });
   table.Add("interval_trunc", &TruncateInterval);

@@ -1,9 +1,11 @@
 // Reads dates and times as PostgreSQL does: which field a number is depends on what came before it (documentation,
 // section B.1).
 #include "sql/types/datetime_reader.h"
-#include "sql/types/string_helpers.h"
 
 #include <cmath>
+
+#include "sql/types/string_helpers.h"
+#include "sql/types/zone_abbreviations.h"
 
 namespace orrery::sql {
 namespace {
@@ -315,6 +317,14 @@ class Reader {
   }
 
   DateFault Word(const std::string& text, uint32_t& given) {
+    if (context_.time_zones != nullptr && !ZoneOfAbbreviation(text).empty()) {
+      const auto zone = context_.time_zones->FindAbbreviationWithHistory(text);
+      if (!zone.ok()) return DateFault::kSyntax;
+      given = kZone;
+      out_.zone = *zone;
+      out_.is_abbreviation = true;
+      return DateFault::kNone;
+    }
     const auto abbreviation = TimeZoneDatabase::FindAbbreviation(text);
     if (abbreviation.ok()) {
       given = kZone;
@@ -438,8 +448,8 @@ class Reader {
     const uint32_t needed = is_time_ ? kTime : kDate;
     if ((given_ & needed) != needed) return DateFault::kSyntax;
     if ((given_ & kDaylight) != 0 && (out_.zone != nullptr || (given_ & kZone) == 0)) return DateFault::kSyntax;
-    // Without a date, the zone must have had one offset at all times.
-    if (is_time_ && out_.zone != nullptr && (given_ & kDate) != kDate && !out_.zone->FixedOffset()) {
+    // Without a date, a named zone must have had one offset at all times.
+    if (is_time_ && out_.zone != nullptr && !out_.has_date && !out_.is_abbreviation && !out_.zone->FixedOffset()) {
       return DateFault::kSyntax;
     }
     return DateFault::kNone;

@@ -32,6 +32,7 @@ struct DateInput {
   int64_t micros = 0;
   std::optional<int32_t> offset;         // seconds east of Greenwich
   std::shared_ptr<const TimeZone> zone;  // if it was named
+  bool is_abbreviation = false;          // `zone` stands for one whose offset has changed
   std::string unknown_zone;
   bool has_date = false;  // of DateWanted::kTime, where there need not be one
 

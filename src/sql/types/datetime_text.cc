@@ -92,6 +92,9 @@ StatusOr<ZonedTime> ParseZonedTime(std::string_view text, const FormatContext& c
   int64_t local = 0;
   if (p.has_date) {
     ASSIGN_OR_RETURN(local, LocalOf(p, text));
+  } else if (p.is_abbreviation) {
+    ASSIGN_OR_RETURN(const int64_t now, LocalFromUtc(context.transaction_time, *context.time_zone));
+    local = DateFromTimestamp(now) * kMicrosPerDay + p.TimeOfDay();
   }
   return ZonedTime{p.TimeOfDay(), OffsetOf(local, p.zone ? *p.zone : *context.time_zone)};
 }

@@ -117,6 +117,13 @@ class JsonArrayReader {
   std::vector<Datum> values_;
 };
 
+// The composite type that `type` is, or is a domain over; null for other types.
+const UserType* CompositeBelow(Oid type) {
+  const Oid base = BaseTypeOf(type);
+  const UserType* const made = FindUserType(base);
+  return made != nullptr && made->info.kind == 'c' && made->info.oid == base ? made : nullptr;
+}
+
 }  // namespace
 
 StatusOr<Datum> RecordFromJson(EvalContext& context, const UserType& type, const Datum& base, const JsonAny& value) {
@@ -128,7 +135,10 @@ StatusOr<Datum> RecordFromJson(EvalContext& context, const UserType& type, const
     if (type.fields[i].dropped) continue;
     const auto part = value.Find(type.fields[i].name);
     if (!part) continue;
-    ASSIGN_OR_RETURN(fields[i].value, FromJson(context, type.fields[i].type, *part, type.fields[i].name));
+    const UserType* const nested = part->is_object() ? CompositeBelow(type.fields[i].type.oid) : nullptr;
+    ASSIGN_OR_RETURN(fields[i].value, nested != nullptr
+                                          ? RecordFromJson(context, *nested, fields[i].value, *part)
+                                          : FromJson(context, type.fields[i].type, *part, type.fields[i].name));
   }
   return PackFields(fields);
 }
@@ -136,11 +146,10 @@ StatusOr<Datum> RecordFromJson(EvalContext& context, const UserType& type, const
 StatusOr<Datum> FromJson(EvalContext& context, Type type, const JsonAny& value, std::string_view key) {
   if (value.is_null()) return Datum();
   if (type.oid >= kFirstUserOid) {
-    const UserType* const made = FindUserType(BaseTypeOf(type.oid));
-    const bool is_composite = made != nullptr && made->info.kind == 'c' && made->info.oid == BaseTypeOf(type.oid);
-    if (is_composite && value.is_object()) return RecordFromJson(context, *made, Datum(), value);
-    const Oid base = BaseTypeOf(type.oid);
-    if (base != type.oid) return FromJson(context, made ? made->base : Type{base}, value, key);
+    const UserType* const composite = value.is_object() ? CompositeBelow(type.oid) : nullptr;
+    if (composite != nullptr) return RecordFromJson(context, *composite, Datum(), value);
+    const UserType* const made = FindUserType(type.oid);
+    if (made != nullptr && BaseTypeOf(type.oid) != type.oid) return FromJson(context, made->base, value, key);
   }
   if (type.oid == oid::kJsonb && value.is_binary()) return value.binary().ToDatum();
   if (type.oid == oid::kJson || type.oid == oid::kJsonb) return ParseText(type, value.Json(), context.format);

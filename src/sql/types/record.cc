@@ -133,8 +133,8 @@ bool IsWellFormedRecord(std::string_view packed) {
 }
 
 Status CastFields(EvalContext& context, const CastPath& path, const Datum& record, Datum* out) {
-  std::vector<Field> fields = FieldsOf(path.source, record);
-  if (fields.size() != path.fields.size()) return InternalError("a row has not as many fields as its type");
+  std::vector<Field> fields = FieldsOf(record);
+  fields.resize(path.fields.size());  // attributes that were added after the value was stored are NULL
   for (size_t i = 0; i < fields.size(); ++i) {
     Datum converted;
     RETURN_IF_ERROR(EvaluateCast(context, *path.fields[i], fields[i].value, &converted));

@@ -14,14 +14,6 @@ namespace {
 
 char Lower(char c) { return c >= 'A' && c <= 'Z' ? char(c + 32) : c; }
 
-bool EqualsIgnoringCase(std::string_view a, std::string_view b) {
-  if (a.size() != b.size()) return false;
-  for (size_t i = 0; i < a.size(); ++i) {
-    if (Lower(a[i]) != b[i]) return false;
-  }
-  return true;
-}
-
 // `text` is a prefix of `word` of at least `least` characters.
 bool Abbreviates(std::string_view text, std::string_view word, size_t least) {
   return text.size() >= least && text.size() <= word.size() &&

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdio>
 #include <iterator>
 #include <vector>
 
@@ -11,8 +12,10 @@
 #include "orrery/sql/types/catalog_info.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/text_io.h"
+#include "sql/types/datetime.h"
 #include "sql/types/errors.h"
 #include "sql/types/time_zone_names.h"
+#include "sql/types/zone_abbreviations.h"
 
 namespace orrery::sql {
 namespace {
@@ -122,15 +125,36 @@ Datum OffsetOf(int32_t seconds) {
   return Datum::OfInterval({.micros = seconds * kUsPerSecond});
 }
 
-Status ZoneAbbreviationRows(EvalContext&, Args, const EmitRow& emit) {
+Status ZoneAbbreviationRows(EvalContext& c, Args, const EmitRow& emit) {
+  const int64_t now = (c.format.transaction_time + kPostgresEpochUnixUs) / kMicrosPerSecond;
   for (const ZoneAbbreviation& zone : ZoneAbbreviations()) {
     std::string name(zone.name);
-    for (char& c : name)
-      if (c >= 'a' && c <= 'z') c = char(c - 'a' + 'A');
+    for (char& letter : name)
+      if (letter >= 'a' && letter <= 'z') letter = char(letter - 'a' + 'A');
+    TimeZone::LocalType meaning{zone.offset_seconds, zone.is_daylight, name};
+    if (c.format.time_zones != nullptr && !ZoneOfAbbreviation(name).empty()) {
+      ASSIGN_OR_RETURN(const auto history, c.format.time_zones->FindAbbreviationWithHistory(name));
+      meaning = history->AtInstant(now);
+    }
     RETURN_IF_ERROR(
-        emit(std::array{Datum::Bytes(name), OffsetOf(zone.offset_seconds), Datum::Bool(zone.is_daylight)}));
+        emit(std::array{Datum::Bytes(name), OffsetOf(meaning.offset_seconds), Datum::Bool(meaning.is_dst)}));
   }
   return OkStatus();
+}
+
+// "Wed Mar 04 09:30:00.000123 2026 CET"
+Status TimeOfDayText(EvalContext& c, Args, Datum* out) {
+  if (c.volatile_source == nullptr) return InternalError("timeofday() without a clock");
+  const TimestampUs now = c.volatile_source->WallNow();
+  ASSIGN_OR_RETURN(const int64_t local, LocalFromUtc(now, *c.format.time_zone));
+  const CivilTime civil = CivilFromTimestamp(local);
+  constexpr std::string_view kDays = "SunMonTueWedThuFriSat", kMonths = "JanFebMarAprMayJunJulAugSepOctNovDec";
+  std::array<char, 96> text{};
+  std::snprintf(text.data(), text.size(), "%.3s %.3s %02d %02d:%02d:%02d.%06d %d ",
+                &kDays[3 * size_t(DayOfWeek(DateFromTimestamp(local)))], &kMonths[3 * size_t(civil.month - 1)],
+                civil.day, civil.hour, civil.minute, civil.second, civil.micros, int(civil.year));
+  const int64_t seconds = (now + kPostgresEpochUnixUs) / kMicrosPerSecond;
+  return SetText(text.data() + c.format.time_zone->AtInstant(seconds).abbreviation, out);
 }
 
 // As the transaction's time has them.
@@ -172,6 +196,7 @@ void RegisterServerFunctions(EvaluatorTable& table) {
   table.Add("pg_export_snapshot", &ExportSnapshot);
   table.Add("pg_collation_actual_version", &VersionOfCollation);
   table.Add("pg_indexam_has_property", &MethodCan);
+  table.Add("timeofday", &TimeOfDayText);
   table.AddRows("pg_timezone_names", &ZoneNameRows);
   table.AddRows("pg_timezone_abbrevs", &ZoneAbbreviationRows);
   for (const char* name : {"pg_partition_tree", "pg_partition_ancestors"}) table.AddRows(name, &NoRows);

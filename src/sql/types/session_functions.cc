@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "orrery/sql/types/administrative_functions.h"
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/cluster_settings.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/json_text.h"
@@ -93,6 +94,18 @@ Status FormatTypeOf(EvalContext& c, Args a, Datum* out) {
     return SetText(TypeNameOnPath(type, SessionOf(c).SearchPath()), out);
   if (a[1].is_null()) return SetText(TypeName(type), out);
   return SetText(FormatType({type, int32_t(a[1].as_int())}), out);
+}
+
+// oidvectortypes: "integer, text".
+Status FormatTypeList(EvalContext& c, Args a, Datum* out) {
+  std::string list;
+  for (const Datum& type : Array::Unpack(a[0]).elements) {
+    const Datum args[] = {type, Datum()};
+    Datum name;
+    RETURN_IF_ERROR(FormatTypeOf(c, args, &name));
+    list.append(list.empty() ? "" : ", ").append(name.as_bytes());
+  }
+  return SetText(list, out);
 }
 
 Status SetAuthenticationRules(EvalContext& c, Args a, Datum* out) {
@@ -310,6 +323,7 @@ void RegisterSessionFunctions(EvaluatorTable& table) {
   table.Add("orrery_drop_rehearsal", &Administer<kDropRehearsal>);
   table.Add("gen_random_uuid", &RandomUuid);
   table.Add("format_type", &FormatTypeOf);
+  table.Add("oidvectortypes", &FormatTypeList);
   table.Add("getdatabaseencoding", [](EvalContext&, Args, Datum* out) -> Status {
     return SetText("UTF8", out);
   });

@@ -6,6 +6,7 @@
 
 #include "sql/types/datetime.h"
 #include "sql/types/time_zone_names.h"
+#include "sql/types/zone_abbreviations.h"
 
 namespace orrery::sql {
 namespace {
@@ -91,6 +92,7 @@ struct TimeZone::Rule {
   LocalType daylight;
   bool has_daylight = false;
   Change start, end;
+  std::shared_ptr<const TimeZone> abbreviated;  // of an abbreviation: the zone that says when a local time is
 
   // Unix days of a change in a year.
   static int64_t DayOf(const Change& c, int64_t year) {
@@ -256,6 +258,23 @@ StatusOr<std::shared_ptr<const TimeZone>> TimeZone::FromTzif(std::string_view na
   return std::shared_ptr<const TimeZone>(zone);
 }
 
+std::shared_ptr<const TimeZone> TimeZone::OfAbbreviation(std::shared_ptr<const TimeZone> zone, std::string_view name) {
+  const auto is_named = [&](uint8_t type) { return zone->types_[type].abbreviation == name; };
+  const auto first = std::ranges::find_if(zone->type_of_, is_named);
+  if (first == zone->type_of_.end()) return zone;
+  auto out = std::shared_ptr<TimeZone>(new TimeZone(*zone));
+  uint8_t meaning = out->first_type_ = *first;
+  for (uint8_t& type : out->type_of_) {
+    if (is_named(type)) meaning = type;
+    type = meaning;
+  }
+  auto rule = std::make_shared<Rule>();
+  rule->standard = out->types_[meaning];
+  rule->abbreviated = std::move(zone);
+  out->rule_ = std::move(rule);
+  return out;
+}
+
 const TimeZone::LocalType& TimeZone::FromRule(int64_t t) const {
   if (!rule_->has_daylight) return rule_->standard;
   const int64_t year = Rule::YearOf(t + rule_->standard.offset_seconds);
@@ -288,6 +307,8 @@ int64_t TimeZone::NextChangeAfter(int64_t t) const {
 
 int32_t TimeZone::OffsetOfLocal(int64_t local) const {
   if (transitions_.empty() && rule_ == nullptr) return types_[0].offset_seconds;
+  if (rule_ != nullptr && rule_->abbreviated != nullptr)
+    return AtInstant(local - rule_->abbreviated->OffsetOfLocal(local)).offset_seconds;
   const int64_t boundary = NextChangeAfter(local - kSecondsPerDay);
   const int32_t before = AtInstant(local - kSecondsPerDay).offset_seconds;
   if (boundary == INT64_MAX) return before;
@@ -315,6 +336,16 @@ StatusOr<std::shared_ptr<const TimeZone>> TimeZoneDatabase::FindAbbreviation(
   }
   return Status(Code::kNotFound, "22023",
                 "time zone \"" + std::string(name) + "\" not recognized");
+}
+
+StatusOr<std::shared_ptr<const TimeZone>> TimeZoneDatabase::FindAbbreviationWithHistory(std::string_view name) const {
+  const std::string_view zone_name = ZoneOfAbbreviation(name);
+  if (zone_name.empty()) return FindAbbreviation(name);
+  auto zone = Find(zone_name);
+  if (!zone.ok()) return FindAbbreviation(name);  // the machine has no zone files: the latest offset is all we know
+  std::string capitals = Lowered(name);
+  for (char& c : capitals) c = char(c - 'a' + 'A');
+  return TimeZone::OfAbbreviation(std::move(*zone), capitals);
 }
 
 StatusOr<std::shared_ptr<const TimeZone>> TimeZoneDatabase::Find(std::string_view name) const {

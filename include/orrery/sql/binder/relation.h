@@ -167,4 +167,7 @@ void VisitExprs(const Relation& relation, const std::function<void(const ExprPtr
 // Whether running the relation twice may differ from running it once: volatile functions and locks.
 bool HasSideEffects(const Relation& relation);
 
+// Whether it is safe to recurse over the tree, subqueries included. One that is deeper gets no plan (54001).
+bool IsShallow(const Relation& root);
+
 }  // namespace orrery::sql

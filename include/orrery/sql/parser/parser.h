@@ -13,9 +13,13 @@
 
 namespace orrery::sql {
 
+// Levels of expressions in each other, as in a chain a + b + c …; more: 54001. A stored expression has parentheses at
+// each level, of which the grammar takes fewer than 10,000.
+inline constexpr int kExpressionDepthMax = 6000;
+
 struct ParserLimits {
   size_t query_bytes_max = 64u << 20;  // longer: 54000
-  int depth_max = 400;                 // deeper nesting: 54001. Session stacks are 1 MiB
+  int depth_max = 400;                 // of queries, joins and statements in each other; deeper: 54001
 };
 
 // The statements of a query string, in order; empty for an empty string. Syntax errors are 42601 with

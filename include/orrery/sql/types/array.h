@@ -6,6 +6,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -68,5 +69,12 @@ const Function& ArraySubscript();
 const Function& ArraySlice();
 // An array with another element: array or NULL, the element, one subscript a dimension.
 const Function& ArrayAssignment();
+// An array with another slice: array or NULL, the new elements as an array, and for the lower and the upper bound of
+// each dimension a boolean (whether it is given) and a subscript.
+const Function& ArraySliceAssignment();
+
+// The array of one more dimension whose sub-arrays are `parts`, as ARRAY(subquery) builds it.
+StatusOr<Datum> StackArrays(Oid element, std::span<const Datum> parts);
+Status TooManyDimensions(size_t count);
 
 }  // namespace orrery::sql

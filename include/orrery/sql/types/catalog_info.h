@@ -24,6 +24,18 @@ class CatalogInfo {
   virtual Text IndexDefinition(Oid index, Style style) = 0;
   // Its column at `position` >= 1; empty if it has no such column.
   virtual Text IndexColumn(Oid index, int64_t position, Style style) = 0;
+  // What pg_index_has_property() and pg_index_column_has_property() need to know. nullopt: there is no such index.
+  struct IndexShape {
+    enum class Method : uint8_t { kBtree, kHash, kGin };
+    struct Key {
+      bool is_descending = false;
+      bool has_nulls_first = false;
+    };
+    Method method = Method::kBtree;
+    std::vector<Key> keys;
+    size_t included = 0;  // columns after the keys
+  };
+  virtual StatusOr<std::optional<IndexShape>> ShapeOf(Oid index) = 0;
   // "PRIMARY KEY (id)", "CHECK ((a > 0))".
   virtual Text ConstraintDefinition(Oid constraint, Style style) = 0;
   // The query of a view. `line_size`: as in pg_get_viewdef(oid, int); 0: a line for each column.

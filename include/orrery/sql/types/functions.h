@@ -94,7 +94,7 @@ struct CastPath {
   enum class Method : uint8_t {
     kRelabel,   // same representation: nothing to do but the modifier
     kFunction,  // `function` converts
-    kText,      // through the text form: output of the source, input of the target
+    kText,      // output of the source, input of the target; then `element`, if any, checks the domains inside
     kArray,     // `element` converts each element
     kRecord,    // `fields` convert each field: between rows of as many
   };
@@ -118,6 +118,8 @@ class FunctionCatalog {
   const Operator* FindOperator(Oid oid) const;
   // Null for a function that no collation means anything to.
   const CollatedFunction* FindCollated(const Function& function) const;
+  // The form of a variadic function that takes its last arguments as one array; null if it is not variadic.
+  const Function* FindVariadicForm(const Function& function) const;
   // All overloads of a name, by OID. Empty if there are none.
   std::span<const Function* const> Overloads(std::string_view name) const;
   std::span<const Operator* const> OperatorOverloads(std::string_view name) const;

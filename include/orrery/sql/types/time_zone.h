@@ -33,6 +33,9 @@ class TimeZone {
   // if malformed.
   static StatusOr<std::shared_ptr<const TimeZone>> FromPosix(std::string_view name,
                                                              std::string_view rule);
+  // What an abbreviation, in capitals, means in `zone`: at each instant the offset it last had there, or will first
+  // have. If the zone has never used it, the zone itself.
+  static std::shared_ptr<const TimeZone> OfAbbreviation(std::shared_ptr<const TimeZone> zone, std::string_view name);
 
   // The name it was asked by: what SHOW TimeZone prints.
   const std::string& name() const { return name_; }
@@ -76,6 +79,8 @@ class TimeZoneDatabase {
   StatusOr<std::shared_ptr<const TimeZone>> Find(std::string_view name) const;
   // EST, CET, PDT …: AT TIME ZONE and input try these before the names. NotFound (22023) if there is none.
   static StatusOr<std::shared_ptr<const TimeZone>> FindAbbreviation(std::string_view name);
+  // Likewise, but with the history of an abbreviation whose offset has changed, such as MSK.
+  StatusOr<std::shared_ptr<const TimeZone>> FindAbbreviationWithHistory(std::string_view name) const;
 
  private:
   FileReader reader_;
