@@ -26,6 +26,14 @@ bool HasQuery(const ParsedExpr& e) {
   return e.subquery || has(e.filter) || std::any_of(e.args.begin(), e.args.end(), has);
 }
 
+// Grouping sets tell equal targets apart, which only their numbers can express.
+bool RepeatsTarget(const ParsedSelect& query, size_t index) {
+  if (query.grouping_sets.size() < 2) return false;
+  const std::string text = ExpressionText(*query.targets[index].expr, {.kept = true});
+  return std::any_of(query.targets.begin(), query.targets.begin() + ptrdiff_t(index),
+                     [&](const ParsedTarget& other) { return ExpressionText(*other.expr, {.kept = true}) == text; });
+}
+
 ParsedExprPtr ColumnByNames(std::vector<std::string> names) {
   auto out = std::make_unique<ParsedExpr>(ExprKind::kColumn);
   out->names = std::move(names);
@@ -221,7 +229,8 @@ Status QueryNotes::Key(ParsedSelect& query, ParsedExprPtr& key) const {
   while (result && result->kind == ExprKind::kCast) result = result->args[0].get();
   const bool is_bare =
       result && result->kind == ExprKind::kColumn && result->names.size() == 1;  // a result may hide it
-  const bool by_number = !result || is_bare || IsLiteralKind(result->kind) || HasQuery(*result);
+  const bool by_number =
+      !result || is_bare || IsLiteralKind(result->kind) || HasQuery(*result) || RepeatsTarget(query, index);
   if (by_number) {
     key = std::make_unique<ParsedExpr>(ExprKind::kInteger);
     key->integer = int64_t(index) + 1;

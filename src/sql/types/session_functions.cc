@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "orrery/sql/types/administrative_functions.h"
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/cluster_settings.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/json_text.h"
@@ -100,6 +101,18 @@ Status QuotedFormatType(EvalContext& c, Args a, Datum* out) {
   RETURN_IF_ERROR(FormatTypeOf(c, a, out));
   if (out->is_null() || !QuotesAllIdentifiers(c.format)) return OkStatus();
   return SetText(WithAllIdentifiersQuoted(out->as_bytes()), out);
+}
+
+// oidvectortypes: "integer, text".
+Status FormatTypeList(EvalContext& c, Args a, Datum* out) {
+  std::string list;
+  for (const Datum& type : Array::Unpack(a[0]).elements) {
+    const Datum args[] = {type, Datum()};
+    Datum name;
+    RETURN_IF_ERROR(FormatTypeOf(c, args, &name));
+    list.append(list.empty() ? "" : ", ").append(name.as_bytes());
+  }
+  return SetText(list, out);
 }
 
 Status SetAuthenticationRules(EvalContext& c, Args a, Datum* out) {
@@ -317,6 +330,7 @@ void RegisterSessionFunctions(EvaluatorTable& table) {
   table.Add("orrery_drop_rehearsal", &Administer<kDropRehearsal>);
   table.Add("gen_random_uuid", &RandomUuid);
   table.Add("format_type", &QuotedFormatType);
+  table.Add("oidvectortypes", &FormatTypeList);
   table.Add("getdatabaseencoding", [](EvalContext&, Args, Datum* out) -> Status {
     return SetText("UTF8", out);
   });
