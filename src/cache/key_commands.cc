@@ -33,8 +33,18 @@ StatusOr<bool> Remove(Call& call, std::string_view key) {
   ASSIGN_OR_RETURN(const Target target, call.connection.Find(call.context, key));
   if (target.is_string()) return RemoveEntry(call, target);
   const std::string text = "DELETE FROM " + target.table->from + " AS t WHERE " + target.table->where;
-  ASSIGN_OR_RETURN(const Rows* const rows, target.link->Run(call.context, text, target.Key()));
-  return rows->affected() > 0;
+  bool is_removed = false;
+  const auto remove = [&]() -> Status {
+    ASSIGN_OR_RETURN(const Rows* const rows, target.link->Run(call.context, text, target.Key()));
+    is_removed = rows->affected() > 0;
+    return OkStatus();
+  };
+  RETURN_IF_ERROR(remove());
+  if (is_removed) return true;
+  // Under READ COMMITTED the statement skips a row that was deleted and inserted again while it waited.
+  ASSIGN_OR_RETURN(const bool is_there, IsThere(call, key));
+  if (is_there) RETURN_IF_ERROR(target.link->InTransaction(call.context, SqlLink::Mode::kWrite, remove));
+  return is_removed;
 }
 
 // For how many of the keys `step` is true. Several are one transaction.

@@ -144,7 +144,7 @@ StatusOr<bool> RemoveEntry(Call& call, const Target& target) {
                              (table.has_types ? " AND type IS NULL" : "") + " RETURNING expires_at";
     ASSIGN_OR_RETURN(const Rows* const rows, target.link->Run(call.context, text, target.Key(), Rows::Form::kRaw));
     if (rows->count() > 0) return IsAlive(*rows, 0, 0, call.connection.WallNowUs());
-    if (!table.has_types) return false;
+    // It may be of another type, or a transaction that the statement waited for has deleted it and set it again.
     ASSIGN_OR_RETURN(const auto there, ReadEntry(call, target, EntryLock::kNone));
     if (!there) return false;
   }

@@ -14,7 +14,7 @@ import client
 import options as option
 from compare import Answer, answer, values
 from findings import Findings
-from grammar import families
+from grammar import families, key_changes
 from pair import Pair
 
 SCHEMA = [
@@ -43,6 +43,7 @@ class Game(NamedTuple):
     change: Callable[[random.Random], str]
     look: str  # that b begins with: it fixes the snapshot
     tables: Sequence[str]
+    levels: Sequence[str] = LEVELS
 
 
 class Step(NamedTuple):
@@ -83,9 +84,22 @@ def _change(rng: random.Random) -> str:
     return f"UPDATE rivals SET {column} = {value} WHERE {rng.choice(('id', 'id', 'u'))} = {row}"
 
 
+def key_change_game(rng: random.Random) -> Game:
+    """Mostly under READ COMMITTED: at the other levels a waiter does not follow a row, it fails."""
+    tables = ", ".join(key_changes.NAMES)
+    schema = [f"DROP TABLE IF EXISTS {tables} CASCADE", *key_changes.schema(rng)]
+    fill = [f"TRUNCATE {tables}", *key_changes.FILL]
+    levels = (*LEVELS, *["READ COMMITTED"] * 7)
+    look = "SELECT count(*) FROM stops"
+    return Game(schema, fill, key_changes.ROWS, key_changes.change, look, key_changes.NAMES, levels)
+
+
 def game(rng: random.Random) -> Game:
-    if rng.random() < 0.5:
+    kind = rng.random()
+    if kind < 0.35:
         return Game(SCHEMA, FILL, ROWS, _change, "SELECT count(*) FROM rivals", ("rivals",))
+    if kind < 0.7:
+        return key_change_game(rng)
     clean = f"DROP TABLE IF EXISTS {', '.join(families.NAMES)} CASCADE"
     empty = f"TRUNCATE {', '.join(families.NAMES)}"
     fill = [empty, *families.FILL]
@@ -94,7 +108,7 @@ def game(rng: random.Random) -> Game:
 
 
 def schedule(rng: random.Random, played: Game) -> list[Step]:
-    level = rng.choice(LEVELS)
+    level = rng.choice(played.levels)
     begin = f"BEGIN ISOLATION LEVEL {level}"
     steps = [Step("a", begin)]
     b_in_block = rng.randrange(3) > 0
@@ -175,7 +189,7 @@ def outcome(found: Answer) -> str:
         return found.end
     if found.error:
         return " ".join(found.error.get(letter, "") for letter in "CMD")
-    return found.tag
+    return " ".join([found.tag, *sorted(str(values(row)) for row in found.rows)])
 
 
 def split(pair: Pair, played: Game, rng: random.Random) -> None:

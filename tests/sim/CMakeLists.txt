@@ -20,6 +20,10 @@ endforeach()
 add_test(NAME sim_archive COMMAND ${run_sim} --seeds=1..40 --nodes=3 --workload=archive)
 set_tests_properties(sim_archive PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
 
+# A row as a lock, while leases are lost and moved.
+add_test(NAME sim_ledger COMMAND ${run_sim} --seeds=1..30 --nodes=3 --workload=ledger)
+set_tests_properties(sim_ledger PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
+
 # Nodes that have no replica of what their clients read.
 add_test(NAME sim_cache COMMAND ${run_sim} --seeds=1..50 --nodes=3 --workload=cache)
 add_test(NAME sim_cache_five_nodes COMMAND ${run_sim} --seeds=1..30 --nodes=5 --workload=cache)

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,6 +19,7 @@
 #include "orrery/base/status_or.h"
 #include "orrery/base/timestamp.h"
 #include "orrery/storage/engine.h"
+#include "orrery/storage/mvcc/departure.h"
 #include "orrery/storage/mvcc/errors.h"
 #include "orrery/storage/mvcc/stats.h"
 #include "orrery/storage/mvcc/txn_meta.h"
@@ -61,6 +63,7 @@ struct MvccValue {
   Timestamp ts;           // of the version; of the intent for an own provisional value
   bool is_newer = false;  // a committed version above the timestamp that was asked for (MvccReadOptions::newest)
   bool is_deletion = false;  // only of a newer version: who acts on it has to know when the value went
+  bool has_departures = false;  // the transaction that wrote this version took a row from the key (departure.h)
 };
 // The newest value of `key` visible at `ts`; nullopt if there is none or it is deleted.
 StatusOr<std::optional<MvccValue>> MvccGet(const Reader& reader, std::string_view key, Timestamp ts,
@@ -118,6 +121,10 @@ struct MvccWriteOptions {
   MvccStats* stats = nullptr;
   LockStrength strength = LockStrength::kIntent;  // or kNoKeyIntent: the write leaves the row's key columns as they are
   bool record_writer = false;  // test builds: keep the writer's id and sequence in the version
+  // Whether the version records departures (departure.h): those given, and those of the transaction's earlier writes
+  // of the key. Stores of older releases cannot read such a version.
+  bool records_departures = false;
+  std::span<const Departure> departures = {};
 };
 
 struct MvccWriteResult {

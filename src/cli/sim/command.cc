@@ -95,6 +95,7 @@ RunResult RunSeed(const SimSettings& s, uint64_t seed) {
                      : s.workload == "backup" ? WorkloadKind::kBackup
                      : s.workload == "archive" ? WorkloadKind::kArchive
                      : s.workload == "cache"  ? WorkloadKind::kCache
+                     : s.workload == "ledger" ? WorkloadKind::kLedger
                                               : WorkloadKind::kRegister;
   options.backend = s.backend == "baton" ? runtime::SimBackend::kBaton : runtime::SimBackend::kFiber;
   options.fault_time = Duration(int64_t(s.duration_s * 1e9));
@@ -254,7 +255,7 @@ void AddSimCommand(CLI::App& app, void (*set_exit_code)(int)) {
   sim->add_flag("--spread", s->spread,
                 "Put rows into ranges of their own, led by different nodes: nearly all commits are parallel ones");
   sim->add_option("--workload", s->workload, "What clients do")
-      ->check(CLI::IsMember({"bank", "register", "load", "schema", "backup", "archive", "cache"}))
+      ->check(CLI::IsMember({"bank", "register", "load", "schema", "backup", "archive", "cache", "ledger"}))
       ->capture_default_str();
   sim->add_option("--backend", s->backend, "fiber is fast; baton runs under debuggers and sanitizers")
       ->check(CLI::IsMember({"fiber", "baton"}))

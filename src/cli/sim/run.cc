@@ -47,6 +47,7 @@ class Run {
       case WorkloadKind::kSchema: return NewSchemaWorkload(cluster_);
       case WorkloadKind::kBackup: return NewBackupWorkload(cluster_);
       case WorkloadKind::kArchive: return NewArchiveWorkload(cluster_);
+      case WorkloadKind::kLedger: return NewLedgerWorkload(cluster_);
       case WorkloadKind::kCache:
       case WorkloadKind::kRegister: break;
     }

@@ -27,6 +27,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kUnknownAsCommitted, "unknown-as-committed"},
     {PlantedBug::kAcknowledgesProposals, "acknowledges-proposals"},
     {PlantedBug::kPlainBufferedPuts, "plain-buffered-puts"},
+    {PlantedBug::kComparesValues, "compares-values"},
     {PlantedBug::kOverwritesNewer, "overwrites-newer"},
     {PlantedBug::kKeyShareLocksNothing, "key-share-locks-nothing"},
     {PlantedBug::kForgetsConfirmation, "forgets-confirmation"},

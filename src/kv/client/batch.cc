@@ -41,6 +41,12 @@ void Batch::ConditionalPut(std::string_view key, std::string_view value, std::op
 
 void Batch::Delete(std::string_view key) { requests.emplace_back(DeleteRequest{.key = std::string(key)}); }
 
+void Batch::DeleteMoved(std::string_view key, std::string_view new_key) {
+  DeleteRequest request{.key = std::string(key), .is_move = true};
+  request.departures.push_back({.to = std::string(new_key)});
+  requests.emplace_back(std::move(request));
+}
+
 void Batch::PutEntry(std::string_view key, std::string_view value) {
   requests.emplace_back(PutRequest{.key = std::string(key), .value = std::string(value), .is_entry = true});
 }

@@ -53,7 +53,8 @@ void TxnCoordinator::NoteHeld(const Batch& batch) {
     if (answer && (answer->value || !may_be_free)) {
       const bool is_of_snapshot = answer->value && answer->newer.IsZero();
       const Timestamp read_at = is_of_snapshot ? txn().read_ts : Timestamp();
-      buffer_.NoteHeld(get->key, answer->value, last_sequence_, get->lock, read_at);
+      const Timestamp locked_at = std::max(txn().read_ts, answer->newer);
+      buffer_.NoteHeld(get->key, answer->value, last_sequence_, get->lock, read_at, locked_at);
     }
   }
 }
@@ -107,6 +108,7 @@ Status TxnCoordinator::StrengthenLock(const runtime::Context& context, const Bat
 bool TxnCoordinator::AnswerFromBuffer(Batch& batch) const {
   const auto* get = batch.requests.size() == 1 ? std::get_if<GetRequest>(&batch.requests[0]) : nullptr;
   if (!get || (get->lock != LockStrength::kNone && get->durability == LockDurability::kReplicated)) return false;
+  if (!get->row.ts.IsZero()) return false;  // only the range knows whether this is still that row
   const std::optional<std::string>* own = buffer_.Unsent(get->key);
   if (!own && !left_locks_) own = buffer_.HeldAt(get->key, txn().read_ts);  // intents are not noted in the buffer
   if (!own || (get->lock != LockStrength::kNone && !buffer_.Holds(get->key, get->lock))) return false;
@@ -156,10 +158,13 @@ StatusOr<TxnCoordinator::Buffered> TxnCoordinator::BufferWrites(const runtime::C
   }
   if (!fresh.requests.empty()) {
     TrackLocks(fresh);
-    fresh.responses.assign(fresh.requests.size(), GetResponse{});
-    NoteHeld(fresh);
+    for (const Request& request : fresh.requests) {  // there is no lock that could be lost
+      const auto& get = std::get<GetRequest>(request);
+      buffer_.NoteHeld(get.key, std::nullopt, last_sequence_, get.lock);
+    }
   }
   TrackLocks(entries);
+  NumberMoves(batch.requests);
   const uint32_t before = last_sequence_;
   for (size_t i = 0; i < batch.requests.size(); ++i) {
     const auto* cput = std::get_if<ConditionalPutRequest>(&batch.requests[i]);
@@ -183,6 +188,8 @@ StatusOr<TxnCoordinator::Buffered> TxnCoordinator::BufferWrites(const runtime::C
       }
     }
     buffer_.Put(key, value, ++last_sequence_);
+    const auto* del = std::get_if<DeleteRequest>(&batch.requests[i]);
+    if (del && del->is_move) buffer_.NoteMove(last_sequence_, del->departures[0]);
   }
   batch.responses.assign(batch.requests.size(), EmptyResponse{});
   return Buffered::kDone;
@@ -251,11 +258,13 @@ void TxnCoordinator::AppendBuffered(std::vector<Request>& out) const {
   if (Planted(PlantedBug::kKeepsEntries)) {
     std::erase_if(out, [](const Request& request) { return IsEntry(request) && !WrittenBy(request).value; });
   }
-  if (!Planted(PlantedBug::kPlainBufferedPuts)) return;
+  if (!Planted(PlantedBug::kPlainBufferedPuts) && !Planted(PlantedBug::kComparesValues)) return;
   for (Request& request : out) {
     auto* cput = std::get_if<ConditionalPutRequest>(&request);
     if (!cput) continue;
-    if (cput->deletes != 0) {
+    if (Planted(PlantedBug::kComparesValues)) {
+      cput->locked_at = {};
+    } else if (cput->deletes != 0) {
       request = DeleteRequest{std::string(cput->key)};
     } else {
       request = PutRequest{std::string(cput->key), std::string(cput->value)};

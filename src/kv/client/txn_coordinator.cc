@@ -202,8 +202,18 @@ void TxnCoordinator::NumberRequests() {
     txn().meta.sequence = view_sequence_;  // only reads come here then
     return;
   }
+  NumberMoves(request_.requests);
   txn().meta.sequence = last_sequence_ + 1;
   last_sequence_ += uint32_t(request_.requests.size());
+}
+
+// T34. The step of a move is the last sequence number of its batch: a row that arrives at a key comes after the rows
+// that the same batch takes from there, in whatever parts the batch is sent.
+void TxnCoordinator::NumberMoves(std::vector<Request>& requests) const {
+  for (Request& request : requests) {
+    auto* del = std::get_if<DeleteRequest>(&request);
+    if (del && del->is_move) del->departures[0].step = last_sequence_ + uint32_t(requests.size());
+  }
 }
 
 // Whether the read timestamp may move without looking at what was read before.
@@ -229,6 +239,7 @@ Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
   const bool as_viewed = (view_sequence_ != 0 || batch.own_writes_up_to != 0) &&
                          std::all_of(batch.requests.begin(), batch.requests.end(),
                                      [](const Request& r) { return LockOf(r) == LockStrength::kNone; });
+  if (view_sequence_ != 0 || !newer_.empty()) NameSnapshotRows(batch.requests);
   if (view_sequence_ != 0 && !as_viewed) return RunAsOfNow(context, batch);
   if (view_sequence_ == 0 && as_viewed) {
     view_sequence_ = batch.own_writes_up_to;
@@ -454,6 +465,16 @@ void TxnCoordinator::SayWhatWasSeen(std::vector<Request>& requests) const {
     // An index entry is as new as the row that is locked.
     if (auto* put = std::get_if<PutRequest>(&request)) put->seen = put->is_entry ? newest_seen_ : seen(put->key);
     if (auto* del = std::get_if<DeleteRequest>(&request)) del->seen = del->is_entry ? newest_seen_ : seen(del->key);
+  }
+}
+
+// T34. A range traces a row when it finds a version above the read timestamp. It finds none for a cursor, whose locks
+// are taken as of now, nor at a key where the statement has written since: there the request has to name the row.
+void TxnCoordinator::NameSnapshotRows(std::vector<Request>& requests) const {
+  for (Request& request : requests) {
+    auto* get = std::get_if<GetRequest>(&request);
+    if (!get || !MayLeaveUnlocked(*get) || !get->row.ts.IsZero()) continue;
+    if (view_sequence_ != 0 || newer_.contains(get->key)) get->row.ts = txn().read_ts;
   }
 }
 

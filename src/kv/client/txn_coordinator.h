@@ -109,6 +109,7 @@ class TxnCoordinator : public Txn {
   void NoteLocked(const Batch& batch, uint32_t sequence);
   void ForgetLocks();
   void NumberRequests();
+  void NumberMoves(std::vector<Request>& requests) const;
   bool MayMoveReads() const;
   Status SendAndRecover(const runtime::Context& context, DistSender::Pieces pieces, BatchResponse& response);
   void TakeTxn(const BatchResponse& response);
@@ -121,6 +122,7 @@ class TxnCoordinator : public Txn {
   static void NoteScan(const ScanRequest& scan, const ScanResponse* answer, SpanSet& reads);
   void NoteNewer(const std::vector<Request>& requests, const std::vector<Response>& responses);
   void SayWhatWasSeen(std::vector<Request>& requests) const;
+  void NameSnapshotRows(std::vector<Request>& requests) const;
   Status Failed(const std::vector<Request>& requests, uint32_t first_sequence, Status error);
   void MoveTo(Timestamp ts);
 

@@ -14,6 +14,7 @@ void WriteBuffer::Clear() {
   unsent_ = 0;
   index_entries_ = 0;
   confirmed_.clear();
+  moves_.clear();
 }
 
 void WriteBuffer::NoteConfirmed(std::string_view key, uint32_t sequence) {
@@ -35,7 +36,7 @@ const WriteBuffer::Entry* WriteBuffer::Find(std::string_view key) const {
 }
 
 void WriteBuffer::NoteHeld(std::string_view key, const std::optional<std::string>& value, uint32_t sequence,
-                           LockStrength lock, Timestamp read_at) {
+                           LockStrength lock, Timestamp read_at, Timestamp locked_at) {
   if (auto* known = const_cast<Entry*>(Find(key))) {
     known->lock = storage::Combined(known->lock, lock);
     return;
@@ -44,8 +45,13 @@ void WriteBuffer::NoteHeld(std::string_view key, const std::optional<std::string
   if (!HasRoom(1, bytes)) return;
   if (entries_.empty()) entries_.reserve(kKeysMostly);
   bytes_ += bytes;
-  entries_.push_back(
-      {.key = std::string(key), .held = value, .read_at = read_at, .lock = lock, .values = {}, .held_since = sequence});
+  entries_.push_back({.key = std::string(key),
+                      .held = value,
+                      .read_at = read_at,
+                      .locked_at = locked_at,
+                      .lock = lock,
+                      .values = {},
+                      .held_since = sequence});
 }
 
 void WriteBuffer::Put(std::string_view key, std::optional<std::string_view> value, uint32_t sequence) {
@@ -57,6 +63,27 @@ void WriteBuffer::Put(std::string_view key, std::optional<std::string_view> valu
   if (!value) return;
   entry->values.back().bytes.emplace(*value);
   bytes_ += value->size();
+}
+
+void WriteBuffer::NoteMove(uint32_t sequence, storage::Departure departure) {
+  departure.sequence = sequence;
+  moves_.push_back(std::move(departure));
+}
+
+// Only the last value is sent, so the deletions before it have to be named.
+std::vector<storage::Departure> WriteBuffer::DeparturesOf(const Entry& entry) const {
+  std::vector<storage::Departure> departures;
+  if (entry.of_index) return departures;
+  for (const Value& value : entry.values) {
+    if (value.bytes) continue;
+    const auto move = std::ranges::lower_bound(moves_, value.sequence, {}, &storage::Departure::sequence);
+    if (move != moves_.end() && move->sequence == value.sequence) {
+      departures.push_back({.step = move->step, .to = move->to});
+    } else if (&value != &entry.values.back()) {
+      departures.push_back({.step = value.sequence, .to = {}});
+    }
+  }
+  return departures;
 }
 
 void WriteBuffer::PutEntry(std::string_view key, std::optional<std::string_view> value, uint32_t sequence) {
@@ -138,12 +165,22 @@ void WriteBuffer::AppendRequests(std::vector<Request>& out) const {
     const KeyColumns columns =
         entry->lock == LockStrength::kNoKeyExclusive ? KeyColumns::kKept : KeyColumns::kMayChange;
     if (entry->intent_since == 0 && !entry->of_index) {
-      out.emplace_back(
-          ConditionalPutRequest{entry->key, value.value_or(""), entry->held, uint8_t(value ? 0 : 1), columns});
+      out.emplace_back(ConditionalPutRequest{.key = entry->key,
+                                             .value = value.value_or(""),
+                                             .expected = entry->held,
+                                             .deletes = uint8_t(value ? 0 : 1),
+                                             .key_columns = columns,
+                                             .locked_at = entry->locked_at,
+                                             .departures = DeparturesOf(*entry)});
     } else if (value) {
-      out.emplace_back(PutRequest{.key = entry->key, .value = *value, .key_columns = columns, .is_entry = entry->of_index});
+      out.emplace_back(PutRequest{.key = entry->key,
+                                  .value = *value,
+                                  .key_columns = columns,
+                                  .is_entry = entry->of_index,
+                                  .departures = DeparturesOf(*entry)});
     } else {
-      out.emplace_back(DeleteRequest{.key = entry->key, .is_entry = entry->of_index});
+      out.emplace_back(
+          DeleteRequest{.key = entry->key, .is_entry = entry->of_index, .departures = DeparturesOf(*entry)});
     }
   }
   AppendConfirmed(out);
@@ -169,6 +206,7 @@ void WriteBuffer::RollbackTo(uint32_t savepoint) {
     }
     if (entry.sent_sequence > savepoint) entry.sent_sequence = 0;
   }
+  while (!moves_.empty() && moves_.back().sequence > savepoint) moves_.pop_back();
   std::erase_if(confirmed_, [&](const Confirmed& confirmed) { return confirmed.sequence > savepoint; });
   for (Confirmed& confirmed : confirmed_) {
     if (confirmed.sent_sequence > savepoint) confirmed.sent_sequence = 0;

@@ -4,8 +4,8 @@
 // intents if one range holds them all.
 //
 // The lock lives in the leaseholder's memory and may be lost with it (B44). So a buffered value leaves as a
-// conditional put on the value that was read under the lock: if somebody else came between, the put fails and the
-// transaction retries, and no update is lost (I13).
+// conditional put on the version that was read under the lock: if another transaction came between, the put fails and
+// this one retries, even if the value is the same (T33).
 //
 // Entries of an index are buffered without a lock or a look: who writes one holds the lock of its row (Batch::PutEntry). If
 // that was lost, the row's own conditional put fails, and the entry with it.
@@ -38,9 +38,9 @@ class WriteBuffer {
   void Clear();
   // Notes the value under a lock, kExclusive or kNoKeyExclusive, taken by the request with this number. Ignored when the
   // limits are reached; of a key that is known already the lock alone counts. `read_at`: a snapshot that shows this
-  // value, if one is known.
+  // value, if one is known. `locked_at`: at or above its version, and below any later one.
   void NoteHeld(std::string_view key, const std::optional<std::string>& value, uint32_t sequence,
-                LockStrength lock = LockStrength::kExclusive, Timestamp read_at = {});
+                LockStrength lock = LockStrength::kExclusive, Timestamp read_at = {}, Timestamp locked_at = {});
   // The value of a held key that the transaction has not written, if it is known of this snapshot. Else null.
   const std::optional<std::string>* HeldAt(std::string_view key, Timestamp snapshot) const {
     const Entry* entry = Find(key);
@@ -56,7 +56,9 @@ class WriteBuffer {
   }
   // No value: the key is deleted. Precondition: Holds(key).
   void Put(std::string_view key, std::optional<std::string_view> value, uint32_t sequence);
-  // The same for an entry of an index, which nobody has to hold.
+  // The deletion with this sequence number moves its row (T34).
+  void NoteMove(uint32_t sequence, storage::Departure departure);
+  // As Put, for an entry of an index, which nobody has to hold.
   void PutEntry(std::string_view key, std::optional<std::string_view> value, uint32_t sequence);
   // The transaction's own unsent value, or deletion; null: none, and the ranges know best.
   const std::optional<std::string>* Unsent(std::string_view key) const;
@@ -98,6 +100,7 @@ class WriteBuffer {
     std::string key;
     std::optional<std::string> held;  // the value under the lock
     Timestamp read_at{};
+    Timestamp locked_at{};
     LockStrength lock = LockStrength::kExclusive;
     absl::InlinedVector<Value, 1> values;  // oldest first; mostly one
     uint32_t held_since = 0;
@@ -112,10 +115,12 @@ class WriteBuffer {
     uint32_t sent_sequence = 0;  // 0: only in memory
   };
   const Entry* Find(std::string_view key) const;
+  std::vector<storage::Departure> DeparturesOf(const Entry& entry) const;
 
   Limits limits_;
   std::vector<Entry> entries_;  // few: searched in turn
   std::vector<Confirmed> confirmed_;
+  std::vector<storage::Departure> moves_;  // by sequence number
   size_t bytes_ = 0;
   size_t unsent_ = 0;
   size_t index_entries_ = 0;

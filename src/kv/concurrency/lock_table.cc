@@ -238,6 +238,12 @@ std::optional<LockWait> LockTable::WouldWaitAt(const TxnMeta* txn, std::string_v
   return std::nullopt;
 }
 
+bool LockTable::IsHeldBy(const TxnMeta& txn, std::string_view key) const {
+  const KeyLocks* found = Find(key);
+  const auto is_holder = [&](const LockHolder& holder) { return holder.txn.id == txn.id; };
+  return found != nullptr && std::any_of(found->holders.begin(), found->holders.end(), is_holder);
+}
+
 const TxnMeta* LockTable::UnheardHolder(const TxnMeta& txn, std::string_view key, LockStrength strength) const {
   const KeyLocks* found = Find(key);
   if (!found) return nullptr;

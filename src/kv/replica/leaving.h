@@ -27,6 +27,7 @@ inline size_t CountLocks(const LockHandover& handed_over) {
 struct Inherited {
   LeaseSequence sequence;          // of the lease that was handed over
   LockHandover locks;
+  bool is_of_split = false;        // from the left half: only this replica has them
 };
 
 }  // namespace orrery::kv

@@ -128,6 +128,7 @@ struct Replica::Attempt {
   Timestamp write_ts_max;
   bool writes = false;
   bool one_phase = false;
+  Timestamp lease_start;
   Timestamp read_floor;   // the transaction's reads were moved here
   EndTxnLatches end_latches = EndTxnLatches::kOwn;
   Timestamp arrived;      // our clock's reading when the batch came (B35)
@@ -204,16 +205,6 @@ BatchResponse Replica::Fail(const Status& status, const BatchRequest&) const {
     if (std::holds_alternative<RangeKeyMismatchError>(response.error->detail)) response.descriptors.push_back(*here);
   }
   return response;
-}
-
-Status Replica::NotLeaseholder() const {
-  NotLeaseholderError error;
-  error.range = range_;
-  MutexLock lock(mutex_);
-  if (descriptor_ && raft_status_.leader && raft_status_.leader != id_) {
-    if (const auto* holder = descriptor_->FindReplica(raft_status_.leader)) error.lease_holder = *holder;
-  }
-  return ToStatus(KvError{error, std::nullopt});
 }
 
 // T27, B12: by the monotonic clock; a leader that lost its quorum's support has no lease soon after.
@@ -375,6 +366,7 @@ bool Replica::CommitsLater(const BatchRequest& batch, const Attempt& attempt) {
 
 void Replica::ChooseTimestamps(const BatchRequest& batch, Attempt& attempt) {
   attempt.lease_sequence = lease_.sequence;
+  attempt.lease_start = lease_.start;
   attempt.gc_threshold = applied_.gc_threshold;
   attempt.write_ts_max = applied_.write_ts_max;
   attempt.descriptor = descriptor_;
@@ -472,6 +464,12 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
       MutexLock lock(mutex_);
       return concurrency_.WouldWaitAt(*request, key, strength);
     };
+    view.records_departures = attempt.writes && host_.HasFeature(Feature::kDepartures);
+    view.lease_start = attempt.lease_start;
+    view.was_lost_to_another = [this, &attempt](std::string_view key, Timestamp locked_at) {
+      MutexLock lock(mutex_);
+      return concurrency_.WasLostToAnother(attempt.txn, key, locked_at);
+    };
     const auto sorted = eval::ReaderInKeyOrder(host_.engine(), batch);
     if (!sorted && !attempt.part) eval::ExpectRows(host_.engine(), batch);
     storage::OverlayBatch overlay(sorted ? static_cast<const storage::Reader&>(*sorted) : host_.engine());
@@ -482,7 +480,9 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     e.write_ts = attempt.write_ts;
     e.one_phase = attempt.one_phase;
     e.seen_pending = &request->seen_pending;
-    e.local_limit = attempt.local_limit;
+    // T11: nothing was uncertain when the request looked at its row before it waited, so nothing is now.
+    const bool has_looked = request->to_look_at == nullptr && WantsSeenRow(batch);
+    e.local_limit = has_looked ? Timestamp() : attempt.local_limit;
     // T11: where the timestamp was chosen here, what is committed above it here is not uncertain, except for intents
     // of before that other clocks have moved up.
     if (!batch.header.txn && batch.header.ts.IsZero()) {

@@ -153,7 +153,6 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
 
 void Replica::ApplyLease(const Lease& lease, CycleOutput& out) {
   ORRERY_ASSERT(lease.start >= current_lease_.start, "T5: lease starts never go back");
-  current_lease_ = lease;
   state_.lease_applied_index = 0;
   PutRecord(out.effects, ColumnFamily::kState, local_keys::LeaseRecord(range_), lease);
   host_.clock().Forward(lease.start);
@@ -163,6 +162,7 @@ void Replica::ApplyLease(const Lease& lease, CycleOutput& out) {
     truncation_proposed_ = false;
   }
   TakeOver(lease, ours ? Holder::kThisReplica : Holder::kAnother);
+  current_lease_ = lease;
   // What was evaluated under an earlier lease can no longer take effect (T4): certainly not executed.
   FailInFlight([&](const Proposal& p) { return p.command.lease_sequence < lease.sequence && !p.command.lease; },
                NotLeaseholder(), out);

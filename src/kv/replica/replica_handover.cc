@@ -120,18 +120,23 @@ LockTable::Exported Replica::ExportLocks(std::string_view start, size_t bytes_ma
 }
 
 // B44: only under the lease that follows the one that was handed over. Any other knows nothing of what happened
-// to these locks and records in between.
+// to these locks and records in between. `current_lease_` is still the previous lease.
 void Replica::TakeOver(const Lease& lease, Holder holder) {
   const std::optional<Inherited> inherited = std::exchange(inherited_, std::nullopt);
+  const bool takes_over = holder != Holder::kAnother && inherited && inherited->sequence.Next() == lease.sequence;
+  if (inherited && inherited->is_of_split && !takes_over) {
+    host_.counters().locks_lost.fetch_add(CountLocks(inherited->locks), std::memory_order_relaxed);
+  }
   if (holder == Holder::kAnother) return;
   lease_start_wall_ns_.store(lease.start.wall_ns, std::memory_order_relaxed);
   main_gateway_.Begin(host_.node(), host_.mono_clock().MonoNow());
   MutexLock lock(mutex_);
   Woken woken;
   concurrency_.OnLeaseLost(woken);  // what late requests of an earlier lease of ours have left
+  concurrency_.OnLeaseAcquired(current_lease_.start);
   const Timestamp reads_low_water = Planted(PlantedBug::kNoLowWater) ? Timestamp() : lease.start;
   reads_.RaiseLowWater({reads_low_water, lease.start});  // T8, B26, B27
-  if (inherited && inherited->sequence.Next() == lease.sequence) {
+  if (takes_over) {
     concurrency_.ImportLocks(inherited->locks);
     for (const TxnLocks& of : inherited->locks.txns) {
       if (of.record) reads_.AllowRecord(of.txn.id, of.txn.min_ts, *of.record);
@@ -141,9 +146,21 @@ void Replica::TakeOver(const Lease& lease, Holder holder) {
   Wake(woken);
 }
 
-void Replica::InheritFromLeftHalf(LockHandover locks) { inherited_ = Inherited{current_lease_.sequence, std::move(locks)}; }
+void Replica::InheritFromLeftHalf(LockHandover locks) {
+  inherited_ = Inherited{.sequence = current_lease_.sequence, .locks = std::move(locks), .is_of_split = true};
+}
 
 // ---- Admission.
+
+Status Replica::NotLeaseholder() const {
+  NotLeaseholderError error;
+  error.range = range_;
+  MutexLock lock(mutex_);
+  if (descriptor_ && raft_status_.leader && raft_status_.leader != id_) {
+    if (const auto* holder = descriptor_->FindReplica(raft_status_.leader)) error.lease_holder = *holder;
+  }
+  return ToStatus(KvError{error, std::nullopt});
+}
 
 void Replica::OpenAdmission() {
   leaving_.reset();

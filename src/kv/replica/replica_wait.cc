@@ -119,13 +119,14 @@ namespace {
 // False if the request wants only what its snapshot shows, and that is nothing: its answer is known without the lock.
 bool SeesWhatItLocks(const runtime::Context& context, Replica& replica, PendingRequest& request) {
   if (request.to_look_at == nullptr) return true;
-  BatchRequest look = *std::exchange(request.to_look_at, nullptr);
+  BatchRequest look = *request.to_look_at;
   look.header.wait = WaitPolicy::kBlock;
   look.header.can_forward_read = 0;
   auto& get = std::get<GetRequest>(look.requests[0]);
   get = GetRequest{.key = std::move(get.key)};
   BatchResponse response = replica.Send(context, look);
   if (response.error || response.responses.empty()) return true;  // the lock will tell
+  request.to_look_at = nullptr;
   const auto* found = std::get_if<GetResponse>(&response.responses[0]);
   if (!found || found->value) return true;
   request.nothing_seen = std::make_unique<BatchResponse>(std::move(response));

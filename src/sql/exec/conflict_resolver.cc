@@ -127,6 +127,7 @@ void ConflictResolver::Note(const kv::Batch& batch, size_t from) {
 
 Status ConflictResolver::Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows,
                                  const Send& send, kv::Batch& batch, std::vector<std::vector<Datum>>& affected) {
+  unwritten_.clear();
   RETURN_IF_ERROR(LookUp(env, expr, rows, send));
   size_t next = 0;
   for (size_t i = 0; i < rows.size(); ++i) {
@@ -145,6 +146,14 @@ Status ConflictResolver::Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<
   return OkStatus();
 }
 
+Status ConflictResolver::KeepUnwrittenLocks(const Send& send) const {
+  if (unwritten_.empty()) return OkStatus();
+  kv::Batch locks;
+  for (const std::string& key : unwritten_)
+    locks.Get(key, kv::LockStrength::kExclusive, kv::LockDurability::kReplicated);
+  return send(locks);
+}
+
 Status ConflictResolver::Update(ExecEnv& env, ExprEnv& expr, const Look& look, std::span<const Datum> excluded,
                                 kv::Batch& batch, std::vector<std::vector<Datum>>& affected) {
   const size_t width = writer_.table().columns().size();
@@ -154,7 +163,10 @@ Status ConflictResolver::Update(ExecEnv& env, ExprEnv& expr, const Look& look, s
   std::copy(excluded.begin(), excluded.end(), both.begin() + ptrdiff_t(width));
   if (clause_.where) {
     ASSIGN_OR_RETURN(const bool wanted, IsTrue(*clause_.where, expr, both));
-    if (!wanted) return OkStatus();
+    if (!wanted) {
+      unwritten_.push_back(look.row_key);
+      return OkStatus();
+    }
   }
   RETURN_IF_ERROR(writer_.CheckPolicies(expr, existing, CheckKind::kExisting));
   std::vector<Datum> row(existing.begin(), existing.end());

@@ -23,6 +23,9 @@ class ConflictResolver {
   using Send = std::function<Status(kv::Batch&)>;
   Status Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows, const Send& send,
                  kv::Batch& batch, std::vector<std::vector<Datum>>& affected);
+  // Replicates the locks of the rows that the last Resolve did not update because of the WHERE clause: no write will
+  // check that they are still held (T33).
+  Status KeepUnwrittenLocks(const Send& send) const;
 
  private:
   // One key of a new row that nobody else may have, and who has it.
@@ -52,6 +55,7 @@ class ConflictResolver {
   const RowReader reader_;
   std::vector<Look> looks_;  // of the present rows, in their order
   Written written_;
+  std::vector<std::string> unwritten_;  // keys of rows
 };
 
 // The same for a clause that replaces rows (PhysicalOnConflict::replaces_row), without a look: each is stored as it is.

@@ -8,6 +8,7 @@
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/exec/conflict_resolver.h"
 #include "sql/exec/executable_plan.h"
+#include "sql/exec/moved_rows.h"
 #include "sql/exec/operator.h"
 
 namespace orrery::sql {
@@ -123,6 +124,11 @@ class DirectRun {
     if (strength != kv::LockStrength::kNone && env_.txn->isolation() == kv::IsolationLevel::kReadCommitted)
       std::get<kv::GetRequest>(batch.requests.back()).must_exist = kv::kSeenRowOnly;
     RETURN_IF_ERROR(SendKv(context_, env_, batch, node.table.get()));
+    const auto* get = std::get_if<kv::GetResponse>(&batch.responses[0]);
+    if (get != nullptr && get->left) {  // it qualifies only if it has come back to this key
+      RETURN_IF_ERROR(FollowMovedRows(context_, env_, *node.table, batch).status());
+      if (std::get<kv::GetRequest>(batch.requests[0]).key != key) return OkStatus();
+    }
     return Decode(node, batch, 0, row, found);
   }
 
@@ -279,6 +285,7 @@ Status DirectRun::Insert(const PhysicalPointInsert& node) {
       if (!IsFaultOfRow(status)) return status;
       fault = status;
     }
+    if (status.ok() && last_write_ != LastWrite::kCommit) RETURN_IF_ERROR(resolver.KeepUnwrittenLocks(send));
     rows = std::move(affected);
   }
   for (const std::vector<Datum>& row : rows) {

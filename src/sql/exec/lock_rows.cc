@@ -1,5 +1,5 @@
 // Row locks: each row's tables are locked where it came from, as far as rows are wanted. A row that has changed since
-// it was read is made again of what is there now.
+// it was read is made again of what is there now, at whatever key that is.
 #include <algorithm>
 #include <cstdint>
 #include <optional>
@@ -7,8 +7,8 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "orrery/kv/api/errors.h"
-#include "orrery/kv/api/seen_rows.h"
 #include "sql/exec/changed_rows.h"
+#include "sql/exec/moved_rows.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/table_rows.h"
 
@@ -185,7 +185,7 @@ class LockRowsOperator final : public RowOperator {
       RETURN_IF_ERROR(AppendKey(target, row, key));
       AppendLock(state, target, key, kv::LockDurability::kUnreplicated, batch);
     }
-    RETURN_IF_ERROR(state.RunKv(batch, target.table.get()));
+    RETURN_IF_ERROR(RunLocks(state, target, batch));
     for (size_t i = 0; i < batch.responses.size(); ++i) {
       ++next_;
       const auto* get = std::get_if<kv::GetResponse>(&batch.responses[i]);
@@ -193,16 +193,17 @@ class LockRowsOperator final : public RowOperator {
       const Candidate taken{.row = first + i, .changed = !get->newer.IsZero(), .key = {}, .requests = {i}};
       RETURN_IF_ERROR(GiveOut(state, taken, versions, out));
       if (out.empty() || Durability() == kv::LockDurability::kUnreplicated) return OkStatus();
-      return MakeLast(state, std::get<kv::GetRequest>(batch.requests[i]).key, *get->value, out);
+      return MakeLast(state, std::get<kv::GetRequest>(batch.requests[i]), *get->value, out);
     }
     return OkStatus();
   }
 
   // Replicates the lock of the row that was given out. If it was lost meanwhile, and the row changed, another is taken.
-  Status MakeLast(ExecState& state, const std::string& key, const std::string& seen, RowBatch& out) {
+  Status MakeLast(ExecState& state, kv::GetRequest lock, const std::string& seen, RowBatch& out) {
     kv::Batch batch;
     batch.wait = kv::WaitPolicy::kSkip;
-    AppendLock(state, node_.targets[0], key, Durability(), batch);
+    lock.durability = Durability();
+    batch.requests.emplace_back(std::move(lock));
     RETURN_IF_ERROR(state.RunKv(batch, node_.targets[0].table.get()));
     const auto* get = std::get_if<kv::GetResponse>(&batch.responses[0]);
     if (get == nullptr || get->value != seen) out.Truncate(0);
@@ -245,7 +246,7 @@ class LockRowsOperator final : public RowOperator {
       if (request == next) AppendLock(state, target, key, Durability(), batch);
     }
     if (batch.requests.empty()) return OkStatus();
-    RETURN_IF_ERROR(state.RunKv(batch, target.table.get()));
+    RETURN_IF_ERROR(RunLocks(state, target, batch));
     for (const auto& [key, request] : asked) {  // the order has no effect
       const auto* get = std::get_if<kv::GetResponse>(&batch.responses[request]);
       if (get == nullptr || !get->value || !get->newer.IsZero()) continue;
@@ -256,11 +257,23 @@ class LockRowsOperator final : public RowOperator {
       if (candidate.requests.back() == kHeld) return false;
       const auto* get = std::get_if<kv::GetResponse>(&batch.responses[candidate.requests.back()]);
       if (get == nullptr || !get->value) return true;
+      // DropChanged knew a row that has moved by its old key.
+      const std::string& key = std::get<kv::GetRequest>(batch.requests[candidate.requests.back()]).key;
+      if (!get->newer.IsZero() && state.changed_rows && state.changed_rows->Has(key)) return true;
       candidate.changed = candidate.changed || !get->newer.IsZero();
       may_leave_locks_ = may_leave_locks_ && !candidate.changed;
       return false;
     });
     return OkStatus();
+  }
+
+  // A row that has moved is written at its new key, which the statement's scan may still come to: from then on the scan
+  // must not see the statement's writes.
+  Status RunLocks(ExecState& state, const PhysicalLockRows::Target& target, kv::Batch& batch) const {
+    RETURN_IF_ERROR(state.RunKv(batch, target.table.get()));
+    ASSIGN_OR_RETURN(const bool has_moved, FollowMovedRows(*state.context, state.env, *target.table, batch));
+    if (!has_moved || node_.purpose != LockPurpose::kWrite || state.own_writes_up_to != 0) return OkStatus();
+    return state.HideOwnWrites();
   }
 
   // T23: locks that are wanted for themselves are replicated. What is written under one is conditional (B44).
@@ -271,9 +284,7 @@ class LockRowsOperator final : public RowOperator {
 
   void AppendLock(const ExecState& state, const PhysicalLockRows::Target& target, const std::string& key,
                   kv::LockDurability durability, kv::Batch& batch) const {
-    batch.Get(key, KvStrength(target.lock.strength), durability);
-    if (state.env.txn->isolation() == kv::IsolationLevel::kReadCommitted)
-      std::get<kv::GetRequest>(batch.requests.back()).must_exist = kv::kReadRowOnly;
+    AppendRowLock(state.env, key, KvStrength(target.lock.strength), durability, batch);
   }
 
   Status MakeAgain(ExecState& state, const Candidate& candidate, const std::vector<kv::Batch>& versions,

@@ -4,6 +4,7 @@
 
 #include "orrery/kv/api/errors.h"
 #include "sql/exec/changed_rows.h"
+#include "sql/exec/moved_rows.h"
 #include "sql/exec/pending_writes.h"
 #include "sql/exec/table_rows.h"
 
@@ -96,13 +97,17 @@ class MergeOperator final : public RowOperator {
       if (!IsMatched(row)) continue;
       next.key = updater_.Key(row.first(width_));
       next.lock = locks.requests.size();
-      locks.Get(next.key, lock_, kv::LockDurability::kUnreplicated);
+      AppendRowLock(state.env, next.key, lock_, kv::LockDurability::kUnreplicated, locks);
     }
     if (!locks.requests.empty()) RETURN_IF_ERROR(SendKv(*state.context, state.env, locks, node_.table.get()));
+    ASSIGN_OR_RETURN(const bool has_moved, FollowMovedRows(*state.context, state.env, *node_.table, locks));
     for (Chosen& next : chosen) {
       if (next.lock) {
-        if (state.changed_rows->Has(next.key)) return MergedTwice();
-        RETURN_IF_ERROR(LookAgain(state, std::get<kv::GetResponse>(locks.responses[*next.lock]), next));
+        if (has_moved) next.key = std::get<kv::GetRequest>(locks.requests[*next.lock]).key;
+        const auto& found = std::get<kv::GetResponse>(locks.responses[*next.lock]);
+        // If another transaction has deleted the row, what the statement has changed at its key is another row.
+        if (!found.left && state.changed_rows->Has(next.key)) return MergedTwice();
+        RETURN_IF_ERROR(LookAgain(state, found, next));
       }
       if (next.action != nullptr) RETURN_IF_ERROR(Take(state, next));
     }

@@ -55,7 +55,8 @@ class ModifyInput {
     return input_->Open(state);
   }
   Status Next(ExecState& state, RowBatch& out) {
-    if (buffering_ == Buffering::kNone || state.own_writes_up_to != 0) return input_->Next(state, out);
+    const bool streams = buffering_ == Buffering::kNone || (state.own_writes_up_to != 0 && !filled_);
+    if (streams) return input_->Next(state, out);
     if (!filled_) {
       filled_ = true;
       fault_ = DrainRows(state, *input_, [&](std::span<const Datum> row) {

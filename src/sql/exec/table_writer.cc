@@ -177,7 +177,7 @@ Status TableWriter::Update(ExprEnv& expr, std::string_view key, std::span<const 
   if (keeps_keys || new_key == key) {
     batch.Put(key, Value(after), keeps_keys ? kv::KeyColumns::kKept : kv::KeyColumns::kMayChange);
   } else {
-    batch.Delete(key);
+    batch.DeleteMoved(key, new_key);
     batch.Insert(new_key, Value(after));
   }
   for (const IndexEntries& entries : entries_) {

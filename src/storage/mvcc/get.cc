@@ -249,6 +249,7 @@ class PointReader {
     RETURN_IF_ERROR(DecodeVersionValue(found_key_, result.value, version));
     if (version.tombstone && !result.is_newer) return std::optional<MvccValue>();
     result.is_deletion = version.tombstone;
+    result.has_departures = !version.departures.empty();
     result.value.erase(0, size_t(version.payload.data() - result.value.data()));
     return std::optional<MvccValue>(std::move(result));
   }

@@ -23,6 +23,7 @@ constexpr size_t kChecksumBytes = 4;
 constexpr uint8_t kTombstoneFlag = 1;
 constexpr uint8_t kWriterFlag = 2;
 constexpr uint8_t kOriginFlag = 4;
+constexpr uint8_t kDeparturesFlag = 8;
 
 uint32_t ChecksumOf(std::string_view key, std::string_view bytes) {
   return uint32_t(Hash64(bytes, Hash64(key)));
@@ -169,7 +170,7 @@ void internal::EncodeVersionValue(std::string_view version_key, const VersionVal
   out.resize(kChecksumBytes);
   const bool has_writer = !value.writer.empty();
   out.push_back(char((value.tombstone ? kTombstoneFlag : 0) | (has_writer ? kWriterFlag : 0) |
-                     (value.origin ? kOriginFlag : 0)));
+                     (value.origin ? kOriginFlag : 0) | (value.departures.empty() ? 0 : kDeparturesFlag)));
   if (has_writer) {
     ORRERY_ASSERT(value.writer.size() == kTxnIdBytes, "a transaction id has 16 bytes");
     out.append(value.writer);
@@ -179,6 +180,10 @@ void internal::EncodeVersionValue(std::string_view version_key, const VersionVal
     wire::AppendVarint(out, uint64_t(value.origin->wall_ns));
     wire::AppendVarint(out, value.origin->logical);
   }
+  if (!value.departures.empty()) {
+    wire::AppendVarint(out, value.departures.size());
+    out.append(value.departures);
+  }
   out.append(value.payload);
   SetChecksum(version_key, out);
 }
@@ -187,7 +192,8 @@ Status DecodeVersionValue(std::string_view version_key, std::string_view bytes, 
   if (!TakeChecksum(version_key, bytes) || bytes.empty()) return Damaged("version", version_key);
   const uint8_t flags = uint8_t(bytes[0]);
   bytes.remove_prefix(1);
-  if ((flags & ~(kTombstoneFlag | kWriterFlag | kOriginFlag)) != 0) return Damaged("version", version_key);
+  constexpr uint8_t kKnownFlags = kTombstoneFlag | kWriterFlag | kOriginFlag | kDeparturesFlag;
+  if ((flags & ~kKnownFlags) != 0) return Damaged("version", version_key);
   value = {};
   value.tombstone = (flags & kTombstoneFlag) != 0;
   if ((flags & kWriterFlag) != 0) {
@@ -203,6 +209,12 @@ Status DecodeVersionValue(std::string_view version_key, std::string_view bytes, 
     uint64_t logical = 0;
     if (!wire::ReadVarint(bytes, wall) || !wire::ReadVarint(bytes, logical)) return Damaged("version", version_key);
     value.origin = Timestamp{int64_t(wall), uint32_t(logical)};
+  }
+  if ((flags & kDeparturesFlag) != 0) {
+    uint64_t length = 0;
+    if (!wire::ReadVarint(bytes, length) || length > bytes.size()) return Damaged("version", version_key);
+    value.departures = bytes.substr(0, length);
+    bytes.remove_prefix(length);
   }
   value.payload = bytes;
   return OkStatus();

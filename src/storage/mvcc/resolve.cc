@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "orrery/base/hash.h"
+#include "storage/mvcc/departure_list.h"
 #include "storage/mvcc/internal.h"
 
 namespace orrery::storage {
@@ -112,6 +113,7 @@ class Resolver {
     }
     RETURN_IF_ERROR(LoadProvisional(lock));
     VersionValue version = provisional_;
+    std::string departures;
     if (!current_counts) {
       const auto& history = lock.record->history;
       const auto last = std::find_if(history.rbegin(), history.rend(), [&](const SequencedValue& value) {
@@ -121,6 +123,9 @@ class Resolver {
       version.tombstone = last->tombstone;
       version.payload = last->value;
       version.writer_sequence = last->sequence;
+      ASSIGN_OR_RETURN(auto remaining, internal::DecodeDepartures(version.departures, &update_.ignored));
+      departures = internal::EncodeDepartures(std::move(remaining));
+      version.departures = departures;
     }
     ReplaceProvisional(lock, version);
     RemoveLock(lock);

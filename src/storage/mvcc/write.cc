@@ -3,6 +3,7 @@
 
 #include "orrery/base/assert.h"
 #include "orrery/base/hash.h"
+#include "storage/mvcc/departure_list.h"
 #include "storage/mvcc/internal.h"
 
 namespace orrery::storage {
@@ -130,6 +131,7 @@ class KeyWriter {
     if (held.epoch == txn.epoch && txn.sequence <= held.sequence) return Replay(value, before.has_value());
     std::vector<SequencedValue> history;
     if (held.epoch == txn.epoch) history = NextHistory();
+    if (options_.records_departures && !history.empty()) RETURN_IF_ERROR(InheritDepartures(history.back(), value));
     const Timestamp ts = std::max(txn.write_ts, held.write_ts);
     if (ts != held.write_ts) batch_.Delete(ColumnFamily::kMvcc, newest_key_);
     stats_.RemoveVersion(VersionBytes(newest_bytes_.size()));
@@ -173,8 +175,28 @@ class KeyWriter {
     return history;
   }
 
+  // A transaction leaves one version for all its writes of the key. A deletion that stays last speaks for itself; one
+  // that is written over has to be recorded.
+  Status InheritDepartures(const SequencedValue& previous, std::optional<std::string_view> value) {
+    ASSIGN_OR_RETURN(departures_, internal::DecodeDepartures(newest_.departures, options_.ignored));
+    if (previous.tombstone && value) {
+      departures_.push_back({.step = previous.sequence, .to = {}, .sequence = options_.txn->sequence});
+    }
+    return OkStatus();
+  }
+
+  std::string TakeDepartures() {
+    if (!options_.records_departures || options_.txn == nullptr) return {};
+    for (const Departure& given : options_.departures) {
+      departures_.push_back({.step = given.step, .to = given.to, .sequence = options_.txn->sequence});
+    }
+    return departures_.empty() ? std::string() : internal::EncodeDepartures(std::move(departures_));
+  }
+
   void PutVersion(Timestamp ts, std::optional<std::string_view> value) {
+    const std::string departures = TakeDepartures();
     VersionValue version;
+    version.departures = departures;
     version.tombstone = !value.has_value();
     if (value) version.payload = *value;
     if (options_.record_writer && options_.txn != nullptr) {
@@ -214,6 +236,7 @@ class KeyWriter {
   std::optional<LockRecord> intent_;  // own
   size_t intent_bytes_ = 0;
   std::optional<std::string> own_before_;
+  std::vector<Departure> departures_;  // of the version that is written
   bool has_newest_ = false;  // provisional or committed
   std::string newest_key_;
   std::string newest_bytes_;

@@ -95,7 +95,8 @@ class FileRun {
     // While its ranges are being split, a transaction may be told to start anew before it comes to the error that is
     // meant.
     if (!difference.empty() && !options_.split_command.empty() && record.expect_error && answer.sqlstate == "40001") {
-      std::printf("%s:%d: 40001 in the place of %s\n", path_.c_str(), record.line, record.sqlstate.c_str());
+      std::printf("%s:%d: 40001 in the place of %s: %s. %s\n", path_.c_str(), record.line, record.sqlstate.c_str(),
+                  answer.message.c_str(), answer.detail.c_str());
       difference.clear();
     }
     const std::string place = path_.substr(path_.rfind('/') + 1) + ":" + std::to_string(record.line);

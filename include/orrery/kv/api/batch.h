@@ -13,6 +13,7 @@
 #include "orrery/kv/api/export_request.h"
 #include "orrery/kv/api/recovery_request.h"
 #include "orrery/kv/api/transaction.h"
+#include "orrery/storage/mvcc/departure.h"
 
 namespace orrery::kv {
 
@@ -41,7 +42,8 @@ struct GetRequest {
   // 1: ConditionFailedError if there is none, whatever the read timestamp. So a commit confirms what it locked in memory.
   // 2: the newest value, likewise: whether there is one is all that the lock is taken for.
   uint8_t must_exist = 0;
-  template <class V> void Visit(V& v) { v(1, key); v(2, lock); v(3, durability); v(4, must_exist); }
+  storage::RowAtKey row{};  // of kReadRowOnly (seen_rows.h), if it is not the one visible at the read timestamp
+  template <class V> void Visit(V& v) { v(1, key); v(2, lock); v(3, durability); v(4, must_exist); v(5, row); }
 };
 struct ScanRequest {
   Span span;
@@ -50,8 +52,7 @@ struct ScanRequest {
   LockDurability durability = LockDurability::kUnreplicated;
   template <class V> void Visit(V& v) { v(1, span); v(2, direction); v(3, lock); v(4, durability); }
 };
-// Whether a write may change what other rows refer to; one that does not goes with FOR KEY SHARE. A deletion always
-// may.
+// Whether a write may change what other rows refer to, as any deletion may; others go with FOR KEY SHARE.
 enum class KeyColumns : uint8_t { kMayChange = 0, kKept = 1 };
 struct PutRequest {
   std::string key;
@@ -59,7 +60,8 @@ struct PutRequest {
   KeyColumns key_columns = KeyColumns::kMayChange;
   Timestamp seen{};  // READ COMMITTED: of a version above the read timestamp that the transaction has locked and seen
   bool is_entry = false;  // Batch::PutEntry; only the client's buffer asks: it is not sent
-  template <class V> void Visit(V& v) { v(1, key); v(2, value); v(3, key_columns); v(4, seen); }
+  std::vector<storage::Departure> departures{};  // rows that the transaction has taken from this key (T34)
+  template <class V> void Visit(V& v) { v(1, key); v(2, value); v(3, key_columns); v(4, seen); v(5, departures); }
 };
 // Writes only if the current value is `expected` (absent: if there is none). Else ConditionFailedError. Current is what
 // the transaction sees; under READ COMMITTED, the newest committed value.
@@ -70,7 +72,11 @@ struct ConditionalPutRequest {
   uint8_t deletes = 0;  // 1: deletes the key; `value` is empty
   KeyColumns key_columns = KeyColumns::kMayChange;
   bool is_fresh = false;  // InsertedKey::kFresh; only the client's buffer asks: it is not sent
-  template <class V> void Visit(V& v) { v(1, key); v(2, value); v(3, expected); v(4, deletes); v(5, key_columns); }
+  Timestamp locked_at{};  // if not zero: it also fails if others have written or locked the key since then (T33)
+  std::vector<storage::Departure> departures{};  // as PutRequest's
+  template <class V> void Visit(V& v) {
+    v(1, key); v(2, value); v(3, expected); v(4, deletes); v(5, key_columns); v(6, locked_at); v(7, departures);
+  }
   std::optional<std::string_view> written() const {
     return deletes != 0 ? std::nullopt : std::optional<std::string_view>(value);
   }
@@ -79,7 +85,9 @@ struct DeleteRequest {
   std::string key;
   Timestamp seen{};  // as PutRequest's
   bool is_entry = false;
-  template <class V> void Visit(V& v) { v(1, key); v(2, seen); }
+  bool is_move = false;  // Batch::DeleteMoved: the coordinator numbers its one departure; it is not sent
+  std::vector<storage::Departure> departures{};  // as PutRequest's
+  template <class V> void Visit(V& v) { v(1, key); v(2, seen); v(3, departures); }
 };
 // Many inserts as one: a conditional put of each pair, expecting no value (else ConditionFailedError names the
 // key). It is isolated as a whole, from the first key to the last; locks in the way are those on its keys.
@@ -172,7 +180,6 @@ struct AdminChangeReplicasRequest {
   RangeGeneration expected_generation;      // R9: loser retries from scratch
   template <class V> void Visit(V& v) { v(1, add); v(2, remove); v(3, expected_generation); }
 };
-
 // To a node that was lent reads of the range (docs/design/read_loans.md): it answers none any more when it answers this.
 struct RecallLoanRequest {
   template <class V> void Visit(V&) {}
@@ -214,9 +221,9 @@ struct EmptyResponse {
 };
 struct GetResponse {
   std::optional<std::string> value;
-  // Of the value or its deletion, if a locking read found that above the read timestamp; else zero.
-  Timestamp newer{};
-  template <class V> void Visit(V& v) { v(1, value); v(2, newer); }
+  Timestamp newer{};  // of the value or its removal, if a locking read found that above the read timestamp; else zero
+  std::optional<storage::Departure> left{};  // of a Get for one row only (seen_rows.h): it left the key at `newer`
+  template <class V> void Visit(V& v) { v(1, value); v(2, newer); v(3, left); }
 };
 struct ScanResponse {
   KvBlock rows;

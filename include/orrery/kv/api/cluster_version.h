@@ -28,11 +28,12 @@ enum class Feature : uint32_t {
   kBuiltInRights = 9,  // GRANT on functions, built-in types and languages (sql/catalog/access.h)
   kDeferrableKeys = 9,  // PRIMARY KEY … DEFERRABLE (IndexDescriptor::is_deferrable)
   kTableTuning = 10,  // what ALTER TABLE sets beside a definition (statistics targets, storage, REPLICA IDENTITY)
+  kDepartures = 11,  // versions record which rows have left their key (storage/mvcc/departure.h)
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 10;
+inline constexpr uint32_t kNewestClusterVersion = 11;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }

@@ -37,6 +37,7 @@ enum class PlantedBug : uint8_t {
   kUnknownAsCommitted,    // B39: the same, and "committed" is said
   kAcknowledgesProposals, // B39, T15: a write is acknowledged when it is proposed
   kPlainBufferedPuts,     // B44: a write that waited for the commit trusts in a lock that may be lost
+  kComparesValues,        // T33: such a write checks that the value is the same, and not the version
   kOverwritesNewer,       // T24: a write under a lock that was lost does not ask for a version newer than what was seen
   kKeyShareLocksNothing,  // T23: what FOR KEY SHARE has read may be deleted
   kForgetsConfirmation,   // T23: a commit trusts in what was locked in memory for a foreign key

@@ -10,8 +10,8 @@ namespace orrery::kv {
 // nothing, and waits for nobody who is about to insert one. (A leaseholder of a release that does not know it waits,
 // and finds the row.)
 inline constexpr uint8_t kSeenRowOnly = 3;
-// The same of a row that the statement has read: only a deletion since then matters. What has the key now is another
-// row. (An older release gives that one.)
+// The same of a row that the statement has read: only whether it has left the key since matters. What has the key now
+// is another row. (An older release gives that one.) With both, the response tells where a row has moved (T34).
 inline constexpr uint8_t kReadRowOnly = 4;
 // With LockDurability::kConfirmed, of a transaction that commits next. The answer may be an empty value for which
 // nobody was asked: the commit alone looks then, and fails with a TxnRetryError if there is none. Never sent.

@@ -40,6 +40,8 @@ class Batch {
   void ConditionalPut(std::string_view key, std::string_view value, std::optional<std::string> expected,
                       KeyColumns key_columns = KeyColumns::kMayChange);
   void Delete(std::string_view key);
+  // Deletes a row that the same batch inserts under `new_key`: statements that wait for it follow it there (T34).
+  void DeleteMoved(std::string_view key, std::string_view new_key);
   // Of an index, say, whose key nobody writes without the lock of the row that it belongs to, which the transaction holds:
   // the entry needs no lock and no look of its own.
   void PutEntry(std::string_view key, std::string_view value);

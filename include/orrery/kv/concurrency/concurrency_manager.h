@@ -35,6 +35,7 @@
 
 #include "orrery/base/time.h"
 #include "orrery/kv/api/batch.h"
+#include "orrery/kv/concurrency/granted_locks.h"
 #include "orrery/kv/concurrency/latch_manager.h"
 #include "orrery/kv/concurrency/lock_table.h"
 #include "orrery/kv/concurrency/admission.h"
@@ -84,6 +85,11 @@ class ConcurrencyManager {
     return locks_.UnheardHolder(txn, key, strength);
   }
 
+  // T33: whether `txn` has lost the lock that it took at `locked_at`, and another may have held the key since.
+  bool WasLostToAnother(const TxnMeta& txn, std::string_view key, Timestamp locked_at) const {
+    return granted_.MayInclude(key, locked_at) && !locks_.IsHeldBy(txn, key);
+  }
+
   // A plain read that was told to proceed may read later than it came to: at spec().read_ts, which is moved up to
   // `limit` at most, as far as it has to wait for no other write.
   void RaiseReads(Admission& request, Timestamp limit) const { latches_.RaiseReads(request, limit); }
@@ -115,6 +121,7 @@ class ConcurrencyManager {
   // The lease is lost, or the range was replaced by a snapshot: forgets every lock, wakes every waiter (the
   // lease check then turns them away).
   void OnLeaseLost(Woken& woken);
+  void OnLeaseAcquired(Timestamp previous_lease_start) { granted_.BeginLease(previous_lease_start); }
   // Locks at or above the split key leave with the right side; their waiters are woken.
   void OnSplit(std::string_view split_key, Woken& woken);
 
@@ -132,6 +139,7 @@ class ConcurrencyManager {
   uint64_t next_sequence_ = 1;
   LatchManager latches_;
   LockTable locks_;
+  GrantedLocks granted_;
 };
 
 }  // namespace orrery::kv

@@ -55,8 +55,8 @@ struct EngineBounds {
 EngineBounds BoundsOf(std::string_view start, std::string_view end);
 
 // A version's value: checksum(4) · flags(1) · [writer id(16) · sequence varint] · [origin: wall varint ·
-// logical varint] · payload. The checksum covers the engine key too, so a value that strayed to another key is
-// found.
+// logical varint] · [departures: length varint · bytes] · payload. The checksum covers the engine key too, so a value
+// that strayed to another key is found.
 struct VersionValue {
   bool tombstone = false;
   std::string_view writer;  // transaction id, kept in test builds, so that histories can be checked exactly; else empty
@@ -66,6 +66,7 @@ struct VersionValue {
   // above the version before: origins of one key are in the order of its versions.
   std::optional<Timestamp> origin;
   std::string_view payload;
+  std::string_view departures = {};  // encoded (departure.h); nearly always empty
 };
 std::string EncodeVersionValue(std::string_view version_key, const VersionValue& value);
 // DataLoss if the checksum or the header is wrong. The views of `value` point into `bytes`.

@@ -1,6 +1,15 @@
 #include "kv/replica/eval/eval.h"
 
 namespace orrery::kv::eval {
+namespace {
+
+// A lock in memory ends early only with a lease, or when its transaction has to go on under a new id (T16).
+bool HasLostLock(const Evaluation& e, const ConditionalPutRequest& request) {
+  if (request.locked_at > std::max(e.view.lease_start, e.txn->min_ts)) return false;  // nearly always
+  return e.view.was_lost_to_another && e.view.was_lost_to_another(request.key, request.locked_at);
+}
+
+}  // namespace
 
 Status TellIfTaken(const Evaluation& e, std::string_view key, const Status& status) {
   const bool keeps_snapshot = e.txn != nullptr && e.txn->isolation == kRepeatableReadLevel;
@@ -13,9 +22,17 @@ Status TellIfTaken(const Evaluation& e, std::string_view key, const Status& stat
 StatusOr<Response> Evaluate(Evaluation& e, const ConditionalPutRequest& request) {
   std::optional<std::string_view> expected;
   if (request.expected) expected = *request.expected;
-  auto result = storage::MvccConditionalPut(e.overlay, request.key, e.condition_ts(), request.written(), expected,
-                                            storage::IfMissing::kFail, e.WriteOptions(IntentOf(request)));
+  // T33. The other levels cannot write over a version above their snapshot in any case.
+  const bool is_locked = e.txn != nullptr && !request.locked_at.IsZero();
+  const bool checks_version = is_locked && e.takes_newest();
+  const auto lost = [&] { return ToStatus(KvError{ConditionFailedError{request.key, std::nullopt}, std::nullopt}); };
+  if (is_locked && HasLostLock(e, request)) return lost();
+  auto result = storage::MvccConditionalPut(
+      e.overlay, request.key, checks_version ? request.locked_at : e.condition_ts(), request.written(), expected,
+      storage::IfMissing::kFail, e.WriteOptions(IntentOf(request), request.departures));
   if (!result.ok()) {
+    const auto* newer = result.status().payload<storage::WriteTooOldError>();
+    if (checks_version && newer != nullptr && newer->actual_ts > request.locked_at.Next()) return lost();
     if (const auto* failed = result.status().payload<storage::ConditionFailedError>()) {
       return ToStatus(KvError{ConditionFailedError{request.key, failed->actual}, std::nullopt});
     }

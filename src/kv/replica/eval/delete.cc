@@ -4,7 +4,7 @@ namespace orrery::kv::eval {
 
 StatusOr<Response> Evaluate(Evaluation& e, const DeleteRequest& request) {
   ASSIGN_OR_RETURN(const auto result, storage::MvccDelete(e.overlay, request.key, e.written_over(request.seen),
-                                                          e.WriteOptions()));
+                                                          e.WriteOptions(LockStrength::kIntent, request.departures)));
   e.NoteWritten(result, request.key);
   return Response(EmptyResponse{});
 }

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -69,6 +70,10 @@ struct RangeView {
   PlantedBug planted = PlantedBug::kNone;
   std::function<storage::MvccStats()> stats;
   uint64_t versions_counted_max = 0;  // see Count
+  bool records_departures = false;    // Feature::kDepartures
+  Timestamp lease_start;
+  // ConcurrencyManager::WasLostToAnother, of the evaluating transaction. Null: never.
+  std::function<bool(std::string_view key, Timestamp locked_at)> was_lost_to_another;
 };
 
 // One evaluation of a batch; results are added to it by the commands.
@@ -117,7 +122,8 @@ struct Evaluation {
   }
   bool limit_reached() const { return (keys_limited && keys_left == 0) || bytes_left == 0; }
   storage::MvccReadOptions ReadOptions() const;
-  storage::MvccWriteOptions WriteOptions(LockStrength intent = LockStrength::kIntent);
+  storage::MvccWriteOptions WriteOptions(LockStrength intent = LockStrength::kIntent,
+                                         std::span<const storage::Departure> departures = {});
   void LeaveOut(const storage::LockConflict& lock);
   void NoteWritten(const storage::MvccWriteResult& result, std::string_view key,
                    LockStrength intent = LockStrength::kIntent);

@@ -26,8 +26,11 @@ storage::MvccReadOptions Evaluation::ReadOptions() const {
   return options;
 }
 
-storage::MvccWriteOptions Evaluation::WriteOptions(LockStrength intent) {
+storage::MvccWriteOptions Evaluation::WriteOptions(LockStrength intent,
+                                                   std::span<const storage::Departure> departures) {
   storage::MvccWriteOptions options;
+  options.records_departures = view.records_departures;
+  options.departures = departures;
   options.strength = intent;
   options.txn = txn;
   if (header.txn) options.ignored = &header.txn->ignored;
@@ -67,11 +70,11 @@ bool OnlyReads(const BatchRequest& batch) {
 constexpr size_t kWrittenAtOnceMin = 256;
 
 std::optional<storage::MvccManyWrite> ManyWriteOf(const Evaluation& e, const Request& request) {
-  if (const auto* put = std::get_if<PutRequest>(&request)) {
+  if (const auto* put = std::get_if<PutRequest>(&request); put && put->departures.empty()) {
     return storage::MvccManyWrite{put->key, put->value, e.written_over(put->seen), IntentOf(*put)};
   }
   const auto* del = std::get_if<DeleteRequest>(&request);
-  if (del == nullptr) return std::nullopt;
+  if (del == nullptr || !del->departures.empty()) return std::nullopt;
   return storage::MvccManyWrite{del->key, std::nullopt, e.written_over(del->seen), LockStrength::kIntent};
 }
 

@@ -1,6 +1,6 @@
 #include "kv/replica/eval/eval.h"
 #include "orrery/kv/api/seen_rows.h"
-#include "orrery/storage/mvcc/export.h"
+#include "orrery/storage/mvcc/departure.h"
 
 namespace orrery::kv::eval {
 namespace {
@@ -26,23 +26,27 @@ StatusOr<bool> IsHeldByOthers(Evaluation& e, const GetRequest& request) {
   return true;
 }
 
-// Whether there is something newer than the snapshot, a deletion included.
-bool IsNewer(const StatusOr<std::optional<storage::MvccValue>>& found) {
-  if (!found.ok()) return found.status().payload<storage::WriteTooOldError>() != nullptr;
-  return *found && (*found)->is_newer;
+// A statement that has read nothing yet may as well begin after the newer version, which saves a look at those before
+// it. That does not do if the row has just left: the statement must not take its successor. False: it sees no row.
+StatusOr<bool> SeesRow(const Evaluation& e, const GetRequest& request, const storage::MvccValue& newer) {
+  const bool may_begin_later = e.header.can_forward_read != 0;
+  if (!may_begin_later || newer.is_deletion || newer.has_departures) {
+    if (!WantsSeenRow(request)) return true;
+    ASSIGN_OR_RETURN(const auto seen, storage::MvccGet(e.reader, request.key, e.read_ts, e.ReadOptions()));
+    if (seen || !may_begin_later) return seen.has_value();
+  }
+  return storage::WriteTooOldStatus(request.key, newer.ts.Next());
 }
 
-// Whether the row that the snapshot shows was deleted since: what has its key now is another one. (Who deletes a row and
-// inserts it anew in one transaction leaves one version, which does not tell.)
-StatusOr<bool> IsAnotherRow(const Evaluation& e, const std::string& key, Timestamp newest) {
-  bool deleted = false;
-  const storage::MvccExportOptions since{.from = e.read_ts, .to = newest, .versions = storage::VersionsWanted::kAll};
-  RETURN_IF_ERROR(storage::MvccExport(e.reader, key, key + '\0', since,
-                                      [&](std::string_view, Timestamp, std::optional<std::string_view> value) {
-                                        deleted = deleted || !value;
-                                      })
-                      .status());
-  return deleted;
+// T34. Whether the row that the request is for has left the key: what has the key now is another row.
+StatusOr<bool> HasLeft(Evaluation& e, const GetRequest& request, GetResponse& response) {
+  const storage::RowAtKey row = request.row.ts.IsZero() ? storage::RowAtKey{.ts = e.read_ts} : request.row;
+  ASSIGN_OR_RETURN(storage::RowFate fate, storage::MvccTraceRow(e.reader, request.key, row));
+  if (fate.ts.IsZero()) return false;
+  e.txn->write_ts.Forward(fate.ts.Next());
+  response.newer = fate.ts;
+  response.left = std::move(fate.left);
+  return response.left.has_value();
 }
 
 }  // namespace
@@ -56,22 +60,28 @@ StatusOr<Response> Evaluate(Evaluation& e, const GetRequest& request) {
     options.strength = LockStrength::kNone;
   }
   const bool locks = options.strength != LockStrength::kNone;
-  // Who has read nothing yet moves its snapshot instead.
   const bool only_seen = locks && WantsSeenRow(request);
   const bool may_leave = locks && MayLeaveUnlocked(request);
-  options.newest = (e.takes_newest() && e.header.can_forward_read == 0) || (request.must_exist != 0 && !may_leave);
+  // Who has read nothing yet moves its snapshot instead.
+  options.newest =
+      may_leave ? e.takes_newest() : (e.takes_newest() && e.header.can_forward_read == 0) || request.must_exist != 0;
   if (e.header.wait == WaitPolicy::kSkip && locks) {
     ASSIGN_OR_RETURN(const bool held, IsHeldByOthers(e, request));
     if (held) return Response(GetResponse{});
   }
-  auto found = storage::MvccGet(e.reader, request.key, e.read_ts, options);
-  if (only_seen && IsNewer(found) && e.header.can_forward_read == 0) {
-    ASSIGN_OR_RETURN(const auto seen, storage::MvccGet(e.reader, request.key, e.read_ts, e.ReadOptions()));
-    if (!seen) return Response(GetResponse{});
+  ASSIGN_OR_RETURN(auto value, storage::MvccGet(e.reader, request.key, e.read_ts, options));
+  const bool is_newer = value && value->is_newer;
+  const bool names_row = !request.row.ts.IsZero();
+  if (may_leave && is_newer && !names_row) {
+    ASSIGN_OR_RETURN(const bool sees_row, SeesRow(e, request, *value));
+    if (!sees_row) return Response(GetResponse{});
   }
-  ASSIGN_OR_RETURN(auto value, std::move(found));
   GetResponse response;
-  if (value && value->is_newer) {  // what follows from it is committed above it (T24), also if the row has gone
+  if (may_leave && (is_newer || names_row)) {
+    ASSIGN_OR_RETURN(const bool has_left, HasLeft(e, request, response));
+    if (has_left) return Response(std::move(response));
+  }
+  if (is_newer) {  // what follows from it is committed above it (T24), also if the row has gone
     response.newer = value->ts;
     e.txn->write_ts.Forward(value->ts.Next());
     if (value->is_deletion) value.reset();
@@ -79,10 +89,6 @@ StatusOr<Response> Evaluate(Evaluation& e, const GetRequest& request) {
   // What is left out, or has gone, is not locked: the client counts on it.
   const bool leaves_none = only_seen || (locks && e.header.wait == WaitPolicy::kSkip);
   if (leaves_none && !value) return Response(std::move(response));
-  if (may_leave && value && value->is_newer) {
-    ASSIGN_OR_RETURN(const bool is_another, IsAnotherRow(e, request.key, value->ts));
-    if (is_another) return Response(std::move(response));
-  }
   if (request.must_exist == 1 && !value) {
     return ToStatus(KvError{ConditionFailedError{request.key, std::nullopt}, std::nullopt});
   }

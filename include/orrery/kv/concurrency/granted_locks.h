@@ -1,0 +1,36 @@
+// GrantedLocks: the keys on which replicated locks were granted under this lease. Such a lock leaves no version, so
+// this is the only trace that it excluded a transaction which had lost its own lock on the key (T33).
+//
+// Keys are hashed: the answer may be "yes" for a key that was not locked, never the reverse. Pure, not thread-safe.
+#pragma once
+
+#include <bitset>
+#include <cstddef>
+#include <string_view>
+
+#include "orrery/base/hash.h"
+#include "orrery/base/timestamp.h"
+
+namespace orrery::kv {
+
+class GrantedLocks {
+ public:
+  void BeginLease(Timestamp previous_lease_start) {
+    keys_.reset();
+    previous_lease_start_ = previous_lease_start;
+  }
+  void Add(std::string_view key) { keys_.set(Hash64(key) % kBits); }
+  // Whether the key may have been locked since a lock taken at `locked_at` was lost. What was granted under a lease
+  // between that lock's and this one is unknown.
+  bool MayInclude(std::string_view key, Timestamp locked_at) const {
+    return locked_at < previous_lease_start_ || keys_.test(Hash64(key) % kBits);
+  }
+
+ private:
+  static constexpr size_t kBits = 1024;
+
+  std::bitset<kBits> keys_;
+  Timestamp previous_lease_start_;
+};
+
+}  // namespace orrery::kv

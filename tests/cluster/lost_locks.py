@@ -1,0 +1,71 @@
+#!/usr/bin/python3
+"""A leaseholder dies with row locks in its memory: a transaction whose row another one has locked since cannot commit.
+
+None of the statements changes a value, so only versions and locks can reveal the rival (T33).
+"""
+
+import itertools
+
+from harness import ranges, run as run_module, servers
+from harness.run import check
+from harness.wire import ServerError
+
+TOUCH = f"UPDATE {ranges.TABLE} SET v = v WHERE id = {{}}"
+UPSERT = f"INSERT INTO {ranges.TABLE} VALUES ({{}}, 'x') ON CONFLICT (id) DO UPDATE SET v = 'x'"
+REPLACE = f"DELETE FROM {ranges.TABLE} WHERE id = {{0}}; INSERT INTO {ranges.TABLE} VALUES ({{0}}, 'x')"
+FOR_UPDATE = f"SELECT FROM {ranges.TABLE} WHERE id = {{}} FOR UPDATE"
+FIRST_ROW = 1001  # all rows are in the right half of one split
+
+
+def split_key(storage):
+    number = storage.to_bytes((storage.bit_length() + 7) // 8, "big")
+    key = ranges.row_key(b"\x08" + bytes([len(number)]) + number, FIRST_ROW)
+    return "".join(f"\\x{byte:02x}" for byte in key)
+
+
+def commit(session):
+    try:
+        return session.query("COMMIT").tag
+    except ServerError as error:
+        return error.sqlstate
+
+
+def begin(cluster, gateway, lock, row):
+    session = cluster.session(gateway, 60)
+    session.query("BEGIN")
+    session.query(lock.format(row))
+    session.query(f"INSERT INTO ledger VALUES ({row})")
+    return session
+
+
+def test(run):
+    cluster = servers.Cluster(run, 3)
+    cluster.up()
+    pairs = list(itertools.product((TOUCH, UPSERT, REPLACE), (TOUCH, REPLACE, FOR_UPDATE)))
+    with cluster.session(1, 60) as session:
+        session.query(f"CREATE TABLE ledger (n int); CREATE TABLE {ranges.TABLE} (id int PRIMARY KEY, v text)")
+        session.query(f"INSERT INTO {ranges.TABLE} SELECT g, 'x' FROM generate_series({FIRST_ROW}, {FIRST_ROW + 20}) g")
+        storage = int(session.value(f"SELECT relfilenode FROM pg_class WHERE relname = '{ranges.TABLE}'"))
+    cluster.wait_whole(60)
+    before = cluster.ranges()
+    cluster.split([split_key(storage)])
+    run.wait_until(lambda: cluster.ranges().keys() - before.keys(), 30, "the nodes report the right half")
+    cluster.wait_whole(60)
+    right = max(cluster.ranges())
+    leader = cluster.ranges()[right].leaseholder
+    gateway, other = (n for n in sorted(cluster.nodes) if n != leader)
+    holders = [begin(cluster, gateway, lock, FIRST_ROW + i) for i, (lock, _) in enumerate(pairs)]
+    check(cluster.ranges()[right].leaseholder == leader, "the lease has moved before its holder was killed")
+    cluster.kill(leader)
+    with cluster.session(other, 60) as session:
+        for i, (_, rival) in enumerate(pairs):
+            session.query(f"BEGIN; {rival.format(FIRST_ROW + i)}; COMMIT")
+        for holder, (lock, rival) in zip(holders, pairs):
+            outcome = commit(holder)
+            check(outcome == "40001", f"{lock}, then {rival} by another transaction: {outcome}")
+            holder.close()
+        check(session.value("SELECT count(*) FROM ledger") == "0", "a transaction that failed has written")
+    cluster.down()
+
+
+run_module.main(test, "lost_locks", deadline=180)
