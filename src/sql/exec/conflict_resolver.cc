@@ -153,6 +153,7 @@ Status ConflictResolver::CheckNewKeys(ExecEnv& env, const Send& send, kv::Batch&
 
 Status ConflictResolver::Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows,
                                  const Send& send, kv::Batch& batch, std::vector<std::vector<Datum>>& affected) {
+  unwritten_.clear();
   RETURN_IF_ERROR(LookUp(env, expr, rows, send));
   size_t next = 0;
   for (size_t i = 0; i < rows.size(); ++i) {
@@ -173,6 +174,14 @@ Status ConflictResolver::Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<
   return OkStatus();
 }
 
+Status ConflictResolver::KeepUnwrittenLocks(const Send& send) const {
+  if (unwritten_.empty()) return OkStatus();
+  kv::Batch locks;
+  for (const std::string& key : unwritten_)
+    locks.Get(key, kv::LockStrength::kExclusive, kv::LockDurability::kReplicated);
+  return send(locks);
+}
+
 Status ConflictResolver::Update(ExecEnv& env, ExprEnv& expr, const Look& look, std::span<const Datum> excluded,
                                 kv::Batch& batch, std::vector<std::vector<Datum>>& affected) {
   const size_t width = writer_.table().columns().size();
@@ -183,7 +192,10 @@ Status ConflictResolver::Update(ExecEnv& env, ExprEnv& expr, const Look& look, s
   RETURN_IF_ERROR(writer_.CheckConflicting(expr, existing));  // before the client's expressions see the row
   if (clause_.where) {
     ASSIGN_OR_RETURN(const bool wanted, IsTrue(*clause_.where, expr, both));
-    if (!wanted) return OkStatus();
+    if (!wanted) {
+      unwritten_.push_back(look.row_key);
+      return OkStatus();
+    }
   }
   std::vector<Datum> row(existing.begin(), existing.end());
   for (const PhysicalAssignment& assignment : clause_.set) {
