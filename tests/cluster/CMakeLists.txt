@@ -2,11 +2,12 @@
 # each has a network, a folder and disks of its own.
 set(cluster_environment "ORRERY_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}" "PYTHONDONTWRITEBYTECODE=1")
 
-# cluster_test(NAME SECONDS SCRIPT [ARGUMENTS…]): the test's own deadline ends it in order; ctest's comes a minute later.
+# cluster_test(NAME SECONDS SCRIPT [ARGUMENTS…]): the test ends itself in order after three times SECONDS
+# (DEADLINE_FACTOR in harness/run.py); ctest's timeout comes a minute later.
 function(cluster_test name seconds script)
   add_test(NAME cluster_${name}
     COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py --deadline ${seconds} ${ARGN})
-  math(EXPR timeout "${seconds} + 60")
+  math(EXPR timeout "3 * ${seconds} + 60")
   set_tests_properties(cluster_${name} PROPERTIES
     LABELS cluster TIMEOUT ${timeout} COST ${seconds} ENVIRONMENT "${cluster_environment}")
 endfunction()
@@ -70,6 +71,8 @@ if(TARGET dbserver AND TARGET dbctl)
   cluster_test(old_copies 420 old_copies)
   cluster_test(old_stores 120 old_stores)
   cluster_test(old_definitions 180 old_definitions)
+  cluster_test(rolling_upgrade 300 rolling_upgrade)
+  set_tests_properties(cluster_rolling_upgrade PROPERTIES LABELS "cluster;full")
   cluster_test(strangers 300 strangers)
   cluster_test(decommission 240 decommission)
   cluster_test(bad_blocks 300 bad_blocks)

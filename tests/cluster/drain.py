@@ -23,7 +23,7 @@ def drain(run, cluster, victim):
     idle = cluster.session(victim)
     begin = time.monotonic()
     cluster.signal(victim, signal.SIGTERM)
-    check(processes.wait_gone([cluster.nodes[victim].pid], DRAIN_MAX), f"node {victim} has not ended {DRAIN_MAX} s after SIGTERM")
+    check(processes.wait_gone([cluster.nodes[victim].pid], DRAIN_MAX * run_module.PATIENCE), f"node {victim} has not ended {DRAIN_MAX} s after SIGTERM")
     took = time.monotonic() - begin
     writers.wait_acknowledged(50, 10)
     writers.take_it_easy()

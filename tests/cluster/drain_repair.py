@@ -38,7 +38,7 @@ def test(run):
         told = len(cluster.log(leaves))
         begin = time.monotonic()
         cluster.signal(leaves, signal.SIGTERM)
-        check(processes.wait_gone([cluster.nodes[leaves].pid], DRAIN_MAX),
+        check(processes.wait_gone([cluster.nodes[leaves].pid], DRAIN_MAX * run_module.PATIENCE),
               f"node {leaves} has not ended {DRAIN_MAX} s after SIGTERM")
         took = time.monotonic() - begin
         writers.wait_acknowledged(100, 20)

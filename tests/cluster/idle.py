@@ -30,7 +30,7 @@ def quiet_replicas(cluster):
 def wait_quiet(cluster, count):
     """Until on every node all ranges but the system's, which descriptor leases wake now and then, have been quiet for longer
     than anything that was left to do waits (records are tidied up after 10 s)."""
-    limit = time.monotonic() + QUIET_SECONDS
+    limit = time.monotonic() + QUIET_SECONDS * run_module.PATIENCE
     since = time.monotonic()
     while time.monotonic() < limit:
         quiet = quiet_replicas(cluster)
@@ -81,7 +81,7 @@ def test(run):
     check(max(resident.values()) <= RSS_MAX, f"an idle node holds {max(resident.values()):.0f} MB")
     awake = share_awake(run, cluster, count)
     run.say(f"exported every {EXPORT_SECONDS} s, replicas are awake for {100 * awake:.0f} % of the time")
-    check(awake <= AWAKE_MAX, f"exports keep replicas awake for {100 * awake:.0f} % of the time")
+    check_time(awake <= AWAKE_MAX, f"exports keep replicas awake for {100 * awake:.0f} % of the time")
     cluster.down()
 
 

@@ -54,7 +54,7 @@ class Keeper:
         self.hear(self.client.read())
         return True
 
-    def wait_for(self, name, what, seconds=10):
+    def wait_for(self, name, what, seconds=10 * run_module.PATIENCE):
         end = time.monotonic() + seconds
         while name not in self.news and ALL not in self.news:
             check(self.listen(max(0, end - time.monotonic())), f"{what}: nothing is told within {seconds} s")

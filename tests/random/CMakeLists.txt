@@ -7,7 +7,7 @@ function(random_test name script)
   add_test(NAME ${name}
     COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py --timeout 20 --shrink 5 ${ARGN})
   set_tests_properties(${name} PROPERTIES
-    LABELS cluster TIMEOUT 300 COST 200 ENVIRONMENT "${random_environment}")
+    LABELS cluster TIMEOUT 900 COST 200 ENVIRONMENT "${random_environment}")
 endfunction()
 
 add_test(NAME random_selftest COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/selftest.py)

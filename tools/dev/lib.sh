@@ -20,7 +20,7 @@ PACKAGES=(g++ cmake ninja-build ccache mold pkg-config git ca-certificates
   libsnappy-dev zlib1g-dev libbz2-dev liblz4-dev libzstd-dev libxxhash-dev
   libpg-query-dev postgresql-server-dev-15 libpq-dev libexpat1-dev libicu-dev libssl-dev libcurl4-openssl-dev libspdlog-dev
   libfmt-dev libcli11-dev nlohmann-json3-dev libboost-dev libboost-context-dev libjemalloc-dev libgtest-dev
-  postgresql-15 postgresql-client-15 python3-swift python3-grpcio python3 procps iproute2 curl tzdata util-linux e2fsprogs)
+  postgresql-15 postgresql-client-15 python3 procps iproute2 curl tzdata util-linux e2fsprogs)
 LINTERS=(clang-14 clang-tidy-14 flake8 mypy)
 
 # Installs what is missing of these and of the packages named; quick and silent when nothing is.

@@ -6,8 +6,9 @@ only="" list="" full=""
 while [ $# -gt 0 ]; do
   case $1 in
     -h | --help) echo "usage: ./dev test [--full] [--only REGEX] [--list]
-Installs what is missing, builds, and runs the tests. --only runs those whose name matches; --list names them.
---full also searches seeds for the planted bugs and enforces bounds on time, which need an otherwise idle machine."; exit 0 ;;
+Installs what is missing, builds, and runs the tests. --only runs the tests whose name matches, and installs and builds
+only what they need; --list names them. --full also searches seeds for the planted bugs, upgrades a cluster of the last
+release and enforces bounds on time, which need an otherwise idle machine."; exit 0 ;;
     --only) need_value "$@"; only=$2; shift 2 ;;
     --full) full=1; shift ;;
     --list) list=1; shift ;;
@@ -15,12 +16,20 @@ Installs what is missing, builds, and runs the tests. --only runs those whose na
   esac
 done
 started=$(date +%s)
-drivers=(python3-asyncpg python3-psycopg2 python3-psycopg libdbd-pg-perl ruby-pg libpostgresql-jdbc-java
-  openjdk-17-jdk-headless redis-server redis-tools python3-redis python3-hiredis php-cli php-pgsql pgbouncer pgcli
-  golang-go golang-github-jackc-pgx-v4-dev)
-frameworks=(python3-django python3-sqlalchemy alembic ruby-activerecord)
-command -v npm >/dev/null || frameworks+=(nodejs npm)
-ensure_packages "${LINTERS[@]}" sysbench etcd-server linux-perf "${drivers[@]}" "${frameworks[@]}"
+tests=$ROOT/build/$PRESET
+selection=()
+[ -n "$full" ] || selection+=(-LE full)
+[ -z "$only" ] || selection+=(-R "$only")
+ensure_packages
+build "$PRESET" build.ninja
+[ -z "$list" ] || exec ctest --test-dir "$tests" -N "${selection[@]}" -FS all_programs 2>/dev/null
+packages=$("$ROOT/tools/dev/test_needs.py" packages "$tests" "${selection[@]}")
+targets=$("$ROOT/tools/dev/test_needs.py" targets "$tests" "${selection[@]}")
+needs_npm=$(grep -x npm <<<"$packages" || true)
+# Node.js that is not from Debian brings its own npm.
+! command -v npm >/dev/null || packages=$(grep -vx npm <<<"$packages" || true)
+# shellcheck disable=SC2086  # one word for each package
+ensure_packages $packages
 
 # What tests/clients/applications needs of npm, beside the build and only when its list has changed.
 install_node_packages() {
@@ -31,17 +40,19 @@ install_node_packages() {
   (cd "$to" && npm ci --no-audit --no-fund --loglevel error) >"$to/log" 2>&1 || { cat "$to/log" >&2; return 1; }
   cp "$from/package-lock.json" "$to/installed.json"
 }
-install_node_packages &
+{ [ -z "$needs_npm" ] || install_node_packages; } &
 node_packages=$!
-# Tests begin with the programs that most of them start; the first of them builds the rest meanwhile.
-build "$PRESET" dbserver dbctl sqllogic tidy bench_puts
-export ORRERY_TEST_BUILDS=$PRESET
+if [ -z "$only" ]; then
+  # Tests begin with the programs that most of them start; the first test builds the rest meanwhile.
+  targets=$(grep -v '_test$' <<<"$targets")
+  export ORRERY_TEST_BUILDS=$PRESET
+fi
+# shellcheck disable=SC2086
+[ -z "$targets" ] || build "$PRESET" $targets
+if [ -n "$full" ] && [[ cluster_rolling_upgrade =~ $only ]]; then "$ROOT/tools/dev/released.sh" 111b397e >/dev/null; fi
 wait "$node_packages" || die "installing the tests' Node.js packages failed"
 say "Programs are built after $(($(date +%s) - started)) s. Testing:"
-# More at a time than there are processors: many wait for a node's end, or its return.
-args=(--test-dir "$ROOT/build/$PRESET" --output-on-failure --no-tests=error -j "$((3 * $(nproc)))")
-if [ -n "$full" ]; then export ORRERY_TEST_TIMED=1; else args+=(-LE full); fi
-[ -n "$only" ] && args+=(-R "$only")
-[ -n "$list" ] && args+=(-N)
-ctest "${args[@]}"
+[ -z "$full" ] || export ORRERY_TEST_TIMED=1
+# More at a time than there are CPUs: many tests wait for a node to stop or to return.
+ctest --test-dir "$tests" --output-on-failure --no-tests=error -j "$((3 * $(nproc)))" "${selection[@]}"
 say "Finished after $(($(date +%s) - started)) s."

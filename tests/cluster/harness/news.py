@@ -4,7 +4,7 @@ import itertools
 import re
 import time
 
-from .run import check
+from .run import PATIENCE, check
 
 TOLD_SECONDS = 10
 
@@ -41,7 +41,7 @@ class Before:
     """What all nodes had told before a fault."""
 
     def __init__(self, cluster, told_seconds=TOLD_SECONDS):
-        self.cluster, self.told_seconds = cluster, told_seconds
+        self.cluster, self.told_seconds = cluster, told_seconds * PATIENCE
         self.at = time.monotonic()
         self.logs = {n: len(cluster.log(n)) for n in cluster.nodes}
         self.metrics = {n: cluster.http(n, "/metrics", 2.0)[1] if cluster.alive(n) else "" for n in cluster.nodes}

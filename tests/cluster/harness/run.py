@@ -19,6 +19,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 FIRST_PORT = 21000
 TIMED = os.environ.get("ORRERY_TEST_TIMED") == "1"
 PATIENCE = 1 if TIMED else 5  # factor on waits for a condition
+DEADLINE_FACTOR = 3  # a deadline ends a test that hangs; it does not judge speed
 # Debian's own /usr/bin/psql is a Perl program that looks for these: its start costs more than theirs.
 POSTGRES_PROGRAMS = "/usr/lib/postgresql/15/bin"
 os.environ["PATH"] = f"{POSTGRES_PROGRAMS}:{os.environ.get('PATH', os.defpath)}"
@@ -179,11 +180,12 @@ def main(test, name, deadline, add_options=None):
         # One interruption is enough; cleaning up must not be interrupted by the next.
         for each in (signal.SIGALRM, signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
             signal.signal(each, signal.SIG_IGN)
-        raise Deadline(f"no end after {options.deadline:.0f} s" if number == signal.SIGALRM else f"signal {number}")
+        raise Deadline(f"no end after {time.monotonic() - run.started:.0f} s" if number == signal.SIGALRM
+                       else f"signal {number}")
 
     for number in (signal.SIGALRM, signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
         signal.signal(number, stop)
-    signal.setitimer(signal.ITIMER_REAL, options.deadline)
+    signal.setitimer(signal.ITIMER_REAL, options.deadline * DEADLINE_FACTOR)
     passed = False
     try:
         test(run)

@@ -11,7 +11,7 @@ import urllib.request
 from collections import Counter
 
 from . import processes
-from .run import ROOT, Failure, check
+from .run import PATIENCE, ROOT, Failure, check
 from .wire import ConnectionLost, NotConnected, ServerError, Session
 
 LAST_LINES, LINE_LENGTH = 15, 400  # of a log, when a test has failed
@@ -196,7 +196,7 @@ class Cluster:
             took = time.monotonic() - begin
             if not reason:
                 return took
-            check(took < seconds, f"ranges are not whole after {seconds} s: {reason}")
+            check(took < seconds * PATIENCE, f"ranges are not whole after {took:.0f} s: {reason}")
             time.sleep(0.1)
 
 

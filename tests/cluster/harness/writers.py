@@ -12,7 +12,7 @@ import threading
 import time
 
 from . import history, outcome
-from .run import check
+from .run import PATIENCE, check
 from .wire import ConnectionLost, NotConnected, ServerError
 
 ACCOUNTS, INITIAL = 40, 1000
@@ -70,6 +70,7 @@ class Writers:
     def wait_acknowledged(self, count, seconds, since=None):
         """Waits until so many more operations succeeded."""
         since = time.monotonic() if since is None else since
+        seconds *= PATIENCE
         until = time.monotonic() + seconds
         while self.history.counts(since)[outcome.OK] < count:
             check(time.monotonic() < until, f"fewer than {count} operations succeeded within {seconds} s; "
@@ -78,6 +79,7 @@ class Writers:
 
     def wait_all_served(self, since, seconds):
         """Waits until an operation of each client that was begun at `since` or later has succeeded."""
+        seconds *= PATIENCE
         until = time.monotonic() + seconds
         while not {o.client for o in self.history.snapshot(since) if o.outcome == outcome.OK}.issuperset(self.clients):
             check(time.monotonic() < until, f"a client was not served within {seconds} s; {self.history.errors(since).most_common(3)}")
@@ -171,7 +173,7 @@ def judge(writers, server, settle_seconds=10.0):
 
     An operation of unknown outcome may still be on its way, so nodes get a moment to agree.
     """
-    until = time.monotonic() + settle_seconds
+    until = time.monotonic() + settle_seconds * PATIENCE
     while True:
         states = {n: State(server, n) for n in server.nodes}
         digests = {n: s.digest for n, s in states.items()}

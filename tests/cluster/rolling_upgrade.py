@@ -1,0 +1,104 @@
+#!/usr/bin/python3
+"""A cluster of the last release is upgraded node by node under pgbench. No transaction fails or is lost, what either
+release stores meanwhile is read by the other, and the cluster version rises after the last node.
+"""
+
+import json
+import pathlib
+import signal
+
+from harness import pgbench, processes, run as run_module, servers
+from harness.run import PATIENCE, ROOT, check
+
+RELEASE = "111b397e"
+BY_NAMES = "SELECT count(*) FROM pg_rewrite WHERE ev_action::text NOT LIKE '/*ids%'"
+SCHEMA = """
+    CREATE TYPE mood{n} AS ENUM ('low', 'high');
+    CREATE TYPE span{n} AS (since int, until int);
+    CREATE TABLE stall{n} (id int PRIMARY KEY, rent int CHECK (rent > 0), m mood{n} DEFAULT 'high', s span{n},
+                           twice int GENERATED ALWAYS AS (2 * rent) STORED);
+    CREATE TABLE lease{n} (id int PRIMARY KEY, stall int REFERENCES stall{n} ON UPDATE CASCADE);
+    CREATE INDEX ON stall{n} ((rent + 1), ((s).since)) WHERE m = 'high';
+    CREATE VIEW let{n} AS SELECT s.id, rent, twice, m, (s.s).until, l.id AS lease
+        FROM stall{n} s JOIN lease{n} l ON l.stall = s.id WHERE m <> 'low';
+    CREATE VIEW dear{n} AS SELECT * FROM let{n} WHERE rent > (SELECT min(rent) FROM stall{n});
+    INSERT INTO stall{n} (id, rent, s) VALUES (1, 10, (1, 2)), (2, 20, (3, 4));
+    INSERT INTO lease{n} VALUES (7, 2)"""
+CHANGES = """
+    ALTER TABLE stall{n} RENAME rent TO price;
+    ALTER TABLE lease{n} ADD note text;
+    UPDATE stall{n} SET id = id + 100"""
+ROW = ["102", "20", "40", "high", "4", "7"]
+
+
+def run_each(cluster, node, statements, number):
+    with cluster.session(node, 120) as session:
+        for statement in statements.format(n=number).split(";"):
+            session.query(statement)
+
+
+def read_everywhere(cluster, schemas):
+    for node in cluster.nodes:
+        with cluster.session(node, 120) as session:
+            for number in range(schemas):
+                rows = [list(row) for row in session.rows(f"SELECT * FROM dear{number}")]
+                check(rows == [ROW], f"node {node} shows {rows} in dear{number}")
+                session.query(f"BEGIN; INSERT INTO stall{number} (id, price) VALUES (3, 30); ROLLBACK")
+            check(not session.rows("SELECT * FROM orrery.index_faults"), f"node {node} finds faults in indexes")
+
+
+def cluster_version(cluster, node):
+    return json.loads(cluster.http(node, "/api/nodes", 30)[1])["cluster_version"]
+
+
+def upgrade(run, cluster, node):
+    cluster.signal(node, signal.SIGTERM)
+    check(processes.wait_gone([cluster.nodes[node].pid], 30 * PATIENCE), f"node {node} does not stop")
+    cluster.nodes[node].command[0] = str(run.bin / "dbserver")
+    cluster.start(node)
+    run.wait_until(lambda: cluster.readiness(node)[0], 60, f"node {node} is ready")
+
+
+def stop_loads(loads):
+    reports = [pgbench.stop(load, 120) for load in loads]
+    for report in reports:
+        check(report.clean, f"pgbench is not clean (exit {report.status}):\n{report.text}{report.errors}")
+    return int(sum(report.processed for report in reports))
+
+
+def test(run):
+    current = run.bin
+    run.bin = pathlib.Path(run.command([ROOT / "tools" / "dev" / "released.sh", RELEASE], 3600).strip())
+    cluster = servers.Cluster(run, 3)
+    cluster.up()
+    run.bin = current
+    old_version = cluster_version(cluster, 1)
+    pgbench.initialise(run, cluster.nodes[1].port, 1, 120)
+    cluster.wait_whole(60)
+    committed = schemas = 0
+    for node in sorted(cluster.nodes):
+        check(cluster_version(cluster, 1) == old_version, f"the cluster version rose before node {node} was upgraded")
+        others = [other for other in sorted(cluster.nodes) if other != node]
+        loads = [pgbench.start(cluster.nodes[other].port, "-n", "-c", 2, "-R", 100, "-T", 3600) for other in others]
+        upgrade(run, cluster, node)
+        loads.append(pgbench.start(cluster.nodes[node].port, "-n", "-c", 2, "-R", 100, "-T", 3600))
+        for creator, changer in ((node, others[-1]), (others[-1], node), (node, node)):
+            run_each(cluster, creator, SCHEMA, schemas)
+            run_each(cluster, changer, CHANGES, schemas)
+            schemas += 1
+        read_everywhere(cluster, schemas)
+        committed += stop_loads(loads)
+        cluster.wait_whole(60)
+        run.say(f"node {node} is upgraded; {committed} transactions so far")
+    run.wait_until(lambda: all(cluster_version(cluster, n) > old_version for n in cluster.nodes), 60,
+                   "the cluster version rises")
+    with cluster.session(1, 120) as session:
+        run.wait_until(lambda: session.value(BY_NAMES) == "0", 60, "all views are stored by ids")
+        rows = int(session.value("SELECT count(*) FROM pgbench_history"))
+    check(rows == committed, f"pgbench committed {committed} transactions, pgbench_history has {rows} rows")
+    read_everywhere(cluster, schemas)
+    pgbench.invariants(cluster)
+    cluster.down()
+
+
+run_module.main(test, "rolling_upgrade", deadline=300)
