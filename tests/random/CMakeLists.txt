@@ -14,9 +14,10 @@ add_test(NAME random_selftest COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DI
 set_tests_properties(random_selftest PROPERTIES TIMEOUT 60 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 if(TARGET dbserver AND TARGET dbctl)
   random_test(random_sql random_sql --seeds 1..20 --statements 100)
+  random_test(random_sql_modifiers random_sql --seed 1000343)
   random_test(random_protocol random_protocol --seeds 1..20 --statements 50)
   random_test(random_rivals random_rivals --seeds 1..10 --statements 50)
-  random_test(random_definitions random_definitions --seeds 1..7 --statements 8)
+  random_test(random_definitions random_definitions --seeds 1..12 --statements 8)
   random_test(random_privileges random_privileges --seeds 1..15 --statements 60)
   # Rows and entries on several leaseholders.
   random_test(random_sql_split random_sql --seeds 21..30 --statements 100 --nodes 3 --splits 8)

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 import options as option
 from compare import difference
+from known import Known
 from pair import Pair
 
 NAMES = ["a", "b", "c", "d", "e", "t", "u", "j"]  # of columns and attributes; the last ones are aliases as well
@@ -208,7 +209,7 @@ def uses(w: World, n: int) -> list[str]:
     return out + SHOWN
 
 
-def run_seed(pair: Pair, seed: int, steps: int) -> bool:
+def run_seed(pair: Pair, known: Known, seed: int, steps: int) -> bool:
     """False after the first difference, which is printed with the statements that led to it."""
     rng = random.Random(seed)
     history: list[str] = []
@@ -220,7 +221,9 @@ def run_seed(pair: Pair, seed: int, steps: int) -> bool:
                 if one.error.get("C") == "2BP01":
                     one.error["D"] = "\n".join(sorted(one.error.get("D", "").split("\n")))
             ours, theirs = ours._replace(notices=()), theirs._replace(notices=())
-            if kind := difference(statement, ours, theirs, False):
+            kind = difference(statement, ours, theirs, False)
+            texts = {"kind": kind, "look": "", "statement": statement, "ours": ours.text(), "theirs": theirs.text()}
+            if kind and not any(entry.matches(texts) for entry in known.entries):
                 print(f"-- seed {seed}: {kind}", *(f"{s};" for s in history), f"{statement};", sep="\n")
                 print(f"-- ours:\n{ours.text()}\n-- PostgreSQL:\n{theirs.text()}\n", flush=True)
                 return False
@@ -244,10 +247,11 @@ def run_seed(pair: Pair, seed: int, steps: int) -> bool:
 
 def main() -> int:
     chosen = option.parser(__doc__ or "", statements=10).parse_args()
+    known = Known(chosen.known)
     failed = []
     with option.servers(chosen, "random_definitions") as pair:
         for seed in chosen.seeds:
-            if not run_seed(pair, seed, chosen.statements):
+            if not run_seed(pair, known, seed, chosen.statements):
                 failed.append(seed)
         pair.run(CLEAN)
         print(f"{len(chosen.seeds)} seeds, {pair.statements} statements; seeds with a difference: {failed or 'none'}")

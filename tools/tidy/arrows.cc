@@ -59,8 +59,8 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
 
 // Pure records and interfaces that cross an arrow on purpose.
 const std::set<std::string, std::less<>>& SharedRecords() {
-  static const std::set<std::string, std::less<>> kShared = {"orrery/storage/mvcc/txn_meta.h",
-                                                              "orrery/kv/store/placement_policy.h"};
+  static const std::set<std::string, std::less<>> kShared = {
+      "orrery/storage/mvcc/txn_meta.h", "orrery/storage/mvcc/departure.h", "orrery/kv/store/placement_policy.h"};
   return kShared;
 }
 

@@ -348,6 +348,15 @@ ExprPtr FieldOf(const RelationColumn& row, size_t number, const std::vector<Type
 }
 }  // namespace
 
+namespace {
+
+Status GeneratedIsAssigned(const ColumnDescriptor& column) {
+  return Status(Code::kInvalidArgument, "428C9", "column \"" + column.name + "\" can only be updated to DEFAULT")
+      .WithDetail("Column \"" + column.name + "\" is a generated column.");
+}
+
+}  // namespace
+
 StatusOr<std::vector<BoundAssignment>> StatementBinder::Assignments(const std::vector<ParsedAssignment>& set,
                                                                     const Table& table, const Scope& scope,
                                                                     AssignedRows& rows) {
@@ -355,8 +364,7 @@ StatusOr<std::vector<BoundAssignment>> StatementBinder::Assignments(const std::v
     ASSIGN_OR_RETURN(const int ordinal, TargetOrdinal(table, assignment.column, privilege::kUpdate));
     const bool is_default = assignment.expr && assignment.expr->kind == P::Kind::kDefault;
     if (ordinal < 0 || is_default || table.columns()[size_t(ordinal)].generated != Generated::kStored) continue;
-    return Error("428C9", "column \"" + assignment.column + "\" can only be updated to DEFAULT")
-        .WithDetail("Column \"" + assignment.column + "\" is a generated column.");
+    return GeneratedIsAssigned(table.columns()[size_t(ordinal)]);
   }
   std::vector<BoundAssignment> out;
   Scope inner = scope;

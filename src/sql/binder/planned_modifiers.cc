@@ -63,6 +63,26 @@ bool IsPulledUp(const Relation& subquery) {
   return IsPlain(subquery) && std::ranges::none_of(subquery.exprs, is_volatile);
 }
 
+// Whether PostgreSQL's plan of a subquery returns more than its select list: the addresses of locked rows, or a
+// grouping key that is not in the list. The scan of such a subquery stays in the plan, with the declared modifiers.
+bool HasHiddenColumns(const Relation& subquery) {
+  using Kind = Relation::Kind;
+  if (subquery.kind == Kind::kLock) return true;
+  if (subquery.kind == Kind::kSort || subquery.kind == Kind::kLimit || subquery.kind == Kind::kDistinct)
+    return HasHiddenColumns(*subquery.inputs[0]);
+  if (subquery.kind != Kind::kProject) return false;
+  const Relation* below = subquery.inputs[0].get();
+  while (below->kind == Kind::kFilter) below = below->inputs[0].get();
+  if (below->kind != Kind::kAggregate) return false;
+  for (size_t key = 0; key < below->exprs.size(); ++key) {
+    const auto is_key = [&](const ExprPtr& expr) {
+      return expr->kind == Expr::Kind::kColumn && expr->column == below->columns[key].id;
+    };
+    if (std::ranges::none_of(subquery.exprs, is_key)) return true;
+  }
+  return false;
+}
+
 // Lives for one query, whose tree it refers to.
 class PlannedModifiers {
  public:
@@ -147,9 +167,9 @@ class PlannedModifiers {
   // Whether it only leaves out what the query below sorts by, which nobody has written, or changes nothing at all. Else
   // that is a subquery in FROM.
   static bool IsOfQueryBelow(const Relation& project) {
-    return ChangesNothing(project) || std::ranges::any_of(project.exprs, [](const ExprPtr& expr) {
-             return expr->kind == Expr::Kind::kColumn && expr->position < 0;
-           });
+    if (ChangesNothing(project)) return !HasHiddenColumns(*project.inputs[0]);
+    return std::ranges::any_of(
+        project.exprs, [](const ExprPtr& expr) { return expr->kind == Expr::Kind::kColumn && expr->position < 0; });
   }
   // PostgreSQL's plan has no step for it.
   static bool ChangesNothing(const Relation& project) {

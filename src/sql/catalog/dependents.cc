@@ -62,6 +62,7 @@ Status CatalogTxnImpl::Dependents::AddOfAttribute(PartId attribute, const std::s
     if (Goes(listed->id())) continue;
     if (!NamesPart(listed->descriptor.view.query_sql, attribute)) {
       GatherOfAttribute(*listed, attribute, on);
+      RETURN_IF_ERROR(GatherOfGenerated(listed, attribute));
       continue;
     }
     ASSIGN_OR_RETURN(const TablePtr view, txn_.LoadById(context_, listed->id()));
@@ -72,6 +73,15 @@ Status CatalogTxnImpl::Dependents::AddOfAttribute(PartId attribute, const std::s
     const size_t first = entries_.size();
     RETURN_IF_ERROR(Gather({view}, 0, entries_));
     for (size_t i = first; i < entries_.size(); ++i) entries_[i].is_on_view = true;
+  }
+  return OkStatus();
+}
+
+// What depends on the generated columns that are computed from the attribute.
+Status CatalogTxnImpl::Dependents::GatherOfGenerated(const TablePtr& table, PartId attribute) {
+  for (const ColumnDescriptor& column : table->columns()) {
+    if (column.generated != Generated::kStored || !NamesPart(column.default_sql.value_or(""), attribute)) continue;
+    RETURN_IF_ERROR(Gather({table}, column.id, entries_));
   }
   return OkStatus();
 }

@@ -54,6 +54,7 @@ class CatalogTxnImpl::Dependents {
   Status GatherParts(const Table& relation, uint32_t column, Entries& out);
   Status GatherDefaults(const std::vector<TablePtr>& sequences, uint32_t going_column, Entries& out);
   void GatherOfAttribute(const Table& table, PartId attribute, const std::string& on);
+  Status GatherOfGenerated(const TablePtr& table, PartId attribute);
   Status GatherDomains(const Table& sequence, Entries& out);
   // The table as the statement has it by now; null if it is gone.
   StatusOr<TablePtr> Present(DescriptorId table);
