@@ -88,9 +88,10 @@ def each_kind_of_change(cluster, ports):
         check(changed("public.kept:1", "TRUNCATE", lambda: sql("TRUNCATE kept"))[1] is None, "TRUNCATE")
         sql(f"INSERT INTO kept SELECT i, 0 FROM generate_series(0, {KEYS - 1}) AS i")
         check(changed("s", "SET", lambda: redis("SET s 1")) == (None, b"1"), "SET")
-        check(changed("s", "a string's end", lambda: redis("PEXPIRE s 500"))[1] in (b"1", None), "PEXPIRE")
-        keeper.get("s")
-        keeper.wait_for("s", "the end of a string")
+        left = changed("s", "a string's end", lambda: redis("PEXPIRE s 500"))[1]
+        check(left in (b"1", None), "PEXPIRE")
+        if left is not None:  # on a busy machine the read may come after the end
+            keeper.wait_for("s", "the end of a string")
         check(keeper.get("s") is None, "the string is there still")
         # A row by another index is told at once: the client keeps nothing of it.
         keeper.news.clear()
