@@ -7,6 +7,7 @@ Manual: docs/guide/random_sql.md.
 
 import random
 import sys
+import time
 from typing import NamedTuple
 
 import options as option
@@ -250,11 +251,14 @@ def main() -> int:
     known = Known(chosen.known)
     failed = []
     with option.servers(chosen, "random_definitions") as pair:
-        for seed in chosen.seeds:
+        begin = time.monotonic()
+        for count, seed in enumerate(chosen.seeds, 1):
             if not run_seed(pair, known, seed, chosen.statements):
                 failed.append(seed)
+            if chosen.seconds and time.monotonic() - begin > chosen.seconds:
+                break
         pair.run(CLEAN)
-        print(f"{len(chosen.seeds)} seeds, {pair.statements} statements; seeds with a difference: {failed or 'none'}")
+        print(f"{count} seeds, {pair.statements} statements; seeds with a difference: {failed or 'none'}")
     return 1 if failed else 0
 
 

@@ -5,6 +5,7 @@ Session a changes rows in a block, b does so while that is open, then a commits 
 has to be what its table says. Manual: docs/guide/random_sql.md.
 """
 
+import functools
 import random
 import sys
 import time
@@ -30,7 +31,9 @@ FILL = [
 ]
 ROWS = ("SELECT * FROM rivals ORDER BY id",)
 AUDIT = "SELECT relation, index, key, fault FROM orrery.index_faults"
-WATCH_SECONDS = 0.2  # until a statement either waits or is a slow one
+WATCH_SECONDS = 3  # after which a statement is taken to wait, although pg_locks does not show it
+PUSH_SECONDS = 0.5  # after which a reader is taken to wait
+TIMEOUTS = ("57014", "hangs")
 LEVELS = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
 
 
@@ -44,6 +47,7 @@ class Game(NamedTuple):
     look: str  # that b begins with: it fixes the snapshot
     tables: Sequence[str]
     levels: Sequence[str] = LEVELS
+    orphans: str = ""  # a query that must never return a row, whatever PostgreSQL does
 
 
 class Step(NamedTuple):
@@ -91,7 +95,8 @@ def key_change_game(rng: random.Random) -> Game:
     fill = [f"TRUNCATE {tables}", *key_changes.FILL]
     levels = (*LEVELS, *["READ COMMITTED"] * 7)
     look = "SELECT count(*) FROM stops"
-    return Game(schema, fill, key_changes.ROWS, key_changes.change, look, key_changes.NAMES, levels)
+    rows, orphans = key_changes.ROWS, key_changes.ORPHANS
+    return Game(schema, fill, rows, key_changes.change, look, key_changes.NAMES, levels, orphans)
 
 
 def game(rng: random.Random) -> Game:
@@ -136,11 +141,13 @@ class Sessions:
     def run(self, name: str, text: str) -> Answer:
         return answer(client.converse([self.named[name]], [client.query(text)], self.seconds)[0][0])
 
-    def watch(self) -> bool:
-        """Whether somebody waits for a lock."""
-        text = "SELECT count(*) FROM pg_locks WHERE NOT granted"
+    def watch(self, since: float) -> bool:
+        """Whether a session waits for a lock. A plain read has the mode of FOR KEY SHARE while it pushes a writer."""
+        text = "SELECT mode FROM pg_locks WHERE NOT granted"
         found = answer(client.converse([self.watcher], [client.query(text)], self.seconds)[0][0])
-        return bool(found.rows) and values(found.rows[0])[0] != "0"
+        modes = {values(row)[0] for row in found.rows}
+        waited = time.monotonic() - since
+        return bool(modes - {"AccessShareLock"}) or waited > (PUSH_SECONDS if modes else WATCH_SECONDS)
 
     def play(self, played: Game, steps: list[Step], filled: Callable[[], None]) -> list[str]:
         """One outcome a step, in the order of the steps; then the rows. `filled`: called when the tables are."""
@@ -159,16 +166,20 @@ class Sessions:
                 self._finish(open_talk)
                 outcomes[open_at] = outcome(answer(open_talk.replies[0]))
                 open_talk = None
+            if self.named[step.session].socket.fileno() < 0:
+                outcomes.append("closed")
+                continue
             if not step.waits:
                 outcomes.append(outcome(self.run(step.session, step.text)))
                 continue
             open_talk, open_at = client.Talk(self.named["b"], [client.query(step.text)], b""), len(outcomes)
             outcomes.append("")
-            seen_by = time.monotonic() + WATCH_SECONDS
-            self._advance(open_talk, lambda: self.watch() or time.monotonic() > seen_by)
+            self._advance(open_talk, functools.partial(self.watch, time.monotonic()))
         if open_talk is not None:
             self._finish(open_talk)
             outcomes[open_at] = outcome(answer(open_talk.replies[0]))
+        if any(connection.socket.fileno() < 0 for connection in self.named.values()):
+            return outcomes
         return outcomes + [str(values(row)) for text in played.rows for row in self.run("a", text).rows]
 
     def _finish(self, talk: client.Talk) -> None:
@@ -214,12 +225,21 @@ def main() -> int:
                 theirs = servers[1].play(played, steps, lambda: None)
                 pair.statements += len(steps)
                 judge(findings, seed, steps, ours, theirs)
+                if played.orphans:
+                    check_orphans(findings, seed, steps, pair.run([played.orphans])[0][0])
             for row in answer(client.converse(pair.connections[:1], [client.query(AUDIT)])[0][0]).rows:
                 findings.write("index", "index fault", seed, str(values(row)) + "\n")
             findings.seeds += 1
             if chosen.seconds and time.monotonic() - begin > chosen.seconds:
                 break
         return findings.finish(time.monotonic() - begin)
+
+
+def check_orphans(findings: Findings, seed: int, steps: list[Step], found: Answer) -> None:
+    if found.rows:
+        findings.looks["orphans"] += 1
+        lines = [f"{step.session}: {step.text};" for step in steps]
+        findings.write("rivals", "orphans", seed, "\n".join([*lines, found.text()]) + "\n")
 
 
 def _alike(ours: str, theirs: str) -> bool:
@@ -235,6 +255,8 @@ def judge(findings: Findings, seed: int, steps: list[Step], ours: list[str], the
     at = at if at >= 0 else min(len(ours), len(theirs))
     if at < len(steps) and theirs[at].startswith("40001"):  # what PostgreSQL cannot order may be in order here
         return
+    if any(ours[k][:5] in TIMEOUTS and theirs[k][:5] in TIMEOUTS for k in range(min(at + 1, len(steps)))):
+        return  # both servers wait for a step that comes later
     left, right = ((one[at:at + 1] or [""])[0] for one in (ours, theirs))
     level = steps[0].text.removeprefix("BEGIN ISOLATION LEVEL ")
     look = f"{level}: {left.split(' ')[0]} / {right.split(' ')[0]}" if at < len(steps) else f"{level}: rows"

@@ -207,6 +207,12 @@ Status CatalogTxnImpl::Apply(Alteration& a, const DropColumnCommand& action) {
   for (const std::string& policy : policies) dependents.Add({policy, "column " + action.name + of_table});
   const ColumnDescriptor column = d.columns[size_t(ordinal)];
   RETURN_IF_ERROR(dependents.AddOfPart(a.table, column.id));
+  for (const std::string& name : generated) {
+    if (action.cascade) break;  // each is dropped below, with its own dependents
+    RETURN_IF_ERROR(dependents.AddOfPart(a.table, d.columns[size_t(a.FindColumn(name))].id));
+    for (const std::string& policy : PoliciesOf(d, name))
+      if (std::ranges::count(policies, policy) == 0) dependents.Add({policy, "column " + name + of_table});
+  }
   ASSIGN_OR_RETURN(const std::vector<TablePtr> sequences, Owned(a.context, std::span(&column, 1)));
   RETURN_IF_ERROR(dependents.AddOfSequences(sequences, column.id));
   RETURN_IF_ERROR(dependents.Drop("column " + action.name + of_table, a.result));

@@ -12,6 +12,10 @@ FILL = (
     "INSERT INTO stops VALUES (1, 'a', 0, 1), (2, 'b', 0, 1), (3, 'c', 0, 2)",
     "INSERT INTO signs VALUES (1, 'a', 0, 1), (2, 'b', 0, 2), (3, 'c', 0, 2)",
 )
+ORPHANS = (
+    "SELECT 'stops', id FROM stops WHERE parent NOT IN (SELECT id FROM routes) AND parent IS NOT NULL UNION ALL "
+    "SELECT 'signs', id FROM signs WHERE parent NOT IN (SELECT id FROM stops) AND parent IS NOT NULL"
+)
 _ACTIONS = ("NO ACTION", "RESTRICT", "CASCADE", "CASCADE", "SET NULL", "SET DEFAULT")
 
 
