@@ -31,8 +31,10 @@ FILL = [
 ]
 ROWS = ("SELECT * FROM rivals ORDER BY id",)
 AUDIT = "SELECT relation, index, key, fault FROM orrery.index_faults"
-WATCH_SECONDS = 3  # after which a statement is taken to wait, although pg_locks does not show it
-PUSH_SECONDS = 0.5  # after which a reader is taken to wait
+WATCH_SECONDS = 1  # after which a statement is taken to wait, although pg_locks does not show it
+# pg_locks also shows a statement that is still reading its snapshot. If the other session commits then, the statement
+# rightly behaves as if it had begun later. So a schedule that differs is played again with this much time.
+SETTLE_SECONDS = 1.5
 TIMEOUTS = ("57014", "hangs")
 LEVELS = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
 
@@ -141,15 +143,13 @@ class Sessions:
     def run(self, name: str, text: str) -> Answer:
         return answer(client.converse([self.named[name]], [client.query(text)], self.seconds)[0][0])
 
-    def watch(self, since: float) -> bool:
-        """Whether a session waits for a lock. A plain read has the mode of FOR KEY SHARE while it pushes a writer."""
+    def watch(self, since: float, settle: float) -> bool:
+        """Whether a session waits for a lock, and has had `settle` seconds to read before that."""
         text = "SELECT mode FROM pg_locks WHERE NOT granted"
         found = answer(client.converse([self.watcher], [client.query(text)], self.seconds)[0][0])
-        modes = {values(row)[0] for row in found.rows}
-        waited = time.monotonic() - since
-        return bool(modes - {"AccessShareLock"}) or waited > (PUSH_SECONDS if modes else WATCH_SECONDS)
+        return time.monotonic() - since >= (settle if found.rows else settle + WATCH_SECONDS)
 
-    def play(self, played: Game, steps: list[Step], filled: Callable[[], None]) -> list[str]:
+    def play(self, played: Game, steps: list[Step], filled: Callable[[], None], settle: float = 0) -> list[str]:
         """One outcome a step, in the order of the steps; then the rows. `filled`: called when the tables are."""
         for name, connection in self.named.items():
             if connection.socket.fileno() < 0:  # a hang ended it
@@ -174,7 +174,7 @@ class Sessions:
                 continue
             open_talk, open_at = client.Talk(self.named["b"], [client.query(step.text)], b""), len(outcomes)
             outcomes.append("")
-            self._advance(open_talk, functools.partial(self.watch, time.monotonic()))
+            self._advance(open_talk, functools.partial(self.watch, time.monotonic(), settle))
         if open_talk is not None:
             self._finish(open_talk)
             outcomes[open_at] = outcome(answer(open_talk.replies[0]))
@@ -224,9 +224,11 @@ def main() -> int:
                 ours = servers[0].play(played, steps, lambda: split(pair, played, rng))
                 theirs = servers[1].play(played, steps, lambda: None)
                 pair.statements += len(steps)
-                judge(findings, seed, steps, ours, theirs)
                 if played.orphans:
                     check_orphans(findings, seed, steps, pair.run([played.orphans])[0][0])
+                if unknown_difference(findings, steps, ours, theirs):
+                    ours, theirs = (one.play(played, steps, lambda: None, SETTLE_SECONDS) for one in servers)
+                    judge(findings, seed, steps, ours, theirs)
             for row in answer(client.converse(pair.connections[:1], [client.query(AUDIT)])[0][0]).rows:
                 findings.write("index", "index fault", seed, str(values(row)) + "\n")
             findings.seeds += 1
@@ -244,19 +246,20 @@ def check_orphans(findings: Findings, seed: int, steps: list[Step], found: Answe
 
 def _alike(ours: str, theirs: str) -> bool:
     """Details of a conflict of transactions are each server's own; so is the order of rows, of which the first that
-    breaks a foreign key is told."""
-    return ours == theirs or ours[:5] == theirs[:5] in ("40001", "40P01", "23503")
+    breaks a constraint is reported."""
+    return ours == theirs or ours[:5] == theirs[:5] in ("40001", "40P01", "23502", "23503")
 
 
-def judge(findings: Findings, seed: int, steps: list[Step], ours: list[str], theirs: list[str]) -> None:
+def unknown_difference(findings: Findings, steps: list[Step], ours: list[str], theirs: list[str]) -> str:
+    """The look of the first difference; empty if there is none, or if it is a known one."""
     at = next((k for k, (a, b) in enumerate(zip(ours, theirs)) if not _alike(a, b)), -1)
     if at < 0 and len(ours) == len(theirs):
-        return
+        return ""
     at = at if at >= 0 else min(len(ours), len(theirs))
     if at < len(steps) and theirs[at].startswith("40001"):  # what PostgreSQL cannot order may be in order here
-        return
+        return ""
     if any(ours[k][:5] in TIMEOUTS and theirs[k][:5] in TIMEOUTS for k in range(min(at + 1, len(steps)))):
-        return  # both servers wait for a step that comes later
+        return ""  # both servers wait for a step that comes later
     left, right = ((one[at:at + 1] or [""])[0] for one in (ours, theirs))
     level = steps[0].text.removeprefix("BEGIN ISOLATION LEVEL ")
     look = f"{level}: {left.split(' ')[0]} / {right.split(' ')[0]}" if at < len(steps) else f"{level}: rows"
@@ -264,6 +267,12 @@ def judge(findings: Findings, seed: int, steps: list[Step], ours: list[str], the
     entry = findings.known.find(met)
     if entry:
         entry.met += 1
+    return "" if entry else look
+
+
+def judge(findings: Findings, seed: int, steps: list[Step], ours: list[str], theirs: list[str]) -> None:
+    look = unknown_difference(findings, steps, ours, theirs)
+    if not look:
         return
     findings.looks[look] += 1
     if findings.looks[look] > findings.chosen.same:

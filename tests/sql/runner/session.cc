@@ -92,17 +92,16 @@ void Sessions::Settle(const std::string& name) {
   PGconn* const connection = Get(name);
   if (!watcher_) Connect(urls_[0], "", watcher_);
   const std::string waits =
-      "SELECT mode FROM pg_catalog.pg_locks WHERE NOT granted AND pid = " + std::to_string(PQbackendPID(connection));
-  // A plain read has the mode of FOR KEY SHARE while it pushes a writer, and then continues.
-  constexpr int kReaderLooks = 50;
-  int reader_looks = 0;
+      "SELECT FROM pg_catalog.pg_locks WHERE NOT granted AND pid = " + std::to_string(PQbackendPID(connection));
+  // pg_locks also shows a statement that is still reading its snapshot past another transaction's writes.
+  constexpr int kWaitingLooks = 30;
+  int waiting_looks = 0;
   for (int i = 0; i < kLooksMax; ++i) {
     pollfd answer{.fd = PQsocket(connection), .events = POLLIN, .revents = 0};
     poll(&answer, 1, kLookMs);
     if (!PQconsumeInput(connection) || !PQisBusy(connection)) return;
     const Result found(PQexec(watcher_.get(), waits.c_str()));
-    if (PQntuples(found.get()) == 0) continue;
-    if (std::string(PQgetvalue(found.get(), 0, 0)) != "AccessShareLock" || ++reader_looks == kReaderLooks) return;
+    if (PQntuples(found.get()) > 0 && ++waiting_looks == kWaitingLooks) return;
   }
 }
 
