@@ -36,7 +36,13 @@ def words(port, *arguments, host="127.0.0.1"):
 
 
 def initialise(run, port, scale, timeout):
-    run.command(words(port, "-i", "-s", scale, "-q"), timeout)
+    """A busy machine can cost a range its leader, and pgbench's one transaction its locks (T33): it then runs again."""
+    try:
+        run.command(words(port, "-i", "-s", scale, "-q"), timeout)
+    except Failure as failure:
+        if "a lock was lost" not in str(failure):
+            raise
+        run.command(words(port, "-i", "-s", scale, "-q"), timeout)
 
 
 def start(port, *arguments):
