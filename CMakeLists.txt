@@ -10,6 +10,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(OrreryDependencies)
 include(OrreryProfile)
+include(OrreryCompiler)
 include(OrreryTargets)
 include(OrreryPrecompiled)
 

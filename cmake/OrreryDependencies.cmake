@@ -11,7 +11,6 @@ find_package(spdlog REQUIRED CONFIG)
 find_package(fmt REQUIRED CONFIG)
 find_package(OpenSSL REQUIRED)
 find_package(CURL REQUIRED)  # object stores
-find_package(GTest REQUIRED CONFIG)
 find_package(CLI11 REQUIRED CONFIG)
 find_package(nlohmann_json REQUIRED CONFIG)
 find_package(Boost REQUIRED CONFIG COMPONENTS context)
@@ -20,6 +19,15 @@ find_package(EXPAT REQUIRED)
 find_package(ZLIB REQUIRED)
 find_package(ICU REQUIRED COMPONENTS i18n uc)  # collations
 find_package(PgQuery REQUIRED MODULE)
+
+# GoogleTest is linked by name instead of being searched for. A build directory can thus be configured without it, as
+# ./dev up does, and builds the tests once it is installed.
+foreach(library gtest gtest_main)
+  add_library(GTest::${library} INTERFACE IMPORTED)
+  set_target_properties(GTest::${library} PROPERTIES IMPORTED_LIBNAME ${library})
+endforeach()
+target_compile_options(GTest::gtest INTERFACE -DGTEST_HAS_PTHREAD=1)
+target_link_libraries(GTest::gtest_main INTERFACE GTest::gtest)
 
 # Debian's targets name the shared libraries. The programs take the archives: to load and relocate fifty libraries is a
 # third of what it costs to start one of them.

@@ -1,95 +1,55 @@
-# Headers that are parsed once for many files: without this, two thirds of the compiler's time go into reading them. Each group
-# (src/precompiled/<group>.h) is compiled once, and targets of the same flags share it. The sanitizers' presets go
-# without.
-option(ORRERY_PRECOMPILE "parse common headers once for many files" OFF)
-if(ORRERY_PRECOMPILE)
-  # GCC takes such headers only where the flags agree; some libraries ask for -pthread. ccache wants to see where one is used.
-  add_compile_options(-pthread -fpch-preprocess)
-  # GCC 12 forgets which precompiled headers are the system's, and takes std::string's copies for overflows. The
-  # sanitizers' presets keep these warnings.
-  list(APPEND ORRERY_WARNINGS -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread -Wno-restrict)
-  # Says that a class of a merged file uses the file's own types.
-  list(APPEND ORRERY_WARNINGS -Wno-subobject-linkage)
-endif()
+# Precompiled headers and unity groups (docs/design/build.md). Without them, most of the compiler's time goes into
+# parsing the same headers and instantiating the same templates for every source file.
 
-# orrery_precompile(TARGET GROUP [whether the target is compiled by the profile])
-function(orrery_precompile target group)
-  if(NOT ORRERY_PRECOMPILE)
-    return()
-  endif()
+# orrery_precompile(TARGET HEADER [PROFILED]): uses src/precompiled/<HEADER>.h, which is compiled once for all targets.
+function(orrery_precompile target header)
   set(profiled ${ARGN})
-  set(owner orrery_precompiled_${group})
+  set(owner orrery_precompiled_${header})
   if(profiled)
     string(APPEND owner _profiled)
   endif()
   if(NOT TARGET ${owner})
-    file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/precompiled/${group}.cc CONTENT "" @ONLY)
-    add_library(${owner} OBJECT ${CMAKE_BINARY_DIR}/precompiled/${group}.cc)
+    file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/precompiled/${header}.cc CONTENT "" @ONLY)
+    add_library(${owner} OBJECT ${CMAKE_BINARY_DIR}/precompiled/${header}.cc)
     target_include_directories(${owner} PRIVATE ${CMAKE_SOURCE_DIR}/include ${CMAKE_SOURCE_DIR}/src)
     target_compile_options(${owner} PRIVATE ${ORRERY_WARNINGS})
     if(profiled)
       orrery_use_profile(${owner})
-    elseif(CMAKE_CXX_COMPILER_LAUNCHER STREQUAL "ccache")
-      set_target_properties(${owner} PROPERTIES CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/tools/dev/precompile.sh)
     endif()
-    # In angle brackets: the folder of the checkout does not count for ccache.
-    target_precompile_headers(${owner} PRIVATE <precompiled/${group}.h>)
-    if(group MATCHES "_test$")
+    # Angle brackets keep the checkout's path out of ccache's key.
+    target_precompile_headers(${owner} PRIVATE <precompiled/${header}.h>)
+    if(header MATCHES "_test$")
       target_link_libraries(${owner} PRIVATE GTest::gtest)
+      target_compile_options(${owner} PRIVATE ${ORRERY_UNOPTIMISED})
     endif()
   endif()
   target_precompile_headers(${target} REUSE_FROM ${owner})
 endfunction()
 
-# The group of a library, by its name.
+# Chooses a library's precompiled header. A change to any header in it rebuilds the library, so each one contains only
+# headers that nearly all of the library's sources include.
 function(orrery_precompile_library target name profiled)
-  if(name STREQUAL "sql_types" OR name STREQUAL "sql_pgwire" OR name STREQUAL "sql_parser")
+  if(name MATCHES "^sql_(types|pgwire|parser)$")
     orrery_precompile(${target} sql_types ${profiled})
-  elseif(name MATCHES "^sql_")
+  elseif(name MATCHES "^sql_(binder|optimizer)$")
+    orrery_precompile(${target} sql_plan ${profiled})
+  elseif(name MATCHES "^(sql_|cache|backup|server|cli_sim)")
     orrery_precompile(${target} sql ${profiled})
-  elseif(name MATCHES "^(kv_|server|cli_sim|storage_mvcc)")
+  elseif(name MATCHES "^(kv_|storage_mvcc)")
     orrery_precompile(${target} kv ${profiled})
   else()
     orrery_precompile(${target} base ${profiled})
   endif()
 endfunction()
 
-# Neighbours are compiled as one file where headers are precompiled: what each file costs by itself, mostly the templates that
-# its headers instantiate, is paid once for some four of them. Where a group ends follows from the names, so that a new file
-# leaves the other groups, and what ccache and the profile know of them, alone.
-# orrery_merge_sources(VARIABLE [whether they are compiled by the profile])
-function(orrery_merge_sources variable)
-  if(NOT ORRERY_PRECOMPILE)
-    return()
-  endif()
-  set(profiled ${ARGN})
-  set(merged)
-  set(group)
-  set(group_name)
-  set(group_size 0)
-  foreach(source ${${variable}})
-    get_filename_component(source ${source} ABSOLUTE)
-    file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR} ${source})
-    string(REGEX REPLACE "^(src|tests)/" "" path ${path})
-    get_filename_component(name ${source} NAME_WE)
-    string(MD5 hash ${name})
-    if(group_size EQUAL 6 OR (group AND hash MATCHES "^[0-3]"))
-      list(APPEND merged ${CMAKE_CURRENT_BINARY_DIR}/merged/${group_name}.cc)
-      file(CONFIGURE OUTPUT merged/${group_name}.cc CONTENT "${group}" @ONLY)
-      set(group)
-    endif()
-    if(NOT group)
-      set(group_name ${name})
-      set(group_size 0)
-    endif()
-    math(EXPR group_size "${group_size} + 1")
-    if(profiled)
-      string(APPEND group "#include \"${path}\"\n")  # by the relative path that orrery_use_profile names
-    else()
-      string(APPEND group "#include <${path}>\n")
-    endif()
-  endforeach()
-  list(APPEND merged ${CMAKE_CURRENT_BINARY_DIR}/merged/${group_name}.cc)
-  file(CONFIGURE OUTPUT merged/${group_name}.cc CONTENT "${group}" @ONLY)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/cmake/unity_groups.txt)
+file(REMOVE_RECURSE ${CMAKE_BINARY_DIR}/groups)
+
+# orrery_merge_sources(NAME VARIABLE): replaces a list of sources with the generated files that include them.
+function(orrery_merge_sources name variable)
+  execute_process(
+    COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/unity_groups.py generate ${CMAKE_BINARY_DIR} ${name} ${${variable}}
+    WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} OUTPUT_VARIABLE merged OUTPUT_STRIP_TRAILING_WHITESPACE
+    COMMAND_ERROR_IS_FATAL ANY)
   set(${variable} ${merged} PARENT_SCOPE)
 endfunction()

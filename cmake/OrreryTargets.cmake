@@ -3,20 +3,32 @@
 # For tests that only compute: those that want an answer in time (tests/cluster) have the processor first.
 set(ORRERY_STEP_BACK nice -n 10)
 
-# Names and lines are two thirds of what the linker works on.
-option(ORRERY_STRIP_TESTS "unit tests without symbols: quicker to link; OFF for gdb and perf" OFF)
+# Tests and the commands of dbctl spend their time in the libraries, so optimising them would only slow the build.
+set(ORRERY_UNOPTIMISED -O0)
 
-set(ORRERY_WARNINGS -Wall -Wextra -Werror -Wno-missing-field-initializers)
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+  set(ORRERY_UNIT_TEST_SECONDS 3600)
+else()
+  set(ORRERY_UNIT_TEST_SECONDS 600)
+endif()
 
 # orrery_library(NAME DEPS other_layer... [LIBS third::party...] [SOURCES ...])
-# Sources default to every .cc file of the folder. NAME is the folder with '/' replaced by '_'.
+# Sources default to the .cc files of the directory and of those subdirectories that have no CMakeLists.txt. NAME is
+# the directory with '/' replaced by '_'.
 function(orrery_library name)
   cmake_parse_arguments(ARG "" "" "DEPS;LIBS;SOURCES" ${ARGN})
   if(NOT ARG_SOURCES)
     file(GLOB ARG_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
+    file(GLOB nested CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/*.cc)
+    foreach(source ${nested})
+      get_filename_component(directory ${source} DIRECTORY)
+      if(NOT EXISTS ${directory}/CMakeLists.txt)
+        list(APPEND ARG_SOURCES ${source})
+      endif()
+    endforeach()
   endif()
   orrery_is_profiled(${name} profiled)
-  orrery_merge_sources(ARG_SOURCES ${profiled})
+  orrery_merge_sources(${name} ARG_SOURCES)
   set(target orrery_${name})
   add_library(${target} STATIC ${ARG_SOURCES})
   target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR}/include PRIVATE ${CMAKE_SOURCE_DIR}/src)
@@ -36,11 +48,11 @@ function(orrery_test name)
   if(NOT ARG_SOURCES)
     file(GLOB ARG_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
   endif()
-  orrery_merge_sources(ARG_SOURCES)
+  orrery_merge_sources(${name}_test ARG_SOURCES)
   set(target ${name}_test)
   add_executable(${target} ${ARG_SOURCES})
   target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src ${CMAKE_SOURCE_DIR}/tests)
-  target_compile_options(${target} PRIVATE ${ORRERY_WARNINGS})
+  target_compile_options(${target} PRIVATE ${ORRERY_WARNINGS} ${ORRERY_UNOPTIMISED})
   # tests/support/testdata.h
   if(IS_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/testdata)
     set(testdata ${CMAKE_CURRENT_BINARY_DIR}/testdata.cc)
@@ -56,9 +68,7 @@ function(orrery_test name)
   endif()
   list(TRANSFORM ARG_DEPS PREPEND orrery_)
   target_link_libraries(${target} PRIVATE ${ARG_DEPS} ${ARG_LIBS} orrery_test_support GTest::gtest GTest::gtest_main)
-  if(ORRERY_STRIP_TESTS)
-    target_link_options(${target} PRIVATE -s)
-  endif()
   add_test(NAME ${name} COMMAND ${ORRERY_STEP_BACK} $<TARGET_FILE:${target}>)
-  set_tests_properties(${name} PROPERTIES TIMEOUT 600 FIXTURES_REQUIRED all_programs)
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${ORRERY_UNIT_TEST_SECONDS} LABELS unit
+    FIXTURES_REQUIRED all_programs)
 endfunction()

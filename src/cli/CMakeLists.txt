@@ -2,7 +2,6 @@ orrery_library(cli_memory SOURCES memory.cc descriptors.cc)
 orrery_library(cli_allocator SOURCES allocator.cc)
 # What jemalloc tells the kernel goes through allocator.cc, which the linker would not look at again once it is past it.
 target_link_options(orrery_cli_allocator INTERFACE LINKER:--wrap=madvise,-u,__wrap_madvise)
-set_source_files_properties(allocator.cc PROPERTIES COMPILE_OPTIONS -fno-lto)
 orrery_library(cli_program_pages SOURCES program_pages.cc)
 # Each segment of the program begins a huge page (docs/design/performance.md, "Huge pages").
 set(ORRERY_HUGE_SEGMENTS LINKER:-z,max-page-size=0x200000,-z,separate-loadable-segments CACHE INTERNAL "")
@@ -10,26 +9,32 @@ orrery_library(cli_words SOURCES dbctl_words.cc suggest.cc LIBS CLI11::CLI11)
 orrery_library(cli_backup_words SOURCES backup_words.cc DEPS base sql_types)
 orrery_library(cli_configuration SOURCES configuration.cc DEPS base cli_words LIBS CLI11::CLI11 nlohmann_json::nlohmann_json)
 add_subdirectory(table_file)
-orrery_library(cli SOURCES start.cc first_password.cc join_certificate.cc version.cc demo.cc recover.cc usage.cc DEPS cli_memory cli_allocator cli_program_pages cli_configuration server runtime runtime_threads observability storage_engine LIBS CLI11::CLI11)
-target_compile_definitions(orrery_cli PRIVATE ORRERY_VERSION="${PROJECT_VERSION}" ORRERY_COMMIT="${ORRERY_COMMIT}")
+# A separate library, because it changes with every commit.
+orrery_library(cli_version SOURCES version.cc)
+target_compile_definitions(orrery_cli_version PRIVATE
+  ORRERY_VERSION="${PROJECT_VERSION}" ORRERY_COMMIT="${ORRERY_COMMIT}")
+orrery_library(cli SOURCES start.cc first_password.cc join_certificate.cc demo.cc recover.cc usage.cc
+  DEPS cli_version cli_memory cli_allocator cli_program_pages cli_configuration server runtime runtime_threads
+    observability storage_engine
+  LIBS CLI11::CLI11)
 
+set(dbserver_sources dbserver_main.cc)
+set(dbctl_sources dbctl_main.cc dbctl_account.cc dbctl_ask.cc dbctl_backup.cc dbctl_cache.cc dbctl_cert.cc
+  dbctl_events.cc dbctl_import.cc dbctl_job.cc api_client.cc table_printer.cc dbctl_settings.cc dbctl_sql.cc
+  dbctl_user.cc)
+orrery_merge_sources(dbctl dbctl_sources)
 foreach(program dbserver dbctl)
-  add_executable(${program} ${program}_main.cc)
+  add_executable(${program} ${${program}_sources})
   target_include_directories(${program} PRIVATE ${CMAKE_SOURCE_DIR}/src)
   target_compile_options(${program} PRIVATE ${ORRERY_WARNINGS})
   target_link_libraries(${program} PRIVATE orrery_cli orrery_server CLI11::CLI11)
 endforeach()
-target_sources(dbctl PRIVATE dbctl_account.cc dbctl_ask.cc dbctl_backup.cc dbctl_cache.cc dbctl_cert.cc dbctl_events.cc
-  dbctl_import.cc dbctl_job.cc api_client.cc table_printer.cc dbctl_settings.cc dbctl_sql.cc dbctl_user.cc)
+target_compile_options(dbctl PRIVATE ${ORRERY_UNOPTIMISED})
 target_link_libraries(dbctl PRIVATE orrery_cli_words orrery_cli_backup_words orrery_cli_table_file orrery_api_messages
   nlohmann_json::nlohmann_json)
 target_include_directories(dbctl SYSTEM PRIVATE ${PostgreSQL_INCLUDE_DIRS})
 target_link_libraries(dbserver PRIVATE orrery_cli_sim orrery_cli_allocator)
-if(ORRERY_PROFILE AND ORRERY_WHOLE_PROGRAM)
-  orrery_link_whole(dbserver)
-else()
-  target_link_options(dbserver PRIVATE ${ORRERY_HUGE_SEGMENTS})
-endif()
+target_link_options(dbserver PRIVATE ${ORRERY_HUGE_SEGMENTS})
 if(JEMALLOC_LIBRARY)
   target_link_libraries(dbserver PRIVATE ${JEMALLOC_LIBRARY})
 endif()

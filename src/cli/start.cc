@@ -558,7 +558,8 @@ void AddVersionCommand(CLI::App& app, const char* program) {
   version->add_option("--format", *json, "text or json")->check(CLI::IsMember({"text", "json"}));
   version->callback([json, program] {
     if (*json == "json") {
-      std::printf("{\"program\": \"%s\", \"version\": \"%s\", \"commit\": \"%s\"}\n", program, ORRERY_VERSION, ORRERY_COMMIT);
+      std::printf("{\"program\": \"%s\", \"version\": \"%s\", \"commit\": \"%s\"}\n", program, ReleaseNumber(),
+                  SourceCommit());
     } else {
       std::printf("%s %s\n", program, VersionText().c_str());
     }

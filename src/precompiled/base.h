@@ -1,5 +1,5 @@
-// What nearly every source file includes anyway, parsed once for all of them (cmake/OrreryPrecompiled.cmake). It makes
-// nothing available: a file includes what it uses, and the sanitizers' presets build without this.
+// The headers that nearly every source includes, parsed once (cmake/OrreryPrecompiled.cmake). A source must still
+// include what it uses; tools/lint/complete.sh checks that.
 #pragma once
 
 #include <algorithm>

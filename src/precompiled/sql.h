@@ -1,8 +1,7 @@
-// sql_types.h and the contracts between the stages of a statement.
+// sql_types.h, the catalog and the KV client, for the layers that read and write tables.
 #pragma once
 
 #include "precompiled/sql_types.h"
 
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/catalog.h"
-#include "orrery/sql/optimizer/physical_plan.h"

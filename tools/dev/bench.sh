@@ -2,10 +2,17 @@
 # ./dev bench NAME, ./dev profile NAME: builds, installs the peer, and runs tools/bench/bench.py, which knows the names.
 set -euo pipefail
 . "$ROOT/tools/dev/lib.sh"
-PRESET=${ORRERY_PRESET:-release}
 script=$ROOT/tools/bench/bench.py
 profile=() extra=() targets=(dbserver dbctl)
 [ "${1:-}" = --profile ] && { profile=(--profile) extra+=(linux-perf); shift; }
+arguments=()
+while [ $# -gt 0 ]; do
+  case $1 in
+    --preset) need_value "$@"; PRESET=$2; shift 2 ;;
+    *) arguments+=("$1"); shift ;;
+  esac
+done
+set -- "${arguments[@]}"
 case " $* " in "  " | *" --help "* | *" -h "*) exec /usr/bin/python3 "$script" "${profile[@]}" "$@" ;; esac
 case ${profile[*]}${1:-} in --profilefailover) exec /usr/bin/python3 "$script" "${profile[@]}" "$@" ;; esac
 case ${1:-} in
@@ -17,7 +24,7 @@ case ${1:-} in
   oltp | apps | copy | index | tls | failover | idle | backup) ;;
   *) exec /usr/bin/python3 "$script" "${profile[@]}" "$@" ;;
 esac
-ensure_packages "${extra[@]}"
+ensure_packages "${HARNESS_PACKAGES[@]}" "${extra[@]}"
 if [ -z "${ORRERY_BIN:-}" ]; then
   build "$PRESET" "${targets[@]}"
   export ORRERY_BIN="$ROOT/build/$PRESET/bin"

@@ -10,6 +10,6 @@ Compiles into build/<preset> (default: $PRESET). The programs are in build/<pres
     *) targets+=("$1"); shift ;;
   esac
 done
-ensure_packages
+ensure_packages libgtest-dev
 build "$PRESET" "${targets[@]}"
 say "Built: build/$PRESET/bin"

@@ -1,12 +1,5 @@
 # Shared by the commands of ./dev. Sourced, with ROOT set by ./dev.
-# What up and test build; benchmarks always measure the release build.
 PRESET=${ORRERY_PRESET:-dev}
-
-# One compiler cache for all checkouts: paths inside the tree do not count.
-export CCACHE_BASEDIR=$ROOT CCACHE_NOHASHDIR=1
-# Without the first it leaves every file alone that uses a precompiled header; the others spare it reading that header
-# and running the preprocessor for each file.
-export CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1 CCACHE_DEPEND=1
 
 say() { printf '%s\n' "$*" >&2; }
 die() {
@@ -14,16 +7,20 @@ die() {
   exit 1
 }
 
-# Debian 12 packages: build tools, libraries, and the real peers that tests and benchmarks use.
-PACKAGES=(g++ cmake ninja-build ccache mold pkg-config git ca-certificates
+# The Debian 12 packages for building and running a cluster, and psql for connecting to it.
+PACKAGES=(clang-19 libstdc++-12-dev binutils cmake ninja-build ccache mold pkg-config git ca-certificates
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc libabsl-dev librocksdb-dev libgflags-dev
   libsnappy-dev zlib1g-dev libbz2-dev liblz4-dev libzstd-dev libxxhash-dev
   libpg-query-dev postgresql-server-dev-15 libpq-dev libexpat1-dev libicu-dev libssl-dev libcurl4-openssl-dev libspdlog-dev
-  libfmt-dev libcli11-dev nlohmann-json3-dev libboost-dev libboost-context-dev libjemalloc-dev libgtest-dev
-  postgresql-15 postgresql-client-15 python3 procps iproute2 curl tzdata util-linux e2fsprogs)
+  libfmt-dev libcli11-dev nlohmann-json3-dev libboost-dev libboost-context-dev libjemalloc-dev
+  postgresql-client-15 python3 procps tzdata util-linux)
+# What tests/cluster/harness needs, which the benchmarks also use. tests/needs.txt lists the packages of each test.
+HARNESS_PACKAGES=(postgresql-15 iproute2)
 LINTERS=(clang-14 clang-tidy-14 flake8 mypy)
+# For the presets other than the default: the linker, the runtimes of sanitizers and profiles, and their tools.
+LLVM_PACKAGES=(lld-19 libclang-rt-19-dev llvm-19)
 
-# Installs what is missing of these and of the packages named; quick and silent when nothing is.
+# Installs whatever is missing of PACKAGES and of the arguments.
 ensure_packages() {
   local missing=() p
   local have
@@ -54,13 +51,20 @@ ensure_packages() {
   DEBIAN_FRONTEND=noninteractive "${as_root[@]}" apt-get install -y -q --no-install-recommends "${missing[@]}" >&2
 }
 
-# Configures (once) and builds the given targets, all by default.
+# Configures a preset's build directory, unless that was done with the same presets.
+configure() {
+  local directory=$ROOT/build/$1
+  [ "$1" = dev ] || ensure_packages "${LLVM_PACKAGES[@]}"
+  [ -f "$directory/build.ninja" ] && cmp -s "$ROOT/CMakePresets.json" "$directory/presets.json" && return 0
+  (cd "$ROOT" && cmake --fresh --preset "$1" >&2) || die "configuring failed"
+  cp "$ROOT/CMakePresets.json" "$directory/presets.json"
+}
+
+# build PRESET [TARGET…]: builds the targets, by default all.
 build() {
   local preset=$1
   shift
-  if [ ! -f "$ROOT/build/$preset/build.ninja" ]; then
-    (cd "$ROOT" && cmake --preset "$preset" >&2) || die "configuring failed"
-  fi
+  configure "$preset"
   local targets=()
   [ $# -gt 0 ] && targets=(--target "$@")
   (cd "$ROOT" && cmake --build "build/$preset" "${targets[@]}" >&2) || die "building failed"

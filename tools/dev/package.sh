@@ -8,7 +8,7 @@ while [ $# -gt 0 ]; do
     -h | --help) cat <<TXT
 usage: ./dev package [--preset PRESET] [--output FILE]
 Builds a Debian package, for Debian 12 and 13, and prints its name: build/PRESET/orrery_VERSION_ARCHITECTURE.deb.
-The preset is release, which takes half an hour to compile on two processors; dev is quicker to have, and slower.
+The default preset is release. The dev preset compiles faster but produces slower programs.
 TXT
       exit 0 ;;
     --preset) need_value "$@"; PRESET=$2; shift 2 ;;

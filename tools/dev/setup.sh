@@ -3,5 +3,5 @@ set -euo pipefail
 . "$ROOT/tools/dev/lib.sh"
 case ${1:-} in -h | --help) echo "usage: ./dev setup
 Installs the Debian packages that building, running and testing need. Does nothing when all are there."; exit 0 ;; esac
-ensure_packages
+ensure_packages "${HARNESS_PACKAGES[@]}" libgtest-dev curl e2fsprogs
 say "All packages are installed."

@@ -8,7 +8,7 @@ while [ $# -gt 0 ]; do
   case $1 in
     -h | --help) cat <<TXT
 usage: ./dev up [--nodes N] [--dir D] [--base-port P] [--preset PRESET]
-Builds dbserver (default: preset $PRESET; release takes longer to build and is a good deal faster), starts N nodes
+Builds dbserver (default: preset $PRESET; release takes longer to build and is faster), starts N nodes
 (default 3) on this machine and waits until the cluster is ready, then prints one line for each node:
 node K sql postgresql://… http http://… pid …
 SQL ports are P, P+1, … (default 16432; dbserver alone takes 15432), node-to-node ports P+100, …, HTTP ports P+200, …,

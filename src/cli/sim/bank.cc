@@ -51,7 +51,7 @@ namespace {
 class BankWorkload final : public Workload {
  public:
   explicit BankWorkload(SimCluster& cluster)
-      : cluster_(cluster), report_(cluster.report()), references_(report_),
+      : report_(cluster.report()), references_(report_),
         prepared_(cluster, [this](uint64_t id, bool committed, const kv::Txn* txn) { OnEnd(id, committed, txn); }) {
     Rng rng(cluster.options().seed, "bank");
     accounts_ = rng.Percent(15) ? 40 : 4 + rng.Below(28);  // 40: more than a write buffer takes at once
@@ -143,7 +143,6 @@ class BankWorkload final : public Workload {
   void CheckSum(const SeenReads& seen);
   bool Collect(const kv::Batch& batch, SeenReads& seen);
 
-  SimCluster& cluster_;
   RunReport& report_;
   uint64_t accounts_;
   uint64_t padding_;

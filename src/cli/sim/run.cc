@@ -186,8 +186,9 @@ class Run {
     runtime::TaskGroup group(context, "faults");
     group.Spawn({.name = "watcher"}, [&](const Context& c) {
       Watcher watcher(cluster_);
-      for (uint64_t look = 0; watching; ++look) {
-        if (look % kLooksPerMemory == 0) cluster_.RememberDisks();
+      uint64_t look = 0;
+      while (watching) {
+        if (look++ % kLooksPerMemory == 0) cluster_.RememberDisks();
         watcher.LookOnce();
         (void)c.runtime().scheduler().SleepFor(c, kWatchInterval).ok();
       }

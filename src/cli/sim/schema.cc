@@ -53,12 +53,12 @@ class SchemaWorkload final : public Workload {
   void Step(ClientEnv& env) override {
     SqlClient client(env);
     if (env.rng.Percent(15)) return Look(env, client);
-    if (loses_locks_ && env.rng.Percent(50)) return Finish(env, ReferLate(env, client));
+    if (loses_locks_ && env.rng.Percent(50)) return EndStep(env, ReferLate(env, client));
     const bool alone = env.rng.Percent(60);
-    Finish(env, alone ? client.Run(Change(env.rng)) : RunBlock(env, client));
+    EndStep(env, alone ? client.Run(Change(env.rng)) : RunBlock(env, client));
   }
 
-  void Finish(const ClientEnv& env, const Status& status) {
+  void EndStep(const ClientEnv& env, const Status& status) {
     if (env.life->fenced) return;
     if (status.ok()) return report_.Count("operations committed");
     const std::string state(status.sqlstate());

@@ -273,7 +273,7 @@ StatusOr<std::string> StoreImpl::HandleSnapshotChunk(const runtime::Context&, No
     replica->PostMessage(std::move(envelope));
     // Takes in what was posted; the next cycle's Collect has installed it or ignored it.
     driver_->Enqueue(replica);
-    replica->Post([this, forget](Replica&, CycleOutput& cycle) { cycle.after.push_back(forget); });
+    replica->Post([forget](Replica&, CycleOutput& cycle) { cycle.after.push_back(forget); });
   });
   driver_->Nudge();
   return std::string();

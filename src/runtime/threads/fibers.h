@@ -23,7 +23,7 @@
 namespace orrery::runtime::internal {
 
 // Sanitizers would have to be told of each switch of stacks; under them threads wait.
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
 inline constexpr bool kFibersWork = false;
 #else
 inline constexpr bool kFibersWork = true;

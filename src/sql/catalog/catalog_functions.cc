@@ -160,12 +160,12 @@ class CatalogInfoImpl final : public CatalogInfo {
 
   StatusOr<bool> IsTable(Oid oid) override {
     ASSIGN_OR_RETURN(const RelationEntry* const relation, Find(oid));
-    return relation != nullptr && !relation->index && RelationKind(*relation->table) == 'r';
+    return relation != nullptr && !relation->index && RelationKindLetter(*relation->table) == 'r';
   }
 
   StatusOr<int64_t> ChangesOf(Oid oid) override {
     ASSIGN_OR_RETURN(const RelationEntry* const relation, Find(oid));
-    if (relation == nullptr || relation->index || RelationKind(*relation->table) == 'm') return 0;
+    if (relation == nullptr || relation->index || RelationKindLetter(*relation->table) == 'm') return 0;
     return sql::ChangesOf(*relation->table, functions_,
                           [&](DescriptorId id) -> const Table* { return relations_->FindTable(id); });
   }

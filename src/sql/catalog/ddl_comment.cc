@@ -144,7 +144,7 @@ Status CatalogTxnImpl::Naming::CommentOnRelation(const CommentOn& command) {
   } else {
     ASSIGN_OR_RETURN(const TablePtr relation, txn_.LoadForChange(context_, name));
     if (!relation) return txn_.NoTable(name);
-    const char kind = RelationKind(*relation);
+    const char kind = RelationKindLetter(*relation);
     const bool fits = (command.target == CommentTarget::kTable && kind == 'r') ||
                       (command.target == CommentTarget::kSequence && kind == 'S') ||
                       (command.target == CommentTarget::kView && kind == 'v') ||

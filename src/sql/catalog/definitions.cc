@@ -75,7 +75,7 @@ std::vector<uint32_t> ColumnsOfIndex(const IndexDescriptor& index, IndexColumns 
   return columns;
 }
 
-char RelationKind(const Table& table) {
+char RelationKindLetter(const Table& table) {
   // PostgreSQL's views among the system catalogs: all of information_schema, and those whose OIDs initdb gives.
   constexpr uint64_t kFirstViewOid = 12000;
   if (table.is_sequence()) return 'S';

@@ -28,7 +28,7 @@ inline bool HasShownDefault(const ColumnDescriptor& column) {
 enum class IndexColumns : uint8_t { kKey, kAll };
 std::vector<uint32_t> ColumnsOfIndex(const IndexDescriptor& index, IndexColumns which);
 // The relkind of pg_class.
-char RelationKind(const Table& table);
+char RelationKindLetter(const Table& table);
 // Functions of FROM that need no argument are virtual tables as well, "pg_get_keywords()", which no catalog lists.
 inline bool IsFunctionTable(const Table& table) { return table.name().ends_with("()"); }
 // "CREATE UNIQUE INDEX t_pkey ON public.t USING btree (a, b)". `qualified`: with the schema of the table.

@@ -19,7 +19,7 @@ using Said = std::optional<std::string>;
 
 std::string_view WordForRelation(const RelationEntry& relation) {
   if (relation.index != nullptr) return "index";
-  switch (RelationKind(*relation.table)) {
+  switch (RelationKindLetter(*relation.table)) {
     case 'S': return "sequence";
     case 'v': return "view";
     case 'm': return "materialized view";

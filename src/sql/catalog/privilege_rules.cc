@@ -392,7 +392,7 @@ Status NotOwner(std::string_view kind, std::string_view name) {
   return {Code::kPermissionDenied, "42501", "must be owner of " + std::string(kind) + " " + std::string(name)};
 }
 std::string_view KindName(const Table& relation) {
-  const char kind = RelationKind(relation);
+  const char kind = RelationKindLetter(relation);
   return kind == 'S' ? "sequence" : kind == 'v' ? "view" : kind == 'm' ? "materialized view" : "table";
 }
 

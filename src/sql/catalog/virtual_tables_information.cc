@@ -47,8 +47,8 @@ int ChangesHere(const CatalogView& view, const Table& table) {
 
 void Tables(const CatalogView& view, std::vector<Row>& rows) {
   ForAllTables(view, [&](const Table& table) {
-    const bool base = RelationKind(table) == 'r';
-    if (RelationKind(table) == 'm') return;  // the standard does not know them
+    const bool base = RelationKindLetter(table) == 'r';
+    if (RelationKindLetter(table) == 'm') return;  // the standard does not know them
     const std::string_view kind = table.descriptor.temporary ? "LOCAL TEMPORARY" : base ? "BASE TABLE" : "VIEW";
     const bool takes_rows = (ChangesHere(view, table) & kInsertChange) != 0;
     rows.push_back({DatabaseName(view), Text(table.schema_name), Text(table.name()), Text(kind), Datum(), Datum(),
@@ -141,7 +141,7 @@ Row ColumnRow(const CatalogView& view, const Table& table, const ColumnDescripto
 
 void Columns(const CatalogView& view, std::vector<Row>& rows) {
   ForAllTables(view, [&](const Table& table) {
-    if (RelationKind(table) == 'm') return;
+    if (RelationKindLetter(table) == 'm') return;
     const bool is_updatable = ChangesHere(view, table) != 0;
     const bool shows_all = view.role == kRoleOid || TablePrivileges(*view.access, view.role, table).held != 0;
     for (const ColumnDescriptor& column : table.columns()) {

@@ -67,7 +67,7 @@ void ForShownGrants(const CatalogView& view, RoleId owner, const std::vector<Gra
 
 void TableGrantRows(const CatalogView& view, std::vector<Row>& rows) {
   ForAllTables(view, [&](const Table& table) {
-    if (RelationKind(table) == 'm') return;  // the standard does not know them
+    if (RelationKindLetter(table) == 'm') return;  // the standard does not know them
     ForShownGrants(view, OwnerOf(table.descriptor), GrantsInForce(table),
                    [&](const std::string& grantor, const std::string& grantee, std::string_view privilege, bool may) {
                      rows.push_back({Text(grantor), Text(grantee), Text(view.database_name), Text(table.schema_name),
@@ -79,7 +79,7 @@ void TableGrantRows(const CatalogView& view, std::vector<Row>& rows) {
 
 void ColumnGrantRows(const CatalogView& view, std::vector<Row>& rows) {
   ForAllTables(view, [&](const Table& table) {
-    if (RelationKind(table) == 'm') return;
+    if (RelationKindLetter(table) == 'm') return;
     for (const ColumnDescriptor& column : table.columns()) {
       if (column.hidden) continue;
       std::vector<Grant> grants = GrantsInForce(table);

@@ -104,7 +104,7 @@ Row MakeClassRow(const ClassRow& c) {
 void Class(const CatalogView& view, std::vector<Row>& rows) {
   ForAllTables(view, [&](const Table& table) {
     const TableSummary* const known = SummaryOf(view, table.id());
-    rows.push_back(MakeClassRow({TableOid(table), table.name(), table, RelationKind(table), VisibleColumns(table),
+    rows.push_back(MakeClassRow({TableOid(table), table.name(), table, RelationKindLetter(table), VisibleColumns(table),
                                  *view.access, nullptr, known == nullptr ? -1 : known->rows}));
     for (const Table::Index& index : ShownIndexes(table)) {
       const IndexDescriptor& d = index.descriptor;
@@ -423,7 +423,7 @@ void Depend(const CatalogView& view, std::vector<Row>& rows) {
 
 void PgTables(const CatalogView& view, std::vector<Row>& rows) {
   ForAllTables(view, [&](const Table& table) {
-    if (RelationKind(table) != 'r') return;
+    if (RelationKindLetter(table) != 'r') return;
     const auto no = Datum::Bool(false);
     rows.push_back({Text(table.schema_name), Text(table.name()), Text(view.access->NameOf(OwnerOf(table.descriptor))),
                     Datum(), Datum::Bool(!ShownIndexes(table).empty()), no, no,

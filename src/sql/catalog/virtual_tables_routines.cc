@@ -99,7 +99,7 @@ void Parameters(const CatalogView& view, std::vector<Row>& rows) {
 
 void ElementTypes(const CatalogView& view, std::vector<Row>& rows) {
   ForAllTables(view, [&](const Table& table) {
-    const char kind = RelationKind(table);
+    const char kind = RelationKindLetter(table);
     if (kind == 'm') return;
     for (const ColumnDescriptor& column : table.columns()) {
       const Oid element = ElementTypeOf(column.type);

@@ -79,7 +79,7 @@ constexpr RoleId kReadsAllStatistics = 3375;
 void Activity(const CatalogView& view, std::vector<Row>& rows) {
   if (!view.activity) return;
   const bool sees_all = view.access->Inherits(view.role, kReadsAllStatistics);
-  const Datum null;
+  const Datum null{};
   const auto time = [](TimestampUs at) { return at == 0 ? Datum() : Datum::Int(at); };
   for (const ActivityRow& a : view.activity()) {
     const bool waits_for_client = a.state != ActivityRow::State::kActive;
@@ -105,7 +105,7 @@ void Activity(const CatalogView& view, std::vector<Row>& rows) {
 void TlsOfSessions(const CatalogView& view, std::vector<Row>& rows) {
   if (!view.activity) return;
   const bool sees_all = view.access->Inherits(view.role, kReadsAllStatistics);
-  const Datum null;
+  const Datum null{};
   const auto text = [&](const std::string& value) { return value.empty() ? null : Text(value); };
   for (const ActivityRow& a : view.activity()) {
     if (!sees_all && !view.access->Inherits(view.role, a.role)) continue;
@@ -166,7 +166,7 @@ void AdvisoryRows(const std::vector<kv::LockReport>& locks, std::vector<Row>& ro
     const kv::LockReport*& shown = strongest[{lock.key, kv::OwnerOf(lock.txn.id), lock.granted != 0}];
     if (shown == nullptr || shown->strength == kv::LockStrength::kShared) shown = &lock;
   }
-  const Datum null;
+  const Datum null{};
   for (const auto& [place, lock] : strongest) {
     const AdvisoryLockAt at = *ReadAdvisoryLockKey(lock->key);
     const bool is_shared = lock->strength == kv::LockStrength::kShared;
@@ -189,7 +189,7 @@ void Locks(const CatalogView& view, std::vector<Row>& rows) {
     for (size_t i = 1; i < table->indexes.size(); ++i)
       tables.emplace(table->indexes[i].key_prefix, Oid(table->indexes[i].descriptor.id.value()));
   }
-  const Datum null;
+  const Datum null{};
   for (const kv::LockReport& lock : locks) {
     const auto after = tables.upper_bound(lock.key);
     if (after == tables.begin() || !lock.key.starts_with(std::prev(after)->first)) continue;  // of the system itself

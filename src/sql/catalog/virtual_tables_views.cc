@@ -19,7 +19,7 @@ constexpr Oid kRelationCatalogOid = 1259;
 
 void AllViews(const CatalogView& view, std::vector<Row>& rows) {
   for (const TablePtr& table : view.virtual_tables) {
-    if (RelationKind(*table) != 'v') continue;
+    if (RelationKindLetter(*table) != 'v') continue;
     rows.push_back({Text(table->schema_name), Text(table->name()), Text(kRoleName), Datum()});
   }
   for (const TablePtr& table : view.tables) {
@@ -31,7 +31,7 @@ void AllViews(const CatalogView& view, std::vector<Row>& rows) {
 
 void MaterializedViews(const CatalogView& view, std::vector<Row>& rows) {
   for (const TablePtr& table : view.tables) {
-    if (RelationKind(*table) != 'm') continue;
+    if (RelationKindLetter(*table) != 'm') continue;
     rows.push_back({Text(table->schema_name), Text(table->name()),
                     Text(view.access->NameOf(OwnerOf(table->descriptor))), Datum(),
                     Datum::Bool(!ShownIndexes(*table).empty()), Datum::Bool(!table->descriptor.view.awaits_refresh),
@@ -52,7 +52,7 @@ void Rewrite(const CatalogView& view, std::vector<Row>& rows) {
 void InformationViews(const CatalogView& view, std::vector<Row>& rows) {
   const auto yes_no = [](bool value) { return Text(value ? "YES" : "NO"); };
   for (const TablePtr& table : view.virtual_tables) {
-    if (RelationKind(*table) != 'v') continue;
+    if (RelationKindLetter(*table) != 'v') continue;
     const Datum no = yes_no(false);
     rows.push_back({Text(view.database_name), Text(table->schema_name), Text(table->name()), Datum(), Text("NONE"), no,
                     no, no, no, no});

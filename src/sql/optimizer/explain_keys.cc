@@ -37,7 +37,7 @@ class ConditionText {
       if (values[part].size() == 1) {
         AddValue(part, values[part][0]);
       } else {
-        Add(part, " = ANY (" + ListText(values[part]) + ")");
+        AddAlternatives(part, std::move(values[part]));
       }
     }
   }
@@ -64,6 +64,12 @@ class ConditionText {
       if (std::none_of(values.begin(), values.end(), same)) values.push_back(value);
     }
     return values;
+  }
+  // A null pointer among the values stands for IS NULL.
+  void AddAlternatives(size_t part, std::vector<ExprPtr> values) {
+    const bool or_null = std::erase(values, nullptr) > 0;
+    Add(part, values.size() == 1 ? " = " + ExprToSql(*values[0]) : " = ANY (" + ListText(values) + ")");
+    if (or_null) conditions_.back() = "((" + NameOf(part) + " IS NULL) OR " + conditions_.back() + ")";
   }
   void AddRows(const std::vector<std::vector<ExprPtr>>& keys) {
     std::string names;

@@ -14,7 +14,7 @@
 namespace orrery::sql {
 namespace {
 
-Status SetText(const StatusOr<std::string> &text, Datum *out) {
+Status SetFormatted(const StatusOr<std::string> &text, Datum *out) {
   if (!text.ok()) return text.status();
   *out = Datum::Bytes(*text);
   return OkStatus();
@@ -58,7 +58,7 @@ Status TimestampToChar(EvalContext &c, Args a, Datum *out) {
   *out = Datum();
   if (a[1].as_bytes().empty() || !IsFiniteTimestamp(a[0].as_int())) return OkStatus();
   DatePicture own;
-  return SetText(FormatDateParts(PictureOf(c, a[1].as_bytes(), own), PartsOfLocal(a[0].as_int())), out);
+  return SetFormatted(FormatDateParts(PictureOf(c, a[1].as_bytes(), own), PartsOfLocal(a[0].as_int())), out);
 }
 
 Status TimestamptzToChar(EvalContext &c, Args a, Datum *out) {
@@ -74,7 +74,7 @@ Status TimestamptzToChar(EvalContext &c, Args a, Datum *out) {
   parts.offset_seconds = in_force.offset_seconds;
   parts.zone_name = in_force.abbreviation;
   DatePicture own;
-  return SetText(FormatDateParts(PictureOf(c, a[1].as_bytes(), own), parts), out);
+  return SetFormatted(FormatDateParts(PictureOf(c, a[1].as_bytes(), own), parts), out);
 }
 
 Status IntervalToChar(EvalContext &c, Args a, Datum *out) {
@@ -92,7 +92,7 @@ Status IntervalToChar(EvalContext &c, Args a, Datum *out) {
   parts.micros = int(i.micros % kMicrosPerSecond);
   parts.day_of_year = (parts.year * 12 + parts.month) * 30 + parts.day;  // about the span in days
   DatePicture own;
-  return SetText(FormatDateParts(PictureOf(c, a[1].as_bytes(), own), parts), out);
+  return SetFormatted(FormatDateParts(PictureOf(c, a[1].as_bytes(), own), parts), out);
 }
 
 Status ToTimestamp(EvalContext &c, Args a, Datum *out) {

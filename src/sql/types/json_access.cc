@@ -75,7 +75,7 @@ Status JsonElement(EvalContext&, Args args, Datum* out) {
 }
 
 template <JsonAs kAs>
-Status JsonPath(EvalContext&, Args args, Datum* out) {
+Status JsonExtractPath(EvalContext&, Args args, Datum* out) {
   const Array path = Array::Unpack(args[1]);
   ASSIGN_OR_RETURN(const JsonText json, ParsedJson(args[0]));
   const JsonNode* at = &json.root();
@@ -237,8 +237,8 @@ void RegisterJsonAccess(EvaluatorTable& table) {
   table.Add("json_object_field_text", &JsonField<JsonAs::kText>);
   table.Add("json_array_element", &JsonElement<JsonAs::kJson>);
   table.Add("json_array_element_text", &JsonElement<JsonAs::kText>);
-  table.Add("json_extract_path", &JsonPath<JsonAs::kJson>);
-  table.Add("json_extract_path_text", &JsonPath<JsonAs::kText>);
+  table.Add("json_extract_path", &JsonExtractPath<JsonAs::kJson>);
+  table.Add("json_extract_path_text", &JsonExtractPath<JsonAs::kText>);
   table.Add("json_typeof", &JsonTypeof);
   table.Add("json_array_length", &JsonArrayLength);
   table.Add("jsonb_object_field", &JsonbField<JsonAs::kJson>);

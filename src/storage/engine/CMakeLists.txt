@@ -1,10 +1,6 @@
 orrery_library(storage_engine DEPS base runtime LIBS RocksDB::rocksdb)
 target_link_libraries(orrery_storage_engine PRIVATE absl::flat_hash_map absl::flat_hash_set absl::inlined_vector)
-# RocksDB orders who uses a memtable after whom, and ThreadSanitizer does not see that: it would call each hand-over a race.
-set_source_files_properties(memtable.cc sorted_list.cc sorted_on_demand.cc
-  PROPERTIES COMPILE_OPTIONS -fno-sanitize=thread)
 
 # RocksDB's checksums are made by crc32c.cc, which the linker would not look for once it is past this library.
 set(rocksdb_crc32c _ZN7rocksdb6crc32c6ExtendEjPKcm)
 target_link_options(orrery_storage_engine INTERFACE LINKER:--wrap=${rocksdb_crc32c},-u,__wrap_${rocksdb_crc32c})
-set_source_files_properties(crc32c.cc PROPERTIES COMPILE_OPTIONS -fno-lto)

@@ -30,7 +30,7 @@ uint64_t AbsentKeys::BeginLearning(std::string_view prefix) {
   MutexLock lock(mutex_);
   if (++misses_ < misses_a_look_ || learning_ || writers_ > 0) return 0;
   misses_ = 0;
-  learning_.emplace();
+  learning_ = Interval{};
   sought_ = prefix;
   return ++ticket_;
 }

@@ -147,7 +147,7 @@ def port_free(port):
 
 def find_programs():
     """The folder with dbserver and dbctl."""
-    return pathlib.Path(os.environ.get("ORRERY_BIN") or ROOT / "build" / os.environ.get("ORRERY_PRESET", "release") / "bin")
+    return pathlib.Path(os.environ.get("ORRERY_BIN") or ROOT / "build" / os.environ.get("ORRERY_PRESET", "dev") / "bin")
 
 
 def git_commit():

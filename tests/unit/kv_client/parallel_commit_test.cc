@@ -29,7 +29,7 @@ class ParallelCommitTest : public KvClientTest {
   }
   // What happens to the first batch that writes the key. Those that end or recover transactions arrive.
   void Lose(const std::string& key, Fate what) {
-    cluster_.fate = [this, key, what, lost = false](const BatchRequest& batch) mutable {
+    cluster_.fate = [key, what, lost = false](const BatchRequest& batch) mutable {
       const bool writes = std::any_of(batch.requests.begin(), batch.requests.end(), [&](const Request& r) {
         const auto* cput = std::get_if<ConditionalPutRequest>(&r);
         return cput && cput->key == K(key);

@@ -111,6 +111,9 @@ class DistSender : public Sender {
   // Ends calls that nobody will answer. To be called every RemoteCalls::kReviewInterval.
   void ReviewCalls();
 
+  using Sender::CommitTogether;
+  using Sender::ReadLent;
+
  private:
   struct Fetch;
   struct Piece;

@@ -1,0 +1,25 @@
+# The options of the compiler and the linker that all presets share (docs/design/build.md).
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  message(FATAL_ERROR "OrreryDB is built with clang 19: run ./dev build, or cmake --fresh --preset dev")
+endif()
+
+set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/tools/dev/compile.sh)
+add_compile_definitions(_GLIBCXX_ASSERTIONS)
+add_compile_options(
+  -fno-omit-frame-pointer
+  -pthread  # some libraries add it, and a precompiled header is valid only for the same options
+  -fclang-abi-compat=17  # Debian's Abseil has the older mangling of templates
+  -fpch-instantiate-templates
+  "SHELL:-Xclang -fno-pch-timestamp")
+
+# libstdc++ 12 calls its own deprecated functions in std::stable_sort.
+set(ORRERY_WARNINGS -Wall -Wextra -Werror -Wno-missing-field-initializers -Wno-deprecated-declarations)
+
+# Thin archives without an index, which neither linker needs.
+set(CMAKE_CXX_ARCHIVE_CREATE "<CMAKE_AR> qcTS <TARGET> <LINK_FLAGS> <OBJECTS>")
+set(CMAKE_CXX_ARCHIVE_FINISH "")
+if(ORRERY_PROFILE OR ORRERY_TRAIN)
+  add_link_options(-fuse-ld=lld-19)  # mold 1.10 aborts on instrumented objects
+else()
+  add_link_options(-fuse-ld=mold)
+endif()
