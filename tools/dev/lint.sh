@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 set -euo pipefail
 . "$ROOT/tools/dev/lib.sh"
-case ${1:-} in -h | --help) echo "usage: ./dev lint
-Runs tools/tidy over the tree (arrows, banned identifiers, sizes, document titles) and the usual linters over
-new files (tools/lint/check.sh)."; exit 0 ;; esac
+case ${1:-} in -h | --help) echo "usage: ./dev lint [--all | --record | FILE…]
+Runs tools/tidy on the whole tree (layer dependencies, banned identifiers, sizes, document titles), and clang-tidy,
+flake8 and mypy on new and changed files. tools/lint/check.sh --help describes the options."; exit 0 ;; esac
 ensure_packages "${LINTERS[@]}"
 build "$PRESET" tidy
 "$ROOT/build/$PRESET/bin/tidy" "$ROOT"
-ORRERY_LINT_FOLDER=$ROOT/build/$PRESET/lint "$ROOT/tools/lint/check.sh"
+locked "the linters" "$ROOT/tools/lint/check.sh" "$@"
