@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The SQL logic files against one node, three nodes or PostgreSQL 15, by the simple and the extended protocol."""
 
+import os
 import re
 
 from harness import ranges, run as run_module, servers
@@ -15,7 +16,8 @@ def add_options(parser):
     parser.add_argument("--protocols", default="simple,extended", help="which protocols, by commas")
     parser.add_argument("--turn", type=int, choices=(0, 1), help="each file by one of them only: the first has the even files, "
                         "or with 1 the odd ones")
-    parser.add_argument("--only", default="", help="regular expression on file names")
+    parser.add_argument("--only", default=os.environ.get("SQL_LOGIC_FILES", ""),
+                        help="regular expression on file names")
     parser.add_argument("--split", action="store_true", help="ranges begin at random keys of each table and its indexes")
     parser.add_argument("--records-min", type=int, default=1500, help="fail if fewer records ran")
 
@@ -57,7 +59,7 @@ def test(run):
     failures = []
     for number, protocol in enumerate(options.protocols.split(",")):
         passed = skipped = debts = 0
-        mine = files if options.turn is None else files[(number + options.turn) % 2::2]
+        mine = files if options.turn is None or options.only else files[(number + options.turn) % 2::2]
         for first in range(0, len(mine), FILES_AT_ONCE):
             words = [run.bin / "sqllogic", *urls, *split, "--protocol", protocol, "--show", 5,
                      "--known", ROOT / "tests" / "sql" / "known_failures.txt", *mine[first:first + FILES_AT_ONCE]]

@@ -9,3 +9,8 @@ if(TARGET dbserver AND TARGET dbctl)
     ENVIRONMENT "ORRERY_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONDONTWRITEBYTECODE=1")
 endif()
 add_test(NAME postgresql_page COMMAND ${CMAKE_SOURCE_DIR}/tools/write_differences.py --check)
+
+foreach(name lint_records dev_commands)
+  add_test(NAME ${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
+  set_tests_properties(${name} PROPERTIES TIMEOUT 300 ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tools/dev)
+endforeach()

@@ -29,4 +29,4 @@ if [ -z "${ORRERY_BIN:-}" ]; then
   build "$PRESET" "${targets[@]}"
   export ORRERY_BIN="$ROOT/build/$PRESET/bin"
 fi
-PYTHONDONTWRITEBYTECODE=1 exec /usr/bin/python3 "$script" "${profile[@]}" "$@"
+PYTHONDONTWRITEBYTECODE=1 locked "the benchmark $1" /usr/bin/python3 "$script" "${profile[@]}" "$@"

@@ -51,6 +51,30 @@ ensure_packages() {
   DEBIAN_FRONTEND=noninteractive "${as_root[@]}" apt-get install -y -q --no-install-recommends "${missing[@]}" >&2
 }
 
+# locked DESCRIPTION COMMAND…: runs the command while holding the machine's lock, so that the builds, tests and
+# benchmarks of all checkouts take turns. Commands that it starts do not wait for the lock again.
+locked() {
+  local description=$1 file=${DEV_LOCK_FILE:-/tmp/orrery-dev.lock} lock
+  shift
+  if [ "${DEV_LOCK_HELD:-}" = "$file" ]; then
+    "$@"
+    return
+  fi
+  (
+    [ -e "$file" ] || (umask 0 && : >>"$file")
+    exec {lock}<"$file"
+    if ! flock --nonblock "$lock"; then
+      say "Waiting for $(cat "$file")"
+      flock "$lock"
+    fi
+    # In /tmp, another user's file can be opened only without O_CREAT.
+    echo "$description in $ROOT (process $$, since $(date +%T))" |
+      dd of="$file" conv=nocreat oflag=nofollow status=none || true
+    # The descriptor is closed for the command, or a server that outlives it would hold the lock.
+    DEV_LOCK_HELD=$file "$@" {lock}<&-
+  )
+}
+
 # Configures a preset's build directory, unless that was done with the same presets.
 configure() {
   local directory=$ROOT/build/$1
@@ -67,7 +91,8 @@ build() {
   configure "$preset"
   local targets=()
   [ $# -gt 0 ] && targets=(--target "$@")
-  (cd "$ROOT" && cmake --build "build/$preset" "${targets[@]}" >&2) || die "building failed"
+  locked "a build" cmake --build "$ROOT/build/$preset" --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" \
+    "${targets[@]}" >&2 || die "building failed"
 }
 
 need_value() { [ $# -ge 2 ] && [ -n "$2" ] || die "$1 needs a value"; }

@@ -2,26 +2,52 @@
 # Every test there is: unit and transcript tests, tidy, SQL logic files, simulation seeds, real processes under faults.
 set -euo pipefail
 . "$ROOT/tools/dev/lib.sh"
-only="" list="" full=""
+only="" list="" full="" quick="" names=()
 while [ $# -gt 0 ]; do
   case $1 in
     -h | --help) echo "usage: ./dev test [--full] [--only REGEX] [--list]
+       ./dev test --quick [NAME…]
 Installs what is missing, builds, and runs the tests. --only runs the tests whose name matches, and installs and builds
 only what they need; --list names them. --full also searches seeds for the planted bugs, upgrades a cluster of the last
-release and enforces bounds on time, which need an otherwise idle machine."; exit 0 ;;
+release, checks that files include what they use, and enforces bounds on time, which need an otherwise idle machine.
+--quick runs the unit tests of the SQL layers and the SQL logic files on one node, or only the tests and files named:
+  ./dev test --quick sql_binder joins tests/sql/cases/views.sqltest"; exit 0 ;;
     --only) need_value "$@"; only=$2; shift 2 ;;
     --full) full=1; shift ;;
     --list) list=1; shift ;;
-    *) die "unknown option '$1' (try ./dev test --help)" ;;
+    --quick) quick=1; shift ;;
+    -*) die "unknown option '$1' (try ./dev test --help)" ;;
+    *) names+=("$(basename "$1" .sqltest)"); shift ;;
   esac
 done
+[ -n "$quick" ] || [ ${#names[@]} -eq 0 ] || die "names of tests follow --quick (try ./dev test --help)"
+[ -z "$quick" ] || [ -z "$only$full" ] || die "--quick cannot be combined with --only or --full"
 started=$(date +%s)
 tests=$ROOT/build/$PRESET
+ensure_packages
+build "$PRESET" build.ninja
+
+select_named() {
+  local name known files=""
+  known=$(ctest --test-dir "$tests" -N 2>/dev/null | sed -nE 's/^ *Test +#[0-9]+: //p')
+  for name in "${names[@]}"; do
+    if [ -f "$ROOT/tests/sql/cases/$name.sqltest" ]; then
+      files+=${files:+|}$name
+      name=cluster_sql_logic_one_node
+    fi
+    grep -qxF -- "$name" <<<"$known" || die "'$name' is neither a test (./dev test --list) nor in tests/sql/cases"
+    only+=${only:+|}^$name\$
+  done
+  [ -z "$files" ] || export SQL_LOGIC_FILES="^($files)[.]"
+}
+if [ ${#names[@]} -gt 0 ]; then
+  select_named
+elif [ -n "$quick" ]; then
+  only='^sql_|^cluster_sql_logic_one_node$'
+fi
 selection=()
 [ -n "$full" ] || selection+=(-LE full)
 [ -z "$only" ] || selection+=(-R "$only")
-ensure_packages
-build "$PRESET" build.ninja
 [ -z "$list" ] || exec ctest --test-dir "$tests" -N "${selection[@]}" -FS all_programs 2>/dev/null
 packages=$("$ROOT/tools/dev/test_needs.py" packages "$tests" "${selection[@]}")
 targets=$("$ROOT/tools/dev/test_needs.py" targets "$tests" "${selection[@]}")
@@ -54,5 +80,5 @@ wait "$node_packages" || die "installing the tests' Node.js packages failed"
 say "Programs are built after $(($(date +%s) - started)) s. Testing:"
 [ -z "$full" ] || export ORRERY_TEST_TIMED=1
 # More at a time than there are CPUs: many tests wait for a node to stop or to return.
-ctest --test-dir "$tests" --output-on-failure --no-tests=error -j "$((3 * $(nproc)))" "${selection[@]}"
+locked "the tests" ctest --test-dir "$tests" --output-on-failure --no-tests=error -j "$((3 * $(nproc)))" "${selection[@]}"
 say "Finished after $(($(date +%s) - started)) s."
