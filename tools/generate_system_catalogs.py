@@ -40,7 +40,7 @@ BY_NAME = ("array_agg", "generate_series", "generate_subscripts", "unnest", "str
            "pg_prepared_statement", "pg_lock_status", "pg_options_to_table")
 TRUTH = {"t": "true", "f": "false"}
 HEADER = """// Written by {tool} from PostgreSQL 15: {what}.
-#include "sql/catalog/virtual_tables.h"
+#include "sql/catalog/system_views/virtual_tables.h"
 
 namespace orrery::sql {{
 namespace {{

@@ -4,8 +4,8 @@
 #include <cctype>
 #include <iterator>
 
-#include "cache/command_functions.h"
-#include "cache/request_reader.h"
+#include "cache/commands/command_functions.h"
+#include "cache/protocol/request_reader.h"
 
 namespace orrery::cache {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "cache/reply_writer.h"
+#include "cache/protocol/reply_writer.h"
 #include "orrery/base/status_or.h"
 #include "orrery/runtime/context.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "cache/command_functions.h"
+#include "cache/commands/command_functions.h"
 #include "cache/key_place.h"
 #include "cache/namespace_maker.h"
 #include "cache/point_reads.h"

@@ -17,12 +17,12 @@
 #include "cache/client_tracking.h"
 #include "cache/client_wait.h"
 #include "cache/commands.h"
-#include "cache/entry.h"
-#include "cache/reply_writer.h"
-#include "cache/request_reader.h"
+#include "cache/protocol/reply_writer.h"
+#include "cache/protocol/request_reader.h"
 #include "cache/server_state.h"
 #include "cache/sql_link.h"
 #include "cache/table_directory.h"
+#include "cache/values/entry.h"
 
 namespace orrery::cache {
 

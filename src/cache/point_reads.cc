@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "cache/command_functions.h"
-#include "cache/strings.h"
+#include "cache/commands/command_functions.h"
+#include "cache/values/strings.h"
 
 namespace orrery::cache {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "cache/connection.h"
-#include "cache/strings.h"
+#include "cache/values/strings.h"
 
 namespace orrery::cache {
 namespace {

@@ -33,7 +33,7 @@ target_compile_options(dbctl PRIVATE ${ORRERY_UNOPTIMISED})
 target_link_libraries(dbctl PRIVATE orrery_cli_words orrery_cli_backup_words orrery_cli_table_file orrery_api_messages
   nlohmann_json::nlohmann_json)
 target_include_directories(dbctl SYSTEM PRIVATE ${PostgreSQL_INCLUDE_DIRS})
-target_link_libraries(dbserver PRIVATE orrery_cli_sim orrery_cli_allocator)
+target_link_libraries(dbserver PRIVATE orrery_simulator orrery_cli_allocator)
 target_link_options(dbserver PRIVATE ${ORRERY_HUGE_SEGMENTS})
 if(JEMALLOC_LIBRARY)
   target_link_libraries(dbserver PRIVATE ${JEMALLOC_LIBRARY})

@@ -15,7 +15,7 @@
 #include "cli/dbctl_account.h"
 #include "orrery/runtime/certificate_authority.h"
 #include "orrery/runtime/threads_runtime.h"
-#include "server/certificate_desk.h"
+#include "server/security/certificate_desk.h"
 
 namespace orrery::cli {
 namespace {

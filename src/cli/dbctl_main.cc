@@ -18,8 +18,8 @@
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/runtime/threads_runtime.h"
 #include "orrery/server/admin_messages.h"
+#include "server/http/status_service.h"
 #include "server/range_admin.h"
-#include "server/status_service.h"
 
 namespace orrery::cli {
 namespace {

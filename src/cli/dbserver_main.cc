@@ -6,8 +6,8 @@
 
 #include "cli/allocator.h"
 #include "cli/commands.h"
-#include "cli/sim/command.h"
 #include "cli/version.h"
+#include "simulator/command.h"
 
 int main(int argc, char** argv) {
   orrery::cli::KeepLargeBlocks();

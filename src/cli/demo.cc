@@ -12,7 +12,7 @@
 #include "orrery/runtime/threads_runtime.h"
 #include "orrery/server/admin_messages.h"
 #include "orrery/server/node.h"
-#include "orrery/storage/rocksdb_engine.h"
+#include "orrery/storage/engine/rocksdb_engine.h"
 
 namespace orrery::cli {
 namespace {

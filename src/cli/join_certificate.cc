@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "orrery/runtime/threads_runtime.h"
-#include "server/certificate_desk.h"
+#include "server/security/certificate_desk.h"
 
 namespace orrery::cli {
 namespace {

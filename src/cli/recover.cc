@@ -5,7 +5,7 @@
 #include "cli/commands.h"
 #include "orrery/kv/store/recovery.h"
 #include "orrery/runtime/threads_runtime.h"
-#include "orrery/storage/rocksdb_engine.h"
+#include "orrery/storage/engine/rocksdb_engine.h"
 #include "orrery/storage/store_records.h"
 #include "server/cluster_id.h"
 

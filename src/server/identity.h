@@ -21,7 +21,7 @@
 #include "orrery/observability/log.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/server/admin_messages.h"
-#include "orrery/storage/engine.h"
+#include "orrery/storage/engine/engine.h"
 #include "orrery/storage/store_records.h"
 
 namespace orrery::server {

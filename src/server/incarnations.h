@@ -16,7 +16,7 @@
 #include "orrery/kv/api/planted_bug.h"
 #include "orrery/kv/cluster/membership.h"
 #include "orrery/runtime/runtime.h"
-#include "orrery/storage/engine.h"
+#include "orrery/storage/engine/engine.h"
 
 namespace orrery::server {
 

@@ -5,8 +5,8 @@
 
 #include "orrery/base/hash.h"
 #include "orrery/runtime/transport.h"
-#include "server/quorum_watch.h"
-#include "server/shortage_news.h"
+#include "server/health/quorum_watch.h"
+#include "server/health/shortage_news.h"
 #include "server/statement_logging.h"
 #include "server/told_address.h"
 

@@ -4,7 +4,7 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/server/cache_messages.h"
-#include "orrery/storage/cached_engine.h"
+#include "orrery/storage/engine/cached_engine.h"
 #include "orrery/storage/mvcc.h"
 #include "server/node.h"
 

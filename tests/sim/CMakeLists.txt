@@ -1,4 +1,4 @@
-orrery_test(sim_checker DEPS cli_sim)
+orrery_test(sim_checker DEPS simulator)
 add_subdirectory(failover)
 add_subdirectory(founding)
 add_subdirectory(rounds)

@@ -1,5 +1,5 @@
 // The judge of reads: what it finds, and what it lets pass.
-#include "cli/sim/freshness.h"
+#include "simulator/checkers/freshness.h"
 
 #include <gtest/gtest.h>
 

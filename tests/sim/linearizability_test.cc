@@ -1,6 +1,6 @@
 // Golden histories: the checker accepts what can be put in order, and refuses what cannot. A checker that
 // accepts everything would make every simulation worthless.
-#include "cli/sim/linearizability.h"
+#include "simulator/checkers/linearizability.h"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
 // The exact test of reads (I12) refuses histories in which a read missed a version, saw one of the future, lost a
 // row or found one too many: the bugs it is there for.
-#include "cli/sim/model.h"
+#include "simulator/checkers/model.h"
 
 #include <gtest/gtest.h>
 
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/mvcc/keys.h"
 
 namespace orrery::cli {

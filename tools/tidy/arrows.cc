@@ -39,6 +39,7 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
       {"kv/changes", {"runtime", "observability", "kv/api", "storage/engine", "storage/mvcc"}},
       {"kv/client", {"runtime", "observability", "kv/api", "kv/hlc"}},
       {"kv/cluster", {"runtime", "observability", "kv/api", "kv/hlc", "kv/client"}},
+      {"kv/placement", {"runtime", "observability", "kv/api", "kv/cluster"}},
       {"sql/types", {}},
       {"sql/parser", {"sql/types"}},
       {"sql/catalog", {"runtime", "observability", "sql/types", "sql/parser", "kv/api", "kv/client"}},
@@ -51,6 +52,7 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
       {"backup", {"runtime", "observability", "kv/api", "kv/client", "kv/changes", "sql/types", "sql/catalog"}},
       {"cache", kCache},
       {"server", {"*"}},
+      {"simulator", {"*"}},
       {"cli", {"*"}},
       {"precompiled", {"*"}},  // what files include anyway
   };
@@ -60,7 +62,7 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
 // Pure records and interfaces that cross an arrow on purpose.
 const std::set<std::string, std::less<>>& SharedRecords() {
   static const std::set<std::string, std::less<>> kShared = {
-      "orrery/storage/mvcc/txn_meta.h", "orrery/storage/mvcc/departure.h", "orrery/kv/store/placement_policy.h"};
+      "orrery/storage/mvcc/txn_meta.h", "orrery/storage/mvcc/departure.h"};
   return kShared;
 }
 
@@ -97,7 +99,7 @@ void CheckArrows(const File& file, std::vector<Finding>& findings) {
     // storage's public headers stand in one folder for its two libraries
     if (to == "storage" && (from.starts_with("storage") || allowed.contains("storage/engine"))) continue;
     if (!to_public) {
-      if (from == "server" || from == "cli") continue;  // the composition root sees everything
+      if (from == "server" || from == "simulator" || from == "cli") continue;  // the composition root sees everything
       // the store owns the replicas and drives them: it alone sees their insides
       if (from == "kv/store" && to == "kv/replica") continue;
       // runtime and its back ends, and storage's two libraries, are one family
@@ -107,7 +109,7 @@ void CheckArrows(const File& file, std::vector<Finding>& findings) {
     } else if (!allowed.contains("*") && !allowed.contains(to)) {
       findings.push_back({file.path, int(i + 1), "arrow " + from + " -> " + to + " is not allowed (" + std::string(target) + ")"});
     }
-    if (to == "server" && from != "cli") findings.push_back({file.path, int(i + 1), "nothing may include server"});
+    if (to == "server" && from != "cli" && from != "simulator") findings.push_back({file.path, int(i + 1), "nothing may include server"});
   }
 }
 

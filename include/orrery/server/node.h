@@ -18,7 +18,7 @@
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/exec/memory_pool.h"
 #include "orrery/sql/session/client_session.h"
-#include "orrery/storage/engine.h"
+#include "orrery/storage/engine/engine.h"
 
 namespace orrery::server {
 

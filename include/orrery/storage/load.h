@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "orrery/storage/write_batch.h"
+#include "orrery/storage/engine/write_batch.h"
 
 namespace orrery::storage {
 

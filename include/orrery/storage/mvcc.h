@@ -18,12 +18,12 @@
 #include "orrery/base/kv_block.h"
 #include "orrery/base/status_or.h"
 #include "orrery/base/timestamp.h"
-#include "orrery/storage/engine.h"
+#include "orrery/storage/engine/engine.h"
+#include "orrery/storage/engine/overlay_batch.h"
 #include "orrery/storage/mvcc/departure.h"
 #include "orrery/storage/mvcc/errors.h"
 #include "orrery/storage/mvcc/stats.h"
 #include "orrery/storage/mvcc/txn_meta.h"
-#include "orrery/storage/overlay_batch.h"
 
 namespace orrery::storage {
 

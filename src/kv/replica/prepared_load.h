@@ -5,7 +5,7 @@
 
 #include "kv/replica/host.h"
 #include "kv/replica/proposal.h"
-#include "orrery/storage/write_batch.h"
+#include "orrery/storage/engine/write_batch.h"
 
 namespace orrery::kv {
 

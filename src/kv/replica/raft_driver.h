@@ -26,7 +26,7 @@
 #include "orrery/runtime/clock.h"
 #include "orrery/runtime/context.h"
 #include "orrery/runtime/sync.h"
-#include "orrery/storage/engine.h"
+#include "orrery/storage/engine/engine.h"
 
 namespace orrery::kv {
 

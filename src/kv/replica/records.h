@@ -15,7 +15,7 @@
 #include "orrery/kv/api/replica_health.h"
 #include "orrery/kv/concurrency/lock_handover.h"
 #include "orrery/raft/types.h"
-#include "orrery/storage/engine.h"
+#include "orrery/storage/engine/engine.h"
 #include "orrery/storage/mvcc/stats.h"
 
 namespace orrery::kv {

@@ -16,9 +16,9 @@
 #include "orrery/runtime/runtime.h"
 #include "runtime/cancel_scope.h"
 #include "runtime/raw_mutex.h"
-#include "runtime/threads/certificate_folder.h"
 #include "runtime/threads/fd.h"
-#include "runtime/threads/tls_session.h"
+#include "runtime/threads/tls/certificate_folder.h"
+#include "runtime/threads/tls/tls_session.h"
 
 namespace orrery::runtime {
 

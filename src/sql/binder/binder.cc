@@ -6,7 +6,7 @@
 #include "orrery/sql/catalog/table_collations.h"
 #include "orrery/sql/parser/parsed_merge.h"
 #include "orrery/sql/types/extension_types.h"
-#include "sql/binder/constant_parts.h"
+#include "sql/binder/expr/constant_parts.h"
 #include "sql/binder/schema_binder.h"
 
 namespace orrery::sql {

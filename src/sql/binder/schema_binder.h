@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "orrery/sql/catalog/type_commands.h"
+#include "orrery/sql/catalog/ddl/type_commands.h"
 #include "sql/binder/statement_binder.h"
 
 namespace orrery::sql {

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sql/binder/expression_binder.h"
+#include "sql/binder/expr/expression_binder.h"
 
 namespace orrery::sql {
 

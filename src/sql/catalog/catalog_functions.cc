@@ -11,13 +11,13 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/relation_names.h"
-#include "sql/catalog/comments.h"
-#include "sql/catalog/definitions.h"
-#include "sql/catalog/described_objects.h"
+#include "sql/catalog/deparse/definitions.h"
 #include "sql/catalog/foreign_key_rows.h"
 #include "sql/catalog/object_oids.h"
 #include "sql/catalog/relations.h"
-#include "sql/catalog/virtual_tables.h"
+#include "sql/catalog/system_views/described_objects.h"
+#include "sql/catalog/system_views/virtual_tables.h"
+#include "sql/catalog/writers/comments.h"
 
 namespace orrery::sql {
 

@@ -15,10 +15,10 @@
 #include "orrery/runtime/sync.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/server_views.h"
-#include "sql/catalog/access_cache.h"
+#include "sql/catalog/access/access_cache.h"
 #include "sql/catalog/lease_manager.h"
 #include "sql/catalog/relation_cache.h"
-#include "sql/catalog/sequence_counters.h"
+#include "sql/catalog/sequences/sequence_counters.h"
 #include "sql/catalog/temporary_schemas.h"
 
 namespace orrery::sql {

@@ -12,7 +12,7 @@
 
 #include "sql/catalog/catalog_txn_base.h"
 #include "sql/catalog/records.h"
-#include "sql/catalog/sequences.h"
+#include "sql/catalog/sequences/sequences.h"
 
 namespace orrery::sql {
 

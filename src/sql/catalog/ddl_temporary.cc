@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "orrery/sql/catalog/privilege_rules.h"
-#include "sql/catalog/dependents.h"
+#include "sql/catalog/ddl/dependents.h"
 
 namespace orrery::sql {
 

@@ -6,9 +6,9 @@
 #include "orrery/kv/api/keys.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/types/collation.h"
-#include "sql/catalog/key_collations.h"
 #include "sql/catalog/object_oids.h"
-#include "sql/catalog/sequences.h"
+#include "sql/catalog/sequences/sequences.h"
+#include "sql/catalog/writers/key_collations.h"
 
 namespace orrery::sql {
 

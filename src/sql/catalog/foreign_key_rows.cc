@@ -4,7 +4,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/system_types.h"
 #include "sql/catalog/object_oids.h"
-#include "sql/catalog/shown_privileges.h"
+#include "sql/catalog/system_views/shown_privileges.h"
 
 namespace orrery::sql {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "sql/catalog/virtual_tables.h"
+#include "sql/catalog/system_views/virtual_tables.h"
 
 namespace orrery::sql {
 

@@ -8,7 +8,7 @@
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/relation_names.h"
 #include "orrery/sql/types/text_io.h"
-#include "sql/catalog/virtual_tables.h"
+#include "sql/catalog/system_views/virtual_tables.h"
 
 namespace orrery::sql {
 

@@ -4,7 +4,7 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/stored_definitions.h"
-#include "sql/catalog/comments.h"
+#include "sql/catalog/writers/comments.h"
 
 namespace orrery::sql {
 

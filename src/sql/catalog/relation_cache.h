@@ -13,7 +13,7 @@
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/sync.h"
 #include "orrery/sql/catalog/access.h"
-#include "sql/catalog/access_cache.h"
+#include "sql/catalog/access/access_cache.h"
 #include "sql/catalog/relations.h"
 
 namespace orrery::sql {

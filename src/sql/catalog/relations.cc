@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sql/catalog/definitions.h"
+#include "sql/catalog/deparse/definitions.h"
 #include "sql/catalog/object_oids.h"
 
 namespace orrery::sql {

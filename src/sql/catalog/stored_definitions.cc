@@ -9,7 +9,7 @@
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/catalog/query_walker.h"
-#include "sql/catalog/sequences.h"
+#include "sql/catalog/sequences/sequences.h"
 
 namespace orrery::sql {
 

@@ -6,9 +6,9 @@
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/key_reads.h"
 #include "orrery/sql/exec/kv_errors.h"
-#include "sql/exec/conflict_resolver.h"
+#include "sql/exec/dml/conflict_resolver.h"
+#include "sql/exec/dml/moved_rows.h"
 #include "sql/exec/executable_plan.h"
-#include "sql/exec/moved_rows.h"
 #include "sql/exec/operator.h"
 
 namespace orrery::sql {

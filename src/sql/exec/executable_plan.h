@@ -5,8 +5,8 @@
 #include <unordered_map>
 
 #include "orrery/sql/exec/executor.h"
+#include "sql/exec/dml/table_writer.h"
 #include "sql/exec/index_access.h"
-#include "sql/exec/table_writer.h"
 
 namespace orrery::sql {
 

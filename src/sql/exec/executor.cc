@@ -4,8 +4,8 @@
 
 #include "orrery/runtime/runtime.h"
 #include "sql/exec/executable_plan.h"
-#include "sql/exec/narrowed_join.h"
 #include "sql/exec/operator.h"
+#include "sql/exec/operators/narrowed_join.h"
 #include "sql/exec/subplans.h"
 
 namespace orrery::sql {

@@ -12,8 +12,8 @@
 #include "orrery/runtime/sync.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/types/eval_cache.h"
+#include "sql/exec/dml/table_writer.h"
 #include "sql/exec/entry_run.h"
-#include "sql/exec/table_writer.h"
 
 namespace orrery::sql {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "orrery/sql/exec/kv_errors.h"
-#include "sql/exec/table_writer.h"
+#include "sql/exec/dml/table_writer.h"
 
 namespace orrery::sql {
 namespace {

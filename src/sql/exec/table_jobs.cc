@@ -8,9 +8,9 @@
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/loader.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "sql/exec/dml/table_writer.h"
 #include "sql/exec/index_filler.h"
 #include "sql/exec/operator.h"
-#include "sql/exec/table_writer.h"
 
 namespace orrery::sql {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "sql/exec/evaluate.h"
-#include "sql/exec/hash_index.h"
+#include "sql/exec/operators/hash_index.h"
 
 namespace orrery::sql {
 

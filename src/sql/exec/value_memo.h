@@ -9,7 +9,7 @@
 
 #include "orrery/sql/types/datum.h"
 #include "orrery/sql/types/oid.h"
-#include "sql/exec/hash_index.h"
+#include "sql/exec/operators/hash_index.h"
 #include "sql/exec/row_batch.h"
 
 namespace orrery::sql {

@@ -7,8 +7,8 @@
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/types/collation.h"
+#include "sql/optimizer/cost/selectivity.h"
 #include "sql/optimizer/inverted.h"
-#include "sql/optimizer/selectivity.h"
 
 namespace orrery::sql::optimizer {
 namespace {

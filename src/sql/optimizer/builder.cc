@@ -7,7 +7,7 @@
 #include "sql/optimizer/alternatives.h"
 #include "sql/optimizer/expression_growth.h"
 #include "sql/optimizer/keys.h"
-#include "sql/optimizer/normalize.h"
+#include "sql/optimizer/rewrite/normalize.h"
 #include "sql/optimizer/virtual_keys.h"
 
 namespace orrery::sql::optimizer {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "sql/optimizer/direct.h"
-#include "sql/optimizer/normalize.h"
+#include "sql/optimizer/rewrite/normalize.h"
 
 namespace orrery::sql::optimizer {
 namespace {

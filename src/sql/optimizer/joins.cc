@@ -7,11 +7,11 @@
 #include "orrery/sql/types/collation.h"
 #include "sql/optimizer/access.h"
 #include "sql/optimizer/builder.h"
+#include "sql/optimizer/cost/selectivity.h"
 #include "sql/optimizer/guards.h"
 #include "sql/optimizer/keys.h"
-#include "sql/optimizer/normalize.h"
-#include "sql/optimizer/selectivity.h"
-#include "sql/optimizer/subquery_joins.h"
+#include "sql/optimizer/rewrite/normalize.h"
+#include "sql/optimizer/rewrite/subquery_joins.h"
 
 namespace orrery::sql::optimizer {
 namespace {

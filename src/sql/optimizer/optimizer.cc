@@ -2,7 +2,7 @@
 
 #include "sql/optimizer/changes.h"
 #include "sql/optimizer/direct.h"
-#include "sql/optimizer/unread_columns.h"
+#include "sql/optimizer/rewrite/unread_columns.h"
 #include "sql/optimizer/verify.h"
 #include "sql/optimizer/written_locks.h"
 

@@ -11,7 +11,7 @@
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/user_types.h"
-#include "sql/session/plan_cache.h"
+#include "sql/session/runner/plan_cache.h"
 
 namespace orrery::sql {
 

@@ -8,11 +8,11 @@
 #include "orrery/sql/types/client_text.h"
 #include "orrery/sql/types/quoted_identifiers.h"
 #include "orrery/sql/types/text_io.h"
+#include "sql/session/portals/session_parts.h"
+#include "sql/session/runner/session_literals.h"
+#include "sql/session/runner/session_rights.h"
 #include "sql/session/scope.h"
-#include "sql/session/session_literals.h"
-#include "sql/session/session_parts.h"
-#include "sql/session/session_rights.h"
-#include "sql/session/session_statement_log.h"
+#include "sql/session/stats/session_statement_log.h"
 
 namespace orrery::sql {
 

@@ -21,7 +21,7 @@
 #include "orrery/sql/types/catalog_info.h"
 #include "orrery/sql/types/eval_cache.h"
 #include "orrery/sql/types/sequence_source.h"
-#include "sql/session/copy_in.h"
+#include "sql/session/copy/copy_in.h"
 #include "sql/session/kept_rows.h"
 #include "sql/session/request_state.h"
 #include "sql/session/session_audit.h"
@@ -30,7 +30,7 @@
 #include "sql/session/session_notifications.h"
 #include "sql/session/session_roles.h"
 #include "sql/session/session_sequences.h"
-#include "sql/session/settings.h"
+#include "sql/session/settings/settings.h"
 #include "sql/session/shared_sessions.h"
 #include "sql/session/transaction.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "orrery/sql/parser/hidden_passwords.h"
-#include "sql/session/session_parts.h"
+#include "sql/session/portals/session_parts.h"
 
 namespace orrery::sql {
 namespace {

@@ -6,7 +6,7 @@
 #include "orrery/base/status_or.h"
 #include "orrery/sql/session/audit.h"
 #include "orrery/sql/session/client_session.h"
-#include "sql/session/plan_cache.h"
+#include "sql/session/runner/plan_cache.h"
 
 namespace orrery::sql {
 

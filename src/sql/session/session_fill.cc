@@ -5,7 +5,7 @@
 
 #include "orrery/sql/exec/loaded_blocks.h"
 #include "orrery/sql/optimizer/optimizer.h"
-#include "sql/session/session_parts.h"
+#include "sql/session/portals/session_parts.h"
 
 namespace orrery::sql {
 

@@ -2,9 +2,9 @@
 #include "orrery/sql/exec/key_reads.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/session/held_tables.h"
+#include "sql/session/portals/session_parts.h"
+#include "sql/session/runner/session_rights.h"
 #include "sql/session/scope.h"
-#include "sql/session/session_parts.h"
-#include "sql/session/session_rights.h"
 
 namespace orrery::sql {
 

@@ -6,7 +6,7 @@
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/catalog/advisory_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
-#include "sql/session/session_parts.h"
+#include "sql/session/portals/session_parts.h"
 
 namespace orrery::sql {
 

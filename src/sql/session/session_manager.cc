@@ -6,8 +6,8 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/session/definition_upgrader.h"
-#include "sql/session/session_parts.h"
-#include "sql/session/statistics_keeper.h"
+#include "sql/session/portals/session_parts.h"
+#include "sql/session/stats/statistics_keeper.h"
 
 namespace orrery::sql {
 namespace {

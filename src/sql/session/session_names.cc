@@ -5,7 +5,7 @@
 #include "orrery/base/hash.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parser.h"
-#include "sql/session/session_parts.h"
+#include "sql/session/portals/session_parts.h"
 
 namespace orrery::sql {
 

@@ -2,7 +2,7 @@
 #include "orrery/sql/parser/long_identifiers.h"
 #include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/text_io.h"
-#include "sql/session/session_parts.h"
+#include "sql/session/portals/session_parts.h"
 
 namespace orrery::sql {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sql/session/session_parts.h"
+#include "sql/session/portals/session_parts.h"
 
 namespace orrery::sql {
 

@@ -6,7 +6,7 @@
 #include "orrery/sql/catalog/superuser_settings.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/types/text_io.h"
-#include "sql/session/session_parts.h"
+#include "sql/session/portals/session_parts.h"
 
 namespace orrery::sql {
 

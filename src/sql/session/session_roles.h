@@ -5,9 +5,9 @@
 #include <string_view>
 
 #include "orrery/sql/catalog/access.h"
-#include "orrery/sql/catalog/ddl.h"
+#include "orrery/sql/catalog/ddl/ddl.h"
 #include "orrery/sql/session/client_session.h"
-#include "sql/session/settings.h"
+#include "sql/session/settings/settings.h"
 
 namespace orrery::sql {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "orrery/sql/catalog/privilege_rules.h"
-#include "sql/session/session_parts.h"
+#include "sql/session/portals/session_parts.h"
 
 namespace orrery::sql {
 

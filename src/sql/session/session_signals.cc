@@ -3,7 +3,7 @@
 #include <iterator>
 #include <utility>
 
-#include "sql/session/session_parts.h"
+#include "sql/session/portals/session_parts.h"
 
 namespace orrery::sql {
 

@@ -1,8 +1,8 @@
 // LOCK TABLE, LISTEN, UNLISTEN and NOTIFY.
 #include "orrery/sql/catalog/privilege_rules.h"
-#include "sql/session/session_absent.h"
-#include "sql/session/session_parts.h"
-#include "sql/session/session_extensions.h"
+#include "sql/session/commands/session_absent.h"
+#include "sql/session/portals/session_parts.h"
+#include "sql/session/commands/session_extensions.h"
 #include "sql/session/session_triggers.h"
 
 namespace orrery::sql {

@@ -10,11 +10,11 @@
 
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/session/session_manager.h"
-#include "sql/session/activity.h"
 #include "sql/session/deadlock_watch.h"
 #include "sql/session/notification_hub.h"
-#include "sql/session/plan_cache.h"
-#include "sql/session/statement_metrics.h"
+#include "sql/session/runner/plan_cache.h"
+#include "sql/session/stats/activity.h"
+#include "sql/session/stats/statement_metrics.h"
 
 namespace orrery::sql {
 

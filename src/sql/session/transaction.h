@@ -11,9 +11,9 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/session/client_session.h"
-#include "sql/session/deferred_keys.h"
+#include "sql/session/runner/deferred_keys.h"
 #include "sql/session/session_notifications.h"
-#include "sql/session/settings.h"
+#include "sql/session/settings/settings.h"
 
 namespace orrery::sql {
 

@@ -8,7 +8,7 @@
 #include "orrery/sql/types/catalog_info.h"
 #include "sql/types/acl_forms.h"
 #include "sql/types/errors.h"
-#include "sql/types/string_helpers.h"
+#include "sql/types/text/string_helpers.h"
 
 namespace orrery::sql {
 namespace {

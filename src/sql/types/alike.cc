@@ -6,7 +6,7 @@
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/record.h"
 #include "sql/types/binary_reader.h"
-#include "sql/types/record_fields.h"
+#include "sql/types/containers/record_fields.h"
 
 namespace orrery::sql {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "sql/types/string_helpers.h"
+#include "sql/types/text/string_helpers.h"
+#include "sql/types/text/utf8.h"
 #include "sql/types/type_forms.h"
-#include "sql/types/utf8.h"
 
 namespace orrery::sql {
 namespace {

@@ -1,7 +1,7 @@
 // The state of bit_and, bit_or and bit_xor over bit strings, as aggregate_states.h has those of other aggregates.
 #pragma once
 
-#include "sql/types/aggregate_states.h"
+#include "sql/types/aggregates/aggregate_states.h"
 #include "sql/types/bit_string.h"
 
 namespace orrery::sql {

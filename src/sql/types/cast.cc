@@ -4,10 +4,10 @@
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/types/coerce.h"
-#include "sql/types/datetime.h"
-#include "sql/types/record_fields.h"
+#include "sql/types/containers/record_fields.h"
+#include "sql/types/datetime/datetime.h"
+#include "sql/types/text/utf8.h"
 #include "sql/types/type_forms.h"
-#include "sql/types/utf8.h"
 
 namespace orrery::sql {
 namespace {

@@ -9,13 +9,13 @@
 #include "orrery/sql/types/ordered_set.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/acl_forms.h"
-#include "sql/types/builtin_tables.h"
-#include "sql/types/collated_functions.h"
+#include "sql/types/builtins/builtin_tables.h"
+#include "sql/types/containers/range_functions.h"
 #include "sql/types/evaluators.h"
-#include "sql/types/extension_contents.h"
+#include "sql/types/extensions/extension_contents.h"
 #include "sql/types/index_properties.h"
-#include "sql/types/normalize_functions.h"
-#include "sql/types/range_functions.h"
+#include "sql/types/text/collated_functions.h"
+#include "sql/types/text/normalize_functions.h"
 #include "sql/types/variadic_forms.h"
 
 namespace orrery::sql {

@@ -10,11 +10,11 @@
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/type.h"
-#include "sql/types/collator.h"
-#include "sql/types/numeric_packed.h"
-#include "sql/types/range.h"
+#include "sql/types/containers/range.h"
+#include "sql/types/numeric/numeric_packed.h"
+#include "sql/types/text/collator.h"
+#include "sql/types/text/unicode.h"
 #include "sql/types/type_forms.h"
-#include "sql/types/unicode.h"
 #include "sql/types/value_order.h"
 
 namespace orrery::sql {

@@ -1,6 +1,6 @@
 #include "orrery/sql/types/eval_cache.h"
 
-#include "sql/types/patterns.h"
+#include "sql/types/text/patterns.h"
 
 namespace orrery::sql {
 

@@ -8,8 +8,8 @@
 #include "orrery/sql/types/jsonb.h"
 #include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/extension_types.h"
-#include "sql/types/hstore.h"
-#include "sql/types/trigrams.h"
+#include "sql/types/extensions/hstore.h"
+#include "sql/types/extensions/trigrams.h"
 
 namespace orrery::sql {
 namespace {

@@ -5,7 +5,7 @@
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
 #include "sql/types/scalar_io.h"
-#include "sql/types/string_helpers.h"
+#include "sql/types/text/string_helpers.h"
 #include "sql/types/type_forms.h"
 
 namespace orrery::sql {

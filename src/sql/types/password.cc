@@ -7,7 +7,7 @@
 #include <charconv>
 
 #include "orrery/base/assert.h"
-#include "sql/types/sasl_prepare.h"
+#include "sql/types/text/sasl_prepare.h"
 
 namespace orrery::sql {
 namespace {

@@ -7,7 +7,7 @@
 #include "orrery/sql/types/stored_names.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
-#include "sql/types/string_helpers.h"
+#include "sql/types/text/string_helpers.h"
 
 namespace orrery::sql {
 

@@ -7,7 +7,7 @@
 #include <type_traits>
 
 #include "sql/types/errors.h"
-#include "sql/types/string_helpers.h"
+#include "sql/types/text/string_helpers.h"
 
 namespace orrery::sql {
 namespace {

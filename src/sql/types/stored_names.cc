@@ -9,7 +9,7 @@
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
-#include "sql/types/string_helpers.h"
+#include "sql/types/text/string_helpers.h"
 
 namespace orrery::sql {
 namespace {

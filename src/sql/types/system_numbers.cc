@@ -9,7 +9,7 @@
 #include "orrery/sql/types/system_types.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
-#include "sql/types/string_helpers.h"
+#include "sql/types/text/string_helpers.h"
 #include "sql/types/type_forms.h"
 
 namespace orrery::sql {

@@ -5,7 +5,7 @@
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/system_types.h"
 #include "sql/types/acl_forms.h"
-#include "sql/types/range_forms.h"
+#include "sql/types/containers/range_forms.h"
 
 namespace orrery::sql {
 

@@ -5,9 +5,9 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/relation_names.h"
 #include "orrery/sql/types/text_io.h"
-#include "sql/types/record_fields.h"
+#include "sql/types/containers/record_fields.h"
 #include "sql/types/seen_type.h"
-#include "sql/types/string_helpers.h"
+#include "sql/types/text/string_helpers.h"
 
 namespace orrery::sql {
 namespace {

@@ -1,4 +1,4 @@
-#include "orrery/storage/cached_engine.h"
+#include "orrery/storage/engine/cached_engine.h"
 
 #include <algorithm>
 #include <array>

@@ -1,10 +1,10 @@
-#include "orrery/storage/deleted_runs.h"
+#include "orrery/storage/engine/deleted_runs.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "orrery/base/assert.h"
-#include "orrery/storage/suffix_walks.h"
+#include "orrery/storage/engine/suffix_walks.h"
 #include "storage/engine/mvcc_ops.h"
 
 namespace orrery::storage {

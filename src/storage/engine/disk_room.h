@@ -8,7 +8,7 @@
 #include <string>
 
 #include "orrery/base/status.h"
-#include "orrery/storage/rocksdb_engine.h"
+#include "orrery/storage/engine/rocksdb_engine.h"
 #include "rocksdb/env.h"
 #include "rocksdb/options.h"
 

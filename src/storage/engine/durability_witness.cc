@@ -1,4 +1,4 @@
-#include "orrery/storage/durability_witness.h"
+#include "orrery/storage/engine/durability_witness.h"
 
 #include <algorithm>
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "orrery/storage/write_batch.h"
+#include "orrery/storage/engine/write_batch.h"
 #include "storage/engine/key_index.h"
 #include "storage/engine/rocksdb_options.h"
 

@@ -1,4 +1,4 @@
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/mem_engine.h"
 
 #include <deque>
 #include <functional>

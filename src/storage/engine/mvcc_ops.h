@@ -9,7 +9,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "orrery/base/hash.h"
-#include "orrery/storage/write_batch.h"
+#include "orrery/storage/engine/write_batch.h"
 #include "storage/engine/rocksdb_options.h"
 
 namespace orrery::storage {

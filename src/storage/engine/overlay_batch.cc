@@ -1,4 +1,4 @@
-#include "orrery/storage/overlay_batch.h"
+#include "orrery/storage/engine/overlay_batch.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "orrery/storage/rocksdb_engine.h"
+#include "orrery/storage/engine/rocksdb_engine.h"
 
 #include <algorithm>
 #include <atomic>

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "orrery/storage/rocksdb_engine.h"
+#include "orrery/storage/engine/rocksdb_engine.h"
 #include "rocksdb/options.h"
 #include "rocksdb/slice_transform.h"
 #include "storage/engine/durable_call.h"

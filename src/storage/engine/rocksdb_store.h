@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "orrery/storage/rocksdb_engine.h"
+#include "orrery/storage/engine/rocksdb_engine.h"
 #include "rocksdb/db.h"
 #include "rocksdb/env.h"
 

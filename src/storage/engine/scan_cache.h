@@ -17,7 +17,7 @@
 #include "absl/container/btree_map.h"
 #include "orrery/base/headed_key.h"
 #include "orrery/runtime/sync.h"
-#include "orrery/storage/newest_entries.h"
+#include "orrery/storage/engine/newest_entries.h"
 #include "storage/engine/mvcc_ops.h"
 
 namespace orrery::storage {

@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "orrery/storage/suffix_walks.h"
+#include "orrery/storage/engine/suffix_walks.h"
 #include "rocksdb/table_properties.h"
 
 namespace orrery::storage {

@@ -1,4 +1,4 @@
-#include "orrery/storage/write_batch.h"
+#include "orrery/storage/engine/write_batch.h"
 
 #include <algorithm>
 

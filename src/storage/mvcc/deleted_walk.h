@@ -6,8 +6,8 @@
 
 #include "orrery/base/status_or.h"
 #include "orrery/base/timestamp.h"
-#include "orrery/storage/deleted_runs.h"
-#include "orrery/storage/engine.h"
+#include "orrery/storage/engine/deleted_runs.h"
+#include "orrery/storage/engine/engine.h"
 
 namespace orrery::storage {
 

@@ -3,7 +3,7 @@
 #include <utility>
 #include <vector>
 
-#include "orrery/storage/suffix_walks.h"
+#include "orrery/storage/engine/suffix_walks.h"
 #include "storage/mvcc/internal.h"
 
 namespace orrery::storage {

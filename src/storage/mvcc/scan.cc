@@ -3,7 +3,7 @@
 
 #include "orrery/base/assert.h"
 #include "orrery/base/hash.h"
-#include "orrery/storage/newest_entries.h"
+#include "orrery/storage/engine/newest_entries.h"
 #include "storage/mvcc/deleted_walk.h"
 #include "storage/mvcc/internal.h"
 

@@ -1,4 +1,4 @@
-#include "orrery/storage/sorted_reader.h"
+#include "orrery/storage/engine/sorted_reader.h"
 
 #include "orrery/storage/mvcc/keys.h"
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "cli/sim/cluster.h"
+#include "simulator/cluster.h"
 
 namespace orrery::cli {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "orrery/observability/log.h"
 #include "orrery/runtime/sim/simulator.h"
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/store_records.h"
 #include "server/identity.h"
 

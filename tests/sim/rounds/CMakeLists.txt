@@ -1,2 +1,2 @@
 # A program of its own: what has run on threads cannot be simulated in the same process.
-orrery_test(sim_rounds DEPS cli_sim)
+orrery_test(sim_rounds DEPS simulator)

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/sim/cluster.h"
+#include "simulator/cluster.h"
 
 namespace orrery::cli {
 namespace {

@@ -5,12 +5,12 @@
 
 #include <gtest/gtest.h>
 
-#include "cli/sim/host.h"
 #include "orrery/kv/api/counter.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/runtime/sim/simulator.h"
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/store_records.h"
+#include "simulator/host.h"
 
 namespace orrery::cli {
 namespace {

@@ -17,11 +17,11 @@
 
 #include "gtest/gtest.h"
 #include "orrery/base/hash.h"
-#include "orrery/storage/cached_engine.h"
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/cached_engine.h"
+#include "orrery/storage/engine/mem_engine.h"
+#include "orrery/storage/engine/rocksdb_engine.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/mvcc/keys.h"
-#include "orrery/storage/rocksdb_engine.h"
 #include "support/testdata.h"
 #include "support/transcript.h"
 

@@ -1,4 +1,4 @@
-#include "cache/float_text.h"
+#include "cache/protocol/float_text.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "cache/list_places.h"
+#include "cache/values/list_places.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "cache/reply_writer.h"
+#include "cache/protocol/reply_writer.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "cache/request_reader.h"
+#include "cache/protocol/request_reader.h"
 
 #include <gtest/gtest.h>
 

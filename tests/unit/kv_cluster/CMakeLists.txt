@@ -1,1 +1,1 @@
-orrery_test(kv_cluster DEPS kv_cluster runtime_sim LIBS orrery_test_fake_kv)
+orrery_test(kv_cluster DEPS kv_cluster kv_placement runtime_sim LIBS orrery_test_fake_kv)

@@ -4,7 +4,7 @@
 #include <array>
 #include <functional>
 
-#include "orrery/kv/cluster/placement.h"
+#include "orrery/kv/placement/placement.h"
 #include "orrery/runtime/sim/simulator.h"
 
 namespace orrery::kv {

@@ -1,4 +1,4 @@
-#include "orrery/kv/cluster/placement.h"
+#include "orrery/kv/placement/placement.h"
 
 #include <gtest/gtest.h>
 

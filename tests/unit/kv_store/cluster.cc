@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "orrery/base/hash.h"
-#include "orrery/storage/cached_engine.h"
+#include "orrery/storage/engine/cached_engine.h"
 
 namespace orrery::kv {
 

@@ -11,7 +11,7 @@
 #include "orrery/kv/hlc/hybrid_clock.h"
 #include "orrery/kv/store/store.h"
 #include "orrery/runtime/sim/simulator.h"
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/mem_engine.h"
 
 namespace orrery::kv {
 

@@ -5,7 +5,7 @@
 
 #include "orrery/runtime/sim/simulator.h"
 #include "orrery/runtime/scheduler.h"
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/mem_engine.h"
 
 namespace orrery::kv {
 namespace {

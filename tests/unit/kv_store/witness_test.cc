@@ -3,8 +3,8 @@
 
 #include "orrery/runtime/scheduler.h"
 #include "orrery/runtime/sim/simulator.h"
-#include "orrery/storage/durability_witness.h"
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/durability_witness.h"
+#include "orrery/storage/engine/mem_engine.h"
 
 namespace orrery::storage {
 namespace {

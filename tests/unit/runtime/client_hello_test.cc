@@ -1,11 +1,11 @@
 // What a TLS client offers is read from its first message, whatever that is.
-#include "runtime/threads/client_hello.h"
+#include "runtime/threads/tls/client_hello.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "runtime/threads/openssl.h"
+#include "runtime/threads/tls/openssl.h"
 
 namespace orrery::runtime {
 namespace {

@@ -6,8 +6,8 @@
 #include <fstream>
 
 #include "orrery/runtime/threads_runtime.h"
-#include "runtime/threads/s3_credential_cache.h"
-#include "runtime/threads/s3_credential_choice.h"
+#include "runtime/threads/objects/s3_credential_cache.h"
+#include "runtime/threads/objects/s3_credential_choice.h"
 
 namespace orrery::runtime {
 namespace {

@@ -1,9 +1,9 @@
 // The examples that "Authenticating Requests (AWS Signature Version 4)" of the Amazon S3 API reference works out.
-#include "runtime/threads/s3_signer.h"
+#include "runtime/threads/objects/s3_signer.h"
 
 #include <gtest/gtest.h>
 
-#include "runtime/threads/s3_answers.h"
+#include "runtime/threads/objects/s3_answers.h"
 
 namespace orrery::runtime {
 namespace {

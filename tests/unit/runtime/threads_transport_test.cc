@@ -6,7 +6,7 @@
 
 #include "orrery/runtime/threads_runtime.h"
 #include "runtime/frame.h"
-#include "runtime/threads/lane_wire.h"
+#include "runtime/threads/rpc/lane_wire.h"
 #include "unit/runtime/test_certificates.h"
 
 namespace orrery::runtime {

@@ -4,8 +4,8 @@
 #include <fstream>
 
 #include "orrery/runtime/threads_runtime.h"
-#include "server/certificate_desk.h"
-#include "server/certificate_news.h"
+#include "server/security/certificate_desk.h"
+#include "server/security/certificate_news.h"
 #include "unit/runtime/test_certificates.h"
 
 namespace orrery::server {

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "server/http_server.h"
+#include "server/http/http_server.h"
 
 namespace orrery::server {
 namespace {

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "server/shortage_news.h"
-#include "server/silence_news.h"
+#include "server/health/shortage_news.h"
+#include "server/health/silence_news.h"
 
 namespace orrery::server {
 namespace {

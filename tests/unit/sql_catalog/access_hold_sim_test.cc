@@ -4,7 +4,7 @@
 #include "orrery/runtime/sim/simulator.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/parser/parsed_roles.h"
-#include "sql/catalog/access_cache.h"
+#include "sql/catalog/access/access_cache.h"
 #include "support/fake_kv.h"
 
 namespace orrery::sql {

@@ -1,5 +1,5 @@
 // What tests/sql/cases cannot ask of PostgreSQL: where this server differs on purpose.
-#include "sql/catalog/role_changes.h"
+#include "sql/catalog/ddl/role_changes.h"
 
 #include <gtest/gtest.h>
 

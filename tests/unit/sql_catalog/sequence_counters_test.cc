@@ -1,4 +1,4 @@
-#include "sql/catalog/sequence_counters.h"
+#include "sql/catalog/sequences/sequence_counters.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // What the change of a row writes, request by request.
-#include "sql/exec/table_writer.h"
+#include "sql/exec/dml/table_writer.h"
 
 #include <gtest/gtest.h>
 

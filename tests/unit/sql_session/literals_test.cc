@@ -1,5 +1,5 @@
 // Which literals of a text could be parameters.
-#include "sql/session/literals.h"
+#include "sql/session/runner/literals.h"
 
 #include <gtest/gtest.h>
 

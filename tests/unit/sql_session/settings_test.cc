@@ -1,4 +1,4 @@
-#include "sql/session/settings.h"
+#include "sql/session/settings/settings.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // Regular expressions beyond what the server's answers in testdata/regexp.tsv cover: limits, and searches from the
 // middle of a text.
-#include "sql/types/regex.h"
+#include "sql/types/text/regex.h"
 
 #include <gtest/gtest.h>
 

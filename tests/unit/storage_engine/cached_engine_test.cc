@@ -1,5 +1,5 @@
 // The cache never answers what the engine below would not have answered at some moment of the call.
-#include "orrery/storage/cached_engine.h"
+#include "orrery/storage/engine/cached_engine.h"
 
 #include <functional>
 #include <vector>

@@ -2,8 +2,8 @@
 #include <string>
 
 #include "gtest/gtest.h"
+#include "orrery/storage/engine/rocksdb_engine.h"
 #include "orrery/storage/mvcc.h"
-#include "orrery/storage/rocksdb_engine.h"
 #include "rocksdb/perf_context.h"
 #include "rocksdb/perf_level.h"
 #include "storage/engine/rocksdb_store.h"

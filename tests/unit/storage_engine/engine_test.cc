@@ -1,12 +1,12 @@
 // The engine contract, held by the memory engine, RocksDB and the overlay alike.
-#include "orrery/storage/engine.h"
+#include "orrery/storage/engine/engine.h"
 
 #include <deque>
 #include <filesystem>
 #include <functional>
 
+#include "orrery/storage/engine/overlay_batch.h"
 #include "orrery/storage/load.h"
-#include "orrery/storage/overlay_batch.h"
 #include "storage/engine/rocksdb_store.h"
 #include "unit/storage_engine/random_ops.h"
 

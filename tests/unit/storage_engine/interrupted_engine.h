@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/mem_engine.h"
 
 namespace orrery::storage {
 

@@ -5,7 +5,7 @@
 #include <random>
 #include <set>
 
-#include "orrery/storage/rocksdb_engine.h"
+#include "orrery/storage/engine/rocksdb_engine.h"
 #include "rocksdb/perf_context.h"
 
 namespace orrery::storage {

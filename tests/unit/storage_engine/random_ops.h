@@ -7,8 +7,8 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "orrery/storage/engine.h"
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/engine.h"
+#include "orrery/storage/engine/mem_engine.h"
 #include "rocksdb/env.h"
 
 namespace orrery::storage {

@@ -4,7 +4,7 @@
 #include <functional>
 #include <vector>
 
-#include "orrery/storage/cached_engine.h"
+#include "orrery/storage/engine/cached_engine.h"
 #include "unit/storage_engine/interrupted_engine.h"
 #include "unit/storage_engine/random_ops.h"
 

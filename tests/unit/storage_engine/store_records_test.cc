@@ -4,8 +4,8 @@
 #include <map>
 
 #include "gtest/gtest.h"
-#include "orrery/storage/durability_witness.h"
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/durability_witness.h"
+#include "orrery/storage/engine/mem_engine.h"
 
 namespace orrery::storage {
 namespace {

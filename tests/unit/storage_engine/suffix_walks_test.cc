@@ -1,10 +1,10 @@
 // Walks for entries with certain last bytes pass files by, and are never told what is not so.
-#include "orrery/storage/suffix_walks.h"
+#include "orrery/storage/engine/suffix_walks.h"
 
 #include <gtest/gtest.h>
 
-#include "orrery/storage/cached_engine.h"
-#include "orrery/storage/rocksdb_engine.h"
+#include "orrery/storage/engine/cached_engine.h"
+#include "orrery/storage/engine/rocksdb_engine.h"
 
 namespace orrery::storage {
 namespace {

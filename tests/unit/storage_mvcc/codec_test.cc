@@ -3,7 +3,7 @@
 #include <random>
 
 #include "gtest/gtest.h"
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/mvcc/keys.h"
 

@@ -3,8 +3,8 @@
 
 #include <random>
 
-#include "orrery/storage/cached_engine.h"
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/cached_engine.h"
+#include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/mvcc.h"
 #include "unit/storage_mvcc/some_txn.h"
 

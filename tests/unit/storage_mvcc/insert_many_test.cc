@@ -4,8 +4,8 @@
 #include <map>
 #include <random>
 
+#include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/load.h"
-#include "orrery/storage/mem_engine.h"
 #include "orrery/storage/mvcc.h"
 
 namespace orrery::storage {

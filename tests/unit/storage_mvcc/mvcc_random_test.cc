@@ -3,8 +3,8 @@
 #include <random>
 
 #include "gtest/gtest.h"
-#include "orrery/storage/cached_engine.h"
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/cached_engine.h"
+#include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/mvcc.h"
 
 namespace orrery::storage {

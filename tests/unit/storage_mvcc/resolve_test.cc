@@ -1,7 +1,7 @@
 // The locks of many rows go as an interval where they lie side by side, and one by one where they do not.
 #include <gtest/gtest.h>
 
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/mvcc.h"
 #include "unit/storage_mvcc/some_txn.h"
 

@@ -1,12 +1,12 @@
 // SortedReader and the overlay over it answer as the engine itself does, whatever the order of the look-ups.
-#include "orrery/storage/sorted_reader.h"
+#include "orrery/storage/engine/sorted_reader.h"
 
 #include <random>
 
 #include "gtest/gtest.h"
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/mem_engine.h"
+#include "orrery/storage/engine/overlay_batch.h"
 #include "orrery/storage/mvcc/keys.h"
-#include "orrery/storage/overlay_batch.h"
 
 namespace orrery::storage {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "orrery/storage/mem_engine.h"
+#include "orrery/storage/engine/mem_engine.h"
 #include "unit/storage_mvcc/some_txn.h"
 
 namespace orrery::storage {

@@ -4,7 +4,7 @@
 
 #include "orrery/base/ids.h"
 #include "orrery/base/timestamp.h"
-#include "orrery/storage/write_batch.h"
+#include "orrery/storage/engine/write_batch.h"
 
 namespace orrery::kv {
 

@@ -8,7 +8,7 @@
 #include "orrery/base/ids.h"
 #include "orrery/base/status.h"
 #include "orrery/kv/api/replica_health.h"
-#include "orrery/storage/engine.h"
+#include "orrery/storage/engine/engine.h"
 
 namespace orrery::kv {
 

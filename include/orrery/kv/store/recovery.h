@@ -5,7 +5,7 @@
 
 #include "orrery/base/ids.h"
 #include "orrery/base/status_or.h"
-#include "orrery/storage/engine.h"
+#include "orrery/storage/engine/engine.h"
 
 namespace orrery::kv {
 

@@ -18,14 +18,14 @@
 #include "orrery/kv/api/descriptor.h"
 #include "orrery/kv/api/lock_report.h"
 #include "orrery/kv/api/node_liveness.h"
+#include "orrery/kv/api/placement_policy.h"
 #include "orrery/kv/api/planted_bug.h"
 #include "orrery/kv/api/sender.h"
 #include "orrery/kv/changes/command_sink.h"
 #include "orrery/kv/store/damage.h"
-#include "orrery/kv/store/placement_policy.h"
 #include "orrery/raft/raw_node.h"
 #include "orrery/runtime/context.h"
-#include "orrery/storage/engine.h"
+#include "orrery/storage/engine/engine.h"
 #include "orrery/storage/mvcc/stats.h"
 
 namespace orrery::kv {

@@ -10,7 +10,7 @@
 
 #include "orrery/sql/binder/constant_errors.h"
 #include "orrery/sql/binder/relation.h"
-#include "orrery/sql/catalog/ddl.h"
+#include "orrery/sql/catalog/ddl/ddl.h"
 #include "orrery/sql/types/encoding.h"
 
 namespace orrery::sql {

@@ -20,7 +20,7 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/runtime/context.h"
 #include "orrery/sql/catalog/access.h"
-#include "orrery/sql/catalog/ddl.h"
+#include "orrery/sql/catalog/ddl/ddl.h"
 #include "orrery/sql/catalog/descriptor.h"
 #include "orrery/sql/types/sequence_source.h"
 

@@ -10,7 +10,7 @@
 #include "orrery/base/ids.h"
 #include "orrery/base/kv_block.h"
 #include "orrery/sql/catalog/access.h"
-#include "orrery/sql/catalog/ddl.h"
+#include "orrery/sql/catalog/ddl/ddl.h"
 #include "orrery/sql/catalog/descriptor.h"
 
 namespace orrery::sql {

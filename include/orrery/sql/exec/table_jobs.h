@@ -4,7 +4,7 @@
 
 #include <functional>
 
-#include "orrery/sql/catalog/ddl.h"
+#include "orrery/sql/catalog/ddl/ddl.h"
 #include "orrery/sql/exec/executor.h"
 
 namespace orrery::sql {

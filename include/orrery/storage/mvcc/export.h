@@ -10,7 +10,7 @@
 
 #include "orrery/base/status_or.h"
 #include "orrery/base/timestamp.h"
-#include "orrery/storage/engine.h"
+#include "orrery/storage/engine/engine.h"
 
 namespace orrery::storage {
 

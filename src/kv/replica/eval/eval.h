@@ -17,8 +17,8 @@
 #include "orrery/kv/concurrency/lock_table.h"
 #include "orrery/kv/concurrency/timestamp_cache.h"
 #include "orrery/kv/txn/record.h"
+#include "orrery/storage/engine/sorted_reader.h"
 #include "orrery/storage/mvcc.h"
-#include "orrery/storage/sorted_reader.h"
 
 namespace orrery::kv::eval {
 

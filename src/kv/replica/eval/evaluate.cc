@@ -5,9 +5,9 @@
 #include "kv/replica/local_keys.h"
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/get_limit.h"
+#include "orrery/storage/engine/newest_entries.h"
 #include "orrery/storage/mvcc/keys.h"
 #include "orrery/storage/mvcc/write_many.h"
-#include "orrery/storage/newest_entries.h"
 
 namespace orrery::kv::eval {
 

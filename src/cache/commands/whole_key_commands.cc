@@ -1,0 +1,109 @@
+// Commands about a key as a whole: another name for it, a copy; and all keys at once.
+#include "cache/commands/command_functions.h"
+#include "cache/values/strings.h"
+
+namespace orrery::cache {
+namespace {
+
+enum class IfThere : uint8_t { kReplace, kLeave };
+
+bool IsSameKey(const Target& a, const Target& b) {
+  return a.link == b.link && a.table->from == b.table->from && a.parts == b.parts;
+}
+
+// Its time to live goes along, and what elements it has. False: there is something of that name already.
+StatusOr<bool> PutAs(Call& call, const Target& from, const Target& to, const Entry& entry, IfThere if_there) {
+  ASSIGN_OR_RETURN(const auto there, ReadEntry(call, to, EntryLock::kForUpdate));
+  if (there && if_there == IfThere::kLeave) return false;
+  if (there) RETURN_IF_ERROR(RemoveEntry(call, to).status());
+  RETURN_IF_ERROR(ChangeEntry(call, to, EntryLock::kForUpdate, [&](std::optional<Entry>& changed) -> StatusOr<Changed> {
+    changed = entry;
+    return Changed::kYes;
+  }));
+  if (entry.is_string()) return true;
+  const std::string text =
+      "INSERT INTO " + to.table->items +
+      " (key, position, member, value, score) SELECT $2::text, position, member, value, score FROM " +
+      from.table->items + " WHERE key = $1";
+  const Parameter parameters[] = {{from.parts[0], true}, {to.parts[0], true}};
+  RETURN_IF_ERROR(to.link->Run(call.context, text, parameters).status());
+  return true;
+}
+
+StatusOr<bool> RenameKey(Call& call, IfThere if_there) {
+  ASSIGN_OR_RETURN(const Target from, FindString(call, call.word(1)));
+  ASSIGN_OR_RETURN(const Target to, FindString(call, call.word(2)));
+  const bool is_same = IsSameKey(from, to);
+  bool is_renamed = false;
+  RETURN_IF_ERROR(call.connection.InTransaction(call.context, *from.link, SqlLink::Mode::kWrite, [&]() -> Status {
+    ASSIGN_OR_RETURN(const auto entry, ReadEntry(call, from, EntryLock::kForUpdate));
+    if (!entry) return Refusal("ERR no such key");
+    is_renamed = is_same && if_there == IfThere::kReplace;
+    if (is_same) return OkStatus();
+    ASSIGN_OR_RETURN(is_renamed, PutAs(call, from, to, *entry, if_there));
+    return is_renamed ? RemoveEntry(call, from).status() : OkStatus();
+  }));
+  return is_renamed;
+}
+
+StatusOr<IfThere> ReadCopyOptions(const Call& call) {
+  IfThere if_there = IfThere::kLeave;
+  for (size_t i = 3; i < call.words.size(); ++i) {
+    if (call.Is(i, "replace")) {
+      if_there = IfThere::kReplace;
+    } else if (call.Is(i, "db") && i + 1 < call.words.size()) {
+      RETURN_IF_ERROR(CheckDatabaseIndex(call.word(++i)));
+    } else {
+      return SyntaxError();
+    }
+  }
+  return if_there;
+}
+
+}  // namespace
+
+Status Rename(Call& call) {
+  RETURN_IF_ERROR(RenameKey(call, IfThere::kReplace).status());
+  call.reply.Ok();
+  return OkStatus();
+}
+
+Status RenameNx(Call& call) {
+  ASSIGN_OR_RETURN(const bool is_renamed, RenameKey(call, IfThere::kLeave));
+  call.reply.Integer(is_renamed);
+  return OkStatus();
+}
+
+Status Copy(Call& call) {
+  ASSIGN_OR_RETURN(const IfThere if_there, ReadCopyOptions(call));
+  ASSIGN_OR_RETURN(const Target from, FindString(call, call.word(1)));
+  ASSIGN_OR_RETURN(const Target to, FindString(call, call.word(2)));
+  if (IsSameKey(from, to)) return Refusal("ERR source and destination objects are the same");
+  bool is_copied = false;
+  RETURN_IF_ERROR(call.connection.InTransaction(call.context, *from.link, SqlLink::Mode::kWrite, [&]() -> Status {
+    ASSIGN_OR_RETURN(const auto entry, ReadEntry(call, from, EntryLock::kForUpdate));
+    is_copied = false;
+    if (!entry) return OkStatus();
+    ASSIGN_OR_RETURN(is_copied, PutAs(call, from, to, *entry, if_there));
+    return OkStatus();
+  }));
+  call.reply.Integer(is_copied);
+  return OkStatus();
+}
+
+// The default namespace: tables are for SQL to empty.
+Status FlushDb(Call& call) {
+  const bool is_known_word =
+      call.words.size() == 1 || (call.words.size() == 2 && (call.Is(1, "sync") || call.Is(1, "async")));
+  if (!is_known_word) return SyntaxError();
+  const ServerState& state = call.connection.state();
+  ASSIGN_OR_RETURN(SqlLink* const link, call.connection.LinkTo(call.context, state.options.database));
+  ASSIGN_OR_RETURN(const TableShapePtr table, call.connection.FindNamespace(call.context));
+  if (!table->takes_writes) return ReadOnly();
+  const std::string tables = table->from + (table->has_types ? ", " + table->items : "");
+  if (!table->is_absent) RETURN_IF_ERROR(link->Run(call.context, "TRUNCATE " + tables, {}).status());
+  call.reply.Ok();
+  return OkStatus();
+}
+
+}  // namespace orrery::cache

@@ -1,0 +1,233 @@
+#include "cache/values/strings.h"
+
+#include <algorithm>
+#include <limits>
+
+#include "cache/namespace_maker.h"
+
+namespace orrery::cache {
+namespace {
+
+constexpr int64_t kMaxUnixMs = 9'224'318'015'999'999;  // the end of the year 294276: timestamptz goes no further
+
+// A row that is about to be written is locked by a change that changes nothing. FOR UPDATE would have its lock
+// replicated first, which costs as much as the commit.
+StatusOr<FoundEntry> ReadRowOf(Call& call, const Target& target, EntryLock lock) {
+  const TableShape& table = *target.table;
+  const Rows* rows = nullptr;
+  if (lock == EntryLock::kForUpdate && !table.is_absent) {
+    const std::string text = "UPDATE " + table.from +
+                             " AS t SET value = t.value WHERE key = $1 RETURNING value, expires_at" +
+                             (table.has_types ? ", type" : "");
+    ASSIGN_OR_RETURN(rows, target.link->Run(call.context, text, target.Key(), Rows::Form::kRaw));
+  } else {
+    ASSIGN_OR_RETURN(rows, target.link->ReadRow(call.context, table.read_all, target.Key(), Rows::Form::kRaw));
+  }
+  FoundEntry found;
+  if (rows->count() == 0) return found;
+  found.type = TypeIn(*rows, 0);
+  if (!IsAlive(*rows, 0, 1, call.connection.WallNowUs())) return found;
+  found.entry = Entry{.value = std::string(rows->at(0, 0).value_or("")), .expires_us = {}, .type = found.type};
+  if (const auto expires = rows->at(0, 1)) found.entry->expires_us = ParseInteger(*expires);
+  return found;
+}
+
+// One that is in hand is read for all who will want it.
+StatusOr<FoundEntry> ReadFound(Call& call, const Target& target, EntryLock lock) {
+  if (!IsInHand(call, target)) return ReadRowOf(call, target, lock);
+  std::optional<FoundEntry>& found = call.connection.in_hand()->found;
+  if (!found) {
+    ASSIGN_OR_RETURN(found, ReadRowOf(call, target, lock));
+  }
+  const bool has_ended =
+      found->entry && found->entry->expires_us && *found->entry->expires_us <= call.connection.WallNowUs();
+  if (has_ended) found->entry.reset();
+  return *found;
+}
+
+Status RemoveItems(Call& call, const Target& target) {
+  return target.link->Run(call.context, "DELETE FROM " + target.table->items + " WHERE key = $1", target.Key())
+      .status();
+}
+
+Status RemoveRow(Call& call, const Target& target) {
+  if (target.table->is_absent) return OkStatus();
+  return target.link->Run(call.context, "DELETE FROM " + target.table->from + " WHERE key = $1", target.Key()).status();
+}
+
+// Whatever is there, which has been looked at.
+Status PutEntry(Call& call, const Target& target, const Entry& entry) {
+  const TableShape& table = *target.table;
+  if (table.is_absent || (!table.has_types && !entry.is_string())) return NeedsTables(call, target);
+  const std::string text = "INSERT INTO " + table.from +
+                           (table.has_types ? " (key, value, expires_at, type) VALUES ($1, $2, $3, $4)"
+                                            : " (key, value, expires_at) VALUES ($1, $2, $3)") +
+                           " ON CONFLICT (key) DO UPDATE SET value = excluded.value, expires_at = excluded.expires_at" +
+                           (table.has_types ? ", type = excluded.type" : "");
+  const std::string expires = entry.expires_us ? BinaryTime(*entry.expires_us) : "";
+  Parameter parameters[] = {{target.parts[0], true}, {entry.value, true}, {{}, true}, {{}, true}};
+  if (entry.expires_us) parameters[2].value = expires;
+  if (!entry.is_string()) parameters[3].value = entry.type;
+  return target.link->Run(call.context, text, std::span(parameters).first(table.has_types ? 4 : 3)).status();
+}
+
+Status WriteRow(Call& call, const Target& target, const std::optional<Entry>& entry) {
+  return entry ? PutEntry(call, target, *entry) : RemoveRow(call, target);
+}
+
+}  // namespace
+
+std::string BinaryTime(int64_t us) {
+  std::string out;
+  for (int shift = 56; shift >= 0; shift -= 8) out += char(uint64_t(us) >> shift);
+  return out;
+}
+
+StatusOr<Target> FindString(Call& call, std::string_view key) {
+  ASSIGN_OR_RETURN(Target target, call.connection.Find(call.context, key));
+  if (!target.is_string()) return WrongType();
+  return target;
+}
+
+bool IsAlive(const Rows& rows, size_t row, size_t column, int64_t now_us) {
+  const auto expires = rows.at(row, column);
+  return !expires || ParseInteger(*expires).value_or(std::numeric_limits<int64_t>::max()) > now_us;
+}
+
+std::string_view TypeIn(const Rows& rows, size_t row) {
+  return rows.width() > 2 ? rows.at(row, 2).value_or("") : std::string_view();
+}
+
+StatusOr<std::optional<Entry>> ReadEntry(Call& call, const Target& target, EntryLock lock) {
+  ASSIGN_OR_RETURN(const FoundEntry found, ReadFound(call, target, lock));
+  if (found.entry && found.entry->expires_us) call.connection.tracking().NoteEnd(target, *found.entry->expires_us);
+  return found.entry;
+}
+
+StatusOr<std::optional<Entry>> ReadString(Call& call, const Target& target, EntryLock lock) {
+  ASSIGN_OR_RETURN(std::optional<Entry> entry, ReadEntry(call, target, lock));
+  if (entry && !entry->is_string()) return WrongType();
+  return entry;
+}
+
+// All columns are replaced: then the row that was there is never looked at. Only where there may be a list or the like
+// it is, as its elements have to go.
+Status SetString(Call& call, const Target& target, std::string_view value, std::optional<int64_t> expires_us) {
+  const TableShape& table = *target.table;
+  if (table.is_absent) return NeedsTables(call, target);
+  const auto replace = [&](std::optional<Entry>& entry) -> StatusOr<Changed> {
+    entry = Entry{.value = std::string(value), .expires_us = expires_us};
+    return Changed::kYes;
+  };
+  if (IsInHand(call, target)) return ChangeEntry(call, target, EntryLock::kForUpdate, replace);
+  const std::string text =
+      table.has_types ? "INSERT INTO " + table.from +
+                            " AS t (key, value, expires_at) VALUES ($1, $2, $3) ON CONFLICT (key) DO UPDATE SET "
+                            "value = excluded.value, expires_at = excluded.expires_at WHERE t.type IS NULL"
+                      : "INSERT INTO " + table.from +
+                            " (key, value, expires_at) VALUES ($1, $2, $3) ON CONFLICT (key) DO UPDATE SET "
+                            "value = excluded.value, expires_at = excluded.expires_at";
+  const std::string expires = expires_us ? BinaryTime(*expires_us) : "";
+  Parameter last{.value = {}, .is_binary = true};
+  if (expires_us) last.value = expires;
+  const Parameter parameters[] = {{target.parts[0], true}, {value, true}, last};
+  ASSIGN_OR_RETURN(const Rows* const rows, target.link->Run(call.context, text, parameters));
+  if (rows->affected() > 0) return OkStatus();
+  return ChangeEntry(call, target, EntryLock::kForUpdate, replace);
+}
+
+StatusOr<bool> RemoveEntry(Call& call, const Target& target) {
+  const TableShape& table = *target.table;
+  if (table.is_absent) return false;
+  if (!IsInHand(call, target)) {
+    const std::string text = "DELETE FROM " + table.from + " WHERE key = $1" +
+                             (table.has_types ? " AND type IS NULL" : "") + " RETURNING expires_at";
+    ASSIGN_OR_RETURN(const Rows* const rows, target.link->Run(call.context, text, target.Key(), Rows::Form::kRaw));
+    if (rows->count() > 0) return IsAlive(*rows, 0, 0, call.connection.WallNowUs());
+    // It may be of another type, or a transaction that the statement waited for has deleted it and set it again.
+    ASSIGN_OR_RETURN(const auto there, ReadEntry(call, target, EntryLock::kNone));
+    if (!there) return false;
+  }
+  bool is_removed = false;
+  const auto remove = [&](std::optional<Entry>& entry) -> StatusOr<Changed> {
+    is_removed = entry.has_value();
+    entry.reset();
+    return is_removed ? Changed::kYes : Changed::kNo;
+  };
+  RETURN_IF_ERROR(ChangeEntry(call, target, EntryLock::kForUpdate, remove));
+  return is_removed;
+}
+
+Status ChangeEntry(Call& call, const Target& target, EntryLock lock, const EntryChange& change) {
+  return call.connection.InTransaction(call.context, *target.link, SqlLink::Mode::kWrite, [&]() -> Status {
+    ASSIGN_OR_RETURN(FoundEntry found, ReadFound(call, target, lock));
+    const bool is_in_hand = IsInHand(call, target);
+    if (!found.entry && !found.type.empty()) {  // its time has come
+      RETURN_IF_ERROR(RemoveItems(call, target));
+      found.type.clear();
+      if (is_in_hand) call.connection.in_hand()->found->type.clear();
+    }
+    ASSIGN_OR_RETURN(const Changed changed, change(found.entry));
+    if (changed == Changed::kNo) return OkStatus();
+    const bool stays = found.entry && found.entry->type == found.type;
+    if (changed == Changed::kYes && !found.type.empty() && !stays) RETURN_IF_ERROR(RemoveItems(call, target));
+    if (!is_in_hand) return WriteRow(call, target, found.entry);
+    if (found.entry && !found.entry->is_string() && !target.table->has_types) return NeedsTables(call, target);
+    found.type = found.entry ? found.entry->type : "";
+    call.connection.in_hand()->found = std::move(found);
+    call.connection.in_hand()->is_changed = true;
+    return OkStatus();
+  });
+}
+
+Status ChangeString(Call& call, const Target& target, const EntryChange& change) {
+  return ChangeEntry(call, target, EntryLock::kForUpdate, [&](std::optional<Entry>& entry) -> StatusOr<Changed> {
+    if (entry && !entry->is_string()) return WrongType();
+    return change(entry);
+  });
+}
+
+std::string ArrayOfText(std::span<const std::string> values) {
+  std::string out = "{";
+  for (const std::string& value : values) {
+    out += out.size() == 1 ? "\"" : ",\"";
+    for (const char c : value) {
+      if (c == '"' || c == '\\') out += '\\';
+      out += c;
+    }
+    out += '"';
+  }
+  return out + "}";
+}
+
+bool IsInHand(const Call& call, const Target& target) {
+  const auto& hand = call.connection.in_hand();
+  return hand && target.is_string() && hand->key == target.parts[0] && hand->table == target.table->from;
+}
+
+Status KeepInHand(Call& call, const Target& target, const std::function<Status()>& body) {
+  std::optional<EntryInHand>& hand = call.connection.in_hand();
+  if (!target.is_string()) return body();
+  hand = EntryInHand{.table = target.table->from, .key = target.parts[0], .found = {}};
+  const Status status = body();
+  const EntryInHand written = *std::exchange(hand, std::nullopt);
+  if (!status.ok() || !written.is_changed) return status;
+  return WriteRow(call, target, written.found->entry);
+}
+
+StatusOr<int64_t> ExpiryOf(Call& call, std::string_view amount, TimeUnit unit, TimeOrigin origin) {
+  const auto number = ParseInteger(amount);
+  if (!number) return NotAnInteger();
+  const Status invalid = Refusal("ERR invalid expire time in '" + Lowercase(call.word(0)) + "' command");
+  const int64_t factor = unit == TimeUnit::kSeconds ? 1000 : 1;
+  const int64_t now_ms = call.connection.state().services.runtime.clock().WallNowNs() / 1'000'000;
+  const int64_t base_ms = origin == TimeOrigin::kNow ? now_ms : 0;
+  if (*number > std::numeric_limits<int64_t>::max() / factor || *number < std::numeric_limits<int64_t>::min() / factor)
+    return invalid;
+  if (*number * factor > std::numeric_limits<int64_t>::max() - base_ms) return invalid;
+  const int64_t unix_ms = std::min(*number * factor + base_ms, kMaxUnixMs);
+  // Long ago is long ago.
+  return (std::max<int64_t>(unix_ms, 0) - kYear2000Ms) * 1000;
+}
+
+}  // namespace orrery::cache

@@ -1,0 +1,1 @@
+orrery_library(kv_placement DEPS runtime kv_api kv_cluster)

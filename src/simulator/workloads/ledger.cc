@@ -1,0 +1,122 @@
+// Ledger: clients take the lock of one row, read the highest number in a ledger and append the next one, while nodes
+// fail. The lock is all that keeps two of them from committing the same number (T33).
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "orrery/base/ordered_encoding.h"
+#include "simulator/sql_client.h"
+#include "simulator/workloads/workload.h"
+
+namespace orrery::cli {
+namespace {
+
+constexpr std::string_view kOneHolderRule = "T33 of two transactions that hold one lock, at most one commits";
+constexpr std::string_view kLedgerEntryRule = "I11 the ledger has the entries that were committed";
+constexpr std::string_view kLedgerErrorRule = "a statement ends with an error that it may have";
+
+// Ways to lock the row. None changes its value, so only its version or the lock itself can reveal a rival.
+constexpr std::string_view kMutexLocks[] = {
+    "UPDATE mutex SET x = x WHERE id = 1",
+    "UPDATE mutex SET x = 0 WHERE x = 0",
+    "INSERT INTO mutex VALUES (1, 0) ON CONFLICT (id) DO UPDATE SET x = excluded.x",
+    "SELECT FROM mutex WHERE id = 1 FOR UPDATE",
+    "INSERT INTO mutex VALUES (1, 0) ON CONFLICT (id) DO UPDATE SET x = 1 WHERE false",
+};
+
+class LedgerWorkload final : public Workload {
+ public:
+  explicit LedgerWorkload(SimCluster& cluster)
+      : report_(cluster.report()),
+        lock_kinds_(1 + Rng(cluster.options().seed, "ledger").Below(std::size(kMutexLocks))) {}
+
+  Status Setup(ClientEnv& env) override {
+    SqlClient client(env);
+    RETURN_IF_ERROR(
+        client.Run("DROP TABLE IF EXISTS mutex, ledger;"
+                   "CREATE TABLE mutex (id int PRIMARY KEY, x int);"
+                   "CREATE TABLE ledger (n int, token int, PRIMARY KEY (n, token));"
+                   "INSERT INTO mutex VALUES (1, 0)"));
+    SqlAnswer answer;
+    RETURN_IF_ERROR(
+        client.Run("SELECT 'mutex'::regclass::oid::int::text UNION ALL "
+                   "SELECT 'ledger'::regclass::oid::int::text",
+                   answer));
+    tables_.clear();
+    for (const std::string& row : answer.rows) tables_.emplace_back(std::stoull(row));
+    return OkStatus();
+  }
+
+  void Step(ClientEnv& env) override {
+    SqlClient client(env);
+    const size_t token = outcomes_.size();
+    outcomes_.push_back(Outcome::kNotCommitted);
+    Status status = AppendEntry(env, client, token);
+    if (status.ok()) {
+      outcomes_[token] = Outcome::kUnknown;
+      status = client.Run("COMMIT");
+    }
+    if (env.life->fenced) return;
+    const std::string state(status.sqlstate());
+    if (status.ok()) outcomes_[token] = Outcome::kCommitted;
+    if (state == "40001") outcomes_[token] = Outcome::kNotCommitted;
+    report_.Count(status.ok() ? "operations committed" : "operations that ended with " + state);
+    if (state.starts_with("XX") || state.starts_with("42") || state.starts_with("2"))
+      report_.Violate(kLedgerErrorRule, status.ToString());
+  }
+
+  // Also just before the locked row, which then goes to the right half.
+  std::string SplitKey(Rng& rng) const override {
+    if (tables_.empty()) return TestTable(0);
+    std::string key = kv::TablePrefix(tables_[rng.Below(tables_.size())]);
+    ordered::AppendUint(key, 1);
+    ordered::AppendNotNull(key, ordered::Direction::kAscending);
+    ordered::AppendInt(key, int64_t(rng.Below(20)) - 10);
+    return key;
+  }
+
+  void Check(SimCluster& cluster, const VersionModel& /*model*/) override {
+    SqlAnswer duplicates;
+    SqlAnswer tokens;
+    const Status read = cluster.RunOn(NodeId(1), "check", [&](ClientEnv& env) -> Status {
+      SqlClient client(env);
+      RETURN_IF_ERROR(client.Run("SELECT n::text FROM ledger GROUP BY n HAVING count(*) > 1", duplicates));
+      return client.Run("SELECT token::text FROM ledger", tokens);
+    });
+    if (!read.ok()) return report_.Violate("the tables can be read when all is quiet", read.ToString());
+    for (const std::string& number : duplicates.rows)
+      report_.Violate(kOneHolderRule, "number " + number + " was committed twice");
+    std::vector<bool> is_present(outcomes_.size(), false);
+    for (const std::string& token : tokens.rows) is_present.at(std::stoull(token)) = true;
+    for (size_t token = 0; token < outcomes_.size(); ++token) {
+      if (outcomes_[token] != (is_present[token] ? Outcome::kNotCommitted : Outcome::kCommitted)) continue;
+      report_.Violate(kLedgerEntryRule,
+                      "token " + std::to_string(token) + (is_present[token] ? " is present" : " is missing"));
+    }
+  }
+
+ private:
+  Status AppendEntry(ClientEnv& env, SqlClient& client, size_t token) const {
+    RETURN_IF_ERROR(client.Run("BEGIN"));
+    RETURN_IF_ERROR(client.Run(std::string(kMutexLocks[env.rng.Below(lock_kinds_)])));
+    SqlAnswer next;
+    RETURN_IF_ERROR(client.Run("SELECT (coalesce(max(n), 0) + 1)::text FROM ledger", next));
+    RETURN_IF_ERROR(client.Run("INSERT INTO ledger VALUES (" + next.rows.at(0) + ", " + std::to_string(token) + ")"));
+    // Sometimes long enough for another node to take the range over.
+    const Duration pause = env.rng.Percent(20) ? env.rng.Between(500ms, 4s) : env.rng.Between(0ms, 100ms);
+    return env.context.runtime().scheduler().SleepFor(env.context, pause);
+  }
+
+  RunReport& report_;
+  const uint64_t lock_kinds_;  // how many of kMutexLocks this run uses
+  std::vector<DescriptorId> tables_;
+  std::vector<Outcome> outcomes_;  // by token
+};
+
+}  // namespace
+
+std::unique_ptr<Workload> NewLedgerWorkload(SimCluster& cluster) { return std::make_unique<LedgerWorkload>(cluster); }
+
+}  // namespace orrery::cli

@@ -1,0 +1,545 @@
+// ALTER TABLE, in PostgreSQL's passes.
+#include <algorithm>
+#include <array>
+
+#include "orrery/sql/catalog/inverted_index.h"
+#include "orrery/sql/catalog/names.h"
+#include "sql/binder/ddl/alter_steps.h"
+#include "sql/binder/ddl/sequence_binder.h"
+#include "sql/binder/ddl/storage_parameters.h"
+#include "sql/binder/expr/collations.h"
+#include "sql/binder/schema_binder.h"
+
+namespace orrery::sql {
+
+namespace {
+
+using Kind = ParsedAlterTable::Kind;
+
+std::string TableSql(const Table& table) {
+  return QuoteIdentifier(table.schema_name) + "." + QuoteIdentifier(table.name());
+}
+
+Status FieldsOf(const Status& status, const Table& table, const std::string& column, const std::string& constraint) {
+  ErrorFields fields;
+  fields.schema = table.schema_name;
+  fields.table = table.name();
+  fields.column = column;
+  fields.constraint = constraint;
+  return status.WithFields(fields);
+}
+
+// Fails if a row has NULL in the column.
+BoundDdl::Validation NoNulls(const Table& table, const std::string& column) {
+  return {"SELECT NULL FROM " + TableSql(table) + " WHERE " + QuoteIdentifier(column) + " IS NULL LIMIT 1",
+          FieldsOf(Status(Code::kFailedPrecondition, "23502",
+                          "column \"" + column + "\" of relation \"" + table.name() + "\" contains null values"),
+                   table, column, "")};
+}
+
+// Of a deferrable key, whose index does not find them.
+BoundDdl::Validation NoDuplicates(const Table& table, const ParsedConstraint& key) {
+  std::string columns;
+  std::string set;
+  std::string values;
+  std::string name = key.name.empty() ? table.name() : key.name;
+  for (const std::string& column : key.columns) {
+    columns += (columns.empty() ? "" : ", ") + QuoteIdentifier(column);
+    set += (set.empty() ? "" : " AND ") + QuoteIdentifier(column) + " IS NOT NULL";
+    values += values.empty() ? "%s" : ", %s";
+    if (key.name.empty()) name += "_" + column;
+  }
+  if (key.name.empty()) name = key.kind == ParsedConstraint::Kind::kPrimaryKey ? table.name() + "_pkey" : name + "_key";
+  const std::string names = ExprToSql(*MakeConstant({oid::kText}, Datum::Borrowed(columns)));
+  const std::string detail = "format('Key (%s)=(" + values + ") is duplicated.', " + names + ", " + columns + ")";
+  return {"SELECT pg_catalog." + detail + " FROM " + TableSql(table) + " WHERE " + set + " GROUP BY " + columns +
+              " HAVING count(*) > 1 LIMIT 1",
+          FieldsOf(Status(Code::kFailedPrecondition, "23505", "could not create unique index \"" + name + "\""), table,
+                   "", name)};
+}
+
+BoundDdl::Validation Holds(const Table& table, const std::string& check_sql, const std::string& name) {
+  return {"SELECT NULL FROM " + TableSql(table) + " WHERE NOT (" + check_sql + ") LIMIT 1",
+          FieldsOf(Status(Code::kFailedPrecondition, "23514",
+                          "check constraint \"" + name + "\" of relation \"" + table.name() +
+                              "\" is violated by some row"),
+                   table, "", name)};
+}
+
+// Whether the expression goes with a column that this step drops; a step does so after USING has read it.
+bool UsesDroppedColumn(const AlterTableCommand& step, std::string_view sql) {
+  return std::ranges::any_of(step.actions, [&](const AlterAction& action) {
+    const auto* const drop = std::get_if<DropColumnCommand>(&action);
+    return drop != nullptr && UsesColumn(sql, drop->name);
+  });
+}
+
+// Whether a stored value of one type is one of the other as it is.
+bool KeepsValues(Type from, Type to) {
+  const auto is_text = [](Oid type) { return type == oid::kText || type == oid::kVarchar; };
+  if (from == to) return true;
+  if (is_text(from.oid) && is_text(to.oid)) return to.typmod < 0 || (from.typmod >= 0 && from.typmod <= to.typmod);
+  if (from.oid != to.oid) return false;
+  if (to.typmod < 0) return from.oid != oid::kBpchar;
+  return from.oid == oid::kNumeric && from.typmod >= 0 && ScaleOfTypmod(from.typmod) == ScaleOfTypmod(to.typmod) &&
+         PrecisionOfTypmod(from.typmod) <= PrecisionOfTypmod(to.typmod);
+}
+
+}  // namespace
+
+// What is bound so far of the present step.
+struct SchemaBinder::AlterState {
+  const Table& table;  // as the steps before have left it
+  AlterTableCommand command;
+  std::vector<BoundDdl::Validation> validations = {};
+  SchemaSteps& steps;
+  std::vector<std::string> check_names = {};  // chosen in this step
+};
+
+StatusOr<std::optional<BoundDdl>> SchemaBinder::NextStep(const ParsedStatement& statement, SchemaSteps& steps) {
+  const auto* alter = std::get_if<ParsedAlterTable>(&statement.node);
+  if (std::holds_alternative<ViewStatementPtr>(statement.node)) return ViewStep(statement, steps);
+  if (!alter) {
+    if (steps.next++ > 0) return std::optional<BoundDdl>();
+    ASSIGN_OR_RETURN(BoundNode node, Node(statement));
+    return std::optional(std::get<BoundDdl>(std::move(node)));
+  }
+  const std::vector<AlterStepItems> plan = PlanAlterSteps(*alter);
+  while (size_t(steps.next) < plan.size()) {
+    ASSIGN_OR_RETURN(BoundDdl step, AlterStep(*alter, plan[size_t(steps.next++)], steps));
+    const auto& command = std::get<AlterTableCommand>(step.command);
+    if (!command.actions.empty() || !step.validations.empty()) return std::optional(std::move(step));
+    if (steps.next == 1 && alter->if_exists) return std::optional(std::move(step));  // the catalog may have a notice
+  }
+  return std::optional<BoundDdl>();
+}
+
+// All steps at once, against the table as it is.
+StatusOr<BoundNode> SchemaBinder::AlterTable(const ParsedAlterTable& alter) {
+  BoundDdl all;
+  SchemaSteps steps;
+  const std::vector<AlterStepItems> plan = PlanAlterSteps(alter);
+  for (size_t i = 0; i < plan.size(); ++i) {
+    ASSIGN_OR_RETURN(BoundDdl step, AlterStep(alter, plan[i], steps));
+    auto& command = std::get<AlterTableCommand>(step.command);
+    if (i == 0) {
+      all = std::move(step);
+      continue;
+    }
+    auto& out = std::get<AlterTableCommand>(all.command);
+    std::move(command.actions.begin(), command.actions.end(), std::back_inserter(out.actions));
+    out.reads_rows = out.reads_rows || command.reads_rows;
+    std::move(step.validations.begin(), step.validations.end(), std::back_inserter(all.validations));
+  }
+  return BoundNode(std::move(all));
+}
+
+StatusOr<BoundDdl> SchemaBinder::AlterStep(const ParsedAlterTable& alter, const std::vector<AlterItem>& items,
+                                           SchemaSteps& steps) {
+  folds_ = false;
+  alters_ = true;
+  AlterTableCommand command{.table = {alter.table.schema, alter.table.name}, .if_exists = alter.if_exists};
+  ASSIGN_OR_RETURN(const TableUse use,
+                   options_.catalog.FindTableForChange(context_, alter.table.schema, alter.table.name));
+  if (!use.table) {
+    if (alter.if_exists) return BoundDdl{std::move(command), {}};  // the catalog gives the notice
+    return NoTableToChange(alter.table);
+  }
+  const bool of_view = alter.command == "ALTER VIEW";
+  const sql::RelationKind wanted = of_view ? RelationKind::kView : RelationKind::kMaterializedView;
+  if (alter.command != "ALTER TABLE" && use.table->descriptor.kind != wanted) {
+    return Error("42809",
+                 "\"" + use.table->name() + "\" is not a " + (of_view ? "view" : "materialized view"));
+  }
+  RETURN_IF_ERROR(Sequences(*this).CheckAlteration(alter, *use.table));
+  AlterState state{.table = *use.table, .command = std::move(command), .steps = steps};
+  for (const AlterItem& item : items) {
+    if (item.column_constraint == nullptr) RETURN_IF_ERROR(AlterAction(*item.command, state));
+    else if (std::ranges::count(steps.present_columns, item.command->column.name) == 0)
+      RETURN_IF_ERROR(AddConstraint(*item.column_constraint, state));
+  }
+  state.command.reads_rows = !state.validations.empty();
+  return BoundDdl{std::move(state.command), std::move(state.validations)};
+}
+
+Status SchemaBinder::AddColumnAction(const ParsedAlterTable::Command& parsed, AlterState& state) {
+  const Table& table = state.table;
+  AddColumnCommand command;
+  command.if_not_exists = parsed.if_exists;
+  if (parsed.if_exists && table.FindColumn(parsed.column.name) >= 0) {
+    state.steps.present_columns.push_back(parsed.column.name);
+    command.column.name = parsed.column.name;
+    state.command.actions.push_back(std::move(command));
+    return OkStatus();
+  }
+  if (table.FindColumn(parsed.column.name) >= 0 && ResolveType(parsed.column.type).ok()) {
+    return Error("42701", "column \"" + parsed.column.name + "\" of relation \"" + table.name() +
+                              "\" already exists");
+  }
+  ASSIGN_OR_RETURN(command.column, ColumnOf(parsed.column, table.name()));
+  ColumnDescriptor& column = command.column;
+  ASSIGN_OR_RETURN(command.sequence, Sequences(*this).OfColumn(parsed.column, table.name(), column));
+  if (parsed.column.generated) {
+    RETURN_IF_ERROR(Generate(*parsed.column.generated, table.descriptor, column));
+    command.computed_sql = *column.default_sql;
+  } else if (column.default_sql) {
+    Scope nothing;
+    ASSIGN_OR_RETURN(const ExprPtr bound, Bind(*parsed.column.default_value, nothing));
+    ASSIGN_OR_RETURN(const ExprPtr value, Assign(bound, column, -1));
+    if (VolatilityOf(*value) == Volatility::kVolatile) {
+      command.computed_sql = *column.default_sql;
+    } else {  // now() is the same for all rows
+      EvalContext eval{.format = options_.format};
+      const auto missing = EvaluateConstant(eval, *value);
+      const bool breaks_domain = missing.status().sqlstate() == "23502" || missing.status().sqlstate() == "23514";
+      if (missing.ok()) command.missing = missing->Owned();
+      else if (!breaks_domain) return missing.status();
+      else state.validations.push_back({"SELECT NULL FROM " + TableSql(table) + " LIMIT 1", missing.status()});
+    }
+  } else if (column.type >= kFirstUserOid) {
+    ASSIGN_OR_RETURN(const ExprPtr value, DomainDefault(column));
+    EvalContext eval{.format = options_.format};
+    const auto missing = EvaluateConstant(eval, *value);
+    if (missing.ok()) command.missing = missing->Owned();
+    else  // rows that are there would have it
+      state.validations.push_back({"SELECT NULL FROM " + TableSql(table) + " LIMIT 1", missing.status()});
+  }
+  if (column.not_null && command.missing.is_null() && !command.sequence)
+    state.validations.push_back(NoNulls(table, column.name));
+  state.command.actions.push_back(std::move(command));
+  return OkStatus();
+}
+
+Status SchemaBinder::AddConstraint(const ParsedConstraint& constraint, AlterState& state) {
+  using ConstraintKind = ParsedConstraint::Kind;
+  const Table& table = state.table;
+  const bool primary = constraint.kind == ConstraintKind::kPrimaryKey;
+  if (!constraint.using_index.empty()) {
+    if (constraint.foreign_key.deferrable)
+      return At(UnsupportedError("USING INDEX … DEFERRABLE"), constraint.position);
+    RETURN_IF_ERROR(CheckKeyIndex(constraint, table));
+    state.command.actions.push_back(
+        AddConstraintUsingIndexCommand{.constraint = primary ? IndexConstraint::kPrimaryKey : IndexConstraint::kUnique,
+                                       .name = constraint.name,
+                                       .index = constraint.using_index});
+    return OkStatus();
+  }
+  switch (constraint.kind) {
+    case ConstraintKind::kPrimaryKey: {
+      ASSIGN_OR_RETURN(const std::vector<uint32_t> columns, KeyColumns(constraint, table.descriptor, KeyOf::kTable));
+      if (!constraint.foreign_key.deferrable) {
+        state.command.actions.push_back(AddPrimaryKeyCommand{constraint.columns, constraint.name});
+        return OkStatus();
+      }
+      for (const uint32_t id : columns) {
+        const ColumnDescriptor& column = table.columns()[size_t(table.OrdinalOfId(id))];
+        if (column.not_null) continue;
+        state.command.actions.push_back(
+            AlterColumnCommand{.kind = AlterColumnCommand::Kind::kSetNotNull, .name = column.name});
+        state.validations.push_back(NoNulls(table, column.name));
+      }
+      [[fallthrough]];
+    }
+    case ConstraintKind::kUnique: {
+      ASSIGN_OR_RETURN(IndexDescriptor index, UniqueIndex(constraint, table.descriptor, KeyOf::kTable));
+      if (index.is_deferrable()) state.validations.push_back(NoDuplicates(table, constraint));
+      state.command.actions.push_back(AddIndexCommand{.index = std::move(index)});
+      return OkStatus();
+    }
+    case ConstraintKind::kForeignKey: {
+      ASSIGN_OR_RETURN(AddForeignKeyCommand key, ForeignKeyOf(constraint));
+      state.command.actions.push_back(std::move(key));
+      return OkStatus();
+    }
+    case ConstraintKind::kCheck: break;
+  }
+  ASSIGN_OR_RETURN(const std::string sql, Stored(CheckSql(*constraint.check, table.descriptor)));
+  std::string name = constraint.name;
+  if (name.empty()) {
+    TableDescriptor named = table.descriptor;
+    for (const std::string& taken : state.check_names) named.checks.push_back({taken, ""});
+    name = ChooseCheckName(named, sql);
+  }
+  state.check_names.push_back(name);
+  state.command.actions.push_back(AddCheckCommand{{name, sql, constraint.not_valid}});
+  if (!constraint.not_valid) state.validations.push_back(Holds(table, sql, name));
+  return OkStatus();
+}
+
+// What expressions over the column are with its new type, and with those that this step gave to others.
+Status SchemaBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand& command) {
+  const Unplaced unplaced(*this);
+  TableDescriptor table = state.table.descriptor;
+  const auto change = [&](const AlterTypeCommand& changed) {
+    for (ColumnDescriptor& column : table.columns) {
+      if (column.name != changed.name) continue;
+      column.type = changed.type.oid;
+      column.typmod = changed.type.typmod;
+    }
+    for (const IndexDescriptor& later : changed.indexes)
+      for (IndexDescriptor& index : table.indexes)
+        if (index.id == later.id) index = later;
+    for (const CheckDescriptor& later : changed.checks)
+      for (CheckDescriptor& check : table.checks)
+        if (check.name == later.name) check = later;
+  };
+  for (const sql::AlterAction& action : state.command.actions)
+    if (const auto* const earlier = std::get_if<AlterTypeCommand>(&action)) change(*earlier);
+  change(command);
+  const auto column = std::find_if(table.columns.begin(), table.columns.end(),
+                                   [&](const ColumnDescriptor& c) { return c.name == command.name; });
+  // Entries of another class are others: an index keeps its own as long as that takes the type.
+  const auto class_again = [&](Oid type, IndexPart& part) -> Status {
+    const bool fits = TakesInvertedClass(type, InvertedClassNamed(part.operator_class));
+    return fits ? OkStatus() : ClassOfInverted({}, type, part);
+  };
+  for (IndexDescriptor index : table.indexes) {
+    bool changes = false;
+    if (!index.predicate_sql.empty() && UsesColumn(index.predicate_sql, command.name)) {
+      ASSIGN_OR_RETURN(index.predicate_sql, ConditionAgain(index.predicate_sql, table, kIndexPredicate));
+      changes = true;
+    }
+    for (IndexPart& part : index.parts) {
+      if (column != table.columns.end() && part.column_id == column->id && IsInverted(index)) {
+        RETURN_IF_ERROR(class_again(command.type.oid, part));
+        changes = true;
+      }
+      if (part.column_id != 0 || !UsesColumn(part.expression_sql, command.name)) continue;
+      ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(part.expression_sql));
+      ASSIGN_OR_RETURN(ExprPtr expr, RowExpression(*parsed, table, kIndexExpression));
+      ASSIGN_OR_RETURN(expr, KnownType(expr));
+      RETURN_IF_ERROR(CheckImmutable(*expr, kIndexExpression));
+      part.type = expr->type.oid;
+      part.own_collation = expr->type.collation & ~kExplicitCollation;
+      part.expression_sql = StoredSql(expr);
+      if (IsInverted(index)) RETURN_IF_ERROR(class_again(part.type, part));
+      else if (!IsKeyType(part.type)) return UnsupportedError("an index on type " + std::string(TypeName(part.type)));
+      changes = true;
+    }
+    if (changes) command.indexes.push_back(std::move(index));
+  }
+  for (CheckDescriptor check : table.checks) {
+    if (!UsesColumn(check.sql, command.name) || UsesDroppedColumn(state.command, check.sql)) continue;
+    ASSIGN_OR_RETURN(check.sql, ConditionAgain(check.sql, table, {"check constraints", "check constraint"}));
+    command.checks.push_back(std::move(check));
+  }
+  return OkStatus();
+}
+
+StatusOr<std::string> SchemaBinder::ConditionAgain(const std::string& sql, const TableDescriptor& table,
+                                                   const StoredKind& kind) {
+  ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(sql));
+  ASSIGN_OR_RETURN(const ExprPtr expr, RowExpression(*parsed, table, kind));
+  ASSIGN_OR_RETURN(const ExprPtr condition, CoerceBool(expr, "WHERE"));
+  if (kind.name == kIndexPredicate.name) RETURN_IF_ERROR(CheckImmutable(*condition, kind));
+  return StoredSql(condition);
+}
+
+Status SchemaBinder::AlterType(const ParsedAlterTable::Command& parsed, AlterState& state) {
+  const Table& table = state.table;
+  const ColumnDescriptor& old = table.columns()[size_t(table.FindColumn(parsed.name))];
+  const std::string quoted = "column \"" + old.name + "\"";
+  for (const sql::AlterAction& action : state.command.actions) {
+    const auto* const earlier = std::get_if<AlterTypeCommand>(&action);
+    if (earlier != nullptr && earlier->name == old.name && earlier->type != old.full_type())
+      return Error("0A000", "cannot alter type of " + quoted + " twice");
+  }
+  AlterTypeCommand command{.name = old.name};
+  {
+    const Unplaced unplaced(*this);
+    ASSIGN_OR_RETURN(command.type, ResolveType(parsed.column.type));
+    ASSIGN_OR_RETURN(command.type.collation, CollationOfColumn(parsed.column, command.type));
+  }
+  const Type plain{command.type.oid, -1};
+  ExprPtr value;
+  if (parsed.expr) {
+    if (old.generated == Generated::kStored)
+      return Error("42611", "cannot specify USING when altering type of generated column")
+          .WithDetail("Column \"" + old.name + "\" is a generated column.");
+    ASSIGN_OR_RETURN(value, RowExpression(*parsed.expr, table.descriptor,
+                                          {"transform expressions", "transform expression"}));
+  } else {
+    value = MakeColumn(NewColumn(), old.full_type(), old.name);
+  }
+  if (value->type.oid != oid::kUnknown && value->type.oid != plain.oid &&
+      !CanCast(options_.functions, value->type.oid, plain.oid, CastContext::kAssignment)) {
+    const std::string what = parsed.expr ? "result of USING clause for " + quoted : quoted;
+    return Error("42804", what + " cannot be cast automatically to type " + FormatType(plain))
+        .WithHint(parsed.expr ? "You might need to add an explicit cast."
+                              : "You might need to specify \"USING " + QuoteIdentifier(old.name) +
+                                    "::" + FormatType(command.type) + "\".");
+  }
+  // Keys in another order are other keys.
+  const bool sorts_anew = Effective(old.collation) != Effective(command.type.collation);
+  if (parsed.expr || sorts_anew || !KeepsValues(old.full_type(), command.type)) command.using_sql = StoredSql(value);
+  command.default_sql = old.default_sql;
+  if (old.default_sql && old.generated == Generated::kNever && old.type != plain.oid) {
+    ASSIGN_OR_RETURN(const ParsedExprPtr text, ParseExpression(*old.default_sql));
+    Scope nothing;
+    ASSIGN_OR_RETURN(const ExprPtr bound, Bind(*text, nothing));
+    if (!CanCast(options_.functions, bound->type.oid, plain.oid, CastContext::kAssignment))
+      return Error("42804", "default for " + quoted + " cannot be cast automatically to type " + FormatType(plain));
+    if (IsConstant(*bound)) {  // else it is assigned with each row, as in DefaultSql
+      ASSIGN_OR_RETURN(const ExprPtr converted, Coerce(bound, plain, CastContext::kAssignment));
+      command.default_sql = StoredSql(converted);
+    }
+  }
+  for (const ColumnDescriptor& other : table.columns()) {
+    if (other.generated != Generated::kStored || !UsesColumn(*other.default_sql, old.name)) continue;
+    if (UsesDroppedColumn(state.command, QuoteIdentifier(other.name))) continue;
+    return Error("0A000", "cannot alter type of a column used by a generated column")
+        .WithDetail("Column \"" + old.name + "\" is used by generated column \"" + other.name + "\".");
+  }
+  RETURN_IF_ERROR(ExpressionsOfType(state, command));
+  state.command.actions.push_back(std::move(command));
+  return OkStatus();
+}
+
+Status SchemaBinder::AlterColumn(const ParsedAlterTable::Command& parsed, AlterState& state) {
+  using Change = AlterColumnCommand::Kind;
+  const Table& table = state.table;
+  const int ordinal = table.FindColumn(parsed.name);
+  if (ordinal < 0 && parsed.kind == Kind::kAlterType && parsed.expr) {  // what is wrong with USING comes first
+    RETURN_IF_ERROR(RowExpression(*parsed.expr, table.descriptor, {"transform expressions", "transform expression"})
+                        .status());
+  }
+  if (ordinal < 0)
+    return Error("42703", "column \"" + parsed.name + "\" of relation \"" + table.name() + "\" does not exist");
+  if (parsed.kind == Kind::kAlterType) return AlterType(parsed, state);
+  const ColumnDescriptor& column = table.columns()[size_t(ordinal)];
+  const Sequences sequences(*this);
+  if (parsed.column.identity || parsed.kind == Kind::kDropIdentity) {
+    ASSIGN_OR_RETURN(IdentityCommand command, sequences.ChangeIdentity(parsed, table, column));
+    state.command.actions.push_back(std::move(command));
+    return OkStatus();
+  }
+  RETURN_IF_ERROR(sequences.CheckColumnChange(parsed, table, column));
+  AlterColumnCommand command{.name = parsed.name, .if_exists = parsed.if_exists};
+  const bool of_default = parsed.kind == Kind::kSetDefault || parsed.kind == Kind::kDropDefault;
+  if (of_default && column.generated == Generated::kStored) {
+    const Status error = Error("42601", "column \"" + parsed.name + "\" of relation \"" + table.name() +
+                                            "\" is a generated column");
+    if (parsed.kind == Kind::kSetDefault) return error;
+    return error.WithHint("Use ALTER TABLE ... ALTER COLUMN ... DROP EXPRESSION instead.");
+  }
+  switch (parsed.kind) {
+    case Kind::kSetDefault: {
+      command.kind = Change::kSetDefault;
+      ASSIGN_OR_RETURN(command.default_sql, Stored(DefaultSql(parsed.expr, column)));
+      if (IsNoDefault(command.default_sql, column)) command.kind = Change::kDropDefault;
+      break;
+    }
+    case Kind::kDropDefault: command.kind = Change::kDropDefault; break;
+    case Kind::kSetNotNull:
+      command.kind = Change::kSetNotNull;
+      if (!column.not_null) state.validations.push_back(NoNulls(table, parsed.name));
+      break;
+    case Kind::kDropNotNull: command.kind = Change::kDropNotNull; break;
+    default: command.kind = Change::kDropExpression; break;
+  }
+  state.command.actions.push_back(std::move(command));
+  return OkStatus();
+}
+
+Status SchemaBinder::TuneColumn(const ParsedAlterTable::Command& parsed, AlterState& state) {
+  TuneColumnCommand command{.column = parsed.name};
+  if (parsed.column_number != 0) return Error("0A000", "cannot refer to non-index column by number");
+  const bool sets_options = parsed.kind == Kind::kSetColumnOptions;
+  if ((sets_options || parsed.kind == Kind::kResetColumnOptions) && state.table.FindColumn(parsed.name) < 0)
+    return Error("42703", "column \"" + parsed.name + "\" of relation \"" + state.table.name() + "\" does not exist");
+  if (parsed.kind == Kind::kSetStatistics) command.statistics = parsed.number;
+  if (parsed.kind == Kind::kSetStorage) command.storage = parsed.word;
+  if (parsed.kind == Kind::kSetCompression) command.compression = parsed.word;
+  if (sets_options) {
+    ASSIGN_OR_RETURN(command.options, ReadColumnParameters(parsed.options));
+  } else {
+    for (const ParsedOption& option : parsed.options) {
+      if (option.has_value) return Error("42601", "RESET must not include values for parameters");
+      command.options.push_back(option.name);
+    }
+  }
+  state.command.actions.push_back(std::move(command));
+  return OkStatus();
+}
+
+Status SchemaBinder::Validate(const std::string& name, AlterState& state) {
+  for (const CheckDescriptor& check : state.table.descriptor.checks) {
+    if (check.name != name) continue;
+    if (!check.not_valid) return OkStatus();
+    state.validations.push_back(Holds(state.table, check.sql, name));
+  }
+  state.command.actions.push_back(ValidateConstraintCommand{name});
+  return OkStatus();
+}
+
+Status SchemaBinder::AlterAction(const ParsedAlterTable::Command& parsed, AlterState& state) {
+  std::vector<sql::AlterAction>& actions = state.command.actions;
+  const bool of_column = parsed.kind != Kind::kAddColumn && parsed.kind != Kind::kDropConstraint &&
+                         parsed.kind != Kind::kValidateConstraint && parsed.kind != Kind::kAlterConstraint &&
+                         parsed.kind != Kind::kOwner && parsed.kind != Kind::kRowSecurity &&
+                         parsed.kind != Kind::kClusterOn && parsed.kind != Kind::kReplicaIdentity;
+  if (of_column && IsSystemColumn(parsed.name)) {
+    const bool drop = parsed.kind == Kind::kDropColumn;
+    return Error("0A000",
+                 std::string(drop ? "cannot drop" : "cannot alter") + " system column \"" + parsed.name + "\"");
+  }
+  switch (parsed.kind) {
+    case Kind::kAddConstraint: return AddConstraint(parsed.constraint, state);
+    case Kind::kDropConstraint:
+      actions.push_back(DropConstraintCommand{parsed.name, parsed.if_exists, parsed.cascade});
+      return OkStatus();
+    case Kind::kValidateConstraint: return Validate(parsed.name, state);
+    case Kind::kAlterConstraint: {
+      const ParsedForeignKey& key = parsed.constraint.foreign_key;
+      actions.push_back(AlterConstraintCommand{parsed.name, key.deferrable, key.initially_deferred});
+      return OkStatus();
+    }
+    case Kind::kAddColumn: return AddColumnAction(parsed, state);
+    case Kind::kDropColumn:
+      actions.push_back(DropColumnCommand{parsed.name, parsed.if_exists, parsed.cascade});
+      return OkStatus();
+    case Kind::kSetDefault:
+    case Kind::kDropDefault:
+    case Kind::kSetNotNull:
+    case Kind::kDropNotNull:
+    case Kind::kDropExpression:
+    case Kind::kAddIdentity:
+    case Kind::kSetIdentity:
+    case Kind::kDropIdentity:
+    case Kind::kAlterType: return AlterColumn(parsed, state);
+    case Kind::kSetOptions:
+    case Kind::kResetOptions: {
+      std::vector<std::string> present = state.table.descriptor.options;
+      for (const auto& action : actions)
+        if (const auto* const earlier = std::get_if<SetOptionsCommand>(&action)) present = earlier->options;
+      const auto change = parsed.kind == Kind::kSetOptions ? &SetStorageParameters : &ResetStorageParameters;
+      ASSIGN_OR_RETURN(std::vector<std::string> options, change(present, parsed.options));
+      actions.push_back(SetOptionsCommand{std::move(options)});
+      return OkStatus();
+    }
+    case Kind::kOwner: actions.push_back(SetOwnerCommand{parsed.name}); return OkStatus();
+    case Kind::kRowSecurity: {
+      SetRowSecurityCommand command;
+      if (parsed.name.ends_with("able")) command.enabled = parsed.name == "enable";
+      else command.forced = parsed.name == "force";
+      actions.push_back(command);
+      return OkStatus();
+    }
+    case Kind::kSetStatistics:
+    case Kind::kSetStorage:
+    case Kind::kSetCompression:
+    case Kind::kSetColumnOptions:
+    case Kind::kResetColumnOptions: return TuneColumn(parsed, state);
+    case Kind::kClusterOn: actions.push_back(MarkIndexCommand{.index = parsed.name, .identity = {}}); return OkStatus();
+    case Kind::kReplicaIdentity:
+      actions.push_back(MarkIndexCommand{.index = parsed.name,
+                                         .identity = parsed.word == "f"   ? ReplicaIdentity::kFull
+                                                     : parsed.word == "n" ? ReplicaIdentity::kNothing
+                                                     : parsed.word == "i" ? ReplicaIdentity::kIndex
+                                                                          : ReplicaIdentity::kDefault});
+      return OkStatus();
+  }
+  return InternalError("unknown kind of ALTER TABLE");
+}
+
+}  // namespace orrery::sql

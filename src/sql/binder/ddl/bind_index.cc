@@ -1,0 +1,418 @@
+// Indexes: CREATE INDEX, and the constraints that are kept by one.
+#include <algorithm>
+
+#include "orrery/sql/catalog/inverted_index.h"
+#include "orrery/sql/catalog/names.h"
+#include "orrery/sql/types/citext.h"
+#include "orrery/sql/types/system_types.h"
+#include "sql/binder/ddl/storage_parameters.h"
+#include "sql/binder/expr/collations.h"
+#include "sql/binder/schema_binder.h"
+
+namespace orrery::sql {
+
+namespace {
+
+constexpr size_t kIndexColumnsMax = 32;
+
+const ColumnDescriptor* ColumnNamed(const TableDescriptor& table, std::string_view name) {
+  for (const ColumnDescriptor& column : table.columns)
+    if (!column.hidden && column.name == name) return &column;
+  return nullptr;
+}
+
+Status NoDefaultClass(Oid type, std::string_view method) {
+  return Status(Code::kInvalidArgument, "42704",
+                "data type " + std::string(TypeName(type)) + " has no default operator class for access method \"" +
+                    std::string(method) + "\"")
+      .WithHint(
+          "You must specify an operator class for the index or define a default operator class for the data type.");
+}
+
+// Of a type that IsKeyType says no to.
+Status NoKeyOf(Oid type, std::string_view what) {
+  if (type == oid::kJson || type == oid::kJsonpath) return NoDefaultClass(type, "btree");
+  return UnsupportedError(std::string(what) + " " + std::string(TypeName(type)));
+}
+
+std::string_view KindOfKey(const ParsedConstraint& constraint) {
+  return constraint.kind == ParsedConstraint::Kind::kPrimaryKey ? "primary key" : "unique";
+}
+
+// PostgreSQL's classes for btree. All of them have the order of the type itself here: text is compared by its bytes.
+struct OperatorClass {
+  std::string_view name;
+  Oid type;
+  bool is_default = true;
+};
+constexpr OperatorClass kOperatorClasses[] = {
+    {"bit_ops", oid::kBit},
+    {"bool_ops", oid::kBool},
+    {"bpchar_ops", oid::kBpchar},
+    {"bpchar_pattern_ops", oid::kBpchar, false},
+    {"bytea_ops", oid::kBytea},
+    {"char_ops", oid::kChar},
+    {"cidr_ops", oid::kInet, false},
+    {"citext_ops", kCitext},
+    {"date_ops", oid::kDate},
+    {"float4_ops", oid::kFloat4},
+    {"float8_ops", oid::kFloat8},
+    {"inet_ops", oid::kInet},
+    {"int2_ops", oid::kInt2},
+    {"int4_ops", oid::kInt4},
+    {"int8_ops", oid::kInt8},
+    {"interval_ops", oid::kInterval},
+    {"jsonb_ops", oid::kJsonb},
+    {"macaddr8_ops", oid::kMacaddr8},
+    {"macaddr_ops", oid::kMacaddr},
+    {"money_ops", oid::kMoney},
+    {"name_ops", oid::kName},
+    {"numeric_ops", oid::kNumeric},
+    {"oid_ops", oid::kOid},
+    {"pg_lsn_ops", oid::kLsn},
+    {"text_ops", oid::kText},
+    {"text_pattern_ops", oid::kText, false},
+    {"time_ops", oid::kTime},
+    {"timestamp_ops", oid::kTimestamp},
+    {"timestamptz_ops", oid::kTimestamptz},
+    {"timetz_ops", oid::kTimetz},
+    {"uuid_ops", oid::kUuid},
+    {"varbit_ops", oid::kVarbit},
+    {"varchar_ops", oid::kText, false},
+    {"varchar_pattern_ops", oid::kText, false},
+    {"xid8_ops", oid::kXid8}};
+
+// Whose classes serve another type as well.
+Oid ClassTypeOf(Oid type) {
+  return type == oid::kVarchar ? oid::kText : type == oid::kCidr ? oid::kInet : type;
+}
+
+}  // namespace
+
+Status SchemaBinder::AddKey(const ParsedConstraint& constraint, TableDescriptor& table) {
+  if (!PrimaryKeyColumns(table).empty())
+    return Error("42P16", "multiple primary keys for table \"" + table.name + "\" are not allowed",
+                 constraint.position);
+  if (constraint.foreign_key.deferrable) {
+    ASSIGN_OR_RETURN(IndexDescriptor index, UniqueIndex(constraint, table, KeyOf::kNewTable));
+    for (ColumnDescriptor& column : table.columns)
+      column.not_null |= std::ranges::find(index.parts, column.id, &IndexPart::column_id) != index.parts.end();
+    table.indexes.push_back(std::move(index));
+    return OkStatus();
+  }
+  ASSIGN_OR_RETURN(const std::vector<uint32_t> columns, KeyColumns(constraint, table, KeyOf::kNewTable));
+  table.primary_key_name = constraint.name.empty() ? table.name + "_pkey" : constraint.name;
+  for (const uint32_t id : columns) {
+    for (ColumnDescriptor& column : table.columns)
+      if (column.id == id) column.not_null = true;
+    table.primary_key.push_back({.column_id = id});
+  }
+  return OkStatus();
+}
+
+// PostgreSQL finds it out in another place for each kind of key.
+Status SchemaBinder::NoKeyColumn(const ParsedConstraint& constraint, const std::string& name,
+                                    const TableDescriptor& table, KeyOf of) const {
+  const bool sets_not_null = of == KeyOf::kTable && constraint.kind == ParsedConstraint::Kind::kPrimaryKey;
+  if (IsSystemColumn(name)) {
+    return Error("0A000", sets_not_null ? "cannot alter system column \"" + name + "\""
+                                        : "index creation on system columns is not supported");
+  }
+  if (sets_not_null)
+    return Error("42703", "column \"" + name + "\" of relation \"" + table.name + "\" does not exist");
+  return Error("42703", "column \"" + name + "\" named in key does not exist",
+               of == KeyOf::kNewTable ? constraint.position : -1);
+}
+
+// The columns of PRIMARY KEY (…) and UNIQUE (…), by id.
+StatusOr<std::vector<uint32_t>> SchemaBinder::KeyColumns(const ParsedConstraint& constraint,
+                                                            const TableDescriptor& table, KeyOf of) {
+  const bool primary = constraint.kind == ParsedConstraint::Kind::kPrimaryKey;
+  if (primary && !constraint.included.empty())
+    return At(UnsupportedError("PRIMARY KEY … INCLUDE"), constraint.position);
+  std::vector<uint32_t> out;
+  const std::vector<std::string>& names = constraint.columns;
+  for (auto name = names.begin(); name != names.end(); ++name) {
+    const bool is_known = of == KeyOf::kTable || ColumnNamed(table, *name) || IsSystemColumn(*name);
+    if (!is_known) return NoKeyColumn(constraint, *name, table, of);
+    if (std::find(names.begin(), name, *name) == name) continue;
+    return Error("42701", "column \"" + *name + "\" appears twice in " + std::string(KindOfKey(constraint)) +
+                              " constraint", constraint.position);
+  }
+  for (const std::string& name : names)
+    if (!ColumnNamed(table, name)) return NoKeyColumn(constraint, name, table, of);
+  if (primary && of == KeyOf::kTable && !PrimaryKeyColumns(table).empty())
+    return Error("42P16", "multiple primary keys for table \"" + table.name + "\" are not allowed");
+  for (const std::string& name : names) {
+    const ColumnDescriptor* const column = ColumnNamed(table, name);
+    if (!IsKeyType(column->type))
+      return NoKeyOf(column->type, "a key of type");
+    out.push_back(column->id);
+  }
+  return out;
+}
+
+Status SchemaBinder::IncludeColumns(std::span<const std::string> names, const TableDescriptor& table,
+                                       IndexDescriptor& index) const {
+  for (const std::string& name : names) {
+    const ColumnDescriptor* const column = ColumnNamed(table, name);
+    if (!column) return Error("42703", "column \"" + name + "\" does not exist");
+    index.included.push_back(column->id);
+  }
+  if (index.parts.size() + index.included.size() <= kIndexColumnsMax) return OkStatus();
+  return Error("54011", "cannot use more than 32 columns in an index");
+}
+
+StatusOr<IndexDescriptor> SchemaBinder::UniqueIndex(const ParsedConstraint& constraint,
+                                                       const TableDescriptor& table, KeyOf of) {
+  const bool deferrable = constraint.foreign_key.deferrable;
+  if (deferrable && constraint.nulls_not_distinct)
+    return At(UnsupportedError("UNIQUE NULLS NOT DISTINCT … DEFERRABLE"), constraint.position);
+  const bool is_primary = constraint.kind == ParsedConstraint::Kind::kPrimaryKey;
+  IndexDescriptor index{.name = constraint.name,
+                        .unique = !deferrable,
+                        .nulls_not_distinct = constraint.nulls_not_distinct,
+                        .constraint = is_primary ? IndexConstraint::kPrimaryKey : IndexConstraint::kUnique,
+                        .initially_deferred = constraint.foreign_key.initially_deferred};
+  ASSIGN_OR_RETURN(const std::vector<uint32_t> columns, KeyColumns(constraint, table, of));
+  for (const uint32_t id : columns) index.parts.push_back({.column_id = id});
+  for (const std::string& name : constraint.included)
+    if (!ColumnNamed(table, name)) return NoKeyColumn(constraint, name, table, of);
+  RETURN_IF_ERROR(IncludeColumns(constraint.included, table, index));
+  ASSIGN_OR_RETURN(index.options, ReadIndexParameters(constraint.options));
+  return index;
+}
+
+// UNIQUE twice over the same columns, or over those of the primary key, makes one index in CREATE TABLE, unless the
+// second has a name of its own.
+bool SchemaBinder::IsRepeated(const IndexDescriptor& index, const TableDescriptor& table) {
+  if (!index.name.empty() || !index.included.empty()) return false;
+  const auto same = [](const auto& a, const auto& b) { return a.column_id == b.column_id; };
+  const auto equal = [&](const auto& parts) {
+    return std::equal(index.parts.begin(), index.parts.end(), parts.begin(), parts.end(), same);
+  };
+  return equal(table.primary_key) ||
+         std::any_of(table.indexes.begin(), table.indexes.end(), [&](const IndexDescriptor& other) {
+           return equal(other.parts) && other.nulls_not_distinct == index.nulls_not_distinct &&
+                  other.included.empty() && other.unique == index.unique;
+         });
+}
+
+Status SchemaBinder::CheckImmutable(const Expr& expr, const StoredKind& kind) const {
+  if (VolatilityOf(expr) == Volatility::kImmutable) return OkStatus();
+  return Error("42P17", "functions in " + std::string(kind.name) + " must be marked IMMUTABLE");
+}
+
+// Whether the index of USING INDEX can become the constraint's.
+Status SchemaBinder::CheckKeyIndex(const ParsedConstraint& constraint, const Table& table) {
+  const std::string& name = constraint.using_index;
+  const std::string quoted = "\"" + name + "\"";
+  const auto refuse = [&](std::string_view sqlstate, const std::string& message) {
+    return Error(sqlstate, message, constraint.position);
+  };
+  const auto of_kind = [&](const std::string& message) {
+    return refuse("42809", message).WithDetail("Cannot create a primary key or unique constraint using such an index.");
+  };
+  const std::vector<IndexDescriptor>& indexes = table.descriptor.indexes;
+  const auto index =
+      std::find_if(indexes.begin(), indexes.end(), [&](const IndexDescriptor& i) { return i.name == name; });
+  const bool is_missing = index == indexes.end();
+  if (is_missing && name != table.descriptor.primary_key_name) {
+    ASSIGN_OR_RETURN(const DescriptorId other, options_.catalog.FindIndex(context_, table.schema_name, name));
+    if (other) return refuse("55000", "index " + quoted + " does not belong to table \"" + table.name() + "\"");
+    ASSIGN_OR_RETURN(const TableUse relation, options_.catalog.FindTable(context_, table.schema_name, name));
+    if (relation.table) return Error("42809", quoted + " is not an index");
+    return refuse("42704", "index " + quoted + " does not exist");
+  }
+  if (is_missing || index->constraint != IndexConstraint::kNone)
+    return refuse("55000", "index " + quoted + " is already associated with a constraint");
+  if (!index->unique) return of_kind(quoted + " is not a unique index");
+  const std::vector<IndexPart>& parts = index->parts;
+  if (std::any_of(parts.begin(), parts.end(), [](const IndexPart& part) { return part.column_id == 0; }))
+    return of_kind("index " + quoted + " contains expressions");
+  if (!index->predicate_sql.empty()) return of_kind(quoted + " is a partial index");
+  for (size_t i = 0; i < parts.size(); ++i) {
+    const uint32_t own = table.columns()[size_t(table.OrdinalOfId(parts[i].column_id))].collation;
+    const bool is_collated = parts[i].collation != 0 && parts[i].collation != (own != 0 ? own : kDefaultCollation);
+    const bool is_usual = parts[i].direction == ordered::Direction::kAscending && !parts[i].nulls_moved &&
+                          parts[i].operator_class.empty() && !is_collated;
+    if (is_usual) continue;
+    return of_kind("index " + quoted + " column number " + std::to_string(i + 1) +
+                   " does not have default sorting behavior");
+  }
+  return OkStatus();
+}
+
+// COLLATE and the operator class.
+Status SchemaBinder::OrderOfPart(const ParsedIndexElement& element, Oid type, IndexPart& part) {
+  if (!element.collation.empty()) {
+    if (!IsCollatable(type))
+      return Error("42804", "collations are not supported by type " + std::string(TypeName(type)));
+    ASSIGN_OR_RETURN(part.collation, FindCollationNamed(element.collation, -1));
+  }
+  if (element.operator_class.empty()) return OkStatus();
+  const std::string quoted = "operator class \"" + element.operator_class + "\"";
+  const auto found = std::find_if(std::begin(kOperatorClasses), std::end(kOperatorClasses),
+                                  [&](const OperatorClass& c) { return c.name == element.operator_class; });
+  if (found == std::end(kOperatorClasses))
+    return Error("42704", quoted + " does not exist for access method \"btree\"");
+  if (found->type != ClassTypeOf(type))
+    return Error("42804", quoted + " does not accept data type " + std::string(TypeName(type)));
+  if (!found->is_default) part.operator_class = element.operator_class;
+  return OkStatus();
+}
+
+Status SchemaBinder::ClassOfInverted(const ParsedIndexElement& element, Oid type, IndexPart& part) const {
+  const std::string_view usual = DefaultInvertedClass(type);
+  const std::string& name = element.operator_class;
+  const std::string quoted = "operator class \"" + name + "\"";
+  part.operator_class = name.empty() ? usual : name;
+  if (name.empty()) return usual.empty() ? NoDefaultClass(type, "gin") : OkStatus();
+  const InvertedClass of = InvertedClassNamed(name);
+  constexpr Oid kShowTrigrams = 14442;  // a function of the extension that has the class
+  const bool is_missing = of == InvertedClass::kTrigrams && !options_.functions.FindFunction(kShowTrigrams);
+  if (of == InvertedClass::kNone || is_missing)
+    return Error("42704", quoted + " does not exist for access method \"gin\"");
+  if (TakesInvertedClass(type, of)) return OkStatus();
+  return Error("42804", quoted + " does not accept data type " + std::string(TypeName(type)));
+}
+
+StatusOr<IndexPart> SchemaBinder::IndexPartOf(const ParsedIndexElement& element, std::string_view method,
+                                              const TableDescriptor& table) {
+  IndexPart part;
+  Oid type = 0;
+  if (!element.column.empty()) {
+    if (IsSystemColumn(element.column)) return Error("0A000", "index creation on system columns is not supported");
+    const ColumnDescriptor* const column = ColumnNamed(table, element.column);
+    if (!column) return Error("42703", "column \"" + element.column + "\" does not exist");
+    part.column_id = column->id;
+    type = column->type;
+  } else {
+    ASSIGN_OR_RETURN(ExprPtr expr, RowExpression(*element.expr, table, kIndexExpression));
+    ASSIGN_OR_RETURN(expr, KnownType(expr));
+    RETURN_IF_ERROR(CheckImmutable(*expr, kIndexExpression));
+    type = expr->type.oid;
+    if (expr->kind == Expr::Kind::kColumn) {  // (a) is a
+      part.column_id = ColumnNamed(table, expr->name.substr(expr->name.find('.') + 1))->id;
+    } else {
+      part.expression_sql = StoredSql(expr);
+      part.type = type;
+      part.own_collation = expr->type.collation & ~kExplicitCollation;
+    }
+  }
+  if (method == "gin") {
+    RETURN_IF_ERROR(ClassOfInverted(element, type, part));
+    return part;
+  }
+  if (!IsKeyType(type)) return NoKeyOf(type, "an index on type");
+  RETURN_IF_ERROR(OrderOfPart(element, type, part));
+  if (part.own_collation == kUnclearCollation && part.collation == 0) return UnclearCollation("index expression");
+  const bool descending = element.direction == ParsedDirection::kDescending;
+  part.direction = descending ? ordered::Direction::kDescending : ordered::Direction::kAscending;
+  // PostgreSQL's default: NULL is larger than everything.
+  part.nulls_moved = element.nulls == (descending ? ParsedNulls::kLast : ParsedNulls::kFirst);
+  return part;
+}
+
+Status SchemaBinder::IndexMethod(const ParsedCreateIndex& create, IndexDescriptor& index) const {
+  const std::string& method = create.method;
+  if (method.empty() || method == "btree") return OkStatus();
+  if (method != "hash" && method != "gin") {
+    for (const std::string_view known : {"gist", "spgist", "brin"})
+      if (method == known) return UnsupportedError("access method \"" + method + "\"");
+    return Error("42704", "access method \"" + method + "\" does not exist");
+  }
+  const auto cannot = [&](const std::string& what) {
+    return Error("0A000", "access method \"" + method + "\" does not support " + what);
+  };
+  if (create.unique) return cannot("unique indexes");
+  if (!create.included.empty()) return cannot("included columns");
+  if (create.elements.size() > 1) {
+    return method == "gin" ? UnsupportedError("a gin index of several columns") : cannot("multicolumn indexes");
+  }
+  if (create.elements[0].direction != ParsedDirection::kDefault) return cannot("ASC/DESC options");
+  if (create.elements[0].nulls != ParsedNulls::kDefault) return cannot("NULLS FIRST/LAST options");
+  index.asked_for_hash = method == "hash";
+  return OkStatus();
+}
+
+Status SchemaBinder::NoTableToChange(const ParsedTableName& name) {
+  RETURN_IF_ERROR(CheckDatabase(name));
+  if (!name.schema.empty() && name.schema != "pg_temp" && !options_.catalog.FindSchema(name.schema))
+    return Error("3F000", "schema \"" + name.schema + "\" does not exist");
+  ASSIGN_OR_RETURN(const DescriptorId index, options_.catalog.FindIndex(context_, name.schema, name.name));
+  if (index) return Error("42809", "\"" + name.name + "\" is an index");
+  const std::string full = name.schema.empty() ? name.name : name.schema + "." + name.name;
+  return Error("42P01", "relation \"" + full + "\" does not exist");
+}
+
+StatusOr<BoundNode> SchemaBinder::CreateIndex(const ParsedCreateIndex& create) {
+  ASSIGN_OR_RETURN(const TableUse use,
+                   options_.catalog.FindTableForChange(context_, create.table.schema, create.table.name));
+  if (!use.table) return NoTableToChange(create.table);
+  if (use.table->virtual_table)
+    return Error("42501", "permission denied: \"" + use.table->name() + "\" is a system catalog");
+  if (use.table->is_view())
+    return Error("42809", "cannot create index on relation \"" + use.table->name() + "\"")
+        .WithDetail("This operation is not supported for views.");
+  const TableDescriptor& table = use.table->descriptor;
+  folds_ = false;
+  AddIndexCommand command{.if_not_exists = create.if_not_exists};
+  IndexDescriptor& index = command.index;
+  index.name = create.name;
+  index.unique = create.unique;
+  index.nulls_not_distinct = create.nulls_not_distinct;
+  RETURN_IF_ERROR(IndexMethod(create, index));
+  if (create.elements.size() > kIndexColumnsMax)
+    return Error("54011", "cannot use more than 32 columns in an index");
+  ASSIGN_OR_RETURN(index.options, ReadIndexParameters(create.options, create.method));
+  if (create.where) {
+    ASSIGN_OR_RETURN(const ExprPtr bound, RowExpression(*create.where, table, kIndexPredicate));
+    ASSIGN_OR_RETURN(const ExprPtr predicate, CoerceBool(bound, "WHERE"));
+    RETURN_IF_ERROR(CheckImmutable(*predicate, kIndexPredicate));
+    index.predicate_sql = StoredSql(predicate);
+  }
+  // Columns are looked up last, as in PostgreSQL.
+  index.parts.resize(create.elements.size());
+  for (const bool columns : {false, true}) {
+    for (size_t i = 0; i < create.elements.size(); ++i) {
+      if (create.elements[i].column.empty() == columns) continue;
+      ASSIGN_OR_RETURN(index.parts[i], IndexPartOf(create.elements[i], create.method, table));
+    }
+  }
+  RETURN_IF_ERROR(IncludeColumns(create.included, table, index));
+  return BoundNode(BoundDdl{AlterTableCommand{.table = {use.table->schema_name, table.name},
+                                              .actions = {std::move(command)}}, {}});
+}
+
+StatusOr<BoundNode> SchemaBinder::AlterIndex(const ParsedAlterIndex& alter) {
+  AlterIndexCommand command{.index = {alter.index.schema, alter.index.name}, .if_exists = alter.if_exists};
+  for (const ParsedAlterIndex::Change& change : alter.changes) {
+    command.column = change.column;
+    command.column_number = change.column_number;
+    command.statistics = change.statistics;
+    if (change.reset) {
+      for (const ParsedOption& option : change.options) command.options.push_back(option.name);
+      continue;
+    }
+    ASSIGN_OR_RETURN(const std::vector<std::string> set, ReadIndexParameters(change.options));
+    command.options.insert(command.options.end(), set.begin(), set.end());
+  }
+  return BoundNode(BoundDdl{std::move(command), {}});
+}
+
+StatusOr<BoundNode> SchemaBinder::Reindex(const ParsedReindex& reindex) const {
+  using Kind = ParsedReindex::Kind;
+  if (reindex.kind == Kind::kSchema && !options_.catalog.FindSchema(reindex.name))
+    return Error("3F000", "schema \"" + reindex.name + "\" does not exist");
+  if (reindex.kind == Kind::kDatabase && !reindex.name.empty() &&
+      !CheckDatabase({.catalog = reindex.name, .schema = "", .name = ""}).ok())
+    return Error("0A000", "can only reindex the currently open database");
+  ReindexCommand command;
+  const TableName name{reindex.relation.schema, reindex.relation.name};
+  if (reindex.kind == Kind::kIndex) command.index = name;
+  if (reindex.kind == Kind::kTable) command.table = name;
+  return BoundNode(BoundDdl{std::move(command), {}});
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,102 @@
+#include "orrery/sql/binder/definition_upgrade.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "orrery/sql/catalog/ddl/view_commands.h"
+#include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/stored_definitions.h"
+#include "sql/binder/query/query_notes.h"
+#include "sql/binder/schema_binder.h"
+
+namespace orrery::sql {
+
+namespace {
+
+// Only attributes, rows and constants of composite types need the binder.
+bool MayNameAttributes(std::string_view sql) {
+  for (size_t at = sql.find(")."); at != std::string_view::npos; at = sql.find(").", at + 1))
+    if (!sql.substr(at).starts_with(").\"#")) return true;
+  bool found = false;
+  WithQuotedNames(sql, "", [&](std::string_view name) {
+    const auto type = ParsePartName("#" + std::string(name) + ".1");
+    found = found || (type && HoldsComposite(type->object));
+    return std::optional<std::string>();
+  });
+  return found;
+}
+
+// Whether the text was changed. An error of the definition itself is none of the upgrade.
+StatusOr<bool> TakeUpgraded(StatusOr<std::string> upgraded, std::string& sql) {
+  if (upgraded.ok()) return std::exchange(sql, *upgraded) != *upgraded;
+  for (const std::string_view error_class : {"0A", "22", "3F", "42", "54", "XX000"})
+    if (upgraded.status().sqlstate().starts_with(error_class)) return false;
+  return upgraded.status();
+}
+
+}  // namespace
+
+StatusOr<std::string> SchemaBinder::QueryById(const std::string& sql, CreateViewCommand& view) {
+  const RelationLookup lookup = LookupIn(context_, options_.catalog);
+  ASSIGN_OR_RETURN(const ParsedSelectPtr query, ReadStoredQuery(sql, lookup, QueryUse::kShow));
+  QueryNotes notes;
+  notes_ = &notes;
+  keeps_ = true;
+  places_ = folds_ = false;
+  views_.emplace_back();  // for relations by id
+  const Status bound = Select(*query, nullptr, Unknowns::kToText).status();
+  notes_ = nullptr;
+  RETURN_IF_ERROR(bound);
+  RETURN_IF_ERROR(notes.WriteInto(*query));
+  if (&sql == &view.descriptor.view.query_sql) view.needs = notes.Needs();
+  return WriteStoredQuery(*query, lookup, QueryForm::kIds);
+}
+
+StatusOr<std::string> SchemaBinder::ExpressionById(const std::string& sql, const TableDescriptor& table) {
+  places_ = folds_ = false;
+  ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(sql));
+  ASSIGN_OR_RETURN(const ExprPtr bound, RowExpression(*parsed, table, {"stored expressions", "stored expression"}));
+  return StoredSql(bound);
+}
+
+StatusOr<std::string> SchemaBinder::ExpressionById(const std::string& sql, const TypeDescriptor& domain) {
+  if (domain.default_sql && &sql == &*domain.default_sql) return ExpressionById(sql, TableDescriptor());
+  places_ = folds_ = false;
+  ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(sql));
+  ASSIGN_OR_RETURN(const ExprPtr bound, DomainCondition(*parsed, {domain.base, domain.base_typmod}));
+  return StoredSql(bound);
+}
+
+StatusOr<DdlCommand> BindDefinitionUpgrade(const runtime::Context& context, const BinderOptions& options,
+                                           std::span<const TablePtr> relations, std::span<const TypeDescriptor> types) {
+  UpgradeDefinitionsCommand command;
+  for (const TablePtr& relation : relations) {
+    UpgradedRelation upgraded;
+    TableDescriptor& descriptor = upgraded.view.descriptor = relation->descriptor;
+    const std::vector<std::string*> definitions = DefinitionsOf(descriptor);
+    for (std::string* const sql : definitions) {
+      const bool is_query = sql == &descriptor.view.query_sql || IsKeptQuery(*sql);
+      if (is_query ? FormOfQuery(*sql) == QueryForm::kIds : !MayNameAttributes(*sql)) continue;
+      SchemaBinder binder(options, context, "", {}, 0);
+      auto by_id = is_query ? binder.QueryById(*sql, upgraded.view) : binder.ExpressionById(*sql, descriptor);
+      ASSIGN_OR_RETURN(const bool is_changed, TakeUpgraded(std::move(by_id), *sql));
+      upgraded.is_changed = upgraded.is_changed || is_changed;
+    }
+    if (!definitions.empty()) command.relations.push_back(std::move(upgraded));
+  }
+  for (TypeDescriptor domain : types) {
+    bool has_changes = false;
+    for (std::string* const sql : DefinitionsOf(domain)) {
+      if (!MayNameAttributes(*sql)) continue;
+      SchemaBinder binder(options, context, "", {}, 0);
+      ASSIGN_OR_RETURN(const bool is_changed, TakeUpgraded(binder.ExpressionById(*sql, domain), *sql));
+      has_changes = has_changes || is_changed;
+    }
+    if (has_changes) command.domains.push_back(std::move(domain));
+  }
+  return DdlCommand(std::make_shared<const ViewCommand>(ViewCommand{std::move(command)}));
+}
+
+}  // namespace orrery::sql

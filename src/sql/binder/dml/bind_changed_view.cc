@@ -1,0 +1,224 @@
+// Changes of rows through views, where PostgreSQL takes them: one table, plain columns (rewriteTargetView).
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "orrery/sql/catalog/changeable_views.h"
+#include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/query_text.h"
+#include "sql/binder/ddl/sequence_binder.h"
+#include "sql/binder/dml/changed_view_binder.h"
+
+namespace orrery::sql {
+
+namespace {
+
+struct ChangeWords {
+  std::string_view cannot, enabling, event;
+};
+ChangeWords WordsOf(Privileges needed) {
+  if (needed & privilege::kInsert) return {"insert into", "inserting into", "INSERT"};
+  if (needed & privilege::kUpdate) return {"update", "updating", "UPDATE"};
+  return {"delete from", "deleting from", "DELETE"};
+}
+
+// The table's column that a column of the view at `level` stands for; −1: some view on the way computes it.
+int OrdinalInTable(const ChangedView& through, size_t level, int ordinal) {
+  for (; level < through.levels.size() && ordinal >= 0; ++level) ordinal = through.levels[level].in_base[ordinal];
+  return ordinal;
+}
+
+// Precondition: OrdinalInTable is −1.
+Status ComputedViewColumn(const ChangedView& through, size_t level, int ordinal, Privileges change) {
+  for (; through.levels[level].in_base[ordinal] >= 0; ++level) ordinal = through.levels[level].in_base[ordinal];
+  const Table& view = *through.levels[level].view;
+  return Status(Code::kUnimplemented, "0A000",
+                "cannot " + std::string(WordsOf(change).cannot) + " column \"" + view.columns()[ordinal].name +
+                    "\" of view \"" + view.name() + "\"")
+      .WithDetail("View columns that are not columns of their base relation are not updatable.");
+}
+
+// WITH CHECK OPTION: LOCAL is about the view's own condition, CASCADED about those below it too.
+bool HasCheckOption(const ChangedView& through, size_t level) {
+  using Check = ViewDescriptor::Check;
+  const auto check_of = [](const ChangedView::Level& one) { return one.view->descriptor.view.check; };
+  return check_of(through.levels[level]) != Check::kNone ||
+         std::ranges::count(std::span(through.levels).first(level), Check::kCascaded, check_of) > 0;
+}
+
+}  // namespace
+
+Status StatementBinder::NotChangeable(const Table& view, Privileges needed, std::string_view detail) const {
+  const ChangeWords words = WordsOf(needed);
+  return Error("55000", "cannot " + std::string(words.cannot) + " view \"" + view.name() + "\"")
+      .WithDetail(detail)
+      .WithHint("To enable " + std::string(words.enabling) + " the view, provide an INSTEAD OF " +
+                std::string(words.event) + " trigger or an unconditional ON " + std::string(words.event) +
+                " DO INSTEAD rule.");
+}
+
+// The table behind the view. Each view's owner needs the privilege on its base relation; with security_invoker the
+// current user does, whichever views are above it.
+StatusOr<TablePtr> StatementBinder::TargetOfView(const TablePtr& view, Privileges needed) {
+  auto through = std::make_shared<ChangedView>();
+  through->mention = required_.Mention(*view, needed);
+  TablePtr at = view;
+  while (at->is_view()) {
+    if (std::ranges::count(through->levels, at->id(), [](const auto& level) { return level.view->id(); }) > 0)
+      return Error("42P17", "infinite recursion detected in rules for relation \"" + at->name() + "\"");
+    ASSIGN_OR_RETURN(ParsedSelectPtr query, StoredQuery(at->descriptor.view.query_sql));
+    const std::string_view hindrance = HindranceTo(
+        *query, options_.functions, [this](const ParsedExpr& call) { return ReturnsSet(call.names.back()); });
+    if (!hindrance.empty()) return NotChangeable(*at, needed, hindrance);
+    ChangedView::Level& level = through->levels.emplace_back();
+    level.view = at;
+    level.query = std::move(query);
+    level.owner = at->descriptor.view.security_invoker ? 0 : OwnerOf(at->descriptor);
+    const ViewLevel inside(*this, level);
+    ASSIGN_OR_RETURN(level.base, FindTable(level.query->from[0]->table));
+    if (!level.base->is_view() && level.base->descriptor.kind != RelationKind::kTable)
+      return NotChangeable(*at, needed,
+                           "Views that do not select from a single table or view are not automatically updatable.");
+    RETURN_IF_ERROR(inside.Describe(level));
+    if (!(needed & privilege::kDelete) && std::ranges::all_of(level.in_base, [](int ordinal) { return ordinal < 0; }))
+      return NotChangeable(*at, needed, "Views that have no updatable columns are not automatically updatable.");
+    required_.MentionTarget(*level.base, needed);  // the last one is the table
+    level.base_mention = required_.target();
+    at = level.base;
+  }
+  if (at->virtual_table) return Error("42501", "permission denied: \"" + at->name() + "\" is a system catalog");
+  through_ = through;
+  return at;
+}
+
+// Each view's columns are bound over those of its base relation, from the table outwards.
+StatusOr<ViewedRow> StatementBinder::RowThroughView(const TablePtr& table, const std::string& alias,
+                                                    std::span<const ColumnId> row) {
+  const std::shared_ptr<const ChangedView> through = through_;
+  ViewedRow out;
+  out.scope = RowScope(table, table->name(), row);
+  out.conditions.resize(through->levels.size());
+  for (size_t i = through->levels.size(); i-- > 0;) {
+    ASSIGN_OR_RETURN(out.conditions[i], ViewLevel(*this, through->levels[i]).Apply(out.scope));
+  }
+  out.scope.tables.push_back(
+      {.alias = alias, .schema = through->view()->schema_name, .table_name = through->view()->name()});
+  for (ScopeColumn& column : out.scope.columns) {
+    column.table = alias;
+    column.mention = through->mention;
+  }
+  return out;
+}
+
+StatusOr<Scope> StatementBinder::TargetRow(const TablePtr& table, const std::string& alias,
+                                           std::span<const ColumnId> row) {
+  if (!through_) return RowScope(table, alias, row);
+  ASSIGN_OR_RETURN(ViewedRow viewed, RowThroughView(table, alias, row));
+  return std::move(viewed.scope);
+}
+
+std::string StatementBinder::TargetName(const Table& table) const {
+  return through_ ? through_->view()->name() : table.name();
+}
+
+StatusOr<int> StatementBinder::TargetOrdinal(const Table& table, const std::string& name, Privileges change) const {
+  if (!through_) return table.FindColumn(name);
+  const int of_view = through_->view()->FindColumn(name);
+  const int ordinal = OrdinalInTable(*through_, 0, of_view);
+  if (of_view >= 0 && ordinal < 0) return ComputedViewColumn(*through_, 0, of_view, change);
+  return ordinal;
+}
+
+// The privilege is needed on the column at every level. Precondition: TargetOrdinal has found it.
+void StatementBinder::NeedOfTarget(Privileges change, const Table& table, const std::string& name) {
+  if (!through_) return required_.Need(required_.target(), change, table.columns()[table.FindColumn(name)].id);
+  int ordinal = through_->view()->FindColumn(name);
+  required_.Need(through_->mention, change, through_->view()->columns()[ordinal].id);
+  for (const ChangedView::Level& level : through_->levels) {
+    ordinal = level.in_base[ordinal];
+    required_.Need(level.base_mention, change, level.base->columns()[ordinal].id);
+  }
+}
+
+// A statement that reads any column of the view needs SELECT, at each level, on all columns that the view's query
+// names. Subqueries and functions in the views count only where the statement uses them.
+Status StatementBinder::NeedOfViews(ViewConditions conditions) {
+  if (!through_) return OkStatus();
+  const bool reads = required_.Reads(through_->mention);
+  std::vector<uint32_t> used = required_.ColumnsRead(through_->mention);
+  for (size_t i = 0; i < through_->levels.size(); ++i) {
+    const ChangedView::Level& level = through_->levels[i];
+    if (reads) {
+      required_.Need(level.base_mention, privilege::kSelect);
+      for (const uint32_t id : level.read) required_.Need(level.base_mention, privilege::kSelect, id);
+    }
+    const bool is_tested = conditions == ViewConditions::kAll || HasCheckOption(*through_, i);
+    ASSIGN_OR_RETURN(used, ViewLevel(*this, level).Require(used, is_tested));
+  }
+  return OkStatus();
+}
+
+// The default of the outermost view that has one replaces the table's. A domain's default counts as the view's own.
+Status StatementBinder::AddViewDefaults(const ParsedInsert& insert, const Table& table, std::vector<ExprPtr>& row) {
+  if (!through_) return OkStatus();
+  ASSIGN_OR_RETURN(const AccessPtr access, options_.catalog.FindAccess(context_));
+  for (size_t level = through_->levels.size(); level-- > 0;) {
+    const Table& view = *through_->levels[level].view;
+    for (uint32_t i = 0; i < view.columns().size(); ++i) {
+      const ColumnDescriptor& column = view.columns()[i];
+      const int ordinal = OrdinalInTable(*through_, level, int(i));
+      const TypeDescriptor* const type = access->FindType(DescriptorId(column.type));
+      names_types_ = names_types_ || type != nullptr;
+      if (!column.default_sql && (ordinal < 0 || type == nullptr || !type->default_sql)) continue;
+      if (ordinal < 0) return ComputedViewColumn(*through_, level, int(i), privilege::kInsert);
+      const uint32_t target[] = {uint32_t(ordinal)};
+      RETURN_IF_ERROR(CheckNotGenerated(table, target));
+      ASSIGN_OR_RETURN(const bool is_stored, Sequences(*this).TakesValue(insert.overriding, table.columns()[ordinal]));
+      if (!is_stored) continue;
+      ASSIGN_OR_RETURN(row[ordinal], Default(view, i));
+    }
+  }
+  return OkStatus();
+}
+
+// SET name = DEFAULT. Through a view that is the view's own default, or else NULL, as in PostgreSQL.
+StatusOr<ExprPtr> StatementBinder::DefaultOfUpdate(const Table& table, uint32_t ordinal, const std::string& name) {
+  if (!through_) return Default(table, ordinal);
+  const ColumnDescriptor& column = table.columns()[ordinal];
+  RETURN_IF_ERROR(Sequences(*this).CheckAssigned(column));
+  if (column.generated == Generated::kStored) return Default(table, ordinal);
+  return Default(*through_->view(), uint32_t(through_->view()->FindColumn(name)));
+}
+
+// The conditions of a security barrier, and of the views below it, are tested before those above it.
+StatusOr<RelationPtr> StatementBinder::ShownThroughView(const TablePtr& table, std::span<const ColumnId> row,
+                                                        RelationPtr rows) {
+  if (!through_) return rows;
+  ASSIGN_OR_RETURN(const ViewedRow viewed, RowThroughView(table, table->name(), row));
+  const auto is_barrier = [](const ChangedView::Level& level) { return level.view->descriptor.view.security_barrier; };
+  const auto barrier = size_t(std::ranges::find_if(through_->levels, is_barrier) - through_->levels.begin());
+  for (size_t i = viewed.conditions.size(); i-- > 0;) {
+    if (!viewed.conditions[i]) continue;
+    auto filter = std::make_shared<Relation>();
+    filter->kind = Relation::Kind::kFilter;
+    filter->columns = rows->columns;
+    filter->condition = i >= barrier ? MakeGuard(viewed.conditions[i]) : viewed.conditions[i];
+    filter->inputs = {std::move(rows)};
+    rows = std::move(filter);
+  }
+  return rows;
+}
+
+// The innermost view's come first.
+Status StatementBinder::AddViewChecks(const TablePtr& table, std::span<const ColumnId> row, CheckKind kind,
+                                      std::vector<BoundCheck>& checks) {
+  if (!through_) return OkStatus();
+  ASSIGN_OR_RETURN(const ViewedRow viewed, RowThroughView(table, table->name(), row));
+  for (size_t i = viewed.conditions.size(); i-- > 0;) {
+    if (viewed.conditions[i] && (kind == CheckKind::kVisible || HasCheckOption(*through_, i)))
+      checks.push_back({viewed.conditions[i], through_->levels[i].view->name(), kind});
+  }
+  return OkStatus();
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,248 @@
+// Which collation an expression has, as PostgreSQL derives it (documentation, section 24.2.1), and which functions and
+// orders have to know of it.
+#include <algorithm>
+
+#include "orrery/sql/parser/parser.h"
+#include "sql/binder/expr/collations.h"
+#include "sql/binder/statement_binder.h"
+
+namespace orrery::sql {
+
+namespace {
+
+enum class Merge : uint8_t { kAgree, kMismatch };
+
+// What was asked for comes before what columns have, and that before the database's.
+Merge MergeInto(uint32_t& known, uint32_t other) {
+  if (other == known || other == 0) return Merge::kAgree;
+  const bool known_is_explicit = (known & kExplicitCollation) != 0;
+  const bool other_is_explicit = (other & kExplicitCollation) != 0;
+  if (known_is_explicit && other_is_explicit) return Merge::kMismatch;
+  if (known_is_explicit) return Merge::kAgree;
+  known = known == 0 || other_is_explicit ? other : kUnclearCollation;
+  return Merge::kAgree;
+}
+
+// Where COLLATE stands that gives `expr` its collation: errors point there.
+int PositionOfCollate(const Expr& expr) {
+  if (expr.kind == Expr::Kind::kCast && expr.value.kind() == Datum::Kind::kInt) return int(expr.value.as_int());
+  for (const ExprPtr& arg : expr.args)
+    if (arg && (arg->type.collation & kExplicitCollation) != 0) return PositionOfCollate(*arg);
+  return expr.position;
+}
+
+// The arguments whose values may come out, or are compared.
+std::vector<ExprPtr> ValuesOf(const Expr& expr) {
+  if (expr.kind != Expr::Kind::kCase) return expr.args;
+  std::vector<ExprPtr> out;
+  for (size_t i = 1; i < expr.args.size(); i += 2) out.push_back(expr.args[i]);
+  out.push_back(expr.args.back());
+  return out;
+}
+
+bool HasValues(const Expr& expr) {
+  switch (expr.kind) {
+    case Expr::Kind::kFunction:
+    case Expr::Kind::kCase:
+    case Expr::Kind::kCoalesce:
+    case Expr::Kind::kNullIf:
+    case Expr::Kind::kGreatest:
+    case Expr::Kind::kLeast:
+    case Expr::Kind::kDistinct:
+    case Expr::Kind::kIn:
+    case Expr::Kind::kAnyArray: return true;
+    default: return false;
+  }
+}
+
+ExprPtr AsCollated(const ExprPtr& expr, Oid collation) {
+  const Oid type = CollatedType(expr->type.oid, collation);
+  if (type == expr->type.oid) return expr;
+  auto out = std::make_shared<Expr>();
+  out->type = {type, -1, expr->type.collation};
+  out->position = expr->position;
+  if (IsConstant(*expr)) {
+    out->value = expr->value;
+    return out;
+  }
+  out->kind = Expr::Kind::kCast;
+  out->cast = std::make_shared<const CastPath>(CastPath{.source = expr->type.oid, .target = {type, -1}});
+  out->args = {expr};
+  return out;
+}
+
+}  // namespace
+
+std::string NameOfCollation(uint32_t collation) {
+  const Collation* const found = FindCollation(collation == 0 ? kDefaultCollation : collation & ~kExplicitCollation);
+  return found == nullptr ? "" : found->name;
+}
+
+StatusOr<Oid> ExpressionBinder::FindCollationNamed(const std::vector<std::string>& names, int position) {
+  const std::string& name = names.back();
+  const std::string schema = names.size() > 1 ? names[names.size() - 2] : "";
+  if (schema.empty() || schema == "pg_catalog") {
+    if (const Collation* const found = FindSystemCollation(name)) return found->oid;
+  } else if (!options_.catalog.FindSchema(schema)) {
+    return Error("3F000", "schema \"" + schema + "\" does not exist", position);
+  }
+  ASSIGN_OR_RETURN(const AccessPtr access, options_.catalog.FindAccess(context_));
+  const std::vector<CollationDescriptor>& made = access->descriptor().collations;
+  const auto in_schema = [&](DescriptorId id) -> Oid {
+    for (const CollationDescriptor& c : made)
+      if (c.schema == id && c.name == name) return Oid(c.id.value());
+    return 0;
+  };
+  const std::vector<std::string> path = schema.empty() ? options_.catalog.SearchPath() : std::vector{schema};
+  for (const std::string& at : path)
+    if (const Oid found = made.empty() ? 0 : in_schema(options_.catalog.FindSchema(at))) return found;
+  // Texts that the catalog keeps name it alone, and are read with any search path.
+  for (const CollationDescriptor& c : made) {
+    const SchemaDescriptor* const in = access->FindSchema(c.schema);
+    if (schema.empty() && c.name == name && in && in->database == options_.catalog.database()) return Oid(c.id.value());
+  }
+  const std::string full = schema.empty() ? name : schema + "." + name;
+  return Error("42704", "collation \"" + full + "\" for encoding \"UTF8\" does not exist", position);
+}
+
+StatusOr<ExprPtr> ExpressionBinder::CollateExpr(const P& expr, const Scope& scope) {
+  ASSIGN_OR_RETURN(ExprPtr arg, Bind(*expr.args[0], scope));
+  ASSIGN_OR_RETURN(const Oid collation, FindCollationNamed(expr.names, expr.position));
+  if (arg->type.oid != oid::kUnknown && !IsCollatable(arg->type.oid))
+    return Error("42804", "collations are not supported by type " + std::string(TypeName(arg->type.oid)),
+                 expr.position);
+  ASSIGN_OR_RETURN(arg, KnownType(arg));
+  auto out = New(Expr::Kind::kCast, {arg->type.oid, arg->type.typmod, kExplicitCollation | collation}, arg->position);
+  out->cast = std::make_shared<const CastPath>(
+      CastPath{.source = arg->type.oid, .target = {arg->type.oid, -1, out->type.collation}});
+  out->value = Datum::Int(expr.position);
+  out->args = {std::move(arg)};
+  return Fold(std::move(out));
+}
+
+// COLLATION FOR (value)
+StatusOr<ExprPtr> ExpressionBinder::CollationFor(const ExprPtr& value, int position) const {
+  if (value->type.oid != oid::kUnknown && !IsCollatable(value->type.oid))
+    return Error("42804", "collations are not supported by type " + std::string(TypeName(value->type.oid)), position);
+  const uint32_t collation =
+      value->type.oid == oid::kName && value->type.collation == 0 ? kCCollation : value->type.collation;
+  const std::string name = NameOfCollation(collation);
+  if (name.empty()) return MakeConstant({oid::kText}, Datum());
+  return MakeConstant({oid::kText}, Datum::Bytes(name == "default" ? "\"default\"" : QuoteIdentifier(name)));
+}
+
+uint32_t ExpressionBinder::MergedCollation(std::span<const ExprPtr> exprs) {
+  // A subquery's column whose collation is indeterminate has none: it takes that of the other values.
+  const auto has_none = [](const ExprPtr& e) {
+    return e && e->kind == Expr::Kind::kColumn && e->type.collation == kUnclearCollation;
+  };
+  const auto has_one = [&](const ExprPtr& e) { return e && !has_none(e) && IsCollatable(e->type.oid); };
+  const bool yields = std::ranges::any_of(exprs, has_none) && std::ranges::any_of(exprs, has_one);
+  uint32_t merged = 0;
+  for (const ExprPtr& expr : exprs) {
+    if (yields && has_none(expr)) continue;
+    const uint32_t before = merged;
+    if (!expr || MergeInto(merged, expr->type.collation) == Merge::kAgree) {
+      if (merged == kUnclearCollation && before != merged && expr->type.collation != merged)
+        disagreeing_ = {before, expr->type.collation, expr->position};
+      continue;
+    }
+    if (collation_fault_.ok())
+      collation_fault_ = Error("42P21",
+                               "collation mismatch between explicit collations \"" + NameOfCollation(merged) +
+                                   "\" and \"" + NameOfCollation(expr->type.collation) + "\"",
+                               PositionOfCollate(*expr));
+  }
+  return merged;
+}
+
+Status ExpressionBinder::Disagreement(uint32_t a, uint32_t b, int position) const {
+  return Error("42P21",
+               "collation mismatch between implicit collations \"" + NameOfCollation(a) + "\" and \"" +
+                   NameOfCollation(b) + "\"",
+               position)
+      .WithHint("You can choose the collation by applying the COLLATE clause to one or both expressions.");
+}
+
+// What a query is sorted or grouped by has to have one collation.
+Status ExpressionBinder::CheckOneCollation(const Expr& expr) const {
+  if (expr.type.collation != kUnclearCollation || expr.kind == Expr::Kind::kColumn) return OkStatus();
+  return Disagreement(disagreeing_.first, disagreeing_.second, disagreeing_.position);
+}
+
+// Of two columns that become one.
+StatusOr<uint32_t> ExpressionBinder::CommonCollation(std::span<const Type> pair, bool may_be_unclear,
+                                                     int position) const {
+  uint32_t merged = pair[0].collation & ~kExplicitCollation;
+  const uint32_t other = pair[1].collation & ~kExplicitCollation;
+  (void)MergeInto(merged, other);
+  if (merged != kUnclearCollation || may_be_unclear || other == kUnclearCollation) return merged;
+  return Disagreement(pair[0].collation, other, position);
+}
+
+// 0: the bytes' order, and Unicode's letters.
+uint32_t ExpressionBinder::Effective(uint32_t collation) const {
+  collation &= ~kExplicitCollation;
+  if (collation == 0 || collation == kDefaultCollation) collation = options_.collation;
+  return collation == kCUtf8Collation ? 0 : collation;
+}
+
+bool ExpressionBinder::AsksForCollation(const sql::Function& function, uint32_t effective) const {
+  using Use = CollatedFunction::Use;
+  if (effective == 0) return false;
+  const CollatedFunction* const form = options_.functions.FindCollated(function);
+  if (form == nullptr) return false;
+  if (effective == kUnclearCollation || form->use == Use::kCase) return true;
+  return form->use == Use::kOrder && SortsByRules(effective);
+}
+
+// What has just been made gets its collation, and its function the form that goes by it.
+ExprPtr ExpressionBinder::Collated(ExprPtr expr) {
+  if (!HasValues(*expr)) return expr;
+  const bool is_plain = std::all_of(expr->args.begin(), expr->args.end(),
+                                    [](const ExprPtr& arg) { return !arg || arg->type.collation == 0; });
+  if (is_plain && options_.collation == 0) return expr;
+  const uint32_t merged = MergedCollation(ValuesOf(*expr));
+  const uint32_t effective = Effective(merged);
+  const bool is_collatable = IsCollatable(expr->type.oid);
+  const bool asks = expr->function && AsksForCollation(*expr->function, effective);
+  const bool is_extreme = expr->kind == Expr::Kind::kGreatest || expr->kind == Expr::Kind::kLeast;
+  if (!asks && !is_extreme && (!is_collatable || merged == expr->type.collation)) return expr;
+  auto out = std::make_shared<Expr>(*expr);
+  if (is_collatable) out->type.collation = merged;
+  if (asks) {
+    out->function = &options_.functions.FindCollated(*expr->function)->function;
+    out->args[0] = AsCollated(out->args[0], effective);
+  }
+  if (!is_extreme || !is_collatable || IsCollated(expr->type.oid)) return out;
+  if (effective == kUnclearCollation && collation_fault_.ok()) collation_fault_ = UnclearCollation("string comparison");
+  if (!SortsByRules(effective)) return out;
+  const Type plain = out->type;
+  out->type.oid = CollatedType(plain.oid, effective);
+  auto back = std::make_shared<Expr>(
+      *CastExpr(std::move(out), {.source = plain.oid, .target = {plain.oid, -1, plain.collation}}));
+  back->type.typmod = plain.typmod;
+  return back;
+}
+
+// A key to sort by.
+StatusOr<ExprPtr> ExpressionBinder::Ordered(ExprPtr expr) const {
+  const uint32_t effective = Effective(expr->type.collation);
+  if (effective == 0 || !IsCollatable(expr->type.oid)) return expr;
+  if (effective == kUnclearCollation) return UnclearCollation("string comparison");
+  return SortsByRules(effective) ? AsCollated(expr, effective) : expr;
+}
+
+// The form of an aggregate that goes by its arguments' collation, which `result` gets too.
+const sql::Function* ExpressionBinder::CollatedAggregate(const sql::Function* function, std::vector<ExprPtr>& args,
+                                                         Type& result) {
+  const uint32_t merged = MergedCollation(args);
+  if (IsCollatable(result.oid)) result.collation = merged & ~kExplicitCollation;
+  const uint32_t effective = Effective(merged);
+  if (!AsksForCollation(*function, effective)) return function;
+  if (effective == kUnclearCollation && collation_fault_.ok()) collation_fault_ = UnclearCollation("string comparison");
+  args[0] = AsCollated(args[0], effective);
+  return &options_.functions.FindCollated(*function)->function;
+}
+
+}  // namespace orrery::sql

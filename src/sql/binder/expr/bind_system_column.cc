@@ -1,0 +1,56 @@
+// System columns (PostgreSQL documentation, "System Columns"), as far as there is something true to say of them;
+// docs/guide/postgresql.md says what clients may do with each.
+#include "orrery/sql/types/system_types.h"
+#include "sql/binder/expr/expression_binder.h"
+
+namespace orrery::sql {
+namespace {
+
+bool IsInteger(Oid type) { return type == oid::kInt2 || type == oid::kInt4 || type == oid::kInt8; }
+
+}  // namespace
+
+// `of` is a table, not a view or a function; `name` one of IsSystemColumn.
+StatusOr<ExprPtr> ExpressionBinder::SystemColumn(const ScopeTable& of, const Scope& level, const std::string& name,
+                                                 int position) {
+  constexpr uint32_t kNoColumn = UINT32_MAX;  // nobody is granted one: the privilege on the whole table is needed
+  std::vector<ExprPtr> columns;
+  for (const ScopeColumn& column : level.columns) {
+    if (column.table != of.alias) continue;
+    if (columns.empty()) required_.Need(column.mention, privilege::kSelect, kNoColumn);
+    columns.push_back(MakeColumn(column.id, column.type, column.name));
+  }
+  const std::string full = of.alias + "." + name;
+  ExprPtr value;
+  if (name == "tableoid") {
+    value = MakeConstant({oid::kOid}, Datum::Int(int64_t(of.table->id().value())));
+  } else if (name == "xmax" && of.writer != 0) {
+    reads_writer_ = true;
+    value = MakeColumn(of.writer, {oid::kXid}, full);
+  } else if (name == "xmax" && !of.is_deleted) {
+    value = MakeConstant({oid::kXid}, Datum::Int(0));
+  } else if (name == "xmin" && of.table->virtual_table) {
+    // Its rows are made as they are read: tools that look for what has changed since find all of it.
+    ASSIGN_OR_RETURN(const ExprPtr number, CallFunction("pg_current_xact_id", {}, position));
+    ASSIGN_OR_RETURN(value, CallFunction("xid", {number}, position));
+  } else if ((name == "cmin" || name == "cmax") && of.table->virtual_table) {
+    value = MakeConstant({oid::kCid}, Datum::Int(0));
+  } else if (name == "ctid" && of.table->key().size() == 1 && IsInteger(of.present.type.oid)) {
+    // A number that is the row's key says which row it is; other keys do not fit into one.
+    auto address = std::make_shared<Expr>(
+        *Represented(MakeColumn(of.present.id, of.present.type, full), oid::kTid));
+    address->name = full;
+    value = std::move(address);
+  }
+  if (!value) return At(UnsupportedError("system column " + name), position);
+  if (of.nullable && value->kind == Expr::Kind::kConstant) {
+    auto missing = New(Expr::Kind::kIsNull, {oid::kBool}, position);
+    missing->args.push_back(PresenceOf(of, columns, position));
+    auto out = New(Expr::Kind::kCase, value->type, position);
+    out->args = {std::move(missing), MakeConstant(value->type, Datum()), value};
+    return ExprPtr(std::move(out));
+  }
+  return BeginningAt(std::move(value), position);
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,500 @@
+// SELECT: a block of FROM, WHERE, GROUP BY, target list, ORDER BY; set operations and VALUES are in
+// bind_set.cc. Every expression that sorting or DISTINCT ON needs becomes a target, hidden where it is not
+// asked for, so that grouping rewrites all of them alike.
+#include <algorithm>
+#include <utility>
+
+#include "orrery/sql/parser/cursor_words.h"
+#include "sql/binder/query/query_notes.h"
+#include "sql/binder/query/same_query.h"
+#include "sql/binder/query/select_block.h"
+
+namespace orrery::sql {
+
+// Names of different strength: a cast gives its type's (1) where what it casts has none of its own (2).
+std::string StatementBinder::NameFor(const P& expr, int& strength) const {
+  return NameOfExpression(expr, strength, [this](const ParsedSelect& subquery) {
+    const auto name = scalar_names_.find(&subquery);
+    return name == scalar_names_.end() ? std::string() : name->second;
+  });
+}
+
+namespace {
+
+RelationPtr Over(Relation::Kind kind, RelationPtr input) {
+  auto out = std::make_shared<Relation>();
+  out->kind = kind;
+  out->columns = input->columns;
+  out->inputs = {std::move(input)};
+  return out;
+}
+
+}  // namespace
+
+std::string StatementBinder::TargetName(const P& expr) const {
+  int strength = 0;
+  return NameFor(expr, strength);
+}
+
+StatusOr<Output> StatementBinder::Select(const ParsedSelect& select, const Scope* parent, Unknowns unknowns,
+                                         const LockClauses& around) {
+  RETURN_IF_ERROR(stack_.Check());
+  if (next_column_ > kColumnsMax) return Error("54001", "statement too complex");
+  const Requirements::Query level(required_);
+  CteFrame* const saved = ctes_;
+  const int sets = sets_, outer_joins = std::exchange(outer_joins_, 0);
+  CteFrames frames;
+  RETURN_IF_ERROR(EnterWith(select.ctes, parent, frames));
+  ASSIGN_OR_RETURN(Output output, SelectBody(select, parent, unknowns, around));
+  ctes_ = saved;
+  sets_ = sets;
+  outer_joins_ = outer_joins;
+  if (notes_) notes_->Results(select, output.result);
+  if (!frames.empty()) output.root = LeaveWith(frames, std::move(output.root));
+  return output;
+}
+
+StatusOr<Output> StatementBinder::SelectBody(const ParsedSelect& select, const Scope* parent, Unknowns unknowns,
+                                             const LockClauses& around) {
+  if (select.set_operation != SetOperation::kNone) {
+    RETURN_IF_ERROR(LocksNotAllowed(around, "UNION/INTERSECT/EXCEPT"));
+    return SetOperation(select, parent);
+  }
+  if (!select.values.empty()) return Values(select, parent);
+  return SelectBlock(select, parent, unknowns, around);
+}
+
+StatusOr<Output> StatementBinder::SelectBlock(const ParsedSelect& select, const Scope* parent, Unknowns unknowns,
+                                              const LockClauses& around) {
+  constexpr uint8_t kAnything = Scope::kAggregates | Scope::kWindows | Scope::kSets;
+  Block block(select);
+  block.locking = select.locking;
+  block.locking.insert(block.locking.end(), around.begin(), around.end());
+  block.unknowns = unknowns;
+  block.query.select = &select;
+  Scope& scope = block.scope;
+  scope.parent = parent;
+  scope.query = &block.query;
+  scope.Enter("FROM");
+  scope.locking = &block.locking;
+  ASSIGN_OR_RETURN(block.relation, From(select.from, scope));
+  scope.locking = nullptr;
+  scope.Enter("SELECT", kAnything);
+  RETURN_IF_ERROR(Targets(block, select.targets));
+  RETURN_IF_ERROR(block.CarryTraversal(*this));
+  block.visible = block.targets.size();
+  if (select.where) {
+    scope.Enter("WHERE");
+    ASSIGN_OR_RETURN(const ExprPtr where, Bind(*select.where, scope));
+    RelationPtr filter = Over(Relation::Kind::kFilter, std::move(block.relation));
+    ASSIGN_OR_RETURN(filter->condition, CoerceBool(where, "WHERE"));
+    block.relation = std::move(filter);
+  }
+  if (select.having) {
+    scope.Enter("HAVING", Scope::kAggregates);
+    ASSIGN_OR_RETURN(const ExprPtr having, Bind(*select.having, scope));
+    ASSIGN_OR_RETURN(block.having, CoerceBool(having, "HAVING"));
+  }
+  scope.Enter("ORDER BY", kAnything);
+  RETURN_IF_ERROR(OrderBy(block));
+  scope.Enter("GROUP BY", Scope::kSets);
+  RETURN_IF_ERROR(GroupBy(block));
+  scope.Enter("DISTINCT ON", kAnything);
+  RETURN_IF_ERROR(DistinctOn(block));
+  scope.Enter("window definitions", Scope::kAggregates | Scope::kSets);
+  RETURN_IF_ERROR(BindWindows(block));
+  const Status recursion = block.CheckRecursion(*this);  // told once the groups are right
+  for (size_t i = 0; i < block.targets.size(); ++i) {
+    if (unknowns == Unknowns::kKeep && i < block.visible) continue;
+    ASSIGN_OR_RETURN(block.targets[i].expr, KnownType(block.targets[i].expr));
+  }
+  const bool has_sets = std::any_of(block.targets.begin(), block.targets.end(),
+                                    [](const Target& target) { return HasSet(*target.expr); });
+  RETURN_IF_ERROR(CheckLocking(block, has_sets ? SeriesInTargets::kSome : SeriesInTargets::kNone));
+  if (!has_sets) AddRowKeys(block);
+  if (block.IsGrouped()) RETURN_IF_ERROR(ApplyGroups(block));
+  RETURN_IF_ERROR(recursion);
+  if (!block.query.windows.empty()) {
+    RETURN_IF_ERROR(AddWindows(block));
+  }
+  return Assemble(block);
+}
+
+namespace {
+// (t).* is t.*, unless there is a column t. Empty: the expression means no table of this query.
+std::string TableMeantBy(const ParsedExpr& row, const Scope& scope) {
+  const bool is_star = row.kind == ParsedExpr::Kind::kStar && row.args.empty();  // (t.*).*
+  if (row.names.size() != 1 || !(is_star || row.kind == ParsedExpr::Kind::kColumn)) return "";
+  const std::string& name = row.names[0];
+  const auto is_column = [&](const ScopeColumn& column) {
+    return !column.merged && column.name == name && column.access != Reach::kHidden;
+  };
+  if (!is_star && std::any_of(scope.columns.begin(), scope.columns.end(), is_column)) return "";
+  const auto is_table = [&](const ScopeTable& table) {
+    return table.alias == name && table.access == Reach::kOpen && !table.is_value;
+  };
+  return std::any_of(scope.tables.begin(), scope.tables.end(), is_table) ? name : "";
+}
+}  // namespace
+
+Status StatementBinder::ExpandStar(Block& block, const P& star) {
+  const std::string row = star.args.empty() ? "" : TableMeantBy(*star.args[0], block.scope);
+  if (!star.args.empty() && row.empty()) {
+    ASSIGN_OR_RETURN(const std::vector<ExprPtr> fields, FieldsOfValue(*star.args[0], block.scope));
+    for (const ExprPtr& field : fields) block.targets.push_back({.expr = field, .name = field->name});
+    return OkStatus();
+  }
+  const std::string table = star.names.empty() ? row : star.names.back();
+  const std::string schema = star.names.size() > 1 ? star.names[star.names.size() - 2] : "";
+  bool found = table.empty();
+  for (const ScopeTable& candidate : block.scope.tables)
+    found = found || (candidate.alias == table && candidate.access == Reach::kOpen &&
+                      (schema.empty() || candidate.schema == schema));
+  if (!found) return OuterStar(block, star);
+  if (table.empty() && block.scope.tables.empty())
+    return Error("42601", "SELECT * with no tables specified is not valid", star.position);
+  for (const ScopeColumn& column : block.scope.columns) {
+    if (column.access != Reach::kOpen || (table.empty() ? column.merged : column.table != table)) continue;
+    required_.Need(column.mention, privilege::kSelect, column.number);
+    if (notes_) notes_->Star(star, column, block.scope);
+    Target& target = block.targets.emplace_back();
+    const std::string full = column.table.empty() ? column.name : column.table + "." + column.name;
+    target.expr = BeginningAt(column.value ? column.value : MakeColumn(column.id, column.type, full), star.position);
+    target.name = column.name;
+    target.table_oid = column.table_oid;
+    target.number = column.number;
+  }
+  return OkStatus();
+}
+
+// t.* with t of an outer query.
+Status StatementBinder::OuterStar(Block& block, const P& star) {
+  const std::string& table = star.names.back();
+  for (const Scope* level = block.scope.parent; level; level = level->parent)
+    for (const ScopeTable& candidate : level->tables) {
+      if (candidate.alias != table || candidate.access == Reach::kHidden) continue;
+      if (candidate.access == Reach::kBadLateral) return BadLateral(table, star.position);
+      for (const ScopeColumn& column : level->columns)
+        if (notes_ && column.access == Reach::kOpen && column.table == table) notes_->Star(star, column, *level);
+      const ExprPtr row = RowOf(table, *level, star.position);
+      for (const ExprPtr& field : row->args)
+        block.targets.push_back({.expr = field, .name = field->name.substr(field->name.find('.') + 1)});
+      return OkStatus();
+    }
+  return MissingTable(table, block.scope, star.position);
+}
+
+Status StatementBinder::Targets(Block& block, const std::vector<ParsedTarget>& targets) {
+  for (const ParsedTarget& parsed : targets) {
+    if (IsWord(*parsed.expr, kRowKeys)) continue;
+    if (parsed.expr->kind == P::Kind::kStar) {
+      RETURN_IF_ERROR(ExpandStar(block, *parsed.expr));
+      continue;
+    }
+    ASSIGN_OR_RETURN(ExprPtr expr, Bind(*parsed.expr, block.scope));
+    Target& target = block.targets.emplace_back();
+    target.name = parsed.alias.empty() ? TargetName(*parsed.expr) : parsed.alias;
+    if (expr->kind == Expr::Kind::kColumn)
+      for (const Scope* level = &block.scope; level; level = level->parent)
+        for (const ScopeColumn& column : level->columns)
+          if (column.id == expr->column && column.type == expr->type) {
+            target.table_oid = column.table_oid;
+            target.number = column.number;
+          }
+    target.expr = std::move(expr);
+  }
+  return OkStatus();
+}
+
+// The target an item of ORDER BY, GROUP BY or DISTINCT ON means by number or by name; −1 if by neither.
+StatusOr<int> StatementBinder::Block::Find(const StatementBinder& binder, const ParsedExpr& expr,
+                                           std::string_view clause) const {
+  if (expr.kind == ParsedExpr::Kind::kInteger) {
+    if (expr.integer < 1 || size_t(expr.integer) > visible)
+      return binder.Error("42P10",
+                          std::string(clause) + " position " + std::to_string(expr.integer) + " is not in select list",
+                          expr.position);
+    return int(expr.integer) - 1;
+  }
+  if (expr.kind == ParsedExpr::Kind::kString || expr.kind == ParsedExpr::Kind::kDecimal ||
+      expr.kind == ParsedExpr::Kind::kBoolean)
+    return binder.Error("42601", "non-integer constant in " + std::string(clause), expr.position);
+  if (expr.kind != ParsedExpr::Kind::kColumn || expr.names.size() != 1) return -1;
+  int found = -1;
+  for (size_t i = 0; i < visible; ++i) {
+    if (targets[i].name != expr.names[0]) continue;
+    if (found >= 0 && !SameExpr(*targets[size_t(found)].expr, *targets[i].expr))
+      return binder.Error("42702", std::string(clause) + " \"" + expr.names[0] + "\" is ambiguous", expr.position);
+    if (found < 0) found = int(i);
+  }
+  return found;
+}
+
+size_t StatementBinder::Block::AddHidden(ExprPtr expr) {
+  for (size_t i = 0; i < targets.size(); ++i)
+    if (SameMeaning(*targets[i].expr, *expr)) return i;
+  targets.push_back({.expr = std::move(expr), .name = "?column?"});
+  return targets.size() - 1;
+}
+
+Status StatementBinder::OrderBy(Block& block) {
+  for (const ParsedSortItem& item : block.select.order_by) {
+    ASSIGN_OR_RETURN(int index, block.Find(*this, *item.expr, "ORDER BY"));
+    if (index < 0) {
+      ASSIGN_OR_RETURN(ExprPtr expr, Bind(*item.expr, block.scope));
+      ASSIGN_OR_RETURN(expr, KnownType(expr));
+      RETURN_IF_ERROR(CheckOneCollation(*expr));
+      index = int(block.AddHidden(std::move(expr)));
+    }
+    RETURN_IF_ERROR(CheckCompares(block.targets[size_t(index)].expr->type.oid, Needs::kOrder, item.expr->position));
+    if (block.select.distinct && block.select.distinct_on.empty() && size_t(index) >= block.visible)
+      return Error("42P10", "for SELECT DISTINCT, ORDER BY expressions must appear in select list",
+                   block.targets[size_t(index)].expr->position);
+    block.sort.push_back({size_t(index), DirectionOf(item), NullsOf(item)});
+  }
+  return OkStatus();
+}
+
+Status StatementBinder::GroupBy(Block& block) {
+  std::vector<Block::GroupItem> items;
+  for (const ParsedExprPtr& item : block.select.group_by) {
+    ExprPtr expr;
+    int target = -1;
+    const bool plain = item->kind == P::Kind::kColumn && item->names.size() == 1;
+    const bool input =
+        plain && std::any_of(block.scope.columns.begin(), block.scope.columns.end(), [&](const ScopeColumn& c) {
+          return !c.merged && c.access == Reach::kOpen && c.name == item->names[0];
+        });
+    if (!input) {
+      ASSIGN_OR_RETURN(const int index, block.Find(*this, *item, "GROUP BY"));
+      if (index >= 0) {
+        target = index;
+        expr = block.targets[size_t(index)].expr;
+        std::vector<ColumnId> ids;
+        CollectColumns(*expr, ids);
+        const auto computes = [&](const auto& call) {
+          return std::find(ids.begin(), ids.end(), call.output.id) != ids.end();
+        };
+        for (const AggregateCall& call : block.query.aggregates)
+          if (computes(call)) return Error("42803", "aggregate functions are not allowed in GROUP BY", call.position);
+        const auto& calls = block.query.window_calls;
+        if (std::any_of(calls.begin(), calls.end(), [&](const QueryState::Call& c) { return computes(c.call); }))
+          return Error("42P20", "window functions are not allowed in GROUP BY", expr->position);
+      }
+    }
+    if (!expr) {
+      ASSIGN_OR_RETURN(expr, Bind(*item, block.scope));
+    }
+    ASSIGN_OR_RETURN(expr, KnownType(expr));
+    RETURN_IF_ERROR(CheckOneCollation(*expr));
+    RETURN_IF_ERROR(CheckCompares(expr->type.oid, Needs::kEquality, item->position));
+    items.push_back({std::move(expr), target});
+  }
+  block.SetGroups(std::move(items));
+  return OkStatus();
+}
+
+Status StatementBinder::DistinctOn(Block& block) {
+  for (const ParsedExprPtr& item : block.select.distinct_on) {
+    ASSIGN_OR_RETURN(int index, block.Find(*this, *item, "DISTINCT ON"));
+    if (index < 0) {
+      ASSIGN_OR_RETURN(ExprPtr expr, Bind(*item, block.scope));
+      ASSIGN_OR_RETURN(expr, KnownType(expr));
+      index = int(block.AddHidden(std::move(expr)));
+    }
+    RETURN_IF_ERROR(CheckCompares(block.targets[size_t(index)].expr->type.oid, Needs::kEquality, item->position));
+    block.distinct_on.push_back(size_t(index));
+  }
+  for (size_t i = 0; block.select.distinct && block.distinct_on.empty() && i < block.visible; ++i) {
+    const Expr& expr = *block.targets[i].expr;
+    RETURN_IF_ERROR(CheckCompares(expr.type.oid, Needs::kEquality, expr.position));
+  }
+  if (block.distinct_on.empty()) return OkStatus();
+  const auto among = [&](size_t index) {
+    return std::find(block.distinct_on.begin(), block.distinct_on.end(), index) != block.distinct_on.end();
+  };
+  // The sort must begin with the DISTINCT ON expressions, in any order; what is missing is appended to it.
+  std::vector<size_t> sorted;
+  for (const Block::Sort& key : block.sort) {
+    if (sorted.size() == block.distinct_on.size()) break;
+    if (!among(key.target))
+      return Error("42P10", "SELECT DISTINCT ON expressions must match initial ORDER BY expressions",
+                   block.select.distinct_on[0]->position);
+    if (std::find(sorted.begin(), sorted.end(), key.target) == sorted.end()) sorted.push_back(key.target);
+  }
+  for (const size_t index : block.distinct_on) {
+    if (std::find(sorted.begin(), sorted.end(), index) != sorted.end()) continue;
+    block.sort.push_back({index, SortDirection::kAscending, NullsOrder::kLast});
+    sorted.push_back(index);
+  }
+  return OkStatus();
+}
+
+namespace {
+// PostgreSQL takes a subquery that reads no rows for cheap, and computes it at once.
+bool ReadsRows(const Relation& relation) {
+  using Kind = Relation::Kind;
+  const bool plain =
+      relation.kind == Kind::kValues || relation.kind == Kind::kProject || relation.kind == Kind::kFilter;
+  return !plain || std::any_of(relation.inputs.begin(), relation.inputs.end(),
+                               [](const RelationPtr& r) { return ReadsRows(*r); });
+}
+bool ReadsRows(const Expr& expr) {
+  return (expr.query && ReadsRows(*expr.query)) ||
+         std::any_of(expr.args.begin(), expr.args.end(), [](const ExprPtr& arg) { return arg && ReadsRows(*arg); });
+}
+}  // namespace
+
+// Which targets are computed after sorting, as PostgreSQL does: it shows where they are many, volatile or fail.
+std::vector<bool> StatementBinder::Block::AfterSort() const {
+  std::vector<bool> late(targets.size());
+  if (select.order_by.empty()) return late;
+  std::vector<bool> keys(targets.size());
+  for (const Sort& key : sort) keys[key.target] = true;
+  for (const size_t index : distinct_on) keys[index] = true;
+  if (select.distinct && distinct_on.empty()) std::fill(keys.begin(), keys.begin() + ptrdiff_t(visible), true);
+  bool sorts_sets = false;
+  for (size_t i = 0; i < targets.size(); ++i) sorts_sets = sorts_sets || (keys[i] && HasSet(*targets[i].expr));
+  for (size_t i = 0; i < targets.size(); ++i) {
+    const Expr& expr = *targets[i].expr;
+    if (keys[i]) continue;
+    if (HasSet(expr)) late[i] = !sorts_sets;
+    else late[i] = HasSubquery(expr) ? select.limit && ReadsRows(expr) : VolatilityOf(expr) == Volatility::kVolatile;
+  }
+  return late;
+}
+
+// The target list over `block.relation`. In place of targets that come after the sort there are the columns they read.
+RelationPtr StatementBinder::ProjectTargets(Block& block, const std::vector<bool>& late) {
+  std::vector<ExprPtr*> sets;
+  for (size_t i = 0; i < block.targets.size(); ++i)
+    if (!late[i]) sets.push_back(&block.targets[i].expr);
+  ExpandSets(block.relation, sets, block.expansions);
+  RelationPtr project = Over(Relation::Kind::kProject, std::move(block.relation));
+  project->columns.clear();
+  std::vector<ColumnId> used;
+  // A column of the input keeps its id; one of an outer query does not become this query's own.
+  const std::vector<RelationColumn>& input = project->inputs[0]->columns;
+  const auto is_input = [&](ColumnId id) {
+    return std::any_of(input.begin(), input.end(), [&](const RelationColumn& column) { return column.id == id; });
+  };
+  const auto add = [&](const ExprPtr& expr, const std::string& name) {
+    ColumnId id = expr->kind == Expr::Kind::kColumn ? expr->column : 0;
+    if (!is_input(id) || std::find(used.begin(), used.end(), id) != used.end()) id = NewColumn();
+    used.push_back(id);
+    project->columns.push_back({id, name, expr->type});
+    project->exprs.push_back(expr);
+  };
+  for (size_t i = 0; i < block.targets.size(); ++i) {
+    if (late[i]) continue;
+    Target& target = block.targets[i];
+    add(target.expr, target.name);
+    target.column = project->columns.back().id;
+  }
+  std::vector<ColumnId> read;
+  for (size_t i = 0; i < block.targets.size(); ++i)
+    if (late[i]) CollectColumns(*block.targets[i].expr, read);
+  for (const RelationColumn& column : project->inputs[0]->columns)
+    if (std::find(read.begin(), read.end(), column.id) != read.end() &&
+        std::find(used.begin(), used.end(), column.id) == used.end())
+      add(MakeColumn(column.id, column.type, column.name), column.name);
+  return project;
+}
+
+StatusOr<Output> StatementBinder::Assemble(Block& block) {
+  const std::vector<bool> late = block.AfterSort();
+  const bool any_late = std::find(late.begin(), late.end(), true) != late.end();
+  RelationPtr root = ProjectTargets(block, late);
+  const auto column_of = [&](size_t target) { return block.targets[target].column; };
+  if (block.select.distinct && block.distinct_on.empty()) {
+    root = Over(Relation::Kind::kDistinct, std::move(root));
+    for (const RelationColumn& column : root->columns) root->on.push_back(column.id);
+  }
+  if (!block.sort.empty()) {
+    root = Over(Relation::Kind::kSort, std::move(root));
+    for (const Block::Sort& key : block.sort) {
+      const Target& target = block.targets[key.target];
+      ASSIGN_OR_RETURN(ExprPtr expr, Ordered(MakeColumn(target.column, target.expr->type, target.name)));
+      root->sort_keys.push_back({std::move(expr), key.direction, key.nulls});
+    }
+  }
+  if (!block.distinct_on.empty()) {
+    root = Over(Relation::Kind::kDistinct, std::move(root));
+    for (const size_t index : block.distinct_on) root->on.push_back(column_of(index));
+  }
+  if (LocksByItself(block)) root = Over(Relation::Kind::kLock, std::move(root));
+  Output output;
+  output.root = std::move(root);
+  for (size_t i = 0; i < block.visible; ++i)
+    output.result.push_back(
+        {block.targets[i].name, block.targets[i].expr->type, block.targets[i].table_oid, block.targets[i].number});
+  for (size_t i = 0; i < block.visible; ++i) output.positions.push_back(block.targets[i].expr->position);
+  // LIMIT counts rows, so that functions which make more of them come first; anything else need not be computed for
+  // rows that are left out.
+  std::vector<ExprPtr*> sets;
+  for (size_t i = 0; i < block.targets.size(); ++i)
+    if (late[i] && HasSet(*block.targets[i].expr)) sets.push_back(&block.targets[i].expr);
+  ExpandSets(output.root, sets, block.expansions);
+  RETURN_IF_ERROR(Limit(block.select, block.scope, output));
+  if (block.visible == block.targets.size() && !any_late) return output;
+  RelationPtr visible = Over(Relation::Kind::kProject, std::move(output.root));
+  visible->columns.clear();
+  for (size_t i = 0; i < block.visible; ++i) {
+    const Target& target = block.targets[i];
+    const ColumnId id = late[i] ? NewColumn() : target.column;
+    visible->columns.push_back({id, target.name, target.expr->type});
+    visible->exprs.push_back(late[i] ? target.expr : MakeColumn(id, target.expr->type, target.name));
+  }
+  output.root = std::move(visible);
+  return output;
+}
+
+// An expression that is evaluated once for the whole query: it may only use columns of outer queries.
+StatusOr<ExprPtr> StatementBinder::VariableFree(const P& expr, std::string_view name, const Scope& scope) {
+  if (expr.kind == P::Kind::kInteger || expr.kind == P::Kind::kParameter) return Bind(expr, scope);
+  Scope inner = scope;
+  inner.Enter(name == "ROWS"     ? "window ROWS"
+              : name == "RANGE"  ? "window RANGE"
+              : name == "GROUPS" ? "window GROUPS"
+                                 : name);
+  ASSIGN_OR_RETURN(ExprPtr bound, Bind(expr, inner));
+  std::vector<ColumnId> read;
+  CollectColumns(*bound, read);
+  for (const ScopeColumn& column : scope.columns)
+    if (std::find(read.begin(), read.end(), column.id) != read.end())
+      return Error("42P10", "argument of " + std::string(name) + " must not contain variables",
+                   PositionOf(*bound, column.id));
+  return bound;
+}
+
+StatusOr<ExprPtr> StatementBinder::LimitExpression(const P& expr, std::string_view name, const Scope& scope) {
+  ASSIGN_OR_RETURN(const ExprPtr bound, VariableFree(expr, name, scope));
+  if (bound->type.oid != oid::kUnknown &&
+      !CanCast(options_.functions, bound->type.oid, oid::kInt8, CastContext::kAssignment))
+    return Error(
+        "42804",
+        "argument of " + std::string(name) + " must be type bigint, not type " + std::string(TypeName(bound->type.oid)),
+        bound->position);
+  return Coerce(bound, {oid::kInt8}, CastContext::kAssignment);
+}
+
+Status StatementBinder::Limit(const ParsedSelect& select, const Scope& scope, Output& output) {
+  if (select.with_ties && !select.limit)
+    return Error("2201W", "row count cannot be null in FETCH FIRST ... WITH TIES clause");
+  if (!select.limit && !select.offset) return OkStatus();
+  RelationPtr limit = Over(Relation::Kind::kLimit, std::move(output.root));
+  if (select.limit) {
+    ASSIGN_OR_RETURN(limit->limit, LimitExpression(*select.limit, "LIMIT", scope));
+  }
+  if (select.offset) {
+    ASSIGN_OR_RETURN(limit->offset, LimitExpression(*select.offset, "OFFSET", scope));
+  }
+  // The parser has seen to it that there is an ORDER BY.
+  const Relation* sorted = limit->inputs[0].get();
+  while (select.with_ties && sorted->sort_keys.empty() && !sorted->inputs.empty()) sorted = sorted->inputs[0].get();
+  if (select.with_ties) limit->sort_keys = sorted->sort_keys;
+  output.root = std::move(limit);
+  return OkStatus();
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,249 @@
+// WITH: each query is bound where it stands. One that is read once, and may run however often, is put in the place
+// where it is read, as PostgreSQL does; any other is computed once for all its readers.
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+
+#include "sql/binder/expr/constant_parts.h"
+#include "sql/binder/query/select_block.h"
+#include "sql/binder/query/with_order.h"
+
+namespace orrery::sql {
+
+namespace {
+
+// Which columns a query reads, and which it defines.
+struct ColumnUse {
+  std::map<ColumnId, ExprPtr> read;
+  std::set<ColumnId> defined;
+
+  void Add(const Relation& relation) {
+    for (const RelationColumn& column : relation.columns) defined.insert(column.id);
+    VisitExprs(relation, [this](const ExprPtr& expr) { Add(expr); });
+    for (const RelationPtr& input : relation.inputs) Add(*input);
+  }
+  void Add(const ExprPtr& expr) {
+    if (expr->kind == Expr::Kind::kColumn) read.emplace(expr->column, expr);
+    for (const ExprPtr& arg : expr->args)
+      if (arg) Add(arg);
+    if (expr->query) Add(*expr->query);
+  }
+};
+
+// How deep a query is, expressions included, with the WITH queries that are inlined into it.
+class InlinedDepth {
+ public:
+  // A deeper query is computed by itself. A chain of any length is thus planned in pieces, in linear time, and leaves
+  // room for what reads it (IsShallow).
+  bool MayInline(const Relation& query) const { return Of(query, 0) <= kMax; }
+  void Inlined(const Relation& scan, const Relation& query) { below_[&scan] = Of(query, 0); }
+
+ private:
+  static constexpr size_t kPerRelation = 16;  // in levels of expressions
+  static constexpr size_t kMax = 640 * kPerRelation;
+
+  // Both stop once the depth exceeds kMax.
+  size_t Of(const Relation& relation, size_t above) const {
+    const size_t here = above + kPerRelation;
+    if (here > kMax) return here;
+    const auto inlined = below_.find(&relation);
+    if (inlined != below_.end()) return here + inlined->second;
+    size_t depth = here;
+    VisitExprs(relation, [&](const ExprPtr& expr) { depth = std::max(depth, Of(*expr, here)); });
+    for (const RelationPtr& input : relation.inputs) depth = std::max(depth, Of(*input, here));
+    return depth;
+  }
+  size_t Of(const Expr& expr, size_t above) const {
+    size_t depth = expr.query ? Of(*expr.query, above) : above;
+    for (const ExprPtr& arg : expr.args)
+      if (arg) depth = std::max(depth, Of(*arg, above + 1));
+    return depth;
+  }
+
+  std::unordered_map<const Relation*, size_t> below_;  // by the scan that a query replaces
+};
+
+}  // namespace
+
+std::vector<ExprPtr> OuterColumns(const Relation& relation) {
+  ColumnUse use;
+  use.Add(relation);
+  std::vector<ExprPtr> out;
+  for (const auto& [id, expr] : use.read)
+    if (!use.defined.contains(id)) out.push_back(expr);
+  return out;
+}
+
+Status StatementBinder::EnterWith(const std::vector<ParsedCte>& ctes, const Scope* parent, CteFrames& frames) {
+  if (ctes.empty()) return OkStatus();
+  std::set<std::string_view> names;
+  for (const ParsedCte& cte : ctes)
+    if (!names.insert(cte.name).second)
+      return Error("42712", "WITH query name \"" + cte.name + "\" specified more than once", cte.position);
+  const WithOrder order = OrderOf(ctes);
+  if (!order.message.empty()) return Error(order.sqlstate, order.message, order.position);
+  hidden_ctes_.insert(hidden_ctes_.end(), order.ctes.rbegin(), order.ctes.rend());
+  for (const ParsedCte* const next : order.ctes) {
+    const ParsedCte& cte = *next;
+    auto frame = std::make_unique<CteFrame>();
+    frame->cte = &cte;
+    frame->outer = ctes_;
+    frame->parent = parent;
+    frame->number = next_common_++;
+    RETURN_IF_ERROR(BindCte(*frame));
+    if (cte.change) {  // it runs, whoever reads it
+      required_.ReadCommon(int(frame->number) + 1);
+      if (&ctes != top_ctes_)
+        return Error("0A000", "WITH clause containing a data-modifying statement must be at the top level",
+                     cte.position);
+    }
+    hidden_ctes_.pop_back();
+    ctes_ = frame.get();
+    frames.push_back(std::move(frame));
+  }
+  return OkStatus();
+}
+
+// A data change as a query: what it RETURNs.
+StatusOr<Output> StatementBinder::Change(const ParsedCte& cte) {
+  const Requirements::Query level(required_);
+  const auto* const top_ctes = std::exchange(top_ctes_, nullptr);
+  const ParsedNode& node = cte.change->node;
+  auto change = std::make_shared<BoundStatement>();
+  change->command = CommandName(node);
+  if (const auto* insert = std::get_if<ParsedInsert>(&node)) {
+    ASSIGN_OR_RETURN(change->node, Insert(*insert));
+  } else if (const auto* update = std::get_if<ParsedUpdate>(&node)) {
+    ASSIGN_OR_RETURN(change->node, Update(*update));
+  } else if (const auto* deletion = std::get_if<ParsedDelete>(&node)) {
+    ASSIGN_OR_RETURN(change->node, Delete(*deletion));
+  } else {
+    return InternalError("no data change inside WITH");
+  }
+  top_ctes_ = top_ctes;
+  change->constant_errors = FindConstantErrors(change->node, options_.format);
+  Output output;
+  output.result = change->result();
+  output.root = std::make_shared<Relation>();
+  output.root->kind = Relation::Kind::kChange;
+  for (const ResultColumn& column : output.result)
+    output.root->columns.push_back({NewColumn(), column.name, column.type});
+  output.root->change = std::move(change);
+  return output;
+}
+
+Status StatementBinder::BindCte(CteFrame& frame) {
+  const Requirements::Common own(required_, int(frame.number) + 1);
+  const ParsedCte& cte = *frame.cte;
+  CteFrame* const saved = ctes_;
+  ctes_ = frame.outer;
+  const bool may_recur =
+      cte.query && cte.recursive && cte.query->set_operation == SetOperation::kUnion && cte.query->ctes.empty();
+  auto output = cte.change  ? Change(cte)
+                : may_recur ? RecursiveUnion(frame)
+                            : Select(*cte.query, frame.parent, Unknowns::kToText);
+  ctes_ = saved;
+  if (!output.ok()) return output.status();
+  if ((cte.search || cte.cycle) && !frame.is_recursive)
+    return Error("42601", "WITH query is not recursive", cte.position);
+  const size_t columns = output->result.size() - frame.added_columns;
+  if (cte.columns.size() > columns)
+    return Error("42P10",
+                 "WITH query \"" + cte.name + "\" has " + std::to_string(columns) +
+                     " columns available but " + std::to_string(cte.columns.size()) + " columns specified",
+                 cte.position);
+  for (size_t i = 0; i < cte.columns.size(); ++i) output->result[i].name = cte.columns[i];
+  frame.output = std::move(*output);
+  frame.outer_columns = OuterColumns(*frame.output.root);
+  return OkStatus();
+}
+
+StatusOr<RelationPtr> StatementBinder::FromCte(CteFrame& frame, const ParsedFrom& item, Scope& scope) {
+  required_.ReadCommon(int(frame.number) + 1);
+  const std::string& name = frame.cte->name;
+  if (frame.cte->change && frame.output.result.empty())
+    return Error("0A000", "WITH query \"" + name + "\" does not have a RETURNING clause", item.position);
+  const bool in_place = frame.cte->materialized == ParsedCte::Materialized::kNever && !frame.is_recursive;
+  if (in_place && InlinedDepth().MayInline(*frame.output.root) && !HasSideEffects(*frame.output.root)) {
+    // Put in place for every reader, each with columns of its own.
+    Output output = frame.output;
+    if (!frame.scans.empty()) RETURN_IF_ERROR(BindCte(frame));
+    frame.scans.push_back(nullptr);
+    output = frame.output;
+    RETURN_IF_ERROR(AddOutput(output, item.alias, name, scope));
+    scope.tables.back().unlockable = "a WITH query";
+    return WithPresence(output.root, scope);
+  }
+  auto scan = std::make_shared<Relation>();
+  scan->kind = Relation::Kind::kCommonScan;
+  scan->alias = name;
+  scan->commons = {frame.number};
+  scan->exprs = frame.outer_columns;
+  for (const ResultColumn& column : frame.output.result)
+    scan->columns.push_back({NewColumn(), column.name, column.type});
+  NoteRowColumns(*frame.output.root, scan->columns);
+  frame.scans.push_back(scan);
+  RETURN_IF_ERROR(AddOutput({scan, frame.output.result}, item.alias, name, scope));
+  // What SEARCH and CYCLE add is no part of * in the query itself.
+  for (size_t i = 0; i < frame.added_columns && frame.is_itself; ++i)
+    scope.columns.rbegin()[ptrdiff_t(i)].merged = true;
+  scope.tables.back().unlockable = "a WITH query";
+  return WithPresence(std::move(scan), scope);
+}
+
+// What has read the queries of WITH is bound: those that nobody has read are left out.
+RelationPtr StatementBinder::LeaveWith(const CteFrames& frames, RelationPtr root) {
+  auto with = std::make_shared<Relation>();
+  with->kind = Relation::Kind::kWith;
+  with->columns = root->columns;
+  with->inputs = {root};
+  InlinedDepth depth;
+  std::vector<const CteFrame*> inlined;  // afterwards, so that no query is looked at again as a part of the next
+  for (const auto& frame : frames) {
+    const bool changes = frame->cte->change != nullptr;
+    if (!changes && (frame->scans.empty() || !frame->scans[0])) continue;
+    const RelationPtr& query = frame->output.root;
+    if (changes || frame->scans.size() > 1 || frame->is_recursive ||
+        frame->cte->materialized == ParsedCte::Materialized::kAlways || !depth.MayInline(*query) ||
+        HasSideEffects(*query)) {
+      with->commons.push_back(frame->number);
+      with->inputs.push_back(query);
+      continue;
+    }
+    depth.Inlined(*frame->scans[0], *query);
+    inlined.push_back(frame.get());
+  }
+  for (const CteFrame* const frame : inlined) {
+    const RelationPtr& query = frame->output.root;
+    Relation& scan = *frame->scans[0];  // the tree above holds this very node
+    scan.kind = Relation::Kind::kProject;
+    scan.commons.clear();
+    scan.exprs.clear();
+    for (const RelationColumn& column : query->columns)
+      scan.exprs.push_back(MakeColumn(column.id, column.type, column.name));
+    scan.inputs = {query};
+  }
+  return with->commons.empty() ? root : with;
+}
+
+// PostgreSQL says of a query of WITH that it exists, where it may not be read.
+Status ExpressionBinder::NoRelation(const ParsedTableName& name) const {
+  const std::string full = name.schema.empty() ? name.name : name.schema + "." + name.name;
+  const Status missing = Error("42P01", "relation \"" + full + "\" does not exist", name.position);
+  const auto hidden = std::find_if(hidden_ctes_.begin(), hidden_ctes_.end(), [&](const ParsedCte* cte) {
+    return name.schema.empty() && cte->name == name.name;
+  });
+  if (hidden == hidden_ctes_.end()) return missing;
+  if ((*hidden)->change && (*hidden)->recursive)
+    return Error("42P19", "recursive query \"" + name.name + "\" must not contain data-modifying statements",
+                 (*hidden)->position);
+  return missing
+      .WithDetail("There is a WITH item named \"" + name.name +
+                  "\", but it cannot be referenced from this part of the query.")
+      .WithHint("Use WITH RECURSIVE, or re-order the WITH items to remove forward references.");
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,384 @@
+#include "sql/binder/query/query_notes.h"
+
+#include <algorithm>
+
+#include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/type_names.h"
+#include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/record.h"
+#include "orrery/sql/types/stored_names.h"
+#include "sql/binder/stored_types.h"
+
+namespace orrery::sql {
+
+namespace {
+
+using ExprKind = ParsedExpr::Kind;
+
+bool IsLiteralKind(ExprKind kind) {
+  return kind == ExprKind::kNull || kind == ExprKind::kBoolean || kind == ExprKind::kInteger ||
+         kind == ExprKind::kDecimal || kind == ExprKind::kString;
+}
+
+// Whether it holds a query, which bound twice is two.
+bool HasQuery(const ParsedExpr& e) {
+  const auto has = [](const ParsedExprPtr& arg) { return arg && HasQuery(*arg); };
+  return e.subquery || has(e.filter) || std::any_of(e.args.begin(), e.args.end(), has);
+}
+
+// Grouping sets tell equal targets apart, which only their numbers can express.
+bool RepeatsTarget(const ParsedSelect& query, size_t index) {
+  if (query.grouping_sets.size() < 2) return false;
+  const std::string text = ExpressionText(*query.targets[index].expr, {.kept = true});
+  return std::any_of(query.targets.begin(), query.targets.begin() + ptrdiff_t(index),
+                     [&](const ParsedTarget& other) { return ExpressionText(*other.expr, {.kept = true}) == text; });
+}
+
+ParsedExprPtr ColumnByNames(std::vector<std::string> names) {
+  auto out = std::make_unique<ParsedExpr>(ExprKind::kColumn);
+  out->names = std::move(names);
+  return out;
+}
+
+// What is written and read again recurses.
+constexpr int kQueriesMax = 1000;
+constexpr size_t kCopiedBytesMax = size_t{4} << 20;
+
+Status WrapInCast(ParsedExprPtr& expr, Type type) {
+  ASSIGN_OR_RETURN(ParsedExprPtr cast, ParseExpression("NULL::" + StoredTypeName(type)));
+  cast->args[0] = std::move(expr);
+  expr = std::move(cast);
+  return OkStatus();
+}
+
+// A type that users make may get another name.
+void UseTypeId(Oid type, ParsedTypeName& name) {
+  const UserType* const made = FindUserType(type);
+  if (made == nullptr) return;
+  name.names = {std::string(kTypesByOid), std::to_string(made->info.oid)};
+  name.array_dimensions = made->info.oid == type ? 0 : 1;
+}
+
+bool IsStarOfValue(const ParsedExpr& expr) { return expr.kind == ExprKind::kStar && !expr.args.empty(); }
+
+}  // namespace
+
+// A column of JOIN … USING is that of one side; one that FULL JOIN makes of two has no table.
+std::vector<std::string> QueryNotes::NamesOf(const ScopeColumn& column, const Scope& scope) {
+  if (!column.table.empty()) return {column.table, column.name};
+  for (const Scope* level = &scope; level; level = level->parent)
+    for (const ScopeColumn& other : level->columns)
+      if (other.id == column.id && !other.table.empty() && other.access != Reach::kHidden)
+        return {other.table, other.name};
+  return {column.name};
+}
+
+void QueryNotes::Read(const ScopeColumn& column) { Need(column.table_oid, column.number); }
+
+void QueryNotes::Need(uint32_t table, uint32_t column) {
+  if (table == 0) return;
+  for (CatalogReader::Dependency& need : needs_) {
+    if (need.needed.value() == table && std::ranges::count(need.columns, column) == 0) need.columns.push_back(column);
+  }
+}
+
+void QueryNotes::Bound(const ParsedExpr& expr, const ExprPtr& bound, const Scope& scope) {
+  Note& note = notes_[&expr];
+  if (note.bound) kept_.insert(kept_.end(), {note.bound, note.last});
+  note.bound = note.last = bound;
+  origins_[bound.get()] = &expr;
+  if (expr.kind != ExprKind::kColumn || bound->kind != Expr::Kind::kColumn) return;
+  const std::string table = expr.names.size() > 1 ? expr.names[expr.names.size() - 2] : "";
+  for (const Scope* level = &scope; level; level = level->parent)
+    for (const ScopeColumn& column : level->columns) {
+      if (column.id != bound->column || column.access == Reach::kHidden) continue;
+      if (column.name != expr.names.back() || (!table.empty() && column.table != table)) continue;
+      Read(column);
+      if (note.names.empty() || note.names.size() == 1) note.names = NamesOf(column, *level);
+    }
+}
+
+void QueryNotes::Coerced(const ExprPtr& from, const ExprPtr& to) {
+  if (from == to) return;
+  const auto origin = origins_.find(from.get());
+  if (origin == origins_.end()) return;
+  Note& note = notes_[origin->second];
+  kept_.push_back(note.last);
+  note.last = to;
+  origins_[to.get()] = origin->second;
+}
+
+void QueryNotes::Star(const ParsedExpr& star, const ScopeColumn& column, const Scope& scope) {
+  Read(column);
+  stars_[&star].push_back(NamesOf(column, scope));
+}
+
+void QueryNotes::FromTable(const ParsedFrom& item, const Table& table, const std::string& alias) {
+  const bool is_virtual = table.virtual_table && !table.is_sequence();
+  TableNote& note = tables_[&item];
+  note.name = is_virtual ? ParsedTableName{.schema = table.schema_name, .name = table.name()}
+                         : ParsedTableName{.schema = std::string(kRelationsById), .name = ToString(table.id())};
+  note.alias = alias;
+  if (is_virtual) return;
+  const auto is_it = [&](const CatalogReader::Dependency& need) { return need.needed == table.id(); };
+  if (std::none_of(needs_.begin(), needs_.end(), is_it)) needs_.push_back({table.id(), {}, {}});
+}
+
+void QueryNotes::DefinedTypes(const ParsedTypeName& name, Type type) { defined_[&name] = type; }
+
+void QueryNotes::Columns(const ParsedFrom& item, const std::string& alias, std::vector<std::string> names) {
+  tables_[&item].alias = alias;
+  tables_[&item].columns = std::move(names);
+}
+
+void QueryNotes::Results(const ParsedSelect& query, const std::vector<ResultColumn>& columns) {
+  std::vector<std::string>& names = results_[&query];
+  names.clear();
+  for (const ResultColumn& column : columns) names.push_back(column.name);
+}
+
+std::vector<CatalogReader::Dependency> QueryNotes::Needs() const {
+  std::vector<CatalogReader::Dependency> out = needs_;
+  for (CatalogReader::Dependency& need : out) std::sort(need.columns.begin(), need.columns.end());
+  return out;
+}
+
+const QueryNotes::Note* QueryNotes::Find(const ParsedExpr& expr) const {
+  const auto found = notes_.find(&expr);
+  return found == notes_.end() ? nullptr : &found->second;
+}
+
+// ---- into the tree
+
+Status QueryNotes::WriteInto(ParsedSelect& query) const { return Query(query, false); }
+
+Status QueryNotes::Query(ParsedSelect& query, bool names_hidden) const {
+  if (depth_ >= kQueriesMax) return {Code::kResourceExhausted, "54001", "statement too complex"};
+  ++depth_;
+  const Status status = Clauses(query, names_hidden);
+  --depth_;
+  return status;
+}
+
+Status QueryNotes::Clauses(ParsedSelect& query, bool names_hidden) const {
+  for (ParsedCte& cte : query.ctes)
+    if (cte.query) RETURN_IF_ERROR(Query(*cte.query, false));
+  const bool is_block = query.set_operation == SetOperation::kNone && query.values.empty();
+  if (query.left) RETURN_IF_ERROR(Query(*query.left, names_hidden));
+  if (query.right) RETURN_IF_ERROR(Query(*query.right, names_hidden));
+  for (auto& row : query.values) RETURN_IF_ERROR(Row(row));
+  if (is_block) RETURN_IF_ERROR(Targets(query, names_hidden));
+  for (ParsedFromPtr& item : query.from) RETURN_IF_ERROR(FromItem(*item));
+  if (query.where) RETURN_IF_ERROR(Expression(query.where));
+  if (query.having) RETURN_IF_ERROR(Expression(query.having));
+  for (ParsedExprPtr& key : query.group_by) RETURN_IF_ERROR(Key(query, key));
+  for (ParsedExprPtr& key : query.distinct_on) RETURN_IF_ERROR(Key(query, key));
+  for (ParsedWindow& window : query.windows) RETURN_IF_ERROR(Window(window));
+  for (ParsedSortItem& item : query.order_by) RETURN_IF_ERROR(Key(query, item.expr));
+  if (query.limit) RETURN_IF_ERROR(Expression(query.limit, Casts::kHidden));
+  if (query.offset) RETURN_IF_ERROR(Expression(query.offset, Casts::kHidden));
+  return OkStatus();
+}
+
+Status QueryNotes::Targets(ParsedSelect& query, bool names_hidden) const {
+  const auto results = results_.find(&query);
+  std::vector<ParsedTarget> targets;
+  for (ParsedTarget& target : query.targets) {
+    const auto star = stars_.find(target.expr.get());
+    if (star == stars_.end() && IsStarOfValue(*target.expr)) {
+      std::vector<ParsedExprPtr> attributes;
+      RETURN_IF_ERROR(ExpandAttributes(std::move(target.expr), attributes));
+      for (ParsedExprPtr& attribute : attributes) targets.push_back({.expr = std::move(attribute), .alias = ""});
+      continue;
+    }
+    if (star == stars_.end()) {
+      RETURN_IF_ERROR(Expression(target.expr));
+      targets.push_back(std::move(target));
+      continue;
+    }
+    for (const std::vector<std::string>& names : star->second)
+      targets.push_back({.expr = ColumnByNames(names), .alias = ""});
+  }
+  query.targets = std::move(targets);
+  // SEARCH and CYCLE add results.
+  if (results == results_.end() || results->second.size() < query.targets.size())
+    return InternalError("a query's results are not those that were noted");
+  for (size_t i = 0; i < query.targets.size(); ++i) {
+    ParsedTarget& target = query.targets[i];
+    const std::string& name = results->second[i];
+    const bool is_column = target.expr->kind == ExprKind::kColumn;
+    const bool says_it = is_column ? target.expr->names.back() == name : names_hidden && name == "?column?";
+    target.alias = says_it ? "" : name;
+  }
+  return OkStatus();
+}
+
+// A key that means a result, by number or name, becomes what the result is. Results of set operations have numbers
+// only.
+Status QueryNotes::Key(ParsedSelect& query, ParsedExprPtr& key) const {
+  const bool is_name = key->kind == ExprKind::kColumn && key->names.size() == 1;
+  if (Find(*key) || (key->kind != ExprKind::kInteger && !is_name)) return Expression(key);
+  const auto results = results_.find(&query);
+  if (results == results_.end()) return InternalError("a query's results were not noted");
+  const std::vector<std::string>& names = results->second;
+  size_t index = size_t(key->integer - 1);
+  if (is_name) index = size_t(std::find(names.begin(), names.end(), key->names[0]) - names.begin());
+  if (index >= names.size()) return InternalError("a query has no such result");
+  const bool is_block = query.set_operation == SetOperation::kNone && query.values.empty();
+  const ParsedExpr* result = is_block ? query.targets[index].expr.get() : nullptr;
+  while (result && result->kind == ExprKind::kCast) result = result->args[0].get();
+  const bool is_bare =
+      result && result->kind == ExprKind::kColumn && result->names.size() == 1;  // a result may hide it
+  const bool by_number =
+      !result || is_bare || IsLiteralKind(result->kind) || HasQuery(*result) || RepeatsTarget(query, index);
+  if (by_number) {
+    key = std::make_unique<ParsedExpr>(ExprKind::kInteger);
+    key->integer = int64_t(index) + 1;
+    return OkStatus();
+  }
+  const std::string text = ExpressionText(*query.targets[index].expr, {.kept = true});
+  copied_bytes_ += text.size();
+  if (copied_bytes_ > kCopiedBytesMax) return {Code::kResourceExhausted, "54001", "statement too complex"};
+  ASSIGN_OR_RETURN(key, ParseExpression(text));
+  return OkStatus();
+}
+
+Status QueryNotes::FromItem(ParsedFrom& item) const {
+  if (item.left) RETURN_IF_ERROR(FromItem(*item.left));
+  if (item.right) RETURN_IF_ERROR(FromItem(*item.right));
+  if (item.on) RETURN_IF_ERROR(Expression(item.on));
+  if (const auto names = using_.find(&item); names != using_.end()) {
+    item.natural = false;
+    item.using_columns = names->second;
+  }
+  RETURN_IF_ERROR(List(item.functions));
+  for (std::vector<ParsedFrom::Definition>& columns : item.definitions)
+    for (ParsedFrom::Definition& column : columns)
+      if (const auto type = defined_.find(&column.type); type != defined_.end())
+        UseTypeId(type->second.oid, column.type);
+  for (ParsedExprPtr& argument : item.sample_arguments) RETURN_IF_ERROR(Expression(argument, Casts::kHidden));
+  if (item.sample_seed) RETURN_IF_ERROR(Expression(item.sample_seed, Casts::kHidden));
+  if (item.subquery) RETURN_IF_ERROR(Query(*item.subquery, false));
+  const auto note = tables_.find(&item);
+  if (note == tables_.end()) return OkStatus();
+  if (!note->second.name.name.empty()) item.table = note->second.name;
+  item.alias.name = note->second.alias;
+  if (!note->second.columns.empty()) item.alias.columns = note->second.columns;
+  return OkStatus();
+}
+
+Status QueryNotes::List(std::vector<ParsedExprPtr>& list) const {
+  for (ParsedExprPtr& expr : list)
+    if (expr) RETURN_IF_ERROR(Expression(expr));
+  return OkStatus();
+}
+
+Status QueryNotes::Sort(std::vector<ParsedSortItem>& items) const {
+  for (ParsedSortItem& item : items) RETURN_IF_ERROR(Expression(item.expr));
+  return OkStatus();
+}
+
+Status QueryNotes::Window(ParsedWindow& window) const {
+  RETURN_IF_ERROR(List(window.partition_by));
+  RETURN_IF_ERROR(Sort(window.order_by));
+  if (window.start_offset) RETURN_IF_ERROR(Expression(window.start_offset, Casts::kHidden));
+  if (window.end_offset) RETURN_IF_ERROR(Expression(window.end_offset, Casts::kHidden));
+  return OkStatus();
+}
+
+// A constant in the words of its type: 'x'::text.
+Status QueryNotes::Literal(ParsedExprPtr& expr, const Note& note) const {
+  const Expr* constant = note.last.get();
+  while (constant->kind == Expr::Kind::kCast) constant = constant->args[0].get();
+  if (constant->kind != Expr::Kind::kConstant || constant->type.oid == oid::kUnknown) return OkStatus();
+  ASSIGN_OR_RETURN(expr, ParseExpression(StoredConstant(*constant)));
+  return OkStatus();
+}
+
+// ROW(a, b) of a composite type becomes pg_type."16400"(a, b), with NULL for each dropped attribute.
+Status QueryNotes::TypedRow(ParsedExprPtr& row, Oid type) const {
+  RETURN_IF_ERROR(Parts(*row));
+  auto call = std::make_unique<ParsedExpr>(ExprKind::kFunction);
+  call->names = {std::string(kTypesByOid), std::to_string(type)};
+  size_t next = 0;
+  for (const UserType::Field& field : FindUserType(type)->fields) {
+    const bool is_given = !field.dropped && next < row->args.size();
+    call->args.push_back(is_given ? std::move(row->args[next++]) : std::make_unique<ParsedExpr>(ExprKind::kNull));
+  }
+  row = std::move(call);
+  return OkStatus();
+}
+
+// (value).* stands for the attributes that its type has now.
+Status QueryNotes::ExpandAttributes(ParsedExprPtr star, std::vector<ParsedExprPtr>& out) const {
+  const Note* const note = Find(*star->args[0]);
+  const UserType* const type = note ? FindUserType(BaseTypeOf(note->bound->type.oid)) : nullptr;
+  if (type == nullptr) return InternalError("the type of a value with attributes was not noted");
+  RETURN_IF_ERROR(Expression(star->args[0]));
+  const std::string text = "(" + ExpressionText(*star->args[0], {.kept = true}) + ").";
+  for (uint32_t i = 0; i < type->fields.size(); ++i) {
+    if (type->fields[i].dropped) continue;
+    copied_bytes_ += text.size();
+    if (copied_bytes_ > kCopiedBytesMax) return {Code::kResourceExhausted, "54001", "statement too complex"};
+    ASSIGN_OR_RETURN(out.emplace_back(), ParseExpression(text + QuoteIdentifier(PartName({type->info.oid, i + 1}))));
+  }
+  return OkStatus();
+}
+
+Status QueryNotes::Row(std::vector<ParsedExprPtr>& fields) const {
+  std::vector<ParsedExprPtr> out;
+  for (ParsedExprPtr& field : fields) {
+    if (IsStarOfValue(*field)) RETURN_IF_ERROR(ExpandAttributes(std::move(field), out));
+    else RETURN_IF_ERROR(Expression(out.emplace_back(std::move(field))));
+  }
+  fields = std::move(out);
+  return OkStatus();
+}
+
+Status QueryNotes::Parts(ParsedExpr& expr) const {
+  if (expr.kind == ExprKind::kRow) return Row(expr.args);
+  // What a cast is about, and what CASE compares, is shown without the type it gets there.
+  const bool begins_plain = expr.kind == ExprKind::kCase || expr.kind == ExprKind::kCast;
+  if (begins_plain && expr.args[0]) RETURN_IF_ERROR(Expression(expr.args[0], Casts::kHidden));
+  for (size_t i = begins_plain ? 1 : 0; i < expr.args.size(); ++i)
+    if (expr.args[i]) RETURN_IF_ERROR(Expression(expr.args[i]));
+  RETURN_IF_ERROR(Sort(expr.order_by));
+  if (expr.filter) RETURN_IF_ERROR(Expression(expr.filter));
+  if (expr.over) RETURN_IF_ERROR(Window(*expr.over));
+  return expr.subquery ? Query(*expr.subquery, true) : OkStatus();
+}
+
+Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
+  const Note* const note = Find(*expr);
+  if (!note) return Parts(*expr);
+  if (expr->kind == ExprKind::kRow && HoldsComposite(note->bound->type.oid))
+    return TypedRow(expr, note->bound->type.oid);
+  const ExprPtr bound = note->bound, last = note->last;
+  const bool is_literal = IsLiteralKind(expr->kind);
+  const bool is_typed = expr->kind == ExprKind::kCast && IsLiteralKind(expr->args[0]->kind) &&
+                        expr->args[0]->kind == ExprKind::kString && bound->kind == Expr::Kind::kConstant;
+  if (is_literal && casts == Casts::kHidden && bound->type.oid != oid::kUnknown) return OkStatus();
+  if (is_literal || is_typed) {
+    RETURN_IF_ERROR(Literal(expr, *note));
+  } else {
+    if (!note->names.empty()) expr->names = note->names;
+    RETURN_IF_ERROR(Parts(*expr));
+    if (expr->kind == ExprKind::kCast) UseTypeId(bound->type.oid, expr->type);
+    const bool is_row_cast = expr->kind == ExprKind::kCast && expr->args[0]->kind == ExprKind::kFunction &&
+                             expr->args[0]->names == expr->type.names && expr->type.array_dimensions == 0;
+    if (is_row_cast) expr = ParsedExprPtr(std::move(expr->args[0]));
+    if (const std::string attribute = StoredAttribute(*bound); expr->kind == ExprKind::kField && !attribute.empty())
+      expr->text = attribute;
+  }
+  if (expr->kind == ExprKind::kCase && !expr->args.back()) {  // PostgreSQL says what there is otherwise
+    ASSIGN_OR_RETURN(expr->args.back(), ParseExpression("NULL::" + StoredTypeName({bound->type.oid, -1})));
+  }
+  if (casts == Casts::kHidden) return OkStatus();
+  std::vector<Type> types;  // from the last to the first
+  for (const Expr* e = last.get(); e != bound.get() && e->kind == Expr::Kind::kCast; e = e->args[0].get())
+    types.push_back(e->type);
+  for (auto type = types.rbegin(); type != types.rend(); ++type) RETURN_IF_ERROR(WrapInCast(expr, *type));
+  return OkStatus();
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,140 @@
+#include "sql/catalog/ddl/database_copy.h"
+
+#include <optional>
+#include <utility>
+
+#include "orrery/base/wire.h"
+#include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/stored_definitions.h"
+#include "orrery/sql/types/relation_names.h"
+#include "orrery/sql/types/stored_names.h"
+#include "orrery/sql/types/user_types.h"
+#include "sql/catalog/ddl/alteration.h"
+#include "sql/catalog/object_oids.h"
+
+namespace orrery::sql {
+
+DescriptorId CatalogTxnImpl::DatabaseCopy::New(DescriptorId old) const {
+  const auto found = ids_.find(old);
+  return found == ids_.end() ? old : found->second;
+}
+
+Status CatalogTxnImpl::DatabaseCopy::AssignIds(const TableDescriptor& d) {
+  constexpr uint64_t kIdsOfTable = 4;
+  const uint64_t count = kIdsOfTable + d.indexes.size() + d.foreign_keys.size() + d.policies.size();
+  ASSIGN_OR_RETURN(const DescriptorId id, txn_.NewId(context_, count));
+  ids_[d.id] = id;
+  ids_[DescriptorId(kIndexOids + d.id.value())] = DescriptorId(kIndexOids + id.value());  // the primary key's
+  uint64_t next = id.value() + kIdsOfTable;
+  const auto assign = [&](const auto& parts) {
+    for (const auto& part : parts) ids_[part.id] = DescriptorId(next++);
+  };
+  assign(d.indexes);
+  assign(d.foreign_keys);
+  assign(d.policies);
+  return OkStatus();
+}
+
+// Stored expressions name sequences by their ids: nextval('16400'::regclass).
+void CatalogTxnImpl::DatabaseCopy::RenameSequences(std::string& sql) const {
+  sql = WithRelationNames(sql, [this](Oid relation) { return std::optional(ToString(New(DescriptorId(relation)))); });
+}
+
+Status CatalogTxnImpl::DatabaseCopy::DescribeQuery(TableDescriptor& relation) const {
+  const ReplaceName new_relation = [this](std::string_view name) -> std::optional<std::string> {
+    const DescriptorId id = IdOfRelation({.schema = std::string(kRelationsById), .name = std::string(name)});
+    if (!id) return std::nullopt;
+    return "\"" + std::string(kRelationsById) + "\".\"" + ToString(New(id)) + "\"";
+  };
+  const ReplaceName new_column = [this](std::string_view name) -> std::optional<std::string> {
+    const auto part = ParsePartName(name);
+    if (!part || FindUserType(part->object) != nullptr) return std::nullopt;
+    return "\"" + PartName({Oid(New(DescriptorId(part->object)).value()), part->number}) + "\"";
+  };
+  for (std::string* const sql : KeptQueriesOf(relation))
+    *sql = WithQuotedNames(WithQuotedNames(*sql, kRelationsById, new_relation), "", new_column);
+  RenameSequences(relation.view.query_sql);
+  return OkStatus();
+}
+
+// Everything by the new ids.
+TableDescriptor CatalogTxnImpl::DatabaseCopy::Describe(const TableDescriptor& old) const {
+  TableDescriptor d = old;
+  d.id = d.storage = New(old.id);
+  d.schema = New(old.schema);
+  d.version = 1;
+  d.rows_since = {};
+  for (IndexDescriptor& index : d.indexes) index.id = New(index.id);
+  for (CheckDescriptor& check : d.checks) RenameSequences(check.sql);
+  for (PolicyDescriptor& policy : d.policies) {
+    policy.id = New(policy.id);
+    RenameSequences(policy.using_sql);
+    RenameSequences(policy.with_check_sql);
+  }
+  for (ForeignKeyDescriptor& key : d.foreign_keys) {
+    key.id = New(key.id);
+    key.parent = New(key.parent);
+    key.parent_index = New(key.parent_index);
+  }
+  for (ReferenceDescriptor& reference : d.referenced_by) reference = {New(reference.child), New(reference.foreign_key)};
+  d.sequence.owner_table = New(d.sequence.owner_table);
+  for (ColumnDescriptor& column : d.columns) {
+    for (DescriptorId& sequence : column.sequences) sequence = New(sequence);
+    if (column.default_sql) RenameSequences(*column.default_sql);
+  }
+  return d;
+}
+
+Status CatalogTxnImpl::DatabaseCopy::Copy(const TablePtr& listed) {
+  ASSIGN_OR_RETURN(const TablePtr from, txn_.LoadById(context_, listed->id()));
+  if (!from) return OkStatus();  // dropped meanwhile
+  RETURN_IF_ERROR(txn_.LockOut(context_, *from));
+  TableDescriptor descriptor = Describe(from->descriptor);
+  RETURN_IF_ERROR(DescribeQuery(descriptor));
+  const SchemaDescriptor* const schema = txn_.Names().FindSchema(descriptor.schema);
+  if (schema != nullptr) descriptor.collation = txn_.Names().CollationOf(schema->database);
+  txn_.drained_.emplace_back(descriptor.id, Timestamp());
+  ASSIGN_OR_RETURN(TablePtr to, txn_.Publish(context_, nullptr, std::move(descriptor), Storage::kEmpty));
+  if (!from->is_sequence()) {
+    RETURN_IF_ERROR(txn_.CheckFresh(txn_.DrainedAt(from->id())));
+    result_.jobs.push_back({.from = from, .to = std::move(to)});
+    return OkStatus();
+  }
+  ASSIGN_OR_RETURN(const SequenceState state, txn_.catalog_.sequences().Read(context_, *from));
+  return txn_.catalog_.sequences().Set(context_, *to, state);
+}
+
+Status CatalogTxnImpl::DatabaseCopy::Run(const std::vector<TablePtr>& relations) {
+  for (const TablePtr& relation : relations) RETURN_IF_ERROR(AssignIds(relation->descriptor));
+  for (const TablePtr& relation : relations)
+    if (!relation->is_sequence()) RETURN_IF_ERROR(Copy(relation));
+  for (const TablePtr& relation : relations)
+    if (relation->is_sequence()) RETURN_IF_ERROR(Copy(relation));
+  return OkStatus();
+}
+
+Status CatalogTxnImpl::DatabaseCopy::CopyComments(DescriptorId from, DescriptorId to) {
+  kv::Batch read;
+  read.Scan(AllComments());
+  RETURN_IF_ERROR(txn_.txn_->Run(context_, read));
+  kv::Batch write;
+  for (const auto& [old, copy] : ids_) {  // before what somebody has said since
+    const std::string text(FirstComment(kSchemaClass, old));
+    const CommentRecord record{text, to, kSchemaClass, copy, 0, copy};
+    if (!text.empty()) write.Put(CommentKey({copy, kSchemaClass, copy, 0}), wire::Encode(record));
+  }
+  const auto& rows = std::get<kv::ScanResponse>(read.responses[0]).rows;
+  for (auto cursor = rows.Begin(); cursor.Next();) {
+    CommentRecord record;
+    RETURN_IF_ERROR(wire::Decode(cursor.value(), record));
+    const DescriptorId object = New(record.object);
+    if (record.database != from || object == record.object) continue;
+    record.object = object;
+    record.owner = New(record.owner);
+    record.database = to;
+    write.Put(CommentKey({record.owner, record.class_oid, record.object, record.part}), wire::Encode(record));
+  }
+  return write.requests.empty() ? OkStatus() : txn_.txn_->Run(context_, write);
+}
+
+}  // namespace orrery::sql

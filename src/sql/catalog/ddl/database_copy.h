@@ -1,0 +1,42 @@
+// Copies what a template database has into a new one: relations with ids of their own, their rows by jobs, comments.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "sql/catalog/ddl/naming.h"
+
+namespace orrery::sql {
+
+class CatalogTxnImpl::DatabaseCopy {
+ public:
+  // `ids`: the new database's schemas by the template's, as they are published already.
+  DatabaseCopy(CatalogTxnImpl& txn, const runtime::Context& context, std::map<DescriptorId, DescriptorId> ids,
+               DdlResult& result)
+      : txn_(txn), context_(context), ids_(std::move(ids)), result_(result) {}
+
+  // All of the template's relations.
+  Status Run(const std::vector<TablePtr>& relations);
+  // Of what has been copied.
+  Status CopyComments(DescriptorId from, DescriptorId to);
+
+  // The parts of it, for whoever has descriptors from elsewhere. First all ids, then what is described by them.
+  Status AssignIds(const TableDescriptor& relation);
+  bool Has(DescriptorId old) const { return ids_.contains(old); }
+  DescriptorId New(DescriptorId old) const;  // what has no new one stays as it is, zero too
+  TableDescriptor Describe(const TableDescriptor& old) const;
+  // The query of a view, which Describe leaves as it was.
+  Status DescribeQuery(TableDescriptor& relation) const;
+
+ private:
+  Status Copy(const TablePtr& listed);
+  void RenameSequences(std::string& sql) const;
+
+  CatalogTxnImpl& txn_;
+  const runtime::Context& context_;
+  std::map<DescriptorId, DescriptorId> ids_;  // new ones by old ones
+  DdlResult& result_;
+};
+
+}  // namespace orrery::sql

@@ -1,0 +1,260 @@
+#include "sql/catalog/ddl/dependents.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "orrery/sql/catalog/ddl/type_commands.h"
+#include "orrery/sql/parser/parsed_types.h"
+
+namespace orrery::sql {
+
+namespace {
+
+bool NamesRelation(std::string_view sql, const Table& relation) {
+  return std::ranges::count(RelationsNamedBy(sql), relation.id()) > 0;
+}
+
+// `column`: 0 for the whole.
+bool PolicyNeeds(const PolicyDescriptor& policy, const Table& relation, uint32_t column) {
+  const auto needs = [&](const std::string& sql) {
+    return column == 0 ? NamesRelation(sql, relation) : ReadsColumn(sql, relation.descriptor, column);
+  };
+  return needs(policy.using_sql) || needs(policy.with_check_sql);
+}
+
+}  // namespace
+
+void CatalogTxnImpl::Dependents::Insert(Entries& entries, Entry entry) {
+  const auto is_younger = [&](const Entry& other) { return other.view && !other.is_on_view && entry.age < other.age; };
+  entries.insert(std::ranges::find_if(entries, is_younger), std::move(entry));
+}
+
+bool CatalogTxnImpl::Dependents::Goes(DescriptorId relation) const { return std::ranges::count(going_, relation) > 0; }
+
+bool CatalogTxnImpl::Dependents::IsTold(const std::string& object, const Entries& beside) const {
+  const auto is_it = [&](const Entry& entry) { return entry.told.object == object; };
+  return std::ranges::any_of(entries_, is_it) || std::ranges::any_of(beside, is_it);
+}
+
+Status CatalogTxnImpl::Dependents::AddOfRelations(const std::vector<TablePtr>& relations) {
+  for (const TablePtr& relation : relations) going_.push_back(relation->id());
+  return Gather(relations, 0, entries_);
+}
+
+Status CatalogTxnImpl::Dependents::AddOfPart(const TablePtr& table, uint32_t column) {
+  return Gather({table}, column, entries_);
+}
+
+// A column's sequence is older than its table, and so is told of first.
+Status CatalogTxnImpl::Dependents::AddOfSequences(const std::vector<TablePtr>& sequences, uint32_t going_column) {
+  Entries first;
+  RETURN_IF_ERROR(Gather(sequences, 0, first));
+  RETURN_IF_ERROR(GatherDefaults(sequences, going_column, first));
+  for (const TablePtr& sequence : sequences) RETURN_IF_ERROR(GatherDomains(*sequence, first));
+  entries_.insert(entries_.begin(), std::make_move_iterator(first.begin()), std::make_move_iterator(first.end()));
+  return OkStatus();
+}
+
+Status CatalogTxnImpl::Dependents::AddOfAttribute(PartId attribute, const std::string& on,
+                                                  const std::vector<TablePtr>& relations) {
+  for (const TablePtr& listed : relations) {
+    if (Goes(listed->id())) continue;
+    if (!NamesPart(listed->descriptor.view.query_sql, attribute)) {
+      GatherOfAttribute(*listed, attribute, on);
+      RETURN_IF_ERROR(GatherOfGenerated(listed, attribute));
+      continue;
+    }
+    ASSIGN_OR_RETURN(const TablePtr view, txn_.LoadById(context_, listed->id()));
+    if (!view) continue;
+    if (cascade_) RETURN_IF_ERROR(txn_.LockOut(context_, *view));
+    going_.push_back(view->id());
+    entries_.push_back({{txn_.Described(context_, *view), on}, view->id(), view});
+    const size_t first = entries_.size();
+    RETURN_IF_ERROR(Gather({view}, 0, entries_));
+    for (size_t i = first; i < entries_.size(); ++i) entries_[i].is_on_view = true;
+  }
+  return OkStatus();
+}
+
+// What depends on the generated columns that are computed from the attribute.
+Status CatalogTxnImpl::Dependents::GatherOfGenerated(const TablePtr& table, PartId attribute) {
+  for (const ColumnDescriptor& column : table->columns()) {
+    if (column.generated != Generated::kStored || !NamesPart(column.default_sql.value_or(""), attribute)) continue;
+    RETURN_IF_ERROR(Gather({table}, column.id, entries_));
+  }
+  return OkStatus();
+}
+
+void CatalogTxnImpl::Dependents::GatherOfAttribute(const Table& table, PartId attribute, const std::string& on) {
+  const auto needs = [&](const std::string& sql) { return NamesPart(sql, attribute); };
+  const auto add = [&](const std::string& object, DescriptorId age, Change change) {
+    Insert(entries_, {.told = {object, on}, .age = age, .drop = Changing(table.id(), std::move(change))});
+  };
+  const auto described = [&] { return txn_.Described(context_, table); };
+  for (const ColumnDescriptor& column : table.columns()) {
+    if (!column.default_sql || !needs(*column.default_sql)) continue;
+    const std::string object = "column " + column.name + " of " + described();
+    if (column.generated != Generated::kStored) {
+      add("default value for " + object, table.id(), [id = column.id](TableDescriptor& d) {
+        for (ColumnDescriptor& other : d.columns)
+          if (other.id == id) other.default_sql.reset();
+      });
+      continue;
+    }
+    const AlterTableCommand command{
+        .table = {table.schema_name, table.name()},
+        .actions = {DropColumnCommand{.name = column.name, .if_exists = true, .cascade = true}}};
+    Insert(entries_, {.told = {object, on}, .age = table.id(), .drop = [this, command](DdlResult& result) {
+                        return txn_.Run(context_, command, result);
+                      }});
+  }
+  for (const CheckDescriptor& check : table.descriptor.checks) {
+    if (!needs(check.sql)) continue;
+    add("constraint " + check.name + " on " + described(), table.id(), [name = check.name](TableDescriptor& d) {
+      std::erase_if(d.checks, [&](const CheckDescriptor& other) { return other.name == name; });
+    });
+  }
+  for (const IndexDescriptor& index : table.descriptor.indexes) {
+    if (!needs(index.predicate_sql) && std::ranges::none_of(index.parts, needs, &IndexPart::expression_sql)) continue;
+    add("index " + index.name, index.id, [id = index.id](TableDescriptor& d) {
+      std::erase_if(d.indexes, [&](const IndexDescriptor& other) { return other.id == id; });
+    });
+  }
+  for (const PolicyDescriptor& policy : table.descriptor.policies) {
+    if (!needs(policy.using_sql) && !needs(policy.with_check_sql)) continue;
+    add("policy " + policy.name + " on " + described(), policy.id, [id = policy.id](TableDescriptor& d) {
+      std::erase_if(d.policies, [&](const PolicyDescriptor& other) { return other.id == id; });
+    });
+  }
+}
+
+Status CatalogTxnImpl::Dependents::Gather(const std::vector<TablePtr>& relations, uint32_t column, Entries& out) {
+  ASSIGN_OR_RETURN(const std::vector<ViewDependent> views, txn_.ViewsOn(context_, relations, column, cascade_));
+  std::vector<std::string> names;
+  for (const ViewDependent& found : views) {
+    if (Goes(found.view->id())) continue;
+    going_.push_back(found.view->id());
+    const bool is_on_view = std::ranges::count(names, found.on) > 0;
+    names.push_back(txn_.Described(context_, *found.view));
+    out.push_back({{names.back(), found.on}, found.view->id(), found.view, is_on_view});
+  }
+  for (const TablePtr& relation : relations) RETURN_IF_ERROR(GatherParts(*relation, column, out));
+  for (const ViewDependent& found : views) RETURN_IF_ERROR(GatherParts(*found.view, 0, out));
+  return OkStatus();
+}
+
+// Checks and policies of tables. A table has no record for its own sequences.
+Status CatalogTxnImpl::Dependents::GatherParts(const Table& relation, uint32_t column, Entries& out) {
+  const int ordinal = column == 0 ? 0 : relation.OrdinalOfId(column);
+  if (ordinal < 0) return OkStatus();  // the primary key, or a column that the statement has added
+  ASSIGN_OR_RETURN(std::vector<Dependency> records, txn_.FindDependents(context_, relation.id()));
+  if (const DescriptorId owner = relation.descriptor.sequence.owner_table) records.push_back({{}, owner, {}});
+  for (const Dependency& record : records) {
+    if (Goes(record.dependent)) continue;
+    ASSIGN_OR_RETURN(const TablePtr table, Present(record.dependent));
+    if (!table) continue;
+    std::string on = txn_.Described(context_, relation);
+    if (column != 0) on = "column " + relation.columns()[size_t(ordinal)].name + " of " + on;
+    const auto add = [&](const std::string& part, DescriptorId age, Change change) {
+      const std::string object = part + " on " + txn_.Described(context_, *table);
+      if (IsTold(object, out)) return;
+      age = std::max(age, relation.id());  // behind the view that it needs
+      Insert(out, {.told = {object, on}, .age = age, .drop = Changing(table->id(), std::move(change))});
+    };
+    for (const CheckDescriptor& check : table->descriptor.checks) {
+      if (column != 0 || !NamesRelation(check.sql, relation)) continue;
+      add("constraint " + check.name, table->id(), [name = check.name](TableDescriptor& d) {
+        std::erase_if(d.checks, [&](const CheckDescriptor& other) { return other.name == name; });
+      });
+    }
+    for (const PolicyDescriptor& policy : table->descriptor.policies) {
+      if (!PolicyNeeds(policy, relation, column)) continue;
+      add("policy " + policy.name, policy.id, [id = policy.id](TableDescriptor& d) {
+        std::erase_if(d.policies, [&](const PolicyDescriptor& other) { return other.id == id; });
+      });
+    }
+  }
+  return OkStatus();
+}
+
+Status CatalogTxnImpl::Dependents::GatherDefaults(const std::vector<TablePtr>& sequences, uint32_t going_column,
+                                                  Entries& out) {
+  ASSIGN_OR_RETURN(std::vector<SequenceDefault> defaults, txn_.DefaultsOf(context_, sequences));
+  std::erase_if(defaults, [&](const SequenceDefault& use) {
+    return Goes(use.table->id()) || (altered_ != nullptr && use.table->id() == altered_->id);
+  });
+  if (altered_ != nullptr) {
+    ASSIGN_OR_RETURN(const TablePtr table, Present(altered_->id));
+    for (const ColumnDescriptor& column : table->columns()) {
+      if (column.id == going_column || !column.default_sql) continue;
+      for (const TablePtr& sequence : sequences)
+        if (NamesRelation(*column.default_sql, *sequence))
+          defaults.push_back({sequence, table, column.id, column.name});
+    }
+  }
+  for (const SequenceDefault& use : defaults) {
+    const std::string object = "default value for column " + use.column + " of " + txn_.Described(context_, *use.table);
+    const auto reset = [id = use.column_id](TableDescriptor& d) {
+      for (ColumnDescriptor& column : d.columns)
+        if (column.id == id) column.default_sql.reset();
+    };
+    Insert(out, {.told = {object, txn_.Described(context_, *use.sequence)},
+                 .age = use.table->id(),
+                 .drop = Changing(use.table->id(), reset)});
+  }
+  return OkStatus();
+}
+
+Status CatalogTxnImpl::Dependents::GatherDomains(const Table& sequence, Entries& out) {
+  ASSIGN_OR_RETURN(const AccessPtr access, txn_.FindAccess(context_));
+  for (const TypeDescriptor& type : access->types()) {
+    const SchemaDescriptor* const schema = access->FindSchema(type.schema);
+    if (schema == nullptr || !type.default_sql || !NamesRelation(*type.default_sql, sequence)) continue;
+    // Its columns may be of the altered table, whose descriptor is written later, as the statement has it.
+    if (cascade_ && altered_ != nullptr) {
+      return UnsupportedError("DROP COLUMN … CASCADE where the default of domain " + type.name + " asks its sequence");
+    }
+    DropTypes types{.types = {}, .if_exists = true, .cascade = true};
+    types.types.emplace_back().names = {schema->name, type.name};
+    const auto statement = std::make_shared<const TypeStatement>(
+        TypeStatement{.command = "DROP TYPE", .type = {}, .action = std::move(types)});
+    const TypeCommandPtr command = std::make_shared<const TypeCommand>(TypeCommand{.statement = statement});
+    Insert(out, {.told = {"type " + type.name, txn_.Described(context_, sequence)},
+                 .age = type.id,
+                 .drop = [this, command](DdlResult& result) { return txn_.Run(context_, command, result); }});
+  }
+  return OkStatus();
+}
+
+StatusOr<TablePtr> CatalogTxnImpl::Dependents::Present(DescriptorId table) {
+  if (altered_ == nullptr || altered_->id != table) return txn_.LoadById(context_, table);
+  return MakeTable(*altered_, std::string(txn_.SchemaNameOf(altered_->schema)));
+}
+
+std::function<Status(DdlResult&)> CatalogTxnImpl::Dependents::Changing(DescriptorId table, Change change) {
+  return [this, table, change = std::move(change)](DdlResult&) {
+    if (altered_ == nullptr || altered_->id != table) return txn_.ChangeOther(context_, table, change);
+    change(*altered_);
+    return OkStatus();
+  };
+}
+
+std::vector<Dependent> CatalogTxnImpl::Dependents::Told() const {
+  std::vector<Dependent> told;
+  for (const Entry& entry : entries_) told.push_back(entry.told);
+  return told;
+}
+
+Status CatalogTxnImpl::Dependents::Drop(std::string_view object, DdlResult& result) {
+  const std::vector<Dependent> told = Told();
+  if (!told.empty() && !cascade_) return StillNeeded(object, told);
+  NoteCascade(told, result);
+  for (const Entry& entry : entries_)
+    if (entry.view) RETURN_IF_ERROR(txn_.Drop(context_, entry.view));
+  for (const Entry& entry : entries_)
+    if (entry.drop) RETURN_IF_ERROR(entry.drop(result));
+  return OkStatus();
+}
+
+}  // namespace orrery::sql

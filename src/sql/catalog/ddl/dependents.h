@@ -1,0 +1,71 @@
+// Dependents: what cannot be without the things that one DROP takes away. It is gathered first, so that RESTRICT and
+// CASCADE tell of all of it at once, in PostgreSQL's order: by age, each view with the views on it.
+// Not thread-safe; it lives within a statement.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/types/stored_names.h"
+#include "sql/catalog/ddl/alteration.h"
+
+namespace orrery::sql {
+
+class CatalogTxnImpl::Dependents {
+ public:
+  // `altered`: of the table that the statement is altering, as it is by now. What goes of it, goes there.
+  Dependents(CatalogTxnImpl& txn, const runtime::Context& context, bool cascade, TableDescriptor* altered = nullptr)
+      : txn_(txn), context_(context), cascade_(cascade), altered_(altered) {}
+
+  // Of tables or views that go whole, and are locked out. What these need of each other is in nobody's way.
+  Status AddOfRelations(const std::vector<TablePtr>& relations);
+  // Of one column of a table, or of its primary key (kPrimaryKeyPart).
+  Status AddOfPart(const TablePtr& table, uint32_t column);
+  // Of sequences; after the above, where they go with these. `going_column`: of the altered table, 0 if none.
+  Status AddOfSequences(const std::vector<TablePtr>& sequences, uint32_t going_column = 0);
+  // Of an attribute of a composite type, among the relations. `on`: "column a of composite type t".
+  Status AddOfAttribute(PartId attribute, const std::string& on, const std::vector<TablePtr>& relations);
+  // Something that the caller drops itself. `age`: the id that was new when it was made.
+  void Add(Dependent told, DescriptorId age = {}) { Insert(entries_, {.told = std::move(told), .age = age}); }
+
+  std::vector<Dependent> Told() const;
+  // RESTRICT: 2BP01 for `object` if there are any. CASCADE: a notice, and they are gone.
+  Status Drop(std::string_view object, DdlResult& result);
+
+ private:
+  struct Entry {
+    Dependent told;
+    DescriptorId age;
+    TablePtr view = nullptr;
+    bool is_on_view = false;  // it follows the view that it needs
+    std::function<Status(DdlResult&)> drop = nullptr;
+  };
+  using Entries = std::vector<Entry>;
+  using Change = std::function<void(TableDescriptor&)>;
+
+  static void Insert(Entries& entries, Entry entry);
+  bool Goes(DescriptorId relation) const;
+  bool IsTold(const std::string& object, const Entries& beside) const;
+  Status Gather(const std::vector<TablePtr>& relations, uint32_t column, Entries& out);
+  Status GatherParts(const Table& relation, uint32_t column, Entries& out);
+  Status GatherDefaults(const std::vector<TablePtr>& sequences, uint32_t going_column, Entries& out);
+  void GatherOfAttribute(const Table& table, PartId attribute, const std::string& on);
+  Status GatherOfGenerated(const TablePtr& table, PartId attribute);
+  Status GatherDomains(const Table& sequence, Entries& out);
+  // The table as the statement has it by now; null if it is gone.
+  StatusOr<TablePtr> Present(DescriptorId table);
+  std::function<Status(DdlResult&)> Changing(DescriptorId table, Change change);
+
+  CatalogTxnImpl& txn_;
+  const runtime::Context& context_;
+  const bool cascade_;
+  TableDescriptor* const altered_;
+  std::vector<DescriptorId> going_;
+  Entries entries_;
+};
+
+}  // namespace orrery::sql

@@ -1,0 +1,494 @@
+#include "sql/catalog/ddl/role_changes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "orrery/sql/catalog/descriptor.h"
+#include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/superuser_settings.h"
+#include "orrery/sql/types/password.h"
+#include "sql/catalog/writers/access_changes.h"
+
+namespace orrery::sql {
+
+namespace {
+
+Status Denied(std::string_view message) { return {Code::kPermissionDenied, "42501", message}; }
+std::string Quoted(std::string_view role) { return "role \"" + std::string(role) + "\""; }
+Status NoSuchRole(std::string_view name) { return {Code::kNotFound, "42704", Quoted(name) + " does not exist"}; }
+Status Exists(std::string_view name) { return {Code::kAlreadyExists, "42710", Quoted(name) + " already exists"}; }
+
+bool IsReserved(std::string_view name) { return name.starts_with("pg_"); }
+Status Reserved(std::string_view name, std::string_view detail) {
+  return Status(Code::kInvalidArgument, "42939", "role name \"" + std::string(name) + "\" is reserved")
+      .WithDetail(detail);
+}
+constexpr std::string_view kReservedNames = "Role names starting with \"pg_\" are reserved.";
+constexpr std::string_view kReservedRoles = "Cannot alter reserved roles.";
+
+// A hash of old, which shows its password to whoever tries enough of them.
+bool IsMd5(std::string_view password) {
+  constexpr size_t kLength = 35;
+  return password.size() == kLength && password.starts_with("md5") &&
+         password.find_first_not_of("0123456789abcdef", 3) == std::string_view::npos;
+}
+
+bool HasGrantee(const std::optional<Grants>& grants, RoleId role) {
+  const auto is_it = [&](const sql::Grant& grant) { return grant.grantee == role; };
+  return grants && std::any_of(grants->list.begin(), grants->list.end(), is_it);
+}
+void RemoveGrantee(std::optional<Grants>& grants, RoleId role) {
+  if (grants) std::erase_if(grants->list, [&](const sql::Grant& grant) { return grant.grantee == role; });
+}
+
+std::string_view NameOf(DefaultGrants::Kind kind) {
+  switch (kind) {
+    case DefaultGrants::Kind::kTables: return "relations";
+    case DefaultGrants::Kind::kSequences: return "sequences";
+    case DefaultGrants::Kind::kFunctions: return "functions";
+    case DefaultGrants::Kind::kTypes: return "types";
+    case DefaultGrants::Kind::kSchemas: return "schemas";
+  }
+  return "";
+}
+
+}  // namespace
+
+void RoleChanges::Notice(std::string_view severity, std::string_view sqlstate, const std::string& message) {
+  result_.notices.push_back({.severity = std::string(severity), .sqlstate = std::string(sqlstate), .message = message});
+}
+
+void RoleChanges::ChangeRole(RoleId id, const Change& change) {
+  std::vector<RoleDescriptor> roles = access_->roles();
+  for (RoleDescriptor& role : roles)
+    if (role.id == id) change(role);
+  access_ = std::make_shared<const Access>(access_->descriptor(), std::move(roles), access_->types());
+}
+
+StatusOr<RoleId> RoleChanges::Resolve(const ParsedRoleName& role) const {
+  const RoleDescriptor* found = nullptr;
+  std::string name = role.name;
+  if (role.kind == ParsedRoleName::Kind::kNamed) {
+    found = access_->Find(role.name);
+  } else if (role.kind != ParsedRoleName::Kind::kPublic) {  // somebody may have dropped it under its session
+    const RoleId id = role.kind == ParsedRoleName::Kind::kCurrentUser ? actor_.current : actor_.session;
+    found = access_->Find(id);
+    name = access_->NameOf(id);
+  }
+  if (found == nullptr) return NoSuchRole(name);
+  return found->id;
+}
+
+StatusOr<std::vector<RoleId>> RoleChanges::Resolve(std::span<const ParsedRoleName> roles) const {
+  std::vector<RoleId> out;
+  for (const ParsedRoleName& role : roles) {
+    ASSIGN_OR_RETURN(out.emplace_back(), Resolve(role));
+  }
+  return out;
+}
+
+bool RoleChanges::MayCreateRoles() const {
+  const RoleDescriptor* const role = access_->Find(actor_.current);
+  return role != nullptr && (role->superuser || role->create_role);
+}
+
+Status RoleChanges::CheckCreate(const CreateRole& command) const {
+  const RoleOptions& options = command.options;
+  if (!IsSuperuser()) {
+    if (options.superuser.value_or(false)) return Denied("must be superuser to create superusers");
+    if (options.replication.value_or(false)) return Denied("must be superuser to create replication users");
+    if (options.bypass_row_security.value_or(false)) return Denied("must be superuser to create bypassrls users");
+    if (!MayCreateRoles()) return Denied("permission denied to create role");
+  }
+  if (IsReserved(command.name)) return Reserved(command.name, kReservedNames);
+  if (access_->Find(command.name) != nullptr) return Exists(command.name);
+  return OkStatus();
+}
+
+Status RoleChanges::SetOptions(const RoleOptions& options, const Salt& salt, RoleDescriptor& role) {
+  const auto set = [](const std::optional<bool>& wanted, bool& target) { target = wanted.value_or(target); };
+  set(options.superuser, role.superuser);
+  set(options.create_role, role.create_role);
+  set(options.create_database, role.create_database);
+  set(options.login, role.login);
+  set(options.replication, role.replication);
+  set(options.bypass_row_security, role.bypass_row_security);
+  if (options.inherit) role.no_inherit = !*options.inherit;
+  if (options.sessions_max) {
+    if (*options.sessions_max < -1) {
+      return {Code::kInvalidArgument, "22023", "invalid connection limit: " + std::to_string(*options.sessions_max)};
+    }
+    role.sessions_max.reset();
+    if (*options.sessions_max >= 0) role.sessions_max = uint32_t(*options.sessions_max);
+  }
+  if (options.valid_until) {
+    role.valid_for_ever = !options.valid_until_us.has_value();
+    role.valid_until = options.valid_until_us;
+  }
+  if (options.clears_password) role.password.clear();
+  if (!options.password) return OkStatus();
+  const std::string& password = *options.password;
+  if (IsMd5(password)) {
+    return Status(Code::kUnimplemented, "0A000", "MD5 passwords are not supported")
+        .WithDetail("What is kept of an MD5 password is enough to log in with, and its password is soon guessed.")
+        .WithHint("Give the password itself, or its SCRAM-SHA-256 verifier.");
+  }
+  role.password.clear();
+  if (password.empty()) Notice("NOTICE", "00000", "empty string is not a valid password, clearing password");
+  else if (ParseScramVerifier(password)) role.password = password;
+  else role.password = FormatScramVerifier(MakeScramVerifier(password, salt()));
+  return OkStatus();
+}
+
+Status RoleChanges::Create(const CreateRole& command, RoleId id, const Salt& salt) {
+  const RoleOptions& options = command.options;
+  if (options.has_sysid) Notice("NOTICE", "00000", "SYSID can no longer be specified");
+  RoleDescriptor role{.id = id, .name = command.name};
+  RETURN_IF_ERROR(SetOptions(options, salt, role));
+  std::vector<RoleDescriptor> roles = access_->roles();
+  roles.push_back(std::move(role));
+  access_ = std::make_shared<const Access>(access_->descriptor(), std::move(roles), access_->types());
+  ASSIGN_OR_RETURN(const std::vector<RoleId> member_of, Resolve(options.member_of));
+  for (const RoleId group : member_of)
+    RETURN_IF_ERROR(AddMembers({.role = group, .members = {id}, .grantor = actor_.current}));
+  ASSIGN_OR_RETURN(std::vector<RoleId> admins, Resolve(options.admins));
+  RETURN_IF_ERROR(
+      AddMembers({.role = id, .members = std::move(admins), .grantor = actor_.current, .admin = true}));
+  ASSIGN_OR_RETURN(std::vector<RoleId> members, Resolve(options.members));
+  return AddMembers({.role = id, .members = std::move(members), .grantor = actor_.current});
+}
+
+Status RoleChanges::CheckAlter(const RoleDescriptor& role, const AlterRole& command) const {
+  const RoleOptions& options = command.options;
+  if (options.superuser == false && role.id == kRoleOid) {
+    return Status(Code::kUnimplemented, "0A000", "permission denied to alter role")
+        .WithDetail("The bootstrap superuser must have the SUPERUSER attribute.");
+  }
+  if (IsSuperuser()) return OkStatus();
+  if (role.superuser || options.superuser) {
+    return Denied("must be superuser to alter superuser roles or change superuser attribute");
+  }
+  if (role.replication || options.replication) {
+    return Denied("must be superuser to alter replication roles or change replication attribute");
+  }
+  if (options.bypass_row_security) return Denied("must be superuser to change bypassrls attribute");
+  if (MayCreateRoles()) return OkStatus();
+  // Of itself everybody may change the password, and nothing else.
+  const bool changes_more = options.inherit || options.create_role || options.create_database || options.login ||
+                            options.sessions_max || !options.members.empty() || options.valid_until;
+  const bool changes_password = options.password || options.clears_password;
+  return changes_more || !changes_password || role.id != actor_.current ? Denied("permission denied") : OkStatus();
+}
+
+Status RoleChanges::Alter(const AlterRole& command, const Salt& salt) {
+  if (IsReserved(command.role.name)) return Reserved(command.role.name, kReservedRoles);
+  ASSIGN_OR_RETURN(const RoleId id, Resolve(command.role));
+  const RoleDescriptor* const before = access_->Find(id);
+  if (before == nullptr) return NoSuchRole(access_->NameOf(id));
+  RETURN_IF_ERROR(CheckAlter(*before, command));
+  RoleDescriptor after = *before;
+  RETURN_IF_ERROR(SetOptions(command.options, salt, after));
+  ChangeRole(id, [&](RoleDescriptor& role) { role = after; });
+  ASSIGN_OR_RETURN(std::vector<RoleId> members, Resolve(command.options.members));
+  const Members change{.role = id, .members = std::move(members), .grantor = actor_.current};
+  return command.drops_members ? RemoveMembers(change) : AddMembers(change);
+}
+
+Status RoleChanges::Set(const AlterRoleSetting& command) {
+  RoleId id = 0;
+  if (command.role) {
+    if (IsReserved(command.role->name)) return Reserved(command.role->name, kReservedRoles);
+    ASSIGN_OR_RETURN(id, Resolve(*command.role));
+    if (access_->IsSuperuser(id)) {
+      if (!IsSuperuser()) return Denied("must be superuser to alter superusers");
+    } else if (!MayCreateRoles() && id != actor_.current) {
+      return Denied("permission denied");
+    }
+  }
+  const bool in_database = !command.database.empty();
+  const DatabaseDescriptor* const database = in_database ? access_->FindDatabase(command.database) : nullptr;
+  if (in_database && database == nullptr)
+    return {Code::kNotFound, "3D000", "database \"" + command.database + "\" does not exist"};
+  if (!command.role && in_database && !IsOwner(*access_, actor_.current, database->owner))
+    return Denied("must be owner of database " + command.database);
+  if (!command.role && !in_database && !IsSuperuser()) return Denied("must be superuser to alter settings globally");
+  const auto change = [&](std::vector<std::string>& settings) {
+    if (command.name.empty()) {
+      std::erase_if(settings, [&](const std::string& setting) {
+        return IsSuperuser() || !IsSuperuserSetting(std::string_view(setting).substr(0, setting.find('=')));
+      });
+      return;
+    }
+    const std::string begin = command.name + "=";
+    const auto at =
+        std::find_if(settings.begin(), settings.end(), [&](const std::string& s) { return s.starts_with(begin); });
+    if (!command.value) {
+      if (at != settings.end()) settings.erase(at);
+    } else if (at != settings.end()) {
+      *at = begin + *command.value;
+    } else {
+      settings.push_back(begin + *command.value);
+    }
+  };
+  if (id != 0) {
+    ChangeRole(id, [&](RoleDescriptor& role) {
+      change(in_database ? SettingsToChange(role, database->id) : role.settings);
+      std::erase_if(role.other_settings, [](const DatabaseSettings& other) { return other.settings.empty(); });
+    });
+    return OkStatus();
+  }
+  AccessDescriptor descriptor = access_->descriptor();
+  if (in_database) {
+    DatabaseDescriptor changed = *database;
+    change(changed.settings);
+    PutDatabase(descriptor, std::move(changed));
+  } else {
+    change(descriptor.settings);
+  }
+  access_ = std::make_shared<const Access>(std::move(descriptor), access_->roles(), access_->types());
+  return OkStatus();
+}
+
+Status RoleChanges::Rename(const RenameRole& command) {
+  const RoleDescriptor* const role = access_->Find(command.name);
+  if (role == nullptr) return NoSuchRole(command.name);
+  const auto in_use = [](std::string_view message) { return Status(Code::kUnimplemented, "0A000", message); };
+  if (role->id == actor_.session) return in_use("session user cannot be renamed");
+  if (role->id == actor_.current) return in_use("current user cannot be renamed");
+  for (const std::string& name : {command.name, command.new_name})
+    if (IsReserved(name)) return Reserved(name, kReservedNames);
+  if (access_->Find(command.new_name) != nullptr) return Exists(command.new_name);
+  if (role->superuser && !IsSuperuser()) return Denied("must be superuser to rename superusers");
+  if (!MayCreateRoles()) return Denied("permission denied to rename role");
+  ChangeRole(role->id, [&](RoleDescriptor& renamed) { renamed.name = command.new_name; });
+  return OkStatus();
+}
+
+Status RoleChanges::CheckMembers(RoleId role, RoleId grantor) const {
+  if (access_->IsSuperuser(role)) {
+    if (!IsSuperuser()) return Denied("must be superuser to alter superusers");
+  } else if (!MayCreateRoles() && !access_->IsAdmin(grantor, role)) {
+    return Denied("must have admin option on role \"" + access_->NameOf(role) + "\"");
+  }
+  return OkStatus();
+}
+
+Status RoleChanges::AddMembers(const Members& change) {
+  if (change.members.empty()) return OkStatus();
+  RETURN_IF_ERROR(CheckMembers(change.role, change.grantor));
+  const std::string role = access_->NameOf(change.role);
+  if (change.role == kDatabaseOwner) return InternalError(Quoted(role) + " cannot have explicit members");
+  if (change.grantor != actor_.current && !IsSuperuser()) return Denied("must be superuser to set grantor");
+  for (const RoleId member : change.members) {
+    const std::string name = access_->NameOf(member);
+    if (member == kDatabaseOwner) return InternalError(Quoted(name) + " cannot be a member of any role");
+    if (access_->IsMemberByGrant(change.role, member)) {
+      return {Code::kInvalidArgument, "0LP01", Quoted(role) + " is a member of " + Quoted(name)};
+    }
+    const auto& of = access_->Find(member)->member_of;
+    const auto there = std::find_if(of.begin(), of.end(), [&](const Membership& m) { return m.role == change.role; });
+    if (there != of.end() && (!change.admin || there->admin)) {
+      Notice("NOTICE", "00000", Quoted(name) + " is already a member of " + Quoted(role));
+      continue;
+    }
+    ChangeRole(member, [&](RoleDescriptor& changed) {
+      std::erase_if(changed.member_of, [&](const Membership& m) { return m.role == change.role; });
+      const auto after = std::find_if(changed.member_of.begin(), changed.member_of.end(),
+                                      [&](const Membership& m) { return m.role > change.role; });
+      changed.member_of.insert(after, {.role = change.role, .grantor = change.grantor, .admin = change.admin});
+    });
+  }
+  return OkStatus();
+}
+
+Status RoleChanges::RemoveMembers(const Members& change) {
+  if (change.members.empty()) return OkStatus();
+  RETURN_IF_ERROR(CheckMembers(change.role, change.grantor));
+  for (const RoleId member : change.members) {
+    const auto& of = access_->Find(member)->member_of;
+    const auto is_it = [&](const Membership& m) { return m.role == change.role; };
+    if (std::none_of(of.begin(), of.end(), is_it)) {
+      Notice("WARNING", "01000",
+             Quoted(access_->NameOf(member)) + " is not a member of " + Quoted(access_->NameOf(change.role)));
+      continue;
+    }
+    ChangeRole(member, [&](RoleDescriptor& changed) {
+      if (!change.admin) std::erase_if(changed.member_of, is_it);
+      for (Membership& membership : changed.member_of)
+        if (is_it(membership)) membership.admin = false;
+    });
+  }
+  return OkStatus();
+}
+
+Status RoleChanges::Grant(const GrantRoles& command) {
+  RoleId grantor = actor_.current;
+  if (command.grantor) {
+    ASSIGN_OR_RETURN(grantor, Resolve(*command.grantor));
+  }
+  ASSIGN_OR_RETURN(const std::vector<RoleId> members, Resolve(command.members));
+  for (const std::string& name : command.roles) {
+    ASSIGN_OR_RETURN(const RoleId role, Resolve(ParsedRoleName{.name = name}));
+    const Members change{.role = role, .members = members, .grantor = grantor, .admin = command.admin};
+    RETURN_IF_ERROR(command.revokes ? RemoveMembers(change) : AddMembers(change));
+  }
+  return OkStatus();
+}
+
+Status RoleChanges::Comment(const CommentOnRole& command) {
+  ASSIGN_OR_RETURN(const RoleId role, Resolve(ParsedRoleName{.name = command.name}));
+  if (access_->IsSuperuser(role) && !IsSuperuser()) return Denied("must be superuser");
+  if (!MayCreateRoles()) return Denied("must have CREATEROLE privilege");
+  ChangeRole(role, [&](RoleDescriptor& changed) { changed.comment = command.comment; });
+  return OkStatus();
+}
+
+StatusOr<std::vector<RoleId>> RoleChanges::RolesToDrop(const DropRoles& command) {
+  if (!MayCreateRoles()) return Denied("permission denied to drop role");
+  const auto in_use = [](std::string_view message) { return Status(Code::kFailedPrecondition, "55006", message); };
+  std::vector<RoleId> out;
+  for (const ParsedRoleName& name : command.roles) {
+    if (name.kind != ParsedRoleName::Kind::kNamed) {
+      return Status(Code::kInvalidArgument, "22023", "cannot use special role specifier in DROP ROLE");
+    }
+    const RoleDescriptor* const role = access_->Find(name.name);
+    if (role == nullptr) {
+      if (!command.if_exists) return NoSuchRole(name.name);
+      Notice("NOTICE", "00000", Quoted(name.name) + " does not exist, skipping");
+      continue;
+    }
+    if (role->id == actor_.current) return in_use("current user cannot be dropped");
+    if (role->id == actor_.session) return in_use("session user cannot be dropped");
+    if (role->superuser && !IsSuperuser()) return Denied("must be superuser to drop superusers");
+    if (role->id < kFirstUserDescriptorId) {
+      return Status(Code::kFailedPrecondition, "2BP01",
+                    "cannot drop role " + role->name + " because it is required by the database system");
+    }
+    if (std::find(out.begin(), out.end(), role->id) == out.end()) out.push_back(role->id);
+  }
+  return out;
+}
+
+void RoleChanges::Drop(RoleId id) {
+  std::vector<RoleDescriptor> roles = access_->roles();
+  std::erase_if(roles, [&](const RoleDescriptor& role) { return role.id == id; });
+  for (RoleDescriptor& role : roles)
+    std::erase_if(role.member_of, [&](const Membership& membership) { return membership.role == id; });
+  access_ = std::make_shared<const Access>(access_->descriptor(), std::move(roles), access_->types());
+}
+
+void RoleChanges::DropRights(RoleId role) {
+  AccessDescriptor descriptor = access_->descriptor();
+  RemoveGrantee(descriptor.database, role);
+  for (DatabaseDescriptor& database : descriptor.databases) RemoveGrantee(database.grants, role);
+  for (SchemaDescriptor& schema : descriptor.schemas)
+    if (IsHere(schema.schema)) RemoveGrantee(schema.grants, role);
+  for (BuiltInGrants& built_in : descriptor.built_ins)
+    if (built_in.database == actor_.database) RemoveGrantee(built_in.grants, role);
+  std::erase_if(descriptor.defaults, [&](const DefaultGrants& defaults) { return defaults.role == role; });
+  for (DefaultGrants& defaults : descriptor.defaults)
+    std::erase_if(defaults.grants.list, [&](const sql::Grant& grant) { return grant.grantee == role; });
+  std::vector<TypeDescriptor> types = access_->types();
+  for (TypeDescriptor& type : types) {
+    if (!IsHere(type.schema) || !HasGrantee(type.grants, role)) continue;
+    RemoveGrantee(type.grants, role);
+    ++type.version;
+  }
+  access_ = std::make_shared<const Access>(std::move(descriptor), access_->roles(), std::move(types));
+}
+
+void RoleChanges::GiveSchemas(RoleId from, RoleId to) {
+  std::vector<TypeDescriptor> types = access_->types();
+  bool has_types = false;
+  for (TypeDescriptor& type : types) {
+    if ((type.owner == 0 ? kRoleOid : type.owner) != from || !IsHere(type.schema)) continue;
+    has_types = true;
+    type.owner = to == kRoleOid ? 0 : to;
+    if (type.grants) ChangeOwner(type.grants->list, from, to);
+    ++type.version;
+  }
+  if (has_types) access_ = std::make_shared<const Access>(access_->descriptor(), access_->roles(), std::move(types));
+  AccessDescriptor descriptor = access_->descriptor();
+  bool changes = false;
+  for (SchemaDescriptor& schema : descriptor.schemas) {
+    if (schema.owner != from || !IsHere(schema.schema)) continue;
+    schema.owner = to;
+    if (schema.grants) ChangeOwner(schema.grants->list, from, to);
+    changes = true;
+  }
+  const auto give = [&](RoleId& owner) {
+    if (owner != from) return;
+    owner = to;
+    changes = true;
+  };
+  for (CollationDescriptor& collation : descriptor.collations)
+    if (IsHere(collation.schema)) give(collation.owner);
+  for (ExtensionDescriptor& extension : descriptor.extensions)
+    if (extension.database == actor_.database) give(extension.owner);
+  for (DatabaseDescriptor& database : descriptor.databases) {
+    if (database.owner != from) continue;
+    database.owner = to;
+    if (database.grants) ChangeOwner(database.grants->list, from, to);
+    changes = true;
+  }
+  if (changes) access_ = std::make_shared<const Access>(std::move(descriptor), access_->roles(), access_->types());
+}
+
+bool RoleChanges::IsHere(DescriptorId id) const {
+  const SchemaDescriptor* const schema = access_->FindSchema(id);
+  return schema != nullptr && (!schema->database || schema->database == actor_.database);
+}
+
+std::vector<std::string> RoleChanges::DependentsOf(RoleId role, const std::vector<std::string>& of_tables,
+                                                   std::map<DescriptorId, uint64_t> elsewhere) const {
+  std::vector<std::string> out;
+  const auto add = [&](DescriptorId schema_id, std::string line) {
+    const SchemaDescriptor* const schema = access_->FindSchema(schema_id);
+    if (schema != nullptr && !IsHere(schema_id)) ++elsewhere[schema->database];
+    else out.push_back(std::move(line));
+  };
+  for (const TypeDescriptor& type : access_->types()) {
+    if (type.owner == role) add(type.schema, "owner of type " + type.name);
+    else if (HasGrantee(type.grants, role)) add(type.schema, "privileges for type " + type.name);
+  }
+  for (const CollationDescriptor& collation : access_->descriptor().collations)
+    if (collation.owner == role) add(collation.schema, "owner of collation " + collation.name);
+  for (const ExtensionDescriptor& extension : access_->descriptor().extensions)
+    if (extension.owner == role) add(extension.schema, "owner of extension " + extension.name);
+  for (const BuiltInGrants& built_in : access_->descriptor().built_ins) {
+    constexpr std::string_view kWords[] = {"function ", "type ", "language "};
+    if (!HasGrantee(built_in.grants, role)) continue;
+    if (built_in.database != actor_.database) ++elsewhere[built_in.database];
+    else out.push_back("privileges for " + std::string(kWords[size_t(built_in.kind)]) + built_in.name);
+  }
+  for (const DatabaseDescriptor& database : access_->databases()) {
+    if (database.owner == role) out.push_back("owner of database " + database.name);
+    if (HasGrantee(database.grants, role)) out.push_back("privileges for database " + database.name);
+  }
+  for (const SchemaDescriptor& schema : access_->schemas()) {
+    const bool is_owner = schema.owner == role;
+    if (!IsHere(schema.schema)) {
+      elsewhere[schema.database] += uint64_t(is_owner || HasGrantee(schema.grants, role));
+      continue;
+    }
+    if (is_owner) out.push_back("owner of schema " + schema.name);
+    if (HasGrantee(schema.grants, role)) out.push_back("privileges for schema " + schema.name);
+  }
+  out.insert(out.end(), of_tables.begin(), of_tables.end());
+  for (const DefaultGrants& defaults : access_->descriptor().defaults) {
+    std::string what = "default privileges on new " + std::string(NameOf(defaults.kind)) + " belonging to role " +
+                       access_->NameOf(defaults.role);
+    const SchemaDescriptor* const schema = access_->FindSchema(defaults.schema);
+    if (schema != nullptr) what += " in schema " + schema->name;
+    if (defaults.role == role) out.push_back("owner of " + what);
+    else if (HasGrantee(defaults.grants, role)) out.push_back("privileges for " + what);
+  }
+  for (const auto& [id, count] : elsewhere) {
+    const DatabaseDescriptor* const database = access_->FindDatabase(id);
+    if (count == 0 || database == nullptr) continue;
+    out.push_back(std::to_string(count) + (count == 1 ? " object" : " objects") + " in database " + database->name);
+  }
+  return out;
+}
+
+}  // namespace orrery::sql

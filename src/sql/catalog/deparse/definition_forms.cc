@@ -1,0 +1,144 @@
+#include "sql/catalog/deparse/definition_forms.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "orrery/base/wire.h"
+#include "orrery/sql/catalog/ddl/view_commands.h"
+#include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/stored_definitions.h"
+#include "sql/catalog/ddl/alteration.h"
+
+namespace orrery::sql {
+
+namespace {
+
+bool HasQueryByNames(TableDescriptor relation) {
+  return std::ranges::any_of(KeptQueriesOf(relation),
+                             [](const std::string* sql) { return FormOfQuery(*sql) == QueryForm::kNames; });
+}
+
+// A query that an older release has broken stays as it is.
+Status UseIdsInQueries(TableDescriptor& relation, const RelationLookup& lookup) {
+  for (std::string* const sql : KeptQueriesOf(relation)) {
+    if (FormOfQuery(*sql) != QueryForm::kNames) continue;
+    const auto query = ParseQuery(*sql);
+    if (!query.ok()) continue;
+    auto by_id = WriteStoredQuery(**query, lookup, QueryForm::kColumnIds);
+    if (by_id.ok()) *sql = std::move(*by_id);
+    else if (!by_id.status().sqlstate().starts_with("42")) return by_id.status();
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+bool CatalogImpl::has_view_defaults() const {
+  return version_ == nullptr || version_->IsActive(kv::Feature::kViewDefaults);
+}
+
+bool CatalogImpl::has_definition_ids() const {
+  return version_ == nullptr || version_->IsActive(kv::Feature::kDefinitionIds);
+}
+
+std::string CatalogTxnImpl::Definitions::Encode(TableDescriptor descriptor) const {
+  if (txn_.catalog_.has_definition_ids()) UseColumnIds(descriptor);
+  return wire::Encode(descriptor);
+}
+
+StatusOr<std::optional<std::string>> CatalogTxnImpl::Definitions::Read(DescriptorId id) const {
+  kv::Batch read;
+  read.Get(DescriptorKey(id));
+  RETURN_IF_ERROR(
+      txn_.WaitForLocks(context_, [&](const runtime::Context& limited) { return txn_.txn_->Run(limited, read); }));
+  const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value;
+  return bytes ? std::optional(std::string(*bytes)) : std::nullopt;
+}
+
+RelationLookup CatalogTxnImpl::Definitions::LookupWith(const TableDescriptor& relation) const {
+  return [self = *this, known = std::make_shared<const TableDescriptor>(relation)](
+             const ParsedTableName& name) -> StatusOr<DescriptorPtr> {
+    const DescriptorId id = IdOfRelation(name);
+    if (!id) return DescriptorOf(self.txn_.catalog_.FindVirtual(name.schema, name.name));
+    if (id == known->id) return known;
+    ASSIGN_OR_RETURN(const std::optional<std::string> bytes, self.Read(id));
+    if (!bytes) return DescriptorPtr();
+    ASSIGN_OR_RETURN(TableDescriptor descriptor, DecodeDescriptor(*bytes));
+    return DescriptorOf(MakeTable(std::move(descriptor), ""));
+  };
+}
+
+Status CatalogTxnImpl::Definitions::Fit(TableDescriptor& relation, const TableDescriptor& changed) const {
+  if (txn_.catalog_.has_definition_ids()) return OkStatus();
+  const RelationLookup lookup = LookupWith(changed);
+  for (std::string* const sql : DefinitionsOf(relation)) {
+    ASSIGN_OR_RETURN(const std::string by_names, QueryByNames(*sql, lookup));
+    *sql = WithAttributeNames(by_names);
+  }
+  return OkStatus();
+}
+
+Status CatalogTxnImpl::Definitions::KeepMeanings(const Table& before, TableDescriptor& after) const {
+  const RelationLookup lookup = LookupWith(before.descriptor);
+  RETURN_IF_ERROR(UseIdsInQueries(after, lookup));
+  ASSIGN_OR_RETURN(const std::vector<Dependency> dependencies, txn_.FindDependents(context_, before.id()));
+  for (const Dependency& dependency : dependencies) {
+    if (dependency.dependent == before.id()) continue;
+    // Without a lock first: readers of a view that is stored by ids need not wait.
+    ASSIGN_OR_RETURN(const DescriptorPtr seen,
+                     lookup({.schema = std::string(kRelationsById), .name = ToString(dependency.dependent)}));
+    if (!seen || !HasQueryByNames(*seen)) continue;
+    ASSIGN_OR_RETURN(const TablePtr user, txn_.LoadById(context_, dependency.dependent));
+    if (!user) continue;
+    TableDescriptor descriptor = user->descriptor;
+    RETURN_IF_ERROR(UseIdsInQueries(descriptor, lookup));
+    RETURN_IF_ERROR(Fit(descriptor, after));
+    if (wire::Encode(descriptor) != wire::Encode(user->descriptor))
+      RETURN_IF_ERROR(txn_.Replace(context_, user, std::move(descriptor)).status());
+  }
+  return OkStatus();
+}
+
+Status CatalogTxnImpl::Definitions::Upgrade(const UpgradedRelation& upgraded) const {
+  const TableDescriptor& after = upgraded.view.descriptor;
+  if (!upgraded.is_changed) {
+    ASSIGN_OR_RETURN(const std::optional<std::string> bytes, Read(after.id));
+    TableDescriptor stored;
+    if (bytes) RETURN_IF_ERROR(wire::Decode(*bytes, stored));
+    if (!UseColumnIds(stored)) return OkStatus();
+  }
+  ASSIGN_OR_RETURN(const TablePtr before, txn_.LoadById(context_, after.id));
+  if (!before) return OkStatus();
+  if (!upgraded.is_changed) return txn_.Replace(context_, before, before->descriptor).status();
+  if (before->descriptor.version != after.version)
+    return {Code::kAborted, "40001",
+            "relation \"" + after.name + "\" was changed while its definitions were converted"};
+  if (after.view.query_sql != before->descriptor.view.query_sql)
+    RETURN_IF_ERROR(txn_.NoteNeeds(context_, after.id, upgraded.view));
+  return txn_.Replace(context_, before, after).status();
+}
+
+Status CatalogTxnImpl::Run(const runtime::Context& context, const UpgradeDefinitionsCommand& command,
+                           DdlResult& /*result*/) {
+  if (!catalog_.has_definition_ids()) return OkStatus();
+  for (const UpgradedRelation& relation : command.relations)
+    RETURN_IF_ERROR(Definitions(*this, context).Upgrade(relation));
+  if (command.domains.empty()) return OkStatus();
+  ASSIGN_OR_RETURN(const AccessPtr access, FindAccessForChange(context));
+  std::vector<TypeDescriptor> types = access->types();
+  for (const TypeDescriptor& domain : command.domains) {
+    const auto type = std::ranges::find(types, domain.id, &TypeDescriptor::id);
+    if (type == types.end()) continue;
+    if (type->version != domain.version)
+      return {Code::kAborted, "40001", "type \"" + domain.name + "\" was changed while its definitions were converted"};
+    type->default_sql = domain.default_sql;
+    type->checks = domain.checks;
+    ++type->version;
+  }
+  return PublishAccess(context, *access, access->descriptor(), access->roles(), std::move(types));
+}
+
+}  // namespace orrery::sql

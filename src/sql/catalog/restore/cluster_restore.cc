@@ -1,0 +1,203 @@
+#include "sql/catalog/restore/cluster_restore.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "orrery/base/wire.h"
+#include "orrery/sql/catalog/privilege_rules.h"
+#include "sql/catalog/deparse/definition_forms.h"
+
+namespace orrery::sql {
+
+namespace {
+
+constexpr size_t kRecordsOfBatch = 1000;
+
+Status SomethingIsThere(const std::string& what) {
+  return Status(Code::kFailedPrecondition, "55000", "the cluster is not new: there is " + what)
+      .WithHint("A whole cluster comes back into a new one. One table comes back beside what is there.");
+}
+
+bool IsMade(uint64_t id) { return id >= kFirstUserDescriptorId; }
+
+}  // namespace
+
+void AddStorage(const TableDescriptor& from, const TablePtr& to, const std::string& database, RestoreResult& result) {
+  if (to->is_view()) return;
+  result.storages.push_back({.table = to,
+                             .database = database,
+                             .from = from.id,
+                             .from_storage = from.storage,
+                             .to_storage = to->descriptor.storage,
+                             .from_prefix = kv::TablePrefix(from.storage),
+                             .to_prefix = kv::TablePrefix(to->descriptor.storage)});
+}
+
+void UseFormerStorage(const RestoreCommand& command, const TableDescriptor& from, TableDescriptor& to) {
+  if (const auto former = command.storages.find(from.storage); former != command.storages.end())
+    to.storage = former->second;
+}
+
+Status CatalogTxnImpl::ClusterRestore::CheckNothingIsThere(const Access& access) {
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, txn_.ListAllTables(context_));
+  if (!relations.empty()) {
+    const Table& first = *relations.front();
+    return SomethingIsThere(std::string(KindName(first)) + " " + first.schema_name + "." + first.name());
+  }
+  for (const RoleDescriptor& role : access.roles())
+    if (IsMade(role.id)) return SomethingIsThere("role " + role.name);
+  for (const DatabaseDescriptor& database : access.databases())
+    if (IsMade(database.id.value())) return SomethingIsThere("database " + database.name);
+  for (const SchemaDescriptor& schema : access.schemas())
+    if (IsMade(schema.schema.value())) return SomethingIsThere("schema " + schema.name);
+  if (!access.types().empty()) return SomethingIsThere("type " + access.types().front().name);
+  const std::vector<ExtensionDescriptor>& extensions = access.descriptor().extensions;
+  return extensions.empty() ? OkStatus() : SomethingIsThere("extension " + extensions.front().name);
+}
+
+// Whoever makes a relation holds its schema's record first, and takes its ids then: so those who have begun end before,
+// and others wait until all ids of the backup are behind them.
+Status CatalogTxnImpl::ClusterRestore::LockSchemas(const Access& access) {
+  kv::Batch lock;
+  for (const SchemaDescriptor& schema : access.schemas()) {
+    if (!schema.database) continue;
+    const std::string key = NamespaceKey(schema.database, schema.name);
+    lock.Get(key, kv::LockStrength::kExclusive, kv::LockDurability::kReplicated);
+  }
+  return txn_.txn_->Run(context_, lock);
+}
+
+// Ids are handed out beside the transaction: a failed restore leaves a gap.
+Status CatalogTxnImpl::ClusterRestore::RaiseIds() {
+  const uint64_t last = backup_.LastId().value();
+  ASSIGN_OR_RETURN(const DescriptorId next, txn_.NewId(context_, 1));
+  return next.value() >= last ? OkStatus() : txn_.NewId(context_, last - next.value()).status();
+}
+
+Status CatalogTxnImpl::ClusterRestore::Write(kv::Batch& write) {
+  if (!write.requests.empty()) RETURN_IF_ERROR(txn_.txn_->Run(context_, write));
+  write.Clear();
+  return OkStatus();
+}
+
+Status CatalogTxnImpl::ClusterRestore::WriteIfMany(kv::Batch& write) {
+  return write.requests.size() < kRecordsOfBatch ? OkStatus() : Write(write);
+}
+
+// Whoever restores has come in by what this cluster says: that stays where the backup says nothing.
+Status CatalogTxnImpl::ClusterRestore::WriteAccess(const Access& before) {
+  AccessDescriptor after = backup_.access->descriptor();
+  if (after.authentication_rules.empty()) after.authentication_rules = before.descriptor().authentication_rules;
+  std::vector<RoleDescriptor> roles = backup_.access->roles();
+  for (RoleDescriptor& role : roles) {
+    if (role.id != kRoleOid || !role.password.empty()) continue;
+    const RoleDescriptor& first = *before.Find(kRoleOid);
+    role.password = first.password;
+    role.valid_until = first.valid_until;
+    role.valid_for_ever = first.valid_for_ever;
+  }
+  return txn_.PublishAccess(context_, before, std::move(after), std::move(roles), backup_.access->types());
+}
+
+Status CatalogTxnImpl::ClusterRestore::WriteSchemas(const Access& before) {
+  kv::Batch write;
+  for (const SchemaDescriptor& schema : before.schemas())
+    if (schema.database) write.Delete(NamespaceKey(schema.database, schema.name));
+  for (const SchemaDescriptor& schema : backup_.access->schemas()) {
+    if (!schema.database) continue;
+    write.Put(NamespaceKey(schema.database, schema.name), wire::Encode(NamespaceRecord{schema.schema, {}}));
+    RETURN_IF_ERROR(WriteIfMany(write));
+  }
+  return Write(write);
+}
+
+std::string CatalogTxnImpl::ClusterRestore::DatabaseOf(const TableDescriptor& relation) const {
+  const SchemaDescriptor* const schema = backup_.access->FindSchema(relation.schema);
+  const DatabaseDescriptor* const database =
+      schema != nullptr ? backup_.access->FindDatabase(schema->database) : nullptr;
+  return database != nullptr ? database->name : std::string();
+}
+
+Status CatalogTxnImpl::ClusterRestore::WriteRelations(std::vector<TableDescriptor> relations) {
+  if (relations.empty()) return OkStatus();
+  // In the order of the old ones, so that rows that come by their keys go by theirs.
+  ASSIGN_OR_RETURN(const DescriptorId first, txn_.NewId(context_, relations.size()));
+  kv::Batch write;
+  for (size_t i = 0; i < relations.size(); ++i) {
+    const TableDescriptor& from = relations[i];
+    TableDescriptor to = from;
+    to.storage = DescriptorId(first.value() + i);
+    UseFormerStorage(command_, from, to);
+    to.rows_since = {};
+    for (const IndexDescriptor& index : DropUnfinishedIndexes(to)) {
+      dropped_indexes_.insert(index.id);
+      result_.notices.push_back("index " + index.name + ": it was not finished");
+    }
+    RETURN_IF_ERROR(txn_.WriteNames(context_, nullptr, &to, write));
+    write.Put(DescriptorKey(to.id), Definitions(txn_, context_).Encode(to));
+    RETURN_IF_ERROR(WriteIfMany(write));
+    std::string schema = txn_.SchemaNameOf(to.schema);
+    TablePtr table = MakeTable(std::move(to), std::move(schema));
+    AddStorage(from, table, DatabaseOf(from), result_);
+    txn_.changes_.push_back({.before = nullptr, .after = std::move(table), .starts_empty = true});
+  }
+  return Write(write);
+}
+
+Status CatalogTxnImpl::ClusterRestore::WriteComments() {
+  kv::Batch read;
+  read.Scan(AllComments());
+  RETURN_IF_ERROR(txn_.txn_->Run(context_, read));
+  kv::Batch write;
+  const auto& rows = std::get<kv::ScanResponse>(read.responses[0]).rows;
+  for (auto cursor = rows.Begin(); cursor.Next();) write.Delete(cursor.key());
+  for (const CommentRecord& comment : backup_.comments) {
+    if (dropped_indexes_.contains(comment.object)) continue;
+    write.Put(CommentKey({comment.owner, comment.class_oid, comment.object, comment.part}), wire::Encode(comment));
+    RETURN_IF_ERROR(WriteIfMany(write));
+  }
+  return Write(write);
+}
+
+Status CatalogTxnImpl::ClusterRestore::WriteDependencies() {
+  kv::Batch write;
+  for (const DependencyRecord& dependency : backup_.dependencies) {
+    const std::string record = wire::Encode(dependency);
+    write.Put(DependencyKey(dependency.needed, dependency.dependent), record);
+    write.Put(NeedKey(dependency.dependent, dependency.needed), record);
+    RETURN_IF_ERROR(WriteIfMany(write));
+  }
+  return Write(write);
+}
+
+Status CatalogTxnImpl::ClusterRestore::Run(Mode mode) {
+  std::vector<TableDescriptor> relations = backup_.relations;
+  std::sort(relations.begin(), relations.end(),
+            [](const TableDescriptor& a, const TableDescriptor& b) { return a.storage < b.storage; });
+  if (mode == Mode::kLook) {
+    ASSIGN_OR_RETURN(const AccessPtr access, txn_.FindAccess(context_));
+    RETURN_IF_ERROR(CheckNothingIsThere(*access));
+    for (TableDescriptor& relation : relations) {
+      const TableDescriptor from = relation;
+      DropUnfinishedIndexes(relation);
+      const SchemaDescriptor* const schema = backup_.access->FindSchema(relation.schema);
+      const TablePtr table = MakeTable(std::move(relation), schema != nullptr ? schema->name : std::string());
+      AddStorage(from, table, DatabaseOf(from), result_);
+    }
+    return OkStatus();
+  }
+  ASSIGN_OR_RETURN(const AccessPtr access, txn_.FindAccessForChange(context_));
+  RETURN_IF_ERROR(CheckNothingIsThere(*access));
+  RETURN_IF_ERROR(LockSchemas(*access));
+  RETURN_IF_ERROR(RaiseIds());
+  // Whoever has taken an id before that may have made something with it.
+  txn_.txn_->BeginStatement();
+  RETURN_IF_ERROR(CheckNothingIsThere(*access));
+  RETURN_IF_ERROR(WriteAccess(*access));
+  RETURN_IF_ERROR(WriteSchemas(*access));
+  RETURN_IF_ERROR(WriteRelations(std::move(relations)));
+  RETURN_IF_ERROR(WriteComments());
+  return WriteDependencies();
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,145 @@
+// Sequences as a transaction sees them: the row that SELECT shows, nextval, setval.
+#include "sql/catalog/sequences/sequences.h"
+
+#include "orrery/base/wire.h"
+#include "orrery/sql/catalog/virtual_table.h"
+#include "orrery/sql/types/relation_names.h"
+#include "sql/catalog/catalog_txn.h"
+
+namespace orrery::sql {
+
+namespace {
+
+// A number must not be given out after the node's lease has ended by another node's clock.
+constexpr Duration kLeaseMargin = 1s;
+
+class SequenceContents final : public VirtualTable {
+ public:
+  explicit SequenceContents(const TableDescriptor& descriptor) : descriptor_(descriptor) {}
+  StatusOr<std::vector<std::vector<Datum>>> Rows(const runtime::Context& context,
+                                                 VirtualContext& source) const override {
+    Table sequence;
+    sequence.descriptor = descriptor_;
+    ASSIGN_OR_RETURN(const SequenceState state, source.catalog.ReadSequence(context, sequence));
+    std::vector<std::vector<Datum>> rows(1);
+    rows[0] = {Datum::Int(state.last_value), Datum::Int(state.log_cnt), Datum::Bool(state.is_called)};
+    return rows;
+  }
+
+ private:
+  const TableDescriptor descriptor_;
+};
+
+Status NoSuchRelation(DescriptorId id) {
+  return {Code::kNotFound, "XX000", "could not open relation with OID " + ToString(id)};
+}
+Status NotASequence(const Table& table) {
+  return {Code::kInvalidArgument, "42809", "\"" + table.name() + "\" is not a sequence"};
+}
+
+}  // namespace
+
+std::vector<ColumnDescriptor> SequenceColumns() {
+  const auto column = [](uint32_t id, std::string name, Oid type) {
+    ColumnDescriptor out;
+    out.id = id;
+    out.name = std::move(name);
+    out.type = type;
+    out.not_null = true;
+    return out;
+  };
+  return {column(1, "last_value", oid::kInt8), column(2, "log_cnt", oid::kInt8), column(3, "is_called", oid::kBool)};
+}
+
+std::shared_ptr<const VirtualTable> SequenceRow(const TableDescriptor& sequence) {
+  return std::make_shared<SequenceContents>(sequence);
+}
+
+// By OID, so that the sequence may be renamed.
+std::string NextValueSql(DescriptorId sequence) { return "nextval('" + ToString(sequence) + "'::regclass)"; }
+
+std::vector<DescriptorId> RelationsIn(std::string_view sql) {
+  std::vector<DescriptorId> out;
+  WithRelationNames(sql, [&](Oid relation) -> std::optional<std::string> {
+    out.emplace_back(relation);
+    return std::nullopt;
+  });
+  return out;
+}
+
+StatusOr<SequenceState> CatalogReader::ReadSequence(const runtime::Context&, const Table&) {
+  return UnsupportedError("sequences without a store");
+}
+
+StatusOr<SequenceState> CatalogTxnImpl::ReadSequence(const runtime::Context& context, const Table& sequence) {
+  return catalog_.sequences().Read(context, sequence);
+}
+
+// The version that is the transaction's own, be it only by a lock; else null. kNotFound if it has dropped the relation.
+StatusOr<TablePtr> CatalogTxnImpl::OwnVersion(const runtime::Context& context, DescriptorId id) {
+  for (auto change = changes_.rbegin(); change != changes_.rend(); ++change) {
+    if (change->after && change->after->id() == id) return change->after;
+    if (change->before && change->before->id() == id) return NoSuchRelation(id);
+  }
+  for (const TablePtr& table : locked_)
+    if (table->id() == id) return table;
+  return TakeLoaded(context, id);
+}
+
+StatusOr<int64_t> CatalogTxnImpl::NextValue(const runtime::Context& context, DescriptorId id) {
+  ASSIGN_OR_RETURN(const TablePtr own, OwnVersion(context, id));
+  if (own && !own->is_sequence()) return NotASequence(*own);
+  if (own) return catalog_.sequences().Next(context, *own, own);
+  TableLeasePtr lease;
+  RETURN_IF_ERROR(WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
+    ASSIGN_OR_RETURN(lease, catalog_.leases().AcquireById(limited, id, kLeaseMargin));
+    return OkStatus();
+  }));
+  if (lease && !IsOfDatabase(lease->table->descriptor)) {
+    catalog_.leases().Unpin(*lease);
+    lease.reset();
+  }
+  if (!lease) return NoSuchRelation(id);
+  StatusOr<int64_t> value = lease->table->is_sequence() ? catalog_.sequences().Next(context, *lease->table, lease)
+                                                        : StatusOr<int64_t>(NotASequence(*lease->table));
+  catalog_.leases().Unpin(*lease);
+  return value;
+}
+
+Status CatalogTxnImpl::SetSequence(const runtime::Context& context, DescriptorId id, const SequenceState& state) {
+  const auto check = [&](const Table& table) -> Status {
+    if (!table.is_sequence()) return NotASequence(table);
+    const SequenceDescriptor& s = table.descriptor.sequence;
+    if (state.last_value >= s.min && state.last_value <= s.max) return OkStatus();
+    return {Code::kOutOfRange, "22003",
+            "setval: value " + std::to_string(state.last_value) + " is out of bounds for sequence \"" + table.name() +
+                "\" (" + std::to_string(s.min) + ".." + std::to_string(s.max) + ")"};
+  };
+  ASSIGN_OR_RETURN(const TablePtr own, OwnVersion(context, id));
+  if (own) {
+    RETURN_IF_ERROR(check(*own));
+    return catalog_.sequences().Set(context, *own, state);
+  }
+  // As a schema change, in a transaction of its own: the new version keeps newcomers out until the old one has no user.
+  return WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
+    return catalog_.db().RunTxn(limited, "set sequence", [&](kv::Txn& txn) -> Status {
+      kv::Batch read;
+      read.Get(DescriptorKey(id), kv::LockStrength::kExclusive);
+      RETURN_IF_ERROR(txn.Run(limited, read));
+      const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value;
+      if (!bytes) return NoSuchRelation(id);
+      ASSIGN_OR_RETURN(TableDescriptor descriptor, DecodeDescriptor(*bytes));
+      if (!IsOfDatabase(descriptor)) return NoSuchRelation(id);
+      ++descriptor.version;
+      kv::Batch write;
+      write.Put(DescriptorKey(id), wire::Encode(descriptor));
+      const TablePtr table = MakeTable(std::move(descriptor), "");
+      RETURN_IF_ERROR(check(*table));
+      RETURN_IF_ERROR(txn.Run(limited, write));
+      RETURN_IF_ERROR(catalog_.leases().Drain(limited, id, 0).status());
+      return catalog_.sequences().Set(limited, *table, state);
+    });
+  });
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,507 @@
+// pg_class, pg_attribute and what hangs on them: rows from the table descriptors.
+#include <algorithm>
+
+#include "orrery/sql/catalog/column_tuning.h"
+#include "orrery/sql/catalog/inverted_index.h"
+#include "orrery/sql/catalog/names.h"
+#include "orrery/sql/types/administrative_functions.h"
+#include "orrery/sql/types/array.h"
+#include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/range_types.h"
+#include "orrery/sql/types/system_types.h"
+#include "orrery/sql/types/text_io.h"
+#include "orrery/sql/types/user_types.h"
+#include "sql/catalog/deparse/definitions.h"
+#include "sql/catalog/foreign_key_rows.h"
+#include "sql/catalog/object_oids.h"
+#include "sql/catalog/sequences/sequences.h"
+#include "sql/catalog/system_views/shown_privileges.h"
+#include "sql/catalog/system_views/virtual_tables.h"
+
+namespace orrery::sql {
+
+namespace {
+
+constexpr Oid kClassOid = 1259;  // pg_class itself
+constexpr Oid kConstraintCatalogOid = 2606;
+constexpr Oid kAttrdefCatalogOid = 2604;
+
+template <class T>
+Datum Vector(Oid element, const std::vector<T>& values) {
+  return MakeVector(element, std::vector<int64_t>(values.begin(), values.end()));
+}
+Datum Int2Array(const std::vector<uint32_t>& values) {
+  std::vector<Datum> elements;
+  for (const uint32_t value : values) elements.push_back(Datum::Int(value));
+  return Array::OfList(oid::kInt2, std::move(elements)).Pack();
+}
+
+// The number of the last column that can be seen: dropped ones count.
+int64_t VisibleColumns(const Table& table) {
+  int64_t last = 0;
+  for (const ColumnDescriptor& column : table.columns()) last = column.hidden ? last : int64_t(column.id);
+  return last;
+}
+
+Datum OptionsArray(const std::vector<std::string>& options) {
+  if (options.empty()) return Datum();
+  std::vector<Datum> texts;
+  for (const std::string& option : options) texts.push_back(Datum::Bytes(option));
+  return Array::OfList(oid::kText, std::move(texts)).Pack();
+}
+
+Oid IndexOid(const Table::Index& index) { return Oid(index.descriptor.id.value()); }
+
+struct ClassRow {
+  Oid oid;
+  std::string_view name;
+  const Table& table;
+  char kind;
+  int64_t columns;
+  const Access& access;
+  const IndexDescriptor* index = nullptr;
+  double rows = -1;  // as ANALYZE has counted them; −1: it has not
+};
+
+Oid MethodOf(const IndexDescriptor& index) {
+  constexpr Oid kGinOid = 2742;
+  return index.asked_for_hash ? kHashOid : IsInverted(index) ? kGinOid : kBtreeOid;
+}
+
+char ReplicaIdentityOf(const TableDescriptor& d) {
+  switch (d.replica_identity) {
+    case ReplicaIdentity::kFull: return 'f';
+    case ReplicaIdentity::kNothing: return 'n';
+    case ReplicaIdentity::kIndex: return 'i';
+    case ReplicaIdentity::kDefault: break;
+  }
+  return 'd';
+}
+
+Row MakeClassRow(const ClassRow& c) {
+  const TableDescriptor& d = c.table.descriptor;
+  const bool index = c.kind == 'i';
+  const bool view = c.kind == 'v';
+  const bool sequence = c.kind == 'S';
+  const bool has_rules = view || c.kind == 'm';
+  const bool is_populated = !d.view.awaits_refresh;
+  const auto no = Datum::Bool(false);
+  const auto zero = Datum::Int(0);
+  const Datum storage = view ? zero : Datum::Int(c.oid);
+  const bool has_triggers = !d.foreign_keys.empty() || (!d.referenced_by.empty() && !sequence);  // its are for these
+  const Oid method = index ? MethodOf(*c.index) : view || sequence ? 0 : kHeapOid;
+  return MakeRow(Datum::Int(c.oid), Text(c.name), Datum::Int(int64_t(d.schema.value())), zero, zero,
+                 Datum::Int(OwnerOf(d)), Datum::Int(method), storage, zero, zero, Datum::Float(index ? 0 : c.rows), zero,
+                 zero, Datum::Bool(!index && !ShownIndexes(c.table).empty()), no, Char(d.temporary ? 't' : 'p'),
+                 Char(c.kind), Datum::Int(c.columns), Datum::Int(index ? 0 : int64_t(d.checks.size())),
+                 Datum::Bool(has_rules), Datum::Bool(!index && has_triggers), no, Datum::Bool(!index && d.row_security),
+                 Datum::Bool(!index && d.force_row_security), Datum::Bool(is_populated),
+                 Char(index || view || c.table.virtual_table ? 'n' : ReplicaIdentityOf(d)), no, zero, zero, zero,
+                 index ? Datum() : RelationGrants(c.table),
+                 OptionsArray(index ? c.index->options : d.options), Datum());
+}
+
+void Class(const CatalogView& view, std::vector<Row>& rows) {
+  ForAllTables(view, [&](const Table& table) {
+    const TableSummary* const known = SummaryOf(view, table.id());
+    rows.push_back(MakeClassRow({TableOid(table), table.name(), table, RelationKindLetter(table), VisibleColumns(table),
+                                 *view.access, nullptr, known == nullptr ? -1 : known->rows}));
+    for (const Table::Index& index : ShownIndexes(table)) {
+      const IndexDescriptor& d = index.descriptor;
+      rows.push_back(
+          MakeClassRow({IndexOid(index), d.name, table, 'i', int64_t(d.parts.size() + d.included.size()),
+                        *view.access, &d}));
+    }
+  });
+  for (const TablePtr& sequence : view.sequences) {
+    rows.push_back(MakeClassRow(
+        {TableOid(*sequence), sequence->name(), *sequence, 'S', int64_t(sequence->columns().size()), *view.access}));
+  }
+  AddTypeRelations(view, rows);
+}
+
+}  // namespace
+
+Row MakeAttributeRow(Oid relation, std::string_view name, Type type, int64_t number) {
+  const TypeInfo* const info = FindType(type.oid);
+  const auto no = Datum::Bool(false);
+  const auto zero = Datum::Int(0);
+  const Oid collation = info == nullptr || !info->has_collation ? 0
+                        : type.collation != 0                   ? type.collation
+                        : type.oid == oid::kName                ? kCCollation
+                                                                : kDefaultCollation;
+  const int64_t dimensions = info != nullptr && info->element != oid::kInvalid ? 1 : 0;  // how many was not kept
+  return MakeRow(Datum::Int(relation), Text(name), Datum::Int(type.oid), Datum::Int(number < 0 ? 0 : -1),
+                 Datum::Int(info ? info->length : -1), Datum::Int(number), Datum::Int(dimensions), Datum::Int(-1),
+                 Datum::Int(type.typmod), Datum::Bool(info && info->by_value), Char(info ? info->alignment : 'i'),
+                 Char(info ? StorageOfType(*info) : 'p'), NoChar(), no, no, no, NoChar(), NoChar(), no, Datum::Bool(true),
+                 zero, Datum::Int(collation), Datum(), Datum(), Datum(), Datum());
+}
+
+namespace {
+
+constexpr size_t kAttStatistics = 3;
+constexpr size_t kAttStorage = 11;
+constexpr size_t kAttCompression = 12;
+constexpr size_t kAttNotNull = 13;
+constexpr size_t kAttHasDef = 14;
+constexpr size_t kAttHasMissing = 15;
+constexpr size_t kAttIdentity = 16;
+constexpr size_t kAttGenerated = 17;
+constexpr size_t kAttAcl = 22;
+constexpr size_t kAttOptions = 23;
+
+void ShowTuning(const ColumnTuning& tuning, Row& row) {
+  if (tuning.statistics) row[kAttStatistics] = Datum::Int(*tuning.statistics);
+  if (tuning.storage != 0) row[kAttStorage] = Char(tuning.storage);
+  if (tuning.compression != 0) row[kAttCompression] = Char(tuning.compression);
+  row[kAttOptions] = OptionsArray(tuning.options);
+}
+
+void IndexAttributes(const Table& table, const Table::Index& index, std::vector<Row>& rows) {
+  const std::vector<std::string> names = IndexColumnNames(table.descriptor, index.descriptor);
+  const std::vector<uint32_t> columns = ColumnsOfIndex(index.descriptor, IndexColumns::kAll);
+  for (size_t i = 0; i < names.size(); ++i) {
+    const int ordinal = columns[i] == 0 ? -1 : table.OrdinalOfId(columns[i]);
+    const Type type =
+        ordinal < 0 ? Type{PlainType(index.parts[i].type), -1} : table.columns()[size_t(ordinal)].full_type();
+    Row& row = rows.emplace_back(MakeAttributeRow(IndexOid(index), names[i], type, int64_t(i) + 1));
+    if (i < index.descriptor.parts.size() && index.descriptor.parts[i].statistics)
+      row[kAttStatistics] = Datum::Int(*index.descriptor.parts[i].statistics);
+  }
+}
+
+// PostgreSQL keeps a row for each column that is gone, and pg_dump wants the numbers without gaps.
+void DroppedAttribute(const Table& table, uint32_t number, std::vector<Row>& rows) {
+  constexpr size_t kAttIsDropped = 18;
+  const std::string name = "........pg.dropped." + std::to_string(number) + "........";
+  Row& row = rows.emplace_back(MakeAttributeRow(TableOid(table), name, {}, number));
+  row[kAttStatistics] = Datum::Int(0);
+  row[kAttIsDropped] = Datum::Bool(true);
+}
+
+void Attribute(const CatalogView& view, std::vector<Row>& rows) {
+  ForAllTables(view, [&](const Table& table) {
+    uint32_t next = 1;
+    for (const ColumnDescriptor& column : table.columns()) {
+      if (column.hidden) continue;
+      while (next < column.id) DroppedAttribute(table, next++, rows);
+      next = column.id + 1;
+      Row& row = rows.emplace_back(MakeAttributeRow(TableOid(table), column.name, column.full_type(), column.id));
+      row[kAttNotNull] = Datum::Bool(column.not_null);
+      row[kAttHasDef] = Datum::Bool(column.default_sql.has_value() && !column.is_identity());
+      if (column.is_identity()) row[kAttIdentity] = Char(column.generated == Generated::kIdentityAlways ? 'a' : 'd');
+      row[kAttHasMissing] = Datum::Bool(column.missing.has_value());
+      if (column.generated == Generated::kStored) row[kAttGenerated] = Char('s');
+      row[kAttAcl] = GrantItems(column.grants);
+      if (column.tuning) ShowTuning(*column.tuning, row);
+    }
+    for (const Table::Index& index : ShownIndexes(table)) IndexAttributes(table, index, rows);
+  });
+  for (const TablePtr& sequence : view.sequences) {
+    for (const ColumnDescriptor& column : sequence->columns()) {
+      Row& row = rows.emplace_back(MakeAttributeRow(TableOid(*sequence), column.name, column.full_type(), column.id));
+      row[kAttNotNull] = Datum::Bool(true);
+    }
+  }
+  AddTypeAttributes(view, rows);
+}
+
+// Calls visit(table, column, oid of the default).
+template <class Visit>
+void ForAllDefaults(const CatalogView& view, const Visit& visit) {
+  for (const TablePtr& table : view.tables) {
+    for (const ColumnDescriptor& column : table->columns()) {
+      if (HasShownDefault(column))
+        visit(*table, column, view.relations().OidOf(HashedObject::kDefault, *table, std::to_string(column.id)));
+    }
+  }
+}
+
+void Attrdef(const CatalogView& view, std::vector<Row>& rows) {
+  ForAllDefaults(view, [&](const Table& table, const ColumnDescriptor& column, Oid oid) {
+    rows.push_back(
+        MakeRow(Datum::Int(oid), Datum::Int(TableOid(table)), Datum::Int(column.id), Text(*column.default_sql)));
+  });
+}
+
+// The btree operator class (pg_opclass.oid) that PostgreSQL uses by default for a type.
+Oid OperatorClassOf(Oid type) {
+  switch (type) {
+    case oid::kInt2: return 1979;
+    case oid::kInt4: return 1978;
+    case oid::kInt8: return 3124;
+    case oid::kOid: return 1981;
+    case oid::kText:
+    case oid::kVarchar: return 3126;
+    case oid::kDate: return 3122;
+    case oid::kNumeric: return 3125;
+    case oid::kFloat8: return 3123;
+    case oid::kTimestamptz: return 3127;
+    case oid::kTimestamp: return 3128;
+    case oid::kBool: return 10003;
+    case oid::kBpchar: return 10004;
+    case oid::kBytea: return 10006;
+    case oid::kChar: return 10007;
+    case oid::kFloat4: return 10012;
+    case oid::kInterval: return 10022;
+    case oid::kName: return 10028;
+    case oid::kTime: return 10038;
+    case oid::kUuid: return 10065;
+    case oid::kBit: return 10002;
+    case oid::kCidr:
+    case oid::kInet: return 10015;
+    case oid::kMacaddr: return 10024;
+    case oid::kMacaddr8: return 10026;
+    case oid::kTimetz: return 10041;
+    case oid::kVarbit: return 10043;
+    case oid::kMoney: return 10047;
+    case oid::kTid: return 10050;
+    case oid::kXid8: return 10053;
+    case oid::kLsn: return 10067;
+    default: return FindEnum(type) != nullptr ? 10069 : IsRangeOrMultirange(type) ? 10076 : 0;
+  }
+}
+
+Oid OperatorClassOf(const IndexPart& part, Oid type) {
+  if (part.operator_class == "text_pattern_ops") return 4217;
+  if (part.operator_class == "varchar_pattern_ops") return 4218;
+  if (part.operator_class == "bpchar_pattern_ops") return 4219;
+  if (part.operator_class == "array_ops") return 10064;
+  if (part.operator_class == "jsonb_ops") return 10090;
+  if (part.operator_class == "jsonb_path_ops") return 10091;
+  if (part.operator_class == "gin_trgm_ops") return 14470;
+  return OperatorClassOf(type);
+}
+
+// The expressions among the parts, as pg_get_expr shows them: with commas.
+Datum ExpressionsOf(const IndexDescriptor& index) {
+  std::string list;
+  for (const IndexPart& part : index.parts)
+    if (part.column_id == 0) list += (list.empty() ? "" : ", ") + part.expression_sql;
+  return list.empty() ? Datum() : Text(list);
+}
+
+Row MakeIndexRow(const Table& table, const Table::Index& index) {
+  const IndexDescriptor& d = index.descriptor;
+  const std::vector<uint32_t> columns = ColumnsOfIndex(d, IndexColumns::kAll);
+  std::vector<Oid> collations, classes, options;
+  for (size_t i = 0; i < d.parts.size(); ++i) {
+    constexpr Oid kDescending = 1, kNullsFirst = 2;
+    const int ordinal = table.OrdinalOfId(d.parts[i].column_id);
+    const TypeInfo* const type = FindType(ordinal < 0 ? d.parts[i].type : table.columns()[size_t(ordinal)].type);
+    const bool descending = d.parts[i].direction == ordered::Direction::kDescending;
+    const Oid asked_for =
+        d.parts[i].collation != 0 ? d.parts[i].collation
+                          : ordinal < 0               ? d.parts[i].own_collation : table.columns()[size_t(ordinal)].collation;
+    collations.push_back(!type || !type->has_collation ? 0 : asked_for != 0 ? asked_for : kDefaultCollation);
+    classes.push_back(OperatorClassOf(d.parts[i], PlainType(index.parts[i].type)));
+    options.push_back((descending ? kDescending : 0) + (descending != d.parts[i].nulls_moved ? kNullsFirst : 0));
+  }
+  const auto yes = Datum::Bool(true);
+  const auto no = Datum::Bool(false);
+  return MakeRow(Datum::Int(IndexOid(index)), Datum::Int(TableOid(table)), Datum::Int(int64_t(columns.size())),
+                 Datum::Int(int64_t(d.parts.size())), Datum::Bool(d.unique || d.is_deferrable()),
+                 Datum::Bool(d.nulls_not_distinct), Datum::Bool(d.constraint == IndexConstraint::kPrimaryKey),
+                 no,  // exclusion
+                 Datum::Bool(!d.is_deferrable()),
+                 Datum::Bool(d.marks.clustered),
+                 Datum::Bool(d.state == IndexState::kPublic),
+                 no,  // check_xmin
+                 yes, yes,
+                 Datum::Bool(d.marks.replica_identity),
+                 Vector(oid::kInt2, columns), Vector(oid::kOid, collations), Vector(oid::kOid, classes),
+                 Vector(oid::kInt2, options), ExpressionsOf(d),
+                 d.predicate_sql.empty() ? Datum() : Text(d.predicate_sql));
+}
+
+void Index(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TablePtr& table : view.tables)
+    for (const Table::Index& index : ShownIndexes(*table)) rows.push_back(MakeIndexRow(*table, index));
+}
+
+Row MakeConstraintRow(Oid oid, std::string_view name, const Table& table, char kind) {
+  const auto no = Datum::Bool(false);
+  const auto zero = Datum::Int(0);
+  const bool is_key = kind == 'p' || kind == 'u';
+  return MakeRow(Datum::Int(oid), Text(name), Datum::Int(int64_t(table.descriptor.schema.value())), Char(kind), no, no,
+                 Datum::Bool(true), Datum::Int(TableOid(table)), zero, Datum::Int(is_key ? oid : 0), zero, zero,
+                 Char(' '), Char(' '), Char(' '), Datum::Bool(true), zero, Datum::Bool(is_key), Datum(), Datum(),
+                 Datum(), Datum(), Datum(), Datum(), Datum(), Datum());
+}
+constexpr size_t kConDeferrable = 4;
+constexpr size_t kConValidated = 6;
+constexpr size_t kConKey = 18;
+constexpr size_t kConBin = 25;
+
+void Constraint(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TablePtr& table : view.tables) {
+    for (const Table::Index& index : ShownIndexes(*table)) {
+      const IndexDescriptor& d = index.descriptor;
+      if (d.constraint == IndexConstraint::kNone) continue;
+      const char kind = d.constraint == IndexConstraint::kPrimaryKey ? 'p' : 'u';
+      Row& row = rows.emplace_back(MakeConstraintRow(IndexOid(index), d.name, *table, kind));
+      row[kConDeferrable] = Datum::Bool(d.is_deferrable());
+      row[kConDeferrable + 1] = Datum::Bool(d.initially_deferred);
+      row[kConKey] = Int2Array(ColumnsOfIndex(d, IndexColumns::kKey));
+    }
+    for (const CheckDescriptor& check : table->descriptor.checks) {
+      const Oid oid = view.relations().OidOf(HashedObject::kCheck, *table, check.name);
+      Row& row = rows.emplace_back(MakeConstraintRow(oid, check.name, *table, 'c'));
+      row[kConValidated] = Datum::Bool(!check.not_valid);
+      row[kConKey] = Int2Array(ColumnsOfExpression(*table, check.sql));
+      row[kConBin] = Text(check.sql);
+    }
+  }
+  AddForeignKeyConstraints(view, rows);
+  AddDomainConstraints(view, rows);
+}
+
+// The columns that an index, or the constraint it was made for, cannot be without.
+std::vector<uint32_t> NeededColumns(const Table& table, const IndexDescriptor& index) {
+  std::vector<uint32_t> columns = ColumnsOfIndex(index, IndexColumns::kAll);
+  std::erase(columns, 0u);
+  const auto add = [&](std::string_view sql) {
+    const std::vector<uint32_t> more = ColumnsOfExpression(table, sql);
+    columns.insert(columns.end(), more.begin(), more.end());
+  };
+  for (const IndexPart& part : index.parts)
+    if (part.column_id == 0) add(part.expression_sql);
+  if (!index.predicate_sql.empty()) add(index.predicate_sql);
+  std::sort(columns.begin(), columns.end());
+  columns.erase(std::unique(columns.begin(), columns.end()), columns.end());
+  return columns;
+}
+
+// An index depends on its constraint, or else as the constraint and each default do on columns: what DROP follows.
+void Depend(const CatalogView& view, std::vector<Row>& rows) {
+  const auto add = [&](Oid class_id, Oid object, Oid on_class, Oid on, int64_t on_column, char kind) {
+    rows.push_back({Datum::Int(class_id), Datum::Int(object), Datum::Int(0), Datum::Int(on_class), Datum::Int(on),
+                    Datum::Int(on_column), Char(kind)});
+  };
+  for (const TablePtr& table : view.tables) {
+    for (const Table::Index& index : ShownIndexes(*table)) {
+      const bool alone = index.descriptor.constraint == IndexConstraint::kNone;
+      for (const uint32_t column : NeededColumns(*table, index.descriptor))
+        add(alone ? kClassOid : kConstraintCatalogOid, IndexOid(index), kClassOid, TableOid(*table), column, 'a');
+      if (!alone) add(kClassOid, IndexOid(index), kConstraintCatalogOid, IndexOid(index), 0, 'i');
+    }
+  }
+  ForAllDefaults(view, [&](const Table& table, const ColumnDescriptor& column, Oid oid) {
+    add(kAttrdefCatalogOid, oid, kClassOid, TableOid(table), column.id, 'a');
+    for (const DescriptorId id : RelationsIn(*column.default_sql))
+      if (FindSequence(view, id)) add(kAttrdefCatalogOid, oid, kClassOid, Oid(id.value()), 0, 'n');
+  });
+  for (const TablePtr& table : view.tables) {
+    for (const CheckDescriptor& check : table->descriptor.checks) {
+      for (const DescriptorId id : RelationsIn(check.sql)) {
+        if (!FindSequence(view, id)) continue;
+        const Oid oid = view.relations().OidOf(HashedObject::kCheck, *table, check.name);
+        add(kConstraintCatalogOid, oid, kClassOid, Oid(id.value()), 0, 'n');
+      }
+    }
+  }
+  for (const TablePtr& sequence : view.sequences) {
+    const SequenceDescriptor& s = sequence->descriptor.sequence;
+    if (!s.owner_table) continue;
+    add(kClassOid, TableOid(*sequence), kClassOid, Oid(s.owner_table.value()), s.owner_column, s.identity ? 'i' : 'a');
+  }
+  constexpr Oid kExtensionCatalogOid = 3079;
+  constexpr Oid kSchemaCatalogOid = 2615;
+  constexpr Oid kProcCatalogOid = 1255;
+  add(kSchemaCatalogOid, Oid(kOrrerySchemaId.value()), kExtensionCatalogOid, kFirstExtensionOid, 0, 'e');
+  for (const TablePtr& table : view.virtual_tables)
+    if (table->descriptor.schema == kOrrerySchemaId)
+      add(kClassOid, TableOid(*table), kExtensionCatalogOid, kFirstExtensionOid, 0, 'e');
+  for (const Function* const function : view.functions.functions())
+    if (IsAdministrative(function->oid))
+      add(kProcCatalogOid, function->oid, kExtensionCatalogOid, kFirstExtensionOid, 0, 'e');
+  AddForeignKeyDependencies(view, rows);
+  AddViewDependencies(view, rows);
+  AddTypeDependencies(view, rows);
+}
+
+void PgTables(const CatalogView& view, std::vector<Row>& rows) {
+  ForAllTables(view, [&](const Table& table) {
+    if (RelationKindLetter(table) != 'r') return;
+    const auto no = Datum::Bool(false);
+    rows.push_back({Text(table.schema_name), Text(table.name()), Text(view.access->NameOf(OwnerOf(table.descriptor))),
+                    Datum(), Datum::Bool(!ShownIndexes(table).empty()), no, no,
+                    Datum::Bool(table.descriptor.row_security)});
+  });
+}
+
+void Indexes(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TablePtr& table : view.tables) {
+    for (const Table::Index& index : ShownIndexes(*table)) {
+      rows.push_back({Text(table->schema_name), Text(table->name()), Text(index.descriptor.name), Datum(),
+                      Text(IndexDefinition(*table, index.descriptor, TableNaming::kQualified, Parentheses::kAll))});
+    }
+  }
+}
+
+// Statistics views that tools join with pg_class: a row a table, nothing counted.
+template <size_t kColumns>
+void CountedTables(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TablePtr& table : view.tables) {
+    if (table->is_view()) continue;
+    Row& row = rows.emplace_back(kColumns);
+    row[0] = Datum::Int(TableOid(*table));
+    row[1] = Text(table->schema_name);
+    row[2] = Text(table->name());
+  }
+}
+
+// The same for each index.
+template <size_t kColumns>
+void IndexStatistics(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TablePtr& table : view.tables) {
+    for (const Table::Index& index : ShownIndexes(*table)) {
+      Row& row = rows.emplace_back(kColumns);
+      row[0] = Datum::Int(TableOid(*table));
+      row[1] = Datum::Int(IndexOid(index));
+      row[2] = Text(table->schema_name);
+      row[3] = Text(table->name());
+      row[4] = Text(index.descriptor.name);
+    }
+  }
+}
+
+using By = FindingColumn::By;
+constexpr FindingColumn kByClass[] = {{"oid"}, {"relname", By::kName}};
+constexpr FindingColumn kByAttribute[] = {{"attrelid"}};
+constexpr FindingColumn kByDefault[] = {{"adrelid"}, {"oid", By::kPart}};
+constexpr FindingColumn kByIndex[] = {{"indexrelid"}, {"indrelid"}};
+constexpr FindingColumn kByConstraint[] = {{"conrelid"},
+                                           {"confrelid", By::kOidWithChildren},
+                                           {"conindid", By::kOidWithChildren},
+                                           {"oid", By::kPart},
+                                           {"conname", By::kConstraint}};
+constexpr FindingColumn kByDependency[] = {{"objid", By::kPart}, {"refobjid", By::kNeeded}};
+constexpr FindingColumn kByTablename[] = {{"tablename", By::kName}};
+constexpr FindingColumn kByTableOrIndex[] = {{"indexname", By::kName}, {"tablename", By::kName}};
+constexpr FindingColumn kByCountedTable[] = {{"relid"}, {"relname", By::kName}};
+constexpr FindingColumn kByCountedIndex[] = {{"indexrelid"}, {"relid"}, {"relname", By::kName}};
+
+constexpr RowMaker kRelationMakers[] = {
+    {"pg_catalog.pg_class", kTables, &Class, kByClass},
+    {"pg_catalog.pg_attribute", kTables, &Attribute, kByAttribute},
+    {"pg_catalog.pg_attrdef", kTables, &Attrdef, kByDefault},
+    {"pg_catalog.pg_index", kTables, &Index, kByIndex},
+    {"pg_catalog.pg_constraint", kTables, &Constraint, kByConstraint},
+    {"pg_catalog.pg_depend", kDependencies, &Depend, kByDependency},
+    {"pg_catalog.pg_tables", kTables, &PgTables, kByTablename},
+    {"pg_catalog.pg_indexes", kTables, &Indexes, kByTableOrIndex},
+    {"pg_catalog.pg_stat_all_indexes", kTables, &IndexStatistics<8>, kByCountedIndex},
+    {"pg_catalog.pg_stat_user_indexes", kTables, &IndexStatistics<8>, kByCountedIndex},
+    {"pg_catalog.pg_statio_all_indexes", kTables, &IndexStatistics<7>, kByCountedIndex},
+    {"pg_catalog.pg_statio_user_indexes", kTables, &IndexStatistics<7>, kByCountedIndex},
+    {"pg_catalog.pg_statio_all_tables", kTables, &CountedTables<11>, kByCountedTable},
+    {"pg_catalog.pg_statio_user_tables", kTables, &CountedTables<11>, kByCountedTable},
+};
+
+}  // namespace
+
+std::span<const RowMaker> RelationRowMakers() { return kRelationMakers; }
+
+}  // namespace orrery::sql

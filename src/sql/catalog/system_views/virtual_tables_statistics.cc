@@ -1,0 +1,119 @@
+// pg_stats, and what is counted of each table.
+#include <algorithm>
+#include <cmath>
+
+#include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/types/array.h"
+#include "orrery/sql/types/row_codec.h"
+#include "orrery/sql/types/text_io.h"
+#include "sql/catalog/object_oids.h"
+#include "sql/catalog/system_views/virtual_tables.h"
+
+namespace orrery::sql {
+namespace {
+
+Datum TimeOrNull(TimestampUs time) { return time == 0 ? Datum() : Datum::Int(time); }
+
+// relid, schemaname and relname; scans and reads, which nobody counts; then rows that this node has changed since its
+// start.
+void StatTables(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TablePtr& table : view.tables) {
+    if (table->is_view()) continue;
+    const RowChanges changes = view.statistics == nullptr ? RowChanges() : view.statistics->ChangesOf(table->id());
+    const uint64_t since = view.statistics == nullptr ? 0 : view.statistics->ChangesSinceAnalyze(table->id());
+    const TableSummary* const known = SummaryOf(view, table->id());
+    const TableSummary summary = known == nullptr ? TableSummary() : *known;
+    const auto zero = Datum::Int(0);
+    rows.push_back({Datum::Int(TableOid(*table)),
+                    Text(table->schema_name),
+                    Text(table->name()),
+                    Datum(),
+                    Datum(),
+                    Datum(),
+                    Datum(),
+                    Datum::Int(int64_t(changes.inserted)),
+                    Datum::Int(int64_t(changes.updated)),
+                    Datum::Int(int64_t(changes.deleted)),
+                    zero,
+                    Datum::Int(int64_t(summary.rows)),
+                    zero,
+                    Datum::Int(int64_t(since)),
+                    zero,
+                    Datum(),
+                    Datum(),
+                    TimeOrNull(summary.analyzed),
+                    TimeOrNull(summary.autoanalyzed),
+                    zero,
+                    zero,
+                    Datum::Int(int64_t(summary.analyze_count)),
+                    Datum::Int(int64_t(summary.autoanalyze_count))});
+  }
+}
+
+// Values as an array's text, as psql shows anyarray. A long one may have been cut off: it is left out.
+Datum Values(Oid type, const std::vector<std::string>& keys) {
+  if (keys.empty()) return Datum();
+  std::vector<Datum> texts;
+  for (std::string_view key : keys) {
+    Datum value;
+    if (!ReadKeyColumn(key, type, ordered::Direction::kAscending, value).ok()) continue;
+    std::string text;
+    AppendText(type, value, {}, text);
+    texts.push_back(Datum::Bytes(text));
+  }
+  std::string all;
+  AppendText(ArrayTypeOf(oid::kText), Array::OfList(oid::kText, std::move(texts)).Pack(), {}, all);
+  return Datum::Bytes(all);
+}
+
+Datum Parts(const std::vector<double>& parts) {
+  if (parts.empty()) return Datum();
+  std::vector<Datum> values;
+  for (const double part : parts) values.push_back(Datum::Float(part));
+  return Array::OfList(oid::kFloat4, std::move(values)).Pack();
+}
+
+// As PostgreSQL says it: a negative part of the rows where the number grows with them.
+double ShownDistinct(const ColumnStatistics& c, double rows) {
+  return c.distinct > 0.1 * rows && rows > 0 ? -c.distinct / rows : c.distinct;
+}
+
+// Statistics are made of the values of all rows: they are for roles that may read those.
+void Stats(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TablePtr& table : view.tables) {
+    if (IsUnderRowSecurity(*view.access, view.role, table->descriptor)) continue;
+    const TableStatisticsPtr known = table->is_view() ? nullptr : view.statistics_of(*table);
+    if (!known) continue;
+    for (const ColumnDescriptor& column : table->columns()) {
+      const ColumnStatistics* const c = column.hidden ? nullptr : known->Find(column.id);
+      const RequiredPrivilege need{.object = table->id(), .needed = privilege::kSelect, .columns = {column.id}};
+      if (c == nullptr || !HasRequired(*view.access, view.role, *table, need)) continue;
+      rows.push_back({Text(table->schema_name), Text(table->name()), Text(column.name), Datum::Bool(false),
+                      Datum::Float(c->null_part), Datum::Int(std::lround(c->width)),
+                      Datum::Float(ShownDistinct(*c, known->rows)), Values(column.type, c->common),
+                      Parts(c->common_parts), Values(column.type, c->bounds), Datum::Float(c->correlation), Datum(),
+                      Datum(), Datum()});
+    }
+  }
+}
+
+constexpr FindingColumn kByAnalyzedTable[] = {{"relid"}, {"relname", FindingColumn::By::kName}};
+constexpr FindingColumn kByDescribedTable[] = {{"tablename", FindingColumn::By::kName}};
+
+constexpr RowMaker kStatisticsMakers[] = {
+    {"pg_catalog.pg_stat_all_tables", kTables, &StatTables, kByAnalyzedTable},
+    {"pg_catalog.pg_stat_user_tables", kTables, &StatTables, kByAnalyzedTable},
+    {"pg_catalog.pg_stats", kTables, &Stats, kByDescribedTable},
+};
+
+}  // namespace
+
+std::span<const RowMaker> StatisticsRowMakers() { return kStatisticsMakers; }
+
+const TableSummary* SummaryOf(const CatalogView& view, DescriptorId table) {
+  if (view.summaries == nullptr) return nullptr;
+  const auto found = std::ranges::lower_bound(*view.summaries, table, {}, &TableSummary::table);
+  return found == view.summaries->end() || found->table != table ? nullptr : &*found;
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,334 @@
+// pg_type, pg_enum and what else the catalogs tell of types that users make.
+#include <algorithm>
+#include <utility>
+
+#include "orrery/sql/types/array.h"
+#include "orrery/sql/types/extension_types.h"
+#include "orrery/sql/types/range_types.h"
+#include "orrery/sql/types/shown_expression.h"
+#include "orrery/sql/types/user_types.h"
+#include "sql/catalog/ddl/enum_numbers.h"
+#include "sql/catalog/sequences/sequences.h"
+#include "sql/catalog/system_views/shown_privileges.h"
+#include "sql/catalog/system_views/shown_types.h"
+#include "sql/catalog/system_views/virtual_tables.h"
+#include "sql/catalog/writers/comments.h"
+
+namespace orrery::sql {
+
+namespace {
+
+constexpr Oid kArraySubscriptHandler = 6179;
+constexpr Oid kArrayTypanalyze = 3816;
+
+// Those of the present database.
+std::vector<TypeDescriptor> TypesOf(const CatalogView& view) {
+  std::vector<TypeDescriptor> types = view.access->types();
+  std::erase_if(types, [&](const TypeDescriptor& type) {
+    const SchemaDescriptor* const schema = view.access->FindSchema(type.schema);
+    return schema == nullptr || (schema->database && schema->database != view.database);
+  });
+  return types;
+}
+
+Datum Number(uint64_t value) { return Datum::Int(int64_t(value)); }
+Datum OwnerOf(const TypeDescriptor& type) { return Datum::Int(type.owner == 0 ? kRoleOid : type.owner); }
+Datum Optional(const std::optional<std::string>& sql) {
+  return sql ? Text(ShowExpression(*sql, Parentheses::kAll)) : Datum();
+}
+
+// What both the type and its array type have.
+Row MakeTypeRow(const TypeDescriptor& type, const TypeInfo& info) {
+  const auto zero = Datum::Int(0);
+  const char storage = info.length == -1 ? 'x' : 'p';
+  return {Number(info.oid),
+          Text(info.name),
+          Number(type.schema.value()),
+          OwnerOf(type),
+          Datum::Int(info.length),
+          Datum::Bool(info.by_value),
+          Char(info.kind),
+          Char(info.category),
+          Datum::Bool(false),
+          Datum::Bool(true),
+          Char(','),
+          zero,
+          zero,
+          zero,
+          Number(info.array_oid),
+          Number(info.input),
+          Number(info.output),
+          Number(info.receive),
+          Number(info.send),
+          zero,
+          zero,
+          zero,
+          Char(info.alignment),
+          Char(storage),
+          Datum::Bool(false),
+          zero,
+          Datum::Int(-1),
+          zero,
+          Datum::Int(info.has_collation ? 100 : 0),
+          Datum(),
+          Datum(),
+          Datum()};
+}
+constexpr size_t kTypRelid = 11, kTypSubscript = 12, kTypElem = 13, kTypAnalyze = 21, kTypNotNull = 24,
+                 kTypBaseType = 25, kTypTypmod = 26, kTypNdims = 27, kTypDefaultBin = 29, kTypDefault = 30,
+                 kTypAcl = 31;
+
+// Those that extensions have brought.
+void ExtensionTypes(const CatalogView& view, std::vector<Row>& rows) {
+  for (const ExtensionDescriptor& extension : view.access->descriptor().extensions) {
+    const ExtensionType* const brought = FindExtensionType(extension.name);
+    if (brought == nullptr || extension.database != view.database) continue;
+    TypeDescriptor type;
+    type.schema = extension.schema;
+    type.owner = extension.owner;
+    rows.push_back(MakeTypeRow(type, *FindType(brought->type)));
+    Row& array = rows.emplace_back(MakeTypeRow(type, *FindType(brought->array)));
+    array[kTypElem] = Number(brought->type);
+    array[kTypSubscript] = Number(kArraySubscriptHandler);
+    array[kTypAnalyze] = Number(kArrayTypanalyze);
+  }
+}
+
+void Types(const CatalogView& view, std::vector<Row>& rows) {
+  ShowBuiltInGrants(view, BuiltInGrants::Kind::kType, kTypAcl, rows);
+  ExtensionTypes(view, rows);
+  for (const TypeDescriptor& type : TypesOf(view)) {
+    const UserType* const made = FindUserType(Oid(type.id.value()));
+    if (made == nullptr) continue;
+    Row& own = rows.emplace_back(MakeTypeRow(type, made->info));
+    own[kTypAcl] = GrantItems(type.grants);
+    own[kTypRelid] = Number(type.relation.value());
+    if (type.kind == UserTypeKind::kDomain) {
+      own[kTypNotNull] = Datum::Bool(type.not_null);
+      own[kTypBaseType] = Number(type.base);
+      own[kTypTypmod] = Datum::Int(type.base_typmod);
+      own[kTypNdims] = Datum::Int(ElementTypeOf(type.base) != oid::kInvalid ? 1 : 0);
+      own[kTypDefaultBin] = type.default_sql ? Text(*type.default_sql) : Datum();
+      own[kTypDefault] = Optional(type.default_sql);
+    }
+    Row& array = rows.emplace_back(MakeTypeRow(type, made->array));
+    array[kTypElem] = Number(made->info.oid);
+    array[kTypSubscript] = Number(kArraySubscriptHandler);
+    array[kTypAnalyze] = Number(kArrayTypanalyze);
+  }
+}
+
+// enumsortorder: the first labels have 1, 2, 3, and one that came between two of them has the number half-way.
+void Enums(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TypeDescriptor& type : TypesOf(view)) {
+    const std::vector<float> orders = SortOrdersOf(type.labels);
+    for (size_t i = 0; i < orders.size(); ++i) {
+      const EnumLabel& label = type.labels[i];
+      rows.push_back({Number(label.oid), Number(type.id.value()), Datum::Float(orders[i]), Text(label.name)});
+    }
+  }
+}
+
+void SetPrecision(const Precision& p, Row& row, size_t characters, size_t digits) {
+  row[characters] = p.characters;
+  row[characters + 1] = p.octets;
+  row[digits] = p.digits;
+  row[digits + 1] = p.radix;
+  row[digits + 2] = p.scale;
+  row[digits + 3] = p.datetime;
+}
+
+Datum Database(const CatalogView& view) { return Text(view.database_name); }
+Datum SchemaOf(const CatalogView& view, const TypeDescriptor& type) {
+  const SchemaDescriptor* const schema = view.access->FindSchema(type.schema);
+  return Text(schema != nullptr ? schema->name : "");
+}
+
+void Domains(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TypeDescriptor& type : TypesOf(view)) {
+    if (type.kind != UserTypeKind::kDomain) continue;
+    const ShownType shown = ShowType({Oid(type.id.value()), -1});
+    Row& row = rows.emplace_back(27);
+    row[0] = Database(view);
+    row[1] = SchemaOf(view, type);
+    row[2] = Text(type.name);
+    row[3] = type.base >= kFirstUserOid ? Text("USER-DEFINED") : Text(TypeName(type.base));
+    SetPrecision(shown.precision, row, 4, 12);
+    row[18] = Optional(type.default_sql);
+    row[19] = Database(view);  // udt_catalog, _schema, _name
+    row[20] = shown.udt_schema;
+    row[21] = shown.udt_name;
+    row[26] = Text("1");  // dtd_identifier
+  }
+}
+
+void DomainConstraints(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TypeDescriptor& type : TypesOf(view))
+    for (const DomainCheck& check : type.checks)
+      rows.push_back({Database(view), SchemaOf(view, type), Text(check.name), Database(view), SchemaOf(view, type),
+                      Text(type.name), Text("NO"), Text("NO")});
+}
+
+void UserDefinedTypes(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TypeDescriptor& type : TypesOf(view)) {
+    if (type.kind != UserTypeKind::kComposite) continue;
+    Row& row = rows.emplace_back(29);
+    row[0] = Database(view);
+    row[1] = SchemaOf(view, type);
+    row[2] = Text(type.name);
+    row[3] = Text("STRUCTURED");
+    row[4] = Text("YES");
+  }
+}
+
+void Attributes(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TypeDescriptor& type : TypesOf(view)) {
+    for (size_t i = 0; i < type.attributes.size(); ++i) {
+      const TypeAttribute& attribute = type.attributes[i];
+      if (attribute.dropped) continue;
+      const ShownType shown = ShowType({attribute.type, attribute.typmod});
+      Row& row = rows.emplace_back(31);
+      row[0] = Database(view);
+      row[1] = SchemaOf(view, type);
+      row[2] = Text(type.name);
+      row[3] = Text(attribute.name);
+      row[4] = Datum::Int(int64_t(i) + 1);
+      row[6] = Text("YES");
+      row[7] = shown.name;
+      SetPrecision(shown.precision, row, 8, 16);
+      row[22] = Database(view);  // attribute_udt_catalog, _schema, _name
+      row[23] = shown.udt_schema;
+      row[24] = shown.udt_name;
+      row[29] = Text(std::to_string(i + 1));  // dtd_identifier
+      row[30] = Text("NO");
+    }
+  }
+}
+
+void Ranges(const CatalogView&, std::vector<Row>& rows) {
+  for (const RangeType& type : RangeTypes())
+    rows.push_back({Datum::Int(type.range), Datum::Int(type.element), Datum::Int(type.multirange), Datum::Int(0),
+                    Datum::Int(type.operator_class), Datum::Int(type.canonical), Datum::Int(type.difference)});
+}
+
+constexpr FindingColumn kByType[] = {{"oid", FindingColumn::By::kBuiltIn}, {"typname", FindingColumn::By::kBuiltIn}};
+
+constexpr RowMaker kTypeMakers[] = {
+    {"pg_catalog.pg_range", kNoTables, &Ranges},
+    {"pg_catalog.pg_type", kNoTables, &Types, kByType},
+    {"pg_catalog.pg_enum", kNoTables, &Enums},
+    {"information_schema.domains", kNoTables, &Domains},
+    {"information_schema.domain_constraints", kNoTables, &DomainConstraints},
+    {"information_schema.user_defined_types", kNoTables, &UserDefinedTypes},
+    {"information_schema.attributes", kNoTables, &Attributes},
+};
+
+}  // namespace
+
+void AddTypeRelations(const CatalogView& view, std::vector<Row>& rows) {
+  const auto no = Datum::Bool(false);
+  const auto zero = Datum::Int(0);
+  for (const TypeDescriptor& type : TypesOf(view)) {
+    if (type.kind != UserTypeKind::kComposite) continue;
+    const auto attributes = Datum::Int(int64_t(type.attributes.size()));
+    rows.push_back({Number(type.relation.value()),
+                    Text(type.name),
+                    Number(type.schema.value()),
+                    Number(type.id.value()),
+                    zero,
+                    OwnerOf(type),
+                    zero,
+                    zero,
+                    zero,
+                    zero,
+                    Datum::Float(-1),
+                    zero,
+                    zero,
+                    no,
+                    no,
+                    Char('p'),
+                    Char('c'),
+                    attributes,
+                    zero,
+                    no,
+                    no,
+                    no,
+                    no,
+                    no,
+                    Datum::Bool(true),
+                    Char('n'),
+                    no,
+                    zero,
+                    zero,
+                    zero,
+                    Datum(),
+                    Datum(),
+                    Datum()});
+  }
+}
+
+void AddTypeAttributes(const CatalogView& view, std::vector<Row>& rows) {
+  constexpr size_t kIsDropped = 18;
+  for (const TypeDescriptor& type : TypesOf(view)) {
+    for (size_t i = 0; i < type.attributes.size(); ++i) {
+      const TypeAttribute& a = type.attributes[i];
+      const int64_t number = int64_t(i) + 1;
+      const std::string name = a.dropped ? "........pg.dropped." + std::to_string(number) + "........" : a.name;
+      const Type shown = a.dropped ? Type{oid::kInvalid, -1} : Type{a.type, a.typmod};
+      rows.push_back(MakeAttributeRow(Oid(type.relation.value()), name, shown, number));
+      rows.back()[kIsDropped] = Datum::Bool(a.dropped);
+    }
+  }
+}
+
+void AddDomainConstraints(const CatalogView& view, std::vector<Row>& rows) {
+  const auto no = Datum::Bool(false);
+  const auto zero = Datum::Int(0);
+  for (const TypeDescriptor& type : TypesOf(view)) {
+    for (const DomainCheck& check : type.checks) {
+      Row& row = rows.emplace_back(Row{Number(check.oid), Text(check.name), Number(type.schema.value()), Char('c'), no,
+                                       no, Datum::Bool(!check.not_valid), zero, Number(type.id.value()), zero, zero,
+                                       zero, Char(' '), Char(' '), Char(' '), Datum::Bool(true), zero, no});
+      row.resize(26);
+      row[25] = Text(check.sql);
+    }
+  }
+}
+
+void AddTypeDependencies(const CatalogView& view, std::vector<Row>& rows) {
+  const auto add = [&](Oid class_oid, uint64_t object, uint64_t part, uint64_t on_type, char kind) {
+    if (on_type >= kFirstUserOid)
+      rows.push_back({Number(class_oid), Number(object), Number(part), Number(kTypeClass), Number(on_type),
+                      Datum::Int(0), Char(kind)});
+  };
+  // What an extension has brought is dumped with it.
+  constexpr Oid kExtensionCatalogOid = 3079;
+  for (const ExtensionDescriptor& extension : view.access->descriptor().extensions) {
+    const ExtensionType* const brought = FindExtensionType(extension.name);
+    if (brought == nullptr || extension.database != view.database) continue;
+    for (const Oid type : {brought->type, brought->array})
+      rows.push_back({Number(kTypeClass), Number(type), Number(0), Number(kExtensionCatalogOid), Number(extension.id),
+                      Datum::Int(0), Char('e')});
+  }
+  for (const TypeDescriptor& type : TypesOf(view)) {
+    add(kTypeClass, type.array.value(), 0, type.id.value(), 'i');
+    add(kTypeClass, type.id.value(), 0, type.base, 'n');
+    for (const DescriptorId id : RelationsIn(type.default_sql.value_or(""))) {
+      if (!FindSequence(view, id)) continue;
+      rows.push_back({Number(kTypeClass), Number(type.id.value()), Number(0), Number(kRelationClass),
+                      Number(id.value()), Datum::Int(0), Char('n')});
+    }
+    for (const DomainCheck& check : type.checks) add(kConstraintClass, check.oid, 0, type.id.value(), 'a');
+    if (type.kind != UserTypeKind::kComposite) continue;
+    add(kRelationClass, type.relation.value(), 0, type.id.value(), 'i');
+    for (size_t i = 0; i < type.attributes.size(); ++i)
+      if (!type.attributes[i].dropped) add(kRelationClass, type.relation.value(), i + 1, type.attributes[i].type, 'n');
+  }
+  for (const TablePtr& table : view.tables)
+    for (const ColumnDescriptor& column : table->columns())
+      add(kRelationClass, table->id().value(), column.id, column.type, 'n');
+}
+
+std::span<const RowMaker> TypeRowMakers() { return kTypeMakers; }
+
+}  // namespace orrery::sql

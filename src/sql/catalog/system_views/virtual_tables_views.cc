@@ -1,0 +1,163 @@
+// Catalogs of views: pg_views, pg_matviews, pg_rewrite and what information_schema says of them.
+#include <algorithm>
+#include <unordered_map>
+
+#include "orrery/sql/catalog/changeable_views.h"
+#include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/query_text.h"
+#include "sql/catalog/deparse/definitions.h"
+#include "sql/catalog/object_oids.h"
+#include "sql/catalog/sequences/sequences.h"
+#include "sql/catalog/system_views/virtual_tables.h"
+
+namespace orrery::sql {
+
+namespace {
+
+constexpr Oid kRewriteCatalogOid = 2618;
+constexpr Oid kRelationCatalogOid = 1259;
+
+void AllViews(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TablePtr& table : view.virtual_tables) {
+    if (RelationKindLetter(*table) != 'v') continue;
+    rows.push_back({Text(table->schema_name), Text(table->name()), Text(kRoleName), Datum()});
+  }
+  for (const TablePtr& table : view.tables) {
+    if (!table->is_view()) continue;
+    rows.push_back({Text(table->schema_name), Text(table->name()),
+                    Text(view.access->NameOf(OwnerOf(table->descriptor))), view.definition(*table)});
+  }
+}
+
+void MaterializedViews(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TablePtr& table : view.tables) {
+    if (RelationKindLetter(*table) != 'm') continue;
+    rows.push_back({Text(table->schema_name), Text(table->name()),
+                    Text(view.access->NameOf(OwnerOf(table->descriptor))), Datum(),
+                    Datum::Bool(!ShownIndexes(*table).empty()), Datum::Bool(!table->descriptor.view.awaits_refresh),
+                    view.definition(*table)});
+  }
+}
+
+bool HasRule(const Table& table) { return !table.descriptor.view.query_sql.empty(); }
+
+void Rewrite(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TablePtr& table : view.tables) {
+    if (!HasRule(*table)) continue;
+    rows.push_back({Datum::Int(RuleOid(*table)), Text("_RETURN"), Datum::Int(TableOid(*table)), Char('1'), Char('O'),
+                    Datum::Bool(true), Text("<>"), Text(table->descriptor.view.query_sql)});
+  }
+}
+
+void InformationViews(const CatalogView& view, std::vector<Row>& rows) {
+  const auto yes_no = [](bool value) { return Text(value ? "YES" : "NO"); };
+  for (const TablePtr& table : view.virtual_tables) {
+    if (RelationKindLetter(*table) != 'v') continue;
+    const Datum no = yes_no(false);
+    rows.push_back({Text(view.database_name), Text(table->schema_name), Text(table->name()), Datum(), Text("NONE"), no,
+                    no, no, no, no});
+  }
+  const auto find = [&](DescriptorId id) -> const Table* {
+    const Table* const found = view.relations().FindTable(id);
+    return found == nullptr || found->is_sequence() || found->virtual_table ? nullptr : found;
+  };
+  for (const TablePtr& table : view.tables) {
+    if (!table->is_view()) continue;
+    using Check = ViewDescriptor::Check;
+    const Check check = table->descriptor.view.check;
+    const bool shown = IsOwner(*view.access, view.role, OwnerOf(table->descriptor));
+    const bool takes_changes = ChangesOf(*table, view.functions, find) != 0;
+    const Datum updatable = yes_no(takes_changes);
+    rows.push_back({Text(view.database_name), Text(table->schema_name), Text(table->name()),
+                    shown ? view.definition(*table) : Datum(),
+                    Text(check == Check::kNone ? "NONE" : check == Check::kLocal ? "LOCAL" : "CASCADED"), updatable,
+                    updatable, yes_no(false), yes_no(false), yes_no(false)});
+  }
+}
+
+// Calls visit(view, needed, dependency).
+template <class Visit>
+void ForAllUses(const CatalogView& view, const Visit& visit) {
+  std::unordered_map<uint64_t, const Table*> by_id;
+  for (const TablePtr& table : view.tables) by_id.emplace(table->id().value(), table.get());
+  for (const CatalogReader::Dependency& dependency : view.dependencies) {
+    const auto dependent = by_id.find(dependency.dependent.value());
+    const auto needed = by_id.find(dependency.needed.value());
+    if (dependent == by_id.end() || needed == by_id.end() || !HasRule(*dependent->second)) continue;
+    visit(*dependent->second, *needed->second, dependency);
+  }
+}
+
+Row UseRow(const CatalogView& view, const Table& user, const Table& needed) {
+  return {Text(view.database_name), Text(user.schema_name),   Text(user.name()),
+          Text(view.database_name), Text(needed.schema_name), Text(needed.name())};
+}
+
+void TableUsage(const CatalogView& view, std::vector<Row>& rows) {
+  ForAllUses(view, [&](const Table& user, const Table& needed, const CatalogReader::Dependency&) {
+    if (user.is_view() && IsOwner(*view.access, view.role, OwnerOf(needed.descriptor)))
+      rows.push_back(UseRow(view, user, needed));
+  });
+}
+
+void ColumnUsage(const CatalogView& view, std::vector<Row>& rows) {
+  ForAllUses(view, [&](const Table& user, const Table& needed, const CatalogReader::Dependency& dependency) {
+    if (!user.is_view() || !IsOwner(*view.access, view.role, OwnerOf(needed.descriptor))) return;
+    for (const uint32_t id : dependency.columns) {
+      const int ordinal = needed.OrdinalOfId(id);
+      if (ordinal < 0) continue;
+      Row& row = rows.emplace_back(UseRow(view, user, needed));
+      row.push_back(Text(needed.columns()[size_t(ordinal)].name));
+    }
+  });
+}
+
+using By = FindingColumn::By;
+constexpr FindingColumn kByView[] = {{"viewname", By::kName}};
+constexpr FindingColumn kByMaterializedView[] = {{"matviewname", By::kName}};
+constexpr FindingColumn kByRuleClass[] = {{"ev_class"}};
+constexpr FindingColumn kByNamedView[] = {{"table_name", By::kName}};
+
+constexpr RowMaker kViewMakers[] = {
+    {"pg_catalog.pg_views", kTables, &AllViews, kByView},
+    {"pg_catalog.pg_matviews", kTables, &MaterializedViews, kByMaterializedView},
+    {"pg_catalog.pg_rewrite", kTables, &Rewrite, kByRuleClass},
+    {"information_schema.views", kTables, &InformationViews, kByNamedView},
+    {"information_schema.view_table_usage", kDependencies, &TableUsage},
+    {"information_schema.view_column_usage", kDependencies, &ColumnUsage},
+};
+
+}  // namespace
+
+// A view is its rule's, which is what needs other relations.
+void AddViewDependencies(const CatalogView& view, std::vector<Row>& rows) {
+  const auto add = [&](const Table& user, const Table& needed, uint32_t column, char kind) {
+    rows.push_back({Datum::Int(kRewriteCatalogOid), Datum::Int(RuleOid(user)), Datum::Int(0),
+                    Datum::Int(kRelationCatalogOid), Datum::Int(TableOid(needed)), Datum::Int(column), Char(kind)});
+  };
+  for (const TablePtr& table : view.tables)
+    if (HasRule(*table)) add(*table, *table, 0, 'i');
+  ForAllUses(view, [&](const Table& user, const Table& needed, const CatalogReader::Dependency& dependency) {
+    if (dependency.columns.empty()) add(user, needed, 0, 'n');
+    for (const uint32_t column : dependency.columns) {
+      if (column != kPrimaryKeyPart) {
+        add(user, needed, column, 'n');
+        continue;
+      }
+      constexpr Oid kConstraintsOid = 2606;
+      rows.push_back({Datum::Int(kRewriteCatalogOid), Datum::Int(RuleOid(user)), Datum::Int(0),
+                      Datum::Int(kConstraintsOid), Datum::Int(PrimaryKeyOid(needed)), Datum::Int(0), Char('n')});
+    }
+  });
+  for (const TablePtr& user : view.tables) {
+    std::vector<DescriptorId> named = RelationsIn(user->descriptor.view.query_sql);
+    std::ranges::sort(named);
+    named.erase(std::unique(named.begin(), named.end()), named.end());
+    for (const DescriptorId id : named)
+      if (const Table* const sequence = FindSequence(view, id)) add(*user, *sequence, 0, 'n');
+  }
+}
+
+std::span<const RowMaker> ViewRowMakers() { return kViewMakers; }
+
+}  // namespace orrery::sql

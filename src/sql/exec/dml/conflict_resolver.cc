@@ -1,0 +1,220 @@
+#include "sql/exec/dml/conflict_resolver.h"
+
+#include <algorithm>
+#include <set>
+#include <variant>
+
+#include "orrery/kv/api/errors.h"
+#include "orrery/sql/exec/executor.h"
+#include "orrery/sql/exec/kv_errors.h"
+#include "sql/exec/dml/changed_rows.h"
+
+namespace orrery::sql {
+namespace {
+
+Status AffectedTwice() {
+  return Status(Code::kInvalidArgument, "21000", "ON CONFLICT DO UPDATE command cannot affect row a second time")
+      .WithHint(
+          "Ensure that no rows proposed for insertion within the same command have duplicate constrained "
+          "values.");
+}
+
+std::vector<Datum> WithWriter(std::span<const Datum> row, int64_t writer) {
+  std::vector<Datum> out;
+  out.reserve(row.size() + 1);
+  out.assign(row.begin(), row.end());
+  out.push_back(Datum::Int(writer));
+  return out;
+}
+
+// A number for the transaction, as PostgreSQL's are: it has 31 bits, and the first three mean something else.
+int64_t NumberOf(const kv::Txn& txn) { return int64_t(std::hash<std::string>()(txn.id()) & 0x7FFF'FFFF) | 4; }
+
+}  // namespace
+
+// The key of the row itself is read under a lock, which also keeps others from inserting it. That of another index is
+// read without one: whoever changes the row locks it first and its entries afterwards, so a lock taken the other way
+// round would end in a deadlock. If the entry is not what it was when the row is locked, or comes to be there after
+// all, the statement runs again.
+Status ConflictResolver::LookUp(ExecEnv& env, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows,
+                                const Send& send) {
+  looks_.clear();
+  kv::Batch read;
+  for (size_t i = 0; i < rows.size(); ++i) {
+    for (const uint32_t index : clause_.arbiters) {
+      std::string key;
+      if (index == 0) {
+        key = writer_.Key(rows[i]);
+        read.Get(key, kv::LockStrength::kExclusive, kv::LockDurability::kUnreplicated);
+      } else {
+        ASSIGN_OR_RETURN(const IndexEntries::Form form, writer_.entries(index).AppendKey(expr, rows[i], key));
+        if (form != IndexEntries::Form::kUnique) continue;
+        read.Get(key);
+      }
+      looks_.push_back({.row = i, .index = index, .key = std::move(key), .value = {}, .row_key = {}, .row_value = {}});
+    }
+  }
+  if (looks_.empty()) return OkStatus();
+  RETURN_IF_ERROR(send(read));
+  for (size_t i = 0; i < looks_.size(); ++i) {
+    looks_[i].value = std::move(std::get<kv::GetResponse>(read.responses[i]).value);
+  }
+  return LockRows(env, expr, send);
+}
+
+Status ConflictResolver::LockRows(ExecEnv& env, ExprEnv& expr, const Send& send) {
+  const bool updates = clause_.action == ParsedOnConflict::Action::kUpdate;
+  kv::Batch read;
+  std::vector<Look*> found;
+  for (Look& look : looks_) {
+    if (!look.value) continue;
+    if (look.index == 0) {
+      look.row_key = look.key;
+      look.row_value = look.value;
+      continue;
+    }
+    RETURN_IF_ERROR(writer_.entries(look.index).AppendRowKey(look.key, *look.value, look.row_key));
+    // A row that is left as it is is waited for all the same: it may be about to go, or to leave the key. Updates of
+    // what an expression or a predicate reads take the lesser lock.
+    const bool is_plain = writer_.table().indexes[look.index].is_plain();
+    const kv::LockStrength shared = is_plain ? kv::LockStrength::kKeyShared : kv::LockStrength::kShared;
+    read.Get(look.row_key, updates ? kv::LockStrength::kExclusive : shared, kv::LockDurability::kUnreplicated);
+    found.push_back(&look);
+  }
+  if (found.empty()) return OkStatus();
+  RETURN_IF_ERROR(send(read));
+  for (size_t i = 0; i < found.size(); ++i) {
+    found[i]->row_value = std::move(std::get<kv::GetResponse>(read.responses[i]).value);
+    ASSIGN_OR_RETURN(const bool still, StillHas(expr, *found[i]));
+    if (!still) return KeyCameMeanwhile(env);
+  }
+  return OkStatus();
+}
+
+StatusOr<bool> ConflictResolver::StillHas(ExprEnv& expr, const Look& look) const {
+  if (!look.row_value) return false;
+  std::vector<Datum> row(writer_.table().columns().size());
+  RETURN_IF_ERROR(reader_.Read(look.row_key, *look.row_value, row));
+  std::string key;
+  ASSIGN_OR_RETURN(const IndexEntries::Form form, writer_.entries(look.index).AppendKey(expr, row, key));
+  return form == IndexEntries::Form::kUnique && key == look.key;
+}
+
+bool ConflictResolver::IsWritten(const std::string& key) const {
+  const auto written = written_.find(key);
+  return written != written_.end() && written->second;
+}
+
+const ConflictResolver::Look* ConflictResolver::FindConflict(size_t row, size_t& next) const {
+  const Look* found = nullptr;
+  for (; next < looks_.size() && looks_[next].row == row; ++next) {
+    const Look& look = looks_[next];
+    const auto written = written_.find(look.key);
+    const bool is_there = written == written_.end() ? look.value.has_value() : written->second;
+    if (is_there && found == nullptr) found = &look;
+  }
+  return found;
+}
+
+void ConflictResolver::Note(const kv::Batch& batch, size_t from) {
+  for (size_t i = from; i < batch.requests.size(); ++i) {
+    const kv::Request& request = batch.requests[i];
+    if (const auto* insert = std::get_if<kv::ConditionalPutRequest>(&request)) {
+      written_[insert->key] = insert->deletes == 0;
+    }
+    if (const auto* put = std::get_if<kv::PutRequest>(&request); put && !put->is_entry) written_[put->key] = true;
+    if (const auto* del = std::get_if<kv::DeleteRequest>(&request); del && !del->is_entry) written_[del->key] = false;
+  }
+}
+
+// A write that finds an arbiter's key taken makes the statement run again, which never helps a key that DO UPDATE has
+// assigned. So such keys are looked up first; on a duplicate the row's writes, from `from` on, are taken back.
+Status ConflictResolver::CheckNewKeys(ExecEnv& env, const Send& send, kv::Batch& batch, size_t from) const {
+  const Table& table = writer_.table();
+  for (size_t i = from; i < batch.requests.size(); ++i) {
+    const auto* const insert = std::get_if<kv::ConditionalPutRequest>(&batch.requests[i]);
+    if (insert == nullptr || insert->expected) continue;
+    const auto is_its = [&](uint32_t index) { return &table.indexes[index] == table.IndexOfKey(insert->key); };
+    if (std::ranges::none_of(clause_.arbiters, is_its)) continue;
+    bool is_taken = IsWritten(insert->key);
+    if (!written_.contains(insert->key)) {
+      kv::Batch read;
+      read.Get(insert->key, kv::LockStrength::kExclusive, kv::LockDurability::kUnreplicated);
+      RETURN_IF_ERROR(send(read));
+      is_taken = std::get<kv::GetResponse>(read.responses[0]).value.has_value();
+    }
+    if (!is_taken) continue;
+    const Status duplicate = UniqueViolation(table, insert->key, insert->value, env.eval.format);
+    batch.requests.erase(batch.requests.begin() + ptrdiff_t(from), batch.requests.end());
+    return duplicate;
+  }
+  return OkStatus();
+}
+
+Status ConflictResolver::Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows,
+                                 const Send& send, kv::Batch& batch, std::vector<std::vector<Datum>>& affected) {
+  unwritten_.clear();
+  RETURN_IF_ERROR(LookUp(env, expr, rows, send));
+  size_t next = 0;
+  for (size_t i = 0; i < rows.size(); ++i) {
+    const Look* conflict = FindConflict(i, next);
+    const size_t before = batch.requests.size();
+    if (conflict == nullptr) {
+      RETURN_IF_ERROR(writer_.Insert(expr, rows[i], batch));
+      affected.push_back(WithWriter(rows[i], 0));
+    } else if (clause_.action == ParsedOnConflict::Action::kUpdate) {
+      const bool by_others = expr.changed_rows && expr.changed_rows->Has(conflict->row_key);
+      if (by_others || IsWritten(conflict->key) || IsWritten(conflict->row_key)) return AffectedTwice();
+      const Status updated = Update(env, expr, *conflict, rows[i], batch, affected);
+      RETURN_IF_ERROR(CheckNewKeys(env, send, batch, before));
+      RETURN_IF_ERROR(updated);
+    }
+    Note(batch, before);
+  }
+  return OkStatus();
+}
+
+Status ConflictResolver::KeepUnwrittenLocks(const Send& send) const {
+  if (unwritten_.empty()) return OkStatus();
+  kv::Batch locks;
+  for (const std::string& key : unwritten_)
+    locks.Get(key, kv::LockStrength::kExclusive, kv::LockDurability::kReplicated);
+  return send(locks);
+}
+
+Status ConflictResolver::Update(ExecEnv& env, ExprEnv& expr, const Look& look, std::span<const Datum> excluded,
+                                kv::Batch& batch, std::vector<std::vector<Datum>>& affected) {
+  const size_t width = writer_.table().columns().size();
+  std::vector<Datum> both(width * 2);
+  const std::span<const Datum> existing(both.data(), width);
+  RETURN_IF_ERROR(reader_.Read(look.row_key, *look.row_value, std::span<Datum>(both.data(), width)));
+  std::copy(excluded.begin(), excluded.end(), both.begin() + ptrdiff_t(width));
+  RETURN_IF_ERROR(writer_.CheckConflicting(expr, existing));  // before the client's expressions see the row
+  if (clause_.where) {
+    ASSIGN_OR_RETURN(const bool wanted, IsTrue(*clause_.where, expr, both));
+    if (!wanted) {
+      unwritten_.push_back(look.row_key);
+      return OkStatus();
+    }
+  }
+  std::vector<Datum> row(existing.begin(), existing.end());
+  for (const PhysicalAssignment& assignment : clause_.set) {
+    RETURN_IF_ERROR(Evaluate(*assignment.expr, expr, both, &row[assignment.ordinal]));
+  }
+  for (Datum& d : row) d = d.Owned();
+  RETURN_IF_ERROR(writer_.Complete(env, expr, row, CheckKind::kUpdated));
+  RETURN_IF_ERROR(writer_.Update(expr, look.row_key, existing, row, batch));
+  affected.push_back(WithWriter(row, NumberOf(*env.txn)));
+  return OkStatus();
+}
+
+Status ReplaceRows(const TableWriter& writer, const std::vector<std::vector<Datum>>& rows, kv::Batch& batch) {
+  std::set<std::string> touched;
+  for (const std::vector<Datum>& row : rows) {
+    if (rows.size() > 1 && !touched.insert(writer.Key(row)).second) return AffectedTwice();
+    writer.Replace(row, batch);
+  }
+  return OkStatus();
+}
+
+}  // namespace orrery::sql

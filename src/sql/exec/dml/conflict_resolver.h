@@ -1,0 +1,65 @@
+// ConflictResolver: INSERT … ON CONFLICT. Looks for rows that have a key of an arbiter already, and decides row by row.
+// Not thread-safe; one for each execution.
+#pragma once
+
+#include <functional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "sql/exec/dml/table_writer.h"
+
+namespace orrery::sql {
+
+class ConflictResolver {
+ public:
+  ConflictResolver(const TableWriter& writer, const PhysicalOnConflict& clause)
+      : writer_(writer), clause_(clause), reader_(RowReader::Full(writer.table())) {}
+
+  // Adds the writes for `rows` (full, completed) to `batch`. `affected` gets each row as stored, in order, with its
+  // xmax as one more column: 0 if it is new. Rows that were skipped are absent. `send` runs a KV batch in the
+  // transaction.
+  using Send = std::function<Status(kv::Batch&)>;
+  Status Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows, const Send& send,
+                 kv::Batch& batch, std::vector<std::vector<Datum>>& affected);
+  // Replicates the locks of the rows that the last Resolve did not update because of the WHERE clause: no write will
+  // check that they are still held (T33).
+  Status KeepUnwrittenLocks(const Send& send) const;
+
+ private:
+  // One key of a new row that nobody else may have, and who has it.
+  struct Look {
+    size_t row = 0;
+    uint32_t index = 0;  // in Table::indexes
+    std::string key;
+    std::optional<std::string> value;      // what is there
+    std::string row_key;                   // of the row it belongs to
+    std::optional<std::string> row_value;  // of that row, locked
+  };
+  // Keys that this statement has written so far: whether they are there now.
+  using Written = absl::flat_hash_map<std::string, bool>;
+
+  Status LookUp(ExecEnv& env, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows, const Send& send);
+  Status LockRows(ExecEnv& env, ExprEnv& expr, const Send& send);
+  StatusOr<bool> StillHas(ExprEnv& expr, const Look& look) const;
+  // The first of the row's looks that finds somebody; null: there is nobody.
+  const Look* FindConflict(size_t row, size_t& next) const;
+  bool IsWritten(const std::string& key) const;
+  Status CheckNewKeys(ExecEnv& env, const Send& send, kv::Batch& batch, size_t from) const;
+  void Note(const kv::Batch& batch, size_t from);
+  Status Update(ExecEnv& env, ExprEnv& expr, const Look& look, std::span<const Datum> excluded, kv::Batch& batch,
+                std::vector<std::vector<Datum>>& affected);
+
+  const TableWriter& writer_;
+  const PhysicalOnConflict& clause_;
+  const RowReader reader_;
+  std::vector<Look> looks_;  // of the present rows, in their order
+  Written written_;
+  std::vector<std::string> unwritten_;  // keys of rows
+};
+
+// The same for a clause that replaces rows (PhysicalOnConflict::replaces_row), without a look: each is stored as it is.
+Status ReplaceRows(const TableWriter& writer, const std::vector<std::vector<Datum>>& rows, kv::Batch& batch);
+
+}  // namespace orrery::sql

@@ -1,0 +1,183 @@
+// MERGE: each row of the input is inserted, updated, deleted or left, as the first action says whose condition holds.
+#include <algorithm>
+#include <optional>
+
+#include "orrery/kv/api/errors.h"
+#include "sql/exec/dml/changed_rows.h"
+#include "sql/exec/dml/moved_rows.h"
+#include "sql/exec/dml/pending_writes.h"
+#include "sql/exec/table_rows.h"
+
+namespace orrery::sql {
+namespace {
+
+using Action = PhysicalMergeAction;
+
+Status MergedTwice() {
+  return Status(Code::kInvalidArgument, "21000", "MERGE command cannot affect row a second time")
+      .WithHint("Ensure that not more than one source row matches any one target row.");
+}
+
+class MergeOperator final : public RowOperator {
+ public:
+  MergeOperator(const PhysicalMerge& node, OperatorPtr input)
+      : node_(node), input_(std::move(input)), inserter_(*node.table, node.inserted),
+        updater_(*node.table, node.updated), deleter_(*node.table, node.deleted),
+        reader_(RowReader::Full(*node.table)), width_(node.table->columns().size()),
+        key_column_(node.table->key()[0].ordinal), lock_(LockOf(node, updater_)) {}
+
+  Status Open(ExecState& state) override {
+    writes_ = PendingWrites();
+    return input_->Open(state);
+  }
+
+  Status Next(ExecState& state, RowBatch& out) override {
+    out.Reset(0);
+    while (true) {
+      Status status = input_->Next(state, in_);
+      if (!status.ok()) return FirstFault(state, std::move(status));
+      RETURN_IF_ERROR(state.context->Check());
+      if (in_.empty()) return writes_.Flush(state, updater_);
+      status = MergeBatch(state);
+      if (!status.ok()) return FirstFault(state, std::move(status));
+      if (writes_.full()) RETURN_IF_ERROR(writes_.Flush(state, updater_));
+    }
+  }
+
+ private:
+  // Of a row's lock, whatever is done with it in the end.
+  static kv::LockStrength LockOf(const PhysicalMerge& node, const TableWriter& updater) {
+    const bool takes_keys = std::any_of(node.actions.begin(), node.actions.end(), [&](const Action& action) {
+      return action.kind == Action::Kind::kDelete ||
+             (action.kind == Action::Kind::kUpdate && updater.MayChangeReferenced(action.set));
+    });
+    return takes_keys ? kv::LockStrength::kExclusive : kv::LockStrength::kNoKeyExclusive;
+  }
+
+  // What is wrong with a row shows after the writes of those before it.
+  Status FirstFault(ExecState& state, Status fault) {
+    if (IsFaultOfRow(fault)) RETURN_IF_ERROR(writes_.Flush(state, updater_));
+    return fault;
+  }
+
+  bool IsMatched(std::span<const Datum> row) const { return !row[key_column_].is_null(); }
+
+  // Null: none of them.
+  StatusOr<const Action*> ActionFor(ExecState& state, std::span<const Datum> row) const {
+    const bool matched = IsMatched(row);
+    for (const Action& action : node_.actions) {
+      if (action.matched != matched) continue;
+      bool holds = true;
+      if (action.condition) {
+        ASSIGN_OR_RETURN(holds, IsTrue(*action.condition, state.expr, row));
+      }
+      if (holds) return action.kind == Action::Kind::kNothing ? nullptr : &action;
+    }
+    return nullptr;
+  }
+
+  struct Chosen {
+    size_t row = 0;
+    const Action* action = nullptr;
+    std::optional<size_t> lock;  // its request
+    std::string key;
+  };
+
+  Status MergeBatch(ExecState& state) {
+    std::vector<Chosen> chosen;
+    kv::Batch locks;
+    Status fault;
+    for (size_t i = 0; i < in_.count(); ++i) {
+      const std::span<const Datum> row = in_.row(i);
+      const StatusOr<const Action*> action = ActionFor(state, row);
+      fault = action.status();
+      if (!fault.ok()) break;
+      if (*action == nullptr) continue;
+      Chosen& next = chosen.emplace_back(Chosen{.row = i, .action = *action, .lock = {}, .key = {}});
+      if (!IsMatched(row)) continue;
+      next.key = updater_.Key(row.first(width_));
+      next.lock = locks.requests.size();
+      AppendRowLock(state.env, next.key, lock_, kv::LockDurability::kUnreplicated, locks);
+    }
+    if (!locks.requests.empty()) RETURN_IF_ERROR(SendKv(*state.context, state.env, locks, node_.table.get()));
+    ASSIGN_OR_RETURN(const bool has_moved, FollowMovedRows(*state.context, state.env, *node_.table, locks));
+    for (Chosen& next : chosen) {
+      if (next.lock) {
+        if (has_moved) next.key = std::get<kv::GetRequest>(locks.requests[*next.lock]).key;
+        const auto& found = std::get<kv::GetResponse>(locks.responses[*next.lock]);
+        // If another transaction has deleted the row, what the statement has changed at its key is another row.
+        if (!found.left && state.changed_rows->Has(next.key)) return MergedTwice();
+        RETURN_IF_ERROR(LookAgain(state, found, next));
+      }
+      if (next.action != nullptr) RETURN_IF_ERROR(Take(state, next));
+    }
+    return fault;
+  }
+
+  // A row that has changed since it was read: whether it still matches, and what is to be done with it as it is now.
+  // One that does not match counts as missing.
+  Status LookAgain(ExecState& state, const kv::GetResponse& found, Chosen& chosen) {
+    if (found.value && found.newer.IsZero()) return OkStatus();
+    const std::span<Datum> row = in_.row(chosen.row);
+    bool matches = found.value.has_value();
+    if (matches) {
+      std::vector<Datum> now(width_);
+      RETURN_IF_ERROR(reader_.Read(chosen.key, *found.value, now));
+      for (size_t i = 0; i < width_; ++i) row[i] = now[i].Owned();
+      ASSIGN_OR_RETURN(matches, IsTrue(*node_.on, state.expr, row));
+    }
+    if (!matches) std::fill(row.begin(), row.begin() + ptrdiff_t(width_), Datum());
+    ASSIGN_OR_RETURN(chosen.action, ActionFor(state, row));
+    return OkStatus();
+  }
+
+  Status Take(ExecState& state, const Chosen& chosen) {
+    const std::span<const Datum> row = in_.row(chosen.row);
+    const std::span<const Datum> old = row.first(width_);
+    std::vector<Datum> after(old.begin(), old.end());
+    for (const PhysicalAssignment& assignment : chosen.action->set) {
+      Datum value;
+      RETURN_IF_ERROR(Evaluate(*assignment.expr, state.expr, row, &value));
+      after[assignment.ordinal] = value.Owned();
+    }
+    switch (chosen.action->kind) {
+      case Action::Kind::kNothing: return OkStatus();
+      case Action::Kind::kInsert:
+        RETURN_IF_ERROR(inserter_.Complete(state.env, state.expr, after));
+        RETURN_IF_ERROR(inserter_.Insert(state.expr, after, writes_.batch()));
+        break;
+      case Action::Kind::kUpdate:
+        RETURN_IF_ERROR(updater_.CheckPolicies(state.expr, old, CheckKind::kMatched));
+        RETURN_IF_ERROR(updater_.Complete(state.env, state.expr, after, CheckKind::kUpdated));
+        RETURN_IF_ERROR(updater_.Update(state.expr, chosen.key, old, after, writes_.batch()));
+        RETURN_IF_ERROR(state.changed_rows->Add(state.env.memory, chosen.key));
+        break;
+      case Action::Kind::kDelete:
+        RETURN_IF_ERROR(deleter_.CheckPolicies(state.expr, old, CheckKind::kMatched));
+        RETURN_IF_ERROR(deleter_.Delete(state.expr, chosen.key, old, writes_.batch()));
+        RETURN_IF_ERROR(state.changed_rows->Add(state.env.memory, chosen.key));
+        break;
+    }
+    writes_.Count();
+    ++state.rows_changed;
+    return OkStatus();
+  }
+
+  const PhysicalMerge& node_;
+  OperatorPtr input_;
+  const TableWriter inserter_, updater_, deleter_;
+  const RowReader reader_;
+  const size_t width_;       // of the target's rows
+  const size_t key_column_;  // NULL where there is no row
+  const kv::LockStrength lock_;
+  RowBatch in_;
+  PendingWrites writes_;
+};
+
+}  // namespace
+
+OperatorPtr MakeMerge(const PhysicalMerge& node, OperatorPtr input) {
+  return std::make_unique<MergeOperator>(node, std::move(input));
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,355 @@
+// INSERT, UPDATE and DELETE: rows from the input become batches of KV writes; RETURNING's rows go on up.
+#include <algorithm>
+#include <utility>
+
+#include "orrery/sql/exec/loaded_blocks.h"
+#include "sql/exec/dml/changed_rows.h"
+#include "sql/exec/dml/conflict_resolver.h"
+#include "sql/exec/dml/pending_writes.h"
+
+namespace orrery::sql {
+namespace {
+
+// A scan of this table below a node that writes it would meet the node's own writes (the Halloween
+// problem): such an input is read to its end before the first write.
+bool Reads(const PhysicalNode& node, const Table& table) {
+  if (node.kind == PhysicalKind::kScan || node.kind == PhysicalKind::kKeyLookup) {
+    if (node.As<PhysicalTableLeaf>().table->id() == table.id()) return true;
+  }
+  if (node.kind == PhysicalKind::kLookupJoin && node.As<PhysicalLookupJoin>().table->id() == table.id()) return true;
+  for (const PhysicalNodePtr& input : node.inputs) {
+    if (Reads(*input, table)) return true;
+  }
+  return false;
+}
+// Null unless the input visits each row of the table once, in the order of an index, and nothing else: writing behind it
+// is safe as long as no row moves there.
+const PhysicalTableLeaf* SimpleScanOf(const PhysicalNode& node) {
+  const PhysicalNode* at = &node;
+  const auto passes_rows_on = [](PhysicalKind kind) {
+    return kind == PhysicalKind::kFilter || kind == PhysicalKind::kProject || kind == PhysicalKind::kLockRows;
+  };
+  while (passes_rows_on(at->kind)) at = at->inputs[0].get();
+  const bool is_scan = at->kind == PhysicalKind::kScan || at->kind == PhysicalKind::kKeyLookup;
+  return is_scan ? &at->As<PhysicalTableLeaf>() : nullptr;
+}
+bool MovesRows(const PhysicalUpdate& update, uint32_t index_number) {
+  const Table::Index& index = update.table->indexes[index_number];
+  const auto is_part = [&](const PhysicalAssignment& a) { return index.PositionOf(a.ordinal) >= 0; };
+  const auto any_part = [&](const std::vector<PhysicalAssignment>& set) {
+    return std::any_of(set.begin(), set.end(), is_part);
+  };
+  return !index.is_plain() || any_part(update.set) || any_part(update.rules.generated);
+}
+
+enum class Buffering : uint8_t { kNone, kWhole };
+
+// Input rows, streamed or read to the end first.
+class ModifyInput {
+ public:
+  ModifyInput(OperatorPtr input, Buffering buffering) : input_(std::move(input)), buffering_(buffering) {}
+  Status Open(ExecState& state) {
+    rows_.clear();
+    emitter_.Start();
+    filled_ = false;
+    return input_->Open(state);
+  }
+  Status Next(ExecState& state, RowBatch& out) {
+    const bool streams = buffering_ == Buffering::kNone || (state.own_writes_up_to != 0 && !filled_);
+    if (streams) return input_->Next(state, out);
+    if (!filled_) {
+      filled_ = true;
+      fault_ = DrainRows(state, *input_, [&](std::span<const Datum> row) {
+        rows_.push_back(CopyOwned(row));
+        width_ = row.size();
+        return state.Charge(BytesOf(rows_.back()));
+      });
+      if (!IsFaultOfRow(fault_)) RETURN_IF_ERROR(fault_);
+    }
+    emitter_.Next(rows_, width_, out);
+    return out.empty() ? fault_ : OkStatus();
+  }
+
+ private:
+  OperatorPtr input_;
+  const Buffering buffering_;
+  std::vector<OwnedRow> rows_;
+  RowEmitter emitter_;
+  size_t width_ = 0;
+  bool filled_ = false;
+  Status fault_;  // of the row behind the last one
+};
+
+// What the three have in common: pull a batch, turn each row into writes, give out RETURNING's rows once
+// their writes are done. Subqueries see the table as it was before the statement: where one reads it, no write is sent
+// before the input's end.
+class ModifyOperator : public RowOperator {
+ public:
+  ModifyOperator(const PhysicalNode& node, const Table& table, const PhysicalRowRules& rules,
+                 const std::vector<ExprPtr>& returning, OperatorPtr input, Buffering buffering,
+                 std::span<const uint32_t> arbiters = {})
+      : writer_(table, rules, arbiters), node_(node), returning_(returning), input_(std::move(input), buffering) {}
+
+  Status Open(ExecState& state) override {
+    writes_ = PendingWrites();
+    const auto reads_table = [&](const PhysicalSubplan& subplan) { return Reads(*subplan.root, writer_.table()); };
+    holds_writes_ = state.own_writes_up_to == 0 &&
+                    std::any_of(state.plan.subplans.begin(), state.plan.subplans.end(), reads_table);
+    is_root_ = &node_ == state.plan.root.get();
+    changed_ = state.changed_rows && state.changed_rows->IsShared(writer_.table()) ? state.changed_rows : nullptr;
+    returned_.clear();
+    emitter_.Start();
+    finished_ = false;
+    return input_.Open(state);
+  }
+
+  Status Next(ExecState& state, RowBatch& out) override {
+    if (!holds_writes_) return NextRows(state, out);
+    while (!finished_) {
+      RETURN_IF_ERROR(NextRows(state, out));
+      finished_ = out.empty();
+      for (size_t i = 0; i < out.count(); ++i) {
+        returned_.push_back(CopyOwned(out.row(i)));
+        RETURN_IF_ERROR(state.Charge(BytesOf(returned_.back())));
+      }
+    }
+    emitter_.Next(returned_, returning_.size(), out);
+    return OkStatus();
+  }
+
+ protected:
+  virtual Status ModifyBatch(ExecState& state, RowBatch& in, RowBatch& out) = 0;
+  Status SendWrites(ExecState& state) { return holds_writes_ ? writes_.Hold(state) : writes_.Flush(state, writer_); }
+
+  // Whether another part of the statement has changed the row: what PostgreSQL's does then is nothing.
+  bool IsChanged(std::string_view key) const { return changed_ && changed_->Has(key); }
+  Status NoteChanged(ExecState& state, std::string key) {
+    return changed_ ? changed_->Add(state.env.memory, std::move(key)) : OkStatus();
+  }
+  bool notes_changes() const { return changed_ != nullptr; }
+
+  // `row` is what RETURNING is over.
+  Status Return(ExecState& state, std::span<const Datum> row, RowBatch& out) {
+    if (is_root_) ++state.rows_changed;
+    if (returning_.empty()) return OkStatus();
+    std::span<Datum> result = out.AddRow();
+    for (size_t i = 0; i < returning_.size(); ++i) {
+      RETURN_IF_ERROR(Evaluate(*returning_[i], state.expr, row, &result[i]));
+      result[i] = result[i].Owned();
+    }
+    return OkStatus();
+  }
+
+  const TableWriter writer_;
+  PendingWrites writes_;
+
+ private:
+  Status NextRows(ExecState& state, RowBatch& out) {
+    while (true) {
+      out.Reset(returning_.size());
+      Status status = input_.Next(state, in_);
+      if (!status.ok()) return FirstFault(state, std::move(status));
+      RETURN_IF_ERROR(state.context->Check());
+      if (in_.empty()) return writes_.Flush(state, writer_);
+      status = ModifyBatch(state, in_, out);
+      if (!status.ok()) return FirstFault(state, std::move(status));
+      if (!returning_.empty() || writes_.full()) RETURN_IF_ERROR(SendWrites(state));
+      if (!out.empty()) return OkStatus();
+    }
+  }
+
+  // Rows are changed one by one, as far as anybody can tell: those before the faulty one may have a fault that only
+  // their write shows.
+  Status FirstFault(ExecState& state, Status fault) {
+    if (!IsFaultOfRow(fault)) return fault;
+    RETURN_IF_ERROR(writes_.Flush(state, writer_));
+    return fault;
+  }
+
+  const PhysicalNode& node_;
+  const std::vector<ExprPtr>& returning_;
+  ModifyInput input_;
+  RowBatch in_;
+  bool is_root_ = false;
+  std::shared_ptr<ChangedRows> changed_;  // null: nobody else changes this table
+  bool holds_writes_ = false;
+  std::vector<OwnedRow> returned_;  // while writes are held
+  RowEmitter emitter_;
+  bool finished_ = false;
+};
+
+class InsertOperator final : public ModifyOperator {
+ public:
+  InsertOperator(const PhysicalInsert& node, OperatorPtr input)
+      : ModifyOperator(node, *node.table, node.rules, node.returning, std::move(input),
+                       Reads(*node.inputs[0], *node.table) ? Buffering::kWhole : Buffering::kNone,
+                       node.on_conflict ? std::span<const uint32_t>(node.on_conflict->arbiters)
+                                        : std::span<const uint32_t>()) {
+    if (node.on_conflict) resolver_.emplace(writer_, *node.on_conflict);
+  }
+
+ protected:
+  Status ModifyBatch(ExecState& state, RowBatch& in, RowBatch& out) override {
+    if (resolver_) return Upsert(state, in, out);
+    if (state.env.loaded_rows != nullptr) return Load(state, in, *state.env.loaded_rows);
+    for (size_t i = 0; i < in.count(); ++i) {
+      RETURN_IF_ERROR(writer_.Complete(state.env, state.expr, in.row(i)));
+      RETURN_IF_ERROR(writer_.Insert(state.expr, in.row(i), writes_.batch()));
+      if (notes_changes()) RETURN_IF_ERROR(NoteChanged(state, writer_.Key(in.row(i))));
+      writes_.Count();
+      if (writes_.full()) RETURN_IF_ERROR(SendWrites(state));  // large rows: a command has its limit
+      RETURN_IF_ERROR(Return(state, in.row(i), out));
+    }
+    return OkStatus();
+  }
+
+ private:
+  Status Load(ExecState& state, RowBatch& in, kv::LoadedRows& rows) {
+    for (size_t i = 0; i < in.count(); ++i) {
+      RETURN_IF_ERROR(writer_.Complete(state.env, state.expr, in.row(i)));
+      RETURN_IF_ERROR(writer_.Load(state.expr, in.row(i), state.env.loaded_keys, buffer_, rows));
+      ++state.rows_changed;
+    }
+    return state.env.on_loaded ? state.env.on_loaded() : OkStatus();
+  }
+
+  Status Upsert(ExecState& state, RowBatch& in, RowBatch& out) {
+    std::vector<std::vector<Datum>> rows;
+    Status fault;
+    for (size_t i = 0; i < in.count() && fault.ok(); ++i) {
+      fault = writer_.Complete(state.env, state.expr, in.row(i));
+      if (fault.ok()) rows.push_back(CopyOwned(in.row(i)));
+    }
+    std::vector<std::vector<Datum>> affected;
+    // What other parts of the statement have written is in the way, too.
+    auto send = [&](kv::Batch& batch) { return SendKv(*state.context, state.env, batch, &writer_.table()); };
+    RETURN_IF_ERROR(resolver_->Resolve(state.env, state.expr, rows, send, writes_.batch(), affected));
+    writes_.Count();
+    for (const std::vector<Datum>& row : affected) {
+      if (notes_changes()) RETURN_IF_ERROR(NoteChanged(state, writer_.Key(row)));
+      RETURN_IF_ERROR(Return(state, row, out));
+    }
+    RETURN_IF_ERROR(fault);
+    return SendWrites(state);
+  }
+
+  std::optional<ConflictResolver> resolver_;
+  TableWriter::LoadBuffer buffer_;
+};
+
+class UpdateOperator final : public ModifyOperator {
+ public:
+  UpdateOperator(const PhysicalUpdate& node, OperatorPtr input)
+      : ModifyOperator(node, *node.table, node.rules, node.returning, std::move(input), BufferingOf(node)),
+        node_(node) {}
+
+ protected:
+  Status ModifyBatch(ExecState& state, RowBatch& in, RowBatch& out) override {
+    for (size_t i = 0; i < in.count(); ++i) {
+      RETURN_IF_ERROR(UpdateRow(state, in.row(i), out));
+      if (writes_.full()) RETURN_IF_ERROR(SendWrites(state));
+    }
+    return OkStatus();
+  }
+
+ private:
+  static Buffering BufferingOf(const PhysicalUpdate& node) {
+    const PhysicalTableLeaf* scan = SimpleScanOf(*node.inputs[0]);
+    if (scan == nullptr || MovesRows(node, 0) || MovesRows(node, scan->index)) return Buffering::kWhole;
+    return Buffering::kNone;
+  }
+
+  Status UpdateRow(ExecState& state, std::span<Datum> row, RowBatch& out) {
+    size_t width = writer_.table().columns().size();
+    const std::span<Datum> full = row.first(width);
+    const std::string key = writer_.Key(full);
+    before_.assign(full.begin(), full.end());
+    values_.resize(node_.set.size());
+    for (size_t i = 0; i < node_.set.size(); ++i) {
+      RETURN_IF_ERROR(Evaluate(*node_.set[i].expr, state.expr, row, &values_[i]));
+      values_[i] = values_[i].Owned();
+    }
+    if (IsChanged(key)) return OkStatus();
+    for (size_t i = 0; i < node_.set.size(); ++i) row[node_.set[i].ordinal] = values_[i];
+    RETURN_IF_ERROR(writer_.Complete(state.env, state.expr, full, CheckKind::kUpdated));
+    RETURN_IF_ERROR(writer_.Update(state.expr, key, before_, full, writes_.batch()));
+    if (notes_changes()) {
+      RETURN_IF_ERROR(NoteChanged(state, key));
+      RETURN_IF_ERROR(NoteChanged(state, writer_.Key(full)));
+    }
+    writes_.Count();
+    return Return(state, row, out);
+  }
+
+  const PhysicalUpdate& node_;
+  std::vector<Datum> before_;
+  std::vector<Datum> values_;
+};
+
+class DeleteOperator final : public ModifyOperator {
+ public:
+  DeleteOperator(const PhysicalDelete& node, OperatorPtr input)
+      : ModifyOperator(node, *node.table, node.rules, node.returning, std::move(input),
+                       SimpleScanOf(*node.inputs[0]) != nullptr ? Buffering::kNone : Buffering::kWhole) {}
+
+ protected:
+  Status ModifyBatch(ExecState& state, RowBatch& in, RowBatch& out) override {
+    size_t width = writer_.table().columns().size();
+    for (size_t i = 0; i < in.count(); ++i) {
+      const std::span<const Datum> row = in.row(i).first(width);
+      const std::string key = writer_.Key(row);
+      if (IsChanged(key)) continue;
+      RETURN_IF_ERROR(writer_.Delete(state.expr, key, row, writes_.batch()));
+      RETURN_IF_ERROR(NoteChanged(state, key));
+      writes_.Count();
+      if (writes_.full()) RETURN_IF_ERROR(SendWrites(state));
+      RETURN_IF_ERROR(Return(state, in.row(i), out));
+    }
+    return OkStatus();
+  }
+};
+
+}  // namespace
+
+bool MakesRowsAlone(const ExecutablePlan& executable) {
+  const PhysicalPlan& plan = PlanOf(executable);
+  if (plan.root->kind != PhysicalKind::kInsert || !plan.subplans.empty()) return false;
+  const PhysicalRowRules& rules = plan.root->As<PhysicalInsert>().rules;
+  if (!rules.checks.empty() || !rules.generated.empty() || !rules.indexes.empty()) return false;
+  const PhysicalNode* input = plan.root->inputs[0].get();
+  if (input->kind == PhysicalKind::kProject) {
+    for (const ExprPtr& expr : input->As<PhysicalProject>().exprs) {
+      if (expr->kind != Expr::Kind::kSlot && expr->kind != Expr::Kind::kConstant) return false;
+    }
+    input = input->inputs[0].get();
+  }
+  return input->kind == PhysicalKind::kExternal;
+}
+
+// Few rows one by one, so that they may wait in the transaction's write buffer; many as one request an index.
+Status InsertRows(const runtime::Context& context, kv::Txn& txn, Duration lock_timeout, const Table& table,
+                  KvBlock rows) {
+  kv::Batch batch;
+  if (rows.count() < kManyRows) {
+    for (auto row = rows.Begin(); row.Next();) batch.Insert(row.key(), row.value());
+    return SendInTxn(context, txn, lock_timeout, batch, &table, &kv::Txn::RunBeside);
+  }
+  for (KvBlock& piece : CutByIndex(table, std::move(rows))) {
+    batch.Clear();
+    batch.InsertMany(std::move(piece));
+    RETURN_IF_ERROR(SendInTxn(context, txn, lock_timeout, batch, &table, &kv::Txn::RunBeside));
+  }
+  return OkStatus();
+}
+
+OperatorPtr MakeInsert(const PhysicalInsert& node, OperatorPtr input) {
+  return std::make_unique<InsertOperator>(node, std::move(input));
+}
+OperatorPtr MakeUpdate(const PhysicalUpdate& node, OperatorPtr input) {
+  return std::make_unique<UpdateOperator>(node, std::move(input));
+}
+OperatorPtr MakeDelete(const PhysicalDelete& node, OperatorPtr input) {
+  return std::make_unique<DeleteOperator>(node, std::move(input));
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,41 @@
+#include "sql/exec/dml/moved_rows.h"
+
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "orrery/kv/api/seen_rows.h"
+#include "sql/exec/operator.h"
+
+namespace orrery::sql {
+
+void AppendRowLock(const ExecEnv& env, std::string_view key, kv::LockStrength strength, kv::LockDurability durability,
+                   kv::Batch& batch) {
+  batch.Get(key, strength, durability);
+  if (env.txn->isolation() == kv::IsolationLevel::kReadCommitted)
+    std::get<kv::GetRequest>(batch.requests.back()).must_exist = kv::kReadRowOnly;
+}
+
+// Each round leads to a later commit or to a later step of the same one, so the loop ends.
+StatusOr<bool> FollowMovedRows(const runtime::Context& context, ExecEnv& env, const Table& table, kv::Batch& batch) {
+  for (bool has_moved = false;; has_moved = true) {
+    kv::Batch next;
+    std::vector<size_t> positions;  // in `batch`
+    for (size_t i = 0; i < batch.responses.size(); ++i) {
+      const auto* found = std::get_if<kv::GetResponse>(&batch.responses[i]);
+      if (found == nullptr || !found->left || found->left->to.empty()) continue;
+      auto& get = std::get<kv::GetRequest>(batch.requests[i]);
+      get.key = found->left->to;
+      get.must_exist = kv::kReadRowOnly;
+      get.row = {.ts = found->newer, .step = found->left->step};
+      next.requests.emplace_back(get);
+      positions.push_back(i);
+    }
+    if (positions.empty()) return has_moved;
+    next.wait = batch.wait;
+    RETURN_IF_ERROR(SendKv(context, env, next, &table));
+    for (size_t i = 0; i < positions.size(); ++i) batch.responses[positions[i]] = std::move(next.responses[i]);
+  }
+}
+
+}  // namespace orrery::sql

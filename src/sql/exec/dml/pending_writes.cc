@@ -1,0 +1,114 @@
+#include "sql/exec/dml/pending_writes.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <variant>
+
+#include "orrery/base/kv_block.h"
+#include "orrery/kv/api/errors.h"
+
+namespace orrery::sql {
+namespace {
+
+// Fewer are no load, whatever their order.
+constexpr size_t kSortedMin = 1024;
+
+// None: what it finds at its key may be the row's fault, and the first row's that has one is the error.
+std::optional<std::string_view> KeyOfBlindWrite(const kv::Request& request) {
+  if (const auto* put = std::get_if<kv::PutRequest>(&request)) return put->key;
+  if (const auto* del = std::get_if<kv::DeleteRequest>(&request)) return del->key;
+  const auto* cput = std::get_if<kv::ConditionalPutRequest>(&request);
+  if (cput == nullptr || !cput->expected) return std::nullopt;
+  return cput->key;
+}
+
+struct NewPair {
+  std::string_view key;
+  std::string_view value;
+};
+// None: not a row that was not there, nor an entry of one.
+std::optional<NewPair> NewPairOf(const kv::Request& request, std::string_view rows) {
+  const auto* put = std::get_if<kv::PutRequest>(&request);
+  if (put != nullptr) return put->is_entry ? std::optional(NewPair{put->key, put->value}) : std::nullopt;
+  const auto* cput = std::get_if<kv::ConditionalPutRequest>(&request);
+  const bool inserts = cput != nullptr && !cput->expected && cput->deletes == 0 && cput->key.starts_with(rows);
+  return inserts ? std::optional(NewPair{cput->key, cput->value}) : std::nullopt;
+}
+
+// An INSERT's many rows as a block, if nothing but the rows' own keys can be taken.
+std::optional<KvBlock> BlockOf(const kv::Batch& batch, const Table& table) {
+  if (batch.requests.size() < kManyRows) return std::nullopt;
+  std::vector<NewPair> pairs;
+  pairs.reserve(batch.requests.size());
+  for (const kv::Request& request : batch.requests) {
+    const std::optional<NewPair> pair = NewPairOf(request, table.key_prefix());
+    if (!pair) return std::nullopt;
+    pairs.push_back(*pair);
+  }
+  const auto before = [](const NewPair& a, const NewPair& b) { return a.key < b.key; };
+  if (!std::is_sorted(pairs.begin(), pairs.end(), before)) std::sort(pairs.begin(), pairs.end(), before);
+  const auto is_same = [](const NewPair& a, const NewPair& b) { return a.key == b.key; };
+  if (std::adjacent_find(pairs.begin(), pairs.end(), is_same) != pairs.end()) return std::nullopt;
+  KvBlock block;
+  for (const NewPair& pair : pairs) block.Append(pair.key, pair.value);
+  return block;
+}
+
+}  // namespace
+
+size_t PendingWrites::BytesOf(const kv::Request& request) {
+  if (const auto* insert = std::get_if<kv::ConditionalPutRequest>(&request)) {
+    return insert->key.size() + insert->value.size();
+  }
+  if (const auto* put = std::get_if<kv::PutRequest>(&request)) return put->key.size() + put->value.size();
+  const auto* del = std::get_if<kv::DeleteRequest>(&request);
+  return del != nullptr ? del->key.size() : 0;
+}
+
+// Rows come with their entries behind each. By ascending key ranges walk along them, and stores take them in as a load.
+void PendingWrites::SortByKey(kv::Batch& batch) {
+  if (batch.requests.size() < kSortedMin) return;
+  struct Place {
+    std::string_view key;
+    uint32_t at = 0;
+  };
+  std::vector<Place> places;
+  places.reserve(batch.requests.size());
+  for (const kv::Request& request : batch.requests) {
+    const std::optional<std::string_view> key = KeyOfBlindWrite(request);
+    if (!key) return;
+    places.push_back({*key, uint32_t(places.size())});
+  }
+  // Writes of one key keep their order.
+  const auto before = [](const Place& a, const Place& b) { return a.key != b.key ? a.key < b.key : a.at < b.at; };
+  if (std::is_sorted(places.begin(), places.end(), before)) return;
+  std::sort(places.begin(), places.end(), before);
+  std::vector<kv::Request> sorted;
+  sorted.reserve(places.size());
+  for (const Place& place : places) sorted.push_back(std::move(batch.requests[place.at]));
+  batch.requests = std::move(sorted);
+}
+
+Status PendingWrites::Send(ExecState& state, const TableWriter& writer, kv::Batch& batch) {
+  if (batch.requests.empty()) return OkStatus();
+  if (std::optional<KvBlock> rows = BlockOf(batch, writer.table())) {
+    Traffic* const traffic = state.env.traffic;
+    if (traffic != nullptr) *traffic += {.writes = rows->count(), .bytes_written = rows->bytes()};
+    const Status status =
+        InsertRows(*state.context, *state.env.txn, state.env.lock_timeout, writer.table(), std::move(*rows));
+    // Of several keys that are taken the first row's is the error: it is found row by row.
+    if (kv::GetError<kv::ConditionFailedError>(status) == nullptr) {
+      batch.Clear();
+      return status;
+    }
+  }
+  SortByKey(batch);
+  Status status = SendKv(*state.context, state.env, batch, &writer.table());
+  if (!status.ok()) status = writer.ConvertError(status, batch, state.env);
+  batch.Clear();
+  return status;
+}
+
+}  // namespace orrery::sql

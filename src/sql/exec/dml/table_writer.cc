@@ -1,0 +1,316 @@
+#include "sql/exec/dml/table_writer.h"
+
+#include <algorithm>
+
+#include "orrery/kv/api/errors.h"
+#include "orrery/sql/exec/executor.h"
+#include "orrery/sql/exec/foreign_keys.h"
+#include "orrery/sql/exec/kv_errors.h"
+
+namespace orrery::sql {
+
+Status InsertError(const Status& status, const Table& table, const FormatContext& format, std::string_view value) {
+  if (const auto* failed = kv::GetError<kv::ConditionFailedError>(status)) {
+    // What is there looks much like it.
+    return UniqueViolation(table, failed->key, value.empty() && failed->actual ? *failed->actual : value, format);
+  }
+  return ToSqlError(status, &table);
+}
+
+TableWriter::TableWriter(const Table& table, const PhysicalRowRules& rules, std::span<const uint32_t> arbiters)
+    : table_(table), rules_(rules), rows_(table), arbiters_(arbiters) {
+  for (uint32_t i = 0; i < table.columns().size(); ++i) {
+    if (table.MayBeReferenced(i)) referenced_.push_back(i);
+  }
+  for (const PhysicalAssignment& a : rules.generated) generates_referenced_ |= table.MayBeReferenced(a.ordinal);
+  entries_.reserve(table.indexes.size() - 1);
+  for (uint32_t i = 1; i < table.indexes.size(); ++i) {
+    const auto exprs =
+        std::find_if(rules.indexes.begin(), rules.indexes.end(), [&](const IndexExprs& e) { return e.index == i; });
+    entries_.emplace_back(table, i, exprs == rules.indexes.end() ? nullptr : &*exprs);
+    has_unique_entries_ |= table.indexes[i].descriptor.unique;
+  }
+}
+
+bool IsFaultOfRow(const Status& status) {
+  const std::string_view state = status.sqlstate();
+  return !status.ok() && (state.starts_with("21") || state.starts_with("22") || state.starts_with("23") ||
+                          state == "42501" || state == "44000" || state == "55000");  // row security, views
+}
+
+Status KeyCameMeanwhile(const ExecEnv& env) {
+  kv::KvError error;
+  error.detail = kv::TxnRetryError{
+      .reason = kv::RetryReason::kWriteTooOld, .txn_id = env.txn->id(), .retry_ts = env.database.Now(), .detail = {}};
+  return ToSqlError(kv::ToStatus(error));
+}
+
+namespace {
+
+Status NotNullViolation(const Table& table, const ColumnDescriptor& column) {
+  return Status(Code::kInvalidArgument, "23502",
+                "null value in column \"" + column.name + "\" of relation \"" + table.name() +
+                    "\" violates not-null constraint")
+      .WithFields({.schema = table.schema_name, .table = table.name(), .column = column.name});
+}
+
+Status CheckViolation(const Table& table, const PhysicalCheck& check) {
+  return Status(Code::kInvalidArgument, "23514",
+                "new row for relation \"" + table.name() + "\" violates check constraint \"" + check.name + "\"")
+      .WithFields({.schema = table.schema_name, .table = table.name(), .constraint = check.name});
+}
+
+}  // namespace
+
+Status TableWriter::CheckViewOptions(ExprEnv& expr, std::span<const Datum> row, RowOrigin origin) const {
+  for (const PhysicalCheck& check : rules_.checks) {
+    if (check.kind != CheckKind::kView) continue;
+    ASSIGN_OR_RETURN(const bool passes, IsTrue(*check.expr, expr, row));
+    if (passes) continue;
+    const Status error(Code::kInvalidArgument, "44000",
+                       "new row violates check option for view \"" + check.name + "\"");
+    return WithFailingRow(error, table_, row, origin, expr.eval.format);
+  }
+  return OkStatus();
+}
+
+Status TableWriter::CheckConflicting(ExprEnv& expr, std::span<const Datum> row) const {
+  RETURN_IF_ERROR(CheckPolicies(expr, row, CheckKind::kExisting));
+  for (const PhysicalCheck& check : rules_.checks) {
+    if (check.kind != CheckKind::kVisible) continue;
+    ASSIGN_OR_RETURN(const bool passes, IsTrue(*check.expr, expr, row));
+    if (!passes)
+      return {Code::kFailedPrecondition, "55000", "conflicting row is not visible through view \"" + check.name + "\""};
+  }
+  return OkStatus();
+}
+
+Status TableWriter::CheckPolicies(ExprEnv& expr, std::span<const Datum> row, CheckKind kind) const {
+  for (const PhysicalCheck& check : rules_.checks) {
+    if (check.kind != kind) continue;
+    ASSIGN_OR_RETURN(const bool passes, IsTrue(*check.expr, expr, row));
+    if (passes) continue;
+    const bool is_old = kind == CheckKind::kExisting || kind == CheckKind::kMatched;
+    return {Code::kPermissionDenied, "42501",
+            std::string(kind == CheckKind::kMatched ? "target" : "new") + " row violates row-level security policy" +
+                (check.name.empty() ? "" : " \"" + check.name + "\"") + (is_old ? " (USING expression)" : "") +
+                " for table \"" + table_.name() + "\""};
+  }
+  return OkStatus();
+}
+
+Status TableWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made) const {
+  for (const PhysicalAssignment& a : rules_.generated) {  // they do not read each other
+    Datum value;
+    RETURN_IF_ERROR(Evaluate(*a.expr, expr, row, &value));
+    row[a.ordinal] = value.Owned();
+  }
+  RETURN_IF_ERROR(CheckPolicies(expr, row, made));
+  const RowOrigin origin = made == CheckKind::kInserted ? RowOrigin::kInserted : RowOrigin::kUpdated;
+  for (uint32_t i = 0; i < row.size(); ++i) {
+    if (!row[i].is_null()) continue;
+    const ColumnDescriptor& column = table_.columns()[i];
+    if (column.hidden) {
+      row[i] = Datum::Int(env.next_row_id());
+    } else if (column.not_null || table_.KeyPosition(i) >= 0) {
+      return WithFailingRow(NotNullViolation(table_, column), table_, row, origin, env.eval.format);
+    }
+  }
+  for (const PhysicalCheck& check : rules_.checks) {
+    if (check.kind != CheckKind::kConstraint) continue;
+    Datum result;
+    RETURN_IF_ERROR(Evaluate(*check.expr, expr, row, &result));
+    if (!result.is_null() && !result.as_bool())
+      return WithFailingRow(CheckViolation(table_, check), table_, row, origin, env.eval.format);
+  }
+  return OkStatus();
+}
+
+Status TableWriter::NoteChange(ExprEnv& expr, std::span<const Datum> before, std::span<const Datum> after) const {
+  if (!HasForeignKeys(rules_)) return OkStatus();
+  if (expr.foreign_keys == nullptr) return InternalError("nobody looks after the table's foreign keys");
+  return expr.foreign_keys->Note(rules_, before, after);
+}
+
+Status TableWriter::Insert(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const {
+  RETURN_IF_ERROR(NoteChange(expr, {}, row));
+  // A hidden row id is nobody else's.
+  batch.Insert(Key(row), Value(row), table_.has_primary_key() ? kv::InsertedKey::kAnyones : kv::InsertedKey::kFresh);
+  for (const IndexEntries& entries : entries_) {
+    if (entries.is_inverted()) {
+      RETURN_IF_ERROR(UpdateInverted(entries, expr, {}, row, batch));
+      continue;
+    }
+    std::string key;
+    ASSIGN_OR_RETURN(const IndexEntries::Form form, entries.AppendKey(expr, row, key));
+    if (form == IndexEntries::Form::kNone) continue;
+    std::string value;
+    entries.AppendValue(row, value);
+    if (form == IndexEntries::Form::kUnique) {
+      batch.Insert(key, value);
+    } else {
+      batch.PutEntry(key, value);
+    }
+  }
+  return CheckViewOptions(expr, row, RowOrigin::kInserted);
+}
+
+Status TableWriter::Update(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
+                           std::span<const Datum> after, kv::Batch& batch) const {
+  RETURN_IF_ERROR(NoteChange(expr, before, after));
+  const bool keeps_keys = std::all_of(referenced_.begin(), referenced_.end(),
+                                      [&](uint32_t ordinal) { return IsSameDatum(before[ordinal], after[ordinal]); });
+  const std::string new_key = keeps_keys ? std::string() : Key(after);
+  if (keeps_keys || new_key == key) {
+    batch.Put(key, Value(after), keeps_keys ? kv::KeyColumns::kKept : kv::KeyColumns::kMayChange);
+  } else {
+    batch.DeleteMoved(key, new_key);
+    batch.Insert(new_key, Value(after));
+  }
+  for (const IndexEntries& entries : entries_) {
+    if (entries.MayDiffer(before, after)) RETURN_IF_ERROR(UpdateEntry(entries, expr, before, after, batch));
+  }
+  return CheckViewOptions(expr, after, RowOrigin::kUpdated);
+}
+
+// Others may look for the key, whatever row they have: the condition makes a write that waits for the commit lock it now.
+void TableWriter::DeleteUnique(const IndexEntries& entries, std::span<const Datum> row, std::string key,
+                               kv::Batch& batch) {
+  std::string value;
+  entries.AppendValue(row, value);
+  batch.requests.emplace_back(
+      kv::ConditionalPutRequest{.key = std::move(key), .value = {}, .expected = std::move(value), .deletes = 1});
+}
+
+Status TableWriter::UpdateInverted(const IndexEntries& entries, ExprEnv& expr, std::span<const Datum> before,
+                                   std::span<const Datum> after, kv::Batch& batch) {
+  std::vector<std::string> old_keys;
+  std::vector<std::string> new_keys;
+  std::string old_value;
+  std::string new_value;
+  if (!before.empty()) {
+    ASSIGN_OR_RETURN(old_keys, entries.KeysOf(expr, before));
+    entries.AppendValue(before, old_value);
+  }
+  if (!after.empty()) {
+    ASSIGN_OR_RETURN(new_keys, entries.KeysOf(expr, after));
+    entries.AppendValue(after, new_value);
+  }
+  for (const std::string& key : old_keys) {
+    if (!std::binary_search(new_keys.begin(), new_keys.end(), key)) batch.DeleteEntry(key);
+  }
+  for (const std::string& key : new_keys) {
+    const bool is_there = old_value == new_value && std::binary_search(old_keys.begin(), old_keys.end(), key);
+    if (!is_there) batch.PutEntry(key, new_value);
+  }
+  return OkStatus();
+}
+
+Status TableWriter::UpdateEntry(const IndexEntries& entries, ExprEnv& expr, std::span<const Datum> before,
+                                std::span<const Datum> after, kv::Batch& batch) {
+  using Form = IndexEntries::Form;
+  if (entries.is_inverted()) return UpdateInverted(entries, expr, before, after, batch);
+  std::string old_key;
+  std::string new_key;
+  ASSIGN_OR_RETURN(const Form old_form, entries.AppendKey(expr, before, old_key));
+  ASSIGN_OR_RETURN(const Form new_form, entries.AppendKey(expr, after, new_key));
+  std::string value;
+  if (new_form != Form::kNone) entries.AppendValue(after, value);
+  if (old_form != Form::kNone && new_form != Form::kNone && old_key == new_key) {
+    std::string old_value;
+    entries.AppendValue(before, old_value);
+    if (value == old_value) return OkStatus();
+    if (new_form == Form::kUnique) {
+      batch.ConditionalPut(new_key, value, std::move(old_value), kv::KeyColumns::kKept);
+    } else {
+      batch.PutEntry(new_key, value);
+    }
+    return OkStatus();
+  }
+  if (old_form == Form::kUnique) DeleteUnique(entries, before, std::move(old_key), batch);
+  if (old_form == Form::kShared) batch.DeleteEntry(old_key);
+  if (new_form == Form::kUnique) batch.Insert(new_key, value);
+  if (new_form == Form::kShared) batch.PutEntry(new_key, value);
+  return OkStatus();
+}
+
+Status TableWriter::Delete(ExprEnv& expr, std::string_view key, std::span<const Datum> row, kv::Batch& batch) const {
+  RETURN_IF_ERROR(NoteChange(expr, row, {}));
+  batch.Delete(key);
+  for (const IndexEntries& entries : entries_) {
+    if (entries.is_inverted()) {
+      RETURN_IF_ERROR(UpdateInverted(entries, expr, row, {}, batch));
+      continue;
+    }
+    std::string entry;
+    ASSIGN_OR_RETURN(const IndexEntries::Form form, entries.AppendKey(expr, row, entry));
+    if (form == IndexEntries::Form::kShared) batch.DeleteEntry(entry);
+    if (form == IndexEntries::Form::kUnique) DeleteUnique(entries, row, std::move(entry), batch);
+  }
+  return OkStatus();
+}
+
+Status TableWriter::Load(ExprEnv& expr, std::span<const Datum> row, LoadedKeys keys, LoadBuffer& buffer,
+                         kv::LoadedRows& rows) const {
+  RETURN_IF_ERROR(NoteChange(expr, {}, row));
+  auto& [key, value] = buffer;
+  key.clear();
+  value.clear();
+  rows_.AppendKey(row, key);
+  rows_.AppendValue(row, value);
+  rows.Append(key, value);
+  if (keys == LoadedKeys::kOfRows) return OkStatus();
+  for (const IndexEntries& entries : entries_) {
+    if (entries.is_inverted()) {
+      value.clear();
+      entries.AppendValue(row, value);
+      ASSIGN_OR_RETURN(const std::vector<std::string> keys, entries.KeysOf(expr, row));
+      for (const std::string& one : keys) rows.AppendEntry(one, value);
+      continue;
+    }
+    key.clear();
+    ASSIGN_OR_RETURN(const IndexEntries::Form form, entries.AppendKey(expr, row, key));
+    if (form == IndexEntries::Form::kNone) continue;
+    value.clear();
+    entries.AppendValue(row, value);
+    rows.AppendEntry(key, value);
+  }
+  return OkStatus();
+}
+
+void TableWriter::Replace(std::span<const Datum> row, kv::Batch& batch) const { batch.Put(Key(row), Value(row)); }
+
+bool TableWriter::MayChangeReferenced(std::span<const PhysicalAssignment> set) const {
+  return generates_referenced_ || std::any_of(set.begin(), set.end(), [&](const PhysicalAssignment& a) {
+           return std::find(referenced_.begin(), referenced_.end(), a.ordinal) != referenced_.end();
+         });
+}
+
+std::string TableWriter::Key(std::span<const Datum> row) const {
+  std::string key;
+  rows_.AppendKey(row, key);
+  return key;
+}
+std::string TableWriter::Value(std::span<const Datum> row) const {
+  std::string value;
+  rows_.AppendValue(row, value);
+  return value;
+}
+
+Status TableWriter::ConvertError(const Status& status, const kv::Batch& batch, const ExecEnv& env) const {
+  const auto* failed = kv::GetError<kv::ConditionFailedError>(status);
+  if (failed == nullptr) return InsertError(status, table_, env.eval.format);
+  const Table::Index* index = table_.IndexOfKey(failed->key);
+  const bool looked =
+      std::any_of(arbiters_.begin(), arbiters_.end(), [&](uint32_t i) { return &table_.indexes[i] == index; });
+  // An entry that was to be there: the row's lock was lost, and somebody has changed both.
+  const auto* const payload = status.payload<kv::KvErrorPayload>();
+  const std::optional<uint32_t> at = payload != nullptr ? payload->error().request_index : std::nullopt;
+  const auto* cput =
+      at && *at < batch.requests.size() ? std::get_if<kv::ConditionalPutRequest>(&batch.requests[*at]) : nullptr;
+  const bool is_of_key = cput != nullptr && cput->key == failed->key;
+  if (looked || (is_of_key && cput->expected)) return KeyCameMeanwhile(env);
+  return InsertError(status, table_, env.eval.format, is_of_key ? std::string_view(cput->value) : std::string_view());
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,350 @@
+// Row locks: each row's tables are locked where it came from, as far as rows are wanted. A row that has changed since
+// it was read is made again of what is there now, at whatever key that is.
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
+#include "orrery/kv/api/errors.h"
+#include "sql/exec/dml/changed_rows.h"
+#include "sql/exec/dml/moved_rows.h"
+#include "sql/exec/operator.h"
+#include "sql/exec/table_rows.h"
+
+namespace orrery::sql {
+namespace {
+
+constexpr size_t kHeld = SIZE_MAX;  // in the place of a request: the row is locked already, and as it was read
+// Rows of a data change that are locked before they are written, however many there are.
+constexpr size_t kLockedFirst = 1024;
+// Rows of which one request takes the first that nobody holds.
+constexpr size_t kAskedForOne = 64;
+
+bool HasJoin(const PhysicalNode& node) {
+  return node.kind == PhysicalKind::kHashJoin || node.kind == PhysicalKind::kLookupJoin ||
+         node.kind == PhysicalKind::kNestedLoopJoin ||
+         std::any_of(node.inputs.begin(), node.inputs.end(), [](const auto& input) { return HasJoin(*input); });
+}
+
+// Whether the statement does no more than to change the rows that this node gives out: nobody has seen anything of it
+// when it fails.
+bool FeedsChangeAlone(const PhysicalPlan& plan, const PhysicalLockRows& node) {
+  const PhysicalNode* at = plan.root.get();
+  const bool returns = at->kind == PhysicalKind::kUpdate   ? !at->As<PhysicalUpdate>().returning.empty()
+                       : at->kind == PhysicalKind::kDelete ? !at->As<PhysicalDelete>().returning.empty()
+                                                           : true;
+  if (returns) return false;
+  at = at->inputs[0].get();
+  while (at->kind == PhysicalKind::kProject || at->kind == PhysicalKind::kFilter) at = at->inputs[0].get();
+  return at == &node;
+}
+
+class LockRowsOperator final : public RowOperator {
+ public:
+  LockRowsOperator(const PhysicalLockRows& node, OperatorPtr input, const OperatorBuilder& builder)
+      : node_(node), input_(std::move(input)), builder_(builder.Uncounted()), repeats_(HasJoin(node)),
+        held_(node.targets.size()) {}
+
+  Status Open(ExecState& state) override {
+    in_.Reset(0);
+    next_ = 0;
+    changed_.clear();
+    for (auto& keys : held_) keys.clear();
+    locked_count_ = 0;
+    read_ahead_ = kAskedForOne;
+    may_leave_locks_ = state.env.leaves_locks != nullptr && node_.purpose == LockPurpose::kWrite &&
+                       node_.targets.size() == 1 && node_.targets[0].lock.wait == RowWait::kBlock &&
+                       FeedsChangeAlone(state.plan, node_);
+    return input_->Open(state);
+  }
+
+  Status Next(ExecState& state, RowBatch& out) override {
+    out.Reset(node_.kept.size());
+    while (out.empty()) {
+      if (next_ >= in_.count()) {
+        in_.set_rows_wanted(RowsToRead(out));
+        RETURN_IF_ERROR(input_->Next(state, in_));
+        next_ = 0;
+        if (in_.empty()) return OkStatus();
+      }
+      if (TakesFirstFree(state, out)) {
+        RETURN_IF_ERROR(TakeFirstFree(state, out));
+        continue;
+      }
+      std::vector<size_t> rows(std::min(in_.count() - next_, out.rows_wanted()));
+      for (size_t& row : rows) row = next_++;
+      while (!rows.empty()) RETURN_IF_ERROR(LockNext(state, rows, out));
+    }
+    out.PinAllOf(in_);
+    return OkStatus();
+  }
+  bool CellsLiveWithPins() const override { return input_->CellsLiveWithPins(); }
+
+ private:
+  struct Candidate {
+    size_t row = 0;        // of in_
+    bool changed = false;  // since it was read
+    std::string key;       // of the only target, if it is to be written
+    std::vector<size_t> requests;  // one a target, or kHeld
+  };
+
+  // A join may find a row of the target often, but it is changed once: for the first of its pairs that passes. `rows`
+  // keeps those that wait for what becomes of an earlier one.
+  Status TakeCandidates(std::vector<size_t>& rows, std::vector<Candidate>& candidates) {
+    const bool once = node_.gives_target_once && node_.targets.size() == 1;
+    absl::flat_hash_set<std::string_view> asked;
+    std::vector<size_t> later;
+    for (const size_t row : rows) {
+      Candidate candidate{.row = row};
+      if (once) {
+        RETURN_IF_ERROR(AppendKey(node_.targets[0], row, candidate.key));
+        if (changed_.contains(candidate.key)) continue;
+        if (asked.contains(candidate.key)) {
+          later.push_back(row);
+          continue;
+        }
+      }
+      candidates.push_back(std::move(candidate));
+      if (once) asked.insert(candidates.back().key);
+    }
+    rows = std::move(later);
+    return OkStatus();
+  }
+
+  Status AppendKey(const PhysicalLockRows::Target& target, size_t row, std::string& key) {
+    key_values_.resize(target.key.size());
+    for (size_t i = 0; i < key_values_.size(); ++i) key_values_[i] = in_.row(row)[target.key[i]];
+    return AppendRowKey(*target.table, key_values_, key) ? OkStatus() : InternalError("a row to lock has no key");
+  }
+
+  // Locks taken row by row cost more than the writes that follow. So a change of many rows that has met nobody else's
+  // leaves them to its writes: these wait for who is in the way, and fail with a retry error if a row is not any more
+  // what the statement has read. Then it runs again, with the same snapshot, and locks each row first.
+  bool LeavesLocks() const { return may_leave_locks_ && locked_count_ >= kLockedFirst; }
+
+  Status LockNext(ExecState& state, std::vector<size_t>& rows, RowBatch& out) {
+    std::vector<Candidate> candidates;
+    candidates.reserve(rows.size());
+    RETURN_IF_ERROR(TakeCandidates(rows, candidates));
+    std::vector<kv::Batch> versions(node_.targets.size());
+    if (LeavesLocks()) {
+      *state.env.leaves_locks = true;
+      RETURN_IF_ERROR(DropChanged(state, node_.targets[0], candidates));
+    } else {
+      locked_count_ += candidates.size();
+      for (size_t i = 0; i < versions.size() && !candidates.empty(); ++i) {
+        RETURN_IF_ERROR(LockTarget(state, i, versions[i], candidates));
+      }
+    }
+    for (Candidate& candidate : candidates) {
+      const size_t before = out.count();
+      RETURN_IF_ERROR(GiveOut(state, candidate, versions, out));
+      if (out.count() > before && !candidate.key.empty()) RETURN_IF_ERROR(NoteChanged(state, std::move(candidate.key)));
+    }
+    return OkStatus();
+  }
+
+  // The row as it was read, or as it is made of what has changed since; none if it is not of the result any more.
+  Status GiveOut(ExecState& state, const Candidate& candidate, const std::vector<kv::Batch>& versions, RowBatch& out) {
+    if (candidate.changed) return MakeAgain(state, candidate, versions, out);
+    const std::span<const Datum> from = in_.row(candidate.row);
+    const std::span<Datum> to = out.AddRow();
+    for (size_t i = 0; i < to.size(); ++i) to[i] = from[node_.kept[i]];
+    return OkStatus();
+  }
+
+  // A queue has many more rows than its worker wants; but the first of them are likely to be others'.
+  size_t RowsToRead(const RowBatch& out) {
+    const bool skips = std::ranges::any_of(
+        node_.targets, [](const auto& target) { return target.lock.wait == RowWait::kSkipLocked; });
+    if (!skips) return out.rows_wanted();
+    const size_t rows = std::max(read_ahead_, out.rows_wanted());
+    read_ahead_ = std::min(read_ahead_ * 4, RowBatch::kRowsMax);
+    return rows;
+  }
+
+  // Of a queue's rows one is wanted, and the first are likely to be others'.
+  bool TakesFirstFree(const ExecState& state, const RowBatch& out) const {
+    return out.rows_wanted() == 1 && in_.count() - next_ > 1 && node_.targets.size() == 1 && !repeats_ &&
+           !state.changed_rows && node_.targets[0].lock.wait == RowWait::kSkipLocked;
+  }
+
+  // Those that others have finished since the scan are free, and have to be looked at one by one: with locks in memory.
+  // Else each would cost a consensus round, in which the others go on, and who is behind once would never catch up.
+  // What is given out is then locked as it has to be.
+  Status TakeFirstFree(ExecState& state, RowBatch& out) {
+    const PhysicalLockRows::Target& target = node_.targets[0];
+    std::vector<kv::Batch> versions(1);
+    kv::Batch& batch = versions[0];
+    batch.wait = kv::WaitPolicy::kSkip;
+    batch.max_keys = 1;
+    const size_t first = next_;
+    for (size_t row = first; row < std::min(in_.count(), first + kAskedForOne); ++row) {
+      std::string key;
+      RETURN_IF_ERROR(AppendKey(target, row, key));
+      AppendLock(state, target, key, kv::LockDurability::kUnreplicated, batch);
+    }
+    RETURN_IF_ERROR(RunLocks(state, target, batch));
+    for (size_t i = 0; i < batch.responses.size(); ++i) {
+      ++next_;
+      const auto* get = std::get_if<kv::GetResponse>(&batch.responses[i]);
+      if (get == nullptr || !get->value) continue;
+      const Candidate taken{.row = first + i, .changed = !get->newer.IsZero(), .key = {}, .requests = {i}};
+      RETURN_IF_ERROR(GiveOut(state, taken, versions, out));
+      if (out.empty() || Durability() == kv::LockDurability::kUnreplicated) return OkStatus();
+      return MakeLast(state, std::get<kv::GetRequest>(batch.requests[i]), *get->value, out);
+    }
+    return OkStatus();
+  }
+
+  // Replicates the lock of the row that was given out. If it was lost meanwhile, and the row changed, another is taken.
+  Status MakeLast(ExecState& state, kv::GetRequest lock, const std::string& seen, RowBatch& out) {
+    kv::Batch batch;
+    batch.wait = kv::WaitPolicy::kSkip;
+    lock.durability = Durability();
+    batch.requests.emplace_back(std::move(lock));
+    RETURN_IF_ERROR(state.RunKv(batch, node_.targets[0].table.get()));
+    const auto* get = std::get_if<kv::GetResponse>(&batch.responses[0]);
+    if (get == nullptr || get->value != seen) out.Truncate(0);
+    return OkStatus();
+  }
+
+  Status NoteChanged(ExecState& state, std::string key) {
+    RETURN_IF_ERROR(state.Charge(sizeof(std::string) + key.size()));
+    changed_.insert(std::move(key));
+    return OkStatus();
+  }
+
+  // What the statement itself has changed is left alone.
+  Status DropChanged(const ExecState& state, const PhysicalLockRows::Target& target,
+                     std::vector<Candidate>& candidates) {
+    if (!state.changed_rows || !state.changed_rows->IsShared(*target.table)) return OkStatus();
+    std::vector<Candidate> kept;
+    for (Candidate& candidate : candidates) {
+      std::string key;
+      RETURN_IF_ERROR(AppendKey(target, candidate.row, key));
+      if (!state.changed_rows->Has(key)) kept.push_back(std::move(candidate));
+    }
+    candidates = std::move(kept);
+    return OkStatus();
+  }
+
+  // Candidates whose row has gone, or (SKIP LOCKED) is held by others, drop out.
+  Status LockTarget(ExecState& state, size_t number, kv::Batch& batch, std::vector<Candidate>& candidates) {
+    const PhysicalLockRows::Target& target = node_.targets[number];
+    RETURN_IF_ERROR(DropChanged(state, target, candidates));
+    batch.wait = KvWait(target.lock.wait);
+    absl::flat_hash_map<std::string, size_t> asked;  // a join may bring a row many times: it is locked once
+    for (Candidate& candidate : candidates) {
+      std::string key = candidate.key;
+      if (key.empty()) RETURN_IF_ERROR(AppendKey(target, candidate.row, key));
+      const size_t next = batch.requests.size();
+      const size_t request =
+          !repeats_ ? next : held_[number].contains(key) ? kHeld : asked.try_emplace(key, next).first->second;
+      candidate.requests.push_back(request);
+      if (request == next) AppendLock(state, target, key, Durability(), batch);
+    }
+    if (batch.requests.empty()) return OkStatus();
+    RETURN_IF_ERROR(RunLocks(state, target, batch));
+    for (const auto& [key, request] : asked) {  // the order has no effect
+      const auto* get = std::get_if<kv::GetResponse>(&batch.responses[request]);
+      if (get == nullptr || !get->value || !get->newer.IsZero()) continue;
+      RETURN_IF_ERROR(state.Charge(sizeof(std::string) + key.size()));
+      held_[number].insert(key);
+    }
+    std::erase_if(candidates, [&](Candidate& candidate) {
+      if (candidate.requests.back() == kHeld) return false;
+      const auto* get = std::get_if<kv::GetResponse>(&batch.responses[candidate.requests.back()]);
+      if (get == nullptr || !get->value) return true;
+      // DropChanged knew a row that has moved by its old key.
+      const std::string& key = std::get<kv::GetRequest>(batch.requests[candidate.requests.back()]).key;
+      if (!get->newer.IsZero() && state.changed_rows && state.changed_rows->Has(key)) return true;
+      candidate.changed = candidate.changed || !get->newer.IsZero();
+      may_leave_locks_ = may_leave_locks_ && !candidate.changed;
+      return false;
+    });
+    return OkStatus();
+  }
+
+  // A row that has moved is written at its new key, which the statement's scan may still come to: from then on the scan
+  // must not see the statement's writes.
+  Status RunLocks(ExecState& state, const PhysicalLockRows::Target& target, kv::Batch& batch) const {
+    RETURN_IF_ERROR(state.RunKv(batch, target.table.get()));
+    ASSIGN_OR_RETURN(const bool has_moved, FollowMovedRows(*state.context, state.env, *target.table, batch));
+    if (!has_moved || node_.purpose != LockPurpose::kWrite || state.own_writes_up_to != 0) return OkStatus();
+    return state.HideOwnWrites();
+  }
+
+  // T23: locks that are wanted for themselves are replicated. What is written under one is conditional (B44).
+  kv::LockDurability Durability() const {
+    const bool lasts = node_.purpose == LockPurpose::kHold && !node_.is_written;
+    return lasts ? kv::LockDurability::kReplicated : kv::LockDurability::kUnreplicated;
+  }
+
+  void AppendLock(const ExecState& state, const PhysicalLockRows::Target& target, const std::string& key,
+                  kv::LockDurability durability, kv::Batch& batch) const {
+    AppendRowLock(state.env, key, KvStrength(target.lock.strength), durability, batch);
+  }
+
+  Status MakeAgain(ExecState& state, const Candidate& candidate, const std::vector<kv::Batch>& versions,
+                   RowBatch& out) {
+    std::vector<Datum> seen;
+    std::vector<kv::Batch> held(versions.size());  // versions that were read before, once more
+    for (size_t i = 0; i < versions.size(); ++i) {
+      const PhysicalLockRows::Target& target = node_.targets[i];
+      const bool is_held = candidate.requests[i] == kHeld;
+      if (is_held) {
+        std::string key;
+        RETURN_IF_ERROR(AppendKey(target, candidate.row, key));
+        AppendLock(state, target, key, Durability(), held[i]);
+        RETURN_IF_ERROR(state.RunKv(held[i], target.table.get()));
+      }
+      const kv::Batch& from = is_held ? held[i] : versions[i];
+      const size_t request = is_held ? 0 : candidate.requests[i];
+      const std::string& key = std::get<kv::GetRequest>(from.requests[request]).key;
+      const auto* get = std::get_if<kv::GetResponse>(&from.responses[request]);
+      if (get == nullptr || !get->value) return InternalError("a row that is locked has gone");
+      std::vector<Datum> columns(target.ordinals.size());
+      RETURN_IF_ERROR(RowReader(*target.table, target.ordinals).Read(key, *get->value, columns));
+      seen.insert(seen.end(), columns.begin(), columns.end());
+    }
+    const std::span<const Datum> row = in_.row(candidate.row);
+    seen.insert(seen.end(), row.begin(), row.end());
+    for (const VariableBinding& binding : node_.again.variables) {
+      Datum value;
+      RETURN_IF_ERROR(Evaluate(*binding.value, state.expr, seen, &value));
+      state.variables[binding.variable] = value.Owned();
+    }
+    if (!again_) again_ = builder_.Build(*node_.again.root);
+    RETURN_IF_ERROR(again_->Open(state));
+    RowBatch made;
+    RETURN_IF_ERROR(again_->Next(state, made));
+    if (made.empty()) return OkStatus();
+    const std::span<Datum> to = out.AddRow();
+    for (size_t i = 0; i < to.size(); ++i) to[i] = made.row(0)[i].Owned();
+    return OkStatus();
+  }
+
+  const PhysicalLockRows& node_;
+  OperatorPtr input_;
+  OperatorBuilder builder_;
+  OperatorPtr again_;  // made when a row has changed for the first time
+  const bool repeats_;
+  std::vector<absl::flat_hash_set<std::string>> held_;  // by target: keys of rows that are as they were read
+  RowBatch in_;
+  size_t next_ = 0;
+  size_t read_ahead_ = kAskedForOne;
+  bool may_leave_locks_ = false;
+  size_t locked_count_ = 0;
+  std::vector<Datum> key_values_;
+  absl::flat_hash_set<std::string> changed_;  // keys of rows given out to be written; looked up only
+};
+
+}  // namespace
+
+OperatorPtr MakeLockRows(const PhysicalLockRows& node, OperatorPtr input, const OperatorBuilder& builder) {
+  return std::make_unique<LockRowsOperator>(node, std::move(input), builder);
+}
+
+}  // namespace orrery::sql

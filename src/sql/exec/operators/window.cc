@@ -1,0 +1,304 @@
+// Window functions: the input is read to its end and sorted by partition and order; then partition by partition each
+// call is computed for all rows. A frame that only grows from row to row is aggregated once.
+#include <algorithm>
+#include <memory>
+
+#include "orrery/sql/types/aggregates.h"
+#include "orrery/sql/types/alike.h"
+#include "orrery/sql/types/compare.h"
+#include "sql/exec/operator.h"
+#include "sql/exec/operators/window_frames.h"
+
+namespace orrery::sql {
+namespace {
+
+using Entry = WindowEntry;
+using Range = RowRange;
+
+// An aggregate's state, over the rows of one frame.
+class FrameState {
+ public:
+  explicit FrameState(const Aggregate& aggregate)
+      : aggregate_(aggregate), memory_(new uint64_t[(aggregate.state_bytes() + 7) / 8]) {
+    aggregate_.Init(memory_.get());
+  }
+  ~FrameState() { aggregate_.Destroy(memory_.get()); }
+  FrameState(const FrameState&) = delete;
+  FrameState& operator=(const FrameState&) = delete;
+  void Restart() {
+    aggregate_.Destroy(memory_.get());
+    aggregate_.Init(memory_.get());
+  }
+  Status Add(EvalContext& context, std::span<const Datum> args) {
+    if (aggregate_.skips_nulls() && !args.empty() && args[0].is_null()) return OkStatus();
+    return aggregate_.Update(context, memory_.get(), args);
+  }
+  Status Result(EvalContext& context, Datum* out) const {
+    RETURN_IF_ERROR(aggregate_.Final(context, memory_.get(), out));
+    *out = out->Owned();
+    return OkStatus();
+  }
+
+ private:
+  const Aggregate& aggregate_;
+  std::unique_ptr<uint64_t[]> memory_;
+};
+
+class WindowOperator final : public RowOperator {
+ public:
+  WindowOperator(const PhysicalWindow& node, OperatorPtr input) : node_(node), input_(std::move(input)) {}
+
+  Status Open(ExecState& state) override {
+    entries_.clear();
+    state.env.memory.Release(charged_bytes_);
+    charged_bytes_ = 0;
+    filled_ = false;
+    next_ = 0;
+    return input_->Open(state);
+  }
+
+  Status Next(ExecState& state, RowBatch& out) override {
+    if (!filled_) RETURN_IF_ERROR(Fill(state));
+    out.Reset(node_.output.size());
+    for (; next_ < entries_.size() && !out.full(); ++next_) {
+      std::span<Datum> row = out.AddRow();
+      std::copy(entries_[next_].row.begin(), entries_[next_].row.end(), row.begin());
+    }
+    return OkStatus();
+  }
+
+ private:
+  Status Fill(ExecState& state) {
+    filled_ = true;
+    RETURN_IF_ERROR(DrainRows(state, *input_, [&](std::span<const Datum> row) { return Add(state, row); }));
+    std::sort(entries_.begin(), entries_.end(), [this](const Entry& a, const Entry& b) {
+      const auto order = CompareWindowKeys(node_, a, b, 0, KeyCount());
+      return order != 0 ? order < 0 : a.number < b.number;
+    });
+    RETURN_IF_ERROR(CheckKeys());
+    first_call_ = node_.output.size() - node_.calls.size();
+    for (Range partition; partition.begin < entries_.size(); partition.begin = partition.end) {
+      partition.end = RunEnd(partition.begin, entries_.size(), node_.partition_by.size());
+      for (size_t i = 0; i < node_.calls.size(); ++i) RETURN_IF_ERROR(Compute(state, i, partition));
+      RETURN_IF_ERROR(state.context->Check());
+    }
+    return OkStatus();
+  }
+
+  // 42804 if two of the rows have keys that do not compare (orrery/sql/types/alike.h).
+  Status CheckKeys() const {
+    std::vector<Oid> types;
+    for (const ExprPtr& e : node_.partition_by) types.push_back(e->type.oid);
+    for (const SortKey& key : node_.order_by) types.push_back(key.expr->type.oid);
+    if (std::none_of(types.begin(), types.end(), MayBeUnlike)) return OkStatus();
+    for (size_t i = 1; i < entries_.size(); ++i)
+      RETURN_IF_ERROR(CheckAlike(types, entries_[i - 1].keys, entries_[i].keys));
+    return OkStatus();
+  }
+
+  Status Add(ExecState& state, std::span<const Datum> row) {
+    Entry entry;
+    entry.number = entries_.size();
+    for (const ExprPtr& e : node_.partition_by) {
+      RETURN_IF_ERROR(Evaluate(*e, state.expr, row, &entry.keys.emplace_back()));
+    }
+    for (const SortKey& key : node_.order_by) {
+      RETURN_IF_ERROR(Evaluate(*key.expr, state.expr, row, &entry.keys.emplace_back()));
+    }
+    for (Datum& key : entry.keys) key = key.Owned();
+    entry.row = CopyOwned(row);
+    entry.row.resize(node_.output.size());
+    const uint64_t bytes = BytesOf(entry.row) + BytesOf(entry.keys);
+    charged_bytes_ += bytes;
+    entries_.push_back(std::move(entry));
+    return state.Charge(bytes);
+  }
+
+  size_t KeyCount() const { return node_.partition_by.size() + node_.order_by.size(); }
+
+  // The end of the run of rows that are equal to `begin` in the first `keys` keys.
+  size_t RunEnd(size_t begin, size_t limit, size_t keys) const {
+    size_t end = begin + 1;
+    while (end < limit && CompareWindowKeys(node_, entries_[begin], entries_[end], 0, keys) == 0) ++end;
+    return end;
+  }
+
+  Status Compute(ExecState& state, size_t index, Range partition) {
+    const WindowCall& call = node_.calls[index];
+    const size_t slot = first_call_ + index;
+    switch (call.kind) {
+      case WindowFunction::kRowNumber:
+      case WindowFunction::kRank:
+      case WindowFunction::kDenseRank:
+      case WindowFunction::kPercentRank:
+      case WindowFunction::kCumeDist:
+        Rank(call.kind, slot, partition);
+        return OkStatus();
+      case WindowFunction::kNtile:
+        return Ntile(state, call, slot, partition);
+      case WindowFunction::kLag:
+      case WindowFunction::kLead:
+        return Shift(state, call, slot, partition);
+      default:
+        return OverFrames(state, call, slot, partition);
+    }
+  }
+
+  void Rank(WindowFunction kind, size_t slot, Range partition) {
+    int64_t dense = 0;
+    const auto count = double(partition.end - partition.begin);
+    for (size_t peers = partition.begin; peers < partition.end;) {
+      const size_t end = RunEnd(peers, partition.end, KeyCount());
+      ++dense;
+      const auto before = double(peers - partition.begin);
+      for (size_t i = peers; i < end; ++i) {
+        Datum& out = entries_[i].row[slot];
+        if (kind == WindowFunction::kRowNumber) out = Datum::Int(int64_t(i - partition.begin) + 1);
+        if (kind == WindowFunction::kRank) out = Datum::Int(int64_t(peers - partition.begin) + 1);
+        if (kind == WindowFunction::kDenseRank) out = Datum::Int(dense);
+        if (kind == WindowFunction::kPercentRank) out = Datum::Float(count > 1 ? before / (count - 1) : 0);
+        if (kind == WindowFunction::kCumeDist) out = Datum::Float(double(end - partition.begin) / count);
+      }
+      peers = end;
+    }
+  }
+
+  Status Ntile(ExecState& state, const WindowCall& call, size_t slot, Range partition) {
+    Datum buckets;
+    RETURN_IF_ERROR(Evaluate(*call.args[0], state.expr, Input(partition.begin), &buckets));
+    if (buckets.is_null()) return OkStatus();
+    const int64_t n = buckets.as_int();
+    if (n <= 0) return {Code::kInvalidArgument, "22014", "argument of ntile must be greater than zero"};
+    const auto count = int64_t(partition.end - partition.begin);
+    const int64_t size = count / n, larger = count % n;  // the first `larger` buckets have one more
+    for (int64_t i = 0; i < count; ++i) {
+      const int64_t bucket = i < larger * (size + 1) ? i / (size + 1) : larger + (i - larger * (size + 1)) / std::max<int64_t>(size, 1);
+      entries_[partition.begin + size_t(i)].row[slot] = Datum::Int(bucket + 1);
+    }
+    return OkStatus();
+  }
+
+  std::span<const Datum> Input(size_t index) const {
+    return std::span<const Datum>(entries_[index].row).first(node_.inputs[0]->output.size());
+  }
+  Status ValueAt(ExecState& state, const ExprPtr& expr, size_t index, Datum* out) {
+    RETURN_IF_ERROR(Evaluate(*expr, state.expr, Input(index), out));
+    *out = out->Owned();
+    return OkStatus();
+  }
+
+  Status Shift(ExecState& state, const WindowCall& call, size_t slot, Range partition) {
+    for (size_t i = partition.begin; i < partition.end; ++i) {
+      Datum offset = Datum::Int(1), value;
+      if (call.args.size() > 1) RETURN_IF_ERROR(ValueAt(state, call.args[1], i, &offset));
+      if (!offset.is_null()) {
+        const int64_t shift = call.kind == WindowFunction::kLag ? -offset.as_int() : offset.as_int();
+        const int64_t at = int64_t(i) + shift;
+        if (at >= int64_t(partition.begin) && at < int64_t(partition.end)) {
+          RETURN_IF_ERROR(ValueAt(state, call.args[0], size_t(at), &value));
+        } else if (call.args.size() > 2) {
+          RETURN_IF_ERROR(ValueAt(state, call.args[2], i, &value));
+        }
+      }
+      entries_[i].row[slot] = std::move(value);
+    }
+    return OkStatus();
+  }
+
+  // Sums and the like can take in rows in any order.
+  static bool AnyOrder(const WindowCall& call) {
+    constexpr std::string_view kNames[] = {"count",    "sum",     "avg",   "min",     "max",
+                                           "bool_and", "bool_or", "every", "bit_and", "bit_or"};
+    const auto exact = [](const ExprPtr& e) { return e->type.oid != oid::kFloat4 && e->type.oid != oid::kFloat8; };
+    return std::find(std::begin(kNames), std::end(kNames), call.function->name) != std::end(kNames) &&
+           std::all_of(call.args.begin(), call.args.end(), exact);
+  }
+
+  Status OverFrames(ExecState& state, const WindowCall& call, size_t slot, Range partition) {
+    WindowFrames frames(call.frame, node_, entries_, partition);
+    RETURN_IF_ERROR(frames.Prepare(state));
+    if (call.kind == WindowFunction::kAggregate) return Aggregates(state, call, slot, partition, frames);
+    for (size_t i = partition.begin; i < partition.end; ++i) {
+      ASSIGN_OR_RETURN(const FrameRows frame, frames.Of(state, i));
+      RETURN_IF_ERROR(Pick(state, call, i, frame, &entries_[i].row[slot]));
+    }
+    return OkStatus();
+  }
+
+  Status Aggregates(ExecState& state, const WindowCall& call, size_t slot, Range partition, WindowFrames& frames) {
+    FrameState aggregate(*call.function->aggregate);
+    const bool backward = call.frame.end == ParsedWindow::Bound::kUnboundedFollowing && AnyOrder(call);
+    FrameRows held;    // what `aggregate` has taken in
+    size_t taken = 0;  // rows, again and again where frames move on
+    for (size_t n = 0; n < partition.end - partition.begin; ++n) {
+      const size_t i = backward ? partition.end - 1 - n : partition.begin + n;
+      ASSIGN_OR_RETURN(const FrameRows frame, frames.Of(state, i));
+      Datum& out = entries_[i].row[slot];
+      if (n > 0 && frame == held) {
+        out = entries_[backward ? i + 1 : i - 1].row[slot];
+        continue;
+      }
+      // The new rows, if the frame has all the old ones.
+      FrameRows more = frame;
+      const bool whole = frame.count == 1 && held.count == 1;
+      if (whole && frame.parts[0].begin == held.parts[0].begin && frame.parts[0].end >= held.parts[0].end) {
+        more.parts[0].begin = held.parts[0].end;
+      } else if (whole && backward && frame.parts[0].end == held.parts[0].end &&
+                 frame.parts[0].begin <= held.parts[0].begin) {
+        more.parts[0].end = held.parts[0].begin;
+      } else {
+        aggregate.Restart();
+      }
+      for (size_t part = 0; part < more.count; ++part)
+        for (size_t at = more.parts[part].begin; at < more.parts[part].end; ++at) {
+          RETURN_IF_ERROR(Take(state, call, at, aggregate));
+          if (++taken % 1024 == 0) RETURN_IF_ERROR(state.context->Check());
+        }
+      held = frame;
+      RETURN_IF_ERROR(aggregate.Result(state.env.eval, &out));
+    }
+    return OkStatus();
+  }
+
+  Status Take(ExecState& state, const WindowCall& call, size_t index, FrameState& aggregate) {
+    if (call.filter) {
+      ASSIGN_OR_RETURN(const bool counts, IsTrue(*call.filter, state.expr, Input(index)));
+      if (!counts) return OkStatus();
+    }
+    std::vector<Datum> args(call.args.size());
+    for (size_t i = 0; i < args.size(); ++i) RETURN_IF_ERROR(ValueAt(state, call.args[i], index, &args[i]));
+    const ArgumentTypes types(state.env.eval, *call.function, call.args);
+    return aggregate.Add(state.env.eval, args);
+  }
+
+  Status Pick(ExecState& state, const WindowCall& call, size_t row, const FrameRows& frame, Datum* out) {
+    *out = Datum();
+    const size_t size = frame.size();
+    size_t nth = 0;
+    if (call.kind == WindowFunction::kLastValue) nth = size - 1;
+    if (call.kind == WindowFunction::kNthValue) {
+      Datum n;
+      RETURN_IF_ERROR(ValueAt(state, call.args[1], row, &n));
+      if (n.is_null()) return OkStatus();
+      if (n.as_int() <= 0) return {Code::kInvalidArgument, "22016", "argument of nth_value must be greater than zero"};
+      nth = size_t(n.as_int()) - 1;
+    }
+    return nth < size ? ValueAt(state, call.args[0], frame.at(nth), out) : OkStatus();
+  }
+
+  const PhysicalWindow& node_;
+  OperatorPtr input_;
+  std::vector<Entry> entries_;
+  uint64_t charged_bytes_ = 0;
+  size_t first_call_ = 0;
+  size_t next_ = 0;
+  bool filled_ = false;
+};
+
+}  // namespace
+
+OperatorPtr MakeWindow(const PhysicalWindow& node, OperatorPtr input) {
+  return std::make_unique<WindowOperator>(node, std::move(input));
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,155 @@
+#include "sql/optimizer/rewrite/join_inputs.h"
+
+#include <algorithm>
+#include <unordered_map>
+#include <utility>
+
+#include "sql/optimizer/expression_growth.h"
+#include "sql/optimizer/guards.h"
+
+namespace orrery::sql::optimizer {
+namespace {
+
+using NodeKind = Relation::Kind;
+
+bool IsSteadyCondition(const ExprPtr& e) { return VolatilityOf(*e) != Volatility::kVolatile; }
+
+bool IsColumnItself(const RelationColumn& column, const Expr& e) {
+  return e.kind == Expr::Kind::kColumn && e.column == column.id;
+}
+
+class Taker {
+ public:
+  explicit Taker(std::vector<ExprPtr> above) : size_(ExpressionSize::OfLargest(above)) {
+    for (const ExprPtr& e : above) Keep(e);
+    out_.conjuncts = std::move(above);
+  }
+
+  void Take(const RelationPtr& r, std::vector<RelationPtr>& into) {
+    if (IsInnerJoin(*r)) return TakeJoin(*r, into);
+    if (r->kind == NodeKind::kFilter && MayOpen(*r)) {
+      Keep(r->condition);
+      Take(r->inputs[0], into);
+      SplitConjuncts(r->condition, out_.conjuncts);
+    } else if (r->kind == NodeKind::kProject && MayOpen(*r)) {
+      for (size_t i = 0; i < r->columns.size(); ++i)
+        if (!IsColumnItself(r->columns[i], *r->exprs[i])) computed_.emplace_back(r->columns[i].id, r->exprs[i]);
+      const ExpressionSize above = std::exchange(size_, size_.With(ExpressionSize::OfLargest(r->exprs)));
+      Take(r->inputs[0], into);
+      size_ = above;
+    } else {
+      size_above_[r.get()] = size_;
+      into.push_back(r);
+    }
+  }
+  void TakeJoin(const Relation& r, std::vector<RelationPtr>& into) {
+    Keep(r.condition);
+    if (r.lateral) AddOuterReads(*r.inputs[1], kept_);
+    out_.has_lateral |= r.lateral;
+    Take(r.inputs[0], into);
+    Take(r.inputs[1], into);
+    SplitConjuncts(r.condition, out_.conjuncts);
+  }
+
+  // `(a LEFT JOIN b) JOIN c` is `(a JOIN c) LEFT JOIN b`, if nothing reads b: so c may choose the rows of a.
+  void TakeLaterJoins() {
+    std::vector<RelationPtr>& inputs = out_.relations;
+    Resolve();
+    if (!std::ranges::all_of(out_.conjuncts, IsSteadyCondition)) return;  // asked for each row that there is in the end
+    for (size_t i = 0; i < inputs.size(); ++i) {
+      while (inputs[i]->kind == NodeKind::kJoin && inputs[i]->join == JoinType::kLeft && !inputs[i]->lateral) {
+        const RelationPtr join = inputs[i];
+        const ColumnSet right = Outputs(*join->inputs[1]);
+        const bool is_read = Intersects(kept_, right) || std::ranges::any_of(out_.conjuncts, [&](const ExprPtr& e) {
+                               return Intersects(Reads(e), right);
+                             });
+        if (is_read) break;
+        Keep(join->condition);
+        out_.later.push_back({join->inputs[1], join->condition});
+        std::vector<RelationPtr> left;
+        size_ = size_above_.at(join.get());
+        Take(join->inputs[0], left);
+        inputs[i] = left[0];
+        inputs.insert(inputs.end(), left.begin() + 1, left.end());
+        Resolve();
+      }
+    }
+  }
+
+  std::vector<RelationPtr>& relations() { return out_.relations; }
+  JoinInputs Finish() { return std::move(out_); }
+
+ private:
+  // Columns that subqueries of a condition read stay columns: nothing is put in their place there.
+  void Keep(const ExprPtr& condition) {
+    if (condition && HasSubquery(*condition)) AddReads(condition, kept_);
+  }
+
+  // Whether what the node does can as well be done above the joins.
+  bool MayOpen(const Relation& r) const {
+    const Relation& input = *r.inputs[0];
+    if (r.kind == NodeKind::kFilter) {
+      if (IsInnerJoin(input)) return true;
+      std::vector<ExprPtr> conjuncts;
+      SplitConjuncts(r.condition, conjuncts);
+      return input.kind == NodeKind::kProject && !HasGuard(conjuncts) &&
+             std::ranges::all_of(conjuncts, IsSteadyCondition) && MayOpen(input);
+    }
+    if (input.kind != NodeKind::kScan && input.kind != NodeKind::kJoin && input.kind != NodeKind::kFilter &&
+        input.kind != NodeKind::kProject)
+      return false;
+    for (size_t i = 0; i < r.columns.size(); ++i) {
+      if (IsColumnItself(r.columns[i], *r.exprs[i])) continue;
+      if (!CanSubstitute(r.exprs[i]) || kept_.contains(r.columns[i].id)) return false;
+      if (size_.IsLarge() && !r.exprs[i]->args.empty()) return false;
+    }
+    return true;
+  }
+
+  // Puts expressions over the relations in the place of columns that subselects have computed.
+  void Resolve() {
+    // A subselect's columns are made of those of the ones within it, which came later.
+    for (auto column = computed_.rbegin(); column != computed_.rend(); ++column)
+      if (!out_.computed.contains(column->first))
+        out_.computed[column->first] = Substitute(column->second, out_.computed);
+    for (auto& [id, expr] : out_.computed) expr = Substitute(expr, out_.computed);
+    if (out_.computed.empty()) return;
+    for (ExprPtr& e : out_.conjuncts) e = Substitute(e, out_.computed);
+    for (LaterJoin& join : out_.later) join.condition = Substitute(join.condition, out_.computed);
+  }
+
+  JoinInputs out_;
+  std::vector<std::pair<ColumnId, ExprPtr>> computed_;  // from outside to inside
+  ColumnSet kept_;
+  ExpressionSize size_;  // that the projections opened above the present node give a condition or column
+  std::unordered_map<const Relation*, ExpressionSize> size_above_;  // of the relations that were not opened
+};
+
+}  // namespace
+
+bool IsInnerJoin(const Relation& r) {
+  return r.kind == NodeKind::kJoin && r.join == JoinType::kInner && (!r.lateral || !HasSideEffects(*r.inputs[1]));
+}
+
+JoinInputs TakeApart(const Relation& join, std::vector<ExprPtr> above) {
+  Taker taker(std::move(above));
+  taker.TakeJoin(join, taker.relations());
+  taker.TakeLaterJoins();
+  return taker.Finish();
+}
+
+RelationPtr WithColumnsOf(const Relation& join, RelationPtr made, const Substitution& computed) {
+  const auto is_computed = [&](const RelationColumn& column) { return computed.contains(column.id); };
+  if (std::ranges::none_of(join.columns, is_computed)) return made;
+  auto project = std::make_shared<Relation>();
+  project->kind = NodeKind::kProject;
+  project->columns = join.columns;
+  for (const RelationColumn& column : join.columns) {
+    const ExprPtr plain = MakeColumn(column.id, column.type, column.name);
+    project->exprs.push_back(is_computed(column) ? computed.at(column.id) : plain);
+  }
+  project->inputs = {std::move(made)};
+  return project;
+}
+
+}  // namespace orrery::sql::optimizer

@@ -1,0 +1,537 @@
+// Children's parents are looked for by key; what happens to the children of a changed parent are ordinary statements.
+#include "sql/session/runner/session_foreign_keys.h"
+
+#include <algorithm>
+#include <limits>
+
+#include "orrery/kv/api/errors.h"
+#include "orrery/sql/catalog/names.h"
+#include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/types/array.h"
+#include "sql/session/session_triggers.h"
+
+namespace orrery::sql {
+
+namespace {
+
+using WorkKind = ForeignKeyWork::Kind;
+using Changes = std::span<const ForeignKeyChange>;
+
+constexpr size_t kAtOnceMax = 1000;  // keys of one statement
+
+std::string QualifiedName(const Table& table) {
+  return QuoteIdentifier(table.schema_name) + "." + QuoteIdentifier(table.name());
+}
+
+const ColumnDescriptor& ColumnById(const Table& table, uint32_t id) {
+  return table.columns()[size_t(table.OrdinalOfId(id))];
+}
+
+// A statement about the rows of some keys. One key is compared with parameters, many with the rows of arrays.
+struct KeyQuery {
+  std::string source;     // "unnest($1, $2) AS k(k1, k2)"; of one key: empty
+  std::string condition;  // over the table as t
+  std::vector<Datum> parameters;
+  std::vector<Oid> types;
+};
+
+// `new_keys`: k3 and k4, or $3 and $4, are what the keys become.
+KeyQuery QueryOf(const Table& table, std::span<const uint32_t> columns, std::span<const Oid> types, Changes changes,
+                 bool new_keys) {
+  KeyQuery out;
+  const size_t width = columns.size() * (new_keys ? 2 : 1);
+  const bool many = changes.size() > 1;
+  std::string arguments;
+  std::string names;
+  for (size_t i = 0; i < width; ++i) {
+    const auto value = [&](const ForeignKeyChange& change) {
+      return i < columns.size() ? change.key[i] : change.new_key[i - columns.size()];
+    };
+    const Oid type = types[i % columns.size()];
+    const std::string number = std::to_string(i + 1);
+    if (many) {
+      std::vector<Datum> values;
+      for (const ForeignKeyChange& change : changes) values.push_back(value(change));
+      out.parameters.push_back(Array::OfList(type, std::move(values)).Pack());
+      out.types.push_back(ArrayTypeOf(type));
+      arguments += (i > 0 ? ", $" : "$") + number;
+      names += (i > 0 ? ", k" : "k") + number;
+    } else {
+      out.parameters.push_back(value(changes[0]));
+      out.types.push_back(type);
+    }
+    if (i >= columns.size()) continue;
+    out.condition += (i > 0 ? " AND t." : "t.") + QuoteIdentifier(ColumnById(table, columns[i]).name) + " = " +
+                     (many ? "k.k" : "$") + number;
+  }
+  if (many) out.source = "unnest(" + arguments + ") AS k(" + names + ")";
+  return out;
+}
+
+std::vector<Oid> TypesOf(const Table& table, std::span<const uint32_t> columns) {
+  std::vector<Oid> out;
+  for (const uint32_t id : columns) out.push_back(ColumnById(table, id).type);
+  return out;
+}
+
+// Keeps the first row.
+class FirstRow final : public RowSink {
+ public:
+  Status Row(std::span<const Datum> row) override {
+    for (size_t i = 0; !found && i < row.size(); ++i) values.push_back(row[i].Owned());
+    found = true;
+    return OkStatus();
+  }
+  Status CopyOut(std::string_view) override { return OkStatus(); }
+  std::vector<Datum> values;
+  bool found = false;
+};
+
+bool HasNull(const ForeignKeyChange& change) {
+  return std::any_of(change.key.begin(), change.key.end(), [](const Datum& value) { return value.is_null(); });
+}
+
+}  // namespace
+
+// One look at keys of one foreign key, and what it makes the statements change.
+class Session::ForeignKeys::Round {
+ public:
+  Round(Session& session, ForeignKeyChanges& changes)
+      : session_(session), txn_(*session.transaction_.txn), changes_(changes) {}
+
+  // `first`, the number of the first row that has a fault, is meant for 23503.
+  Status Settle(const ForeignKeyWork& work, uint64_t& first) {
+    const Status status = SettleAll(work);
+    first = fault_;
+    return status;
+  }
+
+  // The rows that a table has, against a new constraint.
+  Status CheckRows(const ForeignKeyUse& use) {
+    const ForeignKeyDescriptor& key = use.child->descriptor.foreign_keys[use.foreign_key];
+    std::string columns;
+    std::string is_set;
+    std::string match;
+    for (size_t i = 0; i < key.columns.size(); ++i) {
+      const std::string column = "c." + QuoteIdentifier(ColumnById(*use.child, key.columns[i]).name);
+      const std::string of_parent = "p." + QuoteIdentifier(ColumnById(*use.parent, key.parent_columns[i]).name);
+      if (i > 0) {
+        columns += ", ";
+        is_set += key.match_full ? " OR " : " AND ";
+        match += " AND ";
+      }
+      columns += column;
+      is_set += column + " IS NOT NULL";
+      match += of_parent + " = " + column;
+    }
+    FirstRow orphan;
+    RETURN_IF_ERROR(Run("SELECT " + columns + " FROM " + QualifiedName(*use.child) + " c WHERE (" + is_set +
+                            ") AND NOT EXISTS (SELECT 1 FROM " + QualifiedName(*use.parent) + " p WHERE " + match +
+                            ") LIMIT 1",
+                        {}, {}, orphan));
+    return orphan.found ? MissingParent(use, orphan.values, session_.eval_.format) : OkStatus();
+  }
+
+ private:
+  Status SettleAll(const ForeignKeyWork& work) {
+    if (work.kind == WorkKind::kChildWritten) return CheckParents(work);
+    if (work.kind == WorkKind::kKeyWritten) return CheckUnique(work);
+    // The parents' intents have to stand before anybody looks for children: who comes later waits for them.
+    RETURN_IF_ERROR(ToSqlError(txn_.OpenView(session_.context_).status()));
+    const Changes all(work.changes);
+    // A default may refer to a key that goes, too: whether that is a fault follows from which of them goes first.
+    const size_t at_once = work.action() == ForeignKeyAction::kSetDefault ? 1 : kAtOnceMax;
+    for (size_t begin = 0; begin < all.size(); begin += at_once) {
+      const Changes some = all.subspan(begin, std::min(at_once, all.size() - begin));
+      const bool acts = work.action() >= ForeignKeyAction::kCascade;
+      if (acts) RETURN_IF_ERROR(ChangeChildren(work, some));
+      // A default may be the very key that has gone.
+      Status checked;
+      if (!acts || work.action() == ForeignKeyAction::kSetDefault) checked = CheckChildren(work, some);
+      // A child that came just after the snapshot may be too close to tell (T11). It is in the way all the same.
+      if (!checked.ok() && !IsRetryable(checked)) return checked;
+      RETURN_IF_ERROR(LookForLatest(work, some));
+      RETURN_IF_ERROR(checked);
+    }
+    return OkStatus();
+  }
+
+  // Each statement has a snapshot of its own, as in PostgreSQL.
+  // The server's own: neither privileges nor row security of whoever changed a row have a say.
+  Status Run(const std::string& sql, std::span<const Datum> parameters, std::span<const Oid> types, RowSink& sink) {
+    const AsServer as_server(session_.is_server_);
+    ASSIGN_OR_RETURN(const CompiledStatementPtr compiled, session_.CompileText(sql, types));
+    txn_.BeginStatement();
+    session_.NoteWrites(PlanOf(*compiled->plan));
+    MemoryAccount memory(session_.shared_.limits.statement_memory_bytes, session_.memory_);
+    ExecEnv env = session_.MakeEnv(parameters, &txn_, memory);
+    env.foreign_keys = &changes_;
+    RunResult result;
+    if (PlanOf(*compiled->plan).direct)
+      return RunDirect(session_.context_, *compiled->plan, env, LastWrite::kLeaveOpen, sink, result);
+    Execution execution(compiled->plan, env);
+    return execution.Run(session_.context_, 0, sink);
+  }
+
+  // The keys are of the child, or of a parent that was.
+  StatusOr<std::vector<bool>> HaveParents(const ForeignKeyWork& work, Changes changes) {
+    const ForeignKeyUse& use = work.use;
+    if (work.kind != WorkKind::kChildWritten || ParentsHaveKeys(use)) {
+      MemoryAccount memory(session_.shared_.limits.statement_memory_bytes, session_.memory_);
+      ExecEnv env = session_.MakeEnv({}, &txn_, memory);
+      return FindParents(session_.context_, env, use, changes);
+    }
+    const ForeignKeyDescriptor& key = work.key();
+    const std::vector<Oid> types = TypesOf(*use.child, key.columns);
+    std::vector<bool> out;
+    for (const ForeignKeyChange& change : changes) {
+      const KeyQuery query = QueryOf(*use.parent, key.parent_columns, types, {&change, 1}, false);
+      FirstRow parent;
+      RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(*use.parent) + " t WHERE " + query.condition +
+                              " FOR KEY SHARE",
+                          query.parameters, query.types, parent));
+      out.push_back(parent.found);
+    }
+    return out;
+  }
+
+  Status CheckParents(const ForeignKeyWork& work) {
+    const auto mixed = std::find_if(work.changes.begin(), work.changes.end(), HasNull);
+    const Changes whole(work.changes.begin(), mixed);
+    ASSIGN_OR_RETURN(const std::vector<bool> found, HaveParents(work, whole));
+    const auto missing = std::find(found.begin(), found.end(), false) - found.begin();
+    const auto fault = std::min(work.changes.begin() + missing, mixed);
+    if (fault == work.changes.end()) return OkStatus();
+    fault_ = fault->number;
+    const bool has_snapshot = txn_.isolation() != kv::IsolationLevel::kReadCommitted && fault != mixed;
+    if (has_snapshot) RETURN_IF_ERROR(CheckHadNoParent(work, *fault));
+    return MissingParent(work.use, fault->key, session_.eval_.format);
+  }
+
+  // Whoever has written one of these keys has its row seen from now on, or sees ours.
+  Status CheckUnique(const ForeignKeyWork& work) {
+    const Table& table = *work.use.child;
+    const std::vector<uint32_t> columns = ColumnsOfKey(work.use);
+    const std::vector<Oid> types = TypesOf(table, columns);
+    const auto has_two = [&](Changes changes) -> StatusOr<bool> {
+      const KeyQuery query = QueryOf(table, columns, types, changes, false);
+      std::string sql = "SELECT 1 FROM " + QualifiedName(table) + " t";
+      if (!query.source.empty()) sql += ", " + query.source;
+      sql += " WHERE " + query.condition;
+      for (size_t i = 0; i < columns.size() && !query.source.empty(); ++i)
+        sql += (i == 0 ? " GROUP BY k.k" : ", k.k") + std::to_string(i + 1);
+      sql += query.source.empty() ? " OFFSET 1 LIMIT 1" : " HAVING count(*) > 1 LIMIT 1";
+      FirstRow found;
+      RETURN_IF_ERROR(Run(sql, query.parameters, query.types, found));
+      return found.found;
+    };
+    const Changes all(work.changes);
+    for (size_t begin = 0; begin < all.size(); begin += kAtOnceMax) {
+      const Changes some = all.subspan(begin, std::min(kAtOnceMax, all.size() - begin));
+      MemoryAccount memory(session_.shared_.limits.statement_memory_bytes, session_.memory_);
+      ExecEnv env = session_.MakeEnv({}, &txn_, memory);
+      RETURN_IF_ERROR(LockKeys(session_.context_, env, work.use, some));
+      ASSIGN_OR_RETURN(const bool any, has_two(some));
+      for (size_t i = 0; i < some.size() && any; ++i) {
+        ASSIGN_OR_RETURN(bool is_double, has_two(some.subspan(i, 1)));
+        if (!is_double) continue;
+        // Somebody may be about to take the other row away.
+        const KeyQuery query = QueryOf(table, columns, types, some.subspan(i, 1), false);
+        FirstRow locked;
+        RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(table) + " t WHERE " + query.condition + " FOR SHARE",
+                            query.parameters, query.types, locked));
+        ASSIGN_OR_RETURN(is_double, has_two(some.subspan(i, 1)));
+        if (!is_double) continue;
+        fault_ = some[i].number;
+        return DuplicateKey(work.use, some[i].key, session_.eval_.format);
+      }
+    }
+    return OkStatus();
+  }
+
+  // A parent that the snapshot has, and that is gone: somebody else's change. So is one that may have gone before the
+  // transaction began, as far as clocks tell: its snapshot moves up for such a row, and only for that here.
+  Status CheckHadNoParent(const ForeignKeyWork& work, const ForeignKeyChange& change) {
+    const Table& parent = *work.use.parent;
+    const KeyQuery query = QueryOf(parent, work.key().parent_columns, TypesOf(*work.use.child, work.key().columns),
+                                   {&change, 1}, false);
+    FirstRow was;
+    const Timestamp snapshot = txn_.read_timestamp();
+    RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(parent) + " t WHERE " + query.condition, query.parameters,
+                        query.types, was));
+    return was.found || txn_.read_timestamp() != snapshot ? ChangedMeanwhile() : OkStatus();
+  }
+
+  Status ChangedMeanwhile() const {
+    kv::KvError error;
+    error.detail = kv::TxnRetryError{.reason = kv::RetryReason::kWriteTooOld,
+                                     .txn_id = {},
+                                     .retry_ts = session_.shared_.services.database.Now(),
+                                     .detail = "a row of a foreign key came or went meanwhile"};
+    return ToSqlError(kv::ToStatus(error));
+  }
+
+  // Whether a child has one of the keys. `lock`: of whom others are about to delete, the end is waited for.
+  StatusOr<bool> HaveChildren(const ForeignKeyWork& work, Changes changes, std::string_view lock) {
+    const Table& child = *work.use.child;
+    const KeyQuery query = QueryOf(child, work.key().columns, TypesOf(*work.use.parent, work.key().parent_columns),
+                                   changes, false);
+    FirstRow found;
+    RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(child) + " t" + (query.source.empty() ? "" : ", ") +
+                            query.source + " WHERE " + query.condition + " LIMIT 1" + std::string(lock),
+                        query.parameters, query.types, found));
+    return found.found;
+  }
+
+  // A key that has gone may have come back with another row, unless RESTRICT was asked for.
+  StatusOr<bool> IsBack(const ForeignKeyWork& work, const ForeignKeyChange& change) {
+    if (work.action() == ForeignKeyAction::kRestrict) return false;
+    ASSIGN_OR_RETURN(const std::vector<bool> found, HaveParents(work, {&change, 1}));
+    return bool(found[0]);
+  }
+
+  Status CheckChildren(const ForeignKeyWork& work, Changes changes) {
+    if (changes.size() > 1) {
+      ASSIGN_OR_RETURN(const bool any, HaveChildren(work, changes, " FOR KEY SHARE OF t"));
+      if (!any) return OkStatus();
+    }
+    for (const ForeignKeyChange& change : changes) {
+      ASSIGN_OR_RETURN(const bool has_child, HaveChildren(work, {&change, 1}, " FOR KEY SHARE OF t"));
+      if (!has_child) continue;
+      ASSIGN_OR_RETURN(const bool is_back, IsBack(work, change));
+      if (is_back) continue;
+      fault_ = change.number;
+      return RemainingChild(work.use, change.key, session_.eval_.format);
+    }
+    return OkStatus();
+  }
+
+  // READ COMMITTED has seen all there is. The snapshot of the other levels misses children that came after it and
+  // before the parent's intent. An action cannot be taken on them: they are somebody else's change.
+  Status LookForLatest(const ForeignKeyWork& work, Changes changes) {
+    if (txn_.isolation() == kv::IsolationLevel::kReadCommitted) return OkStatus();
+    if (changes.size() > 1) {
+      ASSIGN_OR_RETURN(const bool any, HaveLatestChildren(work, changes));
+      if (!any) return OkStatus();
+    }
+    for (const ForeignKeyChange& change : changes) {
+      ASSIGN_OR_RETURN(const bool has_child, HaveLatestChildren(work, {&change, 1}));
+      if (!has_child) continue;
+      ASSIGN_OR_RETURN(const bool is_back, IsBack(work, change));
+      if (is_back) continue;
+      if (work.action() >= ForeignKeyAction::kCascade) return ChangedMeanwhile();
+      fault_ = change.number;
+      return RemainingChild(work.use, change.key, session_.eval_.format);
+    }
+    return OkStatus();
+  }
+
+  StatusOr<bool> HaveLatestChildren(const ForeignKeyWork& work, Changes changes) {
+    for (int attempt = 0;; ++attempt) {
+      auto view = txn_.OpenLatestView(session_.context_);
+      if (!view.ok()) return ToSqlError(view.status());
+      txn_.ExchangeView(*view);
+      StatusOr<bool> found = HaveChildren(work, changes, "");
+      txn_.ExchangeView(*view);
+      const bool again = IsRetryable(found.status()) && attempt < session_.shared_.limits.retries_max;
+      if (!again) return found;
+    }
+  }
+
+  Status ChangeChildren(const ForeignKeyWork& work, Changes changes) {
+    const ForeignKeyDescriptor& key = work.key();
+    const Table& child = *work.use.child;
+    const bool deletes = work.kind == WorkKind::kParentDeleted;
+    const bool cascades = work.action() == ForeignKeyAction::kCascade;
+    const bool takes_new = cascades && !deletes;
+    const KeyQuery query =
+        QueryOf(child, key.columns, TypesOf(*work.use.parent, key.parent_columns), changes, takes_new);
+    std::string sql;
+    if (cascades && deletes) {
+      sql = "DELETE FROM " + QualifiedName(child) + " t" + (query.source.empty() ? "" : " USING ");
+    } else {
+      const std::vector<uint32_t>& columns = deletes && !key.set_columns.empty() ? key.set_columns : key.columns;
+      const std::string new_value = query.source.empty() ? "$" : "k.k";
+      for (size_t i = 0; i < columns.size(); ++i) {
+        sql += i == 0 ? "UPDATE " + QualifiedName(child) + " t SET " : ", ";
+        sql += QuoteIdentifier(ColumnById(child, columns[i]).name) + " = ";
+        if (takes_new) sql += new_value + std::to_string(key.columns.size() + i + 1);
+        else sql += work.action() == ForeignKeyAction::kSetNull ? "NULL" : "DEFAULT";
+      }
+      if (!query.source.empty()) sql += " FROM ";
+    }
+    FirstRow none;
+    return Run(sql + query.source + " WHERE " + query.condition, query.parameters, query.types, none);
+  }
+
+  Session& session_;
+  kv::Txn& txn_;
+  ForeignKeyChanges& changes_;
+  uint64_t fault_ = 0;
+};
+
+namespace {
+
+// Whether it matters that PostgreSQL goes from row to row: what one key does to a child is in the way of another key,
+// or takes the child out of it.
+bool DependsOnOrder(const std::vector<ForeignKeyWork>& all) {
+  return std::any_of(all.begin(), all.end(), [&](const ForeignKeyWork& acting) {
+    if (acting.kind == WorkKind::kChildWritten || acting.action() < ForeignKeyAction::kCascade) return false;
+    return std::any_of(all.begin(), all.end(), [&](const ForeignKeyWork& other) {
+      const bool checks = other.kind != WorkKind::kChildWritten && other.kind != WorkKind::kKeyWritten &&
+                          other.action() != ForeignKeyAction::kCascade &&
+                          other.action() != ForeignKeyAction::kSetNull;
+      return checks && &other != &acting && other.use.child->id() == acting.use.child->id();
+    });
+  });
+}
+
+// PostgreSQL's constraints fire by the names of their triggers: a primary key's comes before foreign keys', and that of
+// UNIQUE after them.
+bool IsOfPrimaryKey(const ForeignKeyWork& work) {
+  return work.kind == WorkKind::kKeyWritten && work.unique_key().constraint == IndexConstraint::kPrimaryKey;
+}
+
+std::vector<ForeignKeyWork> RowByRow(const std::vector<ForeignKeyWork>& all) {
+  std::vector<ForeignKeyWork> out;
+  for (const ForeignKeyWork& work : all)
+    for (const ForeignKeyChange& change : work.changes) out.push_back({work.use, work.kind, {change}});
+  std::stable_sort(out.begin(), out.end(), [](const ForeignKeyWork& a, const ForeignKeyWork& b) {
+    return a.changes[0].number < b.changes[0].number;
+  });
+  return out;
+}
+
+}  // namespace
+
+Status Session::ForeignKeys::SettleOneByOne(const std::vector<ForeignKeyWork>& all, ForeignKeyChanges& changes) {
+  Status violation;
+  uint64_t first = std::numeric_limits<uint64_t>::max();
+  for (const ForeignKeyWork& work : all) {
+    uint64_t row = 0;
+    const Status status = Round(session_, changes).Settle(work, row);
+    if (status.ok()) continue;
+    if (status.sqlstate() != "23503" && status.sqlstate() != "23505") return status;
+    if (row > first || (row == first && !IsOfPrimaryKey(work))) continue;
+    first = row;
+    violation = status;
+  }
+  return violation;
+}
+
+// A row that refers to several others asks for them together: one round trip, not one each.
+StatusOr<bool> Session::ForeignKeys::HaveParentsOfAll(const std::vector<ForeignKeyWork>& all) {
+  if (all.size() < 2) return false;
+  MemoryAccount memory(session_.shared_.limits.statement_memory_bytes, session_.memory_);
+  ExecEnv env = session_.MakeEnv({}, session_.transaction_.txn.get(), memory);
+  return HaveAllParents(session_.context_, env, all);
+}
+
+Status Session::ForeignKeys::Settle(ForeignKeyChanges& changes) {
+  DeferredKeys& deferred = session_.transaction_.deferred;
+  for (bool of_actions = false; !changes.empty(); of_actions = true) {
+    std::vector<ForeignKeyWork> all = changes.Take();
+    Triggers(session_).LeaveOut(all);
+    if (of_actions) RETURN_IF_ERROR(KeepPresent(all));
+    changes.ExpectActions();
+    const auto waits = std::stable_partition(all.begin(), all.end(), [&](const ForeignKeyWork& work) {
+      return !work.is_deferrable() || !deferred.IsDeferred(work);
+    });
+    if (waits != all.end() && !deferred.memory) {
+      const uint64_t limit = session_.shared_.limits.statement_memory_bytes;
+      deferred.memory = std::make_unique<MemoryAccount>(limit, session_.memory_);
+    }
+    for (auto late = waits; late != all.end(); ++late) {
+      constexpr int kRowBits = 40;
+      for (ForeignKeyChange& change : late->changes) {
+        change.number += session_.transaction_.statements_run << kRowBits;
+        RETURN_IF_ERROR(deferred.memory->Charge(change.bytes()));
+      }
+      deferred.work.push_back(std::move(*late));
+    }
+    all.erase(waits, all.end());
+    ASSIGN_OR_RETURN(const bool is_settled, HaveParentsOfAll(all));
+    if (is_settled) continue;
+    RETURN_IF_ERROR(SettleOneByOne(DependsOnOrder(all) ? RowByRow(all) : std::move(all), changes));
+  }
+  return OkStatus();
+}
+
+Status Session::ForeignKeys::SettleDeferred(Deferred which) {
+  const DeferredKeys& deferred = session_.transaction_.deferred;
+  if (deferred.work.empty()) return OkStatus();
+  MemoryAccount memory(session_.shared_.limits.statement_memory_bytes, session_.memory_);
+  ForeignKeyChanges changes(memory);
+  std::vector<ForeignKeyWork> all;
+  for (const ForeignKeyWork& work : deferred.work) {
+    if (which == Deferred::kNoMore && deferred.IsDeferred(work)) continue;
+    all.push_back(work);
+  }
+  RETURN_IF_ERROR(KeepPresent(all));
+  return SettleOneByOne(all, changes);
+}
+
+// Leaves out rows that have gone, or have another key by now.
+Status Session::ForeignKeys::KeepPresent(std::vector<ForeignKeyWork>& all) {
+  MemoryAccount memory(session_.shared_.limits.statement_memory_bytes, session_.memory_);
+  for (ForeignKeyWork& work : all) {
+    if (work.kind != WorkKind::kChildWritten) continue;
+    ExecEnv env = session_.MakeEnv({}, session_.transaction_.txn.get(), memory);
+    session_.transaction_.txn->BeginStatement();
+    RETURN_IF_ERROR(KeepPresentKeys(session_.context_, env, work));
+  }
+  return OkStatus();
+}
+
+Status Session::ForeignKeys::CheckExisting(const std::vector<ReferenceDescriptor>& keys) {
+  MemoryAccount memory(session_.shared_.limits.statement_memory_bytes, session_.memory_);
+  ForeignKeyChanges changes(memory);
+  const runtime::Context& context = session_.context_;
+  for (const ReferenceDescriptor& reference : keys) {
+    ASSIGN_OR_RETURN(const TableUse child, session_.Catalog().FindTableById(context, reference.child));
+    if (!child.table) continue;
+    const auto& all = child.table->descriptor.foreign_keys;
+    for (uint32_t i = 0; i < all.size(); ++i) {
+      if (all[i].id != reference.foreign_key) continue;
+      ASSIGN_OR_RETURN(const TableUse parent, session_.Catalog().FindTableById(context, all[i].parent));
+      if (!parent.table) return InternalError("the parent of a foreign key is missing");
+      RETURN_IF_ERROR(Round(session_, changes).CheckRows({child.table, parent.table, i}));
+    }
+  }
+  return OkStatus();
+}
+
+Status Session::ForeignKeys::SetConstraints(const ParsedSetConstraints& node, ResultSink& sink) {
+  SessionTransaction& transaction = session_.transaction_;
+  if (!transaction.in_block() && !session_.IsAmongOthers())
+    session_.Warn(sink, Severity::kWarning, "25P01", "SET CONSTRAINTS can only be used in transaction blocks");
+  std::vector<DeferredKeys::Mode> modes;
+  std::vector<TablePtr> tables;
+  if (node.names.empty()) {
+    modes.push_back({{}, node.deferred});
+  } else {
+    ASSIGN_OR_RETURN(tables, session_.Catalog().ListTables(session_.context_));
+  }
+  for (const ParsedTableName& name : node.names) {
+    bool is_found = false;
+    const size_t before = modes.size();
+    for (const TablePtr& table : tables) {
+      if (!name.schema.empty() && name.schema != table->schema_name) continue;
+      is_found = is_found || HasConstraint(table->descriptor, name.name);
+      for (const ForeignKeyDescriptor& key : table->descriptor.foreign_keys)
+        if (key.name == name.name && key.deferrable) modes.push_back({key.id, node.deferred});
+      for (const IndexDescriptor& index : table->descriptor.indexes)
+        if (index.name == name.name && index.is_deferrable()) modes.push_back({index.id, node.deferred});
+    }
+    if (!is_found) return {Code::kNotFound, "42704", "constraint \"" + name.name + "\" does not exist"};
+    if (node.deferred && modes.size() == before)
+      return {Code::kInvalidArgument, "42809", "constraint \"" + name.name + "\" is not deferrable"};
+  }
+  if (transaction.state() == SessionTransaction::State::kNone) return OkStatus();
+  auto& all = transaction.deferred.modes;
+  all.insert(all.end(), modes.begin(), modes.end());
+  if (node.deferred || transaction.deferred.work.empty()) return OkStatus();
+  return session_.WithRetries(Commit::kLater, nullptr, [&](kv::Txn&) { return SettleDeferred(Deferred::kNoMore); });
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,116 @@
+#include "sql/session/runner/session_literals.h"
+
+#include <algorithm>
+
+#include "orrery/base/hash.h"
+#include "orrery/sql/catalog/inverted_index.h"
+#include "orrery/sql/types/text_io.h"
+#include "sql/session/portals/session_parts.h"
+#include "sql/session/runner/literals.h"
+#include "sql/session/stats/session_statistics.h"
+
+namespace orrery::sql {
+namespace {
+
+bool HasOneInput(const PhysicalNode& node) {
+  switch (node.kind) {
+    case PhysicalKind::kProject:
+    case PhysicalKind::kFilter:
+    case PhysicalKind::kSort:
+    case PhysicalKind::kLimit:
+    case PhysicalKind::kLockRows:
+    case PhysicalKind::kUpdate:
+    case PhysicalKind::kDelete:
+      return node.inputs.size() == 1;
+    default:
+      return false;
+  }
+}
+
+// Whether the plan would be the same for all values. Nothing is better than a look-up by a unique key. What a condition
+// on jsonb lets pass is guessed alike for all of them; other values could speak for another index.
+bool IsSameForAll(const CompiledStatement& compiled) {
+  const PhysicalPlan& plan = PlanOf(*compiled.plan);
+  if (!plan.subplans.empty()) return false;
+  const PhysicalNode* at = plan.root.get();
+  while (HasOneInput(*at)) at = at->inputs[0].get();
+  switch (at->kind) {
+    case PhysicalKind::kKeyLookup:
+    case PhysicalKind::kPointGet:
+    case PhysicalKind::kPointInsert:
+    case PhysicalKind::kPointUpdate:
+    case PhysicalKind::kPointDelete:
+      return true;
+    case PhysicalKind::kInsert:
+      return at->inputs.size() == 1 && at->inputs[0]->kind == PhysicalKind::kValues;
+    case PhysicalKind::kScan: {
+      const auto& scan = at->As<PhysicalScan>();
+      return scan.index != 0 && IsInverted(scan.table->indexes[scan.index].descriptor) &&
+             std::ranges::all_of(compiled.parameter_types, [](Type type) { return type.oid == oid::kJsonb; });
+    }
+    default:
+      return false;
+  }
+}
+
+// Types that say the same of a parameter as of the literal. A number beside a text is an error, or a cast, as a
+// parameter it would be neither; what a name of an object comes to is settled when a literal is bound.
+bool Takes(Type type, const Literal& literal) {
+  switch (type.oid) {
+    case oid::kInt2:
+    case oid::kInt4:
+    case oid::kInt8:
+    case oid::kNumeric:
+    case oid::kFloat8:
+      return true;
+    case oid::kBool:
+    case oid::kText:
+    case oid::kVarchar:
+    case oid::kUuid:
+    case oid::kJson:
+    case oid::kJsonb:
+    case oid::kDate:
+    case oid::kTimestamp:
+    case oid::kTimestamptz:
+      return !literal.is_number;
+    default:
+      return false;
+  }
+}
+
+bool MayShare(const CompiledStatement& compiled, const std::vector<Literal>& literals) {
+  return compiled.is_plan() && compiled.cacheable && compiled.as_of.empty() && compiled.cursor.empty() &&
+         std::ranges::equal(compiled.parameter_types, literals, Takes);
+}
+
+}  // namespace
+
+CompiledStatementPtr Session::Literals::Find(std::string_view text, std::vector<Datum>& parameters) {
+  using SharedPlans = Settings::SharedPlans;
+  const SharedPlans wish = session_.settings_.hot().shared_plans;
+  const bool has_failed = session_.transaction_.state() == SessionTransaction::State::kFailed;
+  if (wish == SharedPlans::kNever || has_failed) return nullptr;
+  const auto taken = TakeLiterals(text);
+  if (!taken || !CheckText(text).ok()) return nullptr;
+  // With other statistics a text that was refused gets another chance.
+  uint64_t hash = Hash64(taken->text) + Analysis(session_).version();
+  for (const Literal& literal : taken->literals) hash = 3 * hash + (literal.is_number ? 1 : 0);
+  if (wish != SharedPlans::kAlways && !session_.shared_.plans.IsShape(hash)) return nullptr;
+  const auto compiled = session_.CompileText(taken->text, {});
+  if (!compiled.ok() || !MayShare(**compiled, taken->literals) ||
+      (wish != SharedPlans::kAlways && !IsSameForAll(**compiled))) {
+    session_.shared_.plans.RefuseShape(hash);
+    return nullptr;
+  }
+  if (session_.audit_.WantsText(**compiled)) return nullptr;  // an auditor wants to see the values
+  std::vector<Datum> values;
+  for (size_t i = 0; i < taken->literals.size(); ++i) {
+    auto value = ParseText({(*compiled)->parameter_types[i].oid, -1}, taken->literals[i].value, session_.eval_.format);
+    if (!value.ok()) return nullptr;
+    values.push_back(value->Owned());
+  }
+  parameters = std::move(values);
+  return *compiled;
+}
+
+}  // namespace orrery::sql

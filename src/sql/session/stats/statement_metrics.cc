@@ -1,0 +1,72 @@
+#include "sql/session/stats/statement_metrics.h"
+
+#include <string>
+
+namespace orrery::sql {
+
+namespace {
+
+constexpr std::string_view kDigits = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ";
+constexpr std::string_view kKindNames[kStatementKindCount] = {"select", "insert", "update",      "delete",
+                                                              "copy",   "schema", "transaction", "other"};
+
+observability::Counter& EndCounter(observability::Registry& registry, const char* end) {
+  return registry.GetCounter("orrery_sql_transactions_total", "Transactions, by how they ended.", {{"end", end}});
+}
+
+}  // namespace
+
+StatementKind KindOfCommand(std::string_view command) {
+  struct Named {
+    std::string_view name;
+    StatementKind kind;
+  };
+  constexpr Named kNamed[] = {
+      {"SELECT", StatementKind::kSelect},      {"INSERT", StatementKind::kInsert},
+      {"UPDATE", StatementKind::kUpdate},      {"DELETE", StatementKind::kDelete},
+      {"BEGIN", StatementKind::kTransaction},  {"START TRANSACTION", StatementKind::kTransaction},
+      {"COMMIT", StatementKind::kTransaction}, {"ROLLBACK", StatementKind::kTransaction},
+      {"COPY", StatementKind::kCopy},          {"SAVEPOINT", StatementKind::kTransaction},
+      {"RELEASE", StatementKind::kTransaction}};
+  for (const Named& named : kNamed) {
+    if (command == named.name) return named.kind;
+  }
+  for (const std::string_view schema_change : {"CREATE ", "ALTER ", "DROP ", "TRUNCATE"}) {
+    if (command.starts_with(schema_change)) return StatementKind::kSchema;
+  }
+  return StatementKind::kOther;
+}
+
+StatementMetrics::StatementMetrics(observability::Registry& registry)
+    : committed_(EndCounter(registry, "committed")),
+      rolled_back_(EndCounter(registry, "rolled_back")),
+      restarts_(
+          registry.GetCounter("orrery_sql_restarts_total",
+                              "Statements and transactions that the node ran again by itself after a conflict.")) {
+  for (size_t i = 0; i < kStatementKindCount; ++i) {
+    latencies_[i] =
+        &registry.GetHistogram("orrery_sql_statement_seconds", "How long statements took that were answered.",
+                               observability::HistogramUnit::kNanoseconds, {{"kind", std::string(kKindNames[i])}});
+  }
+  registry.AddCallbackFamily("orrery_sql_errors_total", "Errors that clients were told, by SQLSTATE class.",
+                             observability::FamilyKind::kCounter, [this] { return Errors(); });
+}
+
+void StatementMetrics::Failed(std::string_view sqlstate) {
+  const size_t first = kDigits.find(sqlstate.substr(0, 1));
+  const size_t second = kDigits.find(sqlstate.substr(sqlstate.empty() ? 0 : 1, 1));
+  if (sqlstate.size() < 2 || first >= kClassDigits || second >= kClassDigits) return;
+  errors_[first * kClassDigits + second].fetch_add(1, std::memory_order_relaxed);
+}
+
+std::vector<observability::Sample> StatementMetrics::Errors() const {
+  std::vector<observability::Sample> samples;
+  for (size_t i = 0; i < errors_.size(); ++i) {
+    const uint64_t count = errors_[i].load(std::memory_order_relaxed);
+    if (count == 0) continue;
+    samples.push_back({{{"class", {kDigits[i / kClassDigits], kDigits[i % kClassDigits]}}}, double(count)});
+  }
+  return samples;
+}
+
+}  // namespace orrery::sql

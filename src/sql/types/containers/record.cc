@@ -1,0 +1,378 @@
+#include "orrery/sql/types/record.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "orrery/base/hash.h"
+#include "orrery/sql/types/alike.h"
+#include "orrery/sql/types/array.h"
+#include "orrery/sql/types/compare.h"
+#include "orrery/sql/types/text_io.h"
+#include "orrery/sql/types/user_types.h"
+#include "sql/types/containers/record_fields.h"
+#include "sql/types/user_type_io.h"
+
+namespace orrery::sql {
+namespace {
+
+using Field = RowField;
+
+void PutInt32(int64_t value, std::string& out) {
+  for (int shift = 24; shift >= 0; shift -= 8) out.push_back(char(uint8_t(uint32_t(value) >> shift)));
+}
+
+// Reads the fields one after another; false at the end, or where the bytes are no row's. Then the names, if there are any.
+class FieldReader {
+ public:
+  explicit FieldReader(std::string_view packed) : in_(packed) { good_ = TakeInt32(left_); }
+
+  bool Next(Oid& type, std::optional<std::string_view>& bytes) {
+    if (!good_ || left_ == 0) return false;
+    uint32_t size = 0;
+    good_ = TakeInt32(type) && TakeInt32(size) && (int32_t(size) < 0 || size <= in_.size());
+    if (!good_) return false;
+    --left_;
+    bytes.reset();
+    if (int32_t(size) < 0) return true;
+    bytes = TakeBytes(size);
+    return true;
+  }
+  bool NextName(std::string_view& name) {
+    uint32_t size = 0;
+    if (!good_ || left_ > 0 || in_.empty()) return false;
+    good_ = TakeInt32(size) && size <= in_.size();
+    if (good_) name = TakeBytes(size);
+    return good_;
+  }
+  bool is_whole() const { return good_ && left_ == 0 && in_.empty(); }
+
+ private:
+  bool TakeInt32(uint32_t& value) {
+    if (in_.size() < 4) return false;
+    value = 0;
+    for (size_t i = 0; i < 4; ++i) value = value << 8 | uint8_t(in_[i]);
+    in_.remove_prefix(4);
+    return true;
+  }
+  std::string_view TakeBytes(size_t size) {
+    const std::string_view bytes = in_.substr(0, size);
+    in_.remove_prefix(size);
+    return bytes;
+  }
+
+  std::string_view in_;
+  uint32_t left_ = 0;
+  bool good_ = false;
+};
+
+void AppendFields(std::span<const Field> fields, void (*append)(Oid, const Datum&, std::string&), std::string& out) {
+  PutInt32(int64_t(fields.size()), out);
+  std::string bytes;
+  for (const Field& field : fields) {
+    PutInt32(field.type, out);
+    if (field.value.is_null()) {
+      PutInt32(-1, out);
+      continue;
+    }
+    bytes.clear();
+    append(field.type, field.value, bytes);
+    PutInt32(int64_t(bytes.size()), out);
+    out += bytes;
+  }
+}
+
+}  // namespace
+
+std::vector<RowField> FieldsOf(const Datum& record) {
+  std::vector<Field> fields;
+  FieldReader reader(record.as_bytes());
+  Oid type = oid::kInvalid;
+  for (std::optional<std::string_view> bytes; reader.Next(type, bytes);) {
+    Field& field = fields.emplace_back(Field{type, Datum()});
+    if (!bytes) continue;
+    auto value = ReadPacked({type, -1}, *bytes);
+    ORRERY_ASSERT(value.ok(), "record: a Datum of type record is well-formed");
+    field.value = std::move(*value);
+  }
+  std::string_view name;
+  for (size_t i = 0; i < fields.size() && reader.NextName(name); ++i) fields[i].name = name;
+  ORRERY_ASSERT(reader.is_whole(), "record: a Datum of type record is well-formed");
+  return fields;
+}
+
+std::vector<RowField> FieldsOf(Oid type, const Datum& record) {
+  std::vector<Field> fields = FieldsOf(record);
+  const UserType* const made = FindUserType(BaseTypeOf(type));
+  if (made == nullptr || made->info.kind != 'c') return fields;
+  std::vector<Field> out;
+  for (size_t i = 0; i < made->fields.size(); ++i) {
+    if (made->fields[i].dropped) continue;
+    out.push_back(i < fields.size() ? std::move(fields[i]) : Field{made->fields[i].type.oid, Datum()});
+    out.back().name = made->fields[i].name;
+  }
+  return out;
+}
+
+Datum PackFields(std::span<const RowField> fields) {
+  std::string out;
+  AppendFields(fields, &AppendPacked, out);
+  if (std::ranges::all_of(fields, [](const Field& field) { return field.name.empty(); })) return Datum::Bytes(out);
+  std::vector<std::string> names;
+  for (const Field& field : fields) names.push_back(field.name);
+  return WithFieldNames(Datum::Borrowed(out), PackFieldNames(names));
+}
+
+bool IsWellFormedRecord(std::string_view packed) {
+  FieldReader reader(packed);
+  Oid type = oid::kInvalid;
+  for (std::optional<std::string_view> bytes; reader.Next(type, bytes);)
+    if (bytes && !ReadPacked({type, -1}, *bytes).ok()) return false;
+  for (std::string_view name; reader.NextName(name);) {
+  }
+  return reader.is_whole();
+}
+
+Status CastFields(EvalContext& context, const CastPath& path, const Datum& record, Datum* out) {
+  std::vector<Field> fields = FieldsOf(record);
+  fields.resize(path.fields.size());  // attributes that were added after the value was stored are NULL
+  for (size_t i = 0; i < fields.size(); ++i) {
+    Datum converted;
+    RETURN_IF_ERROR(EvaluateCast(context, *path.fields[i], fields[i].value, &converted));
+    fields[i] = {path.fields[i]->result().oid, converted.Owned()};
+  }
+  *out = PackFields(fields);
+  return OkStatus();
+}
+
+void AppendWireRecord(Oid type, const Datum& record, std::string& out) {
+  AppendFields(FieldsOf(type, record), &AppendBinary, out);
+}
+
+Datum PackFieldNames(std::span<const std::string> names) {
+  std::string packed;
+  for (const std::string& name : names) {
+    PutInt32(int64_t(name.size()), packed);
+    packed += name;
+  }
+  return Datum::Bytes(packed);
+}
+
+Datum WithFieldNames(const Datum& record, const Datum& names) {
+  std::string packed(record.as_bytes());
+  packed += names.as_bytes();
+  return Datum::Bytes(packed);
+}
+
+Datum PackColumns(std::span<const RowColumn> columns) {
+  std::vector<RowField> fields;
+  for (const RowColumn& column : columns) {
+    const int64_t type = int64_t(column.type.oid) << 32 | uint32_t(column.type.typmod);
+    fields.push_back({oid::kInt8, Datum::Int(type), column.name});
+  }
+  return PackFields(fields);
+}
+
+std::vector<RowColumn> UnpackColumns(const Datum& packed) {
+  std::vector<RowColumn> columns;
+  for (RowField& field : FieldsOf(packed)) {
+    const int64_t type = field.value.as_int();
+    columns.push_back({std::move(field.name), {Oid(type >> 32), int32_t(type)}});
+  }
+  return columns;
+}
+
+namespace {
+
+// Each row around a row doubles the quotes of its text: so many are enough for what fits into memory.
+constexpr int kNestingMax = 24;
+
+int NestingOf(std::string_view packed) {
+  int inner = 0;
+  for (const Field& field : FieldsOf(Datum::Borrowed(packed))) {
+    if (RepresentedAs(field.type) != oid::kRecord || field.value.is_null()) continue;
+    inner = std::max(inner, NestingOf(field.value.as_bytes()));
+  }
+  return inner + 1;
+}
+
+Status Construct(EvalContext& context, std::span<const Datum> args, Datum* out) {
+  for (size_t i = 0; i < args.size(); ++i) {
+    if (RepresentedAs(context.argument_types[i]) != oid::kRecord || args[i].is_null()) continue;
+    if (NestingOf(args[i].as_bytes()) < kNestingMax) continue;
+    return Status(Code::kResourceExhausted, "54001", "stack depth limit exceeded").WithHint("Nest rows less deeply.");
+  }
+  std::vector<Field> fields;
+  for (size_t i = 0; i < args.size(); ++i) fields.push_back({context.argument_types[i], args[i]});
+  *out = PackFields(fields);
+  return OkStatus();
+}
+
+Status ConstructOrNull(EvalContext& context, std::span<const Datum> args, Datum* out) {
+  *out = Datum();
+  if (args[0].is_null()) return OkStatus();
+  const std::span<const Oid> types = context.argument_types;
+  context.argument_types = types.subspan(1);
+  const Status status = Construct(context, args.subspan(1), out);
+  context.argument_types = types;
+  return status;
+}
+
+Function Constructor(std::string_view name, Evaluator evaluate) {
+  Function f;
+  f.name = name;
+  f.result = oid::kRecord;
+  f.variadic_any = true;
+  f.strict = false;
+  f.needs_argument_types = true;
+  f.evaluate = evaluate;
+  return f;
+}
+
+Status FieldAt(EvalContext&, std::span<const Datum> args, Datum* out) {
+  std::vector<Field> fields = FieldsOf(args[0]);
+  const auto position = size_t(args[1].as_int());
+  // A value from before the field was added to its type has none.
+  *out = position < fields.size() ? std::move(fields[position].value) : Datum();
+  return OkStatus();
+}
+
+// A row with another value in a field; the fields that it lacks, or all of no row, are NULL.
+Status SetFieldAt(EvalContext& context, std::span<const Datum> args, Datum* out) {
+  const UserType* const type = FindUserType(BaseTypeOf(context.argument_types[0]));
+  const auto position = size_t(args[1].as_int());
+  if (type == nullptr || position >= type->fields.size()) return InternalError("a field of no composite type is set");
+  std::vector<Field> fields;
+  if (!args[0].is_null()) fields = FieldsOf(args[0]);
+  while (fields.size() < type->fields.size()) fields.push_back({type->fields[fields.size()].type.oid, Datum()});
+  fields[position] = {type->fields[position].type.oid, args[2]};
+  *out = PackFields(fields);
+  return OkStatus();
+}
+
+}  // namespace
+
+void AppendRecordText(Oid type, const Datum& record, const FormatContext& context, std::string& out) {
+  out += '(';
+  bool first = true;
+  for (const Field& field : FieldsOf(type, record)) {
+    if (!first) out += ',';
+    first = false;
+    if (field.value.is_null()) continue;
+    const std::string text = FormatText(field.type, field.value, context);
+    if (!text.empty() && text.find_first_of("\"\\(), \t\n\v\f\r") == std::string::npos) {
+      out += text;
+      continue;
+    }
+    out += '"';
+    for (const char c : text) {
+      if (c == '"' || c == '\\') out += c;  // doubled, where arrays have a backslash
+      out += c;
+    }
+    out += '"';
+  }
+  out += ')';
+}
+
+// Decodes no field but the first in which they differ, as most comparisons of a sort end early or find no difference.
+std::strong_ordering CompareRecords(Oid type, const Datum& a, const Datum& b) {
+  if (a.as_bytes() == b.as_bytes()) return std::strong_ordering::equal;
+  const UserType* const made = FindUserType(BaseTypeOf(type));
+  const bool is_made = made != nullptr && made->info.kind == 'c';
+  FieldReader x(a.as_bytes()), y(b.as_bytes());
+  for (size_t i = 0;; ++i) {
+    if (is_made && i == made->fields.size()) return std::strong_ordering::equal;
+    // A value from before a field was added to its type has none: NULL.
+    const Oid absent = is_made ? made->fields[i].type.oid : oid::kInvalid;
+    Oid p_type = absent, q_type = absent;
+    std::optional<std::string_view> p, q;
+    const bool has_p = x.Next(p_type, p), has_q = y.Next(q_type, q);
+    if (!is_made && !(has_p && has_q)) return has_p <=> has_q;
+    if (is_made && made->fields[i].dropped) continue;
+    if (p_type != q_type) return p_type <=> q_type;
+    if (p == q) continue;
+    if (!p || !q) return !p <=> !q;
+    const auto m = ReadPacked({p_type, -1}, *p), n = ReadPacked({q_type, -1}, *q);
+    ORRERY_ASSERT(m.ok() && n.ok(), "record: a Datum of type record is well-formed");
+    if (const auto order = CompareDatums(p_type, *m, *n); order != 0) return order;
+  }
+}
+
+namespace {
+// A literal within ROW() has no type of its own.
+Status CheckHasOperator(Oid type, Comparison by) {
+  const Oid element = ElementTypeOf(type);
+  const Oid base = BaseTypeOf(element == oid::kInvalid ? type : element);
+  if (base != oid::kUnknown && base != oid::kJson && base != oid::kJsonpath) return OkStatus();
+  const std::string_view what = by == Comparison::kEquality ? "an equality operator" : "a comparison function";
+  return {Code::kInvalidArgument, "42883",
+          "could not identify " + std::string(what) + " for type " + std::string(TypeName(type))};
+}
+}  // namespace
+
+StatusOr<std::strong_ordering> CompareAlikeRecords(const Datum& a, const Datum& b, Comparison by) {
+  const std::vector<Field> x = FieldsOf(a), y = FieldsOf(b);
+  for (size_t i = 0; i < std::min(x.size(), y.size()); ++i) {
+    if (x[i].type != y[i].type) {
+      return Status(Code::kInvalidArgument, "42804",
+                    "cannot compare dissimilar column types " + std::string(TypeName(x[i].type)) + " and " +
+                        std::string(TypeName(y[i].type)) + " at record column " + std::to_string(i + 1));
+    }
+    RETURN_IF_ERROR(CheckHasOperator(x[i].type, by));
+    auto order = std::strong_ordering::equal;
+    if (x[i].value.is_null() || y[i].value.is_null()) {
+      order = x[i].value.is_null() <=> y[i].value.is_null();
+    } else {
+      const Oid type = RepresentedAs(x[i].type) == oid::kRecord ? oid::kRecord : x[i].type;
+      ASSIGN_OR_RETURN(order, CompareAlike(type, x[i].value, y[i].value, by));
+    }
+    if (order != 0) return order;
+  }
+  if (x.size() == y.size()) return std::strong_ordering::equal;
+  return Status(Code::kInvalidArgument, "42804", "cannot compare record types with different numbers of columns");
+}
+
+bool TestFields(const Datum& record, bool negated) {
+  if (record.is_null()) return !negated;
+  const std::vector<Field> fields = FieldsOf(record);
+  return std::all_of(fields.begin(), fields.end(),
+                     [&](const Field& field) { return field.value.is_null() != negated; });
+}
+
+uint64_t HashRecord(Oid type, const Datum& record, uint64_t seed) {
+  uint64_t hash = Hash64(std::string_view(), seed);
+  for (const Field& field : FieldsOf(type, record)) hash = HashDatum(field.type, field.value, hash);
+  return hash;
+}
+
+const Function& RecordConstructor() {
+  static const Function kFunction = Constructor("row", &Construct);
+  return kFunction;
+}
+const Function& WholeRow() {
+  static const Function kFunction = Constructor("row", &ConstructOrNull);
+  return kFunction;
+}
+const Function& SetRecordField() {
+  static const Function kFunction = [] {
+    Function f;
+    f.name = "set_field";
+    f.arguments = {oid::kRecord, oid::kInt4, oid::kAny};
+    f.strict = false;
+    f.needs_argument_types = true;
+    f.evaluate = &SetFieldAt;
+    return f;
+  }();
+  return kFunction;
+}
+const Function& RecordField() {
+  static const Function kFunction = [] {
+    Function f;
+    f.name = "field";
+    f.arguments = {oid::kRecord, oid::kInt4};
+    f.evaluate = &FieldAt;
+    return f;
+  }();
+  return kFunction;
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,42 @@
+// What each built-in extension brings, as rows of pg_proc and pg_operator with their evaluators.
+#pragma once
+
+#include <span>
+
+#include "orrery/sql/types/extensions.h"
+#include "sql/types/builtins/builtin_tables.h"
+#include "sql/types/evaluators.h"
+
+namespace orrery::sql {
+
+enum ExtensionBit : uint32_t {
+  kFuzzyStringsExtension = 1,
+  kTrigramsExtension = 2,
+  kCryptoExtension = 4,
+  kUnaccentExtension = 8,
+  kUuidExtension = 16,
+  kCitextExtension = 32,
+  kHstoreExtension = 64,
+};
+
+struct ExtensionContents {
+  ExtensionBit bit;
+  std::span<const FunctionRow> functions;
+  std::span<const OperatorRow> operators;
+  void (*add)(EvaluatorTable& table);
+  std::span<const CastRowData> casts = {};
+  std::span<const SetFunctionRow> set_functions = {};
+};
+
+ExtensionContents FuzzyStringsContents();
+ExtensionContents TrigramsContents();
+ExtensionContents CryptoContents();
+ExtensionContents UnaccentContents();
+ExtensionContents UuidContents();
+ExtensionContents CitextContents();
+ExtensionContents HstoreContents();
+
+// Of pgcrypto, in a file of their own: crypt() and gen_salt().
+void RegisterPasswordHashes(EvaluatorTable& table);
+
+}  // namespace orrery::sql

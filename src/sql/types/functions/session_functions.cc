@@ -1,0 +1,346 @@
+// Functions about the session and the system: PostgreSQL documentation, section 9.26.
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cmath>
+
+#include "orrery/sql/types/administrative_functions.h"
+#include "orrery/sql/types/array.h"
+#include "orrery/sql/types/cluster_settings.h"
+#include "orrery/sql/types/extension_types.h"
+#include "orrery/sql/types/json_text.h"
+#include "orrery/sql/types/quoted_identifiers.h"
+#include "orrery/sql/types/relation_names.h"
+#include "orrery/sql/types/system_types.h"
+#include "orrery/sql/types/text_io.h"
+#include "sql/types/builtins/builtin_tables.h"
+#include "sql/types/datetime/datetime.h"
+#include "sql/types/errors.h"
+#include "sql/types/evaluators.h"
+
+namespace orrery::sql {
+namespace {
+
+const SessionInfo& SessionOf(const EvalContext& context) {
+  static const SessionInfo kDefault;
+  return context.format.session == nullptr ? kDefault : *context.format.session;
+}
+
+Status CurrentSetting(EvalContext& c, Args a, Datum* out) {
+  const std::string_view name = a[0].as_bytes();
+  if (const auto value = SessionOf(c).Setting(name)) return SetText(*value, out);
+  if (a.size() > 1 && a[1].as_bool()) {
+    *out = Datum();
+    return OkStatus();
+  }
+  return Status(Code::kNotFound, "42704",
+                "unrecognized configuration parameter \"" + std::string(name) + "\"");
+}
+
+Status SetConfig(EvalContext& c, Args a, Datum* out) {
+  if (a[0].is_null()) return Status(Code::kInvalidArgument, "22004", "SET requires parameter name");
+  if (c.volatile_source == nullptr) return InternalError("set_config: no session");
+  const auto reach = !a[2].is_null() && a[2].as_bool() ? VolatileSource::SettingReach::kTransaction
+                                                       : VolatileSource::SettingReach::kSession;
+  const std::string_view value = a[1].is_null() ? std::string_view() : a[1].as_bytes();
+  ASSIGN_OR_RETURN(const std::string shown, c.volatile_source->ChangeSetting(a[0].as_bytes(), value, reach));
+  return SetText(shown, out);
+}
+
+Status RandomUuid(EvalContext& c, Args, Datum* out) {
+  if (c.volatile_source == nullptr) return InternalError("gen_random_uuid: no source");
+  char bytes[16];
+  for (size_t i = 0; i < 2; ++i) {
+    const uint64_t word = c.volatile_source->NextRandom();
+    std::memcpy(bytes + 8 * i, &word, 8);
+  }
+  bytes[6] = char((bytes[6] & 0x0F) | 0x40);  // version 4, variant 1: RFC 4122
+  bytes[8] = char((bytes[8] & 0x3F) | 0x80);
+  *out = Datum::Bytes({bytes, sizeof bytes});
+  return OkStatus();
+}
+
+Status Sleep(EvalContext& c, double micros, Datum* out) {
+  if (c.volatile_source == nullptr) return InternalError("pg_sleep: no session");
+  constexpr double kMicrosMax = 3.15e15;  // a hundred years
+  if (std::isnan(micros)) micros = 0;
+  const int64_t wait = int64_t(std::clamp(micros, 0.0, kMicrosMax));
+  RETURN_IF_ERROR(c.volatile_source->Sleep(std::chrono::microseconds(wait)));
+  *out = Datum::Bytes("");  // void
+  return OkStatus();
+}
+
+// The second argument, how long to wait for the end, may be left out.
+Status TerminateBackend(EvalContext& c, Args a, Datum* out) {
+  if (c.volatile_source == nullptr) return InternalError("pg_terminate_backend: no session");
+  const int64_t timeout_ms = a.size() > 1 ? a[1].as_int() : 0;
+  if (timeout_ms < 0) return Status(Code::kInvalidArgument, "22003", "\"timeout\" must not be negative");
+  ASSIGN_OR_RETURN(const bool found,
+                   c.volatile_source->TerminateOther(int32_t(a[0].as_int()), std::chrono::milliseconds(timeout_ms)));
+  *out = Datum::Bool(found);
+  return OkStatus();
+}
+
+Status FormatTypeOf(EvalContext& c, Args a, Datum* out) {
+  if (a[0].is_null()) {
+    *out = Datum();
+    return OkStatus();
+  }
+  const auto type = Oid(a[0].as_int());
+  if (type == 0) return SetText("-", out);
+  for (const ExtensionType& brought : ExtensionTypes())
+    if (brought.has(type))
+      return SetText(SessionOf(c).RegName(oid::kRegtype, type).value_or(std::string(TypeName(type))), out);
+  if (type >= kFirstUserOid && FindType(type) != nullptr)
+    return SetText(TypeNameOnPath(type, SessionOf(c).SearchPath()), out);
+  if (a[1].is_null()) return SetText(TypeName(type), out);
+  return SetText(FormatType({type, int32_t(a[1].as_int())}), out);
+}
+
+Status QuotedFormatType(EvalContext& c, Args a, Datum* out) {
+  RETURN_IF_ERROR(FormatTypeOf(c, a, out));
+  if (out->is_null() || !QuotesAllIdentifiers(c.format)) return OkStatus();
+  return SetText(WithAllIdentifiersQuoted(out->as_bytes()), out);
+}
+
+// oidvectortypes: "integer, text".
+Status FormatTypeList(EvalContext& c, Args a, Datum* out) {
+  std::string list;
+  for (const Datum& type : Array::Unpack(a[0]).elements) {
+    const Datum args[] = {type, Datum()};
+    Datum name;
+    RETURN_IF_ERROR(FormatTypeOf(c, args, &name));
+    list.append(list.empty() ? "" : ", ").append(name.as_bytes());
+  }
+  return SetText(list, out);
+}
+
+Status SetAuthenticationRules(EvalContext& c, Args a, Datum* out) {
+  if (c.volatile_source == nullptr) return InternalError("set_authentication_rules: no session");
+  constexpr auto kReach = VolatileSource::SettingReach::kSession;
+  RETURN_IF_ERROR(c.volatile_source->ChangeSetting(kAuthenticationRules, a[0].as_bytes(), kReach).status());
+  *out = Datum::Bytes("");  // void
+  return OkStatus();
+}
+
+void AppendArgument(const Datum& value, std::string& out) {
+  constexpr int64_t kDayUs = int64_t{24} * 3600 * 1'000'000;
+  switch (value.kind()) {
+    case Datum::Kind::kBool: out += value.as_bool() ? "true" : "false"; break;
+    case Datum::Kind::kInt: out += std::to_string(value.as_int()); break;
+    case Datum::Kind::kBytes: AppendJsonString(value.as_bytes(), out); break;
+    case Datum::Kind::kInterval: {
+      const Interval interval = value.as_interval();
+      out += std::to_string(interval.micros + (interval.days + int64_t{30} * interval.months) * kDayUs);
+      break;
+    }
+    default: out += "null";
+  }
+}
+
+struct AdministrativeFunction {
+  std::string_view name;
+  std::array<std::string_view, 6> arguments;
+};
+constexpr AdministrativeFunction kCreateBackup = {"create_backup", {"url", "incremental", "passphrase_file"}};
+constexpr AdministrativeFunction kScheduleBackup = {
+    "schedule_backup", {"name", "url", "every", "keep", "full_every", "passphrase_file"}};
+constexpr AdministrativeFunction kDropBackupSchedule = {"drop_backup_schedule", {"name"}};
+constexpr AdministrativeFunction kRehearseRestore = {"rehearse_restore",
+                                                     {"url", "database", "checks", "passphrase_file"}};
+constexpr AdministrativeFunction kScheduleRehearsal = {
+    "schedule_rehearsal", {"name", "url", "every", "database", "checks", "passphrase_file"}};
+constexpr AdministrativeFunction kDropRehearsal = {"drop_rehearsal", {"name"}};
+constexpr AdministrativeFunction kCancelJob = {"cancel_job", {"job"}};
+
+// The answer is a number, true, false, or null where the result is void.
+template <const AdministrativeFunction& kFunction>
+Status Administer(EvalContext& c, Args a, Datum* out) {
+  if (c.volatile_source == nullptr) return InternalError(std::string(kFunction.name) + ": no session");
+  std::string arguments = "{";
+  for (size_t i = 0; i < a.size(); ++i) {
+    if (i > 0) arguments += ',';
+    AppendJsonString(kFunction.arguments[i], arguments);
+    arguments += ':';
+    AppendArgument(a[i], arguments);
+  }
+  arguments += '}';
+  ASSIGN_OR_RETURN(const std::string answer, c.volatile_source->Administer(kFunction.name, arguments));
+  int64_t number = 0;
+  const auto read = std::from_chars(answer.data(), answer.data() + answer.size(), number);
+  *out = read.ec == std::errc()                     ? Datum::Int(number)
+         : answer == "true" || answer == "false" ? Datum::Bool(answer == "true")
+                                                  : Datum::Bytes("");
+  return OkStatus();
+}
+
+// Transactions have no numbers here. When one has begun, and in which session, tells it from all others.
+uint64_t TransactionNumber(const EvalContext& context) {
+  constexpr int kSessionBits = 12;
+  const auto pid = uint64_t(uint32_t(SessionOf(context).backend_pid()));
+  const uint64_t session = pid * 0x9E3779B97F4A7C15u >> (64 - kSessionBits);
+  return uint64_t(context.format.transaction_time) << kSessionBits | session;
+}
+
+// How far back a number lies. Nothing has to be frozen, so where PostgreSQL's catalogs have the oldest one that does,
+// there is 0, whose age is none.
+Status AgeOfTransaction(EvalContext& c, Args a, Datum* out) {
+  constexpr uint32_t kFirstNormal = 3;  // those below are of no transaction
+  const auto number = uint32_t(a[0].as_int());
+  const auto age = int32_t(uint32_t(TransactionNumber(c)) - number);
+  *out = Datum::Int(number == 0 ? 0 : number < kFirstNormal ? INT32_MAX : age);
+  return OkStatus();
+}
+
+}  // namespace
+
+std::span<const FunctionRow> OwnFunctionRows() {
+  static constexpr FunctionRow kRows[] = {
+      {15950, kAuthenticationRules, kAuthenticationRules, "25", 2278, 'f', 'v', true, false, 0},
+      // Of schema `orrery` (administrative_functions.h).
+      {15951, "create_backup", "orrery_create_backup", "25 16 25", 20, 'f', 'v', false, false, 2},
+      {15952, "schedule_backup", "orrery_schedule_backup", "25 25 1186 1186 1186 25", 2278, 'f', 'v', false, false, 2},
+      {15953, "drop_backup_schedule", "orrery_drop_backup_schedule", "25", 2278, 'f', 'v', false, false, 0},
+      {15954, "cancel_job", "orrery_cancel_job", "20", 16, 'f', 'v', false, false, 0},
+      {15955, "rehearse_restore", "orrery_rehearse_restore", "25 25 114 25", 20, 'f', 'v', false, false, 3},
+      {15956, "schedule_rehearsal", "orrery_schedule_rehearsal", "25 25 1186 25 114 25", 2278, 'f', 'v', false, false,
+       3},
+      {15957, "drop_rehearsal", "orrery_drop_rehearsal", "25", 2278, 'f', 'v', false, false, 0},
+  };
+  return kRows;
+}
+
+StatusOr<std::string> VolatileSource::ChangeSetting(std::string_view, std::string_view, SettingReach) {
+  return UnsupportedError("set_config outside of a session");
+}
+
+StatusOr<std::string> VolatileSource::Administer(std::string_view, std::string_view) {
+  return UnsupportedError("administration outside of a session");
+}
+
+Status VolatileSource::SendNotification(std::string_view, std::string_view) {
+  return UnsupportedError("pg_notify outside of a session");
+}
+
+Status VolatileSource::Sleep(Duration) { return UnsupportedError("pg_sleep outside of a session"); }
+
+// Those that wait, or reach other sessions.
+static void RegisterActingFunctions(EvaluatorTable& table) {
+  table.Add("pg_sleep", [](EvalContext& c, Args a, Datum* out) { return Sleep(c, a[0].as_float() * 1e6, out); });
+  table.Add("sql_pg_sleep_for_3935", [](EvalContext& c, Args a, Datum* out) -> Status {
+    if (c.volatile_source == nullptr) return InternalError("pg_sleep_for: no session");
+    const TimestampUs now = c.volatile_source->WallNow();
+    ASSIGN_OR_RETURN(const int64_t end, AddIntervalInZone(now, a[0].as_interval(), *c.format.time_zone));
+    return Sleep(c, double(end) - double(now), out);
+  });
+  table.Add("sql_pg_sleep_until_3936", [](EvalContext& c, Args a, Datum* out) -> Status {
+    if (c.volatile_source == nullptr) return InternalError("pg_sleep_until: no session");
+    return Sleep(c, double(a[0].as_int()) - double(c.volatile_source->WallNow()), out);
+  });
+  table.Add("pg_cancel_backend", [](EvalContext& c, Args a, Datum* out) -> Status {
+    if (c.volatile_source == nullptr) return InternalError("pg_cancel_backend: no session");
+    ASSIGN_OR_RETURN(const bool found, c.volatile_source->CancelOther(int32_t(a[0].as_int())));
+    *out = Datum::Bool(found);
+    return OkStatus();
+  });
+  table.Add("pg_terminate_backend", &TerminateBackend);
+  table.Add("pg_notify", [](EvalContext& c, Args a, Datum* out) -> Status {
+    if (c.volatile_source == nullptr) return InternalError("pg_notify: no session");
+    const auto text = [](const Datum& value) { return value.is_null() ? std::string_view() : value.as_bytes(); };
+    RETURN_IF_ERROR(c.volatile_source->SendNotification(text(a[0]), text(a[1])));
+    return SetText("", out);
+  });
+  table.Add("pg_notification_queue_usage", [](EvalContext&, Args, Datum* out) -> Status {
+    *out = Datum::Float(0);  // it has no end
+    return OkStatus();
+  });
+  table.AddRows("pg_listening_channels", [](EvalContext& c, Args, const EmitRow& emit) -> Status {
+    if (c.volatile_source == nullptr) return OkStatus();
+    for (const std::string& channel : c.volatile_source->ListeningChannels()) {
+      const Datum name = Datum::Bytes(channel);
+      RETURN_IF_ERROR(emit({&name, 1}));
+    }
+    return OkStatus();
+  });
+}
+
+static void RegisterTransactionNumbers(EvaluatorTable& table) {
+  table.Add("txid_current", [](EvalContext& c, Args, Datum* out) -> Status {
+    *out = Datum::Int(int64_t(TransactionNumber(c)));
+    return OkStatus();
+  });
+  table.Add("pg_current_xact_id", [](EvalContext& c, Args, Datum* out) -> Status {
+    *out = Datum::Int(FromUnsigned(TransactionNumber(c)));
+    return OkStatus();
+  });
+  table.Add("txid_current_if_assigned", [](EvalContext& c, Args, Datum* out) -> Status {  // always: it has it from birth
+    *out = Datum::Int(int64_t(TransactionNumber(c)));
+    return OkStatus();
+  });
+  table.Add("pg_current_xact_id_if_assigned", [](EvalContext& c, Args, Datum* out) -> Status {
+    *out = Datum::Int(FromUnsigned(TransactionNumber(c)));
+    return OkStatus();
+  });
+  table.Add("xid_age", &AgeOfTransaction);
+  table.Add("mxid_age", &AgeOfTransaction);
+}
+
+void RegisterSessionFunctions(EvaluatorTable& table) {
+  RegisterActingFunctions(table);
+  table.Add("pgsql_version", [](EvalContext& c, Args, Datum* out) -> Status {
+    const auto version = SessionOf(c).Setting("server_version");
+    return SetText("PostgreSQL " + version.value_or("15.20 (OrreryDB)"), out);
+  });
+  table.Add("current_user", [](EvalContext& c, Args, Datum* out) -> Status {
+    return SetText(SessionOf(c).current_user(), out);
+  });
+  table.Add("session_user", [](EvalContext& c, Args, Datum* out) -> Status {
+    return SetText(SessionOf(c).session_user(), out);
+  });
+  table.Add("current_database", [](EvalContext& c, Args, Datum* out) -> Status {
+    return SetText(SessionOf(c).current_database(), out);
+  });
+  table.Add("current_schema", [](EvalContext& c, Args, Datum* out) -> Status {
+    const std::string_view schema = SessionOf(c).current_schema();
+    if (schema.empty()) {
+      *out = Datum();
+      return OkStatus();
+    }
+    return SetText(schema, out);
+  });
+  table.Add("pg_backend_pid", [](EvalContext& c, Args, Datum* out) -> Status {
+    *out = Datum::Int(SessionOf(c).backend_pid());
+    return OkStatus();
+  });
+  RegisterTransactionNumbers(table);
+  table.Add("pg_is_in_recovery", [](EvalContext&, Args, Datum* out) -> Status {
+    *out = Datum::Bool(false);
+    return OkStatus();
+  });
+  table.Add("show_config_by_name", &CurrentSetting);
+  table.Add("show_config_by_name_missing_ok", &CurrentSetting);
+  table.Add("set_config_by_name", &SetConfig);
+  table.Add(kAuthenticationRules, &SetAuthenticationRules);
+  table.Add("orrery_create_backup", &Administer<kCreateBackup>);
+  table.Add("orrery_schedule_backup", &Administer<kScheduleBackup>);
+  table.Add("orrery_drop_backup_schedule", &Administer<kDropBackupSchedule>);
+  table.Add("orrery_cancel_job", &Administer<kCancelJob>);
+  table.Add("orrery_rehearse_restore", &Administer<kRehearseRestore>);
+  table.Add("orrery_schedule_rehearsal", &Administer<kScheduleRehearsal>);
+  table.Add("orrery_drop_rehearsal", &Administer<kDropRehearsal>);
+  table.Add("gen_random_uuid", &RandomUuid);
+  table.Add("format_type", &QuotedFormatType);
+  table.Add("oidvectortypes", &FormatTypeList);
+  table.Add("getdatabaseencoding", [](EvalContext&, Args, Datum* out) -> Status {
+    return SetText("UTF8", out);
+  });
+  table.Add("pg_client_encoding", [](EvalContext& c, Args, Datum* out) -> Status {
+    return SetText(SessionOf(c).Setting("client_encoding").value_or("UTF8"), out);
+  });
+  table.AddTyped("pg_typeof", [](EvalContext& c, Args, Datum* out) -> Status {
+    *out = Datum::Int(c.argument_types[0]);
+    return OkStatus();
+  });
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,171 @@
+#include "sql/types/json/json_path_time.h"
+
+#include <array>
+
+#include "sql/types/datetime/datetime.h"
+
+namespace orrery::sql {
+namespace {
+
+class PathTimeReader {
+ public:
+  explicit PathTimeReader(std::string_view text) : text_(text) {}
+
+  std::optional<PathTime> Read() {
+    PathTime out;
+    const bool has_date = text_.size() > 4 && text_.find('-') != std::string_view::npos && text_.find('-') <= 4;
+    if (has_date) {
+      if (!Date()) return std::nullopt;
+      out.type = oid::kDate;
+      out.value = DaysFromCivil(civil_.year, civil_.month, civil_.day);
+      if (text_.empty()) return out;
+      if (text_[0] != ' ' && text_[0] != 'T') return std::nullopt;
+      text_.remove_prefix(1);
+    }
+    if (!Time()) return std::nullopt;
+    const bool has_zone = !text_.empty();
+    if (has_zone && !Zone(out.zone)) return std::nullopt;
+    if (!has_date) {
+      out.type = has_zone ? oid::kTimetz : oid::kTime;
+      out.value = TimeOfDay(civil_);
+      return out;
+    }
+    out.type = has_zone ? oid::kTimestamptz : oid::kTimestamp;
+    if (!TimestampFromCivil(civil_, out.value) || !IsTimestampInRange(out.value)) return std::nullopt;
+    out.value -= int64_t(out.zone) * kMicrosPerSecond;
+    return out;
+  }
+
+ private:
+  bool Number(size_t digits_max, int64_t max, int64_t& value) {
+    size_t digits = 0;
+    for (value = 0; digits < digits_max && digits < text_.size() && text_[digits] >= '0' && text_[digits] <= '9';) {
+      value = value * 10 + (text_[digits++] - '0');
+    }
+    text_.remove_prefix(digits);
+    return digits > 0 && value <= max;
+  }
+  bool Sign(char c) {
+    if (text_.empty() || text_[0] != c) return false;
+    text_.remove_prefix(1);
+    return true;
+  }
+  bool Date() {
+    int64_t month = 0, day = 0;
+    if (!Number(4, 9999, civil_.year) || !Sign('-') || !Number(2, 12, month) || !Sign('-') || !Number(2, 31, day)) {
+      return false;
+    }
+    civil_.month = int(month);
+    civil_.day = int(day);
+    return civil_.year > 0 && month > 0 && day > 0 && day <= DaysInMonth(civil_.year, civil_.month);
+  }
+  bool Time() {
+    int64_t hour = 0, minute = 0, second = 0;
+    if (!Number(2, 23, hour) || !Sign(':') || !Number(2, 59, minute) || !Sign(':') || !Number(2, 59, second))
+      return false;
+    civil_.hour = int(hour);
+    civil_.minute = int(minute);
+    civil_.second = int(second);
+    return true;
+  }
+  bool Zone(int32_t& seconds) {
+    if (text_[0] != '+' && text_[0] != '-') return false;
+    const int sign = text_[0] == '-' ? -1 : 1;
+    text_.remove_prefix(1);
+    int64_t hours = 0, minutes = 0;
+    if (!Number(2, 15, hours) || (Sign(':') && !Number(2, 59, minutes)) || !text_.empty()) return false;
+    seconds = int32_t(sign * (hours * 3600 + minutes * 60));
+    return true;
+  }
+
+  std::string_view text_;
+  CivilTime civil_;
+};
+
+std::string ZoneText(int32_t seconds) {
+  const int32_t minutes = (seconds < 0 ? -seconds : seconds) / 60;
+  std::string out = seconds < 0 ? "-" : "+";
+  for (const int32_t part : {minutes / 60, minutes % 60}) {
+    if (out.size() > 1) out += ':';
+    out += char('0' + part / 10);
+    out += char('0' + part % 10);
+  }
+  return out;
+}
+
+bool IsTimeOfDay(Oid type) { return type == oid::kTime || type == oid::kTimetz; }
+bool HasZone(Oid type) { return type == oid::kTimetz || type == oid::kTimestamptz; }
+
+std::string_view CastName(Oid type) {
+  switch (type) {
+    case oid::kDate: return "date";
+    case oid::kTime: return "time";
+    case oid::kTimetz: return "timetz";
+    case oid::kTimestamp: return "timestamp";
+    default: return "timestamptz";
+  }
+}
+
+}  // namespace
+
+std::optional<PathTime> ParsePathTime(std::string_view text) { return PathTimeReader(text).Read(); }
+
+std::string PathTimeText(const PathTime& time) {
+  std::string out;
+  const FormatContext iso;
+  switch (time.type) {
+    case oid::kDate: AppendDate(time.value, iso, out); return out;
+    case oid::kTime: AppendTime(time.value, out); return out;
+    case oid::kTimetz: AppendTime(time.value, out); return out + ZoneText(time.zone);
+    default: break;
+  }
+  AppendTimestamp(time.value + int64_t(time.zone) * kMicrosPerSecond, iso, out);
+  if (const size_t blank = out.find(' '); blank != std::string::npos) out[blank] = 'T';
+  return time.type == oid::kTimestamptz ? out + ZoneText(time.zone) : out;
+}
+
+std::string_view PathTimeType(Oid type) {
+  switch (type) {
+    case oid::kDate: return "date";
+    case oid::kTime: return "time without time zone";
+    case oid::kTimetz: return "time with time zone";
+    case oid::kTimestamp: return "timestamp without time zone";
+    default: return "timestamp with time zone";
+  }
+}
+
+StatusOr<std::optional<std::strong_ordering>> ComparePathTimes(const EvalContext& context, bool uses_zones,
+                                                               const PathTime& a, const PathTime& b) {
+  using Order = std::optional<std::strong_ordering>;
+  if (IsTimeOfDay(a.type) != IsTimeOfDay(b.type)) return Order();
+  if (a.type != b.type && HasZone(a.type) != HasZone(b.type) && !uses_zones) {
+    const Oid plain = HasZone(a.type) ? b.type : a.type;
+    const Oid zoned = HasZone(a.type) ? a.type : b.type;
+    return Status(Code::kUnimplemented, "0A000",
+                  "cannot convert value from " + std::string(CastName(plain)) + " to " + std::string(CastName(zoned)) +
+                      " without time zone usage")
+        .WithHint("Use *_tz() function for time zone support.");
+  }
+  const bool zoned = HasZone(a.type) || HasZone(b.type);
+  std::array<int64_t, 2> values{};
+  std::array<int32_t, 2> zones{};
+  for (size_t i = 0; i < 2; ++i) {
+    const PathTime& time = i == 0 ? a : b;
+    values[i] = time.value;
+    zones[i] = time.zone;
+    if (time.type == oid::kDate && a.type != b.type) {
+      ASSIGN_OR_RETURN(values[i], TimestampFromDate(time.value));
+    }
+    if (!zoned || time.type == oid::kTimestamptz) continue;
+    if (IsTimeOfDay(time.type)) {
+      if (time.type == oid::kTime) zones[i] = OffsetAt(context.format.transaction_time, *context.format.time_zone);
+      values[i] -= int64_t(zones[i]) * kMicrosPerSecond;
+    } else {
+      ASSIGN_OR_RETURN(values[i], UtcFromLocal(values[i], *context.format.time_zone));
+    }
+  }
+  if (values[0] != values[1] || !IsTimeOfDay(a.type)) return Order(values[0] <=> values[1]);
+  return Order(zones[1] <=> zones[0]);  // PostgreSQL's zones count to the west
+}
+
+}  // namespace orrery::sql

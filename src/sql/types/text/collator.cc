@@ -1,0 +1,169 @@
+#include "sql/types/text/collator.h"
+
+#define U_SHOW_CPLUSPLUS_API 0
+#include <unicode/ucol.h>
+#include <unicode/uloc.h>
+#include <unicode/ustring.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "orrery/base/assert.h"
+#include "orrery/sql/types/array.h"
+#include "orrery/sql/types/citext.h"
+#include "orrery/sql/types/compare.h"
+#include "orrery/sql/types/type.h"
+#include "sql/types/text/collator_cache.h"
+#include "sql/types/text/string_helpers.h"
+#include "sql/types/text/unicode.h"
+#include "sql/types/value_order.h"
+
+namespace orrery::sql {
+namespace {
+
+// ICU has rules for every name: those of the root for one that it does not know.
+const UCollator* CollatorOf(const CollationRules& rules) {
+  UCollator* known = rules.collator.load(std::memory_order_acquire);
+  if (known != nullptr) [[likely]]
+    return known;
+  UErrorCode status = U_ZERO_ERROR;
+  UCollator* const opened = ucol_open(rules.collation.locale.c_str(), &status);
+  ORRERY_ASSERT(U_SUCCESS(status) && opened != nullptr, "ICU has rules for a locale that it has had before");
+  if (rules.collator.compare_exchange_strong(known, opened, std::memory_order_acq_rel)) return opened;
+  ucol_close(opened);  // another thread was quicker
+  return known;
+}
+
+using Utf16 = std::vector<UChar>;
+
+Utf16 ToUtf16(std::string_view text) {
+  Utf16 out(text.size() + 1);  // a character takes no more units than bytes
+  int32_t size = 0;
+  UErrorCode status = U_ZERO_ERROR;
+  u_strFromUTF8(out.data(), int32_t(out.size()), &size, text.data(), int32_t(text.size()), &status);
+  out.resize(size_t(size));
+  return out;
+}
+
+std::string ToUtf8(const Utf16& text) {
+  std::string out(text.size() * 3, '\0');
+  int32_t size = 0;
+  UErrorCode status = U_ZERO_ERROR;
+  u_strToUTF8(out.data(), int32_t(out.size()), &size, text.data(), int32_t(text.size()), &status);
+  out.resize(size_t(size));
+  return out;
+}
+
+std::string MapByIcu(const std::string& locale, Letters to, std::string_view text) {
+  const Utf16 in = ToUtf16(text);
+  Utf16 out(in.size() + 16);
+  while (true) {
+    UErrorCode status = U_ZERO_ERROR;
+    const auto room = int32_t(out.size());
+    const auto length = int32_t(in.size());
+    const char* const name = locale.c_str();
+    const int32_t size = to == Letters::kUpper ? u_strToUpper(out.data(), room, in.data(), length, name, &status)
+                         : to == Letters::kLower
+                             ? u_strToLower(out.data(), room, in.data(), length, name, &status)
+                             : u_strToTitle(out.data(), room, in.data(), length, nullptr, name, &status);
+    const bool fits = status != U_BUFFER_OVERFLOW_ERROR;
+    out.resize(size_t(size));
+    if (fits) return ToUtf8(out);
+  }
+}
+
+std::string MapAscii(Letters to, std::string_view text) {
+  std::string out(text);
+  bool in_word = false;
+  for (char& c : out) {
+    c = to == Letters::kUpper || (to == Letters::kTitle && !in_word) ? AsciiUpper(c) : AsciiLower(c);
+    in_word = IsAlpha(c) || IsDigit(c);
+  }
+  return out;
+}
+
+}  // namespace
+
+Status CheckIcuLocale(std::string_view locale) {
+  UErrorCode status = U_ZERO_ERROR;
+  UCollator* const collator = ucol_open(std::string(locale).c_str(), &status);
+  if (collator != nullptr) ucol_close(collator);
+  if (U_SUCCESS(status)) return OkStatus();
+  return {Code::kInvalidArgument, "22023",
+          "could not open collator for locale \"" + std::string(locale) + "\": " + u_errorName(status)};
+}
+
+std::string CollationVersion(Oid collation) {
+  const CollationRules* const rules = FindRules(collation);
+  if (rules == nullptr || !rules->collation.is_icu()) return "";
+  UVersionInfo version;
+  ucol_getVersion(CollatorOf(*rules), version);
+  char text[U_MAX_VERSION_STRING_LENGTH];
+  u_versionToString(version, text);
+  return text;
+}
+
+namespace {
+
+// By ICU's rules, and where they see no difference by the bytes.
+std::strong_ordering CompareByRules(const UCollator* collator, std::string_view a, std::string_view b) {
+  if (a == b) return std::strong_ordering::equal;
+  UErrorCode status = U_ZERO_ERROR;
+  const UCollationResult order =
+      ucol_strcollUTF8(collator, a.data(), int32_t(a.size()), b.data(), int32_t(b.size()), &status);
+  if (U_SUCCESS(status) && order != UCOL_EQUAL)
+    return order == UCOL_LESS ? std::strong_ordering::less : std::strong_ordering::greater;
+  return a.compare(b) <=> 0;
+}
+
+}  // namespace
+
+void AppendSortKey(Oid collation, std::string_view text, std::string& out) {
+  const CollationRules* const rules = FindRules(collation);
+  ORRERY_ASSERT(rules != nullptr, "a collation is registered before keys are made by it");
+  const UCollator* const collator = CollatorOf(*rules);
+  const Utf16 units = ToUtf16(text);
+  const size_t begin = out.size();
+  out.resize(begin + units.size() * 4 + 16);
+  while (true) {
+    const auto room = int32_t(out.size() - begin);
+    const int32_t size = ucol_getSortKey(collator, units.data(), int32_t(units.size()),
+                                         reinterpret_cast<uint8_t*>(out.data() + begin), room);
+    ORRERY_ASSERT(size > 0, "ICU makes a sort key of every text");
+    out.resize(begin + size_t(size));
+    if (size > room) continue;
+    out.pop_back();  // a zero
+    return;
+  }
+}
+
+std::string ComparedText(Oid plain_type, std::string_view text) {
+  if (plain_type == oid::kBpchar) return std::string(WithoutTrailingBlanks(text));
+  return plain_type == kCitext ? ToLowerText(text) : std::string(text);
+}
+
+std::strong_ordering CompareCollated(Oid type, const Datum& a, const Datum& b) {
+  const Oid plain = PlainType(type);
+  const Oid collation = CollationOfType(type);
+  if (const Oid element = ElementTypeOf(plain); element != oid::kInvalid)
+    return CompareArraysAs(CollatedType(element, collation), a, b);
+  const CollationRules* const rules = FindRules(collation);
+  if (rules == nullptr || !rules->collation.is_icu()) return CompareDatums(plain, a, b);
+  const UCollator* const collator = CollatorOf(*rules);
+  if (plain == oid::kText || plain == oid::kVarchar) [[likely]]
+    return CompareByRules(collator, a.as_bytes(), b.as_bytes());
+  return CompareByRules(collator, ComparedText(plain, a.as_bytes()), ComparedText(plain, b.as_bytes()));
+}
+
+bool KnowsAsciiAlone(Oid collation) {
+  return collation == kCCollation || collation == kPosixCollation || collation == kUcsBasicCollation;
+}
+
+std::string MapCase(Oid collation, Letters to, std::string_view text) {
+  if (KnowsAsciiAlone(collation)) return MapAscii(to, text);
+  if (SortsByRules(collation)) return MapByIcu(FindCollation(collation)->locale, to, text);
+  return to == Letters::kUpper ? ToUpperText(text) : to == Letters::kLower ? ToLowerText(text) : ToInitcapText(text);
+}
+
+}  // namespace orrery::sql
