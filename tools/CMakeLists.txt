@@ -1,4 +1,5 @@
-add_executable(tidy tidy/tidy.cc tidy/arrows.cc tidy/functions.cc)
+add_executable(tidy tidy/tidy.cc tidy/arrows.cc tidy/functions.cc tidy/class_parser.cc tidy/sizes.cc
+               tidy/sizes_self_test.cc)
 target_compile_options(tidy PRIVATE ${ORRERY_WARNINGS})
 add_test(NAME tidy COMMAND tidy ${CMAKE_SOURCE_DIR})
 add_test(NAME tidy_finds_violations COMMAND tidy --self-test)

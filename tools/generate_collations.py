@@ -9,7 +9,7 @@ import argparse
 import pathlib
 import subprocess
 
-OUT = pathlib.Path(__file__).resolve().parent.parent / "src" / "sql" / "types" / "collation_locales.cc"
+OUT = pathlib.Path(__file__).resolve().parent.parent / "src" / "sql" / "types" / "text" / "collation_locales.cc"
 QUERY = "select oid, colliculocale from pg_collation where collprovider = 'i' and oid < 16384 order by oid"
 
 

@@ -3,15 +3,15 @@
 
 Usage: tools/generate_sql_catalogue.py --port 5432 [--host 127.0.0.1] [--user postgres]
 
-The output (src/sql/types/builtin_*.cc) is checked in: PostgreSQL 15's catalogue does not change. Only objects over
-the types that sql/types knows are written. A function's symbol names its evaluator: PostgreSQL's C function, or
-sql_<name>_<oid> where PostgreSQL implements it in SQL.
+The output (src/sql/types/builtins/builtin_*.cc) is checked in: PostgreSQL 15's catalogue does not change. Only
+objects over the types that sql/types knows are written. A function's symbol names its evaluator: PostgreSQL's C
+function, or sql_<name>_<oid> where PostgreSQL implements it in SQL.
 """
 import argparse
 import pathlib
 import subprocess
 
-SOURCES = pathlib.Path(__file__).resolve().parent.parent / "src" / "sql" / "types"
+SOURCES = pathlib.Path(__file__).resolve().parent.parent / "src" / "sql" / "types" / "builtins"
 TYPES = (16, 17, 18, 19, 20, 21, 23, 24, 25, 26, 700, 701, 705, 1042, 1043, 1082, 1083, 1114, 1184,
          1186, 1700, 2202, 2203, 2204, 2205, 2206, 2249, 2275, 2276, 2278, 2776, 2950, 4089, 4096)
 # Arrays of them, and the polymorphic pseudo-types (anyarray, anyelement, anyenum, anycompatible and its kin).

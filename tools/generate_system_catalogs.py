@@ -3,8 +3,8 @@
 
 Usage: tools/generate_system_catalogs.py --port 5432 [--host 127.0.0.1] [--user postgres]
 
-The output (src/sql/catalog/virtual_tables_{columns,constant}_*.cc) is checked in. Types that sql/types does not know
-are replaced: domains by their base type, expression trees by text, arrays of such types by text[].
+The output (src/sql/catalog/system_views/virtual_tables_{columns,constant}_*.cc) is checked in. Types that sql/types
+does not know are replaced: domains by their base type, expression trees by text, arrays of such types by text[].
 """
 import argparse
 import pathlib
@@ -14,7 +14,7 @@ import subprocess
 from generate_sql_catalogue import (ANY_RANGE, ARRAYS, JSON, JSON_ARRAYS, PSEUDO_TYPES, RANGE_ARRAYS, RANGES, SCALAR_ARRAYS,
                                     SCALARS)
 
-SOURCES = pathlib.Path(__file__).resolve().parent.parent / "src" / "sql" / "catalog"
+SOURCES = pathlib.Path(__file__).resolve().parent.parent / "src" / "sql" / "catalog" / "system_views"
 TYPES = (16, 17, 18, 19, 20, 21, 23, 24, 25, 26, 700, 701, 1042, 1043, 1082, 1083, 1114, 1184, 1186, 1700, 2205, 2206) + SCALARS
 PROVIDED_TYPES = TYPES + JSON + JSON_ARRAYS + SCALAR_ARRAYS + (705, 2202, 2203, 2204, 2249, 2275, 2276, 2278, 2776, 2950, 4089, 4096) + ARRAYS + (
     RANGES + RANGE_ARRAYS + ANY_RANGE + PSEUDO_TYPES)

@@ -11,7 +11,7 @@ import pathlib
 import re
 import subprocess
 
-OUT = pathlib.Path(__file__).resolve().parent.parent / "src" / "sql" / "types" / "time_zone_names.cc"
+OUT = pathlib.Path(__file__).resolve().parent.parent / "src" / "sql" / "types" / "datetime" / "time_zone_names.cc"
 QUESTION = """
 select 'a', lower(abbrev), extract(epoch from utc_offset)::int, is_dst from pg_timezone_abbrevs order by 2;
 select 'n', name, '', '' from pg_timezone_names where name !~ '^(posix|right)/' order by lower(name) collate "C";

@@ -9,7 +9,7 @@ import argparse
 import pathlib
 import subprocess
 
-OUT = pathlib.Path(__file__).resolve().parent.parent / "src" / "sql" / "types" / "unicode_tables.cc"
+OUT = pathlib.Path(__file__).resolve().parent.parent / "src" / "sql" / "types" / "text" / "unicode_tables.cc"
 CLASSES = ["alpha", "lower", "upper", "punct", "print", "space", "blank", "cntrl"]
 SETUP = """
 create temp table points as

@@ -1,5 +1,5 @@
 // SimEngine: what lies over the store of a simulated node. As a real node's CachedEngine; and its walks over versions
-// of certain times leave out others as one over files does, some of them and not all (storage/suffix_walks.h).
+// of certain times leave out others as one over files does, some of them and not all (storage/engine/suffix_walks.h).
 #pragma once
 
 #include <memory>

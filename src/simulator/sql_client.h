@@ -48,7 +48,7 @@ class SqlClient {
     if (opened.ok()) session_ = std::move(*opened);
   }
   Status Run(const std::string& text, SqlAnswer& answer) {
-    if (!session_) return UnavailableError("no SQL here: it needs --stack=server");
+    if (!session_) return UnavailableError("SQL workloads require --stack=server");
     return session_->Query(context_, text, answer).status();
   }
   Status Run(const std::string& text) {

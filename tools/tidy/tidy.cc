@@ -8,6 +8,9 @@
 #include <set>
 #include <sstream>
 
+#include "class_parser.h"
+#include "sizes.h"
+
 namespace tidy {
 namespace {
 
@@ -130,22 +133,50 @@ std::set<std::string> OlderFiles(const fs::path& root) {
   return files;
 }
 
-int CheckTree(const fs::path& root) {
-  const std::set<std::string> older = OlderFiles(root);
-  std::vector<Finding> findings;
-  int files = 0;
+// The files of the directories that tidy checks, in a fixed order.
+std::set<fs::path> ListFiles(const fs::path& root) {
+  std::set<fs::path> paths;
   for (const char* folder : {"include", "src", "tests", "tools", "docs"}) {
     if (!fs::exists(root / folder)) continue;
     for (const auto& entry : fs::recursive_directory_iterator(root / folder)) {
-      const auto extension = entry.path().extension();
-      if (!entry.is_regular_file() || (extension != ".h" && extension != ".cc" && extension != ".md")) continue;
       if (entry.path().generic_string().find("/node_modules/") != std::string::npos) continue;
-      File file = Load(root, entry.path());
-      file.is_older = older.contains(file.path);
-      CheckFile(file, findings);
-      ++files;
+      if (entry.is_regular_file()) paths.insert(entry.path());
     }
   }
+  return paths;
+}
+
+bool IsCpp(const fs::path& path) { return path.extension() == ".h" || path.extension() == ".cc"; }
+
+int PrintLargestClasses(const fs::path& root) {
+  constexpr size_t kShown = 40;
+  std::vector<Class> classes;
+  for (const fs::path& path : ListFiles(root)) {
+    if (IsCpp(path)) ParseClasses(Load(root, path), classes);
+  }
+  std::vector<ClassSize> sizes = MeasureClasses(classes);
+  sizes.resize(std::min(sizes.size(), kShown));
+  for (const ClassSize& size : sizes) std::printf("%d %s %s\n", size.methods, size.name.c_str(), size.path.c_str());
+  return 0;
+}
+
+int CheckTree(const fs::path& root) {
+  const std::set<std::string> older = OlderFiles(root);
+  std::vector<Finding> findings;
+  std::vector<std::string> paths;
+  std::vector<Class> classes;
+  int files = 0;
+  for (const fs::path& path : ListFiles(root)) {
+    paths.push_back(path.lexically_relative(root).generic_string());
+    if (!IsCpp(path) && path.extension() != ".md") continue;
+    File file = Load(root, path);
+    file.is_older = older.contains(file.path);
+    CheckFile(file, findings);
+    if (IsCpp(path)) ParseClasses(file, classes);
+    ++files;
+  }
+  CheckDirectories(paths, findings);
+  CheckClasses(MeasureClasses(classes), Load(root, root / kLargeClassesPath).lines, findings);
   std::sort(findings.begin(), findings.end(), [](const Finding& a, const Finding& b) {
     return std::tie(a.path, a.line) < std::tie(b.path, b.line);
   });
@@ -185,7 +216,8 @@ int SelfTest() {
       ++missed;
     }
   }
-  std::printf("tidy self-test: %zu planted, %d missed\n", planted.size(), missed);
+  missed += SelfTestSizes();
+  std::printf("tidy self-test: %d failures\n", missed);
   return missed == 0 ? 0 : 1;
 }
 
@@ -234,8 +266,11 @@ std::string BlankCommentsAndLiterals(std::string_view text) {
 
 int main(int argc, char** argv) {
   if (argc == 2 && std::string_view(argv[1]) == "--self-test") return tidy::SelfTest();
+  if (argc == 3 && std::string_view(argv[1]) == "--classes") return tidy::PrintLargestClasses(argv[2]);
   if (argc != 2 || argv[1][0] == '-') {
-    std::printf("usage: tidy ROOT | tidy --self-test\nChecks the house rules over the source tree.\n");
+    std::printf(
+        "usage: tidy ROOT | tidy --classes ROOT | tidy --self-test\n"
+        "Checks the source tree against docs/design/style.md. --classes prints the classes with the most methods.\n");
     return argc == 2 && std::string_view(argv[1]) == "--help" ? 0 : 2;
   }
   return tidy::CheckTree(argv[1]);

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "orrery/base/ids.h"
+#include "orrery/base/out_of_line.h"
 #include "orrery/base/shared_bytes.h"
 #include "orrery/base/status.h"
 
@@ -43,6 +44,8 @@ template <class T> struct IsOptional : std::false_type {};
 template <class T> struct IsOptional<std::optional<T>> : std::true_type {};
 template <class T> struct IsVariant : std::false_type {};
 template <class... T> struct IsVariant<std::variant<T...>> : std::true_type {};
+template <class T> struct IsOutOfLine : std::false_type {};
+template <class T> struct IsOutOfLine<OutOfLine<T>> : std::true_type {};
 template <class T> struct IsStrongId : std::false_type {};
 template <class T> struct IsStrongId<StrongId<T>> : std::true_type {};
 
@@ -83,6 +86,17 @@ class Writer {
   char gathered_[kGatheredMax];
 };
 
+struct Encoder;
+struct FieldSetter;
+// Defined in out_of_line_impl.h.
+template <class Variant>
+struct OutOfLineCodec {
+  static void Encode(Encoder& encoder, uint32_t field, const Variant& value);
+  static bool Decode(FieldSetter& setter, Variant& value);
+};
+template <class Variant>
+OutOfLineCodec<Variant> CodecOf(const OutOfLine<Variant>&);
+
 struct Encoder {
   Writer& out;
   bool keep_default = false;  // elements of vectors, optionals and variants are written even when zero
@@ -105,6 +119,8 @@ struct Encoder {
     } else if constexpr (kIsString<T>) {
       if (value.empty() && !keep_default) return;
       out.Bytes(Tag(field, kBytes), value);
+    } else if constexpr (IsOutOfLine<T>::value) {
+      decltype(CodecOf(value))::Encode(*this, field, value);
     } else if constexpr (IsVariant<T>::value) {
       const Writer::Nested nested = out.Begin(Tag(field, kBytes));
       std::visit([&](const auto& v) { Encoder{out, true}(uint32_t(value.index() + 1), v); }, value);
@@ -180,6 +196,8 @@ struct FieldSetter {
       if (field.type != kBytes) return false;
       value = std::string(field.bytes);
       return true;
+    } else if constexpr (IsOutOfLine<T>::value) {
+      return decltype(CodecOf(value))::Decode(*this, value);
     } else if constexpr (IsVariant<T>::value) {
       if (field.type != kBytes || depth >= kDepthMax) return false;
       std::string_view in = field.bytes;

@@ -19,7 +19,7 @@ constexpr std::string_view kRequestNames[] = {
     "Get", "Scan", "Put", "ConditionalPut", "Delete", "ClearRange", "EndTxn", "HeartbeatTxn", "PushTxn",
     "ResolveIntent", "Refresh", "Gc", "AdminSplit", "AdminTransferLease", "AdminChangeReplicas",
     "InsertMany", "RecallLoan", "Export", "QueryIntent", "RecoverTxn"};
-static_assert(std::size(kRequestNames) == std::variant_size_v<Request>);
+static_assert(std::size(kRequestNames) == std::variant_size_v<RequestVariant>);
 
 }  // namespace
 

@@ -1,5 +1,5 @@
-// CommitPart: one range's part of a commit over several ranges of one store (docs/design/transactions.md, "One store's
-// ranges commit together"). Plain data of the task that commits.
+// CommitPart: one range's part of a commit over several ranges of one store (docs/design/transactions.md, "Ranges with
+// one leader commit together"). Plain data of the task that commits.
 #pragma once
 
 #include <memory>

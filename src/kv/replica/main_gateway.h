@@ -1,5 +1,5 @@
-// MainGateway: through which node a range's requests come, so that its lease can go there (kv/cluster/placement.cc). A
-// hint, and cheap to count.
+// MainGateway: through which node a range's requests come, so that its lease can go there (kv/placement/placement.cc).
+// A hint, and cheap to count.
 //
 // Thread safety: Take, by one task at a time; the others, by many.
 #pragma once

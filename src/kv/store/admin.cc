@@ -139,7 +139,7 @@ bool StoreImpl::IsAdmin(const BatchRequest& request) const {
 
 namespace {
 
-// Leases follow their requests (kv/cluster/placement.cc). To send one elsewhere for its company's sake would only make
+// Leases follow their requests (kv/placement/placement.cc). To send one elsewhere for its company's sake would only make
 // it come back, and while it travels the company goes on to meet it where it was.
 bool StaysWithItsRequests(Replica& replica, const AdminTransferLeaseRequest& move, MonoTime now) {
   if (move.for_company == 0) return false;

@@ -31,7 +31,7 @@ class WrittenTogether {
   bool IsCounting() const { return is_counting_.load(std::memory_order_relaxed); }
   // A commit that took place at once, in this range among others.
   void NoteCommitted(RangeId range, MonoTime now);
-  // Then its lease stays where the others' are, however many there are (`kv/cluster/placement.cc` evens them out).
+  // Then its lease stays where the others' are, however many there are (`kv/placement/placement.cc` evens them out).
   bool WasLately(RangeId range, MonoTime now) const;
 
   // Leases that should go to another node, by the commits since the last call: a range follows one that nearly all its

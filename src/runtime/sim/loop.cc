@@ -81,10 +81,19 @@ bool WaitQueue::WaitUntil(Loop& loop, MonoTime deadline, std::string reason) {
 
 // ---- Loop
 
+// Sanitizers cannot follow a switch of stacks. Both back ends produce the same run.
+static bool UsesFibers([[maybe_unused]] const SimulatorOptions& options) {
+#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
+  return false;
+#else
+  return options.backend == SimBackend::kFiber;
+#endif
+}
+
 Loop::Loop(uint64_t seed, const SimulatorOptions& options)
     : options_(options),
       random_(Hash64("schedule", seed)),
-      switches_(options.backend == SimBackend::kFiber ? NewFiberFactory() : NewBatonFactory()) {}
+      switches_(UsesFibers(options) ? NewFiberFactory() : NewBatonFactory()) {}
 
 Loop::~Loop() {
   // Tasks of a failed run stand in the middle of their functions; unwinding them would run their code.

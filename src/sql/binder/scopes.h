@@ -1,4 +1,4 @@
-// What a StatementBinder knows while it binds: scopes of names, a query's state, the queries of WITH. A Scope holds
+// What the binder knows while it binds: scopes of names, a query's state, the queries of WITH. A Scope holds
 // the columns an expression may name; scopes chain outwards through subqueries.
 #pragma once
 

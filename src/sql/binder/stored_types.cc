@@ -5,7 +5,8 @@
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/stored_names.h"
 #include "orrery/sql/types/text_io.h"
-#include "sql/binder/statement_binder.h"
+#include "sql/binder/expr/expr_nodes.h"
+#include "sql/binder/scopes.h"
 
 namespace orrery::sql {
 

@@ -23,7 +23,7 @@
 
 namespace orrery::sql {
 
-class CatalogTxnImpl;  // catalog_txn.h
+struct DdlContext;  // ddl/ddl_context.h
 
 class CatalogImpl final : public Catalog {
  public:
@@ -54,7 +54,7 @@ class CatalogImpl final : public Catalog {
     if (who == SeenBy::kAllNodes) access_.TellHolders(scope_.context, kDescriptorTableId);
   }
 
-  Status SettleTemporary(const runtime::Context& context, TemporarySchema& schema) override;  // ddl_temporary.cc
+  Status SettleTemporary(const runtime::Context& context, TemporarySchema& schema) override;  // temporary_cleanup.cc
   Status DropTemporary(const runtime::Context& context, TemporarySchema& schema) override;
   void EndTemporary(const TemporarySchema& schema) override;
 
@@ -107,7 +107,7 @@ class CatalogImpl final : public Catalog {
   Status Bootstrap(const runtime::Context& context);
   // A schema change of the server's own.
   Status RunChange(const runtime::Context& context, std::string_view name, TemporarySchema* temporary,
-                   const std::function<Status(CatalogTxnImpl&, kv::Txn&)>& body);
+                   const std::function<Status(const DdlContext&)>& body);
   Status DropSchemaOfSession(const runtime::Context& context, DescriptorId schema);
 
   runtime::Runtime& runtime_;

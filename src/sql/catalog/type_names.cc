@@ -1,11 +1,16 @@
 #include "orrery/sql/catalog/type_names.h"
 
 #include <algorithm>
+#include <memory>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/catalog/catalog_impl.h"
+#include "sql/catalog/txn/schema_lookup.h"
 
 namespace orrery::sql {
 
@@ -18,8 +23,12 @@ Oid FindTypeNamed(const Access& access, DescriptorId schema, std::string_view na
   return oid::kInvalid;
 }
 
-StatusOr<Oid> FindTypeNamed(const runtime::Context& context, CatalogReader& catalog, RoleId role,
-                            std::string_view schema, std::string_view name) {
+namespace {
+
+// `Schemas` is CatalogReader or SchemaLookup.
+template <class Schemas>
+StatusOr<Oid> FindTypeInSchemas(const runtime::Context& context, Schemas& catalog, RoleId role, std::string_view schema,
+                                std::string_view name) {
   ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccess(context));
   const auto may_use = [&](DescriptorId id) {
     const bool is_temporary = catalog.temporary() != nullptr && catalog.temporary()->id == id;
@@ -37,6 +46,17 @@ StatusOr<Oid> FindTypeNamed(const runtime::Context& context, CatalogReader& cata
     if (const Oid found = id && may_use(id) ? FindTypeNamed(*access, id, name) : oid::kInvalid) return found;
   }
   return Oid{oid::kInvalid};
+}
+
+}  // namespace
+
+StatusOr<Oid> FindTypeNamed(const runtime::Context& context, CatalogReader& catalog, RoleId role,
+                            std::string_view schema, std::string_view name) {
+  return FindTypeInSchemas(context, catalog, role, schema, name);
+}
+
+StatusOr<Oid> SchemaLookup::FindType(const runtime::Context& context, std::string_view schema, std::string_view name) {
+  return FindTypeInSchemas(context, *this, scope_.role(), schema, name);
 }
 
 bool UsesType(Oid column, Oid type) {

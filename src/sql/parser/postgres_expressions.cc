@@ -1,6 +1,6 @@
 // Expressions of PostgreSQL's raw parse tree (src/include/nodes/parsenodes.h and primnodes.h of PostgreSQL 15).
 #include "orrery/sql/parser/cursor_words.h"
-#include "sql/parser/postgres_tree.h"
+#include "sql/parser/postgres_query_tree.h"
 
 namespace orrery::sql {
 
@@ -13,43 +13,25 @@ std::vector<std::string> Strings(const ::List* list) {
   return out;
 }
 
-bool PostgresTree::TooDeep() {
-  if (depth_ <= limits_.depth_max && expression_depth_ <= kExpressionDepthMax) return false;
-  Fail(Status(Code::kResourceExhausted, "54001", "stack depth limit exceeded")
-           .WithHint("Nest expressions and subqueries less deeply."));
-  return true;
+ParsedExprPtr PostgresQueryTree::Expression(const ::Node* node) {
+  if (!node || !state_.status().ok()) return nullptr;
+  const auto level = state_.EnterExpression();
+  return state_.TooDeep() ? nullptr : ExpressionOfKind(node);
 }
 
-std::nullptr_t PostgresTree::Unsupported(std::string_view construct, int location) {
-  return Fail(UnsupportedError(construct).WithPosition(CharacterPosition(query_, location)));
-}
-
-std::nullptr_t PostgresTree::SyntaxError(std::string_view message, int location) {
-  return Fail(Status(Code::kInvalidArgument, "42601", message)
-                  .WithPosition(CharacterPosition(query_, location)));
-}
-
-ParsedExprPtr PostgresTree::Expression(const ::Node* node) {
-  if (!node || !status_.ok()) return nullptr;
-  ++expression_depth_;
-  ParsedExprPtr out = TooDeep() ? nullptr : ExpressionOfKind(node);
-  --expression_depth_;
-  return out;
-}
-
-void PostgresTree::Expressions(const ::List* list, std::vector<ParsedExprPtr>& out) {
+void PostgresQueryTree::Expressions(const ::List* list, std::vector<ParsedExprPtr>& out) {
   out.reserve(out.size() + size_t(list_length(list)));
-  for (int i = 0; i < list_length(list) && status_.ok(); ++i)
+  for (int i = 0; i < list_length(list) && state_.status().ok(); ++i)
     out.push_back(Expression(static_cast<const ::Node*>(list_nth(list, i))));
 }
 
-ParsedExprPtr PostgresTree::Make(P::Kind kind, int location, const ::List* args) {
+ParsedExprPtr PostgresQueryTree::Make(P::Kind kind, int location, const ::List* args) {
   auto out = std::make_unique<P>(kind, location);
   Expressions(args, out->args);
   return out;
 }
 
-ParsedExprPtr PostgresTree::ExpressionOfKind(const ::Node* node) {
+ParsedExprPtr PostgresQueryTree::ExpressionOfKind(const ::Node* node) {
   switch (nodeTag(node)) {
     case T_A_Const: return Constant(As<::A_Const>(node));
     case T_ColumnRef: return ColumnReference(As<::ColumnRef>(node));
@@ -91,20 +73,20 @@ ParsedExprPtr PostgresTree::ExpressionOfKind(const ::Node* node) {
     case T_SetToDefault: return std::make_unique<P>(P::Kind::kDefault, As<::SetToDefault>(node)->location);
     case T_GroupingFunc:
       return Make(P::Kind::kGrouping, As<::GroupingFunc>(node)->location, As<::GroupingFunc>(node)->args);
-    case T_XmlExpr: return Unsupported("XML", As<::XmlExpr>(node)->location);
-    case T_XmlSerialize: return Unsupported("XMLSERIALIZE");
+    case T_XmlExpr: return state_.Unsupported("XML", As<::XmlExpr>(node)->location);
+    case T_XmlSerialize: return state_.Unsupported("XMLSERIALIZE");
     case T_CurrentOfExpr: {
       auto out = std::make_unique<P>(P::Kind::kKeyword);
       out->text = kCurrentOf;
       out->names = {Text(As<::CurrentOfExpr>(node)->cursor_name)};
       return out;
     }
-    case T_MultiAssignRef: return Unsupported("multiple-column assignment from a subquery");
-    default: return Unsupported("this kind of expression");
+    case T_MultiAssignRef: return state_.Unsupported("multiple-column assignment from a subquery");
+    default: return state_.Unsupported("this kind of expression");
   }
 }
 
-ParsedExprPtr PostgresTree::Constant(const ::A_Const* node) {
+ParsedExprPtr PostgresQueryTree::Constant(const ::A_Const* node) {
   if (node->isnull) return std::make_unique<P>(P::Kind::kNull, node->location);
   auto out = std::make_unique<P>(P::Kind::kInteger, node->location);
   switch (nodeTag(&node->val)) {
@@ -129,17 +111,17 @@ ParsedExprPtr PostgresTree::Constant(const ::A_Const* node) {
   return out;
 }
 
-ParsedExprPtr PostgresTree::Parameter(const ::ParamRef* node) {
+ParsedExprPtr PostgresQueryTree::Parameter(const ::ParamRef* node) {
   auto out = std::make_unique<P>(P::Kind::kParameter, node->location);
   out->integer = node->number;
   if (node->number < 1 || node->number > 65535)
-    return Fail(Status(Code::kInvalidArgument, "42P02", "there is no parameter $" + std::to_string(node->number))
-                    .WithPosition(CharacterPosition(query_, node->location)));
+    return state_.Fail(Status(Code::kInvalidArgument, "42P02", "there is no parameter $" + std::to_string(node->number))
+                           .WithPosition(CharacterPosition(state_.query(), node->location)));
   if (node->number > parameter_count_) parameter_count_ = node->number;
   return out;
 }
 
-ParsedExprPtr PostgresTree::ColumnReference(const ::ColumnRef* node) {
+ParsedExprPtr PostgresQueryTree::ColumnReference(const ::ColumnRef* node) {
   auto out = std::make_unique<P>(P::Kind::kColumn, node->location);
   for (int i = 0; i < list_length(node->fields); ++i) {
     const auto* field = static_cast<const ::Node*>(list_nth(node->fields, i));
@@ -149,14 +131,14 @@ ParsedExprPtr PostgresTree::ColumnReference(const ::ColumnRef* node) {
   return out;
 }
 
-ParsedExprPtr PostgresTree::Boolean(const ::BoolExpr* node) {
+ParsedExprPtr PostgresQueryTree::Boolean(const ::BoolExpr* node) {
   const P::Kind kind = node->boolop == AND_EXPR  ? P::Kind::kAnd
                        : node->boolop == OR_EXPR ? P::Kind::kOr
                                                  : P::Kind::kNot;
   return Make(kind, node->location, node->args);
 }
 
-ParsedExprPtr PostgresTree::Test(const ::BooleanTest* node) {
+ParsedExprPtr PostgresQueryTree::Test(const ::BooleanTest* node) {
   auto out = std::make_unique<P>(P::Kind::kBooleanTest, node->location);
   switch (node->booltesttype) {
     case IS_TRUE: out->test = P::Test::kTrue; break;
@@ -170,26 +152,26 @@ ParsedExprPtr PostgresTree::Test(const ::BooleanTest* node) {
   return out;
 }
 
-ParsedExprPtr PostgresTree::Cast(const ::TypeCast* node) {
+ParsedExprPtr PostgresQueryTree::Cast(const ::TypeCast* node) {
   auto out = std::make_unique<P>(P::Kind::kCast, node->location);
   out->args.push_back(Expression(node->arg));
   out->type = TypeName(node->typeName);
   return out;
 }
 
-ParsedTypeName PostgresTree::TypeName(const ::TypeName* node) {
+ParsedTypeName PostgresQueryTree::TypeName(const ::TypeName* node) {
   ParsedTypeName out;
   if (!node) return out;
   out.names = Strings(node->names);
   out.position = node->location;
   out.array_dimensions = list_length(node->arrayBounds);
-  if (node->setof) Unsupported("SETOF", node->location);
-  if (node->pct_type) Unsupported("%TYPE", node->location);
+  if (node->setof) state_.Unsupported("SETOF", node->location);
+  if (node->pct_type) state_.Unsupported("%TYPE", node->location);
   for (int i = 0; i < list_length(node->typmods); ++i) {
     const auto* modifier = static_cast<const ::Node*>(list_nth(node->typmods, i));
     const auto* constant = As<::A_Const>(modifier);
     if (!IsA(modifier, A_Const) || constant->isnull || !IsA(&constant->val, Integer)) {
-      SyntaxError("type modifiers must be simple constants or identifiers", node->location);
+      state_.SyntaxError("type modifiers must be simple constants or identifiers", node->location);
       return out;
     }
     out.modifiers.push_back(constant->val.ival.ival);
@@ -197,7 +179,7 @@ ParsedTypeName PostgresTree::TypeName(const ::TypeName* node) {
   return out;
 }
 
-ParsedExprPtr PostgresTree::Operator(const ::A_Expr* node) {
+ParsedExprPtr PostgresQueryTree::Operator(const ::A_Expr* node) {
   P::Kind kind = P::Kind::kOperator;
   bool negated = false;
   switch (node->kind) {
@@ -227,7 +209,7 @@ ParsedExprPtr PostgresTree::Operator(const ::A_Expr* node) {
   return out;
 }
 
-ParsedExprPtr PostgresTree::Between(const ::A_Expr* node) {
+ParsedExprPtr PostgresQueryTree::Between(const ::A_Expr* node) {
   auto out = std::make_unique<P>(P::Kind::kBetween, node->location);
   out->negated = node->kind == AEXPR_NOT_BETWEEN || node->kind == AEXPR_NOT_BETWEEN_SYM;
   out->symmetric = node->kind == AEXPR_BETWEEN_SYM || node->kind == AEXPR_NOT_BETWEEN_SYM;
@@ -236,7 +218,7 @@ ParsedExprPtr PostgresTree::Between(const ::A_Expr* node) {
   return out;
 }
 
-ParsedExprPtr PostgresTree::Function(const ::FuncCall* node) {
+ParsedExprPtr PostgresQueryTree::Function(const ::FuncCall* node) {
   auto out = std::make_unique<P>(P::Kind::kFunction, node->location);
   out->variadic = node->func_variadic;
   out->names = Strings(node->funcname);
@@ -254,7 +236,7 @@ ParsedExprPtr PostgresTree::Function(const ::FuncCall* node) {
     }
     out->args.push_back(Expression(arg));
     if (!out->arg_names.empty() && out->args.back())
-      return SyntaxError("positional argument cannot follow named argument", out->args.back()->position);
+      return state_.SyntaxError("positional argument cannot follow named argument", out->args.back()->position);
   }
   out->order_by = SortItems(node->agg_order);
   out->filter = Expression(node->agg_filter);
@@ -263,7 +245,7 @@ ParsedExprPtr PostgresTree::Function(const ::FuncCall* node) {
 }
 
 // parsenodes.h: FRAMEOPTION_…
-ParsedWindow PostgresTree::Window(const ::WindowDef* node) {
+ParsedWindow PostgresQueryTree::Window(const ::WindowDef* node) {
   using Bound = ParsedWindow::Bound;
   ParsedWindow out;
   out.name = Text(node->name);
@@ -291,7 +273,7 @@ ParsedWindow PostgresTree::Window(const ::WindowDef* node) {
   return out;
 }
 
-ParsedExprPtr PostgresTree::Case(const ::CaseExpr* node) {
+ParsedExprPtr PostgresQueryTree::Case(const ::CaseExpr* node) {
   auto out = std::make_unique<P>(P::Kind::kCase, node->location);
   out->args.push_back(Expression(reinterpret_cast<const ::Node*>(node->arg)));
   for (int i = 0; i < list_length(node->args); ++i) {
@@ -304,7 +286,7 @@ ParsedExprPtr PostgresTree::Case(const ::CaseExpr* node) {
   return out;
 }
 
-ParsedExprPtr PostgresTree::Sublink(const ::SubLink* node) {
+ParsedExprPtr PostgresQueryTree::Sublink(const ::SubLink* node) {
   auto out = std::make_unique<P>(P::Kind::kSubquery, node->location);
   switch (node->subLinkType) {
     case EXISTS_SUBLINK: out->subquery_kind = P::SubqueryKind::kExists; break;
@@ -312,7 +294,7 @@ ParsedExprPtr PostgresTree::Sublink(const ::SubLink* node) {
     case ARRAY_SUBLINK: out->subquery_kind = P::SubqueryKind::kArray; break;
     case ANY_SUBLINK: out->subquery_kind = P::SubqueryKind::kAny; break;
     case ALL_SUBLINK: out->subquery_kind = P::SubqueryKind::kAll; break;
-    default: return Unsupported("this kind of subquery", node->location);
+    default: return state_.Unsupported("this kind of subquery", node->location);
   }
   if (node->testexpr) out->args.push_back(Expression(node->testexpr));
   out->names = Strings(node->operName);  // empty for IN
@@ -321,7 +303,7 @@ ParsedExprPtr PostgresTree::Sublink(const ::SubLink* node) {
   return out;
 }
 
-ParsedExprPtr PostgresTree::Keyword(const ::SQLValueFunction* node) {
+ParsedExprPtr PostgresQueryTree::Keyword(const ::SQLValueFunction* node) {
   static constexpr const char* kNames[] = {
       "current_date",    "current_time",   "current_time",  "current_timestamp", "current_timestamp",
       "localtime",       "localtime",      "localtimestamp", "localtimestamp",   "current_role",
@@ -334,7 +316,7 @@ ParsedExprPtr PostgresTree::Keyword(const ::SQLValueFunction* node) {
 }
 
 // The run of brackets that begins at `next` of the list; leaves `next` at its last.
-ParsedExprPtr PostgresTree::Subscripts(const ::List* steps, int& next, ParsedExprPtr of) {
+ParsedExprPtr PostgresQueryTree::Subscripts(const ::List* steps, int& next, ParsedExprPtr of) {
   auto out = std::make_unique<P>(P::Kind::kSubscript, of->position);
   out->args.push_back(std::move(of));
   const int first = next;
@@ -358,7 +340,7 @@ ParsedExprPtr PostgresTree::Subscripts(const ::List* steps, int& next, ParsedExp
   return out;
 }
 
-ParsedExprPtr PostgresTree::Indirection(const ::A_Indirection* node) {
+ParsedExprPtr PostgresQueryTree::Indirection(const ::A_Indirection* node) {
   ParsedExprPtr out = Expression(node->arg);
   for (int i = 0; i < list_length(node->indirection) && out; ++i) {
     const auto* step = static_cast<const ::Node*>(list_nth(node->indirection, i));
@@ -379,9 +361,9 @@ ParsedExprPtr PostgresTree::Indirection(const ::A_Indirection* node) {
   return out;
 }
 
-std::vector<ParsedSortItem> PostgresTree::SortItems(const ::List* list) {
+std::vector<ParsedSortItem> PostgresQueryTree::SortItems(const ::List* list) {
   std::vector<ParsedSortItem> out;
-  for (int i = 0; i < list_length(list) && status_.ok(); ++i) {
+  for (int i = 0; i < list_length(list) && state_.status().ok(); ++i) {
     const auto* sort = static_cast<const ::SortBy*>(list_nth(list, i));
     ParsedSortItem& item = out.emplace_back();
     item.position = sort->location;
@@ -390,9 +372,9 @@ std::vector<ParsedSortItem> PostgresTree::SortItems(const ::List* list) {
     if (sort->sortby_dir == SORTBY_USING) {
       const std::string by = Strings(sort->useOp).back();
       if (by != "<" && by != ">") {
-        Fail(Status(Code::kInvalidArgument, "42809", "operator " + by + " is not a valid ordering operator")
-                 .WithHint("Ordering operators must be \"<\" or \">\" members of btree operator families.")
-                 .WithPosition(CharacterPosition(query_, sort->location)));
+        state_.Fail(Status(Code::kInvalidArgument, "42809", "operator " + by + " is not a valid ordering operator")
+                        .WithHint("Ordering operators must be \"<\" or \">\" members of btree operator families.")
+                        .WithPosition(CharacterPosition(state_.query(), sort->location)));
         return out;
       }
       item.direction = by == "<" ? ParsedDirection::kAscending : ParsedDirection::kDescending;

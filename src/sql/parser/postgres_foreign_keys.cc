@@ -6,7 +6,7 @@ namespace orrery::sql {
 ParsedForeignKey PostgresTree::ForeignKey(const ::Constraint* node) {
   ParsedForeignKey out;
   out.columns = Strings(node->fk_attrs);
-  out.parent = TableName(node->pktable);
+  out.parent = queries_.TableName(node->pktable);
   out.parent_columns = Strings(node->pk_attrs);
   out.on_update = node->fk_upd_action;
   out.on_delete = node->fk_del_action;
@@ -29,7 +29,7 @@ void PostgresTree::ConstraintAttribute(const ::List* constraints, int position, 
   while (first > 0 && Element<::Constraint>(constraints, first - 1)->contype >= CONSTR_ATTR_DEFERRABLE) --first;
   const ::ConstrType of = first > 0 ? Element<::Constraint>(constraints, first - 1)->contype : CONSTR_NULL;
   if (of != CONSTR_FOREIGN && of != CONSTR_PRIMARY && of != CONSTR_UNIQUE && of != CONSTR_EXCLUSION) {
-    SyntaxError("misplaced " + std::string(word) + " clause", node->location);
+    state_.SyntaxError("misplaced " + std::string(word) + " clause", node->location);
     return;
   }
   bool not_deferrable = false;
@@ -37,9 +37,10 @@ void PostgresTree::ConstraintAttribute(const ::List* constraints, int position, 
     const ::ConstrType earlier = Element<::Constraint>(constraints, i)->contype;
     const bool same = defers == (earlier == CONSTR_ATTR_DEFERRABLE || earlier == CONSTR_ATTR_NOT_DEFERRABLE);
     if (same) {
-      SyntaxError(std::string("multiple ") + (defers ? "DEFERRABLE/NOT DEFERRABLE" : "INITIALLY IMMEDIATE/DEFERRED") +
-                      " clauses not allowed",
-                  node->location);
+      state_.SyntaxError(std::string("multiple ") +
+                             (defers ? "DEFERRABLE/NOT DEFERRABLE" : "INITIALLY IMMEDIATE/DEFERRED") +
+                             " clauses not allowed",
+                         node->location);
       return;
     }
     not_deferrable |= earlier == CONSTR_ATTR_NOT_DEFERRABLE;
@@ -50,14 +51,14 @@ void PostgresTree::ConstraintAttribute(const ::List* constraints, int position, 
   if (node->contype == CONSTR_ATTR_DEFERRED) key.initially_deferred = key.deferrable = true;
   const bool contradicts = (node->contype == CONSTR_ATTR_DEFERRED && not_deferrable) ||
                            (node->contype == CONSTR_ATTR_NOT_DEFERRABLE && key.initially_deferred);
-  if (contradicts) SyntaxError("constraint declared INITIALLY DEFERRED must be DEFERRABLE", node->location);
+  if (contradicts) state_.SyntaxError("constraint declared INITIALLY DEFERRED must be DEFERRABLE", node->location);
 }
 
 ParsedNode PostgresTree::SetConstraints(const ::ConstraintsSetStmt* node) {
   ParsedSetConstraints out;
   out.deferred = node->deferred;
   for (int i = 0; i < list_length(node->constraints); ++i)
-    out.names.push_back(TableName(Element<::RangeVar>(node->constraints, i)));
+    out.names.push_back(queries_.TableName(Element<::RangeVar>(node->constraints, i)));
   return out;
 }
 

@@ -119,7 +119,7 @@ GrantedRoutine PostgresTree::Routine(const ::ObjectWithArgs* node) {
   if (node->args_unspecified) return out;
   out.arguments.emplace();
   for (int i = 0; i < list_length(node->objargs); ++i)
-    out.arguments->push_back(TypeName(Element<::TypeName>(node->objargs, i)));
+    out.arguments->push_back(queries_.TypeName(Element<::TypeName>(node->objargs, i)));
   return out;
 }
 
@@ -147,7 +147,7 @@ ParsedNode PostgresTree::GrantOrRevoke(const ::GrantStmt* node) {
   }
   for (int i = 0; i < list_length(node->objects); ++i) {
     const auto* object = Element<::Node>(node->objects, i);
-    if (IsA(object, RangeVar)) out.objects.push_back(TableName(As<::RangeVar>(object)));
+    if (IsA(object, RangeVar)) out.objects.push_back(queries_.TableName(As<::RangeVar>(object)));
     else if (IsA(object, String)) out.objects.push_back({.name = Text(strVal(object))});
     else if (IsA(object, ObjectWithArgs)) out.routines.push_back(Routine(As<::ObjectWithArgs>(object)));
     else if (IsA(object, List)) out.types.push_back({.names = Strings(As<::List>(object)), .modifiers = {}});
@@ -182,7 +182,7 @@ ParsedNode PostgresTree::Owner(const ::AlterOwnerStmt* node) {
 ParsedNode PostgresTree::CreatePolicy(const ::CreatePolicyStmt* node) {
   ChangePolicy out;
   out.name = Text(node->policy_name);
-  out.table = TableName(node->table);
+  out.table = queries_.TableName(node->table);
   out.policy_command = Text(node->cmd_name);
   out.permissive = node->permissive;
   out.roles = RolesOf(node->roles);
@@ -194,7 +194,7 @@ ParsedNode PostgresTree::AlterPolicy(const ::AlterPolicyStmt* node) {
   ChangePolicy out;
   out.creates = false;
   out.name = Text(node->policy_name);
-  out.table = TableName(node->table);
+  out.table = queries_.TableName(node->table);
   if (node->roles) out.roles = RolesOf(node->roles);
   PolicyConditions(node->qual, node->with_check, out);
   return NewGrantStatement("ALTER POLICY", std::move(out));
@@ -202,17 +202,17 @@ ParsedNode PostgresTree::AlterPolicy(const ::AlterPolicyStmt* node) {
 
 void PostgresTree::PolicyConditions(const ::Node* qual, const ::Node* with_check, ChangePolicy& out) {
   const size_t from = out.table.position > 0 ? size_t(out.table.position) : 0;
-  out.using_condition = Expression(qual);
-  out.with_check = Expression(with_check);
-  if (qual) out.using_sql = BracketAfter(query_, from, "using");
-  if (with_check) out.with_check_sql = BracketAfter(query_, from, "check");
+  out.using_condition = queries_.Expression(qual);
+  out.with_check = queries_.Expression(with_check);
+  if (qual) out.using_sql = BracketAfter(state_.query(), from, "using");
+  if (with_check) out.with_check_sql = BracketAfter(state_.query(), from, "check");
 }
 
 ParsedNode PostgresTree::RenamePolicy(const ::RenameStmt* node) {
   ChangePolicy out;
   out.creates = false;
   out.name = Text(node->subname);
-  out.table = TableName(node->relation);
+  out.table = queries_.TableName(node->relation);
   out.new_name = Text(node->newname);
   return NewGrantStatement("ALTER POLICY", std::move(out));
 }

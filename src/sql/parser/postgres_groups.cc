@@ -1,5 +1,5 @@
 // GROUP BY with GROUPING SETS, ROLLUP and CUBE: all become sets of expressions.
-#include "sql/parser/postgres_tree.h"
+#include "sql/parser/postgres_query_tree.h"
 
 namespace orrery::sql {
 
@@ -23,48 +23,48 @@ GroupingSets Combined(const GroupingSets& a, const GroupingSets& b) {
 }
 }  // namespace
 
-bool PostgresTree::HasTooMany(size_t sets) {
+bool PostgresQueryTree::HasTooMany(size_t sets) {
   if (sets <= kSetsMax) return false;
-  Fail(Status(Code::kResourceExhausted, "54001", "too many grouping sets present (maximum 4096)"));
+  state_.Fail(Status(Code::kResourceExhausted, "54001", "too many grouping sets present (maximum 4096)"));
   return true;
 }
 
 // Adds the expressions of an item and returns their positions.
-std::vector<uint32_t> PostgresTree::GroupedBy(const ::Node* node, ParsedSelect& out) {
+std::vector<uint32_t> PostgresQueryTree::GroupedBy(const ::Node* node, ParsedSelect& out) {
   std::vector<uint32_t> positions;
-  Level level(*this);
-  if (TooDeep()) return positions;
+  const auto level = state_.EnterQuery();
+  if (state_.TooDeep()) return positions;
   if (!IsList(node)) {
     positions.push_back(uint32_t(out.group_by.size()));
     out.group_by.push_back(Expression(node));
     return positions;
   }
   const ::List* const args = As<::RowExpr>(node)->args;
-  for (int i = 0; i < list_length(args) && status_.ok(); ++i) {
+  for (int i = 0; i < list_length(args) && state_.status().ok(); ++i) {
     const std::vector<uint32_t> inner = GroupedBy(Element<::Node>(args, i), out);
     positions.insert(positions.end(), inner.begin(), inner.end());
   }
   return positions;
 }
 
-GroupingSets PostgresTree::SetsOf(const ::Node* node, ParsedSelect& out) {
-  Level level(*this);
-  if (TooDeep()) return {};
+GroupingSets PostgresQueryTree::SetsOf(const ::Node* node, ParsedSelect& out) {
+  const auto level = state_.EnterQuery();
+  if (state_.TooDeep()) return {};
   if (!IsA(node, GroupingSet)) return {GroupedBy(node, out)};
   const auto* const grouping = As<::GroupingSet>(node);
   if (grouping->kind == GROUPING_SET_EMPTY) return GroupingSets(1);
   GroupingSets parts;
-  for (int i = 0; i < list_length(grouping->content) && status_.ok(); ++i) {
+  for (int i = 0; i < list_length(grouping->content) && state_.status().ok(); ++i) {
     const GroupingSets sets = SetsOf(Element<::Node>(grouping->content, i), out);
     if (HasTooMany(parts.size() + sets.size())) return {};
     parts.insert(parts.end(), sets.begin(), sets.end());
   }
-  if (grouping->kind == GROUPING_SET_SETS || !status_.ok()) return parts;
+  if (grouping->kind == GROUPING_SET_SETS || !state_.status().ok()) return parts;
   constexpr size_t kCubeMax = 12;
   const bool is_cube = grouping->kind == GROUPING_SET_CUBE;
   if (is_cube && parts.size() > kCubeMax) {
-    Fail(Status(Code::kInvalidArgument, "54011", "CUBE is limited to 12 elements")
-             .WithPosition(CharacterPosition(query_, grouping->location)));
+    state_.Fail(Status(Code::kInvalidArgument, "54011", "CUBE is limited to 12 elements")
+                    .WithPosition(CharacterPosition(state_.query(), grouping->location)));
     return {};
   }
   // ROLLUP has the first parts, ever fewer of them; CUBE has any choice of them.
@@ -81,11 +81,11 @@ GroupingSets PostgresTree::SetsOf(const ::Node* node, ParsedSelect& out) {
   return sets;
 }
 
-void PostgresTree::GroupBy(const ::SelectStmt* node, ParsedSelect& out) {
+void PostgresQueryTree::GroupBy(const ::SelectStmt* node, ParsedSelect& out) {
   out.group_distinct = node->groupDistinct;
   GroupingSets all(1);
   bool has_sets = false;
-  for (int i = 0; i < list_length(node->groupClause) && status_.ok(); ++i) {
+  for (int i = 0; i < list_length(node->groupClause) && state_.status().ok(); ++i) {
     const auto* const item = Element<::Node>(node->groupClause, i);
     has_sets = has_sets || IsA(item, GroupingSet);
     const GroupingSets sets = SetsOf(item, out);

@@ -13,16 +13,17 @@ void PostgresTree::KeyConstraint(const ::Constraint* node, ParsedConstraint& out
   out.using_index = Text(node->indexname);
   out.foreign_key.deferrable = node->deferrable;
   out.foreign_key.initially_deferred = node->initdeferred;
-  if (node->indexspace && Text(node->indexspace) != "pg_default") Unsupported("USING INDEX TABLESPACE", node->location);
+  if (node->indexspace && Text(node->indexspace) != "pg_default")
+    state_.Unsupported("USING INDEX TABLESPACE", node->location);
 }
 
 ParsedIndexElement PostgresTree::IndexElement(const ::IndexElem* node) {
   ParsedIndexElement out;
   out.column = Text(node->name);
-  out.expr = Expression(node->expr);
+  out.expr = queries_.Expression(node->expr);
   if (node->collation) out.collation = Strings(node->collation);
   if (node->opclass) out.operator_class = Strings(node->opclass).back();
-  if (node->opclassopts) Unsupported("options of an operator class");
+  if (node->opclassopts) state_.Unsupported("options of an operator class");
   if (node->ordering == SORTBY_ASC) out.direction = ParsedDirection::kAscending;
   if (node->ordering == SORTBY_DESC) out.direction = ParsedDirection::kDescending;
   if (node->nulls_ordering == SORTBY_NULLS_FIRST) out.nulls = ParsedNulls::kFirst;
@@ -33,28 +34,29 @@ ParsedIndexElement PostgresTree::IndexElement(const ::IndexElem* node) {
 ParsedNode PostgresTree::CreateIndex(const ::IndexStmt* node) {
   ParsedCreateIndex out;
   out.name = Text(node->idxname);
-  out.table = TableName(node->relation);
+  out.table = queries_.TableName(node->relation);
   out.method = Text(node->accessMethod);
-  for (int i = 0; i < list_length(node->indexParams) && status_.ok(); ++i)
+  for (int i = 0; i < list_length(node->indexParams) && state_.status().ok(); ++i)
     out.elements.push_back(IndexElement(Element<::IndexElem>(node->indexParams, i)));
-  for (int i = 0; i < list_length(node->indexIncludingParams) && status_.ok(); ++i) {
+  for (int i = 0; i < list_length(node->indexIncludingParams) && state_.status().ok(); ++i) {
     const auto* element = Element<::IndexElem>(node->indexIncludingParams, i);
-    if (!element->name) Fail({Code::kUnimplemented, "0A000", "expressions are not supported in included columns"});
+    if (!element->name)
+      state_.Fail({Code::kUnimplemented, "0A000", "expressions are not supported in included columns"});
     out.included.push_back(Text(element->name));
   }
   out.options = Options(node->options);
-  out.where = Expression(node->whereClause);
+  out.where = queries_.Expression(node->whereClause);
   out.unique = node->unique;
   out.nulls_not_distinct = node->nulls_not_distinct;
   out.concurrently = node->concurrent;
   out.if_not_exists = node->if_not_exists;
-  if (node->tableSpace && Text(node->tableSpace) != "pg_default") Unsupported("TABLESPACE");
+  if (node->tableSpace && Text(node->tableSpace) != "pg_default") state_.Unsupported("TABLESPACE");
   return out;
 }
 
 ParsedNode PostgresTree::AlterIndex(const ::AlterTableStmt* node) {
   ParsedAlterIndex out;
-  out.index = TableName(node->relation);
+  out.index = queries_.TableName(node->relation);
   out.if_exists = node->missing_ok;
   for (int i = 0; i < list_length(node->cmds); ++i) {
     const auto* command = Element<::AlterTableCmd>(node->cmds, i);
@@ -93,12 +95,12 @@ ParsedNode PostgresTree::Reindex(const ::ReindexStmt* node) {
     case REINDEX_OBJECT_SYSTEM:
     case REINDEX_OBJECT_DATABASE: out.kind = Kind::kDatabase; break;
   }
-  if (node->relation) out.relation = TableName(node->relation);
+  if (node->relation) out.relation = queries_.TableName(node->relation);
   out.name = Text(node->name);
   for (const ParsedOption& option : Options(node->params)) {
     if (option.name == "concurrently") out.concurrently = !option.has_value || option.value != "false";
     else if (option.name != "verbose")
-      SyntaxError("unrecognized REINDEX option \"" + option.name + "\"", option.position);
+      state_.SyntaxError("unrecognized REINDEX option \"" + option.name + "\"", option.position);
   }
   return out;
 }

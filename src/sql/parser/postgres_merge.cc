@@ -1,10 +1,10 @@
 // MERGE, and what else only a data change or a recursive query has.
 #include "orrery/sql/parser/parsed_merge.h"
-#include "sql/parser/postgres_tree.h"
+#include "sql/parser/postgres_query_tree.h"
 
 namespace orrery::sql {
 
-ParsedMergeAction PostgresTree::MergeAction(const ::MergeWhenClause* node) {
+ParsedMergeAction PostgresQueryTree::MergeAction(const ::MergeWhenClause* node) {
   using Kind = ParsedMergeAction::Kind;
   ParsedMergeAction out;
   out.matched = node->matched;
@@ -22,22 +22,22 @@ ParsedMergeAction PostgresTree::MergeAction(const ::MergeWhenClause* node) {
   return out;
 }
 
-ParsedNode PostgresTree::Merge(const ::MergeStmt* node) {
+ParsedNode PostgresQueryTree::Merge(const ::MergeStmt* node) {
   auto out = std::make_shared<MergeStatement>();
   out->command = "MERGE";
   if (node->withClause && node->withClause->recursive)
-    SyntaxError("WITH RECURSIVE is not supported for MERGE statement", node->withClause->location);
+    state_.SyntaxError("WITH RECURSIVE is not supported for MERGE statement", node->withClause->location);
   out->ctes = With(node->withClause);
   out->table = TableName(node->relation);
   out->alias = AliasOf(node->relation->alias).name;
   out->source = FromItem(node->sourceRelation);
   out->on = Expression(node->joinCondition);
-  for (int i = 0; i < list_length(node->mergeWhenClauses) && status_.ok(); ++i)
+  for (int i = 0; i < list_length(node->mergeWhenClauses) && state_.status().ok(); ++i)
     out->actions.push_back(MergeAction(Element<::MergeWhenClause>(node->mergeWhenClauses, i)));
   return MergeStatementPtr(std::move(out));
 }
 
-void PostgresTree::SearchAndCycle(const ::CommonTableExpr* node, ParsedCte& out) {
+void PostgresQueryTree::SearchAndCycle(const ::CommonTableExpr* node, ParsedCte& out) {
   if (const ::CTESearchClause* const search = node->search_clause) {
     out.search = ParsedSearch{.depth_first = !search->search_breadth_first,
                               .columns = Strings(search->search_col_list),
@@ -55,7 +55,7 @@ void PostgresTree::SearchAndCycle(const ::CommonTableExpr* node, ParsedCte& out)
   }
 }
 
-ParsedFromPtr PostgresTree::Sample(const ::RangeTableSample* node) {
+ParsedFromPtr PostgresQueryTree::Sample(const ::RangeTableSample* node) {
   ParsedFromPtr out = FromItem(node->relation);
   if (!out) return nullptr;
   out->sample_method = Strings(node->method).back();

@@ -145,7 +145,7 @@ ParsedNode PostgresTree::SetSchema(const ::AlterObjectSchemaStmt* node) {
   const std::optional<MovedObject> kind = MovedBy(node);
   if (!kind) return ParsedUnsupported{UnsupportedError(WithKind("ALTER", node->objectType) + " … SET SCHEMA")};
   MoveToSchema out{.kind = *kind, .object = {}, .schema = Text(node->newschema), .if_exists = node->missing_ok};
-  out.object = node->relation ? TableName(node->relation) : QualifiedName(As<::List>(node->object));
+  out.object = node->relation ? queries_.TableName(node->relation) : QualifiedName(As<::List>(node->object));
   return NewNameStatement(CommandOf(*kind), std::move(out));
 }
 

@@ -1,5 +1,5 @@
 // SELECT, INSERT, UPDATE and DELETE of PostgreSQL's raw parse tree.
-#include "sql/parser/postgres_tree.h"
+#include "sql/parser/postgres_query_tree.h"
 
 namespace orrery::sql {
 
@@ -11,35 +11,35 @@ int StartOf(const ParsedExpr& expr) {
 }
 }  // namespace
 
-ParsedTableName PostgresTree::TableName(const ::RangeVar* node) {
+ParsedTableName PostgresQueryTree::TableName(const ::RangeVar* node) {
   return {.catalog = Text(node->catalogname),
           .schema = Text(node->schemaname),
           .name = Text(node->relname),
           .position = node->location};
 }
 
-ParsedAlias PostgresTree::AliasOf(const ::Alias* node) {
+ParsedAlias PostgresQueryTree::AliasOf(const ::Alias* node) {
   if (!node) return {};
   return {.name = Text(node->aliasname), .columns = Strings(node->colnames)};
 }
 
-ParsedSelectPtr PostgresTree::Select(const ::Node* node) {
-  if (!node || !status_.ok()) return nullptr;
-  Level level(*this);
-  if (TooDeep()) return nullptr;
-  if (!IsA(node, SelectStmt)) return Unsupported("this kind of query");
+ParsedSelectPtr PostgresQueryTree::Select(const ::Node* node) {
+  if (!node || !state_.status().ok()) return nullptr;
+  const auto level = state_.EnterQuery();
+  if (state_.TooDeep()) return nullptr;
+  if (!IsA(node, SelectStmt)) return state_.Unsupported("this kind of query");
   return SelectOfKind(As<::SelectStmt>(node));
 }
 
 // A chain of set operations leans to the left, and may be as long as it likes: that is no nesting.
-ParsedSelectPtr PostgresTree::SelectOfKind(const ::SelectStmt* node) {
+ParsedSelectPtr PostgresQueryTree::SelectOfKind(const ::SelectStmt* node) {
   std::vector<const ::SelectStmt*> chain = {node};
   while (chain.back()->op != SETOP_NONE) chain.push_back(chain.back()->larg);
   ParsedSelectPtr out;
   for (; !chain.empty(); chain.pop_back()) {
     const ::SelectStmt* const at = chain.back();
     if (at->intoClause && at->intoClause != into_)
-      return SyntaxError("SELECT ... INTO is not allowed here", at->intoClause->rel->location);
+      return state_.SyntaxError("SELECT ... INTO is not allowed here", at->intoClause->rel->location);
     auto select = std::make_unique<ParsedSelect>();
     select->ctes = With(at->withClause);
     if (at->op == SETOP_NONE) {
@@ -58,8 +58,8 @@ ParsedSelectPtr PostgresTree::SelectOfKind(const ::SelectStmt* node) {
   return out;
 }
 
-void PostgresTree::SelectBlock(const ::SelectStmt* node, ParsedSelect& out) {
-  for (int i = 0; i < list_length(node->valuesLists) && status_.ok(); ++i)
+void PostgresQueryTree::SelectBlock(const ::SelectStmt* node, ParsedSelect& out) {
+  for (int i = 0; i < list_length(node->valuesLists) && state_.status().ok(); ++i)
     Expressions(Element<::List>(node->valuesLists, i), out.values.emplace_back());
   if (node->distinctClause) {
     out.distinct = true;
@@ -70,11 +70,11 @@ void PostgresTree::SelectBlock(const ::SelectStmt* node, ParsedSelect& out) {
   out.where = Expression(node->whereClause);
   GroupBy(node, out);
   out.having = Expression(node->havingClause);
-  for (int i = 0; i < list_length(node->windowClause) && status_.ok(); ++i)
+  for (int i = 0; i < list_length(node->windowClause) && state_.status().ok(); ++i)
     out.windows.push_back(Window(Element<::WindowDef>(node->windowClause, i)));
 }
 
-void PostgresTree::SelectTail(const ::SelectStmt* node, ParsedSelect& out) {
+void PostgresQueryTree::SelectTail(const ::SelectStmt* node, ParsedSelect& out) {
   out.order_by = SortItems(node->sortClause);
   const bool limit_all =
       node->limitCount && IsA(node->limitCount, A_Const) && As<::A_Const>(node->limitCount)->isnull;
@@ -86,10 +86,10 @@ void PostgresTree::SelectTail(const ::SelectStmt* node, ParsedSelect& out) {
   out.locking = Locking(node->lockingClause);
 }
 
-std::vector<ParsedCte> PostgresTree::With(const ::WithClause* node) {
+std::vector<ParsedCte> PostgresQueryTree::With(const ::WithClause* node) {
   std::vector<ParsedCte> out;
   if (!node) return out;
-  for (int i = 0; i < list_length(node->ctes) && status_.ok(); ++i) {
+  for (int i = 0; i < list_length(node->ctes) && state_.status().ok(); ++i) {
     const auto* cte = Element<::CommonTableExpr>(node->ctes, i);
     ParsedCte& item = out.emplace_back();
     item.name = Text(cte->ctename);
@@ -103,18 +103,32 @@ std::vector<ParsedCte> PostgresTree::With(const ::WithClause* node) {
     if (IsA(cte->ctequery, SelectStmt)) {
       item.query = Select(cte->ctequery);
     } else if (IsA(cte->ctequery, MergeStmt)) {
-      Fail(Status(Code::kUnimplemented, "0A000", "MERGE not supported in WITH query")
-               .WithPosition(CharacterPosition(query_, cte->location)));
+      state_.Fail(Status(Code::kUnimplemented, "0A000", "MERGE not supported in WITH query")
+                      .WithPosition(CharacterPosition(state_.query(), cte->location)));
     } else {
-      item.change = Nested(cte->ctequery);
+      item.change = ChangeInWith(cte->ctequery);
     }
   }
   return out;
 }
 
-std::vector<ParsedTarget> PostgresTree::Targets(const ::List* list) {
+std::shared_ptr<const ParsedStatement> PostgresQueryTree::ChangeInWith(const ::Node* node) {
+  auto out = std::make_shared<ParsedStatement>();
+  const auto level = state_.EnterQuery();
+  if (state_.TooDeep()) return out;
+  switch (nodeTag(node)) {
+    case T_InsertStmt: out->node = Insert(As<::InsertStmt>(node)); break;
+    case T_UpdateStmt: out->node = Update(As<::UpdateStmt>(node)); break;
+    case T_DeleteStmt: out->node = Delete(As<::DeleteStmt>(node)); break;
+    default: state_.Unsupported("this statement in WITH");
+  }
+  out->parameter_count = parameter_count_;
+  return out;
+}
+
+std::vector<ParsedTarget> PostgresQueryTree::Targets(const ::List* list) {
   std::vector<ParsedTarget> out;
-  for (int i = 0; i < list_length(list) && status_.ok(); ++i) {
+  for (int i = 0; i < list_length(list) && state_.status().ok(); ++i) {
     const auto* target = Element<::ResTarget>(list, i);
     ParsedTarget& item = out.emplace_back();
     item.alias = Text(target->name);
@@ -124,16 +138,16 @@ std::vector<ParsedTarget> PostgresTree::Targets(const ::List* list) {
   return out;
 }
 
-std::vector<ParsedFromPtr> PostgresTree::From(const ::List* list) {
+std::vector<ParsedFromPtr> PostgresQueryTree::From(const ::List* list) {
   std::vector<ParsedFromPtr> out;
-  for (int i = 0; i < list_length(list) && status_.ok(); ++i) out.push_back(FromItem(Element<::Node>(list, i)));
+  for (int i = 0; i < list_length(list) && state_.status().ok(); ++i) out.push_back(FromItem(Element<::Node>(list, i)));
   return out;
 }
 
-ParsedFromPtr PostgresTree::FromItem(const ::Node* node) {
-  if (!node || !status_.ok()) return nullptr;
-  Level level(*this);
-  if (TooDeep()) return nullptr;
+ParsedFromPtr PostgresQueryTree::FromItem(const ::Node* node) {
+  if (!node || !state_.status().ok()) return nullptr;
+  const auto level = state_.EnterQuery();
+  if (state_.TooDeep()) return nullptr;
   auto out = std::make_unique<ParsedFrom>();
   switch (nodeTag(node)) {
     case T_RangeVar: {
@@ -163,7 +177,7 @@ ParsedFromPtr PostgresTree::FromItem(const ::Node* node) {
       return FromFunction(As<::RangeFunction>(node));
     case T_JoinExpr: return Join(As<::JoinExpr>(node));
     case T_RangeTableSample: return Sample(As<::RangeTableSample>(node));
-    default: return Unsupported("this kind of table expression");
+    default: return state_.Unsupported("this kind of table expression");
   }
 }
 
@@ -180,7 +194,7 @@ ParsedExprPtr Call(std::string_view function, ParsedExprPtr first, ParsedExprPtr
 }  // namespace
 
 // pg_options_to_table(options): "name=value" taken apart.
-ParsedFromPtr PostgresTree::OptionsTable(const ::RangeFunction* node, const ::FuncCall* call) {
+ParsedFromPtr PostgresQueryTree::OptionsTable(const ::RangeFunction* node, const ::FuncCall* call) {
   const auto option = [] {
     auto column = std::make_unique<ParsedExpr>(ParsedExpr::Kind::kColumn, -1);
     column->names = {"option"};
@@ -216,7 +230,7 @@ ParsedFromPtr PostgresTree::OptionsTable(const ::RangeFunction* node, const ::Fu
 }
 
 // Functions of pg_catalog that stand behind its views, and so are those; null for any other.
-ParsedFromPtr PostgresTree::CatalogFunction(const ::RangeFunction* node) {
+ParsedFromPtr PostgresQueryTree::CatalogFunction(const ::RangeFunction* node) {
   struct Name {
     std::string_view function;
     const char* table;
@@ -247,23 +261,23 @@ ParsedFromPtr PostgresTree::CatalogFunction(const ::RangeFunction* node) {
   return nullptr;
 }
 
-std::vector<ParsedFrom::Definition> PostgresTree::Definitions(const ::List* list) {
+std::vector<ParsedFrom::Definition> PostgresQueryTree::Definitions(const ::List* list) {
   std::vector<ParsedFrom::Definition> out;
   for (int i = 0; i < list_length(list); ++i) {
     const auto* column = Element<::ColumnDef>(list, i);
-    if (column->collClause) Unsupported("COLLATE in a column definition list", column->location);
+    if (column->collClause) state_.Unsupported("COLLATE in a column definition list", column->location);
     out.push_back({Text(column->colname), TypeName(column->typeName)});
   }
   return out;
 }
 
-ParsedFromPtr PostgresTree::FromFunction(const ::RangeFunction* node) {
+ParsedFromPtr PostgresQueryTree::FromFunction(const ::RangeFunction* node) {
   auto out = std::make_unique<ParsedFrom>();
   out->kind = ParsedFrom::Kind::kFunction;
   out->lateral = node->lateral;
   out->with_ordinality = node->ordinality;
   out->alias = AliasOf(node->alias);
-  for (int i = 0; i < list_length(node->functions) && status_.ok(); ++i) {
+  for (int i = 0; i < list_length(node->functions) && state_.status().ok(); ++i) {
     const auto* pair = Element<::List>(node->functions, i);
     if (list_length(pair) > 1 && lsecond(pair)) {
       out->definitions.resize(size_t(i) + 1);
@@ -275,11 +289,11 @@ ParsedFromPtr PostgresTree::FromFunction(const ::RangeFunction* node) {
     out->definitions = {Definitions(node->coldeflist)};
     out->defines_all = true;
   }
-  if (status_.ok()) out->position = out->functions[0]->position;
+  if (state_.status().ok()) out->position = out->functions[0]->position;
   return out;
 }
 
-ParsedFromPtr PostgresTree::Join(const ::JoinExpr* node) {
+ParsedFromPtr PostgresQueryTree::Join(const ::JoinExpr* node) {
   auto out = std::make_unique<ParsedFrom>();
   out->kind = ParsedFrom::Kind::kJoin;
   switch (node->jointype) {
@@ -287,7 +301,7 @@ ParsedFromPtr PostgresTree::Join(const ::JoinExpr* node) {
     case JOIN_LEFT: out->join = JoinType::kLeft; break;
     case JOIN_RIGHT: out->join = JoinType::kRight; break;
     case JOIN_FULL: out->join = JoinType::kFull; break;
-    default: return Unsupported("this kind of join");
+    default: return state_.Unsupported("this kind of join");
   }
   out->using_alias = AliasOf(node->join_using_alias).name;
   out->natural = node->isNatural;
@@ -299,7 +313,7 @@ ParsedFromPtr PostgresTree::Join(const ::JoinExpr* node) {
   return out;
 }
 
-std::vector<ParsedLocking> PostgresTree::Locking(const ::List* list) {
+std::vector<ParsedLocking> PostgresQueryTree::Locking(const ::List* list) {
   std::vector<ParsedLocking> out;
   for (int i = 0; i < list_length(list); ++i) {
     const auto* clause = Element<::LockingClause>(list, i);
@@ -319,9 +333,9 @@ std::vector<ParsedLocking> PostgresTree::Locking(const ::List* list) {
   return out;
 }
 
-std::vector<ParsedStep> PostgresTree::Steps(const ::List* list, int location) {
+std::vector<ParsedStep> PostgresQueryTree::Steps(const ::List* list, int location) {
   std::vector<ParsedStep> out;
-  for (int i = 0; i < list_length(list) && status_.ok(); ++i) {
+  for (int i = 0; i < list_length(list) && state_.status().ok(); ++i) {
     const auto* step = static_cast<const ::Node*>(list_nth(list, i));
     ParsedStep& item = out.emplace_back();
     if (IsA(step, String)) {
@@ -332,7 +346,7 @@ std::vector<ParsedStep> PostgresTree::Steps(const ::List* list, int location) {
       item.lower = Expression(indices->lidx);
       item.upper = Expression(indices->uidx);
     } else {
-      SyntaxError("row expansion via \"*\" is not supported here", location);
+      state_.SyntaxError("row expansion via \"*\" is not supported here", location);
     }
   }
   return out;
@@ -364,9 +378,9 @@ ParsedExprPtr SelectOf(ParsedExprPtr row) {
 
 }  // namespace
 
-std::vector<ParsedAssignment> PostgresTree::Assignments(const ::List* list) {
+std::vector<ParsedAssignment> PostgresQueryTree::Assignments(const ::List* list) {
   std::vector<ParsedAssignment> out;
-  for (int i = 0; i < list_length(list) && status_.ok(); ++i) {
+  for (int i = 0; i < list_length(list) && state_.status().ok(); ++i) {
     const auto* target = Element<::ResTarget>(list, i);
     ParsedAssignment& item = out.emplace_back();
     item.column = Text(target->name);
@@ -384,9 +398,9 @@ std::vector<ParsedAssignment> PostgresTree::Assignments(const ::List* list) {
       if (!IsA(multi->source, RowExpr)) {
         const ParsedExprPtr source = Expression(multi->source);
         if (!source) return out;
-        Fail(Status(Code::kUnimplemented, "0A000",
-                    "source for a multiple-column UPDATE item must be a sub-SELECT or ROW() expression")
-                 .WithPosition(CharacterPosition(query_, StartOf(*source))));
+        state_.Fail(Status(Code::kUnimplemented, "0A000",
+                           "source for a multiple-column UPDATE item must be a sub-SELECT or ROW() expression")
+                        .WithPosition(CharacterPosition(state_.query(), StartOf(*source))));
         return out;
       }
       const ::List* row = As<::RowExpr>(multi->source)->args;
@@ -397,7 +411,7 @@ std::vector<ParsedAssignment> PostgresTree::Assignments(const ::List* list) {
         continue;
       }
       if (list_length(row) != multi->ncolumns) {
-        SyntaxError("number of columns does not match number of values", As<::RowExpr>(multi->source)->location);
+        state_.SyntaxError("number of columns does not match number of values", As<::RowExpr>(multi->source)->location);
         return out;
       }
       value = Element<::Node>(row, multi->colno - 1);
@@ -407,17 +421,19 @@ std::vector<ParsedAssignment> PostgresTree::Assignments(const ::List* list) {
   return out;
 }
 
-std::optional<ParsedOnConflict> PostgresTree::OnConflict(const ::OnConflictClause* node) {
+std::optional<ParsedOnConflict> PostgresQueryTree::OnConflict(const ::OnConflictClause* node) {
   if (!node) return std::nullopt;
   ParsedOnConflict out;
   out.position = node->location;
-  out.action = node->action == ONCONFLICT_UPDATE ? ParsedOnConflict::Action::kUpdate : ParsedOnConflict::Action::kNothing;
+  out.action =
+      node->action == ONCONFLICT_UPDATE ? ParsedOnConflict::Action::kUpdate : ParsedOnConflict::Action::kNothing;
   if (const ::InferClause* infer = node->infer) {
     out.has_target = true;
     out.constraint = Text(infer->conname);
     for (int i = 0; i < list_length(infer->indexElems); ++i) {
       const auto* element = Element<::IndexElem>(infer->indexElems, i);
-      if (element->collation || element->opclass) Unsupported("COLLATE or operator class in ON CONFLICT", out.position);
+      if (element->collation || element->opclass)
+        state_.Unsupported("COLLATE or operator class in ON CONFLICT", out.position);
       if (element->name) out.columns.push_back(element->name);
       else out.expressions.push_back(Expression(element->expr));
     }
@@ -428,7 +444,7 @@ std::optional<ParsedOnConflict> PostgresTree::OnConflict(const ::OnConflictClaus
   return out;
 }
 
-std::vector<ParsedInsert::Column> PostgresTree::InsertedColumns(const ::List* list) {
+std::vector<ParsedInsert::Column> PostgresQueryTree::InsertedColumns(const ::List* list) {
   std::vector<ParsedInsert::Column> out;
   for (int i = 0; i < list_length(list); ++i) {
     const auto* column = Element<::ResTarget>(list, i);
@@ -437,7 +453,7 @@ std::vector<ParsedInsert::Column> PostgresTree::InsertedColumns(const ::List* li
   return out;
 }
 
-ParsedNode PostgresTree::Insert(const ::InsertStmt* node) {
+ParsedNode PostgresQueryTree::Insert(const ::InsertStmt* node) {
   ParsedInsert out;
   out.ctes = With(node->withClause);
   out.table = TableName(node->relation);
@@ -451,7 +467,7 @@ ParsedNode PostgresTree::Insert(const ::InsertStmt* node) {
   return out;
 }
 
-ParsedNode PostgresTree::Update(const ::UpdateStmt* node) {
+ParsedNode PostgresQueryTree::Update(const ::UpdateStmt* node) {
   ParsedUpdate out;
   out.ctes = With(node->withClause);
   out.table = TableName(node->relation);
@@ -463,7 +479,7 @@ ParsedNode PostgresTree::Update(const ::UpdateStmt* node) {
   return out;
 }
 
-ParsedNode PostgresTree::Delete(const ::DeleteStmt* node) {
+ParsedNode PostgresQueryTree::Delete(const ::DeleteStmt* node) {
   ParsedDelete out;
   out.ctes = With(node->withClause);
   out.table = TableName(node->relation);

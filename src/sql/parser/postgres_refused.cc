@@ -212,7 +212,7 @@ ParsedNode PostgresTree::DropOther(const ::DropStmt* node) {
     if (routine->args_unspecified) continue;
     absent.arguments.emplace();
     for (int j = 0; j < list_length(routine->objargs); ++j)
-      absent.arguments->push_back(TypeName(Element<::TypeName>(routine->objargs, j)));
+      absent.arguments->push_back(queries_.TypeName(Element<::TypeName>(routine->objargs, j)));
   }
   return std::make_shared<const SessionStatement>(SessionStatement{kind->command, std::move(out)});
 }

@@ -132,7 +132,7 @@ ParsedNode PostgresTree::Role(const ::Node* node) {
     case T_CreateRoleStmt: {
       const auto* const create = As<::CreateRoleStmt>(node);
       CreateRole out{.name = Text(create->role), .options = {}};
-      const Status status = ReadOptions(create->options, query_, out.options);
+      const Status status = ReadOptions(create->options, state_.query(), out.options);
       if (!status.ok()) return ParsedUnsupported{status};
       if (create->stmt_type == ROLESTMT_USER && !out.options.login) out.options.login = true;
       return NewStatement("CREATE ROLE", std::move(out));
@@ -140,7 +140,7 @@ ParsedNode PostgresTree::Role(const ::Node* node) {
     case T_AlterRoleStmt: {
       const auto* const alter = As<::AlterRoleStmt>(node);
       AlterRole out{.role = RoleOf(alter->role), .options = {}, .drops_members = alter->action < 0};
-      const Status status = ReadOptions(alter->options, query_, out.options);
+      const Status status = ReadOptions(alter->options, state_.query(), out.options);
       if (!status.ok()) return ParsedUnsupported{status};
       return NewStatement("ALTER ROLE", std::move(out));
     }

@@ -23,7 +23,7 @@ std::vector<ParsedSequenceOption> PostgresTree::SequenceOptions(const ::List* li
 
 ParsedNode PostgresTree::CreateSequence(const ::CreateSeqStmt* node) {
   ParsedCreateSequence out;
-  out.sequence = TableName(node->sequence);
+  out.sequence = queries_.TableName(node->sequence);
   (void)PlaceTemporary(node->sequence, ONCOMMIT_NOOP, out.sequence);
   out.if_not_exists = node->if_not_exists;
   out.options = SequenceOptions(node->options);
@@ -32,7 +32,7 @@ ParsedNode PostgresTree::CreateSequence(const ::CreateSeqStmt* node) {
 
 ParsedNode PostgresTree::AlterSequence(const ::AlterSeqStmt* node) {
   ParsedAlterSequence out;
-  out.sequence = TableName(node->sequence);
+  out.sequence = queries_.TableName(node->sequence);
   out.if_exists = node->missing_ok;
   out.options = SequenceOptions(node->options);
   return out;
@@ -40,7 +40,7 @@ ParsedNode PostgresTree::AlterSequence(const ::AlterSeqStmt* node) {
 
 ParsedNode PostgresTree::RenameSequence(const ::RenameStmt* node) {
   ParsedAlterSequence out;
-  out.sequence = TableName(node->relation);
+  out.sequence = queries_.TableName(node->relation);
   out.if_exists = node->missing_ok;
   out.new_name = Text(node->newname);
   return out;
@@ -48,7 +48,7 @@ ParsedNode PostgresTree::RenameSequence(const ::RenameStmt* node) {
 
 ParsedNode PostgresTree::GiveSequence(const ::AlterTableStmt* node) {
   ParsedAlterSequence out;
-  out.sequence = TableName(node->relation);
+  out.sequence = queries_.TableName(node->relation);
   out.if_exists = node->missing_ok;
   for (int i = 0; i < list_length(node->cmds); ++i) {
     const auto* command = Element<::AlterTableCmd>(node->cmds, i);
@@ -71,7 +71,7 @@ ParsedNode PostgresTree::DropSequence(const ::DropStmt* node) {
 
 void PostgresTree::Identity(const ::Constraint* node, const std::string& of, ParsedColumnDefinition& out) {
   if (out.identity) {
-    SyntaxError("multiple identity specifications " + of, node->location);
+    state_.SyntaxError("multiple identity specifications " + of, node->location);
     return;
   }
   out.identity = ParsedIdentity{node->generated_when == 'a', SequenceOptions(node->options), node->location};
@@ -96,7 +96,7 @@ void PostgresTree::ChangeIdentity(const ::AlterTableCmd* node, ParsedAlterTable:
       ++option;
       continue;
     }
-    if (identity.always) SyntaxError("conflicting or redundant options", option->position);
+    if (identity.always) state_.SyntaxError("conflicting or redundant options", option->position);
     identity.always = option->value == std::to_string(int{'a'});  // pg_attribute.attidentity
     option = identity.options.erase(option);
   }

@@ -15,7 +15,7 @@ ParsedNode StatementOf(std::string_view command, decltype(SessionStatement::acti
 ParsedNode PostgresTree::LockTable(const ::LockStmt* node) {
   LockTables out{.tables = {}, .mode = TableLockMode(node->mode), .nowait = node->nowait};
   for (int i = 0; i < list_length(node->relations); ++i)
-    out.tables.push_back(TableName(Element<::RangeVar>(node->relations, i)));
+    out.tables.push_back(queries_.TableName(Element<::RangeVar>(node->relations, i)));
   return StatementOf("LOCK TABLE", std::move(out));
 }
 
@@ -39,7 +39,8 @@ ParsedNode PostgresTree::ExtensionToDrop(const ::DropStmt* node) {
 std::optional<ParsedNode> PostgresTree::TriggerSwitch(const ::AlterTableStmt* node) {
   if (list_length(node->cmds) != 1) return std::nullopt;
   const auto* const command = Element<::AlterTableCmd>(node->cmds, 0);
-  SwitchTriggers out{.table = TableName(node->relation), .enables = false, .all = false, .name = Text(command->name)};
+  SwitchTriggers out{
+      .table = queries_.TableName(node->relation), .enables = false, .all = false, .name = Text(command->name)};
   switch (command->subtype) {
     case AT_EnableTrigAll: out.all = out.enables = true; break;
     case AT_DisableTrigAll: out.all = true; break;

@@ -60,16 +60,16 @@ std::vector<ParsedOption> PostgresTree::Options(const ::List* list) {
 
 ParsedNode PostgresTree::Statement(const ::Node* node) {
   ParsedNode out = StatementOfKind(node);
-  if (!status_.ok()) return ParsedUnsupported{status_};
+  if (!state_.status().ok()) return ParsedUnsupported{state_.status()};
   return out;
 }
 
 std::shared_ptr<const ParsedStatement> PostgresTree::Nested(const ::Node* node) {
   auto out = std::make_shared<ParsedStatement>();
-  Level level(*this);
-  if (TooDeep()) return out;
+  const auto level = state_.EnterQuery();
+  if (state_.TooDeep()) return out;
   out->node = StatementOfKind(node);
-  out->parameter_count = parameter_count_;
+  out->parameter_count = queries_.parameter_count();
   return out;
 }
 
@@ -85,7 +85,7 @@ bool IsAboutRoles(const ::Node* node) {
 
 ParsedNode PostgresTree::Execute(const ::ExecuteStmt* node) {
   ParsedExecute out{.name = Text(node->name), .arguments = {}};
-  Expressions(node->params, out.arguments);
+  queries_.Expressions(node->params, out.arguments);
   return out;
 }
 
@@ -93,10 +93,10 @@ ParsedNode PostgresTree::StatementOfKind(const ::Node* node) {
   if (IsAboutTypes(node)) return Type(node);
   switch (nodeTag(node)) {
     case T_SelectStmt: return Query(node);
-    case T_InsertStmt: return Insert(As<::InsertStmt>(node));
-    case T_UpdateStmt: return Update(As<::UpdateStmt>(node));
-    case T_DeleteStmt: return Delete(As<::DeleteStmt>(node));
-    case T_MergeStmt: return Merge(As<::MergeStmt>(node));
+    case T_InsertStmt: return queries_.Insert(As<::InsertStmt>(node));
+    case T_UpdateStmt: return queries_.Update(As<::UpdateStmt>(node));
+    case T_DeleteStmt: return queries_.Delete(As<::DeleteStmt>(node));
+    case T_MergeStmt: return queries_.Merge(As<::MergeStmt>(node));
     case T_CreateStmt: return CreateTable(As<::CreateStmt>(node));
     case T_CreateTableAsStmt: return CreateTableAs(As<::CreateTableAsStmt>(node));
     case T_DropStmt: return DropTable(As<::DropStmt>(node));
@@ -151,8 +151,8 @@ std::optional<ParsedConstraint> PostgresTree::TableConstraint(const ::Constraint
   out.position = node->location;
   switch (node->contype) {
     case CONSTR_CHECK:
-      out.check = Expression(node->raw_expr);
-      if (node->is_no_inherit) Unsupported("CHECK … NO INHERIT", node->location);
+      out.check = queries_.Expression(node->raw_expr);
+      if (node->is_no_inherit) state_.Unsupported("CHECK … NO INHERIT", node->location);
       out.not_valid = node->skip_validation;
       return out;
     case CONSTR_PRIMARY:
@@ -161,8 +161,8 @@ std::optional<ParsedConstraint> PostgresTree::TableConstraint(const ::Constraint
       out.kind = ParsedConstraint::Kind::kForeignKey;
       out.foreign_key = ForeignKey(node);
       return out;
-    case CONSTR_EXCLUSION: Unsupported("EXCLUDE constraints", node->location); break;
-    default: Unsupported("DEFERRABLE constraints", node->location); break;
+    case CONSTR_EXCLUSION: state_.Unsupported("EXCLUDE constraints", node->location); break;
+    default: state_.Unsupported("DEFERRABLE constraints", node->location); break;
   }
   return std::nullopt;
 }
@@ -170,25 +170,25 @@ std::optional<ParsedConstraint> PostgresTree::TableConstraint(const ::Constraint
 void PostgresTree::ColumnConstraint(const ::Constraint* node, std::string_view table, ParsedColumnDefinition& out) {
   const std::string of = "for column \"" + out.name + "\" of table \"" + std::string(table) + "\"";
   const auto conflict = [&] {
-    if (out.null && out.not_null) SyntaxError("conflicting NULL/NOT NULL declarations " + of, node->location);
+    if (out.null && out.not_null) state_.SyntaxError("conflicting NULL/NOT NULL declarations " + of, node->location);
   };
   switch (node->contype) {
     case CONSTR_NOTNULL: out.not_null = true; return conflict();
     case CONSTR_NULL: out.null = true; return conflict();
     case CONSTR_DEFAULT:
       if (out.default_value) {
-        SyntaxError("multiple default values specified " + of, node->location);
+        state_.SyntaxError("multiple default values specified " + of, node->location);
         return;
       }
-      out.default_value = Expression(node->raw_expr);
+      out.default_value = queries_.Expression(node->raw_expr);
       return;
     case CONSTR_IDENTITY: Identity(node, of, out); return;
     case CONSTR_GENERATED:
       if (out.generated) {
-        SyntaxError("multiple generation clauses specified " + of, node->location);
+        state_.SyntaxError("multiple generation clauses specified " + of, node->location);
         return;
       }
-      out.generated = Expression(node->raw_expr);
+      out.generated = queries_.Expression(node->raw_expr);
       return;
     default:
       if (auto constraint = TableConstraint(node)) {
@@ -205,15 +205,15 @@ ParsedColumnDefinition PostgresTree::Column(const ::ColumnDef* node, std::string
   ParsedColumnDefinition out;
   out.name = Text(node->colname);
   out.position = node->location;
-  out.type = TypeName(node->typeName);
+  out.type = queries_.TypeName(node->typeName);
   out.compression = Text(node->compression);
   if (node->collClause) {
     out.collation = Strings(node->collClause->collname);
     out.collation_position = node->collClause->location;
   }
-  if (node->fdwoptions) Unsupported("OPTIONS", node->location);
+  if (node->fdwoptions) state_.Unsupported("OPTIONS", node->location);
   out.not_null = node->is_not_null;
-  for (int i = 0; i < list_length(node->constraints) && status_.ok(); ++i) {
+  for (int i = 0; i < list_length(node->constraints) && state_.status().ok(); ++i) {
     const auto* constraint = Element<::Constraint>(node->constraints, i);
     if (constraint->contype >= CONSTR_ATTR_DEFERRABLE) ConstraintAttribute(node->constraints, i, out);
     else ColumnConstraint(constraint, table, out);
@@ -225,12 +225,12 @@ ParsedColumnDefinition PostgresTree::Column(const ::ColumnDef* node, std::string
 OnCommit PostgresTree::PlaceTemporary(const ::RangeVar* node, ::OnCommitAction action, ParsedTableName& name) {
   const bool is_temporary = node->relpersistence == 't';
   if (is_temporary && !name.schema.empty() && !name.schema.starts_with("pg_temp"))
-    Fail(Status(Code::kInvalidArgument, "42P16", "cannot create temporary relation in non-temporary schema")
-             .WithPosition(CharacterPosition(query_, name.position)));
+    state_.Fail(Status(Code::kInvalidArgument, "42P16", "cannot create temporary relation in non-temporary schema")
+                    .WithPosition(CharacterPosition(state_.query(), name.position)));
   if (is_temporary && name.schema.empty()) name.schema = "pg_temp";
   if (action == ONCOMMIT_NOOP) return OnCommit::kPreserveRows;
   if (!name.schema.starts_with("pg_temp"))
-    Fail(Status(Code::kInvalidArgument, "42P16", "ON COMMIT can only be used on temporary tables"));
+    state_.Fail(Status(Code::kInvalidArgument, "42P16", "ON COMMIT can only be used on temporary tables"));
   return action == ONCOMMIT_DELETE_ROWS ? OnCommit::kDeleteRows
          : action == ONCOMMIT_DROP      ? OnCommit::kDrop
                                         : OnCommit::kPreserveRows;
@@ -238,17 +238,18 @@ OnCommit PostgresTree::PlaceTemporary(const ::RangeVar* node, ::OnCommitAction a
 
 ParsedNode PostgresTree::CreateTable(const ::CreateStmt* node) {
   ParsedCreateTable out;
-  out.table = TableName(node->relation);
+  out.table = queries_.TableName(node->relation);
   out.if_not_exists = node->if_not_exists;
   out.on_commit = PlaceTemporary(node->relation, node->oncommit, out.table);
-  if (node->relation->relpersistence == 'u') Unsupported("UNLOGGED tables", out.table.position);
-  if (node->inhRelations) Unsupported(node->partbound ? "PARTITION OF" : "INHERITS", out.table.position);
-  if (node->partspec) Unsupported("PARTITION BY", out.table.position);
-  if (node->ofTypename) Unsupported("CREATE TABLE … OF", out.table.position);
-  if (node->tablespacename && Text(node->tablespacename) != "pg_default") Unsupported("TABLESPACE", out.table.position);
-  if (node->accessMethod && Text(node->accessMethod) != "heap") Unsupported("USING", out.table.position);
+  if (node->relation->relpersistence == 'u') state_.Unsupported("UNLOGGED tables", out.table.position);
+  if (node->inhRelations) state_.Unsupported(node->partbound ? "PARTITION OF" : "INHERITS", out.table.position);
+  if (node->partspec) state_.Unsupported("PARTITION BY", out.table.position);
+  if (node->ofTypename) state_.Unsupported("CREATE TABLE … OF", out.table.position);
+  if (node->tablespacename && Text(node->tablespacename) != "pg_default")
+    state_.Unsupported("TABLESPACE", out.table.position);
+  if (node->accessMethod && Text(node->accessMethod) != "heap") state_.Unsupported("USING", out.table.position);
   out.options = Options(node->options);
-  for (int i = 0; i < list_length(node->tableElts) && status_.ok(); ++i) {
+  for (int i = 0; i < list_length(node->tableElts) && state_.status().ok(); ++i) {
     const auto* element = Element<::Node>(node->tableElts, i);
     if (IsA(element, ColumnDef)) {
       out.columns.push_back(Column(As<::ColumnDef>(element), out.table.name));
@@ -259,7 +260,7 @@ ParsedNode PostgresTree::CreateTable(const ::CreateStmt* node) {
       out.likes.push_back(Like(As<::TableLikeClause>(element)));
       out.likes.back().column = out.columns.size();
     } else {
-      Unsupported("this part of CREATE TABLE", out.table.position);
+      state_.Unsupported("this part of CREATE TABLE", out.table.position);
     }
   }
   return out;
@@ -302,7 +303,7 @@ ParsedNode PostgresTree::Truncate(const ::TruncateStmt* node) {
   out.restart_identity = node->restart_seqs;
   out.cascade = node->behavior == DROP_CASCADE;
   for (int i = 0; i < list_length(node->relations); ++i)
-    out.tables.push_back(TableName(Element<::RangeVar>(node->relations, i)));
+    out.tables.push_back(queries_.TableName(Element<::RangeVar>(node->relations, i)));
   return out;
 }
 
@@ -313,9 +314,9 @@ ParsedNode PostgresTree::AlterTable(const ::AlterTableStmt* node) {
   if (node->objtype != OBJECT_TABLE) return ParsedUnsupported{UnsupportedError(WithKind("ALTER", node->objtype))};
   if (std::optional<ParsedNode> triggers = TriggerSwitch(node)) return std::move(*triggers);
   ParsedAlterTable out;
-  out.table = TableName(node->relation);
+  out.table = queries_.TableName(node->relation);
   out.if_exists = node->missing_ok;
-  for (int i = 0; i < list_length(node->cmds) && status_.ok(); ++i)
+  for (int i = 0; i < list_length(node->cmds) && state_.status().ok(); ++i)
     out.commands.push_back(AlterCommand(Element<::AlterTableCmd>(node->cmds, i), out.table.name));
   return out;
 }
@@ -349,7 +350,7 @@ ParsedAlterTable::Command PostgresTree::AlterCommand(const ::AlterTableCmd* node
     case AT_DropConstraint: out.kind = Kind::kDropConstraint; break;
     case AT_ColumnDefault:
       out.kind = node->def ? Kind::kSetDefault : Kind::kDropDefault;
-      out.expr = Expression(node->def);
+      out.expr = queries_.Expression(node->def);
       break;
     case AT_SetNotNull: out.kind = Kind::kSetNotNull; break;
     case AT_DropNotNull: out.kind = Kind::kDropNotNull; break;
@@ -368,7 +369,7 @@ ParsedAlterTable::Command PostgresTree::AlterCommand(const ::AlterTableCmd* node
       out.column = Column(column, table);
       out.column.name = out.name;
       out.position = column->location;
-      out.expr = Expression(column->raw_default);
+      out.expr = queries_.Expression(column->raw_default);
       break;
     }
     case AT_ValidateConstraint: out.kind = Kind::kValidateConstraint; break;
@@ -394,7 +395,7 @@ ParsedAlterTable::Command PostgresTree::AlterCommand(const ::AlterTableCmd* node
     case AT_SetOptions:
     case AT_ResetOptions: out.options = Options(As<::List>(node->def)); [[fallthrough]];
     default:
-      if (!TuningCommand(node, out)) Unsupported(AlterationName(node->subtype));
+      if (!TuningCommand(node, out)) state_.Unsupported(AlterationName(node->subtype));
       break;
   }
   return out;
@@ -457,7 +458,7 @@ ParsedNode PostgresTree::Rename(const ::RenameStmt* node) {
       [[fallthrough]];
     default: return ParsedUnsupported{UnsupportedError(WithKind("ALTER", relation) + " … RENAME")};
   }
-  out.table = TableName(node->relation);
+  out.table = queries_.TableName(node->relation);
   out.if_exists = node->missing_ok;
   out.old_name = Text(node->subname);
   out.new_name = Text(node->newname);
@@ -466,15 +467,15 @@ ParsedNode PostgresTree::Rename(const ::RenameStmt* node) {
 
 ParsedNode PostgresTree::Copy(const ::CopyStmt* node) {
   ParsedCopy out;
-  if (node->is_program) Unsupported("COPY … PROGRAM");
-  if (node->filename) Unsupported("COPY to or from a file of the server");
-  if (node->relation) out.table = TableName(node->relation);
+  if (node->is_program) state_.Unsupported("COPY … PROGRAM");
+  if (node->filename) state_.Unsupported("COPY to or from a file of the server");
+  if (node->relation) out.table = queries_.TableName(node->relation);
   out.columns = Strings(node->attlist);
   if (node->query && !IsA(node->query, SelectStmt)) out.change = Nested(node->query);
-  else out.query = Select(node->query);
+  else out.query = queries_.Select(node->query);
   out.from = node->is_from;
   out.options = Options(node->options);
-  out.where = Expression(node->whereClause);
+  out.where = queries_.Expression(node->whereClause);
   return out;
 }
 
@@ -483,7 +484,7 @@ ParsedNode PostgresTree::Explain(const ::ExplainStmt* node) {
   out.options = Options(node->options);
   auto nested = std::make_unique<ParsedStatement>();
   nested->node = StatementOfKind(node->query);
-  nested->parameter_count = parameter_count_;
+  nested->parameter_count = queries_.parameter_count();
   out.statement = std::move(nested);
   return out;
 }
@@ -540,7 +541,7 @@ ParsedNode PostgresTree::Prepare(const ::PrepareStmt* node) {
   ParsedPrepare out;
   out.name = Text(node->name);
   for (int i = 0; i < list_length(node->argtypes); ++i)
-    out.parameter_types.push_back(TypeName(Element<::TypeName>(node->argtypes, i)));
+    out.parameter_types.push_back(queries_.TypeName(Element<::TypeName>(node->argtypes, i)));
   out.statement = Nested(node->query);
   return out;
 }

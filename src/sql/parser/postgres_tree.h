@@ -9,124 +9,25 @@
 
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/parser/parser.h"
-
-extern "C" {
-#include "postgres.h"
-#include "nodes/parsenodes.h"
-#include "nodes/pg_list.h"
-#include "nodes/primnodes.h"
-#include "nodes/value.h"
-}
-#undef printf
-#undef snprintf
-#undef fprintf
-#undef sprintf
-#undef vsnprintf
-#undef vsprintf
-#undef vfprintf
-#undef strerror
+#include "sql/parser/conversion_state.h"
+#include "sql/parser/postgres_query_tree.h"
 
 namespace orrery::sql {
 
 struct ChangePolicy;       // parsed_grants.h
 struct GrantedRoutine;     // likewise
 struct CreateTableAs;      // parsed_views.h
-struct ParsedMergeAction;  // parsed_merge.h
-using GroupingSets = std::vector<std::vector<uint32_t>>;
-
-template <class N>
-const N* As(const ::Node* node) {
-  return reinterpret_cast<const N*>(node);
-}
-template <class N>
-const N* Element(const ::List* list, int i) {
-  return static_cast<const N*>(list_nth(list, i));
-}
 
 // Converts one statement. After the first failure every result is null or empty and status() says why.
 class PostgresTree {
  public:
-  PostgresTree(std::string_view query, const ParserLimits& limits) : query_(query), limits_(limits) {}
+  PostgresTree(std::string_view query, const ParserLimits& limits) : state_(query, limits) {}
 
-  const Status& status() const { return status_; }
-  int parameter_count() const { return parameter_count_; }
+  const Status& status() const { return state_.status(); }
+  int parameter_count() const { return queries_.parameter_count(); }
   ParsedNode Statement(const ::Node* node);
-  ParsedExprPtr Expression(const ::Node* node);
 
  private:
-  using P = ParsedExpr;
-  // Counts one level of nesting for its lifetime.
-  struct Level {
-    explicit Level(PostgresTree& tree) : tree(tree) { ++tree.depth_; }
-    ~Level() { --tree.depth_; }
-    PostgresTree& tree;
-  };
-
-  std::nullptr_t Fail(Status status) {
-    if (status_.ok()) status_ = std::move(status);
-    return nullptr;
-  }
-  std::nullptr_t Unsupported(std::string_view construct, int location = -1);
-  std::nullptr_t SyntaxError(std::string_view message, int location);
-  bool TooDeep();
-
-  // postgres_expressions.cc
-  ParsedExprPtr ExpressionOfKind(const ::Node* node);
-  ParsedExprPtr Constant(const ::A_Const* node);
-  ParsedExprPtr ColumnReference(const ::ColumnRef* node);
-  ParsedExprPtr Operator(const ::A_Expr* node);
-  ParsedExprPtr Between(const ::A_Expr* node);
-  ParsedExprPtr Function(const ::FuncCall* node);
-  ParsedExprPtr Case(const ::CaseExpr* node);
-  ParsedExprPtr Sublink(const ::SubLink* node);
-  ParsedExprPtr Keyword(const ::SQLValueFunction* node);
-  ParsedWindow Window(const ::WindowDef* node);
-  ParsedExprPtr Subscripts(const ::List* steps, int& next, ParsedExprPtr of);
-  ParsedExprPtr Indirection(const ::A_Indirection* node);
-  ParsedExprPtr Cast(const ::TypeCast* node);
-  ParsedExprPtr Boolean(const ::BoolExpr* node);
-  ParsedExprPtr Test(const ::BooleanTest* node);
-  ParsedExprPtr Parameter(const ::ParamRef* node);
-  ParsedExprPtr Make(P::Kind kind, int location, const ::List* args);
-  void Expressions(const ::List* list, std::vector<ParsedExprPtr>& out);
-  ParsedTypeName TypeName(const ::TypeName* node);
-  std::vector<ParsedSortItem> SortItems(const ::List* list);
-
-  // postgres_queries.cc
-  ParsedSelectPtr Select(const ::Node* node);
-  ParsedSelectPtr SelectOfKind(const ::SelectStmt* node);
-  void SelectBlock(const ::SelectStmt* node, ParsedSelect& out);
-  void SelectTail(const ::SelectStmt* node, ParsedSelect& out);
-  std::vector<ParsedCte> With(const ::WithClause* node);
-  std::vector<ParsedTarget> Targets(const ::List* list);
-  std::vector<ParsedFromPtr> From(const ::List* list);
-  ParsedFromPtr FromItem(const ::Node* node);
-  ParsedFromPtr OptionsTable(const ::RangeFunction* node, const ::FuncCall* call);
-  ParsedFromPtr CatalogFunction(const ::RangeFunction* node);
-  ParsedFromPtr FromFunction(const ::RangeFunction* node);
-  std::vector<ParsedFrom::Definition> Definitions(const ::List* list);
-  ParsedFromPtr Join(const ::JoinExpr* node);
-  std::vector<ParsedLocking> Locking(const ::List* list);
-  ParsedTableName TableName(const ::RangeVar* node);
-  ParsedAlias AliasOf(const ::Alias* node);
-  ParsedNode Insert(const ::InsertStmt* node);
-  ParsedNode Update(const ::UpdateStmt* node);
-  ParsedNode Delete(const ::DeleteStmt* node);
-  std::vector<ParsedAssignment> Assignments(const ::List* list);
-  std::vector<ParsedStep> Steps(const ::List* list, int location);
-  std::optional<ParsedOnConflict> OnConflict(const ::OnConflictClause* node);
-  std::vector<ParsedInsert::Column> InsertedColumns(const ::List* list);
-  // postgres_groups.cc
-  bool HasTooMany(size_t sets);
-  std::vector<uint32_t> GroupedBy(const ::Node* node, ParsedSelect& out);
-  GroupingSets SetsOf(const ::Node* node, ParsedSelect& out);
-  void GroupBy(const ::SelectStmt* node, ParsedSelect& out);
-  // postgres_merge.cc
-  ParsedMergeAction MergeAction(const ::MergeWhenClause* node);
-  ParsedNode Merge(const ::MergeStmt* node);
-  void SearchAndCycle(const ::CommonTableExpr* node, ParsedCte& out);
-  ParsedFromPtr Sample(const ::RangeTableSample* node);
-
   // postgres_statements.cc
   ParsedNode StatementOfKind(const ::Node* node);
   OnCommit PlaceTemporary(const ::RangeVar* node, ::OnCommitAction action, ParsedTableName& name);
@@ -221,18 +122,11 @@ class PostgresTree {
   ParsedNode ExtensionToCreate(const ::CreateExtensionStmt* node);
   static ParsedNode ExtensionToDrop(const ::DropStmt* node);
 
-  std::string_view query_;
-  const ::IntoClause* into_ = nullptr;  // of SELECT INTO: the one that may be there
-  const ParserLimits& limits_;
-  int depth_ = 0;
-  int expression_depth_ = 0;
-  int parameter_count_ = 0;
-  Status status_;
+  ConversionState state_;
+  PostgresQueryTree queries_{state_};
 };
 
 ParsedRoleName RoleOf(const ::RoleSpec* node);  // postgres_grants.cc
-inline std::string Text(const char* s) { return s ? s : ""; }
-std::vector<std::string> Strings(const ::List* list);
 std::string WithKind(std::string_view command, ::ObjectType type);  // postgres_refused.cc: "DROP OPERATOR"
 std::string_view AlterationName(::AlterTableType type);  // likewise: "SET TABLESPACE"
 // The value of a DefElem or SET argument as text.

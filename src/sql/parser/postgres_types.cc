@@ -50,33 +50,34 @@ ParsedNode AlterEnum(const ::AlterEnumStmt* node) {
 // CHECK, NOT NULL and DEFAULT of CREATE DOMAIN. Others are keys of tables.
 ParsedNode PostgresTree::CreateDomainOf(const ::CreateDomainStmt* node) {
   CreateDomain out;
-  out.base = TypeName(node->typeName);
+  out.base = queries_.TypeName(node->typeName);
   if (node->collClause) {
     const std::string collation = Strings(node->collClause->collname).back();
     if (collation != "default" && collation != "C" && collation != "POSIX")
-      Unsupported("COLLATE \"" + collation + "\"", node->collClause->location);
+      state_.Unsupported("COLLATE \"" + collation + "\"", node->collClause->location);
   }
   bool is_null = false;
-  const auto refuse = [&](std::string_view message) { Fail(Status(Code::kInvalidArgument, "42601", message)); };
-  for (int i = 0; i < list_length(node->constraints) && status_.ok(); ++i) {
+  const auto refuse = [&](std::string_view message) { state_.Fail(Status(Code::kInvalidArgument, "42601", message)); };
+  for (int i = 0; i < list_length(node->constraints) && state_.status().ok(); ++i) {
     const auto* constraint = Element<::Constraint>(node->constraints, i);
     switch (constraint->contype) {
       case CONSTR_DEFAULT:
         if (out.default_value) refuse("multiple default expressions");
-        out.default_value = Expression(constraint->raw_expr);
+        out.default_value = queries_.Expression(constraint->raw_expr);
         break;
       case CONSTR_NOTNULL: out.not_null = true; break;
       case CONSTR_NULL: is_null = true; break;
       case CONSTR_CHECK:
         if (constraint->is_no_inherit)
-          Fail(Status(Code::kInvalidArgument, "42P16", "check constraints for domains cannot be marked NO INHERIT"));
+          state_.Fail(
+              Status(Code::kInvalidArgument, "42P16", "check constraints for domains cannot be marked NO INHERIT"));
         if (auto check = TableConstraint(constraint)) out.checks.push_back(std::move(*check));
         break;
       case CONSTR_UNIQUE: refuse("unique constraints not possible for domains"); break;
       case CONSTR_PRIMARY: refuse("primary key constraints not possible for domains"); break;
       case CONSTR_EXCLUSION: refuse("exclusion constraints not possible for domains"); break;
       case CONSTR_FOREIGN: refuse("foreign key constraints not possible for domains"); break;
-      default: Unsupported("specifying constraint deferrability for domains"); break;
+      default: state_.Unsupported("specifying constraint deferrability for domains"); break;
     }
     if (out.not_null && is_null) refuse("conflicting NULL/NOT NULL constraints");
   }
@@ -91,7 +92,7 @@ ParsedNode PostgresTree::AlterDomainOf(const ::AlterDomainStmt* node) {
   switch (node->subtype) {
     case 'T':
       out.kind = node->def ? Kind::kSetDefault : Kind::kDropDefault;
-      out.default_value = Expression(node->def);
+      out.default_value = queries_.Expression(node->def);
       break;
     case 'N': out.kind = Kind::kDropNotNull; break;
     case 'O': out.kind = Kind::kSetNotNull; break;
@@ -101,7 +102,7 @@ ParsedNode PostgresTree::AlterDomainOf(const ::AlterDomainStmt* node) {
       out.kind = Kind::kAddCheck;
       const auto* constraint = As<::Constraint>(node->def);
       if (constraint->contype != CONSTR_CHECK) {
-        Unsupported("this constraint of a domain");
+        state_.Unsupported("this constraint of a domain");
       } else if (auto check = TableConstraint(constraint)) {
         out.check = std::move(*check);
       }
@@ -128,7 +129,7 @@ ParsedNode PostgresTree::Type(const ::Node* node) {
     case T_AlterTableStmt: {
       const auto* alter = As<::AlterTableStmt>(node);
       AlterAttributes out;
-      for (int i = 0; i < list_length(alter->cmds) && status_.ok(); ++i)
+      for (int i = 0; i < list_length(alter->cmds) && state_.status().ok(); ++i)
         out.commands.push_back(AlterCommand(Element<::AlterTableCmd>(alter->cmds, i), Text(alter->relation->relname)));
       return NewTypeStatement("ALTER TYPE", Named(alter->relation), std::move(out));
     }
@@ -148,7 +149,7 @@ ParsedNode PostgresTree::Type(const ::Node* node) {
   const auto* drop = As<::DropStmt>(node);
   DropTypes out{.types = {}, .if_exists = drop->missing_ok, .cascade = drop->behavior == DROP_CASCADE};
   for (int i = 0; i < list_length(drop->objects); ++i)
-    out.types.push_back(TypeName(Element<::TypeName>(drop->objects, i)));
+    out.types.push_back(queries_.TypeName(Element<::TypeName>(drop->objects, i)));
   return NewTypeStatement(drop->removeType == OBJECT_DOMAIN ? "DROP DOMAIN" : "DROP TYPE", {}, std::move(out));
 }
 

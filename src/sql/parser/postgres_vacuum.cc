@@ -79,7 +79,7 @@ ParsedNode PostgresTree::Vacuum(const ::VacuumStmt* node) {
   for (const ParsedOption& option : Options(node->options)) {
     bool places = false;
     const std::string fault = options.Read(option, places);
-    if (!fault.empty()) SyntaxError(fault, places ? option.position : -1);
+    if (!fault.empty()) state_.SyntaxError(fault, places ? option.position : -1);
   }
   ParsedVacuum out{.is_vacuum = node->is_vacuumcmd, .analyzes = options.analyzes(), .tables = {}, .columns = {}};
   bool has_columns = false;
@@ -87,13 +87,13 @@ ParsedNode PostgresTree::Vacuum(const ::VacuumStmt* node) {
     const auto* relation = Element<::VacuumRelation>(node->rels, i);
     has_columns = has_columns || relation->va_cols != nullptr;
     if (relation->relation == nullptr) continue;
-    out.tables.push_back(TableName(relation->relation));
+    out.tables.push_back(queries_.TableName(relation->relation));
     std::vector<std::string>& columns = out.columns.emplace_back();
     for (int k = 0; k < list_length(relation->va_cols); ++k)
       columns.push_back(Text(strVal(list_nth(relation->va_cols, k))));
   }
   const std::string_view conflict = options.Conflict(has_columns);
-  if (!conflict.empty()) Fail(Status(Code::kUnimplemented, "0A000", conflict));
+  if (!conflict.empty()) state_.Fail(Status(Code::kUnimplemented, "0A000", conflict));
   return out;
 }
 

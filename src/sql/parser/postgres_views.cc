@@ -14,22 +14,23 @@ ParsedNode ViewNode(std::string_view command, decltype(ViewStatement::what) what
 ParsedNode PostgresTree::Query(const ::Node* node) {
   const auto* first = As<::SelectStmt>(node);
   while (first->op != SETOP_NONE) first = first->larg;
-  if (!first->intoClause) return Select(node);
-  into_ = first->intoClause;
+  if (!first->intoClause) return queries_.Select(node);
+  queries_.AllowInto(first->intoClause);
   struct CreateTableAs out;
-  out.query = Select(node);
+  out.query = queries_.Select(node);
   return MakeTableAs(first->intoClause, std::move(out), "SELECT INTO");
 }
 
 ParsedNode PostgresTree::MakeTableAs(const ::IntoClause* into, struct CreateTableAs&& out, std::string_view command) {
-  out.table = TableName(into->rel);
+  out.table = queries_.TableName(into->rel);
   out.columns = Strings(into->colNames);
   out.with_data = !into->skipData;
   out.options = Options(into->options);
   out.on_commit = PlaceTemporary(into->rel, into->onCommit, out.table);
-  if (into->rel->relpersistence == 'u') Unsupported("UNLOGGED tables", out.table.position);
-  if (into->tableSpaceName && Text(into->tableSpaceName) != "pg_default") Unsupported("TABLESPACE", out.table.position);
-  if (into->accessMethod && Text(into->accessMethod) != "heap") Unsupported("USING", out.table.position);
+  if (into->rel->relpersistence == 'u') state_.Unsupported("UNLOGGED tables", out.table.position);
+  if (into->tableSpaceName && Text(into->tableSpaceName) != "pg_default")
+    state_.Unsupported("TABLESPACE", out.table.position);
+  if (into->accessMethod && Text(into->accessMethod) != "heap") state_.Unsupported("USING", out.table.position);
   return ViewNode(command, std::move(out));
 }
 
@@ -37,7 +38,7 @@ ParsedNode PostgresTree::CreateTableAs(const ::CreateTableAsStmt* node) {
   struct CreateTableAs out;
   out.materialized_view = node->objtype == OBJECT_MATVIEW;
   out.if_not_exists = node->if_not_exists;
-  if (IsA(node->query, SelectStmt)) out.query = Select(node->query);
+  if (IsA(node->query, SelectStmt)) out.query = queries_.Select(node->query);
   else out.execute = std::get<ParsedExecute>(Execute(As<::ExecuteStmt>(node->query)));
   return MakeTableAs(node->into, std::move(out),
                      out.materialized_view ? "CREATE MATERIALIZED VIEW" : "CREATE TABLE AS");
@@ -46,7 +47,7 @@ ParsedNode PostgresTree::CreateTableAs(const ::CreateTableAsStmt* node) {
 // Of the options, STATISTICS has nothing to copy here.
 ParsedLike PostgresTree::Like(const ::TableLikeClause* node) {
   ParsedLike out;
-  out.table = TableName(node->relation);
+  out.table = queries_.TableName(node->relation);
   const auto has = [&](::uint32 option) { return (node->options & option) != 0; };
   out.comments = has(CREATE_TABLE_LIKE_COMMENTS);
   out.constraints = has(CREATE_TABLE_LIKE_CONSTRAINTS);
@@ -61,13 +62,14 @@ ParsedLike PostgresTree::Like(const ::TableLikeClause* node) {
 
 ParsedNode PostgresTree::CreateView(const ::ViewStmt* node) {
   struct CreateView out;
-  out.view = TableName(node->view);
+  out.view = queries_.TableName(node->view);
   out.replace = node->replace;
   (void)PlaceTemporary(node->view, ONCOMMIT_NOOP, out.view);
-  if (node->view->relpersistence == 'u') SyntaxError("views cannot be unlogged because they do not have storage", -1);
+  if (node->view->relpersistence == 'u')
+    state_.SyntaxError("views cannot be unlogged because they do not have storage", -1);
   out.columns = Strings(node->aliases);
   out.options = Options(node->options);
-  out.query = Select(node->query);
+  out.query = queries_.Select(node->query);
   out.check = node->withCheckOption == LOCAL_CHECK_OPTION      ? 'l'
               : node->withCheckOption == CASCADED_CHECK_OPTION ? 'c'
                                                                : char(0);
@@ -90,7 +92,7 @@ std::string_view AlterCommandOf(bool materialized) { return materialized ? "ALTE
 // Some of what can be altered is about columns and indexes, which views and materialized views have as a table does.
 std::optional<ParsedNode> PostgresTree::TuneView(const ::AlterTableStmt* node) {
   ParsedAlterTable out;
-  out.table = TableName(node->relation);
+  out.table = queries_.TableName(node->relation);
   out.if_exists = node->missing_ok;
   out.command = AlterCommandOf(node->objtype == OBJECT_MATVIEW);
   for (int i = 0; i < list_length(node->cmds); ++i) {
@@ -107,16 +109,18 @@ std::optional<ParsedNode> PostgresTree::TuneView(const ::AlterTableStmt* node) {
 ParsedNode PostgresTree::AlterView(const ::AlterTableStmt* node) {
   if (std::optional<ParsedNode> tuning = TuneView(node)) return std::move(*tuning);
   struct AlterView out;
-  out.view = TableName(node->relation);
+  out.view = queries_.TableName(node->relation);
   out.materialized = node->objtype == OBJECT_MATVIEW;
   out.if_exists = node->missing_ok;
-  for (int i = 0; i < list_length(node->cmds) && status_.ok(); ++i) {
+  for (int i = 0; i < list_length(node->cmds) && state_.status().ok(); ++i) {
     const auto* command = Element<::AlterTableCmd>(node->cmds, i);
     switch (command->subtype) {
       case AT_ChangeOwner: out.owner = RoleName(command->newowner); break;
       case AT_SetRelOptions: out.set = Options(As<::List>(command->def)); break;
       case AT_ResetRelOptions: out.reset = Options(As<::List>(command->def)); break;
-      default: Unsupported("ALTER VIEW … " + std::string(AlterationName(command->subtype)), out.view.position); break;
+      default:
+        state_.Unsupported("ALTER VIEW … " + std::string(AlterationName(command->subtype)), out.view.position);
+        break;
     }
   }
   const std::string_view command = AlterCommandOf(out.materialized);
@@ -125,7 +129,7 @@ ParsedNode PostgresTree::AlterView(const ::AlterTableStmt* node) {
 
 ParsedNode PostgresTree::RenameView(const ::RenameStmt* node) {
   struct AlterView out;
-  out.view = TableName(node->relation);
+  out.view = queries_.TableName(node->relation);
   out.materialized = (node->renameType == OBJECT_COLUMN ? node->relationType : node->renameType) == OBJECT_MATVIEW;
   out.if_exists = node->missing_ok;
   if (node->renameType == OBJECT_COLUMN) out.column = Text(node->subname);
@@ -136,7 +140,7 @@ ParsedNode PostgresTree::RenameView(const ::RenameStmt* node) {
 
 ParsedNode PostgresTree::RefreshView(const ::RefreshMatViewStmt* node) {
   struct RefreshView out;
-  out.view = TableName(node->relation);
+  out.view = queries_.TableName(node->relation);
   out.concurrently = node->concurrent;
   out.with_data = !node->skipData;
   return ViewNode("REFRESH MATERIALIZED VIEW", std::move(out));

@@ -2,37 +2,43 @@
 // statement_timeout, sets the clocks of now(), and does what an error means for the transaction.
 #pragma once
 
+#include <utility>
+
+#include "orrery/base/status_or.h"
+#include "orrery/sql/session/client_session.h"
 #include "sql/session/session.h"
+#include "sql/session/settings/settings.h"
+#include "sql/session/transaction.h"
 
 namespace orrery::sql {
 
 class Session::Scope {
  public:
   explicit Scope(Session& session) : session_(session) {
-    const Settings::Hot& hot = session.settings_.hot();
-    if (session.locks_.AreLost()) (void)session.EndForLostLocks();
-    session.context_ = session.slot_->Start();
+    const Settings::Hot& hot = session.state_.settings.hot();
+    if (session.locks_.AreLost()) (void)session.locks_.EndForLostLocks();
+    session.state_.context = session.state_.slot->Start();
     if (hot.statement_timeout > Duration::zero()) {
-      session.context_ = session.context_.WithTimeout(hot.statement_timeout);
+      session.state_.context = session.state_.context.WithTimeout(hot.statement_timeout);
     }
     session.transaction_deadline_ = session.transaction_.deadline;
     if (hot.transaction_timeout > Duration::zero() &&
         session.transaction_.state() == SessionTransaction::State::kNone) {
-      session.transaction_deadline_ = session.runtime_.clock().MonoNow() + hot.transaction_timeout;
+      session.transaction_deadline_ = session.state_.runtime.clock().MonoNow() + hot.transaction_timeout;
     }
     if (session.transaction_deadline_ != MonoTime::Infinite()) {
-      session.context_ = session.context_.WithDeadline(session.transaction_deadline_);
+      session.state_.context = session.state_.context.WithDeadline(session.transaction_deadline_);
     }
-    session.eval_.statement_time = session.WallNow();
+    session.state_.eval.statement_time = session.state_.WallNow();
     if (session.transaction_.state() == SessionTransaction::State::kNone) {
-      session.eval_.format = hot.format;
-      session.eval_.format.session = &session;
-      session.eval_.format.transaction_time = session.eval_.statement_time;
+      session.state_.eval.format = hot.format;
+      session.state_.eval.format.session = &session.info_;
+      session.state_.eval.format.transaction_time = session.state_.eval.statement_time;
     }
   }
   ~Scope() {
-    session_.query_text_ = {};
-    (void)session_.slot_->Finish();
+    session_.state_.query_text = {};
+    (void)session_.state_.slot->Finish();
   }
   Scope(const Scope&) = delete;
   Scope& operator=(const Scope&) = delete;

@@ -1,254 +1,41 @@
-#include <algorithm>
+#include "sql/session/session.h"
 
-#include "orrery/sql/catalog/catalog_functions.h"
-#include "orrery/sql/catalog/type_names.h"
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "orrery/base/status_or.h"
+#include "orrery/kv/api/errors.h"
+#include "orrery/sql/catalog/access.h"
+#include "orrery/sql/exec/executor.h"
+#include "orrery/sql/exec/key_reads.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/exec/memory.h"
 #include "orrery/sql/parser/hidden_passwords.h"
+#include "orrery/sql/parser/long_identifiers.h"
+#include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/parser/parser.h"
+#include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/array.h"
-#include "orrery/sql/types/client_text.h"
-#include "orrery/sql/types/quoted_identifiers.h"
 #include "orrery/sql/types/text_io.h"
-#include "sql/session/portals/session_parts.h"
-#include "sql/session/runner/session_literals.h"
-#include "sql/session/runner/session_rights.h"
+#include "sql/session/held_tables.h"
+#include "sql/session/other_sessions.h"
+#include "sql/session/portals/portal.h"
+#include "sql/session/runner/plan_cache.h"
 #include "sql/session/scope.h"
-#include "sql/session/stats/session_statement_log.h"
+#include "sql/session/session_roles.h"
+#include "sql/session/settings/settings.h"
+#include "sql/session/shared_sessions.h"
+#include "sql/session/stats/statement_metrics.h"
+#include "sql/session/transaction.h"
+#include "sql/session/transaction/commit.h"
 
 namespace orrery::sql {
-
-void CancelSlot::Cancel() {
-  runtime::MutexLock lock(mutex_);
-  State running = State::kRunning;
-  if (state_.compare_exchange_strong(running, State::kCancelled)) scope_.Cancel();
-}
-const runtime::Context& CancelSlot::Start() {
-  state_.store(State::kRunning);
-  if (ends_) Cancel();
-  return scope_.context;
-}
-bool CancelSlot::Finish() {
-  if (state_.exchange(State::kIdle) != State::kCancelled) return false;
-  runtime::MutexLock lock(mutex_);  // Cancel is through with the old scope
-  scope_ = base_.WithCancel();
-  return true;
-}
-
-void CancelSlot::End(const Status& reason) {
-  {
-    runtime::MutexLock lock(mutex_);
-    if (end_reason_.ok()) end_reason_ = reason;
-  }
-  ends_ = true;
-  Cancel();
-  Wake();
-}
-Status CancelSlot::end_reason() const {
-  if (!ends_) return OkStatus();
-  runtime::MutexLock lock(mutex_);
-  return end_reason_;
-}
-void CancelSlot::SetWaker(std::function<void()> wake) {
-  runtime::MutexLock lock(mutex_);
-  wake_ = std::move(wake);
-}
-void CancelSlot::Wake() {
-  runtime::MutexLock lock(mutex_);
-  if (wake_) wake_();
-}
-
-int64_t SharedSessions::NextRowId(runtime::Clock& clock) {
-  constexpr int kNodeBits = 15;
-  int64_t now = clock.WallNowNs() / 10'000;
-  int64_t last = last_row_id.load(std::memory_order_relaxed);
-  int64_t next = 0;
-  do {
-    next = std::max(now, last + 1);
-  } while (!last_row_id.compare_exchange_weak(last, next));
-  return int64_t(uint64_t(next) << kNodeBits | (services.node.value() & ((1u << kNodeBits) - 1)));
-}
-
-std::vector<ActivityRow> SharedSessions::Activity() {
-  std::vector<std::shared_ptr<CancelSlot>> all;
-  {
-    runtime::MutexLock lock(mutex);
-    for (const auto& [pid, slot] : slots) all.push_back(slot);
-  }
-  std::vector<ActivityRow> rows;
-  for (const auto& slot : all) rows.push_back(slot->activity().Row());
-  return rows;
-}
-
-std::shared_ptr<CancelSlot> SharedSessions::Find(int32_t pid) {
-  runtime::MutexLock lock(mutex);
-  const auto found = slots.find(pid);
-  return found == slots.end() ? nullptr : found->second;
-}
-
-std::string SharedSessions::StatementOf(int32_t pid) {
-  const std::shared_ptr<CancelSlot> slot = Find(pid);
-  return slot ? slot->activity().Row().query : std::string();
-}
-
-namespace {
-
-// A label forks the same stream each time: every session needs one of its own, or all make the same row ids.
-std::unique_ptr<runtime::Random> NewSessionRandom(runtime::Random& random) {
-  return random.Fork("session " + std::to_string(random.Next()));
-}
-
-}  // namespace
-
-Session::Session(SharedSessions& shared, std::shared_ptr<CancelSlot> slot, const runtime::Context& context,
-                 const SessionStart& start)
-    : shared_(shared),
-      slot_(std::move(slot)),
-      runtime_(context.runtime()),
-      context_(context),
-      random_(NewSessionRandom(context.runtime().random())),
-      database_(start.database),
-      memory_(MemoryPool::kUnlimited, shared.services.memory),
-      settings_(shared.services.time_zones) {
-  is_node_ = start.is_node;
-  slot_->activity().Open(start, slot_->pid(), WallNow(), slot_->database());
-  eval_.volatile_source = this;
-  eval_.cache = &eval_cache_;
-  // Values are made before anybody can account for them: an eighth of the memory for one, but what a row may have.
-  constexpr uint64_t kTextBytesMin = uint64_t{64} << 20;
-  if (const MemoryPool* const memory = shared.services.memory) {
-    eval_cache_.set_text_bytes_max(std::max(kTextBytesMin, memory->limit_bytes() / 8));
-  }
-}
-
-Session::~Session() {
-  copy_in_.reset();  // its loader may be using the transaction
-  ClosePortals();
-  LeaveTransaction();
-  if (transaction_.state() != SessionTransaction::State::kNone) shared_.metrics.Ended(/*committed=*/false);
-  transaction_.Clear();
-  locks_.Close();
-  notifications_.Close();
-  slot_->SetWaker(nullptr);
-  shared_.services.catalog.EndTemporary(names_.temporary());
-  runtime::MutexLock lock(shared_.mutex);
-  shared_.slots.erase(slot_->pid());
-}
-
-uint64_t SharedSessions::SessionsIn(uint64_t database) {
-  runtime::MutexLock lock(mutex);
-  return uint64_t(std::count_if(slots.begin(), slots.end(),
-                                [&](const auto& entry) { return entry.second->database().value() == database; }));
-}
-
-Status Session::ApplyStart(const SessionStart& start, AccessPtr access) {
-  names_.Enter(slot_->database(), slot_->pid());
-  if (shared_.services.offers_tls) RETURN_IF_ERROR(settings_.SetDefault("ssl", "on"));
-  const RoleId role = access->Find(start.user)->id;
-  slot_->activity().SetRole(role);
-  roles_.Enter(role, std::move(access));
-  for (const auto& [name, value] : start.parameters) {
-    if (SessionRoles::IsIdentity(ToLower(name))) {
-      RETURN_IF_ERROR(roles_.Set(ToLower(name), value, SettingScope::kDefault));
-      continue;
-    }
-    RETURN_IF_ERROR(roles_.CheckMaySet(name));
-    // Checked as SET would, kept as what RESET goes back to.
-    RETURN_IF_ERROR(settings_.Set(name, value, SettingScope::kSession));
-    RETURN_IF_ERROR(settings_.Reset(name));
-    RETURN_IF_ERROR(settings_.SetDefault(name, value));
-  }
-  return OkStatus();
-}
-
-std::vector<std::pair<std::string, std::string>> Session::TakeReportedParameters() {
-  auto changed = settings_.TakeReported();
-  for (const auto& [name, value] : changed) {
-    if (name == "application_name") slot_->activity().SetApplicationName(value);
-  }
-  return changed;
-}
-
-void Session::OnAnswered() {
-  if (settings_.hot().tracks_activity) slot_->activity().Rest(transaction_.status(), WallNow());
-  else slot_->activity().Disable();
-}
-
-void Session::NoteStatement(std::string_view text) {
-  notes_.clear();
-  pending_log_.reset();
-  query_text_ = text;
-  if (!settings_.hot().tracks_activity) return slot_->activity().Disable();
-  const bool begins = transaction_.state() == SessionTransaction::State::kNone;
-  std::string shown;  // others see it, and logs have it
-  if (MayHavePasswords(text)) text = shown = WithoutPasswords(text);
-  slot_->activity().Run(text, eval_.statement_time, begins ? eval_.statement_time : eval_.format.transaction_time);
-}
-
-void Session::NoteQueued(const ParsedStatement& next) {
-  if (query_text_.empty()) query_text_ = *next.source;  // the query continues after COPY
-  if (!settings_.hot().logging.is_on) return;
-  // A cached plan may have been parsed from another text.
-  StatementLog(*this).Begin(next, queue_.size() == 1 ? query_text_ : next.text(), nullptr);
-}
-
-StatusOr<Progress> Session::Timed(StatementKind kind, StatusOr<Progress> progress) {
-  if (!progress.ok() || *progress != Progress::kDone) return progress;
-  const Duration duration = runtime_.clock().MonoNow() - statement_begun_;
-  shared_.metrics.Answered(kind, duration);
-  if (pending_log_) StatementLog(*this).End(duration);
-  return progress;
-}
-
-StatusOr<Progress> Session::Query(const runtime::Context&, std::string_view text, ResultSink& sink) {
-  Scope scope(*this);
-  NoteStatement(text);
-  WarnOfLongIdentifiers(text, sink);
-  statements_.erase("");
-  queue_.clear();
-  queue_next_ = 0;
-  in_query_ = true;
-  queue_literals_.clear();
-  queue_compiled_ = Rights(*this).FindPlan(KeyOf(text, {}));
-  if (queue_compiled_ == nullptr) queue_compiled_ = Literals(*this).Find(text, queue_literals_);
-  if (queue_compiled_ != nullptr) {
-    queue_.push_back(queue_compiled_->parsed);
-  } else {
-    const Status valid = CheckText(text);
-    auto parsed = valid.ok() ? sql::Parse(text) : StatusOr<std::vector<ParsedStatement>>(valid);
-    if (!parsed.ok()) {
-      Fail();
-      in_query_ = false;
-      return WithoutPasswords(parsed.status(), text);
-    }
-    for (ParsedStatement& statement : *parsed) {
-      queue_.push_back(std::make_shared<ParsedStatement>(std::move(statement)));
-    }
-  }
-  if (queue_.empty()) {
-    in_query_ = false;
-    sink.EmptyQuery();
-    return Progress::kDone;
-  }
-  return RunQueue(sink);
-}
-
-Status Session::Parse(const runtime::Context&, std::string_view name, std::string_view text,
-                      std::span<const Oid> parameter_types, ResultSink& sink) {
-  Scope scope(*this);
-  WarnOfLongIdentifiers(text, sink);
-  auto parse = [&]() -> Status {
-    if (name.empty()) statements_.erase("");  // whatever becomes of the new one
-    RETURN_IF_ERROR(CheckText(text));
-    ASSIGN_OR_RETURN(CompiledStatementPtr compiled, CompileText(text, parameter_types));
-    if (!name.empty() && statements_.contains(name)) {
-      return {Code::kAlreadyExists, "42P05", "prepared statement \"" + std::string(name) + "\" already exists"};
-    }
-    statements_.insert_or_assign(std::string(name), Prepared{.compiled = std::move(compiled),
-                                                             .text = name.empty() ? "" : WithoutPasswords(text),
-                                                             .created = eval_.statement_time});
-    return OkStatus();
-  };
-  return scope.Finish(parse());
-}
 
 namespace {
 
@@ -272,22 +59,275 @@ Status InParameter(const Status& status, std::string_view portal, size_t index, 
   return Status(status.code(), status.sqlstate(), message).WithFields(std::move(fields));
 }
 
+// PostgreSQL looks into it only once it has a portal, whose name stays after an error.
+bool IsReadInPortal(const ParsedNode& node) {
+  return !(std::holds_alternative<ParsedSelectPtr>(node) || std::holds_alternative<ParsedInsert>(node) ||
+           std::holds_alternative<ParsedUpdate>(node) || std::holds_alternative<ParsedDelete>(node) ||
+           std::holds_alternative<MergeStatementPtr>(node) || std::holds_alternative<ParsedExplain>(node) ||
+           std::holds_alternative<ParsedDeclareCursor>(node) || std::holds_alternative<ParsedUnsupported>(node));
+}
+
 }  // namespace
+
+Session::Session(SharedSessions& shared, std::shared_ptr<CancelSlot> slot, const runtime::Context& context,
+                 const SessionStart& start)
+    : state_(shared, std::move(slot), context, start) {
+  state_.slot->activity().Open(start, state_.slot->pid(), state_.WallNow(), state_.slot->database());
+  state_.eval.volatile_source = &functions_;
+  state_.eval.format.session = &info_;
+}
+
+Session::~Session() {
+  copy_.Abandon();  // its loader may be using the transaction
+  portal_set_.ClosePortals();
+  controller_.LeaveTransaction();
+  if (transaction_.state() != SessionTransaction::State::kNone) state_.shared.metrics.Ended(/*committed=*/false);
+  transaction_.Clear();
+  locks_.Close();
+  notifications_.Close();
+  state_.slot->SetWaker(nullptr);
+  state_.shared.services.catalog.EndTemporary(names_.temporary());
+  runtime::MutexLock lock(state_.shared.mutex);
+  state_.shared.slots.erase(state_.slot->pid());
+}
+
+Status Session::ApplyStart(const SessionStart& start, AccessPtr access) {
+  names_.Enter(state_.slot->database(), state_.slot->pid());
+  if (state_.shared.services.offers_tls) RETURN_IF_ERROR(state_.settings.SetDefault("ssl", "on"));
+  const RoleId role = access->Find(start.user)->id;
+  state_.slot->activity().SetRole(role);
+  roles_.Enter(role, std::move(access));
+  for (const auto& [name, value] : start.parameters) {
+    if (SessionRoles::IsIdentity(ToLower(name))) {
+      RETURN_IF_ERROR(roles_.Set(ToLower(name), value, SettingScope::kDefault));
+      continue;
+    }
+    RETURN_IF_ERROR(roles_.CheckMaySet(name));
+    // Checked as SET would, kept as what RESET goes back to.
+    RETURN_IF_ERROR(state_.settings.Set(name, value, SettingScope::kSession));
+    RETURN_IF_ERROR(state_.settings.Reset(name));
+    RETURN_IF_ERROR(state_.settings.SetDefault(name, value));
+  }
+  return OkStatus();
+}
+
+std::vector<std::pair<std::string, std::string>> Session::TakeReportedParameters() {
+  auto changed = state_.settings.TakeReported();
+  for (const auto& [name, value] : changed) {
+    if (name == "application_name") state_.slot->activity().SetApplicationName(value);
+  }
+  return changed;
+}
+
+std::vector<Notification> Session::TakeNotifications() {
+  if (transaction_.state() != SessionTransaction::State::kNone) return {};
+  return state_.slot->TakeNotifications();
+}
+
+void Session::OnAnswered() {
+  if (state_.settings.hot().tracks_activity) state_.slot->activity().Rest(transaction_.status(), state_.WallNow());
+  else state_.slot->activity().Disable();
+}
+
+void Session::NoteStatement(std::string_view text) {
+  state_.frames.top().notes().clear();
+  statement_log_.Discard();
+  state_.query_text = text;
+  if (!state_.settings.hot().tracks_activity) return state_.slot->activity().Disable();
+  const bool begins = transaction_.state() == SessionTransaction::State::kNone;
+  std::string shown;  // others see it, and logs have it
+  if (MayHavePasswords(text)) text = shown = WithoutPasswords(text);
+  state_.slot->activity().Run(text, state_.eval.statement_time,
+                              begins ? state_.eval.statement_time : state_.eval.format.transaction_time);
+}
+
+void Session::NoteQueued(const ParsedStatement& next) {
+  if (state_.query_text.empty()) state_.query_text = *next.source;  // the query continues after COPY
+  if (!state_.settings.hot().logging.is_on) return;
+  // A cached plan may have been parsed from another text.
+  statement_log_.Begin(next, queue_.size() == 1 ? state_.query_text : next.text(), nullptr);
+}
+
+void Session::WarnOfLongIdentifiers(std::string_view text, ResultSink& sink) const {
+  for (const LongIdentifier& identifier : FindLongIdentifiers(text)) {
+    if (!CheckText(identifier.name).ok()) return;  // the query is refused
+    state_.Warn(sink, Severity::kNotice, "42622",
+                "identifier \"" + identifier.name + "\" will be truncated to \"" + identifier.truncated + "\"");
+  }
+}
+
+StatusOr<Progress> Session::Timed(StatementKind kind, StatusOr<Progress> progress) {
+  if (!progress.ok() || *progress != Progress::kDone) return progress;
+  const Duration duration = state_.runtime.clock().MonoNow() - statement_begun_;
+  state_.shared.metrics.Answered(kind, duration);
+  if (statement_log_.is_pending()) statement_log_.End(duration);
+  return progress;
+}
+
+void Session::Fail() {
+  copy_.Abandon();
+  controller_.Abort();
+}
+
+Status Session::TranslateError(Status status) {
+  status = ToSqlError(status);
+  if (status.code() == Code::kCancelled && !status.has_payload()) {
+    if (Status reason = state_.slot->end_reason(); !reason.ok()) return reason;
+    if (state_.slot->stopping())
+      return {Code::kUnavailable, "57P01", "terminating connection due to administrator command"};
+    return {Code::kCancelled, "57014", "canceling statement due to user request"};
+  }
+  if (const auto* deadlock = kv::GetError<kv::TxnRetryError>(status); deadlock && status.sqlstate() == "40P01")
+    return WithDeadlockStatements(state_, status, deadlock->owners);
+  const bool is_timeout = status.code() == Code::kDeadlineExceeded && status.sqlstate() == "57014";
+  const bool of_transaction =
+      transaction_deadline_ != MonoTime::Infinite() && state_.context.deadline() == transaction_deadline_;
+  if (is_timeout && of_transaction) return TransactionTimeoutError();
+  if (is_timeout) {
+    return {Code::kDeadlineExceeded, "57014", "canceling statement due to statement timeout"};
+  }
+  return privileges_.WithoutHiddenValues(status);
+}
+
+StatusOr<Progress> Session::Query(const runtime::Context&, std::string_view text, ResultSink& sink) {
+  Scope scope(*this);
+  NoteStatement(text);
+  WarnOfLongIdentifiers(text, sink);
+  portal_set_.statements().erase("");
+  queue_.clear();
+  state_.query_size = 0;
+  queue_next_ = 0;
+  state_.in_query = true;
+  queue_literals_.clear();
+  queue_compiled_ = compiler_.FindPlan(compiler_.KeyOf(text, {}));
+  if (queue_compiled_ == nullptr) queue_compiled_ = literal_plans_.Find(text, queue_literals_);
+  if (queue_compiled_ != nullptr) {
+    queue_.push_back(queue_compiled_->parsed);
+  } else {
+    const Status valid = CheckText(text);
+    auto parsed = valid.ok() ? sql::Parse(text) : StatusOr<std::vector<ParsedStatement>>(valid);
+    if (!parsed.ok()) {
+      Fail();
+      state_.in_query = false;
+      return WithoutPasswords(parsed.status(), text);
+    }
+    for (ParsedStatement& statement : *parsed) {
+      queue_.push_back(std::make_shared<ParsedStatement>(std::move(statement)));
+    }
+  }
+  state_.query_size = queue_.size();
+  if (queue_.empty()) {
+    state_.in_query = false;
+    sink.EmptyQuery();
+    return Progress::kDone;
+  }
+  return RunQueue(sink);
+}
+
+// The statements of a Query message, from where it stopped. They are one implicit transaction.
+StatusOr<Progress> Session::RunQueue(ResultSink& sink) {
+  const bool single = queue_.size() == 1;
+  std::shared_ptr<const ParsedStatement> in_portal;
+  CompiledStatementPtr started;
+  uint64_t mark = 0;
+  auto run_next = [&](const std::shared_ptr<const ParsedStatement>& parsed) -> StatusOr<Progress> {
+    RETURN_IF_ERROR(transaction_.CheckNotFailed(parsed->node));
+    if (IsReadInPortal(parsed->node)) in_portal = parsed;
+    CompiledStatementPtr compiled;
+    const bool is_fresh = !queue_literals_.empty();
+    if (is_fresh || (queue_compiled_ != nullptr && compiler_.IsStillValid(*queue_compiled_))) {
+      compiled = queue_compiled_;
+    } else {
+      // A statement out of the plan cache may have been compiled as one of several: then its source is the text of all.
+      std::string_view key_text = queue_compiled_ != nullptr ? std::string_view(queue_compiled_->text)
+                                  : single                   ? std::string_view(*parsed->source)
+                                                             : parsed->text();
+      ASSIGN_OR_RETURN(compiled, compiler_.CompileParsed(parsed, key_text, {}));
+    }
+    if (compiled->parameter_types.size() != queue_literals_.size()) {
+      return Status(Code::kNotFound, "42P02", "there is no parameter $1");
+    }
+    if (!single && transaction_.state() == SessionTransaction::State::kNone &&
+        !std::holds_alternative<ParsedTransaction>(parsed->node)) {
+      (void)transaction_.OpenTxn();
+    }
+    RETURN_IF_ERROR(compiler_.CheckStart(*compiled, queue_literals_));
+    portal_set_.portals().erase("");
+    in_portal = parsed;
+    started = compiled;
+    mark = sink.Mark();
+    const FormatCodes formats = portal_set_.SimpleFormats(parsed->node);
+    if (compiled->returns_rows()) {
+      sink.Describe(compiled->result, formats);
+      sink.StartRows(compiled->result, formats, state_.eval.format);
+    }
+    return Timed(KindOfCommand(compiled->command),
+                 dispatcher_.RunCompiled(compiled, queue_literals_, formats,
+                                         single ? Commit::kWithStatement : Commit::kLater, sink));
+  };
+  while (queue_next_ < queue_.size()) {
+    in_portal = nullptr;
+    started = nullptr;
+    statement_begun_ = state_.runtime.clock().MonoNow();
+    NoteQueued(*queue_[queue_next_]);
+    auto progress = run_next(queue_[queue_next_++]);
+    if (progress.ok() && started) audit_.Tell(*started, OkStatus());
+    if (!progress.ok()) {
+      Status status = TranslateError(progress.status());
+      if (started) audit_.Tell(*started, status);
+      Fail();
+      if (in_portal) portal_set_.LeaveFailedPortal(std::move(in_portal), started.get());
+      // All but queries describe their rows when these are complete.
+      if (started && started->returns_rows() && !RunsInPieces(*started)) (void)sink.Rewind(mark);
+      state_.in_query = false;
+      return status;
+    }
+    if (*progress == Progress::kCopyIn) return Progress::kCopyIn;
+  }
+  state_.in_query = false;
+  if (transaction_.state() == SessionTransaction::State::kImplicit) {
+    Status status = TranslateError(controller_.CommitTransaction());
+    if (!status.ok()) return status;
+  } else if (transaction_.state() == SessionTransaction::State::kNone) {
+    catalog_.ReleaseCatalog();
+  }
+  return Progress::kDone;
+}
+
+Status Session::Parse(const runtime::Context&, std::string_view name, std::string_view text,
+                      std::span<const Oid> parameter_types, ResultSink& sink) {
+  Scope scope(*this);
+  WarnOfLongIdentifiers(text, sink);
+  auto parse = [&]() -> Status {
+    if (name.empty()) portal_set_.statements().erase("");  // whatever becomes of the new one
+    RETURN_IF_ERROR(CheckText(text));
+    ASSIGN_OR_RETURN(CompiledStatementPtr compiled, compiler_.CompileText(text, parameter_types));
+    if (!name.empty() && portal_set_.statements().contains(name)) {
+      return {Code::kAlreadyExists, "42P05", "prepared statement \"" + std::string(name) + "\" already exists"};
+    }
+    portal_set_.statements().insert_or_assign(std::string(name),
+                                              Prepared{.compiled = std::move(compiled),
+                                                       .text = name.empty() ? "" : WithoutPasswords(text),
+                                                       .created = state_.eval.statement_time});
+    return OkStatus();
+  };
+  return scope.Finish(parse());
+}
 
 Status Session::Bind(const runtime::Context&, std::string_view portal, std::string_view statement,
                      const BindParameters& parameters, FormatCodes result_formats, ResultSink&) {
   Scope scope(*this);
   auto bind = [&]() -> Status {
-    const auto it = statements_.find(statement);
-    if (it == statements_.end()) return NoStatement(statement);
+    const auto it = portal_set_.statements().find(statement);
+    if (it == portal_set_.statements().end()) return NoStatement(statement);
     RETURN_IF_ERROR(CheckBind(*it->second.compiled, statement, parameters.values.size()));
-    if (!portal.empty() && portals_.contains(portal)) {
+    if (!portal.empty() && portal_set_.portals().contains(portal)) {
       return {Code::kAlreadyExists, "42P03", "cursor \"" + std::string(portal) + "\" already exists"};
     }
-    Portal& target = portals_[std::string(portal)];
+    Portal& target = portal_set_.portals()[std::string(portal)];
     const Status filled = FillPortal(target, portal, it->second, parameters, std::move(result_formats));
     // Its name is taken all the same, until the transaction ends.
-    if (!filled.ok()) target = NewPortal(portal, std::make_shared<CompiledStatement>());
+    if (!filled.ok()) target = portal_set_.NewPortal(portal, std::make_shared<CompiledStatement>());
     return filled;
   };
   return scope.Finish(bind());
@@ -301,12 +341,12 @@ Status Session::CheckBind(const CompiledStatement& compiled, std::string_view na
                 std::string(name) + "\" requires " + std::to_string(compiled.parameter_types.size())};
   }
   if (transaction_.state() != SessionTransaction::State::kFailed) return OkStatus();
-  return compiled.parsed ? CheckNotFailed(compiled.parsed->node) : TransactionFailed();
+  return compiled.parsed ? transaction_.CheckNotFailed(compiled.parsed->node) : TransactionFailed();
 }
 
 Status Session::FillPortal(Portal& target, std::string_view name, Prepared& prepared, const BindParameters& parameters,
                            FormatCodes result_formats) {
-  target = NewPortal(name, prepared.compiled);
+  target = portal_set_.NewPortal(name, prepared.compiled);
   target.parameters.resize(parameters.values.size());
   for (size_t i = 0; i < parameters.values.size(); ++i) {
     target.parameters[i] = Datum::Null();
@@ -314,15 +354,15 @@ Status Session::FillPortal(Portal& target, std::string_view name, Prepared& prep
     const Type type = prepared.compiled->parameter_types[i];
     const Oid element = ElementTypeOf(type.oid);
     // A plan from the cache may have asked for no names yet.
-    if (IsOidType(element == oid::kInvalid ? type.oid : element)) (void)Catalog();
+    if (IsOidType(element == oid::kInvalid ? type.oid : element)) (void)catalog_.Get();
     std::string shown;
-    auto value = ReadParameter(type, *parameters.values[i], FormatOf(parameters.formats, i) == 0, &shown);
+    auto value = compiler_.ReadParameter(type, *parameters.values[i], FormatOf(parameters.formats, i) == 0, &shown);
     if (!value.ok()) return InParameter(value.status(), name, i, shown);
     target.parameters[i] = std::move(*value);
   }
-  RETURN_IF_ERROR(Revalidate(prepared.compiled));
+  RETURN_IF_ERROR(compiler_.Revalidate(prepared.compiled));
   target.compiled = prepared.compiled;
-  RETURN_IF_ERROR(CheckStart(*target.compiled, target.parameters));
+  RETURN_IF_ERROR(compiler_.CheckStart(*target.compiled, target.parameters));
   const size_t columns = target.compiled->result.size();
   if (target.compiled->returns_rows() && result_formats.size() > 1 && result_formats.size() != columns) {
     return {Code::kInvalidArgument, "08P01",
@@ -332,33 +372,15 @@ Status Session::FillPortal(Portal& target, std::string_view name, Prepared& prep
   target.formats = std::move(result_formats);
   // A portal with a name may have to wait for its first Execute while other statements run.
   const bool opens = !name.empty() && transaction_.state() == SessionTransaction::State::kBlock;
-  return opens && RunsInPieces(*target.compiled) ? OpenPortal(target) : OkStatus();
-}
-
-StatusOr<Datum> Session::ReadParameter(Type type, std::string_view bytes, bool is_text, std::string* shown) const {
-  const Encoding client = client_encoding();
-  std::string utf8;
-  if (client != Encoding::kUtf8) {
-    ASSIGN_OR_RETURN(
-        utf8, is_text ? DecodeText(bytes, client) : RecodeBinary(type.oid, bytes, client, TextDirection::kFromClient));
-    bytes = utf8;
-  }
-  if (!is_text) return ReceiveBinary(type, bytes);
-  RETURN_IF_ERROR(CheckText(bytes));
-  auto value = ParseText(type, bytes, eval_.format);
-  if (!value.ok() && shown) {
-    *shown =
-        " = " + ShownParameter(bytes, std::atoll(Setting("log_parameter_max_length_on_error").value_or("0").c_str()));
-  }
-  return value;
+  return opens && RunsInPieces(*target.compiled) ? cursors_.OpenPortal(target) : OkStatus();
 }
 
 StatusOr<StatementDescription> Session::DescribeStatement(const runtime::Context&, std::string_view name) {
   Scope scope(*this);
-  auto it = statements_.find(name);
-  if (it == statements_.end()) return scope.Finish(NoStatement(name));
+  auto it = portal_set_.statements().find(name);
+  if (it == portal_set_.statements().end()) return scope.Finish(NoStatement(name));
   if (transaction_.state() != SessionTransaction::State::kFailed) {
-    RETURN_IF_ERROR(scope.Finish(Revalidate(it->second.compiled)));
+    RETURN_IF_ERROR(scope.Finish(compiler_.Revalidate(it->second.compiled)));
   } else if (it->second.compiled->returns_rows()) {
     return TransactionFailed();
   }
@@ -371,8 +393,8 @@ StatusOr<StatementDescription> Session::DescribeStatement(const runtime::Context
 
 StatusOr<StatementDescription> Session::DescribePortal(const runtime::Context&, std::string_view name,
                                                        FormatCodes& formats) {
-  auto it = portals_.find(name);
-  if (it == portals_.end()) return Scope(*this).Finish(NoPortal(name));
+  auto it = portal_set_.portals().find(name);
+  if (it == portal_set_.portals().end()) return Scope(*this).Finish(NoPortal(name));
   if (transaction_.state() == SessionTransaction::State::kFailed && it->second.compiled->returns_rows()) {
     return TransactionFailed();
   }
@@ -386,12 +408,12 @@ StatusOr<StatementDescription> Session::DescribePortal(const runtime::Context&, 
 StatusOr<Progress> Session::Execute(const runtime::Context&, std::string_view name, uint64_t row_limit,
                                     AfterExecute after, ResultSink& sink) {
   Scope scope(*this);
-  auto it = portals_.find(name);
-  if (it == portals_.end()) return scope.Finish(NoPortal(name));
+  auto it = portal_set_.portals().find(name);
+  if (it == portal_set_.portals().end()) return scope.Finish(NoPortal(name));
   Portal& portal = it->second;
   // Statements between Bind and here may have changed its tables.
   if (!portal.is_open && transaction_.catalog && transaction_.catalog->has_changes()) {
-    RETURN_IF_ERROR(scope.Finish(Revalidate(portal.compiled)));
+    RETURN_IF_ERROR(scope.Finish(compiler_.Revalidate(portal.compiled)));
   }
   const CompiledStatement& compiled = *portal.compiled;
   NoteStatement(compiled.text);
@@ -399,19 +421,19 @@ StatusOr<Progress> Session::Execute(const runtime::Context&, std::string_view na
     sink.EmptyQuery();
     return Progress::kDone;
   }
-  statement_begun_ = runtime_.clock().MonoNow();
+  statement_begun_ = state_.runtime.clock().MonoNow();
   const StatementKind kind = KindOfCommand(compiled.command);
-  Status allowed = CheckNotFailed(compiled.parsed->node);
+  Status allowed = transaction_.CheckNotFailed(compiled.parsed->node);
   if (!allowed.ok()) return scope.Finish(allowed);
-  if (settings_.hot().logging.is_on) StatementLog(*this).Begin(*compiled.parsed, compiled.text, &portal);
-  sink.StartRows(compiled.result, portal.formats, eval_.format);
+  if (state_.settings.hot().logging.is_on) statement_log_.Begin(*compiled.parsed, compiled.text, &portal);
+  sink.StartRows(compiled.result, portal.formats, state_.eval.format);
   const CompiledStatementPtr told = portal.position == 0 ? portal.compiled : nullptr;  // once, not with each portion
-  if (portal.is_open) return audit_.Tell(told, scope.Finish(Timed(kind, RunPortal(portal, row_limit, sink))));
+  if (portal.is_open) return audit_.Tell(told, scope.Finish(Timed(kind, cursors_.RunPortal(portal, row_limit, sink))));
   const bool alone = after == AfterExecute::kSync && transaction_.state() == SessionTransaction::State::kNone;
   const Commit commit = alone ? Commit::kWithStatement : Commit::kLater;
   if (row_limit > 0 && compiled.returns_rows()) {
-    auto progress = Timed(kind, RunsInPieces(compiled) ? RunPortal(portal, row_limit, sink)
-                                                       : RunInPortions(portal, row_limit, commit, sink));
+    auto progress = Timed(kind, RunsInPieces(compiled) ? cursors_.RunPortal(portal, row_limit, sink)
+                                                       : dispatcher_.RunInPortions(portal, row_limit, commit, sink));
     return audit_.Tell(told, scope.Finish(std::move(progress)));
   }
   // The portal may be gone afterwards (COMMIT closes portals): hold what the run needs.
@@ -420,142 +442,157 @@ StatusOr<Progress> Session::Execute(const runtime::Context&, std::string_view na
   FormatCodes formats = portal.formats;
   portal.is_open = true;
   portal.has_failed = held->result.empty();  // as far as another Execute is concerned
-  sink.StartRows(held->result, formats, eval_.format);
-  return audit_.Tell(told, scope.Finish(Timed(kind, RunCompiled(held, parameters, formats, commit, sink))));
+  sink.StartRows(held->result, formats, state_.eval.format);
+  return audit_.Tell(told, scope.Finish(Timed(kind, dispatcher_.RunCompiled(held, parameters, formats, commit, sink))));
+}
+
+StatusOr<bool> Session::ReadByKeys(const runtime::Context&, std::string_view statement,
+                                   const BindParameters& parameters, size_t count, std::vector<bool>& found,
+                                   ResultSink& sink) {
+  if (transaction_.state() != SessionTransaction::State::kNone || count == 0) return false;
+  const auto prepared = portal_set_.statements().find(statement);
+  if (prepared == portal_set_.statements().end()) return false;
+  Scope scope(*this);
+  StatusOr<bool> done = ReadRows(prepared->second, parameters, count, found, sink);
+  if (!done.ok()) return scope.Finish(done.status());
+  catalog_.ReleaseCatalog();
+  return done;
+}
+
+// Wrong values, and statements that an auditor wants to know of, are for Bind and Execute.
+StatusOr<bool> Session::ReadRows(Prepared& prepared, const BindParameters& parameters, size_t count,
+                                 std::vector<bool>& found, ResultSink& sink) {
+  RETURN_IF_ERROR(compiler_.Revalidate(prepared.compiled));
+  const CompiledStatementPtr compiled = prepared.compiled;
+  const AuditLog* const audit = state_.shared.services.audit;
+  if (!compiled->is_plan() || !ReadsByKey(PlanOf(*compiled->plan)) || !compiled->as_of.empty()) return false;
+  const ConstantErrors& errors = compiled->constant_errors;
+  if (!errors.first.ok() || !errors.with_parameters.empty()) return false;
+  if (audit != nullptr && audit->Wants(AuditClass::kRead)) return false;
+  const std::vector<Type>& types = compiled->parameter_types;
+  if (parameters.values.size() != types.size() * count) return false;
+  std::vector<Datum> values(parameters.values.size(), Datum::Null());
+  for (size_t i = 0; i < values.size(); ++i) {
+    if (!parameters.values[i]) continue;
+    const size_t place = i % types.size();
+    auto value = compiler_.ReadParameter(types[place], *parameters.values[i], FormatOf(parameters.formats, place) == 0);
+    if (!value.ok()) return false;
+    values[i] = std::move(*value);
+  }
+  RETURN_IF_ERROR(privileges_.Check(*compiled));
+  NoteStatement(compiled->text);
+  const MonoTime begun = state_.runtime.clock().MonoNow();
+  const SessionLocks::Statement locking(locks_);
+  const uint64_t mark = sink.Mark();
+  for (int attempt = 0;; ++attempt) {
+    MemoryAccount memory = state_.NewStatementMemory();
+    ExecEnv env = runner_.MakeEnv(values, nullptr, memory);
+    sink.StartRows(compiled->result, {}, state_.eval.format);
+    const Status status = RunKeyReads(state_.context, *compiled->plan, env, count, found, sink);
+    if (status.ok()) break;
+    const bool again = IsRetryable(status) && attempt < state_.shared.limits.retries_max && state_.context.Check().ok();
+    if (!again || !sink.Rewind(mark)) return status;
+    state_.shared.metrics.Restarted();
+    locks_.OnRerun();
+  }
+  if (const Status held = CheckStillHeld(transaction_.catalog.get(), state_.shared.services.database); !held.ok()) {
+    if (sink.Rewind(mark)) return false;
+    return held;
+  }
+  state_.SendNotes(sink);
+  const Duration took = state_.runtime.clock().MonoNow() - begun;
+  for (size_t i = 0; i < count; ++i) {  // statements for the client all the same, each in a transaction
+    state_.shared.metrics.Answered(StatementKind::kSelect, took);
+    state_.shared.metrics.Ended(/*committed=*/true);
+  }
+  return true;
 }
 
 Status Session::CloseStatement(std::string_view name) {
-  if (auto it = statements_.find(name); it != statements_.end()) statements_.erase(it);
+  if (auto it = portal_set_.statements().find(name); it != portal_set_.statements().end())
+    portal_set_.statements().erase(it);
   return OkStatus();
 }
+
 Status Session::ClosePortal(std::string_view name) {
-  if (auto it = portals_.find(name); it != portals_.end()) portals_.erase(it);
+  if (auto it = portal_set_.portals().find(name); it != portal_set_.portals().end()) portal_set_.portals().erase(it);
   return OkStatus();
 }
 
 Status Session::Sync(const runtime::Context&) {
-  copy_in_.reset();
+  copy_.Abandon();
   if (transaction_.state() == SessionTransaction::State::kImplicit) {
     Scope scope(*this);
-    return scope.Finish(CommitTransaction());
+    return scope.Finish(controller_.CommitTransaction());
   }
   if (!transaction_.in_block()) {
-    ClosePortals();
-    ReleaseCatalog();
+    portal_set_.ClosePortals();
+    catalog_.ReleaseCatalog();
   }
   return OkStatus();
 }
 
+Status Session::CopyData(const runtime::Context&, std::string_view bytes) {
+  Scope scope(*this);
+  if (!copy_.is_receiving()) return OkStatus();
+  const Status status = copy_.AppendInput(bytes);
+  return status.ok() ? status : FailCopy(scope, status);
+}
+
+// Ends the Query it came in as well.
+Status Session::FailCopy(Scope& scope, const Status& status) {
+  const CompiledStatementPtr compiled = copy_.is_receiving() && state_.in_query ? copy_.statement() : nullptr;
+  state_.in_query = false;
+  const Status translated = scope.Finish(status);
+  if (compiled) portal_set_.LeaveFailedPortal(compiled->parsed, compiled.get());
+  return translated;
+}
+
+StatusOr<Progress> Session::CopyDone(const runtime::Context&, ResultSink& sink) {
+  Scope scope(*this);
+  if (!copy_.is_receiving()) return Progress::kDone;
+  const StatusOr<uint64_t> rows = copy_.FinishInput();
+  if (!rows.ok()) return FailCopy(scope, rows.status());
+  const std::string tag = "COPY " + std::to_string(*rows);
+  if (state_.in_query && queue_.size() == 1 && transaction_.state() == SessionTransaction::State::kImplicit) {
+    // The tag means that the rows are there: commit before it is said.
+    Status status = controller_.CommitTransaction();
+    if (!status.ok()) return scope.Finish(std::move(status));
+  }
+  sink.CommandComplete(tag);
+  (void)Timed(StatementKind::kCopy, Progress::kDone).ok();
+  if (!state_.in_query) return Progress::kDone;
+  return RunQueue(sink);
+}
+
+Status Session::CopyFail(const runtime::Context&, std::string_view reason) {
+  Scope scope(*this);
+  const Status status(Code::kAborted, "57014", "COPY from stdin failed: " + std::string(reason));
+  return FailCopy(scope, copy_.is_receiving() ? copy_.AtCurrentLine(status) : status);
+}
+
 // In a transaction, the earlier of its two timeouts.
 Duration Session::IdleTimeout(Duration silent_for) const {
-  Duration idle = transaction_.in_block() ? settings_.hot().idle_in_transaction_timeout
-                  : transaction_.state() == SessionTransaction::State::kNone ? settings_.hot().idle_session_timeout
-                                                                             : Duration::zero();
+  Duration idle = transaction_.in_block() ? state_.settings.hot().idle_in_transaction_timeout
+                  : transaction_.state() == SessionTransaction::State::kNone
+                      ? state_.settings.hot().idle_session_timeout
+                      : Duration::zero();
   if (idle != Duration::zero()) idle = std::max(Duration(1), idle - silent_for);
   if (transaction_.deadline == MonoTime::Infinite()) return idle;
-  const Duration left = std::max(Duration(1), transaction_.deadline - runtime_.clock().MonoNow());
+  const Duration left = std::max(Duration(1), transaction_.deadline - state_.runtime.clock().MonoNow());
   return idle == Duration::zero() ? left : std::min(idle, left);
 }
+
 Status Session::IdleTimeoutError() const {
-  if (runtime_.clock().MonoNow() >= transaction_.deadline) return TransactionTimeoutError();
+  if (state_.runtime.clock().MonoNow() >= transaction_.deadline) return TransactionTimeoutError();
   if (transaction_.in_block()) {
     return {Code::kDeadlineExceeded, "25P03", "terminating connection due to idle-in-transaction timeout"};
   }
   return {Code::kDeadlineExceeded, "57P05", "terminating connection due to idle-session timeout"};
 }
+
 Status Session::TransactionTimeoutError() {
   return {Code::kDeadlineExceeded, "25P04", "terminating connection due to transaction timeout"};
-}
-
-std::string_view Session::current_schema() const {
-  (void)names_.Refresh().ok();  // or else as it was
-  return names_.current_schema();
-}
-
-std::optional<std::string> Session::Setting(std::string_view name) const {
-  auto value = ShowValue(name);
-  if (!value.ok()) return std::nullopt;
-  return *value;
-}
-
-TimestampUs Session::WallNow() { return FromUnixUs(runtime_.clock().WallNowNs() / 1000); }
-
-static CatalogInfo::Connection ConnectionOf(const SharedSessions& shared, const ActivityRow& session) {
-  constexpr int64_t kNsPerUs = 1000;
-  CatalogInfo::Connection out;
-  out.server_started = FromUnixUs(shared.started.wall_ns / kNsPerUs);
-  if (session.client_address.empty()) return out;
-  out.client = {session.client_address, session.client_port};
-  const std::string& address = shared.services.sql_address;
-  const size_t colon = address.rfind(':');
-  if (colon == std::string::npos) return out;
-  out.server = {address.substr(0, colon), std::atoi(address.c_str() + colon + 1)};
-  return out;
-}
-
-CatalogInfo* Session::catalog_info() const {
-  if (catalog_info_ || !transaction_.catalog) return catalog_info_.get();
-  SizeSources sizes{.database = &shared_.services.database, .ranges = shared_.services.range_sizes};
-  sizes.tables = [this](const runtime::Context& context, DescriptorId database) {
-    if (database == transaction_.catalog->database()) return transaction_.catalog->ListTables(context);
-    const std::unique_ptr<CatalogTxn> other = shared_.services.catalog.BeginTxn();
-    other->SetDatabase(database);
-    auto tables = other->ListTables(context);
-    other->OnRolledBack(CatalogTxn::End::kRolledBack);
-    return tables;
-  };
-  catalog_info_ = NewCatalogInfo(context_, *transaction_.catalog, Functions(), std::move(sizes),
-                                 {.connection = [this] { return ConnectionOf(shared_, slot_->activity().Row()); },
-                                  .blockers = [this](int32_t pid) -> std::vector<int32_t> {
-                                    const auto& list_locks = shared_.services.list_locks;
-                                    if (!list_locks) return {};
-                                    return FindBlockers(list_locks(context_), pid);
-                                  },
-                                  .export_snapshot = [this] { return ExportSnapshot(); },
-                                  .query = [this] { return query_text_; }});
-  return catalog_info_.get();
-}
-
-std::vector<std::string> Session::SearchPath() const {
-  if (!transaction_.catalog) return SessionInfo::SearchPath();
-  std::vector<std::string> path = transaction_.catalog->SearchPath();
-  std::erase_if(path, [&](const std::string& schema) { return !transaction_.catalog->FindSchema(schema); });
-  return path;
-}
-
-std::shared_ptr<const UserType> Session::TypeAsChanged(Oid type) const {
-  const auto access =
-      transaction_.catalog ? transaction_.catalog->FindAccess(context_) : shared_.services.catalog.FindAccess(context_);
-  if (!access.ok()) return nullptr;
-  if (changed_type_ && changed_type_of_ == *access && changed_type_->info.oid == type) return changed_type_;
-  const TypeDescriptor* const found = (*access)->FindType(DescriptorId(type));
-  if (found == nullptr) return nullptr;
-  const SchemaDescriptor* const schema = (*access)->FindSchema(found->schema);
-  changed_type_ = MakeUserType(*found, schema == nullptr ? std::string_view() : schema->name);
-  changed_type_of_ = *access;
-  return changed_type_;
-}
-
-std::optional<std::string> Session::RegName(Oid reg_type, Oid value) const {
-  std::optional<std::string> name;
-  if (reg_type != oid::kRegclass) {
-    name = Names().NameOf(reg_type, value);
-  } else if (CatalogInfo* const catalog = catalog_info()) {
-    if (auto found = catalog->RelationName(value); found.ok()) name = std::move(*found);
-  }
-  return name && settings_.hot().quotes_all_identifiers ? WithAllIdentifiersQuoted(*name) : name;
-}
-
-StatusOr<Oid> Session::RegLookup(Oid reg_type, std::string_view name) const { return Names().Find(reg_type, name); }
-
-ObjectNames Session::Names() const {
-  return {context_, transaction_.catalog.get(), Functions(), database_, acting_role()};
-}
-
-Status Session::Sleep(Duration duration) { return runtime_.scheduler().SleepFor(context_, duration); }
-
-Status Session::SendNotification(std::string_view channel, std::string_view payload) {
-  return notifications_.Notify(channel, payload);
 }
 
 }  // namespace orrery::sql

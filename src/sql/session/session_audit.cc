@@ -3,10 +3,18 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "orrery/sql/binder/binder.h"
+#include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/parser/hidden_passwords.h"
-#include "sql/session/portals/session_parts.h"
+#include "orrery/sql/parser/parsed_sessions.h"
+#include "orrery/sql/parser/parsed_statement.h"
+#include "sql/session/portals/portal_set.h"
+#include "sql/session/runner/plan_cache.h"
+#include "sql/session/session_info_source.h"
+#include "sql/session/session_state.h"
 
 namespace orrery::sql {
 namespace {
@@ -53,18 +61,18 @@ bool OnlyReads(const CompiledStatement& compiled) {
 }  // namespace
 
 bool SessionAudit::WantsText(const CompiledStatement& compiled) const {
-  const AuditLog* const log = session_.shared_.services.audit;
+  const AuditLog* const log = state_.shared.services.audit;
   return log != nullptr && log->Wants(OnlyReads(compiled) ? AuditClass::kRead : AuditClass::kWrite) &&
          !MarkedTables(compiled.uses).empty();
 }
 
 void SessionAudit::Tell(const CompiledStatement& compiled, const Status& outcome) const {
-  const AuditLog* const log = session_.shared_.services.audit;
+  const AuditLog* const log = state_.shared.services.audit;
   if (log == nullptr || compiled.parsed == nullptr) return;
   const ParsedStatement& parsed = *compiled.parsed;
   if (const auto what = ClassOf(parsed.node)) return Write(*what, compiled.command, "", parsed.text(), outcome);
   if (!log->Wants(AuditClass::kRead) && !log->Wants(AuditClass::kWrite)) return;
-  const CompiledStatement* const inner = session_.RowsOf(parsed.node);  // of EXECUTE and FETCH
+  const CompiledStatement* const inner = portal_set_.RowsOf(parsed.node);  // of EXECUTE and FETCH
   const CompiledStatement& used = inner != nullptr ? *inner : compiled;
   const std::string tables = MarkedTables(used.uses);
   if (tables.empty()) return;
@@ -72,20 +80,28 @@ void SessionAudit::Tell(const CompiledStatement& compiled, const Status& outcome
 }
 
 void SessionAudit::TellPart(AuditClass what, std::string_view command, const Status& outcome) const {
-  if (session_.shared_.services.audit == nullptr) return;
-  Write(what, command, "", session_.query_text_, outcome);
+  if (state_.shared.services.audit == nullptr) return;
+  Write(what, command, "", state_.query_text, outcome);
 }
 
 void SessionAudit::Write(AuditClass what, std::string_view command, std::string_view tables, std::string_view statement,
                          const Status& outcome) const {
-  AuditLog& log = *session_.shared_.services.audit;
+  AuditLog& log = *state_.shared.services.audit;
   if (!log.Wants(what)) return;
-  const ActivityRow row = session_.slot_->activity().Row();
+  const ActivityRow row = state_.slot->activity().Row();
   const std::string address =
       row.client_port < 0 ? row.client_address : row.client_address + ":" + std::to_string(row.client_port);
-  log.Write({.what = what, .user = session_.session_user(), .database = session_.database_,
-             .application = row.application_name, .address = address, .pid = row.pid, .command = command,
-             .tables = tables, .statement = WithoutPasswords(statement), .reason = {}, .outcome = outcome});
+  log.Write({.what = what,
+             .user = info_.session_user(),
+             .database = state_.database,
+             .application = row.application_name,
+             .address = address,
+             .pid = row.pid,
+             .command = command,
+             .tables = tables,
+             .statement = WithoutPasswords(statement),
+             .reason = {},
+             .outcome = outcome});
 }
 
 }  // namespace orrery::sql

@@ -10,11 +10,14 @@
 
 namespace orrery::sql {
 
-class Session;
+class PortalSet;
+class SessionInfoSource;
+struct SessionState;
 
 class SessionAudit {
  public:
-  explicit SessionAudit(const Session& session) : session_(session) {}
+  SessionAudit(SessionState& state, SessionInfoSource& info, PortalSet& portal_set)
+      : state_(state), info_(info), portal_set_(portal_set) {}
 
   // A statement has run, or failed. Quick where nobody listens.
   void Tell(const CompiledStatement& compiled, const Status& outcome) const;
@@ -32,7 +35,9 @@ class SessionAudit {
   void Write(AuditClass what, std::string_view command, std::string_view tables, std::string_view statement,
              const Status& outcome) const;
 
-  const Session& session_;
+  SessionState& state_;
+  SessionInfoSource& info_;
+  PortalSet& portal_set_;
 };
 
 }  // namespace orrery::sql

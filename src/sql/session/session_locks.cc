@@ -1,12 +1,23 @@
 #include "sql/session/session_locks.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
+#include "orrery/base/status_or.h"
 #include "orrery/kv/api/errors.h"
+#include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/advisory_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
-#include "sql/session/portals/session_parts.h"
+#include "sql/session/deadlock_watch.h"
+#include "sql/session/other_sessions.h"
+#include "sql/session/session_names.h"
+#include "sql/session/session_state.h"
+#include "sql/session/transaction/current_transaction.h"
 
 namespace orrery::sql {
 
@@ -28,14 +39,12 @@ SessionLocks::Strength SessionLocks::Held::wanted() const {
   return session.shared + transaction.shared > 0 ? Strength::kShared : Strength::kNone;
 }
 
-std::string SessionLocks::KeyOf(const AdvisoryKey& key) const {
-  return AdvisoryLockKey(session_.names_.database(), key);
-}
+std::string SessionLocks::KeyOf(const AdvisoryKey& key) const { return AdvisoryLockKey(names_.database(), key); }
 
 StatusOr<bool> SessionLocks::Lock(const AdvisoryKey& key, AdvisoryMode mode, Until until, IfTaken if_taken) {
   const std::string at = KeyOf(key);
   const bool of_transaction = until == Until::kTransactionEnd;
-  if (of_transaction) session_.NeedTransaction();
+  if (of_transaction) transaction_.NeedTransaction();
   const Strength strength = mode == AdvisoryMode::kShared ? Strength::kShared : Strength::kExclusive;
   const auto known = held_.find(at);
   const bool is_there = known != held_.end() && known->second.taken >= strength && !may_be_given_back_;
@@ -66,7 +75,7 @@ StatusOr<bool> SessionLocks::Unlock(const AdvisoryKey& key, AdvisoryMode mode) {
     return true;
   }
   const std::string_view name = mode == AdvisoryMode::kShared ? "ShareLock" : "ExclusiveLock";
-  session_.NoteWarning("01000", "you don't own a lock of type " + std::string(name));
+  state_.NoteWarning("01000", "you don't own a lock of type " + std::string(name));
   return false;
 }
 
@@ -105,8 +114,8 @@ Status SessionLocks::Prepare(const kv::Txn::NotePrepared& note) {
     }
     return UnsupportedError("PREPARE TRANSACTION with advisory locks of the transaction beside some of the session");
   }
-  if (AreLost()) return session_.EndForLostLocks();
-  RETURN_IF_ERROR(ToSqlError(txn_->Prepare(session_.context_, note)));
+  if (AreLost()) return EndForLostLocks();
+  RETURN_IF_ERROR(ToSqlError(txn_->Prepare(state_.context, note)));
   of_transaction_.clear();
   Drop();  // the transaction goes on: rolling it back here does nothing
   return OkStatus();
@@ -116,7 +125,7 @@ void SessionLocks::Close() { Drop(); }
 
 // Rolls the transaction back: all that it has locked is free.
 void SessionLocks::Drop() {
-  if (txn_) (void)txn_->Rollback(session_.context_.Detached()).ok();
+  if (txn_) (void)txn_->Rollback(state_.context.Detached()).ok();
   txn_.reset();
   unclean_.reset();
   held_.clear();
@@ -127,15 +136,15 @@ void SessionLocks::Drop() {
 bool SessionLocks::AreLost() {
   if (!txn_) return false;
   // The latter rolls nothing back, but says whether the transaction goes on.
-  const Status usable = unclean_ ? MakeClean()
-                                 : txn_->RollbackTo(session_.context_, UINT32_MAX, kv::SavepointUse::kStatement);
+  const Status usable =
+      unclean_ ? MakeClean() : txn_->RollbackTo(state_.context, UINT32_MAX, kv::SavepointUse::kStatement);
   return kv::GetError<kv::TxnRetryError>(usable) != nullptr;
 }
 
 // After an error nobody knows what stands of the request that failed.
 Status SessionLocks::MakeClean() {
   if (!unclean_) return OkStatus();
-  const runtime::Context context = session_.context_.Detached().WithTimeout(kGiveBackTimeout);
+  const runtime::Context context = state_.context.Detached().WithTimeout(kGiveBackTimeout);
   RETURN_IF_ERROR(ToSqlError(txn_->RollbackTo(context, *unclean_, kv::SavepointUse::kClient)));
   unclean_.reset();
   return OkStatus();
@@ -156,7 +165,7 @@ Status SessionLocks::Settle() {
     const Held& held = held_[key];
     if (held.wanted() != held.taken) locks.push_back({key, is_free(key) ? held.after : held.after_shared});
   }
-  const runtime::Context context = session_.context_.Detached().WithTimeout(kGiveBackTimeout);
+  const runtime::Context context = state_.context.Detached().WithTimeout(kGiveBackTimeout);
   const Status given_back = txn_->GiveBack(context, locks);
   may_be_given_back_ = !given_back.ok();
   if (!given_back.ok()) return ToSqlError(given_back);
@@ -174,7 +183,7 @@ Status SessionLocks::TryTake(const runtime::Context& context, const std::string&
                              IfTaken if_taken) {
   kv::Batch batch;
   batch.wait = if_taken == IfTaken::kGiveUp ? kv::WaitPolicy::kError : kv::WaitPolicy::kBlock;
-  batch.lock_timeout = session_.settings_.hot().lock_timeout;
+  batch.lock_timeout = state_.settings.hot().lock_timeout;
   batch.Get(key, kv::LockStrength::kShared, kv::LockDurability::kReplicated);
   if (mode == AdvisoryMode::kExclusive) batch.Get(key, kv::LockStrength::kExclusive, kv::LockDurability::kReplicated);
   return txn_->Run(context, batch);
@@ -183,17 +192,17 @@ Status SessionLocks::TryTake(const runtime::Context& context, const std::string&
 StatusOr<bool> SessionLocks::Take(const std::string& key, AdvisoryMode mode, IfTaken if_taken) {
   if (may_be_given_back_) RETURN_IF_ERROR(Settle());
   if (held_.size() >= kLocksMax) return TooManyLocks();
-  const auto pid = uint32_t(session_.backend_pid());
+  const auto pid = uint32_t(state_.slot->pid());
   for (int attempt = 0;; ++attempt) {
-    if (AreLost()) return session_.EndForLostLocks();
+    if (AreLost()) return EndForLostLocks();
     RETURN_IF_ERROR(MakeClean());
-    if (!txn_) txn_ = session_.shared_.services.database.Begin({.name = "advisory locks", .owner = pid});
+    if (!txn_) txn_ = state_.shared.services.database.Begin({.name = "advisory locks", .owner = pid});
     txn_->BeginStatement();
     const uint32_t before = txn_->CreateSavepoint(kv::SavepointUse::kClient);
     std::optional<SessionDeadlock> deadlock;
     Status status;
     {
-      const DeadlockWatch::Wait wait(session_.shared_.deadlocks, session_.context_, pid);
+      const DeadlockWatch::Wait wait(state_.shared.deadlocks, state_.context, pid);
       status = TryTake(wait.context(), key, mode, if_taken);
       if (!status.ok()) deadlock = wait.deadlock();
     }
@@ -212,8 +221,8 @@ StatusOr<bool> SessionLocks::Take(const std::string& key, AdvisoryMode mode, IfT
     const bool is_deadlock = deadlock || (retry && retry->reason == kv::RetryReason::kDeadlock);
     if (retry && !is_deadlock && attempt < kAttemptsMax) continue;
     (void)MakeClean().ok();  // or before the next one
-    if (deadlock) return session_.DeadlockError(*deadlock);
-    if (is_deadlock) return session_.DeadlockError({retry->detail, retry->owners});
+    if (deadlock) return DeadlockError(state_, *deadlock);
+    if (is_deadlock) return DeadlockError(state_, {retry->detail, retry->owners});
     return ToSqlError(status);
   }
 }
@@ -242,6 +251,13 @@ SessionLocks::Statement::~Statement() {
   locks_.balance_.clear();
   locks_.unlocked_before_.clear();
   (void)locks_.Settle().ok();  // or with the next request
+}
+
+Status SessionLocks::EndForLostLocks() {
+  state_.slot->End(
+      Status(Code::kUnavailable, "57P02", "terminating connection because its advisory locks were lost")
+          .WithDetail("This node could not reach the cluster for some seconds: others may have the locks now."));
+  return state_.slot->end_reason();
 }
 
 }  // namespace orrery::sql

@@ -4,22 +4,29 @@
 // Why not the transaction that statements run in: locks outlast it, and do not exclude their own session.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "orrery/base/status_or.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/types/advisory_locks.h"
 
 namespace orrery::sql {
 
-class Session;
+class CurrentTransaction;
+class SessionNames;
+struct SessionState;
 
 class SessionLocks final : public AdvisoryLocks {
  public:
-  explicit SessionLocks(Session& session) : session_(session) {}
+  SessionLocks(SessionState& state, CurrentTransaction& transaction, SessionNames& names)
+      : state_(state), transaction_(transaction), names_(names) {}
 
   StatusOr<bool> Lock(const AdvisoryKey& key, AdvisoryMode mode, Until until, IfTaken if_taken) override;
   StatusOr<bool> Unlock(const AdvisoryKey& key, AdvisoryMode mode) override;
@@ -35,6 +42,8 @@ class SessionLocks final : public AdvisoryLocks {
   void Close();
   // Whether others may have them: nobody could reach this node for longer than the cluster waits.
   bool AreLost();
+  // Ends the session because its locks were lost, and returns the reason.
+  Status EndForLostLocks();
 
   // A statement that runs; what it has locked and unlocked is taken back when it runs again.
   class Statement {
@@ -75,7 +84,9 @@ class SessionLocks final : public AdvisoryLocks {
   void Drop();
   void Decrease(const std::string& key, uint32_t& count, uint32_t by);
 
-  Session& session_;
+  SessionState& state_;
+  CurrentTransaction& transaction_;
+  SessionNames& names_;
   std::unique_ptr<kv::Txn> txn_;               // null while there are no locks
   std::optional<uint32_t> unclean_;            // a savepoint of it that has to be rolled back to
   std::map<std::string, Held> held_;           // by key

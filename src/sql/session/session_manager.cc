@@ -1,12 +1,18 @@
 #include "orrery/sql/session/session_manager.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/session/definition_upgrader.h"
-#include "sql/session/portals/session_parts.h"
+#include "sql/session/session.h"
+#include "sql/session/shared_sessions.h"
 #include "sql/session/stats/statistics_keeper.h"
 
 namespace orrery::sql {

@@ -1,11 +1,18 @@
 #include "sql/session/session_names.h"
 
+#include <cstdint>
+#include <string>
 #include <utility>
 
 #include "orrery/base/hash.h"
+#include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parser.h"
-#include "sql/session/portals/session_parts.h"
+#include "sql/session/session_roles.h"
+#include "sql/session/session_state.h"
+#include "sql/session/settings/settings.h"
+#include "sql/session/transaction.h"
+#include "sql/session/transaction/current_transaction.h"
 
 namespace orrery::sql {
 
@@ -24,20 +31,20 @@ uint64_t HashOfExtensionsAndCollations(const Access& access) {
 }  // namespace
 
 bool SessionNames::IsCurrent(const std::string& plan_key) const {
-  const auto& catalog = session_.transaction_.catalog;
+  const auto& catalog = transaction_.catalog;
   return catalog && catalog->has_changes() ? plan_key == KeyOfPlan() : plan_key == key_;
 }
 
 std::string SessionNames::KeyOfPlan() const {
-  const SessionTransaction& transaction = session_.transaction_;
+  const SessionTransaction& transaction = transaction_;
   if (!transaction.catalog || !transaction.catalog->has_changes()) return key_;
   return key_ + ";" + std::to_string(transaction.catalog->change_count()) + "@" + std::to_string(epoch_);
 }
 
 Status SessionNames::Refresh() {
-  const auto found = session_.access();
-  const AccessPtr& known = session_.roles_.known();
-  const uint64_t changes = session_.settings_.hot().changes;
+  const auto found = roles_.Find();
+  const AccessPtr& known = roles_.known();
+  const uint64_t changes = state_.settings.hot().changes;
   const bool is_same = seen_ == known && seen_changes_ == changes && seen_temporary_id_ == temporary_.id &&
                        seen_temporary_ == temporary_.relations;
   if (found.ok() && is_same) return OkStatus();
@@ -57,8 +64,8 @@ Status SessionNames::Refresh() {
 Status SessionNames::Read(const Access& access) {
   collation_ = access.CollationOf(database_);
   if (access.FindDatabase(database_) == nullptr)
-    return {Code::kNotFound, "3D000", "database \"" + session_.database_ + "\" does not exist"};
-  const Settings::Hot& hot = session_.settings_.hot();
+    return {Code::kNotFound, "3D000", "database \"" + state_.database + "\" does not exist"};
+  const Settings::Hot& hot = state_.settings.hot();
   key_ = std::to_string(database_.value()) + ":" + std::to_string(access.HashOfSchemas(database_));
   current_schema_.clear();
   for (const std::string& name : hot.search_path) {
@@ -81,23 +88,6 @@ Status SessionNames::Read(const Access& access) {
   key_ += ";" + std::to_string(HashOfExtensionsAndCollations(access));
   plan_settings_ = key_ + '\0' + hot.plan_key;
   return OkStatus();
-}
-
-// How many are in the database, on any node. Clients that have just gone may still be seen for a moment.
-StatusOr<uint64_t> Session::CountSessionsIn(uint64_t database, bool ends) {
-  constexpr int kLooksMax = 50;
-  constexpr Duration kPause = 100ms;
-  for (int look = 1;; ++look) {
-    uint64_t count = shared_.SessionsIn(database);
-    if (count == 0 && shared_.services.sessions_elsewhere)
-      count = shared_.services.sessions_elsewhere(context_, database);
-    if (count == 0 || look == kLooksMax) return count;
-    for (const ActivityRow& other : ends ? AllActivity() : std::vector<ActivityRow>()) {
-      if (other.database.value() == database)
-        RETURN_IF_ERROR(Signal(other.pid, SessionSignal::Kind::kEnd).status());
-    }
-    RETURN_IF_ERROR(runtime_.scheduler().SleepFor(context_, kPause));
-  }
 }
 
 }  // namespace orrery::sql

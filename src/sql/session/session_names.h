@@ -2,19 +2,25 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <set>
 #include <string>
 #include <string_view>
 
 #include "orrery/base/status_or.h"
+#include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog.h"
 
 namespace orrery::sql {
 
-class Session;
+class CurrentTransaction;
+class SessionRoles;
+struct SessionState;
 
 class SessionNames {
  public:
-  explicit SessionNames(Session& session) : session_(session) {}
+  SessionNames(SessionState& state, CurrentTransaction& transaction, SessionRoles& roles)
+      : state_(state), transaction_(transaction), roles_(roles) {}
 
   // Once.
   void Enter(DescriptorId database, int32_t pid) {
@@ -42,7 +48,9 @@ class SessionNames {
  private:
   Status Read(const Access& access);
 
-  Session& session_;
+  SessionState& state_;
+  CurrentTransaction& transaction_;
+  SessionRoles& roles_;
   DescriptorId database_ = kDatabaseId;
   TemporarySchema temporary_;
   AccessPtr seen_;

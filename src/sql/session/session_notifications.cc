@@ -1,8 +1,16 @@
 #include "sql/session/session_notifications.h"
 
 #include <algorithm>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
 
-#include "sql/session/portals/session_parts.h"
+#include "orrery/kv/client/database.h"
+#include "sql/session/session_names.h"
+#include "sql/session/session_state.h"
+#include "sql/session/transaction/current_transaction.h"
 
 namespace orrery::sql {
 
@@ -32,7 +40,7 @@ Status SessionNotifications::Notify(std::string_view channel, std::string_view p
   if (channel.empty()) return Wrong("channel name cannot be empty");
   if (channel.size() > kChannelBytesMax) return Wrong("channel name too long");
   if (payload.size() > kPayloadBytesMax) return Wrong("payload string too long");
-  session_.NeedTransaction();
+  transaction_.NeedTransaction();
   const auto [message, is_new] = known_.emplace(channel, payload);
   if (!is_new) return OkStatus();
   message_bytes_ += sizeof *message + channel.size() + payload.size();
@@ -68,34 +76,34 @@ Status SessionNotifications::BeginListening(const runtime::Context& context) {
   for (const std::string& channel : Wanted()) {
     if (channels_.contains(channel)) continue;
     joined_.push_back(channel);
-    const DescriptorId database = session_.names_.database();
-    RETURN_IF_ERROR(session_.shared_.notifications.Listen(context, session_.slot_, {database, channel}));
+    const DescriptorId database = names_.database();
+    RETURN_IF_ERROR(state_.shared.notifications.Listen(context, state_.slot, {database, channel}));
   }
   return OkStatus();
 }
 
 Status SessionNotifications::WriteMessages(const runtime::Context& context, kv::Txn& txn) {
   if (messages_.empty()) return OkStatus();
-  const kv::ClusterVersion* const version = session_.shared_.services.version;
+  const kv::ClusterVersion* const version = state_.shared.services.version;
   if (version != nullptr && !version->IsActive(kv::Feature::kNames)) {
     return {Code::kFailedPrecondition, "55000", "notifications have to wait until every node runs this release"};
   }
-  const DescriptorId database = session_.names_.database();
+  const DescriptorId database = names_.database();
   std::vector<NotificationRecord> records;
   size_t bytes = 0;
   for (const Message* message : messages_) {
     if (records.empty() || bytes > kRecordBytes) {
-      records.push_back({.database = database, .pid = session_.backend_pid(), .messages = {}});
+      records.push_back({.database = database, .pid = state_.slot->pid(), .messages = {}});
       bytes = 0;
     }
     records.back().messages.push_back({message->first, message->second});
     bytes += message->first.size() + message->second.size();
   }
-  return session_.shared_.notifications.Write(context, txn, records);
+  return state_.shared.notifications.Write(context, txn, records);
 }
 
 void SessionNotifications::Leave(const std::string& channel) {
-  session_.shared_.notifications.Unlisten(session_.slot_, {session_.names_.database(), channel});
+  state_.shared.notifications.Unlisten(state_.slot, {names_.database(), channel});
 }
 
 void SessionNotifications::End(const runtime::Context& context, std::optional<Timestamp> committed) {
@@ -108,7 +116,7 @@ void SessionNotifications::End(const runtime::Context& context, std::optional<Ti
   channels_ = wanted;
   joined_.clear();
   if (committed && !messages_.empty()) {
-    NotificationHub& hub = session_.shared_.notifications;
+    NotificationHub& hub = state_.shared.notifications;
     hub.Announce(*committed);
     // PostgreSQL gives a session what it has said itself before it says that it is ready.
     if (!channels_.empty()) (void)hub.CatchUp(context.Detached().WithTimeout(kOwnTimeout), *committed).ok();

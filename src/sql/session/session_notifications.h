@@ -9,15 +9,19 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/kv/client/database.h"
 #include "sql/session/notification_hub.h"
 
 namespace orrery::sql {
 
-class Session;
+class CurrentTransaction;
+class SessionNames;
+struct SessionState;
 
 class SessionNotifications {
  public:
-  explicit SessionNotifications(Session& session) : session_(session) {}
+  SessionNotifications(SessionState& state, CurrentTransaction& transaction, SessionNames& names)
+      : state_(state), transaction_(transaction), names_(names) {}
 
   Status Listen(std::string_view channel);
   Status Unlisten(std::string_view channel);  // empty: all
@@ -53,7 +57,9 @@ class SessionNotifications {
   std::set<std::string> Wanted() const;
   void Leave(const std::string& channel);
 
-  Session& session_;
+  SessionState& state_;
+  CurrentTransaction& transaction_;
+  SessionNames& names_;
   std::set<std::string> channels_;
   std::vector<Change> changes_;            // of the transaction
   std::vector<std::string> joined_;        // channels that it has begun to listen to before its commit

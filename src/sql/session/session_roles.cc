@@ -1,12 +1,21 @@
 #include "sql/session/session_roles.h"
 
+#include <cstdint>
 #include <memory>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
+#include "orrery/base/status_or.h"
+#include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/superuser_settings.h"
 #include "orrery/sql/parser/parsed_roles.h"
+#include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/text_io.h"
-#include "sql/session/portals/session_parts.h"
+#include "sql/session/session_state.h"
+#include "sql/session/settings/settings.h"
+#include "sql/session/transaction/current_transaction.h"
 
 namespace orrery::sql {
 
@@ -23,10 +32,10 @@ void SessionRoles::Enter(RoleId role, AccessPtr access) {
   login_ = role;
   known_ = std::move(access);
   const RoleDescriptor& descriptor = *known_->Find(role);
-  session_.settings_.SetIdentity("session_authorization", IdentityOf(descriptor), SettingScope::kDefault);
+  state_.settings.SetIdentity("session_authorization", IdentityOf(descriptor), SettingScope::kDefault);
   const AccessPtr held = known_;  // a setting may look at newer ones
   AdoptSettings(held->descriptor().settings);
-  const DescriptorId database = session_.names_.database();
+  const DescriptorId database = state_.slot->database();
   if (const DatabaseDescriptor* const found = held->FindDatabase(database)) {
     if (!found->locale.empty()) AdoptSettings({"lc_collate=" + found->locale, "lc_ctype=" + found->locale});
     AdoptSettings(found->settings);
@@ -42,19 +51,19 @@ void SessionRoles::AdoptSettings(const std::vector<std::string>& settings) {
     const std::string name = ToLower(std::string_view(setting).substr(0, equals));
     const std::string value = setting.substr(equals + 1);
     if (name == "role") (void)Set(name, value, SettingScope::kDefault).ok();
-    else if (!IsIdentity(name)) (void)session_.settings_.SetDefault(name, value).ok();
+    else if (!IsIdentity(name)) (void)state_.settings.SetDefault(name, value).ok();
   }
 }
 
-RoleId SessionRoles::acting() const { return session_.settings_.hot().acting_role; }
-RoleId SessionRoles::session_role() const { return session_.settings_.hot().session_role; }
+RoleId SessionRoles::acting() const { return state_.settings.hot().acting_role; }
+RoleId SessionRoles::session_role() const { return state_.settings.hot().session_role; }
 
 StatusOr<const Access*> SessionRoles::Find() {
-  const auto& own = session_.transaction_.catalog;
+  const auto& own = transaction_.catalog;
   if (own && own->has_changes()) {
-    ASSIGN_OR_RETURN(known_, own->FindAccess(session_.context_));
-  } else if (!known_ || !session_.shared_.services.catalog.IsCurrent(*known_)) {
-    ASSIGN_OR_RETURN(known_, session_.shared_.services.catalog.FindAccess(session_.context_));
+    ASSIGN_OR_RETURN(known_, own->FindAccess(state_.context));
+  } else if (!known_ || !state_.shared.services.catalog.IsCurrent(*known_)) {
+    ASSIGN_OR_RETURN(known_, state_.shared.services.catalog.FindAccess(state_.context));
   }
   return known_.get();
 }
@@ -72,12 +81,12 @@ std::string_view SessionRoles::NameOf(RoleId role) {
 }
 
 Status SessionRoles::Set(std::string_view setting, std::string_view role, SettingScope scope) {
-  if (session_.settings_.IsRestricted()) {
+  if (state_.settings.IsRestricted()) {
     return {Code::kPermissionDenied, "42501",
             "cannot set parameter \"" + std::string(setting) + "\" within security-restricted operation"};
   }
   if (setting == "role" && role == "none") {
-    session_.settings_.SetIdentity("role", {.role = 0, .name = "none"}, scope);
+    state_.settings.SetIdentity("role", {.role = 0, .name = "none"}, scope);
     return OkStatus();
   }
   ASSIGN_OR_RETURN(const Access* const access, Find());
@@ -91,7 +100,7 @@ Status SessionRoles::Set(std::string_view setting, std::string_view role, Settin
     return {Code::kPermissionDenied, "42501",
             "permission denied to set " + std::string(changes_session ? "session authorization " : "role ") + quoted};
   }
-  session_.settings_.SetIdentity(setting, IdentityOf(*found), scope);
+  state_.settings.SetIdentity(setting, IdentityOf(*found), scope);
   return OkStatus();
 }
 
@@ -113,7 +122,7 @@ Status CheckMaySignal(const Access& access, const SessionSignal& signal, RoleId 
 }
 
 Status SessionRoles::CheckMaySet(std::string_view name) const {
-  if (session_.settings_.hot().is_superuser || !IsSuperuserSetting(ToLower(name))) return OkStatus();
+  if (state_.settings.hot().is_superuser || !IsSuperuserSetting(ToLower(name))) return OkStatus();
   return {Code::kPermissionDenied, "42501", "permission denied to set parameter \"" + std::string(name) + "\""};
 }
 
@@ -122,8 +131,8 @@ StatusOr<RoleStatementPtr> SessionRoles::Complete(const RoleStatementPtr& statem
   out.session_role = session_role();
   if (auto* const setting = std::get_if<AlterRoleSetting>(&out.action); setting && !setting->name.empty()) {
     RETURN_IF_ERROR(CheckMaySet(setting->name));
-    if (setting->value) RETURN_IF_ERROR(session_.settings_.CheckStored(setting->name, *setting->value));
-    if (setting->value) session_.NoteIfIgnored(setting->name, *setting->value);
+    if (setting->value) RETURN_IF_ERROR(state_.settings.CheckStored(setting->name, *setting->value));
+    if (setting->value) state_.NoteIfIgnored(setting->name, *setting->value);
     setting->name = Settings::DisplayName(setting->name);
   }
   auto* const create = std::get_if<CreateRole>(&out.action);
@@ -131,7 +140,7 @@ StatusOr<RoleStatementPtr> SessionRoles::Complete(const RoleStatementPtr& statem
   RoleOptions* const options = create ? &create->options : alter ? &alter->options : nullptr;
   if (options != nullptr && options->valid_until) {
     const Type type{oid::kTimestamptz, -1};
-    ASSIGN_OR_RETURN(const Datum until, ParseText(type, *options->valid_until, session_.eval_.format));
+    ASSIGN_OR_RETURN(const Datum until, ParseText(type, *options->valid_until, state_.eval.format));
     constexpr int64_t kInfinity = INT64_MAX;
     if (until.as_int() != kInfinity) options->valid_until_us = until.as_int();
   }

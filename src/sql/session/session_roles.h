@@ -3,7 +3,9 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "orrery/base/status_or.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/ddl/ddl.h"
 #include "orrery/sql/session/client_session.h"
@@ -11,14 +13,15 @@
 
 namespace orrery::sql {
 
-class Session;
+class CurrentTransaction;
+struct SessionState;
 
 // 42501 unless the signal's role may cancel, or end, what a session of the other role does.
 Status CheckMaySignal(const Access& access, const SessionSignal& signal, RoleId other);
 
 class SessionRoles {
  public:
-  explicit SessionRoles(Session& session) : session_(session) {}
+  SessionRoles(SessionState& state, CurrentTransaction& transaction) : state_(state), transaction_(transaction) {}
 
   // Once: the client has come in as that role. Its settings, and those of everybody, become the session's defaults.
   void Enter(RoleId role, AccessPtr access);
@@ -46,7 +49,8 @@ class SessionRoles {
  private:
   void AdoptSettings(const std::vector<std::string>& settings);
 
-  Session& session_;
+  SessionState& state_;
+  CurrentTransaction& transaction_;
   RoleId login_ = 0;  // who the client has shown to be
   AccessPtr known_;
   bool may_be_void_ = false;

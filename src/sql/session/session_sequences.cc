@@ -1,20 +1,27 @@
 #include "sql/session/session_sequences.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <iterator>
+#include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
+#include "orrery/base/status_or.h"
+#include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/privilege_rules.h"
-#include "sql/session/portals/session_parts.h"
+#include "sql/session/session_catalog.h"
+#include "sql/session/session_info_source.h"
+#include "sql/session/session_roles.h"
+#include "sql/session/session_state.h"
+#include "sql/session/transaction/current_transaction.h"
 
 namespace orrery::sql {
 
 Status SessionSequences::CheckWritable(std::string_view function, Oid sequence) const {
-  const SessionTransaction& transaction = session_.transaction_;
-  const bool read_only = transaction.state() == SessionTransaction::State::kNone
-                             ? session_.settings_.hot().default_read_only
-                             : transaction.read_only;
-  if (!read_only) return OkStatus();
+  if (!transaction_.IsReadOnly()) return OkStatus();
   if (const auto found = Find(sequence); found.ok() && (*found)->descriptor.temporary) return OkStatus();
   return {Code::kFailedPrecondition, "25006",
           "cannot execute " + std::string(function) + "() in a read-only transaction"};
@@ -23,14 +30,14 @@ Status SessionSequences::CheckWritable(std::string_view function, Oid sequence) 
 // An index has no descriptor of its own: the catalog of sequences does not know it.
 Status SessionSequences::NoSequence(const Status& error, Oid relation) const {
   if (error.sqlstate() != "XX000") return error;
-  const std::optional<std::string> name = session_.RegName(oid::kRegclass, relation);
+  const std::optional<std::string> name = info_.RegName(oid::kRegclass, relation);
   if (!name) return error;
   const std::string quoted = name->ends_with('"') ? *name : "\"" + name->substr(name->find('.') + 1) + "\"";
   return {Code::kInvalidArgument, "42809", quoted + " is not a sequence"};
 }
 
 StatusOr<TablePtr> SessionSequences::Find(Oid sequence) const {
-  ASSIGN_OR_RETURN(const TableUse use, session_.Catalog().FindTableById(session_.context_, DescriptorId(sequence)));
+  ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTableById(state_.context, DescriptorId(sequence)));
   if (!use.table) {
     const std::string message = "could not open relation with OID " + std::to_string(sequence);
     return NoSequence({Code::kNotFound, "XX000", message}, sequence);
@@ -40,11 +47,11 @@ StatusOr<TablePtr> SessionSequences::Find(Oid sequence) const {
 }
 
 Status SessionSequences::CheckMay(Oid sequence, Privileges any) {
-  const RoleId role = session_.acting_role();
+  const RoleId role = roles_.acting();
   if (role == kRoleOid) return OkStatus();
-  ASSIGN_OR_RETURN(const Access* const access, session_.access());
-  const uint64_t generation = session_.shared_.services.catalog.generation();
-  const bool has_changes = session_.transaction_.catalog && session_.transaction_.catalog->has_changes();
+  ASSIGN_OR_RETURN(const Access* const access, roles_.Find());
+  const uint64_t generation = state_.shared.services.catalog.generation();
+  const bool has_changes = transaction_.catalog && transaction_.catalog->has_changes();
   const Allowed asked{sequence, role, any, access->version(), generation};
   if (!has_changes && allowed_ == asked) return OkStatus();
   ASSIGN_OR_RETURN(const TablePtr table, Find(sequence));
@@ -62,7 +69,7 @@ StatusOr<int64_t> SessionSequences::NextOfIdentity(Oid sequence) {
   RETURN_IF_ERROR(CheckWritable("nextval", sequence));
   std::optional<int64_t> value = TakeAgain(sequence);
   if (!value) {
-    const StatusOr<int64_t> next = session_.Catalog().NextValue(session_.context_, DescriptorId(sequence));
+    const StatusOr<int64_t> next = catalog_.Get().NextValue(state_.context, DescriptorId(sequence));
     if (!next.ok()) return NoSequence(next.status(), sequence);
     value = *next;
   }
@@ -111,7 +118,7 @@ StatusOr<int64_t> SessionSequences::Last() {
 StatusOr<std::optional<int64_t>> SessionSequences::Given(Oid sequence) {
   RETURN_IF_ERROR(CheckMay(sequence, privilege::kSelect | privilege::kUsage));
   ASSIGN_OR_RETURN(const TablePtr table, Find(sequence));
-  ASSIGN_OR_RETURN(const SequenceState state, session_.Catalog().ReadSequence(session_.context_, *table));
+  ASSIGN_OR_RETURN(const SequenceState state, catalog_.Get().ReadSequence(state_.context, *table));
   return state.is_called ? std::optional(state.last_value) : std::nullopt;
 }
 
@@ -119,7 +126,7 @@ Status SessionSequences::Set(Oid sequence, int64_t value, bool is_called) {
   RETURN_IF_ERROR(CheckMay(sequence, privilege::kUpdate));
   RETURN_IF_ERROR(CheckWritable("setval", sequence));
   const SequenceState state{.last_value = value, .is_called = is_called};
-  const Status set = session_.Catalog().SetSequence(session_.context_, DescriptorId(sequence), state);
+  const Status set = catalog_.Get().SetSequence(state_.context, DescriptorId(sequence), state);
   if (!set.ok()) return NoSequence(set, sequence);
   const auto is_of_it = [sequence](const GivenNumber& number) { return number.sequence == sequence; };
   std::erase_if(given_, is_of_it);  // they may be given again now

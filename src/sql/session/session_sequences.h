@@ -1,21 +1,30 @@
 // SessionSequences: nextval() and its kin, and what a session remembers of the sequences it has asked.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string_view>
 #include <vector>
 
+#include "orrery/base/status_or.h"
+#include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/descriptor.h"
 #include "orrery/sql/types/sequence_source.h"
 
 namespace orrery::sql {
 
-class Session;
+class CurrentTransaction;
+class SessionCatalog;
+class SessionInfoSource;
+class SessionRoles;
+struct SessionState;
 
 class SessionSequences final : public SequenceSource {
  public:
-  explicit SessionSequences(Session& session) : session_(session) {}
+  SessionSequences(SessionState& state, CurrentTransaction& transaction, SessionRoles& roles, SessionCatalog& catalog,
+                   SessionInfoSource& info)
+      : state_(state), transaction_(transaction), roles_(roles), catalog_(catalog), info_(info) {}
   StatusOr<int64_t> Next(Oid sequence) override;
   StatusOr<int64_t> NextOfIdentity(Oid sequence) override;
   StatusOr<int64_t> Current(Oid sequence) override;
@@ -51,7 +60,11 @@ class SessionSequences final : public SequenceSource {
   // 42501 unless the acting role has one of them.
   Status CheckMay(Oid sequence, Privileges any);
 
-  Session& session_;
+  SessionState& state_;
+  CurrentTransaction& transaction_;
+  SessionRoles& roles_;
+  SessionCatalog& catalog_;
+  SessionInfoSource& info_;
   // What CheckMay has found last: it is true as long as no table and no right has changed.
   struct Allowed {
     Oid sequence = 0;

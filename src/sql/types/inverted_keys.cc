@@ -5,9 +5,9 @@
 
 #include "orrery/base/hash.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/jsonb.h"
 #include "orrery/sql/types/row_codec.h"
-#include "orrery/sql/types/extension_types.h"
 #include "sql/types/extensions/hstore.h"
 #include "sql/types/extensions/trigrams.h"
 

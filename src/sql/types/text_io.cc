@@ -13,15 +13,15 @@
 #include "orrery/sql/types/user_types.h"
 #include "sql/types/binary_reader.h"
 #include "sql/types/coerce.h"
+#include "sql/types/containers/range.h"
 #include "sql/types/datetime/datetime.h"
-#include "sql/types/json/json_path.h"
 #include "sql/types/errors.h"
+#include "sql/types/json/json_path.h"
 #include "sql/types/numeric/numeric_packed.h"
 #include "sql/types/scalar_io.h"
-#include "sql/types/user_type_io.h"
-#include "sql/types/containers/range.h"
-#include "sql/types/type_forms.h"
 #include "sql/types/text/utf8.h"
+#include "sql/types/type_forms.h"
+#include "sql/types/user_type_io.h"
 
 namespace orrery::sql {
 namespace {

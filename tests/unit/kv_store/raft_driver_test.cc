@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "orrery/runtime/sim/simulator.h"
 #include "orrery/runtime/scheduler.h"
+#include "orrery/runtime/sim/simulator.h"
 #include "orrery/storage/engine/mem_engine.h"
 
 namespace orrery::kv {

@@ -3,7 +3,14 @@
 
 #include <gtest/gtest.h>
 
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
 #include "runtime/threads/objects/s3_answers.h"
+#include "runtime/threads/objects/xml_document.h"
 
 namespace orrery::runtime {
 namespace {
@@ -83,6 +90,106 @@ TEST(S3Answers, ErrorsSayWhatIsWrong) {
   EXPECT_EQ(status(400, "RequestTimeout").code(), Code::kUnavailable);
   EXPECT_EQ(status(501, "NotImplemented").message(), "the service answers 501 NotImplemented: m");
   EXPECT_EQ(status(501, "NotImplemented").code(), Code::kFailedPrecondition);
+}
+
+std::string ListingWithKey(const std::string& key) {
+  return "<ListBucketResult><Contents><Key>" + key + "</Key><Size>1</Size></Contents></ListBucketResult>";
+}
+
+TEST(S3Answers, KeysMayContainWhatXmlForbids) {
+  const std::vector<std::pair<std::string, std::string>> cases = {
+      {"a&#x1;&#27;&#13;b", "a\x01\x1B\rb"},
+      {"a\x01z", "a\x01z"},
+      {"caf\xE9 café &#x1F600;", "caf\xE9 café \U0001F600"},
+      {"&#xFFFF;&#xd800;", "\xEF\xBF\xBF\xED\xA0\x80"},
+      {"R&D &; &#; &#x; &#0; &#x110000; &", "R&D &; &#; &#x; &#0; &#x110000; &"},
+      {"%41 &#37;41 &amp;#1; 100%", "%41 %41 &#1; 100%"},
+      {"&lt;&gt;&quot;&apos;", "<>\"'"},
+      {"<![CDATA[<é&>]]>", "<é&>"}};
+  for (const auto& [sent, key] : cases) {
+    const auto listing = ParseListing(ListingWithKey(sent));
+    ASSERT_TRUE(listing.ok()) << sent << ": " << listing.status().ToString();
+    EXPECT_EQ(listing->objects.at(0).key, key);
+  }
+}
+
+TEST(S3Answers, AMalformedListingIsNotTakenForAShortOne) {
+  EXPECT_EQ(ParseListing(ListingWithKey("a<b")).status().code(), Code::kDataLoss);
+  EXPECT_EQ(ParseListing(ListingWithKey("a<b>")).status().message(),
+            "the service's listing is not valid XML: mismatched tag");
+  const std::string whole = ListingWithKey("a&amp;é");
+  for (size_t size = 0; size < whole.size(); ++size)
+    EXPECT_EQ(ParseListing(whole.substr(0, size)).status().code(), Code::kFailedPrecondition) << size;
+}
+
+TEST(S3Answers, ASlowUploadIsConfirmedAfterWhiteSpace) {
+  const std::string declaration = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>";
+  const std::string result =
+      "<CompleteMultipartUploadResult><ETag>&quot;t&quot;</ETag></CompleteMultipartUploadResult>";
+  for (const std::string& start : {" \r\n " + declaration, declaration + "\n   ", declaration + "  " + declaration,
+                                   "\xEF\xBB\xBF" + declaration}) {
+    EXPECT_TRUE(ConfirmsUpload(start + result)) << start;
+    EXPECT_FALSE(ConfirmsUpload(start + result.substr(0, result.size() - 1))) << start;
+    EXPECT_FALSE(ConfirmsUpload(start)) << start;
+    EXPECT_EQ(ParseError(200, start + "<Error><Code>InternalError</Code></Error>").code, "InternalError") << start;
+  }
+  EXPECT_TRUE(ConfirmsUpload(result + std::string("\n\0", 2)));
+}
+
+TEST(S3Answers, ErrorsOfProxiesAreJudgedByTheirStatus) {
+  for (const char* body : {"", "upstream connect error", "{\"message\": \"Bad Gateway\"}",
+                           "<html><body><h1>502 Bad Gateway</h1><hr>nginx</body></html>",
+                           "<!DOCTYPE html>\n<html><body>Error&nbsp;502</body></html>"}) {
+    EXPECT_FALSE(IsErrorDocument(body)) << body;
+    EXPECT_EQ(StatusOf(ParseError(502, body)).code(), Code::kUnavailable) << body;
+    EXPECT_EQ(StatusOf(ParseError(403, body)).message(), "the service answers 403") << body;
+  }
+}
+
+TEST(S3Answers, AnErrorCodeSurvivesMalformedTextButNotTruncation) {
+  EXPECT_EQ(ParseError(404, "<Error><Code>NoSuchBucket</Code><Resource>a<b</Resource></Error>").code, "NoSuchBucket");
+  EXPECT_EQ(ParseError(200, "<Error><Code>Odd</Code><Mess").code, "");
+  const S3Error nested =
+      ParseError(400, "<ErrorResponse>\n <Error><Code>Throttling</Code><Message>m</Message></Error>\n</ErrorResponse>");
+  EXPECT_EQ(nested.code, "Throttling");
+  EXPECT_EQ(nested.message, "m");
+}
+
+TEST(XmlDocument, FindsTextAtAnyDepth) {
+  const XmlDocument document = ParseXml(
+      "<Response xmlns=\"x\">\n <!-- <Token>old</Token> -->\n <Credentials><Token>a/b+c=</Token><Empty/></Credentials>"
+      "<Token>later</Token></Response>");
+  EXPECT_EQ(document.error, "");
+  EXPECT_EQ(FindText(document.top, "Token"), "a/b+c=");
+  EXPECT_EQ(FindText(document.top, "Empty"), "");
+  EXPECT_EQ(FindText(document.top, "Credentials"), std::nullopt);
+  EXPECT_EQ(FindText(document.top, "Missing"), std::nullopt);
+  EXPECT_EQ(FindText(ParseXml("<Token>a/b").top, "Token"), std::nullopt);
+}
+
+TEST(XmlDocument, RejectsDocumentTypeDeclarations) {
+  for (const std::string declaration :
+       {"<!DOCTYPE a>", "<!DOCTYPE a [<!ENTITY e \"text\">]>", "<!DOCTYPE a SYSTEM \"a.dtd\">"}) {
+    const XmlDocument document = ParseXml(declaration + "<a>&e;</a>");
+    EXPECT_EQ(document.error, "document type declarations are not allowed") << declaration;
+    EXPECT_TRUE(document.top.children.empty()) << declaration;
+  }
+}
+
+TEST(XmlDocument, LimitsDepthAndSize) {
+  const auto repeat = [](std::string_view text, size_t count) {
+    std::string out;
+    for (size_t i = 0; i < count; ++i) out += text;
+    return out;
+  };
+  EXPECT_EQ(FindText(ParseXml(repeat("<a>", 31) + "<b/>" + repeat("</a>", 31)).top, "b"), "");
+  const XmlDocument deep = ParseXml(repeat("<a>", 32) + "<b/>" + repeat("</a>", 32));
+  EXPECT_EQ(deep.error, "elements are nested too deeply");
+  EXPECT_EQ(FindText(deep.top, "b"), std::nullopt);
+  const XmlDocument wide = ParseXml("<a>" + repeat("<b/>", 500'000) + "</a>");
+  EXPECT_EQ(wide.error, "too many elements");
+  EXPECT_FALSE(wide.top.children.at(0).is_closed);
+  EXPECT_FALSE(FindText(ParseXml("<a>" + std::string(16 << 20, 'x') + "</a>").top, "a").has_value());
 }
 
 TEST(S3Signer, TellsTheBodysMd5) {

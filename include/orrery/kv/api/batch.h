@@ -9,9 +9,11 @@
 #include <vector>
 
 #include "orrery/base/kv_block.h"
+#include "orrery/base/out_of_line.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/api/export_request.h"
 #include "orrery/kv/api/recovery_request.h"
+#include "orrery/kv/api/responses.h"
 #include "orrery/kv/api/transaction.h"
 #include "orrery/storage/mvcc/departure.h"
 
@@ -185,11 +187,12 @@ struct RecallLoanRequest {
   template <class V> void Visit(V&) {}
 };
 
-using Request = std::variant<GetRequest, ScanRequest, PutRequest, ConditionalPutRequest, DeleteRequest,
-                             ClearRangeRequest, EndTxnRequest, HeartbeatTxnRequest, PushTxnRequest,
-                             ResolveIntentRequest, RefreshRequest, GcRequest, AdminSplitRequest,
-                             AdminTransferLeaseRequest, AdminChangeReplicasRequest, InsertManyRequest, RecallLoanRequest,
-                             ExportRequest, QueryIntentRequest, RecoverTxnRequest>;
+using RequestVariant =
+    std::variant<GetRequest, ScanRequest, PutRequest, ConditionalPutRequest, DeleteRequest, ClearRangeRequest,
+                 EndTxnRequest, HeartbeatTxnRequest, PushTxnRequest, ResolveIntentRequest, RefreshRequest, GcRequest,
+                 AdminSplitRequest, AdminTransferLeaseRequest, AdminChangeReplicasRequest, InsertManyRequest,
+                 RecallLoanRequest, ExportRequest, QueryIntentRequest, RecoverTxnRequest>;
+using Request = OutOfLine<RequestVariant>;
 
 struct BatchHeader {
   RangeId range;                   // filled in by the sender
@@ -215,48 +218,6 @@ struct BatchRequest {
   std::vector<Request> requests;
   template <class V> void Visit(V& v) { v(1, header); v(2, requests); }
 };
-
-struct EmptyResponse {
-  template <class V> void Visit(V&) {}
-};
-struct GetResponse {
-  std::optional<std::string> value;
-  Timestamp newer{};  // of the value or its removal, if a locking read found that above the read timestamp; else zero
-  std::optional<storage::Departure> left{};  // of a Get for one row only (seen_rows.h): it left the key at `newer`
-  template <class V> void Visit(V& v) { v(1, value); v(2, newer); v(3, left); }
-};
-struct ScanResponse {
-  KvBlock rows;
-  std::optional<Span> resume;  // what was not scanned for a limit
-  template <class V> void Visit(V& v) { v(1, rows); v(2, resume); }
-};
-struct EndTxnResponse {
-  Timestamp commit_ts;
-  uint8_t one_phase = 0;       // 1: committed without intents; nothing to resolve
-  uint8_t all_resolved = 0;    // 1: every lock was on this range and went with the commit; nothing to resolve
-  uint8_t is_staged = 0;       // 1: the record is STAGING at commit_ts
-  template <class V> void Visit(V& v) { v(1, commit_ts); v(2, one_phase); v(3, all_resolved); v(4, is_staged); }
-};
-// One transaction that waits for another: what deadlock detection is made of (T21).
-struct WaitEdge {
-  TxnMeta waiter;
-  std::string waits_for;       // transaction id
-  friend bool operator==(const WaitEdge&, const WaitEdge&) = default;
-  template <class V> void Visit(V& v) { v(1, waiter); v(2, waits_for); }
-};
-struct PushTxnResponse {
-  TxnRecord pushee;            // as it is now
-  std::vector<WaitEdge> waiters;  // who waits for the pushee, directly and as far as known
-  template <class V> void Visit(V& v) { v(1, pushee); v(2, waiters); }
-};
-struct ResolveIntentResponse {
-  std::optional<Span> resume;
-  uint64_t resolved_count = 0;
-  template <class V> void Visit(V& v) { v(1, resume); v(2, resolved_count); }
-};
-// RecoverTxn is answered as a push is, with the record as it is then: what is left to resolve of a committed one.
-using Response = std::variant<EmptyResponse, GetResponse, ScanResponse, EndTxnResponse, PushTxnResponse,
-                              ResolveIntentResponse, ExportResponse, QueryIntentResponse>;
 
 // What a replica may answer in the leaseholder's place: reads by key outside transactions, at timestamps up to `read_max`,
 // once it has applied its range up to `applied`, for `duration` from when it asked; and until it is recalled.

@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "orrery/base/out_of_line.h"
 #include "orrery/base/status.h"
 #include "orrery/kv/api/descriptor.h"
 #include "orrery/kv/api/transaction.h"
@@ -78,10 +79,11 @@ struct OtherError {
   template <class V> void Visit(V& v) { v(1, code); v(2, sqlstate); v(3, message); }
 };
 
+using KvErrorVariant = std::variant<OtherError, NotLeaseholderError, RangeKeyMismatchError, RangeNotFoundError,
+                                    LockConflictError, TxnRetryError, ConditionFailedError>;
+
 struct KvError {
-  std::variant<OtherError, NotLeaseholderError, RangeKeyMismatchError, RangeNotFoundError, LockConflictError,
-               TxnRetryError, ConditionFailedError>
-      detail;
+  OutOfLine<KvErrorVariant> detail;
   std::optional<uint32_t> request_index;  // which request of the batch
   template <class V> void Visit(V& v) { v(1, detail); v(2, request_index); }
 };

@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "orrery/base/out_of_line.h"
 #include "orrery/sql/binder/constant_errors.h"
 #include "orrery/sql/binder/relation.h"
 #include "orrery/sql/catalog/ddl/ddl.h"
@@ -189,8 +190,10 @@ struct BoundDdl {
 // Everything that needs no catalog: the session reads ParsedStatement::node itself.
 struct BoundUtility {};
 
-using BoundNode = std::variant<BoundQuery, BoundInsert, BoundUpdate, BoundDelete, BoundMerge, BoundCopy, BoundExplain,
-                               BoundDdl, BoundUtility>;
+using BoundNodeVariant =
+    std::variant<BoundQuery, BoundInsert, BoundUpdate, BoundDelete, BoundMerge, BoundCopy, BoundExplain, BoundDdl,
+                 BoundUtility>;
+using BoundNode = OutOfLine<BoundNodeVariant>;
 
 struct BoundStatement {
   BoundNode node;

@@ -17,12 +17,16 @@
 #include "orrery/base/status_or.h"
 #include "orrery/base/timestamp.h"
 #include "orrery/kv/api/cluster_version.h"
-#include "orrery/kv/client/database.h"
 #include "orrery/runtime/context.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/ddl/ddl.h"
 #include "orrery/sql/catalog/descriptor.h"
 #include "orrery/sql/types/sequence_source.h"
+
+namespace orrery::kv {
+class Database;
+class Txn;
+}  // namespace orrery::kv
 
 namespace orrery::sql {
 

@@ -9,31 +9,18 @@
 #include <variant>
 #include <vector>
 
+#include "orrery/base/out_of_line.h"
 #include "orrery/base/status.h"
 #include "orrery/sql/parser/on_commit.h"
 #include "orrery/sql/parser/parsed_foreign_key.h"
 #include "orrery/sql/parser/parsed_query.h"
 #include "orrery/sql/parser/parsed_sequence.h"
+#include "orrery/sql/parser/statement_pointers.h"
 
 namespace orrery::sql {
 
 struct ParsedStatement;
 
-// Few files need to know what is in these: parsed_roles.h, parsed_grants.h, and so on.
-struct RoleStatement;
-struct GrantStatement;
-struct NameStatement;     // databases, schemas, comments
-struct ViewStatement;
-struct TypeStatement;
-struct SessionStatement;  // locks on tables, notifications, extensions
-struct MergeStatement;
-using RoleStatementPtr = std::shared_ptr<const RoleStatement>;
-using GrantStatementPtr = std::shared_ptr<const GrantStatement>;
-using NameStatementPtr = std::shared_ptr<const NameStatement>;
-using ViewStatementPtr = std::shared_ptr<const ViewStatement>;
-using TypeStatementPtr = std::shared_ptr<const TypeStatement>;
-using SessionStatementPtr = std::shared_ptr<const SessionStatement>;
-using MergeStatementPtr = std::shared_ptr<const MergeStatement>;
 
 struct ParsedOption {
   std::string name;
@@ -262,15 +249,15 @@ struct ParsedUnsupported {
   Status status;  // 0A000, naming the construct
 };
 
-using ParsedNode =
+using ParsedNodeVariant =
     std::variant<ParsedSelectPtr, ParsedInsert, ParsedUpdate, ParsedDelete, ParsedCreateTable, ParsedDropTable,
-                 ParsedTruncate, ParsedAlterTable, ParsedRename, ParsedCreateIndex, ParsedDropIndex,
-                 ParsedAlterIndex, ParsedReindex, ParsedCopy, ParsedExplain, ParsedTransaction,
-                 ParsedSet, ParsedShow, ParsedPrepare, ParsedExecute, ParsedDeallocate, ParsedDeclareCursor,
-                 ParsedFetch, ParsedClose, ParsedVacuum, ParsedDiscard, ParsedCheckpoint,
-                 ParsedSetConstraints, ParsedCreateSequence, ParsedAlterSequence, ParsedDropSequence,
-                 RoleStatementPtr, GrantStatementPtr, NameStatementPtr, ViewStatementPtr, TypeStatementPtr,
-                 SessionStatementPtr, MergeStatementPtr, ParsedUnsupported>;
+                 ParsedTruncate, ParsedAlterTable, ParsedRename, ParsedCreateIndex, ParsedDropIndex, ParsedAlterIndex,
+                 ParsedReindex, ParsedCopy, ParsedExplain, ParsedTransaction, ParsedSet, ParsedShow, ParsedPrepare,
+                 ParsedExecute, ParsedDeallocate, ParsedDeclareCursor, ParsedFetch, ParsedClose, ParsedVacuum,
+                 ParsedDiscard, ParsedCheckpoint, ParsedSetConstraints, ParsedCreateSequence, ParsedAlterSequence,
+                 ParsedDropSequence, RoleStatementPtr, GrantStatementPtr, NameStatementPtr, ViewStatementPtr,
+                 TypeStatementPtr, SessionStatementPtr, MergeStatementPtr, ParsedUnsupported>;
+using ParsedNode = OutOfLine<ParsedNodeVariant>;
 
 struct ParsedStatement {
   // The whole query string, shared by all its statements; positions count from its start.

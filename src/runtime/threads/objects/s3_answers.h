@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,9 +9,6 @@
 #include "orrery/base/status_or.h"
 
 namespace orrery::runtime {
-
-// The text of the first element of this name, without the elements in it. Nothing: there is none.
-std::optional<std::string> XmlText(std::string_view xml, std::string_view element);
 
 struct S3Listing {
   struct Object {

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "runtime/threads/objects/s3_answers.h"
+#include "runtime/threads/objects/xml_document.h"
 
 namespace orrery::runtime {
 namespace {
@@ -103,7 +104,8 @@ StatusOr<FetchedCredentials> S3CredentialSources::FetchFrom(const Context& conte
                             .headers = {"content-type: application/x-www-form-urlencoded"},
                             .body = std::string_view(target).substr(target.find('?') + 1)};
   ASSIGN_OR_RETURN(const std::string xml, Call(context, request));
-  const auto text = [&](std::string_view element) { return XmlText(xml, element).value_or(""); };
+  const XmlDocument document = ParseXml(xml);
+  const auto text = [&](std::string_view element) { return FindText(document.top, element).value_or(""); };
   return WithExpiration({text("AccessKeyId"), text("SecretAccessKey"), text("SessionToken")}, text("Expiration"));
 }
 

@@ -8,6 +8,7 @@
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/versioned_objects.h"
 #include "runtime/threads/objects/s3_answers.h"
+#include "runtime/threads/objects/xml_document.h"
 
 namespace orrery::runtime {
 namespace {
@@ -146,7 +147,7 @@ class S3Store final : public ObjectStore, public VersionedObjects {
     S3Request begin = RequestFor("POST", name);
     begin.query["uploads"] = "";
     ASSIGN_OR_RETURN(const HttpAnswer begun, Ask(context, begin));
-    const auto upload = XmlText(begun.body, "UploadId");
+    const auto upload = FindText(ParseXml(begun.body).top, "UploadId");
     if (!upload || upload->empty()) return FailedPreconditionError("the service has begun an upload without naming it");
     const Status status = PutParts(context, name, bytes, *upload);
     if (status.ok()) return status;

@@ -21,8 +21,8 @@
 
 #include "orrery/runtime/sync.h"
 #include "orrery/runtime/transport.h"
-#include "runtime/raw_mutex.h"
 #include "runtime/frame.h"
+#include "runtime/raw_mutex.h"
 #include "runtime/threads/rpc/node_identity.h"
 
 namespace orrery::runtime {

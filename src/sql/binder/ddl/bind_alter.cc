@@ -4,11 +4,21 @@
 
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/record.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/catalog_resolver.h"
 #include "sql/binder/ddl/alter_steps.h"
+#include "sql/binder/ddl/ddl_binder.h"
+#include "sql/binder/ddl/definition_binder.h"
+#include "sql/binder/ddl/index_binder.h"
 #include "sql/binder/ddl/sequence_binder.h"
 #include "sql/binder/ddl/storage_parameters.h"
-#include "sql/binder/expr/collations.h"
-#include "sql/binder/schema_binder.h"
+#include "sql/binder/ddl/view_ddl_binder.h"
+#include "sql/binder/expr/collation_resolver.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/type_coercer.h"
 
 namespace orrery::sql {
 
@@ -88,7 +98,7 @@ bool KeepsValues(Type from, Type to) {
 }  // namespace
 
 // What is bound so far of the present step.
-struct SchemaBinder::AlterState {
+struct DdlBinder::AlterState {
   const Table& table;  // as the steps before have left it
   AlterTableCommand command;
   std::vector<BoundDdl::Validation> validations = {};
@@ -96,9 +106,9 @@ struct SchemaBinder::AlterState {
   std::vector<std::string> check_names = {};  // chosen in this step
 };
 
-StatusOr<std::optional<BoundDdl>> SchemaBinder::NextStep(const ParsedStatement& statement, SchemaSteps& steps) {
+StatusOr<std::optional<BoundDdl>> DdlBinder::NextStep(const ParsedStatement& statement, SchemaSteps& steps) {
   const auto* alter = std::get_if<ParsedAlterTable>(&statement.node);
-  if (std::holds_alternative<ViewStatementPtr>(statement.node)) return ViewStep(statement, steps);
+  if (std::holds_alternative<ViewStatementPtr>(statement.node)) return views_.ViewStep(statement, steps);
   if (!alter) {
     if (steps.next++ > 0) return std::optional<BoundDdl>();
     ASSIGN_OR_RETURN(BoundNode node, Node(statement));
@@ -115,7 +125,7 @@ StatusOr<std::optional<BoundDdl>> SchemaBinder::NextStep(const ParsedStatement& 
 }
 
 // All steps at once, against the table as it is.
-StatusOr<BoundNode> SchemaBinder::AlterTable(const ParsedAlterTable& alter) {
+StatusOr<BoundNode> DdlBinder::AlterTable(const ParsedAlterTable& alter) {
   BoundDdl all;
   SchemaSteps steps;
   const std::vector<AlterStepItems> plan = PlanAlterSteps(alter);
@@ -134,24 +144,24 @@ StatusOr<BoundNode> SchemaBinder::AlterTable(const ParsedAlterTable& alter) {
   return BoundNode(std::move(all));
 }
 
-StatusOr<BoundDdl> SchemaBinder::AlterStep(const ParsedAlterTable& alter, const std::vector<AlterItem>& items,
-                                           SchemaSteps& steps) {
-  folds_ = false;
-  alters_ = true;
+StatusOr<BoundDdl> DdlBinder::AlterStep(const ParsedAlterTable& alter, const std::vector<AlterItem>& items,
+                                        SchemaSteps& steps) {
+  context_.mode().folds = false;
+  definitions_.BeginAlterTable();
   AlterTableCommand command{.table = {alter.table.schema, alter.table.name}, .if_exists = alter.if_exists};
-  ASSIGN_OR_RETURN(const TableUse use,
-                   options_.catalog.FindTableForChange(context_, alter.table.schema, alter.table.name));
+  ASSIGN_OR_RETURN(const TableUse use, context_.options().catalog.FindTableForChange(
+                                           context_.runtime_context(), alter.table.schema, alter.table.name));
   if (!use.table) {
     if (alter.if_exists) return BoundDdl{std::move(command), {}};  // the catalog gives the notice
-    return NoTableToChange(alter.table);
+    return catalog_.NoTableToChange(alter.table);
   }
   const bool of_view = alter.command == "ALTER VIEW";
   const sql::RelationKind wanted = of_view ? RelationKind::kView : RelationKind::kMaterializedView;
   if (alter.command != "ALTER TABLE" && use.table->descriptor.kind != wanted) {
-    return Error("42809",
-                 "\"" + use.table->name() + "\" is not a " + (of_view ? "view" : "materialized view"));
+    return context_.Error("42809",
+                          "\"" + use.table->name() + "\" is not a " + (of_view ? "view" : "materialized view"));
   }
-  RETURN_IF_ERROR(Sequences(*this).CheckAlteration(alter, *use.table));
+  RETURN_IF_ERROR(sequences_.CheckAlteration(alter, *use.table));
   AlterState state{.table = *use.table, .command = std::move(command), .steps = steps};
   for (const AlterItem& item : items) {
     if (item.column_constraint == nullptr) RETURN_IF_ERROR(AlterAction(*item.command, state));
@@ -162,7 +172,7 @@ StatusOr<BoundDdl> SchemaBinder::AlterStep(const ParsedAlterTable& alter, const 
   return BoundDdl{std::move(state.command), std::move(state.validations)};
 }
 
-Status SchemaBinder::AddColumnAction(const ParsedAlterTable::Command& parsed, AlterState& state) {
+Status DdlBinder::AddColumnAction(const ParsedAlterTable::Command& parsed, AlterState& state) {
   const Table& table = state.table;
   AddColumnCommand command;
   command.if_not_exists = parsed.if_exists;
@@ -172,24 +182,24 @@ Status SchemaBinder::AddColumnAction(const ParsedAlterTable::Command& parsed, Al
     state.command.actions.push_back(std::move(command));
     return OkStatus();
   }
-  if (table.FindColumn(parsed.column.name) >= 0 && ResolveType(parsed.column.type).ok()) {
-    return Error("42701", "column \"" + parsed.column.name + "\" of relation \"" + table.name() +
-                              "\" already exists");
+  if (table.FindColumn(parsed.column.name) >= 0 && catalog_.ResolveType(parsed.column.type).ok()) {
+    return context_.Error("42701",
+                          "column \"" + parsed.column.name + "\" of relation \"" + table.name() + "\" already exists");
   }
-  ASSIGN_OR_RETURN(command.column, ColumnOf(parsed.column, table.name()));
+  ASSIGN_OR_RETURN(command.column, definitions_.ColumnOf(parsed.column, table.name()));
   ColumnDescriptor& column = command.column;
-  ASSIGN_OR_RETURN(command.sequence, Sequences(*this).OfColumn(parsed.column, table.name(), column));
+  ASSIGN_OR_RETURN(command.sequence, sequences_.OfColumn(parsed.column, table.name(), column));
   if (parsed.column.generated) {
-    RETURN_IF_ERROR(Generate(*parsed.column.generated, table.descriptor, column));
+    RETURN_IF_ERROR(definitions_.Generate(*parsed.column.generated, table.descriptor, column));
     command.computed_sql = *column.default_sql;
   } else if (column.default_sql) {
     Scope nothing;
-    ASSIGN_OR_RETURN(const ExprPtr bound, Bind(*parsed.column.default_value, nothing));
-    ASSIGN_OR_RETURN(const ExprPtr value, Assign(bound, column, -1));
+    ASSIGN_OR_RETURN(const ExprPtr bound, expressions_.Bind(*parsed.column.default_value, nothing));
+    ASSIGN_OR_RETURN(const ExprPtr value, coercer_.Assign(bound, column, -1));
     if (VolatilityOf(*value) == Volatility::kVolatile) {
       command.computed_sql = *column.default_sql;
     } else {  // now() is the same for all rows
-      EvalContext eval{.format = options_.format};
+      EvalContext eval{.format = context_.options().format};
       const auto missing = EvaluateConstant(eval, *value);
       const bool breaks_domain = missing.status().sqlstate() == "23502" || missing.status().sqlstate() == "23514";
       if (missing.ok()) command.missing = missing->Owned();
@@ -197,8 +207,8 @@ Status SchemaBinder::AddColumnAction(const ParsedAlterTable::Command& parsed, Al
       else state.validations.push_back({"SELECT NULL FROM " + TableSql(table) + " LIMIT 1", missing.status()});
     }
   } else if (column.type >= kFirstUserOid) {
-    ASSIGN_OR_RETURN(const ExprPtr value, DomainDefault(column));
-    EvalContext eval{.format = options_.format};
+    ASSIGN_OR_RETURN(const ExprPtr value, expressions_.DomainDefault(column));
+    EvalContext eval{.format = context_.options().format};
     const auto missing = EvaluateConstant(eval, *value);
     if (missing.ok()) command.missing = missing->Owned();
     else  // rows that are there would have it
@@ -210,14 +220,14 @@ Status SchemaBinder::AddColumnAction(const ParsedAlterTable::Command& parsed, Al
   return OkStatus();
 }
 
-Status SchemaBinder::AddConstraint(const ParsedConstraint& constraint, AlterState& state) {
+Status DdlBinder::AddConstraint(const ParsedConstraint& constraint, AlterState& state) {
   using ConstraintKind = ParsedConstraint::Kind;
   const Table& table = state.table;
   const bool primary = constraint.kind == ConstraintKind::kPrimaryKey;
   if (!constraint.using_index.empty()) {
     if (constraint.foreign_key.deferrable)
-      return At(UnsupportedError("USING INDEX … DEFERRABLE"), constraint.position);
-    RETURN_IF_ERROR(CheckKeyIndex(constraint, table));
+      return context_.At(UnsupportedError("USING INDEX … DEFERRABLE"), constraint.position);
+    RETURN_IF_ERROR(indexes_.CheckKeyIndex(constraint, table));
     state.command.actions.push_back(
         AddConstraintUsingIndexCommand{.constraint = primary ? IndexConstraint::kPrimaryKey : IndexConstraint::kUnique,
                                        .name = constraint.name,
@@ -226,7 +236,8 @@ Status SchemaBinder::AddConstraint(const ParsedConstraint& constraint, AlterStat
   }
   switch (constraint.kind) {
     case ConstraintKind::kPrimaryKey: {
-      ASSIGN_OR_RETURN(const std::vector<uint32_t> columns, KeyColumns(constraint, table.descriptor, KeyOf::kTable));
+      ASSIGN_OR_RETURN(const std::vector<uint32_t> columns,
+                       indexes_.KeyColumns(constraint, table.descriptor, IndexBinder::KeyOf::kTable));
       if (!constraint.foreign_key.deferrable) {
         state.command.actions.push_back(AddPrimaryKeyCommand{constraint.columns, constraint.name});
         return OkStatus();
@@ -241,7 +252,8 @@ Status SchemaBinder::AddConstraint(const ParsedConstraint& constraint, AlterStat
       [[fallthrough]];
     }
     case ConstraintKind::kUnique: {
-      ASSIGN_OR_RETURN(IndexDescriptor index, UniqueIndex(constraint, table.descriptor, KeyOf::kTable));
+      ASSIGN_OR_RETURN(IndexDescriptor index,
+                       indexes_.UniqueIndex(constraint, table.descriptor, IndexBinder::KeyOf::kTable));
       if (index.is_deferrable()) state.validations.push_back(NoDuplicates(table, constraint));
       state.command.actions.push_back(AddIndexCommand{.index = std::move(index)});
       return OkStatus();
@@ -253,7 +265,8 @@ Status SchemaBinder::AddConstraint(const ParsedConstraint& constraint, AlterStat
     }
     case ConstraintKind::kCheck: break;
   }
-  ASSIGN_OR_RETURN(const std::string sql, Stored(CheckSql(*constraint.check, table.descriptor)));
+  ASSIGN_OR_RETURN(const std::string sql,
+                   definitions_.Stored(definitions_.CheckSql(*constraint.check, table.descriptor)));
   std::string name = constraint.name;
   if (name.empty()) {
     TableDescriptor named = table.descriptor;
@@ -267,8 +280,8 @@ Status SchemaBinder::AddConstraint(const ParsedConstraint& constraint, AlterStat
 }
 
 // What expressions over the column are with its new type, and with those that this step gave to others.
-Status SchemaBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand& command) {
-  const Unplaced unplaced(*this);
+Status DdlBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand& command) {
+  const DefinitionBinder::Unplaced unplaced(definitions_);
   TableDescriptor table = state.table.descriptor;
   const auto change = [&](const AlterTypeCommand& changed) {
     for (ColumnDescriptor& column : table.columns) {
@@ -291,12 +304,13 @@ Status SchemaBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand
   // Entries of another class are others: an index keeps its own as long as that takes the type.
   const auto class_again = [&](Oid type, IndexPart& part) -> Status {
     const bool fits = TakesInvertedClass(type, InvertedClassNamed(part.operator_class));
-    return fits ? OkStatus() : ClassOfInverted({}, type, part);
+    return fits ? OkStatus() : indexes_.ClassOfInverted({}, type, part);
   };
   for (IndexDescriptor index : table.indexes) {
     bool changes = false;
     if (!index.predicate_sql.empty() && UsesColumn(index.predicate_sql, command.name)) {
-      ASSIGN_OR_RETURN(index.predicate_sql, ConditionAgain(index.predicate_sql, table, kIndexPredicate));
+      ASSIGN_OR_RETURN(index.predicate_sql,
+                       definitions_.ConditionAgain(index.predicate_sql, table, DefinitionBinder::kIndexPredicate));
       changes = true;
     }
     for (IndexPart& part : index.parts) {
@@ -306,12 +320,12 @@ Status SchemaBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand
       }
       if (part.column_id != 0 || !UsesColumn(part.expression_sql, command.name)) continue;
       ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(part.expression_sql));
-      ASSIGN_OR_RETURN(ExprPtr expr, RowExpression(*parsed, table, kIndexExpression));
-      ASSIGN_OR_RETURN(expr, KnownType(expr));
-      RETURN_IF_ERROR(CheckImmutable(*expr, kIndexExpression));
+      ASSIGN_OR_RETURN(ExprPtr expr, definitions_.RowExpression(*parsed, table, DefinitionBinder::kIndexExpression));
+      ASSIGN_OR_RETURN(expr, coercer_.KnownType(expr));
+      RETURN_IF_ERROR(definitions_.CheckImmutable(*expr, DefinitionBinder::kIndexExpression));
       part.type = expr->type.oid;
       part.own_collation = expr->type.collation & ~kExplicitCollation;
-      part.expression_sql = StoredSql(expr);
+      part.expression_sql = DefinitionBinder::StoredSql(expr);
       if (IsInverted(index)) RETURN_IF_ERROR(class_again(part.type, part));
       else if (!IsKeyType(part.type)) return UnsupportedError("an index on type " + std::string(TypeName(part.type)));
       changes = true;
@@ -320,74 +334,68 @@ Status SchemaBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand
   }
   for (CheckDescriptor check : table.checks) {
     if (!UsesColumn(check.sql, command.name) || UsesDroppedColumn(state.command, check.sql)) continue;
-    ASSIGN_OR_RETURN(check.sql, ConditionAgain(check.sql, table, {"check constraints", "check constraint"}));
+    ASSIGN_OR_RETURN(check.sql,
+                     definitions_.ConditionAgain(check.sql, table, {"check constraints", "check constraint"}));
     command.checks.push_back(std::move(check));
   }
   return OkStatus();
 }
 
-StatusOr<std::string> SchemaBinder::ConditionAgain(const std::string& sql, const TableDescriptor& table,
-                                                   const StoredKind& kind) {
-  ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(sql));
-  ASSIGN_OR_RETURN(const ExprPtr expr, RowExpression(*parsed, table, kind));
-  ASSIGN_OR_RETURN(const ExprPtr condition, CoerceBool(expr, "WHERE"));
-  if (kind.name == kIndexPredicate.name) RETURN_IF_ERROR(CheckImmutable(*condition, kind));
-  return StoredSql(condition);
-}
-
-Status SchemaBinder::AlterType(const ParsedAlterTable::Command& parsed, AlterState& state) {
+Status DdlBinder::AlterType(const ParsedAlterTable::Command& parsed, AlterState& state) {
   const Table& table = state.table;
   const ColumnDescriptor& old = table.columns()[size_t(table.FindColumn(parsed.name))];
   const std::string quoted = "column \"" + old.name + "\"";
   for (const sql::AlterAction& action : state.command.actions) {
     const auto* const earlier = std::get_if<AlterTypeCommand>(&action);
     if (earlier != nullptr && earlier->name == old.name && earlier->type != old.full_type())
-      return Error("0A000", "cannot alter type of " + quoted + " twice");
+      return context_.Error("0A000", "cannot alter type of " + quoted + " twice");
   }
   AlterTypeCommand command{.name = old.name};
   {
-    const Unplaced unplaced(*this);
-    ASSIGN_OR_RETURN(command.type, ResolveType(parsed.column.type));
-    ASSIGN_OR_RETURN(command.type.collation, CollationOfColumn(parsed.column, command.type));
+    const DefinitionBinder::Unplaced unplaced(definitions_);
+    ASSIGN_OR_RETURN(command.type, catalog_.ResolveType(parsed.column.type));
+    ASSIGN_OR_RETURN(command.type.collation, definitions_.CollationOfColumn(parsed.column, command.type));
   }
   const Type plain{command.type.oid, -1};
   ExprPtr value;
   if (parsed.expr) {
     if (old.generated == Generated::kStored)
-      return Error("42611", "cannot specify USING when altering type of generated column")
+      return context_.Error("42611", "cannot specify USING when altering type of generated column")
           .WithDetail("Column \"" + old.name + "\" is a generated column.");
-    ASSIGN_OR_RETURN(value, RowExpression(*parsed.expr, table.descriptor,
-                                          {"transform expressions", "transform expression"}));
+    ASSIGN_OR_RETURN(value, definitions_.RowExpression(*parsed.expr, table.descriptor,
+                                                       {"transform expressions", "transform expression"}));
   } else {
-    value = MakeColumn(NewColumn(), old.full_type(), old.name);
+    value = MakeColumn(context_.NewColumn(), old.full_type(), old.name);
   }
   if (value->type.oid != oid::kUnknown && value->type.oid != plain.oid &&
-      !CanCast(options_.functions, value->type.oid, plain.oid, CastContext::kAssignment)) {
+      !CanCast(context_.options().functions, value->type.oid, plain.oid, CastContext::kAssignment)) {
     const std::string what = parsed.expr ? "result of USING clause for " + quoted : quoted;
-    return Error("42804", what + " cannot be cast automatically to type " + FormatType(plain))
+    return context_.Error("42804", what + " cannot be cast automatically to type " + FormatType(plain))
         .WithHint(parsed.expr ? "You might need to add an explicit cast."
                               : "You might need to specify \"USING " + QuoteIdentifier(old.name) +
                                     "::" + FormatType(command.type) + "\".");
   }
   // Keys in another order are other keys.
-  const bool sorts_anew = Effective(old.collation) != Effective(command.type.collation);
-  if (parsed.expr || sorts_anew || !KeepsValues(old.full_type(), command.type)) command.using_sql = StoredSql(value);
+  const bool sorts_anew = collations_.Effective(old.collation) != collations_.Effective(command.type.collation);
+  if (parsed.expr || sorts_anew || !KeepsValues(old.full_type(), command.type))
+    command.using_sql = DefinitionBinder::StoredSql(value);
   command.default_sql = old.default_sql;
   if (old.default_sql && old.generated == Generated::kNever && old.type != plain.oid) {
     ASSIGN_OR_RETURN(const ParsedExprPtr text, ParseExpression(*old.default_sql));
     Scope nothing;
-    ASSIGN_OR_RETURN(const ExprPtr bound, Bind(*text, nothing));
-    if (!CanCast(options_.functions, bound->type.oid, plain.oid, CastContext::kAssignment))
-      return Error("42804", "default for " + quoted + " cannot be cast automatically to type " + FormatType(plain));
+    ASSIGN_OR_RETURN(const ExprPtr bound, expressions_.Bind(*text, nothing));
+    if (!CanCast(context_.options().functions, bound->type.oid, plain.oid, CastContext::kAssignment))
+      return context_.Error("42804",
+                            "default for " + quoted + " cannot be cast automatically to type " + FormatType(plain));
     if (IsConstant(*bound)) {  // else it is assigned with each row, as in DefaultSql
-      ASSIGN_OR_RETURN(const ExprPtr converted, Coerce(bound, plain, CastContext::kAssignment));
-      command.default_sql = StoredSql(converted);
+      ASSIGN_OR_RETURN(const ExprPtr converted, coercer_.Coerce(bound, plain, CastContext::kAssignment));
+      command.default_sql = DefinitionBinder::StoredSql(converted);
     }
   }
   for (const ColumnDescriptor& other : table.columns()) {
     if (other.generated != Generated::kStored || !UsesColumn(*other.default_sql, old.name)) continue;
     if (UsesDroppedColumn(state.command, QuoteIdentifier(other.name))) continue;
-    return Error("0A000", "cannot alter type of a column used by a generated column")
+    return context_.Error("0A000", "cannot alter type of a column used by a generated column")
         .WithDetail("Column \"" + old.name + "\" is used by generated column \"" + other.name + "\".");
   }
   RETURN_IF_ERROR(ExpressionsOfType(state, command));
@@ -395,38 +403,39 @@ Status SchemaBinder::AlterType(const ParsedAlterTable::Command& parsed, AlterSta
   return OkStatus();
 }
 
-Status SchemaBinder::AlterColumn(const ParsedAlterTable::Command& parsed, AlterState& state) {
+Status DdlBinder::AlterColumn(const ParsedAlterTable::Command& parsed, AlterState& state) {
   using Change = AlterColumnCommand::Kind;
   const Table& table = state.table;
   const int ordinal = table.FindColumn(parsed.name);
   if (ordinal < 0 && parsed.kind == Kind::kAlterType && parsed.expr) {  // what is wrong with USING comes first
-    RETURN_IF_ERROR(RowExpression(*parsed.expr, table.descriptor, {"transform expressions", "transform expression"})
-                        .status());
+    RETURN_IF_ERROR(
+        definitions_.RowExpression(*parsed.expr, table.descriptor, {"transform expressions", "transform expression"})
+            .status());
   }
   if (ordinal < 0)
-    return Error("42703", "column \"" + parsed.name + "\" of relation \"" + table.name() + "\" does not exist");
+    return context_.Error("42703",
+                          "column \"" + parsed.name + "\" of relation \"" + table.name() + "\" does not exist");
   if (parsed.kind == Kind::kAlterType) return AlterType(parsed, state);
   const ColumnDescriptor& column = table.columns()[size_t(ordinal)];
-  const Sequences sequences(*this);
   if (parsed.column.identity || parsed.kind == Kind::kDropIdentity) {
-    ASSIGN_OR_RETURN(IdentityCommand command, sequences.ChangeIdentity(parsed, table, column));
+    ASSIGN_OR_RETURN(IdentityCommand command, sequences_.ChangeIdentity(parsed, table, column));
     state.command.actions.push_back(std::move(command));
     return OkStatus();
   }
-  RETURN_IF_ERROR(sequences.CheckColumnChange(parsed, table, column));
+  RETURN_IF_ERROR(sequences_.CheckColumnChange(parsed, table, column));
   AlterColumnCommand command{.name = parsed.name, .if_exists = parsed.if_exists};
   const bool of_default = parsed.kind == Kind::kSetDefault || parsed.kind == Kind::kDropDefault;
   if (of_default && column.generated == Generated::kStored) {
-    const Status error = Error("42601", "column \"" + parsed.name + "\" of relation \"" + table.name() +
-                                            "\" is a generated column");
+    const Status error = context_.Error(
+        "42601", "column \"" + parsed.name + "\" of relation \"" + table.name() + "\" is a generated column");
     if (parsed.kind == Kind::kSetDefault) return error;
     return error.WithHint("Use ALTER TABLE ... ALTER COLUMN ... DROP EXPRESSION instead.");
   }
   switch (parsed.kind) {
     case Kind::kSetDefault: {
       command.kind = Change::kSetDefault;
-      ASSIGN_OR_RETURN(command.default_sql, Stored(DefaultSql(parsed.expr, column)));
-      if (IsNoDefault(command.default_sql, column)) command.kind = Change::kDropDefault;
+      ASSIGN_OR_RETURN(command.default_sql, definitions_.Stored(definitions_.DefaultSql(parsed.expr, column)));
+      if (DefinitionBinder::IsNoDefault(command.default_sql, column)) command.kind = Change::kDropDefault;
       break;
     }
     case Kind::kDropDefault: command.kind = Change::kDropDefault; break;
@@ -441,12 +450,13 @@ Status SchemaBinder::AlterColumn(const ParsedAlterTable::Command& parsed, AlterS
   return OkStatus();
 }
 
-Status SchemaBinder::TuneColumn(const ParsedAlterTable::Command& parsed, AlterState& state) {
+Status DdlBinder::TuneColumn(const ParsedAlterTable::Command& parsed, AlterState& state) {
   TuneColumnCommand command{.column = parsed.name};
-  if (parsed.column_number != 0) return Error("0A000", "cannot refer to non-index column by number");
+  if (parsed.column_number != 0) return context_.Error("0A000", "cannot refer to non-index column by number");
   const bool sets_options = parsed.kind == Kind::kSetColumnOptions;
   if ((sets_options || parsed.kind == Kind::kResetColumnOptions) && state.table.FindColumn(parsed.name) < 0)
-    return Error("42703", "column \"" + parsed.name + "\" of relation \"" + state.table.name() + "\" does not exist");
+    return context_.Error("42703",
+                          "column \"" + parsed.name + "\" of relation \"" + state.table.name() + "\" does not exist");
   if (parsed.kind == Kind::kSetStatistics) command.statistics = parsed.number;
   if (parsed.kind == Kind::kSetStorage) command.storage = parsed.word;
   if (parsed.kind == Kind::kSetCompression) command.compression = parsed.word;
@@ -454,7 +464,7 @@ Status SchemaBinder::TuneColumn(const ParsedAlterTable::Command& parsed, AlterSt
     ASSIGN_OR_RETURN(command.options, ReadColumnParameters(parsed.options));
   } else {
     for (const ParsedOption& option : parsed.options) {
-      if (option.has_value) return Error("42601", "RESET must not include values for parameters");
+      if (option.has_value) return context_.Error("42601", "RESET must not include values for parameters");
       command.options.push_back(option.name);
     }
   }
@@ -462,7 +472,7 @@ Status SchemaBinder::TuneColumn(const ParsedAlterTable::Command& parsed, AlterSt
   return OkStatus();
 }
 
-Status SchemaBinder::Validate(const std::string& name, AlterState& state) {
+Status DdlBinder::Validate(const std::string& name, AlterState& state) {
   for (const CheckDescriptor& check : state.table.descriptor.checks) {
     if (check.name != name) continue;
     if (!check.not_valid) return OkStatus();
@@ -472,7 +482,7 @@ Status SchemaBinder::Validate(const std::string& name, AlterState& state) {
   return OkStatus();
 }
 
-Status SchemaBinder::AlterAction(const ParsedAlterTable::Command& parsed, AlterState& state) {
+Status DdlBinder::AlterAction(const ParsedAlterTable::Command& parsed, AlterState& state) {
   std::vector<sql::AlterAction>& actions = state.command.actions;
   const bool of_column = parsed.kind != Kind::kAddColumn && parsed.kind != Kind::kDropConstraint &&
                          parsed.kind != Kind::kValidateConstraint && parsed.kind != Kind::kAlterConstraint &&
@@ -480,8 +490,8 @@ Status SchemaBinder::AlterAction(const ParsedAlterTable::Command& parsed, AlterS
                          parsed.kind != Kind::kClusterOn && parsed.kind != Kind::kReplicaIdentity;
   if (of_column && IsSystemColumn(parsed.name)) {
     const bool drop = parsed.kind == Kind::kDropColumn;
-    return Error("0A000",
-                 std::string(drop ? "cannot drop" : "cannot alter") + " system column \"" + parsed.name + "\"");
+    return context_.Error(
+        "0A000", std::string(drop ? "cannot drop" : "cannot alter") + " system column \"" + parsed.name + "\"");
   }
   switch (parsed.kind) {
     case Kind::kAddConstraint: return AddConstraint(parsed.constraint, state);

@@ -1,5 +1,6 @@
 // FOREIGN KEY constraints of CREATE and ALTER TABLE.
-#include "sql/binder/schema_binder.h"
+#include "sql/binder/catalog_resolver.h"
+#include "sql/binder/ddl/ddl_binder.h"
 
 namespace orrery::sql {
 
@@ -17,9 +18,9 @@ ForeignKeyAction ActionOf(char letter) {
 
 }  // namespace
 
-StatusOr<AddForeignKeyCommand> SchemaBinder::ForeignKeyOf(const ParsedConstraint& constraint) const {
+StatusOr<AddForeignKeyCommand> DdlBinder::ForeignKeyOf(const ParsedConstraint& constraint) const {
   const ParsedForeignKey& key = constraint.foreign_key;
-  RETURN_IF_ERROR(CheckDatabase(key.parent));
+  RETURN_IF_ERROR(catalog_.CheckDatabase(key.parent));
   AddForeignKeyCommand out;
   out.name = constraint.name;
   out.columns = key.columns;

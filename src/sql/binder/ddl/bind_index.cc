@@ -1,13 +1,17 @@
 // Indexes: CREATE INDEX, and the constraints that are kept by one.
 #include <algorithm>
 
-#include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/types/citext.h"
+#include "orrery/sql/types/inverted_keys.h"
 #include "orrery/sql/types/system_types.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/catalog_resolver.h"
+#include "sql/binder/ddl/definition_binder.h"
+#include "sql/binder/ddl/index_binder.h"
 #include "sql/binder/ddl/storage_parameters.h"
 #include "sql/binder/expr/collations.h"
-#include "sql/binder/schema_binder.h"
+#include "sql/binder/expr/type_coercer.h"
 
 namespace orrery::sql {
 
@@ -89,10 +93,10 @@ Oid ClassTypeOf(Oid type) {
 
 }  // namespace
 
-Status SchemaBinder::AddKey(const ParsedConstraint& constraint, TableDescriptor& table) {
+Status IndexBinder::AddKey(const ParsedConstraint& constraint, TableDescriptor& table) {
   if (!PrimaryKeyColumns(table).empty())
-    return Error("42P16", "multiple primary keys for table \"" + table.name + "\" are not allowed",
-                 constraint.position);
+    return context_.Error("42P16", "multiple primary keys for table \"" + table.name + "\" are not allowed",
+                          constraint.position);
   if (constraint.foreign_key.deferrable) {
     ASSIGN_OR_RETURN(IndexDescriptor index, UniqueIndex(constraint, table, KeyOf::kNewTable));
     for (ColumnDescriptor& column : table.columns)
@@ -111,38 +115,39 @@ Status SchemaBinder::AddKey(const ParsedConstraint& constraint, TableDescriptor&
 }
 
 // PostgreSQL finds it out in another place for each kind of key.
-Status SchemaBinder::NoKeyColumn(const ParsedConstraint& constraint, const std::string& name,
-                                    const TableDescriptor& table, KeyOf of) const {
+Status IndexBinder::NoKeyColumn(const ParsedConstraint& constraint, const std::string& name,
+                                const TableDescriptor& table, KeyOf of) const {
   const bool sets_not_null = of == KeyOf::kTable && constraint.kind == ParsedConstraint::Kind::kPrimaryKey;
   if (IsSystemColumn(name)) {
-    return Error("0A000", sets_not_null ? "cannot alter system column \"" + name + "\""
-                                        : "index creation on system columns is not supported");
+    return context_.Error("0A000", sets_not_null ? "cannot alter system column \"" + name + "\""
+                                                 : "index creation on system columns is not supported");
   }
   if (sets_not_null)
-    return Error("42703", "column \"" + name + "\" of relation \"" + table.name + "\" does not exist");
-  return Error("42703", "column \"" + name + "\" named in key does not exist",
-               of == KeyOf::kNewTable ? constraint.position : -1);
+    return context_.Error("42703", "column \"" + name + "\" of relation \"" + table.name + "\" does not exist");
+  return context_.Error("42703", "column \"" + name + "\" named in key does not exist",
+                        of == KeyOf::kNewTable ? constraint.position : -1);
 }
 
 // The columns of PRIMARY KEY (…) and UNIQUE (…), by id.
-StatusOr<std::vector<uint32_t>> SchemaBinder::KeyColumns(const ParsedConstraint& constraint,
-                                                            const TableDescriptor& table, KeyOf of) {
+StatusOr<std::vector<uint32_t>> IndexBinder::KeyColumns(const ParsedConstraint& constraint,
+                                                        const TableDescriptor& table, KeyOf of) {
   const bool primary = constraint.kind == ParsedConstraint::Kind::kPrimaryKey;
   if (primary && !constraint.included.empty())
-    return At(UnsupportedError("PRIMARY KEY … INCLUDE"), constraint.position);
+    return context_.At(UnsupportedError("PRIMARY KEY … INCLUDE"), constraint.position);
   std::vector<uint32_t> out;
   const std::vector<std::string>& names = constraint.columns;
   for (auto name = names.begin(); name != names.end(); ++name) {
     const bool is_known = of == KeyOf::kTable || ColumnNamed(table, *name) || IsSystemColumn(*name);
     if (!is_known) return NoKeyColumn(constraint, *name, table, of);
     if (std::find(names.begin(), name, *name) == name) continue;
-    return Error("42701", "column \"" + *name + "\" appears twice in " + std::string(KindOfKey(constraint)) +
-                              " constraint", constraint.position);
+    return context_.Error(
+        "42701", "column \"" + *name + "\" appears twice in " + std::string(KindOfKey(constraint)) + " constraint",
+        constraint.position);
   }
   for (const std::string& name : names)
     if (!ColumnNamed(table, name)) return NoKeyColumn(constraint, name, table, of);
   if (primary && of == KeyOf::kTable && !PrimaryKeyColumns(table).empty())
-    return Error("42P16", "multiple primary keys for table \"" + table.name + "\" are not allowed");
+    return context_.Error("42P16", "multiple primary keys for table \"" + table.name + "\" are not allowed");
   for (const std::string& name : names) {
     const ColumnDescriptor* const column = ColumnNamed(table, name);
     if (!IsKeyType(column->type))
@@ -152,22 +157,22 @@ StatusOr<std::vector<uint32_t>> SchemaBinder::KeyColumns(const ParsedConstraint&
   return out;
 }
 
-Status SchemaBinder::IncludeColumns(std::span<const std::string> names, const TableDescriptor& table,
-                                       IndexDescriptor& index) const {
+Status IndexBinder::IncludeColumns(std::span<const std::string> names, const TableDescriptor& table,
+                                   IndexDescriptor& index) const {
   for (const std::string& name : names) {
     const ColumnDescriptor* const column = ColumnNamed(table, name);
-    if (!column) return Error("42703", "column \"" + name + "\" does not exist");
+    if (!column) return context_.Error("42703", "column \"" + name + "\" does not exist");
     index.included.push_back(column->id);
   }
   if (index.parts.size() + index.included.size() <= kIndexColumnsMax) return OkStatus();
-  return Error("54011", "cannot use more than 32 columns in an index");
+  return context_.Error("54011", "cannot use more than 32 columns in an index");
 }
 
-StatusOr<IndexDescriptor> SchemaBinder::UniqueIndex(const ParsedConstraint& constraint,
-                                                       const TableDescriptor& table, KeyOf of) {
+StatusOr<IndexDescriptor> IndexBinder::UniqueIndex(const ParsedConstraint& constraint, const TableDescriptor& table,
+                                                   KeyOf of) {
   const bool deferrable = constraint.foreign_key.deferrable;
   if (deferrable && constraint.nulls_not_distinct)
-    return At(UnsupportedError("UNIQUE NULLS NOT DISTINCT … DEFERRABLE"), constraint.position);
+    return context_.At(UnsupportedError("UNIQUE NULLS NOT DISTINCT … DEFERRABLE"), constraint.position);
   const bool is_primary = constraint.kind == ParsedConstraint::Kind::kPrimaryKey;
   IndexDescriptor index{.name = constraint.name,
                         .unique = !deferrable,
@@ -185,7 +190,7 @@ StatusOr<IndexDescriptor> SchemaBinder::UniqueIndex(const ParsedConstraint& cons
 
 // UNIQUE twice over the same columns, or over those of the primary key, makes one index in CREATE TABLE, unless the
 // second has a name of its own.
-bool SchemaBinder::IsRepeated(const IndexDescriptor& index, const TableDescriptor& table) {
+bool IndexBinder::IsRepeated(const IndexDescriptor& index, const TableDescriptor& table) {
   if (!index.name.empty() || !index.included.empty()) return false;
   const auto same = [](const auto& a, const auto& b) { return a.column_id == b.column_id; };
   const auto equal = [&](const auto& parts) {
@@ -198,17 +203,12 @@ bool SchemaBinder::IsRepeated(const IndexDescriptor& index, const TableDescripto
          });
 }
 
-Status SchemaBinder::CheckImmutable(const Expr& expr, const StoredKind& kind) const {
-  if (VolatilityOf(expr) == Volatility::kImmutable) return OkStatus();
-  return Error("42P17", "functions in " + std::string(kind.name) + " must be marked IMMUTABLE");
-}
-
 // Whether the index of USING INDEX can become the constraint's.
-Status SchemaBinder::CheckKeyIndex(const ParsedConstraint& constraint, const Table& table) {
+Status IndexBinder::CheckKeyIndex(const ParsedConstraint& constraint, const Table& table) {
   const std::string& name = constraint.using_index;
   const std::string quoted = "\"" + name + "\"";
   const auto refuse = [&](std::string_view sqlstate, const std::string& message) {
-    return Error(sqlstate, message, constraint.position);
+    return context_.Error(sqlstate, message, constraint.position);
   };
   const auto of_kind = [&](const std::string& message) {
     return refuse("42809", message).WithDetail("Cannot create a primary key or unique constraint using such an index.");
@@ -218,10 +218,12 @@ Status SchemaBinder::CheckKeyIndex(const ParsedConstraint& constraint, const Tab
       std::find_if(indexes.begin(), indexes.end(), [&](const IndexDescriptor& i) { return i.name == name; });
   const bool is_missing = index == indexes.end();
   if (is_missing && name != table.descriptor.primary_key_name) {
-    ASSIGN_OR_RETURN(const DescriptorId other, options_.catalog.FindIndex(context_, table.schema_name, name));
+    ASSIGN_OR_RETURN(const DescriptorId other,
+                     context_.options().catalog.FindIndex(context_.runtime_context(), table.schema_name, name));
     if (other) return refuse("55000", "index " + quoted + " does not belong to table \"" + table.name() + "\"");
-    ASSIGN_OR_RETURN(const TableUse relation, options_.catalog.FindTable(context_, table.schema_name, name));
-    if (relation.table) return Error("42809", quoted + " is not an index");
+    ASSIGN_OR_RETURN(const TableUse relation,
+                     context_.options().catalog.FindTable(context_.runtime_context(), table.schema_name, name));
+    if (relation.table) return context_.Error("42809", quoted + " is not an index");
     return refuse("42704", "index " + quoted + " does not exist");
   }
   if (is_missing || index->constraint != IndexConstraint::kNone)
@@ -244,25 +246,25 @@ Status SchemaBinder::CheckKeyIndex(const ParsedConstraint& constraint, const Tab
 }
 
 // COLLATE and the operator class.
-Status SchemaBinder::OrderOfPart(const ParsedIndexElement& element, Oid type, IndexPart& part) {
+Status IndexBinder::OrderOfPart(const ParsedIndexElement& element, Oid type, IndexPart& part) {
   if (!element.collation.empty()) {
     if (!IsCollatable(type))
-      return Error("42804", "collations are not supported by type " + std::string(TypeName(type)));
-    ASSIGN_OR_RETURN(part.collation, FindCollationNamed(element.collation, -1));
+      return context_.Error("42804", "collations are not supported by type " + std::string(TypeName(type)));
+    ASSIGN_OR_RETURN(part.collation, catalog_.FindCollationNamed(element.collation, -1));
   }
   if (element.operator_class.empty()) return OkStatus();
   const std::string quoted = "operator class \"" + element.operator_class + "\"";
   const auto found = std::find_if(std::begin(kOperatorClasses), std::end(kOperatorClasses),
                                   [&](const OperatorClass& c) { return c.name == element.operator_class; });
   if (found == std::end(kOperatorClasses))
-    return Error("42704", quoted + " does not exist for access method \"btree\"");
+    return context_.Error("42704", quoted + " does not exist for access method \"btree\"");
   if (found->type != ClassTypeOf(type))
-    return Error("42804", quoted + " does not accept data type " + std::string(TypeName(type)));
+    return context_.Error("42804", quoted + " does not accept data type " + std::string(TypeName(type)));
   if (!found->is_default) part.operator_class = element.operator_class;
   return OkStatus();
 }
 
-Status SchemaBinder::ClassOfInverted(const ParsedIndexElement& element, Oid type, IndexPart& part) const {
+Status IndexBinder::ClassOfInverted(const ParsedIndexElement& element, Oid type, IndexPart& part) const {
   const std::string_view usual = DefaultInvertedClass(type);
   const std::string& name = element.operator_class;
   const std::string quoted = "operator class \"" + name + "\"";
@@ -270,32 +272,34 @@ Status SchemaBinder::ClassOfInverted(const ParsedIndexElement& element, Oid type
   if (name.empty()) return usual.empty() ? NoDefaultClass(type, "gin") : OkStatus();
   const InvertedClass of = InvertedClassNamed(name);
   constexpr Oid kShowTrigrams = 14442;  // a function of the extension that has the class
-  const bool is_missing = of == InvertedClass::kTrigrams && !options_.functions.FindFunction(kShowTrigrams);
+  const bool is_missing = of == InvertedClass::kTrigrams && !context_.options().functions.FindFunction(kShowTrigrams);
   if (of == InvertedClass::kNone || is_missing)
-    return Error("42704", quoted + " does not exist for access method \"gin\"");
+    return context_.Error("42704", quoted + " does not exist for access method \"gin\"");
   if (TakesInvertedClass(type, of)) return OkStatus();
-  return Error("42804", quoted + " does not accept data type " + std::string(TypeName(type)));
+  return context_.Error("42804", quoted + " does not accept data type " + std::string(TypeName(type)));
 }
 
-StatusOr<IndexPart> SchemaBinder::IndexPartOf(const ParsedIndexElement& element, std::string_view method,
-                                              const TableDescriptor& table) {
+StatusOr<IndexPart> IndexBinder::IndexPartOf(const ParsedIndexElement& element, std::string_view method,
+                                             const TableDescriptor& table) {
   IndexPart part;
   Oid type = 0;
   if (!element.column.empty()) {
-    if (IsSystemColumn(element.column)) return Error("0A000", "index creation on system columns is not supported");
+    if (IsSystemColumn(element.column))
+      return context_.Error("0A000", "index creation on system columns is not supported");
     const ColumnDescriptor* const column = ColumnNamed(table, element.column);
-    if (!column) return Error("42703", "column \"" + element.column + "\" does not exist");
+    if (!column) return context_.Error("42703", "column \"" + element.column + "\" does not exist");
     part.column_id = column->id;
     type = column->type;
   } else {
-    ASSIGN_OR_RETURN(ExprPtr expr, RowExpression(*element.expr, table, kIndexExpression));
-    ASSIGN_OR_RETURN(expr, KnownType(expr));
-    RETURN_IF_ERROR(CheckImmutable(*expr, kIndexExpression));
+    ASSIGN_OR_RETURN(ExprPtr expr,
+                     definitions_.RowExpression(*element.expr, table, DefinitionBinder::kIndexExpression));
+    ASSIGN_OR_RETURN(expr, coercer_.KnownType(expr));
+    RETURN_IF_ERROR(definitions_.CheckImmutable(*expr, DefinitionBinder::kIndexExpression));
     type = expr->type.oid;
     if (expr->kind == Expr::Kind::kColumn) {  // (a) is a
       part.column_id = ColumnNamed(table, expr->name.substr(expr->name.find('.') + 1))->id;
     } else {
-      part.expression_sql = StoredSql(expr);
+      part.expression_sql = DefinitionBinder::StoredSql(expr);
       part.type = type;
       part.own_collation = expr->type.collation & ~kExplicitCollation;
     }
@@ -314,16 +318,16 @@ StatusOr<IndexPart> SchemaBinder::IndexPartOf(const ParsedIndexElement& element,
   return part;
 }
 
-Status SchemaBinder::IndexMethod(const ParsedCreateIndex& create, IndexDescriptor& index) const {
+Status IndexBinder::IndexMethod(const ParsedCreateIndex& create, IndexDescriptor& index) const {
   const std::string& method = create.method;
   if (method.empty() || method == "btree") return OkStatus();
   if (method != "hash" && method != "gin") {
     for (const std::string_view known : {"gist", "spgist", "brin"})
       if (method == known) return UnsupportedError("access method \"" + method + "\"");
-    return Error("42704", "access method \"" + method + "\" does not exist");
+    return context_.Error("42704", "access method \"" + method + "\" does not exist");
   }
   const auto cannot = [&](const std::string& what) {
-    return Error("0A000", "access method \"" + method + "\" does not support " + what);
+    return context_.Error("0A000", "access method \"" + method + "\" does not support " + what);
   };
   if (create.unique) return cannot("unique indexes");
   if (!create.included.empty()) return cannot("included columns");
@@ -336,27 +340,17 @@ Status SchemaBinder::IndexMethod(const ParsedCreateIndex& create, IndexDescripto
   return OkStatus();
 }
 
-Status SchemaBinder::NoTableToChange(const ParsedTableName& name) {
-  RETURN_IF_ERROR(CheckDatabase(name));
-  if (!name.schema.empty() && name.schema != "pg_temp" && !options_.catalog.FindSchema(name.schema))
-    return Error("3F000", "schema \"" + name.schema + "\" does not exist");
-  ASSIGN_OR_RETURN(const DescriptorId index, options_.catalog.FindIndex(context_, name.schema, name.name));
-  if (index) return Error("42809", "\"" + name.name + "\" is an index");
-  const std::string full = name.schema.empty() ? name.name : name.schema + "." + name.name;
-  return Error("42P01", "relation \"" + full + "\" does not exist");
-}
-
-StatusOr<BoundNode> SchemaBinder::CreateIndex(const ParsedCreateIndex& create) {
-  ASSIGN_OR_RETURN(const TableUse use,
-                   options_.catalog.FindTableForChange(context_, create.table.schema, create.table.name));
-  if (!use.table) return NoTableToChange(create.table);
+StatusOr<BoundNode> IndexBinder::CreateIndex(const ParsedCreateIndex& create) {
+  ASSIGN_OR_RETURN(const TableUse use, context_.options().catalog.FindTableForChange(
+                                           context_.runtime_context(), create.table.schema, create.table.name));
+  if (!use.table) return catalog_.NoTableToChange(create.table);
   if (use.table->virtual_table)
-    return Error("42501", "permission denied: \"" + use.table->name() + "\" is a system catalog");
+    return context_.Error("42501", "permission denied: \"" + use.table->name() + "\" is a system catalog");
   if (use.table->is_view())
-    return Error("42809", "cannot create index on relation \"" + use.table->name() + "\"")
+    return context_.Error("42809", "cannot create index on relation \"" + use.table->name() + "\"")
         .WithDetail("This operation is not supported for views.");
   const TableDescriptor& table = use.table->descriptor;
-  folds_ = false;
+  context_.mode().folds = false;
   AddIndexCommand command{.if_not_exists = create.if_not_exists};
   IndexDescriptor& index = command.index;
   index.name = create.name;
@@ -364,13 +358,14 @@ StatusOr<BoundNode> SchemaBinder::CreateIndex(const ParsedCreateIndex& create) {
   index.nulls_not_distinct = create.nulls_not_distinct;
   RETURN_IF_ERROR(IndexMethod(create, index));
   if (create.elements.size() > kIndexColumnsMax)
-    return Error("54011", "cannot use more than 32 columns in an index");
+    return context_.Error("54011", "cannot use more than 32 columns in an index");
   ASSIGN_OR_RETURN(index.options, ReadIndexParameters(create.options, create.method));
   if (create.where) {
-    ASSIGN_OR_RETURN(const ExprPtr bound, RowExpression(*create.where, table, kIndexPredicate));
-    ASSIGN_OR_RETURN(const ExprPtr predicate, CoerceBool(bound, "WHERE"));
-    RETURN_IF_ERROR(CheckImmutable(*predicate, kIndexPredicate));
-    index.predicate_sql = StoredSql(predicate);
+    ASSIGN_OR_RETURN(const ExprPtr bound,
+                     definitions_.RowExpression(*create.where, table, DefinitionBinder::kIndexPredicate));
+    ASSIGN_OR_RETURN(const ExprPtr predicate, coercer_.CoerceBool(bound, "WHERE"));
+    RETURN_IF_ERROR(definitions_.CheckImmutable(*predicate, DefinitionBinder::kIndexPredicate));
+    index.predicate_sql = DefinitionBinder::StoredSql(predicate);
   }
   // Columns are looked up last, as in PostgreSQL.
   index.parts.resize(create.elements.size());
@@ -385,7 +380,7 @@ StatusOr<BoundNode> SchemaBinder::CreateIndex(const ParsedCreateIndex& create) {
                                               .actions = {std::move(command)}}, {}});
 }
 
-StatusOr<BoundNode> SchemaBinder::AlterIndex(const ParsedAlterIndex& alter) {
+StatusOr<BoundNode> IndexBinder::AlterIndex(const ParsedAlterIndex& alter) {
   AlterIndexCommand command{.index = {alter.index.schema, alter.index.name}, .if_exists = alter.if_exists};
   for (const ParsedAlterIndex::Change& change : alter.changes) {
     command.column = change.column;
@@ -401,13 +396,13 @@ StatusOr<BoundNode> SchemaBinder::AlterIndex(const ParsedAlterIndex& alter) {
   return BoundNode(BoundDdl{std::move(command), {}});
 }
 
-StatusOr<BoundNode> SchemaBinder::Reindex(const ParsedReindex& reindex) const {
+StatusOr<BoundNode> IndexBinder::Reindex(const ParsedReindex& reindex) const {
   using Kind = ParsedReindex::Kind;
-  if (reindex.kind == Kind::kSchema && !options_.catalog.FindSchema(reindex.name))
-    return Error("3F000", "schema \"" + reindex.name + "\" does not exist");
+  if (reindex.kind == Kind::kSchema && !context_.options().catalog.FindSchema(reindex.name))
+    return context_.Error("3F000", "schema \"" + reindex.name + "\" does not exist");
   if (reindex.kind == Kind::kDatabase && !reindex.name.empty() &&
-      !CheckDatabase({.catalog = reindex.name, .schema = "", .name = ""}).ok())
-    return Error("0A000", "can only reindex the currently open database");
+      !catalog_.CheckDatabase({.catalog = reindex.name, .schema = "", .name = ""}).ok())
+    return context_.Error("0A000", "can only reindex the currently open database");
   ReindexCommand command;
   const TableName name{reindex.relation.schema, reindex.relation.name};
   if (reindex.kind == Kind::kIndex) command.index = name;

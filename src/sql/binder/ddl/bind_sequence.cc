@@ -1,10 +1,10 @@
 // CREATE, ALTER and DROP SEQUENCE; serial and identity columns.
 #include <algorithm>
 
-#include "orrery/sql/catalog/object_names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
-#include "orrery/sql/types/sequence_source.h"
 #include "orrery/sql/types/text_io.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/catalog_resolver.h"
 #include "sql/binder/ddl/sequence_binder.h"
 
 namespace orrery::sql {
@@ -26,12 +26,12 @@ constexpr Serial kSerials[] = {{"serial", oid::kInt4},  {"serial4", oid::kInt4},
 
 }  // namespace
 
-StatusOr<SequenceOwner> StatementBinder::Sequences::OwnerOf(const ParsedSequenceOption& option) const {
+StatusOr<SequenceOwner> SequenceBinder::OwnerOf(const ParsedSequenceOption& option) const {
   SequenceOwner owner;
   const std::vector<std::string>& names = option.names;
   if (names.size() == 1) {
     if (names[0] == "none") return owner;
-    return binder_.Error("42601", "invalid OWNED BY option")
+    return context_.Error("42601", "invalid OWNED BY option")
         .WithHint("Specify OWNED BY table.column or OWNED BY NONE.");
   }
   owner.column = names.back();
@@ -39,9 +39,9 @@ StatusOr<SequenceOwner> StatementBinder::Sequences::OwnerOf(const ParsedSequence
   return owner;
 }
 
-Status StatementBinder::Sequences::Option(const ParsedSequenceOption& option, SequenceOptions& out) const {
+Status SequenceBinder::Option(const ParsedSequenceOption& option, SequenceOptions& out) const {
   const auto number = [&]() -> StatusOr<int64_t> {
-    auto value = ParseText({oid::kInt8}, option.value, binder_.options_.format);
+    auto value = ParseText({oid::kInt8}, option.value, context_.options().format);
     if (!value.ok()) return value.status();
     return value->as_int();
   };
@@ -58,7 +58,7 @@ Status StatementBinder::Sequences::Option(const ParsedSequenceOption& option, Se
   if (option.name == "as") {
     const TypeInfo* const type = FindTypeByName(option.value);
     if (type == nullptr)
-      return binder_.Error("42704", "type \"" + option.value + "\" does not exist", option.type_position);
+      return context_.Error("42704", "type \"" + option.value + "\" does not exist", option.type_position);
     out.type = type->oid;
     return OkStatus();
   }
@@ -76,35 +76,34 @@ Status StatementBinder::Sequences::Option(const ParsedSequenceOption& option, Se
     ASSIGN_OR_RETURN(out.owner, OwnerOf(option));
     return OkStatus();
   }
-  return binder_.Error("42601", "sequence option \"" + option.name + "\" not supported here", option.position);
+  return context_.Error("42601", "sequence option \"" + option.name + "\" not supported here", option.position);
 }
 
-StatusOr<SequenceOptions> StatementBinder::Sequences::OptionsOf(
-    const std::vector<ParsedSequenceOption>& options) const {
+StatusOr<SequenceOptions> SequenceBinder::OptionsOf(const std::vector<ParsedSequenceOption>& options) const {
   SequenceOptions out;
   for (auto option = options.begin(); option != options.end(); ++option) {
     const bool again =
         std::any_of(options.begin(), option, [&](const auto& earlier) { return earlier.name == option->name; });
-    if (again) return binder_.Error("42601", "conflicting or redundant options", option->position);
+    if (again) return context_.Error("42601", "conflicting or redundant options", option->position);
     RETURN_IF_ERROR(Option(*option, out));
   }
   return out;
 }
 
-StatusOr<BoundNode> StatementBinder::Sequences::Create(const ParsedCreateSequence& create) const {
+StatusOr<BoundNode> SequenceBinder::Create(const ParsedCreateSequence& create) const {
   CreateSequenceCommand command{{create.sequence.schema, create.sequence.name}, create.if_not_exists, {}};
   StatusOr<SequenceOptions> options = OptionsOf(create.options);
   if (!options.ok() && !create.if_not_exists) return options.status();
   if (options.ok()) {
     command.options = std::move(*options);
   } else {
-    ASSIGN_OR_RETURN(const bool is_taken, binder_.IsTaken(create.sequence));
+    ASSIGN_OR_RETURN(const bool is_taken, catalog_.IsTaken(create.sequence));
     if (!is_taken) return options.status();
   }
   return BoundNode(BoundDdl{std::move(command), {}});
 }
 
-StatusOr<BoundNode> StatementBinder::Sequences::Alter(const ParsedAlterSequence& alter) const {
+StatusOr<BoundNode> SequenceBinder::Alter(const ParsedAlterSequence& alter) const {
   AlterSequenceCommand command{{alter.sequence.schema, alter.sequence.name}, alter.if_exists, {}, alter.new_name};
   if (alter.gives) {
     AlterTableCommand given{.table = command.sequence, .if_exists = alter.if_exists};
@@ -112,8 +111,8 @@ StatusOr<BoundNode> StatementBinder::Sequences::Alter(const ParsedAlterSequence&
     return BoundNode(BoundDdl{std::move(given), {}});
   }
   // Without a sequence of that name, the catalog's error comes before any about the options.
-  ASSIGN_OR_RETURN(const TableUse use,
-                   binder_.options_.catalog.FindTable(binder_.context_, alter.sequence.schema, alter.sequence.name));
+  ASSIGN_OR_RETURN(const TableUse use, context_.options().catalog.FindTable(
+                                           context_.runtime_context(), alter.sequence.schema, alter.sequence.name));
   if (use.table && use.table->is_sequence()) {
     ASSIGN_OR_RETURN(command.options, OptionsOf(alter.options));
   }
@@ -121,7 +120,7 @@ StatusOr<BoundNode> StatementBinder::Sequences::Alter(const ParsedAlterSequence&
 }
 
 // ALTER TABLE of a sequence: PostgreSQL names the action.
-Status StatementBinder::Sequences::CheckAlteration(const ParsedAlterTable& alter, const Table& table) const {
+Status SequenceBinder::CheckAlteration(const ParsedAlterTable& alter, const Table& table) const {
   using Kind = ParsedAlterTable::Kind;
   const RelationKind kind = table.descriptor.kind;
   if (kind == RelationKind::kTable) return OkStatus();
@@ -157,7 +156,7 @@ Status StatementBinder::Sequences::CheckAlteration(const ParsedAlterTable& alter
       case Kind::kReplicaIdentity: action = "REPLICA IDENTITY"; break;
       case Kind::kOwner: continue;
     }
-    return binder_
+    return context_
         .Error("42809",
                "ALTER action " + std::string(action) + " cannot be performed on relation \"" + table.name() + "\"")
         .WithDetail("This operation is not supported for " + std::string(KindName(table)) + "s.");
@@ -165,84 +164,22 @@ Status StatementBinder::Sequences::CheckAlteration(const ParsedAlterTable& alter
   return OkStatus();
 }
 
-BoundNode StatementBinder::Sequences::Drop(const ParsedDropSequence& drop) {
+BoundNode SequenceBinder::Drop(const ParsedDropSequence& drop) {
   return BoundDdl{DropSequencesCommand{SequenceNames(drop.sequences), drop.if_exists, drop.cascade}, {}};
 }
 
-// nextval('s') is planned once: the plan is for that version of the sequence, as it is for those of tables.
-bool ExpressionBinder::NamesSequence(std::string_view text) {
-  const auto names = SplitQualifiedName(text);
-  if (!names.ok() || names->size() > 2) return false;
-  auto use = options_.catalog.FindTable(context_, names->size() == 2 ? (*names)[0] : "", names->back());
-  if (!use.ok() || !use->table || !use->table->is_sequence() || !use->lease) return false;
-  use->is_named = true;
-  uses_.push_back(std::move(*use));
-  return true;
-}
-
-namespace {
-Status NextOfIdentity(EvalContext& context, std::span<const Datum> args, Datum* out) {
-  SequenceSource* const source = context.volatile_source ? context.volatile_source->sequences() : nullptr;
-  if (source == nullptr) return UnsupportedError("sequences outside of a session");
-  ASSIGN_OR_RETURN(const int64_t value, source->NextOfIdentity(Oid(args[0].as_int())));
-  *out = Datum::Int(value);
-  return OkStatus();
-}
-}  // namespace
-
-ExprPtr StatementBinder::Sequences::WithoutAsking(const ExprPtr& next_value) {
-  if (next_value->kind != Expr::Kind::kFunction) return next_value;
-  static const sql::Function kFunction = [&] {
-    sql::Function function = *next_value->function;
-    function.evaluate = &NextOfIdentity;
-    return function;
-  }();
-  auto out = std::make_shared<Expr>(*next_value);
-  out->function = &kFunction;
-  return out;
-}
-
-// Where something has the name already, IF NOT EXISTS looks at nothing else of the statement. It stays there meanwhile.
-StatusOr<bool> StatementBinder::IsTaken(const ParsedTableName& name) {
-  if (!name.schema.empty() && name.schema != "pg_temp" && !options_.catalog.FindSchema(name.schema))
-    return Error("3F000", "schema \"" + name.schema + "\" does not exist");
-  ASSIGN_OR_RETURN(TableUse use, options_.catalog.FindTable(context_, name.schema, name.name));
-  if (!use.table || (use.table->virtual_table && !use.table->is_sequence())) return false;
-  use.is_named = true;
-  uses_.push_back(std::move(use));
-  return true;
-}
-
-StatusOr<bool> StatementBinder::Sequences::TakesValue(ParsedInsert::Overriding overriding,
-                                                      const ColumnDescriptor& column) const {
-  using Overriding = ParsedInsert::Overriding;
-  const bool always = column.generated == Generated::kIdentityAlways;
-  if (!always && column.generated != Generated::kIdentityByDefault) return true;
-  if (overriding == Overriding::kUser) return false;
-  if (!always || overriding == Overriding::kSystem) return true;
-  return binder_.Error("428C9", "cannot insert a non-DEFAULT value into column \"" + column.name + "\"")
-      .WithDetail("Column \"" + column.name + "\" is an identity column defined as GENERATED ALWAYS.")
-      .WithHint("Use OVERRIDING SYSTEM VALUE to override.");
-}
-
-Status StatementBinder::Sequences::CheckAssigned(const ColumnDescriptor& column) const {
-  if (column.generated != Generated::kIdentityAlways) return OkStatus();
-  return binder_.Error("428C9", "column \"" + column.name + "\" can only be updated to DEFAULT")
-      .WithDetail("Column \"" + column.name + "\" is an identity column defined as GENERATED ALWAYS.");
-}
-
-std::optional<Type> StatementBinder::Sequences::SerialType(const ParsedTypeName& type) {
+std::optional<Type> SequenceBinder::SerialType(const ParsedTypeName& type) {
   if (type.names.size() != 1) return std::nullopt;
   for (const Serial& serial : kSerials)
     if (serial.name == type.names[0]) return Type{serial.type};
   return std::nullopt;
 }
 
-StatusOr<ColumnSequence> StatementBinder::Sequences::OfIdentity(const ParsedIdentity& identity) const {
+StatusOr<ColumnSequence> SequenceBinder::OfIdentity(const ParsedIdentity& identity) const {
   ColumnSequence out;
   std::vector<ParsedSequenceOption> options = identity.options;
   for (const ParsedSequenceOption& option : options)  // the column has said it
-    if (option.name == "as") return binder_.Error("42601", "conflicting or redundant options", option.position);
+    if (option.name == "as") return context_.Error("42601", "conflicting or redundant options", option.position);
   std::erase_if(options, [&](const ParsedSequenceOption& option) {
     if (option.name != "sequence_name") return false;
     out.name = {option.names.size() > 1 ? option.names[option.names.size() - 2] : "", option.names.back()};
@@ -256,21 +193,22 @@ namespace {
 Generated WhenGenerated(bool always) { return always ? Generated::kIdentityAlways : Generated::kIdentityByDefault; }
 }  // namespace
 
-StatusOr<std::optional<ColumnSequence>> StatementBinder::Sequences::OfColumn(const ParsedColumnDefinition& parsed,
-                                                                             std::string_view table,
-                                                                             ColumnDescriptor& column) const {
+StatusOr<std::optional<ColumnSequence>> SequenceBinder::OfColumn(const ParsedColumnDefinition& parsed,
+                                                                 std::string_view table,
+                                                                 ColumnDescriptor& column) const {
   const std::string of = "for column \"" + parsed.name + "\" of table \"" + std::string(table) + "\"";
   const bool is_serial = SerialType(parsed.type).has_value();
   if (!is_serial && !parsed.identity) return std::optional<ColumnSequence>();
   if (is_serial && parsed.type.array_dimensions > 0)
-    return binder_.Error("0A000", "array of serial is not implemented", parsed.type.position);
+    return context_.Error("0A000", "array of serial is not implemented", parsed.type.position);
   if (is_serial && parsed.default_value)
-    return binder_.Error("42601", "multiple default values specified " + of, parsed.default_value->position);
-  if (parsed.null) return binder_.Error("42601", "conflicting NULL/NOT NULL declarations " + of, parsed.position);
+    return context_.Error("42601", "multiple default values specified " + of, parsed.default_value->position);
+  if (parsed.null) return context_.Error("42601", "conflicting NULL/NOT NULL declarations " + of, parsed.position);
   if (parsed.identity && (parsed.default_value || is_serial))
-    return binder_.Error("42601", "both default and identity specified " + of, parsed.identity->position);
+    return context_.Error("42601", "both default and identity specified " + of, parsed.identity->position);
   if (parsed.identity && parsed.generated)
-    return binder_.Error("42601", "both identity and generation expression specified " + of, parsed.identity->position);
+    return context_.Error("42601", "both identity and generation expression specified " + of,
+                          parsed.identity->position);
   column.not_null = true;
   ColumnSequence out;
   if (parsed.identity) {
@@ -281,15 +219,14 @@ StatusOr<std::optional<ColumnSequence>> StatementBinder::Sequences::OfColumn(con
   return std::optional(std::move(out));
 }
 
-StatusOr<IdentityCommand> StatementBinder::Sequences::ChangeIdentity(const ParsedAlterTable::Command& command,
-                                                                     const Table& table,
-                                                                     const ColumnDescriptor& column) const {
+StatusOr<IdentityCommand> SequenceBinder::ChangeIdentity(const ParsedAlterTable::Command& command, const Table& table,
+                                                         const ColumnDescriptor& column) const {
   const std::string named = "column \"" + column.name + "\" of relation \"" + table.name() + "\" ";
   IdentityCommand out{.column = column.name, .if_exists = command.if_exists};
   if (command.kind == ParsedAlterTable::Kind::kDropIdentity) {
     out.kind = IdentityCommand::Kind::kDrop;
     if (column.is_identity() || command.if_exists) return out;
-    return binder_.Error("55000", named + "is not an identity column");
+    return context_.Error("55000", named + "is not an identity column");
   }
   const ParsedIdentity& identity = *command.column.identity;
   if (identity.always) out.generated = WhenGenerated(*identity.always);
@@ -297,25 +234,26 @@ StatusOr<IdentityCommand> StatementBinder::Sequences::ChangeIdentity(const Parse
   if (command.kind == ParsedAlterTable::Kind::kSetIdentity) {
     out.kind = IdentityCommand::Kind::kSet;
     if (column.is_identity()) return out;
-    return binder_.Error("55000", named + "is not an identity column");
+    return context_.Error("55000", named + "is not an identity column");
   }
   out.kind = IdentityCommand::Kind::kAdd;
   if (!out.sequence.options.type) out.sequence.options.type = column.type;
   const Oid type = *out.sequence.options.type;
   if (type != oid::kInt2 && type != oid::kInt4 && type != oid::kInt8)
-    return binder_.Error("22023", "identity column type must be smallint, integer, or bigint");
-  if (!column.not_null) return binder_.Error("55000", named + "must be declared NOT NULL before identity can be added");
-  if (column.is_identity()) return binder_.Error("55000", named + "is already an identity column");
-  if (column.default_sql) return binder_.Error("55000", named + "already has a default value");
+    return context_.Error("22023", "identity column type must be smallint, integer, or bigint");
+  if (!column.not_null)
+    return context_.Error("55000", named + "must be declared NOT NULL before identity can be added");
+  if (column.is_identity()) return context_.Error("55000", named + "is already an identity column");
+  if (column.default_sql) return context_.Error("55000", named + "already has a default value");
   return out;
 }
 
-Status StatementBinder::Sequences::CheckColumnChange(const ParsedAlterTable::Command& command, const Table& table,
-                                                     const ColumnDescriptor& column) const {
+Status SequenceBinder::CheckColumnChange(const ParsedAlterTable::Command& command, const Table& table,
+                                         const ColumnDescriptor& column) const {
   using Kind = ParsedAlterTable::Kind;
   const bool of_default = command.kind == Kind::kSetDefault || command.kind == Kind::kDropDefault;
   if (!column.is_identity() || (!of_default && command.kind != Kind::kDropNotNull)) return OkStatus();
-  const Status error = binder_.Error(
+  const Status error = context_.Error(
       "42601", "column \"" + column.name + "\" of relation \"" + table.name() + "\" is an identity column");
   if (command.kind != Kind::kDropDefault) return error;
   return error.WithHint("Use ALTER TABLE ... ALTER COLUMN ... DROP IDENTITY instead.");

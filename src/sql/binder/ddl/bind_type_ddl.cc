@@ -3,44 +3,51 @@
 
 #include "orrery/sql/catalog/ddl/type_commands.h"
 #include "orrery/sql/catalog/type_names.h"
-#include "sql/binder/schema_binder.h"
+#include "orrery/sql/parser/parser.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/catalog_resolver.h"
+#include "sql/binder/ddl/definition_binder.h"
+#include "sql/binder/ddl/type_ddl_binder.h"
+#include "sql/binder/expr/expression_binder.h"
 
 namespace orrery::sql {
 
-StatusOr<TypeAttribute> SchemaBinder::AttributeOf(const ParsedColumnDefinition& parsed) {
-  ASSIGN_OR_RETURN(const Type type, ResolveType(parsed.type));
+StatusOr<TypeAttribute> TypeDdlBinder::AttributeOf(const ParsedColumnDefinition& parsed) {
+  ASSIGN_OR_RETURN(const Type type, catalog_.ResolveType(parsed.type));
   const TypeInfo* const info = FindType(type.oid);
   if (info == nullptr || info->kind == 'p')
-    return Error("42P16", "column \"" + parsed.name + "\" has pseudo-type " + std::string(TypeName(type.oid)));
+    return context_.Error("42P16", "column \"" + parsed.name + "\" has pseudo-type " + std::string(TypeName(type.oid)));
   return TypeAttribute{.name = parsed.name, .type = type.oid, .typmod = type.typmod};
 }
 
-Status SchemaBinder::Define(const CreateComposite& create, TypeDescriptor& out) {
+Status TypeDdlBinder::Define(const CreateComposite& create, TypeDescriptor& out) {
   out.kind = UserTypeKind::kComposite;
   for (const ParsedColumnDefinition& column : create.attributes) {
     ASSIGN_OR_RETURN(TypeAttribute attribute, AttributeOf(column));
     for (const TypeAttribute& other : out.attributes)
-      if (other.name == attribute.name) return Error("42701", "column \"" + other.name + "\" specified more than once");
+      if (other.name == attribute.name)
+        return context_.Error("42701", "column \"" + other.name + "\" specified more than once");
     out.attributes.push_back(std::move(attribute));
   }
   return OkStatus();
 }
 
-Status SchemaBinder::Define(const CreateDomain& create, const std::string& name, TypeDescriptor& out) {
+Status TypeDdlBinder::Define(const CreateDomain& create, const std::string& name, TypeDescriptor& out) {
   out.kind = UserTypeKind::kDomain;
-  places_ = false;
-  ASSIGN_OR_RETURN(const Type type, ResolveType(create.base));
+  context_.mode().places = false;
+  ASSIGN_OR_RETURN(const Type type, catalog_.ResolveType(create.base));
   const TypeInfo* const info = FindType(type.oid);
   if (info == nullptr || info->kind == 'p')
-    return Error("42804", "\"" + std::string(info ? info->name : "?") + "\" is not a valid base type for a domain");
+    return context_.Error("42804",
+                          "\"" + std::string(info ? info->name : "?") + "\" is not a valid base type for a domain");
   out.base = type.oid;
   out.base_typmod = type.typmod;
   out.not_null = create.not_null;
-  folds_ = false;
+  context_.mode().folds = false;
   if (create.default_value) {
     ASSIGN_OR_RETURN(out.default_sql, DomainDefaultSql(create.default_value, name, type));
   } else if (type.oid >= kFirstUserOid) {  // that of the domain below
-    ASSIGN_OR_RETURN(const AccessPtr access, options_.catalog.FindAccess(context_));
+    ASSIGN_OR_RETURN(const AccessPtr access, context_.options().catalog.FindAccess(context_.runtime_context()));
     const TypeDescriptor* const below = access->FindType(DescriptorId(type.oid));
     if (below != nullptr) out.default_sql = below->default_sql;
   }
@@ -54,35 +61,36 @@ Status SchemaBinder::Define(const CreateDomain& create, const std::string& name,
       bound.name = wanted;
       for (int n = 1; is_taken(bound.name); ++n) bound.name = wanted + std::to_string(n);
     } else if (is_taken(bound.name)) {
-      return Error("42710", "constraint \"" + bound.name + "\" for domain \"" + name + "\" already exists");
+      return context_.Error("42710", "constraint \"" + bound.name + "\" for domain \"" + name + "\" already exists");
     }
     out.checks.push_back(std::move(bound));
   }
   return OkStatus();
 }
 
-StatusOr<std::optional<std::string>> SchemaBinder::DomainDefaultSql(const ParsedExprPtr& expr, const std::string& name,
-                                                                    Type base) {
-  places_ = false;
+StatusOr<std::optional<std::string>> TypeDdlBinder::DomainDefaultSql(const ParsedExprPtr& expr, const std::string& name,
+                                                                     Type base) {
+  context_.mode().places = false;
   ColumnDescriptor column;
   column.name = name;
   column.type = base.oid;
   column.typmod = base.typmod;
-  ASSIGN_OR_RETURN(std::string sql, DefaultSql(expr, column));
+  ASSIGN_OR_RETURN(std::string sql, definitions_.DefaultSql(expr, column));
   if (sql.starts_with("NULL::")) return std::optional<std::string>();
   return std::optional(std::move(sql));
 }
 
-StatusOr<DomainCheck> SchemaBinder::CheckOf(const ParsedConstraint& check, Type base) {
-  places_ = false;
-  folds_ = false;
-  ASSIGN_OR_RETURN(const ExprPtr condition, DomainCondition(*check.check, base));
-  return DomainCheck{.name = check.name, .sql = StoredSql(condition), .not_valid = check.not_valid};
+StatusOr<DomainCheck> TypeDdlBinder::CheckOf(const ParsedConstraint& check, Type base) {
+  context_.mode().places = false;
+  context_.mode().folds = false;
+  ASSIGN_OR_RETURN(const ExprPtr condition, expressions_.DomainCondition(*check.check, base));
+  return DomainCheck{.name = check.name, .sql = DefinitionBinder::StoredSql(condition), .not_valid = check.not_valid};
 }
 
 // Queries for rows of tables that would break the new rule.
-Status SchemaBinder::CheckRows(Oid domain, const std::string& condition, BoundDdl& out) {
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, options_.catalog.ListTables(context_));
+Status TypeDdlBinder::CheckRows(Oid domain, const std::string& condition, BoundDdl& out) {
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables,
+                   context_.options().catalog.ListTables(context_.runtime_context()));
   const auto is_it = [&](Oid type) {
     for (const UserType* made = FindUserType(type); made != nullptr && made->info.oid == type;) {
       if (type == domain) return true;
@@ -97,8 +105,8 @@ Status SchemaBinder::CheckRows(Oid domain, const std::string& condition, BoundDd
     for (const ColumnDescriptor& column : table->columns()) {
       if (!is_it(column.type)) {
         if (!UsesType(column.type, domain)) continue;
-        return Error("0A000", "cannot alter type \"" + std::string(FindType(domain)->name) + "\" because column \"" +
-                                  table->name() + "." + column.name + "\" uses it");
+        return context_.Error("0A000", "cannot alter type \"" + std::string(FindType(domain)->name) +
+                                           "\" because column \"" + table->name() + "." + column.name + "\" uses it");
       }
       const bool of_nulls = condition.empty();
       ErrorFields fields;
@@ -118,10 +126,11 @@ Status SchemaBinder::CheckRows(Oid domain, const std::string& condition, BoundDd
   return OkStatus();
 }
 
-Status SchemaBinder::Alter(const AlterDomain& action, const ParsedTypeName& name, TypeDescriptor& made, BoundDdl& out) {
+Status TypeDdlBinder::Alter(const AlterDomain& action, const ParsedTypeName& name, TypeDescriptor& made,
+                            BoundDdl& out) {
   using Kind = AlterDomain::Kind;
-  ASSIGN_OR_RETURN(const Oid oid, MadeType(name));
-  ASSIGN_OR_RETURN(const AccessPtr access, options_.catalog.FindAccess(context_));
+  ASSIGN_OR_RETURN(const Oid oid, catalog_.MadeType(name));
+  ASSIGN_OR_RETURN(const AccessPtr access, context_.options().catalog.FindAccess(context_.runtime_context()));
   const TypeDescriptor* const domain = access->FindType(DescriptorId(oid));
   if (domain == nullptr || domain->kind != UserTypeKind::kDomain) return OkStatus();  // the catalog says so
   const Type base{domain->base, domain->base_typmod};
@@ -139,7 +148,7 @@ Status SchemaBinder::Alter(const AlterDomain& action, const ParsedTypeName& name
   return OkStatus();
 }
 
-StatusOr<BoundNode> SchemaBinder::Types(const TypeStatementPtr& statement) {
+StatusOr<BoundNode> TypeDdlBinder::Types(const TypeStatementPtr& statement) {
   TypeCommand command{.statement = statement};
   BoundDdl out;
   if (const auto* create = std::get_if<CreateEnum>(&statement->action))

@@ -8,9 +8,15 @@
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/parser/parsed_views.h"
+#include "orrery/sql/parser/parser.h"
+#include "sql/binder/bind_context.h"
 #include "sql/binder/ddl/storage_parameters.h"
+#include "sql/binder/ddl/view_ddl_binder.h"
+#include "sql/binder/dml/row_binder.h"
+#include "sql/binder/expr/function_resolver.h"
+#include "sql/binder/query/query_binder.h"
 #include "sql/binder/query/query_notes.h"
-#include "sql/binder/schema_binder.h"
+#include "sql/binder/query/table_binder.h"
 
 namespace orrery::sql {
 
@@ -46,26 +52,27 @@ ParsedSelect* QueryOf(const std::vector<ParsedStatement>& statements, const std:
 }  // namespace
 
 // Bound once more, for the notes: the statement's own tree stays as it is.
-Status SchemaBinder::Keep(const ParsedStatement& statement, CreateViewCommand& command) {
+Status ViewDdlBinder::Keep(const ParsedStatement& statement, CreateViewCommand& command) {
   ASSIGN_OR_RETURN(const std::vector<ParsedStatement> again, Parse(statement.text()));
   ParsedSelect* const query = QueryOf(again, command.descriptor.name);
   if (!query) return InternalError("the query of a view is not found again");
   TableDescriptor& view = command.descriptor;
   QueryNotes notes;
-  notes_ = &notes;
-  places_ = folds_ = false;
-  const Status bound = Select(*query, nullptr, Unknowns::kToText).status();
-  notes_ = nullptr;
+  context_.mode().notes = &notes;
+  context_.mode().places = context_.mode().folds = false;
+  const Status bound = queries_.Select(*query, nullptr, Unknowns::kToText).status();
+  context_.mode().notes = nullptr;
   RETURN_IF_ERROR(bound);
   RETURN_IF_ERROR(notes.WriteInto(*query));
-  auto stored = WriteStoredQuery(*query, LookupIn(context_, options_.catalog), QueryForm::kIds);
+  auto stored =
+      WriteStoredQuery(*query, LookupIn(context_.runtime_context(), context_.options().catalog), QueryForm::kIds);
   if (!stored.ok() && stored.status().code() == Code::kNotFound)
     return UnsupportedError("a part of this query in a view");
   ASSIGN_OR_RETURN(view.view.query_sql, std::move(stored));
   command.needs = notes.Needs();
   // What has been written has to mean the same.
   const Table read{.descriptor = view};
-  const auto output = ViewOutput(read, {});
+  const auto output = queries_.ViewOutput(read, {});
   if (output.ok() && output->result.size() == size_t(std::count_if(view.columns.begin(), view.columns.end(),
                                                                    [](const auto& column) { return !column.hidden; })))
     return OkStatus();
@@ -75,21 +82,21 @@ Status SchemaBinder::Keep(const ParsedStatement& statement, CreateViewCommand& c
   return UnsupportedError("a part of this query in a view");
 }
 
-StatusOr<std::vector<std::string>> SchemaBinder::ViewOptions(const std::vector<ParsedOption>& options) const {
+StatusOr<std::vector<std::string>> ViewDdlBinder::ViewOptions(const std::vector<ParsedOption>& options) const {
   std::vector<std::string> out;
   for (const ParsedOption& option : options) {
     const bool is_switch = option.name == "security_barrier" || option.name == "security_invoker";
     if (option.name == "check_option") {
       if (option.value != "local" && option.value != "cascaded")
-        return Error("22023", "invalid value for enum option \"check_option\": " + option.value)
+        return context_.Error("22023", "invalid value for enum option \"check_option\": " + option.value)
             .WithDetail("Valid values are \"local\" and \"cascaded\".");
     } else if (!is_switch) {
-      return Error("22023", "unrecognized parameter \"" + option.name + "\"");
+      return context_.Error("22023", "unrecognized parameter \"" + option.name + "\"");
     }
     const std::string value = option.has_value ? option.value : "true";
     static constexpr std::string_view kSwitches[] = {"true", "false", "on", "off", "yes", "no", "1", "0"};
     if (is_switch && std::find(std::begin(kSwitches), std::end(kSwitches), value) == std::end(kSwitches))
-      return Error("22023", "invalid value for boolean option \"" + option.name + "\": " + value);
+      return context_.Error("22023", "invalid value for boolean option \"" + option.name + "\": " + value);
     out.push_back(option.name + "=" + value);
   }
   return out;
@@ -101,12 +108,13 @@ bool ChangesData(const ParsedSelect& query) {
 }
 }  // namespace
 
-StatusOr<BoundDdl> SchemaBinder::View(const CreateView& create, const ParsedStatement& statement) {
-  if (ChangesData(*create.query)) return Error("0A000", "views must not contain data-modifying statements in WITH");
-  keeps_ = true;
-  ASSIGN_OR_RETURN(const Output output, Select(*create.query, nullptr, Unknowns::kToText));
+StatusOr<BoundDdl> ViewDdlBinder::View(const CreateView& create, const ParsedStatement& statement) {
+  if (ChangesData(*create.query))
+    return context_.Error("0A000", "views must not contain data-modifying statements in WITH");
+  context_.mode().keeps = true;
+  ASSIGN_OR_RETURN(const Output output, queries_.Select(*create.query, nullptr, Unknowns::kToText));
   if (create.columns.size() > output.result.size())
-    return Error("42601", "CREATE VIEW specifies more column names than columns");
+    return context_.Error("42601", "CREATE VIEW specifies more column names than columns");
   CreateViewCommand command;
   command.schema = create.view.schema;
   command.replace = create.replace;
@@ -121,18 +129,21 @@ StatusOr<BoundDdl> SchemaBinder::View(const CreateView& create, const ParsedStat
                                       [](const std::string& option) { return option.starts_with("check_option="); });
   if (!is_checked) return ViewDdl(std::move(command));
   ASSIGN_OR_RETURN(const ParsedSelectPtr kept, ParseQuery(command.descriptor.view.query_sql));
-  const std::string_view hindrance =
-      HindranceTo(*kept, options_.functions, [this](const ParsedExpr& call) { return ReturnsSet(call.names.back()); });
+  const std::string_view hindrance = HindranceTo(*kept, context_.options().functions, [this](const ParsedExpr& call) {
+    return functions_.ReturnsSet(call.names.back());
+  });
   if (hindrance.empty()) return ViewDdl(std::move(command));
-  return Error("0A000", "WITH CHECK OPTION is supported only on automatically updatable views").WithHint(hindrance);
+  return context_.Error("0A000", "WITH CHECK OPTION is supported only on automatically updatable views")
+      .WithHint(hindrance);
 }
 
-StatusOr<BoundDdl> SchemaBinder::MaterializedView(const CreateTableAs& create, const ParsedStatement& statement) {
+StatusOr<BoundDdl> ViewDdlBinder::MaterializedView(const CreateTableAs& create, const ParsedStatement& statement) {
   if (ChangesData(*create.query))
-    return Error("0A000", "materialized views must not use data-modifying statements in WITH");
-  keeps_ = true;
-  ASSIGN_OR_RETURN(const Output output, Select(*create.query, nullptr, Unknowns::kToText));
-  if (create.columns.size() > output.result.size()) return Error("42601", "too many column names were specified");
+    return context_.Error("0A000", "materialized views must not use data-modifying statements in WITH");
+  context_.mode().keeps = true;
+  ASSIGN_OR_RETURN(const Output output, queries_.Select(*create.query, nullptr, Unknowns::kToText));
+  if (create.columns.size() > output.result.size())
+    return context_.Error("42601", "too many column names were specified");
   CreateViewCommand command;
   command.schema = create.table.schema;
   command.if_not_exists = create.if_not_exists;
@@ -146,7 +157,7 @@ StatusOr<BoundDdl> SchemaBinder::MaterializedView(const CreateTableAs& create, c
   return ViewDdl(std::move(command));
 }
 
-StatusOr<BoundDdl> SchemaBinder::Alter(const AlterView& alter) const {
+StatusOr<BoundDdl> ViewDdlBinder::Alter(const AlterView& alter) const {
   AlterViewCommand command{.view = {alter.view.schema, alter.view.name},
                            .materialized = alter.materialized,
                            .if_exists = alter.if_exists,
@@ -159,29 +170,29 @@ StatusOr<BoundDdl> SchemaBinder::Alter(const AlterView& alter) const {
 }
 
 // A DELETE of all rows of a materialized view: new ones follow.
-StatusOr<BoundDdl> SchemaBinder::NoRowsOf(const TablePtr& view) {
+StatusOr<BoundDdl> ViewDdlBinder::NoRowsOf(const TablePtr& view) {
   Scope scope;
-  ASSIGN_OR_RETURN(const RelationPtr scan, ScanOf(view, view->name(), 0, scope));
+  ASSIGN_OR_RETURN(const RelationPtr scan, tables_.ScanOf(view, view->name(), 0, scope));
   scan->lock = {RowLock::kUpdate, RowWait::kBlock};
   BoundDelete deletion;
   deletion.table = view;
   deletion.input = scan;
   for (const RelationColumn& column : scan->columns) deletion.old_row.push_back(column.id);
-  ASSIGN_OR_RETURN(deletion.rules, RowRules(view, deletion.old_row, RowChange::kDelete));
+  ASSIGN_OR_RETURN(deletion.rules, rows_.RowRules(view, deletion.old_row, RowBinder::RowChange::kDelete));
   auto rows = std::make_shared<BoundStatement>();
   rows->command = "DELETE";
   rows->node = std::move(deletion);
-  rows->uses = std::move(uses_);
+  rows->uses = std::move(context_.uses());
   rows->cacheable = false;
   BoundDdl out;
   out.rows = std::move(rows);
   return out;
 }
 
-StatusOr<std::optional<BoundDdl>> SchemaBinder::Refresh(const RefreshView& refresh, SchemaSteps& steps, int step) {
+StatusOr<std::optional<BoundDdl>> ViewDdlBinder::Refresh(const RefreshView& refresh, SchemaSteps& steps, int step) {
   const TableName name{refresh.view.schema, refresh.view.name};
   if (refresh.concurrently && !refresh.with_data)
-    return Error("42601", "CONCURRENTLY and WITH NO DATA options cannot be used together");
+    return context_.Error("42601", "CONCURRENTLY and WITH NO DATA options cannot be used together");
   const int last = !refresh.with_data ? 0 : refresh.concurrently ? 2 : 1;
   if (step > last) return std::optional<BoundDdl>();
   if (step == 0) return std::optional(ViewDdl(RefreshViewCommand{name, refresh.with_data, refresh.concurrently}));
@@ -189,12 +200,12 @@ StatusOr<std::optional<BoundDdl>> SchemaBinder::Refresh(const RefreshView& refre
     ASSIGN_OR_RETURN(BoundDdl rows, NoRowsOf(steps.made));
     return std::optional(std::move(rows));
   }
-  ASSIGN_OR_RETURN(Output output, ViewOutput(*steps.made, {}));
+  ASSIGN_OR_RETURN(Output output, queries_.ViewOutput(*steps.made, {}));
   ASSIGN_OR_RETURN(BoundDdl rows, RowsOf(std::move(output), steps.made));
   return std::optional(std::move(rows));
 }
 
-StatusOr<std::optional<BoundDdl>> SchemaBinder::ViewStep(const ParsedStatement& statement, SchemaSteps& steps) {
+StatusOr<std::optional<BoundDdl>> ViewDdlBinder::ViewStep(const ParsedStatement& statement, SchemaSteps& steps) {
   const ViewStatement& view = *std::get<ViewStatementPtr>(statement.node);
   const int step = steps.next++;
   const auto only = [&](StatusOr<BoundDdl> ddl) -> StatusOr<std::optional<BoundDdl>> {
@@ -205,10 +216,11 @@ StatusOr<std::optional<BoundDdl>> SchemaBinder::ViewStep(const ParsedStatement& 
   if (const auto* create = std::get_if<CreateTableAs>(&view.what)) {
     if (step > 1 || (step == 1 && !create->with_data)) return std::optional<BoundDdl>();
     if (create->materialized_view && step == 0) return only(MaterializedView(*create, statement));
-    top_ctes_ = &create->query->ctes;
+    queries_.set_top_ctes(&create->query->ctes);
     if (step == 0) return only(TableAs(*create));
-    ASSIGN_OR_RETURN(Output output, create->materialized_view ? ViewOutput(*steps.made, {})
-                                                              : Select(*create->query, nullptr, Unknowns::kToText));
+    ASSIGN_OR_RETURN(Output output, create->materialized_view
+                                        ? queries_.ViewOutput(*steps.made, {})
+                                        : queries_.Select(*create->query, nullptr, Unknowns::kToText));
     return only(RowsOf(std::move(output), steps.made));
   }
   if (step > 0) return std::optional<BoundDdl>();

@@ -8,8 +8,11 @@
 #include "orrery/sql/catalog/ddl/view_commands.h"
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/stored_definitions.h"
+#include "orrery/sql/parser/parser.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/ddl/definition_binder.h"
 #include "sql/binder/query/query_notes.h"
-#include "sql/binder/schema_binder.h"
+#include "sql/binder/statement_binder.h"
 
 namespace orrery::sql {
 
@@ -36,38 +39,56 @@ StatusOr<bool> TakeUpgraded(StatusOr<std::string> upgraded, std::string& sql) {
   return upgraded.status();
 }
 
-}  // namespace
+// Rewrites one stored text, which is a member of the descriptor, with references by id. Use each object once.
+class DefinitionUpgrader {
+ public:
+  DefinitionUpgrader(const BinderOptions& options, const runtime::Context& context)
+      : binder_(options, context, "", {}, 0) {}
 
-StatusOr<std::string> SchemaBinder::QueryById(const std::string& sql, CreateViewCommand& view) {
-  const RelationLookup lookup = LookupIn(context_, options_.catalog);
+  StatusOr<std::string> QueryById(const std::string& sql, CreateViewCommand& view);
+  StatusOr<std::string> ExpressionById(const std::string& sql, const TableDescriptor& table);
+  StatusOr<std::string> ExpressionById(const std::string& sql, const TypeDescriptor& domain);
+
+ private:
+  StatementBinder binder_;
+  BindContext& context_ = binder_.context();
+};
+
+StatusOr<std::string> DefinitionUpgrader::QueryById(const std::string& sql, CreateViewCommand& view) {
+  const RelationLookup lookup = LookupIn(context_.runtime_context(), context_.options().catalog);
   ASSIGN_OR_RETURN(const ParsedSelectPtr query, ReadStoredQuery(sql, lookup, QueryUse::kShow));
   QueryNotes notes;
-  notes_ = &notes;
-  keeps_ = true;
-  places_ = folds_ = false;
-  views_.emplace_back();  // for relations by id
-  const Status bound = Select(*query, nullptr, Unknowns::kToText).status();
-  notes_ = nullptr;
+  context_.mode().notes = &notes;
+  context_.mode().keeps = true;
+  context_.mode().places = context_.mode().folds = false;
+  context_.nesting().views.emplace_back();  // for relations by id
+  const Status bound = binder_.queries().Select(*query, nullptr, Unknowns::kToText).status();
+  context_.mode().notes = nullptr;
   RETURN_IF_ERROR(bound);
   RETURN_IF_ERROR(notes.WriteInto(*query));
   if (&sql == &view.descriptor.view.query_sql) view.needs = notes.Needs();
   return WriteStoredQuery(*query, lookup, QueryForm::kIds);
 }
 
-StatusOr<std::string> SchemaBinder::ExpressionById(const std::string& sql, const TableDescriptor& table) {
-  places_ = folds_ = false;
+StatusOr<std::string> DefinitionUpgrader::ExpressionById(const std::string& sql, const TableDescriptor& table) {
+  context_.mode().places = context_.mode().folds = false;
   ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(sql));
-  ASSIGN_OR_RETURN(const ExprPtr bound, RowExpression(*parsed, table, {"stored expressions", "stored expression"}));
-  return StoredSql(bound);
+  DefinitionBinder definitions(context_, binder_.expressions());
+  ASSIGN_OR_RETURN(const ExprPtr bound,
+                   definitions.RowExpression(*parsed, table, {"stored expressions", "stored expression"}));
+  return DefinitionBinder::StoredSql(bound);
 }
 
-StatusOr<std::string> SchemaBinder::ExpressionById(const std::string& sql, const TypeDescriptor& domain) {
+StatusOr<std::string> DefinitionUpgrader::ExpressionById(const std::string& sql, const TypeDescriptor& domain) {
   if (domain.default_sql && &sql == &*domain.default_sql) return ExpressionById(sql, TableDescriptor());
-  places_ = folds_ = false;
+  context_.mode().places = context_.mode().folds = false;
   ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(sql));
-  ASSIGN_OR_RETURN(const ExprPtr bound, DomainCondition(*parsed, {domain.base, domain.base_typmod}));
-  return StoredSql(bound);
+  ASSIGN_OR_RETURN(const ExprPtr bound,
+                   binder_.expressions().DomainCondition(*parsed, {domain.base, domain.base_typmod}));
+  return DefinitionBinder::StoredSql(bound);
 }
+
+}  // namespace
 
 StatusOr<DdlCommand> BindDefinitionUpgrade(const runtime::Context& context, const BinderOptions& options,
                                            std::span<const TablePtr> relations, std::span<const TypeDescriptor> types) {
@@ -79,7 +100,7 @@ StatusOr<DdlCommand> BindDefinitionUpgrade(const runtime::Context& context, cons
     for (std::string* const sql : definitions) {
       const bool is_query = sql == &descriptor.view.query_sql || IsKeptQuery(*sql);
       if (is_query ? FormOfQuery(*sql) == QueryForm::kIds : !MayNameAttributes(*sql)) continue;
-      SchemaBinder binder(options, context, "", {}, 0);
+      DefinitionUpgrader binder(options, context);
       auto by_id = is_query ? binder.QueryById(*sql, upgraded.view) : binder.ExpressionById(*sql, descriptor);
       ASSIGN_OR_RETURN(const bool is_changed, TakeUpgraded(std::move(by_id), *sql));
       upgraded.is_changed = upgraded.is_changed || is_changed;
@@ -90,7 +111,7 @@ StatusOr<DdlCommand> BindDefinitionUpgrade(const runtime::Context& context, cons
     bool has_changes = false;
     for (std::string* const sql : DefinitionsOf(domain)) {
       if (!MayNameAttributes(*sql)) continue;
-      SchemaBinder binder(options, context, "", {}, 0);
+      DefinitionUpgrader binder(options, context);
       ASSIGN_OR_RETURN(const bool is_changed, TakeUpgraded(binder.ExpressionById(*sql, domain), *sql));
       has_changes = has_changes || is_changed;
     }

@@ -1,7 +1,12 @@
 // ON CONFLICT: which unique indexes its target means.
 #include <algorithm>
 
-#include "sql/binder/statement_binder.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/dml/dml_binder.h"
+#include "sql/binder/dml/target_resolver.h"
+#include "sql/binder/expr/column_resolver.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/type_coercer.h"
 
 namespace orrery::sql {
 namespace {
@@ -53,29 +58,30 @@ bool Matches(const Table::Index& index, const IndexExprs* exprs, const ConflictT
 
 }  // namespace
 
-StatusOr<std::vector<uint32_t>> StatementBinder::Arbiters(const ParsedOnConflict& conflict, const BoundInsert& insert,
-                                                          const std::string& alias) {
+StatusOr<std::vector<uint32_t>> DmlBinder::Arbiters(const ParsedOnConflict& conflict, const BoundInsert& insert,
+                                                    const std::string& alias) {
   const Table& table = *insert.table;
   std::vector<uint32_t> out;
-  if (!conflict.constraint.empty()) return ArbiterOfConstraint(conflict, through_ ? *through_->view() : table);
+  if (!conflict.constraint.empty())
+    return ArbiterOfConstraint(conflict, target_.through() ? *target_.through()->view() : table);
   ConflictTarget target;
-  ASSIGN_OR_RETURN(Scope scope, TargetRow(insert.table, alias, insert.new_row));
+  ASSIGN_OR_RETURN(Scope scope, target_.TargetRow(insert.table, alias, insert.new_row));
   for (const std::string& name : conflict.columns) {
     const auto column = std::ranges::find(scope.columns, name, &ScopeColumn::name);
     if (column == scope.columns.end())
-      return Error("42703", "column \"" + name + "\" does not exist", conflict.position);
-    ExprPtr value = ColumnExpr(*column, -1);
+      return context_.Error("42703", "column \"" + name + "\" does not exist", conflict.position);
+    ExprPtr value = columns_.ColumnExpr(*column, -1);
     if (column->value) target.expressions.push_back(std::move(value));  // a view computes it
     else target.columns.push_back(uint32_t(std::ranges::find(insert.new_row, column->id) - insert.new_row.begin()));
   }
   scope.clause = "ON CONFLICT";
   for (const ParsedExprPtr& parsed : conflict.expressions) {
-    ASSIGN_OR_RETURN(ExprPtr expr, Bind(*parsed, scope));
+    ASSIGN_OR_RETURN(ExprPtr expr, expressions_.Bind(*parsed, scope));
     target.expressions.push_back(std::move(expr));
   }
   if (conflict.target_where) {
-    ASSIGN_OR_RETURN(const ExprPtr where, Bind(*conflict.target_where, scope));
-    ASSIGN_OR_RETURN(const ExprPtr condition, CoerceBool(where, "WHERE"));
+    ASSIGN_OR_RETURN(const ExprPtr where, expressions_.Bind(*conflict.target_where, scope));
+    ASSIGN_OR_RETURN(const ExprPtr condition, coercer_.CoerceBool(where, "WHERE"));
     SplitConjuncts(condition, target.conjuncts);
   }
   for (uint32_t i = table.has_primary_key() ? 0 : 1; i < table.indexes.size(); ++i) {
@@ -86,26 +92,27 @@ StatusOr<std::vector<uint32_t>> StatementBinder::Arbiters(const ParsedOnConflict
     if (wanted) out.push_back(i);
   }
   if (out.empty() && conflict.has_target)
-    return Error("42P10", "there is no unique or exclusion constraint matching the ON CONFLICT specification");
+    return context_.Error("42P10", "there is no unique or exclusion constraint matching the ON CONFLICT specification");
   return out;
 }
 
-StatusOr<std::vector<uint32_t>> StatementBinder::ArbiterOfConstraint(const ParsedOnConflict& conflict,
-                                                                     const Table& table) {
+StatusOr<std::vector<uint32_t>> DmlBinder::ArbiterOfConstraint(const ParsedOnConflict& conflict, const Table& table) {
   for (uint32_t i = 0; i < table.indexes.size(); ++i) {
     const IndexDescriptor& index = table.indexes[i].descriptor;
     if (index.constraint == IndexConstraint::kNone || index.name != conflict.constraint) continue;
     if (index.is_deferrable()) return IsNoArbiter();
-    for (const IndexPart& part : index.parts) required_.Need(required_.target(), privilege::kSelect, part.column_id);
+    for (const IndexPart& part : index.parts)
+      context_.required().Need(context_.required().target(), privilege::kSelect, part.column_id);
     return std::vector<uint32_t>{i};
   }
   const TableDescriptor& d = table.descriptor;
   const auto is_named = [&](const auto& constraint) { return constraint.name == conflict.constraint; };
   if (std::any_of(d.checks.begin(), d.checks.end(), is_named) ||
       std::any_of(d.foreign_keys.begin(), d.foreign_keys.end(), is_named))
-    return Error("42809", "constraint in ON CONFLICT clause has no associated index");
-  return Error("42704", "constraint \"" + conflict.constraint + "\" for table \"" + table.name() + "\" does not exist",
-               conflict.position);
+    return context_.Error("42809", "constraint in ON CONFLICT clause has no associated index");
+  return context_.Error("42704",
+                        "constraint \"" + conflict.constraint + "\" for table \"" + table.name() + "\" does not exist",
+                        conflict.position);
 }
 
 }  // namespace orrery::sql

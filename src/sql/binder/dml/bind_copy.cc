@@ -2,8 +2,18 @@
 #include <algorithm>
 
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/encoding.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/catalog_resolver.h"
+#include "sql/binder/dml/dml_binder.h"
+#include "sql/binder/dml/row_binder.h"
+#include "sql/binder/dml/target_resolver.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/type_coercer.h"
 #include "sql/binder/query/policy_binder.h"
+#include "sql/binder/query/query_binder.h"
+#include "sql/binder/query/table_binder.h"
 
 namespace orrery::sql {
 
@@ -195,46 +205,45 @@ class CopyOptionReader {
 }  // namespace
 
 // FROM: an INSERT of the client's rows, filled up with defaults and filtered.
-StatusOr<BoundInsert> StatementBinder::CopyInsert(const ParsedCopy& copy, const TablePtr& table, RelationPtr rows,
-                                                  std::span<const uint32_t> columns) {
+StatusOr<BoundInsert> DmlBinder::CopyInsert(const ParsedCopy& copy, const TablePtr& table, RelationPtr rows,
+                                            std::span<const uint32_t> columns) {
   std::vector<ExprPtr> exprs(table->columns().size());
   for (uint32_t i = 0; i < exprs.size(); ++i) {
-    ASSIGN_OR_RETURN(exprs[i], Default(*table, i));
+    ASSIGN_OR_RETURN(exprs[i], rows_.Default(*table, i));
   }
   for (size_t i = 0; i < columns.size(); ++i) {
     const RelationColumn& column = rows->columns[i];
-    ASSIGN_OR_RETURN(exprs[columns[i]], Ruled(MakeColumn(column.id, column.type, column.name)));
+    ASSIGN_OR_RETURN(exprs[columns[i]], coercer_.Ruled(MakeColumn(column.id, column.type, column.name)));
   }
   BoundInsert insert;
   insert.table = table;
-  insert.input = FullRow(*table, std::move(rows), std::move(exprs));
+  insert.input = rows_.FullRow(*table, std::move(rows), std::move(exprs));
   if (copy.where) {
     std::vector<ColumnId> ids;
     for (const RelationColumn& column : insert.input->columns) ids.push_back(column.id);
-    Scope scope = RowScope(table, table->name(), ids);
+    Scope scope = tables_.RowScope(table, table->name(), ids);
     scope.clause = "COPY FROM WHERE conditions";
-    ASSIGN_OR_RETURN(const ExprPtr where, Bind(*copy.where, scope));
+    ASSIGN_OR_RETURN(const ExprPtr where, expressions_.Bind(*copy.where, scope));
     auto filter = std::make_shared<Relation>();
     filter->kind = Relation::Kind::kFilter;
     filter->columns = insert.input->columns;
-    ASSIGN_OR_RETURN(filter->condition, CoerceBool(where, "WHERE"));
+    ASSIGN_OR_RETURN(filter->condition, coercer_.CoerceBool(where, "WHERE"));
     filter->inputs = {std::move(insert.input)};
     insert.input = std::move(filter);
   }
-  for (size_t i = 0; i < table->columns().size(); ++i) insert.new_row.push_back(NewColumn());
-  ASSIGN_OR_RETURN(insert.rules, RowRules(table, insert.new_row, RowChange::kWrite));
+  for (size_t i = 0; i < table->columns().size(); ++i) insert.new_row.push_back(context_.NewColumn());
+  ASSIGN_OR_RETURN(insert.rules, rows_.RowRules(table, insert.new_row, RowBinder::RowChange::kWrite));
   return insert;
 }
 
-Status StatementBinder::CopyTable(const ParsedCopy& copy, const TablePtr& table, BoundCopy& out,
-                                  BoundStatement& inner) {
+Status DmlBinder::CopyTable(const ParsedCopy& copy, const TablePtr& table, BoundCopy& out, BoundStatement& inner) {
   ParsedInsert names;
   for (const std::string& column : copy.columns) names.columns.push_back({column, -1});
-  ASSIGN_OR_RETURN(std::vector<uint32_t> columns, InsertColumns(names.columns, *table));
+  ASSIGN_OR_RETURN(std::vector<uint32_t> columns, target_.InsertColumns(names.columns, *table));
   const auto is_generated = [&](uint32_t i) { return table->columns()[i].generated == Generated::kStored; };
   const auto generated = std::find_if(columns.begin(), columns.end(), is_generated);
   if (generated != columns.end() && !copy.columns.empty()) {
-    return Error("42P10", "column \"" + table->columns()[*generated].name + "\" is a generated column")
+    return context_.Error("42P10", "column \"" + table->columns()[*generated].name + "\" is a generated column")
         .WithDetail("Generated columns cannot be used in COPY.");
   }
   std::erase_if(columns, is_generated);
@@ -243,16 +252,16 @@ Status StatementBinder::CopyTable(const ParsedCopy& copy, const TablePtr& table,
     const ColumnDescriptor& column = table->columns()[ordinal];
     out.column_names.push_back(column.name);
     out.column_types.push_back(column.full_type());
-    leaf->columns.push_back({NewColumn(), column.name, column.full_type()});
+    leaf->columns.push_back({context_.NewColumn(), column.name, column.full_type()});
   }
-  if (!copy.from) required_.MentionTarget(*table, privilege::kSelect);
+  if (!copy.from) context_.required().MentionTarget(*table, privilege::kSelect);
   const Privileges needed = copy.from ? privilege::kInsert : privilege::kSelect;
   for (const uint32_t ordinal : columns)
-    required_.Need(required_.target(), needed, table->columns()[ordinal].id);
-  ASSIGN_OR_RETURN(const bool hides_rows, Policies(*this).Apply(*table));
+    context_.required().Need(context_.required().target(), needed, table->columns()[ordinal].id);
+  ASSIGN_OR_RETURN(const bool hides_rows, policies_.Apply(*table));
   if (copy.from) {
     if (hides_rows)
-      return Error("0A000", "COPY FROM not supported with row-level security")
+      return context_.Error("0A000", "COPY FROM not supported with row-level security")
           .WithHint("Use INSERT statements instead.");
     leaf->kind = Relation::Kind::kExternal;
     ASSIGN_OR_RETURN(inner.node, CopyInsert(copy, table, std::move(leaf), columns));
@@ -267,20 +276,20 @@ Status StatementBinder::CopyTable(const ParsedCopy& copy, const TablePtr& table,
   for (size_t i = 0; i < columns.size(); ++i) query.result.push_back({out.column_names[i], out.column_types[i], 0, 0});
   query.root = std::move(leaf);
   if (hides_rows) {
-    ASSIGN_OR_RETURN(query.root, Policies(*this).Columns(table, columns));
+    ASSIGN_OR_RETURN(query.root, policies_.Columns(table, columns));
   }
   inner.node = std::move(query);
   inner.command = "SELECT";
   return OkStatus();
 }
 
-StatusOr<BoundNode> StatementBinder::Copy(const ParsedCopy& copy) {
+StatusOr<BoundNode> DmlBinder::Copy(const ParsedCopy& copy) {
   BoundCopy out;
   out.from = copy.from;
   auto inner = std::make_shared<BoundStatement>();
   TablePtr table;
   if (copy.query) {
-    ASSIGN_OR_RETURN(Output output, Select(*copy.query, nullptr, Unknowns::kToText));
+    ASSIGN_OR_RETURN(Output output, queries_.Select(*copy.query, nullptr, Unknowns::kToText));
     for (const ResultColumn& column : output.result) {
       out.column_names.push_back(column.name);
       out.column_types.push_back(column.type);
@@ -289,34 +298,35 @@ StatusOr<BoundNode> StatementBinder::Copy(const ParsedCopy& copy) {
     inner->command = "SELECT";
   } else if (copy.change) {
     inner->command = CommandName(copy.change->node);
-    ASSIGN_OR_RETURN(inner->node, Node(*copy.change));
-    if (inner->result().empty()) return Error("0A000", "COPY query must have a RETURNING clause");
+    queries_.set_top_ctes(TopCtes(copy.change->node));
+    ASSIGN_OR_RETURN(inner->node, Node(copy.change->node));
+    if (inner->result().empty()) return context_.Error("0A000", "COPY query must have a RETURNING clause");
     for (const ResultColumn& column : inner->result()) {
       out.column_names.push_back(column.name);
       out.column_types.push_back(column.type);
     }
   } else {
-    ASSIGN_OR_RETURN(table, FindTable(copy.table));
+    ASSIGN_OR_RETURN(table, catalog_.FindTable(copy.table));
     if (copy.from && table->descriptor.kind == RelationKind::kMaterializedView)
-      return Error("42809", "cannot copy to materialized view \"" + table->name() + "\"");
+      return context_.Error("42809", "cannot copy to materialized view \"" + table->name() + "\"");
     if (copy.from) {
-      ASSIGN_OR_RETURN(table, FindTarget(copy.table, privilege::kInsert));
+      ASSIGN_OR_RETURN(table, target_.FindTarget(copy.table, privilege::kInsert));
     }
-    const std::string kind(KindName(through_ ? *through_->view() : *table));
-    const std::string name = TargetName(*table);
-    if (copy.from && through_)
-      return Error("42809", "cannot copy to view \"" + name + "\"")
+    const std::string kind(KindName(target_.through() ? *target_.through()->view() : *table));
+    const std::string name = target_.TargetName(*table);
+    if (copy.from && target_.through())
+      return context_.Error("42809", "cannot copy to view \"" + name + "\"")
           .WithHint("To enable copying to a view, provide an INSTEAD OF INSERT trigger.");
     if (table->descriptor.kind == RelationKind::kView || table->descriptor.kind == RelationKind::kMaterializedView)
-      return Error("42809", "cannot copy from " + kind + " \"" + name + "\"")
+      return context_.Error("42809", "cannot copy from " + kind + " \"" + name + "\"")
           .WithHint("Try the COPY (SELECT ...) TO variant.");
     RETURN_IF_ERROR(CopyTable(copy, table, out, *inner));
   }
   CopyOptionReader options(copy, table.get(), out.column_names);
   auto read = options.Read();
-  if (!read.ok()) return At(read.status(), options.position());
+  if (!read.ok()) return context_.At(read.status(), options.position());
   out.options = std::move(*read);
-  inner->uses = uses_;
+  inner->uses = context_.uses();
   out.statement = std::move(inner);
   return BoundNode(std::move(out));
 }

@@ -1,6 +1,10 @@
 // A table job as an INSERT: rows as they are become rows of the changed table.
-#include "orrery/sql/binder/binder.h"
-#include "sql/binder/statement_binder.h"
+#include "orrery/sql/parser/parser.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/dml/row_binder.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/query/table_binder.h"
 
 namespace orrery::sql {
 namespace {
@@ -15,13 +19,13 @@ ExprPtr MissingOf(const ColumnDescriptor& column) {
 
 }  // namespace
 
-StatusOr<BoundStatement> StatementBinder::JobInsert(const TableJob& job) {
+StatusOr<BoundStatement> RowBinder::JobInsert(const TableJob& job) {
   const Table& from = *job.from;
   auto rows = std::make_shared<Relation>();
   rows->kind = Relation::Kind::kExternal;
   std::vector<ColumnId> old_row;
   for (const ColumnDescriptor& column : from.columns()) {
-    old_row.push_back(NewColumn());
+    old_row.push_back(context_.NewColumn());
     rows->columns.push_back({old_row.back(), column.name, column.full_type()});
   }
   std::vector<ExprPtr> exprs;
@@ -37,13 +41,14 @@ StatusOr<BoundStatement> StatementBinder::JobInsert(const TableJob& job) {
     const int ordinal = job.to->OrdinalOfId(computed.column_id);
     if (ordinal < 0) return InternalError("a table job computes a column that is not there");
     ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(computed.sql));
-    ASSIGN_OR_RETURN(const ExprPtr expr, Bind(*parsed, StoredScope(from, old_row, "transform expressions")));
-    ASSIGN_OR_RETURN(exprs[size_t(ordinal)], Assign(expr, job.to->columns()[size_t(ordinal)], -1));
+    ASSIGN_OR_RETURN(const ExprPtr expr,
+                     expressions_.Bind(*parsed, TableBinder::StoredScope(from, old_row, "transform expressions")));
+    ASSIGN_OR_RETURN(exprs[size_t(ordinal)], coercer_.Assign(expr, job.to->columns()[size_t(ordinal)], -1));
   }
   BoundInsert insert;
   insert.table = job.to;
   insert.input = FullRow(*job.to, std::move(rows), std::move(exprs));
-  for (size_t i = 0; i < job.to->columns().size(); ++i) insert.new_row.push_back(NewColumn());
+  for (size_t i = 0; i < job.to->columns().size(); ++i) insert.new_row.push_back(context_.NewColumn());
   ASSIGN_OR_RETURN(insert.rules, RowRules(job.to, insert.new_row, RowChange::kMove));
   for (const CheckDescriptor& check : job.to->descriptor.checks)  // NOT VALID: old rows need not pass it
     if (check.not_valid)
@@ -51,14 +56,9 @@ StatusOr<BoundStatement> StatementBinder::JobInsert(const TableJob& job) {
   BoundStatement out;
   out.command = "INSERT";
   out.node = std::move(insert);
-  out.uses = std::move(uses_);
+  out.uses = std::move(context_.uses());
   out.cacheable = false;
   return out;
-}
-
-StatusOr<BoundStatement> Binder::BindJob(const runtime::Context& context, const TableJob& job) {
-  StatementBinder binder(options_, context, "", {}, 0);
-  return binder.JobInsert(job);
 }
 
 }  // namespace orrery::sql

@@ -1,29 +1,29 @@
-// What a table asks of its rows: CHECK constraints, generated columns, index expressions, foreign keys.
+// The rules for a table's rows: defaults, identity and generated columns, CHECK constraints and foreign keys.
 #include <algorithm>
+#include <memory>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
 
-#include "sql/binder/statement_binder.h"
+#include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/sequence_source.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/catalog_resolver.h"
+#include "sql/binder/dml/row_binder.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/query/table_binder.h"
 
 namespace orrery::sql {
 
-// A row's columns by their bare names, as the catalog's expressions have them.
-Scope StatementBinder::StoredScope(const Table& table, std::span<const ColumnId> row, std::string_view clause) {
-  Scope scope;
-  scope.clause = clause;
-  for (size_t i = 0; i < row.size(); ++i) {
-    const ColumnDescriptor& column = table.columns()[i];
-    if (column.hidden) continue;  // a user's column may have the same name
-    scope.columns.push_back({.table = "", .name = column.name, .id = row[i], .type = column.full_type()});
-  }
-  return scope;
-}
-
-StatusOr<std::vector<BoundCheck>> StatementBinder::Checks(const Table& table, std::span<const ColumnId> row) {
+StatusOr<std::vector<BoundCheck>> RowBinder::Checks(const Table& table, std::span<const ColumnId> row) {
   std::vector<BoundCheck> out;
-  const Scope scope = StoredScope(table, row, "check constraints");
+  const Scope scope = TableBinder::StoredScope(table, row, "check constraints");
   for (const CheckDescriptor& check : table.descriptor.checks) {
     ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(check.sql));
-    ASSIGN_OR_RETURN(const ExprPtr expr, Bind(*parsed, scope));
-    ASSIGN_OR_RETURN(ExprPtr condition, CoerceBool(expr, "CHECK"));
+    ASSIGN_OR_RETURN(const ExprPtr expr, expressions_.Bind(*parsed, scope));
+    ASSIGN_OR_RETURN(ExprPtr condition, coercer_.CoerceBool(expr, "CHECK"));
     out.push_back({std::move(condition), check.name});
   }
   // PostgreSQL tests them by their names: a row that breaks several is told the first.
@@ -31,46 +31,15 @@ StatusOr<std::vector<BoundCheck>> StatementBinder::Checks(const Table& table, st
   return out;
 }
 
-StatusOr<std::vector<IndexExprs>> StatementBinder::IndexExpressions(const Table& table,
-                                                                    std::span<const ColumnId> row) {
-  std::vector<IndexExprs> out;
-  for (uint32_t i = 0; i < table.indexes.size(); ++i) {
-    const Table::Index& index = table.indexes[i];
-    if (index.is_plain()) continue;
-    IndexExprs& exprs = out.emplace_back();
-    exprs.index = i;
-    for (const IndexPart& part : index.descriptor.parts) {
-      ExprPtr& expr = exprs.parts.emplace_back();
-      if (part.column_id != 0) continue;
-      ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(part.expression_sql));
-      ASSIGN_OR_RETURN(expr, Bind(*parsed, StoredScope(table, row, "index expressions")));
-    }
-    if (index.descriptor.predicate_sql.empty()) continue;
-    ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(index.descriptor.predicate_sql));
-    ASSIGN_OR_RETURN(const ExprPtr expr, Bind(*parsed, StoredScope(table, row, "index predicates")));
-    ASSIGN_OR_RETURN(exprs.predicate, CoerceBool(expr, "WHERE"));
-  }
-  return out;
-}
-
-StatusOr<TablePtr> StatementBinder::UseTable(DescriptorId id) {
-  for (const TableUse& use : uses_)
-    if (use.table->id() == id) return use.table;
-  ASSIGN_OR_RETURN(const TableUse use, options_.catalog.FindTableById(context_, id));
-  if (!use.table) return InternalError("table " + ToString(id) + " of a foreign key is missing");
-  uses_.push_back(use);
-  return use.table;
-}
-
 // The tables at the other ends; as many as there are, since a plan is made for versions of them.
-Status StatementBinder::ForeignKeys(const TablePtr& table, BoundRowRules& out) {
+Status RowBinder::ForeignKeys(const TablePtr& table, BoundRowRules& out) {
   const auto& own = table->descriptor.foreign_keys;
   for (uint32_t i = 0; i < own.size(); ++i) {
-    ASSIGN_OR_RETURN(TablePtr parent, own[i].parent == table->id() ? table : UseTable(own[i].parent));
+    ASSIGN_OR_RETURN(TablePtr parent, own[i].parent == table->id() ? table : catalog_.UseTable(own[i].parent));
     out.references.push_back({table, std::move(parent), i});
   }
   for (const ReferenceDescriptor& reference : table->descriptor.referenced_by) {
-    ASSIGN_OR_RETURN(const TablePtr child, reference.child == table->id() ? table : UseTable(reference.child));
+    ASSIGN_OR_RETURN(const TablePtr child, reference.child == table->id() ? table : catalog_.UseTable(reference.child));
     const auto& keys = child->descriptor.foreign_keys;
     for (uint32_t i = 0; i < keys.size(); ++i)
       if (keys[i].id == reference.foreign_key) out.referenced_by.push_back({child, table, i});
@@ -78,12 +47,11 @@ Status StatementBinder::ForeignKeys(const TablePtr& table, BoundRowRules& out) {
   return OkStatus();
 }
 
-StatusOr<BoundRowRules> StatementBinder::RowRules(const TablePtr& table, std::span<const ColumnId> row,
-                                                  RowChange change) {
+StatusOr<BoundRowRules> RowBinder::RowRules(const TablePtr& table, std::span<const ColumnId> row, RowChange change) {
   BoundRowRules out;
   std::optional<Requirements::Uncalled> uncalled;
-  if (change == RowChange::kDelete) uncalled.emplace(required_);  // PostgreSQL leaves the entries to VACUUM
-  ASSIGN_OR_RETURN(out.indexes, IndexExpressions(*table, row));
+  if (change == RowChange::kDelete) uncalled.emplace(context_.required());  // PostgreSQL leaves the entries to VACUUM
+  ASSIGN_OR_RETURN(out.indexes, tables_.IndexExpressions(*table, row));
   if (change != RowChange::kMove) RETURN_IF_ERROR(ForeignKeys(table, out));
   if (change == RowChange::kDelete) return out;
   for (uint32_t i = 1; i < table->indexes.size() && change != RowChange::kMove; ++i) {
@@ -98,11 +66,85 @@ StatusOr<BoundRowRules> StatementBinder::RowRules(const TablePtr& table, std::sp
     const ColumnDescriptor& column = table->columns()[i];
     if (column.generated != Generated::kStored || !column.default_sql) continue;
     ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(*column.default_sql));
-    ASSIGN_OR_RETURN(const ExprPtr expr, Bind(*parsed, StoredScope(*table, row, "column generation expressions")));
+    ASSIGN_OR_RETURN(const ExprPtr expr, expressions_.Bind(*parsed, TableBinder::StoredScope(
+                                                                        *table, row, "column generation expressions")));
     BoundAssignment& assignment = out.generated.emplace_back();
     assignment.ordinal = i;
-    ASSIGN_OR_RETURN(assignment.expr, Assign(expr, column, -1));
+    ASSIGN_OR_RETURN(assignment.expr, coercer_.Assign(expr, column, -1));
   }
+  return out;
+}
+
+namespace {
+
+Status NextOfIdentity(EvalContext& context, std::span<const Datum> args, Datum* out) {
+  SequenceSource* const source = context.volatile_source ? context.volatile_source->sequences() : nullptr;
+  if (source == nullptr) return UnsupportedError("sequences outside of a session");
+  ASSIGN_OR_RETURN(const int64_t value, source->NextOfIdentity(Oid(args[0].as_int())));
+  *out = Datum::Int(value);
+  return OkStatus();
+}
+
+}  // namespace
+
+StatusOr<ExprPtr> RowBinder::Default(const Table& table, uint32_t ordinal) {
+  const ColumnDescriptor& column = table.columns()[ordinal];
+  const bool is_computed = column.generated == Generated::kStored;  // from the complete row: RowRules
+  if (!column.default_sql && !is_computed && column.type >= kFirstUserOid) return expressions_.DomainDefault(column);
+  if (!column.default_sql || is_computed) return MakeConstant(column.full_type(), Datum());
+  ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(*column.default_sql));
+  Scope nothing;
+  nothing.clause = "DEFAULT expressions";
+  ASSIGN_OR_RETURN(const ExprPtr expr, expressions_.Bind(*parsed, nothing));
+  return coercer_.Assign(column.is_identity() ? WithoutAsking(expr) : expr, column, -1);
+}
+
+RelationPtr RowBinder::FullRow(const Table& table, RelationPtr input, std::vector<ExprPtr> exprs) {
+  auto project = std::make_shared<Relation>();
+  project->kind = Relation::Kind::kProject;
+  for (const ColumnDescriptor& column : table.columns())
+    project->columns.push_back({context_.NewColumn(), column.name, column.full_type()});
+  project->exprs = std::move(exprs);
+  project->inputs = {std::move(input)};
+  return project;
+}
+
+Status RowBinder::CheckNotGenerated(const Table& table, std::span<const uint32_t> columns) const {
+  for (const uint32_t ordinal : columns) {
+    const ColumnDescriptor& column = table.columns()[ordinal];
+    if (column.generated != Generated::kStored) continue;
+    return context_.Error("428C9", "cannot insert a non-DEFAULT value into column \"" + column.name + "\"")
+        .WithDetail("Column \"" + column.name + "\" is a generated column.");
+  }
+  return OkStatus();
+}
+
+StatusOr<bool> RowBinder::TakesValue(ParsedInsert::Overriding overriding, const ColumnDescriptor& column) const {
+  using Overriding = ParsedInsert::Overriding;
+  const bool always = column.generated == Generated::kIdentityAlways;
+  if (!always && column.generated != Generated::kIdentityByDefault) return true;
+  if (overriding == Overriding::kUser) return false;
+  if (!always || overriding == Overriding::kSystem) return true;
+  return context_.Error("428C9", "cannot insert a non-DEFAULT value into column \"" + column.name + "\"")
+      .WithDetail("Column \"" + column.name + "\" is an identity column defined as GENERATED ALWAYS.")
+      .WithHint("Use OVERRIDING SYSTEM VALUE to override.");
+}
+
+Status RowBinder::CheckAssigned(const ColumnDescriptor& column) const {
+  if (column.generated != Generated::kIdentityAlways) return OkStatus();
+  return context_.Error("428C9", "column \"" + column.name + "\" can only be updated to DEFAULT")
+      .WithDetail("Column \"" + column.name + "\" is an identity column defined as GENERATED ALWAYS.");
+}
+
+ExprPtr RowBinder::WithoutAsking(const ExprPtr& next_value) {
+  if (next_value->kind != Expr::Kind::kFunction) return next_value;
+  static const sql::Function kFunction = [&] {
+    sql::Function function = *next_value->function;
+    function.evaluate = &NextOfIdentity;
+    return function;
+  }();
+  auto out = std::make_shared<Expr>(*next_value);
+  out->function = &kFunction;
   return out;
 }
 

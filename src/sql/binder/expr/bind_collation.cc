@@ -3,8 +3,10 @@
 #include <algorithm>
 
 #include "orrery/sql/parser/parser.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/expr/collation_resolver.h"
 #include "sql/binder/expr/collations.h"
-#include "sql/binder/statement_binder.h"
+#include "sql/binder/expr/expr_nodes.h"
 
 namespace orrery::sql {
 
@@ -78,52 +80,11 @@ std::string NameOfCollation(uint32_t collation) {
   return found == nullptr ? "" : found->name;
 }
 
-StatusOr<Oid> ExpressionBinder::FindCollationNamed(const std::vector<std::string>& names, int position) {
-  const std::string& name = names.back();
-  const std::string schema = names.size() > 1 ? names[names.size() - 2] : "";
-  if (schema.empty() || schema == "pg_catalog") {
-    if (const Collation* const found = FindSystemCollation(name)) return found->oid;
-  } else if (!options_.catalog.FindSchema(schema)) {
-    return Error("3F000", "schema \"" + schema + "\" does not exist", position);
-  }
-  ASSIGN_OR_RETURN(const AccessPtr access, options_.catalog.FindAccess(context_));
-  const std::vector<CollationDescriptor>& made = access->descriptor().collations;
-  const auto in_schema = [&](DescriptorId id) -> Oid {
-    for (const CollationDescriptor& c : made)
-      if (c.schema == id && c.name == name) return Oid(c.id.value());
-    return 0;
-  };
-  const std::vector<std::string> path = schema.empty() ? options_.catalog.SearchPath() : std::vector{schema};
-  for (const std::string& at : path)
-    if (const Oid found = made.empty() ? 0 : in_schema(options_.catalog.FindSchema(at))) return found;
-  // Texts that the catalog keeps name it alone, and are read with any search path.
-  for (const CollationDescriptor& c : made) {
-    const SchemaDescriptor* const in = access->FindSchema(c.schema);
-    if (schema.empty() && c.name == name && in && in->database == options_.catalog.database()) return Oid(c.id.value());
-  }
-  const std::string full = schema.empty() ? name : schema + "." + name;
-  return Error("42704", "collation \"" + full + "\" for encoding \"UTF8\" does not exist", position);
-}
-
-StatusOr<ExprPtr> ExpressionBinder::CollateExpr(const P& expr, const Scope& scope) {
-  ASSIGN_OR_RETURN(ExprPtr arg, Bind(*expr.args[0], scope));
-  ASSIGN_OR_RETURN(const Oid collation, FindCollationNamed(expr.names, expr.position));
-  if (arg->type.oid != oid::kUnknown && !IsCollatable(arg->type.oid))
-    return Error("42804", "collations are not supported by type " + std::string(TypeName(arg->type.oid)),
-                 expr.position);
-  ASSIGN_OR_RETURN(arg, KnownType(arg));
-  auto out = New(Expr::Kind::kCast, {arg->type.oid, arg->type.typmod, kExplicitCollation | collation}, arg->position);
-  out->cast = std::make_shared<const CastPath>(
-      CastPath{.source = arg->type.oid, .target = {arg->type.oid, -1, out->type.collation}});
-  out->value = Datum::Int(expr.position);
-  out->args = {std::move(arg)};
-  return Fold(std::move(out));
-}
-
 // COLLATION FOR (value)
-StatusOr<ExprPtr> ExpressionBinder::CollationFor(const ExprPtr& value, int position) const {
+StatusOr<ExprPtr> CollationResolver::CollationFor(const ExprPtr& value, int position) const {
   if (value->type.oid != oid::kUnknown && !IsCollatable(value->type.oid))
-    return Error("42804", "collations are not supported by type " + std::string(TypeName(value->type.oid)), position);
+    return context_.Error("42804", "collations are not supported by type " + std::string(TypeName(value->type.oid)),
+                          position);
   const uint32_t collation =
       value->type.oid == oid::kName && value->type.collation == 0 ? kCCollation : value->type.collation;
   const std::string name = NameOfCollation(collation);
@@ -131,7 +92,7 @@ StatusOr<ExprPtr> ExpressionBinder::CollationFor(const ExprPtr& value, int posit
   return MakeConstant({oid::kText}, Datum::Bytes(name == "default" ? "\"default\"" : QuoteIdentifier(name)));
 }
 
-uint32_t ExpressionBinder::MergedCollation(std::span<const ExprPtr> exprs) {
+uint32_t CollationResolver::MergedCollation(std::span<const ExprPtr> exprs) {
   // A subquery's column whose collation is indeterminate has none: it takes that of the other values.
   const auto has_none = [](const ExprPtr& e) {
     return e && e->kind == Expr::Kind::kColumn && e->type.collation == kUnclearCollation;
@@ -148,31 +109,32 @@ uint32_t ExpressionBinder::MergedCollation(std::span<const ExprPtr> exprs) {
       continue;
     }
     if (collation_fault_.ok())
-      collation_fault_ = Error("42P21",
-                               "collation mismatch between explicit collations \"" + NameOfCollation(merged) +
-                                   "\" and \"" + NameOfCollation(expr->type.collation) + "\"",
-                               PositionOfCollate(*expr));
+      collation_fault_ = context_.Error("42P21",
+                                        "collation mismatch between explicit collations \"" + NameOfCollation(merged) +
+                                            "\" and \"" + NameOfCollation(expr->type.collation) + "\"",
+                                        PositionOfCollate(*expr));
   }
   return merged;
 }
 
-Status ExpressionBinder::Disagreement(uint32_t a, uint32_t b, int position) const {
-  return Error("42P21",
-               "collation mismatch between implicit collations \"" + NameOfCollation(a) + "\" and \"" +
-                   NameOfCollation(b) + "\"",
-               position)
+Status CollationResolver::Disagreement(uint32_t a, uint32_t b, int position) const {
+  return context_
+      .Error("42P21",
+             "collation mismatch between implicit collations \"" + NameOfCollation(a) + "\" and \"" +
+                 NameOfCollation(b) + "\"",
+             position)
       .WithHint("You can choose the collation by applying the COLLATE clause to one or both expressions.");
 }
 
 // What a query is sorted or grouped by has to have one collation.
-Status ExpressionBinder::CheckOneCollation(const Expr& expr) const {
+Status CollationResolver::CheckOneCollation(const Expr& expr) const {
   if (expr.type.collation != kUnclearCollation || expr.kind == Expr::Kind::kColumn) return OkStatus();
   return Disagreement(disagreeing_.first, disagreeing_.second, disagreeing_.position);
 }
 
 // Of two columns that become one.
-StatusOr<uint32_t> ExpressionBinder::CommonCollation(std::span<const Type> pair, bool may_be_unclear,
-                                                     int position) const {
+StatusOr<uint32_t> CollationResolver::CommonCollation(std::span<const Type> pair, bool may_be_unclear,
+                                                      int position) const {
   uint32_t merged = pair[0].collation & ~kExplicitCollation;
   const uint32_t other = pair[1].collation & ~kExplicitCollation;
   (void)MergeInto(merged, other);
@@ -181,27 +143,27 @@ StatusOr<uint32_t> ExpressionBinder::CommonCollation(std::span<const Type> pair,
 }
 
 // 0: the bytes' order, and Unicode's letters.
-uint32_t ExpressionBinder::Effective(uint32_t collation) const {
+uint32_t CollationResolver::Effective(uint32_t collation) const {
   collation &= ~kExplicitCollation;
-  if (collation == 0 || collation == kDefaultCollation) collation = options_.collation;
+  if (collation == 0 || collation == kDefaultCollation) collation = context_.options().collation;
   return collation == kCUtf8Collation ? 0 : collation;
 }
 
-bool ExpressionBinder::AsksForCollation(const sql::Function& function, uint32_t effective) const {
+bool CollationResolver::AsksForCollation(const sql::Function& function, uint32_t effective) const {
   using Use = CollatedFunction::Use;
   if (effective == 0) return false;
-  const CollatedFunction* const form = options_.functions.FindCollated(function);
+  const CollatedFunction* const form = context_.options().functions.FindCollated(function);
   if (form == nullptr) return false;
   if (effective == kUnclearCollation || form->use == Use::kCase) return true;
   return form->use == Use::kOrder && SortsByRules(effective);
 }
 
 // What has just been made gets its collation, and its function the form that goes by it.
-ExprPtr ExpressionBinder::Collated(ExprPtr expr) {
+ExprPtr CollationResolver::Collated(ExprPtr expr) {
   if (!HasValues(*expr)) return expr;
   const bool is_plain = std::all_of(expr->args.begin(), expr->args.end(),
                                     [](const ExprPtr& arg) { return !arg || arg->type.collation == 0; });
-  if (is_plain && options_.collation == 0) return expr;
+  if (is_plain && context_.options().collation == 0) return expr;
   const uint32_t merged = MergedCollation(ValuesOf(*expr));
   const uint32_t effective = Effective(merged);
   const bool is_collatable = IsCollatable(expr->type.oid);
@@ -211,7 +173,7 @@ ExprPtr ExpressionBinder::Collated(ExprPtr expr) {
   auto out = std::make_shared<Expr>(*expr);
   if (is_collatable) out->type.collation = merged;
   if (asks) {
-    out->function = &options_.functions.FindCollated(*expr->function)->function;
+    out->function = &context_.options().functions.FindCollated(*expr->function)->function;
     out->args[0] = AsCollated(out->args[0], effective);
   }
   if (!is_extreme || !is_collatable || IsCollated(expr->type.oid)) return out;
@@ -226,7 +188,7 @@ ExprPtr ExpressionBinder::Collated(ExprPtr expr) {
 }
 
 // A key to sort by.
-StatusOr<ExprPtr> ExpressionBinder::Ordered(ExprPtr expr) const {
+StatusOr<ExprPtr> CollationResolver::Ordered(ExprPtr expr) const {
   const uint32_t effective = Effective(expr->type.collation);
   if (effective == 0 || !IsCollatable(expr->type.oid)) return expr;
   if (effective == kUnclearCollation) return UnclearCollation("string comparison");
@@ -234,15 +196,15 @@ StatusOr<ExprPtr> ExpressionBinder::Ordered(ExprPtr expr) const {
 }
 
 // The form of an aggregate that goes by its arguments' collation, which `result` gets too.
-const sql::Function* ExpressionBinder::CollatedAggregate(const sql::Function* function, std::vector<ExprPtr>& args,
-                                                         Type& result) {
+const sql::Function* CollationResolver::CollatedAggregate(const sql::Function* function, std::vector<ExprPtr>& args,
+                                                          Type& result) {
   const uint32_t merged = MergedCollation(args);
   if (IsCollatable(result.oid)) result.collation = merged & ~kExplicitCollation;
   const uint32_t effective = Effective(merged);
   if (!AsksForCollation(*function, effective)) return function;
   if (effective == kUnclearCollation && collation_fault_.ok()) collation_fault_ = UnclearCollation("string comparison");
   args[0] = AsCollated(args[0], effective);
-  return &options_.functions.FindCollated(*function)->function;
+  return &context_.options().functions.FindCollated(*function)->function;
 }
 
 }  // namespace orrery::sql

@@ -1,16 +1,29 @@
-// Operators, function calls, aggregates and subqueries in expressions.
+// Operators, calls of functions, aggregates and window functions, and subqueries in expressions.
 #include <algorithm>
 #include <array>
+#include <iterator>
+#include <memory>
 #include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
 
 #include "orrery/sql/types/administrative_functions.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
-#include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/ordered_set.h"
+#include "orrery/sql/types/record.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/expr/collation_resolver.h"
 #include "sql/binder/expr/constant_evaluation.h"
 #include "sql/binder/expr/domain_rules.h"
+#include "sql/binder/expr/expr_nodes.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/function_resolver.h"
 #include "sql/binder/expr/missing_functions.h"
+#include "sql/binder/expr/type_coercer.h"
 #include "sql/binder/query/same_query.h"
 #include "sql/binder/query/select_block.h"
 
@@ -95,103 +108,37 @@ std::optional<std::vector<const ParsedExpr*>> ByPosition(const ParsedExpr& call)
 }
 }  // namespace
 
-StatusOr<ExprPtr> ExpressionBinder::ApplyOperator(std::string_view name, ExprPtr left, ExprPtr right, int position) {
-  auto resolved = ResolveOperator(options_.functions, name, left ? left->type.oid : oid::kInvalid, right->type.oid);
-  if (!resolved.ok()) return At(resolved.status(), position);
-  auto out = New(Expr::Kind::kFunction, {resolved->result}, position);
-  out->op = resolved->op;
-  out->function = resolved->op->function;
-  if (left) {
-    ASSIGN_OR_RETURN(left, Coerce(left, {resolved->left}, CastContext::kImplicit));
-    out->args.push_back(std::move(left));
-  }
-  ASSIGN_OR_RETURN(right, Coerce(right, {resolved->right}, CastContext::kImplicit));
-  out->args.push_back(std::move(right));
-  return Fold(std::move(out));
-}
-
-StatusOr<ExprPtr> ExpressionBinder::Operator(const P& expr, const Scope& scope) {
+StatusOr<ExprPtr> ExpressionBinder::Operator(const ParsedExpr& expr, const Scope& scope) {
   const std::string& name = expr.names.back();
   if (expr.names.size() > 1 && expr.names.front() != "pg_catalog")
-    return Error("3F000", "schema \"" + expr.names.front() + "\" does not exist", expr.position);
+    return context_.Error("3F000", "schema \"" + expr.names.front() + "\" does not exist", expr.position);
   if (expr.args.size() == 1) {
     ASSIGN_OR_RETURN(ExprPtr arg, Bind(*expr.args[0], scope));
-    return ApplyOperator(name, nullptr, std::move(arg), expr.position);
+    return functions_.ApplyOperator(name, nullptr, std::move(arg), expr.position);
   }
-  if (expr.args[0]->kind == P::Kind::kRow && expr.args[1]->kind == P::Kind::kRow)
+  if (expr.args[0]->kind == ParsedExpr::Kind::kRow && expr.args[1]->kind == ParsedExpr::Kind::kRow)
     return CompareRows(name, *expr.args[0], *expr.args[1], scope, expr.position);
-  if (expr.args[0]->kind == P::Kind::kRow && expr.args[1]->kind == P::Kind::kSubquery &&
-      expr.args[1]->subquery_kind == P::SubqueryKind::kScalar)
+  if (expr.args[0]->kind == ParsedExpr::Kind::kRow && expr.args[1]->kind == ParsedExpr::Kind::kSubquery &&
+      expr.args[1]->subquery_kind == ParsedExpr::SubqueryKind::kScalar)
     return CompareRowWithSubquery(expr, scope);
   ASSIGN_OR_RETURN(ExprPtr left, Bind(*expr.args[0], scope));
   ASSIGN_OR_RETURN(ExprPtr right, Bind(*expr.args[1], scope));
-  return ApplyOperator(name, std::move(left), std::move(right), expr.position);
+  return functions_.ApplyOperator(name, std::move(left), std::move(right), expr.position);
 }
 
-StatusOr<ExprPtr> ExpressionBinder::CompareRows(std::string_view name, const P& left, const P& right,
-                                               const Scope& scope, int position) {
-  if (left.kind != P::Kind::kRow || right.kind != P::Kind::kRow) {
+StatusOr<ExprPtr> ExpressionBinder::CompareRows(std::string_view name, const ParsedExpr& left, const ParsedExpr& right,
+                                                const Scope& scope, int position) {
+  if (left.kind != ParsedExpr::Kind::kRow || right.kind != ParsedExpr::Kind::kRow) {
     ASSIGN_OR_RETURN(ExprPtr a, Bind(left, scope));
     ASSIGN_OR_RETURN(ExprPtr b, Bind(right, scope));
-    return ApplyOperator(name, std::move(a), std::move(b), position);
+    return functions_.ApplyOperator(name, std::move(a), std::move(b), position);
   }
   ASSIGN_OR_RETURN(const std::vector<ExprPtr> a, Fields(left.args, scope));
   ASSIGN_OR_RETURN(const std::vector<ExprPtr> b, Fields(right.args, scope));
-  if (a.empty() && b.empty()) return Error("0A000", "cannot compare rows of zero length", position);
-  if (a.size() != b.size()) return Error("42601", "unequal number of entries in row expressions", position);
-  RETURN_IF_ERROR(CheckOrders(name, a, b, position));
-  return CompareRow(name, a, b, position);
-}
-
-// An error names the operator that is written there, not one that it is made of.
-Status ExpressionBinder::CheckOrders(std::string_view name, std::span<const ExprPtr> left,
-                                     std::span<const ExprPtr> right, int position) {
-  if (!name.starts_with('<') && !name.starts_with('>')) return OkStatus();
-  for (size_t i = 0; i < left.size(); ++i) RETURN_IF_ERROR(ApplyOperator(name, left[i], right[i], position).status());
-  return OkStatus();
-}
-
-// SQL's row comparison: equality of all, difference of any, or order by the first that differs.
-StatusOr<ExprPtr> ExpressionBinder::CompareRow(std::string_view name, std::span<const ExprPtr> left,
-                                              std::span<const ExprPtr> right, int position) {
-  const bool ordering = name == "<" || name == "<=" || name == ">" || name == ">=";
-  if (left.size() == 1) return ApplyOperator(name, left[0], right[0], position);
-  if (!ordering && name != "=" && name != "<>") {
-    for (size_t i = 0; i < left.size(); ++i) RETURN_IF_ERROR(ApplyOperator(name, left[i], right[i], position).status());
-    return Error("0A000", "could not determine interpretation of row comparison operator " + std::string(name),
-                 position)
-        .WithHint("Row comparison operators must be associated with btree operator families.");
-  }
-  if (!ordering) {
-    auto out = New(name == "=" ? Expr::Kind::kAnd : Expr::Kind::kOr, {oid::kBool}, position);
-    for (size_t i = 0; i < left.size(); ++i) {
-      ASSIGN_OR_RETURN(ExprPtr test, ApplyOperator(name, left[i], right[i], position));
-      out->args.push_back(std::move(test));
-    }
-    return Fold(std::move(out));
-  }
-  const std::string_view strict = name.substr(0, 1);
-  ASSIGN_OR_RETURN(ExprPtr first, ApplyOperator(strict, left[0], right[0], position));
-  ASSIGN_OR_RETURN(ExprPtr same, ApplyOperator("=", left[0], right[0], position));
-  ASSIGN_OR_RETURN(ExprPtr rest, CompareRow(name, left.subspan(1), right.subspan(1), position));
-  auto out = New(Expr::Kind::kOr, {oid::kBool}, position);
-  out->index = kOrdersRows;
-  out->args = {std::move(first), MakeAnd({std::move(same), std::move(rest)})};
-  return Fold(std::move(out));
-}
-
-StatusOr<ExprPtr> ExpressionBinder::CallFunction(std::string_view name, std::vector<ExprPtr> args, int position) {
-  std::vector<Oid> types;
-  for (const ExprPtr& arg : args) types.push_back(arg->type.oid);
-  auto resolved = ResolveFunction(options_.functions, name, types);
-  if (!resolved.ok()) return At(resolved.status(), position);
-  auto out = New(Expr::Kind::kFunction, {resolved->result}, position);
-  out->function = resolved->function;
-  for (size_t i = 0; i < args.size(); ++i) {
-    ASSIGN_OR_RETURN(ExprPtr arg, Coerce(args[i], {resolved->argument_types[i]}, CastContext::kImplicit));
-    out->args.push_back(std::move(arg));
-  }
-  return Fold(std::move(out));
+  if (a.empty() && b.empty()) return context_.Error("0A000", "cannot compare rows of zero length", position);
+  if (a.size() != b.size()) return context_.Error("42601", "unequal number of entries in row expressions", position);
+  RETURN_IF_ERROR(functions_.CheckOrders(name, a, b, position));
+  return functions_.CompareRow(name, a, b, position);
 }
 
 namespace {
@@ -202,26 +149,15 @@ Oid FormOf(Oid type) {
 }
 }  // namespace
 
-// The same value under the name of another type that is represented alike.
-ExprPtr ExpressionBinder::Represented(const ExprPtr& expr, Oid type) {
-  CastPath path{.source = type, .target = {type, -1}, .context = CastContext::kImplicit};
-  const Oid element = ElementTypeOf(type);
-  if (element != oid::kInvalid && ElementTypeOf(expr->type.oid) != element) {
-    path.method = CastPath::Method::kArray;
-    path.element = std::make_shared<CastPath>(CastPath{.source = element, .target = {element, -1}});
-  }
-  return expr->type.oid == type ? expr : CastExpr(expr, std::move(path));
-}
-
 // The arguments of a call by position, with what stands for those that were left out.
-StatusOr<std::vector<ExprPtr>> ExpressionBinder::Arguments(const P& expr, const Scope& scope) {
+StatusOr<std::vector<ExprPtr>> ExpressionBinder::Arguments(const ParsedExpr& expr, const Scope& scope) {
   const auto by_position = ByPosition(expr);
   if (!by_position)
-    return Error("42883", "function " + expr.names.back() + " does not exist with these named arguments",
-                 expr.position);
+    return context_.Error("42883", "function " + expr.names.back() + " does not exist with these named arguments",
+                          expr.position);
   std::vector<ExprPtr> args;
   for (size_t i = 0; i < by_position->size(); ++i) {
-    const P* const arg = (*by_position)[i];
+    const ParsedExpr* const arg = (*by_position)[i];
     ExprPtr bound;
     if (arg) {
       ASSIGN_OR_RETURN(bound, Bind(*arg, scope));
@@ -237,111 +173,38 @@ StatusOr<std::vector<ExprPtr>> ExpressionBinder::Arguments(const P& expr, const 
   return args;
 }
 
-// f(a, VARIADIC array) calls the variadic function of that name with the array as it is. The keyword has no effect on
-// other functions.
-StatusOr<ResolvedFunction> ExpressionBinder::ResolveVariadic(const P& expr, std::span<const ExprPtr> args) const {
-  std::vector<Oid> types;
-  for (const ExprPtr& arg : args) types.push_back(arg->type.oid);
-  const auto overloads = options_.functions.Overloads(expr.names.back());
-  const auto variadic = std::ranges::find_if(overloads, &sql::Function::variadic_any);
-  const sql::Function* const form =
-      variadic == overloads.end() ? nullptr : options_.functions.FindVariadicForm(**variadic);
-  if (form == nullptr) {
-    auto resolved = ResolveFunction(options_.functions, expr.names.back(), types);
-    return resolved.ok() ? resolved : At(resolved.status(), expr.position);
-  }
-  if (args.size() != form->arguments.size()) return NoSuchFunction(expr, args);
-  ResolvedFunction resolved{form, form->arguments, form->result};
-  if (form->arguments.back() == oid::kAnyarray) {
-    resolved.argument_types.back() = BaseTypeOf(types.back());
-    if (ElementTypeOf(resolved.argument_types.back()) == oid::kInvalid)
-      return Error("42804", "VARIADIC argument must be an array", args.back()->position);
-  }
-  for (size_t i = 0; i < types.size(); ++i) {
-    if (!CanCast(options_.functions, types[i], resolved.argument_types[i], CastContext::kImplicit))
-      return NoSuchFunction(expr, args);
-  }
-  return resolved;
-}
-
-// type(value) is a cast unless a function of that name takes exactly that argument (PostgreSQL documentation, section
-// 10.3). A cast that needs a function yields to functions that the argument can be converted for. Null: it is no cast.
-StatusOr<ExprPtr> ExpressionBinder::FunctionStyleCast(const P& expr, const ExprPtr& value) {
-  const std::string& name = expr.names.back();
-  const auto overloads = options_.functions.Overloads(name);
-  const TypeInfo* type = expr.names.size() == 1 || expr.names[0] == "pg_catalog" ? FindTypeByName(name) : nullptr;
-  const bool is_in_schema = expr.names.size() > 1 && expr.names[0] != "pg_catalog";
-  if (type == nullptr && (overloads.empty() || is_in_schema)) {
-    ParsedTypeName type_name;
-    type_name.names = expr.names;
-    ASSIGN_OR_RETURN(const Oid made, MadeType(type_name));
-    type = FindType(made);
-    if (type != nullptr && notes_)
-      return At(UnsupportedError("a function-style cast to a user-defined type in a view"), expr.position);
-  }
-  if (type == nullptr || type->kind == 'c') return ExprPtr();
-  const Type target{type->oid};
-  const Oid source = value->type.oid;
-  const auto takes_exactly = [&](const sql::Function* f) { return f->arguments == std::vector{source}; };
-  if (std::ranges::any_of(overloads, takes_exactly)) return ExprPtr();
-  const auto path = FindCast(options_.functions, source, target, CastContext::kExplicit);
-  if (!path.ok()) return ExprPtr();
-  const bool is_direct = source == oid::kUnknown ? IsConstant(*value) : path->function == nullptr;
-  if (!is_direct && ResolveFunction(options_.functions, name, std::span(&source, 1)).ok()) return ExprPtr();
-  RETURN_IF_ERROR(NoAggregateSyntax(expr));
-  return Coerce(value, target, CastContext::kExplicit);
-}
-
-// What was given for a last parameter VARIADIC text[] is one array.
-void ExpressionBinder::PackVariadic(const sql::Function& function, std::vector<ExprPtr>& args) {
-  if (!function.variadic_any || function.arguments.empty() || function.arguments.back() == oid::kAny) return;
-  const size_t first = function.arguments.size() - 1;
-  auto array = New(Expr::Kind::kFunction, {function.arguments.back()}, args[first]->position);
-  array->function = &ArrayConstructor();
-  array->args.assign(args.begin() + ptrdiff_t(first), args.end());
-  args.resize(first);
-  args.push_back(std::move(array));
-}
-
-// Those have a schema that somebody has chosen.
-bool ExpressionBinder::IsOfExtension(std::string_view function) const {
-  const auto overloads = options_.functions.Overloads(function);
-  return std::any_of(overloads.begin(), overloads.end(), [](const sql::Function* f) {
-    return f->oid >= kExtensionFunctionOids && f->oid < kExtensionFunctionOidsEnd;
-  });
-}
-
 // There are no user-defined functions, so schema.name(…) is a cast to a type of that schema, or an error.
-StatusOr<ExprPtr> ExpressionBinder::CallInSchema(const P& expr, const Scope& scope) {
+StatusOr<ExprPtr> ExpressionBinder::CallInSchema(const ParsedExpr& expr, const Scope& scope) {
   const std::string& schema = expr.names[expr.names.size() - 2];
-  if (!options_.catalog.FindSchema(schema))
-    return Error("3F000", "schema \"" + schema + "\" does not exist", expr.position);
+  if (!context_.options().catalog.FindSchema(schema))
+    return context_.Error("3F000", "schema \"" + schema + "\" does not exist", expr.position);
   ASSIGN_OR_RETURN(const std::vector<ExprPtr> args, Arguments(expr, scope));
   if (args.size() == 1) {
-    ASSIGN_OR_RETURN(ExprPtr cast, FunctionStyleCast(expr, args[0]));
+    ASSIGN_OR_RETURN(ExprPtr cast, functions_.FunctionStyleCast(expr, args[0]));
     if (cast) return cast;
   }
-  return NoSuchFunction(expr, args);
+  return functions_.NoSuchFunction(expr, args);
 }
 
-StatusOr<ExprPtr> ExpressionBinder::Function(const P& expr, const Scope& scope) {
+StatusOr<ExprPtr> ExpressionBinder::Function(const ParsedExpr& expr, const Scope& scope) {
   const std::string& name = expr.names.back();
   const bool is_of_orrery = expr.names.size() == 2 && expr.names[0] == "orrery";
-  if (const auto found = options_.functions.Overloads(name);
+  if (const auto found = functions_.Overloads(name);
       is_of_orrery != (!found.empty() && IsAdministrative(found[0]->oid)))
-    return Error("42883", "function " + std::string(is_of_orrery ? "orrery." : "") + name + " does not exist", expr.position);
+    return context_.Error("42883", "function " + std::string(is_of_orrery ? "orrery." : "") + name + " does not exist",
+                          expr.position);
   if (expr.names.size() > 1 && expr.names[0] != "pg_catalog" && name != "_pg_expandarray" && !is_of_orrery &&
-      !IsOfExtension(name))
+      !functions_.IsOfExtension(name))
     return CallInSchema(expr, scope);
   if (expr.within_group) return WithinGroup(expr, scope);
   if (expr.over) return WindowExpr(expr, scope);
-  if (ReturnsSet(name)) return SetReturning(expr, scope);
-  const auto overloads = options_.functions.Overloads(name);
+  if (functions_.ReturnsSet(name)) return SetReturning(expr, scope);
+  const auto overloads = functions_.Overloads(name);
   const bool hypothetical = !expr.args.empty() && std::any_of(overloads.begin(), overloads.end(), [](const auto* f) {
     return OrderedSetOf(*f).has_value();
   });
-  if (IsWindowFunction(name) && !hypothetical)
-    return Error("42809", "window function " + name + " requires an OVER clause", expr.position);
+  if (FunctionResolver::IsWindowFunction(name) && !hypothetical)
+    return context_.Error("42809", "window function " + name + " requires an OVER clause", expr.position);
   if (name == "unique_rowid" && expr.args.empty()) {
     auto out = New(Expr::Kind::kFunction, {oid::kInt8}, expr.position);
     out->function = &UniqueRowIdFunction();
@@ -362,62 +225,28 @@ StatusOr<ExprPtr> ExpressionBinder::Function(const P& expr, const Scope& scope) 
     args[0] = Represented(args[0], FormOf(collected));
     types[0] = args[0]->type.oid;
   }
-  if (name == "pg_collation_for" && args.size() == 1) return CollationFor(args[0], expr.position);
+  if (name == "pg_collation_for" && args.size() == 1) return collations_.CollationFor(args[0], expr.position);
   if (args.size() == 1 && !aggregate) {
-    ASSIGN_OR_RETURN(ExprPtr cast, FunctionStyleCast(expr, args[0]));
+    ASSIGN_OR_RETURN(ExprPtr cast, functions_.FunctionStyleCast(expr, args[0]));
     if (cast) return cast;
   }
-  auto resolved = expr.variadic ? ResolveVariadic(expr, args) : ResolveFunction(options_.functions, name, types);
+  auto resolved = expr.variadic ? functions_.ResolveVariadic(expr, args) : functions_.ChooseFunction(name, types);
   if (!resolved.ok()) {
     if (expr.variadic) return resolved.status();
-    if (overloads.empty() && IsMissingFunction(name)) return At(UnsupportedError("function " + name), expr.position);
-    return At(resolved.status(), expr.position);
+    if (overloads.empty() && IsMissingFunction(name))
+      return context_.At(UnsupportedError("function " + name), expr.position);
+    return context_.At(resolved.status(), expr.position);
   }
   for (size_t i = 0; i < args.size(); ++i) {
-    ASSIGN_OR_RETURN(args[i], Coerce(args[i], {resolved->argument_types[i]}, CastContext::kImplicit));
+    ASSIGN_OR_RETURN(args[i], coercer_.Coerce(args[i], {resolved->argument_types[i]}, CastContext::kImplicit));
   }
-  if (!expr.variadic) PackVariadic(*resolved->function, args);
+  if (!expr.variadic) FunctionResolver::PackVariadic(*resolved->function, args);
   if (resolved->function->kind == FunctionKind::kAggregate) {
     ASSIGN_OR_RETURN(ExprPtr value, Aggregate(expr, *resolved, std::move(args), scope));
     if (collected == oid::kInvalid) return value;
     return Represented(value, ElementTypeOf(collected) != oid::kInvalid ? collected : ArrayTypeOf(collected));
   }
-  return ScalarCall(expr, *resolved, std::move(args));
-}
-
-StatusOr<ExprPtr> ExpressionBinder::ScalarCall(const P& expr, const ResolvedFunction& resolved,
-                                               std::vector<ExprPtr> args) {
-  RETURN_IF_ERROR(NoAggregateSyntax(expr));
-  auto out = New(Expr::Kind::kFunction, {resolved.result}, expr.position);
-  out->function = resolved.function;
-  out->args = std::move(args);
-  // The grammar turns these words into calls that are qualified.
-  if (expr.names.size() > 1 && expr.names.back() == "timezone") out->name = "AT TIME ZONE";
-  if (expr.names.size() > 1 && expr.names.back() == "extract") out->name = "EXTRACT";
-  ExprPtr call = Fold(std::move(out));
-  return BuildsUncheckedValues(*resolved.function) ? Ruled(std::move(call)) : ExprOr(std::move(call));
-}
-
-// What only an aggregate may have.
-Status ExpressionBinder::NoAggregateSyntax(const P& expr) const {
-  const std::string_view misplaced = expr.distinct            ? "DISTINCT"
-                                     : expr.star              ? "*"
-                                     : expr.filter            ? "FILTER"
-                                     : !expr.order_by.empty() ? "ORDER BY"
-                                                              : "";
-  if (misplaced.empty()) return OkStatus();
-  return Error("42809",
-               std::string(misplaced) + " specified, but " + expr.names.back() + " is not an aggregate function",
-               expr.position);
-}
-
-Status ExpressionBinder::NoSuchFunction(const P& expr, std::span<const ExprPtr> args) const {
-  std::string types;
-  for (const ExprPtr& arg : args) types += (types.empty() ? "" : ", ") + std::string(TypeName(arg->type.oid));
-  std::string name;
-  for (const std::string& part : expr.names) name += (name.empty() ? "" : ".") + part;
-  return Error("42883", "function " + name + "(" + types + ") does not exist", expr.position)
-      .WithHint("No function matches the given name and argument types. You might need to add explicit type casts.");
+  return functions_.ScalarCall(expr, *resolved, std::move(args));
 }
 
 Status ExpressionBinder::NestedAggregate(const AggregateCall& call, ColumnId inner) const {
@@ -428,7 +257,7 @@ Status ExpressionBinder::NestedAggregate(const AggregateCall& call, ColumnId inn
   for (const ExprPtr& arg : call.args) look(arg);
   for (const SortKey& key : call.order_by) look(key.expr);
   look(call.filter);
-  return Error("42803", "aggregate function calls cannot be nested", position);
+  return context_.Error("42803", "aggregate function calls cannot be nested", position);
 }
 
 // The query an aggregate belongs to: the innermost one that a column of its arguments is of; without columns, its own.
@@ -451,7 +280,7 @@ StatusOr<const Scope*> ExpressionBinder::LevelOf(const AggregateCall& call, cons
   return &scope;
 }
 
-Status ExpressionBinder::AggregateOrder(const P& expr, const Scope& scope, AggregateCall& call) {
+Status ExpressionBinder::AggregateOrder(const ParsedExpr& expr, const Scope& scope, AggregateCall& call) {
   const auto argument = [&](const ExprPtr& key) {
     return std::find_if(call.args.begin(), call.args.end(), [&](const ExprPtr& arg) {
       const bool cast = arg->kind == Expr::Kind::kCast && arg->cast->context == CastContext::kImplicit;
@@ -461,45 +290,49 @@ Status ExpressionBinder::AggregateOrder(const P& expr, const Scope& scope, Aggre
   std::vector<bool> sorted(call.args.size());
   for (const ParsedSortItem& item : expr.order_by) {
     ASSIGN_OR_RETURN(const ExprPtr key, Bind(*item.expr, scope));
-    ASSIGN_OR_RETURN(ExprPtr known, KnownType(key));
+    ASSIGN_OR_RETURN(ExprPtr known, coercer_.KnownType(key));
     if (call.distinct) {
       const auto same = argument(known);
       if (same == call.args.end())
-        return Error("42P10", "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list",
-                     item.expr->position);
+        return context_.Error("42P10",
+                              "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list",
+                              item.expr->position);
       sorted[size_t(same - call.args.begin())] = true;
     }
-    RETURN_IF_ERROR(CheckCompares(known->type.oid, Needs::kOrder, item.expr->position));
-    ASSIGN_OR_RETURN(known, Ordered(std::move(known)));
+    RETURN_IF_ERROR(coercer_.CheckCompares(known->type.oid, TypeCoercer::Needs::kOrder, item.expr->position));
+    ASSIGN_OR_RETURN(known, collations_.Ordered(std::move(known)));
     call.order_by.push_back({std::move(known), DirectionOf(item), NullsOf(item)});
   }
   for (const ExprPtr& arg : call.args)
-    if (call.distinct) RETURN_IF_ERROR(CheckCompares(arg->type.oid, Needs::kEquality, arg->position));
+    if (call.distinct)
+      RETURN_IF_ERROR(coercer_.CheckCompares(arg->type.oid, TypeCoercer::Needs::kEquality, arg->position));
   // PostgreSQL finds distinct values by sorting them, which shows in what keeps their order.
   const std::string_view name = call.function->name;
   if (call.distinct && (name == "array_agg" || name == "string_agg" || name.starts_with("json")))
     for (size_t i = 0; i < call.args.size(); ++i) {
       if (sorted[i]) continue;
-      ASSIGN_OR_RETURN(ExprPtr key, Ordered(call.args[i]));
+      ASSIGN_OR_RETURN(ExprPtr key, collations_.Ordered(call.args[i]));
       call.order_by.push_back({.expr = std::move(key)});
     }
   return OkStatus();
 }
 
-StatusOr<ExprPtr> ExpressionBinder::Aggregate(const P& expr, const ResolvedFunction& resolved,
-                                             std::vector<ExprPtr> args, const Scope& scope) {
+StatusOr<ExprPtr> ExpressionBinder::Aggregate(const ParsedExpr& expr, const ResolvedFunction& resolved,
+                                              std::vector<ExprPtr> args, const Scope& scope) {
   const sql::Function& function = *resolved.function;
   if (OrderedSetOf(function))
-    return Error("42809", "WITHIN GROUP is required for ordered-set aggregate " + std::string(function.name),
-                 expr.position);
+    return context_.Error("42809", "WITHIN GROUP is required for ordered-set aggregate " + std::string(function.name),
+                          expr.position);
   if (args.empty() && !expr.star)
-    return Error("42809", std::string(function.name) + "(*) must be used to call a parameterless aggregate function",
-                 expr.position);
-  if (!function.aggregate) return At(UnsupportedError("aggregate " + std::string(function.name)), expr.position);
+    return context_.Error("42809",
+                          std::string(function.name) + "(*) must be used to call a parameterless aggregate function",
+                          expr.position);
+  if (!function.aggregate)
+    return context_.At(UnsupportedError("aggregate " + std::string(function.name)), expr.position);
   AggregateCall call;
   Type type{resolved.result};
-  call.function = CollatedAggregate(&function, args, type);
-  required_.Call(function);
+  call.function = collations_.CollatedAggregate(&function, args, type);
+  context_.required().Call(function);
   call.args = std::move(args);
   call.distinct = expr.distinct;
   if (call.distinct || !expr.order_by.empty()) {
@@ -526,43 +359,47 @@ bool SameCalls(const AggregateCall& a, const AggregateCall& b) {
 }  // namespace
 
 // Gives the call to the query that it belongs to, and returns the column that it becomes there.
-StatusOr<ExprPtr> ExpressionBinder::AddAggregate(const P& expr, AggregateCall call, Type type, const Scope& scope) {
+StatusOr<ExprPtr> ExpressionBinder::AddAggregate(const ParsedExpr& expr, AggregateCall call, Type type,
+                                                 const Scope& scope) {
   call.position = expr.position;
   if (expr.filter) {
     Scope filter = scope;
     filter.Enter("FILTER");
     ASSIGN_OR_RETURN(const ExprPtr condition, Bind(*expr.filter, filter));
-    ASSIGN_OR_RETURN(call.filter, CoerceBool(condition, "FILTER"));
+    ASSIGN_OR_RETURN(call.filter, coercer_.CoerceBool(condition, "FILTER"));
   }
   ASSIGN_OR_RETURN(const Scope* const level, LevelOf(call, scope));
   if (!level->query || (level->allowed & Scope::kAggregates) == 0)
-    return Error("42803",
-                 "aggregate functions are not allowed in " +
-                     (level->clause == "FROM" ? "FROM clause of their own query level" : std::string(level->clause)),
-                 expr.position);
+    return context_.Error(
+        "42803",
+        "aggregate functions are not allowed in " +
+            (level->clause == "FROM" ? "FROM clause of their own query level" : std::string(level->clause)),
+        expr.position);
   for (const AggregateCall& other : level->query->aggregates)
     if (SameCalls(call, other)) return MakeColumn(other.output.id, other.output.type, other.output.name);
-  call.output = {.id = NewColumn(), .name = std::string(call.function->name), .type = type};
+  call.output = {.id = context_.NewColumn(), .name = std::string(call.function->name), .type = type};
   level->query->aggregates.push_back(call);
   return MakeColumn(call.output.id, call.output.type, call.output.name);
 }
 
-StatusOr<ExprPtr> ExpressionBinder::Subquery(const P& expr, const Scope& scope) {
-  using Kind = P::SubqueryKind;
+StatusOr<ExprPtr> ExpressionBinder::Subquery(const ParsedExpr& expr, const Scope& scope) {
+  using Kind = ParsedExpr::SubqueryKind;
   const bool quantified = expr.subquery_kind == Kind::kAny || expr.subquery_kind == Kind::kAll;
-  ASSIGN_OR_RETURN(Output output, Select(*expr.subquery, &scope, Unknowns::kToText));
+  ASSIGN_OR_RETURN(Output output, subqueries_.Select(*expr.subquery, &scope, Unknowns::kToText));
   if (quantified) return QuantifiedSubquery(expr, scope, std::move(output));
   auto out = New(Expr::Kind::kSubquery, {oid::kBool}, expr.position);
   out->subquery_kind = expr.subquery_kind;
   if (expr.subquery_kind == Kind::kScalar) {
-    if (output.result.size() != 1) return Error("42601", "subquery must return only one column", expr.position);
+    if (output.result.size() != 1)
+      return context_.Error("42601", "subquery must return only one column", expr.position);
     out->type = output.result[0].type;
     out->type.collation &= ~kExplicitCollation;
     out->name = output.result[0].name;
     scalar_names_[expr.subquery.get()] = out->name;
   }
   if (expr.subquery_kind == Kind::kArray) {
-    if (output.result.size() != 1) return Error("42601", "subquery must return only one column", expr.position);
+    if (output.result.size() != 1)
+      return context_.Error("42601", "subquery must return only one column", expr.position);
     const Oid element = output.result[0].type.oid;
     const TypeInfo* info = FindType(element);
     out->type = output.result[0].type;  // arrays are stacked to an array of their own type
@@ -570,7 +407,8 @@ StatusOr<ExprPtr> ExpressionBinder::Subquery(const P& expr, const Scope& scope) 
     if (info == nullptr || info->element == oid::kInvalid || info->array_oid != oid::kInvalid)
       out->type.oid = info ? info->array_oid : oid::kInvalid;
     if (out->type.oid == oid::kInvalid)
-      return Error("42704", "could not find array type for data type " + std::string(TypeName(element)), expr.position);
+      return context_.Error("42704", "could not find array type for data type " + std::string(TypeName(element)),
+                            expr.position);
   }
   out->query = std::move(output.root);
   return ExprPtr(std::move(out));
@@ -582,11 +420,11 @@ Status ExpressionBinder::CompareInside(std::string_view name, std::span<const Ex
   std::vector<ExprPtr> right;
   for (const RelationColumn& column : output.root->columns)
     right.push_back(MakeColumn(column.id, column.type, column.name));
-  RETURN_IF_ERROR(CheckOrders(name, left, right, position));
-  ASSIGN_OR_RETURN(ExprPtr test, CompareRow(name, left, right, position));
+  RETURN_IF_ERROR(functions_.CheckOrders(name, left, right, position));
+  ASSIGN_OR_RETURN(ExprPtr test, functions_.CompareRow(name, left, right, position));
   auto project = std::make_shared<Relation>();
   project->kind = Relation::Kind::kProject;
-  project->columns = {{NewColumn(), "?column?", {oid::kBool}}};
+  project->columns = {{context_.NewColumn(), "?column?", {oid::kBool}}};
   project->exprs = {std::move(test)};
   project->inputs = {std::move(output.root)};
   output.root = std::move(project);
@@ -602,89 +440,190 @@ ExprPtr ExpressionBinder::RowOfSubquery(const Output& output, int position) {
     row->args.push_back(MakeColumn(column.id, column.type, column.name));
   auto project = std::make_shared<Relation>();
   project->kind = Relation::Kind::kProject;
-  project->columns = {{NewColumn(), "row", {oid::kRecord}}};
+  project->columns = {{context_.NewColumn(), "row", {oid::kRecord}}};
   project->exprs = {std::move(row)};
   project->inputs = {output.root};
   auto out = New(Expr::Kind::kSubquery, {oid::kRecord}, position);
-  out->subquery_kind = P::SubqueryKind::kScalar;
+  out->subquery_kind = ParsedExpr::SubqueryKind::kScalar;
   out->query = std::move(project);
   return out;
 }
 
 // (a, b) = (SELECT x, y …)
-StatusOr<ExprPtr> ExpressionBinder::CompareRowWithSubquery(const P& expr, const Scope& scope) {
-  const P& subquery = *expr.args[1];  // bound first: its error is told where both have one
-  ASSIGN_OR_RETURN(Output output, Select(*subquery.subquery, &scope, Unknowns::kToText));
+StatusOr<ExprPtr> ExpressionBinder::CompareRowWithSubquery(const ParsedExpr& expr, const Scope& scope) {
+  const ParsedExpr& subquery = *expr.args[1];  // bound first: its error is told where both have one
+  ASSIGN_OR_RETURN(Output output, subqueries_.Select(*subquery.subquery, &scope, Unknowns::kToText));
   ASSIGN_OR_RETURN(const std::vector<ExprPtr> left, Fields(expr.args[0]->args, scope));
   if (left.size() != output.result.size())
-    return Error("42601",
-                 left.size() < output.result.size() ? "subquery has too many columns" : "subquery has too few columns",
-                 subquery.position);
+    return context_.Error(
+        "42601", left.size() < output.result.size() ? "subquery has too many columns" : "subquery has too few columns",
+        subquery.position);
   if (OuterColumns(*output.root).empty() && !HasSideEffects(*output.root)) {  // it runs once, whatever is on the left
     const ExprPtr row = RowOfSubquery(output, subquery.position);
     std::vector<ExprPtr> right;
     for (size_t i = 0; i < left.size(); ++i)
       right.push_back(FieldOfRecord(row, i, output.root->columns[i].type, subquery.position));
-    RETURN_IF_ERROR(CheckOrders(expr.names.back(), left, right, expr.position));
-    return CompareRow(expr.names.back(), left, right, expr.position);
+    RETURN_IF_ERROR(functions_.CheckOrders(expr.names.back(), left, right, expr.position));
+    return functions_.CompareRow(expr.names.back(), left, right, expr.position);
   }
   RETURN_IF_ERROR(CompareInside(expr.names.back(), left, expr.position, output));
   auto out = New(Expr::Kind::kSubquery, {oid::kBool}, subquery.position);
-  out->subquery_kind = P::SubqueryKind::kScalar;
+  out->subquery_kind = ParsedExpr::SubqueryKind::kScalar;
   out->index = kComparesRow;
   out->query = std::move(output.root);
   return ExprPtr(std::move(out));
 }
 
-StatusOr<ExprPtr> ExpressionBinder::QuantifiedSubquery(const P& expr, const Scope& scope, Output output) {
+StatusOr<ExprPtr> ExpressionBinder::QuantifiedSubquery(const ParsedExpr& expr, const Scope& scope, Output output) {
   std::vector<ExprPtr> left;
-  const P& test = *expr.args[0];
-  if (test.kind == P::Kind::kRow) {
+  const ParsedExpr& test = *expr.args[0];
+  if (test.kind == ParsedExpr::Kind::kRow) {
     ASSIGN_OR_RETURN(left, Fields(test.args, scope));
   } else {
     ASSIGN_OR_RETURN(ExprPtr bound, Bind(test, scope));
     left.push_back(std::move(bound));
   }
   if (left.size() != output.result.size())
-    return Error("42601", left.size() < output.result.size() ? "subquery has too many columns"
-                                                             : "subquery has too few columns", expr.position);
+    return context_.Error(
+        "42601", left.size() < output.result.size() ? "subquery has too many columns" : "subquery has too few columns",
+        expr.position);
   const std::string& name = expr.names.back();
   auto out = New(Expr::Kind::kSubquery, {oid::kBool}, expr.position);
   out->subquery_kind = expr.subquery_kind;
   // (a, b) <> ALL (…) is NOT ((a, b) = ANY (…)).
-  const bool turned = left.size() > 1 && name == "<>" && expr.subquery_kind == P::SubqueryKind::kAll;
+  const bool turned = left.size() > 1 && name == "<>" && expr.subquery_kind == ParsedExpr::SubqueryKind::kAll;
   const ExprPtr pair[] = {left[0], MakeColumn(0, output.result[0].type, "")};
-  bool by_rules = name != "=" && name != "<>" && SortsByRules(Effective(MergedCollation(pair)));
+  bool by_rules = name != "=" && name != "<>" && SortsByRules(collations_.Effective(collations_.MergedCollation(pair)));
   for (size_t i = 0; i < left.size(); ++i) {  // without a collation the comparison fails, so it cannot be hashed
     const ExprPtr sides[] = {left[i], MakeColumn(0, output.result[i].type, "")};
-    by_rules = by_rules || MergedCollation(sides) == kUnclearCollation;
+    by_rules = by_rules || collations_.MergedCollation(sides) == kUnclearCollation;
   }
   if ((left.size() > 1 && name != "=" && !turned) || by_rules) {
     // Each row is compared inside the subquery; ANY and ALL are then over what came out.
     RETURN_IF_ERROR(CompareInside(name, left, expr.position, output));
     const ExprPtr yes = MakeConstant({oid::kBool}, Datum::Bool(true));
     out->args = {yes};
-    out->operators = {options_.functions.ExactOperator("=", oid::kBool, oid::kBool)};
+    out->operators = {context_.options().functions.ExactOperator("=", oid::kBool, oid::kBool)};
     out->index = kComparesRow;
     out->query = std::move(output.root);
     return ExprPtr(std::move(out));
   }
-  if (turned) out->subquery_kind = P::SubqueryKind::kAny;
+  if (turned) out->subquery_kind = ParsedExpr::SubqueryKind::kAny;
   std::vector<Type> types;
   for (size_t i = 0; i < left.size(); ++i) {
-    auto resolved = ResolveOperator(options_.functions, turned ? "=" : name, left[i]->type.oid,
-                                    output.result[i].type.oid);
-    if (!resolved.ok()) return At(resolved.status(), expr.position);
+    auto resolved = functions_.ChooseOperator(turned ? "=" : name, left[i]->type.oid, output.result[i].type.oid);
+    if (!resolved.ok()) return context_.At(resolved.status(), expr.position);
     if (resolved->op->result != oid::kBool)
-      return Error("42804", "operator must return type boolean", expr.position);
-    ASSIGN_OR_RETURN(ExprPtr arg, Coerce(left[i], {resolved->left}, CastContext::kImplicit));
+      return context_.Error("42804", "operator must return type boolean", expr.position);
+    ASSIGN_OR_RETURN(ExprPtr arg, coercer_.Coerce(left[i], {resolved->left}, CastContext::kImplicit));
     out->args.push_back(std::move(arg));
     out->operators.push_back(resolved->op);
     types.push_back({resolved->right});
   }
-  RETURN_IF_ERROR(CoerceOutput(output, types, CastContext::kImplicit, "IN"));
+  RETURN_IF_ERROR(coercer_.CoerceOutput(output, types, CastContext::kImplicit, "IN"));
   out->query = std::move(output.root);
   return turned ? MakeNot(std::move(out)) : ExprPtr(std::move(out));
+}
+
+StatusOr<ExprPtr> ExpressionBinder::SetReturning(const ParsedExpr& expr, const Scope& scope) {
+  RETURN_IF_ERROR(functions_.NoAggregateSyntax(expr));
+  ASSIGN_OR_RETURN(std::vector<ExprPtr> args, Arguments(expr, scope));
+  ASSIGN_OR_RETURN(ExprPtr out, functions_.SetFunctionOf(expr, std::move(args)));
+  if (out->function && out->function->rows && out->type.oid == oid::kRecord && out->function->outputs.empty())
+    return context_.Error("0A000", "could not determine row type for result of " + expr.names.back())
+        .WithHint(
+            "Provide a non-null record argument, or call the function in the FROM clause using a column "
+            "definition list.");
+  constexpr std::string_view kHint = "You might be able to move the set-returning function into a LATERAL FROM item.";
+  if (scope.in_aggregate || scope.in_window)
+    return context_
+        .Error("0A000",
+               std::string(scope.in_aggregate ? "aggregate" : "window") +
+                   " function calls cannot contain set-returning function calls",
+               expr.position)
+        .WithHint(kHint);
+  if (scope.clause == "functions in FROM")
+    return context_.Error("0A000", "set-returning functions must appear at top level of FROM", expr.position);
+  if ((scope.allowed & Scope::kSets) == 0)
+    return context_.Error("0A000",
+                          "set-returning functions are not allowed in " +
+                              std::string(scope.clause.starts_with("window ") ? "window definitions"
+                                          : scope.clause.empty()              ? "this context"
+                                                                              : scope.clause),
+                          expr.position);
+  ++context_.nesting().sets;
+  last_set_position_ = expr.position;
+  return out->function && BuildsUncheckedValues(*out->function) ? coercer_.Ruled(std::move(out))
+                                                                : StatusOr<ExprPtr>(std::move(out));
+}
+
+StatusOr<ExprPtr> ExpressionBinder::WindowExpr(const ParsedExpr& expr, const Scope& scope) {
+  if (scope.in_aggregate)
+    return context_.Error("42803", "aggregate function calls cannot contain window function calls", expr.position);
+  if (scope.in_window) return context_.Error("42P20", "window function calls cannot be nested", expr.position);
+  if (!scope.query || (scope.allowed & Scope::kWindows) == 0)
+    return context_.Error(
+        "42P20",
+        "window functions are not allowed in " + std::string(scope.clause.empty() ? "this context" : scope.clause),
+        expr.position);
+  if (expr.distinct) return context_.Error("0A000", "DISTINCT is not implemented for window functions", expr.position);
+  if (!expr.order_by.empty())
+    return context_.Error("0A000", "aggregate ORDER BY is not implemented for window functions", expr.position);
+  Scope inner = scope;
+  inner.in_window = true;
+  std::vector<ExprPtr> args;
+  for (const ParsedExprPtr& arg : expr.args) {
+    ASSIGN_OR_RETURN(ExprPtr bound, Bind(*arg, inner));
+    args.push_back(std::move(bound));
+  }
+  WindowCall call;
+  RETURN_IF_ERROR(functions_.WindowFunctionOf(expr, args, call));
+  if (expr.filter) {
+    inner.Enter("FILTER");
+    ASSIGN_OR_RETURN(const ExprPtr filter, Bind(*expr.filter, inner));
+    ASSIGN_OR_RETURN(call.filter, coercer_.CoerceBool(filter, "FILTER"));
+  }
+  const ParsedWindow* window = expr.over.get();
+  if (!window->name.empty()) {
+    const std::span<const ParsedWindow> named = scope.query->select->windows;
+    const auto found =
+        std::find_if(named.begin(), named.end(), [&](const ParsedWindow& w) { return w.name == window->name; });
+    if (found == named.end())
+      return context_.Error("42704", "window \"" + window->name + "\" does not exist", window->position);
+    window = &*found;
+  }
+  const ExprPtr out = MakeColumn(call.output.id, call.output.type, call.output.name);
+  scope.query->window_calls.push_back({std::move(call), window});
+  return out;
+}
+
+// The column stands for the call until the groups are known (GroupingValues).
+StatusOr<ExprPtr> ExpressionBinder::GroupingExpr(const ParsedExpr& expr, const Scope& scope) {
+  constexpr size_t kArgumentsMax = 31;
+  if (expr.args.size() > kArgumentsMax)
+    return context_.Error("54023", "GROUPING must have fewer than 32 arguments", expr.position);
+  AggregateCall call;  // belongs to a query as an aggregate does
+  for (const ParsedExprPtr& arg : expr.args) {
+    ASSIGN_OR_RETURN(ExprPtr bound, Bind(*arg, scope));
+    call.args.push_back(std::move(bound));
+  }
+  ASSIGN_OR_RETURN(const Scope* const level, LevelOf(call, scope));
+  if (!level->query || (level->allowed & Scope::kAggregates) == 0)
+    return context_.Error("42803", "grouping operations are not allowed in " + std::string(level->clause),
+                          expr.position);
+  if (level->in_aggregate) return context_.Error("42803", "aggregate function calls cannot be nested", expr.position);
+  // From a subquery PostgreSQL knows columns alone.
+  const auto is_column = [](const ExprPtr& arg) { return arg->kind == Expr::Kind::kColumn; };
+  const auto other = std::find_if_not(call.args.begin(), call.args.end(), is_column);
+  if (level != &scope && other != call.args.end()) return context_.At(NoGroupingExpression(), (*other)->position);
+  std::vector<QueryState::Grouping>& known = level->query->groupings;
+  auto same = std::find_if(known.begin(), known.end(), [&](const QueryState::Grouping& other) {
+    return std::equal(call.args.begin(), call.args.end(), other.args.begin(), other.args.end(),
+                      [](const ExprPtr& a, const ExprPtr& b) { return SameExpr(*a, *b); });
+  });
+  if (same == known.end())
+    same = known.insert(known.end(), {std::move(call.args), {context_.NewColumn(), "grouping", {oid::kInt4}}});
+  return MakeColumn(same->output.id, same->output.type, same->output.name);
 }
 
 }  // namespace orrery::sql

@@ -3,7 +3,8 @@
 #include <numeric>
 #include <utility>
 
-#include "sql/binder/statement_binder.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/expr/column_resolver.h"
 
 namespace orrery::sql {
 
@@ -57,10 +58,10 @@ class Nearest {
 }  // namespace
 
 // `table` is empty where the column was written without one.
-Status ExpressionBinder::MissingColumn(std::string_view table, const std::string& name, const Scope& scope,
-                                      int position) const {
+Status ColumnResolver::MissingColumn(std::string_view table, const std::string& name, const Scope& scope,
+                                     int position) const {
   const std::string full = table.empty() ? "\"" + name + "\"" : std::string(table) + "." + name;
-  const Status missing = Error("42703", "column " + full + " does not exist", position);
+  const Status missing = context_.Error("42703", "column " + full + " does not exist", position);
   Nearest nearest;
   for (const Scope* level = &scope; level; level = level->parent)
     for (const ScopeColumn& column : level->columns) {

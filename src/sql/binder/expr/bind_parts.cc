@@ -4,7 +4,9 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/user_types.h"
-#include "sql/binder/statement_binder.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/type_coercer.h"
 
 namespace orrery::sql {
 
@@ -14,34 +16,35 @@ StatusOr<ExprPtr> ExpressionBinder::AssignPart(ExprPtr old, const AssignedPart& 
   // Of several assignments to parts of one column only the last result has to satisfy the column's domain.
   if (old->kind == Expr::Kind::kCast && old->cast->domain_type == type.oid) old = ExprPtr(old->args[0]);
   ASSIGN_OR_RETURN(const ExprPtr value, AssignStep(old, type, part, 0, scope));
-  return Assign(value, part.column, part.position);
+  return coercer_.Assign(value, part.column, part.position);
 }
 
 StatusOr<ExprPtr> ExpressionBinder::AssignStep(const ExprPtr& old, Type type, const AssignedPart& part, size_t step,
                                               const Scope& scope) {
-  RETURN_IF_ERROR(stack_.Check());
+  RETURN_IF_ERROR(context_.stack().Check());
   if (step < part.steps.size()) {
     ASSIGN_OR_RETURN(const ExprPtr changed, part.steps[step].field.empty() ? AssignElement(old, type, part, step, scope)
                                                                            : AssignField(old, type, part, step, scope));
-    return step == 0 ? ExprOr(changed) : Coerce(changed, type, CastContext::kAssignment);
+    return step == 0 ? StatusOr<ExprPtr>(changed) : coercer_.Coerce(changed, type, CastContext::kAssignment);
   }
-  if (part.value.kind == P::Kind::kDefault) {
+  if (part.value.kind == ParsedExpr::Kind::kDefault) {
     const std::string what = part.steps.back().field.empty() ? "an array element" : "a subfield";
-    return Error("0A000", "cannot set " + what + " to DEFAULT", part.position);
+    return context_.Error("0A000", "cannot set " + what + " to DEFAULT", part.position);
   }
   ASSIGN_OR_RETURN(const ExprPtr value, BindAs(part.value, scope, type, CastContext::kAssignment));
   if (value->type.oid != oid::kUnknown &&
-      !CanCast(options_.functions, value->type.oid, type.oid, CastContext::kAssignment)) {
+      !CanCast(context_.options().functions, value->type.oid, type.oid, CastContext::kAssignment)) {
     const ParsedStep& last = part.steps.back();
     const std::string what = last.field.empty() ? "subscripted assignment to \"" + part.column.name + "\" requires"
                                                 : "subfield \"" + last.field + "\" is of";
-    return Error("42804",
-                 what + " type " + std::string(TypeName(type.oid)) + " but expression is of type " +
-                     std::string(TypeName(value->type.oid)),
-                 value->position)
+    return context_
+        .Error("42804",
+               what + " type " + std::string(TypeName(type.oid)) + " but expression is of type " +
+                   std::string(TypeName(value->type.oid)),
+               value->position)
         .WithHint("You will need to rewrite or cast the expression.");
   }
-  return Coerce(value, type, CastContext::kAssignment);
+  return coercer_.Coerce(value, type, CastContext::kAssignment);
 }
 
 StatusOr<ExprPtr> ExpressionBinder::AssignField(const ExprPtr& old, Type type, const AssignedPart& part, size_t step,
@@ -49,15 +52,15 @@ StatusOr<ExprPtr> ExpressionBinder::AssignField(const ExprPtr& old, Type type, c
   const std::string& name = part.steps[step].field;
   const std::string cannot = "cannot assign to field \"" + name + "\" of column \"" + part.column.name + "\" because ";
   if (RepresentedAs(type.oid) != oid::kRecord)
-    return Error("42804", cannot + "its type " + std::string(TypeName(type.oid)) + " is not a composite type",
-                 part.position);
+    return context_.Error("42804", cannot + "its type " + std::string(TypeName(type.oid)) + " is not a composite type",
+                          part.position);
   const Oid row_type = BaseTypeOf(type.oid);
   const UserType* const made = FindUserType(row_type);
   for (size_t i = 0; made != nullptr && i < made->fields.size(); ++i) {
     if (made->fields[i].dropped || made->fields[i].name != name) continue;
     const Type field = made->fields[i].type;
     const ExprPtr position = MakeConstant({oid::kInt4}, Datum::Int(int64_t(i)));
-    ASSIGN_OR_RETURN(const ExprPtr row, Coerce(old, {row_type}, CastContext::kImplicit));
+    ASSIGN_OR_RETURN(const ExprPtr row, coercer_.Coerce(old, {row_type}, CastContext::kImplicit));
     auto before = New(Expr::Kind::kFunction, field, part.position);
     before->function = &RecordField();
     before->args = {row, position};
@@ -67,8 +70,8 @@ StatusOr<ExprPtr> ExpressionBinder::AssignField(const ExprPtr& old, Type type, c
     out->args = {row, position, std::move(value)};
     return ExprPtr(std::move(out));
   }
-  return Error("42703", cannot + "there is no such column in data type " + std::string(TypeName(type.oid)),
-               part.position);
+  return context_.Error("42703", cannot + "there is no such column in data type " + std::string(TypeName(type.oid)),
+                        part.position);
 }
 
 // All subscripts in a row are of one array.
@@ -78,11 +81,11 @@ StatusOr<ExprPtr> ExpressionBinder::AssignElement(const ExprPtr& old, Type type,
   if (array_type == oid::kJsonb) return AssignJsonPart(old, part, step, scope);
   const Type element{ElementTypeOf(array_type), type.typmod};
   if (element.oid == oid::kInvalid)
-    return Error(
+    return context_.Error(
         "42804",
         "cannot subscript type " + std::string(TypeName(type.oid)) + " because it does not support subscripting",
         part.position);
-  ASSIGN_OR_RETURN(const ExprPtr array, Coerce(old, {array_type}, CastContext::kImplicit));
+  ASSIGN_OR_RETURN(const ExprPtr array, coercer_.Coerce(old, {array_type}, CastContext::kImplicit));
   size_t next = step;
   while (next < part.steps.size() && part.steps[next].field.empty()) ++next;
   const std::span<const ParsedStep> steps = part.steps.subspan(step, next - step);
@@ -113,7 +116,7 @@ StatusOr<ExprPtr> ExpressionBinder::AssignSlice(const ExprPtr& array, ExprPtr va
   out->function = &ArraySliceAssignment();
   out->args = {array, std::move(value)};
   for (const ParsedStep& step : steps) {
-    for (const P* const bound : {step.lower.get(), step.upper.get()}) {
+    for (const ParsedExpr* const bound : {step.lower.get(), step.upper.get()}) {
       ExprPtr subscript = MakeConstant({oid::kInt4}, Datum::Int(1));
       if (bound != nullptr) {
         ASSIGN_OR_RETURN(subscript, ArrayIndex(*bound, scope));

@@ -3,7 +3,7 @@
 
 #include "orrery/sql/binder/relation.h"
 #include "orrery/sql/types/record.h"
-#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/column_resolver.h"
 
 namespace orrery::sql {
 
@@ -44,7 +44,7 @@ std::vector<RowColumn> ColumnsOfMadeRow(const Expr& row) {
 }  // namespace
 
 // Empty where that is not known, or differs from row to row. Fields without a name are f1, f2 …
-std::vector<RowColumn> ExpressionBinder::ColumnsOfRow(const Expr& row) const {
+std::vector<RowColumn> ColumnResolver::ColumnsOfRow(const Expr& row) const {
   std::vector<const Expr*> values;  // the row is one of them
   switch (row.kind) {
     case Expr::Kind::kColumn: {
@@ -75,7 +75,7 @@ std::vector<RowColumn> ExpressionBinder::ColumnsOfRow(const Expr& row) const {
 }
 
 // Of a column of a query: what has made it is looked for below.
-std::vector<RowColumn> ExpressionBinder::ColumnsOfRowIn(const Relation& query, ColumnId column) const {
+std::vector<RowColumn> ColumnResolver::ColumnsOfRowIn(const Relation& query, ColumnId column) const {
   const Relation* next = nullptr;
   for (const Relation* at = &query;; at = next) {
     if (const auto found = row_columns_.find(column); found != row_columns_.end()) return found->second;
@@ -95,7 +95,7 @@ std::vector<RowColumn> ExpressionBinder::ColumnsOfRowIn(const Relation& query, C
 }
 
 // `columns` have the rows of those of `query`, in their order.
-void ExpressionBinder::NoteRowColumns(const Relation& query, std::span<const RelationColumn> columns) {
+void ColumnResolver::NoteRowColumns(const Relation& query, std::span<const RelationColumn> columns) {
   for (size_t i = 0; i < columns.size() && i < query.columns.size(); ++i) {
     if (columns[i].type.oid != oid::kRecord) continue;
     std::vector<RowColumn> found = ColumnsOfRowIn(query, query.columns[i].id);

@@ -8,8 +8,9 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/record.h"
-#include "sql/binder/expr/domain_rules.h"
-#include "sql/binder/statement_binder.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/expr/function_resolver.h"
+#include "sql/binder/expr/type_coercer.h"
 
 namespace orrery::sql {
 
@@ -26,20 +27,6 @@ std::shared_ptr<Expr> SetExpr(SetFunction kind, Type type, std::vector<ExprPtr> 
   return out;
 }
 
-// Those whose own arguments hold none.
-void CollectInnermost(const ExprPtr& expr, std::vector<ExprPtr>& out) {
-  if (!expr) return;
-  if (expr->kind != Expr::Kind::kSet ||
-      std::any_of(expr->args.begin(), expr->args.end(), [](const ExprPtr& arg) { return HasSet(*arg); })) {
-    for (const ExprPtr& arg : expr->args) CollectInnermost(arg, out);
-    return;
-  }
-  const bool known = std::any_of(out.begin(), out.end(), [&](const ExprPtr& other) {
-    return other == expr || (VolatilityOf(*expr) != Volatility::kVolatile && SameExpr(*other, *expr));
-  });
-  if (!known) out.push_back(expr);
-}
-
 }  // namespace
 
 bool HasSet(const Expr& expr) {
@@ -47,68 +34,21 @@ bool HasSet(const Expr& expr) {
   return std::any_of(expr.args.begin(), expr.args.end(), [](const ExprPtr& arg) { return arg && HasSet(*arg); });
 }
 
-ExprPtr ReplaceSets(const ExprPtr& expr, const Expansions& known) {
-  if (!expr || known.empty()) return expr;
-  if (expr->kind == Expr::Kind::kSet) {
-    for (const auto& [set, column] : known)
-      if (set == expr) return column;
-    for (const auto& [set, column] : known)
-      if (SameExpr(*set, *expr)) return column;
-  }
-  return MapChildren(expr, [&](const ExprPtr& child) { return ReplaceSets(child, known); });
-}
-
-bool ExpressionBinder::ReturnsSet(std::string_view name) const {
+bool FunctionResolver::ReturnsSet(std::string_view name) const {
   static constexpr std::string_view kNames[] = {
       "generate_series",       "unnest",         "generate_subscripts", "string_to_table",
       "regexp_split_to_table", "regexp_matches", "_pg_expandarray"};
   if (std::ranges::find(kNames, name) != std::end(kNames)) return true;
-  const auto overloads = options_.functions.Overloads(name);
+  const auto overloads = Overloads(name);
   return std::any_of(overloads.begin(), overloads.end(), [](const sql::Function* f) { return f->rows != nullptr; });
 }
 
-StatusOr<ExprPtr> ExpressionBinder::SetReturning(const P& expr, const Scope& scope) {
-  RETURN_IF_ERROR(NoAggregateSyntax(expr));
-  ASSIGN_OR_RETURN(std::vector<ExprPtr> args, Arguments(expr, scope));
-  ASSIGN_OR_RETURN(ExprPtr out, SetFunctionOf(expr, std::move(args)));
-  if (out->function && out->function->rows && out->type.oid == oid::kRecord && out->function->outputs.empty())
-    return Error("0A000", "could not determine row type for result of " + expr.names.back())
-        .WithHint("Provide a non-null record argument, or call the function in the FROM clause using a column "
-                  "definition list.");
-  constexpr std::string_view kHint = "You might be able to move the set-returning function into a LATERAL FROM item.";
-  if (scope.in_aggregate || scope.in_window)
-    return Error("0A000",
-                 std::string(scope.in_aggregate ? "aggregate" : "window") +
-                     " function calls cannot contain set-returning function calls",
-                 expr.position)
-        .WithHint(kHint);
-  if (scope.clause == "functions in FROM")
-    return Error("0A000", "set-returning functions must appear at top level of FROM", expr.position);
-  if ((scope.allowed & Scope::kSets) == 0)
-    return Error("0A000",
-                 "set-returning functions are not allowed in " + std::string(scope.clause.starts_with("window ")
-                                                                                 ? "window definitions"
-                                                                             : scope.clause.empty() ? "this context"
-                                                                                                    : scope.clause),
-                 expr.position);
-  ++sets_;
-  last_set_position_ = expr.position;
-  return out->function && BuildsUncheckedValues(*out->function) ? Ruled(std::move(out)) : ExprOr(std::move(out));
-}
-
-// CASE and COALESCE may leave a function out: how many rows there would be then is undefined.
-Status ExpressionBinder::NoSets(int sets_before, std::string_view construct) const {
-  if (sets_ == sets_before) return OkStatus();
-  return Error("0A000", "set-returning functions are not allowed in " + std::string(construct), last_set_position_)
-      .WithHint("You might be able to move the set-returning function into a LATERAL FROM item.");
-}
-
-StatusOr<ExprPtr> ExpressionBinder::SetFunctionOf(const P& expr, std::vector<ExprPtr> args) {
+StatusOr<ExprPtr> FunctionResolver::SetFunctionOf(const ParsedExpr& expr, std::vector<ExprPtr> args) {
   const std::string& name = expr.names.back();
   if (name == "generate_series") return Series(expr, std::move(args));
   if (name == "generate_subscripts") return Subscripts(expr, args);
   if (name == "_pg_expandarray") return ExpandedArray(expr, args);
-  const auto overloads = options_.functions.Overloads(name);
+  const auto overloads = Overloads(name);
   if (std::any_of(overloads.begin(), overloads.end(), [](const sql::Function* f) { return f->rows != nullptr; }))
     return RowsOf(name, expr, std::move(args));
   ExprPtr array;
@@ -131,7 +71,7 @@ StatusOr<ExprPtr> ExpressionBinder::SetFunctionOf(const P& expr, std::vector<Exp
     ASSIGN_OR_RETURN(array, CallFunction(maker, args, expr.position));
   }
   if (array->type.oid == oid::kUnknown)
-    return Error("42725", "function unnest(unknown) is not unique", expr.position)
+    return context_.Error("42725", "function unnest(unknown) is not unique", expr.position)
         .WithHint("Could not choose a best candidate function. You might need to add explicit type casts.");
   // The rows of regexp_matches are arrays themselves.
   const bool rows_are_arrays = name == "regexp_matches";
@@ -141,25 +81,25 @@ StatusOr<ExprPtr> ExpressionBinder::SetFunctionOf(const P& expr, std::vector<Exp
 }
 
 // A call of a function that has `rows`. Several outputs make one row, unless FROM takes them apart.
-StatusOr<ExprPtr> ExpressionBinder::RowsOf(std::string_view name, const P& expr, std::vector<ExprPtr> args) {
+StatusOr<ExprPtr> FunctionResolver::RowsOf(std::string_view name, const ParsedExpr& expr, std::vector<ExprPtr> args) {
   std::vector<Oid> types;
   for (const ExprPtr& arg : args) types.push_back(arg->type.oid);
-  auto resolved = ResolveFunction(options_.functions, name, types);
-  if (!resolved.ok()) return At(resolved.status(), expr.position);
+  auto resolved = ChooseFunction(name, types);
+  if (!resolved.ok()) return context_.At(resolved.status(), expr.position);
   for (size_t i = 0; i < args.size(); ++i) {
-    ASSIGN_OR_RETURN(args[i], Coerce(args[i], {resolved->argument_types[i]}, CastContext::kImplicit));
+    ASSIGN_OR_RETURN(args[i], coercer_.Coerce(args[i], {resolved->argument_types[i]}, CastContext::kImplicit));
   }
   auto out = SetExpr(SetFunction::kRows, {resolved->result}, std::move(args), expr);
   out->function = resolved->function;
-  required_.Call(*out->function);
+  context_.required().Call(*out->function);
   return ExprPtr(std::move(out));
 }
 
-StatusOr<ExprPtr> ExpressionBinder::Series(const P& expr, std::vector<ExprPtr> args) {
+StatusOr<ExprPtr> FunctionResolver::Series(const ParsedExpr& expr, std::vector<ExprPtr> args) {
   if (args.size() != 2 && args.size() != 3) return NoSuchFunction(expr, args);
   std::vector<Oid> types;
   for (const ExprPtr& arg : args) types.push_back(arg->type.oid);
-  auto common = CommonType(options_.functions, std::span(types).first(2), "generate_series");
+  auto common = CommonType(context_.options().functions, std::span(types).first(2), "generate_series");
   if (!common.ok()) return NoSuchFunction(expr, args);
   Oid type = *common;
   Oid step = type;
@@ -168,7 +108,7 @@ StatusOr<ExprPtr> ExpressionBinder::Series(const P& expr, std::vector<ExprPtr> a
     step = oid::kInterval;
     if (args.size() == 2) return NoSuchFunction(expr, args);
   } else if (args.size() == 3) {
-    common = CommonType(options_.functions, types, "generate_series");
+    common = CommonType(context_.options().functions, types, "generate_series");
     if (!common.ok()) return NoSuchFunction(expr, args);
     type = step = *common;
   }
@@ -177,21 +117,21 @@ StatusOr<ExprPtr> ExpressionBinder::Series(const P& expr, std::vector<ExprPtr> a
   if (open) {
     std::string list;
     for (const Oid t : types) list += (list.empty() ? "" : ", ") + std::string(TypeName(t));
-    return Error("42725", "function generate_series(" + list + ") is not unique", expr.position)
+    return context_.Error("42725", "function generate_series(" + list + ") is not unique", expr.position)
         .WithHint("Could not choose a best candidate function. You might need to add explicit type casts.");
   }
   if (step != oid::kInterval && type != oid::kInt4 && type != oid::kInt8 && type != oid::kNumeric)
     return NoSuchFunction(expr, args);
   for (size_t i = 0; i < args.size(); ++i) {
-    if (!CanCast(options_.functions, types[i], i == 2 ? step : type, CastContext::kImplicit) &&
+    if (!CanCast(context_.options().functions, types[i], i == 2 ? step : type, CastContext::kImplicit) &&
         types[i] != oid::kUnknown)
       return NoSuchFunction(expr, args);
-    ASSIGN_OR_RETURN(args[i], Coerce(args[i], {i == 2 ? step : type}, CastContext::kImplicit));
+    ASSIGN_OR_RETURN(args[i], coercer_.Coerce(args[i], {i == 2 ? step : type}, CastContext::kImplicit));
   }
   auto out = SetExpr(SetFunction::kSeries, {type}, std::move(args), expr);
   if (step == oid::kInterval) {
-    const sql::Operator* plus = options_.functions.ExactOperator("+", type, oid::kInterval);
-    if (!plus) return At(UnsupportedError("generate_series of " + std::string(TypeName(type))), expr.position);
+    const sql::Operator* plus = context_.options().functions.ExactOperator("+", type, oid::kInterval);
+    if (!plus) return context_.At(UnsupportedError("generate_series of " + std::string(TypeName(type))), expr.position);
     out->function = plus->function;
   }
   return ExprPtr(std::move(out));
@@ -199,7 +139,7 @@ StatusOr<ExprPtr> ExpressionBinder::Series(const P& expr, std::vector<ExprPtr> a
 
 // information_schema._pg_expandarray, by which drivers read keys: the elements x of an array and their numbers n. The
 // modifier of such a row's type is the type of x; Field knows it by that.
-StatusOr<ExprPtr> ExpressionBinder::ExpandedArray(const P& expr, const std::vector<ExprPtr>& args) {
+StatusOr<ExprPtr> FunctionResolver::ExpandedArray(const ParsedExpr& expr, const std::vector<ExprPtr>& args) {
   const Oid element = args.size() == 1 ? ElementTypeOf(args[0]->type.oid) : oid::kInvalid;
   if (element == oid::kInvalid) return NoSuchFunction(expr, args);
   ASSIGN_OR_RETURN(ExprPtr count, CallFunction("cardinality", args, expr.position));
@@ -215,7 +155,7 @@ StatusOr<ExprPtr> ExpressionBinder::ExpandedArray(const P& expr, const std::vect
 }
 
 // generate_subscripts(array, dimension [, reverse]): a series between the bounds of the array.
-StatusOr<ExprPtr> ExpressionBinder::Subscripts(const P& expr, const std::vector<ExprPtr>& args) {
+StatusOr<ExprPtr> FunctionResolver::Subscripts(const ParsedExpr& expr, const std::vector<ExprPtr>& args) {
   if (args.size() != 2 && args.size() != 3) return NoSuchFunction(expr, args);
   const std::vector<ExprPtr> array(args.begin(), args.begin() + 2);
   std::vector<ExprPtr> ends;
@@ -224,7 +164,7 @@ StatusOr<ExprPtr> ExpressionBinder::Subscripts(const P& expr, const std::vector<
     ends.push_back(std::move(end));
   }
   if (args.size() == 3) {
-    ASSIGN_OR_RETURN(const ExprPtr reverse, Coerce(args[2], {oid::kBool}, CastContext::kImplicit));
+    ASSIGN_OR_RETURN(const ExprPtr reverse, coercer_.Coerce(args[2], {oid::kBool}, CastContext::kImplicit));
     const ExprPtr forward = MakeNot(reverse);
     const auto choose = [&](const ExprPtr& down, const ExprPtr& up) {
       auto out = std::make_shared<Expr>();
@@ -237,49 +177,6 @@ StatusOr<ExprPtr> ExpressionBinder::Subscripts(const P& expr, const std::vector<
     ends = {choose(ends[1], ends[0]), choose(ends[0], ends[1]), choose(step(-1), step(1))};
   }
   return ExprPtr(SetExpr(SetFunction::kSeries, {oid::kInt4}, std::move(ends), expr));
-}
-
-// Puts kProjectSet nodes over `relation` and their columns into `exprs`: one node for each depth of nesting, since
-// functions of one depth advance together. `known` are those that lower nodes have computed already.
-void StatementBinder::ExpandSets(RelationPtr& relation, std::span<ExprPtr* const> exprs, Expansions& known) {
-  for (ExprPtr* const expr : exprs) *expr = ReplaceSets(*expr, known);
-  while (true) {
-    std::vector<ExprPtr> sets;
-    for (ExprPtr* const expr : exprs) CollectInnermost(*expr, sets);
-    if (sets.empty()) return;
-    auto node = std::make_shared<Relation>();
-    node->kind = Relation::Kind::kProjectSet;
-    node->columns = relation->columns;
-    Expansions here;
-    for (const ExprPtr& set : sets) {
-      SetCall& call = node->sets.emplace_back();
-      call.kind = SetFunction(set->index);
-      call.function_name = set->name;
-      call.function = set->function;
-      call.args = set->args;
-      call.outputs = {{.id = NewColumn(), .name = set->name, .type = set->type}};
-      node->columns.push_back(call.outputs[0]);
-      here.emplace_back(set, MakeColumn(call.outputs[0].id, set->type, set->name));
-    }
-    node->inputs = {std::move(relation)};
-    relation = std::move(node);
-    for (ExprPtr* const expr : exprs) *expr = ReplaceSets(*expr, here);
-    known.insert(known.end(), here.begin(), here.end());
-  }
-}
-
-// The only row of INSERT's VALUES is like a select list: set-returning functions make several rows of it.
-RelationPtr StatementBinder::ExpandRow(RelationPtr values) {
-  auto project = std::make_shared<Relation>();
-  project->kind = Relation::Kind::kProject;
-  project->columns = std::exchange(values->columns, {});
-  project->exprs = std::exchange(values->rows[0], {});
-  std::vector<ExprPtr*> exprs;
-  for (ExprPtr& expr : project->exprs) exprs.push_back(&expr);
-  Expansions known;
-  ExpandSets(values, exprs, known);
-  project->inputs = {std::move(values)};
-  return project;
 }
 
 }  // namespace orrery::sql

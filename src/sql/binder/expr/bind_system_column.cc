@@ -1,7 +1,10 @@
 // System columns (PostgreSQL documentation, "System Columns"), as far as there is something true to say of them;
 // docs/guide/postgresql.md says what clients may do with each.
 #include "orrery/sql/types/system_types.h"
-#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/expr/column_resolver.h"
+#include "sql/binder/expr/expr_nodes.h"
+#include "sql/binder/expr/function_resolver.h"
 
 namespace orrery::sql {
 namespace {
@@ -11,13 +14,13 @@ bool IsInteger(Oid type) { return type == oid::kInt2 || type == oid::kInt4 || ty
 }  // namespace
 
 // `of` is a table, not a view or a function; `name` one of IsSystemColumn.
-StatusOr<ExprPtr> ExpressionBinder::SystemColumn(const ScopeTable& of, const Scope& level, const std::string& name,
-                                                 int position) {
+StatusOr<ExprPtr> ColumnResolver::SystemColumn(const ScopeTable& of, const Scope& level, const std::string& name,
+                                               int position) {
   constexpr uint32_t kNoColumn = UINT32_MAX;  // nobody is granted one: the privilege on the whole table is needed
   std::vector<ExprPtr> columns;
   for (const ScopeColumn& column : level.columns) {
     if (column.table != of.alias) continue;
-    if (columns.empty()) required_.Need(column.mention, privilege::kSelect, kNoColumn);
+    if (columns.empty()) context_.required().Need(column.mention, privilege::kSelect, kNoColumn);
     columns.push_back(MakeColumn(column.id, column.type, column.name));
   }
   const std::string full = of.alias + "." + name;
@@ -31,8 +34,8 @@ StatusOr<ExprPtr> ExpressionBinder::SystemColumn(const ScopeTable& of, const Sco
     value = MakeConstant({oid::kXid}, Datum::Int(0));
   } else if (name == "xmin" && of.table->virtual_table) {
     // Its rows are made as they are read: tools that look for what has changed since find all of it.
-    ASSIGN_OR_RETURN(const ExprPtr number, CallFunction("pg_current_xact_id", {}, position));
-    ASSIGN_OR_RETURN(value, CallFunction("xid", {number}, position));
+    ASSIGN_OR_RETURN(const ExprPtr number, functions_.CallFunction("pg_current_xact_id", {}, position));
+    ASSIGN_OR_RETURN(value, functions_.CallFunction("xid", {number}, position));
   } else if ((name == "cmin" || name == "cmax") && of.table->virtual_table) {
     value = MakeConstant({oid::kCid}, Datum::Int(0));
   } else if (name == "ctid" && of.table->key().size() == 1 && IsInteger(of.present.type.oid)) {
@@ -42,7 +45,7 @@ StatusOr<ExprPtr> ExpressionBinder::SystemColumn(const ScopeTable& of, const Sco
     address->name = full;
     value = std::move(address);
   }
-  if (!value) return At(UnsupportedError("system column " + name), position);
+  if (!value) return context_.At(UnsupportedError("system column " + name), position);
   if (of.nullable && value->kind == Expr::Kind::kConstant) {
     auto missing = New(Expr::Kind::kIsNull, {oid::kBool}, position);
     missing->args.push_back(PresenceOf(of, columns, position));

@@ -1,15 +1,24 @@
 // Types of expressions: implicit casts, literals of open type, parameter inference, constant folding.
 #include <algorithm>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
 
 #include "orrery/sql/types/acl_item.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
-#include "sql/binder/expr/collations.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/catalog_resolver.h"
+#include "sql/binder/expr/collation_resolver.h"
 #include "sql/binder/expr/constant_evaluation.h"
 #include "sql/binder/expr/constant_parts.h"
+#include "sql/binder/expr/expr_nodes.h"
+#include "sql/binder/expr/type_coercer.h"
 #include "sql/binder/query/query_notes.h"
-#include "sql/binder/statement_binder.h"
 
 namespace orrery::sql {
 
@@ -29,18 +38,6 @@ bool IsName(std::string_view text) { return text.find_first_not_of("0123456789")
 
 }  // namespace
 
-ExprPtr ExpressionBinder::CastExpr(ExprPtr arg, CastPath path) {
-  auto out = std::make_shared<Expr>();
-  out->kind = Expr::Kind::kCast;
-  out->type = path.result();
-  if (out->type.collation == 0 && arg->type.collation != 0 && IsCollatable(out->type.oid))
-    out->type.collation = arg->type.collation;
-  out->position = arg->position;
-  out->cast = std::make_shared<const CastPath>(std::move(path));
-  out->args.push_back(std::move(arg));
-  return out;
-}
-
 namespace {
 // What constants leave of it has another modifier. That is told of the plan (planned_modifiers.cc), not before.
 bool ChoosesModifier(const Expr& expr) {
@@ -51,18 +48,18 @@ bool ChoosesModifier(const Expr& expr) {
 }
 }  // namespace
 
-ExprPtr ExpressionBinder::Fold(ExprPtr expr) {
-  if (expr->function != nullptr) required_.Call(*expr->function);
-  if (expr->cast != nullptr && expr->cast->function != nullptr) required_.Call(*expr->cast->function);
-  expr = Collated(std::move(expr));
-  if (!folds_ || expr->kind == Expr::Kind::kConstant || expr->args.empty()) return expr;
+ExprPtr TypeCoercer::Fold(ExprPtr expr) {
+  if (expr->function != nullptr) context_.required().Call(*expr->function);
+  if (expr->cast != nullptr && expr->cast->function != nullptr) context_.required().Call(*expr->cast->function);
+  expr = collations_.Collated(std::move(expr));
+  if (!context_.mode().folds || expr->kind == Expr::Kind::kConstant || expr->args.empty()) return expr;
   for (const ExprPtr& arg : expr->args)
     if (!arg || !IsConstant(*arg)) return expr;
   if (ChoosesModifier(*expr) || IsRowOrder(*expr)) return expr;
   if (VolatilityOf(*expr) != Volatility::kImmutable) return expr;
   EvalCache bound;  // the plan keeps the value
   bound.set_text_bytes_max(kFoldedBytesMax);
-  EvalContext eval{.format = options_.format, .cache = &bound};
+  EvalContext eval{.format = context_.options().format, .cache = &bound};
   auto value = EvaluateConstant(eval, *expr);
   if (!value.ok()) return expr;  // the error is raised if the expression is ever evaluated
   auto out = std::make_shared<Expr>();
@@ -72,33 +69,36 @@ ExprPtr ExpressionBinder::Fold(ExprPtr expr) {
   return out;
 }
 
-StatusOr<ExprPtr> ExpressionBinder::CoerceUnknown(const ExprPtr& expr, Type target, CastContext context) {
+StatusOr<ExprPtr> TypeCoercer::CoerceUnknown(const ExprPtr& expr, Type target, CastContext context) {
   const Type plain{target.oid, -1};
   auto out = std::make_shared<Expr>(*expr);
   out->type = plain;
   if (expr->kind == Expr::Kind::kParameter) {
-    Oid& type = parameters_[expr->index];
+    Oid& type = context_.parameters()[expr->index];
     if (type == oid::kUnknown) type = target.oid;
     out->type = {type, -1};
     if (type != target.oid) {
       auto cast = Coerce(out, target, context);
       if (cast.ok()) return cast;
-      return Error("42P08", "inconsistent types deduced for parameter $" + std::to_string(expr->index + 1),
-                   expr->position)
+      return context_
+          .Error("42P08", "inconsistent types deduced for parameter $" + std::to_string(expr->index + 1),
+                 expr->position)
           .WithDetail(FormatType({type, -1}) + " versus " + FormatType(plain));
     }
   } else if (!expr->value.is_null()) {
     const std::string_view text = expr->value.as_bytes();
     const Oid element = ElementTypeOf(target.oid);
     const Oid scalar = element == oid::kInvalid ? target.oid : element;
-    const bool is_object = IsOidType(scalar) && IsName(text) && !(scalar == oid::kRegclass && NamesSequence(text));
+    const bool is_object =
+        IsOidType(scalar) && IsName(text) && !(scalar == oid::kRegclass && catalog_.NamesSequence(text));
     // aclitem names roles.
-    if (MeansNow(scalar, text) || is_object || scalar == oid::kAclitem) cacheable_ = false;
+    if (MeansNow(scalar, text) || is_object || scalar == oid::kAclitem) context_.MarkUncacheable();
     // The fields of an interval say what a number without a unit means: INTERVAL '1' DAY.
     const Type read_as = target.oid == oid::kInterval ? target : plain;
-    auto value = target.oid == oid::kUnknown || target.oid == oid::kAny ? StatusOr<Datum>(expr->value)
-                                                                      : ParseText(read_as, text, options_.format);
-    if (!value.ok()) return At(value.status(), expr->position);
+    auto value = target.oid == oid::kUnknown || target.oid == oid::kAny
+                     ? StatusOr<Datum>(expr->value)
+                     : ParseText(read_as, text, context_.options().format);
+    if (!value.ok()) return context_.At(value.status(), expr->position);
     out->value = value->Owned();
   }
   if (target.oid >= kFirstUserOid) return Ruled(std::move(out));
@@ -106,17 +106,17 @@ StatusOr<ExprPtr> ExpressionBinder::CoerceUnknown(const ExprPtr& expr, Type targ
   return Coerce(out, target, context);
 }
 
-StatusOr<ExprPtr> ExpressionBinder::Coerce(const ExprPtr& expr, Type target, CastContext context) {
+StatusOr<ExprPtr> TypeCoercer::Coerce(const ExprPtr& expr, Type target, CastContext context) {
   auto out = CoerceTo(expr, target, context);
-  if (notes_ && out.ok()) notes_->Coerced(expr, *out);
+  if (context_.mode().notes && out.ok()) context_.mode().notes->Coerced(expr, *out);
   return out;
 }
 
-StatusOr<ExprPtr> ExpressionBinder::CoerceTo(const ExprPtr& expr, Type target, CastContext context) {
+StatusOr<ExprPtr> TypeCoercer::CoerceTo(const ExprPtr& expr, Type target, CastContext context) {
   if (expr->type.oid == target.oid && (target.typmod < 0 || target.typmod == expr->type.typmod)) return expr;
-  if (target.oid == oid::kAny) return expr->type.oid == oid::kUnknown ? KnownType(expr) : ExprOr(expr);
+  if (target.oid == oid::kAny) return expr->type.oid == oid::kUnknown ? KnownType(expr) : StatusOr<ExprPtr>(expr);
   if (target.oid >= kFirstUserOid) {
-    names_types_ = true;
+    context_.MarkNamesTypes();
     const TypeInfo* const info = FindType(target.oid);
     if (info != nullptr && info->kind == 'd') return CoerceToDomain(expr, target.oid, context);
   }
@@ -131,64 +131,72 @@ StatusOr<ExprPtr> ExpressionBinder::CoerceTo(const ExprPtr& expr, Type target, C
   const bool open = expr->type.oid == oid::kUnknown &&
                     (expr->kind == Expr::Kind::kConstant || expr->kind == Expr::Kind::kParameter);
   if (open) return CoerceUnknown(expr, target, context);
-  auto path = FindCast(options_.functions, expr->type.oid, target, context);
-  if (!path.ok()) return At(path.status(), expr->position);
+  auto path = FindCast(context_.options().functions, expr->type.oid, target, context);
+  if (!path.ok()) return context_.At(path.status(), expr->position);
   RETURN_IF_ERROR(AddRules(*path));
   return Fold(CastExpr(expr, std::move(*path)));
 }
 
-StatusOr<ExprPtr> ExpressionBinder::KnownType(const ExprPtr& expr) {
+StatusOr<ExprPtr> TypeCoercer::KnownType(const ExprPtr& expr) {
   if (expr->type.oid != oid::kUnknown) return expr;
   return Coerce(expr, {oid::kText}, CastContext::kImplicit);
 }
 
 // Values that are sorted, grouped or made distinct: those of json cannot be compared.
-Status ExpressionBinder::CheckCompares(Oid type, Needs needs, int position) const {
+Status TypeCoercer::CheckCompares(Oid type, Needs needs, int position) const {
   const Oid element = ElementTypeOf(type);
   const Oid scalar = element == oid::kInvalid ? type : element;
   if (scalar != oid::kJson && scalar != oid::kJsonpath) return OkStatus();
   const std::string name(TypeName(type));
-  if (needs == Needs::kEquality) return Error("42883", "could not identify an equality operator for type " + name, position);
-  return Error("42883", "could not identify an ordering operator for type " + name, position)
+  if (needs == Needs::kEquality)
+    return context_.Error("42883", "could not identify an equality operator for type " + name, position);
+  return context_.Error("42883", "could not identify an ordering operator for type " + name, position)
       .WithHint("Use an explicit ordering operator or modify the query.");
 }
 
-StatusOr<ExprPtr> ExpressionBinder::CoerceBool(const ExprPtr& expr, std::string_view construct) {
-  if (sets_ > 0 && HasSet(*expr))
-    return Error("42804", "argument of " + std::string(construct) + " must not return a set", expr->position);
+StatusOr<ExprPtr> TypeCoercer::CoerceBool(const ExprPtr& expr, std::string_view construct) {
+  if (context_.nesting().sets > 0 && HasSet(*expr))
+    return context_.Error("42804", "argument of " + std::string(construct) + " must not return a set", expr->position);
   if (expr->type.oid == oid::kBool || expr->type.oid == oid::kUnknown)
     return Coerce(expr, {oid::kBool}, CastContext::kImplicit);
-  return Error("42804", "argument of " + std::string(construct) + " must be type boolean, not type " +
-                            std::string(TypeName(expr->type.oid)), expr->position);
+  return context_.Error("42804",
+                        "argument of " + std::string(construct) + " must be type boolean, not type " +
+                            std::string(TypeName(expr->type.oid)),
+                        expr->position);
 }
 
-StatusOr<ExprPtr> ExpressionBinder::Assign(const ExprPtr& expr, const ColumnDescriptor& column, int position) {
+StatusOr<ExprPtr> TypeCoercer::Assign(const ExprPtr& expr, const ColumnDescriptor& column, int position) {
   const UserType* const made = expr->type.oid == oid::kRecord ? FindUserType(BaseTypeOf(column.type)) : nullptr;
   if (made != nullptr && made->info.oid == BaseTypeOf(column.type) && made->info.kind == 'c') {
-    return Error("42846", "cannot cast type record to " + std::string(TypeName(column.type)),
-                 expr->position >= 0 ? expr->position : position);
+    return context_.Error("42846", "cannot cast type record to " + std::string(TypeName(column.type)),
+                          expr->position >= 0 ? expr->position : position);
   }
   if (expr->type.oid != oid::kUnknown && expr->type.oid != column.type &&
-      !CanCast(options_.functions, expr->type.oid, column.type, CastContext::kAssignment))
-    return Error("42804", "column \"" + column.name + "\" is of type " + FormatType({column.type, -1}) +
-                              " but expression is of type " + std::string(TypeName(expr->type.oid)),
-                 expr->position >= 0 ? expr->position : position)
+      !CanCast(context_.options().functions, expr->type.oid, column.type, CastContext::kAssignment))
+    return context_
+        .Error("42804",
+               "column \"" + column.name + "\" is of type " + FormatType({column.type, -1}) +
+                   " but expression is of type " + std::string(TypeName(expr->type.oid)),
+               expr->position >= 0 ? expr->position : position)
         .WithHint("You will need to rewrite or cast the expression.");
   return Coerce(expr, column.full_type(), CastContext::kAssignment);
 }
 
 // Types may have one in common that not all of them convert to, as arrays do.
-Status ExpressionBinder::CheckConverts(Oid type, Oid common, std::string_view construct, int position) const {
-  if (type == common || type == oid::kUnknown || CanCast(options_.functions, type, common, CastContext::kImplicit))
+Status TypeCoercer::CheckConverts(Oid type, Oid common, std::string_view construct, int position) const {
+  if (type == common || type == oid::kUnknown ||
+      CanCast(context_.options().functions, type, common, CastContext::kImplicit))
     return OkStatus();
-  return Error("42846", std::string(construct) + " could not convert type " + std::string(TypeName(type)) + " to " +
-                            std::string(TypeName(common)), position);
+  return context_.Error("42846",
+                        std::string(construct) + " could not convert type " + std::string(TypeName(type)) + " to " +
+                            std::string(TypeName(common)),
+                        position);
 }
 
-StatusOr<Oid> ExpressionBinder::CommonTypeOf(std::span<const ExprPtr> exprs, std::string_view construct) {
+StatusOr<Oid> TypeCoercer::CommonTypeOf(std::span<const ExprPtr> exprs, std::string_view construct) {
   std::vector<Oid> types;
   for (const ExprPtr& expr : exprs) types.push_back(expr->type.oid);
-  auto common = CommonType(options_.functions, types, construct);
+  auto common = CommonType(context_.options().functions, types, construct);
   if (common.ok()) {
     for (size_t i = 0; i < types.size(); ++i) {
       const std::string_view part = construct != "CASE" ? construct : i == 0 ? "CASE/ELSE" : "CASE/WHEN";
@@ -198,9 +206,49 @@ StatusOr<Oid> ExpressionBinder::CommonTypeOf(std::span<const ExprPtr> exprs, std
   }
   // PostgreSQL points at the first expression that does not fit.
   for (size_t i = 1; i <= types.size(); ++i)
-    if (!CommonType(options_.functions, std::span(types).first(i), construct).ok())
-      return At(common.status(), exprs[i - 1]->position);
+    if (!CommonType(context_.options().functions, std::span(types).first(i), construct).ok())
+      return context_.At(common.status(), exprs[i - 1]->position);
   return common.status();
+}
+
+Status TypeCoercer::CoerceOutput(Output& output, std::span<const Type> types, CastContext context, std::string_view) {
+  bool same = true;
+  for (size_t i = 0; i < types.size(); ++i)
+    same = same && output.result[i].type.oid == types[i].oid &&
+           (types[i].typmod < 0 || types[i].typmod == output.result[i].type.typmod);
+  if (same) return OkStatus();
+  const Relation& old = *output.root;
+  auto out = std::make_shared<Relation>();
+  if (old.kind == Relation::Kind::kValues) {
+    *out = old;
+    for (auto& row : out->rows)
+      for (size_t i = 0; i < types.size(); ++i) {
+        ASSIGN_OR_RETURN(row[i], Coerce(row[i], types[i], context));
+      }
+    for (size_t i = 0; i < types.size(); ++i) out->columns[i].type = types[i];
+  } else if (old.kind == Relation::Kind::kProject) {
+    *out = old;
+    for (size_t i = 0; i < types.size(); ++i) {
+      ASSIGN_OR_RETURN(ExprPtr expr, Coerce(old.exprs[i], types[i], context));
+      if (expr == old.exprs[i]) continue;
+      out->columns[i] = {context_.NewColumn(), old.columns[i].name, expr->type};
+      out->exprs[i] = std::move(expr);
+    }
+  } else {
+    out->kind = Relation::Kind::kProject;
+    for (size_t i = 0; i < types.size(); ++i) {
+      const RelationColumn& column = old.columns[i];
+      const ExprPtr plain = MakeColumn(column.id, column.type, column.name);
+      ASSIGN_OR_RETURN(ExprPtr expr, Coerce(plain, types[i], context));
+      const ColumnId id = expr == plain ? column.id : context_.NewColumn();
+      out->columns.push_back({id, column.name, expr->type});
+      out->exprs.push_back(std::move(expr));
+    }
+    out->inputs = {output.root};
+  }
+  for (size_t i = 0; i < types.size(); ++i) output.result[i].type = out->columns[i].type;
+  output.root = std::move(out);
+  return OkStatus();
 }
 
 }  // namespace orrery::sql

@@ -5,10 +5,29 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/binder/binder.h"
 #include "orrery/sql/binder/expr.h"
 #include "orrery/sql/types/functions.h"
+#include "orrery/sql/types/user_types.h"
 
 namespace orrery::sql {
+
+// Returns the domain with this OID, or null.
+inline const UserType* FindDomain(Oid oid) {
+  const UserType* const type = FindUserType(oid);
+  return type != nullptr && type->info.oid == oid && type->info.kind == 'd' ? type : nullptr;
+}
+
+// Returns the composite type with this OID or underlying this domain, or null.
+inline const UserType* FindComposite(Oid oid) {
+  const Oid base = BaseTypeOf(oid);
+  const UserType* const type = FindUserType(base);
+  return type != nullptr && type->info.oid == base && type->info.kind == 'c' ? type : nullptr;
+}
+
+// Binds a domain's CHECK condition with a separate binder, so that it shares no state with the statement (binder.cc).
+StatusOr<ExprPtr> BindDomainCheck(const BinderOptions& options, const runtime::Context& context,
+                                  const ParsedExpr& check, Type base);
 
 // VALUE in a condition: what EvalContext::checked_value has.
 const Function& CheckedValue();

@@ -1,10 +1,19 @@
 // FROM: tables, subqueries, functions, CTEs and joins become relations; their columns enter the scope.
 #include <algorithm>
 
-#include "orrery/sql/catalog/table_statistics.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/catalog_resolver.h"
+#include "sql/binder/expr/collation_resolver.h"
+#include "sql/binder/expr/column_resolver.h"
+#include "sql/binder/expr/expr_nodes.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/function_resolver.h"
+#include "sql/binder/expr/type_coercer.h"
 #include "sql/binder/query/policy_binder.h"
+#include "sql/binder/query/query_binder.h"
 #include "sql/binder/query/query_notes.h"
 #include "sql/binder/query/select_block.h"
+#include "sql/binder/query/table_binder.h"
 
 namespace orrery::sql {
 
@@ -30,19 +39,19 @@ RelationPtr MakeJoin(JoinType type, RelationPtr left, RelationPtr right) {
 }
 }  // namespace
 
-Status StatementBinder::AddTable(Scope& scope, ScopeTable table) {
+Status QueryBinder::AddTable(Scope& scope, ScopeTable table) {
   for (const ScopeTable& other : scope.tables) {
     if (other.access == Reach::kHidden) continue;
     const bool both_plain = other.table && table.table && other.alias == other.table_name &&
                             table.alias == table.table_name && other.schema != table.schema;
     if (other.alias == table.alias && !other.alias.empty() && !both_plain)
-      return Error("42712", "table name \"" + table.alias + "\" specified more than once");
+      return context_.Error("42712", "table name \"" + table.alias + "\" specified more than once");
   }
   scope.tables.push_back(std::move(table));
   return OkStatus();
 }
 
-StatusOr<RelationPtr> StatementBinder::From(const std::vector<ParsedFromPtr>& items, Scope& scope) {
+StatusOr<RelationPtr> QueryBinder::From(const std::vector<ParsedFromPtr>& items, Scope& scope) {
   RelationPtr out;
   for (const ParsedFromPtr& item : items) {
     ASSIGN_OR_RETURN(RelationPtr relation, FromItem(*item, scope));
@@ -60,7 +69,7 @@ StatusOr<RelationPtr> StatementBinder::From(const std::vector<ParsedFromPtr>& it
 }
 
 // `scope` holds what stands to the left: LATERAL may use it; the item's own columns are added.
-StatusOr<RelationPtr> StatementBinder::FromItem(const ParsedFrom& item, Scope& scope) {
+StatusOr<RelationPtr> QueryBinder::FromItem(const ParsedFrom& item, Scope& scope) {
   switch (item.kind) {
     case ParsedFrom::Kind::kTable: return FromTable(item, scope);
     case ParsedFrom::Kind::kSubquery: return FromSubquery(item, scope);
@@ -70,75 +79,46 @@ StatusOr<RelationPtr> StatementBinder::FromItem(const ParsedFrom& item, Scope& s
   return InternalError("unknown kind of FROM item");
 }
 
-StatusOr<RelationPtr> StatementBinder::ScanOf(const TablePtr& table, const std::string& alias, uint32_t mention,
-                                              Scope& scope) {
-  if (table->is_view()) return InternalError("a view has no rows of its own");
-  auto scan = std::make_shared<Relation>();
-  scan->kind = Relation::Kind::kScan;
-  scan->table = table;
-  if (options_.statistics && !table->virtual_table) scan->statistics = options_.statistics->Find(context_, table->id());
-  scan->alias = alias;
-  for (uint32_t i = 0; i < table->columns().size(); ++i) {
-    const ColumnDescriptor& column = table->columns()[i];
-    const ColumnId id = NewColumn();
-    scan->columns.push_back({id, column.name, column.full_type()});
-    scan->ordinals.push_back(i);
-    if (column.hidden) continue;
-    scope.columns.push_back({.table = alias,
-                             .name = column.name,
-                             .id = id,
-                             .type = column.full_type(),
-                             .table_oid = uint32_t(table->id().value()),
-                             .number = uint16_t(column.id),
-                             .mention = mention});
-  }
-  std::vector<ColumnId> row;
-  for (const RelationColumn& column : scan->columns) row.push_back(column.id);
-  const Requirements::Uncalled uncalled(required_);
-  ASSIGN_OR_RETURN(scan->index_exprs, IndexExpressions(*table, row));
-  const bool is_named = !scope.tables.empty() && scope.tables.back().table == table;
-  if (is_named && !table->key().empty()) scope.tables.back().present = scan->columns[table->key()[0].ordinal];
-  return scan;
-}
-
-StatusOr<RelationPtr> StatementBinder::FromTable(const ParsedFrom& item, Scope& scope) {
+StatusOr<RelationPtr> QueryBinder::FromTable(const ParsedFrom& item, Scope& scope) {
   if (item.table.schema.empty())
-    for (CteFrame* frame = ctes_; frame; frame = frame->outer) {
+    for (CteFrame* frame = context_.nesting().ctes; frame; frame = frame->outer) {
       if (frame->cte->name != item.table.name) continue;
       if (!item.sample_method.empty())
-        return Error("0A000", "TABLESAMPLE clause can only be applied to tables and materialized views", item.position);
+        return context_.Error("0A000", "TABLESAMPLE clause can only be applied to tables and materialized views",
+                              item.position);
       return FromCte(*frame, item, scope);
     }
-  ASSIGN_OR_RETURN(const TablePtr table, FindTable(item.table));
+  ASSIGN_OR_RETURN(const TablePtr table, catalog_.FindTable(item.table));
   const std::string alias = item.alias.name.empty() ? table->name() : item.alias.name;
-  if (notes_) notes_->FromTable(item, *table, alias);
+  if (context_.mode().notes) context_.mode().notes->FromTable(item, *table, alias);
   if (table->is_view()) return FromView(item, table, scope);
   RETURN_IF_ERROR(CheckPopulated(*table));
   RETURN_IF_ERROR(AddTable(scope, {alias, table->schema_name, table->name(), table}));
   const size_t first = scope.columns.size();
   const LockClause lock = LockOf(scope, alias);
   const bool locks = lock.strength != RowLock::kNone;
-  const uint32_t mention = required_.Mention(*table, privilege::kSelect | (locks ? privilege::kUpdate : 0));
-  ASSIGN_OR_RETURN(const RelationPtr scan, ScanOf(table, alias, mention, scope));
+  const uint32_t mention = context_.required().Mention(*table, privilege::kSelect | (locks ? privilege::kUpdate : 0));
+  ASSIGN_OR_RETURN(const RelationPtr scan, tables_.ScanOf(table, alias, mention, scope));
   if (item.alias.columns.size() > scope.columns.size() - first)
-    return Error("42P10", "table \"" + alias + "\" has " + std::to_string(scope.columns.size() - first) +
-                              " columns available but " + std::to_string(item.alias.columns.size()) +
-                              " columns specified");
+    return context_.Error("42P10", "table \"" + alias + "\" has " + std::to_string(scope.columns.size() - first) +
+                                       " columns available but " + std::to_string(item.alias.columns.size()) +
+                                       " columns specified");
   for (size_t i = 0; i < item.alias.columns.size(); ++i) scope.columns[first + i].name = item.alias.columns[i];
   if (!table->virtual_table) scan->lock = lock;
-  if (table->is_sequence() && locks) return Error("42809", "cannot lock rows in sequence \"" + table->name() + "\"");
-  const Policies::Use use = locks ? Policies::Use::kLock : Policies::Use::kRead;
-  ASSIGN_OR_RETURN(RelationPtr seen, Policies(*this).Guarded(scan, use));
+  if (table->is_sequence() && locks)
+    return context_.Error("42809", "cannot lock rows in sequence \"" + table->name() + "\"");
+  const PolicyBinder::Use use = locks ? PolicyBinder::Use::kLock : PolicyBinder::Use::kRead;
+  ASSIGN_OR_RETURN(RelationPtr seen, policies_.Guarded(scan, use));
   return item.sample_method.empty() ? seen : Sampled(std::move(seen), item, scope);
 }
 
-Status StatementBinder::AddOutput(const Output& output, const ParsedAlias& alias, std::string_view fallback,
-                                  Scope& scope) {
+Status QueryBinder::AddOutput(const Output& output, const ParsedAlias& alias, std::string_view fallback, Scope& scope) {
   const std::string name = alias.name.empty() ? std::string(fallback) : alias.name;
   RETURN_IF_ERROR(AddTable(scope, {name, "", "", nullptr}));
   if (alias.columns.size() > output.result.size())
-    return Error("42P10", "table \"" + name + "\" has " + std::to_string(output.result.size()) +
-                              " columns available but " + std::to_string(alias.columns.size()) + " columns specified");
+    return context_.Error("42P10", "table \"" + name + "\" has " + std::to_string(output.result.size()) +
+                                       " columns available but " + std::to_string(alias.columns.size()) +
+                                       " columns specified");
   for (size_t i = 0; i < output.result.size(); ++i)
     scope.columns.push_back({.table = name,
                              .name = i < alias.columns.size() ? alias.columns[i] : output.result[i].name,
@@ -146,15 +126,16 @@ Status StatementBinder::AddOutput(const Output& output, const ParsedAlias& alias
                              .type = output.result[i].type,
                              .table_oid = output.result[i].table_oid,
                              .number = output.result[i].column_number});
-  NoteRowColumns(*output.root, output.root->columns);
+  columns_.NoteRowColumns(*output.root, output.root->columns);
   return OkStatus();
 }
 
-StatusOr<RelationPtr> StatementBinder::FromSubquery(const ParsedFrom& item, Scope& scope) {
+StatusOr<RelationPtr> QueryBinder::FromSubquery(const ParsedFrom& item, Scope& scope) {
   if (item.alias.name.empty())
-    return Error("42601",
-                 std::string(item.subquery->values.empty() ? "subquery" : "VALUES") + " in FROM must have an alias",
-                 item.position)
+    return context_
+        .Error("42601",
+               std::string(item.subquery->values.empty() ? "subquery" : "VALUES") + " in FROM must have an alias",
+               item.position)
         .WithHint(item.subquery->values.empty() ? "For example, FROM (SELECT ...) [AS] foo."
                                                 : "For example, FROM (VALUES ...) [AS] foo.");
   // Without LATERAL the subquery does not see what stands beside it; hints know of it all the same.
@@ -173,27 +154,27 @@ StatusOr<RelationPtr> StatementBinder::FromSubquery(const ParsedFrom& item, Scop
 }
 
 // Inside the nullable side of an outer join a subquery gets a column that tells its rows from those the join makes.
-RelationPtr StatementBinder::WithPresence(RelationPtr relation, Scope& scope) {
-  if (outer_joins_ == 0) return relation;
+RelationPtr QueryBinder::WithPresence(RelationPtr relation, Scope& scope) {
+  if (context_.nesting().outer_joins == 0) return relation;
   auto project = std::make_shared<Relation>();
   project->kind = Relation::Kind::kProject;
   project->columns = relation->columns;
   for (const RelationColumn& column : relation->columns)
     project->exprs.push_back(MakeColumn(column.id, column.type, column.name));
-  scope.tables.back().present = {NewColumn(), "present", {oid::kBool}};
+  scope.tables.back().present = {context_.NewColumn(), "present", {oid::kBool}};
   project->columns.push_back(scope.tables.back().present);
   project->exprs.push_back(MakeConstant({oid::kBool}, Datum::Bool(true)));
   project->inputs = {std::move(relation)};
   return project;
 }
 
-StatusOr<RelationPtr> StatementBinder::Join(const ParsedFrom& item, Scope& scope) {
+StatusOr<RelationPtr> QueryBinder::Join(const ParsedFrom& item, Scope& scope) {
   const size_t first_column = scope.columns.size(), first_table = scope.tables.size();
   const bool left_nullable = item.join == JoinType::kRight || item.join == JoinType::kFull;
   const bool right_nullable = item.join == JoinType::kLeft || item.join == JoinType::kFull;
-  outer_joins_ += left_nullable;
+  context_.nesting().outer_joins += left_nullable;
   ASSIGN_OR_RETURN(RelationPtr left, FromItem(*item.left, scope));
-  outer_joins_ += right_nullable - left_nullable;
+  context_.nesting().outer_joins += right_nullable - left_nullable;
   const size_t right_column = scope.columns.size(), right_table = scope.tables.size();
   const auto set_access = [&](Reach from, Reach to) {
     for (size_t i = first_table; i < right_table; ++i)
@@ -204,7 +185,7 @@ StatusOr<RelationPtr> StatementBinder::Join(const ParsedFrom& item, Scope& scope
   if (left_nullable) set_access(Reach::kOpen, Reach::kBadLateral);
   ASSIGN_OR_RETURN(RelationPtr right, FromItem(*item.right, scope));
   if (left_nullable) set_access(Reach::kBadLateral, Reach::kOpen);
-  outer_joins_ -= right_nullable;
+  context_.nesting().outer_joins -= right_nullable;
   for (size_t i = first_table; i < scope.tables.size(); ++i)
     if (i < right_table ? left_nullable : right_nullable) scope.tables[i].nullable = true;
   RelationPtr join = MakeJoin(item.join, std::move(left), std::move(right));
@@ -216,15 +197,15 @@ StatusOr<RelationPtr> StatementBinder::Join(const ParsedFrom& item, Scope& scope
     for (size_t i = 0; i < first_table; ++i) on.tables[i].access = Reach::kHidden;
     for (size_t i = 0; i < first_column; ++i) on.columns[i].access = Reach::kHidden;
     on.Enter("JOIN conditions");
-    ASSIGN_OR_RETURN(const ExprPtr condition, Bind(*item.on, on));
-    ASSIGN_OR_RETURN(join->condition, CoerceBool(condition, "JOIN/ON"));
+    ASSIGN_OR_RETURN(const ExprPtr condition, expressions_.Bind(*item.on, on));
+    ASSIGN_OR_RETURN(join->condition, coercer_.CoerceBool(condition, "JOIN/ON"));
   }
   if (!item.alias.name.empty()) RETURN_IF_ERROR(NameJoin(item, first_column, first_table, scope));
   return join;
 }
 
 // (a JOIN b …) AS j: the columns belong to j, and the names of its tables are hidden.
-Status StatementBinder::NameJoin(const ParsedFrom& item, size_t first_column, size_t first_table, Scope& scope) {
+Status QueryBinder::NameJoin(const ParsedFrom& item, size_t first_column, size_t first_table, Scope& scope) {
   const ParsedAlias& alias = item.alias;
   std::vector<ScopeColumn> columns;
   for (size_t i = first_column; i < scope.columns.size(); ++i) {
@@ -234,10 +215,10 @@ Status StatementBinder::NameJoin(const ParsedFrom& item, size_t first_column, si
   }
   for (size_t i = first_table; i < scope.tables.size(); ++i) scope.tables[i].access = Reach::kHidden;
   if (alias.columns.size() > columns.size())
-    return Error("42P10",
-                 "join expression \"" + alias.name + "\" has " + std::to_string(columns.size()) +
-                     " columns available but " + std::to_string(alias.columns.size()) + " columns specified",
-                 item.position);
+    return context_.Error("42P10",
+                          "join expression \"" + alias.name + "\" has " + std::to_string(columns.size()) +
+                              " columns available but " + std::to_string(alias.columns.size()) + " columns specified",
+                          item.position);
   RETURN_IF_ERROR(AddTable(scope, {.alias = alias.name, .is_join = true, .unlockable = "a join"}));
   for (size_t i = 0; i < columns.size(); ++i) {
     columns[i].table = alias.name;
@@ -249,14 +230,14 @@ Status StatementBinder::NameJoin(const ParsedFrom& item, size_t first_column, si
 
 // The value of a column that USING makes of two: that of the side which always has a row, else whichever there is. An
 // inner join has both, and takes the one that need not be converted.
-StatusOr<ExprPtr> StatementBinder::MergedColumn(JoinType join, const ExprPtr& left, const ExprPtr& right) {
+StatusOr<ExprPtr> QueryBinder::MergedColumn(JoinType join, const ExprPtr& left, const ExprPtr& right) {
   const ExprPtr pair[] = {left, right};
-  ASSIGN_OR_RETURN(const Oid common, CommonTypeOf(pair, "JOIN/USING"));
+  ASSIGN_OR_RETURN(const Oid common, coercer_.CommonTypeOf(pair, "JOIN/USING"));
   const Type types[] = {left->type, right->type};
   const int32_t modifier = CommonTypmod(types);
   ExprPtr both[2];
   for (size_t i = 0; i < 2; ++i) {
-    ASSIGN_OR_RETURN(both[i], Coerce(pair[i], {common}, CastContext::kImplicit));
+    ASSIGN_OR_RETURN(both[i], coercer_.Coerce(pair[i], {common}, CastContext::kImplicit));
     if (both[i]->type.typmod != modifier) both[i] = WithoutModifier(both[i]);
   }
   if (join == JoinType::kRight) return both[1];
@@ -268,7 +249,7 @@ StatusOr<ExprPtr> StatementBinder::MergedColumn(JoinType join, const ExprPtr& le
   either->kind = Expr::Kind::kCoalesce;
   either->type = {common, modifier};
   either->args = {both[0], both[1]};
-  return Collated(std::move(either));
+  return collations_.Collated(std::move(either));
 }
 
 namespace {
@@ -284,8 +265,8 @@ void AddInput(Relation& project, RelationPtr input) {
 }  // namespace
 
 // JOIN … USING, NATURAL JOIN. The left side's columns begin at `left`, the right side's at `right`.
-StatusOr<RelationPtr> StatementBinder::JoinUsing(const ParsedFrom& item, RelationPtr join, size_t left, size_t right,
-                                                 Scope& scope) {
+StatusOr<RelationPtr> QueryBinder::JoinUsing(const ParsedFrom& item, RelationPtr join, size_t left, size_t right,
+                                             Scope& scope) {
   std::vector<std::string> names = item.using_columns;
   const std::span<ScopeColumn> columns(scope.columns);
   const auto visible = [](std::span<ScopeColumn> side, const std::string& name) {
@@ -308,20 +289,21 @@ StatusOr<RelationPtr> StatementBinder::JoinUsing(const ParsedFrom& item, Relatio
     const auto b = visible(right_columns, name);
     for (const auto& [found, side] : {std::pair(a, "left"), std::pair(b, "right")}) {
       if (found.empty())
-        return Error("42703", "column \"" + name + "\" specified in USING clause does not exist in " + side + " table",
-                     item.position);
+        return context_.Error("42703",
+                              "column \"" + name + "\" specified in USING clause does not exist in " + side + " table",
+                              item.position);
       if (found.size() > 1)
-        return Error("42702", "common column name \"" + name + "\" appears more than once in " + side + " table",
-                     item.position);
+        return context_.Error(
+            "42702", "common column name \"" + name + "\" appears more than once in " + side + " table", item.position);
     }
     for (const auto* side : {a[0], b[0]}) {
-      required_.Need(side->mention, privilege::kSelect, side->number);
-      if (notes_) notes_->Read(*side);
+      context_.required().Need(side->mention, privilege::kSelect, side->number);
+      if (context_.mode().notes) context_.mode().notes->Read(*side);
     }
     const ExprPtr l = MakeColumn(a[0]->id, a[0]->type, a[0]->table + "." + name);
     const ExprPtr r = MakeColumn(b[0]->id, b[0]->type, b[0]->table + "." + name);
     ASSIGN_OR_RETURN(const ExprPtr value, MergedColumn(item.join, l, r));
-    ASSIGN_OR_RETURN(ExprPtr equal, ApplyOperator("=", l, r, item.position));
+    ASSIGN_OR_RETURN(ExprPtr equal, functions_.ApplyOperator("=", l, r, item.position));
     conditions.push_back(std::move(equal));
     ScopeColumn column{.table = "", .name = name, .type = value->type};
     if (value->kind == Expr::Kind::kColumn) {
@@ -331,14 +313,14 @@ StatusOr<RelationPtr> StatementBinder::JoinUsing(const ParsedFrom& item, Relatio
       column.table_oid = is_same ? origin.table_oid : 0;
       column.number = is_same ? origin.number : uint16_t(0);
     } else {
-      column.id = NewColumn();
+      column.id = context_.NewColumn();
       project->exprs.push_back(value);
       project->columns.push_back({column.id, name, column.type});
     }
     merged.push_back(std::move(column));
     a[0]->merged = b[0]->merged = true;
   }
-  if (notes_) notes_->Using(item, names);
+  if (context_.mode().notes) context_.mode().notes->Using(item, names);
   join->condition = MakeAnd(std::move(conditions));
   if (!item.using_alias.empty()) {  // names the merged columns, and hides nothing
     const ScopeTable name{.alias = item.using_alias, .is_join = true, .unlockable = "a join"};

@@ -3,108 +3,118 @@
 
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/user_types.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/catalog_resolver.h"
 #include "sql/binder/expr/domain_rules.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/function_resolver.h"
+#include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/query/query_binder.h"
 #include "sql/binder/query/query_notes.h"
-#include "sql/binder/query/select_block.h"
 #include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
 
 // json_populate_record(NULL::t, …) with t a table: the same as json_to_record(…) with its columns.
-StatusOr<std::vector<RowColumn>> StatementBinder::PopulatedTable(const P& call) {
+StatusOr<std::vector<RowColumn>> QueryBinder::PopulatedTable(const ParsedExpr& call) {
   std::vector<RowColumn> out;
   const bool is_populate =
-      call.kind == P::Kind::kFunction && call.names.back().find("_populate_record") != std::string::npos;
-  if (!is_populate || call.args.size() < 2 || call.args[0]->kind != P::Kind::kCast ||
-      call.args[0]->args[0]->kind != P::Kind::kNull)
+      call.kind == ParsedExpr::Kind::kFunction && call.names.back().find("_populate_record") != std::string::npos;
+  if (!is_populate || call.args.size() < 2 || call.args[0]->kind != ParsedExpr::Kind::kCast ||
+      call.args[0]->args[0]->kind != ParsedExpr::Kind::kNull)
     return out;
   const std::vector<std::string>& type = call.args[0]->type.names;
   const std::string schema = type.size() > 1 ? type[type.size() - 2] : "";
   if (schema == "pg_catalog" || FindTypeByName(type.back())) return out;
-  ASSIGN_OR_RETURN(const Oid made, MadeType(call.args[0]->type));
+  ASSIGN_OR_RETURN(const Oid made, catalog_.MadeType(call.args[0]->type));
   if (made != oid::kInvalid) return out;
-  ASSIGN_OR_RETURN(const TablePtr table, FindTable({.schema = schema, .name = type.back(), .position = call.position}));
+  ASSIGN_OR_RETURN(const TablePtr table,
+                   catalog_.FindTable({.schema = schema, .name = type.back(), .position = call.position}));
   for (const ColumnDescriptor& column : table->columns())
     if (!column.hidden) out.push_back({column.name, column.full_type()});
   return out;
 }
 
 // The functions that one call in FROM stands for: unnest of several arrays is one for each.
-StatusOr<std::vector<ExprPtr>> StatementBinder::FunctionCalls(const P& call, const Scope& scope) {
+StatusOr<std::vector<ExprPtr>> QueryBinder::FunctionCalls(const ParsedExpr& call, const Scope& scope) {
   std::vector<ExprPtr> out;
-  if (call.kind != P::Kind::kFunction || !ReturnsSet(call.names.back()) || call.over) {
-    ASSIGN_OR_RETURN(const ExprPtr value, Bind(call, scope));
-    ASSIGN_OR_RETURN(ExprPtr known, KnownType(value));
+  if (call.kind != ParsedExpr::Kind::kFunction || !functions_.ReturnsSet(call.names.back()) || call.over) {
+    ASSIGN_OR_RETURN(const ExprPtr value, expressions_.Bind(call, scope));
+    ASSIGN_OR_RETURN(ExprPtr known, coercer_.KnownType(value));
     out.push_back(std::move(known));
     return out;
   }
-  if (call.names.back() == "_pg_expandarray") return At(UnsupportedError("_pg_expandarray in FROM"), call.position);
-  RETURN_IF_ERROR(NoAggregateSyntax(call));
-  ASSIGN_OR_RETURN(std::vector<ExprPtr> args, Arguments(call, scope));
+  if (call.names.back() == "_pg_expandarray")
+    return context_.At(UnsupportedError("_pg_expandarray in FROM"), call.position);
+  RETURN_IF_ERROR(functions_.NoAggregateSyntax(call));
+  ASSIGN_OR_RETURN(std::vector<ExprPtr> args, expressions_.Arguments(call, scope));
   if (call.names.back() != "unnest" || args.size() < 2) {
-    ASSIGN_OR_RETURN(ExprPtr set, SetFunctionOf(call, std::move(args)));
+    ASSIGN_OR_RETURN(ExprPtr set, functions_.SetFunctionOf(call, std::move(args)));
     out.push_back(std::move(set));
     return out;
   }
   for (ExprPtr& arg : args) {
-    ASSIGN_OR_RETURN(ExprPtr set, SetFunctionOf(call, {std::move(arg)}));
+    ASSIGN_OR_RETURN(ExprPtr set, functions_.SetFunctionOf(call, {std::move(arg)}));
     out.push_back(std::move(set));
   }
   return out;
 }
 
 // Where a list of columns may stand at all.
-Status StatementBinder::CheckDefinitions(const ParsedFrom& item) const {
+Status QueryBinder::CheckDefinitions(const ParsedFrom& item) const {
   if (!item.defines_all) return OkStatus();
-  const P& call = *item.functions[0];
+  const ParsedExpr& call = *item.functions[0];
   if (item.functions.size() > 1)
-    return Error("42601", "ROWS FROM() with multiple functions cannot have a column definition list", call.position)
+    return context_
+        .Error("42601", "ROWS FROM() with multiple functions cannot have a column definition list", call.position)
         .WithHint("Put a separate column definition list for each function inside ROWS FROM().");
-  if (call.kind == P::Kind::kFunction && call.names.back() == "unnest" && call.args.size() > 1)
-    return Error("42601", "UNNEST() with multiple arguments cannot have a column definition list", call.position)
+  if (call.kind == ParsedExpr::Kind::kFunction && call.names.back() == "unnest" && call.args.size() > 1)
+    return context_
+        .Error("42601", "UNNEST() with multiple arguments cannot have a column definition list", call.position)
         .WithHint("Use separate UNNEST() calls inside ROWS FROM(), and attach a column definition list to each one.");
   if (item.with_ordinality)
-    return Error("42601", "WITH ORDINALITY cannot be used with a column definition list", call.position)
+    return context_.Error("42601", "WITH ORDINALITY cannot be used with a column definition list", call.position)
         .WithHint("Put the column definition list inside ROWS FROM().");
   return OkStatus();
 }
 
-StatusOr<std::vector<RowColumn>> StatementBinder::DefinedColumns(std::span<const ParsedFrom::Definition> definitions) {
+StatusOr<std::vector<RowColumn>> QueryBinder::DefinedColumns(std::span<const ParsedFrom::Definition> definitions) {
   std::vector<RowColumn> out;
   for (const ParsedFrom::Definition& definition : definitions) {
-    ASSIGN_OR_RETURN(const Type type, ResolveType(definition.type));
-    if (notes_) notes_->DefinedTypes(definition.type, type);
+    ASSIGN_OR_RETURN(const Type type, catalog_.ResolveType(definition.type));
+    if (context_.mode().notes) context_.mode().notes->DefinedTypes(definition.type, type);
     const auto same = [&](const RowColumn& column) { return column.name == definition.name; };
     if (std::any_of(out.begin(), out.end(), same))
-      return Error("42701", "column name \"" + definition.name + "\" specified more than once");
+      return context_.Error("42701", "column name \"" + definition.name + "\" specified more than once");
     out.push_back({definition.name, type});
   }
   return out;
 }
 
 // The columns that a function gives, which AS (a int, b text) says of one that returns records of any kind.
-Status StatementBinder::SetColumns(const P& call, std::span<const RowColumn> defined, SetCall& set) {
+Status QueryBinder::SetColumns(const ParsedExpr& call, std::span<const RowColumn> defined, SetCall& set) {
   const sql::Function* const function = set.kind == SetFunction::kRows ? set.function : nullptr;
   const size_t known = function ? function->outputs.size() : 0;
   const bool is_open = function && function->result == oid::kRecord && known == 0;
   if (is_open && defined.empty())
-    return Error("42601", "a column definition list is required for functions returning \"record\"", call.position);
+    return context_.Error("42601", "a column definition list is required for functions returning \"record\"",
+                          call.position);
   if (!is_open && !defined.empty())
-    return Error("42601",
-                 known > 1 ? "a column definition list is redundant for a function with OUT parameters"
-                           : "a column definition list is only allowed for functions returning \"record\"",
-                 call.position);
+    return context_.Error("42601",
+                          known > 1 ? "a column definition list is redundant for a function with OUT parameters"
+                                    : "a column definition list is only allowed for functions returning \"record\"",
+                          call.position);
   if (is_open) {
-    for (const RowColumn& column : defined) set.outputs.push_back({NewColumn(), column.name, column.type});
+    for (const RowColumn& column : defined) set.outputs.push_back({context_.NewColumn(), column.name, column.type});
     set.args.push_back(MakeConstant({oid::kBytea}, PackColumns(defined)));
   }
   for (size_t i = 0; i < known; ++i)
-    set.outputs.push_back({NewColumn(), std::string(function->outputs[i].name), {function->outputs[i].type}});
+    set.outputs.push_back({context_.NewColumn(), std::string(function->outputs[i].name), {function->outputs[i].type}});
   return OkStatus();
 }
 
 // Checks the domains in the columns that functions build from JSON.
-StatusOr<RelationPtr> StatementBinder::WithDomainsChecked(RelationPtr relation) {
+StatusOr<RelationPtr> QueryBinder::WithDomainsChecked(RelationPtr relation) {
   std::vector<bool> is_unchecked;
   for (const SetCall& set : relation->sets)
     is_unchecked.insert(is_unchecked.end(), set.outputs.size(), set.function && BuildsUncheckedValues(*set.function));
@@ -116,13 +126,13 @@ StatusOr<RelationPtr> StatementBinder::WithDomainsChecked(RelationPtr relation) 
   for (size_t i = 0; i < project->columns.size(); ++i) {
     RelationColumn& column = project->columns[i];
     ExprPtr& value = project->exprs.emplace_back(MakeColumn(column.id, column.type, column.name));
-    ASSIGN_OR_RETURN(const ExprPtr checked, is_unchecked[i] ? Ruled(value) : ExprOr(value));
+    ASSIGN_OR_RETURN(const ExprPtr checked, is_unchecked[i] ? coercer_.Ruled(value) : StatusOr<ExprPtr>(value));
     if (checked == value) continue;
     auto call = New(Expr::Kind::kFunction, column.type, -1);
     call->function = &AlwaysEvaluated();
     call->args = {checked};
     value = std::move(call);
-    column.id = NewColumn();
+    column.id = context_.NewColumn();
     checks = true;
   }
   if (!checks) return relation;
@@ -132,7 +142,7 @@ StatusOr<RelationPtr> StatementBinder::WithDomainsChecked(RelationPtr relation) 
 
 // A function that returns a composite type has its fields as columns. A column of a definition list stays whole;
 // `is_whole` tells those by position.
-RelationPtr StatementBinder::WithFieldsApart(RelationPtr relation, const std::vector<bool>& is_whole) {
+RelationPtr QueryBinder::WithFieldsApart(RelationPtr relation, const std::vector<bool>& is_whole) {
   auto project = std::make_shared<Relation>();
   project->kind = Relation::Kind::kProject;
   bool spreads = false;
@@ -147,13 +157,13 @@ RelationPtr StatementBinder::WithFieldsApart(RelationPtr relation, const std::ve
       continue;
     }
     spreads = true;
-    names_types_ = true;
+    context_.MarkNamesTypes();
     for (size_t i = 0; i < type->fields.size(); ++i) {
       if (type->fields[i].dropped) continue;
       auto field = New(Expr::Kind::kFunction, type->fields[i].type, -1);
       field->function = &RecordField();
       field->args = {value, MakeConstant({oid::kInt4}, Datum::Int(int64_t(i)))};
-      project->columns.push_back({NewColumn(), type->fields[i].name, field->type});
+      project->columns.push_back({context_.NewColumn(), type->fields[i].name, field->type});
       project->exprs.push_back(std::move(field));
     }
   }
@@ -163,15 +173,15 @@ RelationPtr StatementBinder::WithFieldsApart(RelationPtr relation, const std::ve
 }
 
 // The names of a function's columns, and which of them are attributes.
-void StatementBinder::NoteColumns(const ParsedFrom& item, const Relation& rows, size_t first, const Scope& scope) {
+void QueryBinder::NoteColumns(const ParsedFrom& item, const Relation& rows, size_t first, const Scope& scope) {
   std::vector<std::string> names, attributes;
   for (size_t i = first; i < scope.columns.size(); ++i) names.push_back(scope.columns[i].name);
   for (const ExprPtr& expr : rows.exprs) attributes.push_back(StoredAttribute(*expr));
-  notes_->Columns(item, scope.tables.back().alias, std::move(names));
-  notes_->Attributes(item, std::move(attributes));
+  context_.mode().notes->Columns(item, scope.tables.back().alias, std::move(names));
+  context_.mode().notes->Attributes(item, std::move(attributes));
 }
 
-StatusOr<RelationPtr> StatementBinder::FromFunction(const ParsedFrom& item, Scope& scope) {
+StatusOr<RelationPtr> QueryBinder::FromFunction(const ParsedFrom& item, Scope& scope) {
   RETURN_IF_ERROR(CheckDefinitions(item));
   auto relation = std::make_shared<Relation>();
   relation->kind = Relation::Kind::kProjectSet;
@@ -179,14 +189,14 @@ StatusOr<RelationPtr> StatementBinder::FromFunction(const ParsedFrom& item, Scop
   scope.Enter("functions in FROM");
   std::vector<bool> is_whole;
   for (size_t i = 0; i < item.functions.size(); ++i) {
-    const P& call = *item.functions[i];
+    const ParsedExpr& call = *item.functions[i];
     ASSIGN_OR_RETURN(std::vector<RowColumn> defined, PopulatedTable(call));
     std::vector<ExprPtr> values;
     if (!defined.empty()) {
       std::string name = call.names.back();
       name.replace(name.find("populate"), std::string_view("populate").size(), "to");
-      ASSIGN_OR_RETURN(ExprPtr json, Bind(*call.args[1], scope));
-      ASSIGN_OR_RETURN(ExprPtr set, RowsOf(name, call, {std::move(json)}));
+      ASSIGN_OR_RETURN(ExprPtr json, expressions_.Bind(*call.args[1], scope));
+      ASSIGN_OR_RETURN(ExprPtr set, functions_.RowsOf(name, call, {std::move(json)}));
       values.push_back(std::move(set));
     } else {
       ASSIGN_OR_RETURN(values, FunctionCalls(call, scope));
@@ -194,7 +204,7 @@ StatusOr<RelationPtr> StatementBinder::FromFunction(const ParsedFrom& item, Scop
         ASSIGN_OR_RETURN(defined, DefinedColumns(item.definitions[i]));
       }
     }
-    const std::string name = TargetName(call);
+    const std::string name = expressions_.TargetName(call);
     for (const ExprPtr& value : values) {
       SetCall& set = relation->sets.emplace_back();
       const bool is_set = value->kind == Expr::Kind::kSet;
@@ -208,13 +218,13 @@ StatusOr<RelationPtr> StatementBinder::FromFunction(const ParsedFrom& item, Scop
       is_whole.push_back(false);
       // A column without a name of its own has that of the only function's alias.
       const bool has_alias = item.functions.size() == 1 && values.size() == 1 && !item.alias.name.empty();
-      set.outputs.push_back({NewColumn(), has_alias ? item.alias.name : name, value->type});
+      set.outputs.push_back({context_.NewColumn(), has_alias ? item.alias.name : name, value->type});
     }
   }
   scope.Enter("FROM");
   for (const SetCall& set : relation->sets)
     relation->columns.insert(relation->columns.end(), set.outputs.begin(), set.outputs.end());
-  if (item.with_ordinality) relation->columns.push_back({NewColumn(), "ordinality", {oid::kInt8}});
+  if (item.with_ordinality) relation->columns.push_back({context_.NewColumn(), "ordinality", {oid::kInt8}});
   const bool is_value = relation->columns.size() == 1 && relation->sets[0].outputs.size() == 1 &&
                         item.definitions.empty() && RepresentedAs(relation->columns[0].type.oid) != oid::kRecord;
   const std::string name = relation->sets[0].function_name;
@@ -224,7 +234,7 @@ StatusOr<RelationPtr> StatementBinder::FromFunction(const ParsedFrom& item, Scop
   for (const RelationColumn& column : relation->columns) output.result.push_back({column.name, column.type, 0, 0});
   const size_t first = scope.columns.size();
   RETURN_IF_ERROR(AddOutput(output, item.alias, name, scope));
-  if (notes_) NoteColumns(item, *relation, first, scope);
+  if (context_.mode().notes) NoteColumns(item, *relation, first, scope);
   scope.tables.back().unlockable = "a function";
   scope.tables.back().is_value = is_value;
   return WithPresence(std::move(relation), scope);

@@ -5,7 +5,9 @@
 
 #include "orrery/sql/types/ordered_set.h"
 #include "orrery/sql/types/record.h"
+#include "sql/binder/bind_context.h"
 #include "sql/binder/expr/constant_evaluation.h"
+#include "sql/binder/query/query_binder.h"
 #include "sql/binder/query/query_notes.h"
 #include "sql/binder/query/same_query.h"
 #include "sql/binder/query/select_block.h"
@@ -281,7 +283,7 @@ class GroupRewriter {
 }  // namespace
 
 // All that the query computes, from the select list to its windows, may read groups and aggregates alone.
-Status StatementBinder::CheckGrouped(const Block& block) const {
+Status QueryBinder::CheckGrouped(const Block& block) const {
   const Grouping grouping(block.scope, block.groups, block.grouping_sets);
   UngroupedSearch search(grouping, block.query);
   for (const Target& target : block.targets) search.Look(target.expr);
@@ -305,20 +307,20 @@ Status StatementBinder::CheckGrouped(const Block& block) const {
     break;
   }
   if (found.in_subquery)
-    return Error("42803", "subquery uses ungrouped column \"" + name + "\" from outer query", found.position);
-  const Status error =
-      Error("42803", "column \"" + name + "\" must appear in the GROUP BY clause or be used in an aggregate function",
-            found.position);
+    return context_.Error("42803", "subquery uses ungrouped column \"" + name + "\" from outer query", found.position);
+  const Status error = context_.Error(
+      "42803", "column \"" + name + "\" must appear in the GROUP BY clause or be used in an aggregate function",
+      found.position);
   if (!direct) return error;
   return error.WithDetail("Direct arguments of an ordered-set aggregate must use only grouped columns.");
 }
 
-Status StatementBinder::ApplyGroups(Block& block) {
+Status QueryBinder::ApplyGroups(Block& block) {
   std::vector<ExprPtr*> sets;
   for (ExprPtr& group : block.groups) sets.push_back(&group);
   ExpandSets(block.relation, sets, block.expansions);
   for (Target& target : block.targets) target.expr = ReplaceSets(target.expr, block.expansions);
-  ASSIGN_OR_RETURN(const std::vector<ExprPtr> groupings, block.GroupingValues(*this));
+  ASSIGN_OR_RETURN(const std::vector<ExprPtr> groupings, block.GroupingValues(context_));
   RETURN_IF_ERROR(CheckGrouped(block));
   const size_t written = block.groups.size();
   std::vector<RelationColumn> outputs;
@@ -328,7 +330,7 @@ Status StatementBinder::ApplyGroups(Block& block) {
     const std::vector<RelationColumn>& input = block.relation->columns;
     const bool own = plain && std::any_of(input.begin(), input.end(),
                                           [&](const RelationColumn& column) { return column.id == group->column; });
-    outputs.push_back({own ? group->column : NewColumn(), plain ? group->name : "?column?", group->type});
+    outputs.push_back({own ? group->column : context_.NewColumn(), plain ? group->name : "?column?", group->type});
   }
   GroupRewriter rewriter(block.scope, block.groups, block.grouping_sets, outputs);
   for (Target& target : block.targets) target.expr = rewriter.Rewrite(target.expr);
@@ -342,11 +344,11 @@ Status StatementBinder::ApplyGroups(Block& block) {
     for (ExprPtr& expr : window.partition_by) expr = rewriter.Rewrite(ReplaceSets(expr, block.expansions));
     for (SortKey& key : window.order_by) key.expr = rewriter.Rewrite(ReplaceSets(key.expr, block.expansions));
   }
-  for (size_t i = written; notes_ != nullptr && i < block.groups.size(); ++i) {
+  for (size_t i = written; context_.mode().notes != nullptr && i < block.groups.size(); ++i) {
     const auto column = std::ranges::find(block.scope.columns, block.groups[i]->column, &ScopeColumn::id);
-    if (column != block.scope.columns.end()) notes_->ReadByKey(*column);
+    if (column != block.scope.columns.end()) context_.mode().notes->ReadByKey(*column);
   }
-  block.ProjectGroupsForDirectArguments(*this);
+  block.ProjectGroupsForDirectArguments(context_);
   auto aggregate = std::make_shared<Relation>();
   aggregate->kind = Relation::Kind::kAggregate;
   aggregate->columns = std::move(outputs);

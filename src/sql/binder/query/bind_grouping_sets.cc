@@ -5,21 +5,17 @@
 
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/ordered_set.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/expr/expr_nodes.h"
+#include "sql/binder/query/query_binder.h"
 #include "sql/binder/query/same_query.h"
 #include "sql/binder/query/select_block.h"
 
 namespace orrery::sql {
 
-namespace {
-Status NoGroupingExpression() {
-  return {Code::kInvalidArgument, "42803",
-          "arguments to GROUPING must be grouping expressions of the associated query level"};
-}
-}  // namespace
-
 // In SELECT a AS x, a AS y … GROUP BY x, ROLLUP (y), a set can have x without y. The later target is therefore made an
 // expression that equals no other; an item that is written out means the first.
-void StatementBinder::Block::SeparateRepeatedTargets(std::vector<GroupItem>& items) {
+void QueryBinder::Block::SeparateRepeatedTargets(std::vector<GroupItem>& items) {
   const auto first_like = [&](const Expr& expr) {
     return int(std::ranges::find_if(targets, [&](const Target& t) { return SameExpr(*t.expr, expr); }) -
                targets.begin());
@@ -43,7 +39,7 @@ void StatementBinder::Block::SeparateRepeatedTargets(std::vector<GroupItem>& ite
   }
 }
 
-void StatementBinder::Block::SetGroups(std::vector<GroupItem> items) {
+void QueryBinder::Block::SetGroups(std::vector<GroupItem> items) {
   if (select.grouping_sets.size() > 1) SeparateRepeatedTargets(items);
   std::vector<uint32_t> group_of;
   for (GroupItem& item : items) {
@@ -64,7 +60,7 @@ void StatementBinder::Block::SetGroups(std::vector<GroupItem> items) {
 
 // The direct arguments of an ordered-set aggregate see NULL for a group that is not in the row's set. The executor can
 // hide input columns only, so groups that are expressions become columns below the aggregation.
-void StatementBinder::Block::ProjectGroupsForDirectArguments(StatementBinder& binder) {
+void QueryBinder::Block::ProjectGroupsForDirectArguments(BindContext& context) {
   const auto is_ordered_set = [](const AggregateCall& call) { return OrderedSetOf(*call.function).has_value(); };
   if (grouping_sets.empty() || std::ranges::none_of(query.aggregates, is_ordered_set)) return;
   auto project = std::make_shared<Relation>();
@@ -76,7 +72,7 @@ void StatementBinder::Block::ProjectGroupsForDirectArguments(StatementBinder& bi
   for (ExprPtr& group : groups) {
     if (group->kind == Expr::Kind::kColumn) continue;
     const RelationColumn& column =
-        project->columns.emplace_back(RelationColumn{binder.NewColumn(), "?column?", group->type});
+        project->columns.emplace_back(RelationColumn{context.NewColumn(), "?column?", group->type});
     project->exprs.push_back(group);
     columns.emplace_back(group, MakeColumn(column.id, column.type, column.name));
     group = columns.back().second;
@@ -94,45 +90,16 @@ void StatementBinder::Block::ProjectGroupsForDirectArguments(StatementBinder& bi
   relation = std::move(project);
 }
 
-// The column stands for the call until the groups are known (GroupingValues).
-StatusOr<ExprPtr> StatementBinder::GroupingExpr(const P& expr, const Scope& scope) {
-  constexpr size_t kArgumentsMax = 31;
-  if (expr.args.size() > kArgumentsMax)
-    return Error("54023", "GROUPING must have fewer than 32 arguments", expr.position);
-  AggregateCall call;  // belongs to a query as an aggregate does
-  for (const ParsedExprPtr& arg : expr.args) {
-    ASSIGN_OR_RETURN(ExprPtr bound, Bind(*arg, scope));
-    call.args.push_back(std::move(bound));
-  }
-  ASSIGN_OR_RETURN(const Scope* const level, LevelOf(call, scope));
-  if (!level->query || (level->allowed & Scope::kAggregates) == 0)
-    return Error("42803", "grouping operations are not allowed in " + std::string(level->clause), expr.position);
-  if (level->in_aggregate) return Error("42803", "aggregate function calls cannot be nested", expr.position);
-  // From a subquery PostgreSQL knows columns alone.
-  const auto is_column = [](const ExprPtr& arg) { return arg->kind == Expr::Kind::kColumn; };
-  const auto other = std::find_if_not(call.args.begin(), call.args.end(), is_column);
-  if (level != &scope && other != call.args.end()) return At(NoGroupingExpression(), (*other)->position);
-  std::vector<QueryState::Grouping>& known = level->query->groupings;
-  auto same = std::find_if(known.begin(), known.end(), [&](const QueryState::Grouping& other) {
-    return std::equal(call.args.begin(), call.args.end(), other.args.begin(), other.args.end(),
-                      [](const ExprPtr& a, const ExprPtr& b) { return SameExpr(*a, *b); });
-  });
-  if (same == known.end())
-    same = known.insert(known.end(), {std::move(call.args), {NewColumn(), "grouping", {oid::kInt4}}});
-  return MakeColumn(same->output.id, same->output.type, same->output.name);
-}
-
 // A bit for each argument that the set has not.
-StatusOr<std::vector<ExprPtr>> StatementBinder::Block::GroupingValues(StatementBinder& binder) {
-  set_number = {binder.NewColumn(), "grouping set", {oid::kInt4}};
+StatusOr<std::vector<ExprPtr>> QueryBinder::Block::GroupingValues(BindContext& context) {
+  set_number = {context.NewColumn(), "grouping set", {oid::kInt4}};
   std::vector<ExprPtr> out;
   for (const QueryState::Grouping& grouping : query.groupings) {
     std::vector<uint32_t> asked;
     for (const ExprPtr& arg : grouping.args) {
       const auto group =
           std::find_if(groups.begin(), groups.end(), [&](const ExprPtr& other) { return SameExpr(*other, *arg); });
-      if (group == groups.end())
-        return binder.At(NoGroupingExpression(), arg->position);
+      if (group == groups.end()) return context.At(NoGroupingExpression(), arg->position);
       asked.push_back(uint32_t(group - groups.begin()));
     }
     std::vector<Datum> values;
@@ -154,7 +121,7 @@ StatusOr<std::vector<ExprPtr>> StatementBinder::Block::GroupingValues(StatementB
   return out;
 }
 
-void StatementBinder::Block::AddGroupings(const std::vector<ExprPtr>& values) {
+void QueryBinder::Block::AddGroupings(const std::vector<ExprPtr>& values) {
   auto project = std::make_shared<Relation>();
   project->kind = Relation::Kind::kProject;
   project->columns = relation->columns;

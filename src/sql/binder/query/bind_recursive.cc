@@ -5,7 +5,14 @@
 
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/record.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/expr/collation_resolver.h"
 #include "sql/binder/expr/collations.h"
+#include "sql/binder/expr/column_resolver.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/function_resolver.h"
+#include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/query/query_binder.h"
 #include "sql/binder/query/select_block.h"
 #include "sql/binder/query/set_terms.h"
 
@@ -30,12 +37,15 @@ Status CheckBegins(const std::string& what, Type begun, Type overall) {
       .WithHint("Use the COLLATE clause to set the collation of the non-recursive term.");
 }
 
-}  // namespace
-
 // As its binder, for one call.
-class StatementBinder::Traversal {
+class Traversal {
  public:
-  Traversal(StatementBinder& binder, const ParsedCte& cte) : binder_(binder), cte_(cte) {}
+  Traversal(BindContext& context, ExpressionBinder& expressions, const ParsedCte& cte)
+      : context_(context),
+        expressions_(expressions),
+        coercer_(expressions.coercer()),
+        functions_(expressions.functions()),
+        cte_(cte) {}
 
   // How many columns are added.
   size_t columns() const { return (cte_.search ? 1 : 0) + (cte_.cycle ? 2 : 0); }
@@ -44,8 +54,8 @@ class StatementBinder::Traversal {
     if (columns() == 0) return first;
     const bool is_left_plain = cte_.query->left->set_operation == SetOperation::kNone;
     if (!is_left_plain || cte_.query->right->set_operation != SetOperation::kNone)
-      return binder_.Error("0A000", std::string("with a SEARCH or CYCLE clause, the ") +
-                                        (is_left_plain ? "right" : "left") + " side of the UNION must be a SELECT");
+      return context_.Error("0A000", std::string("with a SEARCH or CYCLE clause, the ") +
+                                         (is_left_plain ? "right" : "left") + " side of the UNION must be a SELECT");
     for (size_t i = 0; i < first.result.size(); ++i)
       names_.push_back(i < cte_.columns.size() ? cte_.columns[i] : first.result[i].name);
     RETURN_IF_ERROR(Check());
@@ -80,7 +90,7 @@ class StatementBinder::Traversal {
       const ExprPtr sequence = read(next++);
       ExprPtr depth;
       if (!cte_.search->depth_first) {
-        ASSIGN_OR_RETURN(depth, binder_.ApplyOperator("+", DepthOf(sequence), Depth(1), -1));
+        ASSIGN_OR_RETURN(depth, functions_.ApplyOperator("+", DepthOf(sequence), Depth(1), -1));
       }
       const ExprPtr row = RowOf(*before, cte_.search->columns, depth);
       Add(*project, cte_.search->sequence, depth ? row : Appended(sequence, row), step);
@@ -95,7 +105,7 @@ class StatementBinder::Traversal {
       auto open = std::make_shared<Relation>();  // a row that closes a cycle leads nowhere
       open->kind = Relation::Kind::kFilter;
       open->columns = before->columns;
-      ASSIGN_OR_RETURN(open->condition, binder_.ApplyOperator("<>", mark, marks.yes, -1));
+      ASSIGN_OR_RETURN(open->condition, functions_.ApplyOperator("<>", mark, marks.yes, -1));
       open->inputs = {before};
       project->inputs = {std::move(open)};
     }
@@ -115,20 +125,20 @@ class StatementBinder::Traversal {
     const auto check = [&](const std::vector<std::string>& columns, const std::string& what, int position) -> Status {
       for (size_t i = 0; i < columns.size(); ++i) {
         if (!is_known(columns[i]))
-          return binder_.Error("42601", what + " column \"" + columns[i] + "\" not in WITH query column list",
-                               position);
+          return context_.Error("42601", what + " column \"" + columns[i] + "\" not in WITH query column list",
+                                position);
         if (std::find(columns.begin(), columns.begin() + ptrdiff_t(i), columns[i]) != columns.begin() + ptrdiff_t(i))
-          return binder_.Error("42701", what + " column \"" + columns[i] + "\" specified more than once", position);
+          return context_.Error("42701", what + " column \"" + columns[i] + "\" specified more than once", position);
       }
       return OkStatus();
     };
     const auto is_free = [&](const std::string& name, const std::string& what, int position) {
       if (!is_known(name)) return OkStatus();
-      return binder_.Error("42601", what + " column name \"" + name + "\" already used in WITH query column list",
-                           position);
+      return context_.Error("42601", what + " column name \"" + name + "\" already used in WITH query column list",
+                            position);
     };
     const auto differ = [&](const std::string& a, const std::string& b, const std::string& what, int position) {
-      return a != b ? OkStatus() : binder_.Error("42601", what + " column name are the same", position);
+      return a != b ? OkStatus() : context_.Error("42601", what + " column name are the same", position);
     };
     const auto& search = cte_.search;
     const auto& cycle = cte_.cycle;
@@ -153,12 +163,12 @@ class StatementBinder::Traversal {
     nothing.clause = "CYCLE";
     std::vector<ExprPtr> both;
     for (const ParsedExprPtr* const parsed : {&cte_.cycle->value, &cte_.cycle->default_value}) {
-      ASSIGN_OR_RETURN(ExprPtr bound, binder_.Bind(**parsed, nothing));
+      ASSIGN_OR_RETURN(ExprPtr bound, expressions_.Bind(**parsed, nothing));
       both.push_back(std::move(bound));
     }
-    ASSIGN_OR_RETURN(const Oid common, binder_.CommonTypeOf(both, "CYCLE"));
+    ASSIGN_OR_RETURN(const Oid common, coercer_.CommonTypeOf(both, "CYCLE"));
     for (ExprPtr& mark : both) {
-      ASSIGN_OR_RETURN(mark, binder_.Coerce(mark, {common}, CastContext::kImplicit));
+      ASSIGN_OR_RETURN(mark, coercer_.Coerce(mark, {common}, CastContext::kImplicit));
     }
     return Marks{both[0], both[1]};
   }
@@ -174,7 +184,7 @@ class StatementBinder::Traversal {
   }
 
   void Add(Relation& project, const std::string& name, const ExprPtr& expr, Output& output) const {
-    project.columns.push_back({binder_.NewColumn(), name, expr->type});
+    project.columns.push_back({context_.NewColumn(), name, expr->type});
     project.exprs.push_back(expr);
     output.result.push_back({name, expr->type, 0, 0});
   }
@@ -200,7 +210,7 @@ class StatementBinder::Traversal {
   ExprPtr Appended(const ExprPtr& list, const ExprPtr& row) const {
     constexpr Oid kArrayCat = 383;
     auto out = New(Expr::Kind::kFunction, list->type, -1);
-    out->function = binder_.options_.functions.FindFunction(kArrayCat);
+    out->function = context_.options().functions.FindFunction(kArrayCat);
     out->args = {list, ListOf(row)};
     return out;
   }
@@ -213,7 +223,7 @@ class StatementBinder::Traversal {
   }
   ExprPtr IsIn(const ExprPtr& row, const ExprPtr& path) const {
     auto any = New(Expr::Kind::kAnyArray, {oid::kBool}, -1);
-    any->op = binder_.options_.functions.ExactOperator("=", oid::kRecord, oid::kRecord);
+    any->op = context_.options().functions.ExactOperator("=", oid::kRecord, oid::kRecord);
     any->function = any->op->function;
     any->args = {row, path};
     return any;
@@ -224,14 +234,19 @@ class StatementBinder::Traversal {
     return out;
   }
 
-  StatementBinder& binder_;
+  BindContext& context_;
+  ExpressionBinder& expressions_;
+  TypeCoercer& coercer_;
+  FunctionResolver& functions_;
   const ParsedCte& cte_;
   std::vector<std::string> names_;  // of the query's own columns
 };
 
-Status StatementBinder::Block::CheckRecursion(const StatementBinder& binder) const {
+}  // namespace
+
+Status QueryBinder::Block::CheckRecursion(const BindContext& context) const {
   if (query.aggregates.empty()) return OkStatus();
-  for (const CteFrame* frame = binder.ctes_; frame; frame = frame->outer) {
+  for (const CteFrame* frame = context.nesting().ctes; frame; frame = frame->outer) {
     if (!frame->is_itself || frame->scans.empty()) continue;
     const std::vector<RelationColumn>& read = frame->scans[0]->columns;
     const auto is_read = [&](const ScopeColumn& column) {
@@ -241,15 +256,15 @@ Status StatementBinder::Block::CheckRecursion(const StatementBinder& binder) con
       });
     };
     if (std::any_of(scope.columns.begin(), scope.columns.end(), is_read)) {
-      return binder.Error("42P19", "aggregate functions are not allowed in a recursive query's recursive term",
-                          query.aggregates[0].position);
+      return context.Error("42P19", "aggregate functions are not allowed in a recursive query's recursive term",
+                           query.aggregates[0].position);
     }
   }
   return OkStatus();
 }
 
-Status StatementBinder::Block::CarryTraversal(const StatementBinder& binder) {
-  for (const CteFrame* frame = binder.ctes_; frame; frame = frame->outer) {
+Status QueryBinder::Block::CarryTraversal(const BindContext& context) {
+  for (const CteFrame* frame = context.nesting().ctes; frame; frame = frame->outer) {
     if (!frame->is_itself || frame->added_columns == 0 || &select != frame->cte->query->right.get()) continue;
     if (frame->scans.empty()) continue;  // not recursive
     const size_t size = frame->output.result.size();
@@ -259,9 +274,10 @@ Status StatementBinder::Block::CarryTraversal(const StatementBinder& binder) {
       };
       const auto column = std::find_if(scope.columns.begin(), scope.columns.end(), is_read);
       if (column == scope.columns.end())
-        return binder.Error("0A000", "with a SEARCH or CYCLE clause, the recursive reference to WITH query \"" +
-                                         frame->cte->name + "\" must be at the top level of its right-hand SELECT",
-                            frame->cte->position);
+        return context.Error("0A000",
+                             "with a SEARCH or CYCLE clause, the recursive reference to WITH query \"" +
+                                 frame->cte->name + "\" must be at the top level of its right-hand SELECT",
+                             frame->cte->position);
       targets.push_back({.expr = MakeColumn(column->id, column->type, column->name), .name = column->name});
     }
   }
@@ -269,11 +285,11 @@ Status StatementBinder::Block::CarryTraversal(const StatementBinder& binder) {
 }
 
 // WITH RECURSIVE: the second term of a UNION reads the common table that both make (exec/common_table.cc).
-StatusOr<Output> StatementBinder::RecursiveUnion(CteFrame& frame) {
+StatusOr<Output> QueryBinder::RecursiveUnion(CteFrame& frame) {
   const ParsedCte& cte = *frame.cte;
   const ParsedSelect& query = *cte.query;
   const std::string title = "recursive query \"" + cte.name + "\"";
-  Traversal traversal(*this, cte);
+  Traversal traversal(context_, expressions_, cte);
   ASSIGN_OR_RETURN(Output first, Select(*query.left, frame.parent, Unknowns::kToText));
   ASSIGN_OR_RETURN(first, traversal.Begin(std::move(first)));
   CteFrame itself;
@@ -286,38 +302,39 @@ StatusOr<Output> StatementBinder::RecursiveUnion(CteFrame& frame) {
   itself.output = first;
   for (size_t i = 0; i < std::min(cte.columns.size(), first.result.size()); ++i)
     itself.output.result[i].name = cte.columns[i];
-  CteFrame* const saved = ctes_;
-  ctes_ = &itself;
+  CteFrame* const saved = context_.nesting().ctes;
+  context_.nesting().ctes = &itself;
   auto step = Select(*query.right, frame.parent, Unknowns::kKeep);
-  ctes_ = saved;
+  context_.nesting().ctes = saved;
   if (!step.ok()) return step.status();
   if (itself.scans.empty()) {  // the word alone
-    if (traversal.columns() > 0) return Error("42601", "WITH query is not recursive", cte.position);
+    if (traversal.columns() > 0) return context_.Error("42601", "WITH query is not recursive", cte.position);
     return Select(query, frame.parent, Unknowns::kToText);
   }
   const auto unsupported = [&](const std::string& what, int position) {
-    return Error("0A000", what + " in a recursive query is not implemented", position);
+    return context_.Error("0A000", what + " in a recursive query is not implemented", position);
   };
   if (!query.order_by.empty()) return unsupported("ORDER BY", query.order_by[0].expr->position);
   if (query.offset) return unsupported("OFFSET", query.offset->position);
   if (query.limit) return unsupported("LIMIT", query.limit->position);
   if (!query.locking.empty()) return unsupported("FOR UPDATE/SHARE", -1);
   if (step->result.size() != first.result.size())
-    return Error("42601", "each UNION query must have the same number of columns", FirstPosition(*step));
+    return context_.Error("42601", "each UNION query must have the same number of columns", FirstPosition(*step));
   std::vector<Type> types;
   for (size_t i = 0; i < first.result.size(); ++i) {
     const Type pair[] = {first.result[i].type, step->result[i].type};
     const Oid both[] = {pair[0].oid, pair[1].oid};
-    const auto common = CommonType(options_.functions, both, "UNION");
-    if (!common.ok()) return At(common.status(), step->PositionOf(i));
+    const auto common = CommonType(context_.options().functions, both, "UNION");
+    if (!common.ok()) return context_.At(common.status(), step->PositionOf(i));
     Type overall{*common, CommonTypmod(pair)};
-    ASSIGN_OR_RETURN(overall.collation, CommonCollation(pair, query.set_all, step->PositionOf(i)));
-    if (!query.set_all) RETURN_IF_ERROR(CheckCompares(*common, Needs::kEquality, first.PositionOf(i)));
+    ASSIGN_OR_RETURN(overall.collation, collations_.CommonCollation(pair, query.set_all, step->PositionOf(i)));
+    if (!query.set_all)
+      RETURN_IF_ERROR(coercer_.CheckCompares(*common, TypeCoercer::Needs::kEquality, first.PositionOf(i)));
     const Status begins = CheckBegins(title + " column " + std::to_string(i + 1), pair[0], overall);
-    if (!begins.ok()) return At(begins, first.PositionOf(i));
+    if (!begins.ok()) return context_.At(begins, first.PositionOf(i));
     types.push_back(pair[0]);
   }
-  RETURN_IF_ERROR(CoerceOutput(*step, types, CastContext::kImplicit, "UNION"));
+  RETURN_IF_ERROR(coercer_.CoerceOutput(*step, types, CastContext::kImplicit, "UNION"));
   ASSIGN_OR_RETURN(*step, traversal.Continue(std::move(*step)));
   Output output;
   output.root = std::make_shared<Relation>();
@@ -325,10 +342,10 @@ StatusOr<Output> StatementBinder::RecursiveUnion(CteFrame& frame) {
   output.root->set_operation = SetOperation::kUnion;
   output.root->set_all = query.set_all;
   for (const ResultColumn& column : first.result) {
-    output.root->columns.push_back({NewColumn(), column.name, column.type});
+    output.root->columns.push_back({context_.NewColumn(), column.name, column.type});
     output.result.push_back({column.name, column.type, 0, 0});
   }
-  for (const Output* const side : {&first, &*step}) NoteRowColumns(*side->root, output.root->columns);
+  for (const Output* const side : {&first, &*step}) columns_.NoteRowColumns(*side->root, output.root->columns);
   output.root->inputs = {std::move(first.root), std::move(step->root)};
   frame.is_recursive = true;
   frame.added_columns = traversal.columns();

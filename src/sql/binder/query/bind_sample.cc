@@ -2,7 +2,10 @@
 #include <array>
 
 #include "orrery/sql/types/compare.h"
-#include "sql/binder/statement_binder.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/query/query_binder.h"
 
 namespace orrery::sql {
 
@@ -56,29 +59,31 @@ Function SampleFunction(Evaluator evaluate, Volatility volatility) {
 
 }  // namespace
 
-StatusOr<RelationPtr> StatementBinder::Sampled(RelationPtr scan, const ParsedFrom& item, const Scope& scope) {
+StatusOr<RelationPtr> QueryBinder::Sampled(RelationPtr scan, const ParsedFrom& item, const Scope& scope) {
   static const sql::Function kByChance = SampleFunction(&SampleByChance, Volatility::kVolatile);
   static const sql::Function kByKey = SampleFunction(&SampleByKey, Volatility::kStable);
   const std::string& method = item.sample_method;
   if (method != "bernoulli" && method != "system")
-    return Error("42704", "tablesample method " + method + " does not exist", item.sample_position);
+    return context_.Error("42704", "tablesample method " + method + " does not exist", item.sample_position);
   if (item.sample_arguments.size() != 1)
-    return Error("2202H", "tablesample method " + method + " requires 1 argument, not " +
-                              std::to_string(item.sample_arguments.size()), item.sample_position);
+    return context_.Error(
+        "2202H",
+        "tablesample method " + method + " requires 1 argument, not " + std::to_string(item.sample_arguments.size()),
+        item.sample_position);
   const ScopeTable& table = scope.tables.back();
   Scope outer;
   outer.parent = scope.parent;
   outer.clause = "functions in FROM";
   auto test = New(Expr::Kind::kFunction, {oid::kBool}, -1);
   test->function = item.sample_seed ? &kByKey : &kByChance;
-  ASSIGN_OR_RETURN(const ExprPtr percentage, Bind(*item.sample_arguments[0], outer));
-  ASSIGN_OR_RETURN(ExprPtr share, Coerce(percentage, {oid::kFloat4}, CastContext::kAssignment));
+  ASSIGN_OR_RETURN(const ExprPtr percentage, expressions_.Bind(*item.sample_arguments[0], outer));
+  ASSIGN_OR_RETURN(ExprPtr share, coercer_.Coerce(percentage, {oid::kFloat4}, CastContext::kAssignment));
   // A table without rows does not come to the function.
   if (IsConstant(*share)) RETURN_IF_ERROR(ShareOf(share->value).status());
   test->args.push_back(std::move(share));
   if (item.sample_seed) {
-    ASSIGN_OR_RETURN(const ExprPtr given, Bind(*item.sample_seed, outer));
-    ASSIGN_OR_RETURN(ExprPtr seed, Coerce(given, {oid::kFloat8}, CastContext::kAssignment));
+    ASSIGN_OR_RETURN(const ExprPtr given, expressions_.Bind(*item.sample_seed, outer));
+    ASSIGN_OR_RETURN(ExprPtr seed, coercer_.Coerce(given, {oid::kFloat8}, CastContext::kAssignment));
     if (IsConstant(*seed) && seed->value.is_null()) return NoSeed();
     test->args.push_back(std::move(seed));
     for (const Table::KeyPart& part : table.table->key()) {

@@ -2,22 +2,26 @@
 // bind_set.cc. Every expression that sorting or DISTINCT ON needs becomes a target, hidden where it is not
 // asked for, so that grouping rewrites all of them alike.
 #include <algorithm>
+#include <memory>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "orrery/sql/parser/cursor_words.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/expr/collation_resolver.h"
+#include "sql/binder/expr/column_resolver.h"
+#include "sql/binder/expr/constant_parts.h"
+#include "sql/binder/expr/expr_nodes.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/query/query_binder.h"
 #include "sql/binder/query/query_notes.h"
 #include "sql/binder/query/same_query.h"
 #include "sql/binder/query/select_block.h"
 
 namespace orrery::sql {
-
-// Names of different strength: a cast gives its type's (1) where what it casts has none of its own (2).
-std::string StatementBinder::NameFor(const P& expr, int& strength) const {
-  return NameOfExpression(expr, strength, [this](const ParsedSelect& subquery) {
-    const auto name = scalar_names_.find(&subquery);
-    return name == scalar_names_.end() ? std::string() : name->second;
-  });
-}
 
 namespace {
 
@@ -31,31 +35,26 @@ RelationPtr Over(Relation::Kind kind, RelationPtr input) {
 
 }  // namespace
 
-std::string StatementBinder::TargetName(const P& expr) const {
-  int strength = 0;
-  return NameFor(expr, strength);
-}
-
-StatusOr<Output> StatementBinder::Select(const ParsedSelect& select, const Scope* parent, Unknowns unknowns,
-                                         const LockClauses& around) {
-  RETURN_IF_ERROR(stack_.Check());
-  if (next_column_ > kColumnsMax) return Error("54001", "statement too complex");
-  const Requirements::Query level(required_);
-  CteFrame* const saved = ctes_;
-  const int sets = sets_, outer_joins = std::exchange(outer_joins_, 0);
+StatusOr<Output> QueryBinder::Select(const ParsedSelect& select, const Scope* parent, Unknowns unknowns,
+                                     const LockClauses& around) {
+  RETURN_IF_ERROR(context_.stack().Check());
+  if (context_.HasTooManyColumns()) return context_.Error("54001", "statement too complex");
+  const Requirements::Query level(context_.required());
+  CteFrame* const saved = context_.nesting().ctes;
+  const int sets = context_.nesting().sets, outer_joins = std::exchange(context_.nesting().outer_joins, 0);
   CteFrames frames;
   RETURN_IF_ERROR(EnterWith(select.ctes, parent, frames));
   ASSIGN_OR_RETURN(Output output, SelectBody(select, parent, unknowns, around));
-  ctes_ = saved;
-  sets_ = sets;
-  outer_joins_ = outer_joins;
-  if (notes_) notes_->Results(select, output.result);
+  context_.nesting().ctes = saved;
+  context_.nesting().sets = sets;
+  context_.nesting().outer_joins = outer_joins;
+  if (context_.mode().notes) context_.mode().notes->Results(select, output.result);
   if (!frames.empty()) output.root = LeaveWith(frames, std::move(output.root));
   return output;
 }
 
-StatusOr<Output> StatementBinder::SelectBody(const ParsedSelect& select, const Scope* parent, Unknowns unknowns,
-                                             const LockClauses& around) {
+StatusOr<Output> QueryBinder::SelectBody(const ParsedSelect& select, const Scope* parent, Unknowns unknowns,
+                                         const LockClauses& around) {
   if (select.set_operation != SetOperation::kNone) {
     RETURN_IF_ERROR(LocksNotAllowed(around, "UNION/INTERSECT/EXCEPT"));
     return SetOperation(select, parent);
@@ -64,8 +63,8 @@ StatusOr<Output> StatementBinder::SelectBody(const ParsedSelect& select, const S
   return SelectBlock(select, parent, unknowns, around);
 }
 
-StatusOr<Output> StatementBinder::SelectBlock(const ParsedSelect& select, const Scope* parent, Unknowns unknowns,
-                                              const LockClauses& around) {
+StatusOr<Output> QueryBinder::SelectBlock(const ParsedSelect& select, const Scope* parent, Unknowns unknowns,
+                                          const LockClauses& around) {
   constexpr uint8_t kAnything = Scope::kAggregates | Scope::kWindows | Scope::kSets;
   Block block(select);
   block.locking = select.locking;
@@ -81,19 +80,19 @@ StatusOr<Output> StatementBinder::SelectBlock(const ParsedSelect& select, const 
   scope.locking = nullptr;
   scope.Enter("SELECT", kAnything);
   RETURN_IF_ERROR(Targets(block, select.targets));
-  RETURN_IF_ERROR(block.CarryTraversal(*this));
+  RETURN_IF_ERROR(block.CarryTraversal(context_));
   block.visible = block.targets.size();
   if (select.where) {
     scope.Enter("WHERE");
-    ASSIGN_OR_RETURN(const ExprPtr where, Bind(*select.where, scope));
+    ASSIGN_OR_RETURN(const ExprPtr where, expressions_.Bind(*select.where, scope));
     RelationPtr filter = Over(Relation::Kind::kFilter, std::move(block.relation));
-    ASSIGN_OR_RETURN(filter->condition, CoerceBool(where, "WHERE"));
+    ASSIGN_OR_RETURN(filter->condition, coercer_.CoerceBool(where, "WHERE"));
     block.relation = std::move(filter);
   }
   if (select.having) {
     scope.Enter("HAVING", Scope::kAggregates);
-    ASSIGN_OR_RETURN(const ExprPtr having, Bind(*select.having, scope));
-    ASSIGN_OR_RETURN(block.having, CoerceBool(having, "HAVING"));
+    ASSIGN_OR_RETURN(const ExprPtr having, expressions_.Bind(*select.having, scope));
+    ASSIGN_OR_RETURN(block.having, coercer_.CoerceBool(having, "HAVING"));
   }
   scope.Enter("ORDER BY", kAnything);
   RETURN_IF_ERROR(OrderBy(block));
@@ -103,10 +102,10 @@ StatusOr<Output> StatementBinder::SelectBlock(const ParsedSelect& select, const 
   RETURN_IF_ERROR(DistinctOn(block));
   scope.Enter("window definitions", Scope::kAggregates | Scope::kSets);
   RETURN_IF_ERROR(BindWindows(block));
-  const Status recursion = block.CheckRecursion(*this);  // told once the groups are right
+  const Status recursion = block.CheckRecursion(context_);  // told once the groups are right
   for (size_t i = 0; i < block.targets.size(); ++i) {
     if (unknowns == Unknowns::kKeep && i < block.visible) continue;
-    ASSIGN_OR_RETURN(block.targets[i].expr, KnownType(block.targets[i].expr));
+    ASSIGN_OR_RETURN(block.targets[i].expr, coercer_.KnownType(block.targets[i].expr));
   }
   const bool has_sets = std::any_of(block.targets.begin(), block.targets.end(),
                                     [](const Target& target) { return HasSet(*target.expr); });
@@ -137,10 +136,10 @@ std::string TableMeantBy(const ParsedExpr& row, const Scope& scope) {
 }
 }  // namespace
 
-Status StatementBinder::ExpandStar(Block& block, const P& star) {
+Status QueryBinder::ExpandStar(Block& block, const ParsedExpr& star) {
   const std::string row = star.args.empty() ? "" : TableMeantBy(*star.args[0], block.scope);
   if (!star.args.empty() && row.empty()) {
-    ASSIGN_OR_RETURN(const std::vector<ExprPtr> fields, FieldsOfValue(*star.args[0], block.scope));
+    ASSIGN_OR_RETURN(const std::vector<ExprPtr> fields, expressions_.FieldsOfValue(*star.args[0], block.scope));
     for (const ExprPtr& field : fields) block.targets.push_back({.expr = field, .name = field->name});
     return OkStatus();
   }
@@ -152,11 +151,11 @@ Status StatementBinder::ExpandStar(Block& block, const P& star) {
                       (schema.empty() || candidate.schema == schema));
   if (!found) return OuterStar(block, star);
   if (table.empty() && block.scope.tables.empty())
-    return Error("42601", "SELECT * with no tables specified is not valid", star.position);
+    return context_.Error("42601", "SELECT * with no tables specified is not valid", star.position);
   for (const ScopeColumn& column : block.scope.columns) {
     if (column.access != Reach::kOpen || (table.empty() ? column.merged : column.table != table)) continue;
-    required_.Need(column.mention, privilege::kSelect, column.number);
-    if (notes_) notes_->Star(star, column, block.scope);
+    context_.required().Need(column.mention, privilege::kSelect, column.number);
+    if (context_.mode().notes) context_.mode().notes->Star(star, column, block.scope);
     Target& target = block.targets.emplace_back();
     const std::string full = column.table.empty() ? column.name : column.table + "." + column.name;
     target.expr = BeginningAt(column.value ? column.value : MakeColumn(column.id, column.type, full), star.position);
@@ -168,32 +167,33 @@ Status StatementBinder::ExpandStar(Block& block, const P& star) {
 }
 
 // t.* with t of an outer query.
-Status StatementBinder::OuterStar(Block& block, const P& star) {
+Status QueryBinder::OuterStar(Block& block, const ParsedExpr& star) {
   const std::string& table = star.names.back();
   for (const Scope* level = block.scope.parent; level; level = level->parent)
     for (const ScopeTable& candidate : level->tables) {
       if (candidate.alias != table || candidate.access == Reach::kHidden) continue;
-      if (candidate.access == Reach::kBadLateral) return BadLateral(table, star.position);
+      if (candidate.access == Reach::kBadLateral) return columns_.BadLateral(table, star.position);
       for (const ScopeColumn& column : level->columns)
-        if (notes_ && column.access == Reach::kOpen && column.table == table) notes_->Star(star, column, *level);
-      const ExprPtr row = RowOf(table, *level, star.position);
+        if (context_.mode().notes && column.access == Reach::kOpen && column.table == table)
+          context_.mode().notes->Star(star, column, *level);
+      const ExprPtr row = columns_.RowOf(table, *level, star.position);
       for (const ExprPtr& field : row->args)
         block.targets.push_back({.expr = field, .name = field->name.substr(field->name.find('.') + 1)});
       return OkStatus();
     }
-  return MissingTable(table, block.scope, star.position);
+  return columns_.MissingTable(table, block.scope, star.position);
 }
 
-Status StatementBinder::Targets(Block& block, const std::vector<ParsedTarget>& targets) {
+Status QueryBinder::Targets(Block& block, const std::vector<ParsedTarget>& targets) {
   for (const ParsedTarget& parsed : targets) {
     if (IsWord(*parsed.expr, kRowKeys)) continue;
-    if (parsed.expr->kind == P::Kind::kStar) {
+    if (parsed.expr->kind == ParsedExpr::Kind::kStar) {
       RETURN_IF_ERROR(ExpandStar(block, *parsed.expr));
       continue;
     }
-    ASSIGN_OR_RETURN(ExprPtr expr, Bind(*parsed.expr, block.scope));
+    ASSIGN_OR_RETURN(ExprPtr expr, expressions_.Bind(*parsed.expr, block.scope));
     Target& target = block.targets.emplace_back();
-    target.name = parsed.alias.empty() ? TargetName(*parsed.expr) : parsed.alias;
+    target.name = parsed.alias.empty() ? expressions_.TargetName(*parsed.expr) : parsed.alias;
     if (expr->kind == Expr::Kind::kColumn)
       for (const Scope* level = &block.scope; level; level = level->parent)
         for (const ScopeColumn& column : level->columns)
@@ -207,66 +207,67 @@ Status StatementBinder::Targets(Block& block, const std::vector<ParsedTarget>& t
 }
 
 // The target an item of ORDER BY, GROUP BY or DISTINCT ON means by number or by name; −1 if by neither.
-StatusOr<int> StatementBinder::Block::Find(const StatementBinder& binder, const ParsedExpr& expr,
-                                           std::string_view clause) const {
+StatusOr<int> QueryBinder::Block::Find(const BindContext& context, const ParsedExpr& expr,
+                                       std::string_view clause) const {
   if (expr.kind == ParsedExpr::Kind::kInteger) {
     if (expr.integer < 1 || size_t(expr.integer) > visible)
-      return binder.Error("42P10",
-                          std::string(clause) + " position " + std::to_string(expr.integer) + " is not in select list",
-                          expr.position);
+      return context.Error("42P10",
+                           std::string(clause) + " position " + std::to_string(expr.integer) + " is not in select list",
+                           expr.position);
     return int(expr.integer) - 1;
   }
   if (expr.kind == ParsedExpr::Kind::kString || expr.kind == ParsedExpr::Kind::kDecimal ||
       expr.kind == ParsedExpr::Kind::kBoolean)
-    return binder.Error("42601", "non-integer constant in " + std::string(clause), expr.position);
+    return context.Error("42601", "non-integer constant in " + std::string(clause), expr.position);
   if (expr.kind != ParsedExpr::Kind::kColumn || expr.names.size() != 1) return -1;
   int found = -1;
   for (size_t i = 0; i < visible; ++i) {
     if (targets[i].name != expr.names[0]) continue;
     if (found >= 0 && !SameExpr(*targets[size_t(found)].expr, *targets[i].expr))
-      return binder.Error("42702", std::string(clause) + " \"" + expr.names[0] + "\" is ambiguous", expr.position);
+      return context.Error("42702", std::string(clause) + " \"" + expr.names[0] + "\" is ambiguous", expr.position);
     if (found < 0) found = int(i);
   }
   return found;
 }
 
-size_t StatementBinder::Block::AddHidden(ExprPtr expr) {
+size_t QueryBinder::Block::AddHidden(ExprPtr expr) {
   for (size_t i = 0; i < targets.size(); ++i)
     if (SameMeaning(*targets[i].expr, *expr)) return i;
   targets.push_back({.expr = std::move(expr), .name = "?column?"});
   return targets.size() - 1;
 }
 
-Status StatementBinder::OrderBy(Block& block) {
+Status QueryBinder::OrderBy(Block& block) {
   for (const ParsedSortItem& item : block.select.order_by) {
-    ASSIGN_OR_RETURN(int index, block.Find(*this, *item.expr, "ORDER BY"));
+    ASSIGN_OR_RETURN(int index, block.Find(context_, *item.expr, "ORDER BY"));
     if (index < 0) {
-      ASSIGN_OR_RETURN(ExprPtr expr, Bind(*item.expr, block.scope));
-      ASSIGN_OR_RETURN(expr, KnownType(expr));
-      RETURN_IF_ERROR(CheckOneCollation(*expr));
+      ASSIGN_OR_RETURN(ExprPtr expr, expressions_.Bind(*item.expr, block.scope));
+      ASSIGN_OR_RETURN(expr, coercer_.KnownType(expr));
+      RETURN_IF_ERROR(collations_.CheckOneCollation(*expr));
       index = int(block.AddHidden(std::move(expr)));
     }
-    RETURN_IF_ERROR(CheckCompares(block.targets[size_t(index)].expr->type.oid, Needs::kOrder, item.expr->position));
+    RETURN_IF_ERROR(coercer_.CheckCompares(block.targets[size_t(index)].expr->type.oid, TypeCoercer::Needs::kOrder,
+                                           item.expr->position));
     if (block.select.distinct && block.select.distinct_on.empty() && size_t(index) >= block.visible)
-      return Error("42P10", "for SELECT DISTINCT, ORDER BY expressions must appear in select list",
-                   block.targets[size_t(index)].expr->position);
+      return context_.Error("42P10", "for SELECT DISTINCT, ORDER BY expressions must appear in select list",
+                            block.targets[size_t(index)].expr->position);
     block.sort.push_back({size_t(index), DirectionOf(item), NullsOf(item)});
   }
   return OkStatus();
 }
 
-Status StatementBinder::GroupBy(Block& block) {
+Status QueryBinder::GroupBy(Block& block) {
   std::vector<Block::GroupItem> items;
   for (const ParsedExprPtr& item : block.select.group_by) {
     ExprPtr expr;
     int target = -1;
-    const bool plain = item->kind == P::Kind::kColumn && item->names.size() == 1;
+    const bool plain = item->kind == ParsedExpr::Kind::kColumn && item->names.size() == 1;
     const bool input =
         plain && std::any_of(block.scope.columns.begin(), block.scope.columns.end(), [&](const ScopeColumn& c) {
           return !c.merged && c.access == Reach::kOpen && c.name == item->names[0];
         });
     if (!input) {
-      ASSIGN_OR_RETURN(const int index, block.Find(*this, *item, "GROUP BY"));
+      ASSIGN_OR_RETURN(const int index, block.Find(context_, *item, "GROUP BY"));
       if (index >= 0) {
         target = index;
         expr = block.targets[size_t(index)].expr;
@@ -276,38 +277,40 @@ Status StatementBinder::GroupBy(Block& block) {
           return std::find(ids.begin(), ids.end(), call.output.id) != ids.end();
         };
         for (const AggregateCall& call : block.query.aggregates)
-          if (computes(call)) return Error("42803", "aggregate functions are not allowed in GROUP BY", call.position);
+          if (computes(call))
+            return context_.Error("42803", "aggregate functions are not allowed in GROUP BY", call.position);
         const auto& calls = block.query.window_calls;
         if (std::any_of(calls.begin(), calls.end(), [&](const QueryState::Call& c) { return computes(c.call); }))
-          return Error("42P20", "window functions are not allowed in GROUP BY", expr->position);
+          return context_.Error("42P20", "window functions are not allowed in GROUP BY", expr->position);
       }
     }
     if (!expr) {
-      ASSIGN_OR_RETURN(expr, Bind(*item, block.scope));
+      ASSIGN_OR_RETURN(expr, expressions_.Bind(*item, block.scope));
     }
-    ASSIGN_OR_RETURN(expr, KnownType(expr));
-    RETURN_IF_ERROR(CheckOneCollation(*expr));
-    RETURN_IF_ERROR(CheckCompares(expr->type.oid, Needs::kEquality, item->position));
+    ASSIGN_OR_RETURN(expr, coercer_.KnownType(expr));
+    RETURN_IF_ERROR(collations_.CheckOneCollation(*expr));
+    RETURN_IF_ERROR(coercer_.CheckCompares(expr->type.oid, TypeCoercer::Needs::kEquality, item->position));
     items.push_back({std::move(expr), target});
   }
   block.SetGroups(std::move(items));
   return OkStatus();
 }
 
-Status StatementBinder::DistinctOn(Block& block) {
+Status QueryBinder::DistinctOn(Block& block) {
   for (const ParsedExprPtr& item : block.select.distinct_on) {
-    ASSIGN_OR_RETURN(int index, block.Find(*this, *item, "DISTINCT ON"));
+    ASSIGN_OR_RETURN(int index, block.Find(context_, *item, "DISTINCT ON"));
     if (index < 0) {
-      ASSIGN_OR_RETURN(ExprPtr expr, Bind(*item, block.scope));
-      ASSIGN_OR_RETURN(expr, KnownType(expr));
+      ASSIGN_OR_RETURN(ExprPtr expr, expressions_.Bind(*item, block.scope));
+      ASSIGN_OR_RETURN(expr, coercer_.KnownType(expr));
       index = int(block.AddHidden(std::move(expr)));
     }
-    RETURN_IF_ERROR(CheckCompares(block.targets[size_t(index)].expr->type.oid, Needs::kEquality, item->position));
+    RETURN_IF_ERROR(coercer_.CheckCompares(block.targets[size_t(index)].expr->type.oid, TypeCoercer::Needs::kEquality,
+                                           item->position));
     block.distinct_on.push_back(size_t(index));
   }
   for (size_t i = 0; block.select.distinct && block.distinct_on.empty() && i < block.visible; ++i) {
     const Expr& expr = *block.targets[i].expr;
-    RETURN_IF_ERROR(CheckCompares(expr.type.oid, Needs::kEquality, expr.position));
+    RETURN_IF_ERROR(coercer_.CheckCompares(expr.type.oid, TypeCoercer::Needs::kEquality, expr.position));
   }
   if (block.distinct_on.empty()) return OkStatus();
   const auto among = [&](size_t index) {
@@ -318,8 +321,8 @@ Status StatementBinder::DistinctOn(Block& block) {
   for (const Block::Sort& key : block.sort) {
     if (sorted.size() == block.distinct_on.size()) break;
     if (!among(key.target))
-      return Error("42P10", "SELECT DISTINCT ON expressions must match initial ORDER BY expressions",
-                   block.select.distinct_on[0]->position);
+      return context_.Error("42P10", "SELECT DISTINCT ON expressions must match initial ORDER BY expressions",
+                            block.select.distinct_on[0]->position);
     if (std::find(sorted.begin(), sorted.end(), key.target) == sorted.end()) sorted.push_back(key.target);
   }
   for (const size_t index : block.distinct_on) {
@@ -346,7 +349,7 @@ bool ReadsRows(const Expr& expr) {
 }  // namespace
 
 // Which targets are computed after sorting, as PostgreSQL does: it shows where they are many, volatile or fail.
-std::vector<bool> StatementBinder::Block::AfterSort() const {
+std::vector<bool> QueryBinder::Block::AfterSort() const {
   std::vector<bool> late(targets.size());
   if (select.order_by.empty()) return late;
   std::vector<bool> keys(targets.size());
@@ -365,7 +368,7 @@ std::vector<bool> StatementBinder::Block::AfterSort() const {
 }
 
 // The target list over `block.relation`. In place of targets that come after the sort there are the columns they read.
-RelationPtr StatementBinder::ProjectTargets(Block& block, const std::vector<bool>& late) {
+RelationPtr QueryBinder::ProjectTargets(Block& block, const std::vector<bool>& late) {
   std::vector<ExprPtr*> sets;
   for (size_t i = 0; i < block.targets.size(); ++i)
     if (!late[i]) sets.push_back(&block.targets[i].expr);
@@ -380,7 +383,7 @@ RelationPtr StatementBinder::ProjectTargets(Block& block, const std::vector<bool
   };
   const auto add = [&](const ExprPtr& expr, const std::string& name) {
     ColumnId id = expr->kind == Expr::Kind::kColumn ? expr->column : 0;
-    if (!is_input(id) || std::find(used.begin(), used.end(), id) != used.end()) id = NewColumn();
+    if (!is_input(id) || std::find(used.begin(), used.end(), id) != used.end()) id = context_.NewColumn();
     used.push_back(id);
     project->columns.push_back({id, name, expr->type});
     project->exprs.push_back(expr);
@@ -401,7 +404,7 @@ RelationPtr StatementBinder::ProjectTargets(Block& block, const std::vector<bool
   return project;
 }
 
-StatusOr<Output> StatementBinder::Assemble(Block& block) {
+StatusOr<Output> QueryBinder::Assemble(Block& block) {
   const std::vector<bool> late = block.AfterSort();
   const bool any_late = std::find(late.begin(), late.end(), true) != late.end();
   RelationPtr root = ProjectTargets(block, late);
@@ -414,7 +417,7 @@ StatusOr<Output> StatementBinder::Assemble(Block& block) {
     root = Over(Relation::Kind::kSort, std::move(root));
     for (const Block::Sort& key : block.sort) {
       const Target& target = block.targets[key.target];
-      ASSIGN_OR_RETURN(ExprPtr expr, Ordered(MakeColumn(target.column, target.expr->type, target.name)));
+      ASSIGN_OR_RETURN(ExprPtr expr, collations_.Ordered(MakeColumn(target.column, target.expr->type, target.name)));
       root->sort_keys.push_back({std::move(expr), key.direction, key.nulls});
     }
   }
@@ -441,7 +444,7 @@ StatusOr<Output> StatementBinder::Assemble(Block& block) {
   visible->columns.clear();
   for (size_t i = 0; i < block.visible; ++i) {
     const Target& target = block.targets[i];
-    const ColumnId id = late[i] ? NewColumn() : target.column;
+    const ColumnId id = late[i] ? context_.NewColumn() : target.column;
     visible->columns.push_back({id, target.name, target.expr->type});
     visible->exprs.push_back(late[i] ? target.expr : MakeColumn(id, target.expr->type, target.name));
   }
@@ -450,37 +453,38 @@ StatusOr<Output> StatementBinder::Assemble(Block& block) {
 }
 
 // An expression that is evaluated once for the whole query: it may only use columns of outer queries.
-StatusOr<ExprPtr> StatementBinder::VariableFree(const P& expr, std::string_view name, const Scope& scope) {
-  if (expr.kind == P::Kind::kInteger || expr.kind == P::Kind::kParameter) return Bind(expr, scope);
+StatusOr<ExprPtr> QueryBinder::VariableFree(const ParsedExpr& expr, std::string_view name, const Scope& scope) {
+  if (expr.kind == ParsedExpr::Kind::kInteger || expr.kind == ParsedExpr::Kind::kParameter)
+    return expressions_.Bind(expr, scope);
   Scope inner = scope;
   inner.Enter(name == "ROWS"     ? "window ROWS"
               : name == "RANGE"  ? "window RANGE"
               : name == "GROUPS" ? "window GROUPS"
                                  : name);
-  ASSIGN_OR_RETURN(ExprPtr bound, Bind(expr, inner));
+  ASSIGN_OR_RETURN(ExprPtr bound, expressions_.Bind(expr, inner));
   std::vector<ColumnId> read;
   CollectColumns(*bound, read);
   for (const ScopeColumn& column : scope.columns)
     if (std::find(read.begin(), read.end(), column.id) != read.end())
-      return Error("42P10", "argument of " + std::string(name) + " must not contain variables",
-                   PositionOf(*bound, column.id));
+      return context_.Error("42P10", "argument of " + std::string(name) + " must not contain variables",
+                            PositionOf(*bound, column.id));
   return bound;
 }
 
-StatusOr<ExprPtr> StatementBinder::LimitExpression(const P& expr, std::string_view name, const Scope& scope) {
+StatusOr<ExprPtr> QueryBinder::LimitExpression(const ParsedExpr& expr, std::string_view name, const Scope& scope) {
   ASSIGN_OR_RETURN(const ExprPtr bound, VariableFree(expr, name, scope));
   if (bound->type.oid != oid::kUnknown &&
-      !CanCast(options_.functions, bound->type.oid, oid::kInt8, CastContext::kAssignment))
-    return Error(
+      !CanCast(context_.options().functions, bound->type.oid, oid::kInt8, CastContext::kAssignment))
+    return context_.Error(
         "42804",
         "argument of " + std::string(name) + " must be type bigint, not type " + std::string(TypeName(bound->type.oid)),
         bound->position);
-  return Coerce(bound, {oid::kInt8}, CastContext::kAssignment);
+  return coercer_.Coerce(bound, {oid::kInt8}, CastContext::kAssignment);
 }
 
-Status StatementBinder::Limit(const ParsedSelect& select, const Scope& scope, Output& output) {
+Status QueryBinder::Limit(const ParsedSelect& select, const Scope& scope, Output& output) {
   if (select.with_ties && !select.limit)
-    return Error("2201W", "row count cannot be null in FETCH FIRST ... WITH TIES clause");
+    return context_.Error("2201W", "row count cannot be null in FETCH FIRST ... WITH TIES clause");
   if (!select.limit && !select.offset) return OkStatus();
   RelationPtr limit = Over(Relation::Kind::kLimit, std::move(output.root));
   if (select.limit) {
@@ -494,6 +498,24 @@ Status StatementBinder::Limit(const ParsedSelect& select, const Scope& scope, Ou
   while (select.with_ties && sorted->sort_keys.empty() && !sorted->inputs.empty()) sorted = sorted->inputs[0].get();
   if (select.with_ties) limit->sort_keys = sorted->sort_keys;
   output.root = std::move(limit);
+  return OkStatus();
+}
+
+Status QueryBinder::Returning(const std::vector<ParsedTarget>& targets, Scope& scope, std::vector<ExprPtr>& exprs,
+                              std::vector<ResultColumn>& result) {
+  if (targets.empty()) return OkStatus();
+  const ParsedSelect none;
+  Block block(none);
+  block.scope = scope;
+  block.scope.query = nullptr;
+  block.scope.clause = "RETURNING";
+  RETURN_IF_ERROR(Targets(block, targets));
+  for (const Target& target : block.targets) {
+    ASSIGN_OR_RETURN(ExprPtr expr, coercer_.KnownType(target.expr));
+    result.push_back({target.name, expr->type, target.table_oid, target.number});
+    PlanModifier(*expr, context_.options().format, result.back());
+    exprs.push_back(std::move(expr));
+  }
   return OkStatus();
 }
 

@@ -3,44 +3,42 @@
 #include <utility>
 
 #include "orrery/sql/catalog/privilege_rules.h"
-#include "orrery/sql/catalog/query_text.h"
-#include "orrery/sql/catalog/stored_definitions.h"
-#include "sql/binder/statement_binder.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/catalog_resolver.h"
+#include "sql/binder/query/query_binder.h"
 
 namespace orrery::sql {
 
-Status StatementBinder::CheckPopulated(const Table& table) const {
+Status QueryBinder::CheckPopulated(const Table& table) const {
   const TableDescriptor& d = table.descriptor;
-  if (d.kind != RelationKind::kMaterializedView || !d.view.awaits_refresh || keeps_) return OkStatus();
+  if (d.kind != RelationKind::kMaterializedView || !d.view.awaits_refresh || context_.mode().keeps) return OkStatus();
   return Status(Code::kFailedPrecondition, "55000", "materialized view \"" + d.name + "\" has not been populated")
       .WithHint("Use the REFRESH MATERIALIZED VIEW command.");
 }
 
-StatusOr<ParsedSelectPtr> ExpressionBinder::StoredQuery(std::string_view sql) {
-  return ReadStoredQuery(sql, LookupIn(context_, options_.catalog), QueryUse::kBind);
-}
-
 // In the view's own words: nothing of the statement's is to be seen from there.
-StatusOr<Output> StatementBinder::ViewOutput(const Table& view, const LockClauses& locking) {
-  if (std::find(views_.begin(), views_.end(), view.id()) != views_.end())
-    return Error("42P17", "infinite recursion detected in rules for relation \"" + view.name() + "\"");
-  ASSIGN_OR_RETURN(ParsedSelectPtr query, StoredQuery(view.descriptor.view.query_sql));
+StatusOr<Output> QueryBinder::ViewOutput(const Table& view, const LockClauses& locking) {
+  if (std::find(context_.nesting().views.begin(), context_.nesting().views.end(), view.id()) !=
+      context_.nesting().views.end())
+    return context_.Error("42P17", "infinite recursion detected in rules for relation \"" + view.name() + "\"");
+  ASSIGN_OR_RETURN(ParsedSelectPtr query, catalog_.StoredQuery(view.descriptor.view.query_sql));
   view_queries_.push_back(std::move(query));
   const ParsedSelect& kept = *view_queries_.back();
-  const Requirements::InView in_view(required_, view.descriptor.view.security_invoker ? 0 : OwnerOf(view.descriptor));
-  CteFrame* const ctes = std::exchange(ctes_, nullptr);
-  std::vector<const ParsedCte*> hidden = std::exchange(hidden_ctes_, {});
-  QueryNotes* const notes = std::exchange(notes_, nullptr);
-  const bool places = std::exchange(places_, false);
-  const bool folds = std::exchange(folds_, true);
-  views_.push_back(view.id());
+  const Requirements::InView in_view(context_.required(),
+                                     view.descriptor.view.security_invoker ? 0 : OwnerOf(view.descriptor));
+  CteFrame* const ctes = std::exchange(context_.nesting().ctes, nullptr);
+  std::vector<const ParsedCte*> hidden = std::exchange(context_.nesting().hidden_ctes, {});
+  QueryNotes* const notes = std::exchange(context_.mode().notes, nullptr);
+  const bool places = std::exchange(context_.mode().places, false);
+  const bool folds = std::exchange(context_.mode().folds, true);
+  context_.nesting().views.push_back(view.id());
   auto output = Select(kept, nullptr, Unknowns::kToText, locking);
-  views_.pop_back();
-  folds_ = folds;
-  places_ = places;
-  notes_ = notes;
-  hidden_ctes_ = std::move(hidden);
-  ctes_ = ctes;
+  context_.nesting().views.pop_back();
+  context_.mode().folds = folds;
+  context_.mode().places = places;
+  context_.mode().notes = notes;
+  context_.nesting().hidden_ctes = std::move(hidden);
+  context_.nesting().ctes = ctes;
   if (!output.ok()) return output;
   const std::vector<ColumnDescriptor>& columns = view.columns();
   for (size_t i = 0; i < output->result.size() && i < columns.size(); ++i) {
@@ -53,10 +51,10 @@ StatusOr<Output> StatementBinder::ViewOutput(const Table& view, const LockClause
   return output;
 }
 
-StatusOr<RelationPtr> StatementBinder::FromView(const ParsedFrom& item, const TablePtr& view, Scope& scope) {
+StatusOr<RelationPtr> QueryBinder::FromView(const ParsedFrom& item, const TablePtr& view, Scope& scope) {
   const std::string alias = item.alias.name.empty() ? view->name() : item.alias.name;
   const bool locks = LockOf(scope, alias).strength != RowLock::kNone;
-  const uint32_t mention = required_.Mention(*view, privilege::kSelect | (locks ? privilege::kUpdate : 0));
+  const uint32_t mention = context_.required().Mention(*view, privilege::kSelect | (locks ? privilege::kUpdate : 0));
   ASSIGN_OR_RETURN(Output output, ViewOutput(*view, LocksWithin(scope, alias)));
   const size_t first = scope.columns.size();
   RETURN_IF_ERROR(AddOutput(output, item.alias, view->name(), scope));

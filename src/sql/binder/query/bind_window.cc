@@ -1,26 +1,17 @@
 // Window functions: PostgreSQL documentation, sections 3.5, 4.2.8 and 9.22.
 #include <algorithm>
 
+#include "sql/binder/bind_context.h"
+#include "sql/binder/expr/collation_resolver.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/function_resolver.h"
+#include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/query/query_binder.h"
 #include "sql/binder/query/select_block.h"
 
 namespace orrery::sql {
 
 namespace {
-
-struct Named {
-  std::string_view name;
-  WindowFunction kind;
-  size_t arguments_min;
-  size_t arguments_max;
-};
-constexpr Named kWindowFunctions[] = {
-    {"row_number", WindowFunction::kRowNumber, 0, 0},     {"rank", WindowFunction::kRank, 0, 0},
-    {"dense_rank", WindowFunction::kDenseRank, 0, 0},     {"percent_rank", WindowFunction::kPercentRank, 0, 0},
-    {"cume_dist", WindowFunction::kCumeDist, 0, 0},       {"ntile", WindowFunction::kNtile, 1, 1},
-    {"lag", WindowFunction::kLag, 1, 3},                  {"lead", WindowFunction::kLead, 1, 3},
-    {"first_value", WindowFunction::kFirstValue, 1, 1},   {"last_value", WindowFunction::kLastValue, 1, 1},
-    {"nth_value", WindowFunction::kNthValue, 2, 2},
-};
 
 bool SameWindow(const QueryState::Window& a, const QueryState::Window& b) {
   const auto same = [](const ExprPtr& x, const ExprPtr& y) { return SameExpr(*x, *y); };
@@ -69,90 +60,33 @@ bool HasOffset(const ParsedWindow& window) { return window.start_offset || windo
 
 }  // namespace
 
-struct StatementBinder::WindowParts {
+struct QueryBinder::WindowParts {
   const ParsedWindow* definition = nullptr;
   QueryState::Window window;
   WindowFrame frame;
 };
 
-bool ExpressionBinder::IsWindowFunction(std::string_view name) {
-  return std::any_of(std::begin(kWindowFunctions), std::end(kWindowFunctions),
-                     [&](const Named& n) { return n.name == name; });
-}
-
-// Sets kind, arguments and type of the call.
-Status StatementBinder::WindowFunctionOf(const P& expr, std::vector<ExprPtr>& args, WindowCall& call) {
-  const std::string& name = expr.names.back();
-  const auto* named = std::find_if(std::begin(kWindowFunctions), std::end(kWindowFunctions),
-                                   [&](const Named& n) { return n.name == name; });
-  if (named != std::end(kWindowFunctions) && args.size() >= named->arguments_min && args.size() <= named->arguments_max) {
-    call.kind = named->kind;
-    Type type{oid::kInt8};
-    if (call.kind == WindowFunction::kPercentRank || call.kind == WindowFunction::kCumeDist) type = {oid::kFloat8};
-    if (call.kind == WindowFunction::kNtile) type = {oid::kInt4};
-    for (size_t i = 0; i < args.size(); ++i) {
-      const bool value = call.kind != WindowFunction::kNtile && i != 1;
-      if (!value) {
-        ASSIGN_OR_RETURN(args[i], Coerce(args[i], {oid::kInt4}, CastContext::kImplicit));
-      } else if (i == 0) {
-        ASSIGN_OR_RETURN(args[0], KnownType(args[0]));
-      } else {
-        const std::vector<ExprPtr> both = {args[0], args[2]};
-        ASSIGN_OR_RETURN(const Oid common, CommonTypeOf(both, name));
-        ASSIGN_OR_RETURN(args[0], Coerce(args[0], {common}, CastContext::kImplicit));
-        ASSIGN_OR_RETURN(args[2], Coerce(args[2], {common}, CastContext::kImplicit));
-      }
-      if (value) type = {args[0]->type.oid, -1, args[0]->type.collation};
-    }
-    if (expr.filter)
-      return Error("0A000", "FILTER is not implemented for non-aggregate window functions", expr.position);
-    call.args = std::move(args);
-    call.output = {.id = NewColumn(), .name = name, .type = type};
-    return OkStatus();
-  }
-  std::vector<Oid> types;
-  for (const ExprPtr& arg : args) types.push_back(arg->type.oid);
-  auto resolved = ResolveFunction(options_.functions, name, types);
-  if (!resolved.ok()) return At(resolved.status(), expr.position);
-  call.function = resolved->function;
-  required_.Call(*call.function);
-  if (call.function->kind == FunctionKind::kAggregate && args.empty() && !expr.star)
-    return Error("42809", name + "(*) must be used to call a parameterless aggregate function", expr.position);
-  if (call.function->kind != FunctionKind::kAggregate)
-    return Error("42809", "OVER specified, but " + name + " is not a window function nor an aggregate function",
-                 expr.position);
-  if (!call.function->aggregate) return At(UnsupportedError("aggregate " + name), expr.position);
-  for (size_t i = 0; i < args.size(); ++i) {
-    ASSIGN_OR_RETURN(args[i], Coerce(args[i], {resolved->argument_types[i]}, CastContext::kImplicit));
-  }
-  Type type{resolved->result};
-  call.function = CollatedAggregate(call.function, args, type);
-  call.args = std::move(args);
-  call.output = {.id = NewColumn(), .name = name, .type = type};
-  return OkStatus();
-}
-
 // A window's partitions, order and frame; one that extends another of the `known` ones takes over what that has.
-StatusOr<StatementBinder::WindowParts> StatementBinder::WindowOf(const ParsedWindow& window, const Scope& scope,
-                                                                 std::span<const WindowParts> known) {
+StatusOr<QueryBinder::WindowParts> QueryBinder::WindowOf(const ParsedWindow& window, const Scope& scope,
+                                                         std::span<const WindowParts> known) {
   const auto base = std::find_if(known.begin(), known.end(), [&](const WindowParts& w) {
     return !window.base.empty() && w.definition->name == window.base;
   });
   if (!window.base.empty() && base == known.end())
-    return Error("42704", "window \"" + window.base + "\" does not exist", window.position);
+    return context_.Error("42704", "window \"" + window.base + "\" does not exist", window.position);
   WindowParts parts;
   parts.definition = &window;
   for (const ParsedSortItem& item : window.order_by) {
-    ASSIGN_OR_RETURN(const ExprPtr key, Bind(*item.expr, scope));
-    ASSIGN_OR_RETURN(ExprPtr type_known, KnownType(key));
-    RETURN_IF_ERROR(CheckCompares(type_known->type.oid, Needs::kOrder, item.expr->position));
-    ASSIGN_OR_RETURN(type_known, Ordered(std::move(type_known)));
+    ASSIGN_OR_RETURN(const ExprPtr key, expressions_.Bind(*item.expr, scope));
+    ASSIGN_OR_RETURN(ExprPtr type_known, coercer_.KnownType(key));
+    RETURN_IF_ERROR(coercer_.CheckCompares(type_known->type.oid, TypeCoercer::Needs::kOrder, item.expr->position));
+    ASSIGN_OR_RETURN(type_known, collations_.Ordered(std::move(type_known)));
     parts.window.order_by.push_back({std::move(type_known), DirectionOf(item), NullsOf(item)});
   }
   for (const ParsedExprPtr& item : window.partition_by) {
-    ASSIGN_OR_RETURN(const ExprPtr key, Bind(*item, scope));
-    ASSIGN_OR_RETURN(ExprPtr type_known, KnownType(key));
-    RETURN_IF_ERROR(CheckCompares(type_known->type.oid, Needs::kEquality, item->position));
+    ASSIGN_OR_RETURN(const ExprPtr key, expressions_.Bind(*item, scope));
+    ASSIGN_OR_RETURN(ExprPtr type_known, coercer_.KnownType(key));
+    RETURN_IF_ERROR(coercer_.CheckCompares(type_known->type.oid, TypeCoercer::Needs::kEquality, item->position));
     parts.window.partition_by.push_back(std::move(type_known));
   }
   if (base != known.end()) RETURN_IF_ERROR(ExtendWindow(*base, parts));
@@ -160,16 +94,16 @@ StatusOr<StatementBinder::WindowParts> StatementBinder::WindowOf(const ParsedWin
   return parts;
 }
 
-Status StatementBinder::ExtendWindow(const WindowParts& base, WindowParts& parts) const {
+Status QueryBinder::ExtendWindow(const WindowParts& base, WindowParts& parts) const {
   const ParsedWindow& window = *parts.definition;
   const auto refused = [&](const std::string& what) {
-    return Error("42P20", "cannot " + what + " window \"" + window.base + "\"", window.position);
+    return context_.Error("42P20", "cannot " + what + " window \"" + window.base + "\"", window.position);
   };
   if (!window.partition_by.empty()) return refused("override PARTITION BY clause of");
   if (!window.order_by.empty() && !base.window.order_by.empty()) return refused("override ORDER BY clause of");
   if (base.definition->has_frame) {
-    const Status frame =
-        Error("42P20", "cannot copy window \"" + window.base + "\" because it has a frame clause", window.position);
+    const Status frame = context_.Error(
+        "42P20", "cannot copy window \"" + window.base + "\" because it has a frame clause", window.position);
     const bool plain = window.name.empty() && window.order_by.empty() && !window.has_frame;
     return plain ? frame.WithHint("Omit the parentheses in this OVER clause.") : frame;
   }
@@ -178,7 +112,7 @@ Status StatementBinder::ExtendWindow(const WindowParts& base, WindowParts& parts
   return OkStatus();
 }
 
-Status StatementBinder::FrameOf(const ParsedWindow& window, const Scope& scope, WindowParts& parts) {
+Status QueryBinder::FrameOf(const ParsedWindow& window, const Scope& scope, WindowParts& parts) {
   WindowFrame& frame = parts.frame;
   frame.mode = window.mode;
   frame.start = window.start;
@@ -186,12 +120,12 @@ Status StatementBinder::FrameOf(const ParsedWindow& window, const Scope& scope, 
   frame.exclude = window.exclude;
   if (frame.mode == ParsedWindow::Mode::kRange && HasOffset(window)) {
     if (parts.window.order_by.size() != 1)
-      return Error("42P20", "RANGE with offset PRECEDING/FOLLOWING requires exactly one ORDER BY column",
-                   window.position);
+      return context_.Error("42P20", "RANGE with offset PRECEDING/FOLLOWING requires exactly one ORDER BY column",
+                            window.position);
     return RangeOffsets(window, scope, parts);
   }
   if (frame.mode == ParsedWindow::Mode::kGroups && parts.window.order_by.empty())
-    return Error("42P20", "GROUPS mode requires an ORDER BY clause", window.position);
+    return context_.Error("42P20", "GROUPS mode requires an ORDER BY clause", window.position);
   if (window.start_offset) {
     ASSIGN_OR_RETURN(frame.start_offset, LimitExpression(*window.start_offset, NameOf(frame.mode), scope));
   }
@@ -202,33 +136,35 @@ Status StatementBinder::FrameOf(const ParsedWindow& window, const Scope& scope, 
 }
 
 // The ends of a frame as values: the row's own key less or plus the offset.
-Status StatementBinder::RangeOffsets(const ParsedWindow& window, const Scope& scope, WindowParts& parts) {
+Status QueryBinder::RangeOffsets(const ParsedWindow& window, const Scope& scope, WindowParts& parts) {
   const SortKey& order = parts.window.order_by[0];
   const Oid column = order.expr->type.oid;
   const Oid type = RangeTypeOf(column);
   const std::vector<Oid> offset_types = OffsetTypes(column);
   WindowFrame& frame = parts.frame;
-  const auto offset_of = [&](const P& parsed, ExprPtr& offset) -> Status {
+  const auto offset_of = [&](const ParsedExpr& parsed, ExprPtr& offset) -> Status {
     const std::string unsupported =
         "RANGE with offset PRECEDING/FOLLOWING is not supported for column type " + FormatType({column, -1});
     ASSIGN_OR_RETURN(const ExprPtr bound, VariableFree(parsed, "RANGE", scope));
-    if (offset_types.empty()) return Error("0A000", unsupported, parsed.position);
+    if (offset_types.empty()) return context_.Error("0A000", unsupported, parsed.position);
     for (const Oid to : offset_types) {
-      if (bound->type.oid != oid::kUnknown && !CanCast(options_.functions, bound->type.oid, to, CastContext::kImplicit))
+      if (bound->type.oid != oid::kUnknown &&
+          !CanCast(context_.options().functions, bound->type.oid, to, CastContext::kImplicit))
         continue;
-      ASSIGN_OR_RETURN(offset, Coerce(bound, {to}, CastContext::kImplicit));
+      ASSIGN_OR_RETURN(offset, coercer_.Coerce(bound, {to}, CastContext::kImplicit));
       return OkStatus();
     }
-    return Error("0A000", unsupported + " and offset type " + FormatType({bound->type.oid, -1}), bound->position)
+    return context_
+        .Error("0A000", unsupported + " and offset type " + FormatType({bound->type.oid, -1}), bound->position)
         .WithHint("Cast the offset value to an appropriate type.");
   };
-  const auto edge = [&](ParsedWindow::Bound bound, const ExprPtr& offset) -> ExprOr {
+  const auto edge = [&](ParsedWindow::Bound bound, const ExprPtr& offset) -> StatusOr<ExprPtr> {
     const bool down = (bound == ParsedWindow::Bound::kPreceding) == (order.direction == SortDirection::kAscending);
     ASSIGN_OR_RETURN(const ExprPtr by,
-                     Coerce(offset, {type == oid::kInt8 ? type : offset->type.oid}, CastContext::kImplicit));
-    return ApplyOperator(down ? "-" : "+", frame.range_key, by, window.position);
+                     coercer_.Coerce(offset, {type == oid::kInt8 ? type : offset->type.oid}, CastContext::kImplicit));
+    return functions_.ApplyOperator(down ? "-" : "+", frame.range_key, by, window.position);
   };
-  ASSIGN_OR_RETURN(frame.range_key, Coerce(order.expr, {type}, CastContext::kExplicit));
+  ASSIGN_OR_RETURN(frame.range_key, coercer_.Coerce(order.expr, {type}, CastContext::kExplicit));
   if (window.start_offset) {
     RETURN_IF_ERROR(offset_of(*window.start_offset, frame.start_offset));
     ASSIGN_OR_RETURN(frame.range_start, edge(window.start, frame.start_offset));
@@ -242,7 +178,7 @@ Status StatementBinder::RangeOffsets(const ParsedWindow& window, const Scope& sc
 
 // The windows of the WINDOW clause, whether or not they are used, then those that stand behind OVER. Calls whose
 // windows agree but for the frame share one.
-Status StatementBinder::BindWindows(Block& block) {
+Status QueryBinder::BindWindows(Block& block) {
   QueryState& query = block.query;
   std::vector<WindowParts> known;
   const auto add = [&](const ParsedWindow& window) -> Status {
@@ -256,7 +192,7 @@ Status StatementBinder::BindWindows(Block& block) {
   for (const ParsedWindow& window : named) {
     const auto has_name = [&](const WindowParts& w) { return w.definition->name == window.name; };
     if (std::any_of(known.begin(), known.end(), has_name))
-      return Error("42P20", "window \"" + window.name + "\" is already defined", window.position);
+      return context_.Error("42P20", "window \"" + window.name + "\" is already defined", window.position);
     RETURN_IF_ERROR(add(window));
   }
   for (QueryState::Call& waiting : query.window_calls) {
@@ -275,45 +211,8 @@ Status StatementBinder::BindWindows(Block& block) {
   return OkStatus();
 }
 
-StatusOr<ExprPtr> StatementBinder::WindowExpr(const P& expr, const Scope& scope) {
-  if (scope.in_aggregate)
-    return Error("42803", "aggregate function calls cannot contain window function calls", expr.position);
-  if (scope.in_window) return Error("42P20", "window function calls cannot be nested", expr.position);
-  if (!scope.query || (scope.allowed & Scope::kWindows) == 0)
-    return Error("42P20", "window functions are not allowed in " +
-                              std::string(scope.clause.empty() ? "this context" : scope.clause), expr.position);
-  if (expr.distinct) return Error("0A000", "DISTINCT is not implemented for window functions", expr.position);
-  if (!expr.order_by.empty())
-    return Error("0A000", "aggregate ORDER BY is not implemented for window functions", expr.position);
-  Scope inner = scope;
-  inner.in_window = true;
-  std::vector<ExprPtr> args;
-  for (const ParsedExprPtr& arg : expr.args) {
-    ASSIGN_OR_RETURN(ExprPtr bound, Bind(*arg, inner));
-    args.push_back(std::move(bound));
-  }
-  WindowCall call;
-  RETURN_IF_ERROR(WindowFunctionOf(expr, args, call));
-  if (expr.filter) {
-    inner.Enter("FILTER");
-    ASSIGN_OR_RETURN(const ExprPtr filter, Bind(*expr.filter, inner));
-    ASSIGN_OR_RETURN(call.filter, CoerceBool(filter, "FILTER"));
-  }
-  const ParsedWindow* window = expr.over.get();
-  if (!window->name.empty()) {
-    const std::span<const ParsedWindow> named = scope.query->select->windows;
-    const auto found =
-        std::find_if(named.begin(), named.end(), [&](const ParsedWindow& w) { return w.name == window->name; });
-    if (found == named.end()) return Error("42704", "window \"" + window->name + "\" does not exist", window->position);
-    window = &*found;
-  }
-  const ExprPtr out = MakeColumn(call.output.id, call.output.type, call.output.name);
-  scope.query->window_calls.push_back({std::move(call), window});
-  return out;
-}
-
 // One node a window, over grouping and HAVING.
-Status StatementBinder::AddWindows(Block& block) {
+Status QueryBinder::AddWindows(Block& block) {
   std::vector<ExprPtr*> sets;
   for (QueryState::Window& window : block.query.windows) {
     for (ExprPtr& key : window.partition_by) sets.push_back(&key);

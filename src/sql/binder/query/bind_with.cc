@@ -7,8 +7,12 @@
 #include <unordered_map>
 #include <utility>
 
+#include "orrery/sql/parser/parsed_merge.h"
+#include "orrery/sql/parser/parser.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/expr/column_resolver.h"
 #include "sql/binder/expr/constant_parts.h"
-#include "sql/binder/query/select_block.h"
+#include "sql/binder/query/query_binder.h"
 #include "sql/binder/query/with_order.h"
 
 namespace orrery::sql {
@@ -77,95 +81,100 @@ std::vector<ExprPtr> OuterColumns(const Relation& relation) {
   return out;
 }
 
-Status StatementBinder::EnterWith(const std::vector<ParsedCte>& ctes, const Scope* parent, CteFrames& frames) {
+const std::vector<ParsedCte>* TopCtes(const ParsedNode& node) {
+  if (const auto* select = std::get_if<ParsedSelectPtr>(&node)) return &(*select)->ctes;
+  if (const auto* insert = std::get_if<ParsedInsert>(&node)) return &insert->ctes;
+  if (const auto* update = std::get_if<ParsedUpdate>(&node)) return &update->ctes;
+  if (const auto* deletion = std::get_if<ParsedDelete>(&node)) return &deletion->ctes;
+  if (const auto* merge = std::get_if<MergeStatementPtr>(&node)) return &(*merge)->ctes;
+  if (const auto* copy = std::get_if<ParsedCopy>(&node)) return copy->query ? &copy->query->ctes : nullptr;
+  return nullptr;
+}
+
+Status QueryBinder::EnterWith(const std::vector<ParsedCte>& ctes, const Scope* parent, CteFrames& frames) {
   if (ctes.empty()) return OkStatus();
   std::set<std::string_view> names;
   for (const ParsedCte& cte : ctes)
     if (!names.insert(cte.name).second)
-      return Error("42712", "WITH query name \"" + cte.name + "\" specified more than once", cte.position);
+      return context_.Error("42712", "WITH query name \"" + cte.name + "\" specified more than once", cte.position);
   const WithOrder order = OrderOf(ctes);
-  if (!order.message.empty()) return Error(order.sqlstate, order.message, order.position);
-  hidden_ctes_.insert(hidden_ctes_.end(), order.ctes.rbegin(), order.ctes.rend());
+  if (!order.message.empty()) return context_.Error(order.sqlstate, order.message, order.position);
+  context_.nesting().hidden_ctes.insert(context_.nesting().hidden_ctes.end(), order.ctes.rbegin(), order.ctes.rend());
   for (const ParsedCte* const next : order.ctes) {
     const ParsedCte& cte = *next;
     auto frame = std::make_unique<CteFrame>();
     frame->cte = &cte;
-    frame->outer = ctes_;
+    frame->outer = context_.nesting().ctes;
     frame->parent = parent;
     frame->number = next_common_++;
     RETURN_IF_ERROR(BindCte(*frame));
     if (cte.change) {  // it runs, whoever reads it
-      required_.ReadCommon(int(frame->number) + 1);
+      context_.required().ReadCommon(int(frame->number) + 1);
       if (&ctes != top_ctes_)
-        return Error("0A000", "WITH clause containing a data-modifying statement must be at the top level",
-                     cte.position);
+        return context_.Error("0A000", "WITH clause containing a data-modifying statement must be at the top level",
+                              cte.position);
     }
-    hidden_ctes_.pop_back();
-    ctes_ = frame.get();
+    context_.nesting().hidden_ctes.pop_back();
+    context_.nesting().ctes = frame.get();
     frames.push_back(std::move(frame));
   }
   return OkStatus();
 }
 
 // A data change as a query: what it RETURNs.
-StatusOr<Output> StatementBinder::Change(const ParsedCte& cte) {
-  const Requirements::Query level(required_);
+StatusOr<Output> QueryBinder::Change(const ParsedCte& cte) {
+  const Requirements::Query level(context_.required());
   const auto* const top_ctes = std::exchange(top_ctes_, nullptr);
   const ParsedNode& node = cte.change->node;
   auto change = std::make_shared<BoundStatement>();
   change->command = CommandName(node);
-  if (const auto* insert = std::get_if<ParsedInsert>(&node)) {
-    ASSIGN_OR_RETURN(change->node, Insert(*insert));
-  } else if (const auto* update = std::get_if<ParsedUpdate>(&node)) {
-    ASSIGN_OR_RETURN(change->node, Update(*update));
-  } else if (const auto* deletion = std::get_if<ParsedDelete>(&node)) {
-    ASSIGN_OR_RETURN(change->node, Delete(*deletion));
-  } else {
+  if (!std::holds_alternative<ParsedInsert>(node) && !std::holds_alternative<ParsedUpdate>(node) &&
+      !std::holds_alternative<ParsedDelete>(node))
     return InternalError("no data change inside WITH");
-  }
+  ASSIGN_OR_RETURN(change->node, changes_.BindChange(node));
   top_ctes_ = top_ctes;
-  change->constant_errors = FindConstantErrors(change->node, options_.format);
+  change->constant_errors = FindConstantErrors(change->node, context_.options().format);
   Output output;
   output.result = change->result();
   output.root = std::make_shared<Relation>();
   output.root->kind = Relation::Kind::kChange;
   for (const ResultColumn& column : output.result)
-    output.root->columns.push_back({NewColumn(), column.name, column.type});
+    output.root->columns.push_back({context_.NewColumn(), column.name, column.type});
   output.root->change = std::move(change);
   return output;
 }
 
-Status StatementBinder::BindCte(CteFrame& frame) {
-  const Requirements::Common own(required_, int(frame.number) + 1);
+Status QueryBinder::BindCte(CteFrame& frame) {
+  const Requirements::Common own(context_.required(), int(frame.number) + 1);
   const ParsedCte& cte = *frame.cte;
-  CteFrame* const saved = ctes_;
-  ctes_ = frame.outer;
+  CteFrame* const saved = context_.nesting().ctes;
+  context_.nesting().ctes = frame.outer;
   const bool may_recur =
       cte.query && cte.recursive && cte.query->set_operation == SetOperation::kUnion && cte.query->ctes.empty();
   auto output = cte.change  ? Change(cte)
                 : may_recur ? RecursiveUnion(frame)
                             : Select(*cte.query, frame.parent, Unknowns::kToText);
-  ctes_ = saved;
+  context_.nesting().ctes = saved;
   if (!output.ok()) return output.status();
   if ((cte.search || cte.cycle) && !frame.is_recursive)
-    return Error("42601", "WITH query is not recursive", cte.position);
+    return context_.Error("42601", "WITH query is not recursive", cte.position);
   const size_t columns = output->result.size() - frame.added_columns;
   if (cte.columns.size() > columns)
-    return Error("42P10",
-                 "WITH query \"" + cte.name + "\" has " + std::to_string(columns) +
-                     " columns available but " + std::to_string(cte.columns.size()) + " columns specified",
-                 cte.position);
+    return context_.Error("42P10",
+                          "WITH query \"" + cte.name + "\" has " + std::to_string(columns) + " columns available but " +
+                              std::to_string(cte.columns.size()) + " columns specified",
+                          cte.position);
   for (size_t i = 0; i < cte.columns.size(); ++i) output->result[i].name = cte.columns[i];
   frame.output = std::move(*output);
   frame.outer_columns = OuterColumns(*frame.output.root);
   return OkStatus();
 }
 
-StatusOr<RelationPtr> StatementBinder::FromCte(CteFrame& frame, const ParsedFrom& item, Scope& scope) {
-  required_.ReadCommon(int(frame.number) + 1);
+StatusOr<RelationPtr> QueryBinder::FromCte(CteFrame& frame, const ParsedFrom& item, Scope& scope) {
+  context_.required().ReadCommon(int(frame.number) + 1);
   const std::string& name = frame.cte->name;
   if (frame.cte->change && frame.output.result.empty())
-    return Error("0A000", "WITH query \"" + name + "\" does not have a RETURNING clause", item.position);
+    return context_.Error("0A000", "WITH query \"" + name + "\" does not have a RETURNING clause", item.position);
   const bool in_place = frame.cte->materialized == ParsedCte::Materialized::kNever && !frame.is_recursive;
   if (in_place && InlinedDepth().MayInline(*frame.output.root) && !HasSideEffects(*frame.output.root)) {
     // Put in place for every reader, each with columns of its own.
@@ -183,8 +192,8 @@ StatusOr<RelationPtr> StatementBinder::FromCte(CteFrame& frame, const ParsedFrom
   scan->commons = {frame.number};
   scan->exprs = frame.outer_columns;
   for (const ResultColumn& column : frame.output.result)
-    scan->columns.push_back({NewColumn(), column.name, column.type});
-  NoteRowColumns(*frame.output.root, scan->columns);
+    scan->columns.push_back({context_.NewColumn(), column.name, column.type});
+  columns_.NoteRowColumns(*frame.output.root, scan->columns);
   frame.scans.push_back(scan);
   RETURN_IF_ERROR(AddOutput({scan, frame.output.result}, item.alias, name, scope));
   // What SEARCH and CYCLE add is no part of * in the query itself.
@@ -195,7 +204,7 @@ StatusOr<RelationPtr> StatementBinder::FromCte(CteFrame& frame, const ParsedFrom
 }
 
 // What has read the queries of WITH is bound: those that nobody has read are left out.
-RelationPtr StatementBinder::LeaveWith(const CteFrames& frames, RelationPtr root) {
+RelationPtr QueryBinder::LeaveWith(const CteFrames& frames, RelationPtr root) {
   auto with = std::make_shared<Relation>();
   with->kind = Relation::Kind::kWith;
   with->columns = root->columns;
@@ -227,23 +236,6 @@ RelationPtr StatementBinder::LeaveWith(const CteFrames& frames, RelationPtr root
     scan.inputs = {query};
   }
   return with->commons.empty() ? root : with;
-}
-
-// PostgreSQL says of a query of WITH that it exists, where it may not be read.
-Status ExpressionBinder::NoRelation(const ParsedTableName& name) const {
-  const std::string full = name.schema.empty() ? name.name : name.schema + "." + name.name;
-  const Status missing = Error("42P01", "relation \"" + full + "\" does not exist", name.position);
-  const auto hidden = std::find_if(hidden_ctes_.begin(), hidden_ctes_.end(), [&](const ParsedCte* cte) {
-    return name.schema.empty() && cte->name == name.name;
-  });
-  if (hidden == hidden_ctes_.end()) return missing;
-  if ((*hidden)->change && (*hidden)->recursive)
-    return Error("42P19", "recursive query \"" + name.name + "\" must not contain data-modifying statements",
-                 (*hidden)->position);
-  return missing
-      .WithDetail("There is a WITH item named \"" + name.name +
-                  "\", but it cannot be referenced from this part of the query.")
-      .WithHint("Use WITH RECURSIVE, or re-order the WITH items to remove forward references.");
 }
 
 }  // namespace orrery::sql

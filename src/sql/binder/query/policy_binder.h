@@ -1,43 +1,59 @@
-// StatementBinder::Policies: row security. Policies become conditions of the tables that a statement reads, and checks
-// of the rows that it writes. As its binder, for one call.
+// PolicyBinder applies row security. Policies become filters on the tables that a statement reads, and checks of the
+// rows that it writes. A `row` argument has the id of each of the table's columns, by ordinal.
+//
+// It lives for one statement and is used by one task. The arguments of its constructor must outlive it.
 #pragma once
 
+#include <cstdint>
+#include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "sql/binder/statement_binder.h"
+#include "orrery/sql/binder/binder.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/catalog_resolver.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/query/table_binder.h"
 
 namespace orrery::sql {
 
-class StatementBinder::Policies {
+class PolicyBinder {
  public:
-  // What a statement does with the rows that are there.
+  // What a statement does with existing rows.
   enum class Use : uint8_t { kRead, kLock, kUpdate, kDelete };
-  explicit Policies(StatementBinder& binder) : binder_(binder) {}
 
-  // Whether they decide for the present role. 42501 where it has asked for an error instead.
+  PolicyBinder(BindContext& context, ExpressionBinder& expressions, TableBinder& tables)
+      : context_(context),
+        catalog_(expressions.catalog()),
+        coercer_(expressions.coercer()),
+        expressions_(expressions),
+        tables_(tables) {}
+
+  // Whether policies apply to the acting role. Returns 42501 if they do and row_security is off.
   StatusOr<bool> Apply(const Table& table) const;
-  // The scan, below a filter for the rows that the role may see, if any are hidden.
+  // Returns the scan, below a filter for the visible rows if policies apply.
   StatusOr<RelationPtr> Guarded(const RelationPtr& scan, Use use) const;
-  // The rows that it may see, with these columns alone.
+  // Returns these columns of the visible rows.
   StatusOr<RelationPtr> Columns(const TablePtr& table, std::span<const uint32_t> ordinals) const;
-  // The same of the table that is changed: whether the statement reads it is known at its end, and Guard comes then.
+  // Guarded in two steps, for the target table: only at the end is it known whether the statement reads that table.
   StatusOr<RelationPtr> Target(const RelationPtr& scan) const;
   Status Guard(Relation& target, const TablePtr& table, std::span<const ColumnId> row, Use use) const;
-  // Of the rows that INSERT and UPDATE make. `row`: their columns.
+  // Adds the checks for the new rows of INSERT and UPDATE.
   Status AddChecks(const TablePtr& table, std::span<const ColumnId> row, PolicyCommand command, bool may_conflict,
                    std::vector<BoundCheck>& out) const;
-  // Of the rows that MERGE finds and is about to change: one that the role may not change is an error.
+  // Adds the checks for the rows that MERGE matches. A row that the role may not change is an error.
   Status AddMatched(const TablePtr& table, std::span<const ColumnId> row, PolicyCommand command,
                     std::vector<BoundCheck>& out) const;
-  // Of the rows that MERGE inserts: it does not read them.
+  // Adds the checks for the rows that MERGE inserts, which it does not read.
   Status AddUnmatched(const TablePtr& table, std::span<const ColumnId> row, std::vector<BoundCheck>& out) const;
 
  private:
-  enum class Clause : uint8_t { kUsing, kWithCheck };  // kWithCheck: USING in its place if there is none
+  enum class Clause : uint8_t { kUsing, kWithCheck };  // kWithCheck falls back to USING
   struct Conditions {
-    ExprPtr permissive;  // one of these at least; null: there is none, and so no row
-    std::vector<std::pair<std::string, ExprPtr>> restrictive;  // by name of the policy
+    ExprPtr permissive;  // their disjunction; null if there is none, so that no row passes
+    std::vector<std::pair<std::string, ExprPtr>> restrictive;  // with the names of the policies
   };
   StatusOr<Conditions> Of(const TablePtr& table, std::span<const ColumnId> row, PolicyCommand command,
                           Clause clause) const;
@@ -47,7 +63,11 @@ class StatementBinder::Policies {
   Status AddChecksOf(const TablePtr& table, std::span<const ColumnId> row, PolicyCommand command, Clause clause,
                      CheckKind kind, std::vector<BoundCheck>& out) const;
 
-  StatementBinder& binder_;
+  BindContext& context_;
+  CatalogResolver& catalog_;
+  TypeCoercer& coercer_;
+  ExpressionBinder& expressions_;
+  TableBinder& tables_;
 };
 
 }  // namespace orrery::sql

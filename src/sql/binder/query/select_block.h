@@ -1,11 +1,11 @@
 // A SELECT block while it is bound. Private to the binder.
 #pragma once
 
-#include "sql/binder/statement_binder.h"
+#include "sql/binder/query/query_binder.h"
 
 namespace orrery::sql {
 
-struct StatementBinder::Target {
+struct QueryBinder::Target {
   ExprPtr expr;
   std::string name;
   uint32_t table_oid = 0;
@@ -13,7 +13,7 @@ struct StatementBinder::Target {
   ColumnId column = 0;  // once it is computed
 };
 
-struct StatementBinder::Block {
+struct QueryBinder::Block {
   explicit Block(const ParsedSelect& s) : select(s) {}
   struct Sort {
     size_t target = 0;
@@ -37,7 +37,7 @@ struct StatementBinder::Block {
   std::vector<size_t> distinct_on;
   Expansions expansions;
 
-  StatusOr<int> Find(const StatementBinder& binder, const ParsedExpr& expr, std::string_view clause) const;
+  StatusOr<int> Find(const BindContext& context, const ParsedExpr& expr, std::string_view clause) const;
   size_t AddHidden(ExprPtr expr);
   struct GroupItem {
     ExprPtr expr;
@@ -46,14 +46,14 @@ struct StatementBinder::Block {
   // Fills `groups` and `grouping_sets` from the items of GROUP BY.
   void SetGroups(std::vector<GroupItem> items);
   void SeparateRepeatedTargets(std::vector<GroupItem>& items);
-  void ProjectGroupsForDirectArguments(StatementBinder& binder);
+  void ProjectGroupsForDirectArguments(BindContext& context);
   // What each GROUPING() is, over `set_number`; then, once `relation` has groups, adds them to it.
-  StatusOr<std::vector<ExprPtr>> GroupingValues(StatementBinder& binder);
+  StatusOr<std::vector<ExprPtr>> GroupingValues(BindContext& context);
   void AddGroupings(const std::vector<ExprPtr>& values);
   // Adds what SEARCH and CYCLE read of the rows that a recursive term is made of. bind_recursive.cc
-  Status CarryTraversal(const StatementBinder& binder);
+  Status CarryTraversal(const BindContext& context);
   // That no aggregate is over the rows that a recursive query reads of itself. bind_recursive.cc
-  Status CheckRecursion(const StatementBinder& binder) const;
+  Status CheckRecursion(const BindContext& context) const;
   bool IsGrouped() const {
     return !groups.empty() || !select.grouping_sets.empty() || !query.aggregates.empty() || having ||
            !query.groupings.empty();

@@ -1,67 +1,74 @@
-// What the acting role of a transaction may do to the catalog: 42501 in PostgreSQL's words.
+#include "sql/catalog/access/privilege_checks.h"
+
 #include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/types/array.h"
-#include "sql/catalog/catalog_txn.h"
+#include "sql/catalog/ddl_errors.h"
 
 namespace orrery::sql {
 
-Status CatalogTxnBase::CheckOwner(const runtime::Context& context, const Table& relation, std::string_view kind,
-                                  std::string_view name) {
-  if (role_ == kRoleOid) return OkStatus();
-  ASSIGN_OR_RETURN(const AccessPtr access, FindAccess(context));
-  if (IsOwner(*access, role_, OwnerOf(relation.descriptor))) return OkStatus();
+Status PrivilegeChecks::CheckOwner(const runtime::Context& context, const Table& relation, std::string_view kind,
+                                   std::string_view name) {
+  if (scope_.role() == kRoleOid) return OkStatus();
+  ASSIGN_OR_RETURN(const AccessPtr access, schemas_.FindAccess(context));
+  if (IsOwner(*access, scope_.role(), OwnerOf(relation.descriptor))) return OkStatus();
   return kind.empty() ? NotOwner(KindName(relation), relation.name()) : NotOwner(kind, name);
 }
 
 // The schema's owner may drop what is in it.
-Status CatalogTxnBase::CheckMayDrop(const runtime::Context& context, const Table& relation, std::string_view kind,
-                                    std::string_view name) {
+Status PrivilegeChecks::CheckMayDrop(const runtime::Context& context, const Table& relation, std::string_view kind,
+                                     std::string_view name) {
   const Status owner = CheckOwner(context, relation, kind, name);
   if (owner.ok() || owner.sqlstate() != "42501") return owner;
-  ASSIGN_OR_RETURN(const AccessPtr access, FindAccess(context));
-  return IsSchemaOwner(*access, role_, relation.descriptor.schema) ? OkStatus() : owner;
+  ASSIGN_OR_RETURN(const AccessPtr access, schemas_.FindAccess(context));
+  return IsSchemaOwner(*access, scope_.role(), relation.descriptor.schema) ? OkStatus() : owner;
 }
 
-Status CatalogTxnBase::CheckTable(const runtime::Context& context, const Table& table, Privileges needed,
-                                  const std::vector<uint32_t>& columns) {
-  if (role_ == kRoleOid) return OkStatus();
-  ASSIGN_OR_RETURN(const AccessPtr access, FindAccess(context));
+Status PrivilegeChecks::CheckTable(const runtime::Context& context, const Table& table, Privileges needed,
+                                   const std::vector<uint32_t>& columns) {
+  if (scope_.role() == kRoleOid) return OkStatus();
+  ASSIGN_OR_RETURN(const AccessPtr access, schemas_.FindAccess(context));
   const RequiredPrivilege need{.object = table.id(), .needed = needed, .columns = columns};
-  if (HasRequired(*access, role_, table, need)) return OkStatus();
+  if (HasRequired(*access, scope_.role(), table, need)) return OkStatus();
   return PermissionDenied(KindName(table), table.name());
 }
 
-Status CatalogTxnBase::CheckSchema(const runtime::Context& context, DescriptorId schema, Privileges needed) {
-  if (role_ == kRoleOid || (temporary_ != nullptr && schema == temporary_->id)) return OkStatus();
-  ASSIGN_OR_RETURN(const AccessPtr access, FindAccess(context));
-  if ((needed & ~SchemaPrivileges(*access, role_, schema).held) == 0) return OkStatus();
-  return PermissionDenied("schema", SchemaNameOf(schema));
+Status PrivilegeChecks::CheckSchema(const runtime::Context& context, DescriptorId schema, Privileges needed) {
+  if (scope_.role() == kRoleOid || (scope_.temporary() != nullptr && schema == scope_.temporary()->id))
+    return OkStatus();
+  ASSIGN_OR_RETURN(const AccessPtr access, schemas_.FindAccess(context));
+  if ((needed & ~SchemaPrivileges(*access, scope_.role(), schema).held) == 0) return OkStatus();
+  return PermissionDenied("schema", schemas_.SchemaNameOf(schema));
 }
 
 // As long as nobody has changed the rights on schemas, everybody may use them all.
-StatusOr<bool> CatalogTxnBase::MayUseSchema(const runtime::Context& context, std::string_view schema) {
-  if (role_ == kRoleOid || IsTemporary(schema)) return true;
-  const DescriptorId id = SchemaIdOf(schema);
+StatusOr<bool> PrivilegeChecks::MayUseSchema(const runtime::Context& context, std::string_view schema) {
+  if (scope_.role() == kRoleOid || scope_.IsTemporary(schema)) return true;
+  const DescriptorId id = schemas_.FindSchema(schema);
   if (!id) return true;  // whoever looks for something in it will find nothing
-  ASSIGN_OR_RETURN(const AccessPtr access, FindAccess(context));
+  ASSIGN_OR_RETURN(const AccessPtr access, schemas_.FindAccess(context));
   if (access->descriptor().schemas.empty()) return true;
-  return (SchemaPrivileges(*access, role_, id).held & privilege::kUsage) != 0;
+  return (SchemaPrivileges(*access, scope_.role(), id).held & privilege::kUsage) != 0;
 }
 
-Status CatalogTxnBase::CheckMayUseType(const runtime::Context& context, uint32_t type) {
-  if (role_ == kRoleOid) return OkStatus();
-  ASSIGN_OR_RETURN(const AccessPtr access, FindAccess(context));
-  if (TypePrivileges(*access, role_, database_, type).held & privilege::kUsage) return OkStatus();
+Status PrivilegeChecks::CheckMayUseType(const runtime::Context& context, uint32_t type) {
+  if (scope_.role() == kRoleOid) return OkStatus();
+  ASSIGN_OR_RETURN(const AccessPtr access, schemas_.FindAccess(context));
+  if (TypePrivileges(*access, scope_.role(), scope_.database(), type).held & privilege::kUsage) return OkStatus();
   const uint32_t element = ElementTypeOf(type);
   return PermissionDenied("type", FormatType({element != oid::kInvalid ? element : type, -1}));
 }
 
-Status CatalogTxnBase::CheckMayUseTypes(const runtime::Context& context, const TableDescriptor* before,
-                                  const TableDescriptor& after) {
-  if (role_ == kRoleOid) return OkStatus();
+Status PrivilegeChecks::CheckMayUseTypes(const runtime::Context& context, const TableDescriptor* before,
+                                         const TableDescriptor& after) {
+  if (scope_.role() == kRoleOid) return OkStatus();
   for (const ColumnDescriptor& column : after.columns) {
     const auto is_it = [&](const ColumnDescriptor& old) { return old.id == column.id && old.type == column.type; };
     if (column.hidden) continue;
@@ -71,8 +78,8 @@ Status CatalogTxnBase::CheckMayUseTypes(const runtime::Context& context, const T
   return OkStatus();
 }
 
-StatusOr<std::optional<Grants>> CatalogTxnBase::FirstGrants(const Access& access, RoleId owner, ObjectKind object,
-                                                            DescriptorId schema) {
+StatusOr<std::optional<Grants>> PrivilegeChecks::FirstGrants(const Access& access, RoleId owner, ObjectKind object,
+                                                             DescriptorId schema) {
   using Kind = DefaultGrants::Kind;
   const Kind kind = object == ObjectKind::kSequence ? Kind::kSequences
                     : object == ObjectKind::kType   ? Kind::kTypes
@@ -96,13 +103,21 @@ StatusOr<std::optional<Grants>> CatalogTxnBase::FirstGrants(const Access& access
 }
 
 // The owner's default privileges become the new relation's grants.
-Status CatalogTxnBase::GiveOwner(const runtime::Context& context, RoleId owner, TableDescriptor& relation) {
+Status PrivilegeChecks::GiveOwner(const runtime::Context& context, RoleId owner, TableDescriptor& relation) {
   relation.owner = owner == kRoleOid ? 0 : owner;
-  ASSIGN_OR_RETURN(const AccessPtr access, FindAccess(context));
+  ASSIGN_OR_RETURN(const AccessPtr access, schemas_.FindAccess(context));
   if (access->descriptor().defaults.empty()) return OkStatus();
   ASSIGN_OR_RETURN(std::optional<Grants> grants, FirstGrants(*access, owner, KindOf(relation), relation.schema));
   if (grants) relation.grants = std::move(grants);
   return OkStatus();
+}
+
+StatusOr<const DatabaseDescriptor*> PrivilegeChecks::FindOwnDatabase(const Access& access,
+                                                                     const std::string& name) const {
+  const DatabaseDescriptor* const database = access.FindDatabase(name);
+  if (database == nullptr) return NoSuchDatabase(name);
+  if (!IsOwner(access, scope_.role(), database->owner)) return NotOwner("database", name);
+  return database;
 }
 
 }  // namespace orrery::sql

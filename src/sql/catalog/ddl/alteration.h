@@ -1,21 +1,23 @@
-// The state of one ALTER TABLE while its actions are applied in turn, and the words for what hinders a DROP.
+// Alteration is the state of one ALTER TABLE while its actions are applied in turn. AlterTableDdl owns it and passes it
+// to the classes that implement the actions.
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "sql/catalog/catalog_txn.h"
+#include "orrery/base/status.h"
+#include "orrery/sql/catalog/ddl/ddl.h"
+#include "orrery/sql/catalog/descriptor.h"
 
 namespace orrery::sql {
 
-struct CatalogTxnImpl::Alteration {
-  const runtime::Context& context;
+struct Alteration {
   TablePtr table;              // before
   TableDescriptor descriptor;  // so far
-  DdlResult& result;
   bool rewrites = false;  // all rows go to a new storage
   std::vector<TableJob::Computed> computed = {};
   std::vector<DescriptorId> new_indexes = {};  // still without entries
@@ -38,12 +40,6 @@ struct CatalogTxnImpl::Alteration {
   }
 };
 
-DdlNotice Skipping(std::string_view sqlstate, const std::string& message);
-Status SystemCatalog(const Table& table);
-std::string HintToDrop(const Table& relation);
-Status NoSuchTable(const TableName& name);
-Status NoSuchSchema(std::string_view name);
-
 // Policies that name the column: as "policy p on table t".
 std::vector<std::string> PoliciesOf(const TableDescriptor& table, std::string_view column);
 // A view's query, and the conditions of policies that are kept as queries.
@@ -52,16 +48,5 @@ std::vector<std::string*> KeptQueriesOf(TableDescriptor& relation);
 Status CheckPoliciesOfRenamed(const TableDescriptor& table, std::string_view column);
 // The same of the table's own name.
 Status CheckPoliciesOfRenamed(const TableDescriptor& table);
-
-// "constraint c_p_fkey on table c" depends on "table p".
-struct Dependent {
-  std::string object;
-  std::string on;
-};
-// 2BP01 with the list, for `object` ("column a of table t"; kManyObjects for several): RESTRICT.
-inline constexpr std::string_view kManyObjects = "desired object(s)";
-Status StillNeeded(std::string_view object, const std::vector<Dependent>& dependents);
-// What CASCADE says of the same.
-void NoteCascade(const std::vector<Dependent>& dependents, DdlResult& result);
 
 }  // namespace orrery::sql

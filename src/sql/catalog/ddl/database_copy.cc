@@ -1,9 +1,15 @@
 #include "sql/catalog/ddl/database_copy.h"
 
+#include <cstdint>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <variant>
+#include <vector>
 
 #include "orrery/base/wire.h"
+#include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/types/relation_names.h"
@@ -11,18 +17,20 @@
 #include "orrery/sql/types/user_types.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/object_oids.h"
+#include "sql/catalog/writers/comments.h"
+#include "sql/catalog/writers/descriptor_writer.h"
 
 namespace orrery::sql {
 
-DescriptorId CatalogTxnImpl::DatabaseCopy::New(DescriptorId old) const {
+DescriptorId DatabaseCopy::New(DescriptorId old) const {
   const auto found = ids_.find(old);
   return found == ids_.end() ? old : found->second;
 }
 
-Status CatalogTxnImpl::DatabaseCopy::AssignIds(const TableDescriptor& d) {
+Status DatabaseCopy::AssignIds(const TableDescriptor& d) {
   constexpr uint64_t kIdsOfTable = 4;
   const uint64_t count = kIdsOfTable + d.indexes.size() + d.foreign_keys.size() + d.policies.size();
-  ASSIGN_OR_RETURN(const DescriptorId id, txn_.NewId(context_, count));
+  ASSIGN_OR_RETURN(const DescriptorId id, ddl_.scope.NewId(ddl_.context, count));
   ids_[d.id] = id;
   ids_[DescriptorId(kIndexOids + d.id.value())] = DescriptorId(kIndexOids + id.value());  // the primary key's
   uint64_t next = id.value() + kIdsOfTable;
@@ -36,11 +44,11 @@ Status CatalogTxnImpl::DatabaseCopy::AssignIds(const TableDescriptor& d) {
 }
 
 // Stored expressions name sequences by their ids: nextval('16400'::regclass).
-void CatalogTxnImpl::DatabaseCopy::RenameSequences(std::string& sql) const {
+void DatabaseCopy::RenameSequences(std::string& sql) const {
   sql = WithRelationNames(sql, [this](Oid relation) { return std::optional(ToString(New(DescriptorId(relation)))); });
 }
 
-Status CatalogTxnImpl::DatabaseCopy::DescribeQuery(TableDescriptor& relation) const {
+Status DatabaseCopy::DescribeQuery(TableDescriptor& relation) const {
   const ReplaceName new_relation = [this](std::string_view name) -> std::optional<std::string> {
     const DescriptorId id = IdOfRelation({.schema = std::string(kRelationsById), .name = std::string(name)});
     if (!id) return std::nullopt;
@@ -58,7 +66,7 @@ Status CatalogTxnImpl::DatabaseCopy::DescribeQuery(TableDescriptor& relation) co
 }
 
 // Everything by the new ids.
-TableDescriptor CatalogTxnImpl::DatabaseCopy::Describe(const TableDescriptor& old) const {
+TableDescriptor DatabaseCopy::Describe(const TableDescriptor& old) const {
   TableDescriptor d = old;
   d.id = d.storage = New(old.id);
   d.schema = New(old.schema);
@@ -85,26 +93,26 @@ TableDescriptor CatalogTxnImpl::DatabaseCopy::Describe(const TableDescriptor& ol
   return d;
 }
 
-Status CatalogTxnImpl::DatabaseCopy::Copy(const TablePtr& listed) {
-  ASSIGN_OR_RETURN(const TablePtr from, txn_.LoadById(context_, listed->id()));
+Status DatabaseCopy::Copy(const TablePtr& listed) {
+  ASSIGN_OR_RETURN(const TablePtr from, ddl_.lookup.LoadById(ddl_.context, listed->id()));
   if (!from) return OkStatus();  // dropped meanwhile
-  RETURN_IF_ERROR(txn_.LockOut(context_, *from));
+  RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *from));
   TableDescriptor descriptor = Describe(from->descriptor);
   RETURN_IF_ERROR(DescribeQuery(descriptor));
-  const SchemaDescriptor* const schema = txn_.Names().FindSchema(descriptor.schema);
-  if (schema != nullptr) descriptor.collation = txn_.Names().CollationOf(schema->database);
-  txn_.drained_.emplace_back(descriptor.id, Timestamp());
-  ASSIGN_OR_RETURN(TablePtr to, txn_.Publish(context_, nullptr, std::move(descriptor), Storage::kEmpty));
+  const SchemaDescriptor* const schema = ddl_.schemas.Names().FindSchema(descriptor.schema);
+  if (schema != nullptr) descriptor.collation = ddl_.schemas.Names().CollationOf(schema->database);
+  ddl_.changes.NoteCreated(descriptor.id);
+  ASSIGN_OR_RETURN(TablePtr to, DescriptorWriter(ddl_).Publish(nullptr, std::move(descriptor), RowStorage::kEmpty));
   if (!from->is_sequence()) {
-    RETURN_IF_ERROR(txn_.CheckFresh(txn_.DrainedAt(from->id())));
-    result_.jobs.push_back({.from = from, .to = std::move(to)});
+    RETURN_IF_ERROR(ddl_.scope.CheckFresh(ddl_.changes.DrainedAt(from->id())));
+    ddl_.result.jobs.push_back({.from = from, .to = std::move(to)});
     return OkStatus();
   }
-  ASSIGN_OR_RETURN(const SequenceState state, txn_.catalog_.sequences().Read(context_, *from));
-  return txn_.catalog_.sequences().Set(context_, *to, state);
+  ASSIGN_OR_RETURN(const SequenceState state, ddl_.scope.catalog().sequences().Read(ddl_.context, *from));
+  return ddl_.scope.catalog().sequences().Set(ddl_.context, *to, state);
 }
 
-Status CatalogTxnImpl::DatabaseCopy::Run(const std::vector<TablePtr>& relations) {
+Status DatabaseCopy::Run(const std::vector<TablePtr>& relations) {
   for (const TablePtr& relation : relations) RETURN_IF_ERROR(AssignIds(relation->descriptor));
   for (const TablePtr& relation : relations)
     if (!relation->is_sequence()) RETURN_IF_ERROR(Copy(relation));
@@ -113,10 +121,10 @@ Status CatalogTxnImpl::DatabaseCopy::Run(const std::vector<TablePtr>& relations)
   return OkStatus();
 }
 
-Status CatalogTxnImpl::DatabaseCopy::CopyComments(DescriptorId from, DescriptorId to) {
+Status DatabaseCopy::CopyComments(DescriptorId from, DescriptorId to) {
   kv::Batch read;
   read.Scan(AllComments());
-  RETURN_IF_ERROR(txn_.txn_->Run(context_, read));
+  RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, read));
   kv::Batch write;
   for (const auto& [old, copy] : ids_) {  // before what somebody has said since
     const std::string text(FirstComment(kSchemaClass, old));
@@ -134,7 +142,7 @@ Status CatalogTxnImpl::DatabaseCopy::CopyComments(DescriptorId from, DescriptorI
     record.database = to;
     write.Put(CommentKey({record.owner, record.class_oid, record.object, record.part}), wire::Encode(record));
   }
-  return write.requests.empty() ? OkStatus() : txn_.txn_->Run(context_, write);
+  return write.requests.empty() ? OkStatus() : ddl_.scope.txn()->Run(ddl_.context, write);
 }
 
 }  // namespace orrery::sql

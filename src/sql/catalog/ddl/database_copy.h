@@ -3,18 +3,17 @@
 
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "sql/catalog/ddl/naming.h"
+#include "sql/catalog/ddl/ddl_context.h"
 
 namespace orrery::sql {
 
-class CatalogTxnImpl::DatabaseCopy {
+class DatabaseCopy {
  public:
   // `ids`: the new database's schemas by the template's, as they are published already.
-  DatabaseCopy(CatalogTxnImpl& txn, const runtime::Context& context, std::map<DescriptorId, DescriptorId> ids,
-               DdlResult& result)
-      : txn_(txn), context_(context), ids_(std::move(ids)), result_(result) {}
+  DatabaseCopy(const DdlContext& ddl, std::map<DescriptorId, DescriptorId> ids) : ddl_(ddl), ids_(std::move(ids)) {}
 
   // All of the template's relations.
   Status Run(const std::vector<TablePtr>& relations);
@@ -33,10 +32,8 @@ class CatalogTxnImpl::DatabaseCopy {
   Status Copy(const TablePtr& listed);
   void RenameSequences(std::string& sql) const;
 
-  CatalogTxnImpl& txn_;
-  const runtime::Context& context_;
+  const DdlContext ddl_;
   std::map<DescriptorId, DescriptorId> ids_;  // new ones by old ones
-  DdlResult& result_;
 };
 
 }  // namespace orrery::sql

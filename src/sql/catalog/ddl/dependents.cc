@@ -1,11 +1,22 @@
 #include "sql/catalog/ddl/dependents.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <functional>
 #include <iterator>
+#include <memory>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "orrery/sql/catalog/ddl/type_commands.h"
 #include "orrery/sql/parser/parsed_types.h"
+#include "sql/catalog/ddl/alter_table_ddl.h"
+#include "sql/catalog/ddl/type_ddl.h"
+#include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/writers/dependency_graph.h"
+#include "sql/catalog/writers/descriptor_writer.h"
 
 namespace orrery::sql {
 
@@ -25,29 +36,27 @@ bool PolicyNeeds(const PolicyDescriptor& policy, const Table& relation, uint32_t
 
 }  // namespace
 
-void CatalogTxnImpl::Dependents::Insert(Entries& entries, Entry entry) {
+void Dependents::Insert(Entries& entries, Entry entry) {
   const auto is_younger = [&](const Entry& other) { return other.view && !other.is_on_view && entry.age < other.age; };
   entries.insert(std::ranges::find_if(entries, is_younger), std::move(entry));
 }
 
-bool CatalogTxnImpl::Dependents::Goes(DescriptorId relation) const { return std::ranges::count(going_, relation) > 0; }
+bool Dependents::Goes(DescriptorId relation) const { return std::ranges::count(going_, relation) > 0; }
 
-bool CatalogTxnImpl::Dependents::IsTold(const std::string& object, const Entries& beside) const {
+bool Dependents::IsTold(const std::string& object, const Entries& beside) const {
   const auto is_it = [&](const Entry& entry) { return entry.told.object == object; };
   return std::ranges::any_of(entries_, is_it) || std::ranges::any_of(beside, is_it);
 }
 
-Status CatalogTxnImpl::Dependents::AddOfRelations(const std::vector<TablePtr>& relations) {
+Status Dependents::AddOfRelations(const std::vector<TablePtr>& relations) {
   for (const TablePtr& relation : relations) going_.push_back(relation->id());
   return Gather(relations, 0, entries_);
 }
 
-Status CatalogTxnImpl::Dependents::AddOfPart(const TablePtr& table, uint32_t column) {
-  return Gather({table}, column, entries_);
-}
+Status Dependents::AddOfPart(const TablePtr& table, uint32_t column) { return Gather({table}, column, entries_); }
 
 // A column's sequence is older than its table, and so is told of first.
-Status CatalogTxnImpl::Dependents::AddOfSequences(const std::vector<TablePtr>& sequences, uint32_t going_column) {
+Status Dependents::AddOfSequences(const std::vector<TablePtr>& sequences, uint32_t going_column) {
   Entries first;
   RETURN_IF_ERROR(Gather(sequences, 0, first));
   RETURN_IF_ERROR(GatherDefaults(sequences, going_column, first));
@@ -56,8 +65,7 @@ Status CatalogTxnImpl::Dependents::AddOfSequences(const std::vector<TablePtr>& s
   return OkStatus();
 }
 
-Status CatalogTxnImpl::Dependents::AddOfAttribute(PartId attribute, const std::string& on,
-                                                  const std::vector<TablePtr>& relations) {
+Status Dependents::AddOfAttribute(PartId attribute, const std::string& on, const std::vector<TablePtr>& relations) {
   for (const TablePtr& listed : relations) {
     if (Goes(listed->id())) continue;
     if (!NamesPart(listed->descriptor.view.query_sql, attribute)) {
@@ -65,11 +73,11 @@ Status CatalogTxnImpl::Dependents::AddOfAttribute(PartId attribute, const std::s
       RETURN_IF_ERROR(GatherOfGenerated(listed, attribute));
       continue;
     }
-    ASSIGN_OR_RETURN(const TablePtr view, txn_.LoadById(context_, listed->id()));
+    ASSIGN_OR_RETURN(const TablePtr view, ddl_.lookup.LoadById(ddl_.context, listed->id()));
     if (!view) continue;
-    if (cascade_) RETURN_IF_ERROR(txn_.LockOut(context_, *view));
+    if (cascade_) RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *view));
     going_.push_back(view->id());
-    entries_.push_back({{txn_.Described(context_, *view), on}, view->id(), view});
+    entries_.push_back({{ddl_.lookup.Described(ddl_.context, *view), on}, view->id(), view});
     const size_t first = entries_.size();
     RETURN_IF_ERROR(Gather({view}, 0, entries_));
     for (size_t i = first; i < entries_.size(); ++i) entries_[i].is_on_view = true;
@@ -78,7 +86,7 @@ Status CatalogTxnImpl::Dependents::AddOfAttribute(PartId attribute, const std::s
 }
 
 // What depends on the generated columns that are computed from the attribute.
-Status CatalogTxnImpl::Dependents::GatherOfGenerated(const TablePtr& table, PartId attribute) {
+Status Dependents::GatherOfGenerated(const TablePtr& table, PartId attribute) {
   for (const ColumnDescriptor& column : table->columns()) {
     if (column.generated != Generated::kStored || !NamesPart(column.default_sql.value_or(""), attribute)) continue;
     RETURN_IF_ERROR(Gather({table}, column.id, entries_));
@@ -86,12 +94,12 @@ Status CatalogTxnImpl::Dependents::GatherOfGenerated(const TablePtr& table, Part
   return OkStatus();
 }
 
-void CatalogTxnImpl::Dependents::GatherOfAttribute(const Table& table, PartId attribute, const std::string& on) {
+void Dependents::GatherOfAttribute(const Table& table, PartId attribute, const std::string& on) {
   const auto needs = [&](const std::string& sql) { return NamesPart(sql, attribute); };
   const auto add = [&](const std::string& object, DescriptorId age, Change change) {
     Insert(entries_, {.told = {object, on}, .age = age, .drop = Changing(table.id(), std::move(change))});
   };
-  const auto described = [&] { return txn_.Described(context_, table); };
+  const auto described = [&] { return ddl_.lookup.Described(ddl_.context, table); };
   for (const ColumnDescriptor& column : table.columns()) {
     if (!column.default_sql || !needs(*column.default_sql)) continue;
     const std::string object = "column " + column.name + " of " + described();
@@ -106,7 +114,7 @@ void CatalogTxnImpl::Dependents::GatherOfAttribute(const Table& table, PartId at
         .table = {table.schema_name, table.name()},
         .actions = {DropColumnCommand{.name = column.name, .if_exists = true, .cascade = true}}};
     Insert(entries_, {.told = {object, on}, .age = table.id(), .drop = [this, command](DdlResult& result) {
-                        return txn_.Run(context_, command, result);
+                        return AlterTableDdl(ddl_.WithResult(result)).Run(command);
                       }});
   }
   for (const CheckDescriptor& check : table.descriptor.checks) {
@@ -129,14 +137,14 @@ void CatalogTxnImpl::Dependents::GatherOfAttribute(const Table& table, PartId at
   }
 }
 
-Status CatalogTxnImpl::Dependents::Gather(const std::vector<TablePtr>& relations, uint32_t column, Entries& out) {
-  ASSIGN_OR_RETURN(const std::vector<ViewDependent> views, txn_.ViewsOn(context_, relations, column, cascade_));
+Status Dependents::Gather(const std::vector<TablePtr>& relations, uint32_t column, Entries& out) {
+  ASSIGN_OR_RETURN(const std::vector<ViewDependent> views, DependencyGraph(ddl_).ViewsOn(relations, column, cascade_));
   std::vector<std::string> names;
   for (const ViewDependent& found : views) {
     if (Goes(found.view->id())) continue;
     going_.push_back(found.view->id());
     const bool is_on_view = std::ranges::count(names, found.on) > 0;
-    names.push_back(txn_.Described(context_, *found.view));
+    names.push_back(ddl_.lookup.Described(ddl_.context, *found.view));
     out.push_back({{names.back(), found.on}, found.view->id(), found.view, is_on_view});
   }
   for (const TablePtr& relation : relations) RETURN_IF_ERROR(GatherParts(*relation, column, out));
@@ -145,19 +153,19 @@ Status CatalogTxnImpl::Dependents::Gather(const std::vector<TablePtr>& relations
 }
 
 // Checks and policies of tables. A table has no record for its own sequences.
-Status CatalogTxnImpl::Dependents::GatherParts(const Table& relation, uint32_t column, Entries& out) {
+Status Dependents::GatherParts(const Table& relation, uint32_t column, Entries& out) {
   const int ordinal = column == 0 ? 0 : relation.OrdinalOfId(column);
   if (ordinal < 0) return OkStatus();  // the primary key, or a column that the statement has added
-  ASSIGN_OR_RETURN(std::vector<Dependency> records, txn_.FindDependents(context_, relation.id()));
+  ASSIGN_OR_RETURN(std::vector<CatalogReader::Dependency> records, DependencyGraph(ddl_).FindDependents(relation.id()));
   if (const DescriptorId owner = relation.descriptor.sequence.owner_table) records.push_back({{}, owner, {}});
-  for (const Dependency& record : records) {
+  for (const CatalogReader::Dependency& record : records) {
     if (Goes(record.dependent)) continue;
     ASSIGN_OR_RETURN(const TablePtr table, Present(record.dependent));
     if (!table) continue;
-    std::string on = txn_.Described(context_, relation);
+    std::string on = ddl_.lookup.Described(ddl_.context, relation);
     if (column != 0) on = "column " + relation.columns()[size_t(ordinal)].name + " of " + on;
     const auto add = [&](const std::string& part, DescriptorId age, Change change) {
-      const std::string object = part + " on " + txn_.Described(context_, *table);
+      const std::string object = part + " on " + ddl_.lookup.Described(ddl_.context, *table);
       if (IsTold(object, out)) return;
       age = std::max(age, relation.id());  // behind the view that it needs
       Insert(out, {.told = {object, on}, .age = age, .drop = Changing(table->id(), std::move(change))});
@@ -178,9 +186,8 @@ Status CatalogTxnImpl::Dependents::GatherParts(const Table& relation, uint32_t c
   return OkStatus();
 }
 
-Status CatalogTxnImpl::Dependents::GatherDefaults(const std::vector<TablePtr>& sequences, uint32_t going_column,
-                                                  Entries& out) {
-  ASSIGN_OR_RETURN(std::vector<SequenceDefault> defaults, txn_.DefaultsOf(context_, sequences));
+Status Dependents::GatherDefaults(const std::vector<TablePtr>& sequences, uint32_t going_column, Entries& out) {
+  ASSIGN_OR_RETURN(std::vector<SequenceDefault> defaults, DependencyGraph(ddl_).DefaultsOf(sequences));
   std::erase_if(defaults, [&](const SequenceDefault& use) {
     return Goes(use.table->id()) || (altered_ != nullptr && use.table->id() == altered_->id);
   });
@@ -194,20 +201,21 @@ Status CatalogTxnImpl::Dependents::GatherDefaults(const std::vector<TablePtr>& s
     }
   }
   for (const SequenceDefault& use : defaults) {
-    const std::string object = "default value for column " + use.column + " of " + txn_.Described(context_, *use.table);
+    const std::string object =
+        "default value for column " + use.column + " of " + ddl_.lookup.Described(ddl_.context, *use.table);
     const auto reset = [id = use.column_id](TableDescriptor& d) {
       for (ColumnDescriptor& column : d.columns)
         if (column.id == id) column.default_sql.reset();
     };
-    Insert(out, {.told = {object, txn_.Described(context_, *use.sequence)},
+    Insert(out, {.told = {object, ddl_.lookup.Described(ddl_.context, *use.sequence)},
                  .age = use.table->id(),
                  .drop = Changing(use.table->id(), reset)});
   }
   return OkStatus();
 }
 
-Status CatalogTxnImpl::Dependents::GatherDomains(const Table& sequence, Entries& out) {
-  ASSIGN_OR_RETURN(const AccessPtr access, txn_.FindAccess(context_));
+Status Dependents::GatherDomains(const Table& sequence, Entries& out) {
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
   for (const TypeDescriptor& type : access->types()) {
     const SchemaDescriptor* const schema = access->FindSchema(type.schema);
     if (schema == nullptr || !type.default_sql || !NamesRelation(*type.default_sql, sequence)) continue;
@@ -220,38 +228,40 @@ Status CatalogTxnImpl::Dependents::GatherDomains(const Table& sequence, Entries&
     const auto statement = std::make_shared<const TypeStatement>(
         TypeStatement{.command = "DROP TYPE", .type = {}, .action = std::move(types)});
     const TypeCommandPtr command = std::make_shared<const TypeCommand>(TypeCommand{.statement = statement});
-    Insert(out, {.told = {"type " + type.name, txn_.Described(context_, sequence)},
+    Insert(out, {.told = {"type " + type.name, ddl_.lookup.Described(ddl_.context, sequence)},
                  .age = type.id,
-                 .drop = [this, command](DdlResult& result) { return txn_.Run(context_, command, result); }});
+                 .drop = [this, command](DdlResult& result) {
+                   return TypeDdl::Execute(ddl_.WithResult(result), *command);
+                 }});
   }
   return OkStatus();
 }
 
-StatusOr<TablePtr> CatalogTxnImpl::Dependents::Present(DescriptorId table) {
-  if (altered_ == nullptr || altered_->id != table) return txn_.LoadById(context_, table);
-  return MakeTable(*altered_, std::string(txn_.SchemaNameOf(altered_->schema)));
+StatusOr<TablePtr> Dependents::Present(DescriptorId table) {
+  if (altered_ == nullptr || altered_->id != table) return ddl_.lookup.LoadById(ddl_.context, table);
+  return MakeTable(*altered_, std::string(ddl_.schemas.SchemaNameOf(altered_->schema)));
 }
 
-std::function<Status(DdlResult&)> CatalogTxnImpl::Dependents::Changing(DescriptorId table, Change change) {
+std::function<Status(DdlResult&)> Dependents::Changing(DescriptorId table, Change change) {
   return [this, table, change = std::move(change)](DdlResult&) {
-    if (altered_ == nullptr || altered_->id != table) return txn_.ChangeOther(context_, table, change);
+    if (altered_ == nullptr || altered_->id != table) return DescriptorWriter(ddl_).ChangeOther(table, change);
     change(*altered_);
     return OkStatus();
   };
 }
 
-std::vector<Dependent> CatalogTxnImpl::Dependents::Told() const {
+std::vector<Dependent> Dependents::Told() const {
   std::vector<Dependent> told;
   for (const Entry& entry : entries_) told.push_back(entry.told);
   return told;
 }
 
-Status CatalogTxnImpl::Dependents::Drop(std::string_view object, DdlResult& result) {
+Status Dependents::Drop(std::string_view object, DdlResult& result) {
   const std::vector<Dependent> told = Told();
   if (!told.empty() && !cascade_) return StillNeeded(object, told);
   NoteCascade(told, result);
   for (const Entry& entry : entries_)
-    if (entry.view) RETURN_IF_ERROR(txn_.Drop(context_, entry.view));
+    if (entry.view) RETURN_IF_ERROR(DescriptorWriter(ddl_).Drop(entry.view));
   for (const Entry& entry : entries_)
     if (entry.drop) RETURN_IF_ERROR(entry.drop(result));
   return OkStatus();

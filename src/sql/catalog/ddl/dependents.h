@@ -7,19 +7,22 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/types/stored_names.h"
 #include "sql/catalog/ddl/alteration.h"
+#include "sql/catalog/ddl/ddl_context.h"
+#include "sql/catalog/ddl_errors.h"
 
 namespace orrery::sql {
 
-class CatalogTxnImpl::Dependents {
+class Dependents {
  public:
   // `altered`: of the table that the statement is altering, as it is by now. What goes of it, goes there.
-  Dependents(CatalogTxnImpl& txn, const runtime::Context& context, bool cascade, TableDescriptor* altered = nullptr)
-      : txn_(txn), context_(context), cascade_(cascade), altered_(altered) {}
+  Dependents(const DdlContext& ddl, bool cascade, TableDescriptor* altered = nullptr)
+      : ddl_(ddl), cascade_(cascade), altered_(altered) {}
 
   // Of tables or views that go whole, and are locked out. What these need of each other is in nobody's way.
   Status AddOfRelations(const std::vector<TablePtr>& relations);
@@ -60,8 +63,7 @@ class CatalogTxnImpl::Dependents {
   StatusOr<TablePtr> Present(DescriptorId table);
   std::function<Status(DdlResult&)> Changing(DescriptorId table, Change change);
 
-  CatalogTxnImpl& txn_;
-  const runtime::Context& context_;
+  const DdlContext ddl_;
   const bool cascade_;
   TableDescriptor* const altered_;
   std::vector<DescriptorId> going_;

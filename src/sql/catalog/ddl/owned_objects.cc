@@ -1,25 +1,33 @@
 #include "sql/catalog/ddl/owned_objects.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "orrery/sql/catalog/ddl/type_commands.h"
 #include "orrery/sql/catalog/ddl/view_commands.h"
 #include "orrery/sql/catalog/extension_users.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_names.h"
-#include "sql/catalog/ddl/naming.h"
+#include "orrery/sql/parser/parsed_roles.h"
+#include "sql/catalog/ddl/collation_ddl.h"
+#include "sql/catalog/ddl/extension_ddl.h"
+#include "sql/catalog/ddl/schema_ddl.h"
+#include "sql/catalog/ddl/sequence_ddl.h"
+#include "sql/catalog/ddl/table_ddl.h"
+#include "sql/catalog/ddl/type_ddl.h"
+#include "sql/catalog/ddl/view_ddl.h"
+#include "sql/catalog/ddl_errors.h"
 
 namespace orrery::sql {
 
-bool CatalogTxnImpl::OwnedObjects::IsOwned(RoleId owner) const {
-  return std::ranges::find(owners_, owner) != owners_.end();
-}
+bool OwnedObjects::IsOwned(RoleId owner) const { return std::ranges::find(owners_, owner) != owners_.end(); }
 
 // Tables are dropped together, as their foreign keys may form cycles.
-void CatalogTxnImpl::OwnedObjects::AddRelations(const std::vector<TablePtr>& relations) {
+void OwnedObjects::AddRelations(const std::vector<TablePtr>& relations) {
   std::vector<TableName> tables;
   std::vector<TableName> sequences;
   for (auto at = relations.rbegin(); at != relations.rend(); ++at) {
@@ -31,88 +39,84 @@ void CatalogTxnImpl::OwnedObjects::AddRelations(const std::vector<TablePtr>& rel
       continue;
     }
     pending_.emplace_back([this, name, materialized = !relation.is_view()](bool cascade, DdlResult& result) {
-      return txn_.Run(context_, DropViewsCommand{{name}, materialized, true, cascade}, result);
+      return ViewDdl(ddl_.WithResult(result)).Run(DropViewsCommand{{name}, materialized, true, cascade});
     });
   }
   std::ranges::reverse(tables);
   if (!tables.empty()) {
     pending_.emplace_back([this, tables](bool cascade, DdlResult& result) {
-      return txn_.Run(context_, DropTablesCommand{tables, true, cascade}, result);
+      return TableDdl(ddl_.WithResult(result)).Run(DropTablesCommand{tables, true, cascade});
     });
   }
   for (const TableName& name : sequences) {
     pending_.emplace_back([this, name](bool cascade, DdlResult& result) {
-      return txn_.Run(context_, DropSequencesCommand{{name}, true, cascade}, result);
+      return SequenceDdl(ddl_.WithResult(result)).Run(DropSequencesCommand{{name}, true, cascade});
     });
   }
 }
 
-void CatalogTxnImpl::OwnedObjects::AddTypes(const Access& access) {
+void OwnedObjects::AddTypes(const Access& access) {
   for (auto type = access.types().rbegin(); type != access.types().rend(); ++type) {
     const SchemaDescriptor* const schema = access.FindSchema(type->schema);
-    if (!IsOwned(type->owner) || schema == nullptr || schema->database != txn_.database_) continue;
+    if (!IsOwned(type->owner) || schema == nullptr || schema->database != ddl_.scope.database()) continue;
     ParsedTypeName name;
     name.names = {schema->name, type->name};
     pending_.emplace_back([this, name](bool cascade, DdlResult& result) {
       const auto statement = std::make_shared<TypeStatement>();
       statement->command = "DROP TYPE";
       statement->action = DropTypes{{name}, true, cascade};
-      return txn_.Run(context_, std::make_shared<const TypeCommand>(TypeCommand{statement}), result);
+      return TypeDdl::Execute(ddl_.WithResult(result), TypeCommand{statement});
     });
   }
 }
 
-void CatalogTxnImpl::OwnedObjects::AddSchemasAndTheirObjects(const Access& access) {
-  const auto run = [this](const auto& command, DdlResult& result) {
-    const NameStatement statement{.command = "DROP OWNED", .action = {}};
-    return Naming(txn_, context_, statement, result).Run(command);
-  };
+void OwnedObjects::AddSchemasAndTheirObjects(const Access& access) {
   for (const CollationDescriptor& collation : access.descriptor().collations) {
     const SchemaDescriptor* const schema = access.FindSchema(collation.schema);
-    if (!IsOwned(collation.owner) || schema == nullptr || schema->database != txn_.database_) continue;
+    if (!IsOwned(collation.owner) || schema == nullptr || schema->database != ddl_.scope.database()) continue;
     const ParsedTableName name{.schema = schema->name, .name = collation.name};
-    pending_.emplace_back([run, name](bool cascade, DdlResult& result) {
-      return run(DropCollations{{name}, true, cascade}, result);
+    pending_.emplace_back([this, name](bool cascade, DdlResult& result) {
+      return CollationDdl(ddl_.WithResult(result)).Run(DropCollations{{name}, true, cascade});
     });
   }
   for (const ExtensionDescriptor& extension : access.descriptor().extensions) {
-    if (!IsOwned(extension.owner) || extension.database != txn_.database_) continue;
+    if (!IsOwned(extension.owner) || extension.database != ddl_.scope.database()) continue;
     pending_.emplace_back([this, extension](bool cascade, DdlResult&) { return DropExtension(extension, cascade); });
   }
   for (const SchemaDescriptor& schema : access.schemas()) {
-    if (!IsOwned(schema.owner) || schema.database != txn_.database_) continue;
-    pending_.emplace_back([run, name = schema.name](bool cascade, DdlResult& result) {
-      return run(DropSchemas{{name}, true, cascade}, result);
+    if (!IsOwned(schema.owner) || schema.database != ddl_.scope.database()) continue;
+    pending_.emplace_back([this, name = schema.name](bool cascade, DdlResult& result) {
+      return SchemaDdl(ddl_.WithResult(result)).Run(DropSchemas{{name}, true, cascade});
     });
   }
 }
 
-Status CatalogTxnImpl::OwnedObjects::DropExtension(const ExtensionDescriptor& extension, bool cascade) {
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, txn_.ListTables(context_));
+Status OwnedObjects::DropExtension(const ExtensionDescriptor& extension, bool cascade) {
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
   std::string detail;
   for (const std::string& user : UsersOfExtension(extension, tables)) detail += (detail.empty() ? "" : "\n") + user;
   if (!detail.empty() && cascade) return UnsupportedError("DROP EXTENSION … CASCADE of what is used");
   if (!detail.empty()) return StillNeeded("extension " + extension.name, {}).WithDetail(detail);
-  return txn_.SetExtensions(context_, [&](std::vector<ExtensionDescriptor>& extensions, uint32_t) {
+  return ExtensionDdl(ddl_).SetExtensions([&](std::vector<ExtensionDescriptor>& extensions, uint32_t) {
     std::erase_if(extensions, [&](const ExtensionDescriptor& other) { return other.id == extension.id; });
     return OkStatus();
   });
 }
 
-Status CatalogTxnImpl::OwnedObjects::Run(const Dropper& drop, bool cascade) {
+Status OwnedObjects::Run(const Dropper& drop, bool cascade) {
   DdlResult inner;
   RETURN_IF_ERROR(drop(cascade, inner));
-  for (TableJob& job : inner.jobs) result_.jobs.push_back(std::move(job));
+  for (TableJob& job : inner.jobs) ddl_.result.jobs.push_back(std::move(job));
   for (DdlNotice& notice : inner.notices)
-    if (!notice.message.ends_with(", skipping")) result_.notices.push_back(std::move(notice));
+    if (!notice.message.ends_with(", skipping")) ddl_.result.notices.push_back(std::move(notice));
   return OkStatus();
 }
 
 // The objects depend on each other in any order of kinds, so one that is still needed is tried again in the next round.
 // A round without progress means that an object of another role is in the way.
-Status CatalogTxnImpl::OwnedObjects::Drop(const DropOwned& statement) {
-  ASSIGN_OR_RETURN(const AccessPtr access, txn_.FindAccess(context_));
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, txn_.ListTables(context_));
+Status OwnedObjects::Drop(const DropOwned& statement) {
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, ddl_.lookup.ListTables(ddl_.context));
   AddRelations(relations);
   AddTypes(*access);
   AddSchemasAndTheirObjects(*access);

@@ -1,20 +1,19 @@
-// CatalogTxnImpl::OwnedObjects: the objects of the current database that DROP OWNED drops. For one statement.
+// OwnedObjects: the objects of the current database that DROP OWNED drops. For one statement.
 #pragma once
 
 #include <functional>
 #include <vector>
 
-#include "orrery/sql/parser/parsed_roles.h"
-#include "sql/catalog/catalog_txn.h"
+#include "sql/catalog/ddl/ddl_context.h"
 
 namespace orrery::sql {
 
-class CatalogTxnImpl::OwnedObjects {
+struct DropOwned;
+
+class OwnedObjects {
  public:
   // All must outlive it.
-  OwnedObjects(CatalogTxnImpl& txn, const runtime::Context& context, const std::vector<RoleId>& owners,
-               DdlResult& result)
-      : txn_(txn), context_(context), owners_(owners), result_(result) {}
+  OwnedObjects(const DdlContext& ddl, const std::vector<RoleId>& owners) : ddl_(ddl), owners_(owners) {}
 
   // 2BP01 if another role's object depends on one of them and the statement has no CASCADE.
   Status Drop(const DropOwned& statement);
@@ -30,10 +29,8 @@ class CatalogTxnImpl::OwnedObjects {
   Status DropExtension(const ExtensionDescriptor& extension, bool cascade);
   Status Run(const Dropper& drop, bool cascade);
 
-  CatalogTxnImpl& txn_;
-  const runtime::Context& context_;
+  const DdlContext ddl_;
   const std::vector<RoleId>& owners_;
-  DdlResult& result_;
   std::vector<Dropper> pending_;  // likely dependents first
 };
 

@@ -2,15 +2,23 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "orrery/base/wire.h"
+#include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/ddl/view_commands.h"
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/stored_definitions.h"
+#include "sql/catalog/catalog_impl.h"
 #include "sql/catalog/ddl/alteration.h"
+#include "sql/catalog/records.h"
+#include "sql/catalog/writers/access_writer.h"
+#include "sql/catalog/writers/dependency_graph.h"
+#include "sql/catalog/writers/descriptor_writer.h"
 
 namespace orrery::sql {
 
@@ -44,25 +52,20 @@ bool CatalogImpl::has_definition_ids() const {
   return version_ == nullptr || version_->IsActive(kv::Feature::kDefinitionIds);
 }
 
-std::string CatalogTxnImpl::Definitions::Encode(TableDescriptor descriptor) const {
-  if (txn_.catalog_.has_definition_ids()) UseColumnIds(descriptor);
-  return wire::Encode(descriptor);
-}
-
-StatusOr<std::optional<std::string>> CatalogTxnImpl::Definitions::Read(DescriptorId id) const {
+StatusOr<std::optional<std::string>> DefinitionForms::Read(DescriptorId id) const {
   kv::Batch read;
   read.Get(DescriptorKey(id));
-  RETURN_IF_ERROR(
-      txn_.WaitForLocks(context_, [&](const runtime::Context& limited) { return txn_.txn_->Run(limited, read); }));
+  RETURN_IF_ERROR(ddl_.scope.WaitForLocks(
+      ddl_.context, [&](const runtime::Context& limited) { return ddl_.scope.txn()->Run(limited, read); }));
   const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value;
   return bytes ? std::optional(std::string(*bytes)) : std::nullopt;
 }
 
-RelationLookup CatalogTxnImpl::Definitions::LookupWith(const TableDescriptor& relation) const {
+RelationLookup DefinitionForms::LookupWith(const TableDescriptor& relation) const {
   return [self = *this, known = std::make_shared<const TableDescriptor>(relation)](
              const ParsedTableName& name) -> StatusOr<DescriptorPtr> {
     const DescriptorId id = IdOfRelation(name);
-    if (!id) return DescriptorOf(self.txn_.catalog_.FindVirtual(name.schema, name.name));
+    if (!id) return DescriptorOf(self.ddl_.scope.catalog().FindVirtual(name.schema, name.name));
     if (id == known->id) return known;
     ASSIGN_OR_RETURN(const std::optional<std::string> bytes, self.Read(id));
     if (!bytes) return DescriptorPtr();
@@ -71,8 +74,8 @@ RelationLookup CatalogTxnImpl::Definitions::LookupWith(const TableDescriptor& re
   };
 }
 
-Status CatalogTxnImpl::Definitions::Fit(TableDescriptor& relation, const TableDescriptor& changed) const {
-  if (txn_.catalog_.has_definition_ids()) return OkStatus();
+Status DefinitionForms::Fit(TableDescriptor& relation, const TableDescriptor& changed) const {
+  if (ddl_.scope.catalog().has_definition_ids()) return OkStatus();
   const RelationLookup lookup = LookupWith(changed);
   for (std::string* const sql : DefinitionsOf(relation)) {
     ASSIGN_OR_RETURN(const std::string by_names, QueryByNames(*sql, lookup));
@@ -81,28 +84,29 @@ Status CatalogTxnImpl::Definitions::Fit(TableDescriptor& relation, const TableDe
   return OkStatus();
 }
 
-Status CatalogTxnImpl::Definitions::KeepMeanings(const Table& before, TableDescriptor& after) const {
+Status DefinitionForms::KeepMeanings(const Table& before, TableDescriptor& after) const {
   const RelationLookup lookup = LookupWith(before.descriptor);
   RETURN_IF_ERROR(UseIdsInQueries(after, lookup));
-  ASSIGN_OR_RETURN(const std::vector<Dependency> dependencies, txn_.FindDependents(context_, before.id()));
-  for (const Dependency& dependency : dependencies) {
+  ASSIGN_OR_RETURN(const std::vector<CatalogReader::Dependency> dependencies,
+                   DependencyGraph(ddl_).FindDependents(before.id()));
+  for (const CatalogReader::Dependency& dependency : dependencies) {
     if (dependency.dependent == before.id()) continue;
     // Without a lock first: readers of a view that is stored by ids need not wait.
     ASSIGN_OR_RETURN(const DescriptorPtr seen,
                      lookup({.schema = std::string(kRelationsById), .name = ToString(dependency.dependent)}));
     if (!seen || !HasQueryByNames(*seen)) continue;
-    ASSIGN_OR_RETURN(const TablePtr user, txn_.LoadById(context_, dependency.dependent));
+    ASSIGN_OR_RETURN(const TablePtr user, ddl_.lookup.LoadById(ddl_.context, dependency.dependent));
     if (!user) continue;
     TableDescriptor descriptor = user->descriptor;
     RETURN_IF_ERROR(UseIdsInQueries(descriptor, lookup));
     RETURN_IF_ERROR(Fit(descriptor, after));
     if (wire::Encode(descriptor) != wire::Encode(user->descriptor))
-      RETURN_IF_ERROR(txn_.Replace(context_, user, std::move(descriptor)).status());
+      RETURN_IF_ERROR(DescriptorWriter(ddl_).Replace(user, std::move(descriptor)).status());
   }
   return OkStatus();
 }
 
-Status CatalogTxnImpl::Definitions::Upgrade(const UpgradedRelation& upgraded) const {
+Status DefinitionForms::Upgrade(const UpgradedRelation& upgraded) const {
   const TableDescriptor& after = upgraded.view.descriptor;
   if (!upgraded.is_changed) {
     ASSIGN_OR_RETURN(const std::optional<std::string> bytes, Read(after.id));
@@ -110,24 +114,22 @@ Status CatalogTxnImpl::Definitions::Upgrade(const UpgradedRelation& upgraded) co
     if (bytes) RETURN_IF_ERROR(wire::Decode(*bytes, stored));
     if (!UseColumnIds(stored)) return OkStatus();
   }
-  ASSIGN_OR_RETURN(const TablePtr before, txn_.LoadById(context_, after.id));
+  ASSIGN_OR_RETURN(const TablePtr before, ddl_.lookup.LoadById(ddl_.context, after.id));
   if (!before) return OkStatus();
-  if (!upgraded.is_changed) return txn_.Replace(context_, before, before->descriptor).status();
+  if (!upgraded.is_changed) return DescriptorWriter(ddl_).Replace(before, before->descriptor).status();
   if (before->descriptor.version != after.version)
     return {Code::kAborted, "40001",
             "relation \"" + after.name + "\" was changed while its definitions were converted"};
   if (after.view.query_sql != before->descriptor.view.query_sql)
-    RETURN_IF_ERROR(txn_.NoteNeeds(context_, after.id, upgraded.view));
-  return txn_.Replace(context_, before, after).status();
+    RETURN_IF_ERROR(DependencyGraph(ddl_).NoteNeeds(after.id, upgraded.view));
+  return DescriptorWriter(ddl_).Replace(before, after).status();
 }
 
-Status CatalogTxnImpl::Run(const runtime::Context& context, const UpgradeDefinitionsCommand& command,
-                           DdlResult& /*result*/) {
-  if (!catalog_.has_definition_ids()) return OkStatus();
-  for (const UpgradedRelation& relation : command.relations)
-    RETURN_IF_ERROR(Definitions(*this, context).Upgrade(relation));
+Status DefinitionForms::Run(const UpgradeDefinitionsCommand& command) {
+  if (!ddl_.scope.catalog().has_definition_ids()) return OkStatus();
+  for (const UpgradedRelation& relation : command.relations) RETURN_IF_ERROR(DefinitionForms(ddl_).Upgrade(relation));
   if (command.domains.empty()) return OkStatus();
-  ASSIGN_OR_RETURN(const AccessPtr access, FindAccessForChange(context));
+  ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
   std::vector<TypeDescriptor> types = access->types();
   for (const TypeDescriptor& domain : command.domains) {
     const auto type = std::ranges::find(types, domain.id, &TypeDescriptor::id);
@@ -138,7 +140,7 @@ Status CatalogTxnImpl::Run(const runtime::Context& context, const UpgradeDefinit
     type->checks = domain.checks;
     ++type->version;
   }
-  return PublishAccess(context, *access, access->descriptor(), access->roles(), std::move(types));
+  return AccessWriter(ddl_).PublishAccess(*access, access->descriptor(), access->roles(), std::move(types));
 }
 
 }  // namespace orrery::sql

@@ -1,4 +1,4 @@
-// CatalogTxnImpl::Definitions: stores definitions in the form that the cluster's version allows: by names while older
+// DefinitionForms: stores definitions in the form that the cluster's version allows: by names while older
 // nodes may read them, by ids from then on (docs/design/definitions.md). Lives within a statement.
 #pragma once
 
@@ -6,15 +6,18 @@
 #include <string>
 
 #include "orrery/sql/catalog/stored_definitions.h"
-#include "sql/catalog/catalog_txn.h"
+#include "sql/catalog/ddl/ddl_context.h"
 
 namespace orrery::sql {
 
-class CatalogTxnImpl::Definitions {
- public:
-  Definitions(CatalogTxnImpl& txn, const runtime::Context& context) : txn_(txn), context_(context) {}
+struct UpgradeDefinitionsCommand;
+struct UpgradedRelation;
 
-  std::string Encode(TableDescriptor descriptor) const;
+class DefinitionForms {
+ public:
+  explicit DefinitionForms(const DdlContext& ddl) : ddl_(ddl) {}
+
+  Status Run(const UpgradeDefinitionsCommand& command);
   // Before cluster version 11, puts names in the place of ids. `changed`: a relation as it is about to be stored.
   Status Fit(TableDescriptor& relation, const TableDescriptor& changed) const;
   // Before names of the relation change or columns come and go: converts the queries that still refer to it by names,
@@ -27,8 +30,7 @@ class CatalogTxnImpl::Definitions {
  private:
   StatusOr<std::optional<std::string>> Read(DescriptorId id) const;
 
-  CatalogTxnImpl& txn_;
-  const runtime::Context& context_;
+  const DdlContext ddl_;
 };
 
 }  // namespace orrery::sql

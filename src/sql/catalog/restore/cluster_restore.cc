@@ -1,11 +1,20 @@
 #include "sql/catalog/restore/cluster_restore.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <string>
 #include <utility>
+#include <variant>
+#include <vector>
 
 #include "orrery/base/wire.h"
+#include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "sql/catalog/deparse/definition_forms.h"
+#include "sql/catalog/records.h"
+#include "sql/catalog/writers/access_writer.h"
+#include "sql/catalog/writers/comments.h"
+#include "sql/catalog/writers/descriptor_writer.h"
 
 namespace orrery::sql {
 
@@ -38,8 +47,8 @@ void UseFormerStorage(const RestoreCommand& command, const TableDescriptor& from
     to.storage = former->second;
 }
 
-Status CatalogTxnImpl::ClusterRestore::CheckNothingIsThere(const Access& access) {
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, txn_.ListAllTables(context_));
+Status ClusterRestore::CheckNothingIsThere(const Access& access) {
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, ddl_.lookup.ListAllTables(ddl_.context));
   if (!relations.empty()) {
     const Table& first = *relations.front();
     return SomethingIsThere(std::string(KindName(first)) + " " + first.schema_name + "." + first.name());
@@ -57,35 +66,35 @@ Status CatalogTxnImpl::ClusterRestore::CheckNothingIsThere(const Access& access)
 
 // Whoever makes a relation holds its schema's record first, and takes its ids then: so those who have begun end before,
 // and others wait until all ids of the backup are behind them.
-Status CatalogTxnImpl::ClusterRestore::LockSchemas(const Access& access) {
+Status ClusterRestore::LockSchemas(const Access& access) {
   kv::Batch lock;
   for (const SchemaDescriptor& schema : access.schemas()) {
     if (!schema.database) continue;
     const std::string key = NamespaceKey(schema.database, schema.name);
     lock.Get(key, kv::LockStrength::kExclusive, kv::LockDurability::kReplicated);
   }
-  return txn_.txn_->Run(context_, lock);
+  return ddl_.scope.txn()->Run(ddl_.context, lock);
 }
 
 // Ids are handed out beside the transaction: a failed restore leaves a gap.
-Status CatalogTxnImpl::ClusterRestore::RaiseIds() {
+Status ClusterRestore::RaiseIds() {
   const uint64_t last = backup_.LastId().value();
-  ASSIGN_OR_RETURN(const DescriptorId next, txn_.NewId(context_, 1));
-  return next.value() >= last ? OkStatus() : txn_.NewId(context_, last - next.value()).status();
+  ASSIGN_OR_RETURN(const DescriptorId next, ddl_.scope.NewId(ddl_.context, 1));
+  return next.value() >= last ? OkStatus() : ddl_.scope.NewId(ddl_.context, last - next.value()).status();
 }
 
-Status CatalogTxnImpl::ClusterRestore::Write(kv::Batch& write) {
-  if (!write.requests.empty()) RETURN_IF_ERROR(txn_.txn_->Run(context_, write));
+Status ClusterRestore::Write(kv::Batch& write) {
+  if (!write.requests.empty()) RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, write));
   write.Clear();
   return OkStatus();
 }
 
-Status CatalogTxnImpl::ClusterRestore::WriteIfMany(kv::Batch& write) {
+Status ClusterRestore::WriteIfMany(kv::Batch& write) {
   return write.requests.size() < kRecordsOfBatch ? OkStatus() : Write(write);
 }
 
 // Whoever restores has come in by what this cluster says: that stays where the backup says nothing.
-Status CatalogTxnImpl::ClusterRestore::WriteAccess(const Access& before) {
+Status ClusterRestore::WriteAccess(const Access& before) {
   AccessDescriptor after = backup_.access->descriptor();
   if (after.authentication_rules.empty()) after.authentication_rules = before.descriptor().authentication_rules;
   std::vector<RoleDescriptor> roles = backup_.access->roles();
@@ -96,10 +105,10 @@ Status CatalogTxnImpl::ClusterRestore::WriteAccess(const Access& before) {
     role.valid_until = first.valid_until;
     role.valid_for_ever = first.valid_for_ever;
   }
-  return txn_.PublishAccess(context_, before, std::move(after), std::move(roles), backup_.access->types());
+  return AccessWriter(ddl_).PublishAccess(before, std::move(after), std::move(roles), backup_.access->types());
 }
 
-Status CatalogTxnImpl::ClusterRestore::WriteSchemas(const Access& before) {
+Status ClusterRestore::WriteSchemas(const Access& before) {
   kv::Batch write;
   for (const SchemaDescriptor& schema : before.schemas())
     if (schema.database) write.Delete(NamespaceKey(schema.database, schema.name));
@@ -111,17 +120,17 @@ Status CatalogTxnImpl::ClusterRestore::WriteSchemas(const Access& before) {
   return Write(write);
 }
 
-std::string CatalogTxnImpl::ClusterRestore::DatabaseOf(const TableDescriptor& relation) const {
+std::string ClusterRestore::DatabaseOf(const TableDescriptor& relation) const {
   const SchemaDescriptor* const schema = backup_.access->FindSchema(relation.schema);
   const DatabaseDescriptor* const database =
       schema != nullptr ? backup_.access->FindDatabase(schema->database) : nullptr;
   return database != nullptr ? database->name : std::string();
 }
 
-Status CatalogTxnImpl::ClusterRestore::WriteRelations(std::vector<TableDescriptor> relations) {
+Status ClusterRestore::WriteRelations(std::vector<TableDescriptor> relations) {
   if (relations.empty()) return OkStatus();
   // In the order of the old ones, so that rows that come by their keys go by theirs.
-  ASSIGN_OR_RETURN(const DescriptorId first, txn_.NewId(context_, relations.size()));
+  ASSIGN_OR_RETURN(const DescriptorId first, ddl_.scope.NewId(ddl_.context, relations.size()));
   kv::Batch write;
   for (size_t i = 0; i < relations.size(); ++i) {
     const TableDescriptor& from = relations[i];
@@ -133,21 +142,21 @@ Status CatalogTxnImpl::ClusterRestore::WriteRelations(std::vector<TableDescripto
       dropped_indexes_.insert(index.id);
       result_.notices.push_back("index " + index.name + ": it was not finished");
     }
-    RETURN_IF_ERROR(txn_.WriteNames(context_, nullptr, &to, write));
-    write.Put(DescriptorKey(to.id), Definitions(txn_, context_).Encode(to));
+    RETURN_IF_ERROR(DescriptorWriter(ddl_).WriteNames(nullptr, &to, write));
+    write.Put(DescriptorKey(to.id), ddl_.changes.Encode(to));
     RETURN_IF_ERROR(WriteIfMany(write));
-    std::string schema = txn_.SchemaNameOf(to.schema);
+    std::string schema = ddl_.schemas.SchemaNameOf(to.schema);
     TablePtr table = MakeTable(std::move(to), std::move(schema));
     AddStorage(from, table, DatabaseOf(from), result_);
-    txn_.changes_.push_back({.before = nullptr, .after = std::move(table), .starts_empty = true});
+    ddl_.changes.Record({.before = nullptr, .after = std::move(table), .starts_empty = true});
   }
   return Write(write);
 }
 
-Status CatalogTxnImpl::ClusterRestore::WriteComments() {
+Status ClusterRestore::WriteComments() {
   kv::Batch read;
   read.Scan(AllComments());
-  RETURN_IF_ERROR(txn_.txn_->Run(context_, read));
+  RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, read));
   kv::Batch write;
   const auto& rows = std::get<kv::ScanResponse>(read.responses[0]).rows;
   for (auto cursor = rows.Begin(); cursor.Next();) write.Delete(cursor.key());
@@ -159,7 +168,7 @@ Status CatalogTxnImpl::ClusterRestore::WriteComments() {
   return Write(write);
 }
 
-Status CatalogTxnImpl::ClusterRestore::WriteDependencies() {
+Status ClusterRestore::WriteDependencies() {
   kv::Batch write;
   for (const DependencyRecord& dependency : backup_.dependencies) {
     const std::string record = wire::Encode(dependency);
@@ -170,12 +179,12 @@ Status CatalogTxnImpl::ClusterRestore::WriteDependencies() {
   return Write(write);
 }
 
-Status CatalogTxnImpl::ClusterRestore::Run(Mode mode) {
+Status ClusterRestore::Run(Mode mode) {
   std::vector<TableDescriptor> relations = backup_.relations;
   std::sort(relations.begin(), relations.end(),
             [](const TableDescriptor& a, const TableDescriptor& b) { return a.storage < b.storage; });
   if (mode == Mode::kLook) {
-    ASSIGN_OR_RETURN(const AccessPtr access, txn_.FindAccess(context_));
+    ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
     RETURN_IF_ERROR(CheckNothingIsThere(*access));
     for (TableDescriptor& relation : relations) {
       const TableDescriptor from = relation;
@@ -186,12 +195,12 @@ Status CatalogTxnImpl::ClusterRestore::Run(Mode mode) {
     }
     return OkStatus();
   }
-  ASSIGN_OR_RETURN(const AccessPtr access, txn_.FindAccessForChange(context_));
+  ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
   RETURN_IF_ERROR(CheckNothingIsThere(*access));
   RETURN_IF_ERROR(LockSchemas(*access));
   RETURN_IF_ERROR(RaiseIds());
   // Whoever has taken an id before that may have made something with it.
-  txn_.txn_->BeginStatement();
+  ddl_.scope.txn()->BeginStatement();
   RETURN_IF_ERROR(CheckNothingIsThere(*access));
   RETURN_IF_ERROR(WriteAccess(*access));
   RETURN_IF_ERROR(WriteSchemas(*access));

@@ -2,21 +2,22 @@
 // of this cluster: what an earlier try has left behind, or is still being cleared, is none of theirs. Not thread-safe.
 #pragma once
 
+#include <cstdint>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "sql/catalog/catalog_txn.h"
+#include "sql/catalog/ddl/ddl_context.h"
 #include "sql/catalog/restore/backed_up_catalog.h"
 
 namespace orrery::sql {
 
-class CatalogTxnImpl::ClusterRestore {
+class ClusterRestore {
  public:
   // All of them must outlive it.
-  ClusterRestore(CatalogTxnImpl& txn, const runtime::Context& context, const BackedUpCatalog& backup,
-                 const RestoreCommand& command, RestoreResult& result)
-      : txn_(txn), context_(context), backup_(backup), command_(command), result_(result) {}
+  ClusterRestore(const DdlContext& ddl, const BackedUpCatalog& backup, const RestoreCommand& command,
+                 RestoreResult& result)
+      : ddl_(ddl), backup_(backup), command_(command), result_(result) {}
 
   enum class Mode : uint8_t { kChange, kLook };
   Status Run(Mode mode);
@@ -35,8 +36,7 @@ class CatalogTxnImpl::ClusterRestore {
   Status WriteIfMany(kv::Batch& write);
   Status Write(kv::Batch& write);
 
-  CatalogTxnImpl& txn_;
-  const runtime::Context& context_;
+  const DdlContext ddl_;
   const BackedUpCatalog& backup_;
   const RestoreCommand& command_;
   RestoreResult& result_;

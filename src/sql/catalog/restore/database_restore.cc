@@ -1,15 +1,23 @@
 #include "sql/catalog/restore/database_restore.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "orrery/base/wire.h"
+#include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_names.h"
+#include "sql/catalog/records.h"
 #include "sql/catalog/restore/cluster_restore.h"
+#include "sql/catalog/writers/access_writer.h"
 #include "sql/catalog/writers/comments.h"
+#include "sql/catalog/writers/descriptor_writer.h"
+#include "sql/catalog/writers/schema_locks.h"
 
 namespace orrery::sql {
 
@@ -28,17 +36,17 @@ DdlCommand DropRestoredSchema(const std::string& name) {
       NameStatement{.command = "DROP SCHEMA", .action = DropSchemas{.names = {name}, .if_exists = true}});
 }
 
-StatusOr<const DatabaseDescriptor*> CatalogTxnImpl::DatabaseRestore::FindSource() const {
+StatusOr<const DatabaseDescriptor*> DatabaseRestore::FindSource() const {
   const DatabaseDescriptor* const database = backup_.access->FindDatabase(command_.database);
   if (database != nullptr) return database;
   return Status(Code::kNotFound, "3D000", "the backup has no database \"" + command_.database + "\"");
 }
 
-Status CatalogTxnImpl::DatabaseRestore::AlreadyThere() const {
+Status DatabaseRestore::AlreadyThere() const {
   return {Code::kAlreadyExists, "42P04", "database \"" + command_.to_database + "\" already exists"};
 }
 
-std::vector<TableDescriptor> CatalogTxnImpl::DatabaseRestore::RelationsOf(const DatabaseDescriptor& source) {
+std::vector<TableDescriptor> DatabaseRestore::RelationsOf(const DatabaseDescriptor& source) {
   std::vector<TableDescriptor> out;
   for (const TableDescriptor& relation : backup_.relations) {
     const SchemaDescriptor* const schema = backup_.access->FindSchema(relation.schema);
@@ -52,8 +60,9 @@ std::vector<TableDescriptor> CatalogTxnImpl::DatabaseRestore::RelationsOf(const 
 
 // ---- the database
 
-StatusOr<std::map<DescriptorId, DescriptorId>> CatalogTxnImpl::DatabaseRestore::MakeSchemas(
-    const DatabaseDescriptor& source, DescriptorId to, RestoredRights& rights, AccessDescriptor& after) {
+StatusOr<std::map<DescriptorId, DescriptorId>> DatabaseRestore::MakeSchemas(const DatabaseDescriptor& source,
+                                                                            DescriptorId to, RestoredRights& rights,
+                                                                            AccessDescriptor& after) {
   std::map<DescriptorId, DescriptorId> ids;
   kv::Batch write;
   for (const SchemaDescriptor& schema : backup_.access->schemas()) {
@@ -63,20 +72,20 @@ StatusOr<std::map<DescriptorId, DescriptorId>> CatalogTxnImpl::DatabaseRestore::
     made.owner = rights.OwnerNow(before.owner);
     if (!before.is_unchanged) made.grants = Grants{std::move(before.grants)};
     rights.SettleGrants(made.grants);
-    ASSIGN_OR_RETURN(made.schema, txn_.NewId(context_));
+    ASSIGN_OR_RETURN(made.schema, ddl_.scope.NewId(ddl_.context));
     write.Put(NamespaceKey(to, made.name), wire::Encode(NamespaceRecord{made.schema, {}}));
     ids[schema.schema] = made.schema;
     after.schemas.push_back(std::move(made));
   }
-  if (!write.requests.empty()) RETURN_IF_ERROR(txn_.txn_->Run(context_, write));
+  if (!write.requests.empty()) RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, write));
   return ids;
 }
 
-Status CatalogTxnImpl::DatabaseRestore::MakeDatabase() {
-  ASSIGN_OR_RETURN(const AccessPtr access, txn_.FindAccessForChange(context_));
+Status DatabaseRestore::MakeDatabase() {
+  ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
   ASSIGN_OR_RETURN(const DatabaseDescriptor* const source, FindSource());
   if (access->FindDatabase(command_.to_database) != nullptr) return AlreadyThere();
-  RestoredRights rights(backup_, access, txn_.role_, result_);
+  RestoredRights rights(backup_, access, ddl_.scope.role(), result_);
   rights.AddOwner(source->owner);
   for (const SchemaDescriptor& schema : backup_.access->schemas())
     if (schema.database == source->id) rights.AddOwner(RightsOf(*backup_.access, schema.schema).owner);
@@ -85,12 +94,12 @@ Status CatalogTxnImpl::DatabaseRestore::MakeDatabase() {
   made.is_template = made.refuses_connections = false;
   made.owner = rights.OwnerNow(source->owner);
   rights.SettleGrants(made.grants);
-  ASSIGN_OR_RETURN(made.id, txn_.NewId(context_));
+  ASSIGN_OR_RETURN(made.id, ddl_.scope.NewId(ddl_.context));
   AccessDescriptor after = access->descriptor();
   ASSIGN_OR_RETURN(const auto schemas, MakeSchemas(*source, made.id, rights, after));
   for (ExtensionDescriptor extension : backup_.access->descriptor().extensions) {
     if (extension.database != source->id) continue;
-    ASSIGN_OR_RETURN(const DescriptorId number, txn_.NewId(context_));
+    ASSIGN_OR_RETURN(const DescriptorId number, ddl_.scope.NewId(ddl_.context));
     extension.id = uint32_t(number.value());
     extension.database = made.id;
     extension.owner = rights.OwnerNow(extension.owner);
@@ -104,39 +113,38 @@ Status CatalogTxnImpl::DatabaseRestore::MakeDatabase() {
     after.built_ins.push_back(std::move(built_in));
   }
   after.databases.push_back(std::move(made));
-  return txn_.PublishAccess(context_, *access, std::move(after), access->roles(), access->types());
+  return AccessWriter(ddl_).PublishAccess(*access, std::move(after), access->roles(), access->types());
 }
 
 // ---- its relations
 
-StatusOr<std::map<DescriptorId, DescriptorId>> CatalogTxnImpl::DatabaseRestore::FindSchemas(
-    const Access& access, const DatabaseDescriptor& source) {
+StatusOr<std::map<DescriptorId, DescriptorId>> DatabaseRestore::FindSchemas(const Access& access,
+                                                                            const DatabaseDescriptor& source) {
   std::map<DescriptorId, DescriptorId> ids;
   for (const SchemaDescriptor& schema : backup_.access->schemas()) {
     if (schema.database != source.id) continue;
-    const SchemaDescriptor* const now = access.FindSchema(txn_.database_, schema.name);
+    const SchemaDescriptor* const now = access.FindSchema(ddl_.scope.database(), schema.name);
     if (now == nullptr) return Status(Code::kNotFound, "3F000", "schema \"" + schema.name + "\" is gone");
-    RETURN_IF_ERROR(txn_.HoldSchema(context_, now->schema));
+    RETURN_IF_ERROR(SchemaLocks(ddl_).HoldSchema(now->schema));
     ids[schema.schema] = now->schema;
   }
   return ids;
 }
 
-Status CatalogTxnImpl::DatabaseRestore::MakeRelation(const TableDescriptor& from, const DatabaseCopy& copy,
-                                                     RestoredRights& rights) {
+Status DatabaseRestore::MakeRelation(const TableDescriptor& from, const DatabaseCopy& copy, RestoredRights& rights) {
   TableDescriptor made = copy.Describe(from);
   UseFormerStorage(command_, from, made);
   RETURN_IF_ERROR(copy.DescribeQuery(made));
   rights.Settle(made);
   if (made.kind == RelationKind::kTable || made.kind == RelationKind::kMaterializedView)
-    made.collation = txn_.Names().CollationOf(txn_.database_);
-  txn_.drained_.emplace_back(made.id, Timestamp());
-  ASSIGN_OR_RETURN(const TablePtr table, txn_.Publish(context_, nullptr, std::move(made), Storage::kEmpty));
+    made.collation = ddl_.schemas.Names().CollationOf(ddl_.scope.database());
+  ddl_.changes.NoteCreated(made.id);
+  ASSIGN_OR_RETURN(const TablePtr table, DescriptorWriter(ddl_).Publish(nullptr, std::move(made), RowStorage::kEmpty));
   AddStorage(from, table, command_.to_database, result_);
   return OkStatus();
 }
 
-Status CatalogTxnImpl::DatabaseRestore::WriteNeeds(const DatabaseCopy& copy) {
+Status DatabaseRestore::WriteNeeds(const DatabaseCopy& copy) {
   kv::Batch write;
   for (const DependencyRecord& old : backup_.dependencies) {
     if (!copy.Has(old.dependent)) continue;
@@ -144,26 +152,26 @@ Status CatalogTxnImpl::DatabaseRestore::WriteNeeds(const DatabaseCopy& copy) {
     write.Put(DependencyKey(record.needed, record.dependent), wire::Encode(record));
     write.Put(NeedKey(record.dependent, record.needed), wire::Encode(record));
   }
-  return write.requests.empty() ? OkStatus() : txn_.txn_->Run(context_, write);
+  return write.requests.empty() ? OkStatus() : ddl_.scope.txn()->Run(ddl_.context, write);
 }
 
-Status CatalogTxnImpl::DatabaseRestore::CopyComments(const DatabaseCopy& copy) {
+Status DatabaseRestore::CopyComments(const DatabaseCopy& copy) {
   kv::Batch write;
   for (CommentRecord comment : backup_.comments) {
     if (!copy.Has(comment.object)) continue;
     comment.object = copy.New(comment.object);
     comment.owner = copy.New(comment.owner);
-    comment.database = txn_.database_;
+    comment.database = ddl_.scope.database();
     write.Put(CommentKey({comment.owner, comment.class_oid, comment.object, comment.part}), wire::Encode(comment));
   }
-  return write.requests.empty() ? OkStatus() : txn_.txn_->Run(context_, write);
+  return write.requests.empty() ? OkStatus() : ddl_.scope.txn()->Run(ddl_.context, write);
 }
 
-Status CatalogTxnImpl::DatabaseRestore::MakeRelations() {
-  ASSIGN_OR_RETURN(const AccessPtr access, txn_.FindAccess(context_));
+Status DatabaseRestore::MakeRelations() {
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
   ASSIGN_OR_RETURN(const DatabaseDescriptor* const source, FindSource());
   const std::vector<TableDescriptor> relations = RelationsOf(*source);
-  RestoredRights rights(backup_, access, txn_.role_, result_);
+  RestoredRights rights(backup_, access, ddl_.scope.role(), result_);
   for (const TableDescriptor& relation : relations) {
     rights.AddOwner(OwnerOf(relation));
     RETURN_IF_ERROR(rights.CheckTypes(relation));
@@ -178,10 +186,9 @@ Status CatalogTxnImpl::DatabaseRestore::MakeRelations() {
     return OkStatus();
   }
   if (made == nullptr) return Status(Code::kNotFound, "3D000", "database \"" + command_.to_database + "\" is gone");
-  txn_.SetDatabase(made->id);
+  ddl_.scope.SetDatabase(made->id);
   ASSIGN_OR_RETURN(auto schemas, FindSchemas(*access, *source));
-  DdlResult nothing;
-  DatabaseCopy copy(txn_, context_, std::move(schemas), nothing);
+  DatabaseCopy copy(ddl_, std::move(schemas));
   for (const TableDescriptor& relation : relations) RETURN_IF_ERROR(copy.AssignIds(relation));
   // Sequences last: defaults that ask them are noted in their descriptors already.
   for (const TableDescriptor& relation : relations)

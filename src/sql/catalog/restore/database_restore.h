@@ -6,19 +6,19 @@
 #include <map>
 #include <vector>
 
-#include "sql/catalog/catalog_txn.h"
 #include "sql/catalog/ddl/database_copy.h"
+#include "sql/catalog/ddl/ddl_context.h"
 #include "sql/catalog/restore/backed_up_catalog.h"
 #include "sql/catalog/restore/restored_rights.h"
 
 namespace orrery::sql {
 
-class CatalogTxnImpl::DatabaseRestore {
+class DatabaseRestore {
  public:
   // All of them must outlive it.
-  DatabaseRestore(CatalogTxnImpl& txn, const runtime::Context& context, const BackedUpCatalog& backup,
-                  const RestoreCommand& command, RestoreResult& result)
-      : txn_(txn), context_(context), backup_(backup), command_(command), result_(result) {}
+  DatabaseRestore(const DdlContext& ddl, const BackedUpCatalog& backup, const RestoreCommand& command,
+                  RestoreResult& result)
+      : ddl_(ddl), backup_(backup), command_(command), result_(result) {}
 
   // The new database with its schemas and extensions, empty. 42P04.
   Status MakeDatabase();
@@ -38,8 +38,7 @@ class CatalogTxnImpl::DatabaseRestore {
   Status WriteNeeds(const DatabaseCopy& copy);
   Status CopyComments(const DatabaseCopy& copy);
 
-  CatalogTxnImpl& txn_;
-  const runtime::Context& context_;
+  const DdlContext ddl_;
   const BackedUpCatalog& backup_;
   const RestoreCommand& command_;
   RestoreResult& result_;

@@ -1,20 +1,35 @@
 #include "sql/catalog/restore/table_restore.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <iterator>
+#include <map>
+#include <memory>
+#include <string>
 #include <utility>
+#include <variant>
+#include <vector>
 
 #include "orrery/base/wire.h"
+#include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/query_text.h"
 #include "sql/catalog/ddl/alteration.h"
+#include "sql/catalog/ddl/index_ddl.h"
 #include "sql/catalog/deparse/definition_forms.h"
+#include "sql/catalog/records.h"
 #include "sql/catalog/restore/cluster_restore.h"
+#include "sql/catalog/sequences/sequences.h"
+#include "sql/catalog/writers/comment_store.h"
+#include "sql/catalog/writers/comments.h"
+#include "sql/catalog/writers/dependency_graph.h"
+#include "sql/catalog/writers/descriptor_writer.h"
+#include "sql/catalog/writers/schema_locks.h"
 
 namespace orrery::sql {
 
-StatusOr<const TableDescriptor*> CatalogTxnImpl::TableRestore::FindSource() const {
+StatusOr<const TableDescriptor*> TableRestore::FindSource() const {
   const DatabaseDescriptor* const database = backup_.access->FindDatabase(command_.database);
   if (database == nullptr)
     return Status(Code::kNotFound, "3D000", "the backup has no database \"" + command_.database + "\"");
@@ -31,12 +46,12 @@ StatusOr<const TableDescriptor*> CatalogTxnImpl::TableRestore::FindSource() cons
 
 // ---- what a view reads
 
-StatusOr<CatalogReader::Dependency> CatalogTxnImpl::TableRestore::FindNeed(const DependencyRecord& record,
-                                                                           const TableDescriptor& view) {
+StatusOr<CatalogReader::Dependency> TableRestore::FindNeed(const DependencyRecord& record,
+                                                           const TableDescriptor& view) {
   const TableDescriptor* const before = backup_.Find(record.needed);
   const SchemaDescriptor* const schema = before != nullptr ? backup_.access->FindSchema(before->schema) : nullptr;
   if (schema == nullptr) return DataLossError("view " + view.name + " reads what the backup does not have");
-  ASSIGN_OR_RETURN(const TableUse now, txn_.FindTable(context_, schema->name, before->name));
+  ASSIGN_OR_RETURN(const TableUse now, ddl_.lookup.FindTable(ddl_.context, schema->name, before->name));
   const auto missing = [&](const std::string& what) {
     const std::string kind = view.kind == RelationKind::kTable ? "table" : "view";
     return Status(Code::kNotFound, "42P01", kind + " \"" + view.name + "\" reads " + what + ", which is not here")
@@ -63,8 +78,7 @@ StatusOr<CatalogReader::Dependency> CatalogTxnImpl::TableRestore::FindNeed(const
   return need;
 }
 
-StatusOr<std::map<DescriptorId, DescriptorId>> CatalogTxnImpl::TableRestore::FindWhatIsRead(
-    const TableDescriptor& view) {
+StatusOr<std::map<DescriptorId, DescriptorId>> TableRestore::FindWhatIsRead(const TableDescriptor& view) {
   std::map<DescriptorId, DescriptorId> ids;
   for (const DependencyRecord& record : backup_.dependencies) {
     if (record.dependent != view.id) continue;
@@ -92,10 +106,9 @@ TableDescriptor WithFormerColumnIds(TableDescriptor now, const TableDescriptor& 
 
 }  // namespace
 
-Status CatalogTxnImpl::TableRestore::MatchColumns(const std::map<DescriptorId, DescriptorId>& ids,
-                                                  TableDescriptor& relation) {
+Status TableRestore::MatchColumns(const std::map<DescriptorId, DescriptorId>& ids, TableDescriptor& relation) {
   const DescriptorPtr own = std::make_shared<const TableDescriptor>(relation);
-  const RelationLookup stored = Definitions(txn_, context_).LookupWith({});
+  const RelationLookup stored = DefinitionForms(ddl_).LookupWith({});
   const RelationLookup here = [&](const ParsedTableName& name) -> StatusOr<DescriptorPtr> {
     const DescriptorId id = IdOfRelation(name);
     if (!id) return stored(name);
@@ -123,40 +136,40 @@ Status CatalogTxnImpl::TableRestore::MatchColumns(const std::map<DescriptorId, D
 
 // ---- names
 
-StatusOr<bool> CatalogTxnImpl::TableRestore::IsTaken(const std::string& schema, const std::string& name) {
+StatusOr<bool> TableRestore::IsTaken(const std::string& schema, const std::string& name) {
   if (names_.contains(name)) return true;
-  ASSIGN_OR_RETURN(const NamespaceRecord found, txn_.FindRelation(context_, schema, name));
+  ASSIGN_OR_RETURN(const NamespaceRecord found, ddl_.lookup.FindRelation(ddl_.context, schema, name));
   return bool(found.id);
 }
 
-StatusOr<std::string> CatalogTxnImpl::TableRestore::ChoosePlace(const TableDescriptor& table, std::string& name) {
+StatusOr<std::string> TableRestore::ChoosePlace(const TableDescriptor& table, std::string& name) {
   const std::string& wanted = command_.to_schema.empty() ? command_.schema : command_.to_schema;
   name = command_.to_name.empty() ? table.name : command_.to_name;
-  const StatusOr<std::string> found = txn_.SchemaForCreation(context_, wanted);
+  const StatusOr<std::string> found = SchemaLocks(ddl_).SchemaForCreation(wanted);
   // A real restore has created the schema by now.
   if (command_.dry_run && found.status().sqlstate() == "3F000" && !wanted.starts_with("pg_")) return wanted;
   ASSIGN_OR_RETURN(std::string schema, found);
-  if (txn_.IsTemporary(schema)) return UnsupportedError("restoring a table as a temporary one");
+  if (ddl_.scope.IsTemporary(schema)) return UnsupportedError("restoring a table as a temporary one");
   ASSIGN_OR_RETURN(const bool is_taken, IsTaken(schema, name));
   if (is_taken) {
     return Status(Code::kAlreadyExists, "42P07",
                   "relation \"" + name + "\" already exists in schema \"" + schema + "\"")
         .WithHint("--as-schema lets the table come back beside it, in another schema.");
   }
-  if (access_->FindType(txn_.SchemaIdOf(schema), name) != nullptr)
+  if (access_->FindType(ddl_.schemas.FindSchema(schema), name) != nullptr)
     return Status(Code::kAlreadyExists, "42710", "type \"" + name + "\" already exists");
   return schema;
 }
 
 // Indexes keep their names unless others have them: the table may be here as well.
-Status CatalogTxnImpl::TableRestore::ChooseNames(const std::string& schema, TableDescriptor& table) {
+Status TableRestore::ChooseNames(const std::string& schema, TableDescriptor& table) {
   names_.insert(table.name);
   if (!table.primary_key_name.empty()) {
     ASSIGN_OR_RETURN(const bool is_taken, IsTaken(schema, table.primary_key_name));
     if (is_taken) {
       IndexDescriptor key{.name = "", .constraint = IndexConstraint::kPrimaryKey};
       table.primary_key_name.clear();
-      RETURN_IF_ERROR(txn_.NameIndex(context_, schema, table, key));
+      RETURN_IF_ERROR(IndexDdl(ddl_).NameIndex(schema, table, key));
       table.primary_key_name = key.name;
     }
     names_.insert(table.primary_key_name);
@@ -166,7 +179,7 @@ Status CatalogTxnImpl::TableRestore::ChooseNames(const std::string& schema, Tabl
     if (is_taken) {
       IndexDescriptor renamed = index;
       renamed.name.clear();
-      RETURN_IF_ERROR(txn_.NameIndex(context_, schema, table, renamed));
+      RETURN_IF_ERROR(IndexDdl(ddl_).NameIndex(schema, table, renamed));
       index.name = renamed.name;
     }
     names_.insert(index.name);
@@ -174,8 +187,8 @@ Status CatalogTxnImpl::TableRestore::ChooseNames(const std::string& schema, Tabl
   return OkStatus();
 }
 
-Status CatalogTxnImpl::TableRestore::ChooseSequenceName(const std::string& schema, const TableDescriptor& table,
-                                                        TableDescriptor& sequence) {
+Status TableRestore::ChooseSequenceName(const std::string& schema, const TableDescriptor& table,
+                                        TableDescriptor& sequence) {
   std::string column;
   for (const ColumnDescriptor& candidate : table.columns)
     if (candidate.id == sequence.sequence.owner_column) column = candidate.name;
@@ -190,7 +203,7 @@ Status CatalogTxnImpl::TableRestore::ChooseSequenceName(const std::string& schem
 
 // ---- the table
 
-std::vector<TableDescriptor> CatalogTxnImpl::TableRestore::FamilyOf(const TableDescriptor& table) {
+std::vector<TableDescriptor> TableRestore::FamilyOf(const TableDescriptor& table) {
   std::vector<TableDescriptor> out{table};
   out.front().sequence.owner_table = {};  // a sequence is restored alone when its table is not there
   out.front().sequence.owner_column = 0;
@@ -212,7 +225,7 @@ std::vector<TableDescriptor> CatalogTxnImpl::TableRestore::FamilyOf(const TableD
 }
 
 // Tables that refer to this one refer to the one that is there, or have lost their keys with it.
-void CatalogTxnImpl::TableRestore::NoteReferences(const TableDescriptor& table) {
+void TableRestore::NoteReferences(const TableDescriptor& table) {
   for (const ReferenceDescriptor& reference : table.referenced_by) {
     const TableDescriptor* const child = backup_.Find(reference.child);
     if (child == nullptr || child->id == table.id) continue;
@@ -222,34 +235,33 @@ void CatalogTxnImpl::TableRestore::NoteReferences(const TableDescriptor& table) 
   }
 }
 
-Status CatalogTxnImpl::TableRestore::Settle(const std::string& schema, TableDescriptor& relation) {
+Status TableRestore::Settle(const std::string& schema, TableDescriptor& relation) {
   rights_->Settle(relation);
   const bool may_have_indexes =
       relation.kind == RelationKind::kTable || relation.kind == RelationKind::kMaterializedView;
   return may_have_indexes ? ChooseNames(schema, relation) : OkStatus();
 }
 
-Status CatalogTxnImpl::TableRestore::Publish(const TableDescriptor& from, TableDescriptor to) {
-  txn_.drained_.emplace_back(to.id, Timestamp());
+Status TableRestore::Publish(const TableDescriptor& from, TableDescriptor to) {
+  ddl_.changes.NoteCreated(to.id);
   UseFormerStorage(command_, from, to);
-  ASSIGN_OR_RETURN(const TablePtr made, txn_.Publish(context_, nullptr, std::move(to), Storage::kEmpty));
+  ASSIGN_OR_RETURN(const TablePtr made, DescriptorWriter(ddl_).Publish(nullptr, std::move(to), RowStorage::kEmpty));
   AddStorage(from, made, command_.database, result_);
   return OkStatus();
 }
 
-Status CatalogTxnImpl::TableRestore::CopyComments(const std::vector<TableDescriptor>& family,
-                                                  const DatabaseCopy& copy) {
+Status TableRestore::CopyComments(const std::vector<TableDescriptor>& family, const DatabaseCopy& copy) {
   kv::Batch write;
   for (CommentRecord comment : backup_.comments) {
     const auto is_its = [&](const TableDescriptor& relation) { return relation.id == comment.owner; };
     if (std::none_of(family.begin(), family.end(), is_its) || !copy.Has(comment.object)) continue;
     comment.object = copy.New(comment.object);
     comment.owner = copy.New(comment.owner);
-    comment.database = txn_.database_;
+    comment.database = ddl_.scope.database();
     const CommentId id{comment.owner, comment.class_oid, comment.object, comment.part};
     write.Put(CommentKey(id), wire::Encode(comment));
   }
-  return write.requests.empty() ? OkStatus() : txn_.txn_->Run(context_, write);
+  return write.requests.empty() ? OkStatus() : ddl_.scope.txn()->Run(ddl_.context, write);
 }
 
 namespace {
@@ -279,10 +291,10 @@ TableDescriptor WithoutOthers(const TableDescriptor& source, const TableDescript
 
 }  // namespace
 
-Status CatalogTxnImpl::TableRestore::Make() {
-  ASSIGN_OR_RETURN(access_, txn_.FindAccess(context_));
+Status TableRestore::Make() {
+  ASSIGN_OR_RETURN(access_, ddl_.schemas.FindAccess(ddl_.context));
   ASSIGN_OR_RETURN(const TableDescriptor* const source, FindSource());
-  rights_.emplace(backup_, access_, txn_.role_, result_);
+  rights_.emplace(backup_, access_, ddl_.scope.role(), result_);
   rights_->AddOwner(OwnerOf(*source));
   RETURN_IF_ERROR(rights_->CheckTypes(*source));
   std::string name;
@@ -298,15 +310,14 @@ Status CatalogTxnImpl::TableRestore::Make() {
     result_.complete = family.front();
     return OkStatus();
   }
-  DdlResult nothing;
-  ids[source->schema] = txn_.SchemaIdOf(schema);
-  DatabaseCopy copy(txn_, context_, std::move(ids), nothing);
+  ids[source->schema] = ddl_.schemas.FindSchema(schema);
+  DatabaseCopy copy(ddl_, std::move(ids));
   for (const TableDescriptor& relation : family) RETURN_IF_ERROR(copy.AssignIds(relation));
   TableDescriptor table = copy.Describe(family.front());
   RETURN_IF_ERROR(copy.DescribeQuery(table));
   table.name = name;
   RETURN_IF_ERROR(Settle(schema, table));
-  if (!needs_.empty()) RETURN_IF_ERROR(txn_.WriteNeeds(context_, table.id, needs_));
+  if (!needs_.empty()) RETURN_IF_ERROR(DependencyGraph(ddl_).WriteNeeds(table.id, needs_));
   RETURN_IF_ERROR(Publish(family.front(), WithoutOthers(*source, table)));
   for (size_t i = 1; i < family.size(); ++i) {
     TableDescriptor sequence = copy.Describe(family[i]);
@@ -320,11 +331,11 @@ Status CatalogTxnImpl::TableRestore::Make() {
 
 // ---- what touches others
 
-StatusOr<TablePtr> CatalogTxnImpl::TableRestore::FindNow(DescriptorId relation) {
-  if (!command_.dry_run) return txn_.LoadById(context_, relation);
+StatusOr<TablePtr> TableRestore::FindNow(DescriptorId relation) {
+  if (!command_.dry_run) return ddl_.lookup.LoadById(ddl_.context, relation);
   kv::Batch read;
   read.Get(DescriptorKey(relation));
-  RETURN_IF_ERROR(txn_.txn_->Run(context_, read));
+  RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, read));
   const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value;
   if (!bytes) return TablePtr();
   ASSIGN_OR_RETURN(TableDescriptor descriptor, DecodeDescriptor(*bytes));
@@ -364,7 +375,7 @@ bool IsSameParent(const ForeignKeyDescriptor& key, const TableDescriptor& before
 }  // namespace
 
 // Rows of another time may refer to what is gone: nobody has looked yet.
-StatusOr<bool> CatalogTxnImpl::TableRestore::AddForeignKey(const ForeignKeyDescriptor& key, TableDescriptor* table) {
+StatusOr<bool> TableRestore::AddForeignKey(const ForeignKeyDescriptor& key, TableDescriptor* table) {
   const TableDescriptor* const before = backup_.Find(key.parent);
   ASSIGN_OR_RETURN(const TablePtr now, FindNow(key.parent));
   if (before == nullptr || !now || !IsSameParent(key, *before, now->descriptor)) {
@@ -376,26 +387,26 @@ StatusOr<bool> CatalogTxnImpl::TableRestore::AddForeignKey(const ForeignKeyDescr
   table->foreign_keys.push_back(key);
   table->foreign_keys.back().not_valid = true;
   const ReferenceDescriptor reference{table->id, key.id};
-  RETURN_IF_ERROR(txn_.ChangeOther(context_, key.parent,
-                                   [&](TableDescriptor& parent) { parent.referenced_by.push_back(reference); }));
+  RETURN_IF_ERROR(DescriptorWriter(ddl_).ChangeOther(
+      key.parent, [&](TableDescriptor& parent) { parent.referenced_by.push_back(reference); }));
   return true;
 }
 
-Status CatalogTxnImpl::TableRestore::AddForeignKeys(const TableDescriptor& source, const TableDescriptor& complete,
-                                                    TableDescriptor* table) {
+Status TableRestore::AddForeignKeys(const TableDescriptor& source, const TableDescriptor& complete,
+                                    TableDescriptor* table) {
   for (size_t i = 0; i < source.foreign_keys.size(); ++i) {
     if (source.foreign_keys[i].parent == source.id) continue;
     const ForeignKeyDescriptor& key = complete.foreign_keys[i];
     ASSIGN_OR_RETURN(const bool is_added, AddForeignKey(key, table));
     if (is_added || table == nullptr) continue;
     const auto is_its = [&](const CommentId& id) { return id.object == key.id; };
-    RETURN_IF_ERROR(txn_.ForgetComments(context_, table->id, is_its));
+    RETURN_IF_ERROR(CommentStore(ddl_).ForgetComments(table->id, is_its));
   }
   return OkStatus();
 }
 
-Status CatalogTxnImpl::TableRestore::AddDefaults(const TableDescriptor& source, const TableDescriptor& complete,
-                                                 TableDescriptor* table) {
+Status TableRestore::AddDefaults(const TableDescriptor& source, const TableDescriptor& complete,
+                                 TableDescriptor* table) {
   for (size_t i = 0; i < source.columns.size(); ++i) {
     const ColumnDescriptor& column = source.columns[i];
     if (!AsksOthers(source, column)) continue;
@@ -412,19 +423,19 @@ Status CatalogTxnImpl::TableRestore::AddDefaults(const TableDescriptor& source, 
   return OkStatus();
 }
 
-Status CatalogTxnImpl::TableRestore::Complete(const RestoreResult& made) {
+Status TableRestore::Complete(const RestoreResult& made) {
   ASSIGN_OR_RETURN(const TableDescriptor* const source, FindSource());
   if (command_.dry_run) {
     RETURN_IF_ERROR(AddForeignKeys(*source, made.complete, nullptr));
     return AddDefaults(*source, made.complete, nullptr);
   }
-  ASSIGN_OR_RETURN(const TablePtr table, txn_.LoadById(context_, made.complete.id));
+  ASSIGN_OR_RETURN(const TablePtr table, ddl_.lookup.LoadById(ddl_.context, made.complete.id));
   if (!table) return InternalError("the restored table is missing");
   TableDescriptor after = table->descriptor;
   RETURN_IF_ERROR(AddForeignKeys(*source, made.complete, &after));
   RETURN_IF_ERROR(AddDefaults(*source, made.complete, &after));
   if (wire::Encode(after) == wire::Encode(table->descriptor)) return OkStatus();
-  return txn_.Replace(context_, table, std::move(after)).status();
+  return DescriptorWriter(ddl_).Replace(table, std::move(after)).status();
 }
 
 }  // namespace orrery::sql

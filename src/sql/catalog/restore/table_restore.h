@@ -8,20 +8,23 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "sql/catalog/ddl/database_copy.h"
+#include "sql/catalog/ddl/ddl_context.h"
+#include "sql/catalog/records.h"
 #include "sql/catalog/restore/backed_up_catalog.h"
 #include "sql/catalog/restore/restored_rights.h"
 
 namespace orrery::sql {
 
-class CatalogTxnImpl::TableRestore {
+class TableRestore {
  public:
   // All of them must outlive it.
-  TableRestore(CatalogTxnImpl& txn, const runtime::Context& context, const BackedUpCatalog& backup,
-               const RestoreCommand& command, RestoreResult& result)
-      : txn_(txn), context_(context), backup_(backup), command_(command), result_(result) {}
+  TableRestore(const DdlContext& ddl, const BackedUpCatalog& backup, const RestoreCommand& command,
+               RestoreResult& result)
+      : ddl_(ddl), backup_(backup), command_(command), result_(result) {}
 
   Status Make();
   // RestoreCommand::made.
@@ -54,8 +57,7 @@ class CatalogTxnImpl::TableRestore {
   StatusOr<TablePtr> FindNow(DescriptorId relation);
   void Note(std::string notice) { result_.notices.push_back(std::move(notice)); }
 
-  CatalogTxnImpl& txn_;
-  const runtime::Context& context_;
+  const DdlContext ddl_;
   const BackedUpCatalog& backup_;
   const RestoreCommand& command_;
   RestoreResult& result_;

@@ -1,10 +1,21 @@
 // Sequences as a transaction sees them: the row that SELECT shows, nextval, setval.
 #include "sql/catalog/sequences/sequences.h"
 
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
 #include "orrery/base/wire.h"
+#include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/types/relation_names.h"
 #include "sql/catalog/catalog_txn.h"
+#include "sql/catalog/records.h"
 
 namespace orrery::sql {
 
@@ -72,37 +83,36 @@ StatusOr<SequenceState> CatalogReader::ReadSequence(const runtime::Context&, con
 }
 
 StatusOr<SequenceState> CatalogTxnImpl::ReadSequence(const runtime::Context& context, const Table& sequence) {
-  return catalog_.sequences().Read(context, sequence);
+  return scope_.catalog().sequences().Read(context, sequence);
 }
 
 // The version that is the transaction's own, be it only by a lock; else null. kNotFound if it has dropped the relation.
 StatusOr<TablePtr> CatalogTxnImpl::OwnVersion(const runtime::Context& context, DescriptorId id) {
-  for (auto change = changes_.rbegin(); change != changes_.rend(); ++change) {
-    if (change->after && change->after->id() == id) return change->after;
-    if (change->before && change->before->id() == id) return NoSuchRelation(id);
+  if (const std::optional<TablePtr> own = changes_.FindOwn(id)) {
+    if (!*own) return NoSuchRelation(id);
+    return *own;
   }
-  for (const TablePtr& table : locked_)
-    if (table->id() == id) return table;
-  return TakeLoaded(context, id);
+  return lookup_.TakeLoaded(context, id);
 }
 
 StatusOr<int64_t> CatalogTxnImpl::NextValue(const runtime::Context& context, DescriptorId id) {
   ASSIGN_OR_RETURN(const TablePtr own, OwnVersion(context, id));
   if (own && !own->is_sequence()) return NotASequence(*own);
-  if (own) return catalog_.sequences().Next(context, *own, own);
+  if (own) return scope_.catalog().sequences().Next(context, *own, own);
   TableLeasePtr lease;
-  RETURN_IF_ERROR(WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
-    ASSIGN_OR_RETURN(lease, catalog_.leases().AcquireById(limited, id, kLeaseMargin));
+  RETURN_IF_ERROR(scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
+    ASSIGN_OR_RETURN(lease, scope_.catalog().leases().AcquireById(limited, id, kLeaseMargin));
     return OkStatus();
   }));
-  if (lease && !IsOfDatabase(lease->table->descriptor)) {
-    catalog_.leases().Unpin(*lease);
+  if (lease && !schemas_.IsOfDatabase(lease->table->descriptor)) {
+    scope_.catalog().leases().Unpin(*lease);
     lease.reset();
   }
   if (!lease) return NoSuchRelation(id);
-  StatusOr<int64_t> value = lease->table->is_sequence() ? catalog_.sequences().Next(context, *lease->table, lease)
-                                                        : StatusOr<int64_t>(NotASequence(*lease->table));
-  catalog_.leases().Unpin(*lease);
+  StatusOr<int64_t> value = lease->table->is_sequence()
+                                ? scope_.catalog().sequences().Next(context, *lease->table, lease)
+                                : StatusOr<int64_t>(NotASequence(*lease->table));
+  scope_.catalog().leases().Unpin(*lease);
   return value;
 }
 
@@ -118,26 +128,26 @@ Status CatalogTxnImpl::SetSequence(const runtime::Context& context, DescriptorId
   ASSIGN_OR_RETURN(const TablePtr own, OwnVersion(context, id));
   if (own) {
     RETURN_IF_ERROR(check(*own));
-    return catalog_.sequences().Set(context, *own, state);
+    return scope_.catalog().sequences().Set(context, *own, state);
   }
   // As a schema change, in a transaction of its own: the new version keeps newcomers out until the old one has no user.
-  return WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
-    return catalog_.db().RunTxn(limited, "set sequence", [&](kv::Txn& txn) -> Status {
+  return scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
+    return scope_.catalog().db().RunTxn(limited, "set sequence", [&](kv::Txn& txn) -> Status {
       kv::Batch read;
       read.Get(DescriptorKey(id), kv::LockStrength::kExclusive);
       RETURN_IF_ERROR(txn.Run(limited, read));
       const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value;
       if (!bytes) return NoSuchRelation(id);
       ASSIGN_OR_RETURN(TableDescriptor descriptor, DecodeDescriptor(*bytes));
-      if (!IsOfDatabase(descriptor)) return NoSuchRelation(id);
+      if (!schemas_.IsOfDatabase(descriptor)) return NoSuchRelation(id);
       ++descriptor.version;
       kv::Batch write;
       write.Put(DescriptorKey(id), wire::Encode(descriptor));
       const TablePtr table = MakeTable(std::move(descriptor), "");
       RETURN_IF_ERROR(check(*table));
       RETURN_IF_ERROR(txn.Run(limited, write));
-      RETURN_IF_ERROR(catalog_.leases().Drain(limited, id, 0).status());
-      return catalog_.sequences().Set(limited, *table, state);
+      RETURN_IF_ERROR(scope_.catalog().leases().Drain(limited, id, 0).status());
+      return scope_.catalog().sequences().Set(limited, *table, state);
     });
   });
 }

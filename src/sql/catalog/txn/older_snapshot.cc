@@ -2,26 +2,28 @@
 // a transaction may use of the table whose snapshot is older.
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "orrery/kv/api/errors.h"
-#include "sql/catalog/catalog_txn_base.h"
+#include "orrery/kv/client/database.h"
 #include "sql/catalog/records.h"
+#include "sql/catalog/txn/descriptor_lookup.h"
 
 namespace orrery::sql {
 
 // Statements of READ COMMITTED read as of later than the table was found, and so do transactions not yet begun.
-bool CatalogTxnBase::SnapshotIsOlder(const Table& table) const {
-  return txn_ != nullptr && txn_->isolation() != kv::IsolationLevel::kReadCommitted &&
-         txn_->read_timestamp() < table.descriptor.rows_since;
+bool DescriptorLookup::SnapshotIsOlder(const Table& table) const {
+  return scope_.txn() != nullptr && scope_.txn()->isolation() != kv::IsolationLevel::kReadCommitted &&
+         scope_.txn()->read_timestamp() < table.descriptor.rows_since;
 }
 
 // An index that is newer than the snapshot lacks what was deleted meanwhile, and its entries cannot be seen: the
 // transaction keeps it, as every writer does, and reads by the others. 40001 where the rows themselves are newer.
-StatusOr<TableUse> CatalogTxnBase::AsOfSnapshot(const runtime::Context& context, TableUse use) {
+StatusOr<TableUse> DescriptorLookup::AsOfSnapshot(const runtime::Context& context, TableUse use) {
   const Table& table = *use.table;
   if (!SnapshotIsOlder(table)) return use;
   // Beside the transaction: it does not depend on what the descriptor was.
-  const auto past = catalog_.db().Begin({.name = "older snapshot", .read_at = txn_->read_timestamp()});
+  const auto past = scope_.catalog().db().Begin({.name = "older snapshot", .read_at = scope_.txn()->read_timestamp()});
   kv::Batch read;
   read.Get(DescriptorKey(table.id()));
   RETURN_IF_ERROR(past->Run(context, read));
@@ -30,10 +32,10 @@ StatusOr<TableUse> CatalogTxnBase::AsOfSnapshot(const runtime::Context& context,
   if (bytes) {
     ASSIGN_OR_RETURN(before, DecodeDescriptor(*bytes));
   }
-  if (before.storage != table.descriptor.storage || txn_->read_timestamp() < before.rows_since) {
+  if (before.storage != table.descriptor.storage || scope_.txn()->read_timestamp() < before.rows_since) {
     kv::KvError error;
     error.detail = kv::TxnRetryError{.reason = kv::RetryReason::kSerializable,
-                                     .txn_id = txn_->id(),
+                                     .txn_id = scope_.txn()->id(),
                                      .retry_ts = table.descriptor.rows_since,
                                      .detail = "table \"" + table.name() + "\" was filled since the transaction began"};
     return kv::ToStatus(error);

@@ -1,10 +1,13 @@
 // PREPARE TRANSACTION and the catalog: what a transaction has used stays as it is, and what it has changed is handed to
 // whoever ends it.
+#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "orrery/base/wire.h"
-#include "sql/catalog/catalog_txn.h"
+#include "sql/catalog/records.h"
+#include "sql/catalog/txn/descriptor_changes.h"
 
 namespace orrery::sql {
 
@@ -39,19 +42,7 @@ StatusOr<TablePtr> TableOf(DescribedTable described) {
 
 }  // namespace
 
-// Holds end with their node; a lock on the descriptor, which every schema change needs for itself, does not.
-Status CatalogTxnImpl::HoldTablesForGood(const runtime::Context& context) {
-  if (used_temporary_)
-    return {Code::kUnimplemented, "0A000", "cannot PREPARE a transaction that has operated on temporary objects"};
-  kv::Batch hold;
-  for (const auto& pin : pins_) {
-    hold.Get(DescriptorKey(pin->table->id()), kv::LockStrength::kShared, kv::LockDurability::kReplicated);
-  }
-  if (hold.requests.empty()) return OkStatus();
-  return WaitForLocks(context, [&](const runtime::Context& limited) { return txn_->Run(limited, hold); });
-}
-
-StatusOr<std::string> CatalogTxnImpl::DescribeChanges() const {
+StatusOr<std::string> DescriptorChanges::DescribeChanges() const {
   DescribedChanges out;
   for (const Change& change : changes_) {
     if (change.access || !kept_storages_.empty())
@@ -61,17 +52,10 @@ StatusOr<std::string> CatalogTxnImpl::DescribeChanges() const {
   return out.changes.empty() ? std::string() : wire::Encode(out);
 }
 
-void CatalogTxnImpl::LeaveChanges() {
-  changes_.clear();
-  drained_.clear();
-  locked_.clear();
-  loaded_.clear();
-  relations_ = {};
-  txn_ = nullptr;
-  Unpin();  // new users wait for the locks on the descriptors
-}
+// New users of the tables wait for the locks on the descriptors.
+void DescriptorChanges::LeaveChanges() { Finish(); }
 
-Status CatalogTxnImpl::TakeChanges(std::string_view described) {
+Status DescriptorChanges::TakeChanges(std::string_view described) {
   DescribedChanges taken;
   RETURN_IF_ERROR(wire::Decode(described, taken));
   for (DescribedChange& change : taken.changes) {

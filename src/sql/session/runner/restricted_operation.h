@@ -1,34 +1,39 @@
-// Session::RestrictedOperation: while it exists the session acts as the owner of a relation and cannot change its role;
-// afterwards all settings are what they were. The query of a materialized view is its owner's code, and must not use
-// the privileges of the role that refreshes it, or leave anything in that role's session. Not thread-safe.
+// RestrictedOperation: while it exists, the session acts as the owner of a relation and cannot change its role.
+// Afterwards all settings have their previous values. The query of a materialized view is its owner's code, which must
+// not use the privileges of the role that refreshes it or leave anything in that role's session. Not thread-safe.
 #pragma once
 
-#include <memory>
+#include <optional>
 
-#include "sql/session/session.h"
+#include "orrery/sql/catalog/access.h"
+#include "sql/session/runner/statement_frame.h"
+#include "sql/session/session_state.h"
 #include "sql/session/settings/settings.h"
+#include "sql/session/transaction.h"
 
 namespace orrery::sql {
 
-class Session::RestrictedOperation {
+class RestrictedOperation {
  public:
   // Precondition: the session is in a transaction.
-  RestrictedOperation(Session& session, const Access& access, RoleId owner)
-      : session_(session), before_(session.settings_.CreateSavepoint()), deadline_(session.transaction_.deadline) {
-    session_.settings_.Restrict({.role = owner, .name = "", .is_superuser = access.IsSuperuser(owner)});
+  RestrictedOperation(SessionState& state, SessionTransaction& transaction, const Access& access, RoleId owner)
+      : state_(state), transaction_(transaction), deadline_(transaction.deadline) {
+    const Settings::Identity identity{.role = owner, .name = "", .is_superuser = access.IsSuperuser(owner)};
+    frame_.emplace(state.frames, FrameOptions{.role = &identity});
   }
   ~RestrictedOperation() {
-    session_.settings_.RollbackTo(*before_);
-    session_.transaction_.deadline = deadline_;
-    session_.AdoptFormat();
+    frame_.reset();
+    transaction_.deadline = deadline_;
+    state_.AdoptFormat();
   }
   RestrictedOperation(const RestrictedOperation&) = delete;
   RestrictedOperation& operator=(const RestrictedOperation&) = delete;
 
  private:
-  Session& session_;
-  const std::shared_ptr<const Settings::Savepoint> before_;
+  SessionState& state_;
+  SessionTransaction& transaction_;
   const MonoTime deadline_;
+  std::optional<StatementFrame> frame_;
 };
 
 }  // namespace orrery::sql

@@ -2,13 +2,29 @@
 #include "sql/session/runner/session_foreign_keys.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <limits>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
 
+#include "orrery/base/status_or.h"
 #include "orrery/kv/api/errors.h"
+#include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/exec/executor.h"
+#include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/exec/memory.h"
 #include "orrery/sql/types/array.h"
-#include "sql/session/session_triggers.h"
+#include "sql/session/commands/trigger_commands.h"
+#include "sql/session/runner/statement_runner.h"
+#include "sql/session/session_catalog.h"
+#include "sql/session/session_state.h"
+#include "sql/session/transaction/current_transaction.h"
 
 namespace orrery::sql {
 
@@ -94,10 +110,10 @@ bool HasNull(const ForeignKeyChange& change) {
 }  // namespace
 
 // One look at keys of one foreign key, and what it makes the statements change.
-class Session::ForeignKeys::Round {
+class ForeignKeyEnforcer::Round {
  public:
-  Round(Session& session, ForeignKeyChanges& changes)
-      : session_(session), txn_(*session.transaction_.txn), changes_(changes) {}
+  Round(const ForeignKeyEnforcer& enforcer, ForeignKeyChanges& changes)
+      : state_(enforcer.state_), runner_(enforcer.runner_), txn_(*enforcer.transaction_.txn), changes_(changes) {}
 
   // `first`, the number of the first row that has a fault, is meant for 23503.
   Status Settle(const ForeignKeyWork& work, uint64_t& first) {
@@ -129,7 +145,7 @@ class Session::ForeignKeys::Round {
                             ") AND NOT EXISTS (SELECT 1 FROM " + QualifiedName(*use.parent) + " p WHERE " + match +
                             ") LIMIT 1",
                         {}, {}, orphan));
-    return orphan.found ? MissingParent(use, orphan.values, session_.eval_.format) : OkStatus();
+    return orphan.found ? MissingParent(use, orphan.values, state_.eval.format) : OkStatus();
   }
 
  private:
@@ -137,7 +153,7 @@ class Session::ForeignKeys::Round {
     if (work.kind == WorkKind::kChildWritten) return CheckParents(work);
     if (work.kind == WorkKind::kKeyWritten) return CheckUnique(work);
     // The parents' intents have to stand before anybody looks for children: who comes later waits for them.
-    RETURN_IF_ERROR(ToSqlError(txn_.OpenView(session_.context_).status()));
+    RETURN_IF_ERROR(ToSqlError(txn_.OpenView(state_.context).status()));
     const Changes all(work.changes);
     // A default may refer to a key that goes, too: whether that is a fault follows from which of them goes first.
     const size_t at_once = work.action() == ForeignKeyAction::kSetDefault ? 1 : kAtOnceMax;
@@ -159,27 +175,17 @@ class Session::ForeignKeys::Round {
   // Each statement has a snapshot of its own, as in PostgreSQL.
   // The server's own: neither privileges nor row security of whoever changed a row have a say.
   Status Run(const std::string& sql, std::span<const Datum> parameters, std::span<const Oid> types, RowSink& sink) {
-    const AsServer as_server(session_.is_server_);
-    ASSIGN_OR_RETURN(const CompiledStatementPtr compiled, session_.CompileText(sql, types));
-    txn_.BeginStatement();
-    session_.NoteWrites(PlanOf(*compiled->plan));
-    MemoryAccount memory(session_.shared_.limits.statement_memory_bytes, session_.memory_);
-    ExecEnv env = session_.MakeEnv(parameters, &txn_, memory);
-    env.foreign_keys = &changes_;
-    RunResult result;
-    if (PlanOf(*compiled->plan).direct)
-      return RunDirect(session_.context_, *compiled->plan, env, LastWrite::kLeaveOpen, sink, result);
-    Execution execution(compiled->plan, env);
-    return execution.Run(session_.context_, 0, sink);
+    return runner_.RunNested({.text = sql, .parameter_types = types, .parameters = parameters},
+                             {.as_server = true, .foreign_keys = &changes_}, sink);
   }
 
   // The keys are of the child, or of a parent that was.
   StatusOr<std::vector<bool>> HaveParents(const ForeignKeyWork& work, Changes changes) {
     const ForeignKeyUse& use = work.use;
     if (work.kind != WorkKind::kChildWritten || ParentsHaveKeys(use)) {
-      MemoryAccount memory(session_.shared_.limits.statement_memory_bytes, session_.memory_);
-      ExecEnv env = session_.MakeEnv({}, &txn_, memory);
-      return FindParents(session_.context_, env, use, changes);
+      MemoryAccount memory = state_.NewStatementMemory();
+      ExecEnv env = runner_.MakeEnv({}, &txn_, memory);
+      return FindParents(state_.context, env, use, changes);
     }
     const ForeignKeyDescriptor& key = work.key();
     const std::vector<Oid> types = TypesOf(*use.child, key.columns);
@@ -205,7 +211,7 @@ class Session::ForeignKeys::Round {
     fault_ = fault->number;
     const bool has_snapshot = txn_.isolation() != kv::IsolationLevel::kReadCommitted && fault != mixed;
     if (has_snapshot) RETURN_IF_ERROR(CheckHadNoParent(work, *fault));
-    return MissingParent(work.use, fault->key, session_.eval_.format);
+    return MissingParent(work.use, fault->key, state_.eval.format);
   }
 
   // Whoever has written one of these keys has its row seen from now on, or sees ours.
@@ -228,9 +234,9 @@ class Session::ForeignKeys::Round {
     const Changes all(work.changes);
     for (size_t begin = 0; begin < all.size(); begin += kAtOnceMax) {
       const Changes some = all.subspan(begin, std::min(kAtOnceMax, all.size() - begin));
-      MemoryAccount memory(session_.shared_.limits.statement_memory_bytes, session_.memory_);
-      ExecEnv env = session_.MakeEnv({}, &txn_, memory);
-      RETURN_IF_ERROR(LockKeys(session_.context_, env, work.use, some));
+      MemoryAccount memory = state_.NewStatementMemory();
+      ExecEnv env = runner_.MakeEnv({}, &txn_, memory);
+      RETURN_IF_ERROR(LockKeys(state_.context, env, work.use, some));
       ASSIGN_OR_RETURN(const bool any, has_two(some));
       for (size_t i = 0; i < some.size() && any; ++i) {
         ASSIGN_OR_RETURN(bool is_double, has_two(some.subspan(i, 1)));
@@ -243,7 +249,7 @@ class Session::ForeignKeys::Round {
         ASSIGN_OR_RETURN(is_double, has_two(some.subspan(i, 1)));
         if (!is_double) continue;
         fault_ = some[i].number;
-        return DuplicateKey(work.use, some[i].key, session_.eval_.format);
+        return DuplicateKey(work.use, some[i].key, state_.eval.format);
       }
     }
     return OkStatus();
@@ -266,7 +272,7 @@ class Session::ForeignKeys::Round {
     kv::KvError error;
     error.detail = kv::TxnRetryError{.reason = kv::RetryReason::kWriteTooOld,
                                      .txn_id = {},
-                                     .retry_ts = session_.shared_.services.database.Now(),
+                                     .retry_ts = state_.shared.services.database.Now(),
                                      .detail = "a row of a foreign key came or went meanwhile"};
     return ToSqlError(kv::ToStatus(error));
   }
@@ -301,7 +307,7 @@ class Session::ForeignKeys::Round {
       ASSIGN_OR_RETURN(const bool is_back, IsBack(work, change));
       if (is_back) continue;
       fault_ = change.number;
-      return RemainingChild(work.use, change.key, session_.eval_.format);
+      return RemainingChild(work.use, change.key, state_.eval.format);
     }
     return OkStatus();
   }
@@ -321,19 +327,19 @@ class Session::ForeignKeys::Round {
       if (is_back) continue;
       if (work.action() >= ForeignKeyAction::kCascade) return ChangedMeanwhile();
       fault_ = change.number;
-      return RemainingChild(work.use, change.key, session_.eval_.format);
+      return RemainingChild(work.use, change.key, state_.eval.format);
     }
     return OkStatus();
   }
 
   StatusOr<bool> HaveLatestChildren(const ForeignKeyWork& work, Changes changes) {
     for (int attempt = 0;; ++attempt) {
-      auto view = txn_.OpenLatestView(session_.context_);
+      auto view = txn_.OpenLatestView(state_.context);
       if (!view.ok()) return ToSqlError(view.status());
       txn_.ExchangeView(*view);
       StatusOr<bool> found = HaveChildren(work, changes, "");
       txn_.ExchangeView(*view);
-      const bool again = IsRetryable(found.status()) && attempt < session_.shared_.limits.retries_max;
+      const bool again = IsRetryable(found.status()) && attempt < state_.shared.limits.retries_max;
       if (!again) return found;
     }
   }
@@ -364,7 +370,8 @@ class Session::ForeignKeys::Round {
     return Run(sql + query.source + " WHERE " + query.condition, query.parameters, query.types, none);
   }
 
-  Session& session_;
+  SessionState& state_;
+  StatementRunner& runner_;
   kv::Txn& txn_;
   ForeignKeyChanges& changes_;
   uint64_t fault_ = 0;
@@ -404,12 +411,12 @@ std::vector<ForeignKeyWork> RowByRow(const std::vector<ForeignKeyWork>& all) {
 
 }  // namespace
 
-Status Session::ForeignKeys::SettleOneByOne(const std::vector<ForeignKeyWork>& all, ForeignKeyChanges& changes) {
+Status ForeignKeyEnforcer::SettleOneByOne(const std::vector<ForeignKeyWork>& all, ForeignKeyChanges& changes) {
   Status violation;
   uint64_t first = std::numeric_limits<uint64_t>::max();
   for (const ForeignKeyWork& work : all) {
     uint64_t row = 0;
-    const Status status = Round(session_, changes).Settle(work, row);
+    const Status status = Round(*this, changes).Settle(work, row);
     if (status.ok()) continue;
     if (status.sqlstate() != "23503" && status.sqlstate() != "23505") return status;
     if (row > first || (row == first && !IsOfPrimaryKey(work))) continue;
@@ -420,31 +427,31 @@ Status Session::ForeignKeys::SettleOneByOne(const std::vector<ForeignKeyWork>& a
 }
 
 // A row that refers to several others asks for them together: one round trip, not one each.
-StatusOr<bool> Session::ForeignKeys::HaveParentsOfAll(const std::vector<ForeignKeyWork>& all) {
+StatusOr<bool> ForeignKeyEnforcer::HaveParentsOfAll(const std::vector<ForeignKeyWork>& all) {
   if (all.size() < 2) return false;
-  MemoryAccount memory(session_.shared_.limits.statement_memory_bytes, session_.memory_);
-  ExecEnv env = session_.MakeEnv({}, session_.transaction_.txn.get(), memory);
-  return HaveAllParents(session_.context_, env, all);
+  MemoryAccount memory = state_.NewStatementMemory();
+  ExecEnv env = runner_.MakeEnv({}, transaction_.txn.get(), memory);
+  return HaveAllParents(state_.context, env, all);
 }
 
-Status Session::ForeignKeys::Settle(ForeignKeyChanges& changes) {
-  DeferredKeys& deferred = session_.transaction_.deferred;
+Status ForeignKeyEnforcer::Settle(ForeignKeyChanges& changes) {
+  DeferredKeys& deferred = transaction_.deferred;
   for (bool of_actions = false; !changes.empty(); of_actions = true) {
     std::vector<ForeignKeyWork> all = changes.Take();
-    Triggers(session_).LeaveOut(all);
+    RemoveDisabledChecks(state_.settings, all);
     if (of_actions) RETURN_IF_ERROR(KeepPresent(all));
     changes.ExpectActions();
     const auto waits = std::stable_partition(all.begin(), all.end(), [&](const ForeignKeyWork& work) {
       return !work.is_deferrable() || !deferred.IsDeferred(work);
     });
     if (waits != all.end() && !deferred.memory) {
-      const uint64_t limit = session_.shared_.limits.statement_memory_bytes;
-      deferred.memory = std::make_unique<MemoryAccount>(limit, session_.memory_);
+      const uint64_t limit = state_.shared.limits.statement_memory_bytes;
+      deferred.memory = std::make_unique<MemoryAccount>(limit, state_.memory);
     }
     for (auto late = waits; late != all.end(); ++late) {
       constexpr int kRowBits = 40;
       for (ForeignKeyChange& change : late->changes) {
-        change.number += session_.transaction_.statements_run << kRowBits;
+        change.number += transaction_.statements_run << kRowBits;
         RETURN_IF_ERROR(deferred.memory->Charge(change.bytes()));
       }
       deferred.work.push_back(std::move(*late));
@@ -457,10 +464,10 @@ Status Session::ForeignKeys::Settle(ForeignKeyChanges& changes) {
   return OkStatus();
 }
 
-Status Session::ForeignKeys::SettleDeferred(Deferred which) {
-  const DeferredKeys& deferred = session_.transaction_.deferred;
+Status ForeignKeyEnforcer::SettleDeferred(Deferred which) {
+  const DeferredKeys& deferred = transaction_.deferred;
   if (deferred.work.empty()) return OkStatus();
-  MemoryAccount memory(session_.shared_.limits.statement_memory_bytes, session_.memory_);
+  MemoryAccount memory = state_.NewStatementMemory();
   ForeignKeyChanges changes(memory);
   std::vector<ForeignKeyWork> all;
   for (const ForeignKeyWork& work : deferred.work) {
@@ -472,66 +479,33 @@ Status Session::ForeignKeys::SettleDeferred(Deferred which) {
 }
 
 // Leaves out rows that have gone, or have another key by now.
-Status Session::ForeignKeys::KeepPresent(std::vector<ForeignKeyWork>& all) {
-  MemoryAccount memory(session_.shared_.limits.statement_memory_bytes, session_.memory_);
+Status ForeignKeyEnforcer::KeepPresent(std::vector<ForeignKeyWork>& all) {
+  MemoryAccount memory = state_.NewStatementMemory();
   for (ForeignKeyWork& work : all) {
     if (work.kind != WorkKind::kChildWritten) continue;
-    ExecEnv env = session_.MakeEnv({}, session_.transaction_.txn.get(), memory);
-    session_.transaction_.txn->BeginStatement();
-    RETURN_IF_ERROR(KeepPresentKeys(session_.context_, env, work));
+    ExecEnv env = runner_.MakeEnv({}, transaction_.txn.get(), memory);
+    transaction_.txn->BeginStatement();
+    RETURN_IF_ERROR(KeepPresentKeys(state_.context, env, work));
   }
   return OkStatus();
 }
 
-Status Session::ForeignKeys::CheckExisting(const std::vector<ReferenceDescriptor>& keys) {
-  MemoryAccount memory(session_.shared_.limits.statement_memory_bytes, session_.memory_);
+Status ForeignKeyEnforcer::CheckExisting(const std::vector<ReferenceDescriptor>& keys) {
+  MemoryAccount memory = state_.NewStatementMemory();
   ForeignKeyChanges changes(memory);
-  const runtime::Context& context = session_.context_;
+  const runtime::Context& context = state_.context;
   for (const ReferenceDescriptor& reference : keys) {
-    ASSIGN_OR_RETURN(const TableUse child, session_.Catalog().FindTableById(context, reference.child));
+    ASSIGN_OR_RETURN(const TableUse child, catalog_.Get().FindTableById(context, reference.child));
     if (!child.table) continue;
     const auto& all = child.table->descriptor.foreign_keys;
     for (uint32_t i = 0; i < all.size(); ++i) {
       if (all[i].id != reference.foreign_key) continue;
-      ASSIGN_OR_RETURN(const TableUse parent, session_.Catalog().FindTableById(context, all[i].parent));
+      ASSIGN_OR_RETURN(const TableUse parent, catalog_.Get().FindTableById(context, all[i].parent));
       if (!parent.table) return InternalError("the parent of a foreign key is missing");
-      RETURN_IF_ERROR(Round(session_, changes).CheckRows({child.table, parent.table, i}));
+      RETURN_IF_ERROR(Round(*this, changes).CheckRows({child.table, parent.table, i}));
     }
   }
   return OkStatus();
-}
-
-Status Session::ForeignKeys::SetConstraints(const ParsedSetConstraints& node, ResultSink& sink) {
-  SessionTransaction& transaction = session_.transaction_;
-  if (!transaction.in_block() && !session_.IsAmongOthers())
-    session_.Warn(sink, Severity::kWarning, "25P01", "SET CONSTRAINTS can only be used in transaction blocks");
-  std::vector<DeferredKeys::Mode> modes;
-  std::vector<TablePtr> tables;
-  if (node.names.empty()) {
-    modes.push_back({{}, node.deferred});
-  } else {
-    ASSIGN_OR_RETURN(tables, session_.Catalog().ListTables(session_.context_));
-  }
-  for (const ParsedTableName& name : node.names) {
-    bool is_found = false;
-    const size_t before = modes.size();
-    for (const TablePtr& table : tables) {
-      if (!name.schema.empty() && name.schema != table->schema_name) continue;
-      is_found = is_found || HasConstraint(table->descriptor, name.name);
-      for (const ForeignKeyDescriptor& key : table->descriptor.foreign_keys)
-        if (key.name == name.name && key.deferrable) modes.push_back({key.id, node.deferred});
-      for (const IndexDescriptor& index : table->descriptor.indexes)
-        if (index.name == name.name && index.is_deferrable()) modes.push_back({index.id, node.deferred});
-    }
-    if (!is_found) return {Code::kNotFound, "42704", "constraint \"" + name.name + "\" does not exist"};
-    if (node.deferred && modes.size() == before)
-      return {Code::kInvalidArgument, "42809", "constraint \"" + name.name + "\" is not deferrable"};
-  }
-  if (transaction.state() == SessionTransaction::State::kNone) return OkStatus();
-  auto& all = transaction.deferred.modes;
-  all.insert(all.end(), modes.begin(), modes.end());
-  if (node.deferred || transaction.deferred.work.empty()) return OkStatus();
-  return session_.WithRetries(Commit::kLater, nullptr, [&](kv::Txn&) { return SettleDeferred(Deferred::kNoMore); });
 }
 
 }  // namespace orrery::sql

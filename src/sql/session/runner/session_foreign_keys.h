@@ -1,15 +1,24 @@
-// Session::ForeignKeys: what foreign keys ask at the end of a statement and of a transaction (docs/design/indexes.md).
+// ForeignKeyEnforcer: what foreign keys ask at the end of a statement and of a transaction (docs/design/indexes.md).
 #pragma once
 
+#include <cstdint>
 #include <vector>
 
-#include "sql/session/session.h"
+#include "orrery/base/status_or.h"
+#include "orrery/sql/exec/foreign_keys.h"
 
 namespace orrery::sql {
 
-class Session::ForeignKeys {
+class CurrentTransaction;
+class SessionCatalog;
+struct SessionState;
+class StatementRunner;
+
+class ForeignKeyEnforcer {
  public:
-  explicit ForeignKeys(Session& session) : session_(session) {}
+  ForeignKeyEnforcer(SessionState& state, CurrentTransaction& transaction, SessionCatalog& catalog,
+                     StatementRunner& runner)
+      : state_(state), transaction_(transaction), catalog_(catalog), runner_(runner) {}
 
   // At a statement's end. What the actions change is looked after in its turn; what may wait does.
   Status Settle(ForeignKeyChanges& changes);
@@ -18,7 +27,6 @@ class Session::ForeignKeys {
   Status SettleDeferred(Deferred which = Deferred::kAll);
   // The rows that tables have, against new constraints.
   Status CheckExisting(const std::vector<ReferenceDescriptor>& keys);
-  Status SetConstraints(const ParsedSetConstraints& node, ResultSink& sink);
 
  private:
   class Round;
@@ -27,7 +35,10 @@ class Session::ForeignKeys {
   StatusOr<bool> HaveParentsOfAll(const std::vector<ForeignKeyWork>& all);
   Status KeepPresent(std::vector<ForeignKeyWork>& all);
 
-  Session& session_;
+  SessionState& state_;
+  CurrentTransaction& transaction_;
+  SessionCatalog& catalog_;
+  StatementRunner& runner_;
 };
 
 }  // namespace orrery::sql

@@ -1,13 +1,23 @@
 #include "sql/session/runner/session_literals.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+#include <vector>
 
 #include "orrery/base/hash.h"
 #include "orrery/sql/catalog/inverted_index.h"
+#include "orrery/sql/optimizer/physical_plan.h"
 #include "orrery/sql/types/text_io.h"
-#include "sql/session/portals/session_parts.h"
 #include "sql/session/runner/literals.h"
-#include "sql/session/stats/session_statistics.h"
+#include "sql/session/runner/plan_cache.h"
+#include "sql/session/runner/statement_compiler.h"
+#include "sql/session/session_audit.h"
+#include "sql/session/session_state.h"
+#include "sql/session/settings/settings.h"
+#include "sql/session/transaction.h"
+#include "sql/session/transaction/current_transaction.h"
 
 namespace orrery::sql {
 namespace {
@@ -85,27 +95,27 @@ bool MayShare(const CompiledStatement& compiled, const std::vector<Literal>& lit
 
 }  // namespace
 
-CompiledStatementPtr Session::Literals::Find(std::string_view text, std::vector<Datum>& parameters) {
+CompiledStatementPtr LiteralPlans::Find(std::string_view text, std::vector<Datum>& parameters) {
   using SharedPlans = Settings::SharedPlans;
-  const SharedPlans wish = session_.settings_.hot().shared_plans;
-  const bool has_failed = session_.transaction_.state() == SessionTransaction::State::kFailed;
+  const SharedPlans wish = state_.settings.hot().shared_plans;
+  const bool has_failed = transaction_.state() == SessionTransaction::State::kFailed;
   if (wish == SharedPlans::kNever || has_failed) return nullptr;
   const auto taken = TakeLiterals(text);
   if (!taken || !CheckText(text).ok()) return nullptr;
   // With other statistics a text that was refused gets another chance.
-  uint64_t hash = Hash64(taken->text) + Analysis(session_).version();
+  uint64_t hash = Hash64(taken->text) + compiler_.StatisticsVersion();
   for (const Literal& literal : taken->literals) hash = 3 * hash + (literal.is_number ? 1 : 0);
-  if (wish != SharedPlans::kAlways && !session_.shared_.plans.IsShape(hash)) return nullptr;
-  const auto compiled = session_.CompileText(taken->text, {});
+  if (wish != SharedPlans::kAlways && !state_.shared.plans.IsShape(hash)) return nullptr;
+  const auto compiled = compiler_.CompileText(taken->text, {});
   if (!compiled.ok() || !MayShare(**compiled, taken->literals) ||
       (wish != SharedPlans::kAlways && !IsSameForAll(**compiled))) {
-    session_.shared_.plans.RefuseShape(hash);
+    state_.shared.plans.RefuseShape(hash);
     return nullptr;
   }
-  if (session_.audit_.WantsText(**compiled)) return nullptr;  // an auditor wants to see the values
+  if (audit_.WantsText(**compiled)) return nullptr;  // an auditor wants to see the values
   std::vector<Datum> values;
   for (size_t i = 0; i < taken->literals.size(); ++i) {
-    auto value = ParseText({(*compiled)->parameter_types[i].oid, -1}, taken->literals[i].value, session_.eval_.format);
+    auto value = ParseText({(*compiled)->parameter_types[i].oid, -1}, taken->literals[i].value, state_.eval.format);
     if (!value.ok()) return nullptr;
     values.push_back(value->Owned());
   }

@@ -1,17 +1,23 @@
-// Session::Literals: plans for texts of the simple protocol that differ in their literals alone. To parse and plan such
+// LiteralPlans: plans for texts of the simple protocol that differ in their literals alone. To parse and plan such
 // a text takes longer than to run it, if that is a look-up by key.
 #pragma once
 
 #include <string_view>
 #include <vector>
 
-#include "sql/session/session.h"
+#include "sql/session/runner/plan_cache.h"
 
 namespace orrery::sql {
 
-class Session::Literals {
+class CurrentTransaction;
+class SessionAudit;
+struct SessionState;
+class StatementCompiler;
+
+class LiteralPlans {
  public:
-  explicit Literals(Session& session) : session_(session) {}
+  LiteralPlans(SessionState& state, CurrentTransaction& transaction, SessionAudit& audit, StatementCompiler& compiler)
+      : state_(state), transaction_(transaction), audit_(audit), compiler_(compiler) {}
 
   // A plan that others have left for the same text with other literals, and these as its parameters. It has just been
   // held against the catalog. Null: the text is to be compiled as it is, as its plan could depend on the values (unless
@@ -19,7 +25,10 @@ class Session::Literals {
   CompiledStatementPtr Find(std::string_view text, std::vector<Datum>& parameters);
 
  private:
-  Session& session_;
+  SessionState& state_;
+  CurrentTransaction& transaction_;
+  SessionAudit& audit_;
+  StatementCompiler& compiler_;
 };
 
 }  // namespace orrery::sql

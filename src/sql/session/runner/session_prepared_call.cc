@@ -3,44 +3,22 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
-#include "sql/session/portals/session_parts.h"
+#include "orrery/base/status_or.h"
+#include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/parser/parsed_views.h"
+#include "orrery/sql/parser/parser.h"
 
 namespace orrery::sql {
 
-StatusOr<Session::PreparedCall> Session::PreparedCall::Of(Session& session, const ParsedExecute& execute) {
-  const auto it = session.statements_.find(execute.name);
-  if (it == session.statements_.end())
-    return Status(Code::kNotFound, "26000", "prepared statement \"" + execute.name + "\" does not exist");
-  RETURN_IF_ERROR(session.Revalidate(it->second.compiled));
-  PreparedCall call;
-  call.compiled_ = it->second.compiled;
-  const std::vector<Type>& types = call.compiled_->parameter_types;
-  if (execute.arguments.size() != types.size()) {
-    return Status(Code::kInvalidArgument, "42601",
-                  "wrong number of parameters for prepared statement \"" + execute.name + "\"")
-        .WithDetail("Expected " + std::to_string(types.size()) + " parameters but got " +
-                    std::to_string(execute.arguments.size()) + ".");
-  }
-  Binder binder({.functions = session.Functions(),
-                 .catalog = session.Catalog(),
-                 .format = session.eval_.format,
-                 .collation = session.names_.collation()});
-  for (size_t i = 0; i < types.size(); ++i) {
-    ASSIGN_OR_RETURN(const ExprPtr expr, binder.BindExpression(session.context_, *execute.arguments[i], types[i]));
-    ASSIGN_OR_RETURN(const Datum value, EvaluateConstant(session.eval_, *expr));
-    call.parameters_.push_back(value.Owned());
-  }
-  return call;
-}
-
-const ParsedExecute* Session::PreparedCall::InTableAs(const ParsedStatement& statement) {
+const ParsedExecute* PreparedCall::InTableAs(const ParsedStatement& statement) {
   const auto* const view = std::get_if<ViewStatementPtr>(&statement.node);
   const auto* const create = view != nullptr ? std::get_if<CreateTableAs>(&(*view)->what) : nullptr;
   return create != nullptr && create->execute ? &*create->execute : nullptr;
 }
 
-StatusOr<ParsedStatement> Session::PreparedCall::SubstituteIn(const ParsedStatement& table_as) const {
+StatusOr<ParsedStatement> PreparedCall::SubstituteIn(const ParsedStatement& table_as) const {
   if (!compiled_->parsed || !std::holds_alternative<ParsedSelectPtr>(compiled_->parsed->node))
     return Status(Code::kInvalidArgument, "42809", "prepared statement is not a SELECT");
   if (!compiled_->as_of.empty()) return UnsupportedError("AS OF SYSTEM TIME in CREATE TABLE AS");

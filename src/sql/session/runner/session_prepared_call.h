@@ -1,18 +1,23 @@
-// Session::PreparedCall: a prepared statement with the values of its parameters, as EXECUTE and CREATE TABLE AS EXECUTE
+// PreparedCall: a prepared statement with the values of its parameters, as EXECUTE and CREATE TABLE AS EXECUTE
 // name it.
 #pragma once
 
+#include <utility>
 #include <vector>
 
+#include "orrery/base/status_or.h"
+#include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/parser/parsed_views.h"
-#include "sql/session/session.h"
+#include "sql/session/runner/plan_cache.h"
 
 namespace orrery::sql {
 
-class Session::PreparedCall {
+class PreparedCall {
  public:
-  // Revalidates the statement and evaluates the arguments. 26000 if there is no such statement.
-  static StatusOr<PreparedCall> Of(Session& session, const ParsedExecute& execute);
+  PreparedCall() = default;
+  PreparedCall(CompiledStatementPtr compiled, std::vector<Datum> parameters)
+      : compiled_(std::move(compiled)), parameters_(std::move(parameters)) {}
+
   // The EXECUTE of CREATE TABLE AS EXECUTE; null for other statements.
   static const ParsedExecute* InTableAs(const ParsedStatement& statement);
 

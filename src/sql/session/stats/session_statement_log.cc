@@ -1,13 +1,25 @@
 #include "sql/session/stats/session_statement_log.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <cstdlib>
+#include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
+#include "orrery/sql/binder/binder.h"
 #include "orrery/sql/parser/hidden_passwords.h"
+#include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/types/text_io.h"
-#include "sql/session/portals/session_parts.h"
+#include "sql/session/portals/portal.h"
+#include "sql/session/portals/portal_set.h"
+#include "sql/session/runner/plan_cache.h"
+#include "sql/session/session_info_source.h"
+#include "sql/session/session_state.h"
 #include "sql/session/settings/setting_values.h"
+#include "sql/session/settings/settings.h"
 
 namespace orrery::sql {
 
@@ -22,7 +34,7 @@ std::string ShownParameter(std::string_view value, int64_t length_max) {
   return out + (is_cut ? "...'" : "'");
 }
 
-Settings::LoggedStatements Session::StatementLog::LevelOf(const ParsedNode& node) const {
+Settings::LoggedStatements StatementLog::LevelOf(const ParsedNode& node) const {
   using Level = Settings::LoggedStatements;
   if (const auto* prepare = std::get_if<ParsedPrepare>(&node)) return LevelOf(prepare->statement->node);
   if (const auto* explain = std::get_if<ParsedExplain>(&node)) {
@@ -32,7 +44,7 @@ Settings::LoggedStatements Session::StatementLog::LevelOf(const ParsedNode& node
     return runs ? LevelOf(explain->statement->node) : Level::kAll;
   }
   if (std::holds_alternative<ParsedExecute>(node)) {
-    const CompiledStatement* const inner = session_.RowsOf(node);
+    const CompiledStatement* const inner = portal_set_.RowsOf(node);
     const bool is_known = inner != nullptr && inner->parsed && !IsUtility(inner->parsed->node);
     const bool may_recur = is_known && std::holds_alternative<ParsedExplain>(inner->parsed->node);
     return is_known && !may_recur ? LevelOf(inner->parsed->node) : Level::kAll;
@@ -48,54 +60,53 @@ Settings::LoggedStatements Session::StatementLog::LevelOf(const ParsedNode& node
   return is_ddl && !std::holds_alternative<ParsedReindex>(node) ? Level::kDdl : Level::kAll;
 }
 
-std::string Session::StatementLog::ParametersOf(const Portal& portal) const {
+std::string StatementLog::ParametersOf(const Portal& portal) const {
   constexpr std::string_view kLimit = "log_parameter_max_length";
   const SettingDefinition& limit = *std::ranges::find(SettingDefinitions(), kLimit, &SettingDefinition::name);
-  const int64_t length_max = std::atoll(NumberInUnit(limit, session_.settings_.Get(kLimit).value_or("-1")).c_str());
+  const int64_t length_max = std::atoll(NumberInUnit(limit, state_.settings.Get(kLimit).value_or("-1")).c_str());
   std::string out;
   const std::vector<Type>& types = portal.compiled->parameter_types;
   for (size_t i = 0; length_max != 0 && i < std::min(portal.parameters.size(), types.size()); ++i) {
     const Datum& value = portal.parameters[i];
     out += (i == 0 ? "$" : ", $") + std::to_string(i + 1) + " = ";
-    out +=
-        value.is_null() ? "NULL" : ShownParameter(FormatText(types[i].oid, value, session_.eval_.format), length_max);
+    out += value.is_null() ? "NULL" : ShownParameter(FormatText(types[i].oid, value, state_.eval.format), length_max);
   }
   return out;
 }
 
-void Session::StatementLog::Begin(const ParsedStatement& statement, std::string_view text, const Portal* portal) {
-  if (session_.is_node_ || !session_.shared_.services.log_statement) return;
-  PendingLog& pending = session_.pending_log_.emplace(PendingLog{});
+void StatementLog::Begin(const ParsedStatement& statement, std::string_view text, const Portal* portal) {
+  if (state_.is_node || !state_.shared.services.log_statement) return;
+  PendingLog& pending = pending_.emplace(PendingLog{});
   pending.statement = WithoutPasswords(text);
   if (portal != nullptr) pending.parameters = ParametersOf(*portal);
-  pending.is_logged = LevelOf(statement.node) <= session_.settings_.hot().logging.statements;
+  pending.is_logged = LevelOf(statement.node) <= state_.settings.hot().logging.statements;
   if (pending.is_logged) Write(pending.statement, pending.parameters, std::nullopt);
 }
 
-bool Session::StatementLog::IsSampled() {
+bool StatementLog::IsSampled() {
   constexpr uint64_t kSteps = 1'000'000;
-  const double rate = std::strtod(session_.settings_.Get("log_statement_sample_rate").value_or("1").c_str(), nullptr);
-  return double(session_.NextRandom() % kSteps) < rate * double(kSteps);
+  const double rate = std::strtod(state_.settings.Get("log_statement_sample_rate").value_or("1").c_str(), nullptr);
+  return double(state_.random->Next() % kSteps) < rate * double(kSteps);
 }
 
 // As in PostgreSQL, the text of a statement that log_statement has logged is not repeated.
-void Session::StatementLog::End(Duration duration) {
-  const PendingLog pending = std::exchange(session_.pending_log_, std::nullopt).value_or(PendingLog());
-  const Settings::Logging& logging = session_.settings_.hot().logging;
+void StatementLog::End(Duration duration) {
+  const PendingLog pending = std::exchange(pending_, std::nullopt).value_or(PendingLog());
+  const Settings::Logging& logging = state_.settings.hot().logging;
   const bool is_slow = (logging.min_duration && duration >= *logging.min_duration) ||
                        (logging.min_sample_duration && duration >= *logging.min_sample_duration && IsSampled());
   if (is_slow && !pending.is_logged) Write(pending.statement, pending.parameters, duration);
   else if (is_slow || logging.durations) Write("", "", duration);
 }
 
-void Session::StatementLog::Write(std::string_view statement, std::string_view parameters,
-                                  std::optional<Duration> duration) const {
-  session_.shared_.services.log_statement({.pid = session_.backend_pid(),
-                                           .user = session_.session_user(),
-                                           .database = session_.database_,
-                                           .statement = statement,
-                                           .parameters = parameters,
-                                           .duration = duration});
+void StatementLog::Write(std::string_view statement, std::string_view parameters,
+                         std::optional<Duration> duration) const {
+  state_.shared.services.log_statement({.pid = state_.slot->pid(),
+                                        .user = info_.session_user(),
+                                        .database = state_.database,
+                                        .statement = statement,
+                                        .parameters = parameters,
+                                        .duration = duration});
 }
 
 }  // namespace orrery::sql

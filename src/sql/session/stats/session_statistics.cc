@@ -1,16 +1,35 @@
 #include "sql/session/stats/session_statistics.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
+#include "orrery/base/status_or.h"
+#include "orrery/kv/client/database.h"
+#include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/column_tuning.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/table_statistics.h"
+#include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/kv_errors.h"
-#include "orrery/sql/optimizer/physical_changes.h"
+#include "orrery/sql/exec/memory.h"
+#include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/row_codec.h"
-#include "sql/session/portals/session_parts.h"
+#include "sql/session/runner/plan_cache.h"
+#include "sql/session/runner/statement_compiler.h"
+#include "sql/session/runner/statement_frame.h"
+#include "sql/session/runner/statement_runner.h"
+#include "sql/session/session_catalog.h"
+#include "sql/session/session_roles.h"
+#include "sql/session/session_state.h"
+#include "sql/session/transaction/current_transaction.h"
 
 namespace orrery::sql {
 namespace {
@@ -46,37 +65,37 @@ Status CheckColumns(const Table& table, const std::vector<std::string>& names) {
 
 }  // namespace
 
-StatusOr<bool> Session::Analysis::MayLookAt(const ParsedVacuum& statement, const Table& table, ResultSink& sink) {
+StatusOr<bool> TableAnalyzer::MayLookAt(const ParsedVacuum& statement, const Table& table, ResultSink& sink) {
   const std::string verb = statement.is_vacuum ? "vacuum" : "analyze";
-  ASSIGN_OR_RETURN(const Access* const known, session_.access());
-  if (!IsOwner(*known, session_.acting_role(), OwnerOf(table.descriptor))) {
-    session_.Warn(sink, Severity::kWarning, "01000",
-                  "permission denied to " + verb + " \"" + table.name() + "\", skipping it");
+  ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
+  if (!IsOwner(*known, roles_.acting(), OwnerOf(table.descriptor))) {
+    state_.Warn(sink, Severity::kWarning, "01000",
+                "permission denied to " + verb + " \"" + table.name() + "\", skipping it");
     return false;
   }
   const bool has_rows = !table.is_view() && !table.is_sequence();
   if (has_rows && !table.virtual_table) return true;
   if (!has_rows) {
-    session_.Warn(sink, Severity::kWarning, "01000",
-                  "skipping \"" + table.name() + "\" --- cannot " + verb + " non-tables or special system tables");
+    state_.Warn(sink, Severity::kWarning, "01000",
+                "skipping \"" + table.name() + "\" --- cannot " + verb + " non-tables or special system tables");
   }
   return false;
 }
 
-StatusOr<std::string> Session::Analysis::Run(const ParsedVacuum& statement, ResultSink& sink) {
+StatusOr<std::string> TableAnalyzer::Run(const ParsedVacuum& statement, ResultSink& sink) {
   std::vector<TablePtr> tables;
   for (const ParsedTableName& name : statement.tables) {
-    ASSIGN_OR_RETURN(TableUse use, session_.Catalog().FindTable(session_.context_, name.schema, name.name));
+    ASSIGN_OR_RETURN(TableUse use, catalog_.Get().FindTable(state_.context, name.schema, name.name));
     if (!use.table) return Status(Code::kNotFound, "42P01", "relation \"" + name.name + "\" does not exist");
     tables.push_back(std::move(use.table));
   }
   const bool analyzes = !statement.is_vacuum || statement.analyzes;
   if (statement.tables.empty() && analyzes) {
-    ASSIGN_OR_RETURN(const std::vector<TablePtr> all, session_.Catalog().ListTables(session_.context_));
-    ASSIGN_OR_RETURN(const Access* const known, session_.access());
+    ASSIGN_OR_RETURN(const std::vector<TablePtr> all, catalog_.Get().ListTables(state_.context));
+    ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
     for (const TablePtr& table : all) {
-      const bool is_ours = !table->is_view() && !table->is_sequence() &&
-                           IsOwner(*known, session_.acting_role(), OwnerOf(table->descriptor));
+      const bool is_ours =
+          !table->is_view() && !table->is_sequence() && IsOwner(*known, roles_.acting(), OwnerOf(table->descriptor));
       if (is_ours) tables.push_back(table);
     }
   }
@@ -90,25 +109,25 @@ StatusOr<std::string> Session::Analysis::Run(const ParsedVacuum& statement, Resu
 }
 
 // A snapshot that turns out to be too old is exchanged for a later one.
-StatusOr<TableStatistics> Session::Analysis::Read(const CompiledStatement& compiled,
-                                                  const std::vector<StatisticsCollector::Column>& columns, kv::Txn& txn,
-                                                  MemoryAccount& memory) {
-  ExecEnv env = session_.MakeEnv({}, &txn, memory);
+StatusOr<TableStatistics> TableAnalyzer::Read(const CompiledStatement& compiled,
+                                              const std::vector<StatisticsCollector::Column>& columns, kv::Txn& txn,
+                                              MemoryAccount& memory) {
+  ExecEnv env = runner_.MakeEnv({}, &txn, memory);
   for (int attempt = 0;; ++attempt) {
-    StatisticsCollector collector(columns, session_.runtime_.random().Next());
+    StatisticsCollector collector(columns, state_.runtime.random().Next());
     Collecting rows(collector);
     Execution execution(compiled.plan, env);
-    const Status status = execution.Run(session_.context_, 0, rows);
+    const Status status = execution.Run(state_.context, 0, rows);
     if (status.ok()) return collector.Finish();
-    if (!IsRetryable(status) || attempt == session_.shared_.limits.retries_max) return status;
-    RETURN_IF_ERROR(txn.RestartStatement(session_.context_, status));
+    if (!IsRetryable(status) || attempt == state_.shared.limits.retries_max) return status;
+    RETURN_IF_ERROR(txn.RestartStatement(state_.context, status));
   }
 }
 
-Status Session::Analysis::LookAt(const Table& table) {
-  StatisticsBook* const book = session_.shared_.services.statistics;
+Status TableAnalyzer::LookAt(const Table& table) {
+  StatisticsBook* const book = state_.shared.services.statistics;
   if (book == nullptr) return OkStatus();
-  const auto default_target = size_t(std::stoul(session_.settings_.Get("default_statistics_target").value_or("100")));
+  const auto default_target = size_t(std::stoul(state_.settings.Get("default_statistics_target").value_or("100")));
   std::vector<StatisticsCollector::Column> columns;
   std::string names;
   for (const ColumnDescriptor& column : table.columns()) {
@@ -120,46 +139,21 @@ Status Session::Analysis::LookAt(const Table& table) {
   }
   const std::string sql = "SELECT " + names + " FROM " + QuoteIdentifier(table.schema_name) + "." +
                           QuoteIdentifier(table.name());
-  MemoryAccount memory(session_.shared_.limits.statement_memory_bytes, session_.memory_);
-  RETURN_IF_ERROR(memory.Charge(kSampleBytes));
-  const AsServer as_server(session_.is_server_);
-  ASSIGN_OR_RETURN(const CompiledStatementPtr compiled, session_.CompileText(sql, {}));
+  StatementFrame frame(state_.frames, {.as_server = true});
+  RETURN_IF_ERROR(frame.memory().Charge(kSampleBytes));
+  ASSIGN_OR_RETURN(const CompiledStatementPtr compiled, compiler_.CompileText(sql, {}));
   // The node itself looks at the rows of a moment ago, so that nobody who writes now is in its way.
   constexpr Duration kAgo = 5s;
-  kv::Database& database = session_.shared_.services.database;
+  kv::Database& database = state_.shared.services.database;
   kv::TxnOptions options{.name = "analyze"};
-  if (session_.is_node_) options.read_at = Timestamp{database.Now().wall_ns - kAgo.count()};
-  const std::unique_ptr<kv::Txn> own = session_.transaction_.txn ? nullptr : database.Begin(options);
-  kv::Txn* const txn = own ? own.get() : session_.transaction_.txn.get();
+  if (state_.is_node) options.read_at = Timestamp{database.Now().wall_ns - kAgo.count()};
+  const std::unique_ptr<kv::Txn> own = transaction_.txn ? nullptr : database.Begin(options);
+  kv::Txn* const txn = own ? own.get() : transaction_.txn.get();
   txn->BeginStatement();
-  ASSIGN_OR_RETURN(TableStatistics found, Read(*compiled, columns, *txn, memory));
-  found.analyzed = session_.WallNow();
-  found.by_itself = session_.is_node_ ? 1 : 0;
-  return book->Store(session_.context_, table.id(), found);
-}
-
-uint64_t Session::Analysis::version() const {
-  const StatisticsBook* const book = session_.shared_.services.statistics;
-  return book == nullptr ? 0 : book->version();
-}
-
-void Session::Analysis::NoteChanges(const PhysicalPlan& plan, uint64_t rows) const {
-  StatisticsBook* const book = session_.shared_.services.statistics;
-  if (book == nullptr || plan.read_only || rows == 0 || !plan.root) return;
-  const PhysicalNode& root = *plan.root;
-  switch (root.kind) {
-    case PhysicalKind::kInsert: return book->NoteChanges(root.As<PhysicalInsert>().table->id(), {.inserted = rows});
-    case PhysicalKind::kPointInsert:
-      return book->NoteChanges(root.As<PhysicalPointInsert>().table->id(), {.inserted = rows});
-    case PhysicalKind::kUpdate: return book->NoteChanges(root.As<PhysicalUpdate>().table->id(), {.updated = rows});
-    case PhysicalKind::kPointUpdate:
-      return book->NoteChanges(root.As<PhysicalPointUpdate>().table->id(), {.updated = rows});
-    case PhysicalKind::kDelete: return book->NoteChanges(root.As<PhysicalDelete>().table->id(), {.deleted = rows});
-    case PhysicalKind::kPointDelete:
-      return book->NoteChanges(root.As<PhysicalPointDelete>().table->id(), {.deleted = rows});
-    case PhysicalKind::kMerge: return book->NoteChanges(root.As<PhysicalMerge>().table->id(), {.updated = rows});
-    default: return;
-  }
+  ASSIGN_OR_RETURN(TableStatistics found, Read(*compiled, columns, *txn, frame.memory()));
+  found.analyzed = state_.WallNow();
+  found.by_itself = state_.is_node ? 1 : 0;
+  return book->Store(state_.context, table.id(), found);
 }
 
 }  // namespace orrery::sql

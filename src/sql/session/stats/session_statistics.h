@@ -1,28 +1,39 @@
-// Analysis: ANALYZE, and what the statistics' keeper is told of changed rows. docs/design/statistics.md.
+// TableAnalyzer runs VACUUM and ANALYZE for one session. See docs/design/statistics.md.
 #pragma once
 
 #include <string>
 #include <vector>
 
+#include "orrery/base/status_or.h"
+#include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/table_statistics.h"
-#include "sql/session/session.h"
+#include "orrery/sql/exec/memory.h"
+#include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/session/client_session.h"
+#include "sql/session/runner/plan_cache.h"
 
 namespace orrery::sql {
 
-class Session::Analysis {
+class CurrentTransaction;
+class SessionCatalog;
+class SessionRoles;
+struct SessionState;
+class StatementCompiler;
+class StatementRunner;
+
+class TableAnalyzer {
  public:
-  explicit Analysis(Session& session) : session_(session) {}
+  TableAnalyzer(SessionState& state, CurrentTransaction& transaction, SessionRoles& roles, SessionCatalog& catalog,
+                StatementCompiler& compiler, StatementRunner& runner)
+      : state_(state),
+        transaction_(transaction),
+        roles_(roles),
+        catalog_(catalog),
+        compiler_(compiler),
+        runner_(runner) {}
 
   // VACUUM and ANALYZE, the tag included.
   StatusOr<std::string> Run(const ParsedVacuum& statement, ResultSink& sink);
-  // Whether nothing has been found out since the plan was made. 0: there are no statistics.
-  uint64_t version() const;
-  bool IsPlannedByLatest(const CompiledStatement& compiled) const {
-    return compiled.uses.empty() || compiled.statistics == version();
-  }
-
-  // The plan has changed so many rows.
-  void NoteChanges(const PhysicalPlan& plan, uint64_t rows) const;
 
  private:
   StatusOr<bool> MayLookAt(const ParsedVacuum& statement, const Table& table, ResultSink& sink);
@@ -31,7 +42,12 @@ class Session::Analysis {
                                  const std::vector<StatisticsCollector::Column>& columns,
                                  kv::Txn& txn, MemoryAccount& memory);
 
-  Session& session_;
+  SessionState& state_;
+  CurrentTransaction& transaction_;
+  SessionRoles& roles_;
+  SessionCatalog& catalog_;
+  StatementCompiler& compiler_;
+  StatementRunner& runner_;
 };
 
 }  // namespace orrery::sql

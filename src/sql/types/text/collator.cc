@@ -1,6 +1,5 @@
 #include "sql/types/text/collator.h"
 
-#define U_SHOW_CPLUSPLUS_API 0
 #include <unicode/ucol.h>
 #include <unicode/uloc.h>
 #include <unicode/ustring.h>

@@ -7,11 +7,12 @@
 #include <variant>
 #include <vector>
 
+#include "orrery/base/out_of_line.h"
 #include "orrery/base/status.h"
 #include "orrery/sql/catalog/ddl/foreign_key_commands.h"
 #include "orrery/sql/catalog/ddl/sequence_ddl.h"
 #include "orrery/sql/catalog/descriptor.h"
-#include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/parser/statement_pointers.h"
 #include "orrery/sql/types/datum.h"
 
 namespace orrery::sql {
@@ -129,11 +130,12 @@ struct SetRowSecurityCommand {
   std::optional<bool> enabled;
   std::optional<bool> forced;
 };
-using AlterAction = std::variant<AddPrimaryKeyCommand, AddCheckCommand, DropConstraintCommand, AddColumnCommand,
-                                 DropColumnCommand, AlterColumnCommand, SetOptionsCommand, AddIndexCommand,
-                                 AddConstraintUsingIndexCommand, ValidateConstraintCommand, AlterTypeCommand,
-                                 AddForeignKeyCommand, AlterConstraintCommand, IdentityCommand, SetOwnerCommand,
-                                 SetRowSecurityCommand, TuneColumnCommand, MarkIndexCommand>;
+using AlterActionVariant =
+    std::variant<AddPrimaryKeyCommand, AddCheckCommand, DropConstraintCommand, AddColumnCommand, DropColumnCommand,
+                 AlterColumnCommand, SetOptionsCommand, AddIndexCommand, AddConstraintUsingIndexCommand,
+                 ValidateConstraintCommand, AlterTypeCommand, AddForeignKeyCommand, AlterConstraintCommand,
+                 IdentityCommand, SetOwnerCommand, SetRowSecurityCommand, TuneColumnCommand, MarkIndexCommand>;
+using AlterAction = OutOfLine<AlterActionVariant>;
 // ALTER TABLE, or one step of it (SchemaSteps in binder.h), and CREATE INDEX.
 struct AlterTableCommand {
   TableName table;
@@ -172,10 +174,12 @@ struct ViewCommand;
 struct TypeCommand;
 using ViewCommandPtr = std::shared_ptr<const ViewCommand>;
 using TypeCommandPtr = std::shared_ptr<const TypeCommand>;
-using DdlCommand = std::variant<CreateTableCommand, DropTablesCommand, TruncateTablesCommand, AlterTableCommand,
-                                RenameCommand, DropIndexesCommand, AlterIndexCommand, ReindexCommand,
-                                CreateSequenceCommand, AlterSequenceCommand, DropSequencesCommand, RoleStatementPtr,
-                                GrantStatementPtr, NameStatementPtr, ViewCommandPtr, TypeCommandPtr>;
+using DdlCommandVariant =
+    std::variant<CreateTableCommand, DropTablesCommand, TruncateTablesCommand, AlterTableCommand, RenameCommand,
+                 DropIndexesCommand, AlterIndexCommand, ReindexCommand, CreateSequenceCommand, AlterSequenceCommand,
+                 DropSequencesCommand, RoleStatementPtr, GrantStatementPtr, NameStatementPtr, ViewCommandPtr,
+                 TypeCommandPtr>;
+using DdlCommand = OutOfLine<DdlCommandVariant>;
 
 // Work on a table's rows that a schema change needs before its transaction may go on. The catalog keeps descriptors; whoever
 // ran the command runs its jobs next, in the same transaction, by what writes rows everywhere (sql/exec).

@@ -1,0 +1,42 @@
+#include "sql/binder/bind_context.h"
+
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "orrery/sql/binder/binder.h"
+#include "orrery/sql/parser/parser.h"
+
+namespace orrery::sql {
+
+BindContext::BindContext(const BinderOptions& options, const runtime::Context& context, std::string_view query,
+                         std::span<const Oid> parameter_types, int parameter_count)
+    : options_(options),
+      runtime_context_(context),
+      query_(query),
+      parameters_(parameter_types.begin(), parameter_types.end()) {
+  for (Oid& type : parameters_)
+    if (type == oid::kInvalid) type = oid::kUnknown;
+  if (parameters_.size() < size_t(parameter_count)) parameters_.resize(size_t(parameter_count), oid::kUnknown);
+}
+
+Status BindContext::Error(std::string_view sqlstate, std::string_view message, int position) const {
+  const Code code = sqlstate == "0A000" ? Code::kUnimplemented : Code::kInvalidArgument;
+  return Status(code, sqlstate, message).WithPosition(mode_.places ? CharacterPosition(query_, position) : 0);
+}
+
+Status BindContext::At(const Status& status, int position) const {
+  if (status.ok() || status.fields().position != 0 || !mode_.places) return status;
+  return status.WithPosition(CharacterPosition(query_, position));
+}
+
+Status BindContext::FinishParameters(BoundStatement& out) const {
+  for (size_t i = 0; i < parameters_.size(); ++i) {
+    if (parameters_[i] == oid::kUnknown)
+      return Error("42P18", "could not determine data type of parameter $" + std::to_string(i + 1));
+    out.parameter_types.push_back({parameters_[i], -1});
+  }
+  return OkStatus();
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,100 @@
+// BindContext holds the state that all parts of the binder share while they bind one statement: what the statement
+// accumulates (parameter types, column ids, tables, privileges) and where in the statement the binder is.
+//
+// The options, the runtime context and the query string must outlive it, and it must outlive the parts that refer to
+// it. It and those parts are used only by the task that created it.
+#pragma once
+
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "orrery/base/stack_limit.h"
+#include "orrery/sql/binder/binder.h"
+#include "sql/binder/requirements.h"
+#include "sql/binder/scopes.h"
+
+namespace orrery::sql {
+
+class QueryNotes;  // query/query_notes.h
+
+// How expressions are bound. The defaults are for a statement that is to be executed.
+struct BindMode {
+  bool places = true;           // errors have a position in the query string
+  bool folds = true;            // constants are folded; off for stored expressions, which are shown as written
+  bool keeps = false;           // the query is to be stored, not executed
+  QueryNotes* notes = nullptr;  // records how a query that is to be stored was resolved
+};
+
+// What encloses the expression that is being bound.
+struct BindNesting {
+  std::vector<DescriptorId> views;            // the views whose queries are being bound
+  CteFrame* ctes = nullptr;                   // the innermost visible WITH query
+  std::vector<const ParsedCte*> hidden_ctes;  // WITH queries that are declared but not yet visible
+  int outer_joins = 0;                        // outer joins whose nullable side is being bound
+  int sets = 0;                               // set-returning calls seen so far in the current query
+};
+
+class BindContext {
+ public:
+  // `parameter_types` are those that the client declared; the others start as `unknown`.
+  BindContext(const BinderOptions& options, const runtime::Context& context, std::string_view query,
+              std::span<const Oid> parameter_types, int parameter_count);
+  BindContext(const BindContext&) = delete;
+  BindContext& operator=(const BindContext&) = delete;
+
+  const BinderOptions& options() const { return options_; }
+  const runtime::Context& runtime_context() const { return runtime_context_; }
+  const StackLimit& stack() const { return stack_; }
+
+  // Creates an error. `position` is a byte offset in the query string, or -1.
+  Status Error(std::string_view sqlstate, std::string_view message, int position = -1) const;
+  // Adds the position to an error that has none.
+  Status At(const Status& status, int position) const;
+
+  ColumnId NewColumn() { return next_column_++; }
+  // A WITH query may be bound once for each reference, so even a short statement can exceed the limit.
+  bool HasTooManyColumns() const { return next_column_ > kColumnsMax; }
+
+  // The types of $1, $2 and so on; kUnknown until inferred.
+  std::vector<Oid>& parameters() { return parameters_; }
+  // Copies them to `out`. Returns 42P18 if one is still unknown.
+  Status FinishParameters(BoundStatement& out) const;
+
+  std::vector<TableUse>& uses() { return uses_; }
+  Requirements& required() { return required_; }
+  PolicyState& policies() { return policies_; }
+  // The role whose privileges and policies apply: a view's owner while the view's query is bound.
+  RoleId acting_role() const {
+    return options_.role != 0 && required_.acting() != 0 ? required_.acting() : options_.role;
+  }
+
+  // See the fields of the same names in BoundStatement.
+  bool cacheable() const { return cacheable_; }
+  void MarkUncacheable() { cacheable_ = false; }
+  bool names_types() const { return names_types_; }
+  void MarkNamesTypes() { names_types_ = true; }
+
+  BindMode& mode() { return mode_; }
+  BindNesting& nesting() { return nesting_; }
+  const BindNesting& nesting() const { return nesting_; }
+
+ private:
+  static constexpr ColumnId kColumnsMax = 1 << 20;
+
+  const StackLimit stack_;
+  const BinderOptions& options_;
+  const runtime::Context& runtime_context_;
+  const std::string_view query_;
+  std::vector<Oid> parameters_;
+  ColumnId next_column_ = 1;
+  std::vector<TableUse> uses_;
+  Requirements required_;
+  PolicyState policies_;
+  bool cacheable_ = true;
+  bool names_types_ = false;
+  BindMode mode_;
+  BindNesting nesting_;
+};
+
+}  // namespace orrery::sql

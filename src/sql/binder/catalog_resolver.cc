@@ -1,0 +1,230 @@
+#include "sql/binder/catalog_resolver.h"
+
+#include <algorithm>
+#include <charconv>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "orrery/sql/catalog/object_names.h"
+#include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/stored_definitions.h"
+#include "orrery/sql/catalog/table_collations.h"
+#include "orrery/sql/catalog/type_names.h"
+#include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/extension_types.h"
+#include "sql/binder/bind_context.h"
+
+namespace orrery::sql {
+
+namespace {
+
+std::string FullName(const ParsedTableName& name) {
+  return name.schema.empty() ? name.name : name.schema + "." + name.name;
+}
+
+}  // namespace
+
+StatusOr<TablePtr> CatalogResolver::FindTable(const ParsedTableName& name) {
+  RETURN_IF_ERROR(CheckDatabase(name));
+  const bool is_in_policy = !context_.policies().guarded.empty();
+  if (name.schema == kRelationsById && (!context_.nesting().views.empty() || is_in_policy)) {
+    uint64_t id = 0;
+    std::from_chars(name.name.data(), name.name.data() + name.name.size(), id);
+    ASSIGN_OR_RETURN(TableUse use,
+                     context_.options().catalog.FindTableById(context_.runtime_context(), DescriptorId(id)));
+    return UseFound(std::move(use), name);
+  }
+  // Older releases stored policies as they were written. The reader's search path, on which temporary tables come
+  // first, must not change their meaning.
+  if (is_in_policy && name.schema.empty()) {
+    for (const std::string_view schema :
+         {std::string_view("pg_catalog"), std::string_view(context_.policies().schema)}) {
+      ASSIGN_OR_RETURN(TableUse use,
+                       context_.options().catalog.FindTable(context_.runtime_context(), schema, name.name));
+      if (use.table) return UseFound(std::move(use), name);
+    }
+  }
+  const std::string_view schema = is_in_policy && name.schema.empty() ? std::string_view("public") : name.schema;
+  ASSIGN_OR_RETURN(TableUse use, context_.options().catalog.FindTable(context_.runtime_context(), schema, name.name));
+  return UseFound(std::move(use), name);
+}
+
+StatusOr<TablePtr> CatalogResolver::UseTable(DescriptorId id) {
+  for (const TableUse& use : context_.uses())
+    if (use.table->id() == id) return use.table;
+  ASSIGN_OR_RETURN(const TableUse use, context_.options().catalog.FindTableById(context_.runtime_context(), id));
+  if (!use.table) return InternalError("table " + ToString(id) + " of a foreign key is missing");
+  context_.uses().push_back(use);
+  return use.table;
+}
+
+// If the name is in use, IF NOT EXISTS ignores the rest of the statement. The recorded use prevents a concurrent DROP.
+StatusOr<bool> CatalogResolver::IsTaken(const ParsedTableName& name) {
+  if (!name.schema.empty() && name.schema != "pg_temp" && !context_.options().catalog.FindSchema(name.schema))
+    return context_.Error("3F000", "schema \"" + name.schema + "\" does not exist");
+  ASSIGN_OR_RETURN(TableUse use,
+                   context_.options().catalog.FindTable(context_.runtime_context(), name.schema, name.name));
+  if (!use.table || (use.table->virtual_table && !use.table->is_sequence())) return false;
+  use.is_named = true;
+  context_.uses().push_back(std::move(use));
+  return true;
+}
+
+// nextval('s') is planned once, so the plan depends on the version of the sequence, as it does on those of tables.
+bool CatalogResolver::NamesSequence(std::string_view text) {
+  const auto names = SplitQualifiedName(text);
+  if (!names.ok() || names->size() > 2) return false;
+  auto use = context_.options().catalog.FindTable(context_.runtime_context(), names->size() == 2 ? (*names)[0] : "",
+                                                  names->back());
+  if (!use.ok() || !use->table || !use->table->is_sequence() || !use->lease) return false;
+  use->is_named = true;
+  context_.uses().push_back(std::move(*use));
+  return true;
+}
+
+Status CatalogResolver::CheckDatabase(const ParsedTableName& name) const {
+  if (name.catalog.empty()) return OkStatus();
+  ASSIGN_OR_RETURN(const AccessPtr access, context_.options().catalog.FindAccess(context_.runtime_context()));
+  const DatabaseDescriptor* const database = access->FindDatabase(context_.options().catalog.database());
+  if (database != nullptr && database->name == name.catalog) return OkStatus();
+  return context_.Error(
+      "0A000", "cross-database references are not implemented: \"" + name.catalog + "." + FullName(name) + "\"",
+      name.position);
+}
+
+Status CatalogResolver::NoTableToChange(const ParsedTableName& name) {
+  RETURN_IF_ERROR(CheckDatabase(name));
+  if (!name.schema.empty() && name.schema != "pg_temp" && !context_.options().catalog.FindSchema(name.schema))
+    return context_.Error("3F000", "schema \"" + name.schema + "\" does not exist");
+  ASSIGN_OR_RETURN(const DescriptorId index,
+                   context_.options().catalog.FindIndex(context_.runtime_context(), name.schema, name.name));
+  if (index) return context_.Error("42809", "\"" + name.name + "\" is an index");
+  const std::string full = name.schema.empty() ? name.name : name.schema + "." + name.name;
+  return context_.Error("42P01", "relation \"" + full + "\" does not exist");
+}
+
+StatusOr<ParsedSelectPtr> CatalogResolver::StoredQuery(std::string_view sql) {
+  return ReadStoredQuery(sql, LookupIn(context_.runtime_context(), context_.options().catalog), QueryUse::kBind);
+}
+
+StatusOr<Type> CatalogResolver::ResolveType(const ParsedTypeName& name) {
+  const std::string& last = name.names.back();
+  const bool is_built_in = name.names.size() == 1 || name.names[0] == "pg_catalog";
+  const ExtensionType* const brought = FindExtensionType(last);
+  const TypeInfo* info = is_built_in || brought ? FindTypeByName(last) : nullptr;
+  if (brought && !context_.options().functions.FindFunction(brought->function))
+    info = nullptr;  // extension not installed
+  if (!info) {
+    ASSIGN_OR_RETURN(const Oid made, MadeType(name));
+    info = FindType(made);
+  }
+  if (!info && !is_built_in) {
+    return context_.Error("42704", "type \"" + name.names[name.names.size() - 2] + "." + last + "\" does not exist",
+                          name.position);
+  }
+  if (!info) {
+    // PostgreSQL types that are not supported.
+    static constexpr std::string_view kLater[] = {"xml",       "point",      "line",        "box",      "circle",
+                                                  "polygon",   "path",       "lseg",        "tsvector", "tsquery",
+                                                  "oidvector", "int2vector", "regcollation"};
+    for (const std::string_view later : kLater)
+      if (later == last) return context_.At(UnsupportedError("type " + last), name.position);
+    ASSIGN_OR_RETURN(const TableUse use, context_.options().catalog.FindTable(context_.runtime_context(), "", last));
+    if (use.table) return context_.At(UnsupportedError("the row type of table \"" + last + "\""), name.position);
+    return context_.Error("42704", "type \"" + last + "\" does not exist", name.position);
+  }
+  Type out{info->oid, -1};
+  if (name.array_dimensions > 0 && info->element == oid::kInvalid) {
+    out.oid = info->array_oid;
+    if (out.oid == oid::kInvalid || !FindType(out.oid))
+      return context_.Error("42704", "type \"" + last + "[]\" does not exist", name.position);
+  }
+  if (!name.modifiers.empty()) {
+    auto typmod = MakeTypmod(info->oid, name.modifiers);
+    if (!typmod.ok()) return context_.At(typmod.status(), name.position);
+    out.typmod = *typmod;
+  }
+  return out;
+}
+
+StatusOr<Oid> CatalogResolver::MadeType(const ParsedTypeName& name) {
+  const std::string& last = name.names.back();
+  const std::string schema = name.names.size() > 1 ? name.names[name.names.size() - 2] : "";
+  if (schema == "pg_catalog") return Oid{oid::kInvalid};
+  context_.MarkNamesTypes();
+  if (schema != kTypesByOid) {
+    if (!schema.empty())
+      context_.policies().made_for = context_.options().role;  // another role may lack USAGE on the schema
+    ASSIGN_OR_RETURN(const AccessPtr access, context_.options().catalog.FindAccess(context_.runtime_context()));
+    // Schema changes are bound for no role, but the names in them are the current user's. Those in stored queries
+    // were checked when they were written.
+    const bool is_stored = !context_.nesting().views.empty() || !context_.policies().guarded.empty();
+    const SessionInfo* const session = is_stored ? nullptr : context_.options().format.session;
+    const RoleDescriptor* const user = session != nullptr ? access->Find(session->current_user()) : nullptr;
+    auto found = FindTypeNamed(context_.runtime_context(), context_.options().catalog,
+                               user != nullptr ? user->id : kRoleOid, schema, last);
+    return found.ok() ? found : context_.At(found.status(), name.position);
+  }
+  Oid oid = oid::kInvalid;
+  const char* const end = last.data() + last.size();
+  if (std::from_chars(last.data(), end, oid).ptr != end || oid < kFirstUserOid) return Oid{oid::kInvalid};
+  if (FindType(oid) == nullptr)
+    RETURN_IF_ERROR(context_.options().catalog.FindAccess(context_.runtime_context()).status());  // registers the type
+  return FindType(oid) == nullptr ? Oid{oid::kInvalid} : oid;
+}
+
+StatusOr<Oid> CatalogResolver::FindCollationNamed(const std::vector<std::string>& names, int position) {
+  const std::string& name = names.back();
+  const std::string schema = names.size() > 1 ? names[names.size() - 2] : "";
+  if (schema.empty() || schema == "pg_catalog") {
+    if (const Collation* const found = FindSystemCollation(name)) return found->oid;
+  } else if (!context_.options().catalog.FindSchema(schema)) {
+    return context_.Error("3F000", "schema \"" + schema + "\" does not exist", position);
+  }
+  ASSIGN_OR_RETURN(const AccessPtr access, context_.options().catalog.FindAccess(context_.runtime_context()));
+  const std::vector<CollationDescriptor>& made = access->descriptor().collations;
+  const auto in_schema = [&](DescriptorId id) -> Oid {
+    for (const CollationDescriptor& c : made)
+      if (c.schema == id && c.name == name) return Oid(c.id.value());
+    return 0;
+  };
+  const std::vector<std::string> path = schema.empty() ? context_.options().catalog.SearchPath() : std::vector{schema};
+  for (const std::string& at : path)
+    if (const Oid found = made.empty() ? 0 : in_schema(context_.options().catalog.FindSchema(at))) return found;
+  // Stored definitions do not qualify the name, and are read with any search path.
+  for (const CollationDescriptor& c : made) {
+    const SchemaDescriptor* const in = access->FindSchema(c.schema);
+    if (schema.empty() && c.name == name && in && in->database == context_.options().catalog.database())
+      return Oid(c.id.value());
+  }
+  const std::string full = schema.empty() ? name : schema + "." + name;
+  return context_.Error("42704", "collation \"" + full + "\" for encoding \"UTF8\" does not exist", position);
+}
+
+StatusOr<TablePtr> CatalogResolver::UseFound(TableUse use, const ParsedTableName& name) {
+  if (!use.table) return NoRelation(name);
+  // A plan for a table that this transaction has changed cannot be shared.
+  if ((!use.lease && !use.table->virtual_table) || use.may_be_hidden) context_.MarkUncacheable();
+  if (!use.table->descriptor.key_collations.empty()) RETURN_IF_ERROR(CheckKeyCollations(use.table->descriptor));
+  return context_.uses().emplace_back(std::move(use)).table;
+}
+
+// Like PostgreSQL, mentions a WITH query of that name that cannot be referenced from here.
+Status CatalogResolver::NoRelation(const ParsedTableName& name) const {
+  const std::string full = name.schema.empty() ? name.name : name.schema + "." + name.name;
+  const Status missing = context_.Error("42P01", "relation \"" + full + "\" does not exist", name.position);
+  const auto hidden = std::find_if(context_.nesting().hidden_ctes.begin(), context_.nesting().hidden_ctes.end(),
+                                   [&](const ParsedCte* cte) { return name.schema.empty() && cte->name == name.name; });
+  if (hidden == context_.nesting().hidden_ctes.end()) return missing;
+  if ((*hidden)->change && (*hidden)->recursive)
+    return context_.Error("42P19", "recursive query \"" + name.name + "\" must not contain data-modifying statements",
+                          (*hidden)->position);
+  return missing
+      .WithDetail("There is a WITH item named \"" + name.name +
+                  "\", but it cannot be referenced from this part of the query.")
+      .WithHint("Use WITH RECURSIVE, or re-order the WITH items to remove forward references.");
+}
+
+}  // namespace orrery::sql

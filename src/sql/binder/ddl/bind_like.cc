@@ -1,0 +1,130 @@
+// CREATE TABLE … (LIKE …): copies the columns of another table and, on request, its constraints and indexes.
+#include <utility>
+
+#include "orrery/sql/catalog/names.h"
+#include "orrery/sql/catalog/privilege_rules.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/catalog_resolver.h"
+#include "sql/binder/ddl/ddl_binder.h"
+
+namespace orrery::sql {
+
+namespace {
+
+SequenceOptions OptionsOfSequence(const SequenceDescriptor& s) {
+  SequenceOptions out;
+  out.type = s.type;
+  out.increment = s.increment;
+  out.min = SequenceOptions::Limit{s.min};
+  out.max = SequenceOptions::Limit{s.max};
+  out.start = s.start;
+  out.cache = s.cache;
+  out.cycle = s.cycle;
+  return out;
+}
+
+}  // namespace
+
+StatusOr<TablePtr> DdlBinder::LikeTable(const ParsedLike& like) {
+  ASSIGN_OR_RETURN(TablePtr table, catalog_.FindTable(like.table));
+  if (table->is_sequence()) {
+    return context_.Error("42809", "relation \"" + table->name() + "\" is invalid in LIKE clause", like.table.position)
+        .WithDetail("This operation is not supported for sequences.");
+  }
+  if (context_.options().role == 0 || context_.options().role == kRoleOid) return table;
+  ASSIGN_OR_RETURN(const AccessPtr access, context_.options().catalog.FindAccess(context_.runtime_context()));
+  const bool may_read = access->IsSuperuser(context_.options().role) ||
+                        (TablePrivileges(*access, context_.options().role, *table).held & privilege::kSelect) != 0;
+  if (!may_read) return PermissionDenied(KindName(*table), table->name());
+  return table;
+}
+
+Status DdlBinder::LikeColumns(const ParsedLike& like, CreateTableCommand& command) {
+  ASSIGN_OR_RETURN(const TablePtr from, LikeTable(like));
+  TableDescriptor& table = command.descriptor;
+  const size_t first = table.columns.size();
+  for (const ColumnDescriptor& column : from->columns()) {
+    if (column.hidden) continue;
+    for (const ColumnDescriptor& other : table.columns)
+      if (other.name == column.name)
+        return context_.Error("42701", "column \"" + column.name + "\" specified more than once");
+    ColumnDescriptor& copy = table.columns.emplace_back();
+    copy.id = table.next_column_id++;
+    copy.name = column.name;
+    copy.type = column.type;
+    copy.typmod = column.typmod;
+    copy.collation = column.collation;
+    copy.not_null = column.not_null;
+    ColumnTuning tuning;
+    if (column.tuning && like.storage) tuning.storage = column.tuning->storage;
+    if (column.tuning && like.compression) tuning.compression = column.tuning->compression;
+    if (tuning != ColumnTuning()) copy.tuning = std::move(tuning);
+    const bool is_stored = column.generated == Generated::kStored;
+    if (column.default_sql && !column.is_identity() && (is_stored ? like.generated : like.defaults)) {
+      copy.default_sql = column.default_sql;
+      copy.generated = column.generated;
+    }
+    if (!column.is_identity() || !like.identity) continue;
+    copy.generated = column.generated;
+    ColumnSequence& sequence = command.sequences.emplace_back();
+    sequence.column_id = copy.id;
+    for (const DescriptorId id : column.sequences) {
+      ASSIGN_OR_RETURN(const TableUse use, context_.options().catalog.FindTableById(context_.runtime_context(), id));
+      if (use.table && use.table->descriptor.sequence.identity)
+        sequence.options = OptionsOfSequence(use.table->descriptor.sequence);
+    }
+  }
+  const size_t first_index = table.indexes.size();
+  RETURN_IF_ERROR(LikeConstraints(like, *from, first, table));
+  if (like.comments) {
+    CopiedComments& copied = command.comments.emplace_back();
+    copied.from = from->id();
+    size_t next = first;
+    for (const ColumnDescriptor& column : from->columns())
+      if (!column.hidden) copied.columns.emplace_back(column.id, table.columns[next++].id);
+    for (size_t i = first_index; i < table.indexes.size(); ++i)
+      copied.indexes.emplace_back(from->descriptor.indexes[i - first_index].id, i);
+  }
+  if (like.indexes && from->has_primary_key()) command.choose_key_name = true;
+  return OkStatus();
+}
+
+// Expressions use unqualified column names, which are unchanged. Indexes get new names.
+Status DdlBinder::LikeConstraints(const ParsedLike& like, const Table& from, size_t first,
+                                  TableDescriptor& table) const {
+  if (like.constraints) {
+    for (const CheckDescriptor& check : from.descriptor.checks) {
+      CheckDescriptor& copy = table.checks.emplace_back(CheckDescriptor{check.name, check.sql});
+      if (like.comments) copy.comment = check.comment;
+    }
+  }
+  if (!like.indexes) return OkStatus();
+  const auto id_of = [&](uint32_t column) -> uint32_t {
+    const int ordinal = from.OrdinalOfId(column);
+    return ordinal < 0 ? 0 : table.columns[first + size_t(ordinal)].id;
+  };
+  if (from.has_primary_key() && !table.primary_key.empty())
+    return context_.Error("42P16", "multiple primary keys for table \"" + table.name + "\" are not allowed");
+  if (from.has_primary_key()) {
+    table.primary_key_name = table.name + "_pkey";
+    for (const KeyColumn& part : from.descriptor.primary_key)
+      table.primary_key.push_back({.column_id = id_of(part.column_id), .direction = part.direction});
+  }
+  for (IndexDescriptor index : from.descriptor.indexes) {
+    if (index.constraint == IndexConstraint::kPrimaryKey && !PrimaryKeyColumns(table).empty())
+      return context_.Error("42P16", "multiple primary keys for table \"" + table.name + "\" are not allowed");
+    index.id = {};
+    index.number = 0;
+    index.name.clear();
+    index.marks = {};
+    for (IndexPart& part : index.parts) {
+      part.statistics.reset();
+      if (part.column_id != 0) part.column_id = id_of(part.column_id);
+    }
+    for (uint32_t& column : index.included) column = id_of(column);
+    table.indexes.push_back(std::move(index));
+  }
+  return OkStatus();
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,197 @@
+#include "sql/binder/ddl/definition_binder.h"
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "orrery/sql/catalog/column_tuning.h"
+#include "orrery/sql/catalog/names.h"
+#include "orrery/sql/parser/parser.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/catalog_resolver.h"
+#include "sql/binder/ddl/sequence_binder.h"
+#include "sql/binder/ddl/storage_parameters.h"
+#include "sql/binder/expr/collations.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/stored_types.h"
+
+namespace orrery::sql {
+
+StatusOr<ColumnDescriptor> DefinitionBinder::ColumnOf(const ParsedColumnDefinition& parsed, std::string_view table) {
+  if (IsSystemColumn(parsed.name))
+    return context_.Error("42701", "column name \"" + parsed.name + "\" conflicts with a system column name");
+  ColumnDescriptor out;
+  out.name = parsed.name;
+  Type type;
+  if (const std::optional<Type> serial = SequenceBinder::SerialType(parsed.type)) {
+    type = *serial;
+  } else {
+    ASSIGN_OR_RETURN(type, catalog_.ResolveType(parsed.type));
+  }
+  const TypeInfo* info = FindType(type.oid);
+  if (info && (info->kind == 'p' || type.oid == oid::kUnknown))
+    return context_.Error("42P16", "column \"" + parsed.name + "\" has pseudo-type " + std::string(TypeName(type.oid)),
+                          parsed.position);
+  out.type = type.oid;
+  out.typmod = type.typmod;
+  ASSIGN_OR_RETURN(out.collation, CollationOfColumn(parsed, type));
+  out.not_null = parsed.not_null;
+  ASSIGN_OR_RETURN(const char compression, CompressionNamed(parsed.compression, type.oid));
+  if (compression != 0) out.tuning = ColumnTuning{.statistics = {}, .compression = compression, .options = {}};
+  if (parsed.generated) {
+    if (parsed.default_value) {
+      return context_.Error("42601",
+                            "both default and generation expression specified for column \"" + parsed.name +
+                                "\" of table \"" + std::string(table) + "\"",
+                            parsed.position);
+    }
+    out.generated = Generated::kStored;
+  }
+  if (parsed.default_value) {
+    ASSIGN_OR_RETURN(out.default_sql, Stored(DefaultSql(parsed.default_value, out)));
+    if (IsNoDefault(*out.default_sql, out)) out.default_sql.reset();
+  }
+  return out;
+}
+
+StatusOr<Oid> DefinitionBinder::CollationOfColumn(const ParsedColumnDefinition& parsed, Type type) {
+  if (parsed.collation.empty()) return Oid{0};
+  const int position = parsed.collation_position;
+  ASSIGN_OR_RETURN(const Oid collation, catalog_.FindCollationNamed(parsed.collation, position));
+  if (!IsCollatable(type.oid))
+    return context_.Error("42804", "collations are not supported by type " + std::string(TypeName(type.oid)), position);
+  return collation == kDefaultCollation ? 0 : collation;
+}
+
+StatusOr<std::string> DefinitionBinder::DefaultSql(const ParsedExprPtr& expr, const ColumnDescriptor& column) {
+  const Unplaced unplaced(*this);
+  Scope nothing;
+  nothing.clause = "DEFAULT expressions";
+  if (expr->kind == ParsedExpr::Kind::kColumn)
+    return context_.Error("0A000", "cannot use column reference in DEFAULT expression", expr->position);
+  ASSIGN_OR_RETURN(ExprPtr bound, expressions_.Bind(*expr, nothing));
+  if (bound->type.oid != oid::kUnknown &&
+      !CanCast(context_.options().functions, bound->type.oid, column.type, CastContext::kAssignment))
+    return context_
+        .Error("42804",
+               "column \"" + column.name + "\" is of type " + FormatType({column.type, -1}) +
+                   " but default expression is of type " + std::string(TypeName(bound->type.oid)),
+               expr->position)
+        .WithHint("You will need to rewrite or cast the expression.");
+  // A computed default is cast for each row; a constant is stored in the column's type.
+  if (!IsConstant(*bound)) {
+    if (HasSubquery(*bound))
+      return context_.Error("0A000", "cannot use subquery in DEFAULT expression", expr->position);
+    const std::function<ExprPtr(const ExprPtr&)> stored = [&](const ExprPtr& e) {
+      return WithStoredType(MapChildren(e, stored));
+    };
+    return ExprToSql(*stored(bound));
+  }
+  // The base type is enough: assignment applies the modifier to each row.
+  ASSIGN_OR_RETURN(bound, coercer_.Coerce(bound, {column.type}, CastContext::kAssignment));
+  if (HasSubquery(*bound)) return context_.Error("0A000", "cannot use subquery in DEFAULT expression", expr->position);
+  return StoredSql(bound);
+}
+
+// DEFAULT NULL is stored only where it overrides something: the default of a domain.
+bool DefinitionBinder::IsNoDefault(std::string_view default_sql, const ColumnDescriptor& column) {
+  const TypeInfo* const type = FindType(column.type);
+  return default_sql.starts_with("NULL::") && (type == nullptr || type->kind != 'd');
+}
+
+StatusOr<std::string> DefinitionBinder::CheckSql(const ParsedExpr& expr, const TableDescriptor& table) {
+  const Unplaced unplaced(*this);
+  ASSIGN_OR_RETURN(const ExprPtr bound, RowExpression(expr, table, {"check constraints", "check constraint"}));
+  ASSIGN_OR_RETURN(const ExprPtr condition, coercer_.CoerceBool(bound, "CHECK"));
+  return StoredSql(condition);
+}
+
+// GENERATED ALWAYS AS (…) STORED.
+Status DefinitionBinder::Generate(const ParsedExpr& expr, const TableDescriptor& table, ColumnDescriptor& column) {
+  const Unplaced unplaced(*this);
+  ASSIGN_OR_RETURN(const ExprPtr bound,
+                   RowExpression(expr, table, {"column generation expressions", "column generation expression"}));
+  if (VolatilityOf(*bound) != Volatility::kImmutable)
+    return context_.Error("42P17", "generation expression is not immutable");
+  const std::string sql = StoredSql(bound);
+  for (const ColumnDescriptor& other : table.columns) {
+    const bool is_itself = other.name == column.name;
+    if ((other.generated != Generated::kStored && !is_itself) || !UsesColumn(sql, other.name)) continue;
+    return context_
+        .Error("42P17", "cannot use generated column \"" + other.name + "\" in column generation expression",
+               expr.position)
+        .WithDetail(is_itself ? "This would cause the generated column to depend on its own value."
+                              : "A generated column cannot reference another generated column.");
+  }
+  if (bound->type.oid != oid::kUnknown && bound->type.oid != column.type &&
+      !CanCast(context_.options().functions, bound->type.oid, column.type, CastContext::kAssignment)) {
+    return context_
+        .Error("42804", "column \"" + column.name + "\" is of type " + FormatType({column.type, -1}) +
+                            " but default expression is of type " + std::string(TypeName(bound->type.oid)))
+        .WithHint("You will need to rewrite or cast the expression.");
+  }
+  ASSIGN_OR_RETURN(const ExprPtr value, coercer_.Coerce(bound, {column.type}, CastContext::kAssignment));
+  column.default_sql = StoredSql(value);
+  return OkStatus();
+}
+
+StatusOr<ExprPtr> DefinitionBinder::RowExpression(const ParsedExpr& expr, const TableDescriptor& table,
+                                                  const StoredKind& kind) {
+  Scope scope;
+  scope.clause = kind.clause;
+  scope.tables.push_back({table.name, "", table.name, nullptr});
+  for (const ColumnDescriptor& column : table.columns)
+    if (!column.hidden)
+      scope.columns.push_back(
+          {.table = table.name, .name = column.name, .id = context_.NewColumn(), .type = column.full_type()});
+  ASSIGN_OR_RETURN(ExprPtr bound, expressions_.Bind(expr, scope));
+  if (HasSubquery(*bound))
+    return context_.Error("0A000", "cannot use subquery in " + std::string(kind.name), expr.position);
+  return bound;
+}
+
+StatusOr<std::string> DefinitionBinder::ConditionAgain(const std::string& sql, const TableDescriptor& table,
+                                                       const StoredKind& kind) {
+  ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(sql));
+  ASSIGN_OR_RETURN(const ExprPtr expr, RowExpression(*parsed, table, kind));
+  ASSIGN_OR_RETURN(const ExprPtr condition, coercer_.CoerceBool(expr, "WHERE"));
+  if (kind.name == kIndexPredicate.name) RETURN_IF_ERROR(CheckImmutable(*condition, kind));
+  return StoredSql(condition);
+}
+
+Status DefinitionBinder::CheckImmutable(const Expr& expr, const StoredKind& kind) const {
+  if (VolatilityOf(expr) == Volatility::kImmutable) return OkStatus();
+  return context_.Error("42P17", "functions in " + std::string(kind.name) + " must be marked IMMUTABLE");
+}
+
+// Column names are unqualified, so that renaming the table needs no rewriting. Implicit casts are shown in arguments,
+// as in PostgreSQL. The outermost one is omitted, because assigning the value adds it again.
+std::string DefinitionBinder::StoredSql(const ExprPtr& expr) {
+  const std::function<ExprPtr(const ExprPtr&)> bare = [&](const ExprPtr& e) -> ExprPtr {
+    if (e->kind == Expr::Kind::kColumn) return MakeColumn(e->column, e->type, e->name.substr(e->name.find('.') + 1));
+    const ExprPtr mapped = WithStoredType(MapChildren(e, bare));
+    if (mapped->kind != Expr::Kind::kCast || e->cast->context == CastContext::kExplicit) return mapped;
+    const auto written = std::make_shared<Expr>(*mapped);
+    const auto cast = std::make_shared<CastPath>(*e->cast);
+    cast->context = CastContext::kExplicit;
+    written->cast = cast;
+    return written;
+  };
+  const Expr* outermost = expr.get();
+  while (outermost->kind == Expr::Kind::kCast && outermost->cast->context != CastContext::kExplicit)
+    outermost = outermost->args[0].get();
+  return ExprToSql(*bare(std::make_shared<Expr>(*outermost)));
+}
+
+StatusOr<std::string> DefinitionBinder::Stored(StatusOr<std::string> sql) const {
+  if (sql.ok() || !alters_) return sql;
+  ErrorFields fields = sql.status().fields();
+  fields.position = 0;
+  return sql.status().WithFields(std::move(fields));
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,28 @@
+// Helpers for bound expressions that several parts of the binder share. They have no state and are thread-safe.
+#pragma once
+
+#include "orrery/base/status.h"
+#include "orrery/sql/binder/expr.h"
+#include "orrery/sql/types/functions.h"
+
+namespace orrery::sql {
+
+ExprPtr CastExpr(ExprPtr arg, CastPath path);
+// Returns the same value without a type modifier: varchar(5) as varchar.
+ExprPtr WithoutModifier(const ExprPtr& expr);
+// Relabels the value as another type with the same representation.
+ExprPtr Represented(const ExprPtr& expr, Oid type);
+
+// Errors about a whole expression point to where it begins: `a + b` begins at a, and `f(a)` at f.
+int BeginningOf(const Expr& expr);
+ExprPtr BeginningAt(ExprPtr expr, int position);
+
+// unique_rowid(), which returns a new row id (int8) and is volatile. PostgreSQL has no such function.
+const Function& UniqueRowIdFunction();
+
+inline Status NoGroupingExpression() {
+  return {Code::kInvalidArgument, "42803",
+          "arguments to GROUPING must be grouping expressions of the associated query level"};
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,197 @@
+#include "sql/binder/expr/function_resolver.h"
+
+#include <algorithm>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "orrery/sql/types/array.h"
+#include "orrery/sql/types/extensions.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/catalog_resolver.h"
+#include "sql/binder/expr/constant_evaluation.h"
+#include "sql/binder/expr/domain_rules.h"
+#include "sql/binder/expr/type_coercer.h"
+
+namespace orrery::sql {
+
+StatusOr<ExprPtr> FunctionResolver::ApplyOperator(std::string_view name, ExprPtr left, ExprPtr right, int position) {
+  auto resolved = ChooseOperator(name, left ? left->type.oid : oid::kInvalid, right->type.oid);
+  if (!resolved.ok()) return context_.At(resolved.status(), position);
+  auto out = New(Expr::Kind::kFunction, {resolved->result}, position);
+  out->op = resolved->op;
+  out->function = resolved->op->function;
+  if (left) {
+    ASSIGN_OR_RETURN(left, coercer_.Coerce(left, {resolved->left}, CastContext::kImplicit));
+    out->args.push_back(std::move(left));
+  }
+  ASSIGN_OR_RETURN(right, coercer_.Coerce(right, {resolved->right}, CastContext::kImplicit));
+  out->args.push_back(std::move(right));
+  return coercer_.Fold(std::move(out));
+}
+
+// An error names the operator as written, not those that the row comparison expands to.
+Status FunctionResolver::CheckOrders(std::string_view name, std::span<const ExprPtr> left,
+                                     std::span<const ExprPtr> right, int position) {
+  if (!name.starts_with('<') && !name.starts_with('>')) return OkStatus();
+  for (size_t i = 0; i < left.size(); ++i) RETURN_IF_ERROR(ApplyOperator(name, left[i], right[i], position).status());
+  return OkStatus();
+}
+
+// SQL's row comparison: equality of all, difference of any, or order by the first that differs.
+StatusOr<ExprPtr> FunctionResolver::CompareRow(std::string_view name, std::span<const ExprPtr> left,
+                                               std::span<const ExprPtr> right, int position) {
+  const bool ordering = name == "<" || name == "<=" || name == ">" || name == ">=";
+  if (left.size() == 1) return ApplyOperator(name, left[0], right[0], position);
+  if (!ordering && name != "=" && name != "<>") {
+    for (size_t i = 0; i < left.size(); ++i) RETURN_IF_ERROR(ApplyOperator(name, left[i], right[i], position).status());
+    return context_
+        .Error("0A000", "could not determine interpretation of row comparison operator " + std::string(name), position)
+        .WithHint("Row comparison operators must be associated with btree operator families.");
+  }
+  if (!ordering) {
+    auto out = New(name == "=" ? Expr::Kind::kAnd : Expr::Kind::kOr, {oid::kBool}, position);
+    for (size_t i = 0; i < left.size(); ++i) {
+      ASSIGN_OR_RETURN(ExprPtr test, ApplyOperator(name, left[i], right[i], position));
+      out->args.push_back(std::move(test));
+    }
+    return coercer_.Fold(std::move(out));
+  }
+  const std::string_view strict = name.substr(0, 1);
+  ASSIGN_OR_RETURN(ExprPtr first, ApplyOperator(strict, left[0], right[0], position));
+  ASSIGN_OR_RETURN(ExprPtr same, ApplyOperator("=", left[0], right[0], position));
+  ASSIGN_OR_RETURN(ExprPtr rest, CompareRow(name, left.subspan(1), right.subspan(1), position));
+  auto out = New(Expr::Kind::kOr, {oid::kBool}, position);
+  out->index = kOrdersRows;
+  out->args = {std::move(first), MakeAnd({std::move(same), std::move(rest)})};
+  return coercer_.Fold(std::move(out));
+}
+
+StatusOr<ExprPtr> FunctionResolver::CallFunction(std::string_view name, std::vector<ExprPtr> args, int position) {
+  std::vector<Oid> types;
+  for (const ExprPtr& arg : args) types.push_back(arg->type.oid);
+  auto resolved = ChooseFunction(name, types);
+  if (!resolved.ok()) return context_.At(resolved.status(), position);
+  auto out = New(Expr::Kind::kFunction, {resolved->result}, position);
+  out->function = resolved->function;
+  for (size_t i = 0; i < args.size(); ++i) {
+    ASSIGN_OR_RETURN(ExprPtr arg, coercer_.Coerce(args[i], {resolved->argument_types[i]}, CastContext::kImplicit));
+    out->args.push_back(std::move(arg));
+  }
+  return coercer_.Fold(std::move(out));
+}
+
+// f(a, VARIADIC array) calls the variadic function of that name with the array as it is. The keyword has no effect on
+// other functions.
+StatusOr<ResolvedFunction> FunctionResolver::ResolveVariadic(const ParsedExpr& expr,
+                                                             std::span<const ExprPtr> args) const {
+  std::vector<Oid> types;
+  for (const ExprPtr& arg : args) types.push_back(arg->type.oid);
+  const auto overloads = Overloads(expr.names.back());
+  const auto variadic = std::ranges::find_if(overloads, &sql::Function::variadic_any);
+  const sql::Function* const form =
+      variadic == overloads.end() ? nullptr : context_.options().functions.FindVariadicForm(**variadic);
+  if (form == nullptr) {
+    auto resolved = ChooseFunction(expr.names.back(), types);
+    return resolved.ok() ? resolved : context_.At(resolved.status(), expr.position);
+  }
+  if (args.size() != form->arguments.size()) return NoSuchFunction(expr, args);
+  ResolvedFunction resolved{form, form->arguments, form->result};
+  if (form->arguments.back() == oid::kAnyarray) {
+    resolved.argument_types.back() = BaseTypeOf(types.back());
+    if (ElementTypeOf(resolved.argument_types.back()) == oid::kInvalid)
+      return context_.Error("42804", "VARIADIC argument must be an array", args.back()->position);
+  }
+  for (size_t i = 0; i < types.size(); ++i) {
+    if (!CanCast(context_.options().functions, types[i], resolved.argument_types[i], CastContext::kImplicit))
+      return NoSuchFunction(expr, args);
+  }
+  return resolved;
+}
+
+// Packs the arguments for a final VARIADIC text[] parameter into one array.
+void FunctionResolver::PackVariadic(const sql::Function& function, std::vector<ExprPtr>& args) {
+  if (!function.variadic_any || function.arguments.empty() || function.arguments.back() == oid::kAny) return;
+  const size_t first = function.arguments.size() - 1;
+  auto array = New(Expr::Kind::kFunction, {function.arguments.back()}, args[first]->position);
+  array->function = &ArrayConstructor();
+  array->args.assign(args.begin() + ptrdiff_t(first), args.end());
+  args.resize(first);
+  args.push_back(std::move(array));
+}
+
+// type(value) is a cast unless a function of that name takes exactly that argument (PostgreSQL documentation, section
+// 10.3). A cast that needs a function yields to functions that the argument can be converted for. Null if not a cast.
+StatusOr<ExprPtr> FunctionResolver::FunctionStyleCast(const ParsedExpr& expr, const ExprPtr& value) {
+  const std::string& name = expr.names.back();
+  const auto overloads = Overloads(name);
+  const TypeInfo* type = expr.names.size() == 1 || expr.names[0] == "pg_catalog" ? FindTypeByName(name) : nullptr;
+  const bool is_in_schema = expr.names.size() > 1 && expr.names[0] != "pg_catalog";
+  if (type == nullptr && (overloads.empty() || is_in_schema)) {
+    ParsedTypeName type_name;
+    type_name.names = expr.names;
+    ASSIGN_OR_RETURN(const Oid made, catalog_.MadeType(type_name));
+    type = FindType(made);
+    if (type != nullptr && context_.mode().notes)
+      return context_.At(UnsupportedError("a function-style cast to a user-defined type in a view"), expr.position);
+  }
+  if (type == nullptr || type->kind == 'c') return ExprPtr();
+  const Type target{type->oid};
+  const Oid source = value->type.oid;
+  const auto takes_exactly = [&](const sql::Function* f) { return f->arguments == std::vector{source}; };
+  if (std::ranges::any_of(overloads, takes_exactly)) return ExprPtr();
+  const auto path = FindCast(context_.options().functions, source, target, CastContext::kExplicit);
+  if (!path.ok()) return ExprPtr();
+  const bool is_direct = source == oid::kUnknown ? IsConstant(*value) : path->function == nullptr;
+  if (!is_direct && ChooseFunction(name, std::span(&source, 1)).ok()) return ExprPtr();
+  RETURN_IF_ERROR(NoAggregateSyntax(expr));
+  return coercer_.Coerce(value, target, CastContext::kExplicit);
+}
+
+StatusOr<ExprPtr> FunctionResolver::ScalarCall(const ParsedExpr& expr, const ResolvedFunction& resolved,
+                                               std::vector<ExprPtr> args) {
+  RETURN_IF_ERROR(NoAggregateSyntax(expr));
+  auto out = New(Expr::Kind::kFunction, {resolved.result}, expr.position);
+  out->function = resolved.function;
+  out->args = std::move(args);
+  // The grammar turns these words into calls that are qualified.
+  if (expr.names.size() > 1 && expr.names.back() == "timezone") out->name = "AT TIME ZONE";
+  if (expr.names.size() > 1 && expr.names.back() == "extract") out->name = "EXTRACT";
+  ExprPtr call = coercer_.Fold(std::move(out));
+  return BuildsUncheckedValues(*resolved.function) ? coercer_.Ruled(std::move(call))
+                                                   : StatusOr<ExprPtr>(std::move(call));
+}
+
+// The functions of an extension are in a schema that the user has chosen.
+bool FunctionResolver::IsOfExtension(std::string_view function) const {
+  const auto overloads = Overloads(function);
+  return std::any_of(overloads.begin(), overloads.end(), [](const sql::Function* f) {
+    return f->oid >= kExtensionFunctionOids && f->oid < kExtensionFunctionOidsEnd;
+  });
+}
+
+// Rejects the syntax that only aggregate calls allow.
+Status FunctionResolver::NoAggregateSyntax(const ParsedExpr& expr) const {
+  const std::string_view misplaced = expr.distinct            ? "DISTINCT"
+                                     : expr.star              ? "*"
+                                     : expr.filter            ? "FILTER"
+                                     : !expr.order_by.empty() ? "ORDER BY"
+                                                              : "";
+  if (misplaced.empty()) return OkStatus();
+  return context_.Error(
+      "42809", std::string(misplaced) + " specified, but " + expr.names.back() + " is not an aggregate function",
+      expr.position);
+}
+
+Status FunctionResolver::NoSuchFunction(const ParsedExpr& expr, std::span<const ExprPtr> args) const {
+  std::string types;
+  for (const ExprPtr& arg : args) types += (types.empty() ? "" : ", ") + std::string(TypeName(arg->type.oid));
+  std::string name;
+  for (const std::string& part : expr.names) name += (name.empty() ? "" : ".") + part;
+  return context_.Error("42883", "function " + name + "(" + types + ") does not exist", expr.position)
+      .WithHint("No function matches the given name and argument types. You might need to add explicit type casts.");
+}
+
+}  // namespace orrery::sql

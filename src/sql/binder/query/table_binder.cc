@@ -1,0 +1,103 @@
+#include "sql/binder/query/table_binder.h"
+
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "orrery/sql/catalog/table_statistics.h"
+#include "orrery/sql/parser/parser.h"
+#include "sql/binder/bind_context.h"
+#include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/type_coercer.h"
+
+namespace orrery::sql {
+
+StatusOr<RelationPtr> TableBinder::ScanOf(const TablePtr& table, const std::string& alias, uint32_t mention,
+                                          Scope& scope) {
+  if (table->is_view()) return InternalError("a view has no rows of its own");
+  auto scan = std::make_shared<Relation>();
+  scan->kind = Relation::Kind::kScan;
+  scan->table = table;
+  if (context_.options().statistics && !table->virtual_table)
+    scan->statistics = context_.options().statistics->Find(context_.runtime_context(), table->id());
+  scan->alias = alias;
+  for (uint32_t i = 0; i < table->columns().size(); ++i) {
+    const ColumnDescriptor& column = table->columns()[i];
+    const ColumnId id = context_.NewColumn();
+    scan->columns.push_back({id, column.name, column.full_type()});
+    scan->ordinals.push_back(i);
+    if (column.hidden) continue;
+    scope.columns.push_back({.table = alias,
+                             .name = column.name,
+                             .id = id,
+                             .type = column.full_type(),
+                             .table_oid = uint32_t(table->id().value()),
+                             .number = uint16_t(column.id),
+                             .mention = mention});
+  }
+  std::vector<ColumnId> row;
+  for (const RelationColumn& column : scan->columns) row.push_back(column.id);
+  const Requirements::Uncalled uncalled(context_.required());
+  ASSIGN_OR_RETURN(scan->index_exprs, IndexExpressions(*table, row));
+  const bool is_named = !scope.tables.empty() && scope.tables.back().table == table;
+  if (is_named && !table->key().empty()) scope.tables.back().present = scan->columns[table->key()[0].ordinal];
+  return scan;
+}
+
+StatusOr<std::vector<IndexExprs>> TableBinder::IndexExpressions(const Table& table, std::span<const ColumnId> row) {
+  std::vector<IndexExprs> out;
+  for (uint32_t i = 0; i < table.indexes.size(); ++i) {
+    const Table::Index& index = table.indexes[i];
+    if (index.is_plain()) continue;
+    IndexExprs& exprs = out.emplace_back();
+    exprs.index = i;
+    for (const IndexPart& part : index.descriptor.parts) {
+      ExprPtr& expr = exprs.parts.emplace_back();
+      if (part.column_id != 0) continue;
+      ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(part.expression_sql));
+      ASSIGN_OR_RETURN(expr, expressions_.Bind(*parsed, StoredScope(table, row, "index expressions")));
+    }
+    if (index.descriptor.predicate_sql.empty()) continue;
+    ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(index.descriptor.predicate_sql));
+    ASSIGN_OR_RETURN(const ExprPtr expr, expressions_.Bind(*parsed, StoredScope(table, row, "index predicates")));
+    ASSIGN_OR_RETURN(exprs.predicate, coercer_.CoerceBool(expr, "WHERE"));
+  }
+  return out;
+}
+
+Scope TableBinder::RowScope(const TablePtr& table, const std::string& alias, std::span<const ColumnId> row) {
+  Scope scope;
+  scope.tables.push_back({alias, table->schema_name, table->name(), table});
+  if (!table->key().empty()) {
+    const uint32_t ordinal = table->key()[0].ordinal;
+    const ColumnDescriptor& first = table->columns()[ordinal];
+    scope.tables.back().present = {row[ordinal], first.name, first.full_type()};
+  }
+  for (size_t i = 0; i < row.size(); ++i) {
+    const ColumnDescriptor& column = table->columns()[i];
+    if (column.hidden) continue;
+    scope.columns.push_back({.table = alias,
+                             .name = column.name,
+                             .id = row[i],
+                             .type = column.full_type(),
+                             .table_oid = uint32_t(table->id().value()),
+                             .number = uint16_t(column.id),
+                             .mention = context_.required().target()});
+  }
+  return scope;
+}
+
+Scope TableBinder::StoredScope(const Table& table, std::span<const ColumnId> row, std::string_view clause) {
+  Scope scope;
+  scope.clause = clause;
+  for (size_t i = 0; i < row.size(); ++i) {
+    const ColumnDescriptor& column = table.columns()[i];
+    if (column.hidden) continue;  // a user's column may have the same name
+    scope.columns.push_back({.table = "", .name = column.name, .id = row[i], .type = column.full_type()});
+  }
+  return scope;
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,19 @@
+#include "sql/catalog/access/role_resolver.h"
+
+#include "orrery/sql/parser/parsed_roles.h"
+
+namespace orrery::sql {
+
+StatusOr<RoleId> RoleResolver::Find(const ParsedRoleName& role) const {
+  if (role.kind == ParsedRoleName::Kind::kPublic) return kEverybody;
+  if (role.kind != ParsedRoleName::Kind::kNamed) return current_;
+  if (const RoleDescriptor* const found = access_.Find(role.name)) return found->id;
+  return Status(Code::kNotFound, "42704", "role \"" + role.name + "\" does not exist");
+}
+
+Status RoleResolver::CheckMember(RoleId role) const {
+  if (access_.IsMember(current_, role)) return OkStatus();
+  return {Code::kPermissionDenied, "42501", "must be member of role \"" + access_.NameOf(role) + "\""};
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,391 @@
+#include "sql/catalog/ddl/alter_table_ddl.h"
+
+#include <algorithm>
+#include <span>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "orrery/sql/catalog/names.h"
+#include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/parser/parsed_roles.h"
+#include "sql/catalog/access/role_resolver.h"
+#include "sql/catalog/ddl/alteration.h"
+#include "sql/catalog/ddl/dependents.h"
+#include "sql/catalog/ddl/foreign_key_ddl.h"
+#include "sql/catalog/ddl/index_ddl.h"
+#include "sql/catalog/ddl/sequence_ddl.h"
+#include "sql/catalog/ddl/tuning_ddl.h"
+#include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/deparse/definition_forms.h"
+#include "sql/catalog/sequences/sequences.h"
+#include "sql/catalog/writers/dependency_graph.h"
+
+namespace orrery::sql {
+
+Status AlterTableDdl::Run(const AlterTableCommand& command) {
+  ASSIGN_OR_RETURN(const TablePtr table, ddl_.lookup.LoadForChange(ddl_.context, command.table));
+  if (!table) {
+    if (!command.if_exists) return ddl_.schemas.NoTable(command.table);
+    ddl_.result.notices.push_back(Skipping("00000", "relation \"" + command.table.name + "\" does not exist"));
+    ddl_.result.skipped = true;
+    return OkStatus();
+  }
+  RETURN_IF_ERROR(ddl_.privileges.CheckOwner(ddl_.context, *table));
+  if (table->is_sequence() && command.actions.empty()) return OkStatus();
+  const bool of_owner = !command.actions.empty() && std::holds_alternative<SetOwnerCommand>(command.actions[0]);
+  if (table->virtual_table && !(table->is_sequence() && of_owner)) return SystemCatalog(*table);
+  const bool of_default = !command.actions.empty() && std::holds_alternative<AlterColumnCommand>(command.actions[0]);
+  if (table->is_view() && !of_owner && !of_default && !command.actions.empty()) return SystemCatalog(*table);
+  if (command.actions.empty()) return OkStatus();
+  RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *table));
+  Alteration a{table, table->descriptor};
+  ++a.descriptor.version;
+  const auto changes_columns = [](const AlterAction& action) {
+    return std::holds_alternative<AddColumnCommand>(action) || std::holds_alternative<DropColumnCommand>(action);
+  };
+  if (ddl_.scope.catalog().has_definition_ids() && std::ranges::any_of(command.actions, changes_columns))
+    RETURN_IF_ERROR(DefinitionForms(ddl_).KeepMeanings(*table, a.descriptor));
+  for (const AlterAction& action : command.actions)
+    RETURN_IF_ERROR(std::visit([&](const auto& one) { return Apply(a, one); }, action));
+  if (a.rewrites) {
+    ASSIGN_OR_RETURN(a.descriptor.storage, ddl_.scope.NewId(ddl_.context));
+    a.descriptor.rows_since = {};
+    for (ColumnDescriptor& column : a.descriptor.columns)  // rows have all of them, once new ones are filled
+      if (table->OrdinalOfId(column.id) >= 0) column.missing.reset();
+  }
+  const bool reads_rows = command.reads_rows || a.rewrites || !a.new_indexes.empty();
+  if (reads_rows) RETURN_IF_ERROR(ddl_.scope.CheckFresh(ddl_.changes.DrainedAt(table->id())));
+  ASSIGN_OR_RETURN(TablePtr to, writer_.Publish(table, std::move(a.descriptor)));
+  if (a.rewrites) ddl_.result.jobs.push_back({.from = table, .to = std::move(to), .computed = std::move(a.computed)});
+  else if (!a.new_indexes.empty()) ddl_.result.jobs.push_back({table, std::move(to), std::move(a.new_indexes), {}});
+  return OkStatus();
+}
+
+Status AlterTableDdl::Apply(Alteration& a, const AddPrimaryKeyCommand& action) {
+  IndexDescriptor index{.name = action.name, .constraint = IndexConstraint::kPrimaryKey};
+  RETURN_IF_ERROR(IndexDdl(ddl_).NameIndex(a.table->schema_name, a.descriptor, index));
+  return MakePrimaryKey(a, action.columns, index.name);
+}
+
+Status AlterTableDdl::MakePrimaryKey(Alteration& a, const std::vector<std::string>& columns, const std::string& name) {
+  TableDescriptor& d = a.descriptor;
+  for (const std::string& column : columns)
+    if (a.FindColumn(column) < 0)
+      return {Code::kNotFound, "42703", "column \"" + column + "\" named in key does not exist"};
+  if (!PrimaryKeyColumns(d).empty()) {
+    return {Code::kFailedPrecondition, "42P16", "multiple primary keys for table \"" + d.name + "\" are not allowed"};
+  }
+  std::vector<KeyColumn> key;
+  for (const std::string& column_name : columns) {
+    ColumnDescriptor& column = d.columns[size_t(a.FindColumn(column_name))];
+    if (!IsKeyType(column.type)) return UnsupportedError("a key of type " + std::string(TypeName(column.type)));
+    column.not_null = true;
+    key.push_back({.column_id = column.id});
+  }
+  d.primary_key_name = name;
+  d.primary_key = std::move(key);
+  // The row id has no more work to do.
+  std::erase_if(d.columns, [&](const ColumnDescriptor& column) { return column.hidden && !a.InKey(column.id); });
+  a.rewrites = true;
+  return OkStatus();
+}
+
+Status AlterTableDdl::Apply(Alteration& a, const AddCheckCommand& action) {
+  CheckDescriptor check = action.check;
+  if (check.name.empty()) check.name = ChooseCheckName(a.descriptor, check.sql);
+  if (HasConstraint(a.descriptor, check.name)) {
+    return {Code::kAlreadyExists, "42710",
+            "constraint \"" + check.name + "\" for relation \"" + a.table->name() + "\" already exists"};
+  }
+  a.descriptor.checks.push_back(std::move(check));
+  return OkStatus();
+}
+
+static void DropPrimaryKey(TableDescriptor& d) {
+  d.primary_key_marks = {};
+  d.primary_key_name.clear();
+  d.primary_key.clear();
+  AddRowId(d);
+}
+
+Status AlterTableDdl::Apply(Alteration& a, const DropConstraintCommand& action) {
+  TableDescriptor& d = a.descriptor;
+  const std::string object = "constraint " + action.name + " on " + ddl_.lookup.Described(ddl_.context, *a.table);
+  const ForeignKeyDdl::Going going{.object = object, .needed = "index " + action.name, .cascade = action.cascade};
+  if (!d.primary_key_name.empty() && action.name == d.primary_key_name) {
+    Dependents views(ddl_, action.cascade, &d);
+    RETURN_IF_ERROR(views.AddOfPart(a.table, kPrimaryKeyPart));
+    RETURN_IF_ERROR(views.Drop(object, ddl_.result));
+    RETURN_IF_ERROR(ForeignKeyDdl(ddl_).DropReferencesToIndex(d, {}, going));
+    DropPrimaryKey(d);
+    a.rewrites = true;
+    return OkStatus();
+  }
+  const auto index = std::find_if(d.indexes.begin(), d.indexes.end(), [&](const IndexDescriptor& i) {
+    return i.name == action.name && i.constraint != IndexConstraint::kNone;
+  });
+  if (index != d.indexes.end()) {
+    RETURN_IF_ERROR(ForeignKeyDdl(ddl_).DropReferencesToIndex(d, index->id, going));
+    d.indexes.erase(index);
+    return OkStatus();
+  }
+  if (std::erase_if(d.checks, [&](const auto& check) { return check.name == action.name; }) > 0) return OkStatus();
+  ASSIGN_OR_RETURN(const bool was_foreign_key, ForeignKeyDdl(ddl_).DropForeignKey(a, action.name));
+  if (was_foreign_key) return OkStatus();
+  const Status missing = a.NoSuchConstraint(action.name);
+  if (!action.if_exists) return missing;
+  ddl_.result.notices.push_back(Skipping("00000", std::string(missing.message())));
+  return OkStatus();
+}
+
+Status AlterTableDdl::Apply(Alteration& a, const ValidateConstraintCommand& action) {
+  for (CheckDescriptor& check : a.descriptor.checks) {
+    if (check.name != action.name) continue;
+    check.not_valid = false;
+    return OkStatus();
+  }
+  if (ForeignKeyDdl(ddl_).ValidateForeignKey(a, action.name)) return OkStatus();
+  if (!HasConstraint(a.descriptor, action.name)) return a.NoSuchConstraint(action.name);
+  return {Code::kInvalidArgument, "42809",
+          "constraint \"" + action.name + "\" of relation \"" + a.table->name() +
+              "\" is not a foreign key or check constraint"};
+}
+
+Status AlterTableDdl::Apply(Alteration& a, const AddColumnCommand& action) {
+  ColumnDescriptor column = action.column;
+  if (a.FindColumn(column.name) >= 0) {
+    const std::string message = "column \"" + column.name + "\" of relation \"" + a.table->name() + "\" already exists";
+    if (!action.if_not_exists) return {Code::kAlreadyExists, "42701", message};
+    ddl_.result.notices.push_back(Skipping("42701", message));
+    return OkStatus();
+  }
+  column.id = a.descriptor.next_column_id++;
+  if (!action.missing.is_null()) {
+    const TupleColumn tuple_column{column.id, column.type};
+    AppendTuple(column.missing.emplace(), std::span(&tuple_column, 1), std::span(&action.missing, 1));
+  }
+  if (!action.computed_sql.empty()) {
+    a.computed.push_back({column.id, action.computed_sql});
+    a.rewrites = true;
+  }
+  // The hidden row id stays last, so that ordinals of visible columns are those of SELECT *.
+  auto at = a.descriptor.columns.end();
+  if (!a.descriptor.columns.empty() && a.descriptor.columns.back().hidden) --at;
+  const auto inserted = a.descriptor.columns.insert(at, std::move(column));
+  if (!action.sequence) return OkStatus();
+  ColumnSequence sequence = *action.sequence;
+  sequence.column_id = inserted->id;
+  RETURN_IF_ERROR(SequenceDdl(ddl_).MakeColumnSequence(a.table->schema_name, sequence, a.descriptor));
+  a.computed.push_back({sequence.column_id, *inserted->default_sql});
+  a.rewrites = true;
+  return OkStatus();
+}
+
+namespace {
+
+bool Involves(const IndexDescriptor& index, const ColumnDescriptor& column) {
+  for (const IndexPart& part : index.parts)
+    if (part.column_id == column.id || (part.column_id == 0 && UsesColumn(part.expression_sql, column.name)))
+      return true;
+  return std::find(index.included.begin(), index.included.end(), column.id) != index.included.end() ||
+         (!index.predicate_sql.empty() && UsesColumn(index.predicate_sql, column.name));
+}
+
+Status InPolicy(const std::string& policy, const std::string& column) {
+  return Status(Code::kFailedPrecondition, "0A000", "cannot alter type of a column used in a policy definition")
+      .WithDetail(policy + " depends on column \"" + column + "\"");
+}
+
+}  // namespace
+
+// Indexes and constraints of the table go with any of their columns; what is computed from it does so by CASCADE alone.
+Status AlterTableDdl::Apply(Alteration& a, const DropColumnCommand& action) {
+  TableDescriptor& d = a.descriptor;
+  const int ordinal = a.FindColumn(action.name);
+  if (ordinal < 0) {
+    if (!action.if_exists) return a.NoSuchColumn(action.name);
+    ddl_.result.notices.push_back(
+        Skipping("00000", "column \"" + action.name + "\" of relation \"" + a.table->name() + "\" does not exist"));
+    return OkStatus();
+  }
+  Dependents dependents(ddl_, action.cascade, &d);
+  std::vector<std::string> generated;
+  const std::string of_table = " of " + ddl_.lookup.Described(ddl_.context, *a.table);
+  for (const ColumnDescriptor& column : d.columns) {
+    if (column.generated != Generated::kStored || !UsesColumn(*column.default_sql, action.name)) continue;
+    dependents.Add({"column " + column.name + of_table, "column " + action.name + of_table});
+    generated.push_back(column.name);
+  }
+  const std::vector<std::string> policies = PoliciesOf(d, action.name);
+  for (const std::string& policy : policies) dependents.Add({policy, "column " + action.name + of_table});
+  const ColumnDescriptor column = d.columns[size_t(ordinal)];
+  RETURN_IF_ERROR(dependents.AddOfPart(a.table, column.id));
+  for (const std::string& name : generated) {
+    if (action.cascade) break;  // each is dropped below, with its own dependents
+    RETURN_IF_ERROR(dependents.AddOfPart(a.table, d.columns[size_t(a.FindColumn(name))].id));
+    for (const std::string& policy : PoliciesOf(d, name))
+      if (std::ranges::count(policies, policy) == 0) dependents.Add({policy, "column " + name + of_table});
+  }
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> sequences, SequenceDdl(ddl_).Owned(std::span(&column, 1)));
+  RETURN_IF_ERROR(dependents.AddOfSequences(sequences, column.id));
+  RETURN_IF_ERROR(dependents.Drop("column " + action.name + of_table, ddl_.result));
+  std::erase_if(d.policies, [&](const PolicyDescriptor& policy) {
+    return std::find(policies.begin(), policies.end(), "policy " + policy.name + " on table " + d.name) !=
+           policies.end();
+  });
+  for (const std::string& name : generated) RETURN_IF_ERROR(Apply(a, DropColumnCommand{.name = name, .cascade = true}));
+  RETURN_IF_ERROR(ForeignKeyDdl(ddl_).DropKeysOfColumn(a, column, action.cascade));
+  RETURN_IF_ERROR(SequenceDdl(ddl_).DropSequences(sequences));
+  std::erase_if(d.checks, [&](const CheckDescriptor& check) { return UsesColumn(check.sql, column.name); });
+  std::erase_if(d.indexes, [&](const IndexDescriptor& index) { return Involves(index, column); });
+  if (a.InKey(column.id)) {
+    DropPrimaryKey(d);
+    a.rewrites = true;
+  }
+  std::erase_if(d.columns, [&](const ColumnDescriptor& c) { return c.id == column.id; });
+  std::erase_if(a.computed, [&](const TableJob::Computed& computed) { return computed.column_id == column.id; });
+  return OkStatus();
+}
+
+Status AlterTableDdl::Apply(Alteration& a, const AlterColumnCommand& action) {
+  using Kind = AlterColumnCommand::Kind;
+  const int ordinal = a.FindColumn(action.name);
+  if (ordinal < 0) return a.NoSuchColumn(action.name);
+  ColumnDescriptor& column = a.descriptor.columns[size_t(ordinal)];
+  const std::string named = "column \"" + action.name + "\" of relation \"" + a.table->name() + "\"";
+  switch (action.kind) {
+    case Kind::kSetDefault: column.default_sql = action.default_sql; break;
+    case Kind::kDropDefault: column.default_sql.reset(); break;
+    case Kind::kSetNotNull: column.not_null = true; break;
+    case Kind::kDropNotNull:
+      if (std::ranges::count(PrimaryKeyColumns(a.descriptor), column.id) > 0)
+        return {Code::kFailedPrecondition, "42P16", "column \"" + action.name + "\" is in a primary key"};
+      for (const IndexDescriptor& index : a.descriptor.indexes) {
+        if (index.marks.replica_identity && std::ranges::count(index.parts, column.id, &IndexPart::column_id) > 0)
+          return {Code::kFailedPrecondition, "42P16",
+                  "column \"" + action.name + "\" is in index used as replica identity"};
+      }
+      column.not_null = false;
+      break;
+    case Kind::kDropExpression:
+      if (column.generated != Generated::kStored) {
+        const std::string message = named + " is not a stored generated column";
+        if (!action.if_exists) return {Code::kFailedPrecondition, "55000", message};
+        ddl_.result.notices.push_back(Skipping("00000", message));
+        break;
+      }
+      column.generated = Generated::kNever;
+      column.default_sql.reset();
+      break;
+  }
+  return OkStatus();
+}
+
+Status AlterTableDdl::Apply(Alteration& a, const AlterTypeCommand& action) {
+  const int ordinal = a.FindColumn(action.name);
+  if (ordinal < 0) return a.NoSuchColumn(action.name);
+  if (const auto own = PoliciesOf(a.descriptor, action.name); !own.empty()) return InPolicy(own[0], action.name);
+  ColumnDescriptor& column = a.descriptor.columns[size_t(ordinal)];
+  const std::vector<TablePtr> whole{a.table};
+  ASSIGN_OR_RETURN(const std::vector<ViewDependent> views, DependencyGraph(ddl_).ViewsOn(whole, column.id, false));
+  if (!views.empty()) {
+    return Status(Code::kUnimplemented, "0A000", "cannot alter type of a column used by a view or rule")
+        .WithDetail("rule _RETURN on " + ddl_.lookup.Described(ddl_.context, *views[0].view) + " depends on column \"" +
+                    action.name + "\"");
+  }
+  Dependents policies(ddl_, false);  // of other tables
+  RETURN_IF_ERROR(policies.AddOfPart(a.table, column.id));
+  if (const auto told = policies.Told(); !told.empty()) return InPolicy(told[0].object, action.name);
+  if (column.is_identity()) {
+    ASSIGN_OR_RETURN(const TablePtr sequence, SequenceDdl(ddl_).IdentityOf(column));
+    RETURN_IF_ERROR(
+        SequenceDdl(ddl_).ChangeOptions(sequence, {.type = action.type.oid}, SequenceChange::kAlterIdentity));
+  }
+  column.type = action.type.oid;
+  column.typmod = action.type.typmod;
+  column.collation = action.type.collation;
+  column.default_sql = action.default_sql;
+  if (column.tuning) {  // of the old type
+    column.tuning->storage = '\0';
+    column.tuning->compression = '\0';
+    if (*column.tuning == ColumnTuning()) column.tuning.reset();
+  }
+  for (const IndexDescriptor& changed : action.indexes)
+    for (IndexDescriptor& index : a.descriptor.indexes)
+      if (index.id == changed.id) index = changed;
+  for (const CheckDescriptor& changed : action.checks)
+    for (CheckDescriptor& check : a.descriptor.checks)
+      if (check.name == changed.name) check = changed;
+  RETURN_IF_ERROR(ForeignKeyDdl(ddl_).CheckKeysOfType(a, column, !action.using_sql.empty()));
+  if (action.using_sql.empty()) return OkStatus();
+  a.computed.push_back({column.id, action.using_sql});
+  a.rewrites = true;
+  return OkStatus();
+}
+
+Status AlterTableDdl::Apply(Alteration& a, const SetOptionsCommand& action) {
+  a.descriptor.options = action.options;
+  return OkStatus();
+}
+
+// ALTER TABLE … OWNER TO. Sequences that belong to columns go along.
+Status AlterTableDdl::Apply(Alteration& a, const SetOwnerCommand& action) {
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
+  const RoleResolver roles(*access, ddl_.scope.role());
+  using Kind = ParsedRoleName::Kind;
+  ASSIGN_OR_RETURN(const RoleId owner,
+                   roles.Find({action.role.empty() ? Kind::kCurrentUser : Kind::kNamed, action.role}));
+  const RoleId old_owner = OwnerOf(a.descriptor);
+  if (owner == old_owner) return OkStatus();
+  if (a.descriptor.kind == RelationKind::kSequence && a.descriptor.sequence.owner_table) {
+    ASSIGN_OR_RETURN(const TablePtr table, ddl_.lookup.LoadById(ddl_.context, a.descriptor.sequence.owner_table));
+    return Status(Code::kFailedPrecondition, "0A000", "cannot change owner of sequence \"" + a.descriptor.name + "\"")
+        .WithDetail("Sequence \"" + a.descriptor.name + "\" is linked to table \"" + (table ? table->name() : "") +
+                    "\".");
+  }
+  if (!access->IsSuperuser(ddl_.scope.role())) {
+    RETURN_IF_ERROR(roles.CheckMember(owner));
+    if (!(SchemaPrivileges(*access, owner, a.descriptor.schema).held & privilege::kCreate))
+      return PermissionDenied("schema", ddl_.schemas.SchemaNameOf(a.descriptor.schema));
+  }
+  const auto give = [&](TableDescriptor& d) {
+    d.owner = owner == kRoleOid ? 0 : owner;
+    if (d.grants) ChangeOwner(d.grants->list, old_owner, owner);
+    for (ColumnDescriptor& column : d.columns)
+      if (column.grants) ChangeOwner(column.grants->list, old_owner, owner);
+  };
+  give(a.descriptor);
+  for (const ColumnDescriptor& column : a.descriptor.columns)
+    for (const DescriptorId sequence : column.sequences) RETURN_IF_ERROR(writer_.ChangeOther(sequence, give));
+  return OkStatus();
+}
+
+Status AlterTableDdl::Apply(Alteration& a, const SetRowSecurityCommand& action) {
+  a.descriptor.row_security = action.enabled.value_or(a.descriptor.row_security);
+  a.descriptor.force_row_security = action.forced.value_or(a.descriptor.force_row_security);
+  return OkStatus();
+}
+
+Status AlterTableDdl::Apply(Alteration& a, const AddIndexCommand& action) { return IndexDdl(ddl_).Apply(a, action); }
+
+Status AlterTableDdl::Apply(Alteration& a, const AddConstraintUsingIndexCommand& action) {
+  return IndexDdl(ddl_).Apply(a, action);
+}
+
+Status AlterTableDdl::Apply(Alteration& a, const AddForeignKeyCommand& action) {
+  return ForeignKeyDdl(ddl_).Apply(a, action);
+}
+
+Status AlterTableDdl::Apply(Alteration& a, const AlterConstraintCommand& action) {
+  return ForeignKeyDdl(ddl_).Apply(a, action);
+}
+
+Status AlterTableDdl::Apply(Alteration& a, const IdentityCommand& action) { return SequenceDdl(ddl_).Apply(a, action); }
+
+Status AlterTableDdl::Apply(Alteration& a, const TuneColumnCommand& action) { return TuningDdl(ddl_).Apply(a, action); }
+
+Status AlterTableDdl::Apply(Alteration& a, const MarkIndexCommand& action) { return TuningDdl(ddl_).Apply(a, action); }
+
+}  // namespace orrery::sql

@@ -1,0 +1,21 @@
+// ExtensionDdl stores the list of extensions after CREATE, ALTER or DROP EXTENSION. An instance serves one command, in
+// one task.
+#pragma once
+
+#include "orrery/base/status.h"
+#include "orrery/sql/catalog/catalog.h"
+#include "sql/catalog/ddl/ddl_context.h"
+
+namespace orrery::sql {
+
+class ExtensionDdl {
+ public:
+  explicit ExtensionDdl(const DdlContext& ddl) : ddl_(ddl) {}
+
+  Status SetExtensions(const CatalogTxn::ChangeExtensions& change);
+
+ private:
+  const DdlContext ddl_;
+};
+
+}  // namespace orrery::sql

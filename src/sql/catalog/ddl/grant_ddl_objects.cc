@@ -1,0 +1,98 @@
+// GRANT and REVOKE on functions, languages and types, which the binder has found.
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/parser/parsed_grants.h"
+#include "orrery/sql/types/array.h"
+#include "sql/catalog/ddl/grant_ddl.h"
+#include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/writers/access_writer.h"
+
+namespace orrery::sql {
+
+Status GrantDdl::ChangeBuiltIn(const Change& change, BuiltInGrants::Kind kind, const GrantedObject& object) {
+  const bool is_function = kind == BuiltInGrants::Kind::kFunction;
+  const ObjectKind of = is_function                               ? ObjectKind::kFunction
+                        : kind == BuiltInGrants::Kind::kLanguage ? ObjectKind::kLanguage
+                                                                  : ObjectKind::kType;
+  const std::string_view kind_name = is_function ? "function" : of == ObjectKind::kLanguage ? "language" : "type";
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
+  const std::optional<Grants>& stored = GrantsOfBuiltIn(*access, ddl_.scope.database(), kind, object.oid);
+  std::vector<Grant> grants = GrantsInForce(of, kRoleOid, stored);
+  const std::vector<Grant> before = grants;
+  const Object changed{of, kRoleOid, kind_name, object.name, ""};
+  RETURN_IF_ERROR(Apply(change, change.all ? AllPrivileges(of) : change.privileges, changed, {}, grants));
+  if (stored && grants == before) return OkStatus();
+  std::string name = is_function                     ? object.signature
+                     : of == ObjectKind::kLanguage ? object.name
+                                                     : FormatType({object.oid, -1});
+  return AccessWriter(ddl_).ChangeAccess([&](AccessDescriptor& after) {
+    const auto key = [](const BuiltInGrants& b) { return std::tuple(b.database, b.kind, b.oid); };
+    const auto wanted = std::tuple(ddl_.scope.database(), kind, object.oid);
+    auto at = std::ranges::lower_bound(after.built_ins, wanted, {}, key);
+    if (at == after.built_ins.end() || key(*at) != wanted)
+      at = after.built_ins.insert(at, {ddl_.scope.database(), kind, object.oid, std::nullopt, std::move(name)});
+    at->grants = Grants{std::move(grants)};
+  });
+}
+
+Status GrantDdl::ChangeType(const Change& change, const GrantPrivileges& statement, const GrantedObject& object) {
+  if (ElementTypeOf(object.oid) != oid::kInvalid) {
+    return Status(Code::kInvalidArgument, "0LP01", "cannot set privileges of array types")
+        .WithHint("Set the privileges of the element type instead.");
+  }
+  ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
+  const TypeDescriptor* const made = access->FindType(DescriptorId(object.oid));
+  if (statement.word == "domain" && (made == nullptr || made->kind != UserTypeKind::kDomain))
+    return {Code::kInvalidArgument, "42809", "\"" + object.name + "\" is not a domain"};
+  if (made == nullptr) return ChangeBuiltIn(change, BuiltInGrants::Kind::kType, object);
+  std::vector<TypeDescriptor> types = access->types();
+  TypeDescriptor& type = *std::ranges::find(types, made->id, &TypeDescriptor::id);
+  const RoleId owner = type.owner == 0 ? kRoleOid : type.owner;
+  std::vector<Grant> grants = GrantsInForce(ObjectKind::kType, owner, type.grants);
+  const Object changed{ObjectKind::kType, owner, "type", type.name, ""};
+  const Privileges privileges = change.all ? AllPrivileges(ObjectKind::kType) : change.privileges;
+  RETURN_IF_ERROR(Apply(change, privileges, changed, {}, grants));
+  if (type.grants && type.grants->list == grants) return OkStatus();
+  type.grants = Grants{std::move(grants)};
+  ++type.version;
+  return AccessWriter(ddl_).PublishAccess(*access, access->descriptor(), access->roles(), std::move(types));
+}
+
+Status GrantDdl::ChangeObjects(const GrantPrivileges& statement) {
+  const bool is_type = statement.target == GrantTarget::kType;
+  const bool is_language = statement.target == GrantTarget::kLanguage;
+  const ObjectKind of = is_type ? ObjectKind::kType : is_language ? ObjectKind::kLanguage : ObjectKind::kFunction;
+  if (statement.all_in_schema) {
+    for (const ParsedTableName& schema : statement.objects)
+      if (!ddl_.schemas.FindSchema(schema.name)) return NoSuchSchema(schema.name);
+  }
+  ASSIGN_OR_RETURN(const Change change, Read(statement, of));
+  if (!ddl_.scope.catalog().has_built_in_rights()) {
+    return Status(Code::kFailedPrecondition, "55000",
+                  "privileges on functions, types and languages have to wait until every node runs this release")
+        .WithHint("A node of an older release would not ask for them.");
+  }
+  for (const GrantedObject& object : statement.found) {
+    if (is_type) {
+      RETURN_IF_ERROR(ChangeType(change, statement, object));
+      continue;
+    }
+    const auto kind = is_language ? BuiltInGrants::Kind::kLanguage : BuiltInGrants::Kind::kFunction;
+    if (is_language && object.name != "sql") {
+      return Status(Code::kInvalidArgument, "42809", "language \"" + object.name + "\" is not trusted")
+          .WithDetail("GRANT and REVOKE are not allowed on untrusted languages, because only superusers can use "
+                      "untrusted languages.");
+    }
+    RETURN_IF_ERROR(ChangeBuiltIn(change, kind, object));
+  }
+  return OkStatus();
+}
+
+}  // namespace orrery::sql

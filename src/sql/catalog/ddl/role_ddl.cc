@@ -1,0 +1,208 @@
+#include "sql/catalog/ddl/role_ddl.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/parser/parsed_roles.h"
+#include "orrery/sql/types/password.h"
+#include "sql/catalog/ddl/owned_objects.h"
+#include "sql/catalog/ddl/role_changes.h"
+#include "sql/catalog/writers/access_writer.h"
+
+namespace orrery::sql {
+
+namespace {
+
+std::string NewSalt(const runtime::Context& context) {
+  std::string salt;
+  while (salt.size() < kScramSaltBytes) {
+    const uint64_t bits = context.runtime().random().Next();
+    salt.append(reinterpret_cast<const char*>(&bits), sizeof bits);
+  }
+  return salt.substr(0, kScramSaltBytes);
+}
+
+bool Mentions(const std::optional<Grants>& grants, RoleId role) {
+  const auto is_it = [&](const Grant& grant) { return grant.grantee == role; };
+  return grants && std::any_of(grants->list.begin(), grants->list.end(), is_it);
+}
+
+bool IsFor(const PolicyDescriptor& policy, RoleId role) {
+  return std::find(policy.roles.begin(), policy.roles.end(), role) != policy.roles.end();
+}
+
+// Whether the role was given anything of the table or a column, or has a policy there.
+bool HasRights(const TableDescriptor& table, RoleId role) {
+  return Mentions(table.grants, role) ||
+         std::any_of(table.policies.begin(), table.policies.end(),
+                     [&](const PolicyDescriptor& policy) { return IsFor(policy, role); }) ||
+         std::any_of(table.columns.begin(), table.columns.end(),
+                     [&](const ColumnDescriptor& column) { return Mentions(column.grants, role); });
+}
+
+void RemoveRights(TableDescriptor& table, RoleId role) {
+  const auto remove = [&](std::optional<Grants>& grants) {
+    if (grants) std::erase_if(grants->list, [&](const Grant& grant) { return grant.grantee == role; });
+  };
+  remove(table.grants);
+  for (ColumnDescriptor& column : table.columns) remove(column.grants);
+  // A policy of nobody would be everybody's.
+  std::erase_if(table.policies, [&](const PolicyDescriptor& policy) { return policy.roles == std::vector{role}; });
+  for (PolicyDescriptor& policy : table.policies) std::erase(policy.roles, role);
+}
+
+// `described`: DescriptorLookup::Described.
+using Describe = std::function<std::string(const Table&)>;
+std::vector<std::string> DependentTables(const std::vector<TablePtr>& tables, RoleId role, const Describe& described) {
+  std::vector<std::string> out;
+  for (const TablePtr& table : tables) {
+    const TableDescriptor& d = table->descriptor;
+    const std::string name = described(*table);
+    if (OwnerOf(d) == role) out.push_back("owner of " + name);
+    else if (Mentions(d.grants, role)) out.push_back("privileges for " + name);
+    for (const ColumnDescriptor& column : d.columns)
+      if (Mentions(column.grants, role)) out.push_back("privileges for column " + column.name + " of " + name);
+    for (const PolicyDescriptor& policy : d.policies)
+      if (IsFor(policy, role)) out.push_back("target of policy " + policy.name + " on " + name);
+  }
+  return out;
+}
+
+// What roles that exist from the start own is the system's.
+Status CheckOwners(const RoleChanges& changes, const std::vector<RoleId>& roles, std::string_view denied,
+                   std::string_view what) {
+  const Access& access = *changes.access();
+  for (const RoleId role : roles) {
+    if (!access.Inherits(changes.actor().current, role)) return {Code::kPermissionDenied, "42501", denied};
+    if (role >= kFirstUserDescriptorId) continue;
+    return {Code::kFailedPrecondition, "2BP01",
+            "cannot " + std::string(what) + " objects owned by role " + access.NameOf(role) +
+                " because they are required by the database system"};
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+Status RoleDdl::DropRoles(const std::vector<RoleId>& roles, RoleChanges& changes) {
+  if (roles.empty()) return OkStatus();
+  ASSIGN_OR_RETURN(std::vector<TablePtr> tables, ddl_.lookup.ListAllTables(ddl_.context));
+  const auto others = std::stable_partition(tables.begin(), tables.end(), [&](const TablePtr& table) {
+    return ddl_.schemas.IsOfDatabase(table->descriptor);
+  });
+  const std::vector<TablePtr> elsewhere(others, tables.end());
+  tables.erase(others, tables.end());
+  const Describe described = [&](const Table& table) { return ddl_.lookup.Described(ddl_.context, table); };
+  for (const RoleId role : roles) {
+    std::map<DescriptorId, uint64_t> counts;  // of objects in other databases
+    for (const TablePtr& table : elsewhere) {
+      const SchemaDescriptor* const schema = ddl_.schemas.Names().FindSchema(table->descriptor.schema);
+      if (schema != nullptr && !DependentTables({table}, role, described).empty()) ++counts[schema->database];
+    }
+    std::string detail;
+    const std::vector<std::string> dependents = DependentTables(tables, role, described);
+    for (const std::string& dependent : changes.DependentsOf(role, dependents, std::move(counts)))
+      detail += (detail.empty() ? "" : "\n") + dependent;
+    if (!detail.empty()) {
+      return Status(Code::kFailedPrecondition, "2BP01",
+                    "role \"" + changes.access()->NameOf(role) +
+                        "\" cannot be dropped because some objects depend on it")
+          .WithDetail(detail);
+    }
+    changes.Drop(role);
+  }
+  return OkStatus();
+}
+
+Status RoleDdl::Reassign(const std::vector<RoleId>& from, RoleId to) {
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
+  for (const TablePtr& listed : tables) {
+    if (std::find(from.begin(), from.end(), OwnerOf(listed->descriptor)) == from.end()) continue;
+    ASSIGN_OR_RETURN(const TablePtr table, ddl_.lookup.LoadById(ddl_.context, listed->id()));
+    if (!table) continue;  // dropped meanwhile
+    TableDescriptor descriptor = table->descriptor;
+    const RoleId owner = OwnerOf(descriptor);
+    descriptor.owner = to == kRoleOid ? 0 : to;
+    if (descriptor.grants) ChangeOwner(descriptor.grants->list, owner, to);
+    for (ColumnDescriptor& column : descriptor.columns)
+      if (column.grants) ChangeOwner(column.grants->list, owner, to);
+    RETURN_IF_ERROR(writer_.Replace(table, std::move(descriptor)).status());
+  }
+  return OkStatus();
+}
+
+Status RoleDdl::RevokeFromRoles(const std::vector<RoleId>& roles, RoleChanges& changes) {
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> left, ddl_.lookup.ListTables(ddl_.context));
+  for (const RoleId role : roles) {
+    changes.DropRights(role);
+    for (const TablePtr& listed : left) {
+      if (!HasRights(listed->descriptor, role)) continue;
+      ASSIGN_OR_RETURN(const TablePtr table, ddl_.lookup.LoadById(ddl_.context, listed->id()));
+      if (!table) continue;
+      TableDescriptor descriptor = table->descriptor;
+      RemoveRights(descriptor, role);
+      RETURN_IF_ERROR(writer_.Replace(table, std::move(descriptor)).status());
+    }
+  }
+  return OkStatus();
+}
+
+Status RoleDdl::Run(const RoleStatementPtr& statement) {
+  std::vector<RoleId> owners;
+  if (const auto* owned = std::get_if<sql::DropOwned>(&statement->action)) {  // first: each drop publishes its change
+    ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
+    const RoleChanges roles(
+        access, {.current = ddl_.scope.role(), .session = statement->session_role, .database = ddl_.scope.database()},
+        ddl_.result);
+    ASSIGN_OR_RETURN(owners, roles.Resolve(owned->roles));
+    RETURN_IF_ERROR(CheckOwners(roles, owners, "permission denied to drop objects", "drop"));
+    RETURN_IF_ERROR(OwnedObjects(ddl_, owners).Drop(*owned));
+  }
+  ASSIGN_OR_RETURN(const AccessPtr before, AccessWriter(ddl_).FindAccessForChange());
+  RoleChanges changes(
+      before, {.current = ddl_.scope.role(), .session = statement->session_role, .database = ddl_.scope.database()},
+      ddl_.result);
+  const auto salt = [&] { return NewSalt(ddl_.context); };
+  const auto& action = statement->action;
+  if (const auto* create = std::get_if<CreateRole>(&action)) {
+    RETURN_IF_ERROR(changes.CheckCreate(*create));
+    ASSIGN_OR_RETURN(const DescriptorId id, ddl_.scope.NewId(ddl_.context));
+    RETURN_IF_ERROR(changes.Create(*create, RoleId(id.value()), salt));
+  } else if (const auto* alter = std::get_if<AlterRole>(&action)) {
+    RETURN_IF_ERROR(changes.Alter(*alter, salt));
+  } else if (const auto* setting = std::get_if<AlterRoleSetting>(&action)) {
+    RETURN_IF_ERROR(changes.Set(*setting));
+  } else if (const auto* rename = std::get_if<RenameRole>(&action)) {
+    RETURN_IF_ERROR(changes.Rename(*rename));
+  } else if (const auto* grant = std::get_if<GrantRoles>(&action)) {
+    RETURN_IF_ERROR(changes.Grant(*grant));
+  } else if (const auto* comment = std::get_if<CommentOnRole>(&action)) {
+    RETURN_IF_ERROR(changes.Comment(*comment));
+  } else if (const auto* drop = std::get_if<sql::DropRoles>(&action)) {
+    ASSIGN_OR_RETURN(const std::vector<RoleId> roles, changes.RolesToDrop(*drop));
+    RETURN_IF_ERROR(DropRoles(roles, changes));
+  } else if (const auto* reassign = std::get_if<ReassignOwned>(&action)) {
+    ASSIGN_OR_RETURN(const std::vector<RoleId> from, changes.Resolve(reassign->from));
+    ASSIGN_OR_RETURN(const RoleId to, changes.Resolve(reassign->to));
+    constexpr std::string_view kDenied = "permission denied to reassign objects";
+    RETURN_IF_ERROR(CheckOwners(changes, from, kDenied, "reassign ownership of"));
+    if (!changes.access()->Inherits(ddl_.scope.role(), to)) return {Code::kPermissionDenied, "42501", kDenied};
+    RETURN_IF_ERROR(Reassign(from, to));
+    for (const RoleId role : from) changes.GiveSchemas(role, to);
+  } else if (std::holds_alternative<sql::DropOwned>(action)) {
+    RETURN_IF_ERROR(RevokeFromRoles(owners, changes));
+  }
+  if (changes.access() == before) return OkStatus();
+  return AccessWriter(ddl_).PublishAccess(*before, changes.access()->descriptor(), changes.access()->roles(),
+                                          changes.access()->types());
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,79 @@
+// TypeDdl: statements about types that users make. For one statement.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "orrery/sql/catalog/ddl/type_commands.h"
+#include "orrery/sql/catalog/ddl/view_commands.h"
+#include "sql/catalog/ddl/alteration.h"
+#include "sql/catalog/ddl/ddl_context.h"
+#include "sql/catalog/ddl_errors.h"
+
+namespace orrery::sql {
+
+class TypeDdl {
+ public:
+  static Status Execute(const DdlContext& ddl, const TypeCommand& command);
+
+ private:
+  // `access`: FindAccessForChange's.
+  TypeDdl(const DdlContext& ddl, AccessPtr access, const TypeCommand& command)
+      : ddl_(ddl), access_(std::move(access)), types_(access_->types()), command_(command) {}
+
+  Status Run();
+  Status Create();
+  Status Apply(const CreateEnum& action);
+  Status Apply(const CreateComposite&) { return Create(); }
+  Status Apply(const CreateDomain&) { return Create(); }
+  Status Apply(const AddEnumLabel& action);
+  Status Apply(const RenameEnumLabel& action);
+  Status Apply(const RenameInType& action);
+  Status Apply(const ChangeTypeOwner& action);
+  Status Apply(const ChangeTypeSchema& action);
+  Status Apply(const AlterDomain& action);      // type_ddl_domain.cc
+  Status Apply(const AlterAttributes& action);  // type_ddl_composite.cc
+  Status Apply(const DropTypes& action);        // type_ddl_drop.cc
+
+  // The type that the statement is about, to be changed. 42704 if there is none, 42809 if it is of another `kind`.
+  StatusOr<TypeDescriptor*> Target();
+  StatusOr<TypeDescriptor*> TargetOf(UserTypeKind kind);
+  // Null: there is none. Built-in types and tables' are 42809, "x is not …".
+  StatusOr<TypeDescriptor*> Find(const ParsedTypeName& name, std::string_view wanted);
+  TypeDescriptor* FindById(Oid oid);
+  Status CheckOwner(const TypeDescriptor& type) const;
+  std::string NameOf(const TypeDescriptor& type) const;
+  // 42710 for a name that a type or relation has. An array type makes room.
+  Status CheckName(DescriptorId schema, const std::string& name);
+  std::string ArrayNameFor(DescriptorId schema, const std::string& name) const;
+  bool IsTaken(DescriptorId schema, std::string_view name) const;
+
+  // type_ddl_composite.cc. `position`: in `attributes`.
+  enum class WithDependents : uint8_t { kRestrict, kCascade };
+  Status DropAttribute(TypeDescriptor& type, size_t position, WithDependents behavior);
+  Status CheckMayRetype(const TypeDescriptor& type, size_t position);
+
+  // type_ddl_drop.cc
+  struct Users {  // of a type: what DROP has to do with
+    std::vector<Dependent> dependents;
+    std::vector<std::pair<DescriptorId, TypeDescriptor>> expressions;  // tables with some that have the type
+    std::string stays;                                                 // one of these that CASCADE cannot take along
+    std::vector<AlterTableCommand> alterations;
+    DropViewsCommand views = {.views = {}, .if_exists = true, .cascade = true};
+    DropViewsCommand materialized = {.views = {}, .materialized = true, .if_exists = true, .cascade = true};
+    std::vector<Oid> types;
+  };
+  Status CollectUsers(const TypeDescriptor& type, const std::vector<TablePtr>& tables, Users& out);
+  Status DropOne(const ParsedTypeName& name, const DropTypes& action, std::vector<Oid>& dropped);
+
+  const DdlContext ddl_;
+  const AccessPtr access_;
+  std::vector<TypeDescriptor> types_;  // as they are to be
+  const TypeCommand& command_;
+  bool changes_ = false;
+};
+
+}  // namespace orrery::sql

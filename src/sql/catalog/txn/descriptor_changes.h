@@ -1,0 +1,103 @@
+// DescriptorChanges holds a transaction's uncommitted descriptor changes and the tables that it has locked. At commit
+// or rollback it releases the pins, notifies the caches and schedules the removal of data that is no longer reachable.
+// DescriptorWriter and AccessWriter validate and write the changes that are recorded here. It belongs to one
+// transaction and is not thread-safe. The arguments of its constructor must outlive it.
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "orrery/base/status.h"
+#include "orrery/base/status_or.h"
+#include "orrery/base/timestamp.h"
+#include "orrery/runtime/context.h"
+#include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/catalog/descriptor.h"
+#include "sql/catalog/txn/catalog_scope.h"
+#include "sql/catalog/txn/table_pins.h"
+
+namespace orrery::sql {
+
+class DescriptorChanges {
+ public:
+  DescriptorChanges(CatalogScope& scope, TablePins& pins) : scope_(scope), pins_(pins) {}
+
+  struct Change {
+    TablePtr before;             // null if the relation is created
+    TablePtr after;              // null if it is dropped
+    bool starts_empty = false;   // `after` has a new storage ID and no rows yet
+    AccessPtr access = nullptr;  // set instead of the relations if roles, schemas or types change
+    bool MakesStorage() const { return after && (!before || before->descriptor.storage != after->descriptor.storage); }
+  };
+  bool empty() const { return changes_.empty(); }
+  size_t size() const { return changes_.size(); }
+  void Record(Change change) { changes_.push_back(std::move(change)); }
+  // Marks a new relation as locked out, since no other transaction can be using it.
+  void NoteCreated(DescriptorId relation) { drained_.emplace_back(relation, Timestamp()); }
+  void NoteCreatedType(DescriptorId type) { created_types_.push_back(type); }
+  bool IsCreatedType(DescriptorId type) const { return std::ranges::count(created_types_, type) > 0; }
+  // Exempts the rows under this storage ID from removal at rollback.
+  void KeepStorage(DescriptorId storage) { kept_storages_.insert(storage); }
+
+  // The relations whose descriptors are locked, but which other transactions may still be using.
+  const std::vector<TablePtr>& loaded() const { return loaded_; }
+  void NoteLoaded(const TablePtr& table) { loaded_.push_back(table); }
+  // Returns whether the relation was among them.
+  bool ForgetLoaded(DescriptorId id);
+  // Has lookups return this version of a table that is locked out and unchanged.
+  void NoteLocked(const TablePtr& table) { locked_.push_back(table); }
+  // The same, unless the transaction already has a version under that name.
+  void KeepLocked(const TablePtr& table);
+  // The version that the transaction has changed or locked out: null if it was dropped, absent if there is none.
+  std::optional<TablePtr> FindOwn(DescriptorId id) const;
+  // Encodes a descriptor in the form that the cluster version allows.
+  std::string Encode(TableDescriptor descriptor) const;
+
+  // Null unless the transaction has changed roles, schemas or types.
+  AccessPtr OwnAccess() const;
+  // Databases and schemas, with the transaction's own changes.
+  const Access& Names() const;
+  // The latest change that affects this name, or null. `table` receives what the name refers to after it.
+  const Change* OwnChange(DescriptorId schema, std::string_view name, TablePtr& table) const;
+  void OnCommitted();
+  void RollBackChanges(size_t change_count);
+  bool IsNewStorage(const Table& table, size_t change_count) const;
+  Status NoteRowsBeside(const runtime::Context& context, const Table& table);
+  void OnRolledBack(CatalogTxn::End end);
+  TablePtr FindLocked(DescriptorId schema, std::string_view name) const;
+  // Writes the descriptor, whose intent blocks new users, and waits until no other transaction uses the table. This is
+  // the equivalent of PostgreSQL's ACCESS EXCLUSIVE lock.
+  Status LockOut(const runtime::Context& context, const Table& table);
+  // When the last other user left a table that is locked out; zero if it is new or not locked out.
+  Timestamp DrainedAt(DescriptorId id) const;
+  bool HasTemporary(std::string_view relation) const;
+  StatusOr<std::string> DescribeChanges() const;
+  void LeaveChanges();
+  Status TakeChanges(std::string_view described);
+
+ private:
+  // Resets the state at the end of the transaction and returns its changes.
+  std::vector<Change> Finish();
+  void ClearIndexes(const Table& from, const Table& to);
+  void Announce(const std::vector<Change>& changes);
+  void GiveUp(const Table& table);
+  Status WriteDescriptor(const runtime::Context& context, const TableDescriptor& descriptor);
+  void AdoptTemporary();
+
+  CatalogScope& scope_;
+  TablePins& pins_;
+  std::vector<Change> changes_;
+  std::vector<std::pair<DescriptorId, Timestamp>> drained_;  // locked-out tables, and when their last user left
+  std::vector<TablePtr> locked_;
+  std::vector<TablePtr> loaded_;
+  std::set<DescriptorId> kept_storages_;
+  std::vector<DescriptorId> created_types_;
+};
+
+}  // namespace orrery::sql

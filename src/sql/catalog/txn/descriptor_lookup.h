@@ -1,0 +1,88 @@
+// DescriptorLookup finds relations by name or id, the transaction's own versions first. Queries use leased descriptors
+// (FindTable); schema changes read and lock the stored ones (LoadForChange, LoadById). Methods that CatalogTxn also has
+// follow its contract. It belongs to one transaction and is not thread-safe. The arguments of its constructor must
+// outlive it.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "orrery/base/status_or.h"
+#include "orrery/base/timestamp.h"
+#include "orrery/runtime/context.h"
+#include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/catalog/ddl/sequence_ddl.h"
+#include "orrery/sql/catalog/descriptor.h"
+#include "sql/catalog/access/privilege_checks.h"
+#include "sql/catalog/records.h"
+#include "sql/catalog/relations.h"
+#include "sql/catalog/txn/catalog_scope.h"
+#include "sql/catalog/txn/descriptor_changes.h"
+#include "sql/catalog/txn/schema_lookup.h"
+#include "sql/catalog/txn/table_pins.h"
+
+namespace orrery::sql {
+
+struct FoundIndex {
+  TablePtr table;  // null if there is no such index
+  DescriptorId id;
+};
+
+class DescriptorLookup {
+ public:
+  DescriptorLookup(CatalogScope& scope, TablePins& pins, DescriptorChanges& changes, SchemaLookup& schemas,
+                   PrivilegeChecks& privileges)
+      : scope_(scope), pins_(pins), changes_(changes), schemas_(schemas), privileges_(privileges) {}
+
+  StatusOr<TableUse> FindTable(const runtime::Context& context, std::string_view schema, std::string_view name);
+  StatusOr<TableUse> FindTableById(const runtime::Context& context, DescriptorId id);
+  StatusOr<std::vector<TablePtr>> ListTables(const runtime::Context& context);
+  // The relations of all databases.
+  StatusOr<std::vector<TablePtr>> ListAllTables(const runtime::Context& context);
+  StatusOr<RelationsPtr> FindRelations(const runtime::Context& context);
+  bool Use(const std::vector<TableUse>& uses);
+  // The record of the name in the schema; its id is zero if there is none.
+  StatusOr<NamespaceRecord> FindRelation(const runtime::Context& context, std::string_view schema,
+                                         std::string_view name);
+  // LoadFrom, LoadById and LoadForChange return a relation as the transaction sees it, or null, and lock its
+  // descriptor.
+  StatusOr<TablePtr> LoadFrom(const runtime::Context& context, std::string_view schema, std::string_view name);
+  StatusOr<TablePtr> LoadById(const runtime::Context& context, DescriptorId id);
+  // Locks out a relation that was loaded but not changed, and returns it; null if there is none. The lock on its
+  // descriptor would block a new lease, which is acquired by a separate transaction.
+  StatusOr<TablePtr> TakeLoaded(const runtime::Context& context, DescriptorId id);
+  StatusOr<TablePtr> LoadForChange(const runtime::Context& context, const TableName& name);
+  StatusOr<TableUse> FindTableForChange(const runtime::Context& context, std::string_view schema,
+                                        std::string_view name);
+  StatusOr<FoundIndex> FindIndexForChange(const runtime::Context& context, const TableName& name);
+  StatusOr<DescriptorId> FindIndex(const runtime::Context& context, std::string_view schema, std::string_view name);
+  // Like ListAllTables, including those committed after the transaction's snapshot.
+  StatusOr<std::vector<TablePtr>> LatestTables(const runtime::Context& context);
+  // "table t" as in messages, schema-qualified unless the search path finds it.
+  std::string Described(const runtime::Context& context, const Table& relation);
+  StatusOr<TablePtr> LockTable(const runtime::Context& context, std::string_view schema, std::string_view name,
+                               Privileges any);
+  // Discards the result that FindRelations has cached.
+  void ForgetRelations() { relations_ = {}; }
+
+ private:
+  StatusOr<TableUse> FindIn(const runtime::Context& context, std::string_view schema, std::string_view name);
+  // Whether the transaction's snapshot predates rows that were bulk loaded into the table.
+  bool SnapshotIsOlder(const Table& table) const;
+  // The table as such a snapshot may use it.
+  StatusOr<TableUse> AsOfSnapshot(const runtime::Context& context, TableUse use);
+
+  CatalogScope& scope_;
+  TablePins& pins_;
+  DescriptorChanges& changes_;
+  SchemaLookup& schemas_;
+  PrivilegeChecks& privileges_;
+  struct Listed {
+    RelationsPtr found;
+    Timestamp at;  // the read timestamp of the transaction
+    size_t change_count = 0;
+  } relations_;  // the last result of FindRelations
+};
+
+}  // namespace orrery::sql

@@ -1,0 +1,48 @@
+// SchemaLookup resolves the names of schemas and types and provides roles and privileges, as a transaction sees them
+// with its own changes. It belongs to one transaction and is not thread-safe. The arguments of its constructor must
+// outlive it.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "orrery/base/status.h"
+#include "orrery/base/status_or.h"
+#include "orrery/runtime/context.h"
+#include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/catalog/ddl/ddl.h"
+#include "orrery/sql/catalog/ddl/sequence_ddl.h"
+#include "orrery/sql/catalog/descriptor.h"
+#include "sql/catalog/txn/catalog_scope.h"
+#include "sql/catalog/txn/descriptor_changes.h"
+
+namespace orrery::sql {
+
+class SchemaLookup {
+ public:
+  SchemaLookup(const CatalogScope& scope, const DescriptorChanges& changes) : scope_(scope), changes_(changes) {}
+
+  const Access& Names() const { return changes_.Names(); }
+  const TemporarySchema* temporary() const { return scope_.temporary(); }
+  // FindTypeNamed for the current role; defined with it in type_names.cc.
+  StatusOr<Oid> FindType(const runtime::Context& context, std::string_view schema, std::string_view name);
+
+  StatusOr<AccessPtr> FindAccess(const runtime::Context& context);
+  // Zero if the current database has no such schema.
+  DescriptorId FindSchema(std::string_view name) const;
+  std::string SchemaNameOf(DescriptorId id) const;
+  bool IsOfDatabase(const TableDescriptor& relation) const;
+  std::vector<std::string> SearchPath() const;
+  // 3F000 if the schema is missing, otherwise 42P01.
+  Status NoTable(const TableName& name) const;
+  // Whether IF EXISTS skips the name because its schema is missing. 3F000 without IF EXISTS.
+  StatusOr<bool> SkipsSchema(const TableName& name, bool if_exists, DdlResult& result) const;
+
+ private:
+  const CatalogScope& scope_;
+  const DescriptorChanges& changes_;
+};
+
+}  // namespace orrery::sql

@@ -1,0 +1,60 @@
+// DependencyGraph reads and writes the records of which objects depend on which (docs/formats/catalog.md). They are
+// written with the dependent object, so creating a view changes no other descriptor. A command that drops or alters an
+// object reads them after it has locked the object out. An instance serves one command, in one task.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "orrery/base/status.h"
+#include "orrery/base/status_or.h"
+#include "orrery/runtime/context.h"
+#include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/catalog/descriptor.h"
+#include "sql/catalog/ddl/ddl_context.h"
+#include "sql/catalog/txn/catalog_scope.h"
+
+namespace orrery::sql {
+
+struct CreateViewCommand;
+
+// A view that depends on a relation or a column.
+struct ViewDependent {
+  TablePtr view;
+  std::string on;  // "table t", "column a of table t"
+};
+
+// A column whose default uses a sequence.
+struct SequenceDefault {
+  TablePtr sequence;
+  TablePtr table;
+  uint32_t column_id = 0;
+  std::string column;
+};
+
+class DependencyGraph {
+ public:
+  explicit DependencyGraph(const DdlContext& ddl) : ddl_(ddl) {}
+
+  // Replaces the dependencies of `dependent`. The caller must have locked or pinned the needed objects.
+  Status WriteNeeds(DescriptorId dependent, const std::vector<CatalogReader::Dependency>& needs);
+  // The same for the relations that a table's checks and policies name, and for those that a view uses.
+  Status NoteNeeds(const TableDescriptor* before, const TableDescriptor& after);
+  Status NoteNeeds(DescriptorId view, const CreateViewCommand& command);
+  // The direct dependents of an object, which must be locked out.
+  StatusOr<std::vector<CatalogReader::Dependency>> FindDependents(DescriptorId needed);
+  // The views that depend on the relations, or on one column (0: any), recursively and in PostgreSQL's order. With
+  // `cascade` they are locked out.
+  StatusOr<std::vector<ViewDependent>> ViewsOn(const std::vector<TablePtr>& relations, uint32_t column, bool cascade);
+  StatusOr<std::vector<SequenceDefault>> DefaultsOf(const std::vector<TablePtr>& sequences);
+
+ private:
+  const DdlContext ddl_;
+};
+
+// Implements CatalogReader::ListDependencies.
+StatusOr<std::vector<CatalogReader::Dependency>> ReadDependencies(const runtime::Context& context,
+                                                                  const CatalogScope& scope);
+
+}  // namespace orrery::sql

@@ -1,0 +1,31 @@
+// AbsentObjects runs DROP for kinds of objects that this server does not support. Scripts often drop an object with
+// IF EXISTS before creating it, which yields a notice, as in PostgreSQL. It belongs to one session. Not thread-safe.
+#pragma once
+
+#include <string>
+
+#include "orrery/sql/parser/parsed_sessions.h"
+#include "orrery/sql/session/client_session.h"
+
+namespace orrery::sql {
+
+class SessionCatalog;
+struct SessionState;
+
+class AbsentObjects {
+ public:
+  AbsentObjects(SessionState& state, SessionCatalog& catalog) : state_(state), catalog_(catalog) {}
+  // 42704, 42883 or 42P01 without IF EXISTS. 0A000: it is built in.
+  Status Drop(const DropAbsent& statement, ResultSink& sink);
+
+ private:
+  // kNotFound, unless it is built in.
+  Status Missing(const DropAbsent& statement, const DropAbsent::Object& object);
+  Status MissingOnTable(const DropAbsent& statement, const DropAbsent::Object& object);
+  Status MissingRoutine(const DropAbsent& statement, const DropAbsent::Object& object);
+
+  SessionState& state_;
+  SessionCatalog& catalog_;
+};
+
+}  // namespace orrery::sql

@@ -1,0 +1,35 @@
+// TriggerCommands runs ALTER TABLE … ENABLE and DISABLE TRIGGER. PostgreSQL enforces foreign keys with triggers, so
+// DISABLE TRIGGER ALL turns enforcement off for one table, and session_replication_role = replica for all tables.
+// Unlike in PostgreSQL, the command affects only the session that this object belongs to. Not thread-safe.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "orrery/sql/exec/foreign_keys.h"
+#include "orrery/sql/parser/parsed_sessions.h"
+#include "sql/session/settings/settings.h"
+
+namespace orrery::sql {
+
+class SessionCatalog;
+class SessionRoles;
+struct SessionState;
+
+// Removes the foreign key checks and actions that the settings disable.
+void RemoveDisabledChecks(const Settings& settings, std::vector<ForeignKeyWork>& work);
+
+class TriggerCommands {
+ public:
+  TriggerCommands(SessionState& state, SessionRoles& roles, SessionCatalog& catalog)
+      : state_(state), roles_(roles), catalog_(catalog) {}
+
+  Status Run(const SwitchTriggers& statement);
+
+ private:
+  SessionState& state_;
+  SessionRoles& roles_;
+  SessionCatalog& catalog_;
+};
+
+}  // namespace orrery::sql

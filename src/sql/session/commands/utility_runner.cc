@@ -1,0 +1,292 @@
+#include "sql/session/commands/utility_runner.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "orrery/base/status_or.h"
+#include "orrery/kv/client/database.h"
+#include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/catalog/ddl/ddl.h"
+#include "orrery/sql/catalog/ddl/view_commands.h"
+#include "orrery/sql/catalog/names.h"
+#include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/type_names.h"
+#include "orrery/sql/parser/parsed_sessions.h"
+#include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/session/client_session.h"
+#include "sql/session/commands/absent_objects.h"
+#include "sql/session/commands/extension_commands.h"
+#include "sql/session/commands/trigger_commands.h"
+#include "sql/session/portals/cursor_runner.h"
+#include "sql/session/portals/portal.h"
+#include "sql/session/portals/portal_set.h"
+#include "sql/session/runner/plan_cache.h"
+#include "sql/session/runner/session_foreign_keys.h"
+#include "sql/session/runner/statement_compiler.h"
+#include "sql/session/runner/statement_runner.h"
+#include "sql/session/session_catalog.h"
+#include "sql/session/session_locks.h"
+#include "sql/session/session_names.h"
+#include "sql/session/session_notifications.h"
+#include "sql/session/session_roles.h"
+#include "sql/session/session_sequences.h"
+#include "sql/session/session_state.h"
+#include "sql/session/settings/setting_commands.h"
+#include "sql/session/stats/session_statistics.h"
+#include "sql/session/transaction.h"
+#include "sql/session/transaction/commit.h"
+#include "sql/session/transaction/current_transaction.h"
+#include "sql/session/transaction/transaction_controller.h"
+#include "sql/session/transaction/two_phase_commit.h"
+
+namespace orrery::sql {
+
+namespace {
+
+// As in PostgreSQL, any one of these privileges is sufficient.
+Privileges NeededFor(TableLockMode mode) {
+  if (mode == TableLockMode::kAccessShare) return privilege::kSelect;
+  const Privileges changes = privilege::kUpdate | privilege::kDelete | privilege::kTruncate;
+  return mode == TableLockMode::kRowExclusive ? changes | privilege::kInsert : changes;
+}
+
+}  // namespace
+
+StatusOr<Progress> UtilityRunner::RunUtility(const CompiledStatement& compiled, Commit commit, ResultSink& sink) {
+  const ParsedNode& node = compiled.parsed->node;
+  std::string tag(compiled.command);
+  Status status;
+  if (const auto* t = std::get_if<ParsedTransaction>(&node)) {
+    RETURN_IF_ERROR(RunTransactionCommand(*t, sink));
+    return Progress::kDone;
+  } else if (const auto* set = std::get_if<ParsedSet>(&node)) {
+    // The change must be undone if a later statement of the pipeline fails.
+    if (commit == Commit::kLater && transaction_.state() == SessionTransaction::State::kNone)
+      transaction_.BeginTransaction(SessionTransaction::State::kImplicit);
+    status = setting_commands_.RunSet(*set, sink);
+    bool reset = set->kind == ParsedSet::Kind::kReset || set->kind == ParsedSet::Kind::kResetAll;
+    tag = reset ? "RESET" : "SET";
+  } else if (const auto* show = std::get_if<ParsedShow>(&node)) {
+    status = setting_commands_.RunShow(*show, sink);
+    tag = "SHOW";
+  } else if (const auto* prepare = std::get_if<ParsedPrepare>(&node)) {
+    status = RunPrepare(*prepare);
+    tag = "PREPARE";
+  } else if (const auto* deallocate = std::get_if<ParsedDeallocate>(&node)) {
+    status = portal_set_.RunDeallocate(*deallocate);
+    tag = deallocate->name.empty() ? "DEALLOCATE ALL" : "DEALLOCATE";
+  } else if (const auto* declare = std::get_if<ParsedDeclareCursor>(&node)) {
+    status = cursors_.RunDeclare(*declare);
+    tag = "DECLARE CURSOR";
+  } else if (const auto* fetch = std::get_if<ParsedFetch>(&node)) {
+    RETURN_IF_ERROR(cursors_.RunFetch(*fetch, sink));
+    return Progress::kDone;
+  } else if (const auto* close = std::get_if<ParsedClose>(&node)) {
+    status = portal_set_.RunClose(*close);
+    tag = close->cursor.empty() ? "CLOSE CURSOR ALL" : "CLOSE CURSOR";
+  } else if (const auto* constraints = std::get_if<ParsedSetConstraints>(&node)) {
+    status = SetConstraints(*constraints, sink);
+  } else if (const auto* discard = std::get_if<ParsedDiscard>(&node)) {
+    status = RunDiscard(*discard, sink);
+  } else if (const auto* vacuum = std::get_if<ParsedVacuum>(&node)) {
+    ASSIGN_OR_RETURN(tag, analyzer_.Run(*vacuum, sink));
+  } else if (const auto* about = std::get_if<SessionStatementPtr>(&node)) {
+    transaction_.NeedTransaction();
+    status = RunSessionStatement(**about, sink);
+  } else if (!std::holds_alternative<ParsedCheckpoint>(node)) {
+    status = UnsupportedError(compiled.command);
+  }
+  RETURN_IF_ERROR(status);
+  state_.SendNotes(sink);
+  sink.CommandComplete(tag);
+  return Progress::kDone;
+}
+
+Status UtilityRunner::RunTransactionCommand(const ParsedTransaction& node, ResultSink& sink) {
+  using Kind = ParsedTransaction::Kind;
+  switch (node.kind) {
+    case Kind::kPrepare: return two_phase_.Prepare(node.prepared, sink);
+    case Kind::kCommitPrepared:
+    case Kind::kRollbackPrepared: return two_phase_.End(node, sink);
+    default: return controller_.RunTransaction(node, sink);
+  }
+}
+
+Status UtilityRunner::RunPrepare(const ParsedPrepare& node) {
+  if (portal_set_.statements().contains(node.name)) {
+    return {Code::kAlreadyExists, "42P05", "prepared statement \"" + node.name + "\" already exists"};
+  }
+  std::vector<Oid> declared;
+  for (const ParsedTypeName& type : node.parameter_types) {
+    const TypeInfo* info = type.names.empty() ? nullptr : FindTypeByName(type.names.back());
+    if (info == nullptr && !type.names.empty()) {
+      const std::string schema = type.names.size() > 1 ? type.names[type.names.size() - 2] : "";
+      ASSIGN_OR_RETURN(const Oid made,
+                       FindTypeNamed(state_.context, catalog_.Get(), roles_.acting(), schema, type.names.back()));
+      info = FindType(made);
+    }
+    if (info != nullptr && type.array_dimensions > 0 && info->element == oid::kInvalid)
+      info = FindType(info->array_oid);
+    if (info == nullptr) {
+      return {Code::kNotFound, "42704",
+              "type \"" + (type.names.empty() ? "" : type.names.back()) + "\" does not exist"};
+    }
+    declared.push_back(info->oid);
+  }
+  // The cache key is the text of the inner statement, not that of the PREPARE.
+  std::string text(node.statement->text());
+  ASSIGN_OR_RETURN(CompiledStatementPtr inner, compiler_.CompileParsed(node.statement, "PREPARE " + text, declared));
+  portal_set_.statements().emplace(node.name, Prepared{.compiled = std::move(inner),
+                                                       .text = *node.statement->source,
+                                                       .created = state_.eval.statement_time,
+                                                       .from_sql = true});
+  return OkStatus();
+}
+
+Status UtilityRunner::RunDiscard(const ParsedDiscard& node, ResultSink& sink) {
+  switch (node.kind) {
+    case ParsedDiscard::Kind::kPlans:
+      for (auto& [name, prepared] : portal_set_.statements()) {
+        auto stale = std::make_shared<CompiledStatement>(*prepared.compiled);  // other sessions may share it
+        stale->names.clear();
+        prepared.compiled = std::move(stale);
+      }
+      return OkStatus();
+    case ParsedDiscard::Kind::kSequences: sequences_.Discard(); return OkStatus();
+    case ParsedDiscard::Kind::kTemp: return DiscardTemporary(sink);
+    case ParsedDiscard::Kind::kAll: break;
+  }
+  if (transaction_.in_block() || state_.IsAmongOthers())
+    return {Code::kFailedPrecondition, "25001", "DISCARD ALL cannot run inside a transaction block"};
+  if (transaction_.state() != SessionTransaction::State::kNone)
+    return {Code::kFailedPrecondition, "25001", "DISCARD ALL cannot be executed within a pipeline"};
+  RETURN_IF_ERROR(state_.settings.Reset("session_authorization"));
+  state_.settings.ResetAll();
+  state_.AdoptFormat();
+  portal_set_.statements().clear();
+  sequences_.Discard();
+  RETURN_IF_ERROR(locks_.UnlockAll());
+  RETURN_IF_ERROR(notifications_.Unlisten(""));
+  notifications_.End(state_.context, Timestamp());  // commits immediately
+  (void)state_.slot->TakeNotifications();
+  RETURN_IF_ERROR(portal_set_.RunClose(ParsedClose{}));
+  catalog_.ReleaseCatalog();
+  return state_.shared.services.catalog.DropTemporary(state_.context, names_.temporary());
+}
+
+Status UtilityRunner::DiscardTemporary(ResultSink& sink) {
+  if (!names_.temporary().id) return OkStatus();
+  return controller_.WithRetries(Commit::kLater, &sink, [&](kv::Txn&) { return DropTemporaryRelations(); });
+}
+
+Status UtilityRunner::DropTemporaryRelations() {
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, catalog_.Get().ListTables(state_.context));
+  DropViewsCommand views{.views = {}, .materialized = false, .if_exists = true, .cascade = true};
+  DropTablesCommand tables{.tables = {}, .if_exists = true, .cascade = true};
+  DropSequencesCommand sequences{.sequences = {}, .if_exists = true, .cascade = true};
+  for (const TablePtr& relation : relations) {
+    if (!relation->descriptor.temporary) continue;
+    auto& names = relation->is_view() ? views.views : relation->is_sequence() ? sequences.sequences : tables.tables;
+    names.push_back({"pg_temp", relation->name()});
+  }
+  RETURN_IF_ERROR(portal_set_.CheckNotInUse(tables));
+  std::vector<DdlCommand> commands;
+  if (!views.views.empty()) commands.emplace_back(std::make_shared<const ViewCommand>(ViewCommand{std::move(views)}));
+  if (!tables.tables.empty()) commands.emplace_back(std::move(tables));
+  if (!sequences.sequences.empty()) commands.emplace_back(std::move(sequences));
+  CatalogTxn& catalog = catalog_.Get();
+  catalog.SetRole(kRoleOid);  // the session owns them, whichever role created them; Get() resets this
+  for (const DdlCommand& command : commands) {
+    DdlResult unreported;
+    RETURN_IF_ERROR(catalog.RunDdl(state_.context, command, unreported));
+  }
+  return OkStatus();
+}
+
+Status UtilityRunner::RunSessionStatement(const SessionStatement& statement, ResultSink& sink) {
+  if (const auto* listen = std::get_if<Listen>(&statement.action)) return notifications_.Listen(listen->channel);
+  if (const auto* unlisten = std::get_if<Unlisten>(&statement.action))
+    return notifications_.Unlisten(unlisten->channel);
+  if (const auto* notify = std::get_if<Notify>(&statement.action))
+    return notifications_.Notify(notify->channel, notify->payload);
+  if (const auto* triggers = std::get_if<SwitchTriggers>(&statement.action)) return triggers_.Run(*triggers);
+  if (const auto* lock = std::get_if<LockTables>(&statement.action)) return RunLockTables(*lock, sink);
+  if (const auto* absent = std::get_if<DropAbsent>(&statement.action)) return absent_objects_.Drop(*absent, sink);
+  return extensions_.Run(statement, sink);
+}
+
+// A table that a transaction uses cannot be dropped until it ends, which satisfies the three weakest modes. The other
+// modes lock the table exclusively, because readers cannot be distinguished from writers.
+Status UtilityRunner::RunLockTables(const LockTables& node, ResultSink& sink) {
+  constexpr Duration kNoPatience = 250ms;  // for NOWAIT: time for idle nodes to release their descriptor leases
+  if (!transaction_.in_block() && !state_.IsAmongOthers()) {
+    return {Code::kFailedPrecondition, "25P01", "LOCK TABLE can only be used in transaction blocks"};
+  }
+  const Privileges any = NeededFor(node.mode);
+  const auto lock = [&](const ParsedTableName& name) -> StatusOr<TablePtr> {
+    CatalogTxn& catalog = catalog_.Get();
+    if (node.nowait) catalog.SetLockTimeout(kNoPatience);
+    if (node.mode > TableLockMode::kRowExclusive) return catalog.LockTable(state_.context, name.schema, name.name, any);
+    ASSIGN_OR_RETURN(const TableUse use, catalog.FindTable(state_.context, name.schema, name.name));
+    if (!use.table) return TablePtr();
+    ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
+    if ((TablePrivileges(*known, roles_.acting(), *use.table).held & any) != 0) return use.table;
+    return PermissionDenied(KindName(*use.table), use.table->name());
+  };
+  return controller_.WithRetries(Commit::kLater, &sink, [&](kv::Txn&) -> Status {
+    for (const ParsedTableName& name : node.tables) {
+      const StatusOr<TablePtr> table = lock(name);
+      if (!table.ok() && node.nowait && table.status().sqlstate() == "55P03") {
+        return {Code::kAborted, "55P03", "could not obtain lock on relation \"" + name.name + "\""};
+      }
+      RETURN_IF_ERROR(table.status());
+      const std::string full = name.schema.empty() ? name.name : name.schema + "." + name.name;
+      if (!*table) return {Code::kNotFound, "42P01", "relation \"" + full + "\" does not exist"};
+      if ((*table)->is_sequence()) {
+        return Status(Code::kInvalidArgument, "42809", "cannot lock relation \"" + name.name + "\"")
+            .WithDetail("This operation is not supported for sequences.");
+      }
+    }
+    return OkStatus();
+  });
+}
+
+Status UtilityRunner::SetConstraints(const ParsedSetConstraints& node, ResultSink& sink) {
+  SessionTransaction& transaction = transaction_;
+  if (!transaction.in_block() && !state_.IsAmongOthers())
+    state_.Warn(sink, Severity::kWarning, "25P01", "SET CONSTRAINTS can only be used in transaction blocks");
+  std::vector<DeferredKeys::Mode> modes;
+  std::vector<TablePtr> tables;
+  if (node.names.empty()) {
+    modes.push_back({{}, node.deferred});
+  } else {
+    ASSIGN_OR_RETURN(tables, catalog_.Get().ListTables(state_.context));
+  }
+  for (const ParsedTableName& name : node.names) {
+    bool is_found = false;
+    const size_t before = modes.size();
+    for (const TablePtr& table : tables) {
+      if (!name.schema.empty() && name.schema != table->schema_name) continue;
+      is_found = is_found || HasConstraint(table->descriptor, name.name);
+      for (const ForeignKeyDescriptor& key : table->descriptor.foreign_keys)
+        if (key.name == name.name && key.deferrable) modes.push_back({key.id, node.deferred});
+      for (const IndexDescriptor& index : table->descriptor.indexes)
+        if (index.name == name.name && index.is_deferrable()) modes.push_back({index.id, node.deferred});
+    }
+    if (!is_found) return {Code::kNotFound, "42704", "constraint \"" + name.name + "\" does not exist"};
+    if (node.deferred && modes.size() == before)
+      return {Code::kInvalidArgument, "42809", "constraint \"" + name.name + "\" is not deferrable"};
+  }
+  if (transaction.state() == SessionTransaction::State::kNone) return OkStatus();
+  auto& all = transaction.deferred.modes;
+  all.insert(all.end(), modes.begin(), modes.end());
+  if (node.deferred || transaction.deferred.work.empty()) return OkStatus();
+  return controller_.WithRetries(Commit::kLater, nullptr, [&](kv::Txn&) {
+    return runner_.foreign_keys().SettleDeferred(ForeignKeyEnforcer::Deferred::kNoMore);
+  });
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,348 @@
+#include "sql/session/copy/copy_runner.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "orrery/base/status_or.h"
+#include "orrery/kv/api/errors.h"
+#include "orrery/kv/client/database.h"
+#include "orrery/kv/client/loader.h"
+#include "orrery/sql/binder/bound_statement.h"
+#include "orrery/sql/catalog/virtual_table.h"
+#include "orrery/sql/exec/copy_binary.h"
+#include "orrery/sql/exec/copy_format.h"
+#include "orrery/sql/exec/executor.h"
+#include "orrery/sql/exec/foreign_keys.h"
+#include "orrery/sql/exec/loaded_blocks.h"
+#include "orrery/sql/exec/memory.h"
+#include "orrery/sql/optimizer/physical_changes.h"
+#include "orrery/sql/session/client_session.h"
+#include "orrery/sql/types/text_io.h"
+#include "sql/session/runner/plan_cache.h"
+#include "sql/session/runner/privilege_checker.h"
+#include "sql/session/runner/session_foreign_keys.h"
+#include "sql/session/runner/statement_compiler.h"
+#include "sql/session/runner/statement_runner.h"
+#include "sql/session/session_state.h"
+#include "sql/session/transaction.h"
+#include "sql/session/transaction/commit.h"
+#include "sql/session/transaction/current_transaction.h"
+#include "sql/session/transaction/transaction_controller.h"
+
+namespace orrery::sql {
+
+namespace {
+
+// The size of a block of encoded rows, and the amount of input converted between two checks of that size.
+constexpr uint64_t kBlockBytes = uint64_t{4} << 20;
+constexpr uint64_t kRunBytes = uint64_t{256} << 10;
+
+// Values of reg* types are looked up in the transaction.
+bool NamesObjects(const std::vector<Type>& types) {
+  return std::any_of(types.begin(), types.end(), [](const Type& type) { return IsOidType(type.oid); });
+}
+
+class CopyOutSink final : public RowSink {
+ public:
+  CopyOutSink(ResultSink& sink, const BoundCopy& copy, const FormatContext& format, Encoding client)
+      : sink_(sink),
+        formatter_(copy.options, copy.column_names, copy.column_types),
+        types_(copy.column_types),
+        format_(format),
+        encoding_(copy.options.encoding.value_or(client)),
+        binary_(copy.options.format == CopyFormat::kBinary) {}
+  Status Row(std::span<const Datum> values) override {
+    if (binary_) {
+      RETURN_IF_ERROR(AppendCopyBinaryRow(values, types_, encoding_, bytes_));
+      return SendBinary();
+    }
+    bytes_.clear();
+    formatter_.AppendRow(values, format_, bytes_);
+    return SendText();
+  }
+  Status CopyOut(std::string_view bytes) override { return sink_.CopyOut(bytes); }
+
+  Status Begin() {
+    bytes_.clear();
+    if (binary_) {  // clients expect the header in the same message as the first row
+      AppendCopyBinaryHeader(bytes_);
+      return OkStatus();
+    }
+    formatter_.AppendHeader(bytes_);
+    return bytes_.empty() ? OkStatus() : SendText();
+  }
+  Status End() {
+    if (!binary_) return OkStatus();
+    AppendCopyBinaryEnd(bytes_);
+    return SendBinary();
+  }
+
+ private:
+  Status SendBinary() {
+    const Status status = sink_.CopyOut(bytes_);
+    bytes_.clear();
+    return status;
+  }
+  Status SendText() {
+    if (encoding_ == Encoding::kUtf8) return sink_.CopyOut(bytes_);
+    encoded_.clear();
+    RETURN_IF_ERROR(AppendEncoded(bytes_, encoding_, encoded_));
+    return sink_.CopyOut(encoded_);
+  }
+
+  ResultSink& sink_;
+  const CopyFormatter formatter_;
+  const std::vector<Type>& types_;
+  const FormatContext& format_;
+  const Encoding encoding_;
+  const bool binary_;
+  std::string bytes_;
+  std::string encoded_;
+};
+
+}  // namespace
+
+StatusOr<Progress> CopyRunner::StartCopy(const CompiledStatementPtr& compiled, Commit commit, ResultSink& sink) {
+  const auto& copy = std::get<BoundCopy>(compiled->bound->node);
+  if (!copy.from) {
+    RETURN_IF_ERROR(RunCopyOut(*compiled, copy, commit, sink));
+    return Progress::kDone;
+  }
+  RETURN_IF_ERROR(transaction_.CheckWritable(PlanOf(*compiled->plan)));
+  kv::Txn& txn = transaction_.OpenTxn();
+  if (transaction_.isolation == kv::IsolationLevel::kReadCommitted) txn.BeginStatement();
+  ++transaction_.statements_run;
+  copy_in_.emplace(state_.shared.limits.statement_memory_bytes, state_.memory);
+  copy_in_->compiled = compiled;
+  const bool binary = copy.options.format == CopyFormat::kBinary;
+  if (binary) {
+    copy_in_->parser = std::make_unique<CopyBinaryParser>(copy.column_names.size());
+  } else {
+    copy_in_->parser =
+        std::make_unique<CopyParser>(copy.options, copy.column_names, state_.settings.hot().client_encoding);
+  }
+  copy_in_->has_filter = std::get<ParsedCopy>(compiled->parsed->node).where != nullptr;
+  copy_in_->beside = transaction_.MayCopyBeside(*PlanOf(*compiled->plan).root->As<PhysicalInsert>().table);
+  copy_in_->pipelined = copy_in_->beside || (MakesRowsAlone(*compiled->plan) && !NamesObjects(copy.column_types));
+  if (!copy_in_->beside) transaction_.NoteWrites(PlanOf(*compiled->plan));
+  sink.StartCopyIn(copy.column_names.size(), binary ? 1 : 0);
+  return Progress::kCopyIn;
+}
+
+Status CopyRunner::AppendInput(std::string_view bytes) {
+  copy_in_->parser->Append(bytes);
+  RETURN_IF_ERROR(HoldCopyMemory());
+  return ReadCopyRows();
+}
+
+StatusOr<uint64_t> CopyRunner::FinishInput() {
+  copy_in_->parser->Finish();
+  RETURN_IF_ERROR(ReadCopyRows());
+  RETURN_IF_ERROR(FinishCopyRows());
+  const uint64_t rows = copy_in_->row_count;
+  if (copy_in_->beside && rows > 0) RETURN_IF_ERROR(transaction_.catalog->NoteRowsBeside(state_.context, CopyTable()));
+  runner_.NoteChanges(PlanOf(*copy_in_->compiled->plan), rows);
+  copy_in_.reset();
+  return rows;
+}
+
+Status CopyRunner::AtCurrentLine(const Status& status) const {
+  return CopyErrorAt(status, "line " + std::to_string(copy_in_->parser->open_line_number()));
+}
+
+Status CopyRunner::RunCopyOut(const CompiledStatement& compiled, const BoundCopy& copy, Commit commit,
+                              ResultSink& sink) {
+  RETURN_IF_ERROR(transaction_.CheckWritable(PlanOf(*compiled.plan)));
+  sink.StartCopyOut(copy.column_names.size(), copy.options.format == CopyFormat::kBinary ? 1 : 0);
+  CopyOutSink lines(sink, copy, state_.eval.format, state_.settings.hot().client_encoding);
+  RETURN_IF_ERROR(lines.Begin());
+  bool alone = commit == Commit::kWithStatement && transaction_.state() == SessionTransaction::State::kNone;
+  uint64_t rows = 0;
+  RETURN_IF_ERROR(
+      controller_.WithRetries(alone ? Commit::kWithStatement : Commit::kLater, &sink, [&](kv::Txn& txn) -> Status {
+        MemoryAccount memory = state_.NewStatementMemory();
+        transaction_.NoteWrites(PlanOf(*compiled.plan));
+        ExecEnv env = runner_.MakeEnv({}, &txn, memory);
+        ForeignKeyChanges changes(memory);
+        env.foreign_keys = &changes;
+        const std::unique_ptr<VirtualContext> virtual_context = runner_.NewVirtualContext(compiled.uses);
+        env.virtual_context = virtual_context.get();
+        if (!NamesObjects(copy.column_types) && !virtual_context) env.read_ahead = ReadAhead::kAllowed;
+        Execution execution(compiled.plan, env);
+        RETURN_IF_ERROR(privileges_.WithoutHiddenValues(execution.Run(state_.context, 0, lines), compiled.privileges));
+        rows = execution.row_count();
+        return runner_.foreign_keys().Settle(changes);
+      }));
+  if (alone) RETURN_IF_ERROR(controller_.CommitTransaction());
+  RETURN_IF_ERROR(lines.End());
+  sink.FinishCopyOut();
+  sink.CommandComplete("COPY " + std::to_string(rows));
+  return OkStatus();
+}
+
+Status CopyRunner::CopyErrorAt(const Status& status, std::string_view place) const {
+  ErrorFields fields = status.fields();
+  const std::string inner = fields.where.empty() ? "" : fields.where + "\n";  // where within the value
+  fields.where = inner + "COPY " + CopyTable().name() + (place.empty() ? "" : ", ") + std::string(place);
+  return status.WithFields(std::move(fields));
+}
+
+Status CopyRunner::CopyValueError(const Status& status, const BoundCopy& copy, size_t column) const {
+  const std::string line = "line " + std::to_string(copy_in_->parser->line_number());
+  const std::string place = line + ", column " + copy.column_names[column];
+  if (copy.options.format == CopyFormat::kBinary) return CopyErrorAt(status, place);
+  return CopyErrorAt(status, place + ": \"" + ShownCopyText(copy_in_->fields[column].text) + "\"");
+}
+
+// Converts a KV error to an SQL error with the input line of the row.
+Status CopyRunner::CopyWriteError(const Status& status) const {
+  if (status.ok()) return status;
+  std::optional<uint64_t> line;
+  const auto* const payload = status.payload<kv::KvErrorPayload>();
+  if (copy_in_->in_order && payload && payload->error().request_index) {
+    line = copy_in_->lines.OfKey(*payload->error().request_index);
+  } else if (const auto* failed = kv::GetError<kv::ConditionFailedError>(status)) {
+    line = copy_in_->lines.Find(failed->key);
+  } else if (const auto* conflict = kv::GetError<kv::LockConflictError>(status); conflict && !conflict->locks.empty()) {
+    line = copy_in_->lines.Find(conflict->locks.front().key);
+  }
+  return CopyErrorAt(InsertError(status, CopyTable(), state_.eval.format), line ? "line " + std::to_string(*line) : "");
+}
+
+// Accounts for buffered input, encoded rows and the blocks being written.
+Status CopyRunner::HoldCopyMemory() {
+  const uint64_t blocks = copy_in_->loader ? kv::Loader::kWriters * kBlockBytes : 0;
+  return copy_in_->memory.Resize(copy_in_->held_bytes,
+                                 copy_in_->parser->buffered_bytes() + copy_in_->rows.bytes() + blocks);
+}
+
+Status CopyRunner::ReadCopyRows() {
+  for (bool more = true; more;) {
+    RETURN_IF_ERROR(RunCopyRows(more));
+    if (copy_in_->rows.bytes() >= kBlockBytes) RETURN_IF_ERROR(WriteCopyRows());
+  }
+  return OkStatus();
+}
+
+// Runs the INSERT on the next rows, and sets `more` if others may follow. With a filter, rows are processed one at a
+// time so that an error can name its line.
+Status CopyRunner::RunCopyRows(bool& more) {
+  const auto& copy = std::get<BoundCopy>(copy_in_->compiled->bound->node);
+  MemoryAccount memory = state_.NewStatementMemory();
+  ExecEnv env = runner_.MakeEnv({}, transaction_.txn.get(), memory);
+  more = false;
+  const size_t bytes = copy_in_->parser->buffered_bytes();
+  uint64_t heap_bytes = 0;
+  Status unread;  // an input error; errors of earlier rows take precedence
+  copy_in_->lines.StartRun();
+  env.external = [&](std::span<Datum> row) -> StatusOr<bool> {
+    if (more || !unread.ok()) return false;
+    auto found = ReadCopyRow(copy, row);
+    if (!found.ok()) unread = found.status();
+    if (!found.ok() || !*found) return false;
+    copy_in_->lines.Add(*copy_in_->parser);
+    for (const Datum& value : row) heap_bytes += value.heap_bytes();
+    more = copy_in_->has_filter || bytes - copy_in_->parser->buffered_bytes() >= kRunBytes || heap_bytes >= kBlockBytes;
+    return true;
+  };
+  env.loaded_rows = &copy_in_->rows;
+  env.foreign_keys = &copy_in_->keys;
+  Execution execution(copy_in_->compiled->plan, env);
+  class NoRows final : public RowSink {
+   public:
+    Status Row(std::span<const Datum>) override { return OkStatus(); }
+    Status CopyOut(std::string_view) override { return OkStatus(); }
+  } nothing;
+  const Status status =
+      privileges_.WithoutHiddenValues(execution.Run(state_.context, 0, nothing), copy_in_->compiled->privileges);
+  const uint64_t encoded = execution.row_count();
+  copy_in_->lines.EndRun(encoded);
+  if (!status.ok()) return CopyErrorAt(status, copy_in_->lines.Where(encoded));
+  RETURN_IF_ERROR(unread);
+  copy_in_->row_count += encoded;
+  return OkStatus();
+}
+
+StatusOr<bool> CopyRunner::ReadCopyRow(const BoundCopy& copy, std::span<Datum> row) {
+  std::vector<CopyField>& fields = copy_in_->fields;
+  auto found = copy_in_->parser->NextRow(fields);
+  if (!found.ok()) return CopyErrorAt(found.status(), copy_in_->parser->Where());
+  if (!*found) return false;
+  for (size_t i = 0; i < fields.size(); ++i) {
+    if (fields[i].is_null) {
+      row[i] = Datum();
+      continue;
+    }
+    if (copy.options.format == CopyFormat::kBinary) {
+      auto value = compiler_.ReadParameter(copy.column_types[i], fields[i].text, false);
+      if (!value.ok()) return CopyValueError(value.status(), copy, i);
+      row[i] = std::move(*value);
+      continue;
+    }
+    if (copy.column_types[i].oid == oid::kText) {  // the parser keeps its bytes as long as the run needs them
+      row[i] = Datum::Borrowed(fields[i].text);
+      continue;
+    }
+    auto value = ParseText(copy.column_types[i], fields[i].text, state_.eval.format);
+    if (!value.ok()) return CopyValueError(value.status(), copy, i);
+    row[i] = std::move(*value);
+  }
+  return true;
+}
+
+// A small load is one block and needs no tasks. Once the loader has started, only its tasks use the transaction until
+// FinishCopyRows.
+Status CopyRunner::WriteCopyRows() {
+  copy_in_->lines.StartBlock(copy_in_->rows);
+  auto rows = copy_in_->rows.Take();
+  if (!rows.ok()) return CopyWriteError(rows.status());
+  if (!copy_in_->pipelined) return CopyWriteError(CopyBlockWriter()(state_.context, std::move(*rows)));
+  if (!copy_in_->loader) {
+    copy_in_->loader = std::make_unique<kv::Loader>(state_.context.Detached(), kv::Loader::kWriters, CopyBlockWriter());
+  }
+  return CopyWriteError(copy_in_->loader->Write(state_.context, std::move(*rows)));
+}
+
+kv::Loader::WriteBlock CopyRunner::CopyBlockWriter() {
+  if (copy_in_->beside) {
+    return [&db = state_.shared.services.database, &table = CopyTable()](const runtime::Context& context,
+                                                                         KvBlock rows) -> Status {
+      for (KvBlock& piece : CutByIndex(table, std::move(rows)))
+        RETURN_IF_ERROR(kv::LoadAlone(context, db, "copy", std::move(piece)));
+      return OkStatus();
+    };
+  }
+  return [&txn = *transaction_.txn, &table = CopyTable(), lock_timeout = state_.settings.hot().lock_timeout](
+             const runtime::Context& context, KvBlock rows) {
+    return InsertRows(context, txn, lock_timeout, table, std::move(rows));
+  };
+}
+
+Status CopyRunner::FinishCopyRows() {
+  Status status;
+  if (copy_in_->loader) {
+    if (!copy_in_->rows.empty()) status = WriteCopyRows();
+    if (status.ok()) status = CopyWriteError(copy_in_->loader->Finish(state_.context));
+  } else if (!copy_in_->rows.empty()) {
+    copy_in_->in_order = !copy_in_->beside && copy_in_->rows.count() < kManyRows;
+    copy_in_->lines.StartBlock(copy_in_->rows);
+    auto rows = copy_in_->in_order ? StatusOr<KvBlock>(copy_in_->rows.TakeUnsorted()) : copy_in_->rows.Take();
+    status = CopyWriteError(rows.ok() ? CopyBlockWriter()(state_.context, std::move(*rows)) : rows.status());
+  }
+  // The transaction must see the rows loaded outside it from now on, and commit at a later timestamp.
+  if (status.ok() && copy_in_->beside) transaction_.txn->BeginStatement();
+  return status.ok() ? runner_.foreign_keys().Settle(copy_in_->keys) : status;
+}
+
+const Table& CopyRunner::CopyTable() const {
+  return *PlanOf(*copy_in_->compiled->plan).root->As<PhysicalInsert>().table;
+}
+
+}  // namespace orrery::sql

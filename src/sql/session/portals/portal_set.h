@@ -1,0 +1,64 @@
+// PortalSet owns a session's prepared statements and portals, and closes portals when their transaction or savepoint
+// ends. It executes nothing. It belongs to one session; the objects passed to the constructor must outlive it. Not
+// thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "orrery/base/hash.h"
+#include "orrery/sql/catalog/ddl/ddl.h"
+#include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/session/client_session.h"
+#include "sql/session/portals/portal.h"
+#include "sql/session/runner/plan_cache.h"
+#include "sql/session/transaction.h"
+
+namespace orrery::sql {
+
+class CurrentTransaction;
+class SessionCatalog;
+struct SessionState;
+
+class PortalSet {
+ public:
+  PortalSet(SessionState& state, CurrentTransaction& transaction, SessionCatalog& catalog)
+      : state_(state), transaction_(transaction), catalog_(catalog) {}
+
+  StringMap<Prepared>& statements() { return statements_; }
+  std::map<std::string, Portal, std::less<>>& portals() { return portals_; }
+
+  // A portal of the current transaction and savepoint. The caller adds it to the set.
+  Portal NewPortal(std::string_view name, CompiledStatementPtr compiled) const;
+  // The statement whose rows an EXECUTE or FETCH returns; null for other statements.
+  const CompiledStatement* RowsOf(const ParsedNode& node) const;
+  // The result formats in the simple protocol: text, except when fetching from a BINARY cursor.
+  FormatCodes SimpleFormats(const ParsedNode& node) const;
+  // 55006 if the command changes a table that an open portal or a deferred check still uses.
+  Status CheckNotInUse(const DdlCommand& command);
+  Status RunClose(const ParsedClose& node);
+  Status RunDeallocate(const ParsedDeallocate& node);
+  // Closes all portals except held cursors.
+  void ClosePortals();
+  // At the end of a transaction. A rollback also closes the held cursors that it created.
+  void EndPortals(bool committed);
+  void ClosePortalsSince(const SessionSavepoint& savepoint);
+  // After an error, stops the portals opened since that savepoint (0: since the transaction began). Their names remain
+  // in use until the rollback.
+  void FailPortals(uint64_t savepoint_number);
+  // The statements of a Query message run in the unnamed portal, whose name and columns survive an error.
+  void LeaveFailedPortal(std::shared_ptr<const ParsedStatement> parsed, const CompiledStatement* started);
+
+ private:
+  SessionState& state_;
+  CurrentTransaction& transaction_;
+  SessionCatalog& catalog_;
+  StringMap<Prepared> statements_;
+  std::map<std::string, Portal, std::less<>> portals_;
+};
+
+}  // namespace orrery::sql

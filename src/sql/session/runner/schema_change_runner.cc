@@ -1,0 +1,305 @@
+#include "sql/session/runner/schema_change_runner.h"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "orrery/base/status_or.h"
+#include "orrery/kv/client/database.h"
+#include "orrery/kv/client/loader.h"
+#include "orrery/sql/binder/binder.h"
+#include "orrery/sql/binder/bound_statement.h"
+#include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/ddl/ddl.h"
+#include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/virtual_table.h"
+#include "orrery/sql/exec/executor.h"
+#include "orrery/sql/exec/loaded_blocks.h"
+#include "orrery/sql/exec/memory.h"
+#include "orrery/sql/exec/table_jobs.h"
+#include "orrery/sql/optimizer/optimizer.h"
+#include "orrery/sql/optimizer/physical_changes.h"
+#include "orrery/sql/parser/parsed_names.h"
+#include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/parser/parsed_views.h"
+#include "orrery/sql/parser/parser.h"
+#include "orrery/sql/session/client_session.h"
+#include "sql/session/definition_upgrader.h"
+#include "sql/session/other_sessions.h"
+#include "sql/session/portals/portal_set.h"
+#include "sql/session/runner/plan_cache.h"
+#include "sql/session/runner/restricted_operation.h"
+#include "sql/session/runner/session_foreign_keys.h"
+#include "sql/session/runner/session_prepared_call.h"
+#include "sql/session/runner/statement_compiler.h"
+#include "sql/session/runner/statement_frame.h"
+#include "sql/session/runner/statement_runner.h"
+#include "sql/session/session_catalog.h"
+#include "sql/session/session_info_source.h"
+#include "sql/session/session_names.h"
+#include "sql/session/session_roles.h"
+#include "sql/session/session_state.h"
+#include "sql/session/transaction.h"
+#include "sql/session/transaction/commit.h"
+#include "sql/session/transaction/current_transaction.h"
+#include "sql/session/transaction/transaction_controller.h"
+
+namespace orrery::sql {
+
+namespace {
+
+constexpr uint64_t kFilledBlockBytes = uint64_t{4} << 20;
+
+class NoResult final : public RowSink {
+ public:
+  Status Row(std::span<const Datum>) override { return OkStatus(); }
+  Status CopyOut(std::string_view) override { return OkStatus(); }
+};
+
+class FaultSink final : public RowSink {  // of a validation
+ public:
+  Status Row(std::span<const Datum> row) override {
+    found = true;
+    if (!row[0].is_null()) detail = row[0].as_bytes();
+    return OkStatus();
+  }
+  Status CopyOut(std::string_view) override { return OkStatus(); }
+  bool found = false;
+  std::string detail;
+};
+
+// Whether the statement contains a query that is bound for the effective role, unlike stored definitions.
+bool HasQuery(const ParsedNode& node) {
+  const auto* const create = std::get_if<ParsedCreateTable>(&node);
+  return std::holds_alternative<ViewStatementPtr>(node) || (create && !create->likes.empty());
+}
+
+}  // namespace
+
+StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Commit commit, ResultSink& sink) {
+  bool alone = commit == Commit::kWithStatement && transaction_.state() == SessionTransaction::State::kNone;
+  if (transaction_.IsReadOnly()) {
+    return Status(Code::kFailedPrecondition, "25006",
+                  "cannot execute " + std::string(compiled.command) + " in a read-only transaction");
+  }
+  RETURN_IF_ERROR(CheckMayRun(compiled.parsed->node));
+  std::string tag;
+  RETURN_IF_ERROR(
+      controller_.WithRetries(alone ? Commit::kWithStatement : Commit::kLater, &sink, [&](kv::Txn& txn) -> Status {
+        tag = compiled.command;
+        RETURN_IF_ERROR(RunSchemaChange(*compiled.parsed, sink, tag));
+        if (!alone) return OkStatus();
+        RETURN_IF_ERROR(controller_.CheckOnCommit());
+        // Inside the retry loop, so that a commit that must be retried repeats its statement.
+        RETURN_IF_ERROR(controller_.CommitKv(txn));
+        if (transaction_.catalog) transaction_.catalog->OnCommitted(state_.context);
+        controller_.EndTransaction(true);
+        return OkStatus();
+      }));
+  sink.CommandComplete(tag);
+  return Progress::kDone;
+}
+
+Status SchemaChangeRunner::CheckMayRun(const ParsedNode& schema_change) const {
+  if (!transaction_.in_block() && !state_.IsAmongOthers()) return OkStatus();
+  std::string_view command;
+  if (const auto* create = std::get_if<ParsedCreateIndex>(&schema_change); create && create->concurrently) {
+    command = "CREATE INDEX CONCURRENTLY";
+  } else if (const auto* drop = std::get_if<ParsedDropIndex>(&schema_change); drop && drop->concurrently) {
+    command = "DROP INDEX CONCURRENTLY";
+  } else if (const auto* reindex = std::get_if<ParsedReindex>(&schema_change)) {
+    if (reindex->concurrently) command = "REINDEX CONCURRENTLY";
+    else if (reindex->kind == ParsedReindex::Kind::kSchema) command = "REINDEX SCHEMA";
+    else if (reindex->kind == ParsedReindex::Kind::kDatabase) command = "REINDEX DATABASE";
+  } else if (const auto* names = std::get_if<NameStatementPtr>(&schema_change)) {
+    if (std::holds_alternative<CreateDatabase>((*names)->action) ||
+        std::holds_alternative<DropDatabase>((*names)->action))
+      command = (*names)->command;
+  }
+  if (command.empty()) return OkStatus();
+  return {Code::kFailedPrecondition, "25001", std::string(command) + " cannot run inside a transaction block"};
+}
+
+Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, ResultSink& sink, std::string& tag) {
+  PreparedCall call;
+  ParsedStatement substituted;
+  SchemaSteps steps;
+  if (const ParsedExecute* const execute = PreparedCall::InTableAs(written)) {
+    ASSIGN_OR_RETURN(call, compiler_.BindCall(*execute));
+    ASSIGN_OR_RETURN(substituted, call.SubstituteIn(written));
+    for (const Type& type : call.compiled()->parameter_types) steps.parameter_types.push_back(type.oid);
+  }
+  const ParsedStatement& statement = call.compiled() ? substituted : written;
+  RETURN_IF_ERROR(names_.Refresh());  // Functions() depends on the latest refresh
+  const bool has_query = HasQuery(statement.node);
+  RETURN_IF_ERROR(UpgradeDefinitionsBefore(state_.context, statement.node, state_.shared.services,
+                                           compiler_.OptionsFor(BindAs::kServer), catalog_.Get()));
+  std::optional<RestrictedOperation> as_owner;
+  while (true) {
+    RETURN_IF_ERROR(names_.Refresh());  // Functions() depends on the latest refresh
+    Binder binder = compiler_.NewBinder(has_query ? BindAs::kUser : BindAs::kServer);
+    ASSIGN_OR_RETURN(const std::optional<BoundDdl> step, binder.BindNextStep(state_.context, statement, steps));
+    if (!step) return RunElements(statement, sink);
+    if (step->rows) {
+      uint64_t count = 0;
+      RETURN_IF_ERROR(FillTable(*step->rows, call.parameters(), sink, count));
+      if (tag != "REFRESH MATERIALIZED VIEW") tag = "SELECT " + std::to_string(count);
+      continue;
+    }
+    DdlResult result;
+    RETURN_IF_ERROR(RunDdl(*step, sink, result));
+    if (result.skipped) return OkStatus();
+    if (call.compiled()) tag = "SELECT 0";  // as in PostgreSQL, even WITH NO DATA
+    steps.made = result.made;
+    if (has_query && steps.made && steps.made->descriptor.kind == RelationKind::kMaterializedView) {  // its rows follow
+      ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
+      as_owner.emplace(state_, transaction_, *known, OwnerOf(steps.made->descriptor));
+    }
+  }
+}
+
+Status SchemaChangeRunner::RunElements(const ParsedStatement& statement, ResultSink& sink) {
+  const auto* const names = std::get_if<NameStatementPtr>(&statement.node);
+  const auto* const schema = names != nullptr ? std::get_if<CreateSchema>(&(*names)->action) : nullptr;
+  if (schema == nullptr || schema->elements.empty()) return OkStatus();
+  RETURN_IF_ERROR(names_.Refresh());
+  std::string name = schema->name;
+  if (name.empty()) {
+    const bool is_other = schema->owner && schema->owner->kind == ParsedRoleName::Kind::kNamed;
+    name = is_other ? schema->owner->name : std::string(info_.current_user());
+  }
+  const StatementFrame frame(state_.frames, {.first_schema = name});
+  Status status;
+  std::string tag;  // not sent to the client
+  for (const auto& element : schema->elements) {
+    if (const auto* const unsupported = std::get_if<ParsedUnsupported>(&element->node)) status = unsupported->status;
+    if (status.ok()) status = RunSchemaChange(*element, sink, tag);
+    if (!status.ok()) break;
+  }
+  return status;
+}
+
+Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResult& ddl_result) {
+  RETURN_IF_ERROR(portal_set_.CheckNotInUse(ddl.command));
+  if (const auto* roles = std::get_if<RoleStatementPtr>(&ddl.command)) {
+    ASSIGN_OR_RETURN(RoleStatementPtr complete, roles_.Complete(*roles));
+    RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, std::move(complete), ddl_result));
+  } else if (const auto* names = std::get_if<NameStatementPtr>(&ddl.command)) {
+    auto complete = std::make_shared<NameStatement>(**names);
+    complete->count_sessions = [this](uint64_t database, NameStatement::Others others) {
+      return CountSessionsIn(state_, database, others == NameStatement::Others::kEnd);
+    };
+    RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, NameStatementPtr(std::move(complete)), ddl_result));
+  } else {
+    RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, ddl.command, ddl_result));
+  }
+  state_.SendNotes(sink);
+  for (const DdlNotice& notice : ddl_result.notices) {
+    state_.Warn(sink, notice.severity == "WARNING" ? Severity::kWarning : Severity::kNotice, notice.sqlstate,
+                notice.message, notice.detail);
+  }
+  if (ddl_result.skipped) return OkStatus();
+  const bool rebuilds = std::holds_alternative<ReindexCommand>(ddl.command);
+  for (const TableJob& job : ddl_result.jobs) RETURN_IF_ERROR(RunJob(job, rebuilds ? "REINDEX" : "CREATE INDEX"));
+  for (const BoundDdl::Validation& validation : ddl.validations) RETURN_IF_ERROR(Validate(validation));
+  return runner_.foreign_keys().CheckExisting(ddl_result.unchecked);
+}
+
+// READ COMMITTED sees rows written outside the transaction from its next statement on, and commits after them. The
+// other levels keep their snapshot and write intents.
+Status SchemaChangeRunner::RunJob(const TableJob& job, std::string_view command) {
+  const bool beside = transaction_.isolation == kv::IsolationLevel::kReadCommitted;
+  if (beside) transaction_.txn->BeginStatement();
+  Binder binder = compiler_.NewBinder(BindAs::kServer);
+  ASSIGN_OR_RETURN(const BoundStatement bound, binder.BindJob(state_.context, job));
+  ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = catalog_.Functions()}));
+  MemoryAccount memory = state_.NewStatementMemory();
+  ExecEnv env = runner_.MakeEnv({}, transaction_.txn.get(), memory);
+  const JobWrites writes = !beside                            ? JobWrites::kInTxn
+                           : transaction_.statements_run == 1 ? JobWrites::kAllBeside
+                                                              : JobWrites::kBeside;
+  const uint64_t table = job.to->id().value();
+  const Status status = RunTableJob(state_.context, job, plan, env, writes, [&](const JobProgress& p) {
+    state_.slot->activity().SetIndexProgress(
+        IndexProgressRow{table, p.index.value(), command, p.writes, p.rows_total, p.rows_done});
+  });
+  state_.slot->activity().SetIndexProgress(std::nullopt);
+  RETURN_IF_ERROR(status);
+  return catalog_.Get().NoteRowsBeside(state_.context, *job.to);
+}
+
+Status SchemaChangeRunner::Validate(const BoundDdl::Validation& validation) {
+  ASSIGN_OR_RETURN(std::vector<ParsedStatement> parsed, sql::Parse(validation.sql));
+  if (parsed.size() != 1) return InternalError("a validation is one query");
+  Binder binder = compiler_.NewBinder(BindAs::kServer);
+  ASSIGN_OR_RETURN(BoundStatement bound, binder.Bind(state_.context, parsed[0]));
+  ASSIGN_OR_RETURN(PhysicalPlanPtr plan, Optimize(bound, {.functions = catalog_.Functions()}));
+  MemoryAccount memory = state_.NewStatementMemory();
+  ExecEnv env = runner_.MakeEnv({}, transaction_.txn.get(), memory);
+  Execution execution(CompilePlan(std::move(plan)), env);
+  FaultSink rows;
+  RETURN_IF_ERROR(execution.Run(state_.context, 1, rows));
+  if (!rows.found) return OkStatus();
+  return rows.detail.empty() ? validation.error : validation.error.WithDetail(rows.detail);
+}
+
+Status SchemaChangeRunner::FillTable(const BoundStatement& rows, std::span<const Datum> values, ResultSink& sink,
+                                     uint64_t& row_count) {
+  ASSIGN_OR_RETURN(PhysicalPlanPtr plan, Optimize(rows, {.functions = state_.shared.services.functions}));
+  CompiledStatement compiled;
+  compiled.uses = rows.uses;
+  compiled.privileges = rows.privileges;
+  compiled.functions = rows.functions;
+  compiled.constant_errors = rows.constant_errors;
+  compiled.plan = CompilePlan(std::move(plan));
+  RETURN_IF_ERROR(compiler_.CheckStart(compiled, values));
+  const PhysicalNode& root = *PlanOf(*compiled.plan).root;
+  const TablePtr table = root.kind == PhysicalKind::kInsert ? root.As<PhysicalInsert>().table : nullptr;
+  const bool changes_others = PlanOf(*compiled.plan).hides_own_writes;  // inside WITH
+  if (table && !changes_others && transaction_.MayCopyBeside(*table))
+    return FillBeside(compiled, values, *table, row_count);
+  RunResult result;
+  RETURN_IF_ERROR(runner_.RunPlanOnce(compiled, values, Commit::kLater, transaction_.txn.get(), sink, result));
+  row_count = result.row_count;
+  return OkStatus();
+}
+
+Status SchemaChangeRunner::FillBeside(const CompiledStatement& compiled, std::span<const Datum> values,
+                                      const Table& table, uint64_t& row_count) {
+  MemoryAccount memory = state_.NewStatementMemory();
+  RETURN_IF_ERROR(memory.Charge((kv::Loader::kWriters + 1) * kFilledBlockBytes));
+  ExecEnv env = runner_.MakeEnv(values, transaction_.txn.get(), memory);
+  const std::unique_ptr<VirtualContext> virtual_context = runner_.NewVirtualContext(compiled.uses);
+  env.virtual_context = virtual_context.get();
+  kv::LoadedRows loaded;
+  kv::Loader loader(
+      state_.context.Detached(), kv::Loader::kWriters, [&](const runtime::Context& context, KvBlock block) -> Status {
+        for (KvBlock& piece : CutByIndex(table, std::move(block)))
+          RETURN_IF_ERROR(kv::LoadAlone(context, state_.shared.services.database, "fill", std::move(piece)));
+        return OkStatus();
+      });
+  const auto write = [&]() -> Status {
+    auto block = loaded.Take();
+    const Status status = block.ok() ? loader.Write(state_.context, std::move(*block)) : block.status();
+    return InsertError(status, table, state_.eval.format);
+  };
+  env.loaded_rows = &loaded;
+  env.on_loaded = [&] { return loaded.bytes() >= kFilledBlockBytes ? write() : OkStatus(); };
+  Execution execution(compiled.plan, env);
+  NoResult nothing;
+  RETURN_IF_ERROR(execution.Run(state_.context, 0, nothing));
+  row_count = execution.row_count();
+  if (!loaded.empty()) RETURN_IF_ERROR(write());
+  RETURN_IF_ERROR(InsertError(loader.Finish(state_.context), table, state_.eval.format));
+  if (row_count == 0) return OkStatus();
+  // The transaction must see the rows from now on, and commit at a later timestamp.
+  transaction_.txn->BeginStatement();
+  return catalog_.Get().NoteRowsBeside(state_.context, table);
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,79 @@
+// SchemaChangeRunner runs DDL statements. It binds and applies each step, builds indexes, validates existing rows, and
+// fills the tables of CREATE TABLE AS and materialized views. It belongs to one session; the objects passed to the
+// constructor must outlive it. Not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "orrery/base/status_or.h"
+#include "orrery/sql/binder/bound_statement.h"
+#include "orrery/sql/catalog/ddl/ddl.h"
+#include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/session/client_session.h"
+#include "sql/session/runner/plan_cache.h"
+#include "sql/session/transaction/commit.h"
+
+namespace orrery::sql {
+
+class CurrentTransaction;
+class PortalSet;
+class SessionCatalog;
+class SessionInfoSource;
+class SessionNames;
+class SessionRoles;
+struct SessionState;
+class StatementCompiler;
+class StatementRunner;
+class TransactionController;
+
+class SchemaChangeRunner {
+ public:
+  SchemaChangeRunner(SessionState& state, CurrentTransaction& transaction, SessionRoles& roles, SessionNames& names,
+                     SessionCatalog& catalog, SessionInfoSource& info, PortalSet& portal_set,
+                     StatementCompiler& compiler, StatementRunner& runner, TransactionController& controller)
+      : state_(state),
+        transaction_(transaction),
+        roles_(roles),
+        names_(names),
+        catalog_(catalog),
+        info_(info),
+        portal_set_(portal_set),
+        compiler_(compiler),
+        runner_(runner),
+        controller_(controller) {}
+
+  // Runs the statement with retries, commits a single-statement transaction, and sends the command tag.
+  StatusOr<Progress> Run(const CompiledStatement& compiled, Commit commit, ResultSink& sink);
+
+ private:
+  // 25001 for commands that PostgreSQL does not allow in a transaction block.
+  Status CheckMayRun(const ParsedNode& schema_change) const;
+  // Replaces `tag` if the command reports a row count.
+  Status RunSchemaChange(const ParsedStatement& written, ResultSink& sink, std::string& tag);
+  // The subcommands of CREATE SCHEMA, in that schema.
+  Status RunElements(const ParsedStatement& statement, ResultSink& sink);
+  Status RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResult& ddl_result);
+  Status RunJob(const TableJob& job, std::string_view command);
+  // Checks existing rows. The query's first row is a violation, and holds the error's DETAIL or NULL.
+  Status Validate(const BoundDdl::Validation& validation);
+  Status FillTable(const BoundStatement& rows, std::span<const Datum> values, ResultSink& sink, uint64_t& row_count);
+  // Loads the rows outside the transaction (docs/design/bulk_load.md).
+  Status FillBeside(const CompiledStatement& compiled, std::span<const Datum> values, const Table& table,
+                    uint64_t& row_count);
+
+  SessionState& state_;
+  CurrentTransaction& transaction_;
+  SessionRoles& roles_;
+  SessionNames& names_;
+  SessionCatalog& catalog_;
+  SessionInfoSource& info_;
+  PortalSet& portal_set_;
+  StatementCompiler& compiler_;
+  StatementRunner& runner_;
+  TransactionController& controller_;
+};
+
+}  // namespace orrery::sql

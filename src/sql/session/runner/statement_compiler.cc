@@ -1,0 +1,322 @@
+#include "sql/session/runner/statement_compiler.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdlib>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "orrery/base/status_or.h"
+#include "orrery/sql/binder/binder.h"
+#include "orrery/sql/binder/bound_statement.h"
+#include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/table_statistics.h"
+#include "orrery/sql/optimizer/optimizer.h"
+#include "orrery/sql/parser/hidden_passwords.h"
+#include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/client_text.h"
+#include "orrery/sql/types/text_io.h"
+#include "sql/session/portals/current_row.h"
+#include "sql/session/portals/portal_set.h"
+#include "sql/session/runner/plan_cache.h"
+#include "sql/session/runner/privilege_checker.h"
+#include "sql/session/runner/session_prepared_call.h"
+#include "sql/session/session_catalog.h"
+#include "sql/session/session_names.h"
+#include "sql/session/session_roles.h"
+#include "sql/session/session_state.h"
+#include "sql/session/settings/settings.h"
+#include "sql/session/stats/session_statement_log.h"
+#include "sql/session/transaction/as_of.h"
+#include "sql/session/transaction/current_transaction.h"
+
+namespace orrery::sql {
+
+namespace {
+
+// The statement whose plan is wanted, inside COPY and EXPLAIN too; null for DDL.
+const BoundStatement* Plannable(const BoundStatement& bound) {
+  if (const auto* copy = std::get_if<BoundCopy>(&bound.node)) return copy->statement.get();
+  if (const auto* explain = std::get_if<BoundExplain>(&bound.node)) return Plannable(*explain->statement);
+  if (std::holds_alternative<BoundDdl>(bound.node) || std::holds_alternative<BoundUtility>(bound.node)) return nullptr;
+  return &bound;
+}
+
+// One row without columns.
+StatusOr<PhysicalPlanPtr> PlanNothing(const FunctionCatalog& functions) {
+  BoundStatement nothing;
+  const auto row = std::make_shared<Relation>();
+  row->rows.emplace_back();
+  nothing.node = BoundQuery{.root = row, .result = {}};
+  return Optimize(nothing, {.functions = functions});
+}
+
+// The value of CompiledStatement::declared; empty if planning added no type modifiers.
+std::vector<ResultColumn> Declared(std::vector<ResultColumn> columns) {
+  const auto is_planned = [](const ResultColumn& column) { return column.declared_modifier.has_value(); };
+  if (std::none_of(columns.begin(), columns.end(), is_planned)) return {};
+  for (ResultColumn& column : columns) column.type.typmod = column.declared_modifier.value_or(column.type.typmod);
+  return columns;
+}
+
+ResultColumn TextColumn(std::string name) { return {.name = std::move(name), .type = {oid::kText, -1}}; }
+
+}  // namespace
+
+StatusOr<CompiledStatementPtr> StatementCompiler::CompileText(std::string_view text, std::span<const Oid> declared) {
+  PlanKey key = KeyOf(text, declared);
+  if (CompiledStatementPtr cached = FindPlan(key)) {
+    if (cached->parsed) RETURN_IF_ERROR(transaction_.CheckNotFailed(cached->parsed->node));
+    if (privileges_.KnowsTypes(*cached) && IsPlannedByLatest(*cached) && IsUsable(*cached)) {
+      return cached;
+    }
+    return CompileParsed(cached->parsed, text, declared);
+  }
+  auto parse = sql::Parse(text);
+  if (!parse.ok()) return WithoutPasswords(parse.status(), text);
+  std::vector<ParsedStatement>& parsed = *parse;
+  if (parsed.size() > 1) {
+    return Status(Code::kInvalidArgument, "42601", "cannot insert multiple commands into a prepared statement");
+  }
+  if (parsed.empty()) {
+    auto empty = std::make_shared<CompiledStatement>();
+    empty->text = text;
+    return CompiledStatementPtr(empty);
+  }
+  return CompileParsed(std::make_shared<ParsedStatement>(std::move(parsed[0])), text, declared);
+}
+
+StatusOr<CompiledStatementPtr> StatementCompiler::CompileParsed(std::shared_ptr<const ParsedStatement> parsed,
+                                                                std::string_view text, std::span<const Oid> declared) {
+  RETURN_IF_ERROR(transaction_.CheckNotFailed(parsed->node));
+  ASSIGN_OR_RETURN(std::string as_of, AsOfClauseTime(*parsed));
+  if (as_of.empty()) return CompileHere(std::move(parsed), text, declared);
+  ASSIGN_OR_RETURN(const Timestamp at, ResolveAsOfTime(state_, transaction_, as_of));
+  const AsOfScope past(state_, transaction_, at);
+  ASSIGN_OR_RETURN(const CompiledStatementPtr compiled, CompileHere(std::move(parsed), text, declared));
+  auto then = std::make_shared<CompiledStatement>(*compiled);
+  then->as_of = std::move(as_of);
+  return CompiledStatementPtr(std::move(then));
+}
+
+StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<const ParsedStatement> parsed,
+                                                              std::string_view text, std::span<const Oid> declared) {
+  auto compiled = std::make_shared<CompiledStatement>();
+  compiled->parsed = parsed;
+  compiled->text = text;
+  compiled->command = CommandName(parsed->node);
+  if (const auto* unsupported = std::get_if<ParsedUnsupported>(&parsed->node)) return unsupported->status;
+  if (IsSchemaChange(parsed->node)) return CompiledStatementPtr(compiled);  // bound when it runs
+  if (IsUtility(parsed->node)) {
+    const CompiledStatement* const inner = portal_set_.RowsOf(parsed->node);
+    compiled->passes_rows_on = inner && inner->returns_rows();
+    // A portal has a plan, a prepared statement has none yet.
+    const bool has_plan = std::holds_alternative<ParsedFetch>(parsed->node);
+    compiled->result = !inner ? UtilityColumns(parsed->node) : has_plan ? inner->result : inner->declared_result();
+    return CompiledStatementPtr(compiled);
+  }
+  const MonoTime start = state_.runtime.clock().MonoNow();
+  RETURN_IF_ERROR(names_.Refresh());
+  compiled->names = names_.KeyOfPlan();
+  compiled->statistics = StatisticsVersion();
+  Binder binder = NewBinder(BindAs::kUserWithStatistics);
+  auto bound = binder.Bind(state_.context, *parsed, declared);
+  if (!bound.ok() && HasNewExtensions(bound.status())) return CompileHere(std::move(parsed), text, declared);
+  RETURN_IF_ERROR(bound.status());
+  auto shared_bound = std::make_shared<const BoundStatement>(std::move(*bound));
+  compiled->parameter_types = shared_bound->parameter_types;
+  RETURN_IF_ERROR(CurrentRow::Bound(*parsed, *shared_bound, declared.size(), *compiled));
+  compiled->uses = shared_bound->uses;
+  compiled->privileges = shared_bound->privileges;
+  compiled->functions = shared_bound->functions;
+  compiled->made_for = shared_bound->made_for;
+  compiled->names_types = shared_bound->names_types;
+  if (compiled->made_for || compiled->names_types) {
+    ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
+    // Another transaction may get the same number for other changes.
+    const bool is_own = transaction_.catalog && transaction_.catalog->has_changes();
+    const bool has_own_types = compiled->names_types && (is_own || !transaction_.read_at.IsZero());
+    compiled->made_with = has_own_types ? 0 : known->version();
+  }
+  compiled->result = shared_bound->result();
+  compiled->declared = Declared(compiled->result);
+  if (const BoundStatement* plannable = Plannable(*shared_bound)) {
+    auto plan = Optimize(*plannable, {.functions = catalog_.Functions()});
+    compiled->constant_errors = plannable->constant_errors;
+    // PostgreSQL plans a statement when it is run, and reports only then that it cannot be planned.
+    if (plan.status().code() == Code::kUnimplemented && plannable == shared_bound.get()) {
+      if (compiled->constant_errors.first.ok()) compiled->constant_errors.first = plan.status();
+      plan = PlanNothing(catalog_.Functions());
+    }
+    RETURN_IF_ERROR(plan.status());
+    compiled->cacheable = shared_bound->cacheable && (*plan)->cacheable;
+    compiled->plan = CompilePlan(std::move(*plan));
+  }
+  compiled->planning = state_.runtime.clock().MonoNow() - start;
+  bool is_plan = Plannable(*shared_bound) == shared_bound.get();
+  if (!is_plan) {
+    compiled->bound = shared_bound;
+    if (std::holds_alternative<BoundExplain>(shared_bound->node)) compiled->result = {TextColumn("QUERY PLAN")};
+    if (std::holds_alternative<BoundCopy>(shared_bound->node)) compiled->result.clear();
+  }
+  bool own_changes = transaction_.catalog && transaction_.catalog->has_changes();
+  const bool is_of_now = !own_changes && transaction_.read_at.IsZero();
+  if (is_plan && compiled->cacheable && is_of_now) KeepPlan(KeyOf(text, declared), compiled);
+  return CompiledStatementPtr(compiled);
+}
+
+Status StatementCompiler::Revalidate(CompiledStatementPtr& compiled) {
+  if (compiled->parsed == nullptr) return OkStatus();
+  // The result type of a FETCH is fixed when it is prepared, even if its cursor changes.
+  if (std::holds_alternative<ParsedFetch>(compiled->parsed->node)) return OkStatus();
+  if (std::holds_alternative<ParsedTransaction>(compiled->parsed->node)) return OkStatus();  // no dependencies
+  RETURN_IF_ERROR(names_.Refresh());
+  const bool is_of_now = compiled->as_of.empty();
+  if (is_of_now && names_.IsCurrent(compiled->names) && privileges_.KnowsTypes(*compiled) &&
+      IsPlannedByLatest(*compiled) && IsUsable(*compiled)) {
+    return OkStatus();
+  }
+  std::vector<Oid> types;  // parameters keep the types inferred when the statement was prepared
+  for (const Type& type : compiled->parameter_types) types.push_back(type.oid);
+  ASSIGN_OR_RETURN(CompiledStatementPtr fresh, CompileParsed(compiled->parsed, compiled->text, types));
+  const auto same_column = [](const ResultColumn& a, const ResultColumn& b) {
+    return a.type == b.type && a.name == b.name;
+  };
+  // The statement that an EXECUTE names may have been prepared since.
+  const bool same = compiled->command == "EXECUTE" ||
+                    std::ranges::equal(compiled->declared_result(), fresh->declared_result(), same_column);
+  if (!same) {
+    // Drivers prepare the statement again if the error names this routine.
+    return Status(Code::kUnimplemented, "0A000", "cached plan must not change result type")
+        .WithPayload(std::make_shared<ReportedAt>("plancache.c", 730, "RevalidateCachedQuery"));
+  }
+  compiled = std::move(fresh);
+  return OkStatus();
+}
+
+Status StatementCompiler::CheckStart(const CompiledStatement& compiled, std::span<const Datum> parameters) {
+  RETURN_IF_ERROR(ErrorOfConstants(compiled.constant_errors, state_.eval.format, parameters));
+  return privileges_.Check(compiled);
+}
+
+PlanKey StatementCompiler::KeyOf(std::string_view text, std::span<const Oid> declared) {
+  (void)names_.Refresh().ok();  // on failure no plan is found, and compilation reports the error
+  PlanKey key{std::string(text), {declared.begin(), declared.end()}, names_.plan_settings()};
+  if (const uint32_t extensions = catalog_.ExtensionBits(); extensions != 0) key.settings += std::to_string(extensions);
+  return key;
+}
+
+CompiledStatementPtr StatementCompiler::FindPlan(const PlanKey& key) {
+  CompiledStatementPtr found = state_.shared.plans.Find(key);
+  if (found == nullptr || !found->made_for || *found->made_for == privileges_.planning_role()) return found;
+  CompiledStatementPtr own = state_.shared.plans.Find(KeyOfRole(key));
+  return own != nullptr ? own : found;
+}
+
+bool StatementCompiler::IsStillValid(const CompiledStatement& compiled) {
+  return privileges_.KnowsTypes(compiled) && IsUsable(compiled);
+}
+
+uint64_t StatementCompiler::StatisticsVersion() const {
+  const StatisticsBook* const book = state_.shared.services.statistics;
+  return book == nullptr ? 0 : book->version();
+}
+
+StatusOr<PreparedCall> StatementCompiler::BindCall(const ParsedExecute& execute) {
+  const auto it = portal_set_.statements().find(execute.name);
+  if (it == portal_set_.statements().end())
+    return Status(Code::kNotFound, "26000", "prepared statement \"" + execute.name + "\" does not exist");
+  RETURN_IF_ERROR(Revalidate(it->second.compiled));
+  CompiledStatementPtr compiled = it->second.compiled;
+  const std::vector<Type>& types = compiled->parameter_types;
+  if (execute.arguments.size() != types.size()) {
+    return Status(Code::kInvalidArgument, "42601",
+                  "wrong number of parameters for prepared statement \"" + execute.name + "\"")
+        .WithDetail("Expected " + std::to_string(types.size()) + " parameters but got " +
+                    std::to_string(execute.arguments.size()) + ".");
+  }
+  Binder binder = NewBinder(BindAs::kServer);
+  std::vector<Datum> parameters;
+  for (size_t i = 0; i < types.size(); ++i) {
+    ASSIGN_OR_RETURN(const ExprPtr expr, binder.BindExpression(state_.context, *execute.arguments[i], types[i]));
+    ASSIGN_OR_RETURN(const Datum value, EvaluateConstant(state_.eval, *expr));
+    parameters.push_back(value.Owned());
+  }
+  return PreparedCall(std::move(compiled), std::move(parameters));
+}
+
+StatusOr<Datum> StatementCompiler::ReadParameter(Type type, std::string_view bytes, bool is_text,
+                                                 std::string* shown) const {
+  const Encoding client = state_.settings.hot().client_encoding;
+  std::string utf8;
+  if (client != Encoding::kUtf8) {
+    ASSIGN_OR_RETURN(
+        utf8, is_text ? DecodeText(bytes, client) : RecodeBinary(type.oid, bytes, client, TextDirection::kFromClient));
+    bytes = utf8;
+  }
+  if (!is_text) return ReceiveBinary(type, bytes);
+  RETURN_IF_ERROR(CheckText(bytes));
+  auto value = ParseText(type, bytes, state_.eval.format);
+  if (!value.ok() && shown) {
+    *shown =
+        " = " + ShownParameter(
+                    bytes, std::atoll(state_.settings.Get("log_parameter_max_length_on_error").value_or("0").c_str()));
+  }
+  return value;
+}
+
+BinderOptions StatementCompiler::OptionsFor(BindAs as) {
+  const bool is_user = as != BindAs::kServer;
+  return {.functions = catalog_.Functions(),
+          .catalog = catalog_.Get(),
+          .format = state_.eval.format,
+          .role = is_user ? privileges_.planning_role() : 0,
+          .row_security = !is_user || privileges_.HasRowSecurityOn(),
+          .collation = names_.collation(),
+          .statistics = as == BindAs::kUserWithStatistics ? state_.shared.services.statistics : nullptr};
+}
+
+Binder StatementCompiler::NewBinder(BindAs as) { return Binder(OptionsFor(as)); }
+
+bool StatementCompiler::IsUsable(const CompiledStatement& compiled) {
+  return compiled.uses.empty() || (privileges_.Fits(compiled) && catalog_.Get().Use(compiled.uses));
+}
+
+bool StatementCompiler::IsPlannedByLatest(const CompiledStatement& compiled) const {
+  return compiled.uses.empty() || compiled.statistics == StatisticsVersion();
+}
+
+// A function or operator was not found: another session may have created its extension.
+bool StatementCompiler::HasNewExtensions(const Status& error) {
+  constexpr std::string_view kOfMissing[] = {"42883", "42704", "42725", "3F000"};
+  if (std::ranges::find(kOfMissing, error.sqlstate()) == std::end(kOfMissing)) return false;
+  const uint32_t before = catalog_.ExtensionBits();
+  return roles_.Find().ok() && catalog_.ExtensionBits() != before;
+}
+
+std::vector<ResultColumn> StatementCompiler::UtilityColumns(const ParsedNode& node) const {
+  if (const auto* show = std::get_if<ParsedShow>(&node)) {
+    if (show->name == "all") return {TextColumn("name"), TextColumn("setting"), TextColumn("description")};
+    return {TextColumn(Settings::DisplayName(show->name))};
+  }
+  return {};
+}
+
+// A role-specific plan is also cached under a key for that role. Otherwise two roles that alternate would plan every
+// time.
+PlanKey StatementCompiler::KeyOfRole(PlanKey key) const {
+  key.settings += '\0' + std::to_string(privileges_.planning_role());
+  return key;
+}
+
+void StatementCompiler::KeepPlan(const PlanKey& key, const CompiledStatementPtr& compiled) {
+  state_.shared.plans.Insert(key, compiled);
+  if (compiled->made_for) state_.shared.plans.Insert(KeyOfRole(key), compiled);
+}
+
+}  // namespace orrery::sql

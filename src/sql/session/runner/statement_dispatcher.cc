@@ -1,0 +1,261 @@
+#include "sql/session/runner/statement_dispatcher.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "orrery/base/status_or.h"
+#include "orrery/kv/client/database.h"
+#include "orrery/sql/binder/binder.h"
+#include "orrery/sql/binder/bound_statement.h"
+#include "orrery/sql/catalog/virtual_table.h"
+#include "orrery/sql/exec/executor.h"
+#include "orrery/sql/exec/foreign_keys.h"
+#include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/exec/memory.h"
+#include "orrery/sql/optimizer/optimizer.h"
+#include "orrery/sql/optimizer/physical_plan.h"
+#include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/session/client_session.h"
+#include "sql/session/commands/utility_runner.h"
+#include "sql/session/copy/copy_runner.h"
+#include "sql/session/held_tables.h"
+#include "sql/session/kept_rows.h"
+#include "sql/session/portals/current_row.h"
+#include "sql/session/portals/cursor_runner.h"
+#include "sql/session/portals/portal.h"
+#include "sql/session/portals/portal_set.h"
+#include "sql/session/runner/plan_cache.h"
+#include "sql/session/runner/privilege_checker.h"
+#include "sql/session/runner/schema_change_runner.h"
+#include "sql/session/runner/session_foreign_keys.h"
+#include "sql/session/runner/session_prepared_call.h"
+#include "sql/session/runner/statement_compiler.h"
+#include "sql/session/runner/statement_runner.h"
+#include "sql/session/session_catalog.h"
+#include "sql/session/session_locks.h"
+#include "sql/session/session_sequences.h"
+#include "sql/session/session_state.h"
+#include "sql/session/settings/settings.h"
+#include "sql/session/transaction.h"
+#include "sql/session/transaction/as_of.h"
+#include "sql/session/transaction/commit.h"
+#include "sql/session/transaction/current_transaction.h"
+#include "sql/session/transaction/transaction_controller.h"
+
+namespace orrery::sql {
+
+namespace {
+
+bool ReadsTables(const std::vector<TableUse>& uses) {
+  return std::any_of(uses.begin(), uses.end(), [](const TableUse& use) { return !use.is_named; });
+}
+
+class CountingSink final : public RowSink {
+ public:
+  Status Row(std::span<const Datum>) override {
+    ++count;
+    return OkStatus();
+  }
+  Status CopyOut(std::string_view) override { return OkStatus(); }
+  uint64_t count = 0;
+};
+
+// In name order.
+std::vector<std::pair<std::string, std::string>> PlannerSettings(const Settings& settings) {
+  std::vector<std::pair<std::string, std::string>> out;
+  for (const Settings::Row& row : settings.All()) {
+    if (IsPlannerSetting(row.definition->name) && row.value != row.definition->default_value)
+      out.emplace_back(row.definition->name, row.value);
+  }
+  return out;
+}
+
+}  // namespace
+
+StatusOr<Progress> StatementDispatcher::RunCompiled(const CompiledStatementPtr& compiled,
+                                                    std::span<const Datum> parameters, const FormatCodes& formats,
+                                                    Commit commit, ResultSink& sink) {
+  if (compiled->is_plan()) {
+    RunResult result;
+    std::vector<Datum> with_key;
+    if (!compiled->cursor.empty()) {
+      ASSIGN_OR_RETURN(with_key, current_row_.AddKey(*compiled, parameters));
+      parameters = with_key;
+    }
+    RETURN_IF_ERROR(RunPlan(*compiled, parameters, commit, sink, result));
+    if (!PlanOf(*compiled->plan).read_only) runner_.NoteChanges(PlanOf(*compiled->plan), result.row_count);
+    state_.SendNotes(sink);
+    sink.CommandComplete(CommandTag(*compiled, result.row_count));
+    return Progress::kDone;
+  }
+  const bool is_schema_change = compiled->parsed && IsSchemaChange(compiled->parsed->node);
+  if (compiled->bound == nullptr && !is_schema_change) {
+    const auto* const execute = std::get_if<ParsedExecute>(&compiled->parsed->node);
+    return execute ? RunExecute(*execute, formats, commit, sink) : utility_.RunUtility(*compiled, commit, sink);
+  }
+  if (!is_schema_change && std::holds_alternative<BoundCopy>(compiled->bound->node))
+    return copy_.StartCopy(compiled, commit, sink);
+  if (!is_schema_change) {
+    RETURN_IF_ERROR(RunExplain(*compiled, parameters, commit, sink));
+    sink.CommandComplete("EXPLAIN");
+    return Progress::kDone;
+  }
+  return schema_changes_.Run(*compiled, commit, sink);
+}
+
+StatusOr<Progress> StatementDispatcher::RunInPortions(Portal& started, uint64_t row_limit, Commit commit,
+                                                      ResultSink& sink) {
+  Portal portal = portal_set_.NewPortal(started.name, started.compiled);
+  portal.parameters = started.parameters;
+  portal.formats = started.formats;
+  portal.kept = cursors_.NewKeptRows(0);
+  KeepingSink keeping(sink, *portal.kept);
+  RETURN_IF_ERROR(RunCompiled(portal.compiled, portal.parameters, portal.formats, commit, keeping).status());
+  portal.is_open = true;
+  portal.tag = keeping.tag();
+  sink.StartRows(portal.compiled->result, portal.formats, state_.eval.format);
+  ASSIGN_OR_RETURN(const Progress progress, cursors_.RunPortal(portal, row_limit, sink));
+  // The portal no longer exists if the transaction ended with the statement.
+  if (auto it = portal_set_.portals().find(portal.name); it != portal_set_.portals().end())
+    it->second = std::move(portal);
+  return progress;
+}
+
+Status StatementDispatcher::RunPlan(const CompiledStatement& compiled, std::span<const Datum> parameters, Commit commit,
+                                    ResultSink& sink, RunResult& result) {
+  const PhysicalPlan& plan = PlanOf(*compiled.plan);
+  RETURN_IF_ERROR(transaction_.CheckWritable(plan));
+  const SessionLocks::Statement locking(locks_);
+  const bool alone = commit == Commit::kWithStatement && transaction_.state() == SessionTransaction::State::kNone;
+  const bool is_of_now = compiled.as_of.empty();
+  if (!is_of_now || NeedsNoTransaction(plan, alone)) {
+    Status status = is_of_now ? RunWithoutTransaction(compiled, parameters, commit, sink, result)
+                              : RunAsOf(compiled, parameters, sink, result);
+    if (alone) {
+      if (status.ok()) state_.shared.metrics.Ended(/*committed=*/true);  // the client sees it as a transaction
+      catalog_.ReleaseCatalog();
+    } else {
+      ++transaction_.statements_run;
+    }
+    return status;
+  }
+  const auto run = [&](kv::Txn& txn) -> Status {
+    if (!alone) return runner_.RunPlanOnce(compiled, parameters, Commit::kLater, &txn, sink, result);
+    // No commit deadline yet: the lease may be extended while the statement runs, and a deadline cannot be raised.
+    transaction_.commit_tried = true;
+    RETURN_IF_ERROR(runner_.RunPlanOnce(compiled, parameters, commit, &txn, sink, result));
+    RETURN_IF_ERROR(runner_.foreign_keys().SettleDeferred());
+    if (!result.committed) RETURN_IF_ERROR(controller_.CommitKv(txn));
+    if (transaction_.catalog) transaction_.catalog->OnCommitted(state_.context);
+    controller_.EndTransaction(true);
+    return OkStatus();
+  };
+  return controller_.WithRetries(alone ? Commit::kWithStatement : Commit::kLater, &sink, std::cref(run));
+}
+
+// A single read at one timestamp needs no transaction if it is a single-statement transaction, or a READ COMMITTED
+// statement in a block that has no writes to see. Neither does a single-statement transaction without tables.
+bool StatementDispatcher::NeedsNoTransaction(const PhysicalPlan& plan, bool alone) const {
+  if (!plan.read_only) return false;
+  if (alone) return plan.direct || !ReadsTables(plan.uses);
+  if (!plan.direct || transaction_.state() != SessionTransaction::State::kBlock || !transaction_.read_at.IsZero())
+    return false;
+  return transaction_.txn ? transaction_.txn->MayReadOutside()
+                          : transaction_.isolation == kv::IsolationLevel::kReadCommitted;
+}
+
+Status StatementDispatcher::RunWithoutTransaction(const CompiledStatement& compiled, std::span<const Datum> parameters,
+                                                  Commit commit, ResultSink& sink, RunResult& result) {
+  const uint64_t mark = sink.Mark();
+  const SessionSequences::Statement numbers(sequences_);
+  for (int attempt = 0;; ++attempt) {
+    Status status = runner_.RunPlanOnce(compiled, parameters, commit, nullptr, sink, result);
+    if (status.ok()) return CheckStillHeld(transaction_.catalog.get(), state_.shared.services.database);
+    const bool again = IsRetryable(status) && attempt < state_.shared.limits.retries_max && state_.context.Check().ok();
+    if (!again || !sink.Rewind(mark)) return status;
+    state_.shared.metrics.Restarted();
+    locks_.OnRerun();
+    sequences_.OnRerun();
+  }
+}
+
+Status StatementDispatcher::RunAsOf(const CompiledStatement& compiled, std::span<const Datum> parameters,
+                                    ResultSink& sink, RunResult& result) {
+  ASSIGN_OR_RETURN(const Timestamp at, ResolveAsOfTime(state_, transaction_, compiled.as_of));
+  const AsOfScope past(state_, transaction_, at);
+  std::vector<Oid> types;
+  for (const Type& type : compiled.parameter_types) types.push_back(type.oid);
+  ASSIGN_OR_RETURN(const CompiledStatementPtr here, compiler_.CompileHere(compiled.parsed, compiled.text, types));
+  const auto same_column = [](const ResultColumn& a, const ResultColumn& b) {
+    return a.type == b.type && a.name == b.name;
+  };
+  if (!std::ranges::equal(compiled.result, here->result, same_column)) {
+    return UnsupportedError(
+        "a query whose tables had other columns as of the time it is run than when it was prepared");
+  }
+  RETURN_IF_ERROR(compiler_.CheckStart(*here, parameters));
+  if (!PlanOf(*here->plan).read_only) {
+    return {Code::kFailedPrecondition, "25006", "a query AS OF SYSTEM TIME changes and locks nothing"};
+  }
+  kv::Txn& then = *transaction_.txn;
+  RETURN_IF_ERROR(runner_.RunPlanOnce(*here, parameters, Commit::kLater, &then, sink, result));
+  then.LimitCommit(catalog_.Get().CommitDeadline());
+  return then.Commit(state_.context);
+}
+
+Status StatementDispatcher::RunExplain(const CompiledStatement& compiled, std::span<const Datum> parameters,
+                                       Commit commit, ResultSink& sink) {
+  const auto& explain = std::get<BoundExplain>(compiled.bound->node);
+  if (!compiled.plan) return UnsupportedError("EXPLAIN of " + std::string(explain.statement->command));
+  const PhysicalPlan& plan = PlanOf(*compiled.plan);
+  ExplainedRun run{.planning = compiled.planning};
+  if (explain.options.settings) run.settings = PlannerSettings(state_.settings);
+  if (explain.options.analyze) {
+    RETURN_IF_ERROR(transaction_.CheckWritable(plan));
+    bool alone = commit == Commit::kWithStatement && transaction_.state() == SessionTransaction::State::kNone;
+    MonoTime start = state_.runtime.clock().MonoNow();
+    RETURN_IF_ERROR(
+        controller_.WithRetries(alone ? Commit::kWithStatement : Commit::kLater, &sink, [&](kv::Txn& txn) -> Status {
+          transaction_.NoteWrites(plan);
+          MemoryAccount memory = state_.NewStatementMemory();
+          ExecEnv env = runner_.MakeEnv(parameters, &txn, memory);
+          const std::unique_ptr<VirtualContext> virtual_context = runner_.NewVirtualContext(compiled.uses);
+          env.virtual_context = virtual_context.get();
+          ForeignKeyChanges changes(memory);
+          env.foreign_keys = &changes;
+          Traffic traffic;
+          env.traffic = &traffic;
+          Execution execution(compiled.plan, env, Execution::Analyze::kOn);
+          CountingSink rows;
+          RETURN_IF_ERROR(privileges_.WithoutHiddenValues(execution.Run(state_.context, 0, rows), compiled.privileges));
+          run.nodes.clear();
+          for (const Execution::NodeStatistics& s : execution.statistics())
+            run.nodes.push_back(
+                {.node = s.node, .rows = s.rows, .loops = s.loops, .time = s.time, .traffic = s.traffic});
+          return runner_.foreign_keys().Settle(changes);
+        }));
+    if (alone) RETURN_IF_ERROR(controller_.CommitTransaction());
+    run.time = state_.runtime.clock().MonoNow() - start;
+  }
+  for (const std::string& line : ExplainPlan(plan, explain.options, run)) {
+    Datum value = Datum::Borrowed(line);
+    RETURN_IF_ERROR(sink.Row(std::span<const Datum>(&value, 1)));
+  }
+  return OkStatus();
+}
+
+StatusOr<Progress> StatementDispatcher::RunExecute(const ParsedExecute& node, const FormatCodes& formats, Commit commit,
+                                                   ResultSink& sink) {
+  ASSIGN_OR_RETURN(const PreparedCall call, compiler_.BindCall(node));
+  RETURN_IF_ERROR(compiler_.CheckStart(*call.compiled(), call.parameters()));
+  return RunCompiled(call.compiled(), call.parameters(), formats, commit, sink);
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,202 @@
+#include "sql/session/runner/statement_runner.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "orrery/base/hash.h"
+#include "orrery/base/status_or.h"
+#include "orrery/kv/client/database.h"
+#include "orrery/sql/binder/binder.h"
+#include "orrery/sql/binder/bound_statement.h"
+#include "orrery/sql/catalog/prepared_transactions.h"
+#include "orrery/sql/catalog/table_statistics.h"
+#include "orrery/sql/catalog/virtual_table.h"
+#include "orrery/sql/exec/executor.h"
+#include "orrery/sql/exec/memory.h"
+#include "orrery/sql/exec/table_audit.h"
+#include "orrery/sql/optimizer/optimizer.h"
+#include "orrery/sql/optimizer/physical_changes.h"
+#include "orrery/sql/optimizer/physical_plan.h"
+#include "orrery/sql/session/client_session.h"
+#include "sql/session/other_sessions.h"
+#include "sql/session/portals/portal.h"
+#include "sql/session/portals/portal_set.h"
+#include "sql/session/runner/plan_cache.h"
+#include "sql/session/runner/privilege_checker.h"
+#include "sql/session/runner/session_foreign_keys.h"
+#include "sql/session/runner/statement_compiler.h"
+#include "sql/session/runner/statement_frame.h"
+#include "sql/session/session_catalog.h"
+#include "sql/session/session_notifications.h"
+#include "sql/session/session_roles.h"
+#include "sql/session/session_state.h"
+#include "sql/session/settings/setting_values.h"
+#include "sql/session/transaction/commit.h"
+#include "sql/session/transaction/current_transaction.h"
+
+namespace orrery::sql {
+
+namespace {
+
+bool ReadsVirtualTables(const std::vector<TableUse>& uses) {
+  for (const TableUse& use : uses) {
+    if (use.table && use.table->virtual_table && !use.is_named) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+Status StatementRunner::RunPlanOnce(const CompiledStatement& compiled, std::span<const Datum> parameters, Commit commit,
+                                    kv::Txn* txn, ResultSink& sink, RunResult& result) {
+  transaction_.NoteWrites(PlanOf(*compiled.plan));
+  state_.frames.top().catalog_info().reset();  // the lookups of the previous statement
+  StatementFrame frame(state_.frames);
+  ExecEnv env = MakeFrameEnv(parameters, txn);
+  if (std::exchange(transaction_.is_first_run, false)) env.leaves_locks = &transaction_.leaves_locks;
+  result = RunResult();
+  if (PlanOf(*compiled.plan).direct) {
+    const LastWrite last =
+        commit == Commit::kWithStatement && txn != nullptr ? LastWrite::kCommit : LastWrite::kLeaveOpen;
+    const Status status = RunDirect(state_.context, *compiled.plan, env, last, sink, result);
+    if (!status.ok()) return privileges_.WithoutHiddenValues(status, compiled.privileges);
+    return foreign_keys().Settle(frame.foreign_keys());
+  }
+  const std::unique_ptr<VirtualContext> virtual_context = NewVirtualContext(compiled.uses);
+  env.virtual_context = virtual_context.get();
+  Execution execution(compiled.plan, env);
+  RETURN_IF_ERROR(privileges_.WithoutHiddenValues(execution.Run(state_.context, 0, sink), compiled.privileges));
+  result.row_count = execution.row_count();
+  return foreign_keys().Settle(frame.foreign_keys());
+}
+
+Status StatementRunner::RunNested(const NestedStatement& statement, const FrameOptions& options, RowSink& sink) {
+  const StatementFrame frame(state_.frames, options);
+  ASSIGN_OR_RETURN(const CompiledStatementPtr compiled,
+                   compiler_.CompileText(statement.text, statement.parameter_types));
+  kv::Txn& txn = *transaction_.txn;
+  txn.BeginStatement();
+  transaction_.NoteWrites(PlanOf(*compiled->plan));
+  ExecEnv env = MakeFrameEnv(statement.parameters, &txn);
+  RunResult result;
+  if (PlanOf(*compiled->plan).direct)
+    return RunDirect(state_.context, *compiled->plan, env, LastWrite::kLeaveOpen, sink, result);
+  Execution execution(compiled->plan, env);
+  return execution.Run(state_.context, 0, sink);
+}
+
+ExecEnv StatementRunner::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn, MemoryAccount& memory) {
+  state_.frames.top().catalog_info().reset();
+  (void)catalog_.Get();  // functions may look up names even if the plan has no table
+  return {.database = state_.shared.services.database,
+          .txn = txn,
+          .eval = state_.eval,
+          .parameters = parameters,
+          .memory = memory,
+          .lock_timeout = state_.settings.hot().lock_timeout,
+          .next_row_id = [this] { return state_.shared.NextRowId(state_.runtime.clock()); },
+          .keeps_open = notifications_.has_messages(),
+          .held_tables = transaction_.catalog.get()};
+}
+
+std::unique_ptr<VirtualContext> StatementRunner::NewVirtualContext(const std::vector<TableUse>& uses) {
+  if (!ReadsVirtualTables(uses)) return nullptr;
+  auto context = std::make_unique<VirtualContext>(
+      VirtualContext{catalog_.Get(), catalog_.Functions(), {}, {}, {}, {}, {}, {}, {}, roles_.acting()});
+  context->statistics = state_.shared.services.statistics;
+  context->activity = [this] { return ClusterActivity(state_); };
+  if (state_.shared.services.list_locks) {
+    context->locks = [this] { return state_.shared.services.list_locks(state_.context); };
+  }
+  context->prepared_transactions = [this] { return ListPreparedTransactions(); };
+  context->index_faults = [this] { return FindFaultsOfIndexes(); };
+  context->settings = SettingRows(state_.settings);
+  for (const auto& [name, portal] : portal_set_.portals()) {
+    if (portal.compiled->parsed == nullptr) continue;
+    context->cursors.push_back({.name = name,
+                                .statement = portal.cursor ? portal.text : *portal.compiled->parsed->source,
+                                .is_holdable = portal.cursor && portal.cursor->hold,
+                                .is_binary = portal.cursor && portal.cursor->binary,
+                                .is_scrollable = IsScrollable(portal),
+                                .created = portal.created});
+  }
+  for (const auto& [name, prepared] : portal_set_.statements()) {
+    if (name.empty()) continue;
+    PreparedStatementRow row{.name = name, .statement = prepared.text, .created = prepared.created};
+    for (Type type : prepared.compiled->parameter_types) row.parameter_types.push_back(type.oid);
+    row.from_sql = prepared.from_sql;
+    context->prepared_statements.push_back(std::move(row));
+  }
+  std::ranges::sort(context->prepared_statements, {}, &PreparedStatementRow::name);
+  return context;
+}
+
+ForeignKeyEnforcer StatementRunner::foreign_keys() { return {state_, transaction_, catalog_, *this}; }
+
+void StatementRunner::NoteChanges(const PhysicalPlan& plan, uint64_t rows) const {
+  StatisticsBook* const book = state_.shared.services.statistics;
+  if (book == nullptr || plan.read_only || rows == 0 || !plan.root) return;
+  const PhysicalNode& root = *plan.root;
+  switch (root.kind) {
+    case PhysicalKind::kInsert: return book->NoteChanges(root.As<PhysicalInsert>().table->id(), {.inserted = rows});
+    case PhysicalKind::kPointInsert:
+      return book->NoteChanges(root.As<PhysicalPointInsert>().table->id(), {.inserted = rows});
+    case PhysicalKind::kUpdate: return book->NoteChanges(root.As<PhysicalUpdate>().table->id(), {.updated = rows});
+    case PhysicalKind::kPointUpdate:
+      return book->NoteChanges(root.As<PhysicalPointUpdate>().table->id(), {.updated = rows});
+    case PhysicalKind::kDelete: return book->NoteChanges(root.As<PhysicalDelete>().table->id(), {.deleted = rows});
+    case PhysicalKind::kPointDelete:
+      return book->NoteChanges(root.As<PhysicalPointDelete>().table->id(), {.deleted = rows});
+    case PhysicalKind::kMerge: return book->NoteChanges(root.As<PhysicalMerge>().table->id(), {.updated = rows});
+    default: return;
+  }
+}
+
+ExecEnv StatementRunner::MakeFrameEnv(std::span<const Datum> parameters, kv::Txn* txn) {
+  StatementFrame& frame = state_.frames.top();
+  ExecEnv env = MakeEnv(parameters, txn, frame.memory());
+  env.foreign_keys = &frame.foreign_keys();
+  return env;
+}
+
+StatusOr<std::vector<IndexFaultRow>> StatementRunner::FindFaultsOfIndexes() {
+  constexpr size_t kFaultsMax = 100;  // per table
+  std::vector<IndexFaultRow> out;
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, catalog_.Get().ListTables(state_.context));
+  Binder binder = compiler_.NewBinder(BindAs::kServer);
+  for (const TablePtr& listed : tables) {
+    if (listed->indexes.size() < 2) continue;
+    ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTable(state_.context, listed->schema_name, listed->name()));
+    if (!use.table) continue;  // dropped concurrently
+    ASSIGN_OR_RETURN(const BoundStatement bound, binder.BindJob(state_.context, {.from = use.table, .to = use.table}));
+    ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = catalog_.Functions()}));
+    ASSIGN_OR_RETURN(std::vector<IndexFault> faults,
+                     FindIndexFaults(state_.context, state_.shared.services.database, *plan, state_.eval, kFaultsMax));
+    for (IndexFault& fault : faults) {
+      out.push_back(
+          {listed->schema_name, listed->name(), std::move(fault.index), std::move(fault.key), std::move(fault.fault)});
+    }
+  }
+  return out;
+}
+
+StatusOr<std::vector<PreparedTransactionRow>> StatementRunner::ListPreparedTransactions() {
+  ASSIGN_OR_RETURN(const std::vector<PreparedTransaction> all,
+                   PreparedTransactions(state_.shared.services.database).List(state_.context));
+  std::vector<PreparedTransactionRow> out;
+  for (const PreparedTransaction& one : all) {
+    const auto number = uint32_t(Hash64(one.state)) | 1;  // 0 is not a valid transaction ID
+    out.push_back({.number = number,
+                   .identifier = one.identifier,
+                   .prepared = one.prepared,
+                   .owner = one.owner,
+                   .database = one.database});
+  }
+  return out;
+}
+
+}  // namespace orrery::sql

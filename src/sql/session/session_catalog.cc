@@ -1,0 +1,66 @@
+#include "sql/session/session_catalog.h"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/catalog/past_catalog.h"
+#include "orrery/sql/types/extensions.h"
+#include "sql/session/session_names.h"
+#include "sql/session/session_roles.h"
+#include "sql/session/session_state.h"
+#include "sql/session/transaction/current_transaction.h"
+
+namespace orrery::sql {
+
+CatalogTxn& SessionCatalog::Get() {
+  if (!transaction_.catalog) {
+    state_.frames.DropCatalogInfo();
+    transaction_.catalog = state_.shared.services.catalog.BeginTxn();
+    if (const Timestamp at = transaction_.read_at; !at.IsZero()) {
+      auto then = state_.shared.services.database.Begin({.read_at = at});
+      transaction_.catalog =
+          NewPastCatalog(std::move(transaction_.catalog), std::move(then), state_.shared.services.database);
+    }
+    transaction_.catalog->SetDatabase(names_.database());
+    transaction_.catalog->SetTemporary(&names_.temporary());
+    if (transaction_.txn) transaction_.catalog->SetTxn(transaction_.txn.get());
+  }
+  const std::string_view first_schema = state_.frames.top().first_schema();
+  if (first_schema.empty()) {
+    transaction_.catalog->SetSearchPath(state_.settings.hot().search_path);
+  } else {
+    std::vector<std::string> path = state_.settings.hot().search_path;
+    path.emplace(path.begin(), first_schema);
+    transaction_.catalog->SetSearchPath(path);
+  }
+  transaction_.catalog->SetAccess(roles_.known());
+  transaction_.catalog->SetRole(roles_.acting());
+  transaction_.catalog->SetLockTimeout(state_.settings.hot().lock_timeout);
+  return *transaction_.catalog;
+}
+
+void SessionCatalog::ReleaseCatalog() {
+  if (!transaction_.catalog) return;
+  transaction_.catalog->OnRolledBack(transaction_.rollback_end());
+  transaction_.catalog.reset();
+}
+
+const FunctionCatalog& SessionCatalog::Functions() const { return state_.shared.Functions(ExtensionBits()); }
+
+uint32_t SessionCatalog::ExtensionBits() const {
+  const Access& known = *roles_.known();
+  if (known.descriptor().extensions.empty()) return 0;
+  uint32_t bits = 0;
+  for (const ExtensionDescriptor& extension : known.descriptor().extensions) {
+    const BuiltinExtension* const builtin = FindBuiltinExtension(extension.name);
+    if (builtin != nullptr && extension.database == names_.database()) bits |= builtin->bit;
+  }
+  return bits;
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,100 @@
+#include "sql/session/session_functions.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "orrery/base/status_or.h"
+#include "orrery/sql/catalog/access.h"
+#include "orrery/sql/session/client_session.h"
+#include "orrery/sql/types/cluster_settings.h"
+#include "sql/session/other_sessions.h"
+#include "sql/session/session_audit.h"
+#include "sql/session/session_info_source.h"
+#include "sql/session/session_locks.h"
+#include "sql/session/session_notifications.h"
+#include "sql/session/session_sequences.h"
+#include "sql/session/session_state.h"
+#include "sql/session/set_authentication_rules.h"
+#include "sql/session/settings/setting_commands.h"
+#include "sql/session/settings/settings.h"
+#include "sql/session/transaction/current_transaction.h"
+
+namespace orrery::sql {
+
+TimestampUs SessionFunctions::WallNow() { return state_.WallNow(); }
+
+uint64_t SessionFunctions::NextRandom() { return state_.random->Next(); }
+
+uint64_t SessionFunctions::NextSecret() { return state_.runtime.random().Next(); }
+
+int64_t SessionFunctions::NextRowId() { return state_.shared.NextRowId(state_.runtime.clock()); }
+
+Status SessionFunctions::Sleep(Duration duration) { return state_.Sleep(duration); }
+
+SequenceSource* SessionFunctions::sequences() { return &sequences_; }
+
+AdvisoryLocks* SessionFunctions::advisory_locks() { return &locks_; }
+
+std::vector<std::string> SessionFunctions::ListeningChannels() { return notifications_.channels(); }
+
+Status SessionFunctions::SendNotification(std::string_view channel, std::string_view payload) {
+  return notifications_.Notify(channel, payload);
+}
+
+StatusOr<bool> SessionFunctions::CancelOther(int32_t pid) {
+  ASSIGN_OR_RETURN(const bool found, SignalSession(state_, pid, SessionSignal::Kind::kCancel));
+  if (!found) state_.NoteWarning("01000", "PID " + std::to_string(pid) + " is not a PostgreSQL backend process");
+  return found;
+}
+
+StatusOr<bool> SessionFunctions::TerminateOther(int32_t pid, Duration timeout) {
+  constexpr Duration kLookPause = 20ms;
+  ASSIGN_OR_RETURN(const bool found, SignalSession(state_, pid, SessionSignal::Kind::kEnd));
+  if (!found) state_.NoteWarning("01000", "PID " + std::to_string(pid) + " is not a PostgreSQL backend process");
+  if (!found || timeout == Duration::zero()) return found;
+  const MonoTime until = state_.runtime.clock().MonoNow() + timeout;
+  for (;;) {
+    ASSIGN_OR_RETURN(const bool is_there, SignalSession(state_, pid, SessionSignal::Kind::kLook));
+    if (!is_there) return true;
+    const Duration left = until - state_.runtime.clock().MonoNow();
+    if (left <= Duration::zero()) break;
+    RETURN_IF_ERROR(state_.Sleep(std::min(left, kLookPause)));
+  }
+  state_.NoteWarning("01000", "backend with PID " + std::to_string(pid) + " did not terminate within " +
+                                  std::to_string(timeout / 1ms) + " milliseconds");
+  return false;
+}
+
+StatusOr<std::string> SessionFunctions::ChangeSetting(std::string_view name, std::string_view value,
+                                                      SettingReach reach) {
+  if (name == kAuthenticationRules) {
+    const bool has_changes =
+        transaction_.catalog && transaction_.catalog->has_changes();  // would wait for its own locks
+    const Status set =
+        has_changes ? Status(Code::kFailedPrecondition, "25001",
+                             "the rules of authentication cannot change after the schema in one transaction")
+                    : SetAuthenticationRules(state_.context, state_.shared.services, info_.current_user(), value);
+    audit_.TellPart(AuditClass::kRole, name, set);
+    if (!set.ok()) return set;
+    return std::string(value);
+  }
+  transaction_.NeedTransaction();  // so that the change is undone if the statement fails
+  const auto scope = reach == SettingReach::kTransaction ? SettingScope::kLocal : SettingScope::kSession;
+  RETURN_IF_ERROR(setting_commands_.SetParameter(ToLower(name), std::string(value), scope));
+  audit_.TellPart(AuditClass::kSetting, "set_config", OkStatus());
+  return info_.ShowValue(name);
+}
+
+StatusOr<std::string> SessionFunctions::Administer(std::string_view command, std::string_view arguments) {
+  ASSIGN_OR_RETURN(const AccessPtr access, state_.shared.services.catalog.FindAccess(state_.context));
+  const RoleDescriptor* const role = access->Find(info_.current_user());
+  if (role == nullptr || !role->superuser)
+    return Status(Code::kPermissionDenied, "42501", "must be superuser to administer the cluster");
+  if (!state_.shared.services.administer) return UnsupportedError("administration of the cluster by this node");
+  return state_.shared.services.administer(state_.context, command, arguments);
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,152 @@
+#include "sql/session/session_info_source.h"
+
+#include <cstdint>
+#include <cstdlib>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "orrery/base/status_or.h"
+#include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/catalog/catalog_functions.h"
+#include "orrery/sql/catalog/object_names.h"
+#include "orrery/sql/catalog/type_names.h"
+#include "orrery/sql/catalog/virtual_table.h"
+#include "orrery/sql/types/catalog_info.h"
+#include "orrery/sql/types/eval_context.h"
+#include "orrery/sql/types/quoted_identifiers.h"
+#include "orrery/sql/types/user_types.h"
+#include "sql/session/deadlock_watch.h"
+#include "sql/session/session_catalog.h"
+#include "sql/session/session_names.h"
+#include "sql/session/session_roles.h"
+#include "sql/session/session_state.h"
+#include "sql/session/shared_sessions.h"
+#include "sql/session/transaction.h"
+#include "sql/session/transaction/as_of.h"
+#include "sql/session/transaction/current_transaction.h"
+
+namespace orrery::sql {
+
+namespace {
+
+CatalogInfo::Connection ConnectionOf(const SharedSessions& shared, const ActivityRow& session) {
+  constexpr int64_t kNsPerUs = 1000;
+  CatalogInfo::Connection out;
+  out.server_started = FromUnixUs(shared.started.wall_ns / kNsPerUs);
+  if (session.client_address.empty()) return out;
+  out.client = {session.client_address, session.client_port};
+  const std::string& address = shared.services.sql_address;
+  const size_t colon = address.rfind(':');
+  if (colon == std::string::npos) return out;
+  out.server = {address.substr(0, colon), std::atoi(address.c_str() + colon + 1)};
+  return out;
+}
+
+}  // namespace
+
+std::string_view SessionInfoSource::current_user() const { return roles_.NameOf(roles_.acting()); }
+
+std::string_view SessionInfoSource::session_user() const { return roles_.NameOf(roles_.session_role()); }
+
+std::string_view SessionInfoSource::current_database() const { return state_.database; }
+
+std::string_view SessionInfoSource::current_schema() const {
+  (void)names_.Refresh().ok();  // on failure, the previous value is used
+  return names_.current_schema();
+}
+
+int32_t SessionInfoSource::backend_pid() const { return state_.slot->pid(); }
+
+std::optional<std::string> SessionInfoSource::Setting(std::string_view name) const {
+  auto value = ShowValue(name);
+  if (!value.ok()) return std::nullopt;
+  return *value;
+}
+
+std::optional<std::string> SessionInfoSource::RegName(Oid reg_type, Oid value) const {
+  std::optional<std::string> name;
+  if (reg_type != oid::kRegclass) {
+    name = Names().NameOf(reg_type, value);
+  } else if (CatalogInfo* const catalog = catalog_info()) {
+    if (auto found = catalog->RelationName(value); found.ok()) name = std::move(*found);
+  }
+  return name && state_.settings.hot().quotes_all_identifiers ? WithAllIdentifiersQuoted(*name) : name;
+}
+
+StatusOr<Oid> SessionInfoSource::RegLookup(Oid reg_type, std::string_view name) const {
+  return Names().Find(reg_type, name);
+}
+
+CatalogInfo* SessionInfoSource::catalog_info() const {
+  std::unique_ptr<CatalogInfo>& info = state_.frames.top().catalog_info();
+  if (info || !transaction_.catalog) return info.get();
+  SizeSources sizes{.database = &state_.shared.services.database, .ranges = state_.shared.services.range_sizes};
+  sizes.tables = [this](const runtime::Context& context, DescriptorId database) {
+    if (database == transaction_.catalog->database()) return transaction_.catalog->ListTables(context);
+    const std::unique_ptr<CatalogTxn> other = state_.shared.services.catalog.BeginTxn();
+    other->SetDatabase(database);
+    auto tables = other->ListTables(context);
+    other->OnRolledBack(CatalogTxn::End::kRolledBack);
+    return tables;
+  };
+  info = NewCatalogInfo(state_.context, *transaction_.catalog, catalog_.Functions(), std::move(sizes),
+                        {.connection = [this] { return ConnectionOf(state_.shared, state_.slot->activity().Row()); },
+                         .blockers = [this](int32_t pid) -> std::vector<int32_t> {
+                           const auto& list_locks = state_.shared.services.list_locks;
+                           if (!list_locks) return {};
+                           return FindBlockers(list_locks(state_.context), pid);
+                         },
+                         .export_snapshot = [this] { return ExportSnapshot(state_, transaction_); },
+                         .query = [this] { return state_.query_text; }});
+  return info.get();
+}
+
+std::vector<std::string> SessionInfoSource::SearchPath() const {
+  if (!transaction_.catalog) return SessionInfo::SearchPath();
+  std::vector<std::string> path = transaction_.catalog->SearchPath();
+  std::erase_if(path, [&](const std::string& schema) { return !transaction_.catalog->FindSchema(schema); });
+  return path;
+}
+
+std::shared_ptr<const UserType> SessionInfoSource::TypeAsChanged(Oid type) const {
+  const auto access = transaction_.catalog ? transaction_.catalog->FindAccess(state_.context)
+                                           : state_.shared.services.catalog.FindAccess(state_.context);
+  if (!access.ok()) return nullptr;
+  if (changed_type_ && changed_type_of_ == *access && changed_type_->info.oid == type) return changed_type_;
+  const TypeDescriptor* const found = (*access)->FindType(DescriptorId(type));
+  if (found == nullptr) return nullptr;
+  const SchemaDescriptor* const schema = (*access)->FindSchema(found->schema);
+  changed_type_ = MakeUserType(*found, schema == nullptr ? std::string_view() : schema->name);
+  changed_type_of_ = *access;
+  return changed_type_;
+}
+
+StatusOr<std::string> SessionInfoSource::ShowValue(std::string_view name) const {
+  std::string lower = ToLower(name);
+  bool open = transaction_.state() != SessionTransaction::State::kNone;
+  if (lower == "transaction_isolation") {
+    if (open) return std::string(transaction_.isolation_name);
+    return state_.settings.Get("default_transaction_isolation").value_or("read committed");
+  }
+  if (lower == "transaction_read_only") {
+    return std::string((open ? transaction_.read_only : state_.settings.hot().default_read_only) ? "on" : "off");
+  }
+  if (lower == "transaction_deferrable") {
+    return std::string((open ? transaction_.deferrable : state_.settings.hot().default_deferrable) ? "on" : "off");
+  }
+  auto value = state_.settings.Get(lower);
+  if (!value) {
+    return Status(Code::kNotFound, "42704", "unrecognized configuration parameter \"" + std::string(name) + "\"");
+  }
+  return *value;
+}
+
+ObjectNames SessionInfoSource::Names() const {
+  return {state_.context, transaction_.catalog.get(), catalog_.Functions(), state_.database, roles_.acting()};
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,82 @@
+#include "sql/session/session_state.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "orrery/runtime/runtime.h"
+#include "orrery/sql/session/client_session.h"
+#include "orrery/sql/types/eval_context.h"
+#include "sql/session/shared_sessions.h"
+
+namespace orrery::sql {
+
+namespace {
+
+// A label always forks the same stream, so each session needs a different label.
+std::unique_ptr<runtime::Random> NewSessionRandom(runtime::Random& random) {
+  return random.Fork("session " + std::to_string(random.Next()));
+}
+
+}  // namespace
+
+SessionState::SessionState(SharedSessions& node, std::shared_ptr<CancelSlot> cancel_slot,
+                           const orrery::runtime::Context& first_context, const SessionStart& start)
+    : shared(node),
+      slot(std::move(cancel_slot)),
+      runtime(first_context.runtime()),
+      context(first_context),
+      random(NewSessionRandom(runtime.random())),
+      database(start.database),
+      is_node(start.is_node),
+      memory(MemoryPool::kUnlimited, node.services.memory),
+      settings(node.services.time_zones),
+      frames(settings, memory, node.limits.statement_memory_bytes) {
+  eval.cache = &eval_cache;
+  // A value is built before it can be accounted for. Limit it to an eighth of the memory, but allow the largest row.
+  constexpr uint64_t kTextBytesMin = uint64_t{64} << 20;
+  if (const MemoryPool* const pool = shared.services.memory) {
+    eval_cache.set_text_bytes_max(std::max(kTextBytesMin, pool->limit_bytes() / 8));
+  }
+}
+
+TimestampUs SessionState::WallNow() const { return FromUnixUs(runtime.clock().WallNowNs() / 1000); }
+
+Status SessionState::Sleep(Duration duration) const { return runtime.scheduler().SleepFor(context, duration); }
+
+void SessionState::AdoptFormat() {
+  const TimestampUs transaction_time = eval.format.transaction_time;
+  const SessionInfo* const info = eval.format.session;
+  eval.format = settings.hot().format;
+  eval.format.session = info;
+  eval.format.transaction_time = transaction_time;
+}
+
+void SessionState::Warn(ResultSink& sink, Severity severity, std::string_view sqlstate, std::string_view message,
+                        std::string_view detail) const {
+  if (severity < settings.hot().client_min_messages) return;
+  const Status notice(Code::kInternal, sqlstate, message);
+  sink.SendNotice({severity, detail.empty() ? notice : notice.WithDetail(detail)});
+}
+
+void SessionState::NoteWarning(std::string_view sqlstate, std::string_view message) {
+  constexpr size_t kNotesMax = 1000;  // per statement
+  if (Severity::kWarning < settings.hot().client_min_messages || frames.top().notes().size() >= kNotesMax) return;
+  frames.top().notes().push_back({Severity::kWarning, Status(Code::kInternal, sqlstate, message)});
+}
+
+void SessionState::NoteIfIgnored(std::string_view name, std::string_view value) {
+  const std::string key = ToLower(name);
+  if (!IsIgnoredSetting(key, settings.Canonical(key, value))) return;
+  NoteWarning("01000", "parameter \"" + key + "\" has no effect on this server");
+}
+
+void SessionState::SendNotes(ResultSink& sink) {
+  for (const ClientNotice& note : frames.top().notes()) sink.SendNotice(note);
+  frames.top().notes().clear();
+}
+
+}  // namespace orrery::sql

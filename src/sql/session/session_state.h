@@ -1,0 +1,59 @@
+// SessionState is the data that all components of a session use: the node's services, the context of the current
+// request, the settings, the memory account and the statement frames. It refers to none of those components. The
+// session owns it, and it outlives them. Not thread-safe.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "orrery/runtime/runtime.h"
+#include "orrery/sql/exec/memory.h"
+#include "orrery/sql/session/client_session.h"
+#include "orrery/sql/types/eval_cache.h"
+#include "orrery/sql/types/eval_context.h"
+#include "sql/session/runner/statement_frame.h"
+#include "sql/session/settings/settings.h"
+#include "sql/session/shared_sessions.h"
+
+namespace orrery::sql {
+
+struct SessionState {
+  SessionState(SharedSessions& node, std::shared_ptr<CancelSlot> cancel_slot,
+               const orrery::runtime::Context& first_context, const SessionStart& start);
+
+  TimestampUs WallNow() const;
+  Status Sleep(Duration duration) const;
+  MemoryAccount NewStatementMemory() { return frames.NewStatementMemory(); }
+  // Whether the statement is one of several in a Query message, which form one transaction.
+  bool IsAmongOthers() const { return in_query && query_size > 1; }
+  // Applies changed format settings immediately, as PostgreSQL does. now() is unaffected.
+  void AdoptFormat();
+
+  // Sends a notice, unless client_min_messages suppresses it.
+  void Warn(ResultSink& sink, Severity severity, std::string_view sqlstate, std::string_view message,
+            std::string_view detail = {}) const;
+  // Queues a warning until SendNotes, for callers that have no sink.
+  void NoteWarning(std::string_view sqlstate, std::string_view message);
+  // Queues a warning if the setting has no effect on this server.
+  void NoteIfIgnored(std::string_view name, std::string_view value);
+  void SendNotes(ResultSink& sink);
+
+  SharedSessions& shared;
+  const std::shared_ptr<CancelSlot> slot;
+  orrery::runtime::Runtime& runtime;
+  orrery::runtime::Context context;  // of the current request
+  const std::unique_ptr<orrery::runtime::Random> random;
+  const std::string database;
+  const bool is_node;    // the client is the node itself
+  MemoryAccount memory;  // of all statements and portals
+  Settings settings;
+  EvalCache eval_cache;
+  EvalContext eval;
+  StatementFrames frames;
+  std::string_view query_text;  // as the client sent it; empty between requests
+  bool in_query = false;        // a Query message is in progress
+  size_t query_size = 0;        // the number of its statements
+};
+
+}  // namespace orrery::sql

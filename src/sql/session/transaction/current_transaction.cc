@@ -1,0 +1,91 @@
+#include "sql/session/transaction/current_transaction.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+#include "orrery/kv/client/database.h"
+#include "orrery/sql/optimizer/physical_plan.h"
+#include "orrery/sql/parser/parsed_statement.h"
+#include "sql/session/session_state.h"
+#include "sql/session/settings/settings.h"
+#include "sql/session/transaction.h"
+#include "sql/session/transaction/temporary_writes.h"
+
+namespace orrery::sql {
+
+Status TransactionFailed() {
+  return {Code::kFailedPrecondition, "25P02",
+          "current transaction is aborted, commands ignored until end of transaction block"};
+}
+
+void CurrentTransaction::BeginTransaction(SessionTransaction::State state) {
+  const Settings::Hot& hot = session_state_.settings.hot();
+  Begin({hot.default_isolation, hot.default_read_only, hot.default_deferrable},
+        session_state_.eval.format.transaction_time, state);
+  if (hot.transaction_timeout > Duration::zero()) {
+    deadline = session_state_.runtime.clock().MonoNow() + hot.transaction_timeout;
+  }
+  session_state_.settings.BeginTransaction();
+}
+
+void CurrentTransaction::NeedTransaction() {
+  if (state() != SessionTransaction::State::kNone) return;
+  BeginTransaction(SessionTransaction::State::kImplicit);
+  ++statements_run;
+}
+
+kv::Txn& CurrentTransaction::OpenTxn() {
+  if (state() == SessionTransaction::State::kNone) BeginTransaction(SessionTransaction::State::kImplicit);
+  if (!txn) {
+    txn = session_state_.shared.services.database.Begin(
+        {.isolation = isolation, .name = "sql", .owner = uint32_t(session_state_.slot->pid()), .read_at = read_at});
+    if (catalog) catalog->SetTxn(txn.get());
+  }
+  return *txn;
+}
+
+bool CurrentTransaction::IsReadOnly() const {
+  return state() == SessionTransaction::State::kNone ? session_state_.settings.hot().default_read_only : read_only;
+}
+
+Status CurrentTransaction::CheckNotFailed(const ParsedNode& node) const {
+  if (state() != SessionTransaction::State::kFailed) return OkStatus();
+  if (const auto* t = std::get_if<ParsedTransaction>(&node)) {
+    switch (t->kind) {
+      case ParsedTransaction::Kind::kCommit:
+      case ParsedTransaction::Kind::kRollback:
+      case ParsedTransaction::Kind::kRollbackTo:
+      case ParsedTransaction::Kind::kPrepare: return OkStatus();
+      default: break;
+    }
+  }
+  return TransactionFailed();
+}
+
+Status CurrentTransaction::CheckWritable(const PhysicalPlan& plan) const {
+  if (!IsReadOnly() || plan.read_only || WritesOnlyTemporaryTables(plan)) return OkStatus();
+  std::string command(plan.command);
+  if (command == "SELECT" && plan.locks != RowLock::kNone) command.append(" ").append(NameOf(plan.locks));
+  return {Code::kFailedPrecondition, "25006", "cannot execute " + command + " in a read-only transaction"};
+}
+
+void CurrentTransaction::NoteWrites(const PhysicalPlan& plan) {
+  if (plan.read_only || !catalog || !catalog->has_changes()) return;
+  for (const TableUse& use : plan.uses) {
+    if (use.table) written_storages.push_back(use.table->descriptor.storage);
+  }
+}
+
+// Rows in a key span that this transaction created are invisible to others until it commits, and are dropped with the
+// span if it does not. This does not work under a later savepoint, whose rollback would have to undo some of them; with
+// a fixed snapshot, which could not see them; or if the transaction has its own intents in the span.
+bool CurrentTransaction::MayCopyBeside(const Table& table) const {
+  if (isolation != kv::IsolationLevel::kReadCommitted || !catalog) return false;
+  const size_t changes_before = savepoints.empty() ? 0 : savepoints.back().catalog_changes;
+  if (!catalog->IsNewStorage(table, changes_before)) return false;
+  const auto& written = written_storages;
+  return std::find(written.begin(), written.end(), table.descriptor.storage) == written.end();
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,42 @@
+// CurrentTransaction starts a session's transaction on demand, with the modes that the settings specify, and checks
+// what the transaction permits. Only TransactionController ends it. It belongs to one session; the objects passed to
+// the constructor must outlive it. Not thread-safe.
+#pragma once
+
+#include "orrery/kv/client/database.h"
+#include "orrery/sql/optimizer/physical_plan.h"
+#include "orrery/sql/parser/parsed_statement.h"
+#include "sql/session/transaction.h"
+
+namespace orrery::sql {
+
+struct SessionState;
+
+// 25P02.
+Status TransactionFailed();
+
+class CurrentTransaction : public SessionTransaction {
+ public:
+  explicit CurrentTransaction(SessionState& session_state) : session_state_(session_state) {}
+
+  void BeginTransaction(SessionTransaction::State state);
+  // Starts an implicit transaction if there is none, for an effect that a later error must undo.
+  void NeedTransaction();
+  // The KV transaction, started if necessary.
+  kv::Txn& OpenTxn();
+  // Outside a transaction, whether the next one will be read-only.
+  bool IsReadOnly() const;
+  // In a failed block, 25P02 for any statement that does not end it or roll back to a savepoint.
+  Status CheckNotFailed(const ParsedNode& node) const;
+  // 25006 if the transaction is read-only and the plan writes a permanent table.
+  Status CheckWritable(const PhysicalPlan& plan) const;
+  // Records the tables that the plan is about to write, for MayCopyBeside.
+  void NoteWrites(const PhysicalPlan& plan);
+  // Whether rows may be loaded into the table by separate one-phase transactions, without intents.
+  bool MayCopyBeside(const Table& table) const;
+
+ private:
+  SessionState& session_state_;
+};
+
+}  // namespace orrery::sql

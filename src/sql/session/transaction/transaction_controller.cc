@@ -1,0 +1,361 @@
+#include "sql/session/transaction/transaction_controller.h"
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "orrery/kv/api/errors.h"
+#include "orrery/kv/client/database.h"
+#include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/parser/as_of.h"
+#include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/session/client_session.h"
+#include "sql/session/held_tables.h"
+#include "sql/session/portals/cursor_runner.h"
+#include "sql/session/portals/portal_set.h"
+#include "sql/session/runner/session_foreign_keys.h"
+#include "sql/session/runner/statement_runner.h"
+#include "sql/session/session_locks.h"
+#include "sql/session/session_names.h"
+#include "sql/session/session_notifications.h"
+#include "sql/session/session_roles.h"
+#include "sql/session/session_sequences.h"
+#include "sql/session/session_state.h"
+#include "sql/session/transaction.h"
+#include "sql/session/transaction/as_of.h"
+#include "sql/session/transaction/commit.h"
+#include "sql/session/transaction/current_transaction.h"
+
+namespace orrery::sql {
+
+namespace {
+
+Status TooLate(std::string_view what) { return {Code::kFailedPrecondition, "25001", what}; }
+
+}  // namespace
+
+Status TransactionController::RunTransaction(const ParsedTransaction& node, ResultSink& sink) {
+  using Kind = ParsedTransaction::Kind;
+  switch (node.kind) {
+    case Kind::kBegin:
+      if (transaction_.in_block()) {
+        state_.Warn(sink, Severity::kWarning, "25001", "there is already a transaction in progress");
+      } else {
+        if (transaction_.state() == SessionTransaction::State::kImplicit) {
+          transaction_.BecomeBlock();
+        } else {
+          transaction_.BeginTransaction(SessionTransaction::State::kBlock);
+        }
+        RETURN_IF_ERROR(ApplyModes(node.modes));
+      }
+      sink.CommandComplete(node.start_transaction ? "START TRANSACTION" : "BEGIN");
+      return OkStatus();
+    case Kind::kCommit:
+    case Kind::kRollback: {
+      bool commit = node.kind == Kind::kCommit && transaction_.state() != SessionTransaction::State::kFailed;
+      if (!transaction_.in_block()) {
+        if (node.chain) {
+          return {Code::kFailedPrecondition, "25P01",
+                  std::string(commit ? "COMMIT" : "ROLLBACK") + " AND CHAIN can only be used in transaction blocks"};
+        }
+        state_.Warn(sink, Severity::kWarning, "25P01", "there is no transaction in progress");
+      }
+      const SessionTransaction::Modes modes = transaction_.modes();
+      if (commit) {
+        RETURN_IF_ERROR(CommitTransaction());
+      } else {
+        Rollback();
+      }
+      if (node.chain) {
+        state_.eval.format.transaction_time = state_.eval.statement_time;
+        transaction_.BeginTransaction(SessionTransaction::State::kBlock);
+        transaction_.Begin(modes, state_.eval.statement_time, SessionTransaction::State::kBlock);
+      }
+      sink.CommandComplete(commit ? "COMMIT" : "ROLLBACK");
+      return OkStatus();
+    }
+    default:
+      RETURN_IF_ERROR(RunSavepoint(node));
+      sink.CommandComplete(node.kind == Kind::kSavepoint ? "SAVEPOINT"
+                           : node.kind == Kind::kRelease ? "RELEASE"
+                                                         : "ROLLBACK");
+      return OkStatus();
+  }
+}
+
+Status TransactionController::ApplyModes(const std::vector<ParsedOption>& modes) {
+  const bool in_savepoint = !transaction_.savepoints.empty();
+  for (const ParsedOption& mode : modes) {
+    if (mode.name == "transaction_isolation") {
+      auto level = ParseIsolation(mode.value);
+      if (!level) {
+        return {Code::kInvalidArgument, "22023",
+                "invalid value for parameter \"transaction_isolation\": \"" + mode.value + "\""};
+      }
+      if (*level == transaction_.isolation && transaction_.statements_run == 0) {
+        transaction_.isolation_name = IsolationName(mode.value);
+      }
+      if (*level == transaction_.isolation) continue;
+      if (transaction_.statements_run > 0) {
+        return TooLate("SET TRANSACTION ISOLATION LEVEL must be called before any query");
+      }
+      if (in_savepoint) return TooLate("SET TRANSACTION ISOLATION LEVEL must not be called in a subtransaction");
+      LeaveTransaction();  // discards an unused transaction of the previous level
+      transaction_.isolation = *level;
+      transaction_.isolation_name = IsolationName(mode.value);
+    } else if (mode.name == "transaction_read_only") {
+      const bool read_only = ParseBoolSetting(mode.value).value_or(true);
+      if (!read_only && transaction_.read_only) {
+        if (in_savepoint) return TooLate("cannot set transaction read-write mode inside a read-only transaction");
+        if (transaction_.statements_run > 0) return TooLate("transaction read-write mode must be set before any query");
+      }
+      transaction_.read_only = read_only;
+    } else if (mode.name == "transaction_deferrable") {
+      if (in_savepoint) return TooLate("SET TRANSACTION [NOT] DEFERRABLE cannot be called within a subtransaction");
+      if (transaction_.statements_run > 0) {
+        return TooLate("SET TRANSACTION [NOT] DEFERRABLE must be called before any query");
+      }
+      transaction_.deferrable = ParseBoolSetting(mode.value).value_or(true);
+    } else if (mode.name == kSnapshotMode) {
+      if (in_savepoint || transaction_.statements_run > 0)
+        return TooLate("SET TRANSACTION SNAPSHOT must be called before any query");
+      if (transaction_.isolation == kv::IsolationLevel::kReadCommitted) {
+        return {Code::kUnimplemented, "0A000",
+                "a snapshot-importing transaction must have isolation level SERIALIZABLE or REPEATABLE READ"};
+      }
+      ASSIGN_OR_RETURN(const Timestamp at, ImportSnapshot(state_, mode.value));
+      LeaveTransaction();
+      transaction_.read_at = at;
+      transaction_.read_only = true;
+    } else if (mode.name == kAsOfMode) {
+      if (in_savepoint || transaction_.statements_run > 0) {
+        return TooLate("SET TRANSACTION AS OF SYSTEM TIME must be called before any query");
+      }
+      ASSIGN_OR_RETURN(const Timestamp at, ResolveAsOfTime(state_, transaction_, mode.value));
+      LeaveTransaction();  // discards an unused transaction
+      transaction_.read_at = at;
+      transaction_.read_only = true;
+    }
+  }
+  return OkStatus();
+}
+
+void TransactionController::AdoptTransactionTimeout() {
+  if (transaction_.state() == SessionTransaction::State::kNone) return;
+  const Duration timeout = state_.settings.hot().transaction_timeout;
+  if (timeout == Duration::zero()) {
+    transaction_.deadline = MonoTime::Infinite();
+  } else if (transaction_.deadline == MonoTime::Infinite()) {
+    transaction_.deadline = state_.runtime.clock().MonoNow() + timeout;
+  }
+}
+
+// T24, B40.
+Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
+                                          const std::function<Status(kv::Txn&)>& body) {
+  ORRERY_ASSERT(state_.frames.top().depth() == 0, "only the outermost statement is retried");
+  const uint64_t mark = sink ? sink->Mark() : 0;
+  kv::Txn& txn = transaction_.OpenTxn();
+  const bool whole = transaction_.statements_run == 0 && commit == Commit::kWithStatement;
+  const bool by_statement = transaction_.isolation == kv::IsolationLevel::kReadCommitted;
+  ++transaction_.statements_run;
+  if (by_statement) txn.BeginStatement();
+  const uint32_t savepoint = whole ? 0 : txn.CreateSavepoint(kv::SavepointUse::kStatement);
+  const size_t changes = transaction_.catalog ? transaction_.catalog->change_count() : 0;
+  const DeferredKeys::Savepoint deferred = transaction_.deferred.savepoint();
+  const SessionNotifications::Savepoint notifications = notifications_.savepoint();
+  const SessionSequences::Statement numbers(sequences_);
+  for (int attempt = 0;; ++attempt) {
+    transaction_.is_first_run = by_statement && attempt == 0 && state_.shared.limits.retries_max > 0;
+    transaction_.leaves_locks = false;
+    Status status = body(txn);
+    transaction_.is_first_run = false;
+    if (status.ok() || !IsRetryable(status)) return status;
+    const auto* retry = kv::GetError<kv::TxnRetryError>(status);
+    // A deadlock victim is retried too, if the client cannot observe the retry.
+    if (attempt >= state_.shared.limits.retries_max || !state_.context.Check().ok()) return status;
+    if (!whole && (!by_statement || retry->aborted())) return status;
+    // T28: expired descriptor leases stay expired for this transaction, however often the statement runs.
+    const bool is_late = retry->reason == kv::RetryReason::kDeadlineExceeded;
+    if (is_late && !CheckStillHeld(transaction_.catalog.get(), state_.shared.services.database).ok()) return status;
+    if (sink && !sink->Rewind(mark)) return status;
+    if (transaction_.catalog) transaction_.catalog->RollBackChanges(changes);
+    transaction_.deferred.RollBackTo(deferred);
+    notifications_.RollBackTo(notifications);
+    state_.shared.metrics.Restarted();
+    locks_.OnRerun();
+    sequences_.OnRerun();
+    if (transaction_.leaves_locks && !retry->aborted()) {  // the snapshot is still valid
+      RETURN_IF_ERROR(txn.RollbackTo(state_.context, savepoint, kv::SavepointUse::kStatement));
+      continue;
+    }
+    if (whole) {
+      RETURN_IF_ERROR(txn.Restart(state_.context, status));
+    } else {
+      RETURN_IF_ERROR(txn.RollbackTo(state_.context, savepoint, kv::SavepointUse::kStatement));
+      Status restarted = txn.RestartStatement(state_.context, status);
+      if (!restarted.ok()) return status;
+    }
+  }
+}
+
+Status TransactionController::CommitTransaction() {
+  Status status;
+  if (!transaction_.deferred.work.empty())
+    status = WithRetries(Commit::kLater, nullptr, [&](kv::Txn&) { return runner_.foreign_keys().SettleDeferred(); });
+  if (status.ok()) status = cursors_.KeepHeldCursors();
+  if (status.ok()) status = CheckOnCommit();
+  if (status.ok()) status = notifications_.BeginListening(state_.context);
+  if (status.ok() && *notifications_.has_messages()) (void)transaction_.OpenTxn();
+  portal_set_.ClosePortals();
+  if (!status.ok()) {
+    LeaveTransaction();
+    EndTransaction(false);
+    return status;
+  }
+  if (transaction_.txn) {
+    status = CommitKv(*transaction_.txn);
+  }
+  if (transaction_.catalog) {
+    if (status.ok()) {
+      transaction_.catalog->OnCommitted(state_.context);
+    } else {
+      transaction_.catalog->OnRolledBack(CatalogTxn::End::kUnknown);
+    }
+  }
+  EndTransaction(status.ok());
+  return status;
+}
+
+void TransactionController::Rollback() {
+  portal_set_.ClosePortals();
+  LeaveTransaction();
+  EndTransaction(false);
+}
+
+void TransactionController::Abort() {
+  constexpr Duration kRollbackTimeout = 2s;  // ROLLBACK TO repeats a rollback that times out
+  if (transaction_.state() == SessionTransaction::State::kFailed) return;
+  if (transaction_.state() != SessionTransaction::State::kBlock) {
+    Rollback();
+    return;
+  }
+  transaction_.BecomeFailed();
+  portal_set_.FailPortals(transaction_.savepoints.empty() ? 0 : transaction_.savepoints.back().number);
+  if (transaction_.savepoints.empty()) {
+    LeaveTransaction();
+    state_.settings.EndTransaction(false);
+    locks_.RollBackTo(0);
+    notifications_.RollBackTo({});
+  } else {
+    (void)RollBackTo(state_.context.Detached().WithTimeout(kRollbackTimeout), transaction_.savepoints.back());
+  }
+  state_.AdoptFormat();
+}
+
+Status TransactionController::CheckOnCommit() {
+  CatalogTxn* const catalog = transaction_.catalog.get();
+  if (catalog == nullptr || !catalog->has_changes()) return OkStatus();
+  const std::set<DescriptorId> emptied = names_.temporary().to_empty;  // a lookup may add to it
+  for (const DescriptorId id : emptied) {
+    ASSIGN_OR_RETURN(const TableUse parent, catalog->FindTableById(state_.context, id));
+    if (!parent.table) continue;
+    for (const ReferenceDescriptor& reference : parent.table->descriptor.referenced_by) {
+      ASSIGN_OR_RETURN(const TableUse child, catalog->FindTableById(state_.context, reference.child));
+      if (!child.table || child.table->descriptor.on_commit == OnCommit::kDeleteRows) continue;
+      return Status(Code::kUnimplemented, "0A000", "unsupported ON COMMIT and foreign key combination")
+          .WithDetail("Table \"" + child.table->name() + "\" references \"" + parent.table->name() +
+                      "\", but they do not have the same ON COMMIT setting.");
+    }
+  }
+  return OkStatus();
+}
+
+// Every explicit commit passes through here. From then on, a failure may leave the outcome unknown.
+Status TransactionController::CommitKv(kv::Txn& txn) {
+  ORRERY_ASSERT(state_.frames.top().depth() == 0, "only the outermost statement commits");
+  RETURN_IF_ERROR(notifications_.WriteMessages(state_.context, txn));
+  if (transaction_.catalog) txn.LimitCommit(transaction_.catalog->CommitDeadline());
+  transaction_.commit_tried = true;
+  return ToSqlError(txn.Commit(state_.context));
+}
+
+void TransactionController::LeaveTransaction() {
+  state_.frames.DropCatalogInfo();
+  if (transaction_.txn) (void)transaction_.txn->Rollback(state_.context.Detached());
+  if (transaction_.catalog && transaction_.catalog->has_changes()) roles_.ForgetOwn();
+  if (transaction_.catalog) transaction_.catalog->OnRolledBack(transaction_.rollback_end());
+  transaction_.txn.reset();
+  transaction_.catalog.reset();
+}
+
+void TransactionController::EndTransaction(bool committed) {
+  std::optional<Timestamp> committed_at;
+  if (committed) committed_at = transaction_.txn ? transaction_.txn->commit_timestamp() : Timestamp();
+  state_.shared.metrics.Ended(committed);
+  state_.settings.EndTransaction(committed);
+  portal_set_.EndPortals(committed);  // their executions use the transaction
+  transaction_.Clear();
+  names_.NextEpoch();
+  locks_.RollBackTo(0);
+  notifications_.End(state_.context, committed_at);
+  TemporarySchema& temporary = names_.temporary();
+  // A failure here is retried after the next transaction.
+  if (committed && temporary.needs_settling())
+    (void)state_.shared.services.catalog.SettleTemporary(state_.context.Detached(), temporary).ok();
+}
+
+Status TransactionController::RunSavepoint(const ParsedTransaction& node) {
+  using Kind = ParsedTransaction::Kind;
+  if (!transaction_.in_block()) {
+    std::string command = node.kind == Kind::kSavepoint ? "SAVEPOINT"
+                          : node.kind == Kind::kRelease ? "RELEASE SAVEPOINT"
+                                                        : "ROLLBACK TO SAVEPOINT";
+    return {Code::kFailedPrecondition, "25P01", command + " can only be used in transaction blocks"};
+  }
+  if (node.kind == Kind::kSavepoint) {
+    kv::Txn& txn = transaction_.OpenTxn();
+    transaction_.savepoints.push_back(
+        {.name = node.savepoint,
+         .kv = txn.CreateSavepoint(kv::SavepointUse::kClient),
+         .catalog_changes = transaction_.catalog ? transaction_.catalog->change_count() : 0,
+         .settings = state_.settings.CreateSavepoint(),
+         .number = ++transaction_.savepoint_count,
+         .read_only = transaction_.read_only,
+         .deferred = transaction_.deferred.savepoint(),
+         .advisory_locks = locks_.savepoint(),
+         .notifications = notifications_.savepoint()});
+    return OkStatus();
+  }
+  int at = transaction_.FindSavepoint(node.savepoint);
+  if (at < 0) return {Code::kNotFound, "3B001", "savepoint \"" + node.savepoint + "\" does not exist"};
+  if (node.kind == Kind::kRelease) {
+    transaction_.savepoints.resize(size_t(at));
+    return OkStatus();
+  }
+  transaction_.savepoints.resize(size_t(at) + 1);
+  portal_set_.ClosePortalsSince(transaction_.savepoints.back());
+  RETURN_IF_ERROR(RollBackTo(state_.context, transaction_.savepoints.back()));
+  transaction_.Recover();
+  return OkStatus();
+}
+
+Status TransactionController::RollBackTo(const runtime::Context& context, const SessionSavepoint& savepoint) {
+  if (transaction_.catalog && transaction_.catalog->has_changes()) roles_.ForgetOwn();
+  if (transaction_.catalog) transaction_.catalog->RollBackChanges(savepoint.catalog_changes);
+  names_.NextEpoch();
+  transaction_.deferred.RollBackTo(savepoint.deferred);
+  locks_.RollBackTo(savepoint.advisory_locks);
+  notifications_.RollBackTo(savepoint.notifications);
+  state_.settings.RollbackTo(*savepoint.settings);
+  state_.AdoptFormat();
+  transaction_.read_only = savepoint.read_only;
+  return ToSqlError(transaction_.txn->RollbackTo(context, savepoint.kv, kv::SavepointUse::kClient));
+}
+
+}  // namespace orrery::sql
