@@ -15,8 +15,9 @@ find_package(CLI11 REQUIRED CONFIG)
 find_package(nlohmann_json REQUIRED CONFIG)
 find_package(Boost REQUIRED CONFIG COMPONENTS context)
 find_package(PostgreSQL REQUIRED)  # libpq: clients in tests and tools, and dbctl import
-find_package(EXPAT REQUIRED)
-find_package(ZLIB REQUIRED)
+find_package(EXPAT REQUIRED)  # S3 responses and workbooks
+find_package(PkgConfig REQUIRED)
+pkg_check_modules(LIBZIP REQUIRED IMPORTED_TARGET libzip)  # workbooks; Debian's CMake config requires libzip's tools
 find_package(ICU REQUIRED COMPONENTS i18n uc)  # collations
 find_package(PgQuery REQUIRED MODULE)
 

@@ -44,12 +44,13 @@ Status ChangeRecord(const Context& context, kv::Database& database, std::string_
 }  // namespace
 
 Status StartArchive(const Context& context, kv::Database& database, const ArchiveSettings& settings) {
-  if (settings.url.empty()) return InvalidArgumentError("it is not said where the archive is to be");
+  if (settings.url.empty()) return InvalidArgumentError("no archive location was specified");
   if (settings.interval_ns <= 0) return InvalidArgumentError("the archive's interval must be positive");
   return ChangeRecord<ArchiveSettings>(context, database, kArchiveSettings, [&](ArchiveSettings& present) -> Status {
     if (present.url == settings.url && present.passphrase_file == settings.passphrase_file) return OkStatus();
     if (!present.url.empty()) {
-      return AlreadyExistsError("there is an archive already: " + present.url).WithHint("dbctl archive stop ends it.");
+      return AlreadyExistsError("an archive already exists: " + present.url)
+          .WithHint("Stop it with dbctl archive stop.");
     }
     present = settings;
     present.started_wall_ns = database.Now().wall_ns;

@@ -46,7 +46,8 @@ StatusOr<std::optional<Manifest>> ArchiveSegment(const Context& context, const S
     if (deps.planted != PlantedBug::kForgetsProtection) {
       ASSIGN_OR_RETURN(has_all, kv::Protect(context, deps.database, kArchiveOwner, work.from, kOutageMax));
     }
-    if (!has_all) return FailedPreconditionError("what was written since may have been removed before it was archived");
+    if (!has_all)
+      return FailedPreconditionError("later changes may have been garbage-collected before they were archived");
     is_published = work.is_due || !segment.objects.empty();
     if (!is_published) return OkStatus();
     segment.finished_wall_ns = deps.runtime.clock().WallNowNs();

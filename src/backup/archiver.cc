@@ -125,7 +125,7 @@ Status ArchiverTask::WhileHeld(const Context& context, const std::function<Statu
       deps_.runtime.scheduler().Spawn(renewal.context, {.name = "archive lease"}, [&](const Context& task) {
         while (task.runtime().scheduler().SleepFor(task, kRenewal).ok()) {
           const Status status = ChangeArchiveStatus(task, deps_.database, [&](ArchiveStatus& now) -> Status {
-            if (now.node != deps_.node) return AbortedError("another node archives");
+            if (now.node != deps_.node) return AbortedError("another node has taken over archiving");
             now.expiration = {deps_.database.Now().wall_ns + kLease.count(), 0};
             return OkStatus();
           });
@@ -141,7 +141,8 @@ Status ArchiverTask::WhileHeld(const Context& context, const std::function<Statu
 Status ArchiverTask::Change(const Context& context, const std::function<void(ArchiveStatus&)>& change) {
   ArchiveStatus changed;
   RETURN_IF_ERROR(ChangeArchiveStatus(context, deps_.database, [&](ArchiveStatus& status) -> Status {
-    if (status.node != deps_.node || status.sequence != status_.sequence) return AbortedError("another node archives");
+    if (status.node != deps_.node || status.sequence != status_.sequence)
+      return AbortedError("another node has taken over archiving");
     change(status);
     changed = status;
     return OkStatus();

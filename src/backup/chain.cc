@@ -26,11 +26,11 @@ StatusOr<std::vector<Manifest>> WithParents(const StoredManifests& backups, std:
   while (chain.size() <= backups.size()) {
     const StoredManifest* const found = Find(backups, wanted);
     if (found == nullptr) {
-      const std::string needed_by = chain.empty() ? "" : ", which " + chain.back().id + " rests on";
+      const std::string needed_by = chain.empty() ? "" : ", which " + chain.back().id + " depends on";
       return NotFoundError("there is no backup " + wanted + needed_by);
     }
     if (!hash.empty() && hash != found->hash) {
-      return DataLossError("backup " + wanted + " is not the one that " + chain.back().id + " was made after");
+      return DataLossError("backup " + wanted + " is not the one that " + chain.back().id + " is based on");
     }
     chain.push_back(found->manifest);
     if (found->manifest.kind == Kind::kFull) {
@@ -40,7 +40,7 @@ StatusOr<std::vector<Manifest>> WithParents(const StoredManifests& backups, std:
     wanted = found->manifest.parent;
     hash = found->manifest.parent_hash;
   }
-  return DataLossError("backup " + std::string(id) + " rests on itself");
+  return DataLossError("backup " + std::string(id) + " depends on itself");
 }
 
 StatusOr<std::vector<Manifest>> ChooseBackups(const StoredManifests& backups, Timestamp to) {
@@ -53,7 +53,7 @@ StatusOr<std::vector<Manifest>> ChooseBackups(const StoredManifests& backups, Ti
     if (part != nullptr && ExtentName(*part) != ExtentName(manifest)) {
       return InvalidArgumentError("there are backups of several parts, " + ExtentName(*part) + " and " +
                                   ExtentName(manifest) +
-                                  " among them, and none of everything: each needs a place of its own");
+                                  " among them, and none of the whole cluster: each needs a separate location");
     }
     if (!has_whole) part = &manifest;
   }

@@ -203,7 +203,7 @@ Status Creation::TakeFinished(const Context& context) {
     std::ranges::copy(portion.objects, std::back_inserter(manifest_.objects));
     for (const TableTotals& sum : portion.sums) {
       const auto relation = std::ranges::find(relations_, DescriptorId(sum.id), &StoredRelation::id);
-      if (relation == relations_.end()) return DataLossError("an unfinished backup has rows of a table that is none");
+      if (relation == relations_.end()) return DataLossError("an unfinished backup has rows of an unknown table");
       sums_[size_t(relation - relations_.begin())].Add({sum.rows, sum.checksum});
     }
   }
@@ -239,7 +239,7 @@ StatusOr<std::optional<Manifest>> FindParent(const Context& context, const Servi
                             backup->table == options.table;
     if (can_follow) return std::optional<Manifest>(std::move(*backup));
   }
-  deps.log.Info("the backup is a full one", {{"cause", "there is none of the same yet"}});
+  deps.log.Info("the backup is a full one", {{"cause", "there is no earlier backup of the same objects"}});
   return std::optional<Manifest>();
 }
 

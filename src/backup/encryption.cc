@@ -125,7 +125,7 @@ void Keyring::Seal(std::string_view plain, std::string& out) {
 
 StatusOr<std::string> Keyring::Open(std::string_view bytes, size_t at) {
   const size_t body = at + kSaltBytes + kKeyCheckBytes + kNonceBytes;
-  if (bytes.size() < body + kTagBytes) return DataLossError("its end is missing");
+  if (bytes.size() < body + kTagBytes) return DataLossError("it is truncated");
   if (!encrypts()) return PassphraseMismatch("it is encrypted, and there is no passphrase");
   const Keys& keys = KeysFor(bytes.substr(at, kSaltBytes));
   if (bytes.substr(at + kSaltBytes, kKeyCheckBytes) != keys.check) {

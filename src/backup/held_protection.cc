@@ -49,7 +49,7 @@ Status HeldProtection::Check(const Context& context) {
   ASSIGN_OR_RETURN(const bool has_held, kv::Protect(context, database_, owner_, since_, length_));
   if (!has_held) has_lapsed_ = true;
   if (!has_lapsed_) renewed_wall_ns_ = now.wall_ns;
-  if (has_lapsed_) return AbortedError("what was to be read may have been removed meanwhile");
+  if (has_lapsed_) return AbortedError("the data to be read may have been garbage-collected");
   return OkStatus();
 }
 

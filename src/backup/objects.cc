@@ -41,7 +41,7 @@ std::string Compress(std::string_view content) {
 StatusOr<std::string> Decompress(std::string_view packed) {
   const unsigned long long bytes = ZSTD_getFrameContentSize(packed.data(), packed.size());
   if (bytes == ZSTD_CONTENTSIZE_ERROR || bytes == ZSTD_CONTENTSIZE_UNKNOWN || bytes > kContentBytesMax) {
-    return DataLossError("it is no object of a backup");
+    return DataLossError("it is not a backup object");
   }
   std::string out(size_t(bytes), '\0');
   const size_t size = ZSTD_decompress(out.data(), out.size(), packed.data(), packed.size());
@@ -82,13 +82,13 @@ std::string Pack(Keyring& keyring, std::string_view content) {
 }
 
 StatusOr<std::string> Unpack(Keyring& keyring, std::string_view bytes) {
-  if (bytes.size() < kHeaderBytes || !bytes.starts_with(kMagic)) return DataLossError("it is no object of a backup");
+  if (bytes.size() < kHeaderBytes || !bytes.starts_with(kMagic)) return DataLossError("it is not a backup object");
   if (bytes[kHeaderBytes - 1] == kPlain) {
     // Anyone who can write to the store can forge such an object; the passphrase does not vouch for it.
     if (!keyring.accepts_unencrypted()) return PassphraseMismatch("it is not encrypted, but a passphrase was given");
     return Decompress(bytes.substr(kHeaderBytes));
   }
-  if (bytes[kHeaderBytes - 1] != kEncrypted) return DataLossError("it is no object of a backup");
+  if (bytes[kHeaderBytes - 1] != kEncrypted) return DataLossError("it is not a backup object");
   ASSIGN_OR_RETURN(const std::string packed, keyring.Open(bytes, kHeaderBytes));
   return Decompress(packed);
 }

@@ -24,11 +24,11 @@ constexpr size_t kReadersMax = 8;  // of manifests, at a time
 constexpr size_t kSegmentsBeyond = 16;
 
 constexpr std::string_view kMixedHint =
-    "The place holds backups with different passphrases, or with and without one. With --allow-mixed, dbctl uses the "
-    "unencrypted ones and those that the passphrase opens.";
+    "The location contains backups with different passphrases, or with and without one. With --allow-mixed, dbctl uses "
+    "the unencrypted ones and those that the passphrase decrypts.";
 constexpr std::string_view kOnePassphraseHint =
-    "All backups in a place have the same passphrase, or none has one. Give that of the existing backups, or use a new "
-    "place.";
+    "All backups in a location must use the same passphrase, or none. Use that of the existing backups, or a new "
+    "location.";
 
 class ObjectRepository final : public Repository {
  public:
@@ -97,7 +97,7 @@ class ObjectRepository final : public Repository {
   Status Erase(const Context& context, std::string_view name) {
     const Status status = Named(name, Retry(context, [&] { return store_->Delete(context, name); }));
     if (status.code() != Code::kPermissionDenied) return status;
-    return status.WithHint("The store keeps it: by a lock, which has to end first, or as the key may not delete.");
+    return status.WithHint("The object is under a retention lock, or the access key lacks permission to delete it.");
   }
   StatusOr<runtime::ObjectPage> ListPage(const Context& context, std::string_view prefix, std::string_view after);
   // Names below the prefix, which comes off.
@@ -299,13 +299,13 @@ StatusOr<std::vector<Manifest>> ObjectRepository::FindChain(const Context& conte
   ASSIGN_OR_RETURN(const StoredManifests backups, ReadBackups(context, damage));
   // Whoever asks for the newest moment must not get an older one because the newest cannot be read.
   if (to.IsZero() || backups.empty())
-    RETURN_IF_ERROR(damage.WithHint("Say which moment is wanted, or delete the backup."));
+    RETURN_IF_ERROR(damage.WithHint("Specify the time to restore to, or delete the backup."));
   if (backups.empty()) return NotFoundError("there is no backup in " + store_->name());
   auto chain = ChooseBackups(backups, to);
   if (chain.status().code() == Code::kOutOfRange) return damage.ok() ? NotCovered(backups, to, {}, {}) : damage;
   if (!chain.ok()) return damage.ok() ? chain.status() : damage;
   ASSIGN_OR_RETURN(const std::vector<Manifest> segments, ReadSegments(context, chain->back().to, to, damage));
-  if (to.IsZero()) RETURN_IF_ERROR(damage.WithHint("Say which moment is wanted."));
+  if (to.IsZero()) RETURN_IF_ERROR(damage.WithHint("Specify the time to restore to."));
   const Timestamp reached = ExtendBySegments(*chain, segments, to);
   if (reached < to) return damage.ok() ? NotCovered(backups, to, *chain, reached) : damage;
   return chain;
@@ -319,13 +319,13 @@ Status ObjectRepository::NotCovered(const StoredManifests& backups, Timestamp to
                               ? "There is one backup, as of " + oldest + "."
                               : "There are " + std::to_string(backups.size()) + " backups, the oldest as of " + oldest +
                                     ", the newest as of " + newest + ".";
-  std::string message = "nothing in " + store_->name() + " tells how things stood at " + ShownTime(to) + ": ";
+  std::string message = "nothing in " + store_->name() + " covers the time " + ShownTime(to) + ": ";
   if (chain.empty()) return OutOfRangeError(message + "the oldest backup is as of " + oldest).WithDetail(all);
   const auto backup =
       std::ranges::find_if(chain.rbegin(), chain.rend(), [](const Manifest& m) { return m.kind != Kind::kSegment; });
   message += "the last backup before is as of " + ShownTime(backup->to);
-  message += backup == chain.rbegin() ? ", and no archive goes on from there"
-                                      : ", and the archive goes on from there to " + ShownTime(reached);
+  message += backup == chain.rbegin() ? ", and no archive continues from there"
+                                      : ", and the archive continues from there to " + ShownTime(reached);
   return OutOfRangeError(message).WithDetail(all);
 }
 
@@ -346,7 +346,7 @@ Status ObjectRepository::CheckPassphraseOf(const Context& context, Kind kind, st
 }
 
 Status ObjectRepository::CheckPassphrase(const Context& context) {
-  if (allows_mixed_) return InvalidArgumentError("a mixed place can only be read");
+  if (allows_mixed_) return InvalidArgumentError("a location with mixed encryption is read-only");
   ASSIGN_OR_RETURN(const std::vector<std::string> backups, List(context, kBackupFolder, ""));
   RETURN_IF_ERROR(CheckPassphraseOf(context, Kind::kFull, backups));
   // An archive can outlive the backup that it began with. Its first segment after the newest backup stands for all.
@@ -462,7 +462,7 @@ Status ObjectRepository::Delete(const Context& context, std::string_view id) {
   const Code code = manifest.status().code();
   if (!manifest.ok() && code != Code::kNotFound && code != Code::kDataLoss) return manifest.status();
   if (manifest.ok() && allows_mixed_ && !keyring_.encrypts()) {
-    return InvalidArgumentError("deleting a backup from a mixed place needs the passphrase")
+    return InvalidArgumentError("deleting a backup from a location with mixed encryption needs the passphrase")
         .WithHint("Encrypted backups there may depend on unencrypted ones.");
   }
   Status damage;

@@ -34,7 +34,7 @@ std::string NameOf(const sql::Table& table) { return table.schema_name + "." + t
 // What does not pass is better than nothing to whoever has nothing else.
 Status WithWayOut(const Status& checked) {
   const bool is_found = checked.code() == Code::kDataLoss || checked.sqlstate() == "23503";
-  return is_found ? checked.WithHint("--no-verify brings it back as it is.") : checked;
+  return is_found ? checked.WithHint("Use --no-verify to restore it without this check.") : checked;
 }
 
 bool HasAllOf(const Manifest& manifest, const kv::Span& span) {
@@ -73,7 +73,7 @@ Status RestoreJob::FindChain() {
                         (first.table.empty() && !options_.to_database.empty() && first.database == wanted);
   if (is_there) return OkStatus();
   return Status(Code::kFailedPrecondition, "55000", "backup " + first.id + " has " + ExtentName(first) + " alone")
-      .WithHint("Name what is to come back, and under which name.");
+      .WithHint("Specify what to restore, and under which name.");
 }
 
 // What a backup's parent lacks is in the backup from its beginning, and in all that follow.
@@ -109,7 +109,7 @@ Status RestoreJob::ChooseDatabase(sql::CatalogTxn& catalog) const {
   const sql::DatabaseDescriptor* const database = access->FindDatabase(command_.database);
   if (database == nullptr) {
     return Status(Code::kNotFound, "3D000", "database \"" + command_.database + "\" does not exist")
-        .WithHint("Create it before its table comes back.");
+        .WithHint("Create the database before restoring the table.");
   }
   catalog.SetDatabase(database->id);
   return OkStatus();
@@ -283,7 +283,7 @@ Status RestoreJob::TakeFormerTotals() {
     });
     const bool is_known = copy != copies_.end() && copy->totals.AddCounted(sum.name, sum.rows, sum.checksum) &&
                           copy->noted.AddCounted(sum.name, sum.rows, sum.checksum);
-    if (!is_known) return DataLossError("an unfinished restore has rows of a table that is none");
+    if (!is_known) return DataLossError("an unfinished restore has rows of an unknown table");
   }
   return OkStatus();
 }
@@ -332,7 +332,7 @@ Status RestoreJob::CheckSource() const {
     if (totals->rows == rows.count && totals->checksum == rows.checksum) continue;
     return DataLossError("table " + NameOf(table) + " was backed up with " + Counted(totals->rows) + ", and " +
                          Counted(rows.count) + (totals->rows == rows.count ? " of other values" : "") +
-                         " have come back");
+                         " were restored");
   }
   return OkStatus();
 }
@@ -348,7 +348,7 @@ StatusOr<StorageTotals> RestoreJob::ReadResult(const sql::RestoredStorage& stora
     const auto& page = std::get<kv::ScanResponse>(read.responses[0]);
     for (auto row = page.rows.Begin(); row.Next();) {
       if (totals.Add(row.key().substr(storage.to_prefix.size()), row.value())) continue;
-      return InternalError("a restored table has rows of nobody");
+      return InternalError("restored rows belong to no table or index");
     }
     rest = page.resume;
   }
@@ -361,7 +361,7 @@ Status RestoreJob::CheckResult(RestoreChange& change) {
     Tell("checking table " + NameOf(table));
     ASSIGN_OR_RETURN(const StorageTotals result, ReadResult(copy.storage));
     if (result.indexes() != copy.totals.indexes())
-      return DataLossError("table " + NameOf(table) + " has not come back as it was read from the backup");
+      return DataLossError("table " + NameOf(table) + " differs after the restore from what was read from the backup");
     if (!deps_.check_table) continue;
     RETURN_IF_ERROR(deps_.check_table(context_, change.catalog(), copy.storage.table));
   }
@@ -459,7 +459,7 @@ StatusOr<RestoreReport> RestoreJob::Run() {
   } else if (progress_) {
     if (IsInterrupted(report.status())) {
       progress_->Leave();
-      return report.status().WithHint("For twelve hours the same command, at any node, goes on from here.");
+      return report.status().WithHint("To resume the restore, run the same command on any node within twelve hours.");
     }
     progress_->Discard(context_);
   }

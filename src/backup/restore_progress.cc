@@ -31,7 +31,7 @@ Status DropMadeDatabase(const Context& context, const ServiceDeps& deps, const U
     change.catalog().SetDatabase(restore.database_id);
     ASSIGN_OR_RETURN(const std::vector<sql::TablePtr> relations, change.catalog().ListTables(context));
     change.catalog().SetDatabase(own);
-    if (!relations.empty()) return {Code::kFailedPrecondition, "somebody has made tables in it"};
+    if (!relations.empty()) return {Code::kFailedPrecondition, "another session has created tables in it"};
     sql::DdlResult result;
     return change.catalog().RunDdl(context, sql::DropRestoredDatabase(restore.database), result);
   }));

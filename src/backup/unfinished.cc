@@ -61,7 +61,7 @@ Status CheckOwner(const Context& context, kv::Txn& txn, const Work& work) {
   read.Get(HeaderKey<Work>(work.id()), kv::LockStrength::kExclusive);
   RETURN_IF_ERROR(txn.Run(context, read));
   ASSIGN_OR_RETURN(const auto header, Parsed<Work>(read, 0));
-  return header && header->owner == work.owner ? OkStatus() : AbortedError("another node has gone on with it");
+  return header && header->owner == work.owner ? OkStatus() : AbortedError("another node has resumed it");
 }
 
 }  // namespace

@@ -24,7 +24,7 @@ StatusOr<TableShapePtr> FindNamespace(const runtime::Context& context, const Ser
     return AbsentNamespace(database, state.namespace_schema, state.namespace_table);
   if (table.ok() && (*table)->kind != TableShape::Kind::kStrings) {
     return Refusal("ERR table \"" + state.namespace_schema + "." + state.namespace_table +
-                   "\", where keys go that name no table, is no namespace (dbctl cache namespace)");
+                   "\", the default for keys that name no table, is not a namespace (dbctl cache namespace)");
   }
   return table;
 }

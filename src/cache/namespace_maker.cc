@@ -39,7 +39,7 @@ StatusOr<std::string> MakingSql(const runtime::Context& context, Connection& con
                                 const TableShape& wanted) {
   if (!wanted.is_absent) {
     if (wanted.name.size() > kNameBytesMax)
-      return Refusal("ERR the name of table \"" + wanted.name + "\" is too long for a second one beside it");
+      return Refusal("ERR the name of table \"" + wanted.name + "\" is too long to derive the name of its items table");
     ASSIGN_OR_RETURN(const std::string grants, SameGrants(context, link, wanted));
     return ItemsSql(wanted.from, wanted.value_type) + "; ALTER TABLE " + wanted.from + " ADD COLUMN type text" + grants;
   }
@@ -59,10 +59,10 @@ Status WithAdvice(const Status& status, const TableShape& wanted) {
   if (status.sqlstate() != "42501") return status;
   const std::string schema = sql::QuoteIdentifier(wanted.schema);
   const std::string advice = wanted.is_absent
-                                 ? ": the first key makes table " + schema + "." + sql::QuoteIdentifier(wanted.name) +
+                                 ? ": the first key creates table " + schema + "." + sql::QuoteIdentifier(wanted.name) +
                                        ". Have a role that may create schemas write one, then GRANT USAGE ON SCHEMA " +
                                        schema + " and SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA " + schema
-                                 : ": the first list, set or hash makes table " + wanted.items +
+                                 : ": the first list, set or hash creates table " + wanted.items +
                                        ". Have the owner of " + wanted.from + " write one";
   return Refusal("NOPERM " + std::string(status.message()) + advice);
 }
@@ -71,7 +71,7 @@ Status WithAdvice(const Status& status, const TableShape& wanted) {
 
 Status NeedsTables(Call& call, const Target& target) {
   call.connection.Want(target.table);
-  return {Code::kFailedPrecondition, kNeedOfTables, "the namespace is being made"};
+  return {Code::kFailedPrecondition, kNeedOfTables, "the namespace is being created"};
 }
 
 bool IsNeedOfTables(const Status& status) { return status.sqlstate() == kNeedOfTables; }

@@ -80,7 +80,7 @@ class RespServerImpl final : public RespServer {
     }
     const auto row = ParseRowKey(name + ":");
     if (!row || !row->database.empty() || !row->index.empty())
-      return InvalidArgumentError("the default namespace is named as schema.table, not \"" + name + "\"");
+      return InvalidArgumentError("the default namespace must be given as schema.table, not \"" + name + "\"");
     state_.namespace_schema = row->schema;
     state_.namespace_table = row->table;
     return OkStatus();

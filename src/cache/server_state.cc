@@ -18,8 +18,7 @@ std::string NewRunId(runtime::Random& random) {
 }
 
 observability::Counter& CounterOfKind(observability::Registry& metrics, const char* kind) {
-  return metrics.GetCounter("orrery_resp_commands_total", "Requests of Redis clients, by what they do.",
-                            {{"kind", kind}});
+  return metrics.GetCounter("orrery_resp_commands_total", "Requests of Redis clients, by kind.", {{"kind", kind}});
 }
 
 }  // namespace
@@ -162,15 +161,15 @@ ServerState::ServerState(const RespServices& all, RespOptions chosen)
       reads(CounterOfKind(all.metrics, "read")),
       writes(CounterOfKind(all.metrics, "write")),
       others(CounterOfKind(all.metrics, "other")),
-      errors(all.metrics.GetCounter("orrery_resp_errors_total", "Requests of Redis clients answered by an error.")),
-      hits(all.metrics.GetCounter("orrery_resp_hits_total", "Keys that Redis clients read and that were there.")),
-      misses(
-          all.metrics.GetCounter("orrery_resp_misses_total", "Keys that Redis clients read and that were not there.")),
+      errors(all.metrics.GetCounter("orrery_resp_errors_total", "Requests of Redis clients that returned an error.")),
+      hits(all.metrics.GetCounter("orrery_resp_hits_total", "Key lookups by Redis clients that found the key.")),
+      misses(all.metrics.GetCounter("orrery_resp_misses_total",
+                                    "Key lookups by Redis clients that did not find the key.")),
       expired(all.metrics.GetCounter("orrery_resp_expired_total", "Rows of expired strings that this node removed.")),
       evicted_clients(all.metrics.GetCounter("orrery_resp_evicted_clients_total",
                                              "Stalled Redis clients that were disconnected to free memory.")),
       latency(all.metrics.GetHistogram("orrery_resp_latency_seconds",
-                                       "From a Redis client's request, as it was read, to its answer.",
+                                       "Time from reading a Redis client's request to its reply.",
                                        observability::HistogramUnit::kNanoseconds)) {}
 
 }  // namespace orrery::cache

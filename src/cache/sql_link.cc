@@ -92,7 +92,7 @@ Status Rows::Row(std::span<const sql::Datum> values) {
     Append(columns_[i].type.oid, values[i]);
     cell.size = bytes_.size() - cell.begin;
   }
-  if (bytes_.size() > kRowsBytesMax) return {Code::kResourceExhausted, "53200", "the answer is too large"};
+  if (bytes_.size() > kRowsBytesMax) return {Code::kResourceExhausted, "53200", "the reply is too large"};
   // Commands copy most elements once more, each into a string.
   const size_t bytes = bytes_.capacity() + cells_.capacity() * (sizeof(Cell) + sizeof(std::string));
   return memory_.Resize(charged_bytes_, bytes);

@@ -52,8 +52,9 @@ Status ReadOptions(const sql::Table& table, TableShape& shape) {
     return !column.hidden && column.name == *expiry && column.type == sql::oid::kTimestamptz;
   });
   if (!is_time) {
-    return {Code::kInvalidArgument, "22023",
-            "redis_expiry of \"" + shape.name + "\" names \"" + *expiry + "\", which is no column of type timestamptz"};
+    return {
+        Code::kInvalidArgument, "22023",
+        "redis_expiry of \"" + shape.name + "\" names \"" + *expiry + "\", which is not a column of type timestamptz"};
   }
   shape.expiry = sql::QuoteIdentifier(*expiry);
   return OkStatus();

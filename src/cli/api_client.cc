@@ -70,7 +70,7 @@ Status Told(const Status& status, const std::string& details) {
   fields.detail = error.detail();
   fields.hint = error.hint();
   if (error.sqlstate() == "28P01" && fields.hint.empty())
-    fields.hint = "--user names the role; PGPASSWORD or --password-file gives its password.";
+    fields.hint = "Specify the role with --user, and its password with PGPASSWORD or --password-file.";
   return Status(status.code(), error.sqlstate(), error.message()).WithFields(std::move(fields));
 }
 
@@ -82,9 +82,10 @@ Status CallApi(const ApiSettings& settings, std::string_view method, const googl
   const auto client = runtime::NewRpcClient(std::move(options), std::chrono::seconds(settings.timeout_s));
   const runtime::RpcEnd end = client->Call("/orrery.v1." + std::string(method), request.SerializeAsString(), take);
   if (end.status.ok() || !end.details.empty()) return end.status.ok() ? OkStatus() : Told(end.status, end.details);
-  return end.status.Annotate("asking the node at " + settings.host)
+  return end.status.Annotate("request to the node at " + settings.host)
       .WithHint(
-          "--host is a node's rpc address (--rpc-addr). If the cluster uses TLS, --certs names a folder with ca.crt.");
+          "--host is a node's rpc address (--rpc-addr). If the cluster uses TLS, --certs names a directory with "
+          "ca.crt.");
 }
 
 std::optional<StatusOr<std::string>> AskWithLogin(const Settings& settings, runtime::Method method,
@@ -103,8 +104,9 @@ std::optional<StatusOr<std::string>> AskWithLogin(const Settings& settings, runt
   });
   if (end.status.code() == Code::kUnimplemented && end.status.message().starts_with("there is no method"))
     return std::nullopt;
-  if (!end.status.ok()) return Answer(Told(end.status, end.details).Annotate("asking the node at " + settings.host));
-  if (messages.empty()) return Answer(DataLossError("the node at " + settings.host + " has sent no answer"));
+  if (!end.status.ok())
+    return Answer(Told(end.status, end.details).Annotate("request to the node at " + settings.host));
+  if (messages.empty()) return Answer(DataLossError("the node at " + settings.host + " sent no response"));
   if (messages.size() > 1) settings.job_ticket = messages[1];
   return Answer(std::move(messages[0]));
 }

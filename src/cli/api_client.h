@@ -34,7 +34,7 @@ StatusOr<Response> AskApi(const ApiSettings& settings, std::string_view method,
                           const google::protobuf::Message& request) {
   Response response;
   RETURN_IF_ERROR(CallApi(settings, method, request, [&](std::string_view bytes) {
-    return response.ParseFromArray(bytes.data(), int(bytes.size())) ? OkStatus() : DataLossError("unreadable answer");
+    return response.ParseFromArray(bytes.data(), int(bytes.size())) ? OkStatus() : DataLossError("malformed response");
   }));
   return response;
 }

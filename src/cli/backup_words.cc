@@ -68,10 +68,10 @@ StatusOr<Timestamp> ReadMoment(const std::string& text, int64_t now_wall_ns) {
   const int64_t epoch_us = sql::FromUnixUs(0);
   constexpr int64_t kDayUs = int64_t{86'400} * 1'000'000;  // the cluster's clock may be ahead
   if (!read.ok() || read->as_int() <= epoch_us || read->as_int() > context.transaction_time + kDayUs)
-    return InvalidArgumentError("\"" + text + "\" is no moment to go back to")
+    return InvalidArgumentError("\"" + text + "\" is not a valid restore time")
         .WithHint(
-            "Write a time as PostgreSQL reads it, '2026-01-31 18:30:00.123456+01', in UTC if no zone is said; or "
-            "-10m, -2h, -3d: that long ago.");
+            "Use a timestamp such as '2026-01-31 18:30:00.123456+01' (the default time zone is UTC), or "
+            "a relative time such as -10m, -2h or -3d.");
   return Timestamp{(read->as_int() - epoch_us) * kMicrosecondNs, 0};
 }
 
@@ -93,8 +93,8 @@ StatusOr<TableName> ReadTableName(const std::string& text) {
   bool has_empty = is_quoted || parts.size() > 3;
   for (const std::string& part : parts) has_empty = has_empty || part.empty();
   if (has_empty)
-    return InvalidArgumentError("\"" + text + "\" is no name of a table")
-        .WithHint("Write orders, shop.orders or postgres.shop.orders; capitals in double quotes.");
+    return InvalidArgumentError("\"" + text + "\" is not a valid table name")
+        .WithHint("Use orders, shop.orders or postgres.shop.orders. Double-quote names with upper-case letters.");
   TableName name;
   name.table = parts.back();
   if (parts.size() > 1) name.schema = parts[parts.size() - 2];

@@ -74,7 +74,7 @@ StatusOr<GivenByName> ReadEnvironment(CLI::App& command, const std::vector<std::
     if (!variable.starts_with(kPrefix) || is_empty || IsForOthers(variable)) continue;
     const auto known = by_variable.find(variable);
     if (known == by_variable.end()) {
-      return InvalidArgumentError("the environment has " + variable + ", which is no setting." +
+      return InvalidArgumentError("the environment has " + variable + ", which is not a setting." +
                                   Suggestion(variable, NamesOf(command, VariableOf)));
     }
     given[known->second] = {entry.substr(variable.size() + 1), variable};
@@ -94,7 +94,7 @@ StatusOr<std::string> ValueOf(const std::string& written) {
     const size_t end = text.find(text[0], 1);
     if (end == std::string::npos) return InvalidArgumentError("the quote is not closed");
     const std::string rest = Trimmed(text.substr(end + 1));
-    if (!rest.empty() && rest[0] != '#') return InvalidArgumentError("something follows the closing quote");
+    if (!rest.empty() && rest[0] != '#') return InvalidArgumentError("unexpected text after the closing quote");
     return text.substr(1, end - 1);
   }
   if (text.starts_with('#')) return std::string();
@@ -103,7 +103,7 @@ StatusOr<std::string> ValueOf(const std::string& written) {
 
 StatusOr<GivenByName> ReadFile(CLI::App& command, const std::string& path) {
   std::ifstream file(path);
-  if (!file) return InvalidArgumentError("the file of --config cannot be read: " + path);
+  if (!file) return InvalidArgumentError("cannot read the --config file: " + path);
   GivenByName given;
   int number = 0;
   for (std::string line; std::getline(file, line);) {
@@ -124,7 +124,7 @@ StatusOr<GivenByName> ReadFile(CLI::App& command, const std::string& path) {
     auto value = ValueOf(line.substr(equals + 1));
     if (!value.ok()) return value.status().Annotate(where);
     const auto [first, is_new] = given.try_emplace(name, Given{*value, where});
-    if (!is_new) return InvalidArgumentError(where + ": " + name + " is set already: " + first->second.where);
+    if (!is_new) return InvalidArgumentError(where + ": " + name + " is already set: " + first->second.where);
   }
   return given;
 }

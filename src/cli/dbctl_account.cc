@@ -32,10 +32,10 @@ Status BecomeOwnerOfTokens(const std::string& folder) {
   const auto owner = ::geteuid() == 0 ? FindNodeAccount(folder) : std::nullopt;
   if (!owner) return OkStatus();
   const std::string tokens = folder + "/tokens";
-  if (::mkdir(tokens.c_str(), S_IRWXU) != 0 && errno != EEXIST) return AccountError("creating folder " + tokens);
+  if (::mkdir(tokens.c_str(), S_IRWXU) != 0 && errno != EEXIST) return AccountError("creating directory " + tokens);
   // The account may be able to put a link there, whose target must not become its property.
   const int fd = ::open(tokens.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-  if (fd < 0) return AccountError("opening folder " + tokens);
+  if (fd < 0) return AccountError("opening directory " + tokens);
   const Status given =
       ::fchown(fd, owner->st_uid, owner->st_gid) == 0 ? OkStatus() : AccountError("changing the owner of " + tokens);
   ::close(fd);

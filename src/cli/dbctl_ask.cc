@@ -49,9 +49,10 @@ Status Explain(runtime::Runtime& runtime, const std::string& address, const Stat
     return InvalidArgumentError(address + " is an address for browsers and metrics (HTTP), not for dbctl")
         .WithHint(kRpcHint);
   }
-  return failure.Annotate("asking the node at " + address)
-      .WithHint("If the cluster uses TLS, --certs names a folder with ca.crt and a node's or the administrator's "
-                "certificate.");
+  return failure.Annotate("request to the node at " + address)
+      .WithHint(
+          "If the cluster uses TLS, --certs names a directory with ca.crt and a node's or the administrator's "
+          "certificate.");
 }
 
 // "host:port", "[::1]:port".
@@ -60,7 +61,7 @@ std::string CheckHost(const std::string& address) {
   const std::string port = colon == std::string::npos ? "" : address.substr(colon + 1);
   const bool is_number = !port.empty() && port.size() <= 5 && port.find_first_not_of("0123456789") == std::string::npos;
   if (is_number && colon > 0 && std::stoi(port) <= 65535) return "";
-  return "\"" + address + "\" is no address with a port. " + kRpcHint;
+  return "\"" + address + "\" is not an address with a port. " + kRpcHint;
 }
 
 // A node's own, or the administrator's.
@@ -90,7 +91,7 @@ StatusOr<std::string> AskBytes(const Settings& settings, runtime::Method method,
   const Code code = bytes.status().code();
   if (code == Code::kUnavailable || code == Code::kDeadlineExceeded)
     return Explain(*runtime, settings.host, bytes.status());
-  return bytes.status().Annotate("asking the node at " + settings.host);
+  return bytes.status().Annotate("request to the node at " + settings.host);
 }
 
 void AddOptions(CLI::App& command, Settings& settings, const std::vector<std::string>& formats) {
@@ -101,12 +102,13 @@ void AddOptions(CLI::App& command, Settings& settings, const std::vector<std::st
       ->envname("ORRERY_HOST")
       ->check(CheckHost)
       ->capture_default_str();
-  command.add_option("--certs", settings.certs, "Folder with certificates, if the cluster uses TLS")
+  command.add_option("--certs", settings.certs, "Certificate directory, if the cluster uses TLS")
       ->envname("ORRERY_CERTS");
-  command.add_option("--user", settings.user, "The role that logs in")->envname("PGUSER")->capture_default_str();
-  command.add_option("--password-file", settings.password_file, "A file with its password; or set PGPASSWORD");
+  command.add_option("--user", settings.user, "Role to connect as")->envname("PGUSER")->capture_default_str();
+  command.add_option("--password-file", settings.password_file,
+                     "File that contains the password (default: PGPASSWORD)");
   command.add_option("--format", settings.format, names)->check(CLI::IsMember(formats))->capture_default_str();
-  command.add_option("--timeout", settings.timeout_s, "Seconds to wait for the answer")->capture_default_str();
+  command.add_option("--timeout", settings.timeout_s, "Seconds to wait for a response")->capture_default_str();
 }
 
 CLI::App* AddCommand(CLI::App& parent, const char* name, const char* help, std::function<int(const Settings&)> run) {

@@ -28,7 +28,7 @@ using server::JobKind;
 using backup::ExtentName;
 
 constexpr const char* kUrlHelp =
-    "Where the backups are: s3://bucket/folder?endpoint=https://host&region=name, or file:///folder";
+    "Backup location: s3://bucket/folder?endpoint=https://host&region=name, or file:///folder";
 constexpr const char* kPassphraseVariable = "ORRERY_BACKUP_PASSPHRASE";
 constexpr int64_t kSecondNs = 1'000'000'000;
 
@@ -79,7 +79,8 @@ StatusOr<backup::Place> PlaceOf(const BackupWords& words) {
 }
 
 Status TwoThings() {
-  return InvalidArgumentError("--table and --database are two things: a table's database stands before its name");
+  return InvalidArgumentError(
+      "--table and --database cannot be used together: qualify the table name with its database");
 }
 
 const char* NameOf(backup::Kind kind) {
@@ -147,10 +148,10 @@ int Create(const Settings& settings, const BackupWords& words) {
   }
   const auto done = RunJob(settings, request);
   if (!done.ok()) return Fail(done.status());
-  if (!done->made) return Fail(InternalError("the node does not say what it has made"));
+  if (!done->made) return Fail(InternalError("the node did not report the created backup"));
   if (settings.format == "json") return Print(BackupToJson(*done->made));
   const backup::Manifest& made = done->made->manifest;
-  std::printf("Made %s backup %s of %s as of %s: %s, %zu tables.\n",
+  std::printf("Created %s backup %s of %s as of %s: %s, %zu tables.\n",
               made.kind == backup::Kind::kFull ? "full" : "incremental", made.id.c_str(), ExtentName(made).c_str(),
               MomentText(made.to.wall_ns).c_str(), SizeText(done->made->bytes).c_str(), made.tables.size());
   return 0;
@@ -165,7 +166,7 @@ StatusOr<std::vector<BackupReport>> GetBackups(const Settings& settings, const B
   const Status asked = Ask(settings, server::kBackupListMethod, request, response);
   if (asked.code() == Code::kDataLoss)
     return asked.WithHint("dbctl backup verify " + words.url +
-                          " reads everything; dbctl backup delete removes what cannot be read.");
+                          " checks all backups; dbctl backup delete removes unreadable ones.");
   RETURN_IF_ERROR(asked);
   return std::move(response.backups);
 }
@@ -201,7 +202,7 @@ int Show(const Settings& settings, const BackupWords& words) {
     if (settings.format == "json") return Print(BackupToJson(report));
     const backup::Manifest& manifest = report.manifest;
     std::printf("backup   %s\nkind     %s\n", manifest.id.c_str(), NameOf(manifest.kind));
-    if (!manifest.parent.empty()) std::printf("rests on %s\n", manifest.parent.c_str());
+    if (!manifest.parent.empty()) std::printf("based on %s\n", manifest.parent.c_str());
     std::printf("of       %s, cluster %s\nas of    %s\nsize     %s in %llu objects%s\n", ExtentName(manifest).c_str(),
                 manifest.cluster_id.c_str(), MomentText(manifest.to.wall_ns).c_str(), SizeText(report.bytes).c_str(),
                 static_cast<unsigned long long>(report.objects), manifest.key_check.empty() ? "" : ", encrypted");
@@ -216,10 +217,10 @@ int Verify(const Settings& settings, const BackupWords& words) {
   const auto done = RunJob(settings, {.kind = JobKind::kVerify, .place = std::move(*place), .id = words.id});
   if (!done.ok()) return Fail(done.status());
   const std::string all =
-      words.allow_mixed ? "all that is unencrypted or has this passphrase" : "all backups and the archive";
-  const std::string what = words.id.empty() ? all : "backup " + words.id + " and all that it rests on";
+      words.allow_mixed ? "everything that is unencrypted or uses this passphrase" : "all backups and the archive";
+  const std::string what = words.id.empty() ? all : "backup " + words.id + " and the backups that it depends on";
   if (settings.format == "json") return Print({{"verified", words.id.empty() ? Json("all") : Json(words.id)}});
-  std::printf("Read %s: every object is there and as it was written.\n", what.c_str());
+  std::printf("Read %s: all objects are present and intact.\n", what.c_str());
   return 0;
 }
 
@@ -239,7 +240,7 @@ StatusOr<std::vector<std::string>> GoWith(const std::vector<BackupReport>& all, 
 bool Confirms(const std::vector<std::string>& ids) {
   std::string list;
   for (const std::string& id : ids) list += (list.empty() ? "" : ", ") + id;
-  (void)std::fprintf(stderr, "Delete %s for good? [y/N] ", list.c_str());
+  (void)std::fprintf(stderr, "Permanently delete %s? [y/N] ", list.c_str());
   std::string answer;
   return std::getline(std::cin, answer) && (answer == "y" || answer == "yes");
 }
@@ -250,9 +251,9 @@ int Delete(const Settings& settings, const BackupWords& words) {
   const bool is_damaged = all.status().code() == Code::kDataLoss;
   if (!all.ok() && !is_damaged) return Fail(all.status());
   const auto ids = is_damaged ? StatusOr<std::vector<std::string>>({words.id}) : GoWith(*all, words.id);
-  if (!ids.ok()) return Fail(ids.status().WithHint("dbctl backup list " + words.url + " shows what is there."));
+  if (!ids.ok()) return Fail(ids.status().WithHint("dbctl backup list " + words.url + " lists the backups."));
   if (!words.yes && (isatty(STDIN_FILENO) == 0 || !Confirms(*ids)))
-    return Fail(FailedPreconditionError("nothing was deleted").WithHint("--yes deletes without a question."));
+    return Fail(FailedPreconditionError("nothing was deleted").WithHint("Use --yes to delete without confirmation."));
   auto place = PlaceOf(words);
   if (!place.ok()) return Fail(place.status());
   const auto done = RunJob(settings, {.kind = JobKind::kDelete, .place = std::move(*place), .id = words.id});
@@ -275,9 +276,9 @@ StatusOr<backup::RestoreOptions> RestoreOptionsOf(const BackupWords& words) {
   }
   if (words.table.empty()) {
     if (!words.as_schema.empty() || !words.as_table.empty())
-      return InvalidArgumentError("--as-schema and --as-table are for one table: name it with --table");
+      return InvalidArgumentError("--as-schema and --as-table require --table");
     if (words.database.empty() != words.as_database.empty())
-      return InvalidArgumentError("--database is what comes back, and --as-database what it is called then: say both");
+      return InvalidArgumentError("--database and --as-database must be used together");
     options.database = words.database;
     options.to_database = words.as_database;
     return options;
@@ -298,7 +299,7 @@ int Restore(const Settings& settings, const BackupWords& words) {
   if (!options.ok()) return Fail(options.status());
   const auto done = RunJob(settings, {.kind = JobKind::kRestore, .restore = std::move(*options)});
   if (!done.ok()) return Fail(done.status());
-  if (!done->restored) return Fail(InternalError("the node does not say what it has restored"));
+  if (!done->restored) return Fail(InternalError("the node did not report the result of the restore"));
   const backup::RestoreReport& report = *done->restored;
   if (settings.format == "json") {
     return Print({{"restored", !words.dry_run},
@@ -340,7 +341,7 @@ int Rehearse(const Settings& settings, const BackupWords& words) {
   if (!options.ok()) return Fail(options.status());
   const auto done = RunJob(settings, {.kind = JobKind::kRehearse, .rehearsal = std::move(*options)});
   if (!done.ok()) return Fail(done.status());
-  if (!done->rehearsed) return Fail(InternalError("the node does not say what it has rehearsed"));
+  if (!done->rehearsed) return Fail(InternalError("the node did not report the result of the rehearsal"));
   const server::RehearsalReport& report = *done->rehearsed;
   const double seconds = double(report.duration_ns) / double(kSecondNs);
   if (settings.format == "json") {
@@ -354,10 +355,11 @@ int Rehearse(const Settings& settings, const BackupWords& words) {
   }
   for (const std::string& notice : report.restored.notices)
     (void)std::fprintf(stderr, "notice: %s\n", notice.c_str());
-  std::printf("%s would be back as of %s in %.1f s: %zu tables came back as they were, %llu queries answered as "
-              "expected.\n",
-              words.database.c_str(), MomentText(report.restored.to.wall_ns).c_str(), seconds,
-              report.restored.tables.size(), static_cast<unsigned long long>(report.checks));
+  std::printf(
+      "%s can be restored as of %s in %.1f s: %zu tables were verified, %llu queries returned results as "
+      "expected.\n",
+      words.database.c_str(), MomentText(report.restored.to.wall_ns).c_str(), seconds, report.restored.tables.size(),
+      static_cast<unsigned long long>(report.checks));
   PrintTables(report.restored.tables);
   return 0;
 }
@@ -431,85 +433,83 @@ Command AddWithPlace(CLI::App& parent, const char* name, const char* help, Run r
   Command command = Add(parent, name, help, run);
   command.app->add_option("url", command.words->url, kUrlHelp)->required();
   command.app->add_option("--passphrase-file", command.words->passphrase_file,
-                          "A file with the passphrase of encrypted backups; else ORRERY_BACKUP_PASSPHRASE has it");
+                          "File that contains the encryption passphrase (default: ORRERY_BACKUP_PASSPHRASE)");
   return command;
 }
 
 void AddAllowMixed(const Command& command) {
-  command.app->add_flag("--allow-mixed", command.words->allow_mixed,
-                        "For a place that an older release has mixed: accept unencrypted backups in spite of the "
-                        "passphrase, and skip those that it does not open");
+  command.app->add_flag(
+      "--allow-mixed", command.words->allow_mixed,
+      "For a location where an older release mixed passphrases: accept unencrypted backups despite the "
+      "passphrase, and skip those that it cannot decrypt");
 }
 
 void AddRestore(CLI::App& app) {
-  const Command restore = Add(app, "restore", "Bring back the cluster, or one table, as it was at a moment", &Restore);
+  const Command restore =
+      Add(app, "restore", "Restore the cluster, a database or a table to a point in time", &Restore);
   BackupWords& words = *restore.words;
   restore.app->add_option("--from", words.url, kUrlHelp)->required();
-  restore.app->add_option("--to", words.to,
-                          "The moment: a time as PostgreSQL reads it (UTC), or -10m; by default the newest there is");
+  restore.app->add_option(
+      "--to", words.to, "Time to restore to: a timestamp (UTC) or a relative time such as -10m (default: the latest)");
   restore.app->add_option("--table", words.table,
-                          "Only this table, sequence or view, beside what is there: orders, shop.orders");
-  restore.app->add_option("--as-schema", words.as_schema,
-                          "The schema that the table comes back in; created if missing");
-  restore.app->add_option("--as-table", words.as_table, "The name that it comes back under");
-  restore.app->add_option("--database", words.database, "Only this database, beside what is there");
-  restore.app->add_option("--as-database", words.as_database, "The new database that it comes back in");
+                          "Restore only this table, sequence or view, such as orders or shop.orders");
+  restore.app->add_option("--as-schema", words.as_schema, "Schema to restore the table into; created if missing");
+  restore.app->add_option("--as-table", words.as_table, "Name of the restored table");
+  restore.app->add_option("--database", words.database, "Restore only this database");
+  restore.app->add_option("--as-database", words.as_database, "Name of the restored database");
   restore.app->add_flag("--dry-run", words.dry_run, "Read and check everything, and change nothing");
   restore.app->add_flag("--verify,!--no-verify", words.verify,
-                        "Check rows, indexes and foreign keys before anybody sees them (the default); "
-                        "--no-verify brings back what does not pass");
+                        "Check rows, indexes and foreign keys before they become visible (the default); "
+                        "--no-verify skips these checks");
   restore.app->add_option("--passphrase-file", words.passphrase_file,
-                          "A file with the passphrase of encrypted backups; else ORRERY_BACKUP_PASSPHRASE has it");
+                          "File that contains the encryption passphrase (default: ORRERY_BACKUP_PASSPHRASE)");
   AddAllowMixed(restore);
 }
 
 }  // namespace
 
 void AddBackupCommands(CLI::App& app) {
-  auto* const backup = app.add_subcommand("backup", "Backups of the cluster: in an S3-compatible store or a folder");
+  auto* const backup = app.add_subcommand("backup", "Manage backups in an S3-compatible store or a directory");
   backup->require_subcommand(1);
-  const Command create = AddWithPlace(*backup, "create", "Make a backup", &Create);
+  const Command create = AddWithPlace(*backup, "create", "Create a backup", &Create);
   create.app->add_flag("--incremental", create.words->incremental,
-                       "Only what has changed since the newest backup there");
-  create.app->add_option("--table", create.words->table, "Only this table: orders, shop.orders");
+                       "Back up only the changes since the newest backup in this location");
+  create.app->add_option("--table", create.words->table, "Back up only this table, such as orders or shop.orders");
   create.app->add_flag("--resume", create.words->resume,
-                       "Go on with one that a lost node has begun, half a minute later or more, if there is any: "
-                       "it is as of then");
-  create.app->add_option("--database", create.words->database, "Only this database");
-  const Command list = AddWithPlace(*backup, "list", "The backups of a place", &List);
-  const Command show = AddWithPlace(*backup, "show", "A backup with its tables", &Show);
-  show.app->add_option("id", show.words->id, "As backup list shows it; by default the newest");
-  const Command verify =
-      AddWithPlace(*backup, "verify", "Read backups whole, and compare them with their checksums", &Verify);
-  verify.app->add_option("id", verify.words->id, "As backup list shows it; by default all, and the archive");
-  const Command remove = AddWithPlace(*backup, "delete", "Delete a backup and those that rest on it", &Delete);
-  remove.app->add_option("id", remove.words->id, "As backup list shows it")->required();
-  remove.app->add_flag("--yes", remove.words->yes, "Without a question");
-  const Command rehearse = AddWithPlace(
-      *backup, "rehearse", "Restore a database under another name, ask it, and drop it again", &Rehearse);
+                       "Resume a backup whose node failed at least 30 seconds ago, if there is one; "
+                       "the backup keeps its original timestamp");
+  create.app->add_option("--database", create.words->database, "Back up only this database");
+  const Command list = AddWithPlace(*backup, "list", "List the backups in a location", &List);
+  const Command show = AddWithPlace(*backup, "show", "Show a backup and its tables", &Show);
+  show.app->add_option("id", show.words->id, "Backup ID from backup list (default: the newest)");
+  const Command verify = AddWithPlace(*backup, "verify", "Read backups and verify their checksums", &Verify);
+  verify.app->add_option("id", verify.words->id, "Backup ID from backup list (default: all, and the archive)");
+  const Command remove = AddWithPlace(*backup, "delete", "Delete a backup and those that depend on it", &Delete);
+  remove.app->add_option("id", remove.words->id, "Backup ID from backup list")->required();
+  remove.app->add_flag("--yes", remove.words->yes, "Do not prompt for confirmation");
+  const Command rehearse =
+      AddWithPlace(*backup, "rehearse", "Restore a database under a temporary name, query it, and drop it", &Rehearse);
   rehearse.words->database = "postgres";
-  rehearse.app->add_option("--database", rehearse.words->database, "The database that comes back")
-      ->capture_default_str();
+  rehearse.app->add_option("--database", rehearse.words->database, "Database to restore")->capture_default_str();
   rehearse.app->add_option("--to", rehearse.words->to,
-                           "The moment, as in restore; by default that of the newest backup");
+                           "Time to restore to, as in restore (default: that of the newest backup)");
   rehearse.app
       ->add_option("--check", rehearse.words->checks,
-                   "A query, and what it has to answer, as psql -At prints it; as often as you like")
+                   "A query and its expected result, as psql -At prints it; may be repeated")
       ->type_name("QUERY ANSWER")
       ->type_size(2)
       ->expected(1, 1000)
       ->allow_extra_args(false);
   for (const Command& command : {list, show, verify, remove, rehearse}) AddAllowMixed(command);
   AddRestore(app);
-  auto* const archive = app.add_subcommand("archive", "The archive of all changes, to go back to any moment");
+  auto* const archive = app.add_subcommand("archive", "Manage continuous archiving for point-in-time recovery");
   archive->require_subcommand(1);
-  Add(*archive, "status", "Where it is, from when to when it goes, and its gaps",
-      &Archive<server::ArchiveStep::kStatus>);
-  const Command start = Add(*archive, "start", "Begin it", &StartArchive);
+  Add(*archive, "status", "Show the archive's location, time span and gaps", &Archive<server::ArchiveStep::kStatus>);
+  const Command start = Add(*archive, "start", "Start archiving", &StartArchive);
   start.app->add_option("url", start.words->url, kUrlHelp)->required();
   start.app->add_option("--passphrase-file", start.words->passphrase_file,
-                        "A file with the passphrase, which every node has under this name");
-  Add(*archive, "stop", "End it; what is there stays", &Archive<server::ArchiveStep::kStop>);
+                        "File that contains the passphrase; it must have this path on every node");
+  Add(*archive, "stop", "Stop archiving and retain the archived data", &Archive<server::ArchiveStep::kStop>);
 }
 
 }  // namespace orrery::cli

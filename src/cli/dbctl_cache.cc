@@ -29,7 +29,7 @@ Status Execute(const std::string& url, const std::string& sql) {
   while (!message.empty() && message.back() == '\n') message.pop_back();
   const Status status = InvalidArgumentError(message);
   if (is_connected) return status;
-  return status.WithHint("--url is the address that psql takes: postgresql://user@host:port/database.");
+  return status.WithHint("--url takes a connection URI: postgresql://user@host:port/database.");
 }
 
 Status MakeNamespace(const NamespaceSettings& settings) {
@@ -40,8 +40,8 @@ Status MakeNamespace(const NamespaceSettings& settings) {
   }
   RETURN_IF_ERROR(Execute(settings.url, sql));
   std::printf(
-      "%s keeps keys of Redis clients now. Nodes that are started with --resp-namespace and its name (schema.table) "
-      "take all keys for it that name no table.\n",
+      "%s is now a namespace for Redis keys. Nodes started with --resp-namespace and its name (schema.table) "
+      "use it for all keys that do not name a table.\n",
       settings.name.c_str());
   return OkStatus();
 }
@@ -49,16 +49,16 @@ Status MakeNamespace(const NamespaceSettings& settings) {
 }  // namespace
 
 void AddCacheCommands(CLI::App& app) {
-  auto* cache = app.add_subcommand("cache", "What Redis clients use");
+  auto* cache = app.add_subcommand("cache", "Manage the tables used by Redis clients");
   cache->require_subcommand(1);
   auto settings = std::make_shared<NamespaceSettings>();
-  auto* command = cache->add_subcommand("namespace", "Make tables where Redis clients keep their own keys");
-  command->add_option("name", settings->name, "The table, as SQL writes it: public.cache")->required();
-  command->add_option("--url", settings->url, "Where the database is, as psql takes it")
+  auto* command = cache->add_subcommand("namespace", "Create the tables that store Redis keys");
+  command->add_option("name", settings->name, "Table name in SQL syntax, such as public.cache")->required();
+  command->add_option("--url", settings->url, "PostgreSQL connection URI")
       ->envname("DATABASE_URL")
       ->capture_default_str();
   command->add_flag("--text", settings->as_text,
-                    "Values are text, which SQL reads more easily; bytes that are none are refused");
+                    "Store values as text, which is easier to query; values that are not valid text are rejected");
   command->add_flag("--show", settings->only_shows, "Only print the SQL");
   command->callback([settings] {
     const Status status = MakeNamespace(*settings);

@@ -48,7 +48,7 @@ class CertFiles {
     auto key = files().ReadFile(settings_.folder + "/ca.key");
     for (const auto* one : {&certificate, &key}) {
       if (!one->ok())
-        return one->status().WithHint("dbctl cert create-ca makes an authority; --certs names its folder.");
+        return one->status().WithHint("Create a CA with dbctl cert create-ca, and specify its directory with --certs.");
     }
     return KeyAndCertificate{*key, *certificate};
   }
@@ -69,7 +69,7 @@ class CertFiles {
     std::error_code error;
     std::filesystem::permissions(path, perms::owner_read | perms::owner_write | perms::group_read | perms::others_read,
                                  error);
-    return error ? InternalError("letting others read " + path + ": " + error.message()) : OkStatus();
+    return error ? InternalError("setting read permissions on " + path + ": " + error.message()) : OkStatus();
   }
   runtime::FileSystem& files() { return runtime_->file_system(); }
 
@@ -106,7 +106,7 @@ int PrintMade(const CertSettings& settings, const std::string& path, const std::
         "%s\n",
         nlohmann::json{{"certificate", path + ".crt"}, {"key", path + ".key"}, {"expires", expires}}.dump().c_str());
   } else {
-    std::printf("Made %s.crt and %s.key, good until %s.\n", path.c_str(), path.c_str(), expires.c_str());
+    std::printf("Created %s.crt and %s.key, valid until %s.\n", path.c_str(), path.c_str(), expires.c_str());
   }
   return 0;
 }
@@ -145,7 +145,7 @@ int CreateNode(const CertSettings& settings, const std::vector<std::string>& hos
 
 int CreateClient(const CertSettings& settings, const std::string& user) {
   if (user.empty() || user.find('/') != std::string::npos)
-    return Fail(InvalidArgumentError("\"" + user + "\" cannot name a file"));
+    return Fail(InvalidArgumentError("\"" + user + "\" cannot be used in a file name"));
   return Create(settings, "client." + user, {.kind = CertificateKind::kClient, .common_name = user});
 }
 
@@ -193,7 +193,8 @@ int CreateToken(const CertSettings& settings, uint64_t hours) {
   const auto token = server::MakeJoinToken(files.files(), settings.folder, expires_at_s);
   if (!token.ok()) return Fail(token.status());
   if (const auto is_node = files.files().Exists(settings.folder + "/node.crt"); is_node.ok() && !*is_node) {
-    std::fprintf(stderr, "dbctl: warning: %s has no node.crt; only a node started with this folder accepts the token\n",
+    std::fprintf(stderr,
+                 "dbctl: warning: %s has no node.crt; only a node started with this directory accepts the token\n",
                  settings.folder.c_str());
   }
   if (settings.format == "json") {
@@ -210,14 +211,14 @@ CLI::App* AddCert(CLI::App& parent, const char* name, const char* help, uint64_t
   auto settings = std::make_shared<CertSettings>();
   settings->days = days;
   auto* command = parent.add_subcommand(name, help);
-  command->add_option("--certs", settings->folder, "Folder with the authority's files")
+  command->add_option("--certs", settings->folder, "Directory that contains the CA's files")
       ->envname("ORRERY_CERTS")
       ->capture_default_str();
   command->add_option("--format", settings->format, "table or json")
       ->check(CLI::IsMember({"table", "json"}))
       ->capture_default_str();
   if (days > 0) {
-    command->add_option("--days", settings->days, "How long it is good for")
+    command->add_option("--days", settings->days, "Validity period")
         ->check(CLI::Range(1, 36500))
         ->capture_default_str();
     command->add_flag("--force", settings->force, "Replace files that exist");
@@ -233,21 +234,19 @@ CLI::App* AddIssue(CLI::App& parent, const char* name, const char* help, std::fu
     settings.out = *out;
     return run(settings);
   });
-  command->add_option("--out", *out, "Folder for the new files, with a copy of ca.crt (default: --certs)");
+  command->add_option("--out", *out, "Directory for the new files, with a copy of ca.crt (default: --certs)");
   return command;
 }
 
 }  // namespace
 
 void AddTokenCommands(CLI::App& app) {
-  auto* token = app.add_subcommand("token", "Tokens by which new machines get their certificate");
+  auto* token = app.add_subcommand("token", "Manage the join tokens with which new nodes obtain a certificate");
   token->require_subcommand(1);
   auto hours = std::make_shared<uint64_t>(24);
-  auto* create = AddCert(*token, "create", "Make one for `dbserver start --join HOST --token TOKEN`", 0,
+  auto* create = AddCert(*token, "create", "Create a token for `dbserver start --join HOST --token TOKEN`", 0,
                          [hours](const CertSettings& settings) { return CreateToken(settings, *hours); });
-  create->add_option("--hours", *hours, "How long it is good for")
-      ->check(CLI::Range(1, 24 * 365))
-      ->capture_default_str();
+  create->add_option("--hours", *hours, "Validity period")->check(CLI::Range(1, 24 * 365))->capture_default_str();
 }
 
 void AddCertCommands(CLI::App& app) {
@@ -255,22 +254,22 @@ void AddCertCommands(CLI::App& app) {
   cert->require_subcommand(1);
 
   auto name = std::make_shared<std::string>("OrreryDB authority");
-  auto* authority = AddCert(*cert, "create-ca", "Make an authority, whose key signs all others", 3650,
+  auto* authority = AddCert(*cert, "create-ca", "Create a certificate authority (CA)", 3650,
                             [name](const CertSettings& settings) { return CreateAuthority(settings, *name); });
-  authority->add_option("--name", *name, "Its name")->capture_default_str();
+  authority->add_option("--name", *name, "Name of the CA")->capture_default_str();
 
   auto hosts = std::make_shared<std::vector<std::string>>();
-  auto* node = AddIssue(*cert, "create-node", "Make a node's key and certificate: node.key, node.crt",
+  auto* node = AddIssue(*cert, "create-node", "Create a node's key and certificate: node.key, node.crt",
                         [hosts](const CertSettings& settings) { return CreateNode(settings, *hosts); });
-  node->add_option("hosts", *hosts, "Names and addresses that clients reach it by")->required();
+  node->add_option("hosts", *hosts, "Host names and addresses that clients use to connect to the node")->required();
 
   auto user = std::make_shared<std::string>();
   auto* client =
-      AddIssue(*cert, "create-client", "Make a client's key and certificate: client.USER.key, client.USER.crt",
+      AddIssue(*cert, "create-client", "Create a client's key and certificate: client.USER.key, client.USER.crt",
                [user](const CertSettings& settings) { return CreateClient(settings, *user); });
-  client->add_option("user", *user, "The role; postgres: also for dbctl")->required();
+  client->add_option("user", *user, "Role name; a certificate for postgres also works for dbctl")->required();
 
-  AddCert(*cert, "show", "The certificates of a folder, with their ends", 0, Show);
+  AddCert(*cert, "show", "List the certificates in a directory and their expiration dates", 0, Show);
 }
 
 }  // namespace orrery::cli

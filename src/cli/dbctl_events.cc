@@ -84,12 +84,12 @@ int Events(const Settings& settings, const std::string& since) {
 
 void AddEventsCommand(CLI::App& app) {
   auto since = std::make_shared<std::string>();
-  auto* events = AddCommand(app, "events", "What happened to the nodes: warnings, errors, events",
+  auto* events = AddCommand(app, "events", "Show the warnings, errors and events of all nodes",
                             [since](const Settings& settings) { return Events(settings, *since); });
   events->add_option("--since", *since, "90s, 15m, 2h or 3d ago, or a time in UTC: 2026-01-31, 2026-01-31T18:30")
       ->check([](const std::string& text) {
         return ParseSince(text) ? std::string()
-                                : "\"" + text + "\" is no time: write 15m, 2h, 3d or 2026-01-31T18:30 (UTC)";
+                                : "\"" + text + "\" is not a valid time: use 15m, 2h, 3d or 2026-01-31T18:30 (UTC)";
       });
 }
 

@@ -80,7 +80,7 @@ StatusOr<FileKind> KindOf(const std::string& path, const ImportSettings& setting
   text.resize(size_t(file.gcount()));
   if (text.starts_with("PK\3\4")) return FileKind::kWorkbook;
   if (text.starts_with("\xD0\xCF\x11\xE0"))
-    return Status(InvalidArgumentError("the file is a workbook of before 2007 (.xls): save it as .xlsx"));
+    return Status(InvalidArgumentError("the file is a workbook in the pre-2007 format (.xls): save it as .xlsx"));
   std::erase_if(text, [](char c) { return c == '\0' || uint8_t(c) >= 0x80; });  // a byte-order mark, UTF-16's zeros
   if (settings.delimiter.empty() && HasJsonLine(text)) return FileKind::kJsonLines;
   std::erase_if(text, [](char c) { return std::isspace(uint8_t(c)) != 0; });
@@ -92,7 +92,7 @@ StatusOr<char> DelimiterOf(const std::string& text) {
   if (text == "tab" || text == "\\t") return '\t';
   if (text == "none") return kNoDelimiter;
   if (text.size() == 1 && text != "\"" && text != "\n") return text[0];
-  return Status(InvalidArgumentError("--delimiter is one character, tab or none"));
+  return Status(InvalidArgumentError("--delimiter must be one character, tab or none"));
 }
 
 // Each word is "7" or "1-3".
@@ -105,7 +105,7 @@ StatusOr<LineSet> LinesOf(const std::vector<std::string>& words, const std::stri
     uint64_t last = at == end ? first : 0;
     if (at != end && *at == '-') at = std::from_chars(at + 1, end, last).ptr;
     if (at != end || first == 0 || last < first)
-      return Status(InvalidArgumentError(option + " takes numbers of lines, such as 1-3,7; not \"" + word + "\""));
+      return Status(InvalidArgumentError(option + " takes line numbers, such as 1-3,7; not \"" + word + "\""));
     lines.ranges.emplace_back(first, last);
   }
   return lines;
@@ -193,12 +193,13 @@ void Tell(const ImportSettings& settings, const std::string& description, const 
   }
   const auto rows = static_cast<unsigned long long>(settings.dry_run ? file.row_count : result.rows);
   if (settings.dry_run) std::printf("%llu rows; nothing was loaded.\n", rows);
-  else std::printf("%s %llu rows.\n", result.made_table ? "Made the table and loaded" : "Loaded", rows);
+  else std::printf("%s %llu rows.\n", result.made_table ? "Created the table and loaded" : "Loaded", rows);
 }
 
 Status Import(const ImportSettings& settings) {
   const InputFile input(settings.file);
-  if (!input.is_whole()) return ResourceExhaustedError("no room for a copy of the input: give the file's name instead");
+  if (!input.is_whole())
+    return ResourceExhaustedError("not enough disk space for a copy of the input: specify a file name instead");
   ASSIGN_OR_RETURN(ReadingRules rules, RulesOf(input.path(), settings));
   const OpenReader open = [&] { return OpenFile(input.path(), settings, rules); };
   ASSIGN_OR_RETURN(const std::unique_ptr<RecordReader> reader, open());
@@ -220,20 +221,20 @@ Status Import(const ImportSettings& settings) {
 void AddImportCommand(CLI::App& app) {
   auto settings = std::make_shared<ImportSettings>();
   auto* command = app.add_subcommand(
-      "import", "Load a file (CSV, TSV, JSON Lines, xlsx) into a table, which is made if there is none");
+      "import", "Load a file (CSV, TSV, JSON Lines, xlsx) into a table, which is created if it does not exist");
   command->add_option("file", settings->file, "The file; - for standard input")->required();
-  command->add_option("table", settings->table, "The table, as SQL writes it")->required();
-  command->add_option("--url", settings->url, "Where the database is, as psql takes it")
+  command->add_option("table", settings->table, "Table name in SQL syntax")->required();
+  command->add_option("--url", settings->url, "PostgreSQL connection URI")
       ->envname("DATABASE_URL")
       ->capture_default_str();
   command->add_option("--encoding", settings->encoding,
-                      "What the text is in, where the file does not say: windows-1252");
-  command->add_option("--delimiter", settings->delimiter, "What stands between the columns: a character, tab, or none");
-  command->add_option("--blanks", settings->blanks, "Whether blanks around the values of a text file are left out")
+                      "Character encoding, such as windows-1252, if the file does not declare one");
+  command->add_option("--delimiter", settings->delimiter, "Column delimiter: a character, tab, or none");
+  command->add_option("--blanks", settings->blanks, "Whether to trim spaces around the values of a text file")
       ->check(CLI::IsMember({"auto", "trim", "keep"}))
       ->capture_default_str();
-  command->add_option("--sheet", settings->sheet, "Of a workbook; by default the first");
-  command->add_option("--names", settings->names, "Whether the first row has the columns' names")
+  command->add_option("--sheet", settings->sheet, "Sheet of a workbook (default: the first)");
+  command->add_option("--names", settings->names, "Whether the first row contains the column names")
       ->check(CLI::IsMember({"auto", "yes", "no"}))
       ->capture_default_str();
   command->add_option("--decimal", settings->decimal, "The decimal mark of numbers")
@@ -242,20 +243,21 @@ void AddImportCommand(CLI::App& app) {
   command->add_option("--dates", settings->dates, "What 3/4/2024 is")
       ->check(CLI::IsMember({"auto", "day-first", "month-first"}))
       ->capture_default_str();
-  command->add_option("--null", settings->null_text, "A text that means NULL, beside the empty field: NA");
+  command->add_option("--null", settings->null_text,
+                      "String that represents NULL in addition to an empty field, such as NA");
   command->add_option("--skip", settings->skip, "Lines that are not part of the table: 1-3,7")
       ->delimiter(',')
       ->allow_extra_args(false);
-  command->add_option("--keep", settings->keep, "Lines that are part of it, although they look like a title or totals")
+  command->add_option("--keep", settings->keep, "Lines to load even though they look like a title or totals")
       ->delimiter(',')
       ->allow_extra_args(false);
-  command->add_option("--text", settings->text, "A column that stays text, as it is written; may be repeated")
+  command->add_option("--text", settings->text, "Column to load unchanged as text; may be repeated")
       ->allow_extra_args(false);
-  command->add_flag("--round", settings->round, "Let the server round or cut values to what their columns hold");
-  command->add_option("--format", settings->format, "How to print what was done")
+  command->add_flag("--round", settings->round, "Let the server round or truncate values to fit their columns");
+  command->add_option("--format", settings->format, "Output format")
       ->check(CLI::IsMember({"table", "json"}))
       ->capture_default_str();
-  command->add_flag("--dry-run", settings->dry_run, "Only say what the file has");
+  command->add_flag("--dry-run", settings->dry_run, "Describe the file without loading it");
   command->callback([settings] {
     const Status status = Import(*settings);
     SetExitCode(status.ok() ? 0 : Fail(status));

@@ -72,9 +72,9 @@ class ProgressLine {
 
 // The node that worked at it is lost, perhaps.
 std::string_view HowToGoOn(server::JobKind kind) {
-  if (kind == server::JobKind::kRestore) return "The same command, to another node, goes on where this one was.";
-  if (kind == server::JobKind::kCreate) return "With --resume another node goes on where this one was.";
-  return "The view orrery.jobs shows what runs.";
+  if (kind == server::JobKind::kRestore) return "Run the same command on another node to resume the restore.";
+  if (kind == server::JobKind::kCreate) return "Run the command with --resume on another node to resume the backup.";
+  return "The view orrery.jobs shows the running jobs.";
 }
 
 bool MayPass(const Status& status) {
@@ -95,8 +95,8 @@ StatusOr<JobReport> RunJob(const Settings& settings, const server::StartJobReque
       line.Clear();
       if (question.cancel != 0)
         return CancelledError("job " + std::to_string(begun.job) + " is still ending")
-            .WithHint("The view orrery.jobs shows how it ends.");
-      (void)std::fprintf(stderr, "cancelling; once more: do not wait for it\n");
+            .WithHint("The view orrery.jobs shows its outcome.");
+      (void)std::fprintf(stderr, "cancelling; interrupt again to exit without waiting\n");
       question.cancel = 1;
     }
     JobReport report;

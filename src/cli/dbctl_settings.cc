@@ -50,7 +50,7 @@ int SetSetting(const ApiSettings& settings, const Change& change, bool reset) {
   request.set_database(change.database);
   const auto answer = AskApi<v1::SetSettingResponse>(settings, "Admin/SetSetting", request);
   if (!answer.ok()) return Fail(answer.status());
-  std::puts(settings.format == "json" ? "{}" : "It counts for sessions that begin from now on.");
+  std::puts(settings.format == "json" ? "{}" : "The change applies to new sessions.");
   return 0;
 }
 
@@ -68,15 +68,15 @@ void AddChange(CLI::App& parent, const char* name, const char* help, bool reset)
 }  // namespace
 
 void AddSettingsCommands(CLI::App& app) {
-  auto* settings = app.add_subcommand("settings", "What sessions begin with");
+  auto* settings = app.add_subcommand("settings", "Manage the default settings of sessions");
   settings->require_subcommand(1);
-  AddApiCommand(*settings, "list", "All settings", [](const ApiSettings& s) { return ShowSettings(s, ""); });
+  AddApiCommand(*settings, "list", "List all settings", [](const ApiSettings& s) { return ShowSettings(s, ""); });
   auto name = std::make_shared<std::string>();
-  auto* get =
-      AddApiCommand(*settings, "get", "One of them", [name](const ApiSettings& s) { return ShowSettings(s, *name); });
+  auto* get = AddApiCommand(*settings, "get", "Show one setting",
+                            [name](const ApiSettings& s) { return ShowSettings(s, *name); });
   get->add_option("name", *name, "")->required();
-  AddChange(*settings, "set", "Set one for the cluster, a user or a database", false);
-  AddChange(*settings, "reset", "Undo that", true);
+  AddChange(*settings, "set", "Set a default for the cluster, a user or a database", false);
+  AddChange(*settings, "reset", "Remove such a default", true);
 }
 
 }  // namespace orrery::cli

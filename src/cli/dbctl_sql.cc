@@ -20,7 +20,7 @@ int RunSql(const ApiSettings& settings, const std::string& statement, const std:
   bool has_rows = false;
   const Status asked = CallApi(settings, "Sql/Query", request, [&](std::string_view bytes) -> Status {
     v1::QueryResponse answer;
-    if (!answer.ParseFromArray(bytes.data(), int(bytes.size()))) return DataLossError("unreadable answer");
+    if (!answer.ParseFromArray(bytes.data(), int(bytes.size()))) return DataLossError("malformed response");
     for (const v1::Notice& notice : answer.notices())
       std::fprintf(stderr, "%s: %s\n", notice.severity().c_str(), notice.message().message().c_str());
     if (answer.columns_size() > 0) {

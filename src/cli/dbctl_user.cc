@@ -20,7 +20,7 @@ namespace {
 StatusOr<std::string> ReadNewPassword() {
   const bool asks = ::isatty(STDIN_FILENO) != 0;
   std::string first;
-  for (const char* const question : {"New password: ", "Once more: "}) {
+  for (const char* const question : {"New password: ", "Enter it again: "}) {
     termios before{};
     if (asks) {
       std::fputs(question, stderr);
@@ -37,7 +37,7 @@ StatusOr<std::string> ReadNewPassword() {
     std::fputs("\n", stderr);
     if (line.empty()) return InvalidArgumentError("a password is needed");
     if (first.empty()) first = line;
-    else if (first != line) return InvalidArgumentError("these are two passwords");
+    else if (first != line) return InvalidArgumentError("the passwords do not match");
   }
   return first;
 }
@@ -93,7 +93,7 @@ int CreateUser(const ApiSettings& settings, const NewUser& wish) {
     if (!password.ok()) return Fail(password.status());
     request.set_password(*password);
   }
-  return Do<v1::CreateUserResponse>(settings, "Admin/CreateUser", request, "User " + wish.name + " is there.");
+  return Do<v1::CreateUserResponse>(settings, "Admin/CreateUser", request, "User " + wish.name + " was created.");
 }
 
 int SetPassword(const ApiSettings& settings, const std::string& name, bool none) {
@@ -114,20 +114,20 @@ int GrantRole(const ApiSettings& settings, const std::string& role, const std::s
   request.set_user(user);
   request.set_revoke(revoke);
   return Do<v1::GrantRoleResponse>(settings, "Admin/GrantRole", request,
-                                   user + (revoke ? " is no member of " : " is a member of ") + role + ".");
+                                   user + (revoke ? " is not a member of " : " is a member of ") + role + ".");
 }
 
 void AddCreate(CLI::App& parent) {
   auto wish = std::make_shared<NewUser>();
-  auto* create = AddApiCommand(parent, "create", "Make a user",
+  auto* create = AddApiCommand(parent, "create", "Create a user",
                                [wish](const ApiSettings& settings) { return CreateUser(settings, *wish); });
   create->add_option("name", wish->name, "")->required();
-  create->add_option("--in", wish->groups, "Roles that he is a member of");
-  create->add_flag("--password", wish->password, "Ask for his password, or read it from standard input");
-  create->add_flag("--superuser", wish->superuser, "He may do everything");
-  create->add_flag("--create-role", wish->create_role, "He may make users");
-  create->add_flag("--create-database", wish->create_database, "He may make databases");
-  create->add_flag("--no-login", wish->no_login, "A group, which nobody logs in as");
+  create->add_option("--in", wish->groups, "Roles that the user is a member of");
+  create->add_flag("--password", wish->password, "Prompt for a password, or read it from standard input");
+  create->add_flag("--superuser", wish->superuser, "Grant superuser status");
+  create->add_flag("--create-role", wish->create_role, "Allow the user to create roles");
+  create->add_flag("--create-database", wish->create_database, "Allow the user to create databases");
+  create->add_flag("--no-login", wish->no_login, "Create a group role, which cannot log in");
 }
 
 void AddGrant(CLI::App& parent, const char* name, const char* help, bool revoke) {
@@ -143,25 +143,25 @@ void AddGrant(CLI::App& parent, const char* name, const char* help, bool revoke)
 }  // namespace
 
 void AddUserCommands(CLI::App& app) {
-  auto* user = app.add_subcommand("user", "Who may log in");
+  auto* user = app.add_subcommand("user", "Manage users and roles");
   user->require_subcommand(1);
-  AddApiCommand(*user, "list", "Users and groups, with what they may", ListUsers);
+  AddApiCommand(*user, "list", "List users and groups with their attributes", ListUsers);
   AddCreate(*user);
   auto name = std::make_shared<std::string>();
   auto none = std::make_shared<bool>(false);
-  auto* password = AddApiCommand(
-      *user, "passwd", "Give a user another password: asked for, or read from standard input",
-      [name, none](const ApiSettings& settings) { return SetPassword(settings, *name, *none); });
+  auto* password =
+      AddApiCommand(*user, "passwd", "Change a user's password: prompt for it, or read it from standard input",
+                    [name, none](const ApiSettings& settings) { return SetPassword(settings, *name, *none); });
   password->add_option("name", *name, "")->required();
-  password->add_flag("--none", *none, "Take it away: no password lets him in");
-  auto* drop = AddApiCommand(*user, "drop", "Remove a user who owns nothing", [name](const ApiSettings& settings) {
+  password->add_flag("--none", *none, "Remove the password, which disables password login");
+  auto* drop = AddApiCommand(*user, "drop", "Drop a user that owns no objects", [name](const ApiSettings& settings) {
     v1::DropUserRequest request;
     request.set_user(*name);
-    return Do<v1::DropUserResponse>(settings, "Admin/DropUser", request, "User " + *name + " is gone.");
+    return Do<v1::DropUserResponse>(settings, "Admin/DropUser", request, "User " + *name + " was dropped.");
   });
   drop->add_option("name", *name, "")->required();
   AddGrant(*user, "grant", "Make a user a member of a role", false);
-  AddGrant(*user, "revoke", "End that", true);
+  AddGrant(*user, "revoke", "Remove a user from a role", true);
 }
 
 }  // namespace orrery::cli

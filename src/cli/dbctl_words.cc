@@ -55,8 +55,8 @@ std::string WrongWords(const CLI::App& app, const std::vector<std::string>& word
       const std::string name = word.substr(0, word.find('='));
       const CLI::Option* const option = command->get_option_no_throw(name);
       if (option == nullptr && !commands.empty()) {
-        return "options stand behind the command: dbctl " + (path.empty() ? "COMMAND" : path + " COMMAND") + " " +
-               name + " …";
+        return "options must follow the command: dbctl " + (path.empty() ? "COMMAND" : path + " COMMAND") + " " + name +
+               " …";
       }
       if (option == nullptr) return UnknownOption(*command, path, name);
       if (!commands.empty()) return "";  // --help, --version

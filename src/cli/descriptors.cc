@@ -24,7 +24,7 @@ DescriptorShares ShareDescriptors(uint64_t limit, uint64_t connections_max) {
   if (shares.sessions < connections_max) {
     shares.shortage = "The limit of open files is " + std::to_string(limit) + ": " + std::to_string(shares.sessions) +
                       " connections are served, not " + std::to_string(connections_max) + " (--max-connections); " +
-                      std::to_string(DescriptorsFor(connections_max)) + " would do (ulimit -n, LimitNOFILE).";
+                      std::to_string(DescriptorsFor(connections_max)) + " would be enough (ulimit -n, LimitNOFILE).";
   }
   return shares;
 }

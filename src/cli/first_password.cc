@@ -13,7 +13,7 @@ StatusOr<std::string> ReadFirstPassword(std::string_view file, runtime::Random& 
   std::string password = variable == nullptr ? "" : variable;
   if (!file.empty()) {
     if (!password.empty()) {
-      return InvalidArgumentError("ORRERY_PASSWORD and --password-file (ORRERY_PASSWORD_FILE) exclude each other");
+      return InvalidArgumentError("ORRERY_PASSWORD and --password-file (ORRERY_PASSWORD_FILE) cannot be used together");
     }
     std::ifstream in{std::string(file)};
     password.assign(std::istreambuf_iterator<char>(in), {});

@@ -51,8 +51,9 @@ Status WriteCertificateFile(const std::string& folder, const std::string& name, 
   Status written = runtime->file_system().CreateFolder(folder);
   if (written.ok()) written = runtime->file_system().WriteFileAtomic(path, text);
   if (!written.ok()) {
-    return written.WithHint("The folder of --certs must belong to the node's account; under systemd it must also be "
-                            "among the service's ReadWritePaths.");
+    return written.WithHint(
+        "The --certs directory must belong to the node's account; under systemd it must also be "
+        "among the service's ReadWritePaths.");
   }
   std::error_code ignored;  // the node itself can read the file
   if (name.ends_with(".crt")) {
@@ -68,7 +69,8 @@ Status FetchFrom(const std::string& address, const server::JoinToken& token, con
   ASSIGN_OR_RETURN(const std::string authority, Ask(address, "", server::kAuthorityMethod, ""));
   ASSIGN_OR_RETURN(const runtime::CertificateFacts facts, runtime::ReadCertificate(authority));
   if (facts.fingerprint != token.fingerprint)
-    return Status(Code::kPermissionDenied, "the cluster there has another authority than the one that the token is of");
+    return Status(Code::kPermissionDenied,
+                  "the token was issued for a different certificate authority than this cluster's");
   ASSIGN_OR_RETURN(const std::string key, runtime::MakePrivateKey());
   // Before the token is spent, since these writes may fail.
   RETURN_IF_ERROR(WriteCertificateFile(settings.certs, "ca.crt", authority));
@@ -88,7 +90,7 @@ Status FetchCertificate(const StartSettings& settings) {
   if (settings.token.empty()) return OkStatus();
   if (settings.certs.empty() || settings.join.empty())
     return InvalidArgumentError(
-        "--token is for a new machine: it needs --join, and --certs for the folder of its certificate");
+        "--token is for a new machine: it needs --join, and --certs for its certificate directory");
   {
     const auto runtime = runtime::ThreadsRuntime::Create({});
     ASSIGN_OR_RETURN(const bool exists, runtime->file_system().Exists(settings.certs + "/node.crt"));

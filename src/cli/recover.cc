@@ -28,7 +28,7 @@ Status Recover(runtime::Runtime& runtime, const std::string& store) {
   for (const char* file : {"/known_nodes", "/bootstrap_plan", "/adoption"}) RETURN_IF_ERROR(files.Remove(store + file));
   RETURN_IF_ERROR(engine->Close());
   std::printf(
-      "The store in %s is cluster %s now, of one node, with %llu ranges.\n"
+      "The store in %s is now the single-node cluster %s, with %llu ranges.\n"
       "Start the node without --join. Others join it with empty stores: --join its address, --cluster %s.\n",
       store.c_str(), id.c_str(), static_cast<unsigned long long>(alone.range_count), id.c_str());
   return OkStatus();
@@ -38,10 +38,10 @@ Status Recover(runtime::Runtime& runtime, const std::string& store) {
 
 void AddRecoverCommand(CLI::App& app) {
   auto store = std::make_shared<std::string>();
-  auto* recover = app.add_subcommand(
-      "recover",
-      "Make a cluster of one of a store whose other nodes are gone for good. Writes that only they had are lost");
-  recover->add_option("--store", *store, "Folder of the node's data; the node does not run")->required();
+  auto* recover = app.add_subcommand("recover",
+                                     "Turn a store into a single-node cluster after all other nodes are permanently "
+                                     "lost. Writes that only they had are lost");
+  recover->add_option("--store", *store, "Data directory of the node, which must be stopped")->required();
   recover->callback([store] {
     const auto runtime = runtime::ThreadsRuntime::Create({});
     const Status done = Recover(*runtime, *store);

@@ -39,8 +39,9 @@ bool IsMeant(std::string_view told, std::string_view cluster_id) {
 
 Status NotMeant(std::string_view cluster_id) {
   const std::string id(cluster_id);
-  return FailedPreconditionError("the node there is part of cluster " + id + ", which this node was not told to join")
-      .WithHint("If it is a stranger, correct --join. To join it, add --cluster " + id + ".");
+  return FailedPreconditionError("the node there is part of cluster " + id +
+                                 ", which this node is not configured to join")
+      .WithHint("If that is the wrong cluster, correct --join. To join it, add --cluster " + id + ".");
 }
 
 bool IsClusterId(std::string_view told) {

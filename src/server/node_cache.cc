@@ -33,11 +33,11 @@ void NodeImpl::RegisterCacheMetrics() {
   const auto now = [this](const char* name, const char* help, uint64_t Metrics::*field) {
     metrics_.AddCallbackGauge(name, help, [this, field] { return double(MetricsOf(engine_).*field); });
   };
-  total("orrery_cache_hits_total", "Looks for a key that were answered from memory.", &Metrics::hits);
-  total("orrery_cache_misses_total", "Looks for a key that had to go to the store.", &Metrics::misses);
+  total("orrery_cache_hits_total", "Key lookups served from memory.", &Metrics::hits);
+  total("orrery_cache_misses_total", "Key lookups that had to read the store.", &Metrics::misses);
   now("orrery_cache_rows", "Keys whose newest version is in memory.", &Metrics::entries);
-  now("orrery_cache_bytes", "What they take.", &Metrics::bytes);
-  metrics_.AddCallbackGauge("orrery_cache_lent_bytes", "What rows take that only other nodes have replicas of.",
+  now("orrery_cache_bytes", "Memory used by the cached rows.", &Metrics::bytes);
+  metrics_.AddCallbackGauge("orrery_cache_lent_bytes", "Memory used by cached rows that have no local replica.",
                             [this] { return double(client_->sender().lent_bytes()); });
 }
 

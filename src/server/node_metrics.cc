@@ -12,23 +12,25 @@ double Seconds(Duration duration) { return std::chrono::duration<double>(duratio
 
 void NodeImpl::RegisterNodeMetrics() {
   backups_->RegisterMetrics(metrics_);
-  metrics_.AddCallbackGauge("orrery_node_uptime_seconds", "Since the node was started.",
+  metrics_.AddCallbackGauge("orrery_node_uptime_seconds", "Time since the node started.",
                             [this] { return Seconds(runtime_.clock().MonoNow() - started_); });
   const auto usage = [this](const char* name, const char* help, uint64_t NodeUsage::*field) {
     metrics_.AddCallbackGauge(name, help, [this, field] { return hooks_.usage ? double(hooks_.usage().*field) : 0; });
   };
-  usage("orrery_node_memory_bytes", "Memory that the process has.", &NodeUsage::memory_bytes);
-  usage("orrery_node_disk_free_bytes", "Free on the store's disk.", &NodeUsage::disk_free_bytes);
-  usage("orrery_node_disk_used_bytes", "In use on the store's disk, by whomever.", &NodeUsage::disk_used_bytes);
-  metrics_.AddCallbackFamily(
-      "orrery_node_peer_silent", "1 while the other node is not heard of.", FamilyKind::kGauge, [this] {
-        std::vector<Sample> peers;
-        for (const kv::NodeState& node : membership_->Nodes()) {
-          const NodeId id = node.descriptor.node;
-          if (id != self_.node) peers.push_back({{{"peer", ToString(id)}}, silence_news_.IsSilent(id) ? 1.0 : 0.0});
-        }
-        return peers;
-      });
+  usage("orrery_node_memory_bytes", "Memory used by the process.", &NodeUsage::memory_bytes);
+  usage("orrery_node_disk_free_bytes", "Free space on the store's disk.", &NodeUsage::disk_free_bytes);
+  usage("orrery_node_disk_used_bytes", "Used space on the store's disk, including other files.",
+        &NodeUsage::disk_used_bytes);
+  metrics_.AddCallbackFamily("orrery_node_peer_silent", "1 while the other node does not respond.", FamilyKind::kGauge,
+                             [this] {
+                               std::vector<Sample> peers;
+                               for (const kv::NodeState& node : membership_->Nodes()) {
+                                 const NodeId id = node.descriptor.node;
+                                 if (id != self_.node)
+                                   peers.push_back({{{"peer", ToString(id)}}, silence_news_.IsSilent(id) ? 1.0 : 0.0});
+                               }
+                               return peers;
+                             });
   metrics_.AddCallbackFamily(
       "orrery_node_clock_offset_seconds", "The other node's clock minus this one's.", FamilyKind::kGauge, [this] {
         std::vector<Sample> offsets;

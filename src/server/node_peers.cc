@@ -43,12 +43,12 @@ Status NodeImpl::Introduce(const Context& context) {
 Status NodeImpl::Exclude(const PeersWord& word) {
   if (word.verdict == Verdict::kTwin) {
     return FailedPreconditionError("the store in " + options_.store_folder + " is a copy of one in use: " + word.reason)
-        .WithHint("End one of the two nodes. To have one more, start it with an empty --store.");
+        .WithHint("Stop one of the two nodes. To add a node, start it with an empty --store.");
   }
   runtime::MutexLock lock(mutex_);
   outdated_ = "older than what it had confirmed: " + word.reason;
   return DataLossError("the store in " + options_.store_folder +
-                       " lacks what it had confirmed to the cluster: " + word.reason);
+                       " has lost writes that it had acknowledged: " + word.reason);
 }
 
 // A store whose own records cannot be read is as good as a lost one.
@@ -90,7 +90,7 @@ void NodeImpl::TellFormerStores() {
   for (const std::string& name : *names) {
     if (!name.starts_with(kFormerPrefix)) continue;
     return health_.Set("former_store", Health::Effect::kWarns,
-                       "a former store of this node, which was outdated or damaged, is kept in " +
+                       "a former store of this node, which was outdated or corrupt, is kept in " +
                            options_.store_folder + "/" + name + ": delete it once all ranges have their replicas");
   }
   health_.Clear("former_store");

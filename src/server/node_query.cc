@@ -21,7 +21,7 @@ class TextAnswer final : public sql::ResultSink {
       if (!values[i].is_null()) text += sql::FormatText(columns_[i].type.oid, values[i], *format_);
     }
     if (text.size() <= kAnswerBytesMax) return OkStatus();
-    return {Code::kResourceExhausted, "54000", "the answer is longer than a megabyte"};
+    return {Code::kResourceExhausted, "54000", "the result is larger than a megabyte"};
   }
   Status CopyOut(std::string_view) override { return UnsupportedError("COPY TO STDOUT here"); }
   void Describe(std::span<const sql::ResultColumn>, const sql::FormatCodes&) override {}

@@ -9,7 +9,7 @@
 namespace orrery::server {
 
 Status HasLeftCluster() {
-  return FailedPreconditionError("this node was decommissioned: the cluster does not know it any more")
+  return FailedPreconditionError("this node was decommissioned: it is no longer a member of the cluster")
       .WithHint("To use the machine again, start the node with an empty store: it joins as a new one.");
 }
 
@@ -18,7 +18,7 @@ namespace {
 StatusOr<kv::RetiredNodes> Parse(const kv::Batch& batch) {
   kv::RetiredNodes record;
   const auto* got = batch.responses.empty() ? nullptr : std::get_if<kv::GetResponse>(&batch.responses[0]);
-  if (!got) return DataLossError("malformed answer to a read");
+  if (!got) return DataLossError("malformed response to a read");
   if (got->value) RETURN_IF_ERROR(wire::Decode(*got->value, record));
   return record;
 }
@@ -73,7 +73,7 @@ StatusOr<std::string> NodeRetirement::Handle(const runtime::Context& context, st
   const bool others = std::ranges::any_of(nodes, [&](const auto& n) {
     return n.live && !n.retired && n.descriptor.node != request.node;
   });
-  if (!others) return FailedPreconditionError("no other node is alive that stays in the cluster");
+  if (!others) return FailedPreconditionError("no other live node would remain in the cluster");
   if (!state->retired) RETURN_IF_ERROR(Record(context, {request.node, 0}));
   response.live = state->live;
   ASSIGN_OR_RETURN(const auto ranges,

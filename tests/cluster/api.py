@@ -273,18 +273,18 @@ def from_the_shell(run, cluster):
         got = dbctl("sql", statement, "2", *options)
         check(got == wanted, f"dbctl sql {options}:\n{got}")
     check(dbctl("sql", "SELECT * FROM missing") == 'dbctl: relation "missing" does not exist\n', "dbctl sql fails")
-    check("is there" in dbctl("user", "create", "carl", "--password", given="secret\n"), "user create")
+    check("was created" in dbctl("user", "create", "carl", "--password", given="secret\n"), "user create")
     check("carl" in dbctl("user", "list"), "user list")
     check("member" in dbctl("user", "grant", "pg_monitor", "carl"), "user grant")
     listed = {user["user"]: user for user in json.loads(dbctl("user", "list", "--format", "json"))}
     check(listed["carl"]["login"] is True and listed["carl"]["member_of"] == "pg_monitor", f"user list: {listed}")
     check("new password" in dbctl("user", "passwd", "carl", given="another\n"), "user passwd")
-    check("from now on" in dbctl("settings", "set", "statement_timeout", "5s", "--for-user", "carl"), "settings set")
+    check("new sessions" in dbctl("settings", "set", "statement_timeout", "5s", "--for-user", "carl"), "settings set")
     check(dbctl("settings", "get", "statement_timeout", "--user", "carl") == "5000ms\n", "settings get")
-    check("from now on" in dbctl("settings", "reset", "statement_timeout", "--for-user", "carl"), "settings reset")
+    check("new sessions" in dbctl("settings", "reset", "statement_timeout", "--for-user", "carl"), "settings reset")
     check(dbctl("settings", "get", "statement_timeout", "--user", "carl") == "0ms\n", "settings get after reset")
     check(len(json.loads(dbctl("settings", "list", "--format", "json"))) > 100, "settings list")
-    check("is gone" in dbctl("user", "drop", "carl") and "carl" not in dbctl("user", "list"), "user drop")
+    check("was dropped" in dbctl("user", "drop", "carl") and "carl" not in dbctl("user", "list"), "user drop")
 
 
 def without_tls(run, cluster):

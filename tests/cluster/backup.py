@@ -70,7 +70,7 @@ def follow_guide(run, server):
     guide = Guide(run, server)
     printed = guide.follow(guide.blocks("Ten minutes"))
     check(len(re.findall(r"Earth\s+Mars\s+Jupiter", printed)) == 2, f"the planets do not come back twice:\n{printed}")
-    check("1 queries answered as expected" in printed, f"no rehearsal:\n{printed}")
+    check("1 queries returned results as expected" in printed, f"no rehearsal:\n{printed}")
     guide.follow(guide.blocks("Schedules") + guide.blocks("Rehearsals"))
     start, restore = guide.blocks("Any moment")
     guide.follow([start])

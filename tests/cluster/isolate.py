@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""The node that leads what clients write to loses its network without a word: the others go on; joined again, it does no harm (N2, G17).
+"""The node that leads what clients write to loses its network without a word: the others go on; joined again, it does
+no harm (N4, G17).
 
 Root only, for network namespaces (harness/netns.py); fails, never skips.
 """

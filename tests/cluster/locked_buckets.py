@@ -74,7 +74,7 @@ def behind_markers(run, cluster, bucket):
     fill(run, cluster, place)
     stored = bucket.present()
     notices = delete_all(run, cluster, place)
-    check(notices and "former versions" in notices[0], f"it is not said that versions stay: {notices}")
+    check(notices and "noncurrent versions" in notices[0], f"it is not said that versions stay: {notices}")
     check(not bucket.present() and not bucket.refusals, f"{bucket.present()} are shown, {bucket.refusals} refusals")
     bucket.take_markers_away()
     check(bucket.present() == stored, "other objects are back")
@@ -88,7 +88,8 @@ def refused(run, cluster, bucket):
     first = fill(run, cluster, place)
     stored = bucket.present()
     said = dbctl(run, cluster, "backup", "delete", place, first, "--yes", status=1)[1]
-    check("stays" in said and "protected by object lock" in said and "a lock" in said, f"what stays, and why: {said}")
+    check("stays" in said and "protected by object lock" in said and "retention lock" in said,
+          f"what stays, and why: {said}")
     check(bucket.present() == stored, "some of it is gone")
     dbctl(run, cluster, "backup", "verify", place)
     bucket.locked = False

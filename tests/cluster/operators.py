@@ -74,7 +74,7 @@ def says_what_is_wrong(run, cluster):
         (1, ("node", "status", "--host", f"127.0.0.1:{node.port}"), ("PostgreSQL clients", "--rpc-addr")),
         (1, ("node", "status", "--host", http), ("HTTP", "--rpc-addr")),
         (1, ("node", "status", "--host", nobody), (nobody, "refused", "running")),
-        (2, ("node", "status", "--host", "localhost"), ("no address with a port",)),
+        (2, ("node", "status", "--host", "localhost"), ("not an address with a port",)),
         (2, ("node", "statsu"), ("node status",)),
         (2, ("status",), ("cluster status or node status",)),
         (2, ("node", "status", "--hots", nobody), ("--host",)),

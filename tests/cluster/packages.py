@@ -84,6 +84,8 @@ def install(run):
     lines = loaded.splitlines()
     astray = [line for line in lines if line.split()[0] in private and str(prefix) not in line]
     check(not astray, f"the system's libraries are loaded in the place of those that came along: {astray}")
+    check(any(name.startswith("libzip.") for name in private), f"libzip is not bundled: {private}")
+    check("libzip" not in loaded, "dbserver loads libzip, which only dbctl needs")
     return prefix / "bin" / "dbserver"
 
 

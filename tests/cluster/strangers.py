@@ -114,7 +114,7 @@ def joined_by_mistake(run, alone):
         guest.end(signal.SIGKILL)
     alone.end(signal.SIGKILL)
     said = run.command([run.bin / "dbserver", "recover", "--store", alone.store])
-    check("of one node" in said, said)
+    check("single-node cluster" in said, said)
     alone.start().wait()
     check_table(alone)
     with alone.session() as session:

@@ -219,7 +219,7 @@ def joins_by_token(run, cluster, certificates):
     command[command.index("--certs") + 1] = run.folder / "fifth"
     name, secret, authority = token.split(".")
     foreign = f"{name}.{secret}.{'0' * len(authority)}"
-    for bad, why in ((token, "has been used"), (foreign, "another authority"), ("x", "no token")):
+    for bad, why in ((token, "has been used"), (foreign, "different certificate authority"), ("x", "invalid token")):
         done = subprocess.run([*map(str, command), bad], capture_output=True, text=True, timeout=60, check=False)
         check(done.returncode == 1 and why in done.stderr, f"a token that is of no use: {done.stdout}{done.stderr}")
     check("has been used" in cluster.log(1), "the log tells of the used token")

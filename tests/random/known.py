@@ -3,6 +3,10 @@
 An entry is a block of lines `name: value`. `why` is for people. The others are regular expressions which all have to
 match: `kind` and `look` as reports name them, whole; `statement`, `ours` and `theirs` (answers as reports show them)
 anywhere. For conversations the kind is `protocol`, and the answers are the first messages that differ.
+
+An entry that users can meet also has an example, which tools/write_differences.py copies to docs/guide/postgresql.md
+and examples.py runs. `guide` states the difference. `example` has statements separated by "; ", of which those that
+start with "[2] " run in a second session. `orrerydb` and `postgresql` are the results of the last statement.
 """
 
 import pathlib
@@ -10,12 +14,18 @@ import re
 from typing import Optional
 
 _NAMES = ("kind", "look", "statement", "ours", "theirs")
+_EXAMPLE_NAMES = ("guide", "example", "orrerydb", "postgresql")
 
 
 class Entry:
     def __init__(self, line: int, values: dict[str, str]) -> None:
         self.line, self.why, self.met = line, values.get("why", ""), 0
-        self._patterns = {name: re.compile(value, re.S) for name, value in values.items() if name != "why"}
+        self.example = {name: values[name] for name in _EXAMPLE_NAMES if name in values}
+        if self.example and len(self.example) != len(_EXAMPLE_NAMES):
+            raise ValueError(f"line {line}: an example needs all of {', '.join(_EXAMPLE_NAMES)}")
+        self._patterns = {
+            name: re.compile(value, re.S) for name, value in values.items() if name not in ("why", *_EXAMPLE_NAMES)
+        }
         if not self.why or not self._patterns or set(self._patterns) - set(_NAMES):
             raise ValueError(f"line {line}: an entry has why and some of {', '.join(_NAMES)}")
 

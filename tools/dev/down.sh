@@ -5,7 +5,7 @@ dir="$ROOT/.orrery/cluster"
 while [ $# -gt 0 ]; do
   case $1 in
     -h | --help) echo "usage: ./dev down [--dir D]
-Stops the nodes that ./dev up started there (drains, then ends them). Their data stays."; exit 0 ;;
+Drains and stops the nodes that ./dev up started in directory D. Their data is retained."; exit 0 ;;
     --dir) need_value "$@"; dir=$2; shift 2 ;;
     *) die "unknown option '$1' (try ./dev down --help)" ;;
   esac

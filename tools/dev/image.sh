@@ -6,7 +6,7 @@ PRESET=${ORRERY_PRESET:-release} name=orrerydb
 while [ $# -gt 0 ]; do
   case $1 in
     -h | --help) echo "usage: ./dev image [--preset PRESET] [--name NAME]
-Builds the package (./dev package) and of it, by docker, the image NAME (default: $name)."; exit 0 ;;
+Builds the Debian package (./dev package) and, from it, the Docker image NAME (default: $name)."; exit 0 ;;
     --preset) need_value "$@"; PRESET=$2; shift 2 ;;
     --name) need_value "$@"; name=$2; shift 2 ;;
     *) die "unknown option '$1' (try ./dev image --help)" ;;

@@ -73,7 +73,7 @@ Status ClientTrack(Call& call) {
   } else if (call.Is(2, "on")) {
     RETURN_IF_ERROR(Merge(tracking.mode(), mode));
     if (call.reply.protocol() != Protocol::kResp3)
-      return Refusal("ERR CLIENT TRACKING needs RESP3, in which invalidations are pushed: say HELLO 3 first");
+      return Refusal("ERR CLIENT TRACKING needs RESP3, in which invalidations are pushed: send HELLO 3 first");
     tracking.Start(std::move(mode));
   } else {
     return SyntaxError();

@@ -20,7 +20,7 @@ bool ReplyWriter::Grow(size_t bytes) {
   if (memory_ != nullptr) {
     constexpr size_t kReplyBytesMax = size_t{512} << 20;
     Status charged = out_.size() + bytes > kReplyBytesMax
-                         ? Status(Code::kResourceExhausted, "53200", "the answer is too large")
+                         ? Status(Code::kResourceExhausted, "53200", "the reply is too large")
                          : memory_->Resize(charged_bytes_, capacity);
     if (!charged.ok() && may_refuse_) {
       refusal_ = std::move(charged);

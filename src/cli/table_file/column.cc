@@ -13,7 +13,7 @@ namespace {
 
 Status WouldChange(std::string_view text, const std::string& loss, const FileColumn& column) {
   return InvalidArgumentError(std::string(text) + " would lose " + loss + " in a column of type " +
-                              std::string(SqlName(column.type)) + ": say --round to allow that" +
+                              std::string(SqlName(column.type)) + ": use --round to allow that" +
                               (column.is_declared ? "" : ", or --text " + column.name));
 }
 
@@ -74,7 +74,7 @@ StatusOr<std::string> SqlMoment(std::string_view text, const FileColumn& column,
     if (column.type == ColumnType::kTime || !BeginsWithDayOrMonth(text)) return std::string(text);
     return InvalidArgumentError(std::string(text) + " is not a date with the " +
                                 (column.order == DateOrder::kDayFirst ? "day" : "month") +
-                                " first: correct it, or say --dates with the other order");
+                                " first: correct it, or use --dates with the other order");
   }
   const std::string lost = rules.may_round ? "" : LostPart(*spelled, column);
   if (!lost.empty()) return WouldChange(text, lost, column);

@@ -211,7 +211,7 @@ StatusOr<DecimalMark> ColumnSurvey::MarkOf(const Conventions& conventions, const
   return InvalidArgumentError(rules.Place(marks_.differs.line, column.heading) + ": " + text + " may be " +
                               ReadNumber(text, DecimalMark::kPoint).value_or("") + " or " +
                               ReadNumber(text, DecimalMark::kComma).value_or("") +
-                              ": say --decimal point or --decimal comma");
+                              ": use --decimal point or --decimal comma");
 }
 
 StatusOr<DateOrder> ColumnSurvey::OrderOf(const Conventions& conventions, const ReadingRules& rules,
@@ -238,7 +238,7 @@ StatusOr<DateOrder> ColumnSurvey::OrderOf(const Conventions& conventions, const 
   return InvalidArgumentError(rules.Place(orders_.differs.line, column.heading) + ": " + text + " may be " +
                               WithIsoDate(text, DateOrder::kDayFirst).value_or("") + " or " +
                               WithIsoDate(text, DateOrder::kMonthFirst).value_or("") +
-                              ": say --dates day-first or --dates month-first");
+                              ": use --dates day-first or --dates month-first");
 }
 
 Status ColumnSurvey::InferType(const Conventions& conventions, const ReadingRules& rules, FileColumn& column) const {
@@ -259,7 +259,7 @@ Status ColumnSurvey::InferType(const Conventions& conventions, const ReadingRule
       return InvalidArgumentError(
           rules.Place(version_.line, column.heading) + ": " + version_.text + " may be the date " +
           WithIsoDate(version_.text, order).value_or("") +
-          " or a text such as a version: say --dates day-first, --dates month-first or --text " + column.name);
+          " or a text such as a version: use --dates day-first, --dates month-first or --text " + column.name);
     }
   }
   ASSIGN_OR_RETURN(column.order, OrderOf(conventions, rules, column));

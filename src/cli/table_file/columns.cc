@@ -26,7 +26,7 @@ Status CheckFormulas(const Record& row, const ReadingRules& rules) {
   for (const Field& field : row.fields) {
     if (field.form != FieldForm::kFormula) continue;
     return InvalidArgumentError(rules.Place(row.line) + " has a formula without a stored result (" + field.text +
-                                "): open the workbook in a spreadsheet program and save it, or say --skip " +
+                                "): open the workbook in a spreadsheet program and save it, or use --skip " +
                                 std::to_string(row.line));
   }
   return OkStatus();
@@ -119,7 +119,7 @@ class RowSurvey {
   Status Doubt(const Record& row, uint64_t last_line, const std::string& what) const {
     if (rules_.kept.Has(row.line)) return OkStatus();
     const std::string lines = std::to_string(row.line) + (last_line > row.line ? "-" + std::to_string(last_line) : "");
-    return InvalidArgumentError(rules_.Place(row.line) + " looks like " + what + ": say --skip " + lines +
+    return InvalidArgumentError(rules_.Place(row.line) + " looks like " + what + ": use --skip " + lines +
                                 " to leave it out, or --keep " + lines + " to load it");
   }
 

@@ -131,11 +131,11 @@ StatusOr<Dialect> FindDialect(std::string_view text, const ReadingRules& rules) 
     if (&rival == &winner || is_worse(rival, winner)) continue;
     return InvalidArgumentError("line " + std::to_string(winner.line) + ": " + NameOf(winner.dialect.delimiter) +
                                 " or " + NameOf(rival.dialect.delimiter) +
-                                " may stand between the columns: say which with --delimiter");
+                                " may be the delimiter: choose one with --delimiter");
   }
   if (winner.splits_values && winner.evenness < 1) {
     return InvalidArgumentError("line " + std::to_string(winner.line) +
-                                " may have one value or several: say --delimiter none or --delimiter " +
+                                " may have one value or several: use --delimiter none or --delimiter " +
                                 winner.dialect.delimiter);
   }
   return winner.dialect;

@@ -32,7 +32,8 @@ class MemberCollector final : public nlohmann::json_sax<Json> {
   bool start_object(size_t /*size*/) override { return Begin('{'); }
   bool end_object() override { return End('}'); }
   bool start_array(size_t /*size*/) override {
-    return keys_.empty() ? Stop("each line has to be an object; `jq -c '.[]'` makes that of a list") : Begin('[');
+    return keys_.empty() ? Stop("each line has to be an object; `jq -c '.[]'` converts an array to this form")
+                         : Begin('[');
   }
   bool end_array() override { return End(']'); }
   bool key(string_t& name) override {
@@ -42,7 +43,7 @@ class MemberCollector final : public nlohmann::json_sax<Json> {
     return true;
   }
   bool parse_error(size_t /*position*/, const std::string& /*token*/, const Json::exception& /*error*/) override {
-    return Stop("no valid JSON");
+    return Stop("invalid JSON");
   }
 
   Members& members() { return members_; }

@@ -186,10 +186,10 @@ StatusOr<size_t> FirstRow(const Sample& sample, ColumnSpan span, const ReadingRu
       case TitleJudge::Verdict::kTitle: break;
       case TitleJudge::Verdict::kTable: return i;
       case TitleJudge::Verdict::kUnclear:
-        return InvalidArgumentError(place + " may be a title or the first row of the table: say --skip " + line +
+        return InvalidArgumentError(place + " may be a title or the first row of the table: use --skip " + line +
                                     " or --keep " + line);
       case TitleJudge::Verdict::kOneColumn:
-        return InvalidArgumentError(place + " may belong to the only column, or be a title above several: say " +
+        return InvalidArgumentError(place + " may belong to the only column, or be a title above several: use " +
                                     "--delimiter none for one column, or --skip " + line);
     }
   }
@@ -205,7 +205,7 @@ Status CheckForPreamble(const Sample& sample, size_t first, const ReadingRules& 
     const bool stands_out = row.Width() > width || (row.follows_gap && row.FilledCount() == width);
     if (stands_out && !rules.kept.Has(row.line) && HasSureNames(sample, i)) {
       return InvalidArgumentError(rules.Place(row.line) + Excerpt(row) +
-                                  " looks like the names of a table that begins there: say --skip 1-" +
+                                  " looks like the names of a table that begins there: use --skip 1-" +
                                   std::to_string(row.line - 1) + " or --keep " + std::to_string(row.line));
     }
     width = std::max(width, row.Width());
@@ -279,7 +279,7 @@ StatusOr<bool> HasNames(const Sample& sample, size_t first, const ReadingRules& 
   const bool has_values = HasValues(top);
   if (has_values ? ValuesMayBeNames(sample, first) : WordsMayBeData(sample, first)) {
     return InvalidArgumentError(rules.Place(top.line) + Excerpt(top) +
-                                " may be the names of the columns or a row of data: say --names yes or --names no");
+                                " may be the names of the columns or a row of data: use --names yes or --names no");
   }
   return !has_values && (sample.size() > first + 1 || top.FilledCount() > 1);
 }
@@ -302,7 +302,7 @@ StatusOr<Layout> FindLayout(const std::vector<FilledRecord>& sample, const Readi
     return InvalidArgumentError(rules.Place(top.line) + " has " + std::to_string(top.fields.size()) +
                                 " names, but most rows have " + std::to_string(span.end) +
                                 " columns: quote the values that contain the delimiter, name another --delimiter, " +
-                                "or say --names yes if the last columns have no names");
+                                "or use --names yes if the last columns have no names");
   }
   return layout;
 }

@@ -258,7 +258,7 @@ StatusOr<LoadResult> Load(const LoadTarget& target, const OpenReader& open, cons
   const PqConnection connection(PQconnectdb(target.url.c_str()));
   if (PQstatus(connection.get()) != CONNECTION_OK) {
     return Refusal(nullptr, connection.get())
-        .WithHint("--url is the address that psql takes: postgresql://user@host:port/database.");
+        .WithHint("--url takes a connection URI: postgresql://user@host:port/database.");
   }
   PQsetNoticeProcessor(
       connection.get(), [](void*, const char*) {}, nullptr);

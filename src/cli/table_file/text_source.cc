@@ -94,7 +94,7 @@ Status TextSource::Start(const std::string& encoding) {
   if (encoding_.empty()) encoding_ = GuessByZeros(pending_);
   const iconv_t converter = iconv_open("UTF-8", encoding_.c_str());
   if (!IsOpen(converter)) {
-    return InvalidArgumentError("no encoding is called \"" + encoding_ +
+    return InvalidArgumentError("unknown encoding \"" + encoding_ +
                                 "\" (`iconv -l` lists them: windows-1252, ISO-8859-2, …)");
   }
   converter_ = converter;
@@ -134,14 +134,15 @@ StatusOr<bool> TextSource::Read(std::string& out) {
 }
 
 Status TextSource::NoText(std::string_view bytes, size_t position) const {
-  std::string message = "line " + std::to_string(line_) + ": what follows is no text in " + encoding_;
+  std::string message = "line " + std::to_string(line_) + ": invalid byte sequence for encoding " + encoding_;
   if (was_told_) return InvalidArgumentError(message + "; --encoding names another one");
   size_t begin = position;
   while (begin > 0 && position - begin < 20 && IsWordByte(bytes[begin - 1])) --begin;
   size_t end = position;
   while (end < bytes.size() && end - position < 20 && IsWordByte(bytes[end])) ++end;
   const std::string_view word = bytes.substr(begin, end - begin);
-  message = "line " + std::to_string(line_) + ": the file is not in UTF-8, and does not say what it is in. Name it:";
+  message =
+      "line " + std::to_string(line_) + ": the file is not in UTF-8, and does not declare its encoding. Specify it:";
   for (const char* page : {"windows-1252", "windows-1250", "windows-1251", "IBM850"}) {
     const std::string shown = Converted(word, page);
     if (!shown.empty()) message += std::string("\n  --encoding ") + page + " reads \"" + shown + "\"";

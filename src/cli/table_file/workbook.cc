@@ -6,9 +6,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <deque>
-#include <fstream>
 #include <functional>
-#include <iterator>
 #include <map>
 #include <string_view>
 #include <utility>
@@ -303,11 +301,8 @@ class SheetReader final : public RecordReader {
 }  // namespace
 
 StatusOr<std::unique_ptr<RecordReader>> OpenWorkbook(const std::string& path, const std::string& sheet) {
-  std::ifstream file(path, std::ios::binary);
-  if (!file) return NotFoundError("cannot read " + path);
-  std::string bytes{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
   auto book = std::make_unique<Workbook>();
-  ASSIGN_OR_RETURN(book->archive, ZipArchive::FromBytes(std::move(bytes)));
+  ASSIGN_OR_RETURN(book->archive, ZipArchive::FromFile(path));
   if (!book->archive.Has("xl/workbook.xml"))
     return InvalidArgumentError(path + " is a zip archive, but no workbook of a spreadsheet");
   ASSIGN_OR_RETURN(const std::string member, FindSheet(*book, sheet));

@@ -1,111 +1,78 @@
 #include "cli/table_file/zip_archive.h"
 
-#include <zlib.h>
-
-#include <array>
-#include <utility>
-
-#include "orrery/base/assert.h"
+#include <zip.h>
 
 namespace orrery::cli {
 
 namespace {
 
-constexpr size_t kUnpackedBytesMax = size_t(4) << 30;
-constexpr size_t kEndSize = 22;
-constexpr size_t kCentralSize = 46;
-constexpr size_t kLocalSize = 30;
+constexpr uint64_t kMemberBytesMax = uint64_t(4) << 30;
+constexpr size_t kMemberPieceBytes = size_t(1) << 16;
 
-// `bytes` has all of it: little-endian.
-uint64_t Number(std::string_view bytes, size_t offset, size_t size) {
-  uint64_t out = 0;
-  for (size_t i = size; i > 0; --i) out = (out << 8) | uint8_t(bytes[offset + i - 1]);
-  return out;
+// libzip's own messages would mislead: it reports a truncated file as "Not a zip archive".
+Status ZipError(int code) {
+  switch (code) {
+    case ZIP_ER_MEMORY: return ResourceExhaustedError("out of memory while reading the workbook");
+    case ZIP_ER_READ: return DataLossError("the workbook cannot be read: input/output error");
+    case ZIP_ER_CRC: return DataLossError("the workbook is damaged: a checksum in its zip archive does not match");
+    default: return DataLossError("the workbook is damaged: its zip archive is truncated or corrupt");
+  }
 }
-
-Status Damaged() { return DataLossError("the workbook is damaged: its zip archive ends or points somewhere wrong"); }
 
 }  // namespace
 
-struct ZipMember::Unpacker {
-  z_stream stream{};
-  std::array<char, size_t(1) << 16> piece{};
-  size_t total = 0;
-};
+ZipMember::ZipMember(zip_file* file, uint64_t declared_bytes)
+    : file_(file), declared_bytes_(declared_bytes), piece_(kMemberPieceBytes) {}
 
-ZipMember::ZipMember(std::string_view packed, bool is_packed) : packed_(packed) {
-  if (!is_packed) return;
-  unpacker_ = std::make_unique<Unpacker>();
-  unpacker_->stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(packed.data()));
-  unpacker_->stream.avail_in = uInt(packed.size());
-  constexpr int kRawDeflate = -15;
-  const int code = inflateInit2(&unpacker_->stream, kRawDeflate);
-  ORRERY_ASSERT(code == Z_OK, "ZipMember: no memory to unpack");
-}
-
-ZipMember::~ZipMember() {
-  if (unpacker_) inflateEnd(&unpacker_->stream);
-}
+ZipMember::~ZipMember() { zip_fclose(file_); }
 
 double ZipMember::Progress() const {
-  if (is_done_ || packed_.empty() || !unpacker_) return 1;
-  return double(unpacker_->stream.total_in) / double(packed_.size());
+  return read_bytes_ >= declared_bytes_ ? 1 : double(read_bytes_) / double(declared_bytes_);
 }
 
 StatusOr<std::string_view> ZipMember::Next() {
-  if (is_done_) return std::string_view();
-  if (!unpacker_) {
-    is_done_ = true;
-    return packed_;
-  }
-  z_stream& stream = unpacker_->stream;
-  stream.next_out = reinterpret_cast<Bytef*>(unpacker_->piece.data());
-  stream.avail_out = uInt(unpacker_->piece.size());
-  const int code = inflate(&stream, Z_NO_FLUSH);
-  if (code != Z_OK && code != Z_STREAM_END) return Damaged();
-  is_done_ = code == Z_STREAM_END;
-  const size_t size = unpacker_->piece.size() - stream.avail_out;
-  unpacker_->total += size;
-  if (unpacker_->total > kUnpackedBytesMax)
-    return ResourceExhaustedError("a sheet of more than 4 GiB: save it as CSV");
-  return std::string_view(unpacker_->piece.data(), size);
+  const zip_int64_t size = zip_fread(file_, piece_.data(), piece_.size());
+  if (size < 0) return ZipError(zip_error_code_zip(zip_file_get_error(file_)));
+  // The limit applies to the bytes produced, because the declared size may be false.
+  read_bytes_ += uint64_t(size);
+  if (read_bytes_ > kMemberBytesMax) return ResourceExhaustedError("a sheet of more than 4 GiB: save it as CSV");
+  return std::string_view(piece_.data(), size_t(size));
 }
 
-StatusOr<ZipArchive> ZipArchive::FromBytes(std::string bytes) {
-  ZipArchive archive;
-  archive.bytes_ = std::move(bytes);
-  const std::string_view all = archive.bytes_;
-  const size_t end = all.rfind("PK\5\6");
-  if (end == std::string_view::npos || end + kEndSize > all.size()) return Damaged();
-  const size_t count = Number(all, end + 10, 2);
-  size_t at = Number(all, end + 16, 4);
-  for (size_t i = 0; i < count; ++i) {
-    if (at + kCentralSize > all.size() || all.substr(at, 4) != "PK\1\2") return Damaged();
-    const size_t name_size = Number(all, at + 28, 2);
-    const size_t size = kCentralSize + name_size + Number(all, at + 30, 2) + Number(all, at + 32, 2);
-    if (at + size > all.size()) return Damaged();
-    archive.entries_[std::string(all.substr(at + kCentralSize, name_size))] = {
-        .offset = Number(all, at + 42, 4), .packed_size = Number(all, at + 20, 4),
-        .method = uint16_t(Number(all, at + 10, 2))};
-    at += size;
+void ZipArchive::Closer::operator()(zip* archive) const { zip_discard(archive); }
+
+StatusOr<ZipArchive> ZipArchive::FromFile(const std::string& path) {
+  ZipArchive result;
+  int code = ZIP_ER_OK;
+  result.archive_.reset(zip_open(path.c_str(), ZIP_RDONLY, &code));
+  zip* const archive = result.archive_.get();
+  if (archive == nullptr) {
+    const bool is_unreadable = code == ZIP_ER_NOENT || code == ZIP_ER_OPEN || code == ZIP_ER_OPNOTSUPP;
+    return is_unreadable ? NotFoundError("cannot read " + path) : ZipError(code);
   }
-  return archive;
+  // A program that updates a member by appending leaves two of one name. The last is current, but zip_name_locate
+  // returns the first.
+  const auto count = uint64_t(zip_get_num_entries(archive, 0));
+  for (uint64_t index = 0; index < count; ++index) {
+    if (const char* const name = zip_get_name(archive, index, ZIP_FL_ENC_RAW)) result.indexes_[name] = index;
+  }
+  return result;
 }
 
 StatusOr<std::unique_ptr<ZipMember>> ZipArchive::Open(const std::string& name) const {
-  const auto found = entries_.find(name);
-  if (found == entries_.end()) return DataLossError("the workbook has no " + name);
-  const Entry& entry = found->second;
-  const std::string_view all = bytes_;
-  if (entry.offset + kLocalSize > all.size() || all.substr(entry.offset, 4) != "PK\3\4") return Damaged();
-  const size_t begin =
-      entry.offset + kLocalSize + Number(all, entry.offset + 26, 2) + Number(all, entry.offset + 28, 2);
-  if (begin > all.size() || all.size() - begin < entry.packed_size) return Damaged();
-  constexpr uint16_t kStored = 0;
-  constexpr uint16_t kDeflate = 8;
-  if (entry.method != kStored && entry.method != kDeflate)
-    return UnsupportedError("workbooks packed by method " + std::to_string(entry.method));
-  return std::make_unique<ZipMember>(all.substr(begin, entry.packed_size), entry.method == kDeflate);
+  const auto found = indexes_.find(name);
+  if (found == indexes_.end()) return DataLossError("the workbook has no " + name);
+  const auto last_error = [this] { return ZipError(zip_error_code_zip(zip_get_error(archive_.get()))); };
+  zip_stat_t entry;
+  if (zip_stat_index(archive_.get(), found->second, 0, &entry) != 0) return last_error();
+  if (entry.encryption_method != ZIP_EM_NONE)
+    return InvalidArgumentError("the workbook is encrypted: save it without a password");
+  // ECMA-376 allows only these two methods. Others, such as bzip2, can expand far more than deflate.
+  if (entry.comp_method != ZIP_CM_STORE && entry.comp_method != ZIP_CM_DEFLATE)
+    return UnsupportedError("workbooks packed by method " + std::to_string(entry.comp_method));
+  zip_file* const file = zip_fopen_index(archive_.get(), found->second, 0);
+  if (file == nullptr) return last_error();
+  return std::make_unique<ZipMember>(file, entry.size);
 }
 
 }  // namespace orrery::cli

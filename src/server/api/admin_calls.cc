@@ -69,7 +69,7 @@ class AdminCall {
   StatusOr<Request> Read() const {
     Request request;
     if (request.ParseFromString(request_)) return request;
-    return Status(Code::kInvalidArgument, "08P01", "the request is no " + request.GetTypeName());
+    return Status(Code::kInvalidArgument, "08P01", "the request is not a valid " + request.GetTypeName());
   }
   Status Answer(const google::protobuf::Message& response) {
     return call_.Write(context_, response.SerializeAsString());

@@ -17,7 +17,7 @@ StatusOr<std::optional<Message>> ReadMessage(const runtime::Context& context, ru
   if (!bytes) return message;
   if (!message.emplace().ParseFromString(*bytes))
     return Status(Code::kInvalidArgument, "08P01",
-                  "the message cannot be read: it is none of " + message->GetTypeName());
+                  "the message cannot be read: it is not a valid " + message->GetTypeName());
   return message;
 }
 

@@ -22,9 +22,9 @@ StatusOr<Caller> CallerOf(const CallerCredentials& credentials) {
   if (!header) {
     if (credentials.tls && !credentials.tls->common_name.empty())
       return Caller{credentials.tls->common_name, std::nullopt};
-    return Status(Code::kPermissionDenied, "28000", "the call does not say whose it is")
+    return Status(Code::kPermissionDenied, "28000", "the call has no credentials")
         .WithHint(
-            "Send the metadata \"authorization: Basic …\" with base64 of \"user:password\", or show a "
+            "Send the metadata \"authorization: Basic …\" with base64 of \"user:password\", or present a "
             "certificate whose common name is the user.");
   }
   const auto words =

@@ -37,7 +37,7 @@ Status DbctlCalls::Serve(const runtime::Context& context, runtime::RpcCall& call
   if (own_job) {
     JobRequest question;
     RETURN_IF_ERROR(wire::Decode(*request, question));
-    if (question.job != *own_job) return {Code::kPermissionDenied, "42501", "the ticket is that of another job"};
+    if (question.job != *own_job) return {Code::kPermissionDenied, "42501", "the ticket belongs to another job"};
   }
   ASSIGN_OR_RETURN(const std::string answer, run_(context, *method, *request));
   RETURN_IF_ERROR(call.Write(context, answer));

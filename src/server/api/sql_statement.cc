@@ -58,7 +58,7 @@ Status Run(const runtime::Context& context, sql::ClientSession& session, std::st
   ASSIGN_OR_RETURN(const sql::Progress progress,
                    session.Execute(context, "", 0, sql::AfterExecute::kSync, answers));
   if (progress != sql::Progress::kCopyIn) return OkStatus();
-  (void)session.CopyFail(context, "no data can come").ok();
+  (void)session.CopyFail(context, "this API cannot send COPY data").ok();
   return UnsupportedError("COPY through this API");
 }
 

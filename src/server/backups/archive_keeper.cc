@@ -44,7 +44,7 @@ StatusOr<ArchiveResponse> ArchiveKeeper::Read(const Context& context) {
 }
 
 Status ArchiveKeeper::Start(const Context& context, const std::string& url, const std::string& passphrase_file) {
-  if (url.empty()) return InvalidArgumentError("it is not said where the archive is to be");
+  if (url.empty()) return InvalidArgumentError("no archive location was specified");
   ASSIGN_OR_RETURN(const backup::Place place, backup::ReadPlace(context, url, passphrase_file));
   const auto repository = work_.open(context, place);
   Status usable = repository.ok() ? (*repository)->CheckPassphrase(context) : repository.status();
@@ -52,8 +52,9 @@ Status ArchiveKeeper::Start(const Context& context, const std::string& url, cons
   if (!usable.ok()) {
     const std::string advice = usable.fields().hint.empty() ? "" : usable.fields().hint + " ";
     return usable.Annotate("the nodes cannot use " + url)
-        .WithHint(advice +
-                  "Any node may have to write the archive: each needs the keys of the store in its own environment.");
+        .WithHint(
+            advice +
+            "Any node may have to write the archive: each needs the object store's credentials in its environment.");
   }
   RETURN_IF_ERROR(backup::StartArchive(context, database_, {.url = url, .passphrase_file = passphrase_file}));
   log_.Event("the archive was started", {{"place", url}});
@@ -112,7 +113,7 @@ void ArchiveKeeper::TellHealth(const Known& archive) {
 
 void ArchiveKeeper::RegisterMetrics(observability::Registry& metrics, const runtime::Clock& clock) {
   metrics.AddCallbackFamily("orrery_backup_archive_lag_seconds",
-                            "Since the last moment that the archive can restore; nothing while it is off.",
+                            "Time since the latest point that the archive can restore; absent while archiving is off.",
                             observability::FamilyKind::kGauge, [this, &clock] {
                               std::vector<observability::Sample> samples;
                               const runtime::MutexLock lock(mutex_);

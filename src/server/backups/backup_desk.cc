@@ -29,10 +29,10 @@ const backup::Place& PlaceOf(const StartJobRequest& request) {
 Status CheckRequest(const StartJobRequest& request) {
   if (request.kind > JobKind::kRehearse) return UnsupportedError("a job of kind " + std::to_string(int(request.kind)));
   if (PlaceOf(request).address.url.empty())
-    return InvalidArgumentError("it is not said where the backups are")
-        .WithHint("A place is s3://bucket/folder?endpoint=https://host&region=name, or file:///folder.");
+    return InvalidArgumentError("no backup location was specified")
+        .WithHint("A location is s3://bucket/folder?endpoint=https://host&region=name, or file:///folder.");
   if (request.kind == JobKind::kDelete && request.id.empty())
-    return InvalidArgumentError("it is not said which backup is to be deleted");
+    return InvalidArgumentError("no backup to delete was specified");
   return OkStatus();
 }
 

@@ -36,7 +36,7 @@ struct BackupWork {
 };
 
 inline constexpr std::string_view kVersionsStay =
-    "the bucket keeps what is deleted as former versions, until its own lifecycle rules remove them";
+    "the bucket retains deleted objects as noncurrent versions until its lifecycle rules remove them";
 
 class BackupDesk {
  public:

@@ -110,7 +110,7 @@ StatusOr<std::string> Backups::ScheduleRehearsal(const Context& context, Argumen
   const std::string checks = arguments.Get("checks", std::string("{}"));
   schedule.passphrase_file = arguments.Get("passphrase_file", std::string());
   RETURN_IF_ERROR(arguments.error());
-  if (schedule.database.empty()) return InvalidArgumentError("it is not said which database is to come back");
+  if (schedule.database.empty()) return InvalidArgumentError("no database to restore was specified");
   ASSIGN_OR_RETURN(schedule.checks, ReadChecks(checks));
   RETURN_IF_ERROR(CheckPlace(context, schedule));
   RETURN_IF_ERROR(rehearsals_.Add(context, std::move(schedule)));
@@ -170,14 +170,14 @@ void Backups::RegisterMetrics(observability::Registry& metrics) {
     return double(clock.WallNowNs() - newest) / 1e9;
   };
   const auto failed = [](const BackupSchedule& schedule) { return double(schedule.failed_runs); };
-  add(schedules_, "orrery_backup_age_seconds", "Since the moment that the newest backup of a schedule is of.",
-      FamilyKind::kGauge, age);
+  add(schedules_, "orrery_backup_age_seconds", "Age of the data in a schedule's newest backup.", FamilyKind::kGauge,
+      age);
   add(schedules_, "orrery_backup_failed_runs_total", "Runs of a schedule that failed.", FamilyKind::kCounter, failed);
-  add(rehearsals_, "orrery_rehearsal_age_seconds", "Since a restore was last rehearsed and went well.",
+  add(rehearsals_, "orrery_rehearsal_age_seconds", "Time since the last successful restore rehearsal.",
       FamilyKind::kGauge, age);
   add(rehearsals_, "orrery_rehearsal_failed_runs_total", "Rehearsed restores that failed.", FamilyKind::kCounter,
       failed);
-  add(rehearsals_, "orrery_rehearsal_duration_seconds", "How long the last rehearsed restore took that went well.",
+  add(rehearsals_, "orrery_rehearsal_duration_seconds", "Duration of the last successful restore rehearsal.",
       FamilyKind::kGauge, [](const BackupSchedule& schedule) { return double(schedule.duration_ns) / 1e9; });
   archive_.RegisterMetrics(metrics, runtime_.clock());
 }

@@ -69,7 +69,7 @@ StatusOr<uint64_t> JobDesk::Begin(const Context& context, JobReport about, Body 
     if (stops_) return UnavailableError("this node is stopping");
     const auto running = std::ranges::count_if(jobs_, [](const auto& each) { return !each.second->has_returned; });
     if (size_t(running) >= kRunningMax)
-      return ResourceExhaustedError("this node works on " + std::to_string(running) + " jobs already")
+      return ResourceExhaustedError("this node is already running " + std::to_string(running) + " jobs")
           .WithHint("orrery.jobs shows them; orrery.cancel_job(number) ends one.");
     ended = TakeEndedLocked();
     jobs_.emplace(number, job);

@@ -14,7 +14,7 @@ namespace orrery::server {
 template <class Record>
 StatusOr<Record> ParseRecord(const kv::Batch& batch) {
   const auto* const got = batch.responses.empty() ? nullptr : std::get_if<kv::GetResponse>(batch.responses.data());
-  if (got == nullptr) return DataLossError("malformed answer to a read");
+  if (got == nullptr) return DataLossError("malformed response to a read");
   Record record;
   if (got->value) RETURN_IF_ERROR(wire::Decode(*got->value, record));
   return record;

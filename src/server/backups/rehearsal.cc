@@ -34,9 +34,9 @@ StatusOr<std::vector<RehearsalCheck>> ReadChecks(std::string_view json) {
   using Json = nlohmann::ordered_json;
   std::vector<RehearsalCheck> checks;
   const Json read = Json::parse(json, nullptr, /*allow_exceptions=*/false);
-  const Status malformed =
-      Status(Code::kInvalidArgument, "22023", "the checks of a rehearsal are no JSON object with queries and answers")
-          .WithHint(R"(Say them so: {"SELECT count(*) > 0 FROM orders": "t"})");
+  const Status malformed = Status(Code::kInvalidArgument, "22023",
+                                  "the checks of a rehearsal must be a JSON object of queries and expected results")
+                               .WithHint(R"(For example: {"SELECT count(*) > 0 FROM orders": "t"})");
   if (!read.is_object() || read.size() > kChecksMax) return malformed;
   for (const auto& [query, answer] : read.items()) {
     if (answer.is_structured()) return malformed;
@@ -92,7 +92,7 @@ Status Rehearsal::Ask(const Context& context, const std::string& database) const
                          : Shown(std::string(answer.status().message()));
   }
   if (wrong.empty()) return OkStatus();
-  return {Code::kFailedPrecondition, "55000", "other answers than expected: " + wrong};
+  return {Code::kFailedPrecondition, "55000", "unexpected query results: " + wrong};
 }
 
 StatusOr<RehearsalReport> Rehearsal::Run(const Context& context, const backup::Observer& observer) {
@@ -111,7 +111,7 @@ StatusOr<RehearsalReport> Rehearsal::Run(const Context& context, const backup::O
   const Duration took = clock.MonoNow() - started;
   const Status dropped = Drop(context.Detached().WithTimeout(kDropTimeout), scratch);
   RETURN_IF_ERROR(answered);
-  RETURN_IF_ERROR(dropped.Annotate("all went well, but database " + scratch + " could not be dropped"));
+  RETURN_IF_ERROR(dropped.Annotate("the rehearsal succeeded, but database " + scratch + " could not be dropped"));
   report.checks = options_.checks.size();
   report.duration_ns = took.count();
   return report;

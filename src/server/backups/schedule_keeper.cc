@@ -19,11 +19,11 @@ constexpr size_t kSchedulesMax = 100;
 Status ScheduleKeeper::CheckSchedule(const BackupSchedule& schedule) const {
   const std::string noun(sort_.noun);
   if (schedule.name.empty()) return InvalidArgumentError("a " + noun + " needs a name");
-  if (schedule.url.empty()) return InvalidArgumentError("it is not said where the backups are to be");
+  if (schedule.url.empty()) return InvalidArgumentError("no backup location was specified");
   if (schedule.every_ns < kMinuteNs) return InvalidArgumentError("a " + noun + " can run once a minute at most");
   if (schedule.IsRehearsal()) return OkStatus();
   if (schedule.keep_ns < schedule.every_ns)
-    return InvalidArgumentError("backups are to be kept for shorter than it takes until the next one");
+    return InvalidArgumentError("the retention period is shorter than the interval between backups");
   if (schedule.full_every_ns <= 0) return InvalidArgumentError("the interval of full backups must be positive");
   return OkStatus();
 }
@@ -38,7 +38,7 @@ Status ScheduleKeeper::Add(const Context& context, BackupSchedule schedule) {
         const auto place = std::ranges::lower_bound(all, schedule.name, {}, &BackupSchedule::name);
         if (place != all.end() && place->name == schedule.name)
           return AlreadyExistsError("there is a " + std::string(sort_.noun) + " \"" + schedule.name + "\" already")
-              .WithHint(std::string(sort_.drop_function) + "(name) removes it; backups stay.");
+              .WithHint(std::string(sort_.drop_function) + "(name) removes it and retains its backups.");
         if (all.size() >= kSchedulesMax)
           return ResourceExhaustedError("there are " + std::to_string(all.size()) + " of them already")
               .WithHint(std::string(sort_.view) + " lists them.");

@@ -59,10 +59,10 @@ std::optional<std::string> WhatIsWrong(const BackupSchedule& schedule, int64_t n
   if (schedule.failed_in_a_row == 0 && !is_late) return std::nullopt;
   const bool is_rehearsal = schedule.IsRehearsal();
   const std::string ago = TimeText(now_wall_ns - schedule.newest_wall_ns) + " ago";
-  const std::string newest =
-      schedule.newest_wall_ns == 0 ? (is_rehearsal ? "no restore has worked yet" : "there is no backup yet")
-      : is_rehearsal               ? "the last restore that worked was " + ago
-                                   : "the newest backup is of " + ago;
+  const std::string newest = schedule.newest_wall_ns == 0
+                                 ? (is_rehearsal ? "no restore has worked yet" : "there is no backup yet")
+                             : is_rehearsal ? "the last restore that worked was " + ago
+                                            : "the newest backup is from " + ago;
   const std::string name = (is_rehearsal ? "the rehearsal " : "the backup schedule ") + schedule.name;
   if (schedule.failed_in_a_row == 0) return name + " is behind: " + newest;
   return name + " has failed " + std::to_string(schedule.failed_in_a_row) +

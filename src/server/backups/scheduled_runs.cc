@@ -36,11 +36,11 @@ Status RunBackup(const Context& context, kv::Database& database, const BackupWor
     }
     // The store knows until when they are locked: each run tries again, and none has failed for it.
     if (kept_count == 0) return OkStatus();
-    const std::string what = std::to_string(kept_count) + " old backups stay for now: ";
+    const std::string what = std::to_string(kept_count) + " old backups cannot be removed yet: ";
     result.notices.push_back(what + std::string(kept.message()));
     return OkStatus();
   };
-  return remove_old().Annotate("the backup was made, but old ones could not be removed");
+  return remove_old().Annotate("the backup was created, but old ones could not be removed");
 }
 
 // Who schedules backups and their rehearsals in one go has no backup yet when the first rehearsal begins: no alarm.

@@ -19,7 +19,7 @@ std::string Reason(const std::vector<kv::DamagedReplica>& all) {
     if (i < kRangesNamedMax) ranges += (i == 0 ? "" : ", ") + ToString(all[i].range);
     if (i == kRangesNamedMax) ranges += ", …";
   }
-  const std::string text = "this node's disk has damaged data of ranges " + ranges + ". ";
+  const std::string text = "this node's disk has corrupt data in ranges " + ranges + ". ";
   if (last.empty()) return text + "Their replicas are replaced once a majority can do without them. Check the disk";
   return text + "No other node can serve range " + last +
          " at present: start the nodes that are down, or restore a backup. Until then it is served as far as it can be "
@@ -66,18 +66,19 @@ void DamageNews::TellDifference(const kv::DifferingReplicas& found) {
 
 void DamageNews::TellDamagedFile() {
   health_.Set("damaged_file", Health::Effect::kWarns,
-              "a file of the store is damaged, and compactions cannot get past it: reads are right, but writes become "
-              "slow by and by. Stop the node, move the store's folder away and start it with an empty one: it gets its "
+              "a file of the store is corrupt and blocks compactions: reads are correct, but writes gradually become "
+              "slower. Stop the node, move the store's directory away and start it with an empty one: it gets its "
               "replicas from the others");
 }
 
 void DamageNews::TellSlowDisk(Duration sync) {
   if (sync == Duration(0)) return health_.Clear("slow_disk");
   const int64_t ms = sync.count() / 1'000'000;
-  health_.Set("slow_disk", Health::Effect::kWarns,
-              "the store's disk took " + std::to_string(ms) +
-                  " ms over a synced write: this node leads no ranges that another one can lead until it is well again",
-              {{"ms", ms}});
+  health_.Set(
+      "slow_disk", Health::Effect::kWarns,
+      "the store's disk took " + std::to_string(ms) +
+          " ms for a synced write: until the disk recovers, this node leads only ranges that no other node can lead",
+      {{"ms", ms}});
 }
 
 }  // namespace orrery::server

@@ -18,8 +18,8 @@ std::string Seconds(Duration duration) { return std::to_string(duration / 1s) + 
 
 std::string Missing(const kv::NodeState& node) {
   const std::string name = "node " + ToString(node.descriptor.node) + " (" + node.descriptor.rpc_address + ") ";
-  if (node.silent_for == Duration::max()) return name + "has not been heard of since this node started";
-  return name + "has not been heard of for " + Seconds(node.silent_for);
+  if (node.silent_for == Duration::max()) return name + "has not responded since this node started";
+  return name + "has not responded for " + Seconds(node.silent_for);
 }
 
 std::string Ranges(const std::set<RangeId>& ranges) {

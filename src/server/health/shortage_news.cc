@@ -27,8 +27,8 @@ void ShortageNews::LookAtMemory(MonoTime now) {
   const uint64_t limit_mib = pool_.limit_bytes() >> 20;
   health_.Set(kMemory, Health::Effect::kWarns,
               "statements were refused memory (53200), " + std::to_string(refusals - refusals_before_) +
-                  " times; all together hold " + std::to_string(held_mib) + " of " + std::to_string(limit_mib) +
-                  " MiB. Run fewer large ones at a time, or raise --max-memory",
+                  " times; all statements together use " + std::to_string(held_mib) + " of " +
+                  std::to_string(limit_mib) + " MiB. Run fewer large ones at a time, or raise --max-memory",
               {{"held_mib", held_mib}, {"limit_mib", limit_mib}});
 }
 

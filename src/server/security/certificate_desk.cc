@@ -38,7 +38,7 @@ StatusOr<JoinToken> JoinToken::Parse(std::string_view text) {
                     std::string(text.substr(last + 1))};
     if (IsHexadecimal(token.name) && IsHexadecimal(token.secret) && IsHexadecimal(token.fingerprint)) return token;
   }
-  return InvalidArgumentError("this is no token")
+  return InvalidArgumentError("invalid token")
       .WithHint("`dbctl token create` prints one: three hexadecimal numbers with dots between them.");
 }
 
@@ -49,7 +49,8 @@ StatusOr<JoinToken> MakeJoinToken(runtime::FileSystem& files, const std::string&
       return text.status().WithHint("The node's account must be able to read the file: chown it to that account.");
     if (!text.ok()) {
       return text.status().WithHint(
-          "--certs names the folder of the node that the new machine will ask. Copy the authority's ca.key into it.");
+          "--certs names the directory of the node that the new machine will contact. Copy the authority's ca.key into "
+          "it.");
     }
   }
   ASSIGN_OR_RETURN(const std::string authority, files.ReadFile(folder + "/ca.crt"));
@@ -77,8 +78,9 @@ Status CertificateDesk::Use(const CertificateRequest& request) {
   const runtime::MutexLock lock(mutex_);
   const auto kept = runtime_.file_system().ReadFile(path);
   if (kept.status().code() == Code::kPermissionDenied) {
-    return {Code::kPermissionDenied, "the node cannot read its tokens: chown the folder \"tokens\" beside its "
-                                     "certificate, and the files in it, to the node's account"};
+    return {Code::kPermissionDenied,
+            "the node cannot read its tokens: chown the directory \"tokens\" next to its "
+            "certificate, and the files in it, to the node's account"};
   }
   if (!kept.ok()) return unknown;
   const size_t space = kept->find(' ');
@@ -101,7 +103,8 @@ StatusOr<std::string> CertificateDesk::Issue(std::string_view bytes) {
   if (key.status().code() == Code::kPermissionDenied)
     return FailedPreconditionError("this node cannot read the authority's key: chown ca.key to the node's account");
   if (!key.ok())
-    return FailedPreconditionError("this node has not the authority's key: ask the one where the token was made");
+    return FailedPreconditionError(
+        "this node does not have the authority's key: use the node where the token was created");
   if (const Status used = Use(request); !used.ok()) {
     log_.Warning("a machine asks for a certificate: refused",
                  {{"host", request.hosts.front()}, {"cause", used.message()}});

@@ -42,7 +42,7 @@ CertificateNews::CertificateNews(std::shared_ptr<runtime::Certificates> certific
   if (certificates_->plaintext_too()) {
     health_.Set(
         kPlaintext, Health::Effect::kWarns,
-        "this node still takes connections without TLS, from anybody. Once all nodes have certificates, start them "
+        "this node still accepts connections without TLS, from any peer. Once all nodes have certificates, start them "
         "again without --plaintext-too");
   }
   LookAtLife();
@@ -53,8 +53,9 @@ CertificateNews::~CertificateNews() { certificates_->TellRefusals(nullptr); }
 void CertificateNews::Look() {
   const StatusOr<bool> read = certificates_->Refresh();
   if (!read.ok()) {
-    health_.Set(kRefused, Health::Effect::kWarns,
-                "the new certificates are of no use, and the old ones stay: " + std::string(read.status().message()));
+    health_.Set(
+        kRefused, Health::Effect::kWarns,
+        "the new certificates are unusable, so the old ones remain in use: " + std::string(read.status().message()));
   } else if (*read) {
     health_.Clear(kRefused);
     log_.Event("the certificates were read anew",
@@ -69,9 +70,9 @@ void CertificateNews::LookAtLife() {
   if (left > std::min(kWarnBeforeS, (life.to_s - life.from_s) / kWarnShare)) return health_.Clear(kExpires);
   const std::string when =
       left > 0 ? "expires in " + TimeLeft(left) : "has expired: other nodes and clients that check it refuse this node";
-  health_.Set(
-      kExpires, Health::Effect::kWarns,
-      "the node's certificate " + when + ". Make a new one (dbctl cert create-node): it counts as soon as it is there");
+  health_.Set(kExpires, Health::Effect::kWarns,
+              "the node's certificate " + when +
+                  ". Create a new one (dbctl cert create-node): the node loads it automatically");
 }
 
 void CertificateNews::TellRefusal(std::string_view peer, const Status& why) {

@@ -23,7 +23,7 @@ std::string RandomBytes(runtime::Random& random, size_t count) {
 
 StatusOr<std::optional<std::string>> ValueOf(const kv::Batch& batch) {
   const auto* const got = batch.responses.empty() ? nullptr : std::get_if<kv::GetResponse>(&batch.responses[0]);
-  if (got == nullptr) return DataLossError("malformed answer to a read");
+  if (got == nullptr) return DataLossError("malformed response to a read");
   return got->value ? std::optional(std::string(*got->value)) : std::nullopt;
 }
 

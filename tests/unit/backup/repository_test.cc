@@ -175,8 +175,8 @@ TEST_F(RepositoryTest, AMomentNeedsItsBackupAndWhatFollowsWithoutAGap) {
     EXPECT_EQ(chain_to(41), nothing);
     const Status status = repository->FindChain(context, At(26)).status();
     EXPECT_EQ(status.message(),
-              "nothing in memory tells how things stood at 2026-01-01 00:00:26 UTC: the last backup before is as of "
-              "2026-01-01 00:00:20 UTC, and the archive goes on from there to 2026-01-01 00:00:25 UTC");
+              "nothing in memory covers the time 2026-01-01 00:00:26 UTC: the last backup before is as of "
+              "2026-01-01 00:00:20 UTC, and the archive continues from there to 2026-01-01 00:00:25 UTC");
     return OkStatus();
   });
 }

@@ -363,11 +363,11 @@ TEST_F(RestoreTest, WhatIsNotAsItWasBackedUpIsRefused) {
   EXPECT_TRUE(Restore(to, {.dry_run = true}).ok());
   backup_.manifest().tables[0].rows = 21;
   EXPECT_EQ(Told(Restore(to, {.dry_run = true})),
-            "XX001 table public.customers was backed up with 21 rows, and 20 rows have come back");
+            "XX001 table public.customers was backed up with 21 rows, and 20 rows were restored");
   backup_.manifest().tables[0].rows = 20;
   ++backup_.manifest().tables[0].checksum;
   EXPECT_EQ(Told(Restore(to, {})),
-            "XX001 table public.customers was backed up with 20 rows, and 20 rows of other values have come back");
+            "XX001 table public.customers was backed up with 20 rows, and 20 rows of other values were restored");
   backup_.manifest().tables.clear();
   backup_.manifest().spans.front().end = kv::TablePrefix(DescriptorId(16'385));
   EXPECT_EQ(Told(Restore(to, {})), "XX001 backup full has a gap in what is to be restored");

@@ -7,4 +7,4 @@ orrery_test(cli_configuration SOURCES configuration_test.cc DEPS cli_configurati
 if(JEMALLOC_LIBRARY)
   orrery_test(cli_allocator SOURCES allocator_test.cc LIBS orrery_cli_allocator ${JEMALLOC_LIBRARY})
 endif()
-orrery_test(cli_table_file SOURCES table_file_test.cc DEPS cli_table_file)
+orrery_test(cli_table_file SOURCES table_file_test.cc workbook_test.cc DEPS cli_table_file LIBS PkgConfig::LIBZIP)

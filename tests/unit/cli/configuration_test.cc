@@ -135,7 +135,7 @@ TEST_F(ConfigurationTest, AnEmptyVariableIsNone) {
 
 TEST_F(ConfigurationTest, WhatMeansNothingIsAnErrorWithASuggestion) {
   EXPECT_EQ(Mistake({"ORRERY_SQL_ADR=x"}),
-            "the environment has ORRERY_SQL_ADR, which is no setting. Did you mean ORRERY_SQL_ADDR?");
+            "the environment has ORRERY_SQL_ADR, which is not a setting. Did you mean ORRERY_SQL_ADDR?");
   EXPECT_EQ(Mistake({}, "cache = 1\ncahce = 2"), "FILE:2: there is no setting \"cahce\". Did you mean cache?");
   EXPECT_EQ(Mistake({}, "sql_addr = 2"), "FILE:1: there is no setting \"sql_addr\". Did you mean sql-addr?");
   EXPECT_EQ(Mistake({}, "frobnicate = 2"),
@@ -145,14 +145,14 @@ TEST_F(ConfigurationTest, WhatMeansNothingIsAnErrorWithASuggestion) {
 
 TEST_F(ConfigurationTest, OtherMistakesSayWhere) {
   EXPECT_EQ(Mistake({}, "cache 1"), "FILE:1: not of the form \"setting = value\": cache 1");
-  EXPECT_EQ(Mistake({}, "cache = 1\n\ncache = 2"), "FILE:3: cache is set already: " + path_ + ":1");
+  EXPECT_EQ(Mistake({}, "cache = 1\n\ncache = 2"), "FILE:3: cache is already set: " + path_ + ":1");
   EXPECT_EQ(Mistake({}, "cache = much"), "FILE:1: cache cannot be \"much\"");
   EXPECT_EQ(Mistake({"ORRERY_CACHE=-1"}), "ORRERY_CACHE: cache cannot be \"-1\"");
   EXPECT_EQ(Mistake({"ORRERY_LISTEN=perhaps"}), "ORRERY_LISTEN: listen cannot be \"perhaps\"");
   EXPECT_EQ(Mistake({}, "sql-addr = \"x"), "FILE:1: the quote is not closed");
   EXPECT_EQ(Mistake({}, "config = x").substr(0, 37), "FILE:1: there is no setting \"config\".");
   EXPECT_EQ(Mistake({}, "format = json").substr(0, 37), "FILE:1: there is no setting \"format\".");
-  EXPECT_EQ(Mistake({"ORRERY_CONFIG=/nowhere/x"}), "the file of --config cannot be read: /nowhere/x");
+  EXPECT_EQ(Mistake({"ORRERY_CONFIG=/nowhere/x"}), "cannot read the --config file: /nowhere/x");
 }
 
 // Kubernetes sets these in every pod beside a service "orrery" or "orrery-sql".

@@ -52,7 +52,7 @@ TEST_F(Words, NamesTheNearestOption) {
   EXPECT_EQ(WrongWords(app_, {"node", "status", "--hots=x"}), "node status has no option --hots. Did you mean --host?");
   EXPECT_EQ(WrongWords(app_, {"node", "status", "--verbose"}),
             "node status has no option --verbose. It has: --help, --host");
-  EXPECT_EQ(WrongWords(app_, {"--host", "x", "init"}), "options stand behind the command: dbctl COMMAND --host …");
+  EXPECT_EQ(WrongWords(app_, {"--host", "x", "init"}), "options must follow the command: dbctl COMMAND --host …");
 }
 
 }  // namespace

@@ -82,7 +82,7 @@ TEST(Columns, AColumnTellsHowAnotherIsMeant) {
   const auto unclear = SurveyOf("a;b\n1.234;x\n2.345;y\n");
   ASSERT_FALSE(unclear.ok());
   EXPECT_EQ(unclear.status().message(),
-            "line 2, column \"a\": 1.234 may be 1.234 or 1234: say --decimal point or --decimal comma");
+            "line 2, column \"a\": 1.234 may be 1.234 or 1234: use --decimal point or --decimal comma");
   const auto dates = SurveyOf("d,e\n01/02/2024,13/02/2024\n");
   ASSERT_TRUE(dates.ok()) << dates.status().message();
   EXPECT_EQ(dates->columns[0].order, DateOrder::kDayFirst);

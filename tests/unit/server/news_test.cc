@@ -115,7 +115,7 @@ TEST_F(NewsTest, RefusedMemoryIsToldUntilThereIsCalm) {
   look_after(1s);
   ASSERT_EQ(health.Conditions().size(), 1);
   EXPECT_EQ(health.Conditions()[0].name, "memory");
-  EXPECT_NE(health.Conditions()[0].reason.find("2 times; all together hold 0 of 64 MiB"), std::string::npos)
+  EXPECT_NE(health.Conditions()[0].reason.find("2 times; all statements together use 0 of 64 MiB"), std::string::npos)
       << health.Conditions()[0].reason;
   look_after(ShortageNews::kCalm - 1s);
   refuse();

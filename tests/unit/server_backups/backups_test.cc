@@ -222,7 +222,7 @@ TEST(Backups, OfAScheduleStayWhileTheStoreKeepsThem) {
     EXPECT_EQ(store.backups.size(), 5u);
     ASSIGN_OR_RETURN(std::vector<BackupSchedule> schedules, node.backups.schedules().List(context));
     EXPECT_EQ(schedules.at(0).failed_runs, 0u);
-    EXPECT_EQ(schedules.at(0).last_error, "3 old backups stay for now: backup b0 stays: it is locked");
+    EXPECT_EQ(schedules.at(0).last_error, "3 old backups cannot be removed yet: backup b0 stays: it is locked");
     EXPECT_TRUE(node.health.Conditions().empty());
     store.deletion = OkStatus();
     RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 10min));
@@ -264,7 +264,7 @@ TEST(Backups, AreRestoredByAScheduleThatAsksThem) {
     store.answer = "19";
     RETURN_IF_ERROR(scheduler.SleepFor(context, 62min));
     ASSIGN_OR_RETURN(rehearsals, node.backups.rehearsals().List(context));
-    EXPECT_EQ(rehearsals.at(0).last_error, "other answers than expected: SELECT 1: \"19\" instead of \"20\"");
+    EXPECT_EQ(rehearsals.at(0).last_error, "unexpected query results: SELECT 1: \"19\" instead of \"20\"");
     if (node.health.Conditions().size() != 1) return InternalError("there is not one condition");
     EXPECT_EQ(node.health.Conditions()[0].name, "rehearsal");
     EXPECT_NE(node.lines.find("a rehearsed restore failed"), std::string::npos);

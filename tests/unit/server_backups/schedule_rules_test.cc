@@ -56,7 +56,7 @@ TEST(ScheduleRules, TryAgainSoonAfterAFailure) {
   EXPECT_EQ(WhatIsWrong(schedule, kStart + kHour), std::nullopt);
   EXPECT_EQ(schedule.failed_runs, 1u);
   EXPECT_EQ(WhatIsWrong(schedule, kStart + 5 * kHour),
-            "the backup schedule hourly is behind: the newest backup is of 5 hours ago");
+            "the backup schedule hourly is behind: the newest backup is from 5 hours ago");
 }
 
 TEST(ScheduleRules, KeepWhatAMomentInTheWindowNeeds) {

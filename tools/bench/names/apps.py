@@ -1,8 +1,8 @@
-"""What applications do all day, on this server and on PostgreSQL 15, in turn, with the same durability, both over TCP.
+"""Typical application workloads, alternating between OrreryDB and PostgreSQL 15, over TCP with equal durability.
 
 insert   an ORM's new object: INSERT … RETURNING id of a row with a serial id, a foreign key, jsonb and two indexes
-jsonb    a containment query that its GIN index answers: some ten rows of --documents
-queue    workers of a job table: take the next job by SKIP LOCKED, mark it done, put in a new one; one transaction
+jsonb    a containment query that uses a GIN index and returns about ten of the --documents rows
+queue    workers of a job table: claim a job with SKIP LOCKED, mark it done and insert a new one, in one transaction
 """
 
 # mypy: allow-untyped-calls
@@ -56,7 +56,7 @@ ANALYZE"""
 
 def add_options(parser: ArgumentParser) -> None:
     parser.add_argument("--workloads", type=names(SCRIPTS), default=list(SCRIPTS), help="default: " + ",".join(SCRIPTS))
-    parser.add_argument("--clients", type=numbers, metavar="N,…", help="default 8,32; of queue 32")
+    parser.add_argument("--clients", type=numbers, metavar="N,…", help="default 8,32; for queue 32")
     parser.add_argument("--documents", type=int, default=100_000, help="rows of the jsonb table (default 100,000)")
     add_pair_options(parser)
 

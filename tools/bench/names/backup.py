@@ -1,8 +1,8 @@
-"""What backups cost, and what they save: one node, places are folders, pgbench's simple updates with 8 clients.
+"""The cost and benefit of backups: one node, backups in local directories, pgbench's simple-update with 8 clients.
 
-cost      transactions a second and CPU time a transaction with the archive and without it, in turn
-loss      everything burns under load, all processes and disks at once: seconds of transactions that the archive lacks
-restore   a backup comes back in a new cluster, verified, with its indexes
+cost      transactions per second and CPU time per transaction, alternately with and without archiving
+loss      seconds of transactions missing from the archive after all processes and disks are lost under load
+restore   time to restore and verify a backup, with its indexes, in a new cluster
 """
 
 # mypy: allow-untyped-calls
@@ -28,10 +28,10 @@ BRANCH_BYTES = 14_000_000  # of rows in pgbench_accounts, as a backup reads them
 
 def add_options(parser: Any) -> Any:
     parser.add_argument("--parts", type=names(PARTS), default=list(PARTS), help="default: " + ",".join(PARTS))
-    parser.add_argument("--seconds", type=int, default=20, help="of each measurement of the cost (default 20)")
-    parser.add_argument("--pairs", type=int, default=5, help="measurements of each side of the cost (default 5)")
-    parser.add_argument("--rounds", type=int, default=10, help="how often everything burns (default 10)")
-    parser.add_argument("--gib", type=float, default=1.0, help="of rows that are restored (default 1)")
+    parser.add_argument("--seconds", type=int, default=20, help="duration of each cost measurement (default 20)")
+    parser.add_argument("--pairs", type=int, default=5, help="cost measurements of each side (default 5)")
+    parser.add_argument("--rounds", type=int, default=10, help="repetitions of the loss measurement (default 10)")
+    parser.add_argument("--gib", type=float, default=1.0, help="GiB of rows to restore (default 1)")
 
 
 def dbctl(run: Any, side: Any, *words: Any, timeout: Any = 3600) -> Any:

@@ -1,15 +1,15 @@
-"""What tools ask about a schema of many tables, here and in PostgreSQL 15, in turn, both over TCP.
+"""Catalog queries on a schema with many tables, alternating between OrreryDB and PostgreSQL 15, over TCP.
 
 describe  psql's \\d of one table
 orm       Django's introspection of one table: columns, relations, constraints with their indexes
 reflect   SQLAlchemy's reflection of one table
-keys      one table's keys, indexes and sequences, as other mappers ask pg_catalog
-standard  its columns and keys, as others ask information_schema
+keys      one table's keys, indexes and sequences, as other ORMs query them in pg_catalog
+standard  one table's columns and keys, from information_schema
 list      psql's \\dt
 dump      pg_dump of the schema
 
-Each table has a serial key, a unique name and two more columns; every fourth refers to another one, every third has one
-index more.
+Each table has a serial key, a unique name and two more columns; every fourth has a foreign key, and every third an
+additional index.
 """
 
 # mypy: allow-untyped-calls

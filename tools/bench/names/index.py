@@ -1,11 +1,11 @@
-"""CREATE INDEX on a table with its rows, here and in PostgreSQL 15, in turn, with the same durability, both over TCP.
+"""CREATE INDEX on a populated table, alternating between OrreryDB and PostgreSQL 15, over TCP with equal durability.
 
-int       of a column whose values come in no order
-text      of short strings in no order
-unique    CREATE UNIQUE INDEX on the column of `int`, in which no value is there twice
+int       an integer column with unordered values
+text      a column of short, unordered strings
+unique    CREATE UNIQUE INDEX on the column of `int`, which has no duplicates
 
-The rate is rows of the table by the time of the statement. The index is dropped after each measurement, and the next
-one begins when the server has done what both left it to do: that, too, is in the CPU time.
+The rate is the number of rows divided by the statement's duration. The index is dropped after each measurement. The
+next one starts when the server has finished the resulting background work, which is included in the CPU time.
 """
 
 # mypy: allow-untyped-calls

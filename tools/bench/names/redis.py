@@ -1,12 +1,12 @@
-"""Reads of hot keys by Redis clients: one node of this server and redis-server, in turn, on this machine.
+"""Reads of hot keys by Redis clients: alternating between one OrreryDB node and redis-server, on this machine.
 
-string   GET: keys of a namespace, of which a row of a table is each
-row      GET: rows of a table as JSON, beside the same text as Redis' string
-hash     HGETALL: rows of a table, beside a hash of the same fields
+string   GET: keys of a namespace, each stored as a table row
+row      GET: rows of a table as JSON, compared with the same text as a Redis string
+hash     HGETALL: rows of a table, compared with a Redis hash of the same fields
 many     MGET: ten strings
 
-By redis-benchmark, which has one thread, to keys among --keys at random. Reads alone are compared: Redis keeps nothing
-on disk here.
+The single-threaded redis-benchmark reads random keys out of --keys. Only reads are compared, because Redis runs without
+persistence here.
 """
 
 # mypy: allow-untyped-calls
@@ -38,11 +38,11 @@ COMMANDS = {
 
 def add_options(parser: ArgumentParser) -> None:
     parser.add_argument("--clients", type=int, default=50, help="default 50")
-    parser.add_argument("--pipeline", type=numbers, default=[1, 16], metavar="N,…", help="sent together (default 1,16)")
+    parser.add_argument("--pipeline", type=numbers, default=[1, 16], metavar="N,…", help="depth (default 1,16)")
     parser.add_argument("--workloads", type=names(COMMANDS), default=["string", "row"],
-                        help="of string, row, hash and many (default string,row)")
+                        help="any of string, row, hash and many (default string,row)")
     parser.add_argument("--keys", type=int, default=10_000, help="default 10,000")
-    parser.add_argument("--value-bytes", type=int, default=50, help="of strings (default 50)")
+    parser.add_argument("--value-bytes", type=int, default=50, help="size of string values (default 50)")
     add_pair_options(parser)
     parser.set_defaults(noise=False)
 

@@ -1,7 +1,7 @@
-"""What TLS costs: pgbench's select-only with and without it, in turn, on one node of this server and on PostgreSQL 15.
+"""The cost of TLS: pgbench's select-only, alternately with and without TLS, on one OrreryDB node and PostgreSQL 15.
 
-Both servers speak both at the same time and have a key of the same kind. The clients decrypt on the same machine: a
-ratio of rates is what clients and server lose together; the CPU a statement is that of the server alone.
+Both servers accept TLS and plaintext connections and use the same type of key. The clients run on the same machine, so
+the ratio of rates includes their overhead. The CPU time per statement covers only the server.
 """
 
 # mypy: allow-untyped-calls
@@ -26,7 +26,7 @@ def add_options(parser: ArgumentParser) -> None:
     parser.add_argument("--clients", type=numbers, default=[8, 32], metavar="N,…", help="default 8,32")
     parser.add_argument("--workloads", type=names(("select-only", "simple-update", "tpcb-like")),
                         default=["select-only"], help="default select-only")
-    parser.add_argument("--scale", type=int, default=10, help="pgbench's (default 10)")
+    parser.add_argument("--scale", type=int, default=10, help="pgbench's scale factor (default 10)")
     add_pair_options(parser)
     parser.set_defaults(noise=False)
 
