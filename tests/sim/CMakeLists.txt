@@ -81,9 +81,9 @@ set_tests_properties(sim_finds_loss PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
 add_test(NAME sim_determinism COMMAND ${ORRERY_STEP_BACK} ${CMAKE_CURRENT_SOURCE_DIR}/check_determinism.sh $<TARGET_FILE:dbserver>)
 set_tests_properties(sim_determinism PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
 
-# Mistakes made on purpose are found, by the rule they break. Any change can shift which seeds find them.
+# Each planted bug violates its rule. Any change can shift which seeds detect it, so they are searched and cached.
 foreach(part RANGE 1 4)
-  add_test(NAME sim_planted_${part} COMMAND ${ORRERY_STEP_BACK} ${CMAKE_CURRENT_SOURCE_DIR}/check_planted.sh
-           $<TARGET_FILE:dbserver> ${CMAKE_CURRENT_SOURCE_DIR}/planted.txt ${part} 4)
-  set_tests_properties(sim_planted_${part} PROPERTIES TIMEOUT 3600 COST 150 LABELS "sim;full")
+  add_test(NAME sim_planted_${part} COMMAND ${ORRERY_STEP_BACK} ${CMAKE_CURRENT_SOURCE_DIR}/check_planted.py
+           $<TARGET_FILE:dbserver> ${CMAKE_CURRENT_BINARY_DIR}/planted_cache --part ${part} 4)
+  set_tests_properties(sim_planted_${part} PROPERTIES TIMEOUT 7200 COST 150 LABELS "sim;full")
 endforeach()

@@ -2,19 +2,22 @@
 # Every test there is: unit and transcript tests, tidy, SQL logic files, simulation seeds, real processes under faults.
 set -euo pipefail
 . "$ROOT/tools/dev/lib.sh"
-only="" list="" full="" quick="" names=()
+only="" list="" full="" quick="" sanitize="" names=()
 while [ $# -gt 0 ]; do
   case $1 in
-    -h | --help) echo "usage: ./dev test [--full] [--only REGEX] [--list]
+    -h | --help) echo "usage: ./dev test [--full | --sanitize] [--only REGEX] [--list]
        ./dev test --quick [NAME…]
 Installs what is missing, builds, and runs the tests. --only runs the tests whose name matches, and installs and builds
 only what they need; --list names them. --full also searches seeds for the planted bugs, upgrades a cluster of the last
 release, checks that files include what they use, and enforces bounds on time, which need an otherwise idle machine.
+--sanitize runs the unit tests, the SQL logic files and a few simulation seeds under AddressSanitizer and
+UndefinedBehaviorSanitizer, and the tests of the runtime under ThreadSanitizer.
 --quick runs the unit tests of the SQL layers and the SQL logic files on one node, or only the tests and files named:
   ./dev test --quick sql_binder joins tests/sql/cases/views.sqltest"; exit 0 ;;
     --only) need_value "$@"; only=$2; shift 2 ;;
     --full) full=1; shift ;;
     --list) list=1; shift ;;
+    --sanitize) sanitize=1; shift ;;
     --quick) quick=1; shift ;;
     -*) die "unknown option '$1' (try ./dev test --help)" ;;
     *) names+=("$(basename "$1" .sqltest)"); shift ;;
@@ -22,6 +25,10 @@ release, checks that files include what they use, and enforces bounds on time, w
 done
 [ -n "$quick" ] || [ ${#names[@]} -eq 0 ] || die "names of tests follow --quick (try ./dev test --help)"
 [ -z "$quick" ] || [ -z "$only$full" ] || die "--quick cannot be combined with --only or --full"
+if [ -n "$sanitize" ]; then
+  [ -z "$quick$full" ] || die "--sanitize cannot be combined with --quick or --full"
+  exec "$ROOT/tools/dev/sanitize.sh" "$only" "$list"
+fi
 started=$(date +%s)
 tests=$ROOT/build/$PRESET
 ensure_packages

@@ -7,7 +7,7 @@ while [ $# -gt 0 ]; do
   case $1 in
     -h | --help) cat <<'TXT'
 usage: ./dev train [--base-port P] [--seconds S]
-Builds dbserver with GCC's counters (build/train), runs the loads of the benchmarks for S seconds each (default 5) on
+Builds dbserver with branch counters (build/train), runs the loads of the benchmarks for S seconds each (default 5) on
 one node and on three, and writes the profile by which the release preset is compiled: cmake/profile/release.tar.xz.
 Worth it when the paths of statements have changed much: what has changed since the last time is compiled without a
 profile.
@@ -20,8 +20,7 @@ TXT
 done
 ensure_packages
 build=$ROOT/build/train
-(cd "$ROOT" && cmake --preset release -B "$build" -DORRERY_PROFILE=OFF -DORRERY_TRAIN=ON >&2 &&
-  cmake --build "$build" --target dbserver dbctl bench_puts >&2) || die "building failed"
+build train dbserver dbctl bench_puts
 rm -rf "$build/profile"
 
 # load BENCHMARK OPTIONS…: its load on this server alone. The counts are written when a server ends.
@@ -39,6 +38,7 @@ export ORRERY_TABLE_RANGES=own
 load cluster --seconds "$((2 * seconds))" --scale 5 --clients 8 --gateways all --rows 10000
 load cluster --seconds "$seconds" --scale 2 --clients 8 --gateways all --workloads tpcb-like --schema app
 
-mkdir -p "$ROOT/cmake/profile"
-tar -C "$build/profile" --sort=name --owner=0 --group=0 --numeric-owner --mtime=@0 -cJf "$ROOT/cmake/profile/release.tar.xz" .
+llvm-profdata-19 merge --sparse -o "$build/profile/release.profdata" "$build"/profile/*.profraw
+tar -C "$build/profile" --owner=0 --group=0 --numeric-owner --mtime=@0 -cJf "$ROOT/cmake/profile/release.tar.xz" \
+  release.profdata
 say "Written: cmake/profile/release.tar.xz"
