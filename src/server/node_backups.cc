@@ -112,7 +112,8 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
                                .check_table = [this](const Context& c, sql::CatalogTxn& catalog,
                                                      const sql::TablePtr& table) -> Status {
                                  kv::Database& database = client_->database();
-                                 RETURN_IF_ERROR(sql::CheckIndexes(c, database, *functions_, catalog, table));
+                                 RETURN_IF_ERROR(
+                                     sql::CheckIndexes(c, database, *functions_, time_zones_.get(), catalog, table));
                                  return sql::CheckForeignKeys(c, database, catalog, table);
                                }};
   };

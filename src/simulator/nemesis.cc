@@ -247,7 +247,7 @@ class Nemesis {
     const NodeId victim = Victim();
     if (!cluster_.IsUp(victim)) return;
     cluster_.report().Count("pauses");
-    const Duration pause = rng_.Percent(40) ? rng_.Between(5ms, 600ms) : rng_.Between(600ms, 4s);
+    const Duration pause = rng_.Percent(40) ? rng_.Between(5ms, 600ms) : rng_.Between(600ms, plan_.pause_max);
     sim_.PauseNode(victim, pause);
     if (rng_.Percent(70)) (void)Sleep(pause).ok();
   }

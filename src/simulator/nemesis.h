@@ -27,6 +27,7 @@ struct FaultPlan {
   bool replica_changes = false;  // ranges lose voters, down to one, or change them for others; the queue adds what is missing
   bool stops = false;          // graceful: nothing is lost
   bool pauses = false;         // the process stands still for a while and does not know it (B52)
+  Duration pause_max = 4s;
   // Data on one node's disk cannot be read any more. Chosen by name alone, not part of "all".
   bool bad_blocks = false;
   // Crashes lose what was synced a moment ago. No database survives that: a run with it must fail, which proves

@@ -280,6 +280,7 @@ class Run {
 RunResult RunOnce(const RunOptions& options) {
   RunResult result;
   result.faults = options.faults.value_or(PlanFaults(options.seed));
+  if (options.workload == WorkloadKind::kLedger) result.faults.pause_max = 2 * kv::kAbandonedAfter;  // T35
   if (options.grow && !options.faults) result.faults.replica_changes = Rng(options.seed, "replica changes").Percent(50);
   Run(options, result).Execute();
   return result;

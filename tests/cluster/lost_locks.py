@@ -14,6 +14,10 @@ TOUCH = f"UPDATE {ranges.TABLE} SET v = v WHERE id = {{}}"
 UPSERT = f"INSERT INTO {ranges.TABLE} VALUES ({{}}, 'x') ON CONFLICT (id) DO UPDATE SET v = 'x'"
 REPLACE = f"DELETE FROM {ranges.TABLE} WHERE id = {{0}}; INSERT INTO {ranges.TABLE} VALUES ({{0}}, 'x')"
 FOR_UPDATE = f"SELECT FROM {ranges.TABLE} WHERE id = {{}} FOR UPDATE"
+FOR_KEY_SHARE = FOR_UPDATE.replace("UPDATE", "KEY SHARE")
+DELETE = f"DELETE FROM {ranges.TABLE} WHERE id = {{}}"
+SKIPPED_UPSERT = (f"INSERT INTO {ranges.TABLE} SELECT * FROM {ranges.TABLE} WHERE id = {{}} "
+                  "ON CONFLICT (id) DO UPDATE SET v = 'y' WHERE false")
 FIRST_ROW = 1001  # all rows are in the right half of one split
 
 
@@ -23,9 +27,9 @@ def split_key(storage):
     return "".join(f"\\x{byte:02x}" for byte in key)
 
 
-def commit(session):
+def attempt(session, statement):
     try:
-        return session.query("COMMIT").tag
+        return session.query(statement).tag
     except ServerError as error:
         return error.sqlstate
 
@@ -42,6 +46,7 @@ def test(run):
     cluster = servers.Cluster(run, 3)
     cluster.up()
     pairs = list(itertools.product((TOUCH, UPSERT, REPLACE), (TOUCH, REPLACE, FOR_UPDATE)))
+    pairs += [(DELETE, FOR_KEY_SHARE)]
     with cluster.session(1, 60) as session:
         session.query(f"CREATE TABLE ledger (n int); CREATE TABLE {ranges.TABLE} (id int PRIMARY KEY, v text)")
         session.query(f"INSERT INTO {ranges.TABLE} SELECT g, 'x' FROM generate_series({FIRST_ROW}, {FIRST_ROW + 20}) g")
@@ -55,16 +60,20 @@ def test(run):
     leader = cluster.ranges()[right].leaseholder
     gateway, other = (n for n in sorted(cluster.nodes) if n != leader)
     holders = [begin(cluster, gateway, lock, FIRST_ROW + i) for i, (lock, _) in enumerate(pairs)]
+    upsert = begin(cluster, gateway, SKIPPED_UPSERT, FIRST_ROW + 20)
     check(cluster.ranges()[right].leaseholder == leader, "the lease has moved before its holder was killed")
     cluster.kill(leader)
     with cluster.session(other, 60) as session:
         for i, (_, rival) in enumerate(pairs):
             session.query(f"BEGIN; {rival.format(FIRST_ROW + i)}; COMMIT")
         for holder, (lock, rival) in zip(holders, pairs):
-            outcome = commit(holder)
+            outcome = attempt(holder, "COMMIT")
             check(outcome == "40001", f"{lock}, then {rival} by another transaction: {outcome}")
             holder.close()
         check(session.value("SELECT count(*) FROM ledger") == "0", "a transaction that failed has written")
+        outcome = attempt(session, FOR_UPDATE.format(FIRST_ROW + 20) + " NOWAIT")
+        check(outcome == "55P03", f"the lock of an upsert that has written nothing is lost: {outcome}")
+        upsert.close()
     cluster.down()
 
 

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Definitions that release 111b397e stored by name are converted to ids: those in its store by a task of the node,
 those from its backup by the first statement that could change their meaning. Broken ones block nothing.
+So are the names of collations, row types and objects of extensions that release 31c5af70 stored.
 """
 
 import tarfile
@@ -47,8 +48,8 @@ def change_and_read(session):
     session.query("RESET ROLE")
 
 
-def open_store(run, files):
-    cluster = servers.Cluster(run, 1, "store")
+def start_store(run, files):
+    cluster = servers.Cluster(run, 1, f"store_{files.name}")
     sql, rpc, http = (f"127.0.0.1:{cluster.base_port + step}" for step in (0, 100, 200))
     node = servers.Node(1, f"postgresql://postgres@{sql}/postgres", f"http://{http}", 0)
     cluster.store(1).parent.mkdir(parents=True, exist_ok=True)
@@ -58,6 +59,11 @@ def open_store(run, files):
     cluster.nodes = {1: node}
     cluster.start(1)
     run.wait_until(lambda: cluster.readiness(1)[0], 60, "the node is ready")
+    return cluster
+
+
+def open_store(run, files):
+    cluster = start_store(run, files)
     with cluster.session(1, 60) as session:
         run.wait_until(lambda: session.value(BY_NAMES) == "broken", 60, "only the broken view is stored by names")
         change_and_read(session)
@@ -79,12 +85,42 @@ def restore_backup(run, files):
     cluster.down()
 
 
+def move_objects_and_read(cluster):
+    with cluster.session(1, 60) as session:
+        run_each(session, """CREATE COLLATION public.local (provider = icu, locale = 'sv');
+            ALTER EXTENSION citext SET SCHEMA depot; ALTER EXTENSION hstore SET SCHEMA depot;
+            ALTER TABLE member RENAME TO person;
+            INSERT INTO person VALUES (2, 'x', 'k=>2', 'ö'), (3, 'y', '', 'ä')
+              ON CONFLICT (name) WHERE name IN ('ä', 'ö') DO NOTHING""")
+        expect(session, "SELECT id, early FROM person ORDER BY 1", ["1|t", "2|t"])
+        expect(session, "SELECT * FROM admins, parsed", ["1|{k}|7"])
+        expect(session, "SELECT pg_get_indexdef('member_k'::regclass) LIKE '%OPERATOR(depot.->)%'", ["t"])
+        expect(session, "SELECT * FROM orrery.index_faults", [])
+    cluster.down()
+
+
+def convert_object_names(run):
+    files = run.folder / "31c5af70"
+    with tarfile.open(ARCHIVE.with_name("31c5af70.tar.xz")) as archive:
+        archive.extractall(files)
+    cluster = start_store(run, files)
+    with cluster.session(1, 60) as session:
+        converted = "SELECT ev_action::text LIKE '%#citext%' FROM pg_rewrite WHERE ev_class = 'admins'::regclass"
+        run.wait_until(lambda: session.value(converted) == "t", 60, "the view is converted")
+    move_objects_and_read(cluster)
+    cluster = servers.Cluster(run, 1, "restored_objects")
+    cluster.up()
+    cluster.dbctl("restore", "--from", f"file://{files}/backup")
+    move_objects_and_read(cluster)
+
+
 def test(run):
     files = run.folder / "files"
     with tarfile.open(ARCHIVE) as archive:
         archive.extractall(files)
     open_store(run, files)
     restore_backup(run, files)
+    convert_object_names(run)
 
 
 run_module.main(test, "old_definitions", deadline=180)

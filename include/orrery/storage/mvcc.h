@@ -56,6 +56,7 @@ struct MvccReadOptions {
   LockStrength strength = LockStrength::kNone;
   // With a strength: the newest committed version is read, wherever it stands, in place of WriteTooOldError.
   bool newest = false;
+  bool ignores_locks = false;  // MvccGet with a strength: only intents conflict
 };
 
 struct MvccValue {

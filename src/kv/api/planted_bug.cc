@@ -28,6 +28,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kAcknowledgesProposals, "acknowledges-proposals"},
     {PlantedBug::kPlainBufferedPuts, "plain-buffered-puts"},
     {PlantedBug::kComparesValues, "compares-values"},
+    {PlantedBug::kIgnoresLostLocks, "ignores-lost-locks"},
     {PlantedBug::kOverwritesNewer, "overwrites-newer"},
     {PlantedBug::kKeyShareLocksNothing, "key-share-locks-nothing"},
     {PlantedBug::kForgetsConfirmation, "forgets-confirmation"},

@@ -35,6 +35,14 @@ bool IsTakenForGranted(const Request& request) {
   return get && get->must_exist == kTakenForGranted;
 }
 
+std::optional<std::string> ValueFound(const Batch& gets, std::string_view key) {
+  for (size_t i = 0; i < gets.responses.size(); ++i) {
+    const auto* found = std::get_if<GetResponse>(&gets.responses[i]);
+    if (found && std::get<GetRequest>(gets.requests[i]).key == key) return found->value;
+  }
+  return std::nullopt;
+}
+
 bool IsTooOld(const Status& status) {
   const auto* retry = GetError<TxnRetryError>(status);
   return retry != nullptr && retry->reason == RetryReason::kWriteTooOld && !retry->aborted();
@@ -50,11 +58,14 @@ void TxnCoordinator::NoteHeld(const Batch& batch) {
     if (!get || !storage::Conflicts(get->lock, get->lock)) continue;
     const auto* answer = std::get_if<GetResponse>(&batch.responses[i]);
     const bool may_be_free = batch.wait == WaitPolicy::kSkip || MayLeaveUnlocked(*get);
+    if (answer && answer->value && get->must_exist == kLockIfAbsent) continue;
     if (answer && (answer->value || !may_be_free)) {
       const bool is_of_snapshot = answer->value && answer->newer.IsZero();
       const Timestamp read_at = is_of_snapshot ? txn().read_ts : Timestamp();
       const Timestamp locked_at = std::max(txn().read_ts, answer->newer);
-      buffer_.NoteHeld(get->key, answer->value, last_sequence_, get->lock, read_at, locked_at);
+      // Nothing can refer to an absent row, so the lesser lock suffices to insert it.
+      const LockStrength lock = answer->value ? get->lock : LockStrength::kExclusive;
+      buffer_.NoteHeld(get->key, answer->value, last_sequence_, lock, read_at, locked_at);
     }
   }
 }
@@ -149,6 +160,8 @@ StatusOr<TxnCoordinator::Buffered> TxnCoordinator::BufferWrites(const runtime::C
     const LockStrength lock = LockFor(IntentOf(*cput));
     if (buffer_.Holds(cput->key, lock)) continue;
     (cput->is_fresh ? fresh : locks).Get(cput->key, lock);
+    if (!cput->is_fresh && !cput->expected && !Planted(PlantedBug::kTakesDuplicates))
+      std::get<GetRequest>(locks.requests.back()).must_exist = kLockIfAbsent;
   }
   if (!locks.requests.empty()) {
     const Status locked = Send(context, locks);
@@ -173,19 +186,17 @@ StatusOr<TxnCoordinator::Buffered> TxnCoordinator::BufferWrites(const runtime::C
       buffer_.PutEntry(key, value, ++last_sequence_);
       continue;
     }
-    if (!buffer_.Holds(key, LockStrength::kNoKeyExclusive)) {  // its value was too large to keep
-      buffer_.RollbackTo(before);
-      return Buffered::kSend;
-    }
+    const bool is_held = buffer_.Holds(key, LockStrength::kNoKeyExclusive);
     if (cput) {
-      std::optional<std::string> actual = buffer_.Seen(key);
+      std::optional<std::string> actual = is_held ? buffer_.Seen(key) : ValueFound(locks, key);
       if (actual != cput->expected && !Planted(PlantedBug::kTakesDuplicates)) {
         buffer_.RollbackTo(before);
-        KvError error;
-        error.detail = ConditionFailedError{std::string(key), std::move(actual)};
-        error.request_index = uint32_t(i);
-        return ToStatus(error);
+        return ToStatus(KvError{ConditionFailedError{std::string(key), std::move(actual)}, uint32_t(i)});
       }
+    }
+    if (!is_held) {  // its value was too large to keep
+      buffer_.RollbackTo(before);
+      return Buffered::kSend;
     }
     buffer_.Put(key, value, ++last_sequence_);
     const auto* del = std::get_if<DeleteRequest>(&batch.requests[i]);

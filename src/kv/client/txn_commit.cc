@@ -55,6 +55,27 @@ Status TxnCoordinator::CheckDeadline() const {
   return RetryError(RetryReason::kDeadlineExceeded, txn().meta, txn().meta.write_ts);
 }
 
+// Others abort a record only kAbandonedAfter its last heartbeat, by a clock that has passed ours at the time of sending.
+StatusOr<Timestamp> TxnCoordinator::ConfirmLocks(const runtime::Context& context) {
+  if (Planted(PlantedBug::kIgnoresLostLocks) || !left_locks_) return Timestamp::Max();
+  const Timestamp now = env_.clock.Now();
+  confirmed_at_.Forward(txn().meta.min_ts);
+  if (now.wall_ns - confirmed_at_.wall_ns > env_.options.heartbeat_interval.count()) {
+    BatchRequest beat;
+    beat.header.txn = txn();
+    beat.requests.emplace_back(HeartbeatTxnRequest{});
+    const BatchResponse response = env_.sender.Route(context, beat, DistSender::Pieces::kOne);
+    if (response.error) {
+      const auto* retry = std::get_if<TxnRetryError>(&response.error->detail);
+      if (retry && retry->aborted()) state_ = State::kAborted;
+      RETURN_IF_ERROR(context.Check());
+      return RetryError(RetryReason::kDeadlineExceeded, txn().meta, now, "Advisory locks could not be confirmed.");
+    }
+    confirmed_at_ = now;
+  }
+  return Timestamp{confirmed_at_.wall_ns + kAbandonedAfter.count(), 0};
+}
+
 EndTxnRequest TxnCoordinator::EndRequest() {
   return {.outcome = TxnStatus::kCommitted, .lock_spans = locks_.Normalised(), .deadline = deadline_};
 }

@@ -406,7 +406,7 @@ void TxnCoordinator::NoteReads(const std::vector<Request>& requests, const std::
     if (!scan && !get && !cput && !many) continue;
     txn_has_read_ = true;
     statement_has_read_ = true;
-    const bool is_newest = get && get->must_exist != 0;  // its lock keeps it true
+    const bool is_newest = get && get->must_exist != 0 && get->must_exist != kLockIfAbsent;  // its lock keeps it true
     const auto* answer = i < responses.size() ? std::get_if<ScanResponse>(&responses[i]) : nullptr;
     const bool is_plain = (scan && scan->lock == LockStrength::kNone) || (get && get->lock == LockStrength::kNone);
     if (is_plain) NotePlainRead(scan, get, answer);

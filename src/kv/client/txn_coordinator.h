@@ -68,6 +68,7 @@ class TxnCoordinator : public Txn {
   uint32_t CreateSavepoint(SavepointUse use) override;
   Status RollbackTo(const runtime::Context& context, uint32_t savepoint, SavepointUse use) override;
   Status GiveBack(const runtime::Context& context, const std::vector<TakenLock>& locks) override;
+  StatusOr<Timestamp> ConfirmLocks(const runtime::Context& context) override;
   StatusOr<ReadView> OpenView(const runtime::Context& context) override;
   StatusOr<ReadView> OpenLatestView(const runtime::Context& context) override;
   void ExchangeView(ReadView& view) override;
@@ -211,6 +212,7 @@ class TxnCoordinator : public Txn {
   absl::flat_hash_map<std::string, Timestamp> newer_;
   Timestamp newest_seen_;
   std::shared_ptr<Heartbeat> heartbeat_;
+  Timestamp confirmed_at_;  // the record has a heartbeat of this time or later
   Timestamp deadline_ = Timestamp::Max();
   Timestamp commit_ts_;
 

@@ -107,9 +107,9 @@ std::optional<LockWait> ConcurrencyManager::WouldWaitAt(const TxnMeta& txn, std:
 void ConcurrencyManager::OnLockAcquired(const TxnMeta& txn, std::string_view key, LockStrength strength,
                                         LockDurability durability) {
   locks_.OnAcquired(txn, key, strength, durability);
-  // An intent leaves a version if it commits. FOR KEY SHARE only keeps the row from going.
+  // An intent leaves a version if it commits.
   const bool leaves_no_version = durability == LockDurability::kReplicated && !storage::IsIntent(strength);
-  if (leaves_no_version && strength != LockStrength::kKeyShared) granted_.Add(key);
+  if (leaves_no_version) granted_.Add(key, strength);
 }
 
 void ConcurrencyManager::OnLockUpdated(const TxnMeta& txn, TxnStatus status, SpanRef span, Woken& woken) {

@@ -49,6 +49,33 @@ bool StandsInTheWay(const Admission& request, const LockHolder& holder, LockStre
   return storage::IsIntent(holder.strength) && holder.txn.write_ts <= request.spec().read_ts;
 }
 
+// A write that is buffered on its gateway shows as a lock in memory. A transaction with a replicated lock buffers none.
+bool MayWrite(const KeyLocks& key, const LockHolder& holder) {
+  if (storage::IsIntent(holder.strength)) return true;
+  return holder.strength != LockStrength::kKeyShared && std::ranges::none_of(key.holders, [&](const LockHolder& other) {
+           return other.durability == LockDurability::kReplicated && other.txn.id == holder.txn.id;
+         });
+}
+
+bool OnlyInserts(const Admission& request, std::string_view key) {
+  const auto at_key = [&](bool inserts) {
+    return std::ranges::any_of(
+        request.spec().locks, [&](const LockSpan& lock) { return lock.inserts == inserts && lock.span.Contains(key); });
+  };
+  return at_key(true) && !at_key(false);
+}
+
+// As in PostgreSQL, a row lock that is compatible with the holders overtakes the requests that wait for them. Advisory
+// locks and those of the catalog are granted in order.
+bool MayBeOvertaken(const KeyLocks& key, const QueuedLocker& waiter) {
+  const auto blocks = [&](const LockHolder& holder) {
+    return !IsOwn(*waiter.request, holder.txn) && storage::Conflicts(holder.strength, waiter.strength);
+  };
+  constexpr DescriptorId kFirstUserTable(100);
+  return std::ranges::any_of(key.holders, blocks) && key.key.starts_with(kTableDataStart) &&
+         key.key >= TablePrefix(kFirstUserTable);
+}
+
 bool IsFinal(TxnStatus status) { return status == TxnStatus::kCommitted || status == TxnStatus::kAborted; }
 
 std::string_view StrengthName(LockStrength strength) {
@@ -109,7 +136,7 @@ std::optional<LockWait> LockTable::Obstacle(const Admission& request, const KeyL
   bool own = false;
   for (const LockHolder& holder : key.holders) {
     own |= IsOwn(request, holder.txn);
-    if (StandsInTheWay(request, holder, strength)) {
+    if (StandsInTheWay(request, holder, strength) && (MayWrite(key, holder) || !OnlyInserts(request, key.key))) {
       return wait_for(holder.txn, false, storage::Conflicts(holder.strength, strength));
     }
   }
@@ -118,7 +145,7 @@ std::optional<LockWait> LockTable::Obstacle(const Admission& request, const KeyL
   for (const QueuedLocker& earlier : key.queue) {
     if (earlier.request->sequence() >= request.sequence()) break;
     const TxnMeta* txn = earlier.request->spec().txn;
-    if (txn && !IsOwn(request, *txn) && storage::Conflicts(earlier.strength, strength))
+    if (txn && !IsOwn(request, *txn) && storage::Conflicts(earlier.strength, strength) && !MayBeOvertaken(key, earlier))
       return wait_for(*txn, true, true);
   }
   return std::nullopt;
@@ -232,6 +259,7 @@ std::optional<LockWait> LockTable::WouldWaitAt(const TxnMeta* txn, std::string_v
   for (const QueuedLocker& earlier : found->queue) {
     const TxnMeta* waiter = earlier.request->spec().txn;
     if (!waiter || is_own(*waiter) || !storage::Conflicts(earlier.strength, strength)) continue;
+    if (MayBeOvertaken(*found, earlier)) continue;
     wait.holder = *waiter;
     return wait;
   }
@@ -295,8 +323,10 @@ void LockTable::AddDiscovered(Admission& request, const storage::LockConflict& c
   }
   if (result.wait) return;  // it waits at the first of them; the others are met by its next scan
   LockStrength wanted = LockStrength::kNone;
-  for (const LockSpan& lock : request.spec_.locks) {
-    if (lock.span.Contains(conflict.key)) wanted = storage::Combined(wanted, lock.strength);
+  for (LockSpan& lock : request.spec_.locks) {
+    if (!lock.span.Contains(conflict.key)) continue;
+    wanted = storage::Combined(wanted, lock.strength);
+    if (!storage::IsIntent(conflict.strength)) lock.inserts = false;  // the locked key has no value
   }
   const size_t to_resolve = result.resolve.size();
   if (!VisitKey(request, key, wanted, result, woken) || result.resolve.size() > to_resolve) return;

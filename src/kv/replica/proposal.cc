@@ -40,11 +40,17 @@ class SpecBuilder {
     }
   }
 
-  void Add(const GetRequest& r) { AddRead(storage_.Keep(r.key), r.lock); }
+  void Add(const GetRequest& r) {
+    AddRead(storage_.Keep(r.key), r.lock);
+    if (r.must_exist == kLockIfAbsent && spec_.txn) spec_.locks.back().inserts = true;
+  }
   void Add(const ScanRequest& r) { AddRead(storage_.Keep(r.span), r.lock); }
   void Add(const ExportRequest& r) { AddRead(storage_.Keep(r.span), LockStrength::kNone); }
   void Add(const PutRequest& r) { AddWrite(storage_.Keep(r.key), IntentOf(r)); }
-  void Add(const ConditionalPutRequest& r) { AddWrite(storage_.Keep(r.key), IntentOf(r)); }
+  void Add(const ConditionalPutRequest& r) {
+    AddWrite(storage_.Keep(r.key), IntentOf(r));
+    spec_.locks.back().inserts = spec_.txn && !r.expected && r.deletes == 0;
+  }
   void Add(const DeleteRequest& r) { AddWrite(storage_.Keep(r.key)); }
   void Add(const InsertManyRequest& r) {
     spec_.locks.reserve(spec_.locks.size() + r.rows.count());

@@ -466,9 +466,9 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     };
     view.records_departures = attempt.writes && host_.HasFeature(Feature::kDepartures);
     view.lease_start = attempt.lease_start;
-    view.was_lost_to_another = [this, &attempt](std::string_view key, Timestamp locked_at) {
+    view.was_lost_to_another = [this, &attempt](std::string_view key, LockStrength strength, Timestamp locked_at) {
       MutexLock lock(mutex_);
-      return concurrency_.WasLostToAnother(attempt.txn, key, locked_at);
+      return concurrency_.WasLostToAnother(attempt.txn, key, strength, locked_at);
     };
     const auto sorted = eval::ReaderInKeyOrder(host_.engine(), batch);
     if (!sorted && !attempt.part) eval::ExpectRows(host_.engine(), batch);

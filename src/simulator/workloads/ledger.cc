@@ -14,6 +14,7 @@ namespace orrery::cli {
 namespace {
 
 constexpr std::string_view kOneHolderRule = "T33 of two transactions that hold one lock, at most one commits";
+constexpr std::string_view kAdvisoryRule = "T35 a session that has lost an advisory lock does not commit";
 constexpr std::string_view kLedgerEntryRule = "I11 the ledger has the entries that were committed";
 constexpr std::string_view kLedgerErrorRule = "a statement ends with an error that it may have";
 
@@ -24,12 +25,16 @@ constexpr std::string_view kMutexLocks[] = {
     "INSERT INTO mutex VALUES (1, 0) ON CONFLICT (id) DO UPDATE SET x = excluded.x",
     "SELECT FROM mutex WHERE id = 1 FOR UPDATE",
     "INSERT INTO mutex VALUES (1, 0) ON CONFLICT (id) DO UPDATE SET x = 1 WHERE false",
+    "INSERT INTO mutex SELECT * FROM mutex ON CONFLICT (id) DO UPDATE SET x = 1 WHERE false",
 };
+constexpr std::string_view kAdvisoryLocks[] = {"SELECT FROM pg_advisory_lock(1)",
+                                               "SELECT FROM pg_advisory_xact_lock(1)"};
 
 class LedgerWorkload final : public Workload {
  public:
   explicit LedgerWorkload(SimCluster& cluster)
       : report_(cluster.report()),
+        is_advisory_(Rng(cluster.options().seed, "advisory").Percent(30)),
         lock_kinds_(1 + Rng(cluster.options().seed, "ledger").Below(std::size(kMutexLocks))) {}
 
   Status Setup(ClientEnv& env) override {
@@ -87,7 +92,7 @@ class LedgerWorkload final : public Workload {
     });
     if (!read.ok()) return report_.Violate("the tables can be read when all is quiet", read.ToString());
     for (const std::string& number : duplicates.rows)
-      report_.Violate(kOneHolderRule, "number " + number + " was committed twice");
+      report_.Violate(is_advisory_ ? kAdvisoryRule : kOneHolderRule, "number " + number + " was committed twice");
     std::vector<bool> is_present(outcomes_.size(), false);
     for (const std::string& token : tokens.rows) is_present.at(std::stoull(token)) = true;
     for (size_t token = 0; token < outcomes_.size(); ++token) {
@@ -100,7 +105,8 @@ class LedgerWorkload final : public Workload {
  private:
   Status AppendEntry(ClientEnv& env, SqlClient& client, size_t token) const {
     RETURN_IF_ERROR(client.Run("BEGIN"));
-    RETURN_IF_ERROR(client.Run(std::string(kMutexLocks[env.rng.Below(lock_kinds_)])));
+    RETURN_IF_ERROR(client.Run(std::string(is_advisory_ ? kAdvisoryLocks[env.rng.Below(std::size(kAdvisoryLocks))]
+                                                        : kMutexLocks[env.rng.Below(lock_kinds_)])));
     SqlAnswer next;
     RETURN_IF_ERROR(client.Run("SELECT (coalesce(max(n), 0) + 1)::text FROM ledger", next));
     RETURN_IF_ERROR(client.Run("INSERT INTO ledger VALUES (" + next.rows.at(0) + ", " + std::to_string(token) + ")"));
@@ -110,6 +116,7 @@ class LedgerWorkload final : public Workload {
   }
 
   RunReport& report_;
+  const bool is_advisory_;
   const uint64_t lock_kinds_;  // how many of kMutexLocks this run uses
   std::vector<DescriptorId> tables_;
   std::vector<Outcome> outcomes_;  // by token

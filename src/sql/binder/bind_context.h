@@ -74,6 +74,7 @@ class BindContext {
   void MarkUncacheable() { cacheable_ = false; }
   bool names_types() const { return names_types_; }
   void MarkNamesTypes() { names_types_ = true; }
+  ResolvedNames& resolved() { return resolved_; }
 
   BindMode& mode() { return mode_; }
   BindNesting& nesting() { return nesting_; }
@@ -93,6 +94,7 @@ class BindContext {
   PolicyState policies_;
   bool cacheable_ = true;
   bool names_types_ = false;
+  ResolvedNames resolved_;
   BindMode mode_;
   BindNesting nesting_;
 };

@@ -106,6 +106,7 @@ StatusOr<BoundStatement> StatementBinder::Statement(const ParsedStatement& state
   out.made_for = context_.policies().made_for;
   out.cacheable = context_.cacheable();
   out.names_types = context_.names_types();
+  out.resolved = std::move(context_.resolved());
   const auto inherit = [&](const std::shared_ptr<const BoundStatement>& inner) {
     auto& target = const_cast<BoundStatement&>(*inner);  // not yet published
     target.parameter_types = out.parameter_types;

@@ -14,6 +14,7 @@
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extension_types.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "sql/binder/bind_context.h"
 
 namespace orrery::sql {
@@ -155,6 +156,17 @@ StatusOr<Oid> CatalogResolver::MadeType(const ParsedTypeName& name) {
   if (schema == "pg_catalog") return Oid{oid::kInvalid};
   context_.MarkNamesTypes();
   if (schema != kTypesByOid) {
+    const std::string written = schema + '\0' + last;
+    if (const ResolvedNames* const earlier = context_.options().resolved) {
+      const auto known = earlier->types.find(written);
+      ASSIGN_OR_RETURN(const AccessPtr now, context_.options().catalog.FindAccess(context_.runtime_context()));
+      const TypeDescriptor* const type =
+          known == earlier->types.end() ? nullptr : now->FindType(DescriptorId(known->second));
+      if (type != nullptr && type->name != last) {
+        context_.MarkUncacheable();
+        return context_.resolved().types[written] = known->second;
+      }
+    }
     if (!schema.empty())
       context_.policies().made_for = context_.options().role;  // another role may lack USAGE on the schema
     ASSIGN_OR_RETURN(const AccessPtr access, context_.options().catalog.FindAccess(context_.runtime_context()));
@@ -165,6 +177,7 @@ StatusOr<Oid> CatalogResolver::MadeType(const ParsedTypeName& name) {
     const RoleDescriptor* const user = session != nullptr ? access->Find(session->current_user()) : nullptr;
     auto found = FindTypeNamed(context_.runtime_context(), context_.options().catalog,
                                user != nullptr ? user->id : kRoleOid, schema, last);
+    if (found.ok()) context_.resolved().types[written] = *found;
     return found.ok() ? found : context_.At(found.status(), name.position);
   }
   Oid oid = oid::kInvalid;
@@ -180,11 +193,14 @@ StatusOr<Oid> CatalogResolver::FindCollationNamed(const std::vector<std::string>
   const std::string schema = names.size() > 1 ? names[names.size() - 2] : "";
   if (schema.empty() || schema == "pg_catalog") {
     if (const Collation* const found = FindSystemCollation(name)) return found->oid;
-  } else if (!context_.options().catalog.FindSchema(schema)) {
+  } else if (schema != kCollationsByOid && !context_.options().catalog.FindSchema(schema)) {
     return context_.Error("3F000", "schema \"" + schema + "\" does not exist", position);
   }
   ASSIGN_OR_RETURN(const AccessPtr access, context_.options().catalog.FindAccess(context_.runtime_context()));
   const std::vector<CollationDescriptor>& made = access->descriptor().collations;
+  context_.MarkNamesTypes();  // the plan depends on Access
+  for (const CollationDescriptor& c : made)
+    if (schema == kCollationsByOid && ToString(c.id) == name) return Oid(c.id.value());
   const auto in_schema = [&](DescriptorId id) -> Oid {
     for (const CollationDescriptor& c : made)
       if (c.schema == id && c.name == name) return Oid(c.id.value());
@@ -193,7 +209,7 @@ StatusOr<Oid> CatalogResolver::FindCollationNamed(const std::vector<std::string>
   const std::vector<std::string> path = schema.empty() ? context_.options().catalog.SearchPath() : std::vector{schema};
   for (const std::string& at : path)
     if (const Oid found = made.empty() ? 0 : in_schema(context_.options().catalog.FindSchema(at))) return found;
-  // Stored definitions do not qualify the name, and are read with any search path.
+  // Before cluster version 13, stored definitions have the unqualified name. They are read with any search path.
   for (const CollationDescriptor& c : made) {
     const SchemaDescriptor* const in = access->FindSchema(c.schema);
     if (schema.empty() && c.name == name && in && in->database == context_.options().catalog.database())

@@ -1,9 +1,12 @@
 #include "sql/binder/stored_types.h"
 
 #include "orrery/sql/catalog/type_names.h"
+#include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/stored_names.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/binder/expr/expr_nodes.h"
 #include "sql/binder/scopes.h"
@@ -12,15 +15,51 @@ namespace orrery::sql {
 
 namespace {
 
-// The numbers of labels in their place.
+// A regtype prints as a name even without a session, unlike the other reg* types.
+bool NamesUserType(const Expr& expr) {
+  if (!IsConstant(expr) || expr.value.is_null()) return false;
+  const auto is_made = [](const Datum& type) { return !type.is_null() && type.as_int() >= kFirstUserOid; };
+  if (expr.type.oid == oid::kRegtype) return is_made(expr.value);
+  if (ElementTypeOf(expr.type.oid) != oid::kRegtype) return false;
+  return std::ranges::any_of(Array::Unpack(expr.value).elements, is_made);
+}
+
+// The numbers of labels and types in their place.
 std::string ValueText(Oid type, const Datum& value) {
   if (HoldsComposite(type)) return StoredRowText(type, value);
-  if (FindEnum(type) != nullptr) return std::to_string(value.as_int());
+  const auto is_numbered = [](Oid of) { return of == oid::kRegtype || FindEnum(of) != nullptr; };
+  if (is_numbered(type)) return std::to_string(value.as_int());
   const Oid element = ElementTypeOf(type);
-  if (element == oid::kInvalid || FindEnum(element) == nullptr) return FormatText(type, value, FormatContext());
+  if (element == oid::kInvalid || !is_numbered(element)) return FormatText(type, value, FormatContext());
   Array array = Array::Unpack(value);
   array.element = oid::kInt8;
   return FormatText(ArrayTypeOf(oid::kInt8), array.Pack(), FormatContext());
+}
+
+// The text of an expression whose own collation, operator or function is stored by id; empty for others.
+std::string WithObjectId(const Expr& expr) {
+  if (expr.kind == Expr::Kind::kCast) {
+    const uint32_t collation = expr.cast->target.collation;
+    if (IsCollated(expr.type.oid) || collation < (kExplicitCollation | kFirstUserOid)) return "";
+    return "(" + ExprToSql(*expr.args[0]) + " COLLATE " + std::string(kCollationsByOid) + ".\"" +
+           std::to_string(collation & ~kExplicitCollation) + "\")";
+  }
+  if (expr.kind != Expr::Kind::kFunction && expr.kind != Expr::Kind::kAnyArray) return "";
+  const std::string mark = ExtensionMarkOf(expr.function->oid);
+  if (mark.empty()) return "";
+  if (expr.op == nullptr) return QuoteIdentifier(mark) + "." + ExprToSql(expr);
+  const std::string name = "OPERATOR(" + QuoteIdentifier(mark) + "." + std::string(expr.op->name) + ")";
+  const Operator qualified{.name = name};
+  Expr copy = expr;
+  copy.op = &qualified;
+  return ExprToSql(copy);
+}
+
+ExprPtr AsText(const Expr& expr, std::string text) {
+  auto out = New(Expr::Kind::kFunction, expr.type, expr.position);
+  out->function = &UniqueRowIdFunction();  // never called: only the text counts
+  out->name = std::move(text);
+  return out;
 }
 
 }  // namespace
@@ -34,7 +73,7 @@ std::string StoredTypeName(Type type) {
 
 std::string StoredConstant(const Expr& constant) {
   const Oid type = constant.type.oid;
-  if (FindUserType(type) == nullptr) return ExprToSql(constant);
+  if (FindUserType(type) == nullptr && !NamesUserType(constant)) return ExprToSql(constant);
   std::string out = "NULL";
   if (!constant.value.is_null()) {
     out = "'";
@@ -51,30 +90,21 @@ std::string StoredAttribute(const Expr& field) {
 }
 
 ExprPtr WithStoredType(const ExprPtr& expr) {
-  if (const std::string attribute = StoredAttribute(*expr); !attribute.empty()) {
-    auto out = New(Expr::Kind::kFunction, expr->type, expr->position);
-    out->function = &UniqueRowIdFunction();
-    out->name = "(" + ExprToSql(*expr->args[0]) + ").\"" + attribute + "\"";
-    return out;
-  }
+  if (std::string text = WithObjectId(*expr); !text.empty()) return AsText(*expr, std::move(text));
+  if (const std::string attribute = StoredAttribute(*expr); !attribute.empty())
+    return AsText(*expr, "(" + ExprToSql(*expr->args[0]) + ").\"" + attribute + "\"");
+  if (IsConstant(*expr) && expr->name == kEmptyArray) return AsText(*expr, "ARRAY[]::" + StoredTypeName(expr->type));
   const UserType* const type = FindUserType(expr->type.oid);
-  const bool is_constant = expr->kind == Expr::Kind::kConstant;
-  const bool is_row = expr->function == &RecordConstructor();
-  if (type == nullptr || (!is_constant && !is_row && expr->kind != Expr::Kind::kCast)) return expr;
-  auto out = New(Expr::Kind::kFunction, expr->type, expr->position);
-  out->function = &UniqueRowIdFunction();  // never called: the text alone counts
-  if (is_constant) {
-    out->name = StoredConstant(*expr);
-    return out;
-  }
-  if (is_row) {
+  if (type == nullptr && !NamesUserType(*expr)) return expr;
+  if (IsConstant(*expr)) return AsText(*expr, StoredConstant(*expr));
+  if (expr->function == &RecordConstructor()) {
+    std::string fields;
     for (size_t i = 0; i < expr->args.size(); ++i)
-      out->name += (i == 0 ? "" : ", ") + (type->fields[i].dropped ? "NULL" : ExprToSql(*expr->args[i]));
-    out->name = StoredTypeName(expr->type) + "(" + out->name + ")";
-    return out;
+      fields += (i == 0 ? "" : ", ") + (type->fields[i].dropped ? "NULL" : ExprToSql(*expr->args[i]));
+    return AsText(*expr, StoredTypeName(expr->type) + "(" + fields + ")");
   }
-  out->name = "(" + ExprToSql(*expr->args[0]) + ")::" + StoredTypeName(expr->type);
-  return out;
+  if (expr->kind != Expr::Kind::kCast || (expr->cast->target.collation & kExplicitCollation) != 0) return expr;
+  return AsText(*expr, "(" + ExprToSql(*expr->args[0]) + ")::" + StoredTypeName(expr->type));
 }
 
 }  // namespace orrery::sql

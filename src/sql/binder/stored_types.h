@@ -8,6 +8,9 @@
 
 namespace orrery::sql {
 
+// Expr::name of a constant that was written so.
+inline constexpr std::string_view kEmptyArray = "ARRAY[]";
+
 // Other types as FormatType has them.
 std::string StoredTypeName(Type type);
 std::string StoredConstant(const Expr& constant);

@@ -11,6 +11,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/relation_names.h"
+#include "sql/catalog/deparse/definition_names.h"
 #include "sql/catalog/deparse/definitions.h"
 #include "sql/catalog/foreign_key_rows.h"
 #include "sql/catalog/object_oids.h"
@@ -37,20 +38,14 @@ class CatalogInfoImpl final : public CatalogInfo {
     ASSIGN_OR_RETURN(const RelationEntry* const relation, Find(index));
     if (relation == nullptr || !relation->index) return std::optional<std::string>();
     const bool plain = style == Style::kPretty && IsShownPlain(*relation);
-    IndexDescriptor shown = *relation->index;
-    const std::vector<std::string> path = catalog_.SearchPath();
-    shown.predicate_sql = WithTypeNames(shown.predicate_sql, &path);
-    for (IndexPart& part : shown.parts) part.expression_sql = WithTypeNames(part.expression_sql, &path);
     const TableNaming naming = plain ? TableNaming::kPlain : TableNaming::kQualified;
-    std::string text = sql::IndexDefinition(*relation->table, shown, naming, Of(style));
-    RETURN_IF_ERROR(NameTrigramClass(path, text));
-    return std::optional(std::move(text));
+    return std::optional(sql::IndexDefinition(*relation->table, *relation->index, naming, Of(style), *names_));
   }
 
   Text IndexColumn(Oid index, int64_t position, Style style) override {
     ASSIGN_OR_RETURN(const RelationEntry* const relation, Find(index));
     if (relation == nullptr || !relation->index) return std::optional<std::string>();
-    return std::optional(sql::IndexColumn(*relation->table, *relation->index, size_t(position), Of(style)));
+    return std::optional(sql::IndexColumn(*relation->table, *relation->index, size_t(position), Of(style), *names_));
   }
 
   StatusOr<std::optional<IndexShape>> ShapeOf(Oid index) override {
@@ -90,8 +85,13 @@ class CatalogInfoImpl final : public CatalogInfo {
     ASSIGN_OR_RETURN(const RelationEntry* const relation, Find(view));
     if (relation == nullptr || relation->index) return std::optional<std::string>();
     const int width = int(std::clamp<int64_t>(line_size, -1, 1 << 20));
-    const std::string text = sql::ViewDefinition(*relation->table, Of(style), width, *relations_, path_);
+    const std::string text = sql::ViewDefinition(*relation->table, Of(style), width, *names_);
     return text.empty() ? std::nullopt : std::optional(text);
+  }
+
+  StatusOr<std::string> WithNames(std::string_view sql) override {
+    RETURN_IF_ERROR(Find(0).status());
+    return names_->Apply(sql);
   }
 
   Text RelationName(Oid oid) override {
@@ -350,28 +350,8 @@ class CatalogInfoImpl final : public CatalogInfo {
   }
 
  private:
-  // The only class that is not PostgreSQL's own, with its schema where the search path has it not.
-  Status NameTrigramClass(const std::vector<std::string>& path, std::string& definition) {
-    constexpr std::string_view kClass = " gin_trgm_ops)";
-    const size_t at = definition.find(kClass);
-    if (at == std::string::npos) return OkStatus();
-    ASSIGN_OR_RETURN(const Access* const access, FindAccess());
-    for (const ExtensionDescriptor& extension : access->descriptor().extensions) {
-      const SchemaDescriptor* const schema = access->FindSchema(extension.schema);
-      if (extension.name != "pg_trgm" || extension.database != catalog_.database() || schema == nullptr) continue;
-      if (std::ranges::find(path, schema->name) == path.end())
-        definition.insert(at + 1, QuoteIdentifier(schema->name) + ".");
-      break;
-    }
-    return OkStatus();
-  }
-
   std::string CheckText(CheckDescriptor check, Parentheses parentheses) {
-    const std::vector<std::string> path = catalog_.SearchPath();
-    check.sql = WithRelationNames(WithTypeNames(check.sql, &path), [this](Oid relation) {
-      const Text name = RelationName(relation);
-      return name.ok() ? *name : std::nullopt;
-    });
+    check.sql = names_->Apply(check.sql);
     return CheckDefinition(check, parentheses);
   }
   // The composite type that has the row in pg_class; null if there is none.
@@ -393,6 +373,8 @@ class CatalogInfoImpl final : public CatalogInfo {
 
   StatusOr<const RelationEntry*> Find(Oid oid) {
     if (!relations_) {
+      RETURN_IF_ERROR(FindAccess().status());
+      names_.emplace(context_, catalog_, functions_, access_, [this]() -> const Relations& { return *relations_; });
       ASSIGN_OR_RETURN(relations_, FindRelations(context_, catalog_));
       path_ = catalog_.SearchPath();
     }
@@ -424,6 +406,7 @@ class CatalogInfoImpl final : public CatalogInfo {
   bool has_comments_ = false;
   std::map<std::tuple<Oid, int64_t, Oid>, std::string> comments_;  // by object, part and class
   RelationsPtr relations_;                                         // null until one is asked for
+  std::optional<DefinitionNames> names_;                           // likewise
   std::vector<std::string> path_;
 };
 

@@ -75,6 +75,7 @@ class CatalogImpl final : public Catalog {
   bool has_table_tuning() const { return version_ == nullptr || version_->IsActive(kv::Feature::kTableTuning); }
   // Whether stored definitions refer to columns and attributes by id.
   bool has_definition_ids() const;
+  bool has_object_ids() const { return version_ == nullptr || version_->IsActive(kv::Feature::kObjectIds); }
   bool has_view_defaults() const;
   // Whether functions, built-in types and languages may have privileges.
   bool has_built_in_rights() const { return version_ == nullptr || version_->IsActive(kv::Feature::kBuiltInRights); }

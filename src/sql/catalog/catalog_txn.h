@@ -76,6 +76,10 @@ class CatalogTxnImpl final : public CatalogTxn, public RelationSource {
                                Privileges any) override {
     return lookup_.LockTable(context, schema, name, any);
   }
+  StatusOr<TablePtr> LockTableById(const runtime::Context& context, DescriptorId id, RoleId role,
+                                   Privileges any) override {
+    return lookup_.LockTableById(context, id, role, any);
+  }
   bool Use(const std::vector<TableUse>& uses) override { return lookup_.Use(uses); }
   std::vector<TablePtr> VirtualTables() const override { return scope_.catalog().virtual_tables(); }
   StatusOr<std::vector<Comment>> ListComments(const runtime::Context& context) override;

@@ -7,6 +7,7 @@
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/functions.h"
+#include "orrery/sql/types/stored_objects.h"
 
 namespace orrery::sql {
 namespace {
@@ -23,6 +24,15 @@ bool Calls(std::string_view sql, std::string_view function) {
 
 }  // namespace
 
+uint32_t ExtensionBitsOf(const Access& access, DescriptorId database) {
+  uint32_t bits = 0;
+  for (const ExtensionDescriptor& extension : access.descriptor().extensions) {
+    const BuiltinExtension* const builtin = FindBuiltinExtension(extension.name);
+    if (builtin != nullptr && extension.database == database) bits |= builtin->bit;
+  }
+  return bits;
+}
+
 std::vector<std::string> UsersOfExtension(const ExtensionDescriptor& extension, const std::vector<TablePtr>& tables) {
   std::vector<std::string> users;
   const BuiltinExtension* const builtin = FindBuiltinExtension(extension.name);
@@ -35,12 +45,14 @@ std::vector<std::string> UsersOfExtension(const ExtensionDescriptor& extension, 
       functions.push_back(function->name);
   for (const TablePtr& table : tables) {
     const auto look = [&](std::string_view sql, const std::string& what) {
+      const std::string object = what.empty() ? std::string(KindName(*table)) : what + " of table";
       for (const std::string_view function : functions) {
         if (!Calls(sql, function)) continue;
-        const std::string object = what.empty() ? std::string(KindName(*table)) : what + " of table";
         users.push_back(object + " " + table->name() + " depends on function " + std::string(function));
         return;
       }
+      if (NamesExtension(sql, extension.name))
+        users.push_back(object + " " + table->name() + " depends on extension " + extension.name);
     };
     for (const ColumnDescriptor& column : table->columns()) {
       const Oid type = BaseTypeOf(column.type);

@@ -75,8 +75,24 @@ class NameWriter final : public QueryWalker {
     AddUnmerged(join);
   }
 
+  // The names of a composite type's attributes or of a table's columns, by number. Dropped ones are empty.
+  std::vector<std::string> FieldNames(Oid object) {
+    std::vector<std::string> names;
+    if (const UserType* const type = FindUserType(object)) {
+      for (const UserType::Field& field : type->fields) names.push_back(field.dropped ? "" : field.name);
+    } else if (object != 0) {
+      const auto table = lookup_({.schema = std::string(kRelationsById), .name = std::to_string(object)});
+      if (!table.ok()) Fail(table.status());
+      if (!table.ok() || !*table) return names;
+      names.resize((*table)->next_column_id);
+      for (const ColumnDescriptor& column : (*table)->columns)
+        if (!column.hidden && column.id <= names.size()) names[column.id - 1] = column.name;
+    }
+    return names;
+  }
+
   // A function that returns a composite type has the attributes that the type has now.
-  static void DescribeFunction(Item& item) {
+  void DescribeFunction(Item& item) {
     const std::vector<std::string>& pairs = item.from->alias.columns;
     if (item.from->defines_all) {
       for (const ParsedFrom::Definition& column : item.from->definitions[0])
@@ -87,19 +103,20 @@ class NameWriter final : public QueryWalker {
       const size_t mark = i < pairs.size() ? pairs[i].find('#') : std::string::npos;
       return mark == std::string::npos ? PartId() : ParsePartName(pairs[i].substr(mark)).value_or(PartId());
     };
+    std::vector<std::string> fields;
     for (size_t i = 0; i + 1 < pairs.size(); i += 2) {
       const PartId part = part_at(i);
-      const UserType* const type = FindUserType(part.object);
-      if (type == nullptr || part.number > type->fields.size()) {
+      if (i == 0 || part.object != part_at(i - 2).object) fields = FieldNames(part.object);
+      if (fields.empty() || part.number > fields.size()) {
         item.columns.push_back({.key = pairs[i], .own = pairs[i + 1], .given = pairs[i + 1]});
         continue;
       }
-      if (const UserType::Field& field = type->fields[part.number - 1]; !field.dropped)
-        item.columns.push_back({.key = pairs[i], .own = field.name, .given = pairs[i + 1], .part = part});
+      if (const std::string& field = fields[part.number - 1]; !field.empty())
+        item.columns.push_back({.key = pairs[i], .own = field, .given = pairs[i + 1], .part = part});
       if (const PartId next = part_at(i + 2); next.object == part.object && next.number > part.number) continue;
-      for (uint32_t n = part.number; n < type->fields.size(); ++n) {
-        if (type->fields[n].dropped) continue;
-        item.columns.push_back({.own = type->fields[n].name, .part = {part.object, n + 1}, .is_new = true});
+      for (uint32_t n = part.number; n < fields.size(); ++n) {
+        if (fields[n].empty()) continue;
+        item.columns.push_back({.own = fields[n], .part = {part.object, n + 1}, .is_new = true});
       }
     }
   }

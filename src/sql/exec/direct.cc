@@ -6,6 +6,7 @@
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/key_reads.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/types/advisory_locks.h"
 #include "sql/exec/dml/conflict_resolver.h"
 #include "sql/exec/dml/moved_rows.h"
 #include "sql/exec/executable_plan.h"
@@ -55,6 +56,7 @@ void ExecutablePlan::CompilePoint(const PhysicalNode& root) {
     }
     case PhysicalKind::kPointUpdate: {
       const auto& node = root.As<PhysicalPointUpdate>();
+      update_lock = UpdateLock(*node.table, node.set);
       reader.emplace(RowReader::Full(*node.table));
       writer.emplace(*node.table, node.rules);
       return;
@@ -96,7 +98,8 @@ class DirectRun {
               .variables = {},
               .subplans = nullptr,
               .lists = {},
-              .foreign_keys = env.foreign_keys} {}
+              .foreign_keys = env.foreign_keys,
+              .key_moves = env.key_moves} {}
 
   Status Get(const PhysicalPointGet& node);
   // Get's two halves, for several runs with one batch: `possible` tells whether there is a request, whose answer stands
@@ -141,6 +144,25 @@ class DirectRun {
     return Decode(node, batch, 0, row, found);
   }
 
+  // Reads and locks the row. A row that fails the filter must be neither waited for nor left locked, and the strength of
+  // an update's lock may depend on the row; in these cases the row is first read without a lock.
+  Status Lock(const PhysicalPoint& node, kv::LockStrength strength, kv::LockDurability durability, kv::Batch& batch,
+              Row& row, bool& found) {
+    const UpdateLock& update = plan_.update_lock;
+    const bool filters = node.filter && last_write_ != LastWrite::kCommit &&
+                         env_.txn->isolation() == kv::IsolationLevel::kReadCommitted;
+    const bool reads_first = (filters || update.depends_on_row()) && (!node.filter || IsRepeatable(*node.filter));
+    kv::Batch unlocked;
+    if (reads_first) {
+      RETURN_IF_ERROR(Read(node, kv::LockStrength::kNone, kv::LockDurability::kUnreplicated, unlocked, row, found));
+      if (!found) return OkStatus();
+    }
+    if (node.kind == PhysicalKind::kPointUpdate && (reads_first || !update.depends_on_row())) {
+      strength = update.For(expr_, Cells(row));
+    }
+    return Read(node, strength, durability, batch, row, found);
+  }
+
   // What a Get has found, if it passes the filter.
   Status Decode(const PhysicalPoint& node, const kv::Batch& batch, size_t place, Row& row, bool& found) {
     found = false;
@@ -159,6 +181,9 @@ class DirectRun {
   // Whether nothing is left to do once the write stands: no foreign key has to be looked after.
   StatusOr<bool> MayCommit() {
     if (last_write_ != LastWrite::kCommit || (env_.keeps_open != nullptr && *env_.keeps_open)) return false;
+    VolatileSource* const session = env_.eval.volatile_source;
+    const AdvisoryLocks* const locks = session != nullptr ? session->advisory_locks() : nullptr;
+    if (locks != nullptr && locks->HoldsAny()) return false;  // T35: the session confirms them first
     if (env_.foreign_keys == nullptr || env_.foreign_keys->empty()) return true;
     return FindParentsAhead(context_, env_);
   }
@@ -210,7 +235,10 @@ Status DirectRun::Get(const PhysicalPointGet& node) {
   batch.wait = KvWait(node.lock.wait);
   Row row;
   bool found = false;
-  RETURN_IF_ERROR(Read(node, KvStrength(node.lock.strength), kv::LockDurability::kReplicated, batch, row, found));
+  const kv::LockStrength lock = KvStrength(node.lock.strength);
+  constexpr kv::LockDurability kDurability = kv::LockDurability::kReplicated;
+  RETURN_IF_ERROR(lock == kv::LockStrength::kNone ? Read(node, lock, kDurability, batch, row, found)
+                                                  : Lock(node, lock, kDurability, batch, row, found));
   return found ? Give(node, row) : OkStatus();
 }
 
@@ -238,9 +266,7 @@ Status DirectRun::Update(const PhysicalPointUpdate& node) {
   kv::Batch read;
   Row row;
   bool found = false;
-  const kv::LockStrength lock =
-      plan_.writer->MayChangeReferenced(node.set) ? kv::LockStrength::kExclusive : kv::LockStrength::kNoKeyExclusive;
-  RETURN_IF_ERROR(Read(node, lock, kv::LockDurability::kUnreplicated, read, row, found));
+  RETURN_IF_ERROR(Lock(node, kv::LockStrength::kNoKeyExclusive, kv::LockDurability::kUnreplicated, read, row, found));
   if (!found) return OkStatus();
   Row before = row;
   Row values(node.set.size());
@@ -265,7 +291,7 @@ Status DirectRun::Delete(const PhysicalPointDelete& node) {
   kv::Batch read;
   Row row;
   bool found = false;
-  RETURN_IF_ERROR(Read(node, kv::LockStrength::kExclusive, kv::LockDurability::kUnreplicated, read, row, found));
+  RETURN_IF_ERROR(Lock(node, kv::LockStrength::kExclusive, kv::LockDurability::kUnreplicated, read, row, found));
   if (!found) return OkStatus();
   Row returned;
   RETURN_IF_ERROR(EvaluateAll(node.returning, Cells(row), returned));

@@ -8,6 +8,7 @@
 
 #include "orrery/base/status.h"
 #include "orrery/sql/binder/expr.h"
+#include "orrery/sql/exec/key_moves.h"
 #include "orrery/sql/types/eval_context.h"
 #include "sql/exec/row_batch.h"
 
@@ -31,6 +32,7 @@ struct ExprEnv {
   SubplanRunner* subplans = nullptr;   // null: there are none
   std::shared_ptr<ValueLists> lists;   // made by the first expression that has one
   ForeignKeyChanges* foreign_keys = nullptr;  // ExecEnv's
+  KeyMoves* key_moves = nullptr;              // ExecEnv's
   const ChangedRows* changed_rows = nullptr;  // by other parts of the statement; null: there are none
 };
 

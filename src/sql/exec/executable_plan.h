@@ -6,6 +6,7 @@
 
 #include "orrery/sql/exec/executor.h"
 #include "sql/exec/dml/table_writer.h"
+#include "sql/exec/dml/update_lock.h"
 #include "sql/exec/index_access.h"
 
 namespace orrery::sql {
@@ -18,6 +19,7 @@ class ExecutablePlan {
   // Direct plans: the columns the expressions look at (PointGet), or all of them.
   std::optional<RowReader> reader;
   std::optional<TableWriter> writer;  // of those that write
+  UpdateLock update_lock;
   // Of a scan or key look-up of the plan; null for other nodes.
   const IndexAccess* AccessOf(const PhysicalNode& leaf) const;
 

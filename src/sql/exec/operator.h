@@ -53,7 +53,7 @@ struct ExecState {
   ExecState(ExecEnv& e, const PhysicalPlan& p, SubplanRunner* subplans)
       : env(e), plan(p), variables(p.variable_count),
         expr{.eval = e.eval, .parameters = e.parameters, .variables = variables, .subplans = subplans, .lists = {},
-             .foreign_keys = e.foreign_keys} {}
+             .foreign_keys = e.foreign_keys, .key_moves = e.key_moves} {}
 
   // Before the first operator is opened.
   Status HideOwnWrites();

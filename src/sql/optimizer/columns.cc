@@ -87,41 +87,15 @@ bool IsSteady(const ExprPtr& expr) {
   return std::all_of(expr->args.begin(), expr->args.end(), IsSteady);
 }
 
-bool IsNullWith(const Expr& e, const ColumnSet& columns) {
-  const auto is_null = [&](const ExprPtr& arg) { return IsNullWith(*arg, columns); };
-  switch (e.kind) {
-    case Expr::Kind::kColumn: return columns.contains(e.column);
-    case Expr::Kind::kCast:
-    case Expr::Kind::kNarrow:
-    case Expr::Kind::kNot:
-    case Expr::Kind::kIn: return is_null(e.args[0]);
-    case Expr::Kind::kAnd:
-    case Expr::Kind::kOr: return std::all_of(e.args.begin(), e.args.end(), is_null);
-    case Expr::Kind::kFunction:
-      return e.function && e.function->strict && std::any_of(e.args.begin(), e.args.end(), is_null);
-    default: return false;
-  }
+const IndexExprs* ExprsOf(const Relation& scan, uint32_t index) {
+  const auto exprs = std::find_if(scan.index_exprs.begin(), scan.index_exprs.end(),
+                                  [&](const IndexExprs& e) { return e.index == index; });
+  return exprs == scan.index_exprs.end() ? nullptr : &*exprs;
 }
 
-bool RejectsNulls(const Expr& condition, const ColumnSet& columns) {
-  const auto rejects = [&](const ExprPtr& arg) { return RejectsNulls(*arg, columns); };
-  const std::vector<ExprPtr>& args = condition.args;
-  switch (condition.kind) {
-    case Expr::Kind::kConstant: return condition.value.is_null() || !condition.value.as_bool();
-    case Expr::Kind::kAnd: return std::any_of(args.begin(), args.end(), rejects);
-    case Expr::Kind::kOr: return std::all_of(args.begin(), args.end(), rejects);
-    case Expr::Kind::kIsNull: return condition.negated && IsNullWith(*args[0], columns);
-    case Expr::Kind::kBooleanTest: {
-      const bool passes_null = condition.test == ParsedExpr::Test::kNotTrue ||
-                               condition.test == ParsedExpr::Test::kNotFalse ||
-                               condition.test == ParsedExpr::Test::kUnknown;
-      return !passes_null && IsNullWith(*args[0], columns);
-    }
-    // No element of an empty array is equal to NULL, but all are unequal.
-    case Expr::Kind::kAnyArray:
-      return !condition.negated && condition.function->strict && IsNullWith(*args[0], columns);
-    default: return IsNullWith(condition, columns);
-  }
+ExprPtr PredicateOf(const Relation& scan, uint32_t index) {
+  const IndexExprs* const exprs = ExprsOf(scan, index);
+  return exprs ? exprs->predicate : nullptr;
 }
 
 bool IsSubset(const ColumnSet& a, const ColumnSet& b) { return std::includes(b.begin(), b.end(), a.begin(), a.end()); }

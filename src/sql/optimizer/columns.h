@@ -25,10 +25,10 @@ void AddAllReads(const ExprPtr& expr, ColumnSet& out);
 // column of outer queries is run once, whatever it does.
 bool IsSteady(const ExprPtr& expr);
 
-// Whether the expression is NULL where all of the columns are.
-bool IsNullWith(const Expr& e, const ColumnSet& columns);
-// Whether rows in which all of the columns are NULL do not pass.
-bool RejectsNulls(const Expr& condition, const ColumnSet& columns);
+// The expressions of an index of the scan's table; null if it has none.
+const IndexExprs* ExprsOf(const Relation& scan, uint32_t index);
+// Its predicate; null: it has all rows.
+ExprPtr PredicateOf(const Relation& scan, uint32_t index);
 
 bool IsSubset(const ColumnSet& a, const ColumnSet& b);
 bool Intersects(const ColumnSet& a, const ColumnSet& b);

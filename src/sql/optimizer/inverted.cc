@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
+#include "orrery/sql/binder/implication.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/types/array.h"
 #include "sql/optimizer/columns.h"
-#include "sql/optimizer/implication.h"
 
 namespace orrery::sql::optimizer {
 namespace {

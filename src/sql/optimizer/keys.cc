@@ -4,13 +4,13 @@
 #include <cmath>
 #include <optional>
 
+#include "orrery/sql/binder/implication.h"
 #include "orrery/sql/catalog/entry_columns.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/system_types.h"
 #include "sql/optimizer/columns.h"
-#include "sql/optimizer/implication.h"
 
 namespace orrery::sql::optimizer {
 namespace {

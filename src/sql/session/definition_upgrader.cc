@@ -9,9 +9,10 @@
 #include <vector>
 
 #include "orrery/sql/binder/definition_upgrade.h"
+#include "orrery/sql/catalog/extension_users.h"
 #include "orrery/sql/catalog/stored_definitions.h"
+#include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/parser/parsed_types.h"
-#include "orrery/sql/types/extensions.h"
 
 namespace orrery::sql {
 
@@ -62,11 +63,7 @@ Status InUpgradeTransaction(const runtime::Context& context, const SqlServices& 
 // A relation that is busy does not hold up the others.
 Status UpgradeDatabase(const runtime::Context& context, SharedSessions& shared, const Access& access,
                        DescriptorId database) {
-  uint32_t extensions = 0;
-  for (const ExtensionDescriptor& extension : access.descriptor().extensions) {
-    const BuiltinExtension* const builtin = FindBuiltinExtension(extension.name);
-    if (builtin != nullptr && extension.database == database) extensions |= builtin->bit;
-  }
+  const uint32_t extensions = ExtensionBitsOf(access, database);
   const FormatContext format;
   Status first_error;
   const auto upgrade = [&](std::span<const TablePtr> relations, std::span<const TypeDescriptor> types) {
@@ -110,12 +107,20 @@ bool ChangesAttributesOrLabels(const ParsedNode& statement) {
          (rename != nullptr && rename->part == RenameInType::Part::kAttribute) || (drop != nullptr && drop->cascade);
 }
 
+// A new name or a new collation could change what a definition means that has a collation by name.
+bool ChangesCollations(const ParsedNode& statement) {
+  const auto* const names = std::get_if<NameStatementPtr>(&statement);
+  return names != nullptr && (std::holds_alternative<AlterCollation>((*names)->action) ||
+                              std::holds_alternative<CreateCollation>((*names)->action));
+}
+
 }  // namespace
 
 Status UpgradeAllDefinitions(const runtime::Context& context, SharedSessions& shared) {
   Duration pause = kUpgradeFirstPause;
   while (context.runtime().scheduler().SleepFor(context, pause).ok()) {
-    if (!HasDefinitionIds(shared.services)) continue;
+    const kv::ClusterVersion* const version = shared.services.version;
+    if (version != nullptr && !version->IsActive(kv::Feature::kObjectIds)) continue;
     if (UpgradeDatabases(context, shared)) break;
     pause = std::min(2 * pause, kUpgradeLongestPause);
   }
@@ -124,9 +129,11 @@ Status UpgradeAllDefinitions(const runtime::Context& context, SharedSessions& sh
 
 Status UpgradeDefinitionsBefore(const runtime::Context& context, const ParsedNode& statement,
                                 const SqlServices& services, const BinderOptions& options, CatalogTxn& catalog) {
-  if (!ChangesAttributesOrLabels(statement) || !HasDefinitionIds(services)) return OkStatus();
+  const bool of_collations = ChangesCollations(statement);
+  if ((!of_collations && !ChangesAttributesOrLabels(statement)) || !HasDefinitionIds(services)) return OkStatus();
   ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccess(context));
-  if (std::ranges::count(access->types(), UserTypeKind::kComposite, &TypeDescriptor::kind) == 0) return OkStatus();
+  const bool has_composites = std::ranges::count(access->types(), UserTypeKind::kComposite, &TypeDescriptor::kind) > 0;
+  if (of_collations ? access->descriptor().collations.empty() : !has_composites) return OkStatus();
   ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, catalog.ListTables(context));
   return RunUpgrade(context, options, catalog, relations, TypesOfDatabase(*access, catalog.database()));
 }

@@ -8,11 +8,11 @@
 
 namespace orrery::sql {
 
-// A node's task: waits for cluster version 11, converts all databases, one relation per transaction, and returns.
+// A node's task: waits for cluster version 13, converts all databases, one relation per transaction, and returns.
 Status UpgradeAllDefinitions(const runtime::Context& context, SharedSessions& shared);
 
-// Converts what is left in the session's database if the statement changes attributes or labels, in its transaction.
-// `options.catalog` is `catalog`.
+// Converts what is left in the session's database if the statement changes attributes, labels or collations, in its
+// transaction. `options.catalog` is `catalog`.
 Status UpgradeDefinitionsBefore(const runtime::Context& context, const ParsedNode& statement,
                                 const SqlServices& services, const BinderOptions& options, CatalogTxn& catalog);
 

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "orrery/sql/binder/binder.h"
+#include "orrery/sql/catalog/extension_users.h"
 #include "orrery/sql/exec/foreign_key_audit.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/table_audit.h"
@@ -11,17 +12,29 @@
 namespace orrery::sql {
 
 Status CheckIndexes(const runtime::Context& context, kv::Database& database, const FunctionCatalog& functions,
-                    CatalogReader& catalog, const TablePtr& table) {
+                    const TimeZoneDatabase* time_zones, CatalogTxn& catalog, const TablePtr& table) {
   if (table->indexes.size() < 2) return OkStatus();
   EvalContext eval;
-  Binder binder({.functions = functions, .catalog = catalog, .format = eval.format});
-  auto job = binder.BindJob(context, {.from = table, .to = table});
+  eval.format.time_zones = time_zones;
+  ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccess(context));
+  const DescriptorId previous = catalog.database();
+  const SchemaDescriptor* const schema = access->FindSchema(table->descriptor.schema);
+  const DescriptorId home = schema != nullptr ? schema->database : previous;
+  const uint32_t extensions = ExtensionBitsOf(*access, home);
+  const auto extended = extensions != 0 ? BuildFunctionCatalog({}, extensions) : nullptr;
+  const BinderOptions options{.functions = extended ? *extended : functions,
+                              .catalog = catalog,
+                              .format = eval.format,
+                              .collation = access->CollationOf(home)};
+  catalog.SetDatabase(home);
+  auto job = Binder(options).BindJob(context, {.from = table, .to = table});
+  catalog.SetDatabase(previous);
   // An older release has broken one of the table's expressions, by changing a composite type. Entries cannot be
   // computed to compare with, and that must not block a restore.
   for (const std::string_view broken : {"42703", "42846", "42883", "42804", "22P02"})
     if (!job.ok() && job.status().sqlstate() == broken) return OkStatus();
   ASSIGN_OR_RETURN(const BoundStatement bound, std::move(job));
-  ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = functions}));
+  ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = options.functions}));
   ASSIGN_OR_RETURN(const std::vector<IndexFault> faults, FindIndexFaults(context, database, *plan, eval, 1));
   if (faults.empty()) return OkStatus();
   const IndexFault& fault = faults.front();

@@ -17,18 +17,8 @@ class Session::Scope {
   explicit Scope(Session& session) : session_(session) {
     const Settings::Hot& hot = session.state_.settings.hot();
     if (session.locks_.AreLost()) (void)session.locks_.EndForLostLocks();
-    session.state_.context = session.state_.slot->Start();
-    if (hot.statement_timeout > Duration::zero()) {
-      session.state_.context = session.state_.context.WithTimeout(hot.statement_timeout);
-    }
-    session.transaction_deadline_ = session.transaction_.deadline;
-    if (hot.transaction_timeout > Duration::zero() &&
-        session.transaction_.state() == SessionTransaction::State::kNone) {
-      session.transaction_deadline_ = session.state_.runtime.clock().MonoNow() + hot.transaction_timeout;
-    }
-    if (session.transaction_deadline_ != MonoTime::Infinite()) {
-      session.state_.context = session.state_.context.WithDeadline(session.transaction_deadline_);
-    }
+    session.request_context_ = &session.state_.slot->Start();
+    session.StartTimeouts();
     session.state_.eval.statement_time = session.state_.WallNow();
     if (session.transaction_.state() == SessionTransaction::State::kNone) {
       session.state_.eval.format = hot.format;

@@ -224,6 +224,18 @@ StatusOr<Progress> Session::Query(const runtime::Context&, std::string_view text
   return RunQueue(sink);
 }
 
+void Session::StartTimeouts() {
+  const Settings::Hot& hot = state_.settings.hot();
+  state_.context = *request_context_;
+  if (hot.statement_timeout > Duration::zero()) state_.context = state_.context.WithTimeout(hot.statement_timeout);
+  transaction_deadline_ = transaction_.deadline;
+  if (hot.transaction_timeout > Duration::zero() && transaction_.state() == SessionTransaction::State::kNone) {
+    transaction_deadline_ = state_.runtime.clock().MonoNow() + hot.transaction_timeout;
+  }
+  if (transaction_deadline_ != MonoTime::Infinite())
+    state_.context = state_.context.WithDeadline(transaction_deadline_);
+}
+
 // The statements of a Query message, from where it stopped. They are one implicit transaction.
 StatusOr<Progress> Session::RunQueue(ResultSink& sink) {
   const bool single = queue_.size() == 1;
@@ -269,6 +281,7 @@ StatusOr<Progress> Session::RunQueue(ResultSink& sink) {
     in_portal = nullptr;
     started = nullptr;
     statement_begun_ = state_.runtime.clock().MonoNow();
+    if (queue_next_ > 0) StartTimeouts();
     NoteQueued(*queue_[queue_next_]);
     auto progress = run_next(queue_[queue_next_++]);
     if (progress.ok() && started) audit_.Tell(*started, OkStatus());

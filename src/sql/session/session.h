@@ -97,6 +97,7 @@ class Session final : public ClientSession {
  private:
   class Scope;  // of one request: cancellation, timeouts, the clock of now()
 
+  void StartTimeouts();
   StatusOr<Progress> RunQueue(ResultSink& sink);
   Status CheckBind(const CompiledStatement& compiled, std::string_view name, size_t value_count) const;
   Status FillPortal(Portal& target, std::string_view name, Prepared& prepared, const BindParameters& parameters,
@@ -155,6 +156,7 @@ class Session final : public ClientSession {
 
   uint64_t output_bytes_ = 0;  // charged to the session's memory account
   MonoTime statement_begun_;
+  const runtime::Context* request_context_ = nullptr;  // without timeouts
   MonoTime transaction_deadline_ = MonoTime::Infinite();  // transaction_timeout, for the current request
   // The statements of a Query message.
   std::vector<std::shared_ptr<const ParsedStatement>> queue_;

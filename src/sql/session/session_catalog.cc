@@ -8,8 +8,8 @@
 
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/catalog/extension_users.h"
 #include "orrery/sql/catalog/past_catalog.h"
-#include "orrery/sql/types/extensions.h"
 #include "sql/session/session_names.h"
 #include "sql/session/session_roles.h"
 #include "sql/session/session_state.h"
@@ -52,15 +52,6 @@ void SessionCatalog::ReleaseCatalog() {
 
 const FunctionCatalog& SessionCatalog::Functions() const { return state_.shared.Functions(ExtensionBits()); }
 
-uint32_t SessionCatalog::ExtensionBits() const {
-  const Access& known = *roles_.known();
-  if (known.descriptor().extensions.empty()) return 0;
-  uint32_t bits = 0;
-  for (const ExtensionDescriptor& extension : known.descriptor().extensions) {
-    const BuiltinExtension* const builtin = FindBuiltinExtension(extension.name);
-    if (builtin != nullptr && extension.database == names_.database()) bits |= builtin->bit;
-  }
-  return bits;
-}
+uint32_t SessionCatalog::ExtensionBits() const { return ExtensionBitsOf(*roles_.known(), names_.database()); }
 
 }  // namespace orrery::sql

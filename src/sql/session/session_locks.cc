@@ -121,6 +121,14 @@ Status SessionLocks::Prepare(const kv::Txn::NotePrepared& note) {
   return OkStatus();
 }
 
+Status SessionLocks::Fence(kv::Txn& committing) {
+  if (!txn_) return OkStatus();
+  const StatusOr<Timestamp> held_until = txn_->ConfirmLocks(state_.context);
+  if (!held_until.ok()) return AreLost() ? EndForLostLocks() : ToSqlError(held_until.status());
+  committing.LimitCommit(*held_until);
+  return OkStatus();
+}
+
 void SessionLocks::Close() { Drop(); }
 
 // Rolls the transaction back: all that it has locked is free.

@@ -31,6 +31,9 @@ class SessionLocks final : public AdvisoryLocks {
   StatusOr<bool> Lock(const AdvisoryKey& key, AdvisoryMode mode, Until until, IfTaken if_taken) override;
   StatusOr<bool> Unlock(const AdvisoryKey& key, AdvisoryMode mode) override;
   Status UnlockAll() override;
+  bool HoldsAny() const override { return txn_ != nullptr; }
+  // T35: lets the session's transaction commit only while these locks are held. Ends the session if they are lost.
+  Status Fence(kv::Txn& committing);
 
   // Those that end with the transaction: how many there are, as a savepoint; what was locked since a savepoint goes.
   size_t savepoint() const { return of_transaction_.size(); }

@@ -10,6 +10,7 @@
 #include "orrery/base/status.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/exec/key_moves.h"
 #include "orrery/sql/session/client_session.h"
 #include "sql/session/runner/deferred_keys.h"
 #include "sql/session/session_notifications.h"
@@ -27,6 +28,7 @@ struct SessionSavepoint {
   DeferredKeys::Savepoint deferred = {};
   size_t advisory_locks = 0;
   SessionNotifications::Savepoint notifications = {};
+  size_t key_moves = 0;
 };
 
 class SessionTransaction {
@@ -74,6 +76,7 @@ class SessionTransaction {
     savepoints.clear();
     written_storages.clear();
     deferred = {};
+    key_moves.reset();
     commit_tried = false;
     deadline = MonoTime::Infinite();
     read_at = {};
@@ -105,6 +108,7 @@ class SessionTransaction {
   // Storages whose rows the transaction itself has written, noted once it has changed a schema.
   std::vector<DescriptorId> written_storages;
   DeferredKeys deferred;
+  std::unique_ptr<KeyMoves> key_moves;  // null until a cursor is declared
   bool commit_tried = false;
   bool is_first_run = false;  // of a statement that would run again after a retry error
   bool leaves_locks = false;  // ExecEnv::leaves_locks, of its present run

@@ -67,9 +67,7 @@ FunctionCatalog::~FunctionCatalog() = default;
 class FunctionCatalogBuilder {
  public:
   std::shared_ptr<const FunctionCatalog> Build(std::span<const ExtraFunction> extra, uint32_t extensions) {
-    std::vector<ExtensionContents> contents = {FuzzyStringsContents(), TrigramsContents(), CryptoContents(),
-                                               UnaccentContents(),     UuidContents(),     CitextContents(),
-                                               HstoreContents()};
+    std::vector<ExtensionContents> contents = AllExtensionContents();
     std::erase_if(contents, [&](const ExtensionContents& of) { return (extensions & of.bit) == 0; });
     RegisterIntegerFunctions(table_);
     RegisterFloatFunctions(table_);

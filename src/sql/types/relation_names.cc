@@ -5,6 +5,7 @@
 
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/stored_names.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/types/text/string_helpers.h"
@@ -60,8 +61,9 @@ std::string TypeNameOnPath(Oid type, const std::vector<std::string>& path) {
 
 std::string WithTypeNames(std::string_view sql, const std::vector<std::string>* path) {
   constexpr std::string_view kBegin = "pg_type.\"";
-  const std::string with_attributes = WithAttributeNames(sql);
+  const std::string with_attributes = WithAttributeNames(WithUnqualifiedObjects(sql));
   sql = with_attributes;
+  if (IsUncastRow(sql)) sql = sql.substr(0, sql.rfind("::")).substr(kUncastRow.size());
   std::string out;
   for (size_t at = sql.find(kBegin); at != std::string_view::npos; at = sql.find(kBegin)) {
     const size_t digits = at + kBegin.size();

@@ -106,6 +106,7 @@ class PhraseReader {
     static constexpr std::string_view kTests[] = {"NOT", "NULL", "TRUE", "FALSE", "UNKNOWN", "DISTINCT", "FROM"};
     if (IsOperatorCharacter(rest_[0]))
       return Take(size_t(std::find_if_not(rest_.begin(), rest_.end(), IsOperatorCharacter) - rest_.begin()));
+    if (rest_.starts_with("OPERATOR(")) return Take(rest_.find(") ") + 1);
     if (TakeIf("AT TIME ZONE ")) return "AT TIME ZONE";
     const std::string_view word = NextWord();
     if (IsOneOf(word, kWords)) return Take(word.size());

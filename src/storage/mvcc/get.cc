@@ -99,12 +99,12 @@ using Kind = IntentView::Kind;
 using Result = StatusOr<std::optional<MvccValue>>;
 
 Status CheckForConflicts(const Reader& reader, std::string_view key, std::string_view prefix, const TxnMeta* txn,
-                         LockStrength strength) {
+                         LockStrength strength, bool ignores_locks = false) {
   std::vector<LockConflict> conflicts;
   RETURN_IF_ERROR(internal::ForEachLock(
       reader, prefix,
       [&](LockStrength held, std::string_view, size_t, const LockRecord& record) {
-        if (!internal::IsOwn(txn, record) && Conflicts(held, strength)) {
+        if (!internal::IsOwn(txn, record) && Conflicts(held, strength) && (!ignores_locks || IsIntent(held))) {
           conflicts.push_back(internal::ConflictOf(key, record, held));
         }
         return conflicts.size() < kConflictsMax;
@@ -123,7 +123,8 @@ class PointReader {
   Result Read() {
     bool skip = false;
     if (options_.strength != LockStrength::kNone) {
-      const Status conflicts = CheckForConflicts(reader_, key_, target_, options_.txn, options_.strength);
+      const Status conflicts =
+          CheckForConflicts(reader_, key_, target_, options_.txn, options_.strength, options_.ignores_locks);
       RETURN_IF_ERROR(Filter(conflicts, skip));
       if (skip) return std::optional<MvccValue>();
     }

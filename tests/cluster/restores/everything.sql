@@ -92,3 +92,27 @@ CREATE POLICY beside ON writers USING (EXISTS (SELECT 1 FROM seen_kinds s WHERE 
   WITH CHECK (name = (SELECT current_setting('app.name', true)));
 CREATE POLICY itself ON writers FOR DELETE USING (id > ALL (SELECT id FROM writers UNION SELECT id FROM a_by_key));
 CREATE POLICY counted ON writers FOR UPDATE USING (id < currval('z_tickets'));
+-- Objects of extensions, collations and object identifiers in definitions.
+CREATE SCHEMA extras;
+CREATE EXTENSION citext;
+CREATE EXTENSION hstore SCHEMA extras;
+CREATE EXTENSION pg_trgm SCHEMA extras;
+CREATE EXTENSION "uuid-ossp" SCHEMA extras;
+CREATE COLLATION extras.phone_book (provider = icu, locale = 'de');
+CREATE TYPE extras.price AS (amount int, currency text);
+CREATE DOMAIN address AS citext DEFAULT 'a@b' CHECK (VALUE ~ '@');
+CREATE TABLE logins (id uuid DEFAULT extras.uuid_generate_v4(), mail citext UNIQUE CHECK (mail <> 'none'),
+  other address, attributes extras.hstore DEFAULT '', aliases citext[] DEFAULT ARRAY[]::citext[],
+  name text COLLATE extras.phone_book, level smallint CHECK (level IN (1, 2)), fee extras.price DEFAULT ROW(0, 'EUR'),
+  early bool GENERATED ALWAYS AS (name COLLATE extras.phone_book < 'm') STORED, CHECK (mail NOT IN ('x', 'y')),
+  CHECK (mail LIKE '%@%'), UNIQUE NULLS NOT DISTINCT (level) DEFERRABLE);
+INSERT INTO logins (id, mail, name) VALUES (NULL, 'A@b', 'ä');
+CREATE INDEX logins_attribute ON logins ((attributes OPERATOR(extras.->) 'a')) WHERE mail <> 'z';
+CREATE INDEX logins_name ON logins USING gin (name extras.gin_trgm_ops);
+CREATE INDEX logins_sorted ON logins (lower(name) COLLATE extras.phone_book);
+CREATE POLICY own ON logins USING (mail = current_user::citext);
+CREATE VIEW login_keys AS SELECT l.mail, e.key, extras.similarity(l.name, 'x') AS score
+  FROM logins l, extras.each(l.attributes) e WHERE l.mail = ANY (l.aliases) ORDER BY e.key COLLATE extras.phone_book;
+CREATE VIEW login_tables AS SELECT relname FROM pg_class
+  WHERE relnamespace = 'extras'::regnamespace OR oid = ANY ('{logins}'::regclass[]) OR reltype = 'address'::regtype;
+CREATE VIEW a_parsed AS SELECT r.id FROM json_populate_record(NULL::writers, '{}') r;

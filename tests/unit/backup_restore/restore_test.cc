@@ -83,7 +83,7 @@ class Cluster {
             .noted_every = 1ms,
             .check_table = [this](const runtime::Context& context, sql::CatalogTxn& catalog,
                                   const sql::TablePtr& table) -> Status {
-              RETURN_IF_ERROR(CheckIndexes(context, *db_, *functions_, catalog, table));
+              RETURN_IF_ERROR(CheckIndexes(context, *db_, *functions_, nullptr, catalog, table));
               return CheckForeignKeys(context, *db_, catalog, table);
             }};
   }

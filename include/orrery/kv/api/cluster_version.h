@@ -31,11 +31,12 @@ enum class Feature : uint32_t {
   kDefinitionIds = 11,  // stored definitions refer to columns and attributes by id (docs/design/definitions.md)
   kViewDefaults = 11,   // defaults of the columns of views
   kDepartures = 12,     // versions record which rows have left their key (storage/mvcc/departure.h)
+  kObjectIds = 13,      // definitions identify collations, row types and extensions (sql/types/stored_objects.h)
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 12;
+inline constexpr uint32_t kNewestClusterVersion = 13;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }

@@ -38,6 +38,7 @@ enum class PlantedBug : uint8_t {
   kAcknowledgesProposals, // B39, T15: a write is acknowledged when it is proposed
   kPlainBufferedPuts,     // B44: a write that waited for the commit trusts in a lock that may be lost
   kComparesValues,        // T33: such a write checks that the value is the same, and not the version
+  kIgnoresLostLocks,      // T35: a commit does not depend on the session's advisory locks
   kOverwritesNewer,       // T24: a write under a lock that was lost does not ask for a version newer than what was seen
   kKeyShareLocksNothing,  // T23: what FOR KEY SHARE has read may be deleted
   kForgetsConfirmation,   // T23: a commit trusts in what was locked in memory for a foreign key

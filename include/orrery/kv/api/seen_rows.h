@@ -16,6 +16,10 @@ inline constexpr uint8_t kReadRowOnly = 4;
 // With LockDurability::kConfirmed, of a transaction that commits next. The answer may be an empty value for which
 // nobody was asked: the commit alone looks then, and fails with a TxnRetryError if there is none. Never sent.
 inline constexpr uint8_t kTakenForGranted = 5;
+// The lookup before an insertion. It waits for the transactions that write the key, but not for those that have only
+// locked it, and it locks the key only if there is no value. With LockStrength::kShared it locks nothing. (A
+// leaseholder that does not know this value takes the lock in any case.)
+inline constexpr uint8_t kLockIfAbsent = 6;
 
 // Of can_forward_read: the statement has read nothing, and might as well have begun now. Also a plain scan may be moved
 // up then. (An older release takes it for 1.)

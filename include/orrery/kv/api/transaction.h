@@ -14,6 +14,9 @@
 
 namespace orrery::kv {
 
+// T22: other transactions may abort one whose record has had no heartbeat for this long.
+inline constexpr Duration kAbandonedAfter = 5s;
+
 using storage::TxnMeta;  // id, epoch, sequence, write timestamp, anchor key, isolation, priority
 using storage::SequenceRange;
 using storage::TxnStatus;

@@ -138,6 +138,10 @@ class Txn {
   // before the keys are locked again: the first try may still be on its way.
   virtual Status GiveBack(const runtime::Context& context, const std::vector<TakenLock>& locks) = 0;
 
+  // T35: returns a timestamp some seconds ahead, before which no other transaction can get this one's replicated locks.
+  // TxnRetryError if they are lost, or cannot be confirmed.
+  virtual StatusOr<Timestamp> ConfirmLocks(const runtime::Context&) { return Timestamp::Max(); }
+
   // A view of a statement that begins now (BeginStatement included).
   virtual StatusOr<ReadView> OpenView(const runtime::Context& context) = 0;
   // A view of what is committed by now, at every isolation level, and of the transaction's own writes, which go out

@@ -59,6 +59,7 @@ struct LatchSpan {
 struct LockSpan {
   SpanRef span;
   LockStrength strength = LockStrength::kNone;
+  bool inserts = false;  // it has no effect if the key exists, so it waits only for the key's writers
 };
 
 struct AdmissionSpec {

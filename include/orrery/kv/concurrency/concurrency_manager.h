@@ -86,8 +86,8 @@ class ConcurrencyManager {
   }
 
   // T33: whether `txn` has lost the lock that it took at `locked_at`, and another may have held the key since.
-  bool WasLostToAnother(const TxnMeta& txn, std::string_view key, Timestamp locked_at) const {
-    return granted_.MayInclude(key, locked_at) && !locks_.IsHeldBy(txn, key);
+  bool WasLostToAnother(const TxnMeta& txn, std::string_view key, LockStrength strength, Timestamp locked_at) const {
+    return granted_.MayInclude(key, strength, locked_at) && !locks_.IsHeldBy(txn, key);
   }
 
   // A plain read that was told to proceed may read later than it came to: at spec().read_ts, which is moved up to

@@ -10,6 +10,7 @@
 
 #include "orrery/base/hash.h"
 #include "orrery/base/timestamp.h"
+#include "orrery/storage/mvcc/txn_meta.h"
 
 namespace orrery::kv {
 
@@ -17,19 +18,25 @@ class GrantedLocks {
  public:
   void BeginLease(Timestamp previous_lease_start) {
     keys_.reset();
+    key_shared_.reset();
     previous_lease_start_ = previous_lease_start;
   }
-  void Add(std::string_view key) { keys_.set(Hash64(key) % kBits); }
+  void Add(std::string_view key, storage::LockStrength strength) {
+    (strength == storage::LockStrength::kKeyShared ? key_shared_ : keys_).set(Hash64(key) % kBits);
+  }
   // Whether the key may have been locked since a lock taken at `locked_at` was lost. What was granted under a lease
   // between that lock's and this one is unknown.
-  bool MayInclude(std::string_view key, Timestamp locked_at) const {
-    return locked_at < previous_lease_start_ || keys_.test(Hash64(key) % kBits);
+  bool MayInclude(std::string_view key, storage::LockStrength lost, Timestamp locked_at) const {
+    const size_t bit = Hash64(key) % kBits;
+    return locked_at < previous_lease_start_ || keys_.test(bit) ||
+           (storage::Conflicts(lost, storage::LockStrength::kKeyShared) && key_shared_.test(bit));
   }
 
  private:
   static constexpr size_t kBits = 1024;
 
   std::bitset<kBits> keys_;
+  std::bitset<kBits> key_shared_;  // FOR KEY SHARE, which is compatible with most updates
   Timestamp previous_lease_start_;
 };
 

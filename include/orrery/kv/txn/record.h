@@ -28,7 +28,6 @@
 namespace orrery::kv {
 
 inline constexpr Duration kHeartbeatInterval = 1s;
-inline constexpr Duration kAbandonedAfter = 5s;
 
 // What happens to the record on disk.
 struct RecordChange {

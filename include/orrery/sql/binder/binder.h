@@ -33,6 +33,7 @@ struct BinderOptions {
   bool row_security = true;  // the setting; off: 42501 where rows would be hidden
   uint32_t collation = 0;    // of the database (collation.h); 0: bytes, and Unicode's letters
   StatisticsBook* statistics = nullptr;  // null: none are known
+  const ResolvedNames* resolved = nullptr;  // of an earlier binding of the same prepared statement
 };
 
 // How far a schema change has come. ALTER TABLE is bound in steps, PostgreSQL's passes, each against the table as those

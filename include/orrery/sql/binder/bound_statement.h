@@ -2,6 +2,7 @@
 // optimizer (queries and data changes), the catalog (schema changes) and the session (the rest).
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -195,6 +196,13 @@ using BoundNodeVariant =
                  BoundUtility>;
 using BoundNode = OutOfLine<BoundNodeVariant>;
 
+// What the names of user-defined types and of enum labels in a statement meant. A prepared statement keeps these
+// meanings when it is bound again after a rename.
+struct ResolvedNames {
+  std::map<std::string, Oid> types;
+  std::map<std::pair<Oid, std::string>, Datum> literals;
+};
+
 struct BoundStatement {
   BoundNode node;
   std::vector<Type> parameter_types;          // final: none is unknown
@@ -205,6 +213,7 @@ struct BoundStatement {
   std::optional<RoleId> made_for;
   // It has to do with types that users make: its plan is for Access as it is now.
   bool names_types = false;
+  ResolvedNames resolved;
   // False if its plan depends on more than text, types and `uses` (settings folded in): do not cache it.
   bool cacheable = true;
   std::string_view command;        // "SELECT", "INSERT": how the command tag begins

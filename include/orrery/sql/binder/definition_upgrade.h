@@ -1,4 +1,4 @@
-// Converts the definitions that were stored before cluster version 11 to references by id (docs/design/definitions.md).
+// Converts the definitions that were stored before cluster version 13 to references by id (docs/design/definitions.md).
 // A definition that no longer binds stays as it is. Holds no state between calls.
 #pragma once
 

@@ -136,6 +136,10 @@ class CatalogTxn : public CatalogReader {
                                        Privileges /*any*/) {
     return UnsupportedError("LOCK TABLE");
   }
+  // The same for a relation that a view reads, with the privileges of `role`. Null unless it is a table or a view.
+  virtual StatusOr<TablePtr> LockTableById(const runtime::Context&, DescriptorId, RoleId /*role*/, Privileges /*any*/) {
+    return UnsupportedError("LOCK TABLE");
+  }
   // PREPARE TRANSACTION: the tables that it has used stay as they are until it ends, whatever becomes of this node. After
   // that the commit has no deadline. Precondition: SetTxn.
   virtual Status HoldTablesForGood(const runtime::Context&) { return UnsupportedError("PREPARE TRANSACTION"); }

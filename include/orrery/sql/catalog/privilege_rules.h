@@ -97,6 +97,8 @@ struct GrantChange {
   bool cascade = false;  // what the grantee has granted goes too; else that is 2BP01
 };
 Status ChangeGrants(std::vector<Grant>& grants, RoleId owner, const GrantChange& change);
+// DROP OWNED: removes what the role was granted and what it has passed on, recursively.
+void RemoveRole(std::vector<Grant>& grants, RoleId owner, RoleId role);
 // ALTER … OWNER TO: what the old owner had and gave is the new one's.
 void ChangeOwner(std::vector<Grant>& grants, RoleId from, RoleId to);
 

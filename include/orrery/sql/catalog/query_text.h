@@ -33,6 +33,8 @@ struct QueryStyle {
   std::vector<std::string> columns = {};  // what the results are called; empty: as the query says
   // The name of a relation by id; its schema is empty where nobody needs it.
   std::function<std::optional<ParsedTableName>(DescriptorId)> relation = nullptr;
+  // Whether the operators of an extension need no schema.
+  std::function<bool(std::string_view extension)> is_visible = nullptr;
 };
 std::string QueryText(const ParsedSelect& query, const QueryStyle& style);
 std::string ExpressionText(const ParsedExpr& expression, const QueryStyle& style);

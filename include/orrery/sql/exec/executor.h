@@ -18,6 +18,7 @@
 #include "orrery/kv/client/loader.h"
 #include "orrery/runtime/context.h"
 #include "orrery/sql/catalog/virtual_table.h"
+#include "orrery/sql/exec/key_moves.h"
 #include "orrery/sql/exec/memory.h"
 #include "orrery/sql/exec/result.h"
 #include "orrery/sql/optimizer/physical_plan.h"
@@ -69,6 +70,7 @@ struct ExecEnv {
   const bool* keeps_open = nullptr;
   // A commit with the last write has to come before the holds on these end (T28). Null: none are held.
   const CatalogTxn* held_tables = nullptr;
+  KeyMoves* key_moves = nullptr;  // null: the transaction has no cursor
   Traffic* traffic = nullptr;  // not null: all that is read and written is counted here
 };
 

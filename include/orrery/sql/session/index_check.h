@@ -12,8 +12,9 @@ namespace orrery::sql {
 
 // Each index has exactly the entries that the rows say. DataLoss names the first fault. `table` need not be committed:
 // `catalog` is of the transaction that makes it.
+// Definitions are resolved in the table's database, whose extensions are added to `functions`.
 Status CheckIndexes(const runtime::Context& context, kv::Database& database, const FunctionCatalog& functions,
-                    CatalogReader& catalog, const TablePtr& table);
+                    const TimeZoneDatabase* time_zones, CatalogTxn& catalog, const TablePtr& table);
 // Each row has the parents that it needs: 23503 names the first that has not. Keys that are NOT VALID are passed by,
 // and those whose columns have another type than the parent's.
 Status CheckForeignKeys(const runtime::Context& context, kv::Database& database, CatalogReader& catalog,

@@ -31,6 +31,7 @@ class AdvisoryLocks {
   virtual StatusOr<bool> Unlock(const AdvisoryKey& key, AdvisoryMode mode) = 0;
   // All but those that end with the transaction.
   virtual Status UnlockAll() = 0;
+  virtual bool HoldsAny() const = 0;
 };
 
 }  // namespace orrery::sql

@@ -45,6 +45,8 @@ class CatalogInfo {
     ASSIGN_OR_RETURN(const bool is_table, IsTable(relation));
     return is_table ? 28 : 0;
   }
+  // A stored expression with names in place of ids.
+  virtual StatusOr<std::string> WithNames(std::string_view sql) = 0;
   // The CREATE RULE that stands for a view in pg_rewrite.
   virtual Text RuleDefinition(Oid /*rule*/, Style) { return std::optional<std::string>(); }
   // "column id of table t": pg_describe_object(). `class_oid`: of the catalog that has the object.

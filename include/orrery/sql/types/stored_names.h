@@ -39,6 +39,10 @@ std::string StoredRowText(Oid type, const Datum& value);
 // Attributes that were added since are NULL. Constraints of domains are not checked. 22P02 for other text.
 StatusOr<Datum> ParseStoredRow(Oid type, std::string_view text, const FormatContext& context);
 
+// A default or generation expression that was written as ROW(…) without a cast is stored with this prefix.
+inline constexpr std::string_view kUncastRow = "/*row*/";
+inline bool IsUncastRow(std::string_view sql) { return sql.starts_with(kUncastRow); }
+
 // The text with attributes by their present names, and rows and constants as users write them. Types stay by id.
 std::string WithAttributeNames(std::string_view sql);
 

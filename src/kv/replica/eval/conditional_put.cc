@@ -6,7 +6,19 @@ namespace {
 // A lock in memory ends early only with a lease, or when its transaction has to go on under a new id (T16).
 bool HasLostLock(const Evaluation& e, const ConditionalPutRequest& request) {
   if (request.locked_at > std::max(e.view.lease_start, e.txn->min_ts)) return false;  // nearly always
-  return e.view.was_lost_to_another && e.view.was_lost_to_another(request.key, request.locked_at);
+  return e.view.was_lost_to_another && e.view.was_lost_to_another(request.key, IntentOf(request), request.locked_at);
+}
+
+// An insertion of an existing key fails without waiting for the transactions that have only locked it.
+Status FailIfPresent(const Evaluation& e, const std::string& key, const Status& conflict) {
+  auto options = e.ReadOptions();
+  options.strength = LockStrength::kExclusive;
+  options.newest = e.takes_newest();
+  options.ignores_locks = true;
+  auto found = storage::MvccGet(e.reader, key, e.read_ts, options);
+  if (!found.ok()) return TellIfTaken(e, key, found.status());
+  if (!*found || (*found)->is_deletion) return conflict;
+  return ToStatus(KvError{ConditionFailedError{key, std::move((*found)->value)}, std::nullopt});
 }
 
 }  // namespace
@@ -37,6 +49,9 @@ StatusOr<Response> Evaluate(Evaluation& e, const ConditionalPutRequest& request)
       return ToStatus(KvError{ConditionFailedError{request.key, failed->actual}, std::nullopt});
     }
     const bool inserts = !request.expected && request.deletes == 0;
+    if (inserts && e.txn != nullptr && result.status().payload<storage::LockConflictError>() != nullptr) {
+      return FailIfPresent(e, request.key, result.status());
+    }
     return inserts ? TellIfTaken(e, request.key, result.status()) : result.status();
   }
   e.NoteWritten(*result, request.key, IntentOf(request));

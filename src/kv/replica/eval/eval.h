@@ -73,7 +73,7 @@ struct RangeView {
   bool records_departures = false;    // Feature::kDepartures
   Timestamp lease_start;
   // ConcurrencyManager::WasLostToAnother, of the evaluating transaction. Null: never.
-  std::function<bool(std::string_view key, Timestamp locked_at)> was_lost_to_another;
+  std::function<bool(std::string_view key, LockStrength strength, Timestamp locked_at)> was_lost_to_another;
 };
 
 // One evaluation of a batch; results are added to it by the commands.

@@ -62,9 +62,11 @@ StatusOr<Response> Evaluate(Evaluation& e, const GetRequest& request) {
   const bool locks = options.strength != LockStrength::kNone;
   const bool only_seen = locks && WantsSeenRow(request);
   const bool may_leave = locks && MayLeaveUnlocked(request);
+  const bool only_absent = request.must_exist == kLockIfAbsent;
+  options.ignores_locks = only_absent;
   // Who has read nothing yet moves its snapshot instead.
-  options.newest =
-      may_leave ? e.takes_newest() : (e.takes_newest() && e.header.can_forward_read == 0) || request.must_exist != 0;
+  const bool needs_newest = request.must_exist != 0 && !only_absent;
+  options.newest = may_leave ? e.takes_newest() : (e.takes_newest() && e.header.can_forward_read == 0) || needs_newest;
   if (e.header.wait == WaitPolicy::kSkip && locks) {
     ASSIGN_OR_RETURN(const bool held, IsHeldByOthers(e, request));
     if (held) return Response(GetResponse{});
@@ -92,7 +94,7 @@ StatusOr<Response> Evaluate(Evaluation& e, const GetRequest& request) {
   if (request.must_exist == 1 && !value) {
     return ToStatus(KvError{ConditionFailedError{request.key, std::nullopt}, std::nullopt});
   }
-  if (locks) {
+  if (locks && !(only_absent && (value || request.lock == LockStrength::kShared))) {
     if (request.durability == LockDurability::kReplicated) {
       RETURN_IF_ERROR(storage::MvccAcquireLock(e.overlay, request.key, request.lock, *e.txn, &e.stats));
     }

@@ -171,8 +171,6 @@ Status IndexBinder::IncludeColumns(std::span<const std::string> names, const Tab
 StatusOr<IndexDescriptor> IndexBinder::UniqueIndex(const ParsedConstraint& constraint, const TableDescriptor& table,
                                                    KeyOf of) {
   const bool deferrable = constraint.foreign_key.deferrable;
-  if (deferrable && constraint.nulls_not_distinct)
-    return context_.At(UnsupportedError("UNIQUE NULLS NOT DISTINCT … DEFERRABLE"), constraint.position);
   const bool is_primary = constraint.kind == ParsedConstraint::Kind::kPrimaryKey;
   IndexDescriptor index{.name = constraint.name,
                         .unique = !deferrable,

@@ -3,6 +3,7 @@
 
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/type_names.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
 #include "sql/binder/ddl/ddl_binder.h"
@@ -23,10 +24,31 @@ SequenceOptions OptionsOfSequence(const SequenceDescriptor& s) {
   return out;
 }
 
+TablePtr TableOfAttributes(const TypeDescriptor& type) {
+  TableDescriptor table;
+  table.id = type.relation;
+  table.name = type.name;
+  for (const TypeAttribute& attribute : type.attributes) {
+    const uint32_t id = table.next_column_id++;
+    if (!attribute.dropped)
+      table.columns.push_back({.id = id, .name = attribute.name, .type = attribute.type, .typmod = attribute.typmod});
+  }
+  return MakeTable(std::move(table), "");
+}
+
 }  // namespace
 
 StatusOr<TablePtr> DdlBinder::LikeTable(const ParsedLike& like) {
-  ASSIGN_OR_RETURN(TablePtr table, catalog_.FindTable(like.table));
+  auto found = catalog_.FindTable(like.table);
+  if (found.status().sqlstate() == "42P01") {
+    ParsedTypeName name;
+    name.names = {like.table.schema, like.table.name};
+    ASSIGN_OR_RETURN(const Oid oid, catalog_.MadeType(name));
+    ASSIGN_OR_RETURN(const AccessPtr access, context_.options().catalog.FindAccess(context_.runtime_context()));
+    const TypeDescriptor* const type = access->FindType(DescriptorId(oid));
+    if (type != nullptr && type->kind == UserTypeKind::kComposite) return TableOfAttributes(*type);
+  }
+  ASSIGN_OR_RETURN(TablePtr table, std::move(found));
   if (table->is_sequence()) {
     return context_.Error("42809", "relation \"" + table->name() + "\" is invalid in LIKE clause", like.table.position)
         .WithDetail("This operation is not supported for sequences.");

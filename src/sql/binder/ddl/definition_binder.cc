@@ -10,6 +10,7 @@
 #include "orrery/sql/catalog/column_tuning.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/stored_names.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
 #include "sql/binder/ddl/sequence_binder.h"
@@ -73,7 +74,7 @@ StatusOr<std::string> DefinitionBinder::DefaultSql(const ParsedExprPtr& expr, co
   nothing.clause = "DEFAULT expressions";
   if (expr->kind == ParsedExpr::Kind::kColumn)
     return context_.Error("0A000", "cannot use column reference in DEFAULT expression", expr->position);
-  ASSIGN_OR_RETURN(ExprPtr bound, expressions_.Bind(*expr, nothing));
+  ASSIGN_OR_RETURN(ExprPtr bound, expressions_.BindAs(*expr, nothing, column.full_type(), CastContext::kAssignment));
   if (bound->type.oid != oid::kUnknown &&
       !CanCast(context_.options().functions, bound->type.oid, column.type, CastContext::kAssignment))
     return context_
@@ -86,6 +87,8 @@ StatusOr<std::string> DefinitionBinder::DefaultSql(const ParsedExprPtr& expr, co
   if (!IsConstant(*bound)) {
     if (HasSubquery(*bound))
       return context_.Error("0A000", "cannot use subquery in DEFAULT expression", expr->position);
+    if (expr->kind == ParsedExpr::Kind::kRow && HoldsComposite(bound->type.oid))
+      return std::string(kUncastRow) + StoredSql(bound);
     const std::function<ExprPtr(const ExprPtr&)> stored = [&](const ExprPtr& e) {
       return WithStoredType(MapChildren(e, stored));
     };
@@ -114,7 +117,8 @@ StatusOr<std::string> DefinitionBinder::CheckSql(const ParsedExpr& expr, const T
 Status DefinitionBinder::Generate(const ParsedExpr& expr, const TableDescriptor& table, ColumnDescriptor& column) {
   const Unplaced unplaced(*this);
   ASSIGN_OR_RETURN(const ExprPtr bound,
-                   RowExpression(expr, table, {"column generation expressions", "column generation expression"}));
+                   RowExpression(expr, table, {"column generation expressions", "column generation expression"},
+                                 column.full_type()));
   if (VolatilityOf(*bound) != Volatility::kImmutable)
     return context_.Error("42P17", "generation expression is not immutable");
   const std::string sql = StoredSql(bound);
@@ -136,11 +140,13 @@ Status DefinitionBinder::Generate(const ParsedExpr& expr, const TableDescriptor&
   }
   ASSIGN_OR_RETURN(const ExprPtr value, coercer_.Coerce(bound, {column.type}, CastContext::kAssignment));
   column.default_sql = StoredSql(value);
+  if (expr.kind == ParsedExpr::Kind::kRow && HoldsComposite(bound->type.oid))
+    column.default_sql = std::string(kUncastRow) + sql;
   return OkStatus();
 }
 
 StatusOr<ExprPtr> DefinitionBinder::RowExpression(const ParsedExpr& expr, const TableDescriptor& table,
-                                                  const StoredKind& kind) {
+                                                  const StoredKind& kind, Type target) {
   Scope scope;
   scope.clause = kind.clause;
   scope.tables.push_back({table.name, "", table.name, nullptr});
@@ -148,7 +154,7 @@ StatusOr<ExprPtr> DefinitionBinder::RowExpression(const ParsedExpr& expr, const 
     if (!column.hidden)
       scope.columns.push_back(
           {.table = table.name, .name = column.name, .id = context_.NewColumn(), .type = column.full_type()});
-  ASSIGN_OR_RETURN(ExprPtr bound, expressions_.Bind(expr, scope));
+  ASSIGN_OR_RETURN(ExprPtr bound, expressions_.BindAs(expr, scope, target, CastContext::kAssignment));
   if (HasSubquery(*bound))
     return context_.Error("0A000", "cannot use subquery in " + std::string(kind.name), expr.position);
   return bound;

@@ -58,7 +58,8 @@ class DefinitionBinder {
   StatusOr<std::string> CheckSql(const ParsedExpr& expr, const TableDescriptor& table);
   Status Generate(const ParsedExpr& expr, const TableDescriptor& table, ColumnDescriptor& column);
   // Binds an expression over the columns of `table`.
-  StatusOr<ExprPtr> RowExpression(const ParsedExpr& expr, const TableDescriptor& table, const StoredKind& kind);
+  StatusOr<ExprPtr> RowExpression(const ParsedExpr& expr, const TableDescriptor& table, const StoredKind& kind,
+                                  Type target = {});
   // Binds a stored condition again after the type of a column has changed.
   StatusOr<std::string> ConditionAgain(const std::string& sql, const TableDescriptor& table, const StoredKind& kind);
   Status CheckImmutable(const Expr& expr, const StoredKind& kind) const;

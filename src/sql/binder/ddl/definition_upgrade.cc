@@ -6,9 +6,11 @@
 #include <vector>
 
 #include "orrery/sql/catalog/ddl/view_commands.h"
+#include "orrery/sql/catalog/extension_users.h"
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/ddl/definition_binder.h"
 #include "sql/binder/query/query_notes.h"
@@ -31,9 +33,19 @@ bool MayNameAttributes(std::string_view sql) {
   return found;
 }
 
+bool HasObjectIds(std::string_view sql) {
+  return WithUnqualifiedObjects(WithObjectNames(sql, {.row_type = [](Oid) { return std::string(); }})) != sql;
+}
+
+// Whether the text may refer by name to a collation, a table's row type or an object of an extension.
+bool MayNameObjects(std::string_view sql, bool has_extensions) {
+  const auto has = [&](std::string_view word) { return sql.find(word) != std::string_view::npos; };
+  return (has_extensions || has(" COLLATE ") || has("_populate_record")) && !HasObjectIds(sql);
+}
+
 // Whether the text was changed. An error of the definition itself is none of the upgrade.
-StatusOr<bool> TakeUpgraded(StatusOr<std::string> upgraded, std::string& sql) {
-  if (upgraded.ok()) return std::exchange(sql, *upgraded) != *upgraded;
+StatusOr<bool> TakeUpgraded(StatusOr<std::string> upgraded, bool is_by_names, std::string& sql) {
+  if (upgraded.ok()) return (is_by_names || HasObjectIds(*upgraded)) && std::exchange(sql, *upgraded) != *upgraded;
   for (const std::string_view error_class : {"0A", "22", "3F", "42", "54", "XX000"})
     if (upgraded.status().sqlstate().starts_with(error_class)) return false;
   return upgraded.status();
@@ -73,6 +85,7 @@ StatusOr<std::string> DefinitionUpgrader::QueryById(const std::string& sql, Crea
 StatusOr<std::string> DefinitionUpgrader::ExpressionById(const std::string& sql, const TableDescriptor& table) {
   context_.mode().places = context_.mode().folds = false;
   ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(sql));
+  if (IsUncastRow(sql)) return sql;
   DefinitionBinder definitions(context_, binder_.expressions());
   ASSIGN_OR_RETURN(const ExprPtr bound,
                    definitions.RowExpression(*parsed, table, {"stored expressions", "stored expression"}));
@@ -93,16 +106,19 @@ StatusOr<std::string> DefinitionUpgrader::ExpressionById(const std::string& sql,
 StatusOr<DdlCommand> BindDefinitionUpgrade(const runtime::Context& context, const BinderOptions& options,
                                            std::span<const TablePtr> relations, std::span<const TypeDescriptor> types) {
   UpgradeDefinitionsCommand command;
+  ASSIGN_OR_RETURN(const AccessPtr access, options.catalog.FindAccess(context));
+  const bool has_extensions = ExtensionBitsOf(*access, options.catalog.database()) != 0;
   for (const TablePtr& relation : relations) {
     UpgradedRelation upgraded;
     TableDescriptor& descriptor = upgraded.view.descriptor = relation->descriptor;
     const std::vector<std::string*> definitions = DefinitionsOf(descriptor);
     for (std::string* const sql : definitions) {
       const bool is_query = sql == &descriptor.view.query_sql || IsKeptQuery(*sql);
-      if (is_query ? FormOfQuery(*sql) == QueryForm::kIds : !MayNameAttributes(*sql)) continue;
+      const bool is_by_names = is_query ? FormOfQuery(*sql) != QueryForm::kIds : MayNameAttributes(*sql);
+      if (!is_by_names && !MayNameObjects(*sql, has_extensions)) continue;
       DefinitionUpgrader binder(options, context);
       auto by_id = is_query ? binder.QueryById(*sql, upgraded.view) : binder.ExpressionById(*sql, descriptor);
-      ASSIGN_OR_RETURN(const bool is_changed, TakeUpgraded(std::move(by_id), *sql));
+      ASSIGN_OR_RETURN(const bool is_changed, TakeUpgraded(std::move(by_id), is_by_names, *sql));
       upgraded.is_changed = upgraded.is_changed || is_changed;
     }
     if (!definitions.empty()) command.relations.push_back(std::move(upgraded));
@@ -110,9 +126,10 @@ StatusOr<DdlCommand> BindDefinitionUpgrade(const runtime::Context& context, cons
   for (TypeDescriptor domain : types) {
     bool has_changes = false;
     for (std::string* const sql : DefinitionsOf(domain)) {
-      if (!MayNameAttributes(*sql)) continue;
+      const bool is_by_names = MayNameAttributes(*sql);
+      if (!is_by_names && !MayNameObjects(*sql, has_extensions)) continue;
       DefinitionUpgrader binder(options, context);
-      ASSIGN_OR_RETURN(const bool is_changed, TakeUpgraded(binder.ExpressionById(*sql, domain), *sql));
+      ASSIGN_OR_RETURN(const bool is_changed, TakeUpgraded(binder.ExpressionById(*sql, domain), is_by_names, *sql));
       has_changes = has_changes || is_changed;
     }
     if (has_changes) command.domains.push_back(std::move(domain));

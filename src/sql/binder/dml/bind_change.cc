@@ -303,15 +303,9 @@ StatusOr<BoundNode> DmlBinder::Update(const ParsedUpdate& update) {
   AssignmentBinder::AssignedRows rows;
   ASSIGN_OR_RETURN(out.set, assignments_.Assignments(update.set, *table, scope, rows));
   if (!rows.exprs.empty()) input = WithColumns(std::move(input), std::move(rows.columns), std::move(rows.exprs));
-  for (const BoundAssignment& a : out.set) {
-    if (table->MayBeReferenced(a.ordinal)) scan->lock.strength = RowLock::kUpdate;
-  }
   out.input = std::move(input);
   for (size_t i = 0; i < table->columns().size(); ++i) out.new_row.push_back(context_.NewColumn());
   ASSIGN_OR_RETURN(out.rules, rows_.RowRules(table, out.new_row, RowBinder::RowChange::kWrite));
-  for (const BoundAssignment& computed : out.rules.generated) {
-    if (table->MayBeReferenced(computed.ordinal)) scan->lock.strength = RowLock::kUpdate;
-  }
   ASSIGN_OR_RETURN(Scope after, target_.TargetRow(table, alias, out.new_row));
   after.tables = scope.tables;
   after.columns.insert(after.columns.end(), scope.columns.begin() + ptrdiff_t(own_columns), scope.columns.end());

@@ -1,6 +1,7 @@
 // ON CONFLICT: which unique indexes its target means.
 #include <algorithm>
 
+#include "orrery/sql/binder/implication.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/dml/dml_binder.h"
 #include "sql/binder/dml/target_resolver.h"
@@ -51,9 +52,7 @@ bool Matches(const Table::Index& index, const IndexExprs* exprs, const ConflictT
   for (const ExprPtr& wanted : target.expressions) {
     if (!Holds(computed, *wanted)) return false;
   }
-  std::vector<ExprPtr> predicate;
-  if (exprs != nullptr) SplitConjuncts(exprs->predicate, predicate);
-  return std::all_of(predicate.begin(), predicate.end(), [&](const ExprPtr& e) { return Holds(target.conjuncts, *e); });
+  return exprs == nullptr || !exprs->predicate || Implies(target.conjuncts, exprs->predicate);
 }
 
 }  // namespace

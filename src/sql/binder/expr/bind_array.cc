@@ -9,6 +9,7 @@
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/expr/function_resolver.h"
 #include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
 
@@ -19,7 +20,10 @@ StatusOr<ExprPtr> ExpressionBinder::ArrayExpr(const ParsedExpr& expr, const Scop
     if (wanted == oid::kInvalid)
       return context_.Error("42P18", "cannot determine type of empty array", expr.position)
           .WithHint("Explicitly cast to the desired type, for example ARRAY[]::integer[].");
-    return MakeConstant({target.oid}, Array::OfList(wanted, {}).Pack());
+    auto empty = New(Expr::Kind::kConstant, {target.oid}, -1);
+    empty->value = Array::OfList(wanted, {}).Pack();
+    empty->name = kEmptyArray;
+    return ExprPtr(std::move(empty));
   }
   auto out = New(Expr::Kind::kFunction, target, expr.position);
   out->function = &ArrayConstructor();
@@ -140,14 +144,27 @@ StatusOr<std::vector<ExprPtr>> ExpressionBinder::Fields(const std::vector<Parsed
 
 // x op ANY (array). A list that is written out, or a constant array, becomes IN or a chain of tests, which find keys.
 StatusOr<ExprPtr> ExpressionBinder::AnyArray(const ParsedExpr& expr, const Scope& scope) {
-  const bool all = expr.subquery_kind == ParsedExpr::SubqueryKind::kAll;
-  const std::string& name = expr.names.back();
   ASSIGN_OR_RETURN(ExprPtr left, Bind(*expr.args[0], scope));
   ASSIGN_OR_RETURN(ExprPtr right, Bind(*expr.args[1], scope));
+  return CompareWithArray(expr, std::move(left), std::move(right));
+}
+
+// `expr` is ANY, ALL, IN or NOT IN.
+StatusOr<ExprPtr> ExpressionBinder::CompareWithArray(const ParsedExpr& expr, ExprPtr left, ExprPtr right) {
+  const bool is_in = expr.kind == ParsedExpr::Kind::kIn;
+  const bool all = is_in ? expr.negated : expr.subquery_kind == ParsedExpr::SubqueryKind::kAll;
+  const std::string name = !is_in ? expr.names.back() : all ? "<>" : "=";
   Oid element = oid::kUnknown;
   if (right->type.oid != oid::kUnknown) element = ElementTypeOf(right->type.oid);
   if (element == oid::kInvalid)
     return context_.Error("42809", "op ANY/ALL (array) requires array on right side", expr.position);
+  const bool is_membership = context_.mode().folds && name == (all ? "<>" : "=");
+  // As IN does, whose stored form this is.
+  const bool widens = (left->type.oid == oid::kInt2 && element == oid::kInt4) ||
+                      ((left->type.oid == oid::kInt2 || left->type.oid == oid::kInt4) && element == oid::kInt8);
+  if (is_membership && widens && expr.args[1]->kind == ParsedExpr::Kind::kArray) {
+    ASSIGN_OR_RETURN(left, coercer_.Coerce(left, {element}, CastContext::kImplicit));
+  }
   auto resolved = functions_.ChooseOperator(name, left->type.oid, element);
   if (!resolved.ok()) return context_.At(resolved.status(), expr.position);
   if (resolved->result != oid::kBool)
@@ -164,7 +181,7 @@ StatusOr<ExprPtr> ExpressionBinder::AnyArray(const ParsedExpr& expr, const Scope
     for (const Datum& value : Array::Unpack(right->value).elements)
       list.push_back(MakeConstant({resolved->right}, value));
   }
-  const bool in = resolved->left == resolved->right && (all ? name == "<>" : name == "=");
+  const bool in = resolved->left == resolved->right && is_membership;
   const bool elements_only =
       std::all_of(list.begin(), list.end(), [&](const ExprPtr& e) { return e->type.oid == resolved->right; });
   if (in && !list.empty() && list.size() <= kListMax && elements_only) {

@@ -424,6 +424,39 @@ StatusOr<ExprPtr> ExpressionBinder::InArray(const ExprPtr& value, std::vector<Ex
   return expr.negated ? coercer_.Fold(MakeNot(std::move(any))) : any;
 }
 
+namespace {
+bool ReadsAnyColumn(const ExprPtr& expr) {
+  return expr->kind == Expr::Kind::kColumn || std::ranges::any_of(expr->args, ReadsAnyColumn);
+}
+}  // namespace
+
+// IN as PostgreSQL stores it: the elements that read no column form an array, and the others are compared one by one.
+StatusOr<ExprPtr> ExpressionBinder::StoredIn(const ParsedExpr& expr, const ExprPtr& value,
+                                             std::vector<ExprPtr> elements) {
+  std::vector<Oid> types{value->type.oid};
+  for (const ExprPtr& element : elements)
+    if (!ReadsAnyColumn(element)) types.push_back(element->type.oid);
+  const auto common = CommonType(context_.options().functions, types, "IN");
+  ExprPtr out;
+  if (types.size() > 2 && common.ok() && *common != oid::kRecord && ArrayTypeOf(*common) != oid::kInvalid) {
+    auto array = New(Expr::Kind::kFunction, {ArrayTypeOf(*common)}, expr.position);
+    array->function = &ArrayConstructor();
+    for (const ExprPtr& element : elements) {
+      if (ReadsAnyColumn(element)) continue;
+      ASSIGN_OR_RETURN(array->args.emplace_back(), coercer_.Coerce(element, {*common}, CastContext::kImplicit));
+    }
+    ASSIGN_OR_RETURN(out, CompareWithArray(expr, value, coercer_.Fold(std::move(array))));
+    std::erase_if(elements, std::not_fn(ReadsAnyColumn));
+  }
+  auto all = New(expr.negated ? Expr::Kind::kAnd : Expr::Kind::kOr, {oid::kBool}, expr.position);
+  if (out) all->args.push_back(std::move(out));
+  for (const ExprPtr& element : elements) {
+    ASSIGN_OR_RETURN(all->args.emplace_back(),
+                     functions_.ApplyOperator(expr.negated ? "<>" : "=", value, element, expr.position));
+  }
+  return all->args.size() == 1 ? all->args[0] : coercer_.Fold(std::move(all));
+}
+
 StatusOr<ExprPtr> ExpressionBinder::In(const ParsedExpr& expr, const Scope& scope) {
   const bool rows = expr.args[0]->kind == ParsedExpr::Kind::kRow;
   std::vector<ExprPtr> tests;
@@ -435,6 +468,9 @@ StatusOr<ExprPtr> ExpressionBinder::In(const ParsedExpr& expr, const Scope& scop
       ASSIGN_OR_RETURN(ExprPtr element, Bind(*expr.args[i], scope));
       elements.push_back(std::move(element));
     }
+    // QueryWriter adds the array of a view's varchar list.
+    const bool is_stored = !context_.mode().folds && !(context_.mode().notes && value->type.oid == oid::kVarchar);
+    if (is_stored) return StoredIn(expr, value, std::move(elements));
     // One type for all, if there is one: then it is a plain membership test.
     std::vector<Oid> types{value->type.oid};
     for (const ExprPtr& element : elements) types.push_back(element->type.oid);

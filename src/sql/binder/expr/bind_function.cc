@@ -15,6 +15,7 @@
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/ordered_set.h"
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/collation_resolver.h"
 #include "sql/binder/expr/constant_evaluation.h"
@@ -24,6 +25,7 @@
 #include "sql/binder/expr/function_resolver.h"
 #include "sql/binder/expr/missing_functions.h"
 #include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/query/query_notes.h"
 #include "sql/binder/query/same_query.h"
 #include "sql/binder/query/select_block.h"
 
@@ -110,8 +112,10 @@ std::optional<std::vector<const ParsedExpr*>> ByPosition(const ParsedExpr& call)
 
 StatusOr<ExprPtr> ExpressionBinder::Operator(const ParsedExpr& expr, const Scope& scope) {
   const std::string& name = expr.names.back();
-  if (expr.names.size() > 1 && expr.names.front() != "pg_catalog")
-    return context_.Error("3F000", "schema \"" + expr.names.front() + "\" does not exist", expr.position);
+  const std::string& schema = expr.names.front();
+  const bool is_in_schema = expr.names.size() > 1 && schema != "pg_catalog" && MarkedExtension(schema).empty();
+  if (is_in_schema && !context_.options().catalog.FindSchema(schema))
+    return context_.Error("3F000", "schema \"" + schema + "\" does not exist", expr.position);
   if (expr.args.size() == 1) {
     ASSIGN_OR_RETURN(ExprPtr arg, Bind(*expr.args[0], scope));
     return functions_.ApplyOperator(name, nullptr, std::move(arg), expr.position);
@@ -123,6 +127,14 @@ StatusOr<ExprPtr> ExpressionBinder::Operator(const ParsedExpr& expr, const Scope
     return CompareRowWithSubquery(expr, scope);
   ASSIGN_OR_RETURN(ExprPtr left, Bind(*expr.args[0], scope));
   ASSIGN_OR_RETURN(ExprPtr right, Bind(*expr.args[1], scope));
+  if (is_in_schema) {  // only extensions have operators outside pg_catalog
+    const auto chosen = functions_.ChooseOperator(name, left->type.oid, right->type.oid);
+    if (chosen.ok() && ExtensionMarkOf(chosen->op->function->oid).empty()) {
+      const std::string call =
+          FormatType({left->type.oid}) + " " + schema + "." + name + " " + FormatType({right->type.oid});
+      return context_.Error("42883", "operator does not exist: " + call, expr.position);
+    }
+  }
   return functions_.ApplyOperator(name, std::move(left), std::move(right), expr.position);
 }
 
@@ -240,6 +252,7 @@ StatusOr<ExprPtr> ExpressionBinder::Function(const ParsedExpr& expr, const Scope
   for (size_t i = 0; i < args.size(); ++i) {
     ASSIGN_OR_RETURN(args[i], coercer_.Coerce(args[i], {resolved->argument_types[i]}, CastContext::kImplicit));
   }
+  if (context_.mode().notes != nullptr) context_.mode().notes->Called(expr, resolved->function);
   if (!expr.variadic) FunctionResolver::PackVariadic(*resolved->function, args);
   if (resolved->function->kind == FunctionKind::kAggregate) {
     ASSIGN_OR_RETURN(ExprPtr value, Aggregate(expr, *resolved, std::move(args), scope));

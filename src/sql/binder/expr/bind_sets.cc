@@ -11,6 +11,7 @@
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/function_resolver.h"
 #include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/query/query_notes.h"
 
 namespace orrery::sql {
 
@@ -89,6 +90,7 @@ StatusOr<ExprPtr> FunctionResolver::RowsOf(std::string_view name, const ParsedEx
   for (size_t i = 0; i < args.size(); ++i) {
     ASSIGN_OR_RETURN(args[i], coercer_.Coerce(args[i], {resolved->argument_types[i]}, CastContext::kImplicit));
   }
+  if (context_.mode().notes != nullptr) context_.mode().notes->Called(expr, resolved->function);
   auto out = SetExpr(SetFunction::kRows, {resolved->result}, std::move(args), expr);
   out->function = resolved->function;
   context_.required().Call(*out->function);

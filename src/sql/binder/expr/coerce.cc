@@ -36,6 +36,16 @@ bool MeansNow(Oid type, std::string_view text) {
 // Of an object, which may mean another one tomorrow; its number does not.
 bool IsName(std::string_view text) { return text.find_first_not_of("0123456789") != std::string_view::npos; }
 
+// The literal of a prepared statement keeps its value when labels are renamed. Such a plan cannot be shared.
+void KeepLabels(BindContext& context, const std::pair<Oid, std::string>& literal, StatusOr<Datum>& value) {
+  const ResolvedNames* const earlier = context.options().resolved;
+  if (earlier != nullptr && earlier->literals.contains(literal)) {
+    value = earlier->literals.at(literal);
+    context.MarkUncacheable();
+  }
+  if (value.ok()) context.resolved().literals[literal] = value->Owned();
+}
+
 }  // namespace
 
 namespace {
@@ -98,6 +108,7 @@ StatusOr<ExprPtr> TypeCoercer::CoerceUnknown(const ExprPtr& expr, Type target, C
     auto value = target.oid == oid::kUnknown || target.oid == oid::kAny
                      ? StatusOr<Datum>(expr->value)
                      : ParseText(read_as, text, context_.options().format);
+    if (FindEnum(scalar) != nullptr) KeepLabels(context_, {target.oid, std::string(text)}, value);
     if (!value.ok()) return context_.At(value.status(), expr->position);
     out->value = value->Owned();
   }

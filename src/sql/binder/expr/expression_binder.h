@@ -122,6 +122,8 @@ class ExpressionBinder {
   StatusOr<ExprPtr> ArrayExpr(const ParsedExpr& expr, const Scope& scope, Type target);
   StatusOr<ExprPtr> ArrayIndex(const ParsedExpr& subscript, const Scope& scope);
   StatusOr<ExprPtr> SubscriptExpr(const ParsedExpr& expr, const Scope& scope);
+  StatusOr<ExprPtr> CompareWithArray(const ParsedExpr& expr, ExprPtr left, ExprPtr right);
+  StatusOr<ExprPtr> StoredIn(const ParsedExpr& expr, const ExprPtr& value, std::vector<ExprPtr> elements);
   StatusOr<ExprPtr> AnyArray(const ParsedExpr& expr, const Scope& scope);
 
   // bind_subscripts.cc

@@ -9,6 +9,7 @@
 
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/extensions.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
 #include "sql/binder/expr/constant_evaluation.h"
@@ -125,6 +126,7 @@ void FunctionResolver::PackVariadic(const sql::Function& function, std::vector<E
 // type(value) is a cast unless a function of that name takes exactly that argument (PostgreSQL documentation, section
 // 10.3). A cast that needs a function yields to functions that the argument can be converted for. Null if not a cast.
 StatusOr<ExprPtr> FunctionResolver::FunctionStyleCast(const ParsedExpr& expr, const ExprPtr& value) {
+  if (!MarkedExtension(expr.names[0]).empty()) return ExprPtr();
   const std::string& name = expr.names.back();
   const auto overloads = Overloads(name);
   const TypeInfo* type = expr.names.size() == 1 || expr.names[0] == "pg_catalog" ? FindTypeByName(name) : nullptr;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/stored_names.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
@@ -16,8 +17,8 @@
 namespace orrery::sql {
 
 // json_populate_record(NULL::t, …) with t a table: the same as json_to_record(…) with its columns.
-StatusOr<std::vector<RowColumn>> QueryBinder::PopulatedTable(const ParsedExpr& call) {
-  std::vector<RowColumn> out;
+StatusOr<TablePtr> QueryBinder::PopulatedTable(const ParsedExpr& call) {
+  TablePtr out;
   const bool is_populate =
       call.kind == ParsedExpr::Kind::kFunction && call.names.back().find("_populate_record") != std::string::npos;
   if (!is_populate || call.args.size() < 2 || call.args[0]->kind != ParsedExpr::Kind::kCast ||
@@ -26,12 +27,12 @@ StatusOr<std::vector<RowColumn>> QueryBinder::PopulatedTable(const ParsedExpr& c
   const std::vector<std::string>& type = call.args[0]->type.names;
   const std::string schema = type.size() > 1 ? type[type.size() - 2] : "";
   if (schema == "pg_catalog" || FindTypeByName(type.back())) return out;
-  ASSIGN_OR_RETURN(const Oid made, catalog_.MadeType(call.args[0]->type));
-  if (made != oid::kInvalid) return out;
-  ASSIGN_OR_RETURN(const TablePtr table,
-                   catalog_.FindTable({.schema = schema, .name = type.back(), .position = call.position}));
-  for (const ColumnDescriptor& column : table->columns())
-    if (!column.hidden) out.push_back({column.name, column.full_type()});
+  if (schema != kRelationsById) {
+    ASSIGN_OR_RETURN(const Oid made, catalog_.MadeType(call.args[0]->type));
+    if (made != oid::kInvalid) return out;
+  }
+  ASSIGN_OR_RETURN(out, catalog_.FindTable({.schema = schema, .name = type.back(), .position = call.position}));
+  if (context_.mode().notes) context_.mode().notes->RowType(call.args[0]->type, *out);
   return out;
 }
 
@@ -173,10 +174,21 @@ RelationPtr QueryBinder::WithFieldsApart(RelationPtr relation, const std::vector
 }
 
 // The names of a function's columns, and which of them are attributes.
-void QueryBinder::NoteColumns(const ParsedFrom& item, const Relation& rows, size_t first, const Scope& scope) {
+void QueryBinder::NoteColumns(const ParsedFrom& item, const Relation& rows, const Table* row_type, size_t first,
+                              Scope& scope) {
   std::vector<std::string> names, attributes;
   for (size_t i = first; i < scope.columns.size(); ++i) names.push_back(scope.columns[i].name);
   for (const ExprPtr& expr : rows.exprs) attributes.push_back(StoredAttribute(*expr));
+  if (row_type != nullptr) {  // the query depends on those of the table's columns that it reads
+    attributes.clear();
+    for (const ColumnDescriptor& column : row_type->columns()) {
+      if (column.hidden) continue;
+      ScopeColumn& output = scope.columns[first + attributes.size()];
+      output.table_oid = Oid(row_type->id().value());
+      output.number = uint16_t(column.id);
+      attributes.push_back(PartName({output.table_oid, column.id}));
+    }
+  }
   context_.mode().notes->Columns(item, scope.tables.back().alias, std::move(names));
   context_.mode().notes->Attributes(item, std::move(attributes));
 }
@@ -188,11 +200,16 @@ StatusOr<RelationPtr> QueryBinder::FromFunction(const ParsedFrom& item, Scope& s
   relation->with_ordinality = item.with_ordinality;
   scope.Enter("functions in FROM");
   std::vector<bool> is_whole;
+  TablePtr row_type;
   for (size_t i = 0; i < item.functions.size(); ++i) {
     const ParsedExpr& call = *item.functions[i];
-    ASSIGN_OR_RETURN(std::vector<RowColumn> defined, PopulatedTable(call));
+    ASSIGN_OR_RETURN(const TablePtr populated, PopulatedTable(call));
+    std::vector<RowColumn> defined;
     std::vector<ExprPtr> values;
-    if (!defined.empty()) {
+    if (populated) {
+      for (const ColumnDescriptor& column : populated->columns())
+        if (!column.hidden) defined.push_back({column.name, column.full_type()});
+      if (item.functions.size() == 1 && !populated->virtual_table) row_type = populated;
       std::string name = call.names.back();
       name.replace(name.find("populate"), std::string_view("populate").size(), "to");
       ASSIGN_OR_RETURN(ExprPtr json, expressions_.Bind(*call.args[1], scope));
@@ -234,7 +251,7 @@ StatusOr<RelationPtr> QueryBinder::FromFunction(const ParsedFrom& item, Scope& s
   for (const RelationColumn& column : relation->columns) output.result.push_back({column.name, column.type, 0, 0});
   const size_t first = scope.columns.size();
   RETURN_IF_ERROR(AddOutput(output, item.alias, name, scope));
-  if (context_.mode().notes) NoteColumns(item, *relation, first, scope);
+  if (context_.mode().notes) NoteColumns(item, *relation, row_type.get(), first, scope);
   scope.tables.back().unlockable = "a function";
   scope.tables.back().is_value = is_value;
   return WithPresence(std::move(relation), scope);

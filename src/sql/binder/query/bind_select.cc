@@ -290,6 +290,8 @@ Status QueryBinder::GroupBy(Block& block) {
     ASSIGN_OR_RETURN(expr, coercer_.KnownType(expr));
     RETURN_IF_ERROR(collations_.CheckOneCollation(*expr));
     RETURN_IF_ERROR(coercer_.CheckCompares(expr->type.oid, TypeCoercer::Needs::kEquality, item->position));
+    // A literal that a grouping set can make NULL must be the group's column, also under a set operation.
+    if (target >= 0 && !block.select.grouping_sets.empty()) block.targets[size_t(target)].expr = expr;
     items.push_back({std::move(expr), target});
   }
   block.SetGroups(std::move(items));

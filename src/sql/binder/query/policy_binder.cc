@@ -95,9 +95,16 @@ StatusOr<PolicyBinder::Conditions> PolicyBinder::Of(const TablePtr& table, std::
   // Where nothing is permitted nothing is restricted either, and nobody needs the right to read what that would.
   const auto permits = [&](const PolicyDescriptor* policy) { return !policy->restrictive && !sql_of(policy).empty(); };
   if (std::ranges::none_of(policies, permits)) return out;
+  const bool permits_all =
+      std::ranges::any_of(policies, [&](const auto* policy) { return permits(policy) && sql_of(policy) == "true"; });
   for (const PolicyDescriptor* policy : policies) {
     const std::string& sql = sql_of(policy);
     if (sql.empty()) continue;
+    if (permits_all && !policy->restrictive && sql != "true") {  // it is never evaluated, and needs no privileges
+      const Requirements::Unused unused(context_.required());
+      RETURN_IF_ERROR(Condition(sql, table, row).status());
+      continue;
+    }
     ASSIGN_OR_RETURN(ExprPtr condition, Condition(sql, table, row));
     if (policy->restrictive) out.restrictive.emplace_back(policy->name, std::move(condition));
     else any.push_back(std::move(condition));

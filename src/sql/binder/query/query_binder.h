@@ -121,12 +121,12 @@ class QueryBinder {
   StatusOr<RelationPtr> FromFunction(const ParsedFrom& item, Scope& scope);
   StatusOr<std::vector<ExprPtr>> FunctionCalls(const ParsedExpr& call, const Scope& scope);
   Status CheckDefinitions(const ParsedFrom& item) const;
-  StatusOr<std::vector<RowColumn>> PopulatedTable(const ParsedExpr& call);
+  StatusOr<TablePtr> PopulatedTable(const ParsedExpr& call);
   StatusOr<std::vector<RowColumn>> DefinedColumns(std::span<const ParsedFrom::Definition> definitions);
   Status SetColumns(const ParsedExpr& call, std::span<const RowColumn> defined, SetCall& set);
   StatusOr<RelationPtr> WithDomainsChecked(RelationPtr relation);
   RelationPtr WithFieldsApart(RelationPtr relation, const std::vector<bool>& is_whole);
-  void NoteColumns(const ParsedFrom& item, const Relation& rows, size_t first, const Scope& scope);
+  void NoteColumns(const ParsedFrom& item, const Relation& rows, const Table* row_type, size_t first, Scope& scope);
 
   // bind_view.cc
   StatusOr<RelationPtr> FromView(const ParsedFrom& item, const TablePtr& view, Scope& scope);

@@ -5,8 +5,11 @@
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/stored_names.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
@@ -53,10 +56,60 @@ Status WrapInCast(ParsedExprPtr& expr, Type type) {
 
 // A type that users make may get another name.
 void UseTypeId(Oid type, ParsedTypeName& name) {
+  for (const ExtensionType& brought : ExtensionTypes())
+    if (brought.has(type)) name.names = {ExtensionMarkOf(brought.function), std::string(brought.name)};
   const UserType* const made = FindUserType(type);
   if (made == nullptr) return;
   name.names = {std::string(kTypesByOid), std::to_string(made->info.oid)};
   name.array_dimensions = made->info.oid == type ? 0 : 1;
+}
+
+std::string MarkOf(const Function* function) { return function != nullptr ? ExtensionMarkOf(function->oid) : ""; }
+
+// The function of the first comparison that IN, BETWEEN or an operator has become.
+const Function* ComparisonIn(const Expr& bound) {
+  if (bound.function != nullptr) return bound.function;
+  if (!bound.operators.empty()) return bound.operators[0]->function;
+  return bound.args.empty() ? nullptr : ComparisonIn(*bound.args[0]);
+}
+
+// IN and BETWEEN cannot name the schema of their operators, so they are written out.
+Status SpellOutOperators(ParsedExprPtr& expr, const std::string& mark) {
+  std::vector<std::string> args;
+  for (const ParsedExprPtr& arg : expr->args) args.push_back("(" + ExpressionText(*arg, {.kept = true}) + ")");
+  const auto test = [&](const char* plain, const char* negated) {
+    return args[0] + " OPERATOR(" + QuoteIdentifier(mark) + "." + (expr->negated ? negated : plain) + ") ";
+  };
+  const auto range = [&](size_t low, size_t high) {
+    return "(" + test(">=", "<") + args[low] + (expr->negated ? " OR " : " AND ") + test("<=", ">") + args[high] + ")";
+  };
+  std::string text;
+  if (expr->kind == ExprKind::kBetween) {
+    text = range(1, 2) + (!expr->symmetric ? "" : (expr->negated ? " AND " : " OR ") + range(2, 1));
+  } else {
+    for (size_t i = 1; i < args.size(); ++i) text += (i > 1 ? ", " : "") + args[i];
+    if (args.size() > 2) text = (expr->negated ? "ALL (ARRAY[" : "ANY (ARRAY[") + text + "])";
+    text.insert(0, test("=", "<>"));
+  }
+  if (text.size() > kCopiedBytesMax) return {Code::kResourceExhausted, "54001", "statement too complex"};
+  ASSIGN_OR_RETURN(expr, ParseExpression(text));
+  return OkStatus();
+}
+
+// Identifies the expression's own collation or operator (types/stored_objects.h).
+Status UseObjectIds(ParsedExprPtr& expr, const Expr& bound) {
+  const Oid collation = bound.type.collation & ~kExplicitCollation;
+  if (expr->kind == ExprKind::kCollate && collation >= kFirstUserOid)
+    expr->names = {std::string(kCollationsByOid), std::to_string(collation)};
+  const bool is_implied = expr->kind == ExprKind::kIn || expr->kind == ExprKind::kBetween;
+  const bool is_named = expr->kind == ExprKind::kOperator || expr->kind == ExprKind::kAnyArray ||
+                        (expr->kind == ExprKind::kSubquery && !expr->args.empty());
+  if ((!is_implied && !is_named) || expr->args[0]->kind == ExprKind::kRow) return OkStatus();
+  const std::string mark = MarkOf(ComparisonIn(bound));
+  if (mark.empty()) return OkStatus();
+  if (is_implied) return SpellOutOperators(expr, mark);
+  expr->names = {mark, expr->names.back()};
+  return OkStatus();
 }
 
 bool IsStarOfValue(const ParsedExpr& expr) { return expr.kind == ExprKind::kStar && !expr.args.empty(); }
@@ -119,9 +172,17 @@ void QueryNotes::FromTable(const ParsedFrom& item, const Table& table, const std
   note.name = is_virtual ? ParsedTableName{.schema = table.schema_name, .name = table.name()}
                          : ParsedTableName{.schema = std::string(kRelationsById), .name = ToString(table.id())};
   note.alias = alias;
-  if (is_virtual) return;
-  const auto is_it = [&](const CatalogReader::Dependency& need) { return need.needed == table.id(); };
-  if (std::none_of(needs_.begin(), needs_.end(), is_it)) needs_.push_back({table.id(), {}, {}});
+  if (!is_virtual) Need(table.id());
+}
+
+void QueryNotes::Need(DescriptorId table) {
+  if (std::ranges::count(needs_, table, &CatalogReader::Dependency::needed) == 0) needs_.push_back({table, {}, {}});
+}
+
+void QueryNotes::RowType(const ParsedTypeName& name, const Table& table) {
+  if (table.virtual_table) return;
+  row_types_[&name] = table.id();
+  Need(table.id());
 }
 
 void QueryNotes::DefinedTypes(const ParsedTypeName& name, Type type) { defined_[&name] = type; }
@@ -350,6 +411,11 @@ Status QueryNotes::Parts(ParsedExpr& expr) const {
 
 Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
   const Note* const note = Find(*expr);
+  if (const auto table = row_types_.find(&expr->type); table != row_types_.end())
+    expr->type.names = {std::string(kRelationsById), ToString(table->second)};
+  if (const auto call = calls_.find(expr.get()); call != calls_.end() && expr->kind == ExprKind::kFunction) {
+    if (const std::string mark = MarkOf(call->second); !mark.empty()) expr->names = {mark, expr->names.back()};
+  }
   if (!note) return Parts(*expr);
   if (expr->kind == ExprKind::kRow && HoldsComposite(note->bound->type.oid))
     return TypedRow(expr, note->bound->type.oid);
@@ -369,6 +435,7 @@ Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
     if (is_row_cast) expr = ParsedExprPtr(std::move(expr->args[0]));
     if (const std::string attribute = StoredAttribute(*bound); expr->kind == ExprKind::kField && !attribute.empty())
       expr->text = attribute;
+    RETURN_IF_ERROR(UseObjectIds(expr, *bound));
   }
   if (expr->kind == ExprKind::kCase && !expr->args.back()) {  // PostgreSQL says what there is otherwise
     ASSIGN_OR_RETURN(expr->args.back(), ParseExpression("NULL::" + StoredTypeName({bound->type.oid, -1})));

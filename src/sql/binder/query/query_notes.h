@@ -27,6 +27,10 @@ class QueryNotes {
   // For each column of a function, the PartName of the attribute that it is, or an empty string.
   void Attributes(const ParsedFrom& item, std::vector<std::string> names) { using_[&item] = std::move(names); }
   void DefinedTypes(const ParsedTypeName& name, Type type);
+  // The name means the table's row type.
+  void RowType(const ParsedTypeName& name, const Table& table);
+  // The function that a call has resolved to.
+  void Called(const ParsedExpr& call, const Function* function) { calls_[&call] = function; }
   // The query needs the column, whether or not it says so.
   void Read(const ScopeColumn& column);
   // It reads the column without being grouped by it, but by its table's primary key.
@@ -53,6 +57,7 @@ class QueryNotes {
   enum class Casts : uint8_t { kShown, kHidden };
 
   static std::vector<std::string> NamesOf(const ScopeColumn& column, const Scope& scope);
+  void Need(DescriptorId table);
   void Need(uint32_t table, uint32_t column);
   const Note* Find(const ParsedExpr& expr) const;
 
@@ -79,6 +84,8 @@ class QueryNotes {
   std::unordered_map<const ParsedFrom*, std::vector<std::string>> using_;
   std::unordered_map<const ParsedSelect*, std::vector<std::string>> results_;
   std::unordered_map<const ParsedTypeName*, Type> defined_;
+  std::unordered_map<const ParsedTypeName*, DescriptorId> row_types_;
+  std::unordered_map<const ParsedExpr*, const Function*> calls_;
   std::vector<CatalogReader::Dependency> needs_;
   mutable int depth_ = 0;            // of set operations and subqueries, while they are written
   mutable size_t copied_bytes_ = 0;  // of results that are keys, too

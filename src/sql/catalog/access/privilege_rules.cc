@@ -367,6 +367,18 @@ Status ChangeGrants(std::vector<Grant>& grants, RoleId owner, const GrantChange&
   return lost != 0 ? RevokeDependents(grants, owner, change.grantee, lost, change.cascade) : OkStatus();
 }
 
+void RemoveRole(std::vector<Grant>& grants, RoleId owner, RoleId role) {
+  for (const Grant& grant : std::vector(grants)) {
+    if (grant.grantee != role && (grant.grantor != role || role == owner)) continue;
+    const GrantChange revoke{.grantee = grant.grantee,
+                             .grantor = grant.grantor,
+                             .privileges = grant.privileges,
+                             .revoke = true,
+                             .cascade = true};
+    (void)ChangeGrants(grants, owner, revoke).ok();  // it cannot fail with CASCADE
+  }
+}
+
 void ChangeOwner(std::vector<Grant>& grants, RoleId from, RoleId to) {
   std::vector<Grant> out;
   for (Grant grant : grants) {

@@ -7,12 +7,15 @@
 #include <vector>
 
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "sql/catalog/access/role_resolver.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/writers/access_writer.h"
+#include "sql/catalog/writers/dependency_locks.h"
 #include "sql/catalog/writers/schema_locks.h"
 
 namespace orrery::sql {
@@ -101,25 +104,39 @@ Status CollationDdl::Run(const CreateCollation& command) {
   return AccessWriter(ddl_).ChangeAccess([&](AccessDescriptor& after) { after.collations.push_back(std::move(made)); });
 }
 
-// Columns and indexes that are sorted by it, and views that name it.
+// Columns and indexes that are sorted by it, and definitions that name it.
 StatusOr<std::vector<Dependent>> CollationDdl::UsersOf(const CollationDescriptor& collation) {
   std::vector<Dependent> out;
   const std::string what = "collation " + collation.name;
-  const std::string words = "COLLATE " + QuoteIdentifier(collation.name);
+  const std::string words = "COLLATE " + QuoteIdentifier(collation.name) + ")";  // before cluster version 13
+  const auto names_it = [&](const std::string& sql) {
+    return NamesCollation(sql, Oid(collation.id.value())) || sql.find(words) != std::string::npos;
+  };
+  RETURN_IF_ERROR(DependencyLocks(ddl_).Exclude(collation.id));
+  for (const TypeDescriptor& domain : ddl_.schemas.Names().types())
+    for (const DomainCheck& check : domain.checks)
+      if (names_it(check.sql)) out.push_back({"constraint " + check.name, what});
   ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.LatestTables(ddl_.context));
   for (const TablePtr& table : tables) {
     const auto is_it = [&](const auto& part) { return part.collation == collation.id.value(); };
+    const auto uses_it = [&](const IndexPart& part) { return is_it(part) || names_it(part.expression_sql); };
+    const std::string relation = std::string(KindName(*table)) + " " + table->name();
     for (const ColumnDescriptor& column : table->columns())
-      if (is_it(column)) out.push_back({"column " + column.name + " of table " + table->name(), what});
+      if (is_it(column) || names_it(column.default_sql.value_or("")))
+        out.push_back({"column " + column.name + " of " + relation, what});
     for (const IndexDescriptor& index : table->descriptor.indexes)
-      if (std::any_of(index.parts.begin(), index.parts.end(), is_it)) out.push_back({"index " + index.name, what});
-    if (table->descriptor.view.query_sql.find(words) != std::string::npos)
-      out.push_back({"view " + table->name(), what});
+      if (std::ranges::any_of(index.parts, uses_it) || names_it(index.predicate_sql))
+        out.push_back({"index " + index.name, what});
+    for (const CheckDescriptor& check : table->descriptor.checks)
+      if (names_it(check.sql)) out.push_back({"constraint " + check.name + " on " + relation, what});
+    for (const PolicyDescriptor& policy : table->descriptor.policies)
+      if (names_it(policy.using_sql) || names_it(policy.with_check_sql))
+        out.push_back({"policy " + policy.name + " on " + relation, what});
+    if (names_it(table->descriptor.view.query_sql)) out.push_back({relation, what});
   }
   return out;
 }
 
-// Texts that the catalog keeps name a collation: one that is used keeps its name.
 Status CollationDdl::Run(const AlterCollation& command) {
   ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
   const auto found = FindMade(*access, command.name);
@@ -147,7 +164,8 @@ Status CollationDdl::Run(const AlterCollation& command) {
   }
   if (!command.new_name.empty()) {
     ASSIGN_OR_RETURN(const std::vector<Dependent> users, UsersOf(*found));
-    if (!users.empty()) return UnsupportedError("ALTER COLLATION … RENAME of one that is used");
+    if (!users.empty() && !ddl_.scope.catalog().has_object_ids())
+      return UnsupportedError("ALTER COLLATION … RENAME of one that is used, before cluster version 13");
     changed.name = command.new_name;
   }
   for (const CollationDescriptor& other : access->descriptor().collations) {

@@ -14,6 +14,7 @@
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/types/relation_names.h"
 #include "orrery/sql/types/stored_names.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/object_oids.h"
@@ -45,7 +46,11 @@ Status DatabaseCopy::AssignIds(const TableDescriptor& d) {
 
 // Stored expressions name sequences by their ids: nextval('16400'::regclass).
 void DatabaseCopy::RenameSequences(std::string& sql) const {
-  sql = WithRelationNames(sql, [this](Oid relation) { return std::optional(ToString(New(DescriptorId(relation)))); });
+  const auto renumber = [this](Oid type, Oid object) {
+    const bool is_copied = type == oid::kRegclass || type == oid::kRegnamespace;
+    return is_copied ? ObjectNaming::Name(ToString(New(DescriptorId(object)))) : std::nullopt;
+  };
+  sql = WithObjectNames(sql, {.constant = renumber});
 }
 
 Status DatabaseCopy::DescribeQuery(TableDescriptor& relation) const {
@@ -55,9 +60,10 @@ Status DatabaseCopy::DescribeQuery(TableDescriptor& relation) const {
     return "\"" + std::string(kRelationsById) + "\".\"" + ToString(New(id)) + "\"";
   };
   const ReplaceName new_column = [this](std::string_view name) -> std::optional<std::string> {
-    const auto part = ParsePartName(name);
+    const std::string position(name.substr(0, name.find('#')));  // of a function's column
+    const auto part = ParsePartName(name.substr(position.size()));
     if (!part || FindUserType(part->object) != nullptr) return std::nullopt;
-    return "\"" + PartName({Oid(New(DescriptorId(part->object)).value()), part->number}) + "\"";
+    return "\"" + position + PartName({Oid(New(DescriptorId(part->object)).value()), part->number}) + "\"";
   };
   for (std::string* const sql : KeptQueriesOf(relation))
     *sql = WithQuotedNames(WithQuotedNames(*sql, kRelationsById, new_relation), "", new_column);

@@ -4,9 +4,12 @@
 #include <cstdint>
 #include <utility>
 
+#include "orrery/sql/catalog/extension_users.h"
+#include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/writers/access_writer.h"
 #include "sql/catalog/writers/comment_store.h"
 #include "sql/catalog/writers/comments.h"
+#include "sql/catalog/writers/dependency_locks.h"
 
 namespace orrery::sql {
 
@@ -20,6 +23,11 @@ Status ExtensionDdl::SetExtensions(const CatalogTxn::ChangeExtensions& change) {
   RETURN_IF_ERROR(change(after.extensions, uint32_t(id.value())));
   for (const ExtensionDescriptor& extension : before->descriptor().extensions) {
     if (std::ranges::find(after.extensions, extension.id, &ExtensionDescriptor::id) != after.extensions.end()) continue;
+    // The caller has found no dependents, but another transaction may be creating one.
+    RETURN_IF_ERROR(DependencyLocks(ddl_).Exclude(DescriptorId(extension.id)));
+    ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
+    if (const std::vector<std::string> users = UsersOfExtension(extension, tables); !users.empty())
+      return StillNeeded("extension " + extension.name, {}).WithDetail(users[0]);
     RETURN_IF_ERROR(CommentStore(ddl_).ForgetComments(extension.database, [&](const CommentId& comment) {
       return comment.class_oid == kExtensionClass && comment.object.value() == extension.id;
     }));

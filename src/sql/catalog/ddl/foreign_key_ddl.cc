@@ -380,14 +380,12 @@ Status ForeignKeyDdl::DropKeysOfTables(const DropTablesCommand& command) {
   for (const TablePtr& table : tables) RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *table));
   Dependents dependents(ddl_, command.cascade);
   RETURN_IF_ERROR(dependents.AddOfRelations(tables));
-  std::vector<ReferenceDescriptor> gone;
   for (auto table = tables.rbegin(); table != tables.rend(); ++table) {  // as PostgreSQL tells of them
     for (const ReferenceDescriptor& reference : (*table)->descriptor.referenced_by) {
       if (goes(reference.child)) continue;
       ASSIGN_OR_RETURN(const TablePtr child, ddl_.lookup.LoadById(ddl_.context, reference.child));
       const ForeignKeyDescriptor* const key = child ? FindKey(child->descriptor, reference.foreign_key) : nullptr;
       if (key == nullptr) continue;
-      gone.push_back(reference);
       dependents.Add({"constraint " + key->name + " on " + ddl_.lookup.Described(ddl_.context, *child),
                       ddl_.lookup.Described(ddl_.context, **table)},
                      key->id);
@@ -398,12 +396,18 @@ Status ForeignKeyDdl::DropKeysOfTables(const DropTablesCommand& command) {
   const std::string object =
       tables.size() > 1 ? std::string(kManyObjects) : ddl_.lookup.Described(ddl_.context, *tables[0]);
   RETURN_IF_ERROR(dependents.Drop(object, ddl_.result));
-  for (const ReferenceDescriptor& reference : gone) {
-    RETURN_IF_ERROR(writer_.ChangeOther(reference.child, [&](TableDescriptor& d) {
-      std::erase_if(d.foreign_keys, [&](const ForeignKeyDescriptor& key) { return key.id == reference.foreign_key; });
-    }));
-  }
+  return DetachTables(tables);
+}
+
+Status ForeignKeyDdl::DetachTables(const std::vector<TablePtr>& tables) {
+  const auto goes = [&](DescriptorId id) { return std::ranges::count(tables, id, &Table::id) > 0; };
   for (const TablePtr& table : tables) {
+    for (const ReferenceDescriptor& reference : table->descriptor.referenced_by) {
+      if (goes(reference.child)) continue;
+      RETURN_IF_ERROR(writer_.ChangeOther(reference.child, [&](TableDescriptor& d) {
+        std::erase_if(d.foreign_keys, [&](const ForeignKeyDescriptor& key) { return key.id == reference.foreign_key; });
+      }));
+    }
     for (const ForeignKeyDescriptor& key : table->descriptor.foreign_keys) {
       if (goes(key.parent)) continue;
       RETURN_IF_ERROR(

@@ -43,6 +43,8 @@ class ForeignKeyDdl {
   Status DropReferencesToIndex(TableDescriptor& parent, DescriptorId index, const Going& going);
   Status MoveReferences(TableDescriptor& parent, DescriptorId from_index);
   Status DropKeysOfTables(const DropTablesCommand& command);
+  // Removes the foreign keys between the tables, which are about to be dropped, and all others.
+  Status DetachTables(const std::vector<TablePtr>& tables);
   StatusOr<std::vector<TableName>> TablesToTruncate(const TruncateTablesCommand& command);
 
  private:

@@ -37,8 +37,8 @@ bool HasGrantee(const std::optional<Grants>& grants, RoleId role) {
   const auto is_it = [&](const sql::Grant& grant) { return grant.grantee == role; };
   return grants && std::any_of(grants->list.begin(), grants->list.end(), is_it);
 }
-void RemoveGrantee(std::optional<Grants>& grants, RoleId role) {
-  if (grants) std::erase_if(grants->list, [&](const sql::Grant& grant) { return grant.grantee == role; });
+void RemoveGrantee(std::optional<Grants>& grants, RoleId owner, RoleId role) {
+  if (grants) RemoveRole(grants->list, owner == 0 ? kRoleOid : owner, role);
 }
 
 std::string_view NameOf(DefaultGrants::Kind kind) {
@@ -379,19 +379,19 @@ void RoleChanges::Drop(RoleId id) {
 
 void RoleChanges::DropRights(RoleId role) {
   AccessDescriptor descriptor = access_->descriptor();
-  RemoveGrantee(descriptor.database, role);
-  for (DatabaseDescriptor& database : descriptor.databases) RemoveGrantee(database.grants, role);
+  RemoveGrantee(descriptor.database, access_->FindDatabase(DescriptorId())->owner, role);
+  for (DatabaseDescriptor& database : descriptor.databases) RemoveGrantee(database.grants, database.owner, role);
   for (SchemaDescriptor& schema : descriptor.schemas)
-    if (IsHere(schema.schema)) RemoveGrantee(schema.grants, role);
+    if (IsHere(schema.schema)) RemoveGrantee(schema.grants, schema.owner, role);
   for (BuiltInGrants& built_in : descriptor.built_ins)
-    if (built_in.database == actor_.database) RemoveGrantee(built_in.grants, role);
+    if (built_in.database == actor_.database) RemoveGrantee(built_in.grants, kRoleOid, role);
   std::erase_if(descriptor.defaults, [&](const DefaultGrants& defaults) { return defaults.role == role; });
   for (DefaultGrants& defaults : descriptor.defaults)
     std::erase_if(defaults.grants.list, [&](const sql::Grant& grant) { return grant.grantee == role; });
   std::vector<TypeDescriptor> types = access_->types();
   for (TypeDescriptor& type : types) {
     if (!IsHere(type.schema) || !HasGrantee(type.grants, role)) continue;
-    RemoveGrantee(type.grants, role);
+    RemoveGrantee(type.grants, type.owner, role);
     ++type.version;
   }
   access_ = std::make_shared<const Access>(std::move(descriptor), access_->roles(), std::move(types));

@@ -31,7 +31,7 @@ std::string NewSalt(const runtime::Context& context) {
 }
 
 bool Mentions(const std::optional<Grants>& grants, RoleId role) {
-  const auto is_it = [&](const Grant& grant) { return grant.grantee == role; };
+  const auto is_it = [&](const Grant& grant) { return grant.grantee == role || grant.grantor == role; };
   return grants && std::any_of(grants->list.begin(), grants->list.end(), is_it);
 }
 
@@ -50,7 +50,7 @@ bool HasRights(const TableDescriptor& table, RoleId role) {
 
 void RemoveRights(TableDescriptor& table, RoleId role) {
   const auto remove = [&](std::optional<Grants>& grants) {
-    if (grants) std::erase_if(grants->list, [&](const Grant& grant) { return grant.grantee == role; });
+    if (grants) RemoveRole(grants->list, OwnerOf(table), role);
   };
   remove(table.grants);
   for (ColumnDescriptor& column : table.columns) remove(column.grants);
@@ -69,7 +69,8 @@ std::vector<std::string> DependentTables(const std::vector<TablePtr>& tables, Ro
     if (OwnerOf(d) == role) out.push_back("owner of " + name);
     else if (Mentions(d.grants, role)) out.push_back("privileges for " + name);
     for (const ColumnDescriptor& column : d.columns)
-      if (Mentions(column.grants, role)) out.push_back("privileges for column " + column.name + " of " + name);
+      if (OwnerOf(d) != role && Mentions(column.grants, role))
+        out.push_back("privileges for column " + column.name + " of " + name);
     for (const PolicyDescriptor& policy : d.policies)
       if (IsFor(policy, role)) out.push_back("target of policy " + policy.name + " on " + name);
   }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "sql/catalog/ddl/dependents.h"
+#include "sql/catalog/ddl/foreign_key_ddl.h"
 #include "sql/catalog/ddl/sequence_ddl.h"
 #include "sql/catalog/writers/descriptor_writer.h"
 
@@ -17,6 +18,7 @@ Status TemporaryDdl::DropTemporaries(const std::vector<DescriptorId>& relations)
     ASSIGN_OR_RETURN(TablePtr table, ddl_.lookup.LoadById(ddl_.context, id));
     if (table) found.push_back(std::move(table));
   }
+  RETURN_IF_ERROR(ForeignKeyDdl(ddl_).DetachTables(found));
   std::stable_partition(found.begin(), found.end(), [](const TablePtr& table) { return !table->is_sequence(); });
   for (const TablePtr& table : found) {
     ASSIGN_OR_RETURN(const TablePtr present, ddl_.lookup.LoadById(ddl_.context, table->id()));

@@ -20,6 +20,7 @@
 #include "sql/catalog/ddl/ddl_context.h"
 #include "sql/catalog/ddl/enum_numbers.h"
 #include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/deparse/definition_forms.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/writers/access_writer.h"
 #include "sql/catalog/writers/schema_locks.h"
@@ -67,8 +68,7 @@ Status TypeDdl::Execute(const DdlContext& ddl, const TypeCommand& command) {
 Status TypeDdl::Run() {
   RETURN_IF_ERROR(std::visit([&](const auto& action) { return Apply(action); }, command_.statement->action));
   if (!changes_) return OkStatus();
-  for (size_t i = 0; i < types_.size() && !ddl_.scope.catalog().has_definition_ids(); ++i)
-    for (std::string* const sql : DefinitionsOf(types_[i])) *sql = WithAttributeNames(*sql);
+  for (TypeDescriptor& type : types_) DefinitionForms(ddl_).Fit(type);
   return AccessWriter(ddl_).PublishAccess(*access_, access_->descriptor(), access_->roles(), std::move(types_));
 }
 

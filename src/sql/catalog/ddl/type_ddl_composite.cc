@@ -13,6 +13,7 @@
 #include "sql/catalog/ddl/dependents.h"
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/writers/dependency_locks.h"
 
 namespace orrery::sql {
 
@@ -114,6 +115,7 @@ Status TypeDdl::Apply(const AlterAttributes& action) {
       ddl_.result.notices.push_back(Skipping("00000", column + " does not exist"));
       continue;
     }
+    RETURN_IF_ERROR(DependencyLocks(ddl_).Exclude(type->id));
     const auto position = size_t(found - type->attributes.begin());
     if (command.kind == Kind::kDropColumn) {
       RETURN_IF_ERROR(

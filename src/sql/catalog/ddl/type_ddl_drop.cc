@@ -19,6 +19,7 @@
 #include "sql/catalog/records.h"
 #include "sql/catalog/writers/comment_store.h"
 #include "sql/catalog/writers/comments.h"
+#include "sql/catalog/writers/dependency_locks.h"
 #include "sql/catalog/writers/descriptor_writer.h"
 
 namespace orrery::sql {
@@ -155,12 +156,7 @@ Status TypeDdl::DropOne(const ParsedTypeName& name, const DropTypes& action, std
   if (command_.statement->is_about_domain && type->kind != UserTypeKind::kDomain)
     return {Code::kInvalidArgument, "42809", "\"" + last + "\" is not a domain"};
   if (!IsSchemaOwner(*access_, ddl_.scope.role(), type->schema)) RETURN_IF_ERROR(CheckOwner(*type));
-  // Who makes a table with such a column reads the record under a lock.
-  kv::Batch lock;
-  lock.Get(TypeKey(type->id), kv::LockStrength::kExclusive);
-  RETURN_IF_ERROR(ddl_.scope.WaitForLocks(
-      ddl_.context, [&](const runtime::Context& limited) { return ddl_.scope.txn()->Run(limited, lock); }));
-  if (ddl_.scope.txn()->isolation() == kv::IsolationLevel::kReadCommitted) ddl_.scope.txn()->BeginStatement();
+  RETURN_IF_ERROR(DependencyLocks(ddl_).Exclude(type->id));
   ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
   Users users;
   RETURN_IF_ERROR(CollectUsers(*type, tables, users));

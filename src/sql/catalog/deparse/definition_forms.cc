@@ -13,6 +13,8 @@
 #include "orrery/sql/catalog/ddl/view_commands.h"
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/stored_definitions.h"
+#include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "sql/catalog/catalog_impl.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/records.h"
@@ -75,13 +77,30 @@ RelationLookup DefinitionForms::LookupWith(const TableDescriptor& relation) cons
 }
 
 Status DefinitionForms::Fit(TableDescriptor& relation, const TableDescriptor& changed) const {
-  if (ddl_.scope.catalog().has_definition_ids()) return OkStatus();
+  if (ddl_.scope.catalog().has_object_ids()) return OkStatus();
   const RelationLookup lookup = LookupWith(changed);
+  Status status;
+  const auto row_type = [&](Oid id) -> ObjectNaming::Name {
+    const auto table = lookup({.schema = std::string(kRelationsById), .name = std::to_string(id)});
+    if (!table.ok()) status = table.status();
+    if (!table.ok() || !*table) return std::nullopt;
+    return QuoteIdentifier(ddl_.schemas.SchemaNameOf((*table)->schema)) + "." + QuoteIdentifier((*table)->name);
+  };
   for (std::string* const sql : DefinitionsOf(relation)) {
+    *sql = WithUnqualifiedObjects(WithObjectNames(*sql, {.row_type = row_type}));
+    RETURN_IF_ERROR(status);
+    if (ddl_.scope.catalog().has_definition_ids()) continue;
     ASSIGN_OR_RETURN(const std::string by_names, QueryByNames(*sql, lookup));
     *sql = WithAttributeNames(by_names);
   }
   return OkStatus();
+}
+
+void DefinitionForms::Fit(TypeDescriptor& domain) const {
+  for (std::string* const sql : DefinitionsOf(domain)) {
+    if (!ddl_.scope.catalog().has_object_ids()) *sql = WithUnqualifiedObjects(*sql);
+    if (!ddl_.scope.catalog().has_definition_ids()) *sql = WithAttributeNames(*sql);
+  }
 }
 
 Status DefinitionForms::KeepMeanings(const Table& before, TableDescriptor& after) const {
@@ -138,6 +157,7 @@ Status DefinitionForms::Run(const UpgradeDefinitionsCommand& command) {
       return {Code::kAborted, "40001", "type \"" + domain.name + "\" was changed while its definitions were converted"};
     type->default_sql = domain.default_sql;
     type->checks = domain.checks;
+    Fit(*type);
     ++type->version;
   }
   return AccessWriter(ddl_).PublishAccess(*access, access->descriptor(), access->roles(), std::move(types));

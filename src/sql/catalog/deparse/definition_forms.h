@@ -20,6 +20,7 @@ class DefinitionForms {
   Status Run(const UpgradeDefinitionsCommand& command);
   // Before cluster version 11, puts names in the place of ids. `changed`: a relation as it is about to be stored.
   Status Fit(TableDescriptor& relation, const TableDescriptor& changed) const;
+  void Fit(TypeDescriptor& domain) const;
   // Before names of the relation change or columns come and go: converts the queries that still refer to it by names,
   // those of other relations and its own, in `after`.
   Status KeepMeanings(const Table& before, TableDescriptor& after) const;

@@ -21,9 +21,9 @@ std::string NameOfColumn(const Table& table, uint32_t id) {
   return ordinal < 0 ? std::string() : QuoteIdentifier(table.columns()[size_t(ordinal)].name);
 }
 
-std::string PartText(const Table& table, const IndexPart& part, Parentheses parentheses) {
+std::string PartText(const Table& table, const IndexPart& part, Parentheses parentheses, const DefinitionNames& names) {
   if (part.column_id != 0) return NameOfColumn(table, part.column_id);
-  const std::string text = ShowExpression(part.expression_sql, parentheses);
+  const std::string text = ShowExpression(names.Apply(part.expression_sql), parentheses);
   return IsBareCall(part.expression_sql) ? text : "(" + text + ")";
 }
 
@@ -33,14 +33,17 @@ bool HasCollation(const Table& table, const IndexPart& part) {
   return part.collation == (ordinal < 0 ? part.own_collation : table.columns()[size_t(ordinal)].collation);
 }
 
-std::string PartWithOrder(const Table& table, const IndexPart& part, Parentheses parentheses) {
-  std::string text = PartText(table, part, parentheses);
-  if (const Collation* const collation = part.collation == 0 ? nullptr : FindCollation(part.collation);
-      collation != nullptr && !HasCollation(table, part))
-    text += " COLLATE " + (collation->name == "default" ? "\"default\"" : QuoteIdentifier(collation->name));
+std::string PartWithOrder(const Table& table, const IndexPart& part, Parentheses parentheses,
+                          const DefinitionNames& names) {
+  std::string text = PartText(table, part, parentheses, names);
+  if (part.collation != 0 && !HasCollation(table, part)) text += " COLLATE " + names.Collation(part.collation);
   static constexpr std::string_view kDefaults[] = {"array_ops", "jsonb_ops", "gin_hstore_ops"};  // of "gin"
   const bool is_default = std::ranges::find(kDefaults, part.operator_class) != std::end(kDefaults);
-  if (!part.operator_class.empty() && !is_default) text += " " + part.operator_class;
+  const std::string_view extension = part.operator_class == "gin_trgm_ops"        ? "pg_trgm"
+                                     : part.operator_class.starts_with("citext_") ? "citext"
+                                                                                  : "";
+  if (!part.operator_class.empty() && !is_default)
+    text += " " + names.ExtensionQualifier(extension) + part.operator_class;
   const bool descending = part.direction == ordered::Direction::kDescending;
   if (descending) text += " DESC";
   if (part.nulls_moved) text += descending ? " NULLS LAST" : " NULLS FIRST";
@@ -86,24 +89,25 @@ char RelationKindLetter(const Table& table) {
 }
 
 std::string IndexDefinition(const Table& table, const IndexDescriptor& index, TableNaming naming,
-                            Parentheses parentheses) {
+                            Parentheses parentheses, const DefinitionNames& names) {
   std::string text = index.unique || index.is_deferrable() ? "CREATE UNIQUE INDEX " : "CREATE INDEX ";
   text += QuoteIdentifier(index.name) + " ON ";
   if (naming == TableNaming::kQualified) text += QuoteIdentifier(table.schema_name) + ".";
   text += QuoteIdentifier(table.name()) + " USING ";
   text += index.asked_for_hash ? "hash (" : IsInverted(index) ? "gin (" : "btree (";
   for (size_t i = 0; i < index.parts.size(); ++i)
-    text += (i > 0 ? ", " : "") + PartWithOrder(table, index.parts[i], parentheses);
+    text += (i > 0 ? ", " : "") + PartWithOrder(table, index.parts[i], parentheses, names);
   text += ")" + IncludedText(table, index);
   if (index.nulls_not_distinct) text += " NULLS NOT DISTINCT";
   text += OptionsText(index.options);
-  if (!index.predicate_sql.empty()) text += " WHERE " + ShowExpression(index.predicate_sql, parentheses);
+  if (!index.predicate_sql.empty()) text += " WHERE " + ShowExpression(names.Apply(index.predicate_sql), parentheses);
   return text;
 }
 
-std::string IndexColumn(const Table& table, const IndexDescriptor& index, size_t position, Parentheses parentheses) {
+std::string IndexColumn(const Table& table, const IndexDescriptor& index, size_t position, Parentheses parentheses,
+                        const DefinitionNames& names) {
   if (position == 0) return "";
-  if (position <= index.parts.size()) return PartText(table, index.parts[position - 1], parentheses);
+  if (position <= index.parts.size()) return PartText(table, index.parts[position - 1], parentheses, names);
   position -= index.parts.size();
   return position <= index.included.size() ? NameOfColumn(table, index.included[position - 1]) : "";
 }
@@ -148,14 +152,9 @@ RelationLookup LookupAmong(const Relations& relations) {
   };
 }
 
-std::string WithShownNames(const std::string& text, const ShownRelation& relation,
-                           const std::vector<std::string>& path) {
-  const std::string named = WithRelationNames(text, [&](Oid oid) -> std::optional<std::string> {
-    const auto name = relation(DescriptorId(oid));
-    if (!name) return std::nullopt;
-    return (name->schema.empty() ? "" : QuoteIdentifier(name->schema) + ".") + QuoteIdentifier(name->name);
-  });
-  return WithTypeNames(named, &path);
+QueryStyle StyleFor(const DefinitionNames& names) {
+  return {.relation = ShownOnPath(names.relations(), names.path()),
+          .is_visible = [&](std::string_view extension) { return names.ExtensionQualifier(extension).empty(); }};
 }
 
 // Outside subqueries there is one table, which PostgreSQL does not name.
@@ -168,27 +167,25 @@ void LeaveOutTable(ParsedExpr& expression) {
 
 }  // namespace
 
-std::string PolicyCondition(const Table& table, std::string_view kept, const Relations& relations,
-                            const std::vector<std::string>& path) {
-  const auto query = ReadStoredQuery(kept, LookupAmong(relations), QueryUse::kShow, table.name());
+std::string PolicyCondition(const Table& table, std::string_view kept, const DefinitionNames& names) {
+  const auto query = ReadStoredQuery(kept, LookupAmong(names.relations()), QueryUse::kShow, table.name());
   if (!query.ok()) return "";
-  const ShownRelation relation = ShownOnPath(relations, path);
   ParsedExpr& condition = *(*query)->targets[0].expr;
   LeaveOutTable(condition);
-  return WithShownNames(ExpressionText(condition, {.relation = relation}), relation, path);
+  return names.Apply(ExpressionText(condition, StyleFor(names)));
 }
 
-std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size, const Relations& relations,
-                           const std::vector<std::string>& path) {
+std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size, const DefinitionNames& names) {
   const std::string& sql = view.descriptor.view.query_sql;
   if (sql.empty()) return "";
-  const auto query = ReadStoredQuery(sql, LookupAmong(relations), QueryUse::kShow);
+  const auto query = ReadStoredQuery(sql, LookupAmong(names.relations()), QueryUse::kShow);
   if (!query.ok()) return "";
-  const ShownRelation relation = ShownOnPath(relations, path);
-  QueryStyle style{.parentheses = parentheses, .line_size = line_size, .relation = relation};
+  QueryStyle style = StyleFor(names);
+  style.parentheses = parentheses;
+  style.line_size = line_size;
   for (const ColumnDescriptor& column : view.columns())
     if (!column.hidden) style.columns.push_back(column.name);
-  return WithShownNames(QueryText(**query, style) + ";", relation, path);
+  return names.Apply(QueryText(**query, style) + ";");
 }
 
 std::vector<uint32_t> ColumnsOfExpression(const Table& table, std::string_view sql) {

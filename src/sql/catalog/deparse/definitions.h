@@ -11,6 +11,7 @@
 #include "orrery/sql/catalog/descriptor.h"
 #include "orrery/sql/parser/parsed_query.h"
 #include "orrery/sql/types/shown_expression.h"
+#include "sql/catalog/deparse/definition_names.h"
 
 namespace orrery::sql {
 
@@ -34,19 +35,18 @@ inline bool IsFunctionTable(const Table& table) { return table.name().ends_with(
 // "CREATE UNIQUE INDEX t_pkey ON public.t USING btree (a, b)". `qualified`: with the schema of the table.
 enum class TableNaming : uint8_t { kQualified, kPlain };
 std::string IndexDefinition(const Table& table, const IndexDescriptor& index, TableNaming naming,
-                            Parentheses parentheses);
+                            Parentheses parentheses, const DefinitionNames& names);
 // The column at `position` (from 1) of the index; empty if there is none.
-std::string IndexColumn(const Table& table, const IndexDescriptor& index, size_t position, Parentheses parentheses);
+std::string IndexColumn(const Table& table, const IndexDescriptor& index, size_t position, Parentheses parentheses,
+                        const DefinitionNames& names);
 // "PRIMARY KEY (a, b)", "UNIQUE (a) INCLUDE (b)".
 std::string KeyDefinition(const Table& table, const IndexDescriptor& index);
 // "CHECK ((a > 0)) NOT VALID", pretty: "CHECK (a > 0) NOT VALID".
 std::string CheckDefinition(const CheckDescriptor& check, Parentheses parentheses);
 // " SELECT t.a\n   FROM t;". `path`: the reader's. Empty for what is no view.
-std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size, const Relations& relations,
-                           const std::vector<std::string>& path);
+std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size, const DefinitionNames& names);
 // The same of a condition of the table's policy that is kept as a query.
-std::string PolicyCondition(const Table& table, std::string_view kept, const Relations& relations,
-                            const std::vector<std::string>& path);
+std::string PolicyCondition(const Table& table, std::string_view kept, const DefinitionNames& names);
 // The rule that PostgreSQL has for each view: pg_rewrite.oid.
 inline Oid RuleOid(const Table& view) { return Oid(view.id().value()) + 1; }
 // Visible columns that an expression names, as attnums.

@@ -3,6 +3,7 @@
 #include <iterator>
 
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "sql/catalog/deparse/query_writer.h"
 
 namespace orrery::sql {
@@ -201,7 +202,7 @@ void QueryWriter::Expression(const P& e) {
     case ExprKind::kAnyArray:
       Open();
       Inner(*e.args[0], e);
-      out_ += " " + e.names.back() + (e.subquery_kind == P::SubqueryKind::kAll ? " ALL (" : " ANY (");
+      out_ += " " + OperatorName(e) + (e.subquery_kind == P::SubqueryKind::kAll ? " ALL (" : " ANY (");
       Inner(*e.args[1], e);
       out_ += ")";
       return Close();
@@ -212,7 +213,8 @@ void QueryWriter::Expression(const P& e) {
     case ExprKind::kCollate:
       Open();
       Inner(*e.args[0], e);
-      out_ += " COLLATE " + (e.names.back() == "default" ? "\"default\"" : QuoteIdentifier(e.names.back()));
+      out_ += e.names.size() > 1 && e.names[0] == kCollationsByOid ? " COLLATE pg_collation." : " COLLATE ";
+      out_ += e.names.back() == "default" ? "\"default\"" : QuoteIdentifier(e.names.back());
       return Close();
     case ExprKind::kDefault: out_ += "DEFAULT"; return;
     case ExprKind::kField:
@@ -234,6 +236,12 @@ void QueryWriter::Logic(const P& e) {
   Close();
 }
 
+std::string QueryWriter::OperatorName(const P& e) const {
+  const std::string_view extension = MarkedExtension(e.names[0]);
+  if (extension.empty() || (style_.is_visible && style_.is_visible(extension))) return e.names.back();
+  return "OPERATOR(" + QuoteIdentifier(e.names[0]) + "." + e.names.back() + ")";
+}
+
 void QueryWriter::Operator(const P& e) {
   Open();
   if (!style_.kept && IsRowEquality(e)) {
@@ -252,7 +260,7 @@ void QueryWriter::Operator(const P& e) {
     Inner(*e.args[0], e);
     out_ += " ";
   }
-  out_ += e.names.back() + " ";
+  out_ += OperatorName(e) + " ";
   Inner(*e.args.back(), e);
   Close();
 }
@@ -473,7 +481,7 @@ void QueryWriter::Subquery(const P& e) {
     } else {
       Expression(left);
     }
-    const std::string& op = e.names.back();
+    const std::string op = OperatorName(e);
     const bool is_in = op == "=" && e.subquery_kind == SubqueryKind::kAny;
     out_ += is_in ? " IN " : " " + op + (e.subquery_kind == SubqueryKind::kAny ? " ANY " : " ALL ");
   }

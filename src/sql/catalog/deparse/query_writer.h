@@ -62,6 +62,7 @@ class QueryWriter {
   void Close() { out_ += pretty_ ? "" : ")"; }
   void Logic(const P& expression);
   void Operator(const P& expression);
+  std::string OperatorName(const P& expression) const;
   void In(const P& expression);
   void VarcharsOrList(const P& in);
   void Between(const P& expression);

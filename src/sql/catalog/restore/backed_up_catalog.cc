@@ -47,6 +47,7 @@ DescriptorId BackedUpCatalog::LastId() const {
   for (const RoleDescriptor& role : access->roles()) note(role.id);
   for (const SchemaDescriptor& schema : access->schemas()) note(schema.schema.value());
   for (const ExtensionDescriptor& extension : access->descriptor().extensions) note(extension.id);
+  note_all(access->descriptor().collations);
   note_all(access->databases());
   return DescriptorId(last);
 }

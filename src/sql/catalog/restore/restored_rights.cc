@@ -7,6 +7,7 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/types/stored_objects.h"
 
 namespace orrery::sql {
 
@@ -67,6 +68,15 @@ Status RestoredRights::CheckType(const TypeDescriptor& type) const {
 }
 
 Status RestoredRights::CheckTypes(const TableDescriptor& table) const {
+  for (const CollationDescriptor& old : backup_.access->descriptor().collations) {
+    const auto is_same = [&](const CollationDescriptor& now) { return now.id == old.id && now.locale == old.locale; };
+    const auto names_it = [&](std::string_view sql) { return NamesCollation(sql, Oid(old.id.value())); };
+    if (std::ranges::any_of(now_->descriptor().collations, is_same)) continue;
+    if (names_it(table.view.query_sql) || std::ranges::any_of(ExpressionsOf(table), names_it)) {
+      return Status(Code::kNotFound, "42704", "collation \"" + old.name + "\", which the table uses, does not exist")
+          .WithHint("Restore the whole backup into a new cluster.");
+    }
+  }
   std::set<DescriptorId> used;
   std::vector<DescriptorId> open;  // of those, not looked at yet
   const auto use = [&](DescriptorId type) {

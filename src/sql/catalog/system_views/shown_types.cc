@@ -1,5 +1,7 @@
 #include "sql/catalog/system_views/shown_types.h"
 
+#include <cctype>
+
 #include "orrery/sql/types/user_types.h"
 
 namespace orrery::sql {
@@ -71,6 +73,16 @@ ShownType ShowType(Type type) {
   out.udt_schema = Datum::Bytes(below != nullptr ? std::string_view(below->schema) : "pg_catalog");
   out.udt_name = Datum::Bytes(info->name);
   return out;
+}
+
+Datum IntervalFieldsOf(Type type) {
+  if (const UserType* const domain = FindUserType(type.oid); domain && domain->info.oid == type.oid)
+    type = domain->base;
+  constexpr std::string_view kPrefix = "interval ";
+  std::string name = type.oid == oid::kInterval ? FormatType(type) : "";
+  if (!name.starts_with(kPrefix)) return {};
+  for (char& c : name) c = char(std::toupper(c));
+  return Datum::Bytes(name.substr(kPrefix.size()));
 }
 
 }  // namespace orrery::sql

@@ -11,6 +11,8 @@ struct Precision {
   Datum characters, octets, digits, radix, scale, datetime;
 };
 Precision PrecisionOf(Type type);
+// interval_type: "DAY TO SECOND(3)"; NULL for other types, and for an interval without fields.
+Datum IntervalFieldsOf(Type type);
 
 // data_type, and udt_schema with udt_name. Of a domain: those of the type directly below it.
 struct ShownType {

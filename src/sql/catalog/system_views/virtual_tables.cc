@@ -75,8 +75,8 @@ class ConstantTable final : public VirtualTable {
   const std::vector<Row> rows_;
 };
 
-Datum ViewQuery(const Table& view, const Relations& relations, const std::vector<std::string>& path) {
-  const std::string text = ViewDefinition(view, Parentheses::kAll, 0, relations, path);
+Datum ViewQuery(const Table& view, const DefinitionNames& names) {
+  const std::string text = ViewDefinition(view, Parentheses::kAll, 0, names);
   return text.empty() ? Datum() : Text(text);
 }
 
@@ -175,18 +175,10 @@ class ComputedTable final : public FindingTable {
       if (!state.ok()) status = state.status();
       return state.ok() && state->is_called ? std::optional(state->last_value) : std::nullopt;
     };
-    const std::vector<std::string> path = source.catalog.SearchPath();
-    view.definition = [&](const Table& table) { return ViewQuery(table, view.relations(), path); };
-    view.condition = [&](const Table& table, std::string_view kept) {
-      return PolicyCondition(table, kept, view.relations(), path);
-    };
-    view.name_of = [&](Oid oid) -> std::optional<std::string> {
-      const RelationEntry* const found = view.relations().Find(oid);
-      if (found == nullptr) return std::nullopt;
-      const std::string schema =
-          view.relations().IsVisible(*found, path) ? "" : QuoteIdentifier(found->table->schema_name) + ".";
-      return schema + QuoteIdentifier(found->name());
-    };
+    const DefinitionNames names(context, source.catalog, source.functions, view.access, view.relations);
+    view.names = &names;
+    view.definition = [&](const Table& table) { return ViewQuery(table, names); };
+    view.condition = [&](const Table& table, std::string_view kept) { return PolicyCondition(table, kept, names); };
     if (source.statistics != nullptr &&
         (maker_.relation.ends_with("pg_class") || maker_.relation.ends_with("_tables"))) {
       ASSIGN_OR_RETURN(view.summaries, source.statistics->List(context));
@@ -235,7 +227,7 @@ class Builder {
     for (const auto makers :
          {RelationRowMakers(), ViewRowMakers(), FunctionRowMakers(), ServerRowMakers(), CollationRowMakers(),
           InformationRowMakers(), SequenceRowMakers(), CommentRowMakers(), RoleRowMakers(), StatisticsRowMakers(),
-          PrivilegeRowMakers(), TypeRowMakers(), ExtensionRowMakers(), RoutineRowMakers()})
+          PrivilegeRowMakers(), TypeRowMakers(), ExtensionRowMakers(), RoutineRowMakers(), UsageRowMakers()})
       for (const RowMaker& maker : makers) makers_.emplace(maker.relation, &maker);
     for (const ConstantRows& rows : ConstantCatalogRows()) constants_.emplace(rows.relation, rows.rows);
   }

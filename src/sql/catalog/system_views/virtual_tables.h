@@ -13,6 +13,8 @@
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/catalog/virtual_table.h"
+#include "orrery/sql/types/shown_expression.h"
+#include "sql/catalog/deparse/definition_names.h"
 #include "sql/catalog/relations.h"
 
 namespace orrery::sql {
@@ -83,7 +85,7 @@ struct CatalogView {
   const TemporarySchema* temporary = nullptr;  // of the session
   std::function<Datum(const Table&)> definition = {};              // of a view
   std::function<std::string(const Table&, std::string_view)> condition = {};  // of a policy, from its kept query
-  std::function<std::optional<std::string>(Oid)> name_of = {};     // a relation's, as the reader would call it
+  const DefinitionNames* names = nullptr;                          // as the reader would call objects
   std::vector<CatalogReader::Dependency> dependencies = {};        // for makers that ask for them
   StatisticsBook* statistics = nullptr;                            // null: none are known
   std::function<TableStatisticsPtr(const Table&)> statistics_of = {};  // as that knows them
@@ -152,6 +154,7 @@ std::span<const RowMaker> SequenceRowMakers();     // virtual_tables_sequences.c
 std::span<const RowMaker> ExtensionRowMakers();    // virtual_tables_extensions.cc
 std::span<const RowMaker> TypeRowMakers();         // virtual_tables_types.cc
 std::span<const RowMaker> RoutineRowMakers();      // virtual_tables_routines.cc
+std::span<const RowMaker> UsageRowMakers();        // virtual_tables_usage.cc
 // Composite types have rows like tables', and conditions of domains rows like theirs.
 void AddTypeRelations(const CatalogView& view, std::vector<Row>& rows);
 void AddTypeAttributes(const CatalogView& view, std::vector<Row>& rows);
@@ -175,6 +178,9 @@ Row MakeRow(Cells&&... cells) {
 // Shorthands of the row makers.
 inline Datum Text(std::string_view text) { return Datum::Bytes(text); }
 inline Datum DatabaseName(const CatalogView& view) { return Text(view.database_name); }
+inline std::string ShownExpression(const CatalogView& view, std::string_view sql) {
+  return ShowExpression(view.names->Apply(sql), Parentheses::kAll);
+}
 inline Datum Char(char c) { return Datum::Int(uint8_t(c)); }
 inline Datum NoChar() { return Datum::Int(0); }  // "char" of an empty string
 inline constexpr std::string_view kRoleName = "postgres";

@@ -33,6 +33,8 @@ void Collations(const CatalogView& view, std::vector<Row>& rows) {
   for (const Collation& collation : SystemCollations())
     rows.push_back(CollationRow(collation, kPgCatalogSchemaId, kRoleOid));
   for (const CollationDescriptor& made : view.access->descriptor().collations) {
+    const SchemaDescriptor* const schema = view.access->FindSchema(made.schema);
+    if (schema == nullptr || (schema->database && schema->database != view.database)) continue;
     Row& row = rows.emplace_back(CollationRow({Oid(made.id.value()), made.name, made.locale}, made.schema, made.owner));
     if (!made.locale.empty()) row.back() = Text(made.version);
   }

@@ -71,12 +71,10 @@ void SetIdentity(const CatalogView& view, const ColumnDescriptor& column, Row& r
   }
 }
 
-Datum Shown(std::string_view sql) { return Text(ShowExpression(sql, Parentheses::kAll)); }
-
 // Stored by OID, shown by name.
 Datum DefaultText(const CatalogView& view, const ColumnDescriptor& column) {
   if (!column.default_sql) return Datum();
-  return Shown(WithRelationNames(*column.default_sql, view.name_of));
+  return Text(ShownExpression(view, *column.default_sql));
 }
 
 // A type that an extension has brought is none of the standard's.
@@ -113,12 +111,16 @@ Row ColumnRow(const CatalogView& view, const Table& table, const ColumnDescripto
           p.digits,
           p.radix,
           p.scale,
-          p.datetime};
+          p.datetime,
+          IntervalFieldsOf(column.full_type())};
   row.resize(44);
   if (is_name || column.collation != 0) {
     const Collation* const collation = FindCollation(is_name ? kCCollation : column.collation);
     row[19] = DatabaseName(view);  // collation_catalog, _schema, _name: shown where it is not the default one
     row[20] = Text("pg_catalog");
+    for (const CollationDescriptor& made : view.access->descriptor().collations) {
+      if (made.id.value() == column.collation) row[20] = Text(view.access->FindSchema(made.schema)->name);
+    }
     row[21] = Text(collation == nullptr ? "" : collation->name);
   }
   row[25] = DatabaseName(view);  // udt_catalog, _schema, _name
@@ -133,7 +135,7 @@ Row ColumnRow(const CatalogView& view, const Table& table, const ColumnDescripto
   row[32] = Text(std::to_string(column.id));  // dtd_identifier
   row[33] = row[34] = row[40] = YesNo(false);  // is_self_referencing, is_identity, identity_cycle
   row[41] = Text(generated ? "ALWAYS" : "NEVER");  // is_generated
-  if (generated) row[42] = Shown(*column.default_sql);
+  if (generated) row[42] = DefaultText(view, column);
   row[43] = YesNo(is_updatable);
   if (identity) SetIdentity(view, column, row);
   return row;
@@ -210,7 +212,7 @@ void CheckConstraints(const CatalogView& view, std::vector<Row>& rows) {
       rows.push_back({DatabaseName(view), Text(table->schema_name), Text(name), Text(clause)});
     };
     for (const CheckDescriptor& check : table->descriptor.checks)
-      add(check.name, "(" + ShowExpression(check.sql, Parentheses::kAll) + ")");
+      add(check.name, "(" + ShownExpression(view, check.sql) + ")");
     ForNotNulls(*table, [&](const ColumnDescriptor& column) {
       add(NotNullName(*table, column), column.name + " IS NOT NULL");
     });
@@ -221,7 +223,7 @@ void CheckConstraints(const CatalogView& view, std::vector<Row>& rows) {
     if (!IsOwner(*view.access, view.role, type.owner == 0 ? kRoleOid : type.owner)) continue;
     for (const DomainCheck& check : type.checks)
       rows.push_back({DatabaseName(view), Text(schema->name), Text(check.name),
-                      Text("(" + ShowExpression(check.sql, Parentheses::kAll) + ")")});
+                      Text("(" + ShownExpression(view, check.sql) + ")")});
   }
 }
 

@@ -162,7 +162,7 @@ Datum StoredCondition(const CatalogView& view, const Table& table, const std::st
 }
 Datum ShownCondition(const CatalogView& view, const Table& table, const std::string& sql) {
   if (sql.empty() || IsKeptQuery(sql)) return StoredCondition(view, table, sql);
-  return Text(ShowExpression(WithRelationNames(WithTypeNames(sql), view.name_of), Parentheses::kAll));
+  return Text(ShownExpression(view, sql));
 }
 
 void Policy(const CatalogView& view, std::vector<Row>& rows) {

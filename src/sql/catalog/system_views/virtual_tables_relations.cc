@@ -8,6 +8,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/range_types.h"
+#include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
@@ -171,6 +172,15 @@ void IndexAttributes(const Table& table, const Table::Index& index, std::vector<
   }
 }
 
+// attmissingval: an array of the one value.
+Datum MissingValueText(const ColumnDescriptor& column) {
+  Datum value;
+  const TupleReader reader({{.id = column.id, .type = column.type, .slot = 0}});
+  if (!reader.Read(*column.missing, std::span<Datum>(&value, 1)).ok() || value.is_null()) return {};
+  const Array array = Array::OfList(oid::kText, {Text(FormatText(column.type, value, FormatContext()))});
+  return Text(FormatText(ArrayTypeOf(oid::kText), array.Pack(), FormatContext()));
+}
+
 // PostgreSQL keeps a row for each column that is gone, and pg_dump wants the numbers without gaps.
 void DroppedAttribute(const Table& table, uint32_t number, std::vector<Row>& rows) {
   constexpr size_t kAttIsDropped = 18;
@@ -192,6 +202,7 @@ void Attribute(const CatalogView& view, std::vector<Row>& rows) {
       row[kAttHasDef] = Datum::Bool(column.default_sql.has_value() && !column.is_identity());
       if (column.is_identity()) row[kAttIdentity] = Char(column.generated == Generated::kIdentityAlways ? 'a' : 'd');
       row[kAttHasMissing] = Datum::Bool(column.missing.has_value());
+      if (column.missing) row.back() = MissingValueText(column);
       if (column.generated == Generated::kStored) row[kAttGenerated] = Char('s');
       row[kAttAcl] = GrantItems(column.grants);
       if (column.tuning) ShowTuning(*column.tuning, row);
@@ -434,8 +445,9 @@ void PgTables(const CatalogView& view, std::vector<Row>& rows) {
 void Indexes(const CatalogView& view, std::vector<Row>& rows) {
   for (const TablePtr& table : view.tables) {
     for (const Table::Index& index : ShownIndexes(*table)) {
-      rows.push_back({Text(table->schema_name), Text(table->name()), Text(index.descriptor.name), Datum(),
-                      Text(IndexDefinition(*table, index.descriptor, TableNaming::kQualified, Parentheses::kAll))});
+      rows.push_back(
+          {Text(table->schema_name), Text(table->name()), Text(index.descriptor.name), Datum(),
+           Text(IndexDefinition(*table, index.descriptor, TableNaming::kQualified, Parentheses::kAll, *view.names))});
     }
   }
 }

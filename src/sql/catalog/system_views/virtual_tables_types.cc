@@ -33,10 +33,6 @@ std::vector<TypeDescriptor> TypesOf(const CatalogView& view) {
 
 Datum Number(uint64_t value) { return Datum::Int(int64_t(value)); }
 Datum OwnerOf(const TypeDescriptor& type) { return Datum::Int(type.owner == 0 ? kRoleOid : type.owner); }
-Datum Optional(const std::optional<std::string>& sql) {
-  return sql ? Text(ShowExpression(*sql, Parentheses::kAll)) : Datum();
-}
-
 // What both the type and its array type have.
 Row MakeTypeRow(const TypeDescriptor& type, const TypeInfo& info) {
   const auto zero = Datum::Int(0);
@@ -109,7 +105,7 @@ void Types(const CatalogView& view, std::vector<Row>& rows) {
       own[kTypTypmod] = Datum::Int(type.base_typmod);
       own[kTypNdims] = Datum::Int(ElementTypeOf(type.base) != oid::kInvalid ? 1 : 0);
       own[kTypDefaultBin] = type.default_sql ? Text(*type.default_sql) : Datum();
-      own[kTypDefault] = Optional(type.default_sql);
+      own[kTypDefault] = type.default_sql ? Text(ShownExpression(view, *type.default_sql)) : Datum();
     }
     Row& array = rows.emplace_back(MakeTypeRow(type, made->array));
     array[kTypElem] = Number(made->info.oid);
@@ -154,7 +150,7 @@ void Domains(const CatalogView& view, std::vector<Row>& rows) {
     row[2] = Text(type.name);
     row[3] = type.base >= kFirstUserOid ? Text("USER-DEFINED") : Text(TypeName(type.base));
     SetPrecision(shown.precision, row, 4, 12);
-    row[18] = Optional(type.default_sql);
+    row[18] = type.default_sql ? Text(ShownExpression(view, *type.default_sql)) : Datum();
     row[19] = Database(view);  // udt_catalog, _schema, _name
     row[20] = shown.udt_schema;
     row[21] = shown.udt_name;

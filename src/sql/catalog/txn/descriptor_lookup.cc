@@ -320,9 +320,21 @@ StatusOr<TablePtr> DescriptorLookup::LockTable(const runtime::Context& context, 
                                                std::string_view name, Privileges any) {
   ORRERY_ASSERT(scope_.txn() != nullptr, "CatalogTxn: SetTxn before LockTable");
   ASSIGN_OR_RETURN(TablePtr table, LoadForChange(context, {std::string(schema), std::string(name)}));
+  return LockLoaded(context, std::move(table), scope_.role(), any);
+}
+
+StatusOr<TablePtr> DescriptorLookup::LockTableById(const runtime::Context& context, DescriptorId id, RoleId role,
+                                                   Privileges any) {
+  ASSIGN_OR_RETURN(TablePtr table, LoadById(context, id));
+  if (!table || (table->descriptor.kind != RelationKind::kTable && !table->is_view())) return TablePtr();
+  return LockLoaded(context, std::move(table), role, any);
+}
+
+StatusOr<TablePtr> DescriptorLookup::LockLoaded(const runtime::Context& context, TablePtr table, RoleId role,
+                                                Privileges any) {
   if (!table || table->virtual_table) return table;
   ASSIGN_OR_RETURN(const AccessPtr access, schemas_.FindAccess(context));
-  if ((TablePrivileges(*access, scope_.role(), *table).held & any) == 0) {  // before others have to wait
+  if ((TablePrivileges(*access, role, *table).held & any) == 0) {  // before others have to wait
     return PermissionDenied(KindName(*table), table->name());
   }
   RETURN_IF_ERROR(changes_.LockOut(context, *table));

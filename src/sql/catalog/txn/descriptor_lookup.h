@@ -63,10 +63,12 @@ class DescriptorLookup {
   std::string Described(const runtime::Context& context, const Table& relation);
   StatusOr<TablePtr> LockTable(const runtime::Context& context, std::string_view schema, std::string_view name,
                                Privileges any);
+  StatusOr<TablePtr> LockTableById(const runtime::Context& context, DescriptorId id, RoleId role, Privileges any);
   // Discards the result that FindRelations has cached.
   void ForgetRelations() { relations_ = {}; }
 
  private:
+  StatusOr<TablePtr> LockLoaded(const runtime::Context& context, TablePtr table, RoleId role, Privileges any);
   StatusOr<TableUse> FindIn(const runtime::Context& context, std::string_view schema, std::string_view name);
   // Whether the transaction's snapshot predates rows that were bulk loaded into the table.
   bool SnapshotIsOlder(const Table& table) const;

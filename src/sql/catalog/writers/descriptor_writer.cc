@@ -23,6 +23,7 @@
 #include "sql/catalog/writers/comment_store.h"
 #include "sql/catalog/writers/comments.h"
 #include "sql/catalog/writers/dependency_graph.h"
+#include "sql/catalog/writers/dependency_locks.h"
 #include "sql/catalog/writers/key_collations.h"
 
 namespace orrery::sql {
@@ -168,7 +169,7 @@ StatusOr<TablePtr> DescriptorWriter::Publish(const TablePtr& before, TableDescri
             "A node of an older release would take them for tables, btree indexes and strings sorted by their bytes.");
   }
   RETURN_IF_ERROR(ddl_.privileges.CheckMayUseTypes(ddl_.context, before ? &before->descriptor : nullptr, after));
-  RETURN_IF_ERROR(HoldTypes(before ? &before->descriptor : nullptr, after));
+  RETURN_IF_ERROR(DependencyLocks(ddl_).Hold(before ? &before->descriptor : nullptr, after));
   if (ddl_.scope.temporary() != nullptr && ddl_.scope.temporary()->id && after.schema == ddl_.scope.temporary()->id)
     after.temporary = true;
   const DefinitionForms definitions(ddl_);
@@ -241,29 +242,6 @@ Status DescriptorWriter::NoteDefaults(const TableDescriptor* before, const Table
     if (std::ranges::count(new_ones, id) == 0) RETURN_IF_ERROR(note(id, false));
   for (const DescriptorId id : new_ones)
     if (std::ranges::count(old_ones, id) == 0) RETURN_IF_ERROR(note(id, true));
-  return OkStatus();
-}
-
-Status DescriptorWriter::HoldTypes(const TableDescriptor* before, const TableDescriptor& after) const {
-  std::vector<DescriptorId> types;
-  for (const ColumnDescriptor& column : after.columns) {
-    const UserType* const made = FindUserType(column.type);
-    if (made == nullptr) continue;
-    const auto is_it = [&](const ColumnDescriptor& old) { return old.type == column.type; };
-    if (before != nullptr && std::any_of(before->columns.begin(), before->columns.end(), is_it)) continue;
-    const DescriptorId id(made->info.oid);
-    if (ddl_.changes.IsCreatedType(id)) continue;
-    if (std::find(types.begin(), types.end(), id) == types.end()) types.push_back(id);
-  }
-  if (types.empty()) return OkStatus();
-  kv::Batch hold;
-  for (const DescriptorId id : types) hold.Get(TypeKey(id), kv::LockStrength::kShared, kv::LockDurability::kReplicated);
-  RETURN_IF_ERROR(ddl_.scope.WaitForLocks(
-      ddl_.context, [&](const runtime::Context& limited) { return ddl_.scope.txn()->Run(limited, hold); }));
-  for (size_t i = 0; i < types.size(); ++i) {
-    if (std::get<kv::GetResponse>(hold.responses[i]).value) continue;
-    return {Code::kNotFound, "42704", "type \"" + std::string(TypeName(Oid(types[i].value()))) + "\" does not exist"};
-  }
   return OkStatus();
 }
 

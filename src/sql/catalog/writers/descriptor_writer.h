@@ -37,8 +37,6 @@ class DescriptorWriter {
  private:
   // Records in sequences (`referenced_by`) which tables use them in defaults without owning them.
   Status NoteDefaults(const TableDescriptor* before, const TableDescriptor* after) const;
-  // Keeps the types of new columns from being dropped until the transaction ends. 42704 if one was dropped.
-  Status HoldTypes(const TableDescriptor* before, const TableDescriptor& after) const;
 
   const DdlContext ddl_;
 };

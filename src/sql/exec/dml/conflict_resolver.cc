@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "orrery/kv/api/errors.h"
+#include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/exec/dml/changed_rows.h"
@@ -32,67 +33,120 @@ int64_t NumberOf(const kv::Txn& txn) { return int64_t(std::hash<std::string>()(t
 
 }  // namespace
 
-// The key of the row itself is read under a lock, which also keeps others from inserting it. That of another index is
-// read without one: whoever changes the row locks it first and its entries afterwards, so a lock taken the other way
-// round would end in a deadlock. If the entry is not what it was when the row is locked, or comes to be there after
-// all, the statement runs again.
+// A key that is absent is locked for its insertion. An existing index entry is never locked here, because other writers
+// lock a row before its entries, and an existing row only if it is to be updated.
 Status ConflictResolver::LookUp(ExecEnv& env, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows,
                                 const Send& send) {
+  constexpr int kLookupsMax = 16;
   looks_.clear();
-  kv::Batch read;
   for (size_t i = 0; i < rows.size(); ++i) {
     for (const uint32_t index : clause_.arbiters) {
       std::string key;
       if (index == 0) {
         key = writer_.Key(rows[i]);
-        read.Get(key, kv::LockStrength::kExclusive, kv::LockDurability::kUnreplicated);
       } else {
         ASSIGN_OR_RETURN(const IndexEntries::Form form, writer_.entries(index).AppendKey(expr, rows[i], key));
         if (form != IndexEntries::Form::kUnique) continue;
-        read.Get(key);
       }
       looks_.push_back({.row = i, .index = index, .key = std::move(key), .value = {}, .row_key = {}, .row_value = {}});
     }
   }
-  if (looks_.empty()) return OkStatus();
-  RETURN_IF_ERROR(send(read));
-  for (size_t i = 0; i < looks_.size(); ++i) {
-    looks_[i].value = std::move(std::get<kv::GetResponse>(read.responses[i]).value);
+  for (int lookup = 0; lookup < kLookupsMax; ++lookup) {
+    for (Look& look : looks_) look.value.reset();
+    // A row that conflicts on one key must leave no lock on the others.
+    if (clause_.arbiters.size() > 1) RETURN_IF_ERROR(ReadKeys(LooksOfNewRows(), kv::LockStrength::kShared, send));
+    RETURN_IF_ERROR(ReadKeys(LooksOfNewRows(), kv::LockStrength::kNoKeyExclusive, send));
+    if (locks_with_lookup()) return OkStatus();
+    ASSIGN_OR_RETURN(bool is_stable, !updates() || lock_.depends_on_row() ? AwaitRows(expr, send) : true);
+    if (is_stable && updates()) {
+      ASSIGN_OR_RETURN(is_stable, LockRows(expr, rows, send));
+    }
+    if (is_stable) return OkStatus();
   }
-  return LockRows(env, expr, send);
+  return KeyCameMeanwhile(env);
 }
 
-Status ConflictResolver::LockRows(ExecEnv& env, ExprEnv& expr, const Send& send) {
-  const bool updates = clause_.action == ParsedOnConflict::Action::kUpdate;
+// The looks of the rows for which no conflict has been found.
+std::vector<ConflictResolver::Look*> ConflictResolver::LooksOfNewRows() {
+  std::vector<Look*> looks;
+  for (auto first = looks_.begin(); first != looks_.end();) {
+    const auto end = std::find_if(first, looks_.end(), [&](const Look& look) { return look.row != first->row; });
+    const bool is_new = std::none_of(first, end, [](const Look& look) { return look.value.has_value(); });
+    for (; first != end; ++first) {
+      if (is_new) looks.push_back(&*first);
+    }
+  }
+  return looks;
+}
+
+Status ConflictResolver::ReadKeys(std::span<Look* const> looks, kv::LockStrength lock, const Send& send) const {
+  if (looks.empty()) return OkStatus();
   kv::Batch read;
-  std::vector<Look*> found;
-  for (Look& look : looks_) {
+  const uint8_t mode = locks_with_lookup() ? 0 : kv::kLockIfAbsent;
+  for (const Look* look : looks) {
+    read.requests.emplace_back(kv::GetRequest{.key = look->key, .lock = lock, .must_exist = mode});
+  }
+  RETURN_IF_ERROR(send(read));
+  for (size_t i = 0; i < looks.size(); ++i) {
+    Look& look = *looks[i];
+    look.value = std::move(std::get<kv::GetResponse>(read.responses[i]).value);
+    look.row_key.clear();
     if (!look.value) continue;
     if (look.index == 0) {
       look.row_key = look.key;
       look.row_value = look.value;
-      continue;
+    } else {
+      RETURN_IF_ERROR(writer_.entries(look.index).AppendRowKey(look.key, *look.value, look.row_key));
     }
-    RETURN_IF_ERROR(writer_.entries(look.index).AppendRowKey(look.key, *look.value, look.row_key));
-    // A row that is left as it is is waited for all the same: it may be about to go, or to leave the key. Updates of
-    // what an expression or a predicate reads take the lesser lock.
-    const bool is_plain = writer_.table().indexes[look.index].is_plain();
-    const kv::LockStrength shared = is_plain ? kv::LockStrength::kKeyShared : kv::LockStrength::kShared;
-    read.Get(look.row_key, updates ? kv::LockStrength::kExclusive : shared, kv::LockDurability::kUnreplicated);
-    found.push_back(&look);
-  }
-  if (found.empty()) return OkStatus();
-  RETURN_IF_ERROR(send(read));
-  for (size_t i = 0; i < found.size(); ++i) {
-    found[i]->row_value = std::move(std::get<kv::GetResponse>(read.responses[i]).value);
-    ASSIGN_OR_RETURN(const bool still, StillHas(expr, *found[i]));
-    if (!still) return KeyCameMeanwhile(env);
   }
   return OkStatus();
 }
 
+// A transaction that is writing a row may yet delete it or change its key.
+StatusOr<bool> ConflictResolver::AwaitRows(ExprEnv& expr, const Send& send) {
+  kv::Batch read;
+  std::vector<Look*> found;
+  for (Look& look : looks_) {
+    if (!look.value || look.index == 0) continue;
+    read.requests.emplace_back(
+        kv::GetRequest{.key = look.row_key, .lock = kv::LockStrength::kShared, .must_exist = kv::kLockIfAbsent});
+    found.push_back(&look);
+  }
+  return ReadRows(expr, found, read, send);
+}
+
+StatusOr<bool> ConflictResolver::LockRows(ExprEnv& expr, const std::vector<std::vector<Datum>>& rows,
+                                          const Send& send) {
+  kv::Batch read;
+  std::vector<Look*> found;
+  for (Look& look : looks_) {
+    if (!look.value) continue;
+    std::vector<Datum> both;
+    if (lock_.depends_on_row()) {
+      both.resize(writer_.table().columns().size());
+      RETURN_IF_ERROR(reader_.Read(look.row_key, *look.row_value, both));
+      both.insert(both.end(), rows[look.row].begin(), rows[look.row].end());
+    }
+    read.Get(look.row_key, lock_.For(expr, both));
+    found.push_back(&look);
+  }
+  return ReadRows(expr, found, read, send);
+}
+
+StatusOr<bool> ConflictResolver::ReadRows(ExprEnv& expr, std::span<Look* const> looks, kv::Batch& read,
+                                          const Send& send) const {
+  if (looks.empty()) return true;
+  RETURN_IF_ERROR(send(read));
+  for (size_t i = 0; i < looks.size(); ++i) {
+    looks[i]->row_value = std::move(std::get<kv::GetResponse>(read.responses[i]).value);
+    ASSIGN_OR_RETURN(const bool still, StillHas(expr, *looks[i]));
+    if (!still) return false;
+  }
+  return true;
+}
+
 StatusOr<bool> ConflictResolver::StillHas(ExprEnv& expr, const Look& look) const {
-  if (!look.row_value) return false;
+  if (!look.row_value || look.index == 0) return look.row_value.has_value();
   std::vector<Datum> row(writer_.table().columns().size());
   RETURN_IF_ERROR(reader_.Read(look.row_key, *look.row_value, row));
   std::string key;
@@ -139,7 +193,8 @@ Status ConflictResolver::CheckNewKeys(ExecEnv& env, const Send& send, kv::Batch&
     bool is_taken = IsWritten(insert->key);
     if (!written_.contains(insert->key)) {
       kv::Batch read;
-      read.Get(insert->key, kv::LockStrength::kExclusive, kv::LockDurability::kUnreplicated);
+      read.requests.emplace_back(kv::GetRequest{
+          .key = insert->key, .lock = kv::LockStrength::kNoKeyExclusive, .must_exist = kv::kLockIfAbsent});
       RETURN_IF_ERROR(send(read));
       is_taken = std::get<kv::GetResponse>(read.responses[0]).value.has_value();
     }
@@ -178,7 +233,7 @@ Status ConflictResolver::KeepUnwrittenLocks(const Send& send) const {
   if (unwritten_.empty()) return OkStatus();
   kv::Batch locks;
   for (const std::string& key : unwritten_)
-    locks.Get(key, kv::LockStrength::kExclusive, kv::LockDurability::kReplicated);
+    locks.Get(key, kv::LockStrength::kNoKeyExclusive, kv::LockDurability::kReplicated);
   return send(locks);
 }
 

@@ -9,13 +9,14 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "sql/exec/dml/table_writer.h"
+#include "sql/exec/dml/update_lock.h"
 
 namespace orrery::sql {
 
 class ConflictResolver {
  public:
   ConflictResolver(const TableWriter& writer, const PhysicalOnConflict& clause)
-      : writer_(writer), clause_(clause), reader_(RowReader::Full(writer.table())) {}
+      : writer_(writer), clause_(clause), reader_(RowReader::Full(writer.table())), lock_(writer.table(), clause.set) {}
 
   // Adds the writes for `rows` (full, completed) to `batch`. `affected` gets each row as stored, in order, with its
   // xmax as one more column: 0 if it is new. Rows that were skipped are absent. `send` runs a KV batch in the
@@ -41,7 +42,17 @@ class ConflictResolver {
   using Written = absl::flat_hash_map<std::string, bool>;
 
   Status LookUp(ExecEnv& env, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows, const Send& send);
-  Status LockRows(ExecEnv& env, ExprEnv& expr, const Send& send);
+  Status ReadKeys(std::span<Look* const> looks, kv::LockStrength lock, const Send& send) const;
+  std::vector<Look*> LooksOfNewRows();
+  // These return false if a row has lost the key by which it was found.
+  StatusOr<bool> AwaitRows(ExprEnv& expr, const Send& send);
+  StatusOr<bool> LockRows(ExprEnv& expr, const std::vector<std::vector<Datum>>& rows, const Send& send);
+  StatusOr<bool> ReadRows(ExprEnv& expr, std::span<Look* const> looks, kv::Batch& read, const Send& send) const;
+  bool updates() const { return clause_.action == ParsedOnConflict::Action::kUpdate; }
+  // Whether one request can look up a row and lock it.
+  bool locks_with_lookup() const {
+    return updates() && !lock_.depends_on_row() && clause_.arbiters.size() == 1 && clause_.arbiters[0] == 0;
+  }
   StatusOr<bool> StillHas(ExprEnv& expr, const Look& look) const;
   // The first of the row's looks that finds somebody; null: there is nobody.
   const Look* FindConflict(size_t row, size_t& next) const;
@@ -54,6 +65,7 @@ class ConflictResolver {
   const TableWriter& writer_;
   const PhysicalOnConflict& clause_;
   const RowReader reader_;
+  const UpdateLock lock_;
   std::vector<Look> looks_;  // of the present rows, in their order
   Written written_;
   std::vector<std::string> unwritten_;  // keys of rows

@@ -115,7 +115,7 @@ Status ForeignKeyChanges::NoteUnique(const ForeignKeyUse& use, std::span<const D
                                      std::span<const Datum> after) {
   const std::vector<uint32_t> columns = ColumnsOfKey(use);
   KeyOfRow now = ReadKey(*use.child, columns, after);
-  if (now.null_count > 0) return OkStatus();
+  if (now.null_count > 0 && !use.child->indexes[use.foreign_key].descriptor.nulls_not_distinct) return OkStatus();
   if (!before.empty() && ReadKey(*use.child, columns, before).encoded == now.encoded) return OkStatus();
   ForeignKeyChange change;
   change.key = std::move(now.values);
@@ -149,8 +149,8 @@ Status ForeignKeyChanges::NoteParent(const ForeignKeyUse& use, std::span<const D
   if (old.null_count > 0) return OkStatus();
   ForeignKeyChange change;
   if (!after.empty()) {
+    // As in PostgreSQL, an equal key with another representation ('A' for 'a' as citext) is a change.
     const KeyOfRow now = ReadKey(*use.parent, key.parent_columns, after);
-    if (now.encoded == old.encoded) return OkStatus();
     change.new_key = OwnedValues(now.values);
   }
   change.key = std::move(old.values);
@@ -221,6 +221,49 @@ bool IsThere(const kv::Response& response) {
   return get != nullptr && get->value.has_value();
 }
 
+bool RefersToIndex(const ForeignKeyUse& use) {
+  return bool(use.child->descriptor.foreign_keys[use.foreign_key].parent_index);
+}
+
+// Runs a batch of AskForParents without waiting. False: another transaction is in the way.
+StatusOr<bool> TryLockParents(const runtime::Context& context, ExecEnv& env, const Table& parent, kv::Batch& batch) {
+  batch.wait = kv::WaitPolicy::kError;
+  const Status status = SendKv(context, env, batch, &parent);
+  if (status.sqlstate() == "55P03") return false;
+  RETURN_IF_ERROR(status);
+  return true;
+}
+
+// Reads the parents before it locks them, so as not to wait for one that is not committed yet. A row is locked before
+// its index entry, as its writers do.
+Status LockVisibleParents(const runtime::Context& context, ExecEnv& env, const ForeignKeyUse& use, kv::Batch& batch) {
+  const Table& parent = *use.parent;
+  kv::Batch read;
+  for (const kv::Request& request : batch.requests) read.Get(std::get<kv::GetRequest>(request).key);
+  RETURN_IF_ERROR(SendKv(context, env, read, &parent));
+  const auto index = uint32_t(parent.IndexOfKey(std::get<kv::GetRequest>(read.requests[0]).key) - &parent.indexes[0]);
+  const auto entries = index == 0 ? nullptr : std::make_unique<IndexEntries>(parent, index, nullptr);
+  kv::Batch rows;
+  kv::Batch keys;
+  for (size_t i = 0; i < read.requests.size(); ++i) {
+    if (!IsThere(read.responses[i])) continue;
+    const std::string& key = std::get<kv::GetRequest>(read.requests[i]).key;
+    keys.Get(key, kv::LockStrength::kKeyShared, kv::LockDurability::kConfirmed);
+    if (!entries) continue;
+    std::string row_key;
+    RETURN_IF_ERROR(entries->AppendRowKey(key, *std::get<kv::GetResponse>(read.responses[i]).value, row_key));
+    rows.Get(row_key, kv::LockStrength::kKeyShared, kv::LockDurability::kConfirmed);
+  }
+  RETURN_IF_ERROR(SendKv(context, env, rows, &parent));
+  RETURN_IF_ERROR(SendKv(context, env, keys, &parent));
+  batch.responses = std::move(read.responses);
+  size_t next = 0;
+  for (kv::Response& response : batch.responses) {
+    if (IsThere(response)) response = std::move(keys.responses[next++]);
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 StatusOr<std::vector<bool>> FindParents(const runtime::Context& context, ExecEnv& env, const ForeignKeyUse& use,
@@ -231,7 +274,8 @@ StatusOr<std::vector<bool>> FindParents(const runtime::Context& context, ExecEnv
     kv::Batch batch;
     const size_t count = std::min(changes.size() - begin, kKeysAtOnceMax);
     RETURN_IF_ERROR(AskForParents(use, changes.subspan(begin, count), batch));
-    RETURN_IF_ERROR(SendKv(context, env, batch, use.parent.get()));
+    ASSIGN_OR_RETURN(const bool locked, RefersToIndex(use) ? false : TryLockParents(context, env, *use.parent, batch));
+    if (!locked) RETURN_IF_ERROR(LockVisibleParents(context, env, use, batch));
     for (const kv::Response& response : batch.responses) found.push_back(IsThere(response));
   }
   return found;
@@ -259,8 +303,8 @@ StatusOr<bool> AreParentsThere(const runtime::Context& context, ExecEnv& env, st
     if (parents == Parents::kTakenForGranted) {
       for (kv::Request& request : batch.requests) std::get<kv::GetRequest>(request).must_exist = kv::kTakenForGranted;
     }
-    RETURN_IF_ERROR(SendKv(context, env, batch, parent));
-    const bool found = std::all_of(batch.responses.begin(), batch.responses.end(), IsThere);
+    ASSIGN_OR_RETURN(const bool locked, TryLockParents(context, env, *parent, batch));
+    const bool found = locked && std::all_of(batch.responses.begin(), batch.responses.end(), IsThere);
     batch.Clear();
     return found;
   };
@@ -281,7 +325,9 @@ StatusOr<bool> AreParentsThere(const runtime::Context& context, ExecEnv& env, st
 }  // namespace
 
 StatusOr<bool> HaveAllParents(const runtime::Context& context, ExecEnv& env, std::span<const ForeignKeyWork> all) {
-  const auto is_plain = [](const ForeignKeyWork& work) { return NeedsParentsAlone(work) && !work.is_deferrable(); };
+  const auto is_plain = [](const ForeignKeyWork& work) {
+    return NeedsParentsAlone(work) && !work.is_deferrable() && !RefersToIndex(work.use);
+  };
   if (!std::all_of(all.begin(), all.end(), is_plain)) return false;
   return AreParentsThere(context, env, all, Parents::kLookedFor);
 }

@@ -6,6 +6,7 @@
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/moved_rows.h"
 #include "sql/exec/dml/pending_writes.h"
+#include "sql/exec/dml/update_lock.h"
 #include "sql/exec/table_rows.h"
 
 namespace orrery::sql {
@@ -24,7 +25,9 @@ class MergeOperator final : public RowOperator {
       : node_(node), input_(std::move(input)), inserter_(*node.table, node.inserted),
         updater_(*node.table, node.updated), deleter_(*node.table, node.deleted),
         reader_(RowReader::Full(*node.table)), width_(node.table->columns().size()),
-        key_column_(node.table->key()[0].ordinal), lock_(LockOf(node, updater_)) {}
+        key_column_(node.table->key()[0].ordinal) {
+    for (const Action& action : node.actions) update_locks_.emplace_back(*node.table, action.set);
+  }
 
   Status Open(ExecState& state) override {
     writes_ = PendingWrites();
@@ -45,13 +48,9 @@ class MergeOperator final : public RowOperator {
   }
 
  private:
-  // Of a row's lock, whatever is done with it in the end.
-  static kv::LockStrength LockOf(const PhysicalMerge& node, const TableWriter& updater) {
-    const bool takes_keys = std::any_of(node.actions.begin(), node.actions.end(), [&](const Action& action) {
-      return action.kind == Action::Kind::kDelete ||
-             (action.kind == Action::Kind::kUpdate && updater.MayChangeReferenced(action.set));
-    });
-    return takes_keys ? kv::LockStrength::kExclusive : kv::LockStrength::kNoKeyExclusive;
+  kv::LockStrength LockFor(ExecState& state, const Action& action, std::span<const Datum> row) const {
+    if (action.kind == Action::Kind::kDelete) return kv::LockStrength::kExclusive;
+    return update_locks_[size_t(&action - node_.actions.data())].For(state.expr, row);
   }
 
   // What is wrong with a row shows after the writes of those before it.
@@ -97,7 +96,7 @@ class MergeOperator final : public RowOperator {
       if (!IsMatched(row)) continue;
       next.key = updater_.Key(row.first(width_));
       next.lock = locks.requests.size();
-      AppendRowLock(state.env, next.key, lock_, kv::LockDurability::kUnreplicated, locks);
+      AppendRowLock(state.env, next.key, LockFor(state, **action, row), kv::LockDurability::kUnreplicated, locks);
     }
     if (!locks.requests.empty()) RETURN_IF_ERROR(SendKv(*state.context, state.env, locks, node_.table.get()));
     ASSIGN_OR_RETURN(const bool has_moved, FollowMovedRows(*state.context, state.env, *node_.table, locks));
@@ -169,7 +168,7 @@ class MergeOperator final : public RowOperator {
   const RowReader reader_;
   const size_t width_;       // of the target's rows
   const size_t key_column_;  // NULL where there is no row
-  const kv::LockStrength lock_;
+  std::vector<UpdateLock> update_locks_;  // by action
   RowBatch in_;
   PendingWrites writes_;
 };

@@ -224,6 +224,7 @@ class InsertOperator final : public ModifyOperator {
     // What other parts of the statement have written is in the way, too.
     auto send = [&](kv::Batch& batch) { return SendKv(*state.context, state.env, batch, &writer_.table()); };
     RETURN_IF_ERROR(resolver_->Resolve(state.env, state.expr, rows, send, writes_.batch(), affected));
+    RETURN_IF_ERROR(resolver_->KeepUnwrittenLocks(send));
     writes_.Count();
     for (const std::vector<Datum>& row : affected) {
       if (notes_changes()) RETURN_IF_ERROR(NoteChanged(state, writer_.Key(row)));

@@ -22,7 +22,6 @@ TableWriter::TableWriter(const Table& table, const PhysicalRowRules& rules, std:
   for (uint32_t i = 0; i < table.columns().size(); ++i) {
     if (table.MayBeReferenced(i)) referenced_.push_back(i);
   }
-  for (const PhysicalAssignment& a : rules.generated) generates_referenced_ |= table.MayBeReferenced(a.ordinal);
   entries_.reserve(table.indexes.size() - 1);
   for (uint32_t i = 1; i < table.indexes.size(); ++i) {
     const auto exprs =
@@ -164,6 +163,7 @@ Status TableWriter::Update(ExprEnv& expr, std::string_view key, std::span<const 
   if (keeps_keys || new_key == key) {
     batch.Put(key, Value(after), keeps_keys ? kv::KeyColumns::kKept : kv::KeyColumns::kMayChange);
   } else {
+    if (expr.key_moves != nullptr) RETURN_IF_ERROR(expr.key_moves->Note(table_, key, after));
     batch.DeleteMoved(key, new_key);
     batch.Insert(new_key, Value(after));
   }
@@ -236,6 +236,7 @@ Status TableWriter::UpdateEntry(const IndexEntries& entries, ExprEnv& expr, std:
 
 Status TableWriter::Delete(ExprEnv& expr, std::string_view key, std::span<const Datum> row, kv::Batch& batch) const {
   RETURN_IF_ERROR(NoteChange(expr, row, {}));
+  if (expr.key_moves != nullptr) RETURN_IF_ERROR(expr.key_moves->Note(table_, key, {}));
   batch.Delete(key);
   for (const IndexEntries& entries : entries_) {
     if (entries.is_inverted()) {
@@ -278,12 +279,8 @@ Status TableWriter::Load(ExprEnv& expr, std::span<const Datum> row, LoadedKeys k
   return OkStatus();
 }
 
-void TableWriter::Replace(std::span<const Datum> row, kv::Batch& batch) const { batch.Put(Key(row), Value(row)); }
-
-bool TableWriter::MayChangeReferenced(std::span<const PhysicalAssignment> set) const {
-  return generates_referenced_ || std::any_of(set.begin(), set.end(), [&](const PhysicalAssignment& a) {
-           return std::find(referenced_.begin(), referenced_.end(), a.ordinal) != referenced_.end();
-         });
+void TableWriter::Replace(std::span<const Datum> row, kv::Batch& batch) const {
+  batch.Put(Key(row), Value(row), kv::KeyColumns::kKept);
 }
 
 std::string TableWriter::Key(std::span<const Datum> row) const {

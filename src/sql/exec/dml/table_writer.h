@@ -61,9 +61,6 @@ class TableWriter {
   // Each row inserted has a key that nobody else can have, and no other key of it is unique.
   bool has_fresh_keys() const { return !table_.has_primary_key() && !has_unique_entries_; }
   bool has_entries() const { return !entries_.empty(); }
-  // Whether an update that assigns these columns may change what other rows refer to: its row's lock has to be the
-  // stronger one.
-  bool MayChangeReferenced(std::span<const PhysicalAssignment> set) const;
   std::string Key(std::span<const Datum> row) const;
   // Of the index with this number in Table::indexes, from 1.
   const IndexEntries& entries(uint32_t index) const { return entries_[index - 1]; }
@@ -89,7 +86,6 @@ class TableWriter {
   std::vector<IndexEntries> entries_;  // of Table::indexes[1] and so on
   std::span<const uint32_t> arbiters_;
   std::vector<uint32_t> referenced_;   // ordinals: Table::MayBeReferenced
-  bool generates_referenced_ = false;  // one of these is computed
   bool has_unique_entries_ = false;
 };
 

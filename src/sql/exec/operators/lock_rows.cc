@@ -9,6 +9,7 @@
 #include "orrery/kv/api/errors.h"
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/moved_rows.h"
+#include "sql/exec/dml/update_lock.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/table_rows.h"
 
@@ -40,6 +41,19 @@ bool FeedsChangeAlone(const PhysicalPlan& plan, const PhysicalLockRows& node) {
   return at == &node;
 }
 
+// The UPDATE whose assignments are evaluated over the rows of `locks`; null if there is none below `node`.
+const PhysicalUpdate* UpdateOf(const PhysicalNode& node, const PhysicalLockRows& locks) {
+  if (node.kind == PhysicalKind::kUpdate) {
+    const PhysicalNode* input = node.inputs[0].get();
+    while (input->kind == PhysicalKind::kWith) input = input->inputs[0].get();
+    if (input == &locks) return &node.As<PhysicalUpdate>();
+  }
+  for (const PhysicalNodePtr& input : node.inputs) {
+    if (const PhysicalUpdate* found = UpdateOf(*input, locks)) return found;
+  }
+  return nullptr;
+}
+
 class LockRowsOperator final : public RowOperator {
  public:
   LockRowsOperator(const PhysicalLockRows& node, OperatorPtr input, const OperatorBuilder& builder)
@@ -56,6 +70,10 @@ class LockRowsOperator final : public RowOperator {
     may_leave_locks_ = state.env.leaves_locks != nullptr && node_.purpose == LockPurpose::kWrite &&
                        node_.targets.size() == 1 && node_.targets[0].lock.wait == RowWait::kBlock &&
                        FeedsChangeAlone(state.plan, node_);
+    const bool writes = node_.purpose == LockPurpose::kWrite && node_.targets.size() == 1;
+    if (const PhysicalUpdate* update = writes ? UpdateOf(*state.plan.root, node_) : nullptr) {
+      update_lock_.emplace(*update->table, update->set);
+    }
     return input_->Open(state);
   }
 
@@ -243,7 +261,7 @@ class LockRowsOperator final : public RowOperator {
       const size_t request =
           !repeats_ ? next : held_[number].contains(key) ? kHeld : asked.try_emplace(key, next).first->second;
       candidate.requests.push_back(request);
-      if (request == next) AppendLock(state, target, key, Durability(), batch);
+      if (request == next) AppendRowLock(state.env, key, StrengthFor(state, target, candidate), Durability(), batch);
     }
     if (batch.requests.empty()) return OkStatus();
     RETURN_IF_ERROR(RunLocks(state, target, batch));
@@ -280,6 +298,15 @@ class LockRowsOperator final : public RowOperator {
   kv::LockDurability Durability() const {
     const bool lasts = node_.purpose == LockPurpose::kHold && !node_.is_written;
     return lasts ? kv::LockDurability::kReplicated : kv::LockDurability::kUnreplicated;
+  }
+
+  kv::LockStrength StrengthFor(ExecState& state, const PhysicalLockRows::Target& target, const Candidate& candidate) {
+    if (!update_lock_) return KvStrength(target.lock.strength);
+    std::vector<Datum> row;
+    if (update_lock_->depends_on_row()) {
+      for (const uint32_t slot : node_.kept) row.push_back(in_.row(candidate.row)[slot]);
+    }
+    return update_lock_->For(state.expr, row);
   }
 
   void AppendLock(const ExecState& state, const PhysicalLockRows::Target& target, const std::string& key,
@@ -330,6 +357,7 @@ class LockRowsOperator final : public RowOperator {
   OperatorPtr input_;
   OperatorBuilder builder_;
   OperatorPtr again_;  // made when a row has changed for the first time
+  std::optional<UpdateLock> update_lock_;
   const bool repeats_;
   std::vector<absl::flat_hash_set<std::string>> held_;  // by target: keys of rows that are as they were read
   RowBatch in_;

@@ -6,6 +6,7 @@
 #include "orrery/sql/catalog/entry_columns.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/relation_names.h"
 
 namespace orrery::sql::optimizer {
 namespace {
@@ -100,7 +101,7 @@ class ConditionText {
     if (of.ordinal != Table::KeyPart::kExpression) return table_.columns()[of.ordinal].name;
     const IndexPart& stored = index_.descriptor.parts[part];
     if (stored.column_id != 0) return table_.columns()[size_t(table_.OrdinalOfId(stored.column_id))].name;
-    return stored.expression_sql;
+    return WithTypeNames(stored.expression_sql);
   }
 
   static std::string ListText(const std::vector<ExprPtr>& values) {

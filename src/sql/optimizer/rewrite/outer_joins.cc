@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "orrery/sql/binder/implication.h"
 #include "sql/optimizer/columns.h"
 #include "sql/optimizer/constants.h"
 #include "sql/optimizer/expression_growth.h"

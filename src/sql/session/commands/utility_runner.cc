@@ -1,6 +1,7 @@
 #include "sql/session/commands/utility_runner.h"
 
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "orrery/sql/catalog/ddl/view_commands.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parsed_sessions.h"
 #include "orrery/sql/parser/parsed_statement.h"
@@ -218,6 +220,30 @@ Status UtilityRunner::RunSessionStatement(const SessionStatement& statement, Res
   return extensions_.Run(statement, sink);
 }
 
+Status UtilityRunner::LockRelationsOf(const TablePtr& view, TableLockMode mode) {
+  CatalogTxn& catalog = catalog_.Get();
+  const Privileges any = NeededFor(mode);
+  const auto lock = [&](DescriptorId id, RoleId role) -> StatusOr<TablePtr> {
+    if (mode > TableLockMode::kRowExclusive) return catalog.LockTableById(state_.context, id, role, any);
+    ASSIGN_OR_RETURN(const TableUse use, catalog.FindTableById(state_.context, id));
+    if (!use.table || (use.table->descriptor.kind != RelationKind::kTable && !use.table->is_view())) return TablePtr();
+    ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
+    if ((TablePrivileges(*known, role, *use.table).held & any) != 0) return use.table;
+    return PermissionDenied(KindName(*use.table), use.table->name());
+  };
+  std::set<DescriptorId> seen{view->id()};
+  for (std::vector<TablePtr> pending{view}; !pending.empty();) {
+    const TablePtr next = std::move(pending.back());
+    pending.pop_back();
+    const RoleId role = next->descriptor.view.security_invoker ? roles_.acting() : OwnerOf(next->descriptor);
+    for (const DescriptorId id : RelationsNamedBy(next->descriptor.view.query_sql)) {
+      ASSIGN_OR_RETURN(TablePtr relation, lock(id, role));
+      if (relation && relation->is_view() && seen.insert(id).second) pending.push_back(std::move(relation));
+    }
+  }
+  return OkStatus();
+}
+
 // A table that a transaction uses cannot be dropped until it ends, which satisfies the three weakest modes. The other
 // modes lock the table exclusively, because readers cannot be distinguished from writers.
 Status UtilityRunner::RunLockTables(const LockTables& node, ResultSink& sink) {
@@ -238,7 +264,10 @@ Status UtilityRunner::RunLockTables(const LockTables& node, ResultSink& sink) {
   };
   return controller_.WithRetries(Commit::kLater, &sink, [&](kv::Txn&) -> Status {
     for (const ParsedTableName& name : node.tables) {
-      const StatusOr<TablePtr> table = lock(name);
+      StatusOr<TablePtr> table = lock(name);
+      if (table.ok() && *table && (*table)->is_view()) {
+        if (Status locked = LockRelationsOf(*table, node.mode); !locked.ok()) table = std::move(locked);
+      }
       if (!table.ok() && node.nowait && table.status().sqlstate() == "55P03") {
         return {Code::kAborted, "55P03", "could not obtain lock on relation \"" + name.name + "\""};
       }

@@ -70,6 +70,8 @@ class UtilityRunner {
   Status DiscardTemporary(ResultSink& sink);
   Status DropTemporaryRelations();
   Status RunSessionStatement(const SessionStatement& statement, ResultSink& sink);
+  // Locks the tables and views that a view reads, recursively.
+  Status LockRelationsOf(const TablePtr& view, TableLockMode mode);
   Status RunLockTables(const LockTables& node, ResultSink& sink);
   Status SetConstraints(const ParsedSetConstraints& node, ResultSink& sink);
 

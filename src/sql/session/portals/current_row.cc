@@ -87,7 +87,8 @@ StatusOr<size_t> CurrentRow::FindKey(const Portal& portal, const Table& table) c
   return found;
 }
 
-StatusOr<std::vector<Datum>> CurrentRow::AddKey(const CompiledStatement& compiled, std::span<const Datum> given) const {
+StatusOr<std::vector<Datum>> CurrentRow::AddKey(const CompiledStatement& compiled, std::span<const Datum> given,
+                                                const KeyMoves* moves) const {
   const auto at = portal_set_.portals().find(compiled.cursor);
   if (at == portal_set_.portals().end())
     return Status(Code::kNotFound, "34000", "cursor \"" + compiled.cursor + "\" does not exist");
@@ -103,6 +104,8 @@ StatusOr<std::vector<Datum>> CurrentRow::AddKey(const CompiledStatement& compile
   }
   std::vector<Datum> out(given.begin(), given.end());
   for (size_t i = 0; i < compiled.cursor_target->key().size(); ++i) out.push_back(keys[begin + i].Owned());
+  if (moves != nullptr)
+    moves->Follow(*compiled.cursor_target, portal.key_moves_before, std::span(out).subspan(given.size()));
   return out;
 }
 

@@ -9,6 +9,7 @@
 
 #include "orrery/base/status_or.h"
 #include "orrery/sql/binder/bound_statement.h"
+#include "orrery/sql/exec/key_moves.h"
 #include "orrery/sql/parser/parsed_statement.h"
 #include "sql/session/portals/portal.h"
 #include "sql/session/runner/plan_cache.h"
@@ -26,7 +27,8 @@ class CurrentRow {
   // The cursor's query as its client sees it; `keys`: the columns that it does not see.
   static CompiledStatementPtr WithoutKeys(const CompiledStatementPtr& query, std::vector<ResultColumn>& keys);
   // `given`, followed by the key of the cursor's current row.
-  StatusOr<std::vector<Datum>> AddKey(const CompiledStatement& compiled, std::span<const Datum> given) const;
+  StatusOr<std::vector<Datum>> AddKey(const CompiledStatement& compiled, std::span<const Datum> given,
+                                      const KeyMoves* moves) const;
 
  private:
   static bool IsSorted(const PhysicalNode& node);

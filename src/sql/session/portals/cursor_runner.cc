@@ -148,6 +148,9 @@ Status CursorRunner::RunDeclare(const ParsedDeclareCursor& node) {
   std::vector<ResultColumn> keys;
   portal = portal_set_.NewPortal(node.name, CurrentRow::WithoutKeys(compiled, keys));
   portal.keys = std::move(keys);
+  if (!transaction_.key_moves) transaction_.key_moves = std::make_unique<KeyMoves>(state_.memory);
+  for (const ResultColumn& key : portal.keys) transaction_.key_moves->Watch(DescriptorId(key.table_oid));
+  portal.key_moves_before = transaction_.key_moves->position();
   portal.cursor = node;
   portal.text = *node.query->source;
   if (node.binary) portal.formats = {1};

@@ -62,6 +62,7 @@ struct Portal {
   std::unique_ptr<KeptRows> kept;          // null if rows are not stored
   std::vector<ResultColumn> keys;          // hidden trailing columns (current_row.h)
   std::vector<Datum> row_keys;             // their values in the last row read
+  size_t key_moves_before = 0;             // KeyMoves::position() at DECLARE
   uint64_t position = 0;                   // the number of the current row, from 1
   bool is_behind_end = false;
 };

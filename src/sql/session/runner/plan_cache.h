@@ -35,6 +35,7 @@ struct CompiledStatement {
   uint64_t made_with = 0;                         // and made with this version of Access
   bool names_types = false;                       // as is one that knows types that users have made
   std::string names;                              // SessionNames::KeyOfPlan() that it was made with
+  ResolvedNames resolved;
   ConstantErrors constant_errors;                 // of that plan
   uint64_t statistics = 0;                        // StatisticsBook::version() that it was made with
   std::string as_of;                              // AS OF SYSTEM TIME of the query; empty: none

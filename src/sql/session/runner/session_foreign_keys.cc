@@ -77,8 +77,8 @@ KeyQuery QueryOf(const Table& table, std::span<const uint32_t> columns, std::spa
       out.types.push_back(type);
     }
     if (i >= columns.size()) continue;
-    out.condition += (i > 0 ? " AND t." : "t.") + QuoteIdentifier(ColumnById(table, columns[i]).name) + " = " +
-                     (many ? "k.k" : "$") + number;
+    out.condition += (i > 0 ? " AND t." : "t.") + QuoteIdentifier(ColumnById(table, columns[i]).name);
+    out.condition += many ? " = k.k" + number : value(changes[0]).is_null() ? " IS NULL" : " = $" + number;
   }
   if (many) out.source = "unnest(" + arguments + ") AS k(" + names + ")";
   return out;
@@ -238,7 +238,8 @@ class ForeignKeyEnforcer::Round {
       ExecEnv env = runner_.MakeEnv({}, &txn_, memory);
       RETURN_IF_ERROR(LockKeys(state_.context, env, work.use, some));
       ASSIGN_OR_RETURN(const bool any, has_two(some));
-      for (size_t i = 0; i < some.size() && any; ++i) {
+      for (size_t i = 0; i < some.size(); ++i) {
+        if (!any && !HasNull(some[i])) continue;  // the query of many keys matches no nulls (NULLS NOT DISTINCT)
         ASSIGN_OR_RETURN(bool is_double, has_two(some.subspan(i, 1)));
         if (!is_double) continue;
         // Somebody may be about to take the other row away.

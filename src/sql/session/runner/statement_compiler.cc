@@ -92,20 +92,22 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileText(std::string_view t
 }
 
 StatusOr<CompiledStatementPtr> StatementCompiler::CompileParsed(std::shared_ptr<const ParsedStatement> parsed,
-                                                                std::string_view text, std::span<const Oid> declared) {
+                                                                std::string_view text, std::span<const Oid> declared,
+                                                                const ResolvedNames* resolved) {
   RETURN_IF_ERROR(transaction_.CheckNotFailed(parsed->node));
   ASSIGN_OR_RETURN(std::string as_of, AsOfClauseTime(*parsed));
-  if (as_of.empty()) return CompileHere(std::move(parsed), text, declared);
+  if (as_of.empty()) return CompileHere(std::move(parsed), text, declared, resolved);
   ASSIGN_OR_RETURN(const Timestamp at, ResolveAsOfTime(state_, transaction_, as_of));
   const AsOfScope past(state_, transaction_, at);
-  ASSIGN_OR_RETURN(const CompiledStatementPtr compiled, CompileHere(std::move(parsed), text, declared));
+  ASSIGN_OR_RETURN(const CompiledStatementPtr compiled, CompileHere(std::move(parsed), text, declared, resolved));
   auto then = std::make_shared<CompiledStatement>(*compiled);
   then->as_of = std::move(as_of);
   return CompiledStatementPtr(std::move(then));
 }
 
 StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<const ParsedStatement> parsed,
-                                                              std::string_view text, std::span<const Oid> declared) {
+                                                              std::string_view text, std::span<const Oid> declared,
+                                                              const ResolvedNames* resolved) {
   auto compiled = std::make_shared<CompiledStatement>();
   compiled->parsed = parsed;
   compiled->text = text;
@@ -124,9 +126,10 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   RETURN_IF_ERROR(names_.Refresh());
   compiled->names = names_.KeyOfPlan();
   compiled->statistics = StatisticsVersion();
-  Binder binder = NewBinder(BindAs::kUserWithStatistics);
-  auto bound = binder.Bind(state_.context, *parsed, declared);
-  if (!bound.ok() && HasNewExtensions(bound.status())) return CompileHere(std::move(parsed), text, declared);
+  BinderOptions options = OptionsFor(BindAs::kUserWithStatistics);
+  options.resolved = resolved;
+  auto bound = Binder(options).Bind(state_.context, *parsed, declared);
+  if (!bound.ok() && HasNewExtensions(bound.status())) return CompileHere(std::move(parsed), text, declared, resolved);
   RETURN_IF_ERROR(bound.status());
   auto shared_bound = std::make_shared<const BoundStatement>(std::move(*bound));
   compiled->parameter_types = shared_bound->parameter_types;
@@ -136,6 +139,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   compiled->functions = shared_bound->functions;
   compiled->made_for = shared_bound->made_for;
   compiled->names_types = shared_bound->names_types;
+  compiled->resolved = shared_bound->resolved;
   if (compiled->made_for || compiled->names_types) {
     ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
     // Another transaction may get the same number for other changes.
@@ -183,7 +187,11 @@ Status StatementCompiler::Revalidate(CompiledStatementPtr& compiled) {
   }
   std::vector<Oid> types;  // parameters keep the types inferred when the statement was prepared
   for (const Type& type : compiled->parameter_types) types.push_back(type.oid);
-  ASSIGN_OR_RETURN(CompiledStatementPtr fresh, CompileParsed(compiled->parsed, compiled->text, types));
+  // As in PostgreSQL, a change of a table makes the names of types mean what they mean now: a migration may have
+  // replaced a column's type with a new one of the same name.
+  ResolvedNames resolved = compiled->resolved;
+  if (!resolved.types.empty() && !IsUsable(*compiled)) resolved.types.clear();
+  ASSIGN_OR_RETURN(CompiledStatementPtr fresh, CompileParsed(compiled->parsed, compiled->text, types, &resolved));
   const auto same_column = [](const ResultColumn& a, const ResultColumn& b) {
     return a.type == b.type && a.name == b.name;
   };

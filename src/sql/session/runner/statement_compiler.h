@@ -48,10 +48,10 @@ class StatementCompiler {
   StatusOr<CompiledStatementPtr> CompileText(std::string_view text, std::span<const Oid> declared);
   // Always compiles, and caches the plan under `text`. Honours the statement's AS OF SYSTEM TIME clause.
   StatusOr<CompiledStatementPtr> CompileParsed(std::shared_ptr<const ParsedStatement> parsed, std::string_view text,
-                                               std::span<const Oid> declared);
+                                               std::span<const Oid> declared, const ResolvedNames* resolved = nullptr);
   // As CompileParsed, but at the transaction's current read timestamp.
   StatusOr<CompiledStatementPtr> CompileHere(std::shared_ptr<const ParsedStatement> parsed, std::string_view text,
-                                             std::span<const Oid> declared);
+                                             std::span<const Oid> declared, const ResolvedNames* resolved = nullptr);
   // Recompiles the statement if anything it depends on has changed. 0A000 if its result type changes.
   Status Revalidate(CompiledStatementPtr& compiled);
   // Reports the errors that need no row: those of constants, and missing privileges.

@@ -86,7 +86,7 @@ StatusOr<Progress> StatementDispatcher::RunCompiled(const CompiledStatementPtr& 
     RunResult result;
     std::vector<Datum> with_key;
     if (!compiled->cursor.empty()) {
-      ASSIGN_OR_RETURN(with_key, current_row_.AddKey(*compiled, parameters));
+      ASSIGN_OR_RETURN(with_key, current_row_.AddKey(*compiled, parameters, transaction_.key_moves.get()));
       parameters = with_key;
     }
     RETURN_IF_ERROR(RunPlan(*compiled, parameters, commit, sink, result));

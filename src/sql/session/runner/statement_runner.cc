@@ -100,7 +100,8 @@ ExecEnv StatementRunner::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn
           .lock_timeout = state_.settings.hot().lock_timeout,
           .next_row_id = [this] { return state_.shared.NextRowId(state_.runtime.clock()); },
           .keeps_open = notifications_.has_messages(),
-          .held_tables = transaction_.catalog.get()};
+          .held_tables = transaction_.catalog.get(),
+          .key_moves = transaction_.key_moves.get()};
 }
 
 std::unique_ptr<VirtualContext> StatementRunner::NewVirtualContext(const std::vector<TableUse>& uses) {

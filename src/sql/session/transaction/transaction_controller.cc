@@ -169,6 +169,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
   const size_t changes = transaction_.catalog ? transaction_.catalog->change_count() : 0;
   const DeferredKeys::Savepoint deferred = transaction_.deferred.savepoint();
   const SessionNotifications::Savepoint notifications = notifications_.savepoint();
+  const size_t key_moves = transaction_.key_moves ? transaction_.key_moves->position() : 0;
   const SessionSequences::Statement numbers(sequences_);
   for (int attempt = 0;; ++attempt) {
     transaction_.is_first_run = by_statement && attempt == 0 && state_.shared.limits.retries_max > 0;
@@ -186,6 +187,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
     if (sink && !sink->Rewind(mark)) return status;
     if (transaction_.catalog) transaction_.catalog->RollBackChanges(changes);
     transaction_.deferred.RollBackTo(deferred);
+    if (transaction_.key_moves) transaction_.key_moves->RollBackTo(key_moves);
     notifications_.RollBackTo(notifications);
     state_.shared.metrics.Restarted();
     locks_.OnRerun();
@@ -280,6 +282,7 @@ Status TransactionController::CheckOnCommit() {
 Status TransactionController::CommitKv(kv::Txn& txn) {
   ORRERY_ASSERT(state_.frames.top().depth() == 0, "only the outermost statement commits");
   RETURN_IF_ERROR(notifications_.WriteMessages(state_.context, txn));
+  RETURN_IF_ERROR(locks_.Fence(txn));
   if (transaction_.catalog) txn.LimitCommit(transaction_.catalog->CommitDeadline());
   transaction_.commit_tried = true;
   return ToSqlError(txn.Commit(state_.context));
@@ -329,7 +332,8 @@ Status TransactionController::RunSavepoint(const ParsedTransaction& node) {
          .read_only = transaction_.read_only,
          .deferred = transaction_.deferred.savepoint(),
          .advisory_locks = locks_.savepoint(),
-         .notifications = notifications_.savepoint()});
+         .notifications = notifications_.savepoint(),
+         .key_moves = transaction_.key_moves ? transaction_.key_moves->position() : 0});
     return OkStatus();
   }
   int at = transaction_.FindSavepoint(node.savepoint);
@@ -350,6 +354,7 @@ Status TransactionController::RollBackTo(const runtime::Context& context, const 
   if (transaction_.catalog) transaction_.catalog->RollBackChanges(savepoint.catalog_changes);
   names_.NextEpoch();
   transaction_.deferred.RollBackTo(savepoint.deferred);
+  if (transaction_.key_moves) transaction_.key_moves->RollBackTo(savepoint.key_moves);
   locks_.RollBackTo(savepoint.advisory_locks);
   notifications_.RollBackTo(savepoint.notifications);
   state_.settings.RollbackTo(*savepoint.settings);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <span>
+#include <vector>
 
 #include "orrery/sql/types/extensions.h"
 #include "sql/types/builtins/builtin_tables.h"
@@ -35,6 +36,10 @@ ExtensionContents UnaccentContents();
 ExtensionContents UuidContents();
 ExtensionContents CitextContents();
 ExtensionContents HstoreContents();
+inline std::vector<ExtensionContents> AllExtensionContents() {
+  return {FuzzyStringsContents(), TrigramsContents(), CryptoContents(), UnaccentContents(),
+          UuidContents(),         CitextContents(),   HstoreContents()};
+}
 
 // Of pgcrypto, in a file of their own: crypt() and gen_salt().
 void RegisterPasswordHashes(EvaluatorTable& table);

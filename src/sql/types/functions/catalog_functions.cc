@@ -126,27 +126,13 @@ Status WrappedViewDef(EvalContext& c, Args a, Datum* out) {
   return SetOptional(catalog->ViewDefinition(Oid(a[0].as_int()), Style::kPretty, a[1].as_int()), out);
 }
 
-// 'a=>1'::hstore as 'a=>1'::public.hstore where the search path has not the extension's schema.
-std::string WithExtensionSchemas(const SessionInfo& session, std::string sql) {
-  for (const ExtensionType& brought : ExtensionTypes()) {
-    const std::string plain = "'::" + std::string(brought.name);
-    if (sql.find(plain) == std::string::npos) continue;
-    const std::string full = session.RegName(oid::kRegtype, brought.type).value_or(std::string(brought.name));
-    if (full == brought.name) continue;
-    for (size_t at = sql.find(plain); at != std::string::npos; at = sql.find(plain, at + full.size()))
-      sql.replace(at + 3, brought.name.size(), full);
-  }
-  return sql;
-}
-
 // Expressions are kept as SQL text, the relations in it by their OIDs.
 Status GetExpr(EvalContext& c, Args a, Datum* out) {
-  const std::vector<std::string> path = SessionOf(c).SearchPath();
-  const std::string sql = WithExtensionSchemas(SessionOf(c), WithTypeNames(a[0].as_bytes(), &path));
-  const Parentheses parentheses = a.size() > 2 && a[2].as_bool() ? Parentheses::kPretty : Parentheses::kAll;
-  if (sql.find("'::regclass") == std::string::npos) return SetText(ShowExpression(sql, parentheses), out);
-  const auto name_of = [&](Oid oid) { return SessionOf(c).RegName(oid::kRegclass, oid); };
-  return SetText(ShowExpression(WithRelationNames(sql, name_of), parentheses), out);
+  std::string sql(a[0].as_bytes());
+  if (CatalogInfo* const catalog = SessionOf(c).catalog_info()) {
+    ASSIGN_OR_RETURN(sql, catalog->WithNames(sql));
+  }
+  return SetText(ShowExpression(sql, a.size() > 2 && a[2].as_bool() ? Parentheses::kPretty : Parentheses::kAll), out);
 }
 
 Status SerialSequence(EvalContext& c, Args a, Datum* out) {

@@ -1,0 +1,38 @@
+// How the text of a stored definition refers to collations, row types of tables, objects of extensions and the values
+// of the reg* types (docs/formats/catalog.md). Pure functions; string literals are never mistaken for references.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "orrery/sql/types/oid.h"
+
+namespace orrery::sql {
+
+// COLLATE pg_collation."16400". No schema can have this name.
+inline constexpr std::string_view kCollationsByOid = "pg_collation";
+
+// The stand-in for the schema of an extension's function, such as #citext; empty for any other function.
+std::string ExtensionMarkOf(Oid function);
+// The extension that such a stand-in means; empty if the name is not one.
+std::string_view MarkedExtension(std::string_view schema);
+
+// A reference stays as it is if its member is null or returns nullopt.
+struct ObjectNaming {
+  using Name = std::optional<std::string>;
+  std::function<Name(Oid reg_type, Oid object)> constant = nullptr;
+  std::function<Name(Oid table)> row_type = nullptr;
+  std::function<Name(Oid collation)> collation = nullptr;
+  // The qualifier of the extension's types, functions and operators, with its dot; empty for none.
+  std::function<Name(std::string_view extension)> extension = nullptr;
+};
+std::string WithObjectNames(std::string_view sql, const ObjectNaming& naming);
+// With collations and objects of extensions by their unqualified names, as before cluster version 13.
+std::string WithUnqualifiedObjects(std::string_view sql);
+
+bool NamesCollation(std::string_view sql, Oid collation);
+bool NamesExtension(std::string_view sql, std::string_view extension);
+
+}  // namespace orrery::sql

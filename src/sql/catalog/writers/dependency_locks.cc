@@ -1,0 +1,117 @@
+#include "sql/catalog/writers/dependency_locks.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+
+#include "orrery/kv/client/database.h"
+#include "orrery/sql/catalog/stored_definitions.h"
+#include "orrery/sql/types/extension_types.h"
+#include "orrery/sql/types/stored_objects.h"
+#include "orrery/sql/types/user_types.h"
+#include "sql/catalog/access/access_cache.h"
+#include "sql/catalog/records.h"
+
+namespace orrery::sql {
+namespace {
+
+// Whole objects have the number 0.
+std::set<PartId> ObjectsUsedBy(TableDescriptor relation, const Access& access, DescriptorId database) {
+  std::set<PartId> used;
+  const auto collation = [&](Oid oid) {
+    if (oid >= kFirstUserOid) used.insert({oid, 0});
+    return std::nullopt;
+  };
+  const auto extension = [&](std::string_view name) {
+    for (const ExtensionDescriptor& installed : access.descriptor().extensions) {
+      if (installed.name == name && installed.database == database) used.insert({installed.id, 0});
+    }
+    return std::nullopt;
+  };
+  for (const ColumnDescriptor& column : relation.columns) {
+    if (const UserType* const type = FindUserType(column.type)) used.insert({type->info.oid, 0});
+    for (const ExtensionType& type : ExtensionTypes()) {
+      if (type.has(column.type)) extension(type.name);
+    }
+    collation(column.collation);
+  }
+  for (const IndexDescriptor& index : relation.indexes) {
+    for (const IndexPart& part : index.parts) collation(part.collation);
+  }
+  for (const std::string* const sql : DefinitionsOf(relation)) {
+    WithObjectNames(*sql, {.collation = collation, .extension = extension});
+    WithQuotedNames(*sql, "", [&](std::string_view name) {
+      const auto attribute = ParsePartName(name);
+      const auto type = attribute ? attribute : ParsePartName("#" + std::string(name) + ".1");
+      if (type && access.FindType(DescriptorId(type->object))) used.insert(attribute.value_or(PartId{type->object, 0}));
+      return std::nullopt;
+    });
+  }
+  return used;
+}
+
+Status CheckStillExists(PartId used, const Access& known, const Access& latest) {
+  const DescriptorId id(used.object);
+  if (const TypeDescriptor* const type = latest.FindType(id)) {
+    if (used.number == 0 || used.number > type->attributes.size()) return OkStatus();
+    const TypeAttribute& attribute = type->attributes[used.number - 1];
+    if (!attribute.dropped) return OkStatus();
+    return {Code::kNotFound, "42703", "column \"" + attribute.name + "\" not found in data type " + type->name};
+  }
+  const auto describe = [&](const Access& access) -> std::string {
+    for (const CollationDescriptor& collation : access.descriptor().collations) {
+      if (collation.id == id) return "collation \"" + collation.name + "\"";
+    }
+    for (const ExtensionDescriptor& extension : access.descriptor().extensions) {
+      if (extension.id == used.object) return "extension \"" + extension.name + "\"";
+    }
+    return "";
+  };
+  if (!describe(latest).empty()) return OkStatus();
+  std::string name = describe(known);
+  if (const TypeDescriptor* const type = known.FindType(id)) name = "type \"" + type->name + "\"";
+  if (name.empty()) name = "the type or collation with OID " + ToString(id);
+  return {Code::kNotFound, "42704", name + " does not exist"};
+}
+
+// Ids are unique across kinds of objects, so the key that a type of this id would have serves for all of them.
+void AddObjectLock(DescriptorId object, kv::LockStrength strength, kv::Batch& locks) {
+  locks.Get(TypeKey(object), strength, kv::LockDurability::kReplicated);
+}
+
+Status TakeObjectLocks(const DdlContext& ddl, kv::Batch& locks) {
+  RETURN_IF_ERROR(ddl.scope.WaitForLocks(
+      ddl.context, [&](const runtime::Context& limited) { return ddl.scope.txn()->Run(limited, locks); }));
+  ddl.scope.txn()->BeginStatement();  // to see what the previous holder has committed
+  return OkStatus();
+}
+
+}  // namespace
+
+Status DependencyLocks::Hold(const TableDescriptor* before, const TableDescriptor& after) const {
+  ASSIGN_OR_RETURN(const AccessPtr known, ddl_.schemas.FindAccess(ddl_.context));
+  std::set<PartId> used = ObjectsUsedBy(after, *known, ddl_.scope.database());
+  if (before != nullptr && !used.empty()) {
+    for (const PartId old : ObjectsUsedBy(*before, *known, ddl_.scope.database())) used.erase(old);
+  }
+  std::erase_if(used, [&](PartId part) { return ddl_.changes.IsCreatedType(DescriptorId(part.object)); });
+  if (used.empty()) return OkStatus();
+  kv::Batch locks;
+  for (const PartId part : used) AddObjectLock(DescriptorId(part.object), kv::LockStrength::kShared, locks);
+  RETURN_IF_ERROR(TakeObjectLocks(ddl_, locks));
+  AccessPtr latest = ddl_.changes.OwnAccess();
+  if (!latest) {
+    const auto read = [&](kv::Batch& batch) { return ddl_.scope.txn()->Run(ddl_.context, batch); };
+    ASSIGN_OR_RETURN(latest, ReadAccess(known, kv::LockStrength::kNone, read));
+  }
+  for (const PartId part : used) RETURN_IF_ERROR(CheckStillExists(part, *known, *latest));
+  return OkStatus();
+}
+
+Status DependencyLocks::Exclude(DescriptorId object) const {
+  kv::Batch lock;
+  AddObjectLock(object, kv::LockStrength::kExclusive, lock);
+  return TakeObjectLocks(ddl_, lock);
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,22 @@
+// DependencyLocks orders a transaction that makes a relation depend on a type, attribute, collation or extension with
+// one that drops or changes that object. The second of the two waits for the first, and then sees its result.
+#pragma once
+
+#include "sql/catalog/ddl/ddl_context.h"
+
+namespace orrery::sql {
+
+class DependencyLocks {
+ public:
+  explicit DependencyLocks(const DdlContext& ddl) : ddl_(ddl) {}
+
+  // Locks what `after` uses and `before`, which may be null, does not. Fails if one of these no longer exists.
+  Status Hold(const TableDescriptor* before, const TableDescriptor& after) const;
+  // To be called before searching for the object's dependents.
+  Status Exclude(DescriptorId object) const;
+
+ private:
+  const DdlContext ddl_;
+};
+
+}  // namespace orrery::sql
