@@ -87,7 +87,7 @@ def servers(chosen: argparse.Namespace, name: str) -> Iterator[Pair]:
     run = harness_run.Run(name, chosen)
     done = False
     try:
-        restart = None
+        restart = cluster = None
         if not chosen.theirs:
             postgres = harness_servers.PostgresServer(
                 run,
@@ -101,7 +101,8 @@ def servers(chosen: argparse.Namespace, name: str) -> Iterator[Pair]:
             cluster.up()
             chosen.ours, restart = cluster.nodes[1].url, cluster.up
         pair = Pair(chosen.ours, chosen.theirs, restart, chosen.timeout)
-        if chosen.splits:
+        pair.cluster = cluster
+        if cluster and chosen.splits:
             pair.splits = Splits(cluster.split, chosen.splits)
         yield pair
         done = True

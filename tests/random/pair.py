@@ -1,6 +1,7 @@
 """Two servers that get the same statements: the one under test, and PostgreSQL as the one that knows."""
 
-from typing import Callable, NamedTuple, Optional, Sequence
+import re
+from typing import Any, Callable, NamedTuple, Optional, Sequence
 
 import client
 from compare import Answer, answer, values
@@ -18,6 +19,7 @@ class Statement(NamedTuple):
         return f"{self.text} {self.rows_of}" if self.rows_of else self.text
 
 
+EXPLAINABLE = re.compile(r"\(*(SELECT|WITH|VALUES|TABLE|INSERT|UPDATE|DELETE|MERGE)\b")
 # Leaves nothing of what earlier statements did to the session, or of a block that was given up in the middle.
 CLEAN = [
     "ROLLBACK",
@@ -45,6 +47,7 @@ class Pair:
         self.statements = self.crashes = 0
         self.over = False
         self.splits: Optional[Splits] = None
+        self.cluster: Any = None  # the harness's, if the server under test was started for this run
         self.connect()
 
     def connect(self) -> None:
@@ -89,6 +92,19 @@ class Pair:
             if not found or any(one.end for one in found[-1]):
                 break
         return found
+
+    def explain(self, statements: Sequence[str]) -> str:
+        """Explains the statements on the server under test, with and without ANALYZE, and rolls them back. Plans are
+        not comparable, so this returns only a crash or an internal error, with its statement."""
+        for statement in filter(EXPLAINABLE.match, statements):
+            texts = [f"EXPLAIN {statement}", f"EXPLAIN (VERBOSE, FORMAT JSON) {statement}", "BEGIN",
+                     f"EXPLAIN ANALYZE {statement}", "ROLLBACK"]
+            (replies,) = client.converse(self.connections[:1], [client.query(s) for s in texts], 3 * self.seconds)
+            for text, found in zip(texts, map(answer, replies)):
+                if found.end or found.error.get("C") == "XX000":
+                    self.recover()
+                    return f"{text};\n-- {found.text()}\n"
+        return ""
 
     def ask(self, statement: str) -> list[list[str]]:
         """The rows that PostgreSQL alone has for it."""

@@ -11,6 +11,7 @@ import time
 from typing import NamedTuple
 
 import options as option
+import round_trips
 from compare import difference
 from known import Known
 from pair import Pair
@@ -32,6 +33,9 @@ SETUP = [
     "CREATE TABLE u (id int PRIMARY KEY, a int, d int, v pair, w pair[])",
     "CREATE TABLE s (id int PRIMARY KEY, b int, e int, v pair, w pair[])",
     "GRANT SELECT ON t, u, s TO reader",
+    "CREATE EXTENSION citext",
+    "CREATE EXTENSION hstore SCHEMA home2",
+    "CREATE COLLATION home2.local (provider = icu, locale = 'de')",
 ]
 SHOWN = [
     f"SELECT conname, pg_get_constraintdef(oid) FROM pg_constraint WHERE connamespace IN {OURS} AND contype = 'c'",
@@ -99,6 +103,17 @@ class World:
         return f"'({','.join(fields)})'::{self.composite}"
 
 
+def random_condition(w: World, number: str) -> str:
+    """One that refers to an extension's objects or a collation, or that is stored in another form than written."""
+    return w.rng.choice([
+        f"('K' || {number}::text)::citext <> 'k7'",
+        f"hstore('k', {number}::text) -> 'k' <> '7'",
+        f"('ä' || {number}::text) COLLATE home2.local < 'z'",
+        f"{number}::varchar NOT IN ('7', '8')",
+        f"{number}::smallint NOT IN (7, 8)",
+    ])
+
+
 def random_query(w: World) -> str:
     rng = w.rng
     one, two, three = rng.sample(w.tables, 3)
@@ -130,6 +145,9 @@ def random_query(w: World) -> str:
         f"SELECT (v).* FROM {x}",
         f"SELECT j.{field} AS x, j.ordinality AS n FROM {x}, unnest({x}.w) WITH ORDINALITY j",
         f"SELECT {w.constant()} AS x",
+        f"SELECT id FROM {x} WHERE {random_condition(w, a)}",
+        f"SELECT j.{a} AS x FROM json_populate_record(NULL::{x}, '{{\"{a}\": 4}}') j",
+        f"SELECT DISTINCT relname AS n FROM pg_class WHERE oid = ANY ('{{{x},{y}}}'::regclass[])",
         f"SELECT {w.row(a)} AS x FROM {x}",
     ])
 
@@ -145,7 +163,9 @@ def random_dependent(w: World, n: int) -> list[str]:
     subquery = f"EXISTS (SELECT 1 FROM {other.name} o WHERE o.{w.column(other)} > {x}.{a} + (o.v).{field})"
     return rng.choice([
         [f"ALTER TABLE {x} ADD CONSTRAINT k{n} CHECK ({value} <> {rng.randrange(20, 40)}) NOT VALID"],
+        [f"ALTER TABLE {x} ADD CONSTRAINT k{n} CHECK ({random_condition(w, value)}) NOT VALID"],
         [f"CREATE INDEX i{n} ON {x} (({value} + 1))"],
+        [f"CREATE INDEX i{n} ON {x} (({value}::text::citext)) WHERE {random_condition(w, a)}"],
         [f"CREATE INDEX i{n} ON {x} (id) WHERE {value} > 3"],
         [f"ALTER TABLE {x} ADD g{n} int GENERATED ALWAYS AS ({value} * 2) STORED"],
         [f"ALTER TABLE {x} ALTER v SET DEFAULT {w.constant()}"],
@@ -179,6 +199,8 @@ def random_change(w: World) -> list[str]:
         [f"ALTER TYPE tone RENAME VALUE '{label}' TO '{free_label}'"],
         [f"ALTER TYPE tone ADD VALUE '{free_label}' BEFORE '{label}'"],
         ["ALTER SCHEMA home1 RENAME TO home3"],
+        ["ALTER EXTENSION citext SET SCHEMA home2"],
+        ["CREATE COLLATION local (provider = icu, locale = 'sv')"],
     ]
     if len(w.attributes) > 2:
         changes.append([f"ALTER TYPE {w.composite} DROP ATTRIBUTE {attribute}{cascade}"])
@@ -243,7 +265,12 @@ def run_seed(pair: Pair, known: Known, seed: int, steps: int) -> bool:
             return False
         if not same(uses(World(pair, rng), step + 1)):
             return False
-    return True
+    fault = pair.explain(uses(World(pair, rng), steps + 1)) or round_trips.dump_difference(*pair.urls)
+    if not fault and pair.cluster:
+        fault = round_trips.backup_difference(pair.cluster, f"backup{seed}")
+    if fault:
+        print(f"-- seed {seed}", *(f"{s};" for s in history), fault, sep="\n", flush=True)
+    return not fault
 
 
 def main() -> int:

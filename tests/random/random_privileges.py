@@ -114,12 +114,19 @@ def run_seed(findings: Findings, seed: int) -> None:
     if failed:
         findings.write("privileges", "setup", seed, failed)
         return
+    steps = []
     for _ in range(findings.chosen.statements):
         role = rng.choice((*protected.ROLES, "rp_user", "rp_user", "NONE"))
         step = Step(role, protected.Statements(rng, rng.choice(relations)).any())
         found = None if findings.pair.over else play(findings.pair, step)
         if found:
             judge(findings, seed, setup, step, found)
+        steps.append(step)
+    for role, text in steps:  # last, because EXPLAIN ANALYZE advances sequences
+        if findings.pair.run([f"SET ROLE {role}"]) and (fault := findings.pair.explain([text])):
+            findings.looks["EXPLAIN"] += 1
+            findings.write("privileges", "EXPLAIN", seed, f"SET ROLE {role};\n{fault}")
+    findings.pair.run(["RESET ROLE"])
 
 
 def main() -> int:

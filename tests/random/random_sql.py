@@ -86,6 +86,10 @@ def run_seed(pair: Pair, findings: Findings, calls: list[Call], seed: int, state
                 break
             if block.changes:
                 before += [s.text for s in block.statements]
+    # Last, because EXPLAIN ANALYZE advances sequences.
+    if fresh and not pair.over and (fault := pair.explain([s.text for b in blocks for s in b.statements])):
+        findings.looks["EXPLAIN"] += 1
+        findings.write("00-explain", "EXPLAIN", seed, ";\n".join([*setup(tables), *before, fault]))
 
 
 def main() -> int:

@@ -24,6 +24,12 @@ set_tests_properties(sim_archive PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
 add_test(NAME sim_ledger COMMAND ${run_sim} --seeds=1..30 --nodes=3 --workload=ledger)
 set_tests_properties(sim_ledger PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
 
+# Few enough for the sanitizers.
+foreach(workload bank ledger schema backup)
+  add_test(NAME sim_sample_${workload} COMMAND ${run_sim} --seeds=101..103 --nodes=3 --workload=${workload})
+  set_tests_properties(sim_sample_${workload} PROPERTIES TIMEOUT 600 LABELS sim)
+endforeach()
+
 # Nodes that have no replica of what their clients read.
 add_test(NAME sim_cache COMMAND ${run_sim} --seeds=1..50 --nodes=3 --workload=cache)
 add_test(NAME sim_cache_five_nodes COMMAND ${run_sim} --seeds=1..30 --nodes=5 --workload=cache)

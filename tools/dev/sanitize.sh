@@ -5,12 +5,13 @@ set -euo pipefail
 . "$ROOT/tools/dev/lib.sh"
 only=$1 list=$2 failed=0
 
-# run PRESET REGEX: builds and runs the unit, transcript and SQL logic tests whose names match.
+# run PRESET REGEX: builds and runs the unit, transcript, SQL logic and simulation tests whose names match.
 run() {
   local tests=$ROOT/build/$1 names selection packages targets reports report
   build "$1" build.ninja
   names=$({ ctest --test-dir "$tests" -N -L unit -FS all_programs 2>/dev/null | sed -nE 's/^ *Test +#[0-9]+: //p'
-    echo cluster_sql_logic_one_node; } | grep -E "$2" | grep -E "$only" || true)
+    printf '%s\n' cluster_sql_logic_one_node sim_sample_{bank,ledger,schema,backup}; } |
+    grep -E "$2" | grep -E "$only" || true)
   [ -n "$names" ] || return 0
   found=1
   [ -z "$list" ] || { sed "s/^/$1: /" <<<"$names"; return 0; }
