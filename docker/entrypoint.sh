@@ -1,10 +1,17 @@
 #!/bin/bash
 # Starts a node by the environment that the `postgres` image has (https://hub.docker.com/_/postgres): POSTGRES_PASSWORD,
-# POSTGRES_USER, POSTGRES_DB (each also with _FILE) and POSTGRES_HOST_AUTH_METHOD; files of /docker-entrypoint-initdb.d
-# run once, at the cluster's first start. Settings of dbserver are ORRERY_…, as everywhere.
+# POSTGRES_USER, POSTGRES_DB (each also with _FILE), POSTGRES_HOST_AUTH_METHOD, POSTGRES_INITDB_ARGS and PGDATA. The
+# files of /docker-entrypoint-initdb.d run once, at the cluster's first start. Options of dbserver are ORRERY_….
 set -euo pipefail
 
 readonly INIT_FOLDER=/docker-entrypoint-initdb.d
+readonly ACCOUNT_HOME=/var/lib/orrery
+readonly POSTGRES_HOME=/var/lib/postgresql  # not in the image: it exists only if a volume is mounted there
+readonly PASSWORD_FILE=/run/orrery/pgpass
+# An explicit ORRERY_STORE and an existing store take precedence over the directories of the `postgres` image.
+if [ "$ORRERY_STORE" = "$ACCOUNT_HOME/store" ] && [ ! -e "$ORRERY_STORE/engine" ]; then
+  if [ -n "${PGDATA:-}" ] || [ -d "$POSTGRES_HOME" ]; then export ORRERY_STORE=${PGDATA:-$POSTGRES_HOME/data}/store; fi
+fi
 readonly DATA=${ORRERY_STORE%/*}
 # Exists until the database is prepared. Empty until the first step begins; then it names the current step.
 readonly PREPARING=$DATA/preparing
@@ -44,7 +51,9 @@ run_file() {
       if [ -x "$1" ]; then "$1"; else . "$1"; fi ;;
     *.sql) begin_step "running $1"; run_psql -f "$1" ;;
     *.sql.gz) begin_step "running $1"; gunzip -c "$1" | run_psql ;;
-    *) say "passing over $1" ;;
+    *.sql.xz) begin_step "running $1"; xz -dc "$1" | run_psql ;;
+    *.sql.zst) begin_step "running $1"; zstd -dc <"$1" | run_psql ;;
+    *) [ ! -e "$1" ] || say "ignoring $1" ;;
   esac
 }
 
@@ -73,9 +82,50 @@ SQL
   [ "$answer" = t ]
 }
 
+# Translates POSTGRES_INITDB_ARGS into database_options, the options of CREATE DATABASE.
+read_initdb_arguments() {
+  local text words name value
+  database_options=""
+  text=$(xargs -r printf '%s\n' <<<"${POSTGRES_INITDB_ARGS:-}") || die "POSTGRES_INITDB_ARGS has an unmatched quote"
+  [ -n "$text" ] || return 0
+  mapfile -t words <<<"$text"
+  set -- "${words[@]}"
+  while [ $# -gt 0 ]; do
+    case $1 in
+      --no-locale) name=--locale value=C ;;
+      --*=*) name=${1%%=*} value=${1#*=} ;;
+      -E?*) name=-E value=${1#-E} ;;
+      *) name=$1 value=""; if [[ ${2:--} != -* ]]; then value=$2; shift; fi ;;
+    esac
+    shift
+    case $name in
+      -E | --encoding) [[ ${value,,} =~ ^(utf-?8|unicode)$ ]] || die "POSTGRES_INITDB_ARGS: the encoding must be UTF8" ;;
+      --locale | --lc-collate | --lc-ctype | --icu-locale | --locale-provider)
+        if [[ $POSTGRES_DB =~ ^(postgres|template[01])$ ]]; then
+          [[ ${value,,} =~ ^(c|posix|c\.utf-?8|libc)$ ]] ||
+            die "POSTGRES_INITDB_ARGS: $name cannot apply to the database $POSTGRES_DB. Set POSTGRES_DB to another name."
+          say "POSTGRES_INITDB_ARGS: the database $POSTGRES_DB always has the locale C.UTF-8"
+        fi
+        name=${name#--}
+        database_options="${database_options:-TEMPLATE template0} ${name//-/_} '${value//\'/\'\'}'" ;;
+      *) say "POSTGRES_INITDB_ARGS: $name has no effect" ;;
+    esac
+  done
+}
+
+# Lets `docker exec … psql` log in. Only root and the node's account can read the file.
+write_password_file() {
+  [ -w "${PASSWORD_FILE%/*}" ] || return 0
+  local user
+  for user in postgres "$POSTGRES_USER"; do
+    printf '127.0.0.1:%s:*:' "$PORT"
+    printf '%s\n' "$user" "$POSTGRES_PASSWORD" | sed 's/[\\:]/\\&/g' | paste -sd:
+  done | (umask 077 && cat >"$PASSWORD_FILE")
+}
+
 create_user_and_database() {
   begin_step "creating role $POSTGRES_USER and database $POSTGRES_DB"
-  run_psql <<'SQL'
+  run_psql -v options="$database_options" <<'SQL'
 \getenv name POSTGRES_USER
 \getenv database POSTGRES_DB
 \getenv password POSTGRES_PASSWORD
@@ -89,7 +139,7 @@ SELECT :'name' <> 'postgres' AS needs_role,
   \endif
 \endif
 \if :needs_database
-  CREATE DATABASE :"database" OWNER :"name";
+  CREATE DATABASE :"database" OWNER :"name" :options;
 \endif
 SQL
 }
@@ -172,20 +222,24 @@ is_new_store() { [ ! -e "$ORRERY_STORE/engine" ]; }
 
 start_node() {
   if is_new_store && ! { mkdir -p "$DATA" && [ -w "$DATA" ]; }; then
-    die "ORRERY_STORE=$ORRERY_STORE: the folder above it must be writable. Name a subfolder of the volume."
+    die "ORRERY_STORE=$ORRERY_STORE: its parent directory must be writable. Specify a subdirectory of the volume."
   fi
   take POSTGRES_PASSWORD
   take POSTGRES_USER
   take POSTGRES_DB
   export POSTGRES_USER=${POSTGRES_USER:-postgres}
   export POSTGRES_DB=${POSTGRES_DB:-$POSTGRES_USER}
+  if is_new_store || [ -e "$PREPARING" ]; then read_initdb_arguments; fi
   if [ "${POSTGRES_HOST_AUTH_METHOD:-}" = trust ]; then
     export ORRERY_INSECURE_LISTEN=true
-  elif [ -z "${POSTGRES_PASSWORD:-}" ]; then
-    die "no password is given, and whoever reaches this container would be superuser.
-Add -e POSTGRES_PASSWORD=… to \`docker run\`; or, in a network of trusted machines alone, -e POSTGRES_HOST_AUTH_METHOD=trust."
+  elif [ -z "${POSTGRES_PASSWORD:-}" ] && { is_new_store || [ -e "$PREPARING" ]; }; then
+    die "no password is given, and the first start requires one.
+Add -e POSTGRES_PASSWORD=… to \`docker run\`; or, only in a trusted network, -e POSTGRES_HOST_AUTH_METHOD=trust."
   else
-    export ORRERY_PASSWORD=$POSTGRES_PASSWORD
+    if [ -n "${POSTGRES_PASSWORD:-}" ]; then
+      export ORRERY_PASSWORD=$POSTGRES_PASSWORD
+      write_password_file
+    fi
     if is_new_store; then : >"$REQUIRES_LOGIN"; fi
     if [ -e "$REQUIRES_LOGIN" ]; then export ORRERY_REQUIRE_LOGIN=${ORRERY_REQUIRE_LOGIN:-true}; fi
     # Passwords travel encrypted. A single node can be its own authority.
@@ -215,9 +269,15 @@ case ${1:-} in
   -*) set -- dbserver start "$@" ;;
 esac
 if [ "$1" != dbserver ] || [[ "${2:-start}" != start && "${2:-}" != -* ]]; then exec "$@"; fi
+if is_new_store && [ -e "$DATA/PG_VERSION" ]; then
+  die "$DATA contains a PostgreSQL data directory. Use an empty volume, and move the data with pg_dump."
+fi
 if [ "$(id -u)" = 0 ]; then
+  if [ "${HOME:-/root}" = /root ]; then export HOME=$ACCOUNT_HOME; fi
+  [ ! -d /root/.aws ] || say "the node cannot read /root/.aws: mount it at $HOME/.aws"
   mkdir -p "$DATA"
-  find "$DATA" \! -user orrery -exec chown orrery:orrery {} +
+  # A mounted .aws belongs to the host, and may be read-only.
+  find "$DATA" -name .aws -prune -o \! -user orrery -exec chown orrery:orrery {} +
   exec setpriv --reuid=orrery --regid=orrery --clear-groups "$0" "$@"
 fi
 start_node "$@"

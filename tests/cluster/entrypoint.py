@@ -4,10 +4,11 @@ init scripts that fail, and which volumes get --require-login."""
 
 import os
 import pwd
+import re
 import shutil
 
 from harness.lone_node import READY, LoneNode, attempt, fails, succeeds
-from harness.run import ROOT, check, main
+from harness.run import ROOT, Run, check, main
 
 NOBODY = pwd.getpwnam("nobody")
 ACCOUNT = {"user": NOBODY.pw_uid, "group": NOBODY.pw_gid, "extra_groups": []} if os.geteuid() == 0 else {}
@@ -22,6 +23,9 @@ class Container(LoneNode):
             (folder / file).write_text(text, encoding="utf-8")
         self.entrypoint = self.folder / "entrypoint.sh"
         text = (ROOT / "docker" / "entrypoint.sh").read_text(encoding="utf-8")
+        for path, own in (("/var/lib/orrery", ""), ("/run/orrery", ""), ("/var/lib/postgresql", "postgresql")):
+            text = text.replace(f"={path}", f"={self.folder / own}")
+        text = text.replace("/root/.aws", f"{self.folder}/root/.aws")
         self.entrypoint.write_text(text.replace("=/docker-entrypoint-initdb.d", f"={folder}"), encoding="utf-8")
         self.env = {"PATH": f"{run.folder / 'bin'}:{os.environ['PATH']}", "HOME": str(self.folder),
                     "ORRERY_STORE": str(self.store), "ORRERY_SQL_ADDR": f"127.0.0.1:{self.port}",
@@ -32,7 +36,7 @@ class Container(LoneNode):
 
     def launch(self):
         # The harness finds the processes of a run by its folder in their arguments.
-        words = ["bash", self.entrypoint, "dbserver", "start", "--store", self.store]
+        words = ["bash", self.entrypoint, "dbserver", "start", "--audit-log", self.folder / "audit"]
         self.spawn(words, self.env, cwd=self.folder, **ACCOUNT)
 
     def is_healthy(self):
@@ -83,12 +87,54 @@ def user_and_database(run):
     run.say("POSTGRES_USER and POSTGRES_DB are created, the scripts run there once, and a login is required")
 
 
+def postgres_conventions(run: Run) -> None:
+    password = "se:c\\ret"
+    scripts = {"1.sql": "CREATE TABLE t (x text);", "2.sql": "INSERT INTO t VALUES ('Z'), ('ä');"}
+    container = Container(run, "usual", scripts, POSTGRES_DB="shop", POSTGRES_PASSWORD=password,
+                          POSTGRES_INITDB_ARGS="--data-checksums -E UTF8 --locale='de_DE.UTF-8'")
+    run.command(["sh", "-c", "xz 1.sql && zstd -q --rm 2.sql"], cwd=container.folder / "initdb.d")
+    container.env["PGDATA"] = str(container.folder / "postgresql" / "data")
+    container.up()
+    check(not container.store.exists(), "PGDATA is ignored")
+    dockerfile = (ROOT / "docker" / "Dockerfile").read_text(encoding="utf-8")
+    inside = dict(re.findall(r"\b(PG\w+)=(\S+)", dockerfile.replace("/run/orrery", str(container.folder))))
+    check("PGHOST" in inside, "clients would look for a Unix socket")
+    inside["PGPORT"] = str(container.port)
+    succeeds(attempt(["pg_isready"], inside))
+    succeeds(attempt(["psql", "-XwAt", "-U", "postgres", "-c", "SELECT max(x) FROM t", "shop"], inside), "Z")
+    container.stop()
+    # The data is now where a volume of the `postgres` image would be.
+    del container.env["PGDATA"], container.env["POSTGRES_PASSWORD"]
+    container.up()
+    succeeds(container.psql("SELECT count(*) FROM t", password, database="shop"), "2")
+    fails(container.psql("SELECT 1", "wrong"), "password authentication failed")
+    container.stop()
+    run.say("compressed scripts, a locale, PGDATA, clients inside the container, a restart without the password")
+
+
+def refusals(run: Run) -> None:
+    Container(run, "open", {}, POSTGRES_PASSWORD="").ends_with_error("no password is given")
+    Container(run, "latin", {}, POSTGRES_INITDB_ARGS="-ELATIN1").ends_with_error("must be UTF8")
+    Container(run, "german", {}, POSTGRES_INITDB_ARGS="--locale de_DE").ends_with_error("Set POSTGRES_DB")
+    foreign = Container(run, "foreign", {})
+    (foreign.folder / "PG_VERSION").touch()
+    foreign.ends_with_error("contains a PostgreSQL data directory")
+
+
+def home_directory(run: Run) -> None:
+    """The branch for root, with stand-ins for the programs that need privileges."""
+    container = Container(run, "home", {}, HOME="/root")
+    stand_ins = 'id() { echo 0; }; find() { :; }; exec() { echo "home: $HOME"; exit; }; . "$0" dbserver start'
+    succeeds(attempt(["bash", "-c", stand_ins, container.entrypoint], container.env), f"home: {container.folder}\n")
+
+
 def without_logins(run):
     upgraded = Container(run, "upgraded", {"1.sql": "SELECT 1/0;"})
     upgraded.spawn([run.folder / "bin" / "dbserver", "start", "--store", upgraded.store],
                    {**upgraded.env, "ORRERY_PASSWORD": "secret"}, **ACCOUNT)
     upgraded.wait_logged(READY)
     upgraded.stop()
+    upgraded.env["PGDATA"] = str(upgraded.folder / "unused")  # an existing store takes precedence
     trusting = Container(run, "trusting", {}, POSTGRES_HOST_AUTH_METHOD="trust", POSTGRES_PASSWORD="",
                          POSTGRES_USER="ann")
     for container in (upgraded, trusting):
@@ -127,6 +173,9 @@ def test(run):
         shutil.copy(run.bin / program, run.folder / "bin")
     failing_scripts(run)
     user_and_database(run)
+    postgres_conventions(run)
+    refusals(run)
+    home_directory(run)
     without_logins(run)
     lost_volume(run)
     check(" ca-certificates " in (ROOT / "docker" / "Dockerfile").read_text(encoding="utf-8"), "the image's packages")

@@ -3,11 +3,13 @@
 root. The account is `nobody`, and all folders are below the test's. Root only."""
 
 import os
+import pathlib
 import pwd
+import re
 import shutil
 
 from harness.lone_node import LoneNode, attempt, fails, succeeds
-from harness.run import ROOT, check, main
+from harness.run import ROOT, Run, check, main
 
 NOBODY = pwd.getpwnam("nobody")
 ACCOUNT = {"user": NOBODY.pw_uid, "group": NOBODY.pw_gid, "extra_groups": []}
@@ -19,17 +21,35 @@ def give(*paths):
         os.chown(path, NOBODY.pw_uid, NOBODY.pw_gid)
 
 
+def run_script(run: Run, root: pathlib.Path, name: str, *arguments: str) -> str:
+    """Runs a maintainer script with its paths below `root`. It only prints what it would do to services."""
+    script = (PACKAGING / "debian" / name).read_text(encoding="utf-8")
+    for old, new in ((". /usr/share/debconf/confmodule", ":"), ("db_stop", ":"), ("systemd-sysusers", ":"),
+                     ("systemctl", "echo systemctl"), ("deb-systemd-invoke", "echo invoke"),
+                     ("-o orrery -g orrery", "")):
+        script = script.replace(old, new)
+    script = re.sub(r" /(?=(etc|usr|var|run|tmp)/)", f" {root}/", script)
+    return str(run.command(["sh", "-c", script, name, *arguments]))
+
+
 def configure(run, root, *former_version):
-    """Runs postinst with its paths below `root`, and without what it does to accounts and services."""
     (root / "usr" / "share" / "orrery").mkdir(parents=True, exist_ok=True)
     shutil.copy(PACKAGING / "dbserver.conf", root / "usr" / "share" / "orrery")
-    script = (PACKAGING / "debian" / "postinst").read_text(encoding="utf-8")
-    for old, new in ((". /usr/share/debconf/confmodule", ":"), ("db_stop", ":"), ("systemd-sysusers", ":"),
-                     ("systemctl", ":"), ("-o orrery -g orrery", ""),
-                     *((f" /{top}/", f" {root}/{top}/") for top in ("etc", "usr", "var", "run"))):
-        script = script.replace(old, new)
-    run.command(["sh", "-c", script, "postinst", "configure", *former_version])
+    run_script(run, root, "postinst", "configure", *former_version)
     return root / "etc" / "orrery" / "dbserver.conf"
+
+
+def service(run: Run) -> None:
+    """Only deb-systemd-invoke, which obeys policy-rc.d, stops the node, and no restart deletes a backup."""
+    root = run.folder / "service"
+    (root / "run/systemd/system").mkdir(parents=True)
+    upgrade = ("postinst", "configure", "0.1.0")
+    check(run_script(run, root, *upgrade) == "invoke try-restart orrery.service\n", "the restart after an upgrade")
+    check((root / "var/backups/orrery").is_dir(), "there is no directory for backups")
+    check(run_script(run, root, "prerm", "remove") == "invoke stop orrery.service\n", "a removal must only stop it")
+    (root / "var/tmp/systemd-private-1-orrery.service-a/tmp/backups").mkdir(parents=True)
+    check(run_script(run, root, *upgrade) == "", "an upgrade deletes the backups in a private /var/tmp")
+    check("\nPrivateTmp" not in (PACKAGING / "systemd/orrery.service").read_text(encoding="utf-8"), "PrivateTmp")
 
 
 def installation(run):
@@ -89,6 +109,7 @@ def test(run):
     for program in ("dbserver", "dbctl"):  # the account may have no access to the build
         shutil.copy(run.bin / program, run.folder / "bin")
     run.bin = run.folder / "bin"
+    service(run)
     settings = installation(run)
 
     certs, authority = run.folder / "certs", run.folder / "authority"
