@@ -31,6 +31,9 @@ struct Settings {
 // Says what went wrong; the exit status.
 int Fail(const Status& status);
 
+// "1 table", "2 tables".
+std::string CountText(uint64_t count, std::string_view noun);
+
 // One question to one node, with a login if the node requires one. Errors say what is wrong with --host, where it is
 // that.
 StatusOr<std::string> AskBytes(const Settings& settings, runtime::Method method, std::string_view request);
@@ -52,5 +55,7 @@ void AddCacheCommands(CLI::App& app);
 void AddSqlCommand(CLI::App& app);
 void AddUserCommands(CLI::App& app);
 void AddSettingsCommands(CLI::App& app);
+// Appends examples to the help of the commands, which must all have been added.
+void AddExamples(CLI::App& app);
 
 }  // namespace orrery::cli

@@ -18,6 +18,10 @@ int Fail(const Status& status) {
   return 1;
 }
 
+std::string CountText(uint64_t count, std::string_view noun) {
+  return std::to_string(count) + " " + std::string(noun) + (count == 1 ? "" : "s");
+}
+
 namespace {
 
 constexpr Duration kProbeTimeout = 1s;

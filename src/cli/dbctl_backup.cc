@@ -18,6 +18,7 @@
 #include "cli/backup_words.h"
 #include "cli/dbctl.h"
 #include "cli/dbctl_job.h"
+#include "cli/dbctl_s3.h"
 
 namespace orrery::cli {
 namespace {
@@ -28,7 +29,7 @@ using server::JobKind;
 using backup::ExtentName;
 
 constexpr const char* kUrlHelp =
-    "Backup location: s3://bucket/folder?endpoint=https://host&region=name, or file:///folder";
+    "Backup location: s3://bucket/prefix?endpoint=https://host&region=name, or file:///path";
 constexpr const char* kPassphraseVariable = "ORRERY_BACKUP_PASSPHRASE";
 constexpr int64_t kSecondNs = 1'000'000'000;
 
@@ -57,16 +58,10 @@ std::string Variable(const char* name) {
   return value == nullptr ? "" : value;
 }
 
-// With the secrets that the caller's environment has. They never stand on the command line, where others could read
-// them.
+// The passphrase is never on the command line, where other users could read it.
 StatusOr<backup::Place> PlaceOf(const BackupWords& words) {
   backup::Place place;
   place.address.url = words.url;
-  if (words.url.starts_with("s3://")) {
-    place.address.access_key = Variable("AWS_ACCESS_KEY_ID");
-    place.address.secret_key = Variable("AWS_SECRET_ACCESS_KEY");
-    place.address.session_token = Variable("AWS_SESSION_TOKEN");
-  }
   place.allow_mixed = words.allow_mixed;
   place.passphrase = Variable(kPassphraseVariable);
   if (words.passphrase_file.empty()) return place;
@@ -76,6 +71,21 @@ StatusOr<backup::Place> PlaceOf(const BackupWords& words) {
   if (!place.passphrase.empty()) return place;
   return InvalidArgumentError("--passphrase-file " + words.passphrase_file + ": " +
                               (file ? "there is no passphrase in it" : "it cannot be read"));
+}
+
+StatusOr<server::JobReport> RunAtPlace(const Settings& settings, server::StartJobRequest request) {
+  S3Access access(settings, request.kind == JobKind::kCreate     ? request.create.place
+                            : request.kind == JobKind::kRestore  ? request.restore.place
+                            : request.kind == JobKind::kRehearse ? request.rehearsal.place
+                                                                 : request.place);
+  access.Probe();
+  server::JobReport report;
+  const auto attempt = [&]() -> Status {
+    ASSIGN_OR_RETURN(report, RunJob(settings, request));
+    return OkStatus();
+  };
+  RETURN_IF_ERROR(access.Run(attempt));
+  return report;
 }
 
 Status TwoThings() {
@@ -125,8 +135,8 @@ int Print(const Json& json) {
 
 void PrintTables(const std::vector<backup::TableTotals>& tables) {
   for (const backup::TableTotals& table : tables)
-    std::printf("  %s.%s.%s: %llu rows\n", table.database.c_str(), table.schema.c_str(), table.name.c_str(),
-                static_cast<unsigned long long>(table.rows));
+    std::printf("  %s.%s.%s: %s\n", table.database.c_str(), table.schema.c_str(), table.name.c_str(),
+                CountText(table.rows, "row").c_str());
 }
 
 // ---- backup ------------------------------------------------------------------------------------------------
@@ -146,14 +156,15 @@ int Create(const Settings& settings, const BackupWords& words) {
     request.create.schema = table->schema;
     request.create.table = table->table;
   }
-  const auto done = RunJob(settings, request);
+  const auto done = RunAtPlace(settings, request);
   if (!done.ok()) return Fail(done.status());
   if (!done->made) return Fail(InternalError("the node did not report the created backup"));
   if (settings.format == "json") return Print(BackupToJson(*done->made));
   const backup::Manifest& made = done->made->manifest;
-  std::printf("Created %s backup %s of %s as of %s: %s, %zu tables.\n",
+  std::printf("Created %s backup %s of %s as of %s: %s, %s.\n",
               made.kind == backup::Kind::kFull ? "full" : "incremental", made.id.c_str(), ExtentName(made).c_str(),
-              MomentText(made.to.wall_ns).c_str(), SizeText(done->made->bytes).c_str(), made.tables.size());
+              MomentText(made.to.wall_ns).c_str(), SizeText(done->made->bytes).c_str(),
+              CountText(made.tables.size(), "table").c_str());
   return 0;
 }
 
@@ -163,7 +174,8 @@ StatusOr<std::vector<BackupReport>> GetBackups(const Settings& settings, const B
   ASSIGN_OR_RETURN(request.place, PlaceOf(words));
   request.id = id;
   server::BackupListResponse response;
-  const Status asked = Ask(settings, server::kBackupListMethod, request, response);
+  S3Access access(settings, request.place);
+  const Status asked = access.Run([&] { return Ask(settings, server::kBackupListMethod, request, response); });
   if (asked.code() == Code::kDataLoss)
     return asked.WithHint("dbctl backup verify " + words.url +
                           " checks all backups; dbctl backup delete removes unreadable ones.");
@@ -203,9 +215,9 @@ int Show(const Settings& settings, const BackupWords& words) {
     const backup::Manifest& manifest = report.manifest;
     std::printf("backup   %s\nkind     %s\n", manifest.id.c_str(), NameOf(manifest.kind));
     if (!manifest.parent.empty()) std::printf("based on %s\n", manifest.parent.c_str());
-    std::printf("of       %s, cluster %s\nas of    %s\nsize     %s in %llu objects%s\n", ExtentName(manifest).c_str(),
+    std::printf("of       %s, cluster %s\nas of    %s\nsize     %s in %s%s\n", ExtentName(manifest).c_str(),
                 manifest.cluster_id.c_str(), MomentText(manifest.to.wall_ns).c_str(), SizeText(report.bytes).c_str(),
-                static_cast<unsigned long long>(report.objects), manifest.key_check.empty() ? "" : ", encrypted");
+                CountText(report.objects, "object").c_str(), manifest.key_check.empty() ? "" : ", encrypted");
     PrintTables(manifest.tables);
   }
   return 0;
@@ -214,7 +226,7 @@ int Show(const Settings& settings, const BackupWords& words) {
 int Verify(const Settings& settings, const BackupWords& words) {
   auto place = PlaceOf(words);
   if (!place.ok()) return Fail(place.status());
-  const auto done = RunJob(settings, {.kind = JobKind::kVerify, .place = std::move(*place), .id = words.id});
+  const auto done = RunAtPlace(settings, {.kind = JobKind::kVerify, .place = std::move(*place), .id = words.id});
   if (!done.ok()) return Fail(done.status());
   const std::string all =
       words.allow_mixed ? "everything that is unencrypted or uses this passphrase" : "all backups and the archive";
@@ -256,7 +268,7 @@ int Delete(const Settings& settings, const BackupWords& words) {
     return Fail(FailedPreconditionError("nothing was deleted").WithHint("Use --yes to delete without confirmation."));
   auto place = PlaceOf(words);
   if (!place.ok()) return Fail(place.status());
-  const auto done = RunJob(settings, {.kind = JobKind::kDelete, .place = std::move(*place), .id = words.id});
+  const auto done = RunAtPlace(settings, {.kind = JobKind::kDelete, .place = std::move(*place), .id = words.id});
   if (!done.ok()) return Fail(done.status());
   if (settings.format == "json") return Print({{"deleted", *ids}, {"notices", done->notices}});
   for (const std::string& notice : done->notices) (void)std::fprintf(stderr, "notice: %s\n", notice.c_str());
@@ -297,7 +309,7 @@ StatusOr<backup::RestoreOptions> RestoreOptionsOf(const BackupWords& words) {
 int Restore(const Settings& settings, const BackupWords& words) {
   auto options = RestoreOptionsOf(words);
   if (!options.ok()) return Fail(options.status());
-  const auto done = RunJob(settings, {.kind = JobKind::kRestore, .restore = std::move(*options)});
+  const auto done = RunAtPlace(settings, {.kind = JobKind::kRestore, .restore = std::move(*options)});
   if (!done.ok()) return Fail(done.status());
   if (!done->restored) return Fail(InternalError("the node did not report the result of the restore"));
   const backup::RestoreReport& report = *done->restored;
@@ -316,9 +328,9 @@ int Restore(const Settings& settings, const BackupWords& words) {
                 MomentText(report.to.wall_ns).c_str());
     return 0;
   }
-  std::printf("%s %zu tables as of %s, from %zu backups, in %.1f s.\n", words.dry_run ? "Would restore" : "Restored",
-              report.tables.size(), MomentText(report.to.wall_ns).c_str(), report.manifests.size(),
-              double(report.duration_ns) / double(kSecondNs));
+  std::printf("%s %s as of %s, from %s, in %.1f s.\n", words.dry_run ? "Would restore" : "Restored",
+              CountText(report.tables.size(), "table").c_str(), MomentText(report.to.wall_ns).c_str(),
+              CountText(report.manifests.size(), "backup").c_str(), double(report.duration_ns) / double(kSecondNs));
   PrintTables(report.tables);
   return 0;
 }
@@ -339,7 +351,7 @@ StatusOr<server::RehearsalOptions> RehearsalOptionsOf(const BackupWords& words) 
 int Rehearse(const Settings& settings, const BackupWords& words) {
   auto options = RehearsalOptionsOf(words);
   if (!options.ok()) return Fail(options.status());
-  const auto done = RunJob(settings, {.kind = JobKind::kRehearse, .rehearsal = std::move(*options)});
+  const auto done = RunAtPlace(settings, {.kind = JobKind::kRehearse, .rehearsal = std::move(*options)});
   if (!done.ok()) return Fail(done.status());
   if (!done->rehearsed) return Fail(InternalError("the node did not report the result of the rehearsal"));
   const server::RehearsalReport& report = *done->rehearsed;
@@ -355,11 +367,9 @@ int Rehearse(const Settings& settings, const BackupWords& words) {
   }
   for (const std::string& notice : report.restored.notices)
     (void)std::fprintf(stderr, "notice: %s\n", notice.c_str());
-  std::printf(
-      "%s can be restored as of %s in %.1f s: %zu tables were verified, %llu queries returned results as "
-      "expected.\n",
-      words.database.c_str(), MomentText(report.restored.to.wall_ns).c_str(), seconds, report.restored.tables.size(),
-      static_cast<unsigned long long>(report.checks));
+  std::printf("%s can be restored as of %s in %.1f s: %s verified, %s passed.\n", words.database.c_str(),
+              MomentText(report.restored.to.wall_ns).c_str(), seconds,
+              CountText(report.restored.tables.size(), "table").c_str(), CountText(report.checks, "check").c_str());
   PrintTables(report.restored.tables);
   return 0;
 }
@@ -369,8 +379,14 @@ int Rehearse(const Settings& settings, const BackupWords& words) {
 template <server::ArchiveStep kStep>
 int Archive(const Settings& settings, const BackupWords& words) {
   server::ArchiveResponse archive;
-  const Status asked =
-      Ask(settings, server::kArchiveMethod, server::ArchiveRequest{kStep, words.url, words.passphrase_file}, archive);
+  backup::Place place;
+  place.address.url = words.url;
+  S3Access access(settings, place);
+  access.ForgetKeys();
+  const Status asked = access.Run([&] {
+    const server::ArchiveRequest request{kStep, place.address.url, words.passphrase_file};
+    return Ask(settings, server::kArchiveMethod, request, archive);
+  });
   if (!asked.ok()) return Fail(asked);
   const std::string reached = MomentText(archive.reached_wall_ns);
   const double lag = double(archive.lag_ns) / double(kSecondNs);
@@ -389,7 +405,8 @@ int Archive(const Settings& settings, const BackupWords& words) {
                   {"error", text(archive.last_error)}});
   }
   if (archive.url.empty()) {
-    std::printf("There is no archive.\n");
+    std::puts(kStep == server::ArchiveStep::kStop ? "Archiving is stopped. No archived data was deleted."
+                                                  : "Archiving is off.");
     return 0;
   }
   std::printf("archive  %s\n", archive.url.c_str());
@@ -440,7 +457,7 @@ Command AddWithPlace(CLI::App& parent, const char* name, const char* help, Run r
 void AddAllowMixed(const Command& command) {
   command.app->add_flag(
       "--allow-mixed", command.words->allow_mixed,
-      "For a location where an older release mixed passphrases: accept unencrypted backups despite the "
+      "For a location with mixed passphrases: accept unencrypted backups despite the "
       "passphrase, and skip those that it cannot decrypt");
 }
 
@@ -496,7 +513,7 @@ void AddBackupCommands(CLI::App& app) {
   rehearse.app
       ->add_option("--check", rehearse.words->checks,
                    "A query and its expected result, as psql -At prints it; may be repeated")
-      ->type_name("QUERY ANSWER")
+      ->type_name("QUERY RESULT")
       ->type_size(2)
       ->expected(1, 1000)
       ->allow_extra_args(false);

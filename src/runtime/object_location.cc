@@ -11,7 +11,7 @@ namespace {
 constexpr size_t kNameBytesMax = 700;  // S3 allows 1,024 together with the prefix
 constexpr size_t kPartBytesMax = 200;  // a file's name has 255 at most
 constexpr size_t kPrefixBytesMax = 300;
-constexpr std::string_view kForms = "s3://bucket/prefix?endpoint=http://host:port&region=name, or file:///folder";
+constexpr std::string_view kForms = "s3://bucket/prefix?endpoint=http://host:port&region=name, or file:///path";
 
 bool IsAlphanumeric(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9'); }
 
@@ -45,7 +45,7 @@ std::optional<std::string> Unescaped(std::string_view text) {
 
 StatusOr<std::string> PathOf(std::string_view escaped) {
   auto path = Unescaped(escaped);
-  if (!path) return InvalidArgumentError("a % in the path is followed by no two hexadecimal digits; % itself is %25");
+  if (!path) return InvalidArgumentError("a % in the path must be followed by two hexadecimal digits; % itself is %25");
   if (HasControlCharacters(*path)) return InvalidArgumentError("the path has control characters");
   while (path->ends_with('/')) path->pop_back();
   return std::move(*path);
@@ -63,11 +63,11 @@ Status CheckParts(std::string_view path, std::string_view of) {
 
 StatusOr<ObjectLocation> ParseFolder(std::string_view path, std::string_view parameters) {
   if (!parameters.empty()) {
-    return InvalidArgumentError("a folder has no parameter " + Quoted(parameters.substr(0, parameters.find('='))));
+    return InvalidArgumentError("a directory has no parameter " + Quoted(parameters.substr(0, parameters.find('='))));
   }
-  if (!path.starts_with('/')) return InvalidArgumentError("file:// is followed by an absolute path: file:///folder");
+  if (!path.starts_with('/')) return InvalidArgumentError("file:// must be followed by an absolute path: file:///path");
   ASSIGN_OR_RETURN(std::string folder, PathOf(path));
-  if (folder.empty()) return InvalidArgumentError("the address names no folder: file:///folder");
+  if (folder.empty()) return InvalidArgumentError("the address names no directory: file:///path");
   RETURN_IF_ERROR(CheckParts(std::string_view(folder).substr(1), "the path"));
   return ObjectLocation(FolderLocation{std::move(folder)});
 }
@@ -103,7 +103,7 @@ Status SetParameter(std::string_view name, std::string_view value, BucketLocatio
   if (name == "endpoint") return SetEndpoint(value, location);
   if (name == "region") {
     if (value.empty() || !ConsistsOf(value, "-_"))
-      return InvalidArgumentError("the parameter region is no region's name");
+      return InvalidArgumentError("the parameter region is not a valid region name");
     location.region = value;
     return OkStatus();
   }
@@ -115,18 +115,38 @@ Status SetParameter(std::string_view name, std::string_view value, BucketLocatio
     return OkStatus();
   }
   return InvalidArgumentError("there is no parameter " + Quoted(name) + "; there are endpoint, region and path_style")
-      .WithHint("Credentials are no part of the address: they are given apart, or to the node when it starts.");
+      .WithHint("A URL cannot contain credentials. Configure them on the node, or in the environment of dbctl.");
 }
 
-StatusOr<ObjectLocation> ParseBucket(std::string_view path, std::string_view parameters) {
-  BucketLocation location{.region = "us-east-1"};
+std::string AmazonEndpoint(std::string_view region) {
+  return "https://s3." + std::string(region) + (region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com");
+}
+
+Status ApplyDefaults(const S3Defaults& defaults, BucketLocation& location) {
+  if (location.endpoint.empty() && !defaults.endpoint.empty() && !SetEndpoint(defaults.endpoint, location).ok()) {
+    return InvalidArgumentError(
+        "AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or the profile's endpoint_url is not of the form https://host:port");
+  }
+  if (location.region.empty() && !defaults.region.empty() && defaults.region != kDefaultS3Region) {
+    if (!ConsistsOf(defaults.region, "-_"))
+      return InvalidArgumentError("AWS_REGION, AWS_DEFAULT_REGION or the profile's region is not a valid region name");
+    location.region = defaults.region;
+    location.fallback_endpoint = location.endpoint.empty() ? AmazonEndpoint(kDefaultS3Region) : location.endpoint;
+  }
+  if (location.region.empty()) location.region = kDefaultS3Region;
+  if (location.endpoint.empty()) location.endpoint = AmazonEndpoint(location.region);
+  return OkStatus();
+}
+
+StatusOr<ObjectLocation> ParseBucket(std::string_view path, std::string_view parameters, const S3Defaults& defaults) {
+  BucketLocation location;
   const std::string_view bucket = path.substr(0, path.find('/'));
   if (bucket.find_first_of("@:") != bucket.npos) {
-    return InvalidArgumentError("s3:// is followed by the bucket alone, without user, password or port")
+    return InvalidArgumentError("s3:// must be followed by a bucket name, without user, password or port")
         .WithHint("The server is the parameter endpoint: s3://bucket/prefix?endpoint=http://host:port");
   }
   if (bucket.size() < 3 || bucket.size() > 63 || !ConsistsOf(bucket, ".-_") || !IsAlphanumeric(bucket[0])) {
-    return InvalidArgumentError("s3:// is followed by no bucket's name: 3 to 63 letters, digits, dots and hyphens");
+    return InvalidArgumentError("s3:// must be followed by a bucket name: 3 to 63 letters, digits, dots and hyphens");
   }
   location.bucket = bucket;
   ASSIGN_OR_RETURN(location.prefix, PathOf(path.substr(std::min(bucket.size() + 1, path.size()))));
@@ -148,8 +168,8 @@ StatusOr<ObjectLocation> ParseBucket(std::string_view path, std::string_view par
     RETURN_IF_ERROR(SetParameter(name, *value, location, has_style));
     seen.push_back(name);
   }
-  const bool is_public = location.endpoint.empty();
-  if (is_public) location.endpoint = "https://s3." + location.region + ".amazonaws.com";
+  const bool is_public = location.endpoint.empty() && defaults.endpoint.empty();
+  RETURN_IF_ERROR(ApplyDefaults(defaults, location));
   // A certificate for *.host covers no bucket with a dot.
   if (!has_style) location.path_style = !is_public || location.bucket.find('.') != std::string::npos;
   return ObjectLocation(std::move(location));
@@ -157,13 +177,13 @@ StatusOr<ObjectLocation> ParseBucket(std::string_view path, std::string_view par
 
 }  // namespace
 
-StatusOr<ObjectLocation> ParseObjectAddress(std::string_view url) {
+StatusOr<ObjectLocation> ParseObjectAddress(std::string_view url, const S3Defaults& defaults) {
   const std::string_view scheme = url.substr(0, url.find("://"));
   if (url.find('#') != url.npos) return InvalidArgumentError("an object store's address has no #; in a name it is %23");
   const std::string_view rest = url.substr(std::min(scheme.size() + 3, url.size()));
   const std::string_view path = rest.substr(0, rest.find('?'));
   const std::string_view parameters = rest.substr(std::min(path.size() + 1, rest.size()));
-  if (scheme == "s3") return ParseBucket(path, parameters);
+  if (scheme == "s3") return ParseBucket(path, parameters, defaults);
   if (scheme == "file") return ParseFolder(path, parameters);
   return InvalidArgumentError("an object store's address is of the form " + std::string(kForms));
 }

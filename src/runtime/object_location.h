@@ -8,8 +8,11 @@
 
 #include "orrery/base/status.h"
 #include "orrery/base/status_or.h"
+#include "orrery/runtime/s3_defaults.h"
 
 namespace orrery::runtime {
+
+inline constexpr std::string_view kDefaultS3Region = "us-east-1";
 
 // file:///folder
 struct FolderLocation {
@@ -23,12 +26,15 @@ struct BucketLocation {
   std::string region;
   std::string endpoint;    // "http://host:port", never empty: by default the region's public one
   bool path_style = true;  // http://host/bucket/…, else http://bucket.host/…
+  // Set if the region comes from the environment, which describes the machine and need not be true of the bucket:
+  // the endpoint at which to try kDefaultS3Region if the service rejects that region.
+  std::string fallback_endpoint = {};
 };
 
 using ObjectLocation = std::variant<FolderLocation, BucketLocation>;
 
-// InvalidArgument says which part is wrong.
-StatusOr<ObjectLocation> ParseObjectAddress(std::string_view url);
+// InvalidArgument says which part is wrong. A parameter of the URL takes precedence over `defaults`.
+StatusOr<ObjectLocation> ParseObjectAddress(std::string_view url, const S3Defaults& defaults = {});
 
 // For messages: "file:///folder", "s3://bucket/prefix at http://host:port".
 std::string StoreName(const ObjectLocation& location);

@@ -161,7 +161,7 @@ def test(run):
         with BackupNode(run, source, "--s3-instance-metadata", env={**env, **variables}) as node:
             if source != "instance":
                 right, provider.token = provider.token, "another"
-                node.refuses("it answers 403", "backup", "list", bucket.url("a"))
+                node.refuses("it returned 403", "backup", "list", bucket.url("a"))
                 provider.token = right
             follow_source(run, node, provider, source)
 

@@ -75,6 +75,8 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
   explicit ThreadsRuntimeImpl(const ThreadsRuntimeOptions& options)
       : clock_(options.wall_offset_file), random_(options.random_seed),
         network_(std::static_pointer_cast<CertificateFolder>(options.certificates)),
+        http_client_(FindHttpSettings({.variables = options.s3_environment}, file_system_)),
+        s3_variables_(options.s3_environment),
         s3_keys_{options.s3_access_key, options.s3_secret_key, options.s3_session_token},
         s3_sources_({.variables = options.s3_environment, .instance_metadata = options.s3_instance_metadata},
                     file_system_, http_client_),
@@ -94,7 +96,8 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
   ProbeRegistry& probes() override { return probes_; }
 
   StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const ObjectStoreAddress& address) override {
-    ASSIGN_OR_RETURN(ObjectLocation location, ParseObjectAddress(address.url));
+    const S3Defaults defaults = FindS3Defaults(s3_variables_, file_system_);
+    ASSIGN_OR_RETURN(ObjectLocation location, ParseObjectAddress(address.url, defaults));
     if (auto* const folder = std::get_if<FolderLocation>(&location)) return NewFolderStore(std::move(*folder));
     S3Credentials credentials{address.access_key, address.secret_key, address.session_token};
     if (address.access_key.empty() && address.secret_key.empty()) credentials = s3_keys_;
@@ -112,6 +115,7 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
   PosixFileSystem file_system_;
   SocketNetwork network_;
   HttpClient http_client_;  // one for all stores, so that connections are used again
+  const std::vector<std::string> s3_variables_;
   const S3Credentials s3_keys_;
   const S3CredentialSources s3_sources_;
   S3CredentialCache s3_credentials_;

@@ -30,7 +30,7 @@ Status CheckRequest(const StartJobRequest& request) {
   if (request.kind > JobKind::kRehearse) return UnsupportedError("a job of kind " + std::to_string(int(request.kind)));
   if (PlaceOf(request).address.url.empty())
     return InvalidArgumentError("no backup location was specified")
-        .WithHint("A location is s3://bucket/folder?endpoint=https://host&region=name, or file:///folder.");
+        .WithHint("A location is s3://bucket/prefix?endpoint=https://host&region=name, or file:///path.");
   if (request.kind == JobKind::kDelete && request.id.empty())
     return InvalidArgumentError("no backup to delete was specified");
   return OkStatus();
@@ -38,33 +38,19 @@ Status CheckRequest(const StartJobRequest& request) {
 
 }  // namespace
 
-backup::Place BackupDesk::ChooseCredentials(const Context& context, const backup::Place& place) {
-  if (place.address.access_key.empty()) return place;
-  backup::Place own = place;
-  own.address = {.url = place.address.url};
-  const auto repository = work_.open(context, own);
-  return repository.ok() && (*repository)->ListBackups(context).ok() ? own : place;
-}
-
 Status BackupDesk::Work(const Context& context, StartJobRequest& request, const backup::Observer& observer,
                         JobReport& result) {
-  const backup::Place place = ChooseCredentials(context, PlaceOf(request));
   if (request.kind == JobKind::kCreate) {
-    request.create.place = place;
     ASSIGN_OR_RETURN(backup::Manifest made, work_.create(context, request.create, observer));
     result.made = ReportOf(std::move(made));
     return OkStatus();
   }
   if (request.kind == JobKind::kRestore) {
-    request.restore.place = place;
     ASSIGN_OR_RETURN(result.restored, work_.restore(context, request.restore, observer));
     return OkStatus();
   }
-  if (request.kind == JobKind::kRehearse) {
-    request.rehearsal.place = place;
-    return Rehearse(context, request.rehearsal, observer, result);
-  }
-  ASSIGN_OR_RETURN(const auto repository, work_.open(context, place));
+  if (request.kind == JobKind::kRehearse) return Rehearse(context, request.rehearsal, observer, result);
+  ASSIGN_OR_RETURN(const auto repository, work_.open(context, request.place));
   if (request.kind == JobKind::kDelete) {
     const Status deleted = repository->Delete(context, request.id);
     if (repository->KeepsVersions()) result.notices.emplace_back(kVersionsStay);
@@ -147,7 +133,7 @@ StatusOr<std::string> BackupDesk::HandleJobList(const Context& context, std::str
 StatusOr<std::string> BackupDesk::HandleBackupList(const Context& context, std::string_view bytes) {
   BackupListRequest request;
   RETURN_IF_ERROR(wire::Decode(bytes, request));
-  ASSIGN_OR_RETURN(const auto repository, work_.open(context, ChooseCredentials(context, request.place)));
+  ASSIGN_OR_RETURN(const auto repository, work_.open(context, request.place));
   BackupListResponse response;
   if (!request.id.empty()) {
     ASSIGN_OR_RETURN(backup::Manifest manifest, repository->FindBackup(context, request.id));

@@ -63,8 +63,6 @@ class BackupDesk {
                   JobReport& result);
 
  private:
-  // Who asks may bring credentials for the store: they count where the node's own open nothing.
-  backup::Place ChooseCredentials(const runtime::Context& context, const backup::Place& place);
   Status Work(const runtime::Context& context, StartJobRequest& request, const backup::Observer& observer,
               JobReport& result);
 

@@ -40,10 +40,11 @@ void NoteRun(BackupSchedule& schedule, const ScheduledRun& run, int64_t now_wall
     schedule.restored_wall_ns = run.rehearsed->restored.to.wall_ns;
   }
   schedule.last_error = run.error.empty() ? run.notice : run.error;
-  const int64_t late_ns = std::max<int64_t>(now_wall_ns - schedule.next_wall_ns, 0);
   if (run.error.empty() || run.was_cancelled) {
     schedule.failed_in_a_row = 0;
-    schedule.next_wall_ns += (late_ns / schedule.every_ns + 1) * schedule.every_ns;
+    // Counted from the creation, because a retry has moved next_wall_ns.
+    const int64_t age_ns = std::max(now_wall_ns, schedule.next_wall_ns) - schedule.created_wall_ns;
+    schedule.next_wall_ns = schedule.created_wall_ns + (age_ns / schedule.every_ns + 1) * schedule.every_ns;
     return;
   }
   ++schedule.failed_runs;
@@ -65,8 +66,9 @@ std::optional<std::string> WhatIsWrong(const BackupSchedule& schedule, int64_t n
                                             : "the newest backup is from " + ago;
   const std::string name = (is_rehearsal ? "the rehearsal " : "the backup schedule ") + schedule.name;
   if (schedule.failed_in_a_row == 0) return name + " is behind: " + newest;
-  return name + " has failed " + std::to_string(schedule.failed_in_a_row) +
-         " times in a row, and " + newest + ": " + schedule.last_error;
+  const std::string times =
+      schedule.failed_in_a_row == 1 ? "once" : std::to_string(schedule.failed_in_a_row) + " times in a row";
+  return name + " has failed " + times + ", and " + newest + ": " + schedule.last_error;
 }
 
 std::vector<std::string> OutdatedBackups(const std::vector<backup::Manifest>& all, std::string_view cluster_id,

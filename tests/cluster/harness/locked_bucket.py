@@ -16,7 +16,7 @@ _DENIED = "Access Denied because object protected by object lock."
 class LockedBucket:
     """Serves /bucket/… on a free port of 127.0.0.1 until `stop`. Signatures are not looked at."""
 
-    def __init__(self, versioned):
+    def __init__(self, versioned, tls=None):
         self.versioned = versioned
         self.locked = True  # false: the retention of everything is over
         self.versions = {}  # name: all that was stored there, the newest last; None is a marker
@@ -25,11 +25,14 @@ class LockedBucket:
         handler = type("Handler", (_Handler,), {"bucket": self})
         self._server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler)
         self._server.daemon_threads = True
+        self._scheme = "https" if tls else "http"
+        if tls:
+            self._server.socket = tls.wrap_socket(self._server.socket, server_side=True)
         self._thread = threading.Thread(target=self._server.serve_forever, daemon=True)
         self._thread.start()
 
     def url(self, prefix):
-        return f"s3://bucket/{prefix}?endpoint=http://127.0.0.1:{self._server.server_port}"
+        return f"s3://bucket/{prefix}?endpoint={self._scheme}://127.0.0.1:{self._server.server_port}"
 
     def present(self):
         """Names that a listing shows."""

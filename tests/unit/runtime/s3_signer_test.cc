@@ -88,7 +88,7 @@ TEST(S3Answers, ErrorsSayWhatIsWrong) {
   EXPECT_EQ(status(503, "SlowDown").code(), Code::kUnavailable);
   EXPECT_EQ(status(429, "").code(), Code::kUnavailable);
   EXPECT_EQ(status(400, "RequestTimeout").code(), Code::kUnavailable);
-  EXPECT_EQ(status(501, "NotImplemented").message(), "the service answers 501 NotImplemented: m");
+  EXPECT_EQ(status(501, "NotImplemented").message(), "the service returned 501 NotImplemented: m");
   EXPECT_EQ(status(501, "NotImplemented").code(), Code::kFailedPrecondition);
 }
 
@@ -142,7 +142,7 @@ TEST(S3Answers, ErrorsOfProxiesAreJudgedByTheirStatus) {
                            "<!DOCTYPE html>\n<html><body>Error&nbsp;502</body></html>"}) {
     EXPECT_FALSE(IsErrorDocument(body)) << body;
     EXPECT_EQ(StatusOf(ParseError(502, body)).code(), Code::kUnavailable) << body;
-    EXPECT_EQ(StatusOf(ParseError(403, body)).message(), "the service answers 403") << body;
+    EXPECT_EQ(StatusOf(ParseError(403, body)).message(), "the service returned 403") << body;
   }
 }
 

@@ -50,9 +50,10 @@ TEST(ScheduleRules, TryAgainSoonAfterAFailure) {
   NoteRun(schedule, {.error = "no such bucket"}, kStart + 1);
   EXPECT_LT(schedule.next_wall_ns, kStart + kHour / 4);
   EXPECT_EQ(WhatIsWrong(schedule, kStart + 2),
-            "the backup schedule hourly has failed 1 times in a row, and there is no backup yet: no such bucket");
+            "the backup schedule hourly has failed once, and there is no backup yet: no such bucket");
   const backup::Manifest full = Backup("a", 1000);
   NoteRun(schedule, {.made = &full}, kStart + kHour / 4);
+  EXPECT_EQ(schedule.next_wall_ns, kStart + kHour) << "a retry does not move later runs";
   EXPECT_EQ(WhatIsWrong(schedule, kStart + kHour), std::nullopt);
   EXPECT_EQ(schedule.failed_runs, 1u);
   EXPECT_EQ(WhatIsWrong(schedule, kStart + 5 * kHour),

@@ -51,7 +51,7 @@ Status TransferError(CURLcode code, const char* details) {
     case CURLE_SSL_CACERT_BADFILE:
     case CURLE_SSL_ISSUER_ERROR:
       return FailedPreconditionError(why).WithHint(
-          "The authority must be one that this machine trusts: update-ca-certificates(8).");
+          "To trust a private CA, set AWS_CA_BUNDLE to its certificate file in the environment of every node.");
     case CURLE_OUT_OF_MEMORY: return ResourceExhaustedError(why);
     case CURLE_URL_MALFORMAT:
     case CURLE_UNSUPPORTED_PROTOCOL:
@@ -65,7 +65,8 @@ Status TransferError(CURLcode code, const char* details) {
 // One request at a time. What is connected stays so between them.
 class HttpClient::Connection {
  public:
-  Connection() : transfers_(curl_multi_init()), transfer_(curl_easy_init()) {
+  explicit Connection(const HttpSettings& settings)
+      : settings_(settings), transfers_(curl_multi_init()), transfer_(curl_easy_init()) {
     ORRERY_ASSERT(transfers_ != nullptr && transfer_ != nullptr, "there is memory for a connection");
   }
   ~Connection() {
@@ -86,7 +87,7 @@ class HttpClient::Connection {
     const auto done = Transfer(context);
     curl_multi_remove_handle(transfers_, transfer_);
     if (answer.is_too_long) {
-      return ResourceExhaustedError("the answer has more than " + std::to_string(answer.bytes_max) + " bytes");
+      return ResourceExhaustedError("the response has more than " + std::to_string(answer.bytes_max) + " bytes");
     }
     if (!done.ok()) return done.status();
     if (*done != CURLE_OK) return TransferError(*done, details.data());
@@ -112,7 +113,10 @@ class HttpClient::Connection {
     set(CURLOPT_URL, request.url.c_str());
     set(CURLOPT_PATH_AS_IS, 1L);  // it is signed as it is
     set(CURLOPT_PROTOCOLS_STR, "http,https");
-    set(CURLOPT_PROXY, "");  // also none of the environment
+    const std::string& proxy = request.url.starts_with("https://") ? settings_.https_proxy : settings_.http_proxy;
+    set(CURLOPT_PROXY, request.bypasses_proxy || settings_.no_proxy == "*" ? "" : proxy.c_str());
+    set(CURLOPT_NOPROXY, ("localhost,127.0.0.0/8,::1," + settings_.no_proxy).c_str());  // libcurl copies it
+    if (!settings_.ca_file.empty()) set(CURLOPT_CAINFO, settings_.ca_file.c_str());
     set(CURLOPT_HTTP_VERSION, long(CURL_HTTP_VERSION_1_1));
     set(CURLOPT_USERAGENT, "OrreryDB");
     set(CURLOPT_HTTPHEADER, headers.first);
@@ -148,11 +152,12 @@ class HttpClient::Connection {
     }
   }
 
+  const HttpSettings& settings_;
   CURLM* const transfers_;
   CURL* const transfer_;
 };
 
-HttpClient::HttpClient() = default;
+HttpClient::HttpClient(HttpSettings settings) : settings_(std::move(settings)) {}
 HttpClient::~HttpClient() = default;
 
 std::unique_ptr<HttpClient::Connection> HttpClient::Take() {
@@ -164,7 +169,7 @@ std::unique_ptr<HttpClient::Connection> HttpClient::Take() {
       return last;
     }
   }
-  return std::make_unique<Connection>();
+  return std::make_unique<Connection>(settings_);
 }
 
 void HttpClient::GiveBack(std::unique_ptr<Connection> connection) {

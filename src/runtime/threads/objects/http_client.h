@@ -1,5 +1,5 @@
-// HttpClient: requests over HTTP/1.1, with connections that are used again. It speaks to the host of the URL alone: it
-// follows no redirection and knows no proxy. Thread-safe.
+// HttpClient: requests over HTTP/1.1, with connections that are used again. It follows no redirection, and
+// uses only the proxies of its settings. Thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -14,12 +14,21 @@
 
 namespace orrery::runtime {
 
+// An empty field is not configured.
+struct HttpSettings {
+  std::string http_proxy;
+  std::string https_proxy;
+  std::string no_proxy;  // hosts, domains and networks, separated by commas, or "*"; loopback is always exempt
+  std::string ca_file;   // trusted in addition to the system's certificate directory
+};
+
 struct HttpRequest {
   std::string method;
   std::string url;                   // escaped
   std::vector<std::string> headers;  // "name: value", with the host
   std::string_view body;             // sent for PUT and POST
   size_t answer_bytes_max = 0;       // more is ResourceExhausted
+  bool bypasses_proxy = false;
 };
 
 struct HttpAnswer {
@@ -31,7 +40,7 @@ struct HttpAnswer {
 
 class HttpClient {
  public:
-  HttpClient();
+  explicit HttpClient(HttpSettings settings = {});
   ~HttpClient();
   HttpClient(const HttpClient&) = delete;
   HttpClient& operator=(const HttpClient&) = delete;
@@ -45,6 +54,7 @@ class HttpClient {
   std::unique_ptr<Connection> Take();
   void GiveBack(std::unique_ptr<Connection> connection);
 
+  const HttpSettings settings_;
   Mutex mutex_{"http client"};
   std::vector<std::unique_ptr<Connection>> idle_ ABSL_GUARDED_BY(mutex_);
 };

@@ -43,7 +43,7 @@ StatusOr<S3Listing> ParseListing(std::string_view xml) {
   if (list != nullptr && !list->is_closed && !document.error.empty())
     return DataLossError("the service's listing is not valid XML: " + document.error);
   if (list == nullptr || !list->is_closed)
-    return FailedPreconditionError("what answers there is no S3-compatible service: it sends no listing");
+    return FailedPreconditionError("the endpoint is not an S3-compatible service: it returned no listing");
   S3Listing listing;
   for (const XmlElement& contents : list->children) {
     if (contents.name != "Contents") continue;
@@ -94,6 +94,14 @@ bool RejectsCredentials(const S3Error& error) {
   return std::ranges::count(kCodes, error.code) > 0;
 }
 
+bool RejectsRegion(const S3Error& error) {
+  // Some services report a wrong region only as a wrong signature.
+  constexpr std::array<std::string_view, 6> kCodes = {
+      "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException",
+      "InvalidRegion",     "InvalidRegionName",            "SignatureDoesNotMatch"};
+  return std::ranges::count(kCodes, error.code) > 0;
+}
+
 bool MayPass(const S3Error& error) {
   constexpr std::array<std::string_view, 5> kCodes = {"RequestTimeout", "SlowDown", "InternalError",
                                                       "ServiceUnavailable", "OperationAborted"};
@@ -111,7 +119,7 @@ Status StatusOf(const S3Error& error) {
     const Status status(meaning->status, std::string(meaning->text) + (says_more ? ": " + error.message : ""));
     return error.region.empty() ? status : status.WithHint("The bucket's region is " + error.region + ".");
   }
-  std::string text = "the service answers " + std::to_string(error.status);
+  std::string text = "the service returned " + std::to_string(error.status);
   if (!error.code.empty()) text += " " + error.code + ": " + error.message;
   else if (error.status / 100 == 2) text += " with an error in its body";
   if (MayPass(error)) return UnavailableError(text);

@@ -35,6 +35,8 @@ bool ConfirmsUpload(std::string_view xml);
 
 // Whether other credentials may succeed because these have expired or been replaced.
 bool RejectsCredentials(const S3Error& error);
+// Whether the request might succeed in another region.
+bool RejectsRegion(const S3Error& error);
 // Whether the same request may succeed a little later.
 bool MayPass(const S3Error& error);
 // NotFound is for a missing object alone.

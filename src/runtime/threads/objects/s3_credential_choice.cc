@@ -7,6 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include "orrery/runtime/s3_defaults.h"
+
 namespace orrery::runtime {
 namespace {
 
@@ -34,19 +36,30 @@ std::string_view WithoutBlanks(std::string_view text) {
   return text.substr(0, text.find_last_not_of(" \t\r") + 1);
 }
 
-// Adds the settings of a section that `profile` does not have yet.
+// Adds the settings of a section that `profile` does not have yet. A setting that is indented below "s3 =" is named
+// "s3.setting".
 void ReadProfileSection(std::string_view text, std::string_view section, AwsProfile& profile) {
   bool is_inside = false;
+  std::string parent;
+  size_t parent_indent = 0;
   while (!text.empty()) {
     std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(line.size() + 1, text.size()));
     for (const std::string_view comment : {" #", "\t#", " ;", "\t;"}) line = line.substr(0, line.find(comment));
+    const size_t indent = line.find_first_not_of(" \t");
     line = WithoutBlanks(line);
     if (line.starts_with('#') || line.starts_with(';')) continue;
     if (line.starts_with('[')) {
       is_inside = WithoutBlanks(line.substr(1, line.find(']') - 1)) == section;
+      parent.clear();
     } else if (const size_t equals = line.find('='); is_inside && equals != line.npos) {
-      profile.emplace(InLowerCase(WithoutBlanks(line.substr(0, equals))), WithoutBlanks(line.substr(equals + 1)));
+      const std::string name = InLowerCase(WithoutBlanks(line.substr(0, equals)));
+      const std::string_view value = WithoutBlanks(line.substr(equals + 1));
+      if (indent <= parent_indent) parent.clear();
+      profile.emplace(parent + name, value);
+      if (!parent.empty() || !value.empty()) continue;
+      parent = name + ".";
+      parent_indent = indent;
     }
   }
 }
@@ -77,7 +90,20 @@ StatusOr<AwsProfile> ReadProfile(const S3Environment& environment, FileSystem& f
   if (has_keys) profile.try_emplace("aws_session_token");
   ReadProfileSection(config, "profile " + name, profile);
   if (name == "default") ReadProfileSection(config, name, profile);
+  if (profile.contains("services")) ReadProfileSection(config, "services " + profile["services"], profile);
   return profile;
+}
+
+// Errors are reported when the profile is needed for credentials.
+AwsProfile ReadSelectedProfile(const S3Environment& environment, FileSystem& files) {
+  const std::string named = AwsVariable(environment, {"AWS_PROFILE"});
+  StatusOr<AwsProfile> profile = ReadProfile(environment, files, named.empty() ? "default" : named);
+  return profile.ok() ? std::move(*profile) : AwsProfile();
+}
+
+std::string FirstConfigured(std::initializer_list<std::string> values) {
+  const auto* const found = std::ranges::find_if(values, [](const std::string& value) { return !value.empty(); });
+  return found == values.end() ? "" : *found;
 }
 
 StatusOr<S3CredentialSource> ChooseWebIdentity(const S3Environment& environment, WebIdentitySource source,
@@ -173,6 +199,29 @@ StatusOr<S3CredentialSource> ChooseCredentialSource(const S3Environment& environ
   ASSIGN_OR_RETURN(source, ChooseContainer(environment));
   if (!std::holds_alternative<std::monostate>(source)) return source;
   return ChooseInstance(environment);
+}
+
+S3Defaults FindS3Defaults(const std::vector<std::string>& variables, FileSystem& files) {
+  const S3Environment environment{.variables = variables};
+  AwsProfile profile = ReadSelectedProfile(environment, files);
+  S3Defaults defaults;
+  defaults.region =
+      FirstConfigured({AwsVariable(environment, {"AWS_REGION", "AWS_DEFAULT_REGION"}), profile["region"]});
+  const std::string ignores = FirstConfigured(
+      {AwsVariable(environment, {"AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"}), profile["ignore_configured_endpoint_urls"]});
+  if (InLowerCase(ignores) == "true") return defaults;
+  defaults.endpoint = FirstConfigured({AwsVariable(environment, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}),
+                                       profile["s3.endpoint_url"], profile["endpoint_url"]});
+  return defaults;
+}
+
+HttpSettings FindHttpSettings(const S3Environment& environment, FileSystem& files) {
+  return {.http_proxy = AwsVariable(environment, {"http_proxy", "HTTP_PROXY"}),
+          .https_proxy = AwsVariable(environment, {"https_proxy", "HTTPS_PROXY"}),
+          .no_proxy = AwsVariable(environment, {"no_proxy", "NO_PROXY"}),
+          .ca_file = FirstConfigured({AwsVariable(environment, {"AWS_CA_BUNDLE"}),
+                                      ReadSelectedProfile(environment, files)["ca_bundle"],
+                                      AwsVariable(environment, {"SSL_CERT_FILE"})})};
 }
 
 }  // namespace orrery::runtime

@@ -8,6 +8,7 @@
 
 #include "orrery/base/status_or.h"
 #include "orrery/runtime/file_system.h"
+#include "runtime/threads/objects/http_client.h"
 #include "runtime/threads/objects/s3_signer.h"
 
 namespace orrery::runtime {
@@ -38,5 +39,8 @@ using S3CredentialSource =
 // The first of: web identity, the profile in the shared files, the container, the instance. A source that is named but
 // unusable is an error, since the next one would be another identity.
 StatusOr<S3CredentialSource> ChooseCredentialSource(const S3Environment& environment, FileSystem& files);
+
+// The proxies and the CA bundle that the same variables and files name.
+HttpSettings FindHttpSettings(const S3Environment& environment, FileSystem& files);
 
 }  // namespace orrery::runtime

@@ -13,6 +13,7 @@ namespace orrery::runtime {
 namespace {
 
 constexpr Duration kFetchTimeout = 10s;
+constexpr Duration kInstanceTokenTimeout = 1s;  // the service is on the same host
 constexpr size_t kCredentialsBytesMax = 64 << 10;
 constexpr int64_t kExpirationSecondsMax = 9'000'000'000;  // so that its nanoseconds fit
 
@@ -22,7 +23,7 @@ StatusOr<int64_t> ParseExpiration(const std::string& text) {
   const char* rest = strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &parts);
   while (rest != nullptr && (*rest == '.' || (*rest >= '0' && *rest <= '9'))) ++rest;
   if (rest != nullptr && *rest != '\0') rest = strptime(rest, "%z", &parts);
-  if (rest == nullptr || *rest != '\0') return InvalidArgumentError("the expiration in the answer is not a time");
+  if (rest == nullptr || *rest != '\0') return InvalidArgumentError("the expiration in the response is not a time");
   const int64_t offset = parts.tm_gmtoff;
   return std::clamp<int64_t>(timegm(&parts) - offset, 0, kExpirationSecondsMax) * 1'000'000'000;
 }
@@ -111,7 +112,7 @@ StatusOr<FetchedCredentials> S3CredentialSources::FetchFrom(const Context& conte
 
 StatusOr<FetchedCredentials> S3CredentialSources::FetchFrom(const Context& context,
                                                             const ContainerSource& source) const {
-  HttpRequest request{.method = "GET", .url = source.url};
+  HttpRequest request{.method = "GET", .url = source.url, .bypasses_proxy = true};
   if (!source.token_file.empty() || !source.token.empty()) {
     const StatusOr<std::string> given =
         source.token_file.empty() ? StatusOr<std::string>(source.token) : files_.ReadFile(source.token_file);
@@ -127,11 +128,19 @@ StatusOr<FetchedCredentials> S3CredentialSources::FetchFrom(const Context& conte
                                                             const InstanceSource& source) const {
   const HttpRequest session{.method = "PUT",
                             .url = source.endpoint + "/latest/api/token",
-                            .headers = {"x-aws-ec2-metadata-token-ttl-seconds: 60"}};
-  ASSIGN_OR_RETURN(const std::string token, AsOneLine(Call(context, session), "the session's token"));
+                            .headers = {"x-aws-ec2-metadata-token-ttl-seconds: 60"},
+                            .bypasses_proxy = true};
+  const StatusOr<std::string> response = Call(context.WithTimeout(kInstanceTokenTimeout), session);
+  if (response.status().code() == Code::kDeadlineExceeded) {
+    return UnavailableError(
+        "the request for a token timed out; in a container, the instance's hop limit (HttpPutResponseHopLimit) must be "
+        "at least 2");
+  }
+  ASSIGN_OR_RETURN(const std::string token, AsOneLine(response, "the session's token"));
   HttpRequest request{.method = "GET",
                       .url = source.endpoint + "/latest/meta-data/iam/security-credentials/",
-                      .headers = {"x-aws-ec2-metadata-token: " + token}};
+                      .headers = {"x-aws-ec2-metadata-token: " + token},
+                      .bypasses_proxy = true};
   ASSIGN_OR_RETURN(const std::string role, AsOneLine(Call(context, request), "the name of the instance's role"));
   request.url += role;
   ASSIGN_OR_RETURN(const std::string json, Call(context, std::move(request)));
@@ -143,7 +152,7 @@ StatusOr<std::string> S3CredentialSources::Call(const Context& context, HttpRequ
   ASSIGN_OR_RETURN(HttpAnswer answer, client_.Call(context, request));
   if (answer.status == 200) return std::move(answer.body);
   const S3Error error = ParseError(answer.status, answer.body);
-  std::string text = "it answers " + std::to_string(answer.status);
+  std::string text = "it returned " + std::to_string(answer.status);
   if (!error.code.empty()) text += " " + error.code + ": " + error.message;
   const bool may_pass = MayPass(error) || error.code == "IDPCommunicationError" || error.code == "Throttling";
   return Status(may_pass ? Code::kUnavailable : Code::kPermissionDenied, text);

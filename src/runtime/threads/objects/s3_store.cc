@@ -28,9 +28,6 @@ class S3Store final : public ObjectStore, public VersionedObjects {
   // `renewed`: null if the `fixed` credentials are to be used.
   S3Store(HttpClient& client, BucketLocation location, S3Credentials fixed, S3CredentialCache* renewed)
       : client_(client), location_(std::move(location)), fixed_(std::move(fixed)), renewed_(renewed) {
-    const size_t scheme_end = location_.endpoint.find("://") + 3;
-    scheme_ = location_.endpoint.substr(0, scheme_end);
-    host_ = (location_.path_style ? "" : location_.bucket + ".") + location_.endpoint.substr(scheme_end);
     path_ = location_.path_style ? "/" + location_.bucket + "/" : "/";
   }
 
@@ -82,6 +79,11 @@ class S3Store final : public ObjectStore, public VersionedObjects {
   std::string name() const override { return StoreName(location_); }
 
  private:
+  struct Route {
+    std::string endpoint;
+    std::string region;
+  };
+
   Status Told(const Status& status, std::string_view doing, std::string_view what) const {
     return status.Annotate(std::string(doing) + " \"" + std::string(what) + "\" in " + name());
   }
@@ -127,15 +129,31 @@ class S3Store final : public ObjectStore, public VersionedObjects {
     return StatusOf(error);
   }
 
-  // `request` is a copy, so that no header of an earlier signature stays in the next attempt.
-  StatusOr<HttpAnswer> Send(const Context& context, S3Request request, const S3Credentials& credentials,
+  StatusOr<HttpAnswer> Send(const Context& context, const S3Request& request, const S3Credentials& credentials,
                             size_t answer_bytes_max) {
-    request.headers["host"] = host_;
+    const Route fallback{.endpoint = location_.fallback_endpoint, .region = std::string(kDefaultS3Region)};
+    if (uses_fallback_) return SendTo(context, fallback, request, credentials, answer_bytes_max);
+    const Route configured{.endpoint = location_.endpoint, .region = location_.region};
+    ASSIGN_OR_RETURN(HttpAnswer first, SendTo(context, configured, request, credentials, answer_bytes_max));
+    if (fallback.endpoint.empty() || first.status < 300 || !RejectsRegion(ParseError(first.status, first.body)))
+      return first;
+    ASSIGN_OR_RETURN(HttpAnswer second, SendTo(context, fallback, request, credentials, answer_bytes_max));
+    if (second.status >= 300 && RejectsRegion(ParseError(second.status, second.body))) return first;
+    if (second.status < 300) uses_fallback_ = true;
+    return second;
+  }
+
+  // `request` is a copy, so that no header of an earlier signature stays in the next attempt.
+  StatusOr<HttpAnswer> SendTo(const Context& context, const Route& route, S3Request request,
+                              const S3Credentials& credentials, size_t answer_bytes_max) {
+    const size_t scheme_end = route.endpoint.find("://") + 3;
+    const std::string host = (location_.path_style ? "" : location_.bucket + ".") + route.endpoint.substr(scheme_end);
+    request.headers["host"] = host;
     request.headers["content-type"] = "application/octet-stream";
     if (request.method == "PUT") request.headers["content-md5"] = ContentMd5(request.body);
-    SignRequest(request, credentials, location_.region, context.runtime().clock().WallNowNs() / 1'000'000'000);
+    SignRequest(request, credentials, route.region, context.runtime().clock().WallNowNs() / 1'000'000'000);
     HttpRequest sent{.method = std::string(request.method),
-                     .url = scheme_ + host_ + TargetOf(request),
+                     .url = route.endpoint.substr(0, scheme_end) + host + TargetOf(request),
                      .body = request.body,
                      .answer_bytes_max = answer_bytes_max};
     for (const auto& [name, value] : request.headers) sent.headers.push_back(name + ": " + value);
@@ -179,8 +197,7 @@ class S3Store final : public ObjectStore, public VersionedObjects {
   const S3Credentials fixed_;
   S3CredentialCache* const renewed_;
   std::atomic<bool> keeps_versions_ = false;
-  std::string scheme_;  // "http://"
-  std::string host_;
+  std::atomic<bool> uses_fallback_ = false;
   std::string path_;  // what comes before the names
 };
 
@@ -190,12 +207,12 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenS3Store(HttpClient& client, BucketLoc
                                                    S3Credentials credentials) {
   if (credentials.access_key.empty() || credentials.secret_key.empty()) {
     return InvalidArgumentError("there is no access key, or no secret key, for " + StoreName(location))
-        .WithHint("They are given with the address, or to each node: --s3-access-key and --s3-secret-key, the "
+        .WithHint("Configure credentials on each node: --s3-access-key and --s3-secret-key, the "
                   "variables and files of AWS, or --s3-instance-metadata.");
   }
   if (!FitsInHeader(credentials)) {
     return InvalidArgumentError("the access key or the session token for " + StoreName(location) +
-                                " has a space or another character that none has");
+                                " contains a space or another invalid character");
   }
   return std::make_unique<S3Store>(client, std::move(location), std::move(credentials), nullptr);
 }

@@ -1,0 +1,43 @@
+// The examples at the end of dbctl's help texts.
+#include <CLI/CLI.hpp>
+#include <initializer_list>
+#include <sstream>
+#include <string>
+
+#include "cli/dbctl.h"
+
+namespace orrery::cli {
+
+void AddExamples(CLI::App& app) {
+  const auto add = [&app](const std::string& name, std::initializer_list<const char*> examples) {
+    CLI::App* command = &app;
+    std::istringstream words(name);
+    for (std::string word; words >> word;) command = command->get_subcommand(word);
+    std::string text = "Examples:";
+    for (const char* const arguments : examples) text.append("\n  dbctl ").append(name).append(" ").append(arguments);
+    command->footer(text);
+  };
+  add("init", {"--host db1:15532 --certs certs"});
+  add("node status", {"--host 127.0.0.1:16532",
+                      "--certs /etc/orrery/certs --format json"});
+  add("node decommission", {"4"});
+  add("events", {"--since 2h"});
+  add("backup create", {"file:///var/backups/orrery",
+                        "file:///var/backups/orrery --incremental",
+                        "'s3://backups/shop?region=eu-central-1' --database shop"});
+  add("backup list", {"file:///var/backups/orrery"});
+  add("backup verify", {"file:///var/backups/orrery"});
+  add("backup rehearse", {"file:///var/backups/orrery --check 'SELECT count(*) > 0 FROM orders' t"});
+  add("restore", {"--from file:///var/backups/orrery",
+                  "--from file:///var/backups/orrery --database shop --as-database shop_before",
+                  "--from file:///var/backups/orrery --table orders --as-table orders_before --to=-10m"});
+  add("archive start", {"'s3://backups/shop?region=eu-central-1'"});
+  add("cert create-node", {"db1.example.org 10.0.0.1 --certs ca --out db1"});
+  add("import", {"orders.csv orders --dry-run",
+                 "orders.xlsx orders --url postgresql://postgres@127.0.0.1:16432/postgres"});
+  add("sql", {"'SELECT * FROM orders WHERE id = $1' 42"});
+  add("user create", {"ann --password --in staff"});
+  add("settings set", {"statement_timeout 5s --for-user ann"});
+}
+
+}  // namespace orrery::cli
