@@ -116,7 +116,9 @@ CLI::App* AddApiCommand(CLI::App& parent, const char* name, const char* help,
   auto settings = std::make_shared<ApiSettings>();
   auto* command = parent.add_subcommand(name, help);
   AddOptions(*command, *settings, formats);
-  command->add_option("--database", settings->database, "")->envname("PGDATABASE")->capture_default_str();
+  command->add_option("--database", settings->database, "Database to connect to")
+      ->envname("PGDATABASE")
+      ->capture_default_str();
   command->callback([settings, run = std::move(run)] { SetExitCode(run(*settings)); });
   return command;
 }

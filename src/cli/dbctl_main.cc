@@ -214,19 +214,21 @@ void AddDecommission(CLI::App& parent) {
   auto node = std::make_shared<uint64_t>(0);
   auto no_wait = std::make_shared<bool>(false);
   auto* command =
-      AddCommand(parent, "decommission", "Take a node out of the cluster for good: its replicas go to the others",
+      AddCommand(parent, "decommission", "Remove a node permanently and move its replicas to other nodes",
                  [node, no_wait](const Settings& settings) { return Decommission(settings, *node, !*no_wait); });
-  command->add_option("node", *node, "Its number, as node status shows it")->required();
-  command->add_flag("--no-wait", *no_wait, "Only begin; asked again, the command tells how far it is");
+  command->add_option("node", *node, "Node ID from node status")->required();
+  command->add_flag("--no-wait", *no_wait, "Return immediately; repeat the command to see the progress");
 }
 
 void AddRangeSplit(CLI::App& range) {
   auto keys = std::make_shared<std::vector<std::string>>();
   auto file = std::make_shared<std::string>();
-  auto* split = AddCommand(range, "split", "Begin ranges at these keys",
+  auto* split = AddCommand(range, "split", "Split ranges at the given keys",
                            [keys, file](const Settings& settings) { return RangeSplit(settings, *keys, *file); });
-  split->add_option("keys", *keys, "Keys as range list prints them: \\x and two hexadecimal digits for bytes that are no ASCII");
-  split->add_option("--from", *file, "A file with a key a line; -: standard input. An empty line: split at those before it, then read on");
+  split->add_option("keys", *keys, "Keys as range list prints them, with \\xNN for unprintable bytes");
+  split->add_option("--from", *file,
+                    "File with one key per line, or - for standard input. An empty line splits at the keys read so "
+                    "far");
 }
 
 }  // namespace
@@ -235,17 +237,18 @@ void AddRangeSplit(CLI::App& range) {
 int main(int argc, char** argv) {
   CLI::App app("dbctl: administration of an OrreryDB cluster");
   app.require_subcommand(1);
-  orrery::cli::AddCommand(app, "init", "Make a cluster of a node and those it was told to join", orrery::cli::Init);
-  auto* cluster = app.add_subcommand("cluster", "The cluster as a whole");
+  orrery::cli::AddCommand(app, "init",
+                          "Initialize a cluster from a node and the nodes of its --join", orrery::cli::Init);
+  auto* cluster = app.add_subcommand("cluster", "Inspect the cluster");
   cluster->require_subcommand(1);
-  orrery::cli::AddCommand(*cluster, "status", "Its version, and what its nodes understand", orrery::cli::ClusterStatus);
-  auto* node = app.add_subcommand("node", "Nodes of the cluster");
+  orrery::cli::AddCommand(*cluster, "status", "Show the cluster's ID and version", orrery::cli::ClusterStatus);
+  auto* node = app.add_subcommand("node", "Inspect and decommission nodes");
   node->require_subcommand(1);
-  orrery::cli::AddCommand(*node, "status", "Nodes with state, ranges, leases", orrery::cli::NodeStatus);
+  orrery::cli::AddCommand(*node, "status", "Show the state, ranges and leases of each node", orrery::cli::NodeStatus);
   orrery::cli::AddDecommission(*node);
-  auto* range = app.add_subcommand("range", "Ranges of the cluster");
+  auto* range = app.add_subcommand("range", "Inspect and split ranges");
   range->require_subcommand(1);
-  orrery::cli::AddCommand(*range, "list", "Every replica with its range, lease and progress", orrery::cli::RangeList);
+  orrery::cli::AddCommand(*range, "list", "List each replica's range, lease and progress", orrery::cli::RangeList);
   orrery::cli::AddRangeSplit(*range);
   orrery::cli::AddEventsCommand(app);
   orrery::cli::AddBackupCommands(app);
@@ -256,6 +259,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddSqlCommand(app);
   orrery::cli::AddUserCommands(app);
   orrery::cli::AddSettingsCommands(app);
+  orrery::cli::AddExamples(app);
   orrery::cli::AddVersionCommand(app, "dbctl");
   if (const std::string wrong = orrery::cli::WrongWords(app, {argv + 1, argv + argc}); !wrong.empty()) {
     std::fprintf(stderr, "dbctl: %s\n", wrong.c_str());

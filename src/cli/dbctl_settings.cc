@@ -59,8 +59,8 @@ void AddChange(CLI::App& parent, const char* name, const char* help, bool reset)
   auto* command = AddApiCommand(parent, name, help, [change, reset](const ApiSettings& settings) {
     return SetSetting(settings, *change, reset);
   });
-  command->add_option("name", change->name, "")->required();
-  if (!reset) command->add_option("value", change->value, "")->required();
+  command->add_option("name", change->name, "Name of the setting")->required();
+  if (!reset) command->add_option("value", change->value, "New default value")->required();
   command->add_option("--for-user", change->user, "Only for this user");
   command->add_option("--in-database", change->database, "Only in this database");
 }
@@ -74,9 +74,9 @@ void AddSettingsCommands(CLI::App& app) {
   auto name = std::make_shared<std::string>();
   auto* get = AddApiCommand(*settings, "get", "Show one setting",
                             [name](const ApiSettings& s) { return ShowSettings(s, *name); });
-  get->add_option("name", *name, "")->required();
+  get->add_option("name", *name, "Name of the setting")->required();
   AddChange(*settings, "set", "Set a default for the cluster, a user or a database", false);
-  AddChange(*settings, "reset", "Remove such a default", true);
+  AddChange(*settings, "reset", "Remove a default", true);
 }
 
 }  // namespace orrery::cli

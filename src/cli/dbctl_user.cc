@@ -121,7 +121,7 @@ void AddCreate(CLI::App& parent) {
   auto wish = std::make_shared<NewUser>();
   auto* create = AddApiCommand(parent, "create", "Create a user",
                                [wish](const ApiSettings& settings) { return CreateUser(settings, *wish); });
-  create->add_option("name", wish->name, "")->required();
+  create->add_option("name", wish->name, "User name")->required();
   create->add_option("--in", wish->groups, "Roles that the user is a member of");
   create->add_flag("--password", wish->password, "Prompt for a password, or read it from standard input");
   create->add_flag("--superuser", wish->superuser, "Grant superuser status");
@@ -136,8 +136,8 @@ void AddGrant(CLI::App& parent, const char* name, const char* help, bool revoke)
   auto* grant = AddApiCommand(parent, name, help, [role, user, revoke](const ApiSettings& settings) {
     return GrantRole(settings, *role, *user, revoke);
   });
-  grant->add_option("role", *role, "")->required();
-  grant->add_option("user", *user, "")->required();
+  grant->add_option("role", *role, "Role name")->required();
+  grant->add_option("user", *user, "User name")->required();
 }
 
 }  // namespace
@@ -152,14 +152,14 @@ void AddUserCommands(CLI::App& app) {
   auto* password =
       AddApiCommand(*user, "passwd", "Change a user's password: prompt for it, or read it from standard input",
                     [name, none](const ApiSettings& settings) { return SetPassword(settings, *name, *none); });
-  password->add_option("name", *name, "")->required();
+  password->add_option("name", *name, "User name")->required();
   password->add_flag("--none", *none, "Remove the password, which disables password login");
   auto* drop = AddApiCommand(*user, "drop", "Drop a user that owns no objects", [name](const ApiSettings& settings) {
     v1::DropUserRequest request;
     request.set_user(*name);
     return Do<v1::DropUserResponse>(settings, "Admin/DropUser", request, "User " + *name + " was dropped.");
   });
-  drop->add_option("name", *name, "")->required();
+  drop->add_option("name", *name, "User name")->required();
   AddGrant(*user, "grant", "Make a user a member of a role", false);
   AddGrant(*user, "revoke", "Remove a user from a role", true);
 }

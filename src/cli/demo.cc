@@ -105,7 +105,7 @@ int Run(const DemoSettings& settings) {
     return 1;
   }
   const std::string folder = MakeFolder();
-  if (folder.empty()) return std::fprintf(stderr, "dbserver: no folder could be made in /tmp\n"), 1;
+  if (folder.empty()) return std::fprintf(stderr, "dbserver: cannot create a directory in /tmp\n"), 1;
 
   std::vector<DemoNode> nodes(settings.nodes);
   Status status;
@@ -148,8 +148,8 @@ int Run(const DemoSettings& settings) {
 
 void AddDemoCommand(CLI::App& app) {
   auto settings = std::make_shared<DemoSettings>();
-  auto* demo = app.add_subcommand("demo", "A cluster in this process, in memory: to try things out");
-  demo->add_option("--nodes", settings->nodes, "How many")->check(CLI::Range(1, 9))->capture_default_str();
+  auto* demo = app.add_subcommand("demo", "Run a temporary in-memory cluster in one process");
+  demo->add_option("--nodes", settings->nodes, "Number of nodes")->check(CLI::Range(1, 9))->capture_default_str();
   demo->add_option("--base-port", settings->base_port, "SQL port of the first node")->capture_default_str();
   demo->callback([settings] { SetExitCode(Run(*settings)); });
 }

@@ -61,7 +61,7 @@ Status CheckListenAddresses(const StartSettings& s) {
     if (outside->empty()) continue;
     return FailedPreconditionError(std::string(option) + " " + *address + " would listen on " + *outside +
                                    ", which other machines can reach: without certificates (--certs) there is no TLS, and "
-                                   "whoever connects would be superuser")
+                                   "any client would be superuser")
         .WithHint("Listen on 127.0.0.1, [::1] or localhost. Or, in a network that only trusted machines and containers "
                   "share, add --insecure-listen.");
   }
@@ -76,7 +76,7 @@ Status CheckJoining(const StartSettings& s) {
         .WithHint("Add --advertise-addr and the name or address by which the others reach this machine.");
   }
   if (s.auto_init && s.join.size() < 2) {
-    return InvalidArgumentError("--auto-init makes a cluster of the nodes of --join, which names fewer than two")
+    return InvalidArgumentError("--auto-init creates a cluster of the nodes of --join, which names fewer than two")
         .WithHint("Name each of the first nodes there, this one too. A single node needs neither option.");
   }
   return OkStatus();
@@ -104,9 +104,9 @@ Status PrepareFolder(runtime::FileSystem& files, const std::string& folder) {
   }
   std::erase(*names, "lost+found");  // of a new file system that is mounted here
   if (names->empty()) return OkStatus();
-  return FailedPreconditionError("the folder " + folder + " is not empty and holds no OrreryDB store (found \"" +
+  return FailedPreconditionError("the directory " + folder + " is not empty and holds no OrreryDB store (found \"" +
                                  names->front() + "\")")
-      .WithHint("Name a new or empty folder with --store.");
+      .WithHint("Name a new or empty directory with --store.");
 }
 
 void PrintReady(const server::NodeReadyInfo& info, const StartSettings& settings) {
@@ -179,7 +179,7 @@ StatusOr<MemoryShares> TakeMemory(const StartSettings& settings) {
   if (shares) return *shares;
   return InvalidArgumentError("--max-memory " + std::to_string(*settings.max_memory_mib) +
                               " leaves less than " + std::to_string(kStatementBytesMin >> 20) +
-                              " MiB to statements beside the caches")
+                              " MiB for statements after the caches")
       .WithHint("Give the node more, or less to --cache and --version-cache.");
 }
 
@@ -264,7 +264,7 @@ server::NodeHooks MakeHooks(const StartSettings& settings) {
   hooks.usage = [&] { return ReadUsage(settings.store); };
   hooks.on_waiting = [&] {
     if (settings.auto_init) {
-      std::printf("Waiting for the other nodes of --join: the cluster is made once all of them are up.\n");
+      std::printf("Waiting for the other nodes of --join: the cluster is created once all of them are up.\n");
     } else {
       std::printf("Waiting for a cluster: run `dbctl init --host %s` once the nodes are up.\n", settings.rpc_address.c_str());
     }
@@ -325,7 +325,7 @@ StatusOr<std::unique_ptr<storage::Engine>> OpenEngine(const runtime::Context& co
 
 void WarnOfBackupPassphrase(observability::Logger& log) {
   if (const char* const passphrase = std::getenv("ORRERY_BACKUP_PASSPHRASE"); passphrase && *passphrase != '\0') {
-    log.Warning("only dbctl reads ORRERY_BACKUP_PASSPHRASE: in SQL, backups are encrypted by passphrase_file alone");
+    log.Warning("only dbctl reads ORRERY_BACKUP_PASSPHRASE: in SQL, backups are encrypted only by passphrase_file");
   }
 }
 
@@ -445,71 +445,74 @@ int ExitCode() { return exit_code; }
 void SetExitCode(int code) { exit_code = code; }
 
 void AddStartOptions(CLI::App& app, StartSettings& s) {
-  app.add_option("--config", s.config, "File of settings, a line each: `sql-addr = 127.0.0.1:15432`. They can also come from the "
-                 "environment, ORRERY_SQL_ADDR; these options go before that, and that before the file");
-  app.add_option("--store", s.store, "Folder of this node's data")->capture_default_str();
+  app.add_option("--config", s.config,
+                 "Configuration file with lines such as `sql-addr = 127.0.0.1:15432`. The command line overrides the "
+                 "environment (ORRERY_SQL_ADDR), which overrides the file");
+  app.add_option("--store", s.store, "Data directory")->capture_default_str();
   app.add_option("--sql-addr", s.sql_address, "PostgreSQL clients connect here")->capture_default_str();
   app.add_option("--rpc-addr", s.rpc_address, "Other nodes and dbctl connect here")->capture_default_str();
   app.add_option("--http-addr", s.http_address, "Status, health and metrics")->capture_default_str();
   app.add_option("--resp-addr", s.resp_address, "Redis clients connect here (default: nowhere)");
   app.add_option("--resp-namespace", s.resp_namespace,
-                 "schema.table where Redis clients' keys go that name no table (dbctl cache namespace makes one); "
-                 "default: redis.keys, which the first of them makes");
-  app.add_flag("--resp-cluster", s.resp_cluster,
-               "Tell Redis clients of all nodes, as Redis Cluster does: for clients that spread their requests");
+                 "Table (schema.table) that stores plain Redis keys; see dbctl cache namespace (default: redis.keys, "
+                 "created on demand)");
+  app.add_flag("--resp-cluster", s.resp_cluster, "Present the nodes to Redis clients as a Redis Cluster");
   app.add_option("--advertise-addr", s.advertise_address,
-                 "Where other nodes reach this one (rpc), if --rpc-addr does not say it: a host, or host:port");
+                 "Host or host:port at which other nodes reach this node (default: --rpc-addr)");
   app.add_flag("--insecure-listen", s.insecure_listen,
-               "Allow addresses that other machines can reach without TLS: whoever connects is superuser, reads and "
-               "destroys everything, until rules of authentication say otherwise. Only for networks of trusted machines and containers");
+               "Allow addresses other than loopback without TLS. Any client can then connect as a superuser, unless "
+               "authentication rules prevent it. Use only in trusted networks");
   app.add_flag("--require-login", s.require_login,
-               "Ask every client for a password, on this machine too, and dbctl for a superuser's login. "
-               "A certificate replaces a password only by the method cert");
-  app.add_option("--certs", s.certs, "Folder with ca.crt, node.crt and node.key (dbctl cert): TLS for everybody");
+               "Require a password from every client, including local ones, and a superuser's login from dbctl. A "
+               "certificate replaces a password only with the method cert");
+  app.add_option("--certs", s.certs,
+                 "Enable TLS with ca.crt, node.crt and node.key in this directory (see dbctl cert)");
   app.add_flag("--plaintext-too", s.plaintext_too,
-               "With --certs: take connections without TLS as well, until all nodes have certificates");
-  app.add_option("--token", s.token, "With --join: gets this machine's certificate, once (dbctl token create)");
+               "With --certs: also accept connections without TLS, while a cluster migrates to TLS");
+  app.add_option("--token", s.token, "With --join: obtain this node's certificate (see dbctl token create)");
   app.add_option("--password-file", s.password_file,
-                 "File with the password that postgres gets at the cluster's first start; or ORRERY_PASSWORD has it");
-  app.add_option("--audit-log", s.audit_log, "File for the audit, or log: the node's own log");
-  app.add_option("--audit", s.audit_classes, "What the audit has: some of login,schema,role,setting,read,write")
+                 "File that contains the initial password of postgres (default: ORRERY_PASSWORD)");
+  app.add_option("--audit-log", s.audit_log, "Audit log file, or log to use the node's log");
+  app.add_option("--audit", s.audit_classes, "Classes of events to audit, separated by commas")
       ->capture_default_str();
   app.add_option("--join", s.join, "Addresses (rpc) of the cluster's nodes")->delimiter(',');
   app.add_flag("--auto-init", s.auto_init,
-               "Make a cluster of the nodes of --join, once all of them are up and none has one: no dbctl init. "
-               "All of them get the same --join");
-  app.add_option("--cluster", s.cluster,
-                 "Name or id of the cluster that this node makes or joins: it joins no other. All nodes get the same");
-  app.add_option("--locality", s.locality, "Where this node is: region=eu,az=a");
+               "Initialize a cluster automatically when all nodes of --join are up. All nodes need the same --join");
+  app.add_option("--cluster", s.cluster, "Name or ID of the only cluster that this node may create or join");
+  app.add_option("--locality", s.locality, "Location of this node, such as region=eu,az=a");
   app.add_option("--log-format", s.log_format, "text or json")->capture_default_str();
   app.add_option("--log-level", s.log_level, "debug, info, warning, error or off")->capture_default_str();
-  app.add_option("--s3-access-key", s.s3_access_key,
-                 "For backups in S3-compatible services; or AWS_ACCESS_KEY_ID and its companions have these three");
-  app.add_option("--s3-secret-key", s.s3_secret_key, "Its secret. Better in the file or the environment: others see a command line");
-  app.add_option("--s3-session-token", s.s3_session_token, "Of temporary keys");
+  app.add_option("--s3-access-key", s.s3_access_key, "S3 access key for backups (default: AWS_ACCESS_KEY_ID)");
+  app.add_option("--s3-secret-key", s.s3_secret_key,
+                 "S3 secret key. Prefer the configuration file or the environment, because other users can see a "
+                 "command line");
+  app.add_option("--s3-session-token", s.s3_session_token, "S3 session token, for temporary credentials");
   app.add_flag("--s3-instance-metadata", s.s3_instance_metadata,
-               "Ask the machine's instance metadata service for S3 credentials if no other source has any");
+               "Use the EC2 instance metadata service if there is no other source of S3 credentials");
   app.add_option("--cache", s.cache_mib, "Block cache in MiB")->capture_default_str();
   app.add_option("--version-cache", s.version_cache_mib, "Cache of hot rows in MiB (default: a sixth of --max-memory)");
   app.add_option("--max-memory", s.max_memory_mib,
-                 "What the node takes at most, caches included, in MiB (default: three quarters of the machine's or container's)");
+                 "Memory limit in MiB, including caches (default: three quarters of the machine's or container's "
+                 "memory)");
   app.add_option("--disk-reserve", s.disk_reserve_mib,
-                 "Free space of the store's disk, in MiB, that new data does not take (default: a twentieth of the disk, 64 to 1024)");
-  app.add_option("--max-clock-offset", s.max_clock_offset_ms, "Between any two nodes, in ms")->capture_default_str();
+                 "Disk space in MiB that new data may not use (default: a twentieth of the disk, 64 to 1024)");
+  app.add_option("--max-clock-offset", s.max_clock_offset_ms,
+                 "Maximum clock offset between nodes, in ms")->capture_default_str();
   app.add_option("--range-size", s.range_mib, "Ranges larger than this are split, in MiB")->capture_default_str();
   app.add_option("--repair-delay", s.repair_delay_s,
-                 "Seconds after which a silent node's replicas are made anew on others; the same on all nodes")
+                 "Seconds after which an unreachable node's replicas are rebuilt on other nodes; use the same value "
+                 "on all nodes")
       ->capture_default_str();
   app.add_option("--audit-interval", s.audit_interval_min,
                  "Minutes in which the replicas of each range are compared once; 0: never")->capture_default_str();
   app.add_option("--table-ranges", s.table_ranges, "shared: small tables share a range; own: a range for each")
       ->check(CLI::IsMember({"shared", "own"}))->capture_default_str();
   app.add_option("--commit-ways", s.commit_ways,
-                 "Of transactions over several ranges. In one round trip: joint, if one node leads them all; parallel, if not; "
-                 "both; or none of them: two-rounds")
+                 "Which transactions over several ranges commit in one round trip: joint (one node leads all "
+                 "ranges), parallel (several nodes do), both, or two-rounds (none)")
       ->check(CLI::IsMember({"two-rounds", "joint", "parallel", "both"}))->capture_default_str();
   app.add_option("--test-clock", s.test_clock)->group("");  // of tests alone: not shown
-  app.add_option("--max-connections", s.max_connections, "SQL connections")->capture_default_str();
+  app.add_option("--max-connections", s.max_connections, "Maximum number of SQL sessions")->capture_default_str();
 }
 
 namespace {
@@ -527,7 +530,7 @@ std::optional<std::vector<Setting>> TakeSettings(CLI::App& command) {
 void AddConfigCommand(CLI::App& app) {
   auto settings = std::make_shared<StartSettings>();
   auto format = std::make_shared<std::string>("table");
-  auto* config = app.add_subcommand("config", "Show what `start` with the same options would go by, and where it comes from");
+  auto* config = app.add_subcommand("config", "Show the effective value and the source of each option");
   AddStartOptions(*config, *settings);
   config->add_option("--format", *format, "table or json")->check(CLI::IsMember({"table", "json"}))->group(kNoSettings);
   config->callback([config, settings, format] {
@@ -539,7 +542,9 @@ void AddConfigCommand(CLI::App& app) {
 
 void AddStartCommand(CLI::App& app) {
   auto settings = std::make_shared<StartSettings>();
-  auto* start = app.add_subcommand("start", "Start a node of a cluster. Without --join: a cluster of one");
+  auto* start = app.add_subcommand("start", "Start a node; without --join, a single-node cluster");
+  start->footer(
+      "Examples:\n  dbserver start --store /data/orrery\n  dbserver start --config /etc/orrery/dbserver.conf");
   AddStartOptions(*start, *settings);
   start->callback([settings, start] {
     if (!TakeSettings(*start)) return SetExitCode(2);
