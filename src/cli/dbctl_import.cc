@@ -72,6 +72,39 @@ class InputFile {
   bool is_whole_ = true;
 };
 
+// Formats that would otherwise load as one column of text, or fail with an error about their encoding.
+Status CheckSignature(std::string_view start) {
+  constexpr std::array<std::pair<std::string_view, const char*>, 8> kSignatures = {{
+      {"%PDF-", "a PDF document: export the table as CSV"},
+      {"{\\rtf", "an RTF document: export the table as CSV"},
+      {"ID;PWXL", "a SYLK sheet: save it as .xlsx or CSV"},
+      {"SQLite format 3", "an SQLite database: export the table as CSV"},
+      {"PAR1\x15", "in Parquet format: export it as CSV"},
+      {"\x1F\x8B", "compressed with gzip: decompress it first"},
+      {"\xFD\x37zXZ", "compressed with xz: decompress it first"},
+      {"\x28\xB5\x2F\xFD", "compressed with zstd: decompress it first"},
+  }};
+  for (const auto& [signature, what] : kSignatures)
+    if (start.starts_with(signature)) return InvalidArgumentError(std::string("the file is ") + what);
+  return OkStatus();
+}
+
+// Web applications often export HTML or XML under the name of a workbook.
+Status CheckNotMarkup(std::string start) {
+  std::erase_if(start, [](char c) { return c == ' ' || c == '\t' || c == '\r'; });
+  start.erase(0, start.find_first_not_of('\n'));
+  for (char& c : start) c = char(std::tolower(uint8_t(c)));
+  const auto has = [&](const char* text) { return start.find(text) != start.npos; };
+  const bool is_declared = std::ranges::any_of(std::array{"<?xml", "<!doctype", "<!--", "<html", "mime-version:"},
+                                               [&](const char* prefix) { return start.starts_with(prefix); });
+  const bool has_tags = has("<tr") || ((has("</") || has("/>")) && start.substr(0, start.find('\n')).ends_with('>'));
+  if (!is_declared && !(start.starts_with('<') && has_tags)) return OkStatus();
+  const bool is_html = has("<html") || has("<!doctypehtml") || has("<td") || has("<body");
+  return InvalidArgumentError(std::string("the file is ") + (is_html ? "HTML" : "XML") +
+                              ": open it in a spreadsheet program and save it as .xlsx or CSV")
+      .WithHint("To load it as delimited text anyway, specify --delimiter.");
+}
+
 // By the content: names of files are often wrong.
 StatusOr<FileKind> KindOf(const std::string& path, const ImportSettings& settings) {
   std::ifstream file(path, std::ios::binary);
@@ -81,7 +114,9 @@ StatusOr<FileKind> KindOf(const std::string& path, const ImportSettings& setting
   if (text.starts_with("PK\3\4")) return FileKind::kWorkbook;
   if (text.starts_with("\xD0\xCF\x11\xE0"))
     return Status(InvalidArgumentError("the file is a workbook in the pre-2007 format (.xls): save it as .xlsx"));
+  RETURN_IF_ERROR(CheckSignature(text));
   std::erase_if(text, [](char c) { return c == '\0' || uint8_t(c) >= 0x80; });  // a byte-order mark, UTF-16's zeros
+  if (settings.delimiter.empty()) RETURN_IF_ERROR(CheckNotMarkup(text));
   if (settings.delimiter.empty() && HasJsonLine(text)) return FileKind::kJsonLines;
   std::erase_if(text, [](char c) { return std::isspace(uint8_t(c)) != 0; });
   return text.starts_with("{\"") || text.starts_with("[{") ? FileKind::kJsonLines : FileKind::kDelimited;
@@ -191,9 +226,9 @@ void Tell(const ImportSettings& settings, const std::string& description, const 
     std::printf("  %-24s %s%s%s\n", column.name.c_str(), type.c_str(),
                 how.empty() ? "" : std::string(type.size() < 24 ? 24 - type.size() : 0, ' ').c_str(), how.c_str());
   }
-  const auto rows = static_cast<unsigned long long>(settings.dry_run ? file.row_count : result.rows);
-  if (settings.dry_run) std::printf("%llu rows; nothing was loaded.\n", rows);
-  else std::printf("%s %llu rows.\n", result.made_table ? "Created the table and loaded" : "Loaded", rows);
+  const std::string rows = CountText(settings.dry_run ? file.row_count : result.rows, "row");
+  if (settings.dry_run) std::printf("%s; nothing was loaded.\n", rows.c_str());
+  else std::printf("%s %s.\n", result.made_table ? "Created the table and loaded" : "Loaded", rows.c_str());
 }
 
 Status Import(const ImportSettings& settings) {
@@ -240,7 +275,7 @@ void AddImportCommand(CLI::App& app) {
   command->add_option("--decimal", settings->decimal, "The decimal mark of numbers")
       ->check(CLI::IsMember({"auto", "point", "comma"}))
       ->capture_default_str();
-  command->add_option("--dates", settings->dates, "What 3/4/2024 is")
+  command->add_option("--dates", settings->dates, "Order of day and month in dates such as 3/4/2024")
       ->check(CLI::IsMember({"auto", "day-first", "month-first"}))
       ->capture_default_str();
   command->add_option("--null", settings->null_text,

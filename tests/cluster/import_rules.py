@@ -184,6 +184,51 @@ JSON = [
     refused('{"a":' + "[" * 100000 + "]" * 100000 + "}\n", "line 1", "nested"),
 ]
 
+AMOUNTS = "id integer, amount money"
+MONEY = [
+    loads("id;amount\n1;45,50\n2;1.007,25\n", AMOUNTS, "1|$45.50 / 2|$1,007.25", into=True),
+    loads("id;amount\n1;$45,50\n2;007,25\n", AMOUNTS, "1|$45.50 / 2|$7.25", "--decimal comma", into=True),
+    loads('id,amount\n1,"$1,234.50"\n2,($5.00)\n3,-$6\n4,7-\n5,\n', AMOUNTS,
+          "1|$1,234.50 / 2|-$5.00 / 3|-$6.00 / 4|-$7.00 / 5|~", into=True),
+    refused("id;amount\n1;$45,50\n", "line 2", "--decimal", into=AMOUNTS),
+    refused("id;amount\n1;45,50\n", "line 2", "--decimal", options="--decimal point", into=AMOUNTS),
+    refused("id;amount\n1;1,250\n", "line 2", "--decimal", into=AMOUNTS),
+    refused("id,amount\n1,45.505\n", "line 2", "--round", into=AMOUNTS),
+    refused("id,amount\n1,$45.505\n", "line 2", "--round", into=AMOUNTS),
+    loads("id,amount\n1,45.505\n", AMOUNTS, "1|$45.51", "--round", into=True),
+]
+
+LONG = "q" * 63
+LONG_COLUMNS = f"{LONG} bigint, {LONG[:61]}_2 bigint"
+NAMES = [
+    loads(f"{LONG} first,{LONG} last\n1,2\n", LONG_COLUMNS, "1|2"),
+    loads(f"{LONG} first,{LONG} last\n1,2\n", LONG_COLUMNS, "1|2", into=True),
+    refused(f"id,{LONG} last\n1,2\n", "no column", into=f"id int, {LONG_COLUMNS}"),
+    loads(f"{'я' * 40}а,{'я' * 40}б\n1,2\n", f"{'я' * 31} bigint, {'я' * 30}_2 bigint", "1|2"),
+    loads("xmin,XMAX,ymin\n1,2,3\n", "xmin_2 bigint, xmax_2 bigint, ymin bigint", "1|2|3"),
+    loads("xmin,a,a\n1,2,3\n", "xmin_2 bigint, a bigint, a_2 bigint", "1|2|3", into=True),
+    loads("NÚM;ЦЕНА\n1;2\n", "núm bigint, цена bigint", "1|2"),
+    loads("RAZÓN;NÚM;STRASSE;ΟΔΟΣ\nSí;1;a;b\n", "núm integer, razón text, straße text, οδος text", "1|Sí|a|b",
+          into=True),
+    loads("NÚM;x\n1;2\n", "núm text, x bigint", "1|2", "--text Núm"),
+    refused("NÚM;x\n1;2\n", "no column", into='"Núm" int, "nÚm" int, x int'),
+]
+
+PAGE = "<table><tr><td>id</td></tr>\n<tr><td>1</td></tr></table>\n"
+OTHER_FORMATS = [
+    refused(f"<html><body>{PAGE}</body></html>", "is HTML"),
+    refused(f"\n <!DOCTYPE html>\n{PAGE}".encode("utf-16"), "is HTML"),
+    refused(PAGE.upper(), "is HTML", "--delimiter"),
+    refused(f"MIME-Version: 1.0\n\n{PAGE}", "is HTML"),
+    refused('<?xml version="1.0"?>\n<Workbook><Table/></Workbook>\n', "is XML"),
+    refused('<rows>\n<row id="1"/>\n</rows>\n', "is XML"),
+    refused("%PDF-1.4\n1 0 obj\n", "PDF"),
+    refused(b"\x1f\x8b\x08\x00", "gzip"),
+    loads("<TICKER>,<CLOSE>\nA,1\n", "ticker text, close bigint", "A|1"),
+    loads("id,body\n1,<html></html>\n", "id bigint, body text", "1|<html></html>"),
+    loads("<b>a</b>\n", "column_1 text", "<b>a</b>", "--delimiter none --names no"),
+]
+
 
 def fault(run, url, session, table, case):
     """What is wrong with the outcome of the case, or None."""
@@ -211,7 +256,7 @@ def fault(run, url, session, table, case):
 def test(run):
     cluster = servers.make(run, 1)
     cluster.up()
-    cases = DELIMITERS + LAYOUTS + NUMBERS + DATES + WORKBOOKS + JSON
+    cases = DELIMITERS + LAYOUTS + NUMBERS + DATES + WORKBOOKS + JSON + MONEY + NAMES + OTHER_FORMATS
     faults = []
     with cluster.session(1) as session:
         session.query("CREATE DOMAIN price AS numeric(6,2)")

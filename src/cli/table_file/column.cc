@@ -17,11 +17,32 @@ Status WouldChange(std::string_view text, const std::string& loss, const FileCol
                               (column.is_declared ? "" : ", or --text " + column.name));
 }
 
+// "$1,234.50", "-$5", "($5.00)", "5.00-", "007.50".
+std::optional<std::string> ReadAmount(std::string text, DecimalMark mark) {
+  if (const size_t symbol = text.find('$'); symbol != text.npos) text.erase(symbol, 1);
+  std::string_view amount = Trimmed(text);
+  const size_t size = amount.size();
+  if (amount.starts_with('(') && amount.ends_with(')')) amount = amount.substr(1, size - 2);
+  else if (amount.starts_with('-')) amount.remove_prefix(1);
+  else if (amount.ends_with('-')) amount.remove_suffix(1);
+  const std::string sign = amount.size() < size ? "-" : "";
+  amount = Trimmed(amount);
+  while (amount.size() > 1 && amount[0] == '0' && amount[1] >= '0' && amount[1] <= '9') amount.remove_prefix(1);
+  return ReadNumber(sign + std::string(amount), mark);
+}
+
 StatusOr<std::string> SqlNumber(const Field& field, const FileColumn& column, const ReadingRules& rules) {
   std::string text(Trimmed(field.text));
   if (field.form == FieldForm::kCode) std::erase_if(text, [](char c) { return c < '0' || c > '9'; });
-  const std::string number =
-      ReadNumber(text, field.form == FieldForm::kExact ? DecimalMark::kPoint : column.mark).value_or(text);
+  const DecimalMark mark = field.form == FieldForm::kExact ? DecimalMark::kPoint : column.mark;
+  const bool is_money = column.type == ColumnType::kMoney;
+  const std::optional<std::string> read = is_money ? ReadAmount(text, mark) : ReadNumber(text, mark);
+  if (is_money && !read) {  // the server would ignore commas anywhere in it
+    return InvalidArgumentError(text + " is not an amount with a decimal " +
+                                (mark == DecimalMark::kPoint ? "point" : "comma") +
+                                " and no currency symbol other than $: correct it, or use --decimal");
+  }
+  const std::string number = read.value_or(text);
   if (!column.is_declared) return number;
   const std::optional<Digits> digits = DigitsOf(number);
   if (!digits) return number;
@@ -84,12 +105,9 @@ StatusOr<std::string> SqlMoment(std::string_view text, const FileColumn& column,
 }  // namespace
 
 std::string_view SqlName(ColumnType type) {
-  constexpr std::array<std::string_view, 12> kNames = {"text",      "boolean",
-                                                       "bigint",    "numeric",
-                                                       "real",      "double precision",
-                                                       "date",      "time",
-                                                       "timestamp", "timestamp with time zone",
-                                                       "interval",  "jsonb"};
+  constexpr std::array<std::string_view, 13> kNames = {
+      "text", "boolean", "bigint",    "numeric",                  "money",    "real", "double precision",
+      "date", "time",    "timestamp", "timestamp with time zone", "interval", "jsonb"};
   return kNames[size_t(type)];
 }
 
@@ -107,19 +125,6 @@ StatusOr<SqlValue> ValueOf(const Field& field, const FileColumn& column, const R
   ASSIGN_OR_RETURN(std::string value,
                    HoldsNumbers(column.type) ? SqlNumber(field, column, rules) : SqlMoment(text, column, rules));
   return SqlValue(std::move(value));
-}
-
-std::string NameFor(std::string_view heading) {
-  std::string out;
-  for (const char c : heading) {
-    const bool is_letter = (c >= 'a' && c <= 'z') || uint8_t(c) >= 0x80;
-    if (c >= 'A' && c <= 'Z') out.push_back(char(c - 'A' + 'a'));
-    else if (is_letter || (c >= '0' && c <= '9')) out.push_back(c);
-    else if (!out.empty() && out.back() != '_') out.push_back('_');
-  }
-  while (!out.empty() && out.back() == '_') out.pop_back();
-  if (out.empty() || (out[0] >= '0' && out[0] <= '9')) out.insert(0, "_");
-  return out;
 }
 
 }  // namespace orrery::cli

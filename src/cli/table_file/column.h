@@ -19,6 +19,7 @@ enum class ColumnType : uint8_t {
   kBoolean,
   kBigint,
   kNumeric,
+  kMoney,  // only in an existing table
   kReal,
   kDouble,
   kDate,
@@ -49,8 +50,5 @@ struct FileColumn {
 // any other that does not fit the type stays as it is written, for the server to judge.
 using SqlValue = std::optional<std::string>;
 StatusOr<SqlValue> ValueOf(const Field& field, const FileColumn& column, const ReadingRules& rules);
-
-// "Order ID" → order_id.
-std::string NameFor(std::string_view heading);
 
 }  // namespace orrery::cli

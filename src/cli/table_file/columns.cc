@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cli/table_file/layout.h"
+#include "cli/table_file/names.h"
 #include "cli/table_file/values.h"
 
 namespace orrery::cli {
@@ -149,16 +150,15 @@ void NameColumns(const Record* names, const ReadingRules& rules, FileTable& tabl
     while (end > 1 && is_unused(end - 1)) --end;
     while ((names != nullptr || rules.kind == FileKind::kWorkbook) && begin + 1 < end && is_unused(begin)) ++begin;
   }
-  std::set<std::string> used;
+  std::set<std::string> used = {"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"};  // system columns
   for (size_t i = begin; i < end; ++i) {
     FileColumn& column = table.columns.emplace_back();
     column.field = i;
     column.heading = heading(i);
     const std::string name =
         column.heading.empty() ? "column_" + std::to_string(table.columns.size()) : NameFor(column.heading);
-    column.name = name;
-    for (size_t number = 2; !used.insert(column.name).second; ++number)
-      column.name = name + "_" + std::to_string(number);
+    column.name = NumberedName(name, 1);
+    for (size_t number = 2; !used.insert(column.name).second; ++number) column.name = NumberedName(name, number);
     if (column.heading.empty()) column.heading = column.name;
   }
 }
@@ -218,7 +218,7 @@ Status SettleColumns(FileTable& table, const ReadingRules& rules) {
   std::vector<bool> is_text(table.surveys.size(), false);
   for (const std::string& name : rules.text_columns) {
     const auto found = std::find_if(table.columns.begin(), table.columns.end(), [&](const FileColumn& column) {
-      return column.heading == name || column.name == NameFor(name);
+      return column.heading == name || column.name == NameFor(name) || NameKey(column.name) == NameKey(name);
     });
     if (found == table.columns.end()) return InvalidArgumentError("--text: the file has no column \"" + name + "\"");
     if (found->type != ColumnType::kText) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cli/table_file/late_libpq.h"
+#include "cli/table_file/names.h"
 
 namespace orrery::cli {
 
@@ -65,6 +66,7 @@ ColumnType TypeOf(const std::string& type) {
       {"integer", ColumnType::kBigint},
       {"bigint", ColumnType::kBigint},
       {"numeric", ColumnType::kNumeric},
+      {"money", ColumnType::kMoney},
       {"real", ColumnType::kReal},
       {"double precision", ColumnType::kDouble},
       {"boolean", ColumnType::kBoolean},
@@ -83,6 +85,7 @@ struct TableColumn {
   std::string name;
   std::string type;  // of a domain: its base type
   int modifier = -1;
+  std::string key;  // NameKey(name)
 };
 
 // None if there is no table of that name.
@@ -96,7 +99,7 @@ StatusOr<std::vector<TableColumn>> ColumnsOf(PGconn* connection, const std::stri
   std::vector<TableColumn> columns;
   for (int i = 0; i < PQntuples(found.get()); ++i) {
     const auto value = [&](int index) { return PQgetvalue(found.get(), i, index); };
-    TableColumn column{value(0), value(1), std::atoi(value(2))};
+    TableColumn column{value(0), value(1), std::atoi(value(2)), NameKey(value(0))};
     std::string base = value(3);
     for (int modifier = std::atoi(value(4)); base != "0";) {
       ASSIGN_OR_RETURN(
@@ -115,10 +118,33 @@ StatusOr<std::vector<TableColumn>> ColumnsOf(PGconn* connection, const std::stri
 }
 
 std::optional<int> ScaleOf(ColumnType type, int modifier) {
+  if (type == ColumnType::kMoney) return 2;
   if (modifier < 0) return std::nullopt;
   if (HoldsMoments(type)) return modifier;
   if (type != ColumnType::kNumeric) return std::nullopt;
   return (((modifier - 4) & 0x7ff) ^ 0x400) - 0x400;  // after a header of 4, the low 11 bits, signed
+}
+
+// The index of the table's column for a column of the file, or table.size() if there is none or more than one.
+size_t FindByHeading(const std::vector<TableColumn>& table, const std::vector<FileColumn>& file,
+                     const FileColumn& column) {
+  const auto find = [&](const std::string& name) {
+    return size_t(std::ranges::find(table, name, &TableColumn::name) - table.begin());
+  };
+  const bool is_repeated = &*std::ranges::find(file, column.heading, &FileColumn::heading) != &column;
+  const std::string name = NameFor(column.heading);
+  // A shortened name does not show which of several long headings it stands for, unless the file has all of them.
+  for (size_t number = 2; NumberedName(name, 1) != name && find(NumberedName(name, number)) < table.size(); ++number)
+    if (std::ranges::count(file, NumberedName(name, number), &FileColumn::name) == 0) return table.size();
+  if (!is_repeated && find(column.heading) < table.size()) return find(column.heading);
+  for (const std::string& candidate : {column.name, column.heading, NumberedName(column.heading, 1)}) {
+    if (find(candidate) < table.size()) return find(candidate);
+    const std::string key = NameKey(candidate);
+    const auto matches = std::ranges::count(table, key, &TableColumn::key);
+    if (matches == 1) return size_t(std::ranges::find(table, key, &TableColumn::key) - table.begin());
+    if (matches > 1) break;
+  }
+  return table.size();
 }
 
 // Gives the columns of the file the names and types of the table's.
@@ -126,14 +152,10 @@ Status MatchTable(const std::vector<TableColumn>& table, FileTable& file) {
   // Without names, columns are matched by position; the margin of a sheet counts only if the table has room for it.
   const size_t margin = file.columns.back().field < table.size() ? 0 : file.columns.front().field;
   std::vector<bool> is_used(table.size(), false);
-  for (FileColumn& column : file.columns) {
-    const auto find = [&](const auto& matches) {
-      return size_t(std::find_if(table.begin(), table.end(), matches) - table.begin());
-    };
-    size_t match = column.field - margin;
-    if (file.has_names) match = find([&](const TableColumn& c) { return c.name == column.heading; });
-    if (file.has_names && match == table.size())
-      match = find([&](const TableColumn& c) { return NameFor(c.name) == NameFor(column.heading); });
+  const std::vector<FileColumn> original = file.columns;
+  for (size_t i = 0; i < original.size(); ++i) {
+    FileColumn& column = file.columns[i];
+    const size_t match = file.has_names ? FindByHeading(table, original, original[i]) : column.field - margin;
     if (match >= table.size() || is_used[match]) {
       std::string all;
       for (const TableColumn& c : table) all += (all.empty() ? "" : ", ") + c.name;
