@@ -114,6 +114,7 @@ spec:
           secret:
             secretName: orrery
             defaultMode: 0440
+  # Claims are retained, so that scaling down by mistake loses no data. Delete the claim of a decommissioned node.
   volumeClaimTemplates:
     - metadata:
         name: data

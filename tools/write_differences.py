@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""Generates two sections of docs/guide/postgresql.md from the tests.
+"""Generates two sections of docs/guide/differences.md from the tests.
 
 The unsupported statements come from tests/sql/cases/unsupported.sqltest, and the different results from the entries of
-tests/random/known_differences.txt that have an example.
+tests/random/known_differences.txt that have an example. Differences between concurrent transactions and those of
+prepared transactions are omitted, because docs/guide/postgresql.md explains them.
 """
 import argparse
 import pathlib
@@ -11,7 +12,7 @@ import sys
 import textwrap
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-PAGE = ROOT / "docs/guide/postgresql.md"
+PAGE = ROOT / "docs/guide/differences.md"
 WIDTH = 120
 
 
@@ -22,14 +23,14 @@ def refused() -> list[str]:
 
 
 def unsupported_section() -> str:
-    statements = [statement.strip().replace("|", "\\|") for statement in refused()]
+    statements = [statement.strip().replace("|", "\\|") for statement in refused()
+                  if not statement.startswith("PREPARE TRANSACTION")]
     return "\n".join(["| Unsupported statement |", "|---|", *(f"| `{statement}` |" for statement in statements)])
 
 
 def example(entry: dict[str, str]) -> str:
     """Formats an entry; tests/random/known.py describes its fields."""
-    lines = [f"{statement[4:]};  -- in a second session" if statement.startswith("[2] ") else f"{statement};"
-             for statement in entry["example"].split("; ")]
+    lines = [f"{statement};" for statement in entry["example"].split("; ")]
     lines += [f"-- OrreryDB:   {entry['orrerydb']}", f"-- PostgreSQL: {entry['postgresql']}"]
     return textwrap.fill(entry["guide"], WIDTH) + "\n\n" + textwrap.indent("\n".join(lines), "    ")
 
@@ -37,7 +38,7 @@ def example(entry: dict[str, str]) -> str:
 def differences_section() -> str:
     text = (ROOT / "tests/random/known_differences.txt").read_text(encoding="utf-8")
     entries = [dict(re.findall(r"^(\w+): (.+)$", block, re.M)) for block in text.split("\n\n")]
-    return "\n\n".join(example(entry) for entry in entries if "example" in entry)
+    return "\n\n".join(example(entry) for entry in entries if "example" in entry and "[2] " not in entry["example"])
 
 
 def generated_page(page: str) -> str:

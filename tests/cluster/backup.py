@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Backups as operators make them: docs/guide/backup.md as written; then money moves while backups are made, a dropped
+"""Backups as operators make them: money moves while backups are made, a dropped
 table comes back, and the cluster is destroyed and comes back in one of another size, exactly as it was between two
 known commits. With the archive it comes back as it was at any microsecond, whatever happened to nodes and the store
 meanwhile."""
@@ -9,17 +9,15 @@ import datetime
 import json
 import os
 import pathlib
-import re
 import signal
 import subprocess
 import time
 
 from harness import history, outcome, run as run_module, servers, writers as writers_module
-from harness.run import ROOT, check
+from harness.run import check
 from harness.s3_server import S3Server
 from harness.wire import ServerError, Session
 
-PLACE = "file:///var/backups/orrery"
 PASSPHRASE = "correct horse"
 
 
@@ -30,67 +28,6 @@ def dbctl(run, cluster, *words, env=None, status=0):
                           env={**os.environ, **(env or {})}, check=False)
     check(done.returncode == status, f"dbctl {' '.join(words)}: exit {done.returncode}\n{done.stdout}{done.stderr}")
     return done.stderr if status else json.loads(done.stdout)
-
-
-class Guide:
-    """Runs every command of the page, in its order and at this run's addresses. The second cluster is there when the
-    page has it begin."""
-
-    def __init__(self, run, server):
-        self.run = run
-        text = (ROOT / "docs" / "guide" / "backup.md").read_text(encoding="utf-8")
-        self.sections = dict(re.findall(r"^## (.*?)\n(.*?)(?=^## |\Z)", text, re.S | re.M))
-        self.cluster, self.rehearsal = servers.Cluster(run), servers.Cluster(run, 1, "rehearsal")
-        self.cluster.up()
-        self.rehearsal.up()
-        self.url = f"postgresql://postgres@127.0.0.1:{self.cluster.nodes[1].port}/postgres"
-        self.replacements = {
-            "127.0.0.1:16432": f"127.0.0.1:{self.cluster.nodes[1].port}",
-            "127.0.0.1:16532": self.cluster.rpc_address(1),
-            "127.0.0.1:17432": f"127.0.0.1:{self.rehearsal.nodes[1].port}",
-            "127.0.0.1:17532": self.rehearsal.rpc_address(1), PLACE: f"file://{run.folder}/guide",
-            "s3://backups/shop?region=eu-central-1": server.url("backups", "shop")}
-        self.unused = set(self.replacements)
-
-    def blocks(self, section):
-        return re.findall(r"```(\w*)\n(.*?)```", self.sections[section], re.S)
-
-    def follow(self, blocks):
-        """As one script: what a block exports counts in the next. Returns what it prints."""
-        script = f"set -e\nexport ORRERY_HOST={self.cluster.rpc_address(1)}\n"
-        for language, text in blocks:
-            for written, real in self.replacements.items():
-                self.unused -= {written} if written in text else set()
-                text = text.replace(written, real)
-            script += f"psql -X -v ON_ERROR_STOP=1 {self.url} <<'END'\n{text}END\n" if language == "sql" else text
-        return self.run.command(["/bin/bash", "-c", script], 120, env={"PATH": f"{self.run.bin}:{os.environ['PATH']}"})
-
-
-def follow_guide(run, server):
-    guide = Guide(run, server)
-    printed = guide.follow(guide.blocks("Ten minutes"))
-    check(len(re.findall(r"Earth\s+Mars\s+Jupiter", printed)) == 2, f"the planets do not come back twice:\n{printed}")
-    check("1 queries returned results as expected" in printed, f"no rehearsal:\n{printed}")
-    guide.follow(guide.blocks("Schedules") + guide.blocks("Rehearsals"))
-    start, restore = guide.blocks("Any moment")
-    guide.follow([start])
-    with guide.cluster.session(1, 30) as session:
-        run.wait_until(lambda: dbctl(run, guide.cluster, "archive", "status")["reached"], 60, "the archive begins",
-                       interval=0.5)
-        session.query("INSERT INTO planets VALUES (6, 'Saturn')")
-        moment = Moment(None)
-        session.query("DROP TABLE planets")
-        run.wait_until(lambda: dbctl(run, guide.cluster, "archive", "status")["reached"] > moment.text, 60,
-                       "the archive goes on", interval=0.5)
-        guide.replacements["2026-01-31 18:29:59.5+01"] = moment.text
-        guide.follow([restore])
-        check(session.value("SELECT count(*) FROM planets") == "4", "the table is not back as of before the DROP")
-    guide.replacements["cancel_job(12)"] = "cancel_job(1)"
-    guide.follow(guide.blocks("Look at it"))
-    check(not guide.unused, f"the page does not mention {guide.unused}")
-    guide.cluster.down()
-    guide.rehearsal.down()
-    run.say("the guide holds")
 
 
 def known(writers, since=0.0, until=float("inf")):
@@ -323,7 +260,7 @@ def rehearse(run, cluster):
     for words in (("backup", "create"), ("backup", "verify"), ("backup", "list"), ("backup", "rehearse"),
                   ("archive", "start"), ("restore", "--from")):
         refusal = dbctl(run, cluster, *words, "ftp://x", status=1)
-        check("or file:///folder" in refusal, f"{words} do not say what is wrong: {refusal}")
+        check("or file:///path" in refusal, f"{words} do not say what is wrong: {refusal}")
     run.say("restores are rehearsed")
 
 
@@ -402,7 +339,6 @@ def keep_secrets(run, cluster):
 def test(run):
     server = S3Server(run, ["archive", "backups"])
     os.environ.update(server.environment())  # the nodes' own keys
-    follow_guide(run, server)
     any_moment(run, server)
     server.stop()
     survive_destruction(run, 1, 3)

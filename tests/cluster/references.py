@@ -1,0 +1,172 @@
+#!/usr/bin/python3
+"""Generates the reference pages for dbctl, the schema orrery, and types, functions and extensions from the built
+programs. Fails if a page in docs/guide differs; --write updates the pages instead."""
+
+import argparse
+import difflib
+import re
+import textwrap
+from collections.abc import Iterable, Iterator
+
+from harness.lone_node import LoneNode
+from harness.run import ROOT, Run, check, main
+from harness.wire import ServerError, Session
+
+COMMAND = "tests/cluster/references.py --write"
+PURPOSES = {
+    "backup_schedules": "The [backup schedules](backup.md#schedules) and their latest results.",
+    "cache": "[Cache statistics](cache.md#cache-statistics-and-hot-keys) of each node.",
+    "cache_keys": "The keys that Redis clients [read most](cache.md#cache-statistics-and-hot-keys).",
+    "events": "The recent [events](operating.md#events-and-logs) of all live nodes.",
+    "index_faults": "Index entries that disagree with their table; `REINDEX` repairs them. Reads all indexed tables.",
+    "jobs": "The running and finished [backup jobs](backup.md#inspect-backups-and-jobs) of all live nodes.",
+    "rehearsals": "The [scheduled rehearsals](backup.md#rehearsals) and their latest results.",
+    "cancel_job": "Cancels a job of `orrery.jobs`.",
+    "create_backup": "Starts a backup of the cluster and returns its job number. Only `url` is required.",
+    "drop_backup_schedule": "Removes a backup schedule, but not its backups.",
+    "drop_rehearsal": "Removes a scheduled rehearsal.",
+    "rehearse_restore": "Starts one rehearsal and returns its job number. Only `url` is required.",
+    "schedule_backup": "Creates a [backup schedule](backup.md#schedules). The arguments after `keep` are optional.",
+    "schedule_rehearsal": "Schedules a [rehearsal](backup.md#rehearsals). The arguments after `every` are optional.",
+}
+CATEGORIES = {"Numbers": "N", "Strings": "S", "Dates and times": "DT", "Ranges": "R", "Network addresses": "I"}
+KINDS = {"Aggregate functions": "a", "Window functions": "w", "Other functions": "f"}
+SUPPORT_FUNCTION = re.compile(r".*(cmp|larger|smaller|handler|send|typmodin)")
+# Functions that implement an operator and are also called by name.
+ALSO_OPERATORS = re.compile(r"array_(append|prepend|cat)|starts_with|jsonb?_extract_path(_text)?|jsonb_exists.*|"
+                            r"delete|exist|slice")
+
+
+def wrap(text: str, indent: str = "") -> str:
+    return textwrap.fill(text, 120, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False)
+
+
+def names(items: Iterable[str]) -> str:
+    return ", ".join(f"`{item}`" for item in sorted(set(items)))
+
+
+def options_of(help_text: str) -> list[str]:
+    """The arguments and options of a help text, as list items."""
+    items = []
+    for section in re.findall(r"^(?:Positionals|Options):\n((?: .*\n)+)", help_text, re.M):
+        for first, second in re.findall(r"^  (\S.*)\n(?: {30}(.*)\n)?", section, re.M):
+            syntax, meaning = (first, second) if second else (first[:28].strip(), first[28:])
+            check(meaning.strip(), f"{syntax} has no description")
+            items.append(wrap(f"* `{syntax}`: {meaning}", "  "))
+    return items
+
+
+def commands(run: Run, words: list[str], common: list[str]) -> Iterator[str]:
+    text = run.command([run.bin / "dbctl", *words, "--help"])
+    children = re.findall(r"^  (\S+)", text.partition("\nSubcommands:\n")[2], re.M)
+    for child in children:
+        yield from commands(run, [*words, child], common)
+    if children:
+        return
+    options = options_of(text)
+    connects = any("`--host " in item for item in options)
+    yield f"## dbctl {' '.join(words)}"
+    yield wrap(text.splitlines()[0] + "." + (" Takes the [common options](#common-options)." if connects else ""))
+    yield "\n".join(item for item in options if "--help`" not in item and not (connects and item in common))
+    yield textwrap.indent(text.partition("Examples:\n")[2].rstrip(), "  ")
+
+
+def dbctl_page(run: Run) -> Iterator[str]:
+    common = options_of(run.command([run.bin / "dbctl", "init", "--help"]))
+    yield wrap("`dbctl` administers a cluster. Its exit status is 0 for success, 1 for failure and 2 for incorrect "
+               "usage. Below, a default follows `=`, and `Env:` names a variable that can replace the option.")
+    yield "## Common options"
+    yield "\n".join(common)
+    yield from commands(run, [], common)
+
+
+def schema_page(session: Session) -> Iterator[str]:
+    yield wrap("Every database has the schema `orrery`, with views and functions for the whole cluster. Its functions "
+               "are for superusers, and their names must be qualified with the schema.")
+    yield "## Views"
+    for oid, name in session.rows("SELECT oid, relname FROM pg_class WHERE relnamespace = 'orrery'::regnamespace "
+                                  "ORDER BY 2"):
+        columns = session.rows("SELECT attname, format_type(atttypid, NULL) FROM pg_attribute "
+                               f"WHERE attrelid = {oid} AND attnum > 0 ORDER BY attnum")
+        yield f"### orrery.{name}\n\n{PURPOSES[name]}"
+        yield "\n".join(["| Column | Type |", "|---|---|", *(f"| `{column}` | {kind} |" for column, kind in columns)])
+    yield "## Functions"
+    # pg_proc does not have the names of the arguments.
+    source = (ROOT / "src/sql/binder/expr/bind_function.cc").read_text(encoding="utf-8")
+    for name, types, result in session.rows("SELECT proname, oidvectortypes(proargtypes), prorettype::regtype "
+                                            "FROM pg_proc WHERE pronamespace = 'orrery'::regnamespace ORDER BY 1"):
+        if named := re.search(rf'{{"{name}",\s*{{(.*?)}}', source):
+            types = ", ".join(map(" ".join, zip(re.findall(r"\w+", named[1]), types.split(", "), strict=True)))
+        yield f"### orrery.{name}\n\n{PURPOSES[name]}"
+        yield wrap(f"Arguments: `{types}`. Result: `{result}`.")
+
+
+def functions(session: Session, condition: str) -> Iterator[str]:
+    """Omits support functions, and those that are in the catalog but fail as unsupported."""
+    operators = {oid for oid, in session.rows("SELECT oprcode::oid FROM pg_operator")}
+    for oid, name, types, result in session.rows("SELECT oid, proname, oidvectortypes(proargtypes), "
+                                                 f"prorettype::regtype FROM pg_proc WHERE {condition}"):
+        if (re.search("cstring|internal", types + result) or SUPPORT_FUNCTION.fullmatch(name)
+                or (oid in operators and not ALSO_OPERATORS.fullmatch(name))):
+            continue
+        arguments = ", ".join("NULL" if "any" in kind else f"NULL::{kind}" for kind in types.split(", ") if kind)
+        try:
+            session.query(f'PREPARE probe AS SELECT "{name}"({arguments}); DEALLOCATE probe')
+        except ServerError as error:
+            if error.sqlstate == "0A000" and result != "record":  # those lack a column definition list here
+                continue
+        yield name
+
+
+def types_of(session: Session, condition: str) -> list[str]:
+    return [name for name, in session.rows("SELECT format_type(oid, NULL) FROM pg_type WHERE typtype IN "
+                                           f"('b', 'r', 'm') AND typcategory <> 'A' AND {condition}")]
+
+
+def features_page(session: Session) -> Iterator[str]:
+    yield wrap("These objects work as described in the manual of PostgreSQL 15, apart from the "
+               "[differences](postgresql.md). In psql, `\\df NAME` shows a function's arguments and `\\doS` lists the "
+               "operators. Syntax such as `COALESCE`, and the support functions of types and operators, are omitted.")
+    yield "## Types\n\nArrays and [user-defined types](types.md) are supported too."
+    groups = {title: f"typcategory::text ~ '[{codes}]' AND typname !~ '^reg'" for title, codes in CATEGORIES.items()}
+    groups["Others"] = f"NOT ({' OR '.join(groups.values())})"
+    yield "\n".join(wrap(f"* **{title}**: {names(types_of(session, rule))}", "  ") for title, rule in groups.items())
+    for title, kind in KINDS.items():
+        yield f"## {title}"
+        yield wrap(names(functions(session, f"prokind = '{kind}' AND pronamespace <> 'orrery'::regnamespace")))
+    yield "## Extensions"
+    yield wrap("Enable an extension with `CREATE EXTENSION`. `plpgsql` and `btree_gist` are accepted so that dumps "
+               "load; PL/pgSQL and GiST indexes are not supported.")
+    new_type, new_function = ("oid <> ALL ('" + session.value(f"SELECT array_agg(oid) FROM {catalog}") + "')"
+                              for catalog in ("pg_type", "pg_proc"))
+    for name, version in session.rows("SELECT name, default_version FROM pg_available_extensions "
+                                      "WHERE installed_version IS NULL ORDER BY 1"):
+        session.query(f'CREATE EXTENSION "{name}"')
+        parts = {"Types": names(types_of(session, new_type)), "Functions": names(functions(session, new_function))}
+        yield f"### {name}"
+        yield wrap(f"Version {version}." + "".join(f" {title}: {text}." for title, text in parts.items() if text))
+        session.query(f'DROP EXTENSION "{name}"')
+
+
+def test(run: Run) -> None:
+    node = LoneNode(run, "node")
+    node.start()
+    with Session(node.port, timeout=60) as session:
+        for file, title, parts in (("dbctl.md", "dbctl", dbctl_page(run)),
+                                   ("orrery_schema.md", "The schema orrery", schema_page(session)),
+                                   ("functions.md", "Types, functions and extensions", features_page(session))):
+            text = "\n\n".join([f"# {title}", f"<!-- Generated by {COMMAND} -->", *filter(None, parts)]) + "\n"
+            page = ROOT / "docs/guide" / file
+            if run.options.write:
+                page.write_text(text, encoding="utf-8")
+            changes = "\n".join(difflib.unified_diff(page.read_text(encoding="utf-8").split("\n"), text.split("\n")))
+            check(not changes, f"{file} is out of date: run {COMMAND}\n{changes}")
+    node.stop()
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--write", action="store_true", help="update the pages")
+
+
+if __name__ == "__main__":
+    main(test, "references", 60, add_options)
