@@ -79,7 +79,7 @@ TEST(ObjectLocation, NoSecretIsRepeated) {
   }
   const auto status = ParseObjectAddress("s3://bucket/a?secret_key=hush").status();
   EXPECT_EQ(status.message(), "there is no parameter \"secret_key\"; there are endpoint, region and path_style");
-  EXPECT_NE(status.fields().hint.find("Credentials"), std::string::npos);
+  EXPECT_NE(status.fields().hint.find("cannot contain credentials"), std::string::npos);
 }
 
 }  // namespace
