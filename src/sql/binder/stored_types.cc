@@ -4,6 +4,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/stored_names.h"
 #include "orrery/sql/types/stored_objects.h"
@@ -18,7 +19,7 @@ namespace {
 // A regtype prints as a name even without a session, unlike the other reg* types.
 bool NamesUserType(const Expr& expr) {
   if (!IsConstant(expr) || expr.value.is_null()) return false;
-  const auto is_made = [](const Datum& type) { return !type.is_null() && type.as_int() >= kFirstUserOid; };
+  const auto is_made = [](const Datum& type) { return !type.is_null() && type.as_int() >= kExtensionFunctionOids; };
   if (expr.type.oid == oid::kRegtype) return is_made(expr.value);
   if (ElementTypeOf(expr.type.oid) != oid::kRegtype) return false;
   return std::ranges::any_of(Array::Unpack(expr.value).elements, is_made);

@@ -100,6 +100,13 @@ StatusOr<Oid> ObjectNames::FindTypeOid(std::string_view text) const {
   auto parts = SplitQualifiedName(name);
   if (catalog_ == nullptr || !parts.ok() || parts->size() > 2) return Missing("42704", "type", Trim(text));
   const std::string schema = parts->size() == 2 ? parts->front() : "";
+  if (const ExtensionType* const brought = FindExtensionType(parts->back())) {
+    const AccessPtr access = FindAccess();
+    for (const ExtensionDescriptor& extension : access->descriptor().extensions) {
+      if (extension.name == brought->name && extension.schema == catalog_->FindSchema(schema))
+        return is_array ? brought->array : brought->type;
+    }
+  }
   ASSIGN_OR_RETURN(const Oid found, FindTypeNamed(context_, *catalog_, role_, schema, parts->back()));
   const TypeInfo* const type = FindType(found);
   if (type == nullptr) return Missing("42704", "type", Trim(text));

@@ -247,6 +247,27 @@ TEST_F(RestoreTest, ADatabaseComesBackUnderAnotherName) {
   EXPECT_EQ(from_.Run("SELECT count(*) FROM pg_database WHERE datname = 'before'"), "0");
 }
 
+TEST_F(RestoreTest, ARestoredDatabaseHasItsTypesOnceTheOriginalIsDropped) {
+  const auto run = [&](const char* database, std::string_view statements) {
+    return from_.RunIn(*from_.Open(database), statements);
+  };
+  EXPECT_EQ(from_.Run("CREATE DATABASE shop"), "");
+  EXPECT_EQ(run("shop",
+                "CREATE TYPE mood AS ENUM ('sad'); CREATE COLLATION german (provider = icu, locale = 'de');"
+                "CREATE TABLE moods (m mood[]); INSERT INTO moods VALUES ('{sad}')"),
+            "");
+  backup_.Take(context_, from_.db());
+  constexpr std::string_view kRead = "SELECT count(*) FROM moods WHERE m[1] = 'sad'::mood AND 'ä' < 'z' COLLATE german";
+  ASSERT_EQ(Told(Restore(from_, {.database = "shop", .to_database = "beside"})), "beside.public.moods:1 ");
+  EXPECT_EQ(run("shop", "DROP TABLE moods; DROP TYPE mood").substr(0, 5), "2BP01");
+  EXPECT_EQ(from_.Run("DROP DATABASE shop"), "");
+  EXPECT_EQ(run("beside", kRead), "1");
+  EXPECT_EQ(run("beside", "ALTER TYPE mood RENAME VALUE 'sad' TO 'low'"), "");
+  EXPECT_EQ(from_.Run("DROP DATABASE beside"), "");
+  ASSERT_EQ(Told(Restore(from_, {.database = "shop", .to_database = "shop"})), "shop.public.moods:1 ");
+  EXPECT_EQ(run("shop", kRead), "1");
+}
+
 TEST_F(RestoreTest, ASequenceOrAViewComesBackAlone) {
   EXPECT_EQ(from_.Run("CREATE SEQUENCE numbers; CREATE VIEW big AS SELECT id FROM orders WHERE total > 28;"
                       "CREATE MATERIALIZED VIEW sums AS SELECT sum(total) AS s FROM orders;"

@@ -193,7 +193,7 @@ std::optional<KvError> MiniCluster::Write(Evaluation& e, const std::string& key,
 std::optional<KvError> MiniCluster::Do(Evaluation& e, const GetRequest& r, Response& out) {
   GetResponse get;
   auto error = Read(e, r.key, get.value);
-  if (!error && r.must_exist != 0 && !Committed(r.key)) error = KvError{ConditionFailedError{r.key, {}}, std::nullopt};
+  if (!error && r.must_exist == 1 && !Committed(r.key)) error = KvError{ConditionFailedError{r.key, {}}, std::nullopt};
   out = std::move(get);
   return error;
 }

@@ -19,6 +19,7 @@
 #include "sql/catalog/ddl/database_locale.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/records.h"
+#include "sql/catalog/restore/shared_types.h"
 #include "sql/catalog/writers/access_changes.h"
 #include "sql/catalog/writers/access_writer.h"
 #include "sql/catalog/writers/comment_store.h"
@@ -258,6 +259,7 @@ Status DatabaseDdl::Run(const DropDatabase& command) {
     if (schema.database == database->id) schemas.push_back(&schema);
   RETURN_IF_ERROR(SchemaLocks(ddl_).LockSchemas(schemas));
   ASSIGN_OR_RETURN(std::vector<TablePtr> tables, ddl_.lookup.LatestTables(ddl_.context));
+  ASSIGN_OR_RETURN(const SharedTypes inherited, InheritedTypes(*access, database->id, tables));
   std::erase_if(tables, [&](const TablePtr& table) {
     const SchemaDescriptor* const schema = access->FindSchema(table->descriptor.schema);
     return schema == nullptr || schema->database != database->id;
@@ -286,6 +288,8 @@ Status DatabaseDdl::Run(const DropDatabase& command) {
     std::erase_if(role.other_settings, [&](const DatabaseSettings& s) { return s.database == database->id; });
   std::vector<TypeDescriptor> types = access->types();
   std::erase_if(types, [&](const TypeDescriptor& type) { return is_its(type.schema); });
+  types.insert(types.end(), inherited.types.begin(), inherited.types.end());
+  after.collations.insert(after.collations.end(), inherited.collations.begin(), inherited.collations.end());
   return AccessWriter(ddl_).PublishAccess(*access, std::move(after), std::move(roles), std::move(types));
 }
 

@@ -17,6 +17,7 @@
 #include "sql/catalog/ddl/view_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/records.h"
+#include "sql/catalog/restore/shared_types.h"
 #include "sql/catalog/writers/comment_store.h"
 #include "sql/catalog/writers/comments.h"
 #include "sql/catalog/writers/dependency_locks.h"
@@ -28,6 +29,7 @@ namespace {
 
 // Stored expressions name the type by its OID.
 bool Mentions(std::string_view sql, Oid type) {
+  if (sql.find("'" + std::to_string(type) + "'::regtype") != std::string_view::npos) return true;
   return sql.find(std::string(kTypesByOid) + ".\"" + std::to_string(type) + "\"") != std::string_view::npos;
 }
 
@@ -161,6 +163,8 @@ Status TypeDdl::DropOne(const ParsedTypeName& name, const DropTypes& action, std
   Users users;
   RETURN_IF_ERROR(CollectUsers(*type, tables, users));
   if (!users.dependents.empty() && !action.cascade) return StillNeeded("type " + NameOf(*type), users.dependents);
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> everywhere, ddl_.lookup.ListAllTables(ddl_.context));
+  for (const Oid going : users.types) RETURN_IF_ERROR(CheckNotShared(*access_, *FindById(going), everywhere));
   if (!users.stays.empty()) return UnsupportedError("DROP TYPE … CASCADE where " + users.stays + " has the type");
   NoteCascade(users.dependents, ddl_.result);
   for (DropViewsCommand* const views : {&users.views, &users.materialized}) {

@@ -81,6 +81,11 @@ StatusOr<std::map<DescriptorId, DescriptorId>> DatabaseRestore::MakeSchemas(cons
   return ids;
 }
 
+StatusOr<SharedTypes> DatabaseRestore::FindMissingTypes(const Access& access, const DatabaseDescriptor& source) {
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, ddl_.lookup.LatestTables(ddl_.context));
+  return MissingTypes(*backup_.access, source.id, access, relations);
+}
+
 Status DatabaseRestore::MakeDatabase() {
   ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
   ASSIGN_OR_RETURN(const DatabaseDescriptor* const source, FindSource());
@@ -89,6 +94,12 @@ Status DatabaseRestore::MakeDatabase() {
   rights.AddOwner(source->owner);
   for (const SchemaDescriptor& schema : backup_.access->schemas())
     if (schema.database == source->id) rights.AddOwner(RightsOf(*backup_.access, schema.schema).owner);
+  // The missing types keep their ids, which must not be assigned again.
+  ASSIGN_OR_RETURN(const DescriptorId next, ddl_.scope.NewId(ddl_.context));
+  if (const DescriptorId last = backup_.LastId(); next < last)
+    RETURN_IF_ERROR(ddl_.scope.NewId(ddl_.context, last.value() - next.value()).status());
+  ASSIGN_OR_RETURN(SharedTypes missing, FindMissingTypes(*access, *source));
+  for (const TypeDescriptor& type : missing.types) rights.AddOwner(type.owner);
   DatabaseDescriptor made = *source;
   made.name = command_.to_database;
   made.is_template = made.refuses_connections = false;
@@ -112,8 +123,21 @@ Status DatabaseRestore::MakeDatabase() {
     rights.SettleGrants(built_in.grants);
     after.built_ins.push_back(std::move(built_in));
   }
+  std::vector<TypeDescriptor> types = access->types();
+  for (TypeDescriptor& type : missing.types) {
+    type.schema = schemas.at(type.schema);
+    type.owner = rights.OwnerNow(type.owner);
+    rights.SettleGrants(type.grants);
+    type.version = made.id.value() << 32;  // above any version that a node remembers of the dropped type
+    types.push_back(std::move(type));
+  }
+  for (CollationDescriptor& collation : missing.collations) {
+    collation.schema = schemas.at(collation.schema);
+    collation.owner = rights.OwnerNow(collation.owner);
+    after.collations.push_back(std::move(collation));
+  }
   after.databases.push_back(std::move(made));
-  return AccessWriter(ddl_).PublishAccess(*access, std::move(after), access->roles(), access->types());
+  return AccessWriter(ddl_).PublishAccess(*access, std::move(after), access->roles(), std::move(types));
 }
 
 // ---- its relations
@@ -168,8 +192,15 @@ Status DatabaseRestore::CopyComments(const DatabaseCopy& copy) {
 }
 
 Status DatabaseRestore::MakeRelations() {
-  ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
+  ASSIGN_OR_RETURN(AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
   ASSIGN_OR_RETURN(const DatabaseDescriptor* const source, FindSource());
+  if (command_.dry_run) {  // as MakeDatabase would leave it
+    ASSIGN_OR_RETURN(SharedTypes all, FindMissingTypes(*access, *source));
+    AccessDescriptor after = access->descriptor();
+    after.collations.insert(after.collations.end(), all.collations.begin(), all.collations.end());
+    all.types.insert(all.types.end(), access->types().begin(), access->types().end());
+    access = std::make_shared<const Access>(std::move(after), access->roles(), std::move(all.types));
+  }
   const std::vector<TableDescriptor> relations = RelationsOf(*source);
   RestoredRights rights(backup_, access, ddl_.scope.role(), result_);
   for (const TableDescriptor& relation : relations) {

@@ -10,6 +10,7 @@
 #include "sql/catalog/ddl/ddl_context.h"
 #include "sql/catalog/restore/backed_up_catalog.h"
 #include "sql/catalog/restore/restored_rights.h"
+#include "sql/catalog/restore/shared_types.h"
 
 namespace orrery::sql {
 
@@ -20,13 +21,14 @@ class DatabaseRestore {
                   RestoreResult& result)
       : ddl_(ddl), backup_(backup), command_(command), result_(result) {}
 
-  // The new database with its schemas and extensions, empty. 42P04.
+  // The new database with its schemas, extensions and missing types, empty. 42P04.
   Status MakeDatabase();
   // What is in it.
   Status MakeRelations();
 
  private:
   StatusOr<const DatabaseDescriptor*> FindSource() const;
+  StatusOr<SharedTypes> FindMissingTypes(const Access& access, const DatabaseDescriptor& source);
   Status AlreadyThere() const;
   // Those of the database, without indexes that were not finished.
   std::vector<TableDescriptor> RelationsOf(const DatabaseDescriptor& source);

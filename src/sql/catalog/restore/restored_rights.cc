@@ -72,7 +72,7 @@ Status RestoredRights::CheckTypes(const TableDescriptor& table) const {
     const auto is_same = [&](const CollationDescriptor& now) { return now.id == old.id && now.locale == old.locale; };
     const auto names_it = [&](std::string_view sql) { return NamesCollation(sql, Oid(old.id.value())); };
     if (std::ranges::any_of(now_->descriptor().collations, is_same)) continue;
-    if (names_it(table.view.query_sql) || std::ranges::any_of(ExpressionsOf(table), names_it)) {
+    if (std::ranges::any_of(ExpressionsOf(table), names_it)) {
       return Status(Code::kNotFound, "42704", "collation \"" + old.name + "\", which the table uses, does not exist")
           .WithHint("Restore the whole backup into a new cluster.");
     }

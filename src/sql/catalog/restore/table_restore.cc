@@ -271,6 +271,7 @@ namespace {
 bool AsksOthers(const TableDescriptor& source, const ColumnDescriptor& column) {
   if (!column.default_sql) return false;
   const auto is_own = [&](DescriptorId id) {
+    if (id.value() < kFirstUserDescriptorId) return true;  // a system catalog
     return std::any_of(source.columns.begin(), source.columns.end(), [&](const ColumnDescriptor& owner) {
       return std::find(owner.sequences.begin(), owner.sequences.end(), id) != owner.sequences.end();
     });
