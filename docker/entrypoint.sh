@@ -99,11 +99,11 @@ read_initdb_arguments() {
     esac
     shift
     case $name in
-      -E | --encoding) [[ ${value,,} =~ ^(utf-?8|unicode)$ ]] || die "POSTGRES_INITDB_ARGS: the encoding must be UTF8" ;;
+      -E | --encoding) [[ ${value,,} =~ ^(utf-?8|unicode)$ ]] || die "POSTGRES_INITDB_ARGS: encoding must be UTF8" ;;
       --locale | --lc-collate | --lc-ctype | --icu-locale | --locale-provider)
         if [[ $POSTGRES_DB =~ ^(postgres|template[01])$ ]]; then
           [[ ${value,,} =~ ^(c|posix|c\.utf-?8|libc)$ ]] ||
-            die "POSTGRES_INITDB_ARGS: $name cannot apply to the database $POSTGRES_DB. Set POSTGRES_DB to another name."
+            die "POSTGRES_INITDB_ARGS: $name cannot apply to database $POSTGRES_DB. Set POSTGRES_DB to another name."
           say "POSTGRES_INITDB_ARGS: the database $POSTGRES_DB always has the locale C.UTF-8"
         fi
         name=${name#--}

@@ -4,7 +4,7 @@ An entry is a block of lines `name: value`. `why` is for people. The others are 
 match: `kind` and `look` as reports name them, whole; `statement`, `ours` and `theirs` (answers as reports show them)
 anywhere. For conversations the kind is `protocol`, and the answers are the first messages that differ.
 
-An entry that users can meet also has an example, which tools/write_differences.py copies to docs/guide/postgresql.md
+An entry that users can meet also has an example, which tools/write_differences.py copies to docs/guide/differences.md
 and examples.py runs. `guide` states the difference. `example` has statements separated by "; ", of which those that
 start with "[2] " run in a second session. `orrerydb` and `postgresql` are the results of the last statement.
 """

@@ -48,7 +48,7 @@ def precompile(header: str, words: list[str], directory: pathlib.Path) -> list[s
     output, dependencies = directory / f"{header}.pch", directory / f"{header}.d"
     if not dependencies.exists() or not is_current(
             output, shlex.split(dependencies.read_text(encoding="utf-8").replace("\\\n", ""))[1:]):
-        shared = [word for word in words if not word.startswith("-D") or word.startswith("-D_GLIBCXX")]
+        shared = [word for word in words if not word.startswith("-D") or word.startswith(("-D_GLIBCXX", "-DGTEST"))]
         command = [*shared, "-x", "c++-header", f"src/precompiled/{header}.h", "-MD", "-MF", str(dependencies)]
         if subprocess.run([*command, "-o", str(output)], capture_output=True).returncode != 0:
             return []  # the files that include the faulty header report its errors
