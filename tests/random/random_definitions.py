@@ -5,6 +5,7 @@ object is read, written through and shown. Names come from a small pool, so that
 Manual: docs/guide/random_sql.md.
 """
 
+import contextlib
 import random
 import sys
 import time
@@ -44,6 +45,10 @@ SHOWN = [
     f"WHERE c.relnamespace IN {OURS}",
     "SELECT policyname, qual FROM pg_policies WHERE schemaname LIKE 'home%'",
 ]
+
+
+class Diverged(Exception):
+    """PostgreSQL has refused to change a table whose row type a view uses, which OrreryDB can do."""
 
 
 class Table(NamedTuple):
@@ -243,6 +248,8 @@ def run_seed(pair: Pair, known: Known, seed: int, steps: int) -> bool:
             for one in (ours, theirs):  # the order in which dependent objects are listed is not promised
                 if one.error.get("C") == "2BP01":
                     one.error["D"] = "\n".join(sorted(one.error.get("D", "").split("\n")))
+            if "uses its row type" in theirs.error.get("M", "") and not ours.error:
+                raise Diverged
             ours, theirs = ours._replace(notices=()), theirs._replace(notices=())
             kind = difference(statement, ours, theirs, False)
             texts = {"kind": kind, "look": "", "statement": statement, "ours": ours.text(), "theirs": theirs.text()}
@@ -280,8 +287,9 @@ def main() -> int:
     with option.servers(chosen, "random_definitions") as pair:
         begin = time.monotonic()
         for count, seed in enumerate(chosen.seeds, 1):
-            if not run_seed(pair, known, seed, chosen.statements):
-                failed.append(seed)
+            with contextlib.suppress(Diverged):
+                if not run_seed(pair, known, seed, chosen.statements):
+                    failed.append(seed)
             if chosen.seconds and time.monotonic() - begin > chosen.seconds:
                 break
         pair.run(CLEAN)

@@ -27,7 +27,7 @@ def queries(rng: random.Random, table: Table) -> list[str]:
     glue = rng.choice((" AND ", " AND ", " OR "))
     columns = ", ".join(c.name for c in rng.sample(table.columns, rng.randrange(1, len(table.columns) + 1)))
     items = rng.choice(("*", columns, columns, "count(*)", f"{compared[0].name} IS NULL, {columns}"))
-    end = rng.choice(("", "", ";", " LIMIT 1000"))
+    end = rng.choice(("", "", ";", " LIMIT 1000000"))
     out = []
     for _ in range(rng.randrange(3, 6)):
         parts = [f"{c.name} {o} {_value(rng, c)}" for c, o in zip(compared, operators)]

@@ -21,12 +21,13 @@ struct ForeignKeyChange {
   std::vector<Datum> new_key;  // of an updated parent
   std::string row;             // the KV key of the row that was changed, if it may go before it is looked at
   uint64_t number = 0;         // of the row, among those that the statement has changed
+  std::string moved_from;      // the former KV key of a child that still refers to the same parent
 
   uint64_t bytes() const {
     uint64_t sum = sizeof(ForeignKeyChange) + row.size() + sizeof(Datum) * (key.size() + new_key.size());
     for (const Datum& value : key) sum += value.heap_bytes();
     for (const Datum& value : new_key) sum += value.heap_bytes();
-    return sum;
+    return sum + moved_from.size();
   }
 };
 
@@ -97,6 +98,9 @@ StatusOr<bool> HaveAllParents(const runtime::Context& context, ExecEnv& env, std
 // of the statement. With env.leaves_locks the commit alone looks for them, and a retry error says that one is missing.
 StatusOr<bool> FindParentsAhead(const runtime::Context& context, ExecEnv& env);
 
+// Removes the children that have only moved, unless `all` has a check of the row from before it moved. The parent of
+// such a child must not be locked: a transaction that deletes it waits for the child.
+void SkipMovedChildren(std::vector<ForeignKeyWork>& all);
 // Of changed child rows, leaves those that are still there and have still the key (ForeignKeyChange::row).
 Status KeepPresentKeys(const runtime::Context& context, ExecEnv& env, ForeignKeyWork& work);
 

@@ -5,6 +5,7 @@
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/record.h"
@@ -432,7 +433,11 @@ Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
     if (expr->kind == ExprKind::kCast) UseTypeId(bound->type.oid, expr->type);
     const bool is_row_cast = expr->kind == ExprKind::kCast && expr->args[0]->kind == ExprKind::kFunction &&
                              expr->args[0]->names == expr->type.names && expr->type.array_dimensions == 0;
-    if (is_row_cast) expr = ParsedExprPtr(std::move(expr->args[0]));
+    // The cast of an ARRAY[…] is written at its elements.
+    const bool is_array_cast = expr->kind == ExprKind::kCast && expr->args[0]->kind == ExprKind::kArray &&
+                               !expr->args[0]->args.empty() && bound->type.oid == ArrayTypeOf(oid::kText) &&
+                               bound->function == &ArrayConstructor();
+    if (is_row_cast || is_array_cast) expr = ParsedExprPtr(std::move(expr->args[0]));
     if (const std::string attribute = StoredAttribute(*bound); expr->kind == ExprKind::kField && !attribute.empty())
       expr->text = attribute;
     RETURN_IF_ERROR(UseObjectIds(expr, *bound));

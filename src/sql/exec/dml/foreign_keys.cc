@@ -1,6 +1,7 @@
 #include "orrery/sql/exec/foreign_keys.h"
 
 #include <algorithm>
+#include <set>
 
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/exec/error_values.h"
@@ -126,18 +127,22 @@ Status ForeignKeyChanges::NoteChild(const ForeignKeyUse& use, std::span<const Da
                                     std::span<const Datum> after) {
   const Table& child = *use.child;
   const ForeignKeyDescriptor& key = child.descriptor.foreign_keys[use.foreign_key];
-  // A later check looks for the row where it was left: one that has moved counts as new.
+  // A later check looks for the row where it was left, so a move is noted too.
   const bool is_late = key.deferrable || of_actions_;
   const auto moves = [&] { return is_late && !HasSameValues(child, RowKeyColumns(child), before, after); };
   if (!before.empty() && HasSameValues(child, key.columns, before, after) && !moves()) return OkStatus();
   KeyOfRow now = ReadKey(child, key.columns, after);
   const bool refers = key.match_full ? now.null_count < key.columns.size() : now.null_count == 0;
   if (!refers) return OkStatus();
-  if (!before.empty() && ReadKey(child, key.columns, before).encoded == now.encoded && !moves()) return OkStatus();
   ForeignKeyChange change;
+  if (!before.empty() && ReadKey(child, key.columns, before).encoded == now.encoded) {
+    if (!moves()) return OkStatus();
+    AppendKeyOfRow(child, before, change.moved_from);
+  }
   if (is_late) AppendKeyOfRow(child, after, change.row);
   change.key = std::move(now.values);
   now.encoded += change.row;
+  if (!change.moved_from.empty()) now.encoded += std::to_string(rows_);  // no move is a duplicate
   return Add(use, WorkKind::kChildWritten, std::move(change), std::move(now.encoded));
 }
 
@@ -363,6 +368,21 @@ Status LockKeys(const runtime::Context& context, ExecEnv& env, const ForeignKeyU
     batch.Delete(key);
   }
   return SendKv(context, env, batch, use.child.get());
+}
+
+void SkipMovedChildren(std::vector<ForeignKeyWork>& all) {
+  const auto has_moved = [](const ForeignKeyChange& change) { return !change.moved_from.empty(); };
+  if (std::ranges::none_of(all, [&](const auto& work) { return std::ranges::any_of(work.changes, has_moved); })) return;
+  std::set<std::pair<DescriptorId, std::string>> due;  // foreign keys and rows
+  for (ForeignKeyWork& work : all) {
+    if (work.kind != WorkKind::kChildWritten) continue;
+    for (ForeignKeyChange& change : work.changes) {
+      if (has_moved(change) && !due.contains({work.key().id, change.moved_from})) continue;
+      change.moved_from.clear();
+      due.emplace(work.key().id, change.row);
+    }
+    std::erase_if(work.changes, has_moved);
+  }
 }
 
 Status KeepPresentKeys(const runtime::Context& context, ExecEnv& env, ForeignKeyWork& work) {

@@ -299,14 +299,16 @@ class ForeignKeyEnforcer::Round {
 
   Status CheckChildren(const ForeignKeyWork& work, Changes changes) {
     if (changes.size() > 1) {
-      ASSIGN_OR_RETURN(const bool any, HaveChildren(work, changes, " FOR KEY SHARE OF t"));
+      ASSIGN_OR_RETURN(const bool any, HaveChildren(work, changes, ""));
       if (!any) return OkStatus();
     }
     for (const ForeignKeyChange& change : changes) {
-      ASSIGN_OR_RETURN(const bool has_child, HaveChildren(work, {&change, 1}, " FOR KEY SHARE OF t"));
+      ASSIGN_OR_RETURN(const bool has_child, HaveChildren(work, {&change, 1}, ""));
       if (!has_child) continue;
       ASSIGN_OR_RETURN(const bool is_back, IsBack(work, change));
-      if (is_back) continue;
+      if (is_back) continue;  // without waiting for the children's writers
+      ASSIGN_OR_RETURN(const bool child_stays, HaveChildren(work, {&change, 1}, " FOR KEY SHARE OF t"));
+      if (!child_stays) continue;
       fault_ = change.number;
       return RemainingChild(work.use, change.key, state_.eval.format);
     }
@@ -416,6 +418,7 @@ Status ForeignKeyEnforcer::SettleOneByOne(const std::vector<ForeignKeyWork>& all
   Status violation;
   uint64_t first = std::numeric_limits<uint64_t>::max();
   for (const ForeignKeyWork& work : all) {
+    if (!work.changes.empty() && work.changes[0].number > first) continue;  // it could only wait in vain
     uint64_t row = 0;
     const Status status = Round(*this, changes).Settle(work, row);
     if (status.ok()) continue;
@@ -440,7 +443,6 @@ Status ForeignKeyEnforcer::Settle(ForeignKeyChanges& changes) {
   for (bool of_actions = false; !changes.empty(); of_actions = true) {
     std::vector<ForeignKeyWork> all = changes.Take();
     RemoveDisabledChecks(state_.settings, all);
-    if (of_actions) RETURN_IF_ERROR(KeepPresent(all));
     changes.ExpectActions();
     const auto waits = std::stable_partition(all.begin(), all.end(), [&](const ForeignKeyWork& work) {
       return !work.is_deferrable() || !deferred.IsDeferred(work);
@@ -458,6 +460,8 @@ Status ForeignKeyEnforcer::Settle(ForeignKeyChanges& changes) {
       deferred.work.push_back(std::move(*late));
     }
     all.erase(waits, all.end());
+    SkipMovedChildren(all);
+    if (of_actions) RETURN_IF_ERROR(KeepPresent(all));
     ASSIGN_OR_RETURN(const bool is_settled, HaveParentsOfAll(all));
     if (is_settled) continue;
     RETURN_IF_ERROR(SettleOneByOne(DependsOnOrder(all) ? RowByRow(all) : std::move(all), changes));
@@ -475,6 +479,7 @@ Status ForeignKeyEnforcer::SettleDeferred(Deferred which) {
     if (which == Deferred::kNoMore && deferred.IsDeferred(work)) continue;
     all.push_back(work);
   }
+  SkipMovedChildren(all);
   RETURN_IF_ERROR(KeepPresent(all));
   return SettleOneByOne(all, changes);
 }
