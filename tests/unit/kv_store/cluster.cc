@@ -160,7 +160,9 @@ void Cluster::Main(const Context& context, NodeId id) {
     return wire::Encode(store->Send(c, request));
   });
   transport.SetIdentity(id, "test");
-  sim_.OnFence(id, [&](runtime::Random& random) {
+  const auto running = std::make_shared<bool>();
+  sim_.OnFence(id, [&, incarnation = std::weak_ptr(running)](runtime::Random& random) {
+    if (incarnation.expired()) return;
     node.image = engine.CrashImage({storage::CrashPolicy::Unsynced::kPrefixBySeed, random.Next()});
     engine.FailWritesWith(UnavailableError("fenced"));
     node.store = nullptr;

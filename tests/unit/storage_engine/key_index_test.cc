@@ -52,8 +52,8 @@ class IndexedStore {
     entries.insert(keys.begin(), keys.end());
   }
   void Delete(const std::string& key) {
-    entries.erase(key);
     index.Remove(key);
+    entries.erase(key);
   }
   // False: nothing was due.
   bool Look() {

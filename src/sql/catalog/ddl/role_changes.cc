@@ -379,7 +379,7 @@ void RoleChanges::Drop(RoleId id) {
 
 void RoleChanges::DropRights(RoleId role) {
   AccessDescriptor descriptor = access_->descriptor();
-  RemoveGrantee(descriptor.database, access_->FindDatabase(DescriptorId())->owner, role);
+  RemoveGrantee(descriptor.database, access_->FindDatabase(kDatabaseId)->owner, role);
   for (DatabaseDescriptor& database : descriptor.databases) RemoveGrantee(database.grants, database.owner, role);
   for (SchemaDescriptor& schema : descriptor.schemas)
     if (IsHere(schema.schema)) RemoveGrantee(schema.grants, schema.owner, role);
