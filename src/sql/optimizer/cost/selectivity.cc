@@ -258,7 +258,8 @@ std::optional<double> DistinctValues(const Relation& relation, const Expr& e) {
   if (relation.kind == Relation::Kind::kScan) {
     const TableStatistics* const known = KnownStatistics(relation);
     if (!known) return std::nullopt;
-    const KnownColumn* const column = Estimator(relation, *known).Find(e);
+    const Estimator estimator(relation, *known);
+    const KnownColumn* const column = estimator.Find(e);
     if (!column) return std::nullopt;
     return std::max(1.0, column->statistics->distinct);
   }
