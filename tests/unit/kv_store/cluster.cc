@@ -148,12 +148,10 @@ void Cluster::Main(const Context& context, NodeId id) {
   if (options_.replication) deps.placement = &placement;
   auto store = Store::Create(options, deps);
   auto& transport = runtime.transport();
-  transport.ServeOneWay(Method::kRaftMessages, [&](const Context& c, NodeId from, std::string_view message) {
-    store->HandleRaftMessages(c, from, message);
-  });
-  transport.Serve(Method::kRaftSnapshot, [&](const Context& c, NodeId from, std::string_view chunk) {
-    return store->HandleSnapshotChunk(c, from, chunk);
-  });
+  transport.ServeOneWay(Method::kRaftMessages,
+                        [&](const Context& c, NodeId from, auto bytes) { store->HandleRaftMessages(c, from, bytes); });
+  transport.Serve(Method::kRaftSnapshot,
+                  [&](const Context& c, NodeId from, auto part) { return store->HandleSnapshotChunk(c, from, part); });
   transport.Serve(Method::kKvBatch, [&](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
     BatchRequest request;
     RETURN_IF_ERROR(wire::Decode(bytes, request));
