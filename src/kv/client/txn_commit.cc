@@ -55,7 +55,7 @@ Status TxnCoordinator::CheckDeadline() const {
   return RetryError(RetryReason::kDeadlineExceeded, txn().meta, txn().meta.write_ts);
 }
 
-// Others abort a record only kAbandonedAfter its last heartbeat, by a clock that has passed ours at the time of sending.
+// Others abort a record only kAbandonedAfter its last heartbeat, by a clock that is past our time of sending.
 StatusOr<Timestamp> TxnCoordinator::ConfirmLocks(const runtime::Context& context) {
   if (Planted(PlantedBug::kIgnoresLostLocks) || !left_locks_) return Timestamp::Max();
   const Timestamp now = env_.clock.Now();
