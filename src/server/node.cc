@@ -517,6 +517,7 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
     log_.Info("deadlock detected", {{"detail", deadlock.fields().detail}, {"statement", statement}});
   };
   services.log_statement = [this](const sql::LoggedStatement& logged) { LogStatement(log_, logged); };
+  services.node_count = [this] { return membership_->Nodes().size(); };
   services.offers_tls = options_.certificates != nullptr;
   StartBackups(context, services);
   RETURN_IF_ERROR(OpenAudit());

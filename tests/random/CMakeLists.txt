@@ -15,6 +15,8 @@ set_tests_properties(random_selftest PROPERTIES TIMEOUT 60 ENVIRONMENT PYTHONDON
 if(TARGET dbserver AND TARGET dbctl)
   random_test(random_examples examples)
   random_test(random_sql random_sql --seeds 1..20 --statements 100)
+  random_test(random_plans random_plans --seeds 1..12)
+  random_test(random_plans_reads random_plans --reads --rows 20000 --seeds 1..8)
   random_test(random_sql_modifiers random_sql --seed 1000343)
   random_test(random_protocol random_protocol --seeds 1..20 --statements 50)
   random_test(random_rivals random_rivals --seeds 1..10 --statements 50)

@@ -42,12 +42,13 @@ def run_seed(pair: Pair, findings: Findings, calls: list[Call], seed: int, state
     if findings.chosen.without:
         blocks = [b for b in blocks if not any(re.search(findings.chosen.without, s.text) for s in b.statements)]
     before: list[str] = []  # what changed data since the tables were made
+    forced = [f"SET orrery.plan_seed = {seed}"] if getattr(findings.chosen, "force_plans", False) else []
     fresh = False
     at = 0
     while at < len(blocks) and not pair.over:
-        prefix = [] if fresh else setup(tables)
+        prefix = [] if fresh else setup(tables) + forced
         if not fresh:
-            before = []
+            before = list(forced)
             pair.clean([t.name for t in tables])
         group = blocks[at:at + GROUP]
         texts = prefix + [s.text for b in group for s in b.statements]
@@ -94,6 +95,7 @@ def run_seed(pair: Pair, findings: Findings, calls: list[Call], seed: int, state
 
 def main() -> int:
     parser = option.parser(__doc__ or "", statements=100)
+    parser.add_argument("--force-plans", action="store_true", help="choose plans at random, by each seed")
     chosen = parser.parse_args()
     with option.servers(chosen, "random_sql") as pair:
         findings = Findings(pair, chosen)

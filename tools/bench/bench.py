@@ -17,12 +17,14 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "copy": "COPY in and out beside PostgreSQL", "index": "CREATE INDEX beside PostgreSQL",
          "raft": "puts of single keys, three nodes beside three of etcd",
          "backup": "what the archive costs, what is lost when everything burns, how long a restore takes",
+         "queries": "everyday queries that need the right plan, beside PostgreSQL",
+         "reports": "analytical queries beside PostgreSQL and DuckDB",
          "redis": "GET by Redis clients beside redis-server",
          "tls": "what encryption costs, here and on PostgreSQL",
          "failover": "how long clients wait when a leading node dies, sleeps or is cut off",
          "idle": "CPU and memory of many ranges and of many connections without work"}
 
-UNPROFILED = ("failover",)
+UNPROFILED = ("failover", "queries", "reports")
 
 
 def usage(program):
@@ -41,7 +43,7 @@ def main():
         print(f"{program}: there is no benchmark '{words[0]}'\n{usage(program)}", file=sys.stderr)
         return 2
     if profile and words[0] in UNPROFILED:
-        print(f"{program}: '{words[0]}' measures waiting, of which a profile shows nothing", file=sys.stderr)
+        print(f"{program}: '{words[0]}' has no steady load to profile", file=sys.stderr)
         return 2
     return command.main(importlib.import_module(f"names.{words[0]}"), words[0], words[1:], profile)
 

@@ -19,6 +19,12 @@ case ${1:-} in
   sysbench) extra+=(sysbench) ;;
   cluster) extra+=(sysbench) targets+=(bench_relay) ;;
   raft) extra+=(etcd-server) targets+=(bench_puts) ;;
+  queries) ;;
+  reports)
+    PATH=$PATH:$ROOT/build/duckdb/bin
+    if ! command -v duckdb >/dev/null && command -v micromamba >/dev/null; then
+      micromamba create -q -y -p "$ROOT/build/duckdb" -c conda-forge duckdb-cli >&2
+    fi ;;
   redis) extra+=(redis-server redis-tools) ;;
   catalog) extra+=(python3-django python3-psycopg2 python3-sqlalchemy) ;;
   oltp | apps | copy | index | tls | failover | idle | backup) ;;

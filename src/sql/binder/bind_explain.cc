@@ -84,7 +84,7 @@ StatusOr<BoundNode> StatementBinder::Explain(const ParsedExplain& explain) {
   const bool plannable =
       std::holds_alternative<BoundQuery>(inner->node) || std::holds_alternative<BoundInsert>(inner->node) ||
       std::holds_alternative<BoundUpdate>(inner->node) || std::holds_alternative<BoundDelete>(inner->node) ||
-      std::holds_alternative<BoundMerge>(inner->node);
+      std::holds_alternative<BoundMerge>(inner->node) || std::holds_alternative<ParsedExecute>(explain.statement->node);
   if (!plannable) return UnsupportedError("EXPLAIN of this statement");
   inner->command = CommandName(explain.statement->node);
   inner->uses = context_.uses();

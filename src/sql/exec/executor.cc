@@ -1,11 +1,13 @@
 #include "orrery/sql/exec/executor.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "orrery/runtime/runtime.h"
 #include "sql/exec/executable_plan.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/narrowed_join.h"
+#include "sql/exec/operators/sorted_inputs.h"
 #include "sql/exec/subplans.h"
 
 namespace orrery::sql {
@@ -29,11 +31,13 @@ class CountingOperator final : public RowOperator {
  private:
   // Of the node and all below it.
   template <class Run>
-  Status Measured(const ExecState& state, const Run& run) {
+  Status Measured(ExecState& state, const Run& run) {
     const Traffic* const traffic = state.env.traffic;
     const Traffic before = traffic == nullptr ? Traffic() : *traffic;
     const MonoTime start = state.context->runtime().clock().MonoNow();
+    uint64_t* const outer = std::exchange(state.rows_removed, &counters_.traffic.rows_removed);
     Status status = run();
+    state.rows_removed = outer;
     counters_.time += state.context->runtime().clock().MonoNow() - start;
     if (traffic != nullptr) counters_.traffic += traffic->Since(before);
     return status;
@@ -132,6 +136,27 @@ OperatorPtr OperatorBuilder::Build(const PhysicalNode& node) {
 
 namespace {
 
+// The operator of a node with several inputs.
+OperatorPtr Combine(const PhysicalNode& node, std::vector<OperatorPtr> inputs) {
+  if (node.kind == PhysicalKind::kSetOperation && node.As<PhysicalSetOperation>().IsAppend()) {
+    const auto& append = node.As<PhysicalSetOperation>();
+    return append.order.empty() ? MakeAppend(std::move(inputs)) : MakeMergeAppend(append, std::move(inputs));
+  }
+  OperatorPtr right = std::move(inputs.back());
+  inputs.pop_back();
+  OperatorPtr left = inputs.size() == 1 ? std::move(inputs[0]) : MakeAppend(std::move(inputs));  // of a UNION
+  if (node.kind == PhysicalKind::kNestedLoopJoin)
+    return MakeNestedLoopJoin(node.As<PhysicalNestedLoopJoin>(), std::move(left), std::move(right));
+  if (node.kind == PhysicalKind::kFirstRows)
+    return MakeFirstRows(node.As<PhysicalFirstRows>(), std::move(left), std::move(right));
+  if (node.kind == PhysicalKind::kSetOperation)
+    return MakeSetOperation(node.As<PhysicalSetOperation>(), std::move(left), std::move(right));
+  const auto& join = node.As<PhysicalHashJoin>();
+  if (join.merges) return MakeMergeJoin(join, std::move(left), std::move(right));
+  if (join.lookup) return MakeGrowingJoin(join, std::move(left), std::move(right));
+  return MakeJoinOf(join, std::move(left), std::move(right));
+}
+
 bool ReadsCommon(const PhysicalNode& node, uint32_t number) {
   if (node.kind == PhysicalKind::kCommonScan && node.As<PhysicalCommonScan>().common == number) return true;
   return std::any_of(node.inputs.begin(), node.inputs.end(),
@@ -199,26 +224,9 @@ OperatorPtr OperatorBuilder::BuildPlain(const PhysicalNode& node) {
     case PhysicalKind::kHashJoin:
     case PhysicalKind::kNestedLoopJoin:
     case PhysicalKind::kSetOperation: {
-      const bool appends = node.kind == PhysicalKind::kSetOperation && node.As<PhysicalSetOperation>().IsAppend();
-      if (appends || node.inputs.size() > 2) {  // else a UNION, whose last input is by itself
-        const size_t appended = node.inputs.size() - (appends ? 0 : 1);
-        std::vector<OperatorPtr> inputs;
-        for (size_t i = 0; i < appended; ++i) inputs.push_back(input(i));
-        OperatorPtr first = MakeAppend(std::move(inputs));
-        return appends ? std::move(first)
-                       : MakeSetOperation(node.As<PhysicalSetOperation>(), std::move(first), input(appended));
-      }
-      OperatorPtr left = input(0);
-      OperatorPtr right = input(1);
-      if (node.kind == PhysicalKind::kHashJoin && node.As<PhysicalHashJoin>().lookup)
-        return MakeGrowingJoin(node.As<PhysicalHashJoin>(), std::move(left), std::move(right));
-      if (node.kind == PhysicalKind::kHashJoin)
-        return MakeJoinOf(node.As<PhysicalHashJoin>(), std::move(left), std::move(right));
-      if (node.kind == PhysicalKind::kNestedLoopJoin)
-        return MakeNestedLoopJoin(node.As<PhysicalNestedLoopJoin>(), std::move(left), std::move(right));
-      if (node.kind == PhysicalKind::kFirstRows)
-        return MakeFirstRows(node.As<PhysicalFirstRows>(), std::move(left), std::move(right));
-      return MakeSetOperation(node.As<PhysicalSetOperation>(), std::move(left), std::move(right));
+      std::vector<OperatorPtr> inputs;
+      for (size_t i = 0; i < node.inputs.size(); ++i) inputs.push_back(input(i));
+      return Combine(node, std::move(inputs));
     }
   }
   return std::make_unique<FaultyOperator>("a plan node without an operator");

@@ -1,6 +1,8 @@
 #include "sql/exec/key_spans.h"
 
 #include <algorithm>
+#include <cstdlib>
+#include <optional>
 
 #include "orrery/sql/catalog/entry_columns.h"
 #include "orrery/sql/types/array.h"
@@ -9,13 +11,17 @@
 namespace orrery::sql {
 namespace {
 
-// What a pattern of LIKE begins with, as it stands in a key: without the end of the string.
-std::string KeyOfPatternStart(std::string_view pattern, const Table::KeyPart& part) {
+std::string PatternStart(std::string_view pattern) {
   std::string start;
   for (size_t i = 0; i < pattern.size() && pattern[i] != '%' && pattern[i] != '_'; ++i) {
     if (pattern[i] == '\\' && ++i == pattern.size()) break;  // the filter says what is wrong
     start += pattern[i];
   }
+  return start;
+}
+
+// The start of a string as it stands in a key, without the terminator.
+std::string KeyOfPrefix(std::string_view start, const Table::KeyPart& part) {
   std::string key;
   AppendKeyPart(part, Datum::Borrowed(start), key);
   constexpr size_t kEndBytes = 2;
@@ -26,6 +32,38 @@ std::string KeyOfPatternStart(std::string_view pattern, const Table::KeyPart& pa
 void Narrow(kv::Span& span, std::string start, std::string end) {
   if (start > span.start) span.start = std::move(start);
   if (!end.empty() && (span.end.empty() || end < span.end)) span.end = std::move(end);
+}
+
+// The outermost value of a date or timestamp column that passes a comparison with a value of another such type. It is
+// found by bisection with the comparison itself, which knows the time zone. None for infinite or extreme values.
+std::optional<int64_t> TimeBound(EvalContext& eval, Oid column, const KeyBounds::Comparison& by, Oid type,
+                                 const Datum& value) {
+  constexpr int64_t kHour = 3'600'000'000;
+  constexpr int64_t kDay = 24 * kHour;
+  constexpr int64_t kDaysMax = 2'000'000;
+  const int64_t day = BaseTypeOf(type) == oid::kDate ? value.as_int() : value.as_int() / kDay;
+  if (day > kDaysMax || day < -kDaysMax) return std::nullopt;
+  const auto passes = [&](int64_t candidate) {
+    Datum args[2] = {Datum::Int(candidate), value};
+    if (by.value_first) std::swap(args[0], args[1]);
+    Datum result;
+    return by.function->evaluate(eval, args, &result).ok() && result.as_bool();
+  };
+  const int64_t unit = BaseTypeOf(column) == oid::kDate ? 1 : kDay;
+  int64_t inside = (day - 9) * unit;  // a UTC offset is less than a week
+  int64_t outside = (day + 9) * unit;
+  if (!passes(inside)) std::swap(inside, outside);
+  if (!passes(inside) || passes(outside)) return std::nullopt;
+  while (std::abs(outside - inside) > 1) {
+    const int64_t middle = inside + (outside - inside) / 2;
+    (passes(middle) ? inside : outside) = middle;
+  }
+  // Local times that a change of the offset skips compare like the times after it, so there may be a second edge.
+  for (const int64_t gap : {kDay, 2 * kHour, kHour, kHour / 2}) {
+    const int64_t further = inside + (outside - inside) * gap;
+    if (unit == kDay && passes(further)) return further;
+  }
+  return inside;
 }
 
 // The range of one key part, as what follows the parts before it.
@@ -48,7 +86,11 @@ class PartRange {
       if (value.is_null()) return false;
       std::string& key = bound == &bounds_.lower ? lower_ : bound == &bounds_.upper ? upper_ : like_;
       if (bound == &bounds_.like) {
-        key = KeyOfPatternStart(value.as_bytes(), part_);
+        const std::string_view text = value.as_bytes();
+        key = KeyOfPrefix(bounds_.like_is_prefix ? std::string(text) : PatternStart(text), part_);
+      } else if (const auto& by = bound == &bounds_.lower ? bounds_.lower_by : bounds_.upper_by; by.function) {
+        const auto edge = TimeBound(state.env.eval, part_.type, by, (*bound)->type.oid, value);
+        if (edge) AppendKeyPart(part_, Datum::Int(*edge), key);  // an empty inclusive bound excludes nothing
       } else {
         AppendKeyPart(part_, value, key);
       }
@@ -132,15 +174,15 @@ StatusOr<bool> AppendKeyValues(const Table::Index& index, size_t first, std::spa
   return true;
 }
 
-StatusOr<std::vector<kv::Span>> SpansOf(const PhysicalScan& scan, ExecState& state) {
+StatusOr<std::vector<kv::Span>> SpansOf(const PhysicalScan& scan, ExecState& state, const std::string& prefix) {
   const Table::Index& index = scan.table->indexes[scan.index];
   std::vector<std::string> keys;
   for (const std::vector<ExprPtr>& begin : scan.begins) {
-    std::string key = index.key_prefix;
+    std::string key = prefix;
     ASSIGN_OR_RETURN(const bool possible, AppendKeyValues(index, 0, begin, state, {}, key));
     if (possible) keys.push_back(std::move(key));
   }
-  if (scan.begins.empty()) keys.push_back(index.key_prefix);
+  if (scan.begins.empty()) keys.push_back(prefix);
   size_t part = scan.columns_before();
   if (scan.array) RETURN_IF_ERROR(AppendElements(scan, index.parts[part - 1], state, keys));
   std::string equal;

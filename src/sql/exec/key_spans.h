@@ -10,8 +10,9 @@
 
 namespace orrery::sql {
 
-// The spans of the index's keys that the scan reads, in key order, none twice.
-StatusOr<std::vector<kv::Span>> SpansOf(const PhysicalScan& scan, ExecState& state);
+// The spans of the index's keys that the scan reads, in key order, none twice. `prefix` is the index's, followed by the
+// first column for a skip scan.
+StatusOr<std::vector<kv::Span>> SpansOf(const PhysicalScan& scan, ExecState& state, const std::string& prefix);
 
 // Appends the values of the next key parts, of which `first` is the first. A null pointer stands for NULL itself.
 // False: a value to compare with is NULL, and nothing equals it.

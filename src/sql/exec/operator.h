@@ -58,6 +58,16 @@ struct ExecState {
   // Before the first operator is opened.
   Status HideOwnWrites();
   Status Charge(uint64_t bytes) { return env.memory.Charge(bytes); }
+  uint64_t* rows_removed = nullptr;  // EXPLAIN ANALYZE: the running node's counter
+  void CountRemoved(uint64_t rows) const {
+    if (rows_removed != nullptr) *rows_removed += rows;
+  }
+  Status Filter(const Expr& condition, RowBatch& batch) {
+    const size_t before = batch.count();
+    RETURN_IF_ERROR(FilterBatch(condition, expr, batch));
+    CountRemoved(before - batch.count());
+    return OkStatus();
+  }
   // Sends a batch of KV requests within the transaction, or outside of one where there is none.
   Status RunKv(kv::Batch& batch, const Table* table) const;
 };

@@ -25,8 +25,12 @@ void CountReads(const kv::Batch& batch, Traffic& traffic) {
     if (const auto* const get = std::get_if<kv::GetResponse>(&response); get != nullptr && get->value) {
       const auto* const request = std::get_if<kv::GetRequest>(&batch.requests[i]);
       traffic.bytes_read += get->value->size() + (request == nullptr ? 0 : request->key.size());
+      ++traffic.rows_read;
     }
-    if (const auto* const scan = std::get_if<kv::ScanResponse>(&response)) traffic.bytes_read += scan->rows.bytes();
+    if (const auto* const scan = std::get_if<kv::ScanResponse>(&response)) {
+      traffic.bytes_read += scan->rows.bytes();
+      traffic.rows_read += scan->rows.count();
+    }
   }
 }
 

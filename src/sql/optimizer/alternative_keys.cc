@@ -2,7 +2,6 @@
 // which gives the keys of its rows; the rows of all keys, each once, are then looked up and tested.
 #include <algorithm>
 
-#include "sql/optimizer/access.h"
 #include "sql/optimizer/builder.h"
 
 namespace orrery::sql::optimizer {
@@ -23,7 +22,8 @@ StatusOr<Built> Builder::BuildAlternatives(const Relation& scan, const std::vect
   for (const Access& access : accesses) {
     ColumnSet columns(key_ids.begin(), key_ids.end());
     for (const ExprPtr& e : access.match.rest) AddReads(e, columns);
-    ASSIGN_OR_RETURN(Built built, BuildAccess(scan, access, columns, {}));
+    ASSIGN_OR_RETURN(Built built, BuildAccess(scan, access, columns, 0));
+    SetEstimate(*built.node, access.passed, access.cost);
     ASSIGN_OR_RETURN(built, Arrange(std::move(built), key_ids, key));
     rows += built.node->estimate.rows;
     keys->inputs.push_back(std::move(built.node));
@@ -53,7 +53,7 @@ StatusOr<Built> Builder::BuildAlternatives(const Relation& scan, const std::vect
   }
   built.slots.insert(built.slots.end(), wanted.begin(), wanted.end());
   ASSIGN_OR_RETURN(join->residual, Translate(MakeAnd(conjuncts), built.slots));
-  join->inputs.push_back(std::move(keys));
+  join->inputs.push_back(keys->inputs.size() == 1 ? std::move(keys->inputs[0]) : std::move(keys));
   SetEstimate(*join, rows);
   built.node = std::move(join);
   return Arrange(std::move(built), wanted, wanted_columns);

@@ -7,18 +7,16 @@
 namespace orrery::sql::optimizer {
 namespace {
 
-using Kind = Expr::Kind;
-
 struct Alternative {
   ExprPtr subject;
   ExprPtr value;
 };
 
-bool IsValue(const Expr& e) { return e.kind == Kind::kConstant || e.kind == Kind::kParameter; }
+bool IsValue(const Expr& e) { return e.kind == Expr::Kind::kConstant || e.kind == Expr::Kind::kParameter; }
 
 // `subject = value`, either way round, of one type.
 std::optional<Alternative> AsAlternative(const Expr& e) {
-  if (e.kind != Kind::kFunction || !e.op || e.op->name != "=" || !e.op->hashes || e.op->left != e.op->right) {
+  if (e.kind != Expr::Kind::kFunction || !e.op || e.op->name != "=" || !e.op->hashes || e.op->left != e.op->right) {
     return std::nullopt;
   }
   if (e.args[0]->type.oid != e.args[1]->type.oid || IsValue(*e.args[0]) == IsValue(*e.args[1])) return std::nullopt;
@@ -46,14 +44,14 @@ bool AddValueOf(const ExprPtr& alternative, Expr& list) {
 
 std::vector<ExprPtr> ListsWithin(const Expr& expr) {
   std::vector<ExprPtr> lists;
-  if (expr.kind != Kind::kOr) return lists;
+  if (expr.kind != Expr::Kind::kOr) return lists;
   std::vector<ExprPtr> first;
   SplitConjuncts(expr.args[0], first);
   for (const ExprPtr& e : first) {
     const auto alternative = AsAlternative(*e);
-    if (!alternative || alternative->subject->kind != Kind::kColumn) continue;
+    if (!alternative || alternative->subject->kind != Expr::Kind::kColumn) continue;
     auto list = std::make_shared<Expr>(*e);
-    list->kind = Kind::kIn;
+    list->kind = Expr::Kind::kIn;
     list->args = {alternative->subject};
     list->guards = false;
     const auto gives_value = [&](const ExprPtr& arg) { return AddValueOf(arg, *list); };
@@ -63,7 +61,7 @@ std::vector<ExprPtr> ListsWithin(const Expr& expr) {
 }
 
 ExprPtr JoinAlternatives(const ExprPtr& expr) {
-  if (!expr || expr->kind != Kind::kOr) return expr;
+  if (!expr || expr->kind != Expr::Kind::kOr) return expr;
   std::vector<ExprPtr> joined;
   std::shared_ptr<Expr> list;  // the last of `joined`, while it may grow
   ExprPtr subject;             // of the last of `joined`, if it is an alternative
@@ -77,7 +75,7 @@ ExprPtr JoinAlternatives(const ExprPtr& expr) {
     }
     if (!list) {
       list = std::make_shared<Expr>(*arg);
-      list->kind = Kind::kIn;
+      list->kind = Expr::Kind::kIn;
       list->args = {subject, AsAlternative(*joined.back())->value};
       joined.back() = list;
     }

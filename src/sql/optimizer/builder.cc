@@ -2,21 +2,16 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstdint>
+#include <memory>
+#include <utility>
+#include <vector>
 
-#include "sql/optimizer/access.h"
 #include "sql/optimizer/alternatives.h"
-#include "sql/optimizer/expression_growth.h"
-#include "sql/optimizer/keys.h"
-#include "sql/optimizer/rewrite/normalize.h"
 #include "sql/optimizer/virtual_keys.h"
 
 namespace orrery::sql::optimizer {
 namespace {
-
-// PostgreSQL's cost units, so that EXPLAIN reads familiarly.
-constexpr double kCpuTupleCost = 0.01;
-constexpr double kCpuOperatorCost = 0.0025;
-constexpr double kKeyAccessCost = 0.1;
 
 double WidthOf(const std::vector<OutputColumn>& output) {
   double width = 0;
@@ -29,86 +24,110 @@ double WidthOf(const std::vector<OutputColumn>& output) {
 
 void AddOutput(PhysicalNode& node, const RelationColumn& column) { node.output.push_back({column.name, column.type}); }
 
-// Whether rows in order `have` are in the wished order too.
-bool InOrder(const std::vector<SortKey>& wish, const std::vector<SortKey>& have) {
-  if (wish.empty() || wish.size() > have.size()) return false;
-  for (size_t i = 0; i < wish.size(); ++i) {
-    if (!SameExpr(*wish[i].expr, *have[i].expr) || wish[i].direction != have[i].direction || wish[i].nulls != have[i].nulls) {
-      return false;
-    }
-  }
-  return true;
-}
-
-std::optional<uint64_t> ConstantCount(const ExprPtr& e) {
-  if (!e) return std::nullopt;
-  if (e->kind != Expr::Kind::kConstant || e->value.is_null() || e->value.as_int() < 0) return std::nullopt;
-  return uint64_t(e->value.as_int());
+// Puts a node that passes its input's columns on above `input`.
+Built Stacked(PhysicalNodePtr node, Built input) {
+  node->output = input.node->output;
+  node->inputs.push_back(std::move(input.node));
+  return {std::move(node), std::move(input.slots)};
 }
 
 }  // namespace
 
-void SetEstimate(PhysicalNode& node, double rows) {
-  double startup = 0;
-  double total = 0;
-  double input_rows = 0;
-  for (const auto& input : node.inputs) {
-    startup += input->estimate.startup_cost;
-    total += input->estimate.total_cost;
-    input_rows += input->estimate.rows;
-  }
-  switch (node.kind) {
-    case PhysicalKind::kSort:
-      total += 2 * kCpuOperatorCost * input_rows * std::log2(std::max(2.0, input_rows));
-      startup = total;
-      break;
-    case PhysicalKind::kHashAggregate:
-      total += kCpuOperatorCost * input_rows;
-      startup = total;
-      break;
-    case PhysicalKind::kScan:
-    case PhysicalKind::kKeyLookup:
-      startup = kKeyAccessCost;
-      total = kKeyAccessCost + rows * kCpuTupleCost;
-      break;
-    default:
-      break;
-  }
-  node.estimate = {startup, total + rows * kCpuTupleCost, std::max(1.0, std::floor(rows)), WidthOf(node.output)};
+void SetEstimate(PhysicalNode& node, double rows, const Cost& cost) {
+  node.estimate = {cost.startup, cost.total, std::round(cost::Rows(rows)), WidthOf(node.output)};
 }
 
-StatusOr<Built> Builder::Build(const Relation& r, const Wish& wish) {
+void SetEstimate(PhysicalNode& node, double rows) {
+  const bool is_direct = node.kind <= PhysicalKind::kPointDelete;
+  const bool writes = node.kind >= PhysicalKind::kInsert || (is_direct && node.kind != PhysicalKind::kPointGet);
+  Cost cost = Cost{0, writes ? rows * cost::kWrite : 0}.PlusStartup(is_direct ? cost::kRequest + cost::kGet : 0);
+  for (const auto& input : node.inputs)
+    cost = {cost.startup + input->estimate.startup_cost, cost.total + input->estimate.total_cost};
+  SetEstimate(node, rows, cost);
+}
+
+std::vector<ColumnId> IdsOf(const std::vector<RelationColumn>& columns) {
+  std::vector<ColumnId> ids;
+  for (const RelationColumn& column : columns) ids.push_back(column.id);
+  return ids;
+}
+
+StatusOr<Built> Builder::Build(const Relation& relation) {
+  const PathPtr path = Cheapest(planner_.Plan(std::make_shared<Relation>(relation), {}));
+  if (scopes_.empty()) evaluations_ = path->rows;  // of a data change's expressions
+  return BuildPath(*path, 0);
+}
+
+StatusOr<Built> Builder::BuildLock(const RelationPtr& input, LockPurpose purpose) {
+  const PathPtr path = Cheapest(planner_.PlanLock(input, purpose, {}));
+  evaluations_ = path->rows;
+  return BuildPath(*path, 0);
+}
+
+StatusOr<Built> Builder::BuildPath(const Path& path, double demand) {
   RETURN_IF_ERROR(stack_.Check());
+  context_.Spend(2);
+  RETURN_IF_ERROR(context_.status());
+  const double fraction = demand > 0 ? std::min(1.0, demand / path.rows) : 1;
+  const double tested = std::max(path.rows, path.inputs.empty() ? 0 : path.inputs[0]->rows);
+  const double outer = std::exchange(evaluations_, cost::Rows(runs_ * fraction * tested));
+  ASSIGN_OR_RETURN(Built built, BuildStep(path, demand));
+  evaluations_ = outer;
+  SetEstimate(*built.node, path.rows, path.cost);
+  return built;
+}
+
+StatusOr<Built> Builder::BuildInput(const Path& path, double demand) {
+  return BuildPath(*path.inputs[0], demand * path.inputs[0]->rows / path.rows);
+}
+
+StatusOr<Built> Builder::BuildArranged(const Path& path, double demand, const std::vector<RelationColumn>& columns) {
+  ASSIGN_OR_RETURN(Built built, BuildPath(path, demand));
+  return Arrange(std::move(built), IdsOf(columns), columns);
+}
+
+StatusOr<Built> Builder::BuildStep(const Path& path, double demand) {
+  switch (path.step) {
+    case Path::Step::kRelation: return BuildRelation(path, demand);
+    case Path::Step::kScan:
+      if (path.accesses.empty()) return BuildVirtualScan(*path.relation, path.conditions);
+      return BuildAccess(*path.relation, path.accesses[0], needed_, demand);
+    case Path::Step::kIndexUnion: return BuildAlternatives(*path.relation, path.conditions, path.accesses);
+    case Path::Step::kFirstRows: return BuildFirstRows(path);
+    case Path::Step::kFilter:
+    case Path::Step::kHashedFilter: return BuildFilter(path, demand);
+    case Path::Step::kSort: return BuildSort(path, demand);
+    case Path::Step::kHashJoin:
+    case Path::Step::kMergeJoin:
+    case Path::Step::kNestedLoop: return BuildJoin(path, demand);
+    case Path::Step::kLookupJoin: return BuildLookupJoin(path, demand);
+    case Path::Step::kLateralLoop: return BuildLateralJoin(path, demand);
+    case Path::Step::kLock: return BuildLockRows(path, demand);
+  }
+  return InternalError("optimizer: unknown step");
+}
+
+StatusOr<Built> Builder::BuildRelation(const Path& path, double demand) {
+  const Relation& r = *path.relation;
   switch (r.kind) {
-    case Relation::Kind::kScan: return BuildScan(r, {}, wish);
     case Relation::Kind::kValues: return BuildValues(r);
-    case Relation::Kind::kProjectSet: return BuildProjectSet(r);
-    case Relation::Kind::kFilter: return BuildFilter(r, wish);
-    case Relation::Kind::kProject: return BuildProject(r, wish);
-    case Relation::Kind::kJoin: return BuildJoin(r, wish);
-    case Relation::Kind::kAggregate: return BuildAggregate(r);
-    case Relation::Kind::kWindow: return BuildWindow(r);
-    case Relation::Kind::kDistinct: return BuildDistinct(r);
-    case Relation::Kind::kSort: return BuildSort(r, wish);
-    case Relation::Kind::kLock: return BuildLock(r.inputs[0], LockPurpose::kHold, wish);
-    case Relation::Kind::kLimit: return BuildLimit(r);
-    case Relation::Kind::kSetOp: return BuildSetOperation(r);
-    case Relation::Kind::kWith: return BuildWith(r, wish);
+    case Relation::Kind::kProjectSet: return BuildProjectSet(path, demand);
+    case Relation::Kind::kProject: return BuildProject(path, demand);
+    case Relation::Kind::kAggregate: return BuildAggregate(path, demand);
+    case Relation::Kind::kWindow: return BuildWindow(path, demand);
+    case Relation::Kind::kDistinct: return BuildDistinct(path, demand);
+    case Relation::Kind::kLimit: return BuildLimit(path, demand);
+    case Relation::Kind::kSetOp: return BuildSetOperation(path, demand);
+    case Relation::Kind::kWith: return BuildWith(path, demand);
     case Relation::Kind::kCommonScan: return BuildCommonScan(r);
     case Relation::Kind::kChange: return BuildChange(r);
     case Relation::Kind::kExternal: {
       auto node = std::make_unique<PhysicalExternal>();
-      Built built;
-      for (const auto& column : r.columns) {
-        AddOutput(*node, column);
-        built.slots.push_back(column.id);
-      }
-      SetEstimate(*node, EstimateRows(r));
-      built.node = std::move(node);
-      return built;
+      for (const auto& column : r.columns) AddOutput(*node, column);
+      return Built{std::move(node), IdsOf(r.columns)};
     }
+    default: return InternalError("optimizer: unknown relation");
   }
-  return InternalError("optimizer: unknown relation");
 }
 
 // ---- leaves ------------------------------------------------------------------------------------------------
@@ -132,7 +151,6 @@ StatusOr<Built> Builder::BuildVirtualScan(const Relation& scan, const std::vecto
     ASSIGN_OR_RETURN(key->array, Translate(key->array, {}));
     node->key = std::move(key);
   }
-  SetEstimate(*node, EstimateRows(scan));
   built.node = std::move(node);
   return built;
 }
@@ -147,7 +165,7 @@ StatusOr<std::unique_ptr<PhysicalTableLeaf>> Builder::LeafOf(const Access& acces
       lookup->keys.push_back(std::move(translated));
     }
     ASSIGN_OR_RETURN(lookup->array, Translate(match.array, no_slots));
-    lookup->reverse = access.direction < 0;
+    lookup->reverse = access.reverse;
     return std::unique_ptr<PhysicalTableLeaf>(std::move(lookup));
   }
   auto scan = std::make_unique<PhysicalScan>();
@@ -157,65 +175,39 @@ StatusOr<std::unique_ptr<PhysicalTableLeaf>> Builder::LeafOf(const Access& acces
   }
   ASSIGN_OR_RETURN(scan->array, Translate(match.array, no_slots));
   scan->bounds = match.bounds;
+  scan->skips_first = match.skips_first;
+  scan->distinct_parts = access.distinct_parts;
   ASSIGN_OR_RETURN(scan->bounds.equal, TranslateAll(match.bounds.equal, no_slots));
   for (ExprPtr* const bound : {&scan->bounds.lower, &scan->bounds.upper, &scan->bounds.like}) {
     ASSIGN_OR_RETURN(*bound, Translate(*bound, no_slots));
   }
   ASSIGN_OR_RETURN(scan->bounds.lower_more, TranslateAll(match.bounds.lower_more, no_slots));
   ASSIGN_OR_RETURN(scan->bounds.upper_more, TranslateAll(match.bounds.upper_more, no_slots));
-  scan->reverse = access.direction < 0;
+  scan->reverse = access.reverse;
   return std::unique_ptr<PhysicalTableLeaf>(std::move(scan));
 }
 
-StatusOr<Built> Builder::BuildScan(const Relation& scan, const std::vector<ExprPtr>& conjuncts, const Wish& wish) {
-  if (scan.table->virtual_table) return BuildVirtualScan(scan, conjuncts);
-  const Access access =
-      ChooseAccess(scan, conjuncts, {.columns = needed_, .order = wish.order, .row_count = wish.row_count});
-  const std::vector<Access> alternatives = ChooseAlternatives(scan, conjuncts, access.cost);
-  if (!alternatives.empty()) return BuildAlternatives(scan, conjuncts, alternatives);
-  if (!wish.may_need_more) {
-    const auto ways =
-        ChooseFirstRows(scan, conjuncts, {.columns = needed_, .order = wish.order, .row_count = wish.row_count});
-    if (ways) return BuildFirstRows(scan, *ways, wish);
-  }
-  return BuildAccess(scan, access, needed_, wish);
-}
-
-StatusOr<Built> Builder::BuildFirstRows(const Relation& scan, const FirstRowsWays& ways, const Wish& wish) {
-  ASSIGN_OR_RETURN(Built found, BuildAccess(scan, ways.by_condition, needed_, {}));
-  auto sort = std::make_unique<PhysicalSort>();
-  for (const SortKey& key : wish.order) {
-    sort->keys.push_back(key);
-    ASSIGN_OR_RETURN(sort->keys.back().expr, Translate(key.expr, found.slots));
-  }
-  sort->top = MakeConstant({oid::kInt8, -1}, Datum::Int(int64_t(*wish.row_count)));
-  sort->output = found.node->output;
-  const double rows = found.node->estimate.rows;
-  sort->inputs.push_back(std::move(found.node));
-  SetEstimate(*sort, rows);
-  ASSIGN_OR_RETURN(Built built, BuildAccess(scan, ways.in_order, needed_, wish));
+StatusOr<Built> Builder::BuildFirstRows(const Path& path) {
   auto node = std::make_unique<PhysicalFirstRows>();
-  node->rows = *wish.row_count;
-  node->output = built.node->output;
-  node->inputs.push_back(std::move(built.node));
-  node->inputs.push_back(std::move(sort));
-  SetEstimate(*node, std::min(rows, double(*wish.row_count)));
-  built.node = std::move(node);
+  node->rows = uint64_t(path.bound->value.as_int());
+  node->in_order_first = uint64_t(path.demand);
+  ASSIGN_OR_RETURN(Built in_order, BuildPath(*path.inputs[0], double(node->rows)));
+  ASSIGN_OR_RETURN(Built sorted, BuildPath(*path.inputs[1], 0));
+  Built built = Stacked(std::move(node), std::move(in_order));
+  built.node->inputs.push_back(std::move(sorted.node));
   return built;
 }
 
 StatusOr<Built> Builder::BuildAccess(const Relation& scan, const Access& access, const ColumnSet& columns,
-                                     const Wish& wish) {
+                                     double demand) {
   ASSIGN_OR_RETURN(std::unique_ptr<PhysicalTableLeaf> leaf, LeafOf(access));
   Built built;
-  built.ordered = access.direction != 0;
-  if (leaf->kind == PhysicalKind::kScan && (wish.order.empty() || built.ordered)) {
-    static_cast<PhysicalScan&>(*leaf).row_hint = wish.row_count;
-  }
+  if (leaf->kind == PhysicalKind::kScan && demand > 0)
+    static_cast<PhysicalScan&>(*leaf).row_hint = uint64_t(std::round(cost::Rows(demand)));
   leaf->table = scan.table;
   leaf->alias = scan.alias;
   leaf->index = access.match.index;
-  leaf->index_only = access.index_only;
+  leaf->index_only = leaf->index != 0 && !access.fetches && IsIndexOnly(scan, leaf->index, columns);
   for (size_t i = 0; i < scan.columns.size(); ++i) {
     if (!columns.contains(scan.columns[i].id)) continue;
     AddOutput(*leaf, scan.columns[i]);
@@ -225,7 +217,6 @@ StatusOr<Built> Builder::BuildAccess(const Relation& scan, const Access& access,
   if (!access.match.rest.empty()) {
     ASSIGN_OR_RETURN(leaf->filter, Translate(MakeAnd(access.match.rest), built.slots));
   }
-  SetEstimate(*leaf, access.rows.value_or(MatchedRows(access.match, options_.default_table_rows)));
   built.node = std::move(leaf);
   return built;
 }
@@ -243,16 +234,16 @@ StatusOr<Built> Builder::BuildValues(const Relation& r) {
   }
   // No columns and no rows written: the one empty row of a SELECT without FROM.
   if (r.columns.empty() && r.rows.empty()) node->rows.emplace_back();
-  SetEstimate(*node, double(node->rows.size()));
   built.node = std::move(node);
   return built;
 }
 
-StatusOr<Built> Builder::BuildProjectSet(const Relation& r) {
+StatusOr<Built> Builder::BuildProjectSet(const Path& path, double demand) {
+  const Relation& r = *path.relation;
   auto node = std::make_unique<PhysicalProjectSet>();
   Built built;
   if (!r.inputs.empty()) {
-    ASSIGN_OR_RETURN(built, Build(*r.inputs[0]));
+    ASSIGN_OR_RETURN(built, BuildInput(path, demand));
     node->output = built.node->output;
   }
   node->with_ordinality = r.with_ordinality;
@@ -268,118 +259,41 @@ StatusOr<Built> Builder::BuildProjectSet(const Relation& r) {
     built.slots.push_back(r.columns.back().id);
   }
   if (built.node) node->inputs.push_back(std::move(built.node));
-  SetEstimate(*node, EstimateRows(r));
   return Built{.node = std::move(node), .slots = std::move(built.slots)};
 }
 
 // ---- inner nodes -------------------------------------------------------------------------------------------
 
-Built Builder::Filtered(Built input, ExprPtr condition) {
-  auto node = std::make_unique<PhysicalFilter>();
-  node->condition = std::move(condition);
-  node->output = input.node->output;
-  const double rows = input.node->estimate.rows * 0.3;
-  node->inputs.push_back(std::move(input.node));
-  SetEstimate(*node, rows);
-  input.node = std::move(node);
-  return input;
-}
-
-namespace {
-
-// `own = outer`, either way round: one side over the columns of a relation, the other over those of outer queries.
-struct OuterEquality {
-  ExprPtr own, outer;
-};
-std::optional<OuterEquality> AsOuterEquality(const ExprPtr& e, const ColumnSet& columns) {
-  if (e->kind != Expr::Kind::kFunction || !e->op || e->op->name != "=" || !e->op->hashes) return std::nullopt;
-  if (VolatilityOf(*e) == Volatility::kVolatile || LacksCollation(*e)) return std::nullopt;  // subqueries too
-  for (const bool swapped : {false, true}) {
-    const ColumnSet own = Reads(e->args[swapped ? 1 : 0]);
-    const ColumnSet outer = Reads(e->args[swapped ? 0 : 1]);
-    if (own.empty() || outer.empty() || !IsSubset(own, columns) || Intersects(outer, columns)) continue;
-    return OuterEquality{e->args[swapped ? 1 : 0], e->args[swapped ? 0 : 1]};
-  }
-  return std::nullopt;
-}
-
-// Whether the key of the scanned table is given by columns of outer queries: then it finds the rows faster than a hash.
-bool IsAccessByOuterKey(const Relation& input, const std::vector<ExprPtr>& conjuncts) {
-  if (input.kind != Relation::Kind::kScan) return false;
-  const KeyMatch match = BestMatch(input, conjuncts);
-  const auto reads = [](const ExprPtr& e) { return e && !Reads(e).empty(); };
-  const auto any_reads = [&](const std::vector<ExprPtr>& key) { return std::any_of(key.begin(), key.end(), reads); };
-  return std::any_of(match.keys.begin(), match.keys.end(), any_reads) ||
-         std::any_of(match.begins.begin(), match.begins.end(), any_reads) || any_reads(match.bounds.equal) ||
-         reads(match.array) || reads(match.bounds.lower) || reads(match.bounds.upper);
-}
-
-}  // namespace
-
-// Inside a subquery: a filter that compares its input with outer columns by equality, over an input that does not vary.
-StatusOr<std::optional<Built>> Builder::TryHashedFilter(const Relation& input, const std::vector<ExprPtr>& conjuncts,
-                                                        const Wish& wish) {
-  const ColumnSet columns = Outputs(input);
-  std::vector<ExprPtr> own;
-  std::vector<ExprPtr> varying;
-  std::vector<OuterEquality> equalities;
-  for (const ExprPtr& e : conjuncts) {
-    const bool varies = !IsSubset(Reads(e), columns) || VolatilityOf(*e) == Volatility::kVolatile;
-    (varies ? varying : own).push_back(e);
-    if (auto equality = AsOuterEquality(e, columns)) equalities.push_back(std::move(*equality));
-  }
-  if (equalities.empty() || IsAccessByOuterKey(input, conjuncts)) return std::optional<Built>();
+StatusOr<Built> Builder::BuildFilter(const Path& path, double demand) {
   const Varying before = VaryingSoFar();
-  const Wish below{.order = wish.order};
-  auto built = input.kind == Relation::Kind::kScan ? BuildScan(input, own, below) : Build(input, below);
-  if (!built.ok()) return built.status();
-  if (input.kind != Relation::Kind::kScan && !own.empty()) {
-    ASSIGN_OR_RETURN(ExprPtr condition, Translate(MakeAnd(own), built->slots));
-    *built = Filtered(std::move(*built), std::move(condition));
+  ASSIGN_OR_RETURN(Built input, BuildInput(path, path.step == Path::Step::kFilter ? demand : 0));
+  const bool hashes = path.step == Path::Step::kHashedFilter && VaryingSoFar() == before;
+  ASSIGN_OR_RETURN(ExprPtr condition, Translate(MakeAnd(path.conditions), input.slots));
+  if (!hashes) {
+    auto node = std::make_unique<PhysicalFilter>();
+    node->condition = std::move(condition);
+    return Stacked(std::move(node), std::move(input));
   }
-  const bool same = VaryingSoFar() == before;
-  ASSIGN_OR_RETURN(ExprPtr condition, Translate(MakeAnd(varying), built->slots));
-  if (!same) return std::optional<Built>(Filtered(std::move(*built), std::move(condition)));
   auto node = std::make_unique<PhysicalHashedFilter>();
-  for (const OuterEquality& equality : equalities) {
-    ASSIGN_OR_RETURN(ExprPtr key, Translate(equality.own, built->slots));
-    ASSIGN_OR_RETURN(ExprPtr value, Translate(equality.outer, {}));
-    node->keys.push_back(std::move(key));
-    node->values.push_back(std::move(value));
-  }
   node->condition = std::move(condition);
-  node->output = built->node->output;
-  const double rows = built->node->estimate.rows * 0.3;
-  node->inputs.push_back(std::move(built->node));
-  SetEstimate(*node, rows);
-  built->node = std::move(node);
-  return std::optional<Built>(std::move(*built));
-}
-
-StatusOr<Built> Builder::BuildFilter(const Relation& r, const Wish& wish) {
-  const Relation& input = *r.inputs[0];
-  std::vector<ExprPtr> conjuncts;
-  SplitConjuncts(r.condition, conjuncts);
-  if (!scopes_.empty()) {
-    ASSIGN_OR_RETURN(auto hashed, TryHashedFilter(input, conjuncts, wish));
-    if (hashed) return std::move(*hashed);
+  node->runs_often = runs_ > kRepeatedRunsMin && demand == 0;
+  for (const ExprPtr& e : path.conditions) {
+    const auto equality = AsOuterEquality(e, {input.slots.begin(), input.slots.end()});
+    if (!equality) continue;
+    ASSIGN_OR_RETURN(node->keys.emplace_back(), Translate(equality->own, input.slots));
+    ASSIGN_OR_RETURN(node->values.emplace_back(), Translate(equality->outer, {}));
   }
-  if (input.kind == Relation::Kind::kScan) return BuildScan(input, conjuncts, wish);
-  ASSIGN_OR_RETURN(Built built, Build(input, {.order = wish.order}));
-  ASSIGN_OR_RETURN(ExprPtr condition, Translate(r.condition, built.slots));
-  return Filtered(std::move(built), std::move(condition));
+  return Stacked(std::move(node), std::move(input));
 }
 
-StatusOr<Built> Builder::BuildProject(const Relation& r, const Wish& wish) {
-  const auto order = OrderBelow(r, wish.order);
-  const Wish below = order ? Wish{*order, wish.row_count, wish.may_need_more} : Wish{};
-  ASSIGN_OR_RETURN(Built input, Build(*r.inputs[0], below));
+StatusOr<Built> Builder::BuildProject(const Path& path, double demand) {
+  const Relation& r = *path.relation;
+  ASSIGN_OR_RETURN(Built input, BuildInput(path, demand));
   auto node = std::make_unique<PhysicalProject>();
   Built built;
-  built.ordered = order && input.ordered;
   bool identity = true;
   for (size_t i = 0; i < r.columns.size(); ++i) {
-    if (!needed_.contains(r.columns[i].id) && VolatilityOf(*r.exprs[i]) != Volatility::kVolatile) continue;
+    if (!needed_.contains(r.columns[i].id) && IsMovable(r.exprs[i])) continue;
     ASSIGN_OR_RETURN(ExprPtr expr, Translate(r.exprs[i], input.slots));
     identity &= expr->kind == Expr::Kind::kSlot && expr->index == node->exprs.size();
     AddOutput(*node, r.columns[i]);
@@ -391,9 +305,7 @@ StatusOr<Built> Builder::BuildProject(const Relation& r, const Wish& wish) {
     built.node = std::move(input.node);
     return built;
   }
-  const double rows = input.node->estimate.rows;
   node->inputs.push_back(std::move(input.node));
-  SetEstimate(*node, rows);
   built.node = std::move(node);
   return built;
 }
@@ -411,28 +323,25 @@ StatusOr<Built> Builder::Arrange(Built built, const std::vector<ColumnId>& colum
   const double rows = built.node->estimate.rows;
   node->inputs.push_back(std::move(built.node));
   SetEstimate(*node, rows);
-  return Built{.node = std::move(node), .slots = columns, .ordered = built.ordered};
+  return Built{.node = std::move(node), .slots = columns};
 }
 
-StatusOr<Built> Builder::BuildAggregate(const Relation& r) {
-  ASSIGN_OR_RETURN(auto extremes, TryExtremes(r));
-  if (extremes) return std::move(*extremes);
-  ASSIGN_OR_RETURN(Built input, Build(*r.inputs[0]));
-  const bool is_one_group = r.exprs.empty() && r.grouping_sets.empty();
-  auto node = std::make_unique<PhysicalAggregate>(is_one_group ? PhysicalKind::kStreamAggregate
+StatusOr<Built> Builder::BuildAggregate(const Path& path, double demand) {
+  const Relation& r = *path.relation;
+  ASSIGN_OR_RETURN(Built input, BuildInput(path, path.keys.empty() ? 0 : demand));
+  const bool is_sorted = path.keys.size() == r.exprs.size() && r.grouping_sets.empty();
+  auto node = std::make_unique<PhysicalAggregate>(is_sorted ? PhysicalKind::kStreamAggregate
                                                                : PhysicalKind::kHashAggregate);
   node->grouping_sets = r.grouping_sets;
   Built built;
+  ASSIGN_OR_RETURN(node->presorted, TranslateKeys(path.keys, input.slots));
   ASSIGN_OR_RETURN(node->groups, TranslateAll(r.exprs, input.slots));
   for (const AggregateCall& call : r.aggregates) {
     PhysicalAggregateCall physical{
         .function = call.function, .args = {}, .result = call.output.type.oid, .distinct = call.distinct};
     ASSIGN_OR_RETURN(physical.args, TranslateAll(call.args, input.slots));
     ASSIGN_OR_RETURN(physical.filter, Translate(call.filter, input.slots));
-    for (const SortKey& key : call.order_by) {
-      physical.order_by.push_back(key);
-      ASSIGN_OR_RETURN(physical.order_by.back().expr, Translate(key.expr, input.slots));
-    }
+    ASSIGN_OR_RETURN(physical.order_by, TranslateKeys(call.order_by, input.slots));
     node->aggregates.push_back(std::move(physical));
   }
   for (const auto& column : r.columns) {
@@ -440,19 +349,18 @@ StatusOr<Built> Builder::BuildAggregate(const Relation& r) {
     built.slots.push_back(column.id);
   }
   node->inputs.push_back(std::move(input.node));
-  SetEstimate(*node, EstimateRows(r));
   built.node = std::move(node);
   return built;
 }
 
-StatusOr<Built> Builder::BuildWindow(const Relation& r) {
-  ASSIGN_OR_RETURN(Built built, Build(*r.inputs[0]));
+StatusOr<Built> Builder::BuildWindow(const Path& path, double demand) {
+  const Relation& r = *path.relation;
+  ASSIGN_OR_RETURN(Built built, BuildInput(path, path.keys.empty() && !path.lookahead ? 0 : demand));
   auto node = std::make_unique<PhysicalWindow>();
   ASSIGN_OR_RETURN(node->partition_by, TranslateAll(r.exprs, built.slots));
-  for (const SortKey& key : r.sort_keys) {
-    node->order_by.push_back(key);
-    ASSIGN_OR_RETURN(node->order_by.back().expr, Translate(key.expr, built.slots));
-  }
+  ASSIGN_OR_RETURN(node->order_by, TranslateKeys(r.sort_keys, built.slots));
+  ASSIGN_OR_RETURN(node->presorted, TranslateKeys(path.keys, built.slots));
+  node->lookahead = path.lookahead;
   node->output = built.node->output;
   for (const WindowCall& call : r.windows) {
     node->calls.push_back(call);
@@ -467,205 +375,78 @@ StatusOr<Built> Builder::BuildWindow(const Relation& r) {
   }
   // Two windows' columns: an input's own come first.
   for (const WindowCall& call : r.windows) built.slots.push_back(call.output.id);
-  const double rows = built.node->estimate.rows;
   node->inputs.push_back(std::move(built.node));
-  SetEstimate(*node, rows);
   return Built{.node = std::move(node), .slots = std::move(built.slots)};
 }
 
-namespace {
-// Whether the column is the same for all rows of one run of `input`.
-bool IsSameForAll(ColumnId id, const Relation& input) {
-  if (input.kind != Relation::Kind::kProject) return false;
-  const auto column =
-      std::find_if(input.columns.begin(), input.columns.end(), [&](const RelationColumn& c) { return c.id == id; });
-  if (column == input.columns.end()) return false;
-  const ExprPtr& made = input.exprs[size_t(column - input.columns.begin())];
-  return VolatilityOf(*made) != Volatility::kVolatile && !HasSubquery(*made) &&
-         !Intersects(Reads(made), Outputs(*input.inputs[0]));
-}
-
-// DISTINCT over a projection, by the columns that vary alone: the others are added above. Null if all vary.
-RelationPtr DistinctByVarying(const Relation& r) {
-  const Relation& input = *r.inputs[0];
-  auto varying = std::make_shared<Relation>(input);
-  varying->columns.clear();
-  varying->exprs.clear();
-  auto out = std::make_shared<Relation>(input);
-  for (size_t i = 0; i < input.columns.size(); ++i) {
-    const RelationColumn& column = input.columns[i];
-    if (IsSameForAll(column.id, input)) continue;
-    varying->columns.push_back(column);
-    varying->exprs.push_back(input.exprs[i]);
-    out->exprs[i] = MakeColumn(column.id, column.type, column.name);
-  }
-  if (varying->columns.size() == input.columns.size()) return nullptr;
-  auto rows = std::make_shared<Relation>(r);
-  if (varying->columns.empty()) {  // one row is as good as all
-    rows->kind = Relation::Kind::kLimit;
-    rows->limit = MakeConstant({oid::kInt8, -1}, Datum::Int(1));
-    return rows;
-  }
-  rows->columns = varying->columns;
-  rows->on.clear();
-  for (const RelationColumn& column : varying->columns) rows->on.push_back(column.id);
-  rows->inputs = {std::move(varying)};
-  out->inputs = {std::move(rows)};
-  return out;
-}
-}  // namespace
-
-StatusOr<Built> Builder::BuildDistinct(const Relation& r) {
-  const bool whole_rows = r.on.size() >= r.columns.size();
-  if (whole_rows && !r.columns.empty() && r.inputs[0]->kind == Relation::Kind::kProject) {
-    if (const RelationPtr fewer = DistinctByVarying(r)) return Build(*fewer);
-  }
-  Wish wish;
-  if (!whole_rows) {
-    for (const ColumnId id : r.on) {
-      const auto column = std::find_if(r.columns.begin(), r.columns.end(), [&](const auto& c) { return c.id == id; });
-      if (column != r.columns.end()) wish.order.push_back({.expr = MakeColumn(id, column->type, column->name)});
-    }
-  }
-  ASSIGN_OR_RETURN(Built input, Build(*r.inputs[0], wish));
-  std::vector<ColumnId> columns;
-  std::vector<RelationColumn> output;
-  for (const auto& column : r.columns) {
-    if (!needed_.contains(column.id)) continue;
-    columns.push_back(column.id);
-    output.push_back(column);
-  }
-  ASSIGN_OR_RETURN(input, Arrange(std::move(input), columns, output));
-  if (whole_rows) {
+StatusOr<Built> Builder::BuildDistinct(const Path& path, double demand) {
+  const Relation& r = *path.relation;
+  const bool whole_rows = IsSubset(Outputs(r), {r.on.begin(), r.on.end()});
+  const std::vector<RelationColumn> columns = NeededColumns(r);
+  ASSIGN_OR_RETURN(Built input, BuildInput(path, whole_rows && path.keys.empty() ? 0 : demand));
+  ASSIGN_OR_RETURN(input, Arrange(std::move(input), IdsOf(columns), columns));
+  if (whole_rows && (path.keys.empty() || path.keys.size() < columns.size())) {
     auto node = std::make_unique<PhysicalAggregate>(PhysicalKind::kHashAggregate);
-    for (size_t i = 0; i < columns.size(); ++i)
-      node->groups.push_back(MakeSlot(uint32_t(i), output[i].type, output[i].name));
-    node->output = input.node->output;
-    node->inputs.push_back(std::move(input.node));
-    SetEstimate(*node, EstimateRows(r));
-    return Built{.node = std::move(node), .slots = columns};
-  }
-  if (r.inputs[0]->kind != Relation::Kind::kSort && !input.ordered) {
-    auto sort = std::make_unique<PhysicalSort>();
-    for (const SortKey& key : wish.order) {
-      sort->keys.push_back(key);
-      ASSIGN_OR_RETURN(sort->keys.back().expr, Translate(key.expr, input.slots));
-    }
-    sort->output = input.node->output;
-    const double rows = input.node->estimate.rows;
-    sort->inputs.push_back(std::move(input.node));
-    SetEstimate(*sort, rows);
-    input.node = std::move(sort);
+    for (uint32_t i = 0; i < columns.size(); ++i) node->groups.push_back(MakeSlot(i, columns[i].type, columns[i].name));
+    ASSIGN_OR_RETURN(node->presorted, TranslateKeys(path.keys, input.slots));
+    return Stacked(std::move(node), std::move(input));
   }
   auto node = std::make_unique<PhysicalDistinctOn>();
-  for (const ColumnId id : r.on) {
-    node->on.push_back(uint32_t(std::find(columns.begin(), columns.end(), id) - columns.begin()));
-  }
-  node->output = input.node->output;
-  node->inputs.push_back(std::move(input.node));
-  SetEstimate(*node, EstimateRows(r));
-  return Built{.node = std::move(node), .slots = columns};
+  for (const ColumnId id : r.on) node->on.push_back(uint32_t(std::ranges::find(input.slots, id) - input.slots.begin()));
+  return Stacked(std::move(node), std::move(input));
 }
 
-StatusOr<Built> Builder::BuildSort(const Relation& r, const Wish& wish) {
-  std::vector<SortKey> keys;
-  for (const SortKey& key : r.sort_keys)
-    if (key.expr->kind != Expr::Kind::kColumn || !IsSameForAll(key.expr->column, *r.inputs[0])) keys.push_back(key);
-  if (keys.empty()) return Build(*r.inputs[0], wish);
-  ASSIGN_OR_RETURN(Built input, Build(*r.inputs[0], {.order = keys,
-                                                     .row_count = wish.row_count,
-                                                     .may_need_more = wish.may_need_more}));
-  const bool sorted_already = input.ordered;
-  input.ordered = InOrder(wish.order, keys);
-  if (sorted_already) return input;
+StatusOr<Built> Builder::BuildSort(const Path& path, double demand) {
+  constexpr double kSegmentRows = 32;  // read beyond the last row that is needed
+  ASSIGN_OR_RETURN(Built input, BuildInput(path, path.presorted > 0 && demand > 0 ? demand + kSegmentRows : 0));
   auto node = std::make_unique<PhysicalSort>();
-  for (const SortKey& key : keys) {
-    node->keys.push_back(key);
-    ASSIGN_OR_RETURN(node->keys.back().expr, Translate(key.expr, input.slots));
-  }
-  node->output = input.node->output;
-  const double rows = input.node->estimate.rows;
-  node->inputs.push_back(std::move(input.node));
-  SetEstimate(*node, rows);
-  input.node = std::move(node);
-  return input;
+  node->presorted = path.presorted;
+  ASSIGN_OR_RETURN(node->keys, TranslateKeys(path.keys, input.slots));
+  ASSIGN_OR_RETURN(node->top, Translate(path.bound, {}));
+  return Stacked(std::move(node), std::move(input));
 }
 
-StatusOr<Built> Builder::BuildLimit(const Relation& r) {
-  const auto limit = ConstantCount(r.limit);
-  const auto offset = r.offset ? ConstantCount(r.offset) : std::optional<uint64_t>(0);
-  const bool with_ties = !r.sort_keys.empty();
-  Wish wish;
-  if (limit && offset && !with_ties && *limit < (uint64_t{1} << 40) && *offset < (uint64_t{1} << 40)) {
-    wish.row_count = *limit + *offset;
-  }
-  ASSIGN_OR_RETURN(Built input, Build(*r.inputs[0], wish));
-  if (input.node->kind == PhysicalKind::kSort && !with_ties) {
-    auto& sort = static_cast<PhysicalSort&>(*input.node);
-    if (wish.row_count) {
-      sort.top = MakeConstant({oid::kInt8, -1}, Datum::Int(int64_t(*wish.row_count)));
-    } else if (r.limit && !r.offset && !HasSubquery(*r.limit)) {
-      ASSIGN_OR_RETURN(sort.top, Translate(r.limit, {}));
-    }
-  }
+StatusOr<Built> Builder::BuildLimit(const Path& path, double demand) {
+  const Relation& r = *path.relation;
+  ASSIGN_OR_RETURN(Built input, BuildPath(*path.inputs[0], path.demand > 0 ? path.demand : demand));
   auto node = std::make_unique<PhysicalLimit>();
   ASSIGN_OR_RETURN(node->limit, Translate(r.limit, {}));
   ASSIGN_OR_RETURN(node->offset, Translate(r.offset, {}));
-  for (const SortKey& key : r.sort_keys) {
-    node->ties.push_back(key);
-    ASSIGN_OR_RETURN(node->ties.back().expr, Translate(key.expr, input.slots));
-  }
-  node->output = input.node->output;
-  const double rows = std::min(input.node->estimate.rows, limit ? double(*limit) : 100.0);
-  node->inputs.push_back(std::move(input.node));
-  SetEstimate(*node, rows);
-  input.node = std::move(node);
-  input.ordered = false;  // which rows stay is the order's below; that is not the order asked for here
-  return input;
+  ASSIGN_OR_RETURN(node->ties, TranslateKeys(r.sort_keys, input.slots));
+  return Stacked(std::move(node), std::move(input));
 }
 
-StatusOr<Built> Builder::BuildSetOperation(const Relation& r) {
+StatusOr<Built> Builder::BuildSetOperation(const Path& path, double demand) {
+  const Relation& r = *path.relation;
   auto node = std::make_unique<PhysicalSetOperation>();
   node->operation = r.set_operation;
   node->all = r.set_all;
-  for (const RelationPtr& side : r.inputs) {
-    ASSIGN_OR_RETURN(Built built, Build(*side));
-    std::vector<ColumnId> columns;
-    for (const auto& column : side->columns) columns.push_back(column.id);
-    ASSIGN_OR_RETURN(built, Arrange(std::move(built), columns, side->columns));
-    node->inputs.push_back(std::move(built.node));
+  ASSIGN_OR_RETURN(node->order, TranslateKeys(path.keys, IdsOf(r.columns)));
+  for (size_t i = 0; i < r.inputs.size(); ++i) {
+    ASSIGN_OR_RETURN(Built side, BuildArranged(*path.inputs[i], node->IsAppend() ? demand : 0, r.inputs[i]->columns));
+    node->inputs.push_back(std::move(side.node));
   }
-  Built built;
-  for (const auto& column : r.columns) {
-    AddOutput(*node, column);
-    built.slots.push_back(column.id);
-  }
-  SetEstimate(*node, EstimateRows(r));
-  built.node = std::move(node);
-  return built;
+  for (const auto& column : r.columns) AddOutput(*node, column);
+  return Built{std::move(node), IdsOf(r.columns)};
 }
 
-StatusOr<Built> Builder::BuildWith(const Relation& r, const Wish& wish) {
-  ASSIGN_OR_RETURN(Built built, Build(*r.inputs[0], wish));
+StatusOr<Built> Builder::BuildWith(const Path& path, double demand) {
+  const Relation& r = *path.relation;
+  ASSIGN_OR_RETURN(Built built, BuildInput(path, demand));
   auto node = std::make_unique<PhysicalWith>();
   node->output = built.node->output;
   node->commons = r.commons;
-  const double rows = built.node->estimate.rows;
   node->inputs.push_back(std::move(built.node));
   for (size_t i = 1; i < r.inputs.size(); ++i) {
     const Relation& common = *r.inputs[i];
     made_commons_.push_back(r.commons[i - 1]);
-    ASSIGN_OR_RETURN(Built table, Build(common));
+    ASSIGN_OR_RETURN(Built table, BuildArranged(*path.inputs[i], 0, common.columns));
     made_commons_.pop_back();
-    std::vector<ColumnId> columns;
-    for (const auto& column : common.columns) columns.push_back(column.id);
-    ASSIGN_OR_RETURN(table, Arrange(std::move(table), columns, common.columns));
     node->inputs.push_back(std::move(table.node));
     ColumnSet outer;
     AddOuterReads(common, outer);
     node->reruns.push_back(!outer.empty());
   }
-  SetEstimate(*node, rows);
   built.node = std::move(node);
   return built;
 }
@@ -683,7 +464,6 @@ StatusOr<Built> Builder::BuildCommonScan(const Relation& r) {
     AddOutput(*node, column);
     built.slots.push_back(column.id);
   }
-  SetEstimate(*node, EstimateRows(r));
   built.node = std::move(node);
   return built;
 }
@@ -757,18 +537,11 @@ StatusOr<ExprPtr> Builder::TranslateSubquery(const ExprPtr& expr, const std::vec
   }
   scopes_.emplace_back();
   const uint32_t volatile_parts = volatile_parts_;
-  const RelationPtr query = Normalize(std::const_pointer_cast<Relation>(expr->query));
-  std::vector<ColumnId> columns;
-  for (const auto& column : query->columns) columns.push_back(column.id);
-  // Who holds the expression may know only its own row, as RETURNING does. EXISTS needs no columns.
-  if (expr->subquery_kind != Expr::SubqueryKind::kExists) Need(columns);
-  ColumnSet reads;
-  AddAllReads(*query, reads);
-  Need(reads);
-  ASSIGN_OR_RETURN(Built built, Build(*query));
-  if (expr->subquery_kind != Expr::SubqueryKind::kExists) {
-    ASSIGN_OR_RETURN(built, Arrange(std::move(built), columns, query->columns));
-  }
+  const PathPtr path = planner_.PlanSubquery(*expr, evaluations_);
+  const double runs = std::exchange(runs_, SubqueryReads(expr).empty() ? 1 : evaluations_);
+  const bool is_exists = expr->subquery_kind == Expr::SubqueryKind::kExists;
+  ASSIGN_OR_RETURN(Built built, is_exists ? BuildPath(*path, 1) : BuildArranged(*path, 0, expr->query->columns));
+  runs_ = runs;
   PhysicalSubplan subplan;
   subplan.root = std::move(built.node);
   subplan.repeatable = volatile_parts_ == volatile_parts;
@@ -791,6 +564,14 @@ StatusOr<std::vector<VariableBinding>> Builder::CloseScope(const std::vector<Col
     bindings.push_back(std::move(binding));
   }
   return bindings;
+}
+
+
+StatusOr<std::vector<SortKey>> Builder::TranslateKeys(std::vector<SortKey> keys, const std::vector<ColumnId>& slots) {
+  for (SortKey& key : keys) {
+    ASSIGN_OR_RETURN(key.expr, Translate(key.expr, slots));
+  }
+  return keys;
 }
 
 }  // namespace orrery::sql::optimizer

@@ -1,48 +1,38 @@
-// Builder: a normalized relation to physical nodes. One Builder makes one plan.
+// Builder turns the paths that the planner has chosen into physical nodes. One Builder makes one plan.
 #pragma once
 
+#include <cstdint>
 #include <map>
-#include <optional>
+#include <memory>
 #include <unordered_map>
 #include <vector>
 
 #include "orrery/base/stack_limit.h"
-#include "orrery/base/status_or.h"
-#include "orrery/sql/optimizer/lock_rows.h"
 #include "orrery/sql/optimizer/optimizer.h"
-#include "orrery/sql/optimizer/physical_plan.h"
-#include "sql/optimizer/columns.h"
+#include "sql/optimizer/search/planner.h"
 
 namespace orrery::sql::optimizer {
-
-struct Access;  // access.h
-struct FirstRowsWays;
 
 // A physical node and which column stands in each of its output slots.
 struct Built {
   PhysicalNodePtr node;
   std::vector<ColumnId> slots;
-  bool ordered = false;  // in the order that was asked for
-};
-
-// What the node above would like; a node that cannot, ignores it.
-struct Wish {
-  std::vector<SortKey> order;         // over columns of the node asked
-  std::optional<uint64_t> row_count;  // no more rows are needed, if they come in that order
-  bool may_need_more = false;         // after all
 };
 
 class Builder {
  public:
-  Builder(const OptimizerOptions& options, PhysicalPlan& plan) : options_(options), plan_(plan) {}
+  Builder(const OptimizerOptions& options, PhysicalPlan& plan)
+      : plan_(plan), context_(options, plan), planner_(context_), needed_(context_.needed()) {}
 
+  Planner& planner() { return planner_; }
   // Columns that somebody reads: scans give no others.
   void Need(const ColumnSet& columns) { needed_.insert(columns.begin(), columns.end()); }
   void Need(const std::vector<ColumnId>& columns) { needed_.insert(columns.begin(), columns.end()); }
 
-  StatusOr<Built> Build(const Relation& relation, const Wish& wish = {});
-  // The same, with the rows locked that its scans ask to lock. locks.cc
-  StatusOr<Built> BuildLock(const RelationPtr& input, LockPurpose purpose, const Wish& wish = {});
+  // Plans a prepared relation and builds its cheapest path.
+  StatusOr<Built> Build(const Relation& relation);
+  // The same, with the rows locked that its scans ask to lock.
+  StatusOr<Built> BuildLock(const RelationPtr& input, LockPurpose purpose);
   // `built` with its columns in exactly this order (a projection where they are not).
   StatusOr<Built> Arrange(Built built, const std::vector<ColumnId>& columns, const std::vector<RelationColumn>& types);
   // An expression over the slots of a row. Columns the row does not have are variables of the enclosing scope.
@@ -64,48 +54,61 @@ class Builder {
   };
   Varying VaryingSoFar() const { return {scopes_.empty() ? 0 : scopes_.back().variable_reads, volatile_parts_}; }
 
+  // `demand` is the number of rows that will probably be read; 0 if all. It sizes the first pages of scans.
+  StatusOr<Built> BuildPath(const Path& path, double demand);
+  StatusOr<Built> BuildStep(const Path& path, double demand);
+  StatusOr<Built> BuildRelation(const Path& path, double demand);
+  // The first input of a node that reads it in step with its own output.
+  StatusOr<Built> BuildInput(const Path& path, double demand);
+  // The path with exactly these columns.
+  StatusOr<Built> BuildArranged(const Path& path, double demand, const std::vector<RelationColumn>& columns);
+
   StatusOr<std::unique_ptr<PhysicalTableLeaf>> LeafOf(const Access& access);
-  StatusOr<Built> BuildScan(const Relation& scan, const std::vector<ExprPtr>& conjuncts, const Wish& wish);
-  // The scan by one access, with these of its columns.
-  StatusOr<Built> BuildAccess(const Relation& scan, const Access& access, const ColumnSet& columns, const Wish& wish);
+  StatusOr<Built> BuildAccess(const Relation& scan, const Access& access, const ColumnSet& columns, double demand);
   // Finds the rows' keys by one index after the other, then the rows. alternative_keys.cc
   StatusOr<Built> BuildAlternatives(const Relation& scan, const std::vector<ExprPtr>& conjuncts,
                                     const std::vector<Access>& accesses);
-  StatusOr<Built> BuildFirstRows(const Relation& scan, const FirstRowsWays& ways, const Wish& wish);
+  StatusOr<Built> BuildFirstRows(const Path& path);
   StatusOr<Built> BuildVirtualScan(const Relation& scan, const std::vector<ExprPtr>& conjuncts);
   StatusOr<Built> BuildValues(const Relation& r);
-  StatusOr<Built> BuildProjectSet(const Relation& r);
-  StatusOr<Built> BuildFilter(const Relation& r, const Wish& wish);
-  StatusOr<std::optional<Built>> TryHashedFilter(const Relation& input, const std::vector<ExprPtr>& conjuncts, const Wish& wish);
-  StatusOr<Built> BuildProject(const Relation& r, const Wish& wish);
-  StatusOr<Built> BuildJoin(const Relation& r, const Wish& wish);
-  StatusOr<Built> BuildLateralJoin(const Relation& r, const Wish& wish);
-  StatusOr<Built> BuildLeft(const Relation& join, const Wish& wish);
-  // The join by the key of the table that is its right side, without input; null if the key does not help.
-  StatusOr<std::unique_ptr<PhysicalLookupJoin>> LookupJoinOf(const Relation& r, const Built& left,
-                                                             const std::vector<ExprPtr>& conjuncts);
-  Built ByLookups(Built left, std::unique_ptr<PhysicalLookupJoin> node, double rows, const Relation& right);
-  StatusOr<Built> BuildAggregate(const Relation& r);
-  StatusOr<std::optional<Built>> TryExtremes(const Relation& r);  // extremes.cc
-  StatusOr<Built> BuildWindow(const Relation& r);
-  StatusOr<Built> BuildDistinct(const Relation& r);
-  StatusOr<Built> BuildSort(const Relation& r, const Wish& wish);
-  StatusOr<Built> BuildLimit(const Relation& r);
-  StatusOr<Built> BuildSetOperation(const Relation& r);
-  StatusOr<Built> BuildWith(const Relation& r, const Wish& wish);
   StatusOr<Built> BuildCommonScan(const Relation& r);
+  StatusOr<Built> BuildProjectSet(const Path& path, double demand);
+  StatusOr<Built> BuildFilter(const Path& path, double demand);
+  StatusOr<Built> BuildProject(const Path& path, double demand);
+  StatusOr<Built> BuildAggregate(const Path& path, double demand);
+  StatusOr<Built> BuildWindow(const Path& path, double demand);
+  StatusOr<Built> BuildDistinct(const Path& path, double demand);
+  StatusOr<Built> BuildSort(const Path& path, double demand);
+  StatusOr<Built> BuildLimit(const Path& path, double demand);
+  StatusOr<Built> BuildSetOperation(const Path& path, double demand);
+  StatusOr<Built> BuildWith(const Path& path, double demand);
   StatusOr<Built> BuildChange(const Relation& r);  // changes.cc
-  class LockedInput;
-  Status BuildAgain(const Relation& again, const std::vector<RelationColumn>& given, const std::vector<ColumnId>& seen,
-                    PhysicalLockRows& node);
+
+  // joins.cc
+  StatusOr<Built> BuildJoin(const Path& path, double demand);
+  StatusOr<Built> BuildLateralJoin(const Path& path, double demand);
+  StatusOr<Built> BuildLookupJoin(const Path& path, double demand);
+  // Without its input. It returns the `right` columns of the table.
+  StatusOr<std::unique_ptr<PhysicalLookupJoin>> LookupJoinOf(const Path& path, const Built& left,
+                                                             const std::vector<RelationColumn>& right);
+  std::vector<RelationColumn> NeededColumns(const Relation& r) const;
+
+  // locks.cc
+  StatusOr<Built> BuildLockRows(const Path& path, double demand);
+  Status BuildAgain(const RelationPtr& again, const std::vector<RelationColumn>& given,
+                    const std::vector<ColumnId>& seen, PhysicalLockRows& node);
+
+  StatusOr<std::vector<SortKey>> TranslateKeys(std::vector<SortKey> keys, const std::vector<ColumnId>& slots);
   StatusOr<ExprPtr> TranslateSubquery(const ExprPtr& expr, const std::vector<ColumnId>& slots);
   StatusOr<std::vector<VariableBinding>> CloseScope(const std::vector<ColumnId>& slots);
-  Built Filtered(Built input, ExprPtr condition);
 
   const StackLimit stack_;
-  const OptimizerOptions& options_;
   PhysicalPlan& plan_;
-  ColumnSet needed_;
+  PlanningContext context_;
+  Planner planner_;
+  ColumnSet& needed_;
+  double runs_ = 1;         // of the node being built
+  double evaluations_ = 1;  // of its expressions, in all runs
   std::vector<Scope> scopes_;
   uint32_t volatile_parts_ = 0;
   // Subqueries that read no outer columns, by whether only some of their rows are looked at: such a one runs once,
@@ -119,7 +122,9 @@ class Builder {
   std::vector<uint32_t> made_commons_;  // common tables whose own query is being built
 };
 
-// Sets `estimate` of a node from its inputs' and `rows`.
+// For nodes that the search does not choose: data changes, accesses by key and rearrangements.
 void SetEstimate(PhysicalNode& node, double rows);
+void SetEstimate(PhysicalNode& node, double rows, const Cost& cost);
+std::vector<ColumnId> IdsOf(const std::vector<RelationColumn>& columns);
 
 }  // namespace orrery::sql::optimizer

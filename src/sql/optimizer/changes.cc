@@ -10,11 +10,11 @@ namespace {
 
 void NeedAll(Builder& builder, const std::vector<ExprPtr>& exprs) {
   ColumnSet reads;
-  for (const auto& e : exprs) AddAllReads(e, reads);
+  for (const auto& e : exprs) AddReads(e, reads);
   builder.Need(reads);
 }
 
-const RelationColumn* ColumnOf(const Relation& r, ColumnId id) {
+const RelationColumn* FindColumnOf(const Relation& r, ColumnId id) {
   const auto it = std::find_if(r.columns.begin(), r.columns.end(), [&](const auto& c) { return c.id == id; });
   return it == r.columns.end() ? nullptr : &*it;
 }
@@ -24,11 +24,12 @@ StatusOr<Built> WithOldRowFirst(Builder& builder, Built built, const Relation& i
                                 const std::vector<ColumnId>& old_row) {
   std::vector<ColumnId> columns = old_row;
   for (const ColumnId id : built.slots) {
-    if (std::find(old_row.begin(), old_row.end(), id) == old_row.end()) columns.push_back(id);
+    if (std::find(old_row.begin(), old_row.end(), id) == old_row.end() && FindColumnOf(input, id))
+      columns.push_back(id);
   }
   std::vector<RelationColumn> types;
   for (const ColumnId id : columns) {
-    const RelationColumn* column = ColumnOf(input, id);
+    const RelationColumn* column = FindColumnOf(input, id);
     if (!column) return InternalError("optimizer: column " + std::to_string(id) + " of the target is missing");
     types.push_back(*column);
   }
@@ -50,11 +51,7 @@ StatusOr<RelationPtr> Prepare(Builder& builder, const RelationPtr& input) {
     return Status(Code::kResourceExhausted, "54001", "stack depth limit exceeded")
         .WithHint("Use fewer tables, windows and subqueries in one statement.");
   }
-  RelationPtr normalized = Normalize(input);
-  ColumnSet reads;
-  AddAllReads(*normalized, reads);
-  builder.Need(reads);
-  return normalized;
+  return builder.planner().Prepare(input, Outputs(*input));
 }
 
 StatusOr<PhysicalNodePtr> BuildInsert(Builder& builder, const BoundInsert& insert, const RelationPtr& input) {

@@ -7,26 +7,42 @@
 namespace orrery::sql::optimizer {
 namespace {
 
-void AddDefined(const Relation& r, ColumnSet& out) {
-  for (const auto& column : r.columns) out.insert(column.id);
-  for (const auto& input : r.inputs) AddDefined(*input, out);
+// Adds the relation's reads of columns that it does not define to `out`, and returns those that it defines.
+ColumnSet FindOuterReads(const Relation& relation, ColumnSet& out) {
+  ColumnSet defined;
+  const auto add = [&](const ColumnSet& reads) {
+    for (const ColumnId id : reads)
+      if (!defined.contains(id)) out.insert(id);
+  };
+  // A projection may pass an outer column on under the column's own id: what it gives is nothing that it may read. The
+  // right side of a lateral join reads the left one.
+  for (const auto& input : relation.inputs) {
+    ColumnSet below;
+    ColumnSet more = FindOuterReads(*input, below);
+    add(below);
+    if (more.size() > defined.size()) more.swap(defined);
+    defined.merge(more);
+  }
+  ColumnSet own;
+  VisitExprs(relation, [&](const ExprPtr& e) { AddReads(e, own); });
+  add(own);
+  if (relation.kind != Relation::Kind::kJoin)
+    for (const auto& column : relation.columns) defined.insert(column.id);
+  return defined;
 }
 
 }  // namespace
 
-void AddAllReads(const ExprPtr& expr, ColumnSet& out) {
-  if (!expr) return;
-  if (expr->kind == Expr::Kind::kColumn) out.insert(expr->column);
-  for (const auto& arg : expr->args) AddAllReads(arg, out);
-  if (expr->query) {
-    AddAllReads(*expr->query, out);
-    if (expr->subquery_kind == Expr::SubqueryKind::kExists) return;         // only whether there are rows
-    for (const auto& column : expr->query->columns) out.insert(column.id);  // its result
-  }
+ColumnSet SubqueryReads(const ExprPtr& expr) {
+  ColumnSet out;
+  if (!expr) return out;
+  if (expr->query) AddOuterReads(*expr->query, out);
+  for (const auto& arg : expr->args) out.merge(SubqueryReads(arg));
+  return out;
 }
 
 void AddAllReads(const Relation& relation, ColumnSet& out) {
-  VisitExprs(relation, [&](const ExprPtr& e) { AddAllReads(e, out); });
+  VisitExprs(relation, [&](const ExprPtr& e) { AddReads(e, out); });
   for (const ColumnId id : relation.on) out.insert(id);
   for (const auto& input : relation.inputs) {
     AddAllReads(*input, out);
@@ -38,23 +54,7 @@ void AddAllReads(const Relation& relation, ColumnSet& out) {
   }
 }
 
-void AddOuterReads(const Relation& relation, ColumnSet& out) {
-  ColumnSet defined;
-  const auto add = [&](const ColumnSet& reads) {
-    std::set_difference(reads.begin(), reads.end(), defined.begin(), defined.end(), std::inserter(out, out.end()));
-  };
-  // A projection may pass an outer column on under the column's own id: what it gives is nothing that it may read. The
-  // right side of a lateral join reads the left one.
-  for (const auto& input : relation.inputs) {
-    ColumnSet below;
-    AddOuterReads(*input, below);
-    add(below);
-    AddDefined(*input, defined);
-  }
-  ColumnSet own;
-  VisitExprs(relation, [&](const ExprPtr& e) { AddReads(e, own); });
-  add(own);
-}
+void AddOuterReads(const Relation& relation, ColumnSet& out) { FindOuterReads(relation, out); }
 
 void AddReads(const ExprPtr& expr, ColumnSet& out) {
   if (!expr) return;

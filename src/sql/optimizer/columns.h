@@ -16,10 +16,11 @@ void AddReads(const ExprPtr& expr, ColumnSet& out);
 // Adds what the relation reads of columns it does not define.
 void AddOuterReads(const Relation& relation, ColumnSet& out);
 ColumnSet Reads(const ExprPtr& expr);
+// The outer columns that the expression's subqueries read, which Substitute does not reach.
+ColumnSet SubqueryReads(const ExprPtr& expr);
 ColumnSet Outputs(const Relation& relation);
-// Every column read anywhere below, whoever defines it: what has to be produced.
+// Every column read anywhere below: what has to be produced. Subqueries add their own when they are planned.
 void AddAllReads(const Relation& relation, ColumnSet& out);
-void AddAllReads(const ExprPtr& expr, ColumnSet& out);
 
 // Whether the expression is worth the same however often it is evaluated for the same columns. A subquery that reads no
 // column of outer queries is run once, whatever it does.

@@ -47,14 +47,16 @@ bool WouldOutgrow(const Expr& expr, const Substitution& with) {
   return ReadsComputedColumn(expr, with) && ExpressionSize::Of(expr).IsLarge();
 }
 
-std::optional<std::vector<SortKey>> OrderBelow(const Relation& project, std::vector<SortKey> order) {
+std::vector<SortKey> OrderBelow(const Relation& project, std::vector<SortKey> order) {
   if (order.empty()) return order;
   Substitution with;
   for (size_t i = 0; i < project.columns.size(); ++i) with[project.columns[i].id] = project.exprs[i];
-  for (SortKey& key : order) {
-    if (WouldOutgrow(*key.expr, with)) return std::nullopt;
-    key.expr = Substitute(key.expr, with);
+  size_t kept = 0;
+  for (; kept < order.size() && !WouldOutgrow(*order[kept].expr, with); ++kept) {
+    order[kept].expr = Substitute(order[kept].expr, with);
+    if (!CanSubstitute(order[kept].expr)) break;
   }
+  order.resize(kept);
   return order;
 }
 

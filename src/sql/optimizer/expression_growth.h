@@ -24,7 +24,7 @@ struct ExpressionSize {
 // Whether the expression is large already and Substitute would make it larger.
 bool WouldOutgrow(const Expr& expr, const Substitution& with);
 
-// An order of the projection's rows as one of its input; nothing if a key would grow too large.
-std::optional<std::vector<SortKey>> OrderBelow(const Relation& project, std::vector<SortKey> order);
+// An order of the projection's rows as one of its input, up to the first key that is volatile or would grow too large.
+std::vector<SortKey> OrderBelow(const Relation& project, std::vector<SortKey> order);
 
 }  // namespace orrery::sql::optimizer

@@ -7,6 +7,11 @@
 namespace orrery::sql::optimizer {
 namespace {
 
+bool ReadsColumns(const Expr& e) {
+  return e.kind == Expr::Kind::kColumn ||
+         std::ranges::any_of(e.args, [](const ExprPtr& arg) { return arg && ReadsColumns(*arg); });
+}
+
 bool IsStoredColumn(const Relation& r, ColumnId id) {
   const auto column = std::ranges::find(r.columns, id, &RelationColumn::id);
   if (column == r.columns.end()) return false;
@@ -29,6 +34,7 @@ bool IsLeakproof(const Expr& expr) {
     return expr.op != nullptr &&
            std::find(std::begin(kComparisons), std::end(kComparisons), expr.op->name) != std::end(kComparisons);
   };
+  if (!ReadsColumns(expr) && VolatilityOf(expr) != Volatility::kVolatile) return true;  // it sees no row
   switch (expr.kind) {
     case Expr::Kind::kConstant:
     case Expr::Kind::kParameter:
@@ -53,8 +59,9 @@ bool IsLeakproof(const Expr& expr) {
 }
 
 bool IsLeakproofIn(const Relation& relation, const ExprPtr& expr) {
-  return IsLeakproof(*expr) &&
-         std::ranges::all_of(Reads(expr), [&](ColumnId id) { return IsStoredColumn(relation, id); });
+  const ColumnSet own = Outputs(relation);
+  const auto is_plain = [&](ColumnId id) { return !own.contains(id) || IsStoredColumn(relation, id); };
+  return IsLeakproof(*expr) && std::ranges::all_of(Reads(expr), is_plain);
 }
 
 }  // namespace orrery::sql::optimizer

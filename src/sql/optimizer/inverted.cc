@@ -92,7 +92,7 @@ std::optional<KeyMatch> MatchInverted(const Relation& scan, const std::vector<Ex
     key->function = function;
     key->name = question->op;
     key->args = {question->value};
-    found = KeyMatch{.index = index, .rest = conjuncts, .fixed_parts = 1};
+    found = KeyMatch{.index = index, .rest = conjuncts, .bounding = {conjunct}, .fixed_parts = 1};
     found->bounds.equal = {std::move(key)};
   }
   return found;

@@ -11,6 +11,7 @@
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/system_types.h"
 #include "sql/optimizer/columns.h"
+#include "sql/optimizer/relations.h"
 
 namespace orrery::sql::optimizer {
 namespace {
@@ -113,9 +114,11 @@ class PartMatcher {
   // Takes the conjunct into the bounds. True if they say all that it does.
   bool AddRange(const ExprPtr& e, KeyBounds& bounds) const {
     if (e->kind == Expr::Kind::kIsNull && e->negated && IsPart(e->args[0])) return bounds.not_null = true;
-    if (e->kind == Expr::Kind::kFunction && e->op && e->op->name == "~~" && IsText(type_) && collation_ == 0 &&
-        IsPart(e->args[0]) && IsGiven(e->args[1]) && BeginsPlainly(*e->args[1]) && !bounds.like) {
-      bounds.like = e->args[1];
+    const auto prefix = IsText(type_) && collation_ == 0 ? AsPrefixTest(*e) : std::nullopt;
+    if (prefix && IsPart(prefix->subject) && IsGiven(prefix->value) &&
+        (!prefix->is_pattern || BeginsPlainly(*prefix->value))) {
+      bounds.like = prefix->value;
+      bounds.like_is_prefix = !prefix->is_pattern;
       return false;  // only the beginning counts
     }
     if (e->kind == Expr::Kind::kOr) {
@@ -123,9 +126,14 @@ class PartMatcher {
       return false;
     }
     const auto comparison = AsComparison(e);
-    if (!comparison || comparison->op == "=" || !OrderedAsKeys(comparison->value->type.oid, type_)) return false;
+    if (!comparison || comparison->op == "=") return false;
     const bool lower = comparison->op[0] == '>';
-    if (lower ? bounds.lower != nullptr : bounds.upper != nullptr) return false;
+    if (!OrderedAsKeys(comparison->value->type.oid, type_)) {
+      if (!IsDateOrTimestamp(type_) || !IsDateOrTimestamp(BaseTypeOf(comparison->value->type.oid))) return false;
+      (lower ? bounds.lower : bounds.upper) = comparison->value;
+      (lower ? bounds.lower_by : bounds.upper_by) = {e->function, comparison->value == e->args[0]};
+      return false;
+    }
     (lower ? bounds.lower : bounds.upper) = comparison->value;
     (lower ? bounds.lower_inclusive : bounds.upper_inclusive) = comparison->op.size() == 2;
     return true;
@@ -217,7 +225,42 @@ ExprPtr ColumnExpr(const Relation& scan, uint32_t ordinal) {
   return MakeColumn(column.id, column.type, column.name);
 }
 
-enum class Conditions : uint8_t { kAll, kSingleValues };
+// One side of a range.
+struct BoundFields {
+  ExprPtr& value;
+  std::vector<ExprPtr>& more;
+  KeyBounds::Comparison& by;
+  bool& inclusive;
+};
+
+// Of two bounds on one side, the tighter one is chosen at run time if they are comparable. Returns whether there is one.
+bool Tighten(const BoundFields& from, const BoundFields& into, Expr::Kind choice) {
+  if (!from.value) return true;
+  if (!into.value) {
+    into.value = from.value, into.more = from.more, into.by = from.by, into.inclusive = from.inclusive;
+    return true;
+  }
+  if (from.value->type.oid == into.value->type.oid && !from.by.function) {
+    std::vector<ExprPtr> values = into.value->kind == choice ? into.value->args : std::vector{into.value};
+    values.push_back(from.value);
+    into.value = MakeExpr(choice, {from.value->type.oid}, std::move(values));
+    into.more.clear();
+    into.inclusive = true;
+  }
+  return false;
+}
+
+// Narrows `into`. False if the result may admit rows that one of the two excluded.
+bool Intersect(KeyBounds& from, KeyBounds& into) {
+  into.not_null |= from.not_null;
+  if (from.like && !into.like) into.like = from.like, into.like_is_prefix = from.like_is_prefix;
+  const auto lower = [](KeyBounds& b) { return BoundFields{b.lower, b.lower_more, b.lower_by, b.lower_inclusive}; };
+  const auto upper = [](KeyBounds& b) { return BoundFields{b.upper, b.upper_more, b.upper_by, b.upper_inclusive}; };
+  const bool is_exact = Tighten(lower(from), lower(into), Expr::Kind::kGreatest);
+  return Tighten(upper(from), upper(into), Expr::Kind::kLeast) && is_exact;
+}
+
+enum class Conditions : uint8_t { kAll, kSingleValues, kAfterFirst };
 
 class IndexMatcher {
  public:
@@ -231,16 +274,17 @@ class IndexMatcher {
         used_(conjuncts.size(), false) {}
 
   KeyMatch Run() {
-    KeyMatch match{.index = number_};
-    for (size_t i = 0; i < index_.parts.size(); ++i) {
+    KeyMatch match{.index = number_, .skips_first = conditions_ == Conditions::kAfterFirst};
+    for (size_t i = match.skips_first ? 1 : 0; i < index_.parts.size(); ++i) {
       const ExprPtr part = PartExpr(scan_, number_, i);
       if (!part) break;
       const PartMatcher matcher(part, index_.parts[i].type, columns_);
       if (FindValues(matcher)) continue;
-      if (conditions_ == Conditions::kAll) FindRange(i, matcher, match.bounds);
+      if (conditions_ != Conditions::kSingleValues) FindRange(i, matcher, match.bounds);
       break;
     }
-    match.fixed_parts = steps_.size();
+    match.fixed_parts = steps_.size() + match.skips_first;
+    match.bounding = std::move(bounding_);
     Assemble(match);
     for (size_t i = 0; i < conjuncts_.size(); ++i) {
       if (!used_[i] && !IsOfPredicate(conjuncts_[i])) match.rest.push_back(conjuncts_[i]);
@@ -257,11 +301,18 @@ class IndexMatcher {
   };
 
   void FindRange(size_t part, const PartMatcher& matcher, KeyBounds& bounds) {
+    std::vector<size_t> answered;
+    bool is_exact = true;
     for (size_t i = 0; i < conjuncts_.size(); ++i) {
-      if (!used_[i] && !AddRowBound(part, matcher, conjuncts_[i], bounds)) {
-        used_[i] = matcher.AddRange(conjuncts_[i], bounds);
-      }
+      if (used_[i]) continue;
+      KeyBounds own;
+      if (!AddRowBound(part, matcher, conjuncts_[i], own) && matcher.AddRange(conjuncts_[i], own))
+        answered.push_back(i);
+      if (!own.has_range()) continue;
+      bounding_.push_back(conjuncts_[i]);
+      is_exact &= Intersect(own, bounds);
     }
+    for (const size_t i : answered) used_[i] = is_exact;
   }
 
   // (a, b) > (1, 2) where a, b are parts, or the row's key behind them, that go the same way. What is NULL behind the
@@ -300,7 +351,7 @@ class IndexMatcher {
       if (used_[i]) continue;
       if (auto value = part.AsValue(conjuncts_[i])) return Take(i, {.values = {std::move(*value)}, .array = nullptr});
     }
-    if (conditions_ == Conditions::kSingleValues) return false;
+    if (conditions_ != Conditions::kAll) return false;
     const bool has_array = std::any_of(steps_.begin(), steps_.end(), [](const Step& s) { return s.array != nullptr; });
     for (size_t i = 0; i < conjuncts_.size() && !has_array; ++i) {
       if (used_[i]) continue;
@@ -315,6 +366,7 @@ class IndexMatcher {
   }
   bool Take(size_t conjunct, Step step) {
     used_[conjunct] = true;
+    bounding_.push_back(conjuncts_[conjunct]);
     steps_.push_back(std::move(step));
     return true;
   }
@@ -370,6 +422,7 @@ class IndexMatcher {
   const ColumnSet columns_;
   const std::vector<ExprPtr>& conjuncts_;
   std::vector<bool> used_;
+  std::vector<ExprPtr> bounding_;
   std::vector<Step> steps_;  // of the first parts
   size_t combinations_ = 1;
 };
@@ -378,8 +431,10 @@ class IndexMatcher {
 
 const ExprPtr& Plain(const ExprPtr& expr) {
   const auto is_same_key = [](const Expr& e) {
-    if (e.kind != Expr::Kind::kCast || !e.cast || e.cast->method != CastPath::Method::kRelabel) return false;
+    if (e.kind != Expr::Kind::kCast || !e.cast) return false;
     const Oid from = e.args[0]->type.oid;
+    if (IsIntegral(from) && IsIntegral(e.type.oid)) return IntegerWidth(from) <= IntegerWidth(e.type.oid);
+    if (e.cast->method != CastPath::Method::kRelabel) return false;
     if (e.type.oid == oid::kTid) return IntegerWidth(from) != 0;
     return IsText(e.type.oid) && IsText(from) && e.type.typmod < 0 && CollationOfType(e.type.oid) != kUnclearCollation;
   };
@@ -425,13 +480,13 @@ KeyMatch MatchValues(const Relation& scan, const std::vector<ExprPtr>& conjuncts
 }
 
 std::optional<KeyMatch> MatchAlternatives(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index) {
-  constexpr size_t kAlternativesMax = 200;
+  constexpr size_t kAlternativesMax = 10'000;
   if (scan.table->virtual_table) return std::nullopt;
   for (size_t i = 0; i < conjuncts.size(); ++i) {
     const Expr& e = *conjuncts[i];
     if (e.kind != Expr::Kind::kOr || e.args.size() > kAlternativesMax || HasSubquery(e)) continue;
     KeyMatch match{.index = index, .rest = conjuncts, .fixed_parts = SIZE_MAX};
-    std::vector<std::vector<ExprPtr>> keys;
+    std::vector<std::vector<ExprPtr>> keys, answered;
     for (const ExprPtr& alternative : e.args) {
       std::vector<ExprPtr> all;
       SplitConjuncts(alternative, all);
@@ -439,10 +494,14 @@ std::optional<KeyMatch> MatchAlternatives(const Relation& scan, const std::vecto
       all.insert(all.end(), conjuncts.begin() + ptrdiff_t(i) + 1, conjuncts.end());
       const KeyMatch one = MatchValues(scan, all, index);
       keys.push_back(one.full_key ? one.keys[0] : one.bounds.equal);
+      answered.push_back(one.bounding);
       match.fixed_parts = std::min(match.fixed_parts, keys.back().size());
       if (match.fixed_parts == 0) break;
     }
     if (match.fixed_parts == 0) continue;
+    std::vector<ExprPtr> arms;
+    for (auto& arm : answered) arms.push_back(MakeAnd({arm.begin(), arm.begin() + ptrdiff_t(match.fixed_parts)}));
+    match.bounding = {MakeExpr(Expr::Kind::kOr, {oid::kBool}, std::move(arms))};
     bool has_null = false;
     for (auto& key : keys) {
       key.resize(match.fixed_parts);
@@ -456,12 +515,28 @@ std::optional<KeyMatch> MatchAlternatives(const Relation& scan, const std::vecto
   return std::nullopt;
 }
 
-double MatchedRows(const KeyMatch& match, double table_rows) {
-  if (match.full_key) return match.array ? 10 : double(match.keys.size());  // PostgreSQL's guess for an unknown array
-  double rows = table_rows * std::pow(0.05, double(match.fixed_parts));
-  rows *= double(std::max<size_t>(1, match.begins.size())) * (match.array ? 10 : 1);
-  if (match.bounds.has_range()) rows *= 0.2;
-  return std::min(rows, table_rows) * std::pow(0.3, double(match.rest.size()));
+std::optional<KeyMatch> MatchSkipping(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index) {
+  if (scan.table->indexes[index].parts.size() < 2 || conjuncts.empty()) return std::nullopt;
+  KeyMatch match = IndexMatcher(scan, conjuncts, index, Conditions::kAfterFirst).Run();
+  return match.bounding.empty() ? std::nullopt : std::optional(std::move(match));
+}
+
+std::optional<PrefixTest> AsPrefixTest(const Expr& e) {
+  if (e.kind != Expr::Kind::kFunction || e.args.size() != 2 || !IsText(e.args[0]->type.oid) || LacksCollation(e))
+    return std::nullopt;
+  if (IsOperator(e, "~~")) return PrefixTest{e.args[0], e.args[1], true};
+  if (e.function->name == "starts_with" && e.function->oid < kFirstUserDescriptorId)
+    return PrefixTest{e.args[0], e.args[1]};
+  if (!IsOperator(e, "~") || !IsConstant(*e.args[1]) || e.args[1]->value.is_null()) return std::nullopt;
+  const std::string_view pattern = e.args[1]->value.as_bytes();
+  if (!pattern.starts_with('^') || pattern.find('|') != std::string_view::npos) return std::nullopt;
+  size_t end = std::min(pattern.size(), pattern.find_first_of("\\^$.[]()*+?{}", 1));
+  // A quantifier, which may follow a comment in parentheses, makes the last character optional.
+  if (end < pattern.size() && std::string_view("*?{(").find(pattern[end]) != std::string_view::npos) {
+    while (end > 1 && (uint8_t(pattern[--end]) & 0xC0) == 0x80) {}
+  }
+  if (end == 1) return std::nullopt;
+  return PrefixTest{e.args[0], MakeConstant({oid::kText, -1}, Datum::Bytes(pattern.substr(1, end - 1)))};
 }
 
 bool IsUsable(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index) {
@@ -470,18 +545,6 @@ bool IsUsable(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint3
   if (descriptor.state != IndexState::kPublic || IsInverted(descriptor)) return false;
   const ExprPtr predicate = PredicateOf(scan, index);
   return !predicate || Implies(conjuncts, predicate);
-}
-
-KeyMatch BestMatch(const Relation& scan, const std::vector<ExprPtr>& conjuncts) {
-  KeyMatch best = MatchKey(scan, conjuncts);
-  if (scan.table->virtual_table) return best;
-  const auto rank = [](const KeyMatch& m) { return m.is_one_row() ? 1000 : m.full_key ? 500 : int(m.fixed_parts); };
-  for (uint32_t i = 1; i < scan.table->indexes.size() && !best.is_one_row(); ++i) {
-    if (!IsUsable(scan, conjuncts, i)) continue;
-    KeyMatch match = MatchKey(scan, conjuncts, i);
-    if (rank(match) > rank(best)) best = std::move(match);
-  }
-  return best;
 }
 
 }  // namespace orrery::sql::optimizer

@@ -19,6 +19,8 @@ struct KeyMatch {
   ExprPtr array;
   KeyBounds bounds;
   std::vector<ExprPtr> rest;                // conjuncts that the key does not answer
+  std::vector<ExprPtr> bounding;            // conjuncts that narrow the scan; inexact ones are in `rest` too
+  bool skips_first = false;                 // as in PhysicalScan; counts as a fixed part
   size_t fixed_parts = 0;                   // that have one value, or some
   bool is_one_span() const { return begins.empty() && !array; }
   // Whether no more than one row is found.
@@ -36,15 +38,20 @@ KeyMatch MatchValues(const Relation& scan, const std::vector<ExprPtr>& conjuncts
 // `rest`. None if there is no such conjunct.
 std::optional<KeyMatch> MatchAlternatives(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index);
 
-// How many rows of a table of so many pass the match and the rest, roughly: there are no statistics.
-double MatchedRows(const KeyMatch& match, double table_rows);
+// By single values and a range of the parts after the first. None if the conjuncts say nothing about the second.
+std::optional<KeyMatch> MatchSkipping(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index);
+
+// A condition under which `subject` starts with a known text: LIKE, starts_with() or an anchored regular expression.
+struct PrefixTest {
+  ExprPtr subject;
+  ExprPtr value;
+  bool is_pattern = false;  // `value` is a pattern of LIKE rather than the prefix itself
+};
+std::optional<PrefixTest> AsPrefixTest(const Expr& condition);
 
 // Whether queries may read the index of the scan's table under these conjuncts: it is made, and has all rows that pass,
 // each once. Inverted ones have a way of their own (inverted.h).
 bool IsUsable(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index);
-
-// The match that finds the fewest rows by equality with something, of all usable indexes.
-KeyMatch BestMatch(const Relation& scan, const std::vector<ExprPtr>& conjuncts);
 
 // What a part of an index is compared as: a column of the scan or an expression over them. Null: a column it has not.
 ExprPtr PartExpr(const Relation& scan, uint32_t index, size_t part);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "sql/optimizer/builder.h"
+#include "sql/optimizer/locks.h"
 
 namespace orrery::sql::optimizer {
 namespace {
@@ -55,12 +56,10 @@ Status CheckNullableSides(const Relation& join) {
   return OkStatus();
 }
 
-}  // namespace
-
 // Takes the input of a lock node apart.
-class Builder::LockedInput {
+class LockSplitter {
  public:
-  explicit LockedInput(const ColumnSet& needed) : needed_(needed) {}
+  explicit LockSplitter(const ColumnSet& needed) : needed_(needed) {}
 
   struct Part {
     RelationPtr relation;                 // as it was, but that `carried` come up to its top
@@ -150,21 +149,27 @@ class Builder::LockedInput {
   std::vector<RelationPtr> tables_;
 };
 
-StatusOr<Built> Builder::BuildLock(const RelationPtr& input, LockPurpose purpose, const Wish& wish) {
-  if (!HasLocked(*input)) return Build(*input, wish);
+}  // namespace
+
+StatusOr<std::shared_ptr<const LockedInput>> TakeLockedInput(const RelationPtr& input, LockPurpose purpose,
+                                                             ColumnSet& needed) {
+  if (!HasLocked(*input)) return std::shared_ptr<const LockedInput>();
+  LockSplitter splitter(needed);
+  ASSIGN_OR_RETURN(const LockSplitter::Part part, splitter.Take(input));
+  LockedInput taken{purpose, input, part.relation, part.again, splitter.tables(), splitter.Needed(*input)};
+  for (const RelationColumn& column : part.carried) needed.insert(column.id);
+  return std::make_shared<const LockedInput>(std::move(taken));
+}
+
+StatusOr<Built> Builder::BuildLockRows(const Path& path, double demand) {
+  const auto& [purpose, input, rows, again, tables, given] = *path.lock;
   plan_.read_only = false;
   if (purpose == LockPurpose::kHold) plan_.locks = std::max(plan_.locks, StrengthBelow(*input));
   ++volatile_parts_;
-  LockedInput taken(needed_);
-  ASSIGN_OR_RETURN(const LockedInput::Part part, taken.Take(input));
-  const std::vector<RelationColumn> given = taken.Needed(*input);
-  for (const RelationColumn& column : part.carried) needed_.insert(column.id);
-  Wish wished = wish;
-  wished.may_need_more = true;  // some may have changed, or be others'
   // Some of the first rows are likely to be others': a queue's consumers all begin at its head.
-  constexpr uint64_t kSkippedRows = 63;  // with the one that is wanted, as many as LockRows asks for first
-  if (wished.row_count && SkipsLocked(*input)) *wished.row_count += kSkippedRows;
-  ASSIGN_OR_RETURN(Built below, Build(*part.relation, wished));
+  constexpr double kSkippedRows = 63;  // with the one that is wanted, as many as LockRows asks for first
+  if (demand > 0 && SkipsLocked(*input)) demand += kSkippedRows;
+  ASSIGN_OR_RETURN(Built below, BuildPath(*path.inputs[0], demand));
   const auto slot_of = [&](ColumnId id) {
     return uint32_t(std::find(below.slots.begin(), below.slots.end(), id) - below.slots.begin());
   };
@@ -173,7 +178,7 @@ StatusOr<Built> Builder::BuildLock(const RelationPtr& input, LockPurpose purpose
   node->purpose = purpose;
   node->gives_target_once = purpose == LockPurpose::kWrite && MayRepeat(*input);
   std::vector<ColumnId> seen;  // what a row is made of again: newest versions first, then the row as it came
-  for (const RelationPtr& scan : taken.tables()) {
+  for (const RelationPtr& scan : tables) {
     PhysicalLockRows::Target& target = node->targets.emplace_back();
     target.table = scan->table;
     target.lock = scan->lock;
@@ -193,20 +198,17 @@ StatusOr<Built> Builder::BuildLock(const RelationPtr& input, LockPurpose purpose
     node->output.push_back({column.name, column.type});
     built.slots.push_back(column.id);
   }
-  RETURN_IF_ERROR(BuildAgain(*part.again, given, seen, *node));
-  built.ordered = below.ordered;
-  const double rows = below.node->estimate.rows;
+  RETURN_IF_ERROR(BuildAgain(again, given, seen, *node));
   node->inputs.push_back(std::move(below.node));
-  SetEstimate(*node, rows);
   built.node = std::move(node);
   return built;
 }
 
-Status Builder::BuildAgain(const Relation& again, const std::vector<RelationColumn>& given,
+Status Builder::BuildAgain(const RelationPtr& again, const std::vector<RelationColumn>& given,
                            const std::vector<ColumnId>& seen, PhysicalLockRows& node) {
   const size_t first_subplan = plan_.subplans.size();
   scopes_.emplace_back();
-  ASSIGN_OR_RETURN(Built built, Build(again));
+  ASSIGN_OR_RETURN(Built built, Build(*again));
   std::vector<ColumnId> columns;
   for (const RelationColumn& column : given) columns.push_back(column.id);
   ASSIGN_OR_RETURN(built, Arrange(std::move(built), columns, given));

@@ -18,7 +18,10 @@ Status PlanQuery(const BoundQuery& query, Builder& builder, PhysicalPlan& plan) 
   for (const auto& column : root->columns) columns.push_back(column.id);
   builder.Need(columns);
   plan.result = query.result;
-  ASSIGN_OR_RETURN(plan.root, optimizer::TryPointGet(builder, *root, plan));
+  optimizer::PlanningContext& context = builder.planner().context();
+  if (context.hints().empty() && context.Penalty(PlanMethod::kIndexScan) == 0) {
+    ASSIGN_OR_RETURN(plan.root, optimizer::TryPointGet(builder, *root, plan));
+  }
   plan.direct = plan.root != nullptr;
   if (plan.direct) return OkStatus();
   ASSIGN_OR_RETURN(Built built, builder.Build(*root));
@@ -94,9 +97,11 @@ StatusOr<PhysicalPlanPtr> Optimize(const BoundStatement& statement, const Optimi
   } else {
     return InternalError("optimizer: the statement has no plan");
   }
+  for (const optimizer::Hint& hint : builder.planner().context().hints())
+    if (!hint.is_used) plan->unused_hints.push_back(hint.text);
   if (!plan->direct) {
     optimizer::NoteWrittenLocks(*plan);
-    optimizer::DropUnreadColumns(*plan);
+    if (builder.planner().context().Penalty(PlanMethod::kIndexOnlyScan) == 0) optimizer::DropUnreadColumns(*plan);
   }
   RETURN_IF_ERROR(optimizer::VerifyPlan(*plan));
   return PhysicalPlanPtr(plan);

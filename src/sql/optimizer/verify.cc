@@ -446,6 +446,8 @@ Status Verifier::InnerNode(const PhysicalNode& node) {
     case PhysicalKind::kSort:
       RETURN_IF_ERROR(SameColumns(node));
       RETURN_IF_ERROR(Optional(node.As<PhysicalSort>().top, nothing_, oid::kInt8));
+      RETURN_IF_ERROR(Require(node.As<PhysicalSort>().presorted <= node.As<PhysicalSort>().keys.size(),
+                              "presorted keys are sort keys"));
       return SortKeys(node.As<PhysicalSort>().keys, row);
     case PhysicalKind::kLockRows: return LockRows(node.As<PhysicalLockRows>(), row);
     case PhysicalKind::kWith: return SameColumns(node);
@@ -463,7 +465,7 @@ Status Verifier::InnerNode(const PhysicalNode& node) {
           RETURN_IF_ERROR(
               RequireType(side->output[i].type.oid, node.output[i].type.oid, "set operation column", i + 1));
       }
-      return OkStatus();
+      return node.kind == PhysicalKind::kFirstRows ? OkStatus() : SortKeys(node.As<PhysicalSetOperation>().order, row);
     default: return OkStatus();
   }
 }
@@ -546,6 +548,7 @@ Status Verifier::Scan(const PhysicalScan& scan) {
   const size_t before = scan.columns_before();
   RETURN_IF_ERROR(Require(before <= index.parts.size(), "an array is for a part of the index"));
   RETURN_IF_ERROR(Optional(scan.array, nothing_, oid::kAnyarray));
+  RETURN_IF_ERROR(Require(scan.distinct_parts <= index.parts.size(), "skipped columns are parts of the index"));
   const KeyBounds& bounds = scan.bounds;
   RETURN_IF_ERROR(KeyValues(index, before, bounds.equal, nothing_));
   if (!bounds.has_range()) return OkStatus();
@@ -612,6 +615,7 @@ Status Verifier::HashJoin(const PhysicalHashJoin& join) {
     RETURN_IF_ERROR(Equality(join.equals[i], join.left_keys[i]->type.oid, join.right_keys[i]->type.oid));
   }
   RETURN_IF_ERROR(JoinColumns(join, *join.inputs[0], join.join, right));
+  RETURN_IF_ERROR(Require(!join.merges || join.equals.size() == 1, "a merge join has one key"));
   if (join.lookup) {
     RETURN_IF_ERROR(LookupJoin(*join.lookup, *join.inputs[0]));
     RETURN_IF_ERROR(Columns(join, RowOf(*join.lookup), "the first rows of a hash join have the columns of the others"));
@@ -665,6 +669,7 @@ Status Verifier::Aggregate(const PhysicalAggregate& aggregate) {
   const Row row = RowOf(*aggregate.inputs[0]);
   const size_t columns = aggregate.groups.size() + aggregate.aggregates.size() + !aggregate.grouping_sets.empty();
   RETURN_IF_ERROR(Require(aggregate.output.size() == columns, "an aggregation gives its groups and aggregates"));
+  RETURN_IF_ERROR(SortKeys(aggregate.presorted, row));
   for (const auto& set : aggregate.grouping_sets)
     for (const uint32_t group : set) RETURN_IF_ERROR(Require(group < aggregate.groups.size(), "no group", group));
   for (size_t i = 0; i < aggregate.groups.size(); ++i)
@@ -713,6 +718,7 @@ Status Verifier::Window(const PhysicalWindow& window) {
   RETURN_IF_ERROR(Require(window.output.size() == row.size() + window.calls.size(), "a window adds one column a call"));
   for (const ExprPtr& e : window.partition_by) RETURN_IF_ERROR(Expression(e, row));
   RETURN_IF_ERROR(SortKeys(window.order_by, row));
+  RETURN_IF_ERROR(SortKeys(window.presorted, row));
   for (const WindowCall& call : window.calls) {
     RETURN_IF_ERROR(WindowArguments(call, row));
     RETURN_IF_ERROR(Optional(call.filter, row, oid::kBool));

@@ -34,12 +34,21 @@ struct ColumnStatistics {
   }
 };
 
+// Statistics of an expression, or of a group of columns. The value of a group is the concatenation of its columns'.
+struct DerivedStatistics {
+  std::vector<uint32_t> columns;  // ascending ids; empty for an expression
+  std::string expression_sql;
+  ColumnStatistics values;
+  template <class V> void Visit(V& v) { v(1, columns); v(2, expression_sql); v(3, values); }
+};
+
 struct TableStatistics {
   double rows = 0;
   TimestampUs analyzed = 0;
   uint8_t by_itself = 0;     // 1: nobody had asked for it
   std::vector<ColumnStatistics> columns;  // by id; none of a type that no key can have
-  template <class V> void Visit(V& v) { v(1, rows); v(2, analyzed); v(3, by_itself); v(4, columns); }
+  std::vector<DerivedStatistics> derived;
+  template <class V> void Visit(V& v) { v(1, rows); v(2, analyzed); v(3, by_itself); v(4, columns); v(5, derived); }
 
   const ColumnStatistics* Find(uint32_t column) const {
     for (const ColumnStatistics& c : columns) {
@@ -78,8 +87,12 @@ class StatisticsBook {
   // Null: the table was never looked at. The first question about a table waits for KV; what cannot be had is not
   // known.
   virtual TableStatisticsPtr Find(const runtime::Context& context, DescriptorId table) = 0;
-  // Changes whenever Find may answer something new: plans made before are made anew.
+  // For the planner: the same, scaled by the rows that this node has inserted since. May have no columns.
+  virtual TableStatisticsPtr Estimate(const runtime::Context& context, DescriptorId table) = 0;
+  // Increases when a table gets new statistics or has doubled in size.
   virtual uint64_t version() const = 0;
+  // At least the version at which that last happened to this table. Plans made before are made again.
+  virtual uint64_t VersionOf(DescriptorId table) const = 0;
   // Of all tables that were looked at, by id. Never null.
   using Summaries = std::shared_ptr<const std::vector<TableSummary>>;
   virtual StatusOr<Summaries> List(const runtime::Context& context) = 0;
@@ -90,8 +103,13 @@ class StatisticsBook {
   virtual RowChanges ChangesOf(DescriptorId table) const = 0;
   // Since the statistics that this node knows.
   virtual uint64_t ChangesSinceAnalyze(DescriptorId table) const = 0;
-  // Tables of which this node has changed so many rows that somebody should look at them again.
-  virtual std::vector<DescriptorId> Outdated(const runtime::Context& context) = 0;
+  // The tables in which this node had changed at least `rows` rows plus this `part` of the row count by the time of the
+  // previous call. An automatic ANALYZE reads a snapshot of about that time.
+  struct Threshold {
+    uint64_t rows = 0;
+    double part = 0;
+  };
+  virtual std::vector<DescriptorId> Outdated(const runtime::Context& context, const Threshold& threshold) = 0;
 
   // Learns what other nodes have stored. For a task that calls it now and then.
   virtual Status Refresh(const runtime::Context& context) = 0;
@@ -108,13 +126,17 @@ class StatisticsCollector {
     Oid type = 0;
     size_t target = 100;  // how many common values and bounds are kept
     double distinct = 0;  // said by somebody who knows: how many values there are; −1 to 0: that part of the rows
+    std::string expression_sql = {};  // if it is not a column of the table
   };
+  // A table that is read in part is read in blocks of this many consecutive rows.
+  static constexpr uint64_t kBlockRows = 32;
   // `seed`: for the choice of the sample.
   StatisticsCollector(std::vector<Column> columns, uint64_t seed);
   ~StatisticsCollector();
   // One value a column. Nothing is kept of the row itself.
   void Add(std::span<const Datum> row);
-  TableStatistics Finish();
+  // `groups` are lists of ascending column ids. `table_rows` is given if only blocks of the table were added.
+  TableStatistics Finish(const std::vector<std::vector<uint32_t>>& groups = {}, double table_rows = 0);
 
  private:
   class Impl;

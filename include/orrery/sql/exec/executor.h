@@ -52,6 +52,7 @@ struct ExecEnv {
   MemoryAccount& memory;
   VirtualContext* virtual_context = nullptr;  // null: no virtual tables
   Duration lock_timeout{0};                   // how long to wait for any one lock; zero: no limit
+  const kv::Span* sampled_span = nullptr;     // if set, a sequential scan reads this span instead of its table
   ExternalRows external;
   ReadAhead read_ahead = ReadAhead::kOff;
   // If set, the rows of an INSERT without ON CONFLICT or RETURNING go here in place of `txn`, and are not yet written.

@@ -1,9 +1,11 @@
-// Optimize: BoundStatement → PhysicalPlan by rules and simple costs; Explain: a plan as text, close to
-// PostgreSQL's. Pure and thread-safe.
+// Optimize turns a BoundStatement into a PhysicalPlan (docs/design/planner.md). ExplainPlan shows a plan in the manner
+// of PostgreSQL. Both are pure and thread-safe.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,14 +13,20 @@
 #include "orrery/base/status_or.h"
 #include "orrery/base/time.h"
 #include "orrery/sql/optimizer/physical_plan.h"
+#include "orrery/sql/optimizer/planner_controls.h"
 #include "orrery/sql/optimizer/traffic.h"
 
 namespace orrery::sql {
 
 struct OptimizerOptions {
   const FunctionCatalog& functions;
-  // A table without statistics is taken to have this many rows.
-  double default_table_rows = 1000;
+  PlannerControls controls = {};
+  std::string_view text = {};  // of the statement, for its hints
+  // For a custom plan, the values of all parameters. See PhysicalPlan::assumptions.
+  std::span<const Datum> parameters = {};
+  const FormatContext* format = nullptr;  // lets estimates evaluate now() and the like
+  double remote_part = 0;                 // the fraction of KV requests that go to another node
+  std::function<Status()> check = {};     // called regularly; an error ends planning
 };
 
 // Precondition: the statement is a query or a data change (BoundQuery, BoundInsert, BoundUpdate,

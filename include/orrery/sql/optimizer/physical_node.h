@@ -33,7 +33,7 @@ struct OutputColumn {
   Type type;
 };
 
-// In units of PostgreSQL's cost model; for EXPLAIN and for choosing.
+// What the planner expected of a node, in the units of its cost model.
 struct Estimate {
   double startup_cost = 0;
   double total_cost = 0;
@@ -62,6 +62,13 @@ struct KeyBounds {
   // Of a row comparison, (a, b) > (1, 2): the values for the columns behind, which have the same direction.
   std::vector<ExprPtr> lower_more, upper_more;
   ExprPtr like;                // a pattern: strings that begin as those it matches do
+  // Set if the bound has another date or time type than the column. It is then inclusive and may admit extra rows.
+  struct Comparison {
+    const Function* function = nullptr;
+    bool value_first = false;
+  };
+  Comparison lower_by, upper_by;
+  bool like_is_prefix = false;  // `like` has no wildcards or escapes
   bool lower_inclusive = true;
   bool upper_inclusive = true;
   bool not_null = false;       // goes without saying where there is another bound

@@ -6,8 +6,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -37,9 +39,13 @@ struct PhysicalScan : PhysicalTableLeaf {
   KeyBounds bounds;
   bool is_one_span() const { return begins.empty() && !array; }
   // Columns of the key that have their values before `bounds`.
-  size_t columns_before() const { return (begins.empty() ? 0 : begins[0].size()) + (array ? 1 : 0); }
+  size_t columns_before() const { return (begins.empty() ? 0 : begins[0].size()) + (array ? 1 : 0) + skips_first; }
+  // Skip scan: the first column takes each value that the index has. There are no `begins` and no `array`.
+  bool skips_first = false;
+  // If not 0, only the first entry for each value of this many leading columns is read. There is no filter.
+  uint32_t distinct_parts = 0;
   bool reverse = false;
-  std::optional<uint64_t> row_hint;  // the plan needs no more rows than this (after the filter)
+  std::optional<uint64_t> row_hint;  // how many rows are probably needed, after the filter
 };
 // Rows by full keys of a unique index, in their order: each element of `keys` has one expression a key column.
 // Duplicates count once; NULLs find nothing.
@@ -80,6 +86,7 @@ struct PhysicalHashedFilter : PhysicalNode {
   std::vector<ExprPtr> keys;    // over the input row
   std::vector<ExprPtr> values;  // over nothing; pairwise of types that hash alike
   ExprPtr condition;            // over the input row: all of it
+  bool runs_often = false;      // the input is hashed on the first run
 };
 struct PhysicalProject : PhysicalNode {
   PhysicalProject() : PhysicalNode(PhysicalKind::kProject) {}
@@ -111,6 +118,8 @@ struct PhysicalHashJoin : PhysicalNode {
   std::vector<const Function*> equals;
   ExprPtr residual;                 // over left slots then right slots; null: none
   bool repeatable_right = false;    // run again, the right side gives the same rows
+  // Merge join: there is one key, by which both inputs ascend with NULLs last. Not for kRight and kFull.
+  bool merges = false;
   // The same join by key, without inputs: for the first left rows, as long as the right side seems large. Null: none.
   std::unique_ptr<PhysicalLookupJoin> lookup;
 };
@@ -135,14 +144,15 @@ struct PhysicalAggregateCall {
   ExprPtr filter;
   std::vector<SortKey> order_by;
 };
-// Output: groups, then aggregates. No groups: exactly one row, also for no input. kStreamAggregate: input
-// rows of a group are adjacent. No aggregates: DISTINCT. Grouping sets (positions in `groups`): each has rows of its
+// Output: groups, then aggregates. No groups: exactly one row, also for no input. kStreamAggregate: one
+// group, or presorted input. No aggregates: DISTINCT. Grouping sets (positions in `groups`): each has rows of its
 // own, in which the other groups are NULL, and a last column is the set's number, from 1.
 struct PhysicalAggregate : PhysicalNode {
   explicit PhysicalAggregate(PhysicalKind k) : PhysicalNode(k) {}
   std::vector<ExprPtr> groups;
   std::vector<std::vector<uint32_t>> grouping_sets;
   std::vector<PhysicalAggregateCall> aggregates;
+  std::vector<SortKey> presorted;  // groups by which the input is sorted; the output keeps this order
 };
 // Rows of a partition come together, in its order; output: the input's slots, then one a call.
 struct PhysicalWindow : PhysicalNode {
@@ -150,6 +160,9 @@ struct PhysicalWindow : PhysicalNode {
   std::vector<ExprPtr> partition_by;
   std::vector<SortKey> order_by;
   std::vector<WindowCall> calls;
+  std::vector<SortKey> presorted;  // leading partition keys by which the input is sorted
+  // If set, the input is fully sorted and no call looks further than this many rows beyond a row's peers.
+  std::optional<uint64_t> lookahead;
 };
 // DISTINCT ON over sorted input: the first row of each run of equal `on` slots.
 struct PhysicalDistinctOn : PhysicalNode {
@@ -160,12 +173,14 @@ struct PhysicalSort : PhysicalNode {
   PhysicalSort() : PhysicalNode(PhysicalKind::kSort) {}
   std::vector<SortKey> keys;
   ExprPtr top;  // only the first so many rows are needed (int8, no slots); null: all
+  size_t presorted = 0;  // incremental sort: the input is sorted by this many of the keys
 };
 // The first rows of an order. inputs[0] has all in that order, inputs[1] sorts what a condition finds: both give the
 // same.
 struct PhysicalFirstRows : PhysicalNode {
   PhysicalFirstRows() : PhysicalNode(PhysicalKind::kFirstRows) {}
   uint64_t rows = 0;  // no more are needed
+  uint64_t in_order_first = 0;  // if not 0, inputs[0] is tried first and may read this many rows
 };
 struct PhysicalLimit : PhysicalNode {
   PhysicalLimit() : PhysicalNode(PhysicalKind::kLimit) {}
@@ -179,6 +194,7 @@ struct PhysicalSetOperation : PhysicalNode {
   SetOperation operation = SetOperation::kUnion;
   bool all = false;
   bool of_keys = false;  // of rows that an index each has found
+  std::vector<SortKey> order;  // merge append: all inputs are in this order, which the output keeps
   bool IsAppend() const { return operation == SetOperation::kUnion && all; }
 };
 
@@ -219,6 +235,12 @@ struct PhysicalPlan {
   bool cacheable = true;
   // The root is one kPointGet, kPointInsert, kPointUpdate or kPointDelete and there are no subplans.
   bool direct = false;
+  // A probe classifies parameter values; values of different classes may deserve different plans.
+  using ParameterProbe = std::function<int(std::span<const Datum>)>;
+  std::vector<ParameterProbe> probes;
+  // A custom plan is correct only for parameters for which none of these returns 0.
+  std::vector<ParameterProbe> assumptions;
+  std::vector<std::string> unused_hints;
   // Whether rows go to the client. A query's may have no columns.
   bool returns_rows() const { return !result.empty() || command == "SELECT"; }
 };

@@ -77,6 +77,8 @@ struct SqlServices {
   // Writes a line of the log. May be empty.
   std::function<void(const LoggedStatement&)> log_statement = {};
   bool offers_tls = false;  // SHOW ssl
+  // For the planner's cost of network round trips. May be empty: there is one node.
+  std::function<size_t()> node_count = {};
 };
 
 struct SessionLimits {

@@ -21,7 +21,7 @@ StatusOr<RelationPtr> TableBinder::ScanOf(const TablePtr& table, const std::stri
   scan->kind = Relation::Kind::kScan;
   scan->table = table;
   if (context_.options().statistics && !table->virtual_table)
-    scan->statistics = context_.options().statistics->Find(context_.runtime_context(), table->id());
+    scan->statistics = context_.options().statistics->Estimate(context_.runtime_context(), table->id());
   scan->alias = alias;
   for (uint32_t i = 0; i < table->columns().size(); ++i) {
     const ColumnDescriptor& column = table->columns()[i];

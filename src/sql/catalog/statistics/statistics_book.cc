@@ -1,5 +1,6 @@
 // Statistics of tables: records in KV, and what this node knows of them.
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <optional>
 #include <utility>
@@ -17,9 +18,10 @@ namespace {
 using runtime::MutexLock;
 
 constexpr size_t kKnownMax = 10'000;
-// From so many changed rows on statistics are made anew: these, and this part of what the table had.
-constexpr double kChangedRowsLeast = 500;
-constexpr double kChangedPart = 0.1;
+// A table without statistics counts as at least this large, because other nodes may have written to it too.
+constexpr double kGrownRowsMin = 1000;
+// A column with more distinct values than this part of the rows gains values as the table grows.
+constexpr double kGrowingDistinctPart = 0.1;
 
 template <class Record>
 StatusOr<std::optional<Record>> ReadOne(const kv::Batch& batch, size_t i = 0) {
@@ -54,6 +56,30 @@ class Book final : public StatisticsBook {
     known_[table] = found;
     return found;
   }
+
+  TableStatisticsPtr Estimate(const runtime::Context& context, DescriptorId table) override {
+    TableStatisticsPtr known = Find(context, table);
+    double growth = 0;
+    {
+      const MutexLock lock(mutex_);
+      if (const auto it = changes_.find(table); it != changes_.end()) growth = it->second.growth();
+    }
+    const double rows = known ? known->rows : 0;
+    if (growth <= rows / 4) return known;
+    // What describes few rows says little about many.
+    if (rows < kGrownRowsMin && growth > rows)
+      return std::make_shared<TableStatistics>(TableStatistics{.rows = std::max(kGrownRowsMin, rows + growth)});
+    auto scaled = std::make_shared<TableStatistics>(*known);
+    scaled->rows += growth;
+    const auto scale = [&](ColumnStatistics& c) {
+      if (c.distinct > kGrowingDistinctPart * rows) c.distinct *= scaled->rows / rows;
+    };
+    for (ColumnStatistics& column : scaled->columns) scale(column);
+    for (DerivedStatistics& derived : scaled->derived) scale(derived.values);
+    return scaled;
+  }
+
+  uint64_t VersionOf(DescriptorId table) const override { return versions_[table.value() % versions_.size()]; }
 
   uint64_t version() const override { return version_.load(std::memory_order_relaxed); }
 
@@ -103,17 +129,21 @@ class Book final : public StatisticsBook {
     }));
     const MutexLock lock(mutex_);
     if (version == news_ + 1) news_ = version;  // Refresh would take later changes for known ones
-    Forget(table, before);
+    Forget(table, found.by_itself != 0 ? changes_[table].settled : before);
     return OkStatus();
   }
 
   void NoteChanges(DescriptorId table, const RowChanges& changes) override {
     if (changes.sum() == 0) return;
     const MutexLock lock(mutex_);
-    RowChanges& all = changes_[table].all;
+    Changes& counted = changes_[table];
+    RowChanges& all = counted.all;
     all.inserted += changes.inserted;
     all.updated += changes.updated;
     all.deleted += changes.deleted;
+    if (counted.growth() < counted.replanned_at) return;
+    counted.replanned_at = 2 * counted.growth();
+    versions_[table.value() % versions_.size()] = ++version_;
   }
 
   RowChanges ChangesOf(DescriptorId table) const override {
@@ -125,24 +155,25 @@ class Book final : public StatisticsBook {
   uint64_t ChangesSinceAnalyze(DescriptorId table) const override {
     const MutexLock lock(mutex_);
     const auto it = changes_.find(table);
-    return it == changes_.end() ? 0 : it->second.all.sum() - it->second.analyzed;
+    return it == changes_.end() ? 0 : it->second.all.sum() - it->second.analyzed.sum();
   }
 
-  std::vector<DescriptorId> Outdated(const runtime::Context& context) override {
+  std::vector<DescriptorId> Outdated(const runtime::Context& context, const Threshold& threshold) override {
     std::vector<std::pair<DescriptorId, uint64_t>> changed;
     {
       const MutexLock lock(mutex_);
-      for (const auto& [table, changes] : changes_) {
-        const uint64_t rows = changes.all.sum() - changes.analyzed;
-        if (double(rows) >= kChangedRowsLeast) changed.emplace_back(table, rows);
+      for (auto& [table, changes] : changes_) {
+        changes.settled = std::exchange(changes.recent, changes.all);
+        const uint64_t rows = changes.settled.sum() - std::min(changes.settled.sum(), changes.analyzed.sum());
+        if (rows >= threshold.rows) changed.emplace_back(table, rows);
       }
     }
+    std::sort(changed.begin(), changed.end());
     std::vector<DescriptorId> out;
     for (const auto& [table, rows] : changed) {
       const TableStatisticsPtr known = Find(context, table);
-      if (!known || double(rows) >= kChangedRowsLeast + kChangedPart * known->rows) out.push_back(table);
+      if (!known || double(rows) >= double(threshold.rows) + threshold.part * known->rows) out.push_back(table);
     }
-    std::sort(out.begin(), out.end());
     return out;
   }
 
@@ -158,6 +189,7 @@ class Book final : public StatisticsBook {
     if (unknown > record->tables.size()) {
       known_.clear();
       ++version_;
+      for (auto& version : versions_) version = version_.load();
       return OkStatus();
     }
     for (size_t i = record->tables.size() - size_t(unknown); i < record->tables.size(); ++i) {
@@ -171,18 +203,26 @@ class Book final : public StatisticsBook {
  private:
   struct Changes {
     RowChanges all;
-    uint64_t analyzed = 0;  // so many of them are in the statistics
+    RowChanges analyzed;  // those that the statistics include
+    RowChanges recent;    // at the last call of Outdated
+    RowChanges settled;   // at the call before
+    double replanned_at = 2 * kGrownRowsMin;  // the growth that next invalidates plans
+    double growth() const { return double(all.inserted - analyzed.inserted) - double(all.deleted - analyzed.deleted); }
   };
 
   // There are new statistics, which know of these changes.
   void Forget(DescriptorId table, const RowChanges& changes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     known_.erase(table);
-    ++version_;
-    if (const auto it = changes_.find(table); it != changes_.end()) it->second.analyzed = changes.sum();
+    versions_[table.value() % versions_.size()] = ++version_;
+    const auto it = changes_.find(table);
+    if (it == changes_.end()) return;
+    it->second.analyzed = changes;
+    it->second.replanned_at = Changes().replanned_at;
   }
 
   kv::Database& database_;
   std::atomic<uint64_t> version_{1};  // written under the mutex
+  std::array<std::atomic<uint64_t>, 1021> versions_{};  // likewise; tables may share an element
   mutable runtime::Mutex mutex_{"table_statistics"};
   absl::flat_hash_map<DescriptorId, TableStatisticsPtr> known_ ABSL_GUARDED_BY(mutex_);  // null: there are none
   absl::flat_hash_map<DescriptorId, Changes> changes_ ABSL_GUARDED_BY(mutex_);

@@ -40,10 +40,8 @@ struct Group {
 
 // Of how many values there are in the table, by how many of the sample came once (Haas and Stokes' estimator, which
 // PostgreSQL uses as well).
-double EstimateDistinct(const std::vector<Group>& groups, double sampled, double rows) {
+double EstimateDistinct(const std::vector<Group>& groups, double once, double sampled, double rows) {
   const double found = double(groups.size());
-  const double once =
-      double(std::count_if(groups.begin(), groups.end(), [](const Group& group) { return group.count == 1; }));
   if (sampled >= rows) return found;
   const double estimate = sampled * found / (sampled - once + once * sampled / rows);
   return std::clamp(estimate, found, rows);
@@ -86,7 +84,9 @@ class StatisticsCollector::Impl {
     order_[place] = number;
   }
 
-  TableStatistics Finish() {
+  TableStatistics Finish(const std::vector<std::vector<uint32_t>>& groups, double table_rows) {
+    has_blocks_ = table_rows > double(rows_);
+    if (has_blocks_) rows_ = uint64_t(table_rows);
     TableStatistics out;
     out.rows = double(rows_);
     // Of each sampled row: how many came before it.
@@ -95,13 +95,34 @@ class StatisticsCollector::Impl {
     std::sort(by_arrival.begin(), by_arrival.end(), [&](uint32_t a, uint32_t b) { return order_[a] < order_[b]; });
     std::vector<uint32_t> arrival(order_.size());
     for (uint32_t i = 0; i < by_arrival.size(); ++i) arrival[by_arrival[i]] = i;
-    for (size_t i = 0; i < columns_.size(); ++i) out.columns.push_back(Describe(columns_[i], values_[i], arrival));
+    for (size_t i = 0; i < columns_.size(); ++i) {
+      ColumnStatistics& described = columns_[i].expression_sql.empty()
+          ? out.columns.emplace_back()
+          : out.derived.emplace_back(DerivedStatistics{.expression_sql = columns_[i].expression_sql}).values;
+      described = Describe(columns_[i], values_[i], arrival);
+    }
+    for (const std::vector<uint32_t>& group : groups) AddGroup(group, arrival, out);
     std::sort(out.columns.begin(), out.columns.end(),
               [](const ColumnStatistics& a, const ColumnStatistics& b) { return a.column < b.column; });
     return out;
   }
 
  private:
+  void AddGroup(const std::vector<uint32_t>& group, const std::vector<uint32_t>& arrival, TableStatistics& out) const {
+    std::vector<Sampled> values(order_.size());
+    for (const uint32_t id : group) {
+      const auto column = std::ranges::find(columns_, id, &Column::id);
+      if (column == columns_.end()) return;
+      for (size_t row = 0; row < values.size(); ++row) {
+        const std::string& key = values_[size_t(column - columns_.begin())][row].key;
+        if (key.empty()) AppendKeyColumn(values[row].key, column->type, Datum());
+        values[row].key += key;
+      }
+    }
+    out.derived.push_back({.columns = group, .values = Describe({}, values, arrival)});
+    out.derived.back().values.bounds.clear();
+  }
+
   uint64_t Next() {  // splitmix64
     uint64_t z = (random_ += 0x9E3779B97F4A7C15);
     z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9;
@@ -149,7 +170,13 @@ class StatisticsCollector::Impl {
       }
     }
     const double not_null = double(rows_) * (1 - out.null_part);
-    out.distinct = EstimateDistinct(groups, double(sorted.size()), not_null);
+    double once = 0;
+    for (const Group& group : groups) {
+      // The rows of one block are one observation.
+      const uint64_t spread = order_[sorted[group.first + group.count - 1]] - order_[sorted[group.first]];
+      if (group.count == 1 || (has_blocks_ && spread < kBlockRows - 1)) once += double(group.count);
+    }
+    out.distinct = EstimateDistinct(groups, once, double(sorted.size()), not_null);
     if (column.distinct != 0)  // somebody knows better
       out.distinct = column.distinct > 0 ? column.distinct : -column.distinct * double(rows_);
     SetCommon(values, sorted, column.target, groups, out);
@@ -173,7 +200,9 @@ class StatisticsCollector::Impl {
     const bool are_all_seen = sample_max_ >= rows_ || out.distinct <= double(groups.size()) * 1.1;
     const bool is_list = groups.size() <= target && are_all_seen;
     const double average = double(sorted.size()) / std::max(out.distinct, double(groups.size()));
-    const double least = is_list ? 2 : std::max(2.0, kMoreThanAverage * average);
+    // In a sample, some of many equally frequent values are several deviations above the average by chance.
+    const double chance = all >= double(rows_) ? 0 : average + 4 * std::sqrt(average) + (has_blocks_ ? kBlockRows : 2);
+    const double least = is_list ? 2 : std::max({2.0, kMoreThanAverage * average, chance});
     std::vector<Group> common;
     for (const Group& group : groups) {
       if (double(group.count) >= least) common.push_back(group);
@@ -205,6 +234,7 @@ class StatisticsCollector::Impl {
   size_t sample_max_ = 0;
   uint64_t random_;
   uint64_t rows_ = 0;
+  bool has_blocks_ = false;
   std::vector<std::vector<Sampled>> values_;  // of each column, by place in the sample
   std::vector<uint64_t> order_;               // by place: the row's number
 };
@@ -213,6 +243,8 @@ StatisticsCollector::StatisticsCollector(std::vector<Column> columns, uint64_t s
     : impl_(std::make_unique<Impl>(std::move(columns), seed)) {}
 StatisticsCollector::~StatisticsCollector() = default;
 void StatisticsCollector::Add(std::span<const Datum> row) { impl_->Add(row); }
-TableStatistics StatisticsCollector::Finish() { return impl_->Finish(); }
+TableStatistics StatisticsCollector::Finish(const std::vector<std::vector<uint32_t>>& groups, double table_rows) {
+  return impl_->Finish(groups, table_rows);
+}
 
 }  // namespace orrery::sql

@@ -7,6 +7,7 @@
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/ordered_set.h"
 #include "sql/exec/operator.h"
+#include "sql/exec/operators/sorted_inputs.h"
 
 namespace orrery::sql {
 namespace {
@@ -411,6 +412,7 @@ class SetOperationOperator final : public RowOperator {
     filled_ = true;
     std::vector<int64_t> left, right;
     RETURN_IF_ERROR(Count(state, *left_, left));
+    if (left.empty() && node_.operation != SetOperation::kUnion) return OkStatus();
     RETURN_IF_ERROR(Count(state, *right_, right));
     RETURN_IF_ERROR(rows_.CheckRows());
     left.resize(rows_.size());
@@ -440,7 +442,8 @@ class SetOperationOperator final : public RowOperator {
 }  // namespace
 
 OperatorPtr MakeAggregate(const PhysicalAggregate& node, OperatorPtr input) {
-  return std::make_unique<AggregateOperator>(node, std::move(input));
+  return MakeSegmented(node.presorted, std::move(input),
+                       [&](OperatorPtr rows) { return std::make_unique<AggregateOperator>(node, std::move(rows)); });
 }
 OperatorPtr MakeSetOperation(const PhysicalSetOperation& node, OperatorPtr left, OperatorPtr right) {
   return std::make_unique<SetOperationOperator>(node, std::move(left), std::move(right));

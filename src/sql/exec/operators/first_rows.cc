@@ -30,9 +30,12 @@ class FirstRowsOperator final : public RowOperator {
  private:
   Status Choose(ExecState& state) {
     emitter_.Start();
-    ASSIGN_OR_RETURN(const bool few, Collect(state, *sorted_, kFewFound));
-    if (few) return OkStatus();
-    ASSIGN_OR_RETURN(const bool soon, Collect(state, *in_order_, kSoonRows));
+    if (node_.in_order_first == 0) {
+      ASSIGN_OR_RETURN(const bool few, Collect(state, *sorted_, kFewFound));
+      if (few) return OkStatus();
+    }
+    const uint64_t allowed = node_.in_order_first == 0 ? kSoonRows : node_.in_order_first;
+    ASSIGN_OR_RETURN(const bool soon, Collect(state, *in_order_, allowed));
     if (soon) return OkStatus();
     whole_ = true;
     RETURN_IF_ERROR(state.env.memory.Resize(row_bytes_, 0));

@@ -22,7 +22,7 @@ class HashedFilterOperator final : public RowOperator {
   }
 
   Status Open(ExecState& state) override {
-    const uint32_t plain_runs = narrowing_ ? kNarrowRuns : kPlainRuns;
+    const uint32_t plain_runs = narrowing_ ? kNarrowRuns : node_.runs_often ? 0 : kPlainRuns;
     if (mode_ == Mode::kPlain && ++runs_ > plain_runs) RETURN_IF_ERROR(Keep(state));
     if (mode_ != Mode::kKept) {
       if (narrowing_) RETURN_IF_ERROR(Narrow(state));
@@ -53,7 +53,7 @@ class HashedFilterOperator final : public RowOperator {
     do {
       RETURN_IF_ERROR(input_->Next(state, out));
       if (out.empty()) return OkStatus();
-      RETURN_IF_ERROR(FilterBatch(*node_.condition, state.expr, out));
+      RETURN_IF_ERROR(state.Filter(*node_.condition, out));
     } while (out.empty());
     return OkStatus();
   }

@@ -27,7 +27,12 @@ class IndexScanOperator final : public RowOperator {
   Status Open(ExecState& state) override {
     page_.reset();
     next_span_ = 0;
-    ASSIGN_OR_RETURN(spans_, SpansOf(node_, state));
+    spans_.clear();
+    if (node_.skips_first) {
+      unskipped_ = kv::Span{index().key_prefix, ordered::PrefixEnd(index().key_prefix)};
+    } else {
+      ASSIGN_OR_RETURN(spans_, SpansOf(node_, state, index().key_prefix));
+    }
     if (node_.reverse) std::reverse(spans_.begin(), spans_.end());
     uint64_t bytes = 0;
     for (const kv::Span& span : spans_) bytes += sizeof span + span.start.size() + span.end.size();
@@ -43,15 +48,50 @@ class IndexScanOperator final : public RowOperator {
   Status Next(ExecState& state, RowBatch& out) override {
     do {
       out.Reset(node_.ordinals.size());
+      while (!page_ && next_span_ >= spans_.size() && unskipped_) RETURN_IF_ERROR(Skip(state));
       if (!page_ && next_span_ >= spans_.size()) return OkStatus();
       RETURN_IF_ERROR(state.context->Check());
       RETURN_IF_ERROR(access_.fetches() ? FetchRows(state, out) : TakeEntries(state, RowsToTake(out), out));
-      if (access_.row_filter()) RETURN_IF_ERROR(FilterBatch(*access_.row_filter(), state.expr, out));
+      if (access_.row_filter()) RETURN_IF_ERROR(state.Filter(*access_.row_filter(), out));
     } while (out.empty());
     return OkStatus();
   }
 
  private:
+  const Table::Index& index() const { return node_.table->indexes[node_.index]; }
+  kv::Direction direction() const { return node_.reverse ? kv::Direction::kReverse : kv::Direction::kForward; }
+
+  // Removes from `span` the keys that share their first `parts` columns with the first of `rows`; returns that prefix.
+  StatusOr<std::string> StepOver(const KvBlock& rows, size_t parts, kv::Span& span) const {
+    KvBlock::Cursor first = rows.Begin();
+    if (!first.Next()) return DataLossError("malformed scan result");
+    std::string_view rest = first.key().substr(index().key_prefix.size());
+    for (size_t i = 0; i < parts; ++i)
+      RETURN_IF_ERROR(SkipKeyColumn(rest, index().parts[i].type, index().parts[i].direction));
+    std::string prefix(first.key().substr(0, first.key().size() - rest.size()));
+    (node_.reverse ? span.end : span.start) = node_.reverse ? prefix : ordered::PrefixEnd(prefix);
+    return prefix;
+  }
+
+  // Finds the next value of the first column, and the span to read for it.
+  Status Skip(ExecState& state) {
+    RETURN_IF_ERROR(state.context->Check());
+    kv::Batch batch;
+    batch.max_keys = 1;
+    batch.Scan(*unskipped_, direction());
+    RETURN_IF_ERROR(state.RunKv(batch, node_.table.get()));
+    const auto& found = std::get<kv::ScanResponse>(batch.responses[0]);
+    if (found.rows.count() == 0) {
+      unskipped_ = found.resume;
+      return OkStatus();
+    }
+    ASSIGN_OR_RETURN(const std::string prefix, StepOver(found.rows, 1, *unskipped_));
+    if (unskipped_->start >= unskipped_->end) unskipped_.reset();
+    next_span_ = 0;
+    ASSIGN_OR_RETURN(spans_, SpansOf(node_, state, prefix));
+    return OkStatus();
+  }
+
   // No filter may fail for a row that nobody would come to.
   size_t RowsToTake(const RowBatch& out) const {
     return filter_may_fail_ || !node_.filter ? out.rows_wanted() : RowBatch::kRowsMax;
@@ -75,6 +115,8 @@ class IndexScanOperator final : public RowOperator {
   Status TakeEntries(ExecState& state, size_t rows, RowBatch& out) {
     while (out.count() < rows) {
       if (!page_) {
+        if (!out.empty()) return OkStatus();  // these may be all the rows that are needed
+        RETURN_IF_ERROR(state.context->Check());
         if (!state.allowance.TakesPage()) next_span_ = spans_.size();
         if (next_span_ >= spans_.size()) return OkStatus();
         RETURN_IF_ERROR(ReadPage(state));
@@ -104,6 +146,7 @@ class IndexScanOperator final : public RowOperator {
         ASSIGN_OR_RETURN(const bool passes, IsTrue(*access_.entry_filter(), state.expr, row));
         if (!passes) {
           out.RemoveLast();
+          state.CountRemoved(1);
           continue;
         }
       }
@@ -124,18 +167,24 @@ class IndexScanOperator final : public RowOperator {
 
   Status ReadPage(ExecState& state) {
     const auto batch = std::make_shared<kv::Batch>();
-    batch->max_keys = page_entries_;
+    batch->max_keys = node_.distinct_parts > 0 ? 1 : page_entries_;
     batch->max_bytes = kEntryBytesMax;
     page_entries_ = std::min(page_entries_ * 4, kEntriesMax);
     const size_t end = std::min(spans_.size(), next_span_ + kSpansMax);
     for (size_t i = next_span_; i < end; ++i) {
-      batch->Scan(spans_[i], node_.reverse ? kv::Direction::kReverse : kv::Direction::kForward);
+      batch->Scan(spans_[i], direction());
     }
     RETURN_IF_ERROR(state.RunKv(*batch, node_.table.get()));
     for (const kv::Response& response : batch->responses) {
       const auto* const scan = std::get_if<kv::ScanResponse>(&response);
       if (scan == nullptr) return InternalError("a scan was answered by something else");
       state.allowance.Use(scan->rows.count());
+      if (scan->resume && node_.distinct_parts > 0 && scan->rows.count() > 0) {
+        kv::Span& span = spans_[next_span_];
+        RETURN_IF_ERROR(StepOver(scan->rows, node_.distinct_parts, span).status());
+        if (span.start >= span.end) ++next_span_;
+        break;
+      }
       if (scan->resume) {  // the page was full: it has nothing of the spans behind
         spans_[next_span_] = *scan->resume;
         break;
@@ -152,6 +201,7 @@ class IndexScanOperator final : public RowOperator {
   const PhysicalScan& node_;
   const IndexAccess& access_;
   const bool filter_may_fail_;
+  std::optional<kv::Span> unskipped_;  // of a skip scan: where further values of the first column may be
   std::vector<kv::Span> spans_;  // in the order of reading
   size_t next_span_ = 0;         // those before it are on the page, or used
   uint64_t span_bytes_ = 0;      // charged

@@ -54,7 +54,7 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
   void ForgetRight() override { forgets_right_ = true; }
 
   Status Next(ExecState& state, RowBatch& out) override {
-    if (!built_) RETURN_IF_ERROR(Build(state, UINT64_MAX, UINT64_MAX).status());
+    if (!built_ && !left_done_) RETURN_IF_ERROR(Start(state));
     out.Reset(core_.output_width());
     while (!out.full()) {
       if (probing_) {
@@ -97,6 +97,16 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
   }
 
  private:
+  // Without left rows the right side need not be read. Finding out is worthwhile if the first left row is cheap.
+  Status Start(ExecState& state) {
+    if (!keeps_unmatched_ && node_.inputs[0]->estimate.startup_cost < node_.inputs[1]->estimate.total_cost) {
+      RETURN_IF_ERROR(left_->Next(state, left_batch_));
+      left_done_ = left_batch_.empty();
+      if (left_done_) return OkStatus();
+    }
+    return Build(state, UINT64_MAX, UINT64_MAX).status();
+  }
+
   std::span<const Datum> RowAt(size_t i) const { return {cells_.data() + i * stride_, row_width_}; }
   const Datum& KeyAt(size_t i, size_t key) const { return cells_[i * stride_ + cell_of_key_[key]]; }
 

@@ -170,6 +170,7 @@ class LookupJoinOperator final : public RowOperator {
                                       : access_.entries().Read(entry.key, entry.value, right));
     if (node_.residual) {
       ASSIGN_OR_RETURN(const bool passes, IsTrue(*node_.residual, state.expr, pair_));
+      state.CountRemoved(passes ? 0 : 1);
       if (!passes) return true;
     }
     lookup.matched = true;

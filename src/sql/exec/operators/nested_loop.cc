@@ -105,6 +105,7 @@ class NestedLoopJoinOperator final : public RowOperator {
   Status OpenRight(ExecState& state) {
     opened_ = true;
     right_batch_.Reset(0);
+    if (core_.left_only() && !node_.condition) right_batch_.set_rows_wanted(1);
     right_next_ = 0;
     return right_->Open(state);
   }

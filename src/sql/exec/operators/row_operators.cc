@@ -16,7 +16,7 @@ class FilterOperator final : public RowOperator {
     do {
       RETURN_IF_ERROR(input_->Next(state, out));
       if (out.empty()) return OkStatus();
-      RETURN_IF_ERROR(FilterBatch(*node_.condition, state.expr, out));
+      RETURN_IF_ERROR(state.Filter(*node_.condition, out));
     } while (out.empty());
     return OkStatus();
   }

@@ -126,8 +126,8 @@ class ScanOperator final : public RowOperator {
     page_rows_ = kFirstPageRows;
     if (node_.row_hint && !node_.filter) page_rows_ = std::clamp<uint64_t>(*node_.row_hint, 1, RowBatch::kRowsMax);
     rest_.reset();
-    ASSIGN_OR_RETURN(std::vector<kv::Span> spans, SpansOf(node_, state));  // one, or none
-    if (!spans.empty()) rest_ = std::move(spans[0]);
+    ASSIGN_OR_RETURN(std::vector<kv::Span> spans, SpansOf(node_, state, node_.table->key_prefix()));  // one, or none
+    if (!spans.empty()) rest_ = state.env.sampled_span != nullptr ? *state.env.sampled_span : std::move(spans[0]);
     return OkStatus();
   }
 
@@ -196,7 +196,7 @@ class ScanOperator final : public RowOperator {
       RETURN_IF_ERROR(reader_.Read(cursor_->key(), cursor_->value(), out.AddRow()));
     }
     if (cursor_->malformed()) return AnnotateMalformed(*node_.table);
-    return node_.filter ? FilterBatch(*node_.filter, state.expr, out) : OkStatus();
+    return node_.filter ? state.Filter(*node_.filter, out) : OkStatus();
   }
 
   const PhysicalScan& node_;
@@ -281,7 +281,7 @@ class KeyLookupOperator final : public RowOperator {
         RETURN_IF_ERROR(access_.TakeRow(*fetched, i, out.AddRow()));
       }
     }
-    return node_.filter ? FilterBatch(*node_.filter, state.expr, out) : OkStatus();
+    return node_.filter ? state.Filter(*node_.filter, out) : OkStatus();
   }
 
   const PhysicalKeyLookup& node_;
@@ -294,7 +294,8 @@ class KeyLookupOperator final : public RowOperator {
 }  // namespace
 
 OperatorPtr MakeScan(const PhysicalScan& node, const IndexAccess& access) {
-  if (node.index == 0 && node.is_one_span()) return std::make_unique<ScanOperator>(node, access.entries());
+  if (node.index == 0 && node.is_one_span() && !node.skips_first && node.distinct_parts == 0)
+    return std::make_unique<ScanOperator>(node, access.entries());
   return MakeIndexScan(node, access);
 }
 OperatorPtr MakeKeyLookup(const PhysicalKeyLookup& node, const IndexAccess& access) {

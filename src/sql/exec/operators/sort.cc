@@ -4,6 +4,7 @@
 #include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/compare.h"
 #include "sql/exec/operator.h"
+#include "sql/exec/operators/sorted_inputs.h"
 
 namespace orrery::sql {
 namespace {
@@ -197,7 +198,8 @@ class SortOperator final : public RowOperator {
 }  // namespace
 
 OperatorPtr MakeSort(const PhysicalSort& node, OperatorPtr input) {
-  return std::make_unique<SortOperator>(node, std::move(input));
+  return MakeSegmented(std::span(node.keys).first(node.presorted), std::move(input),
+                       [&](OperatorPtr rows) { return std::make_unique<SortOperator>(node, std::move(rows)); });
 }
 
 }  // namespace orrery::sql

@@ -7,6 +7,7 @@
 #include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/compare.h"
 #include "sql/exec/operator.h"
+#include "sql/exec/operators/sorted_inputs.h"
 #include "sql/exec/operators/window_frames.h"
 
 namespace orrery::sql {
@@ -53,14 +54,14 @@ class WindowOperator final : public RowOperator {
     state.env.memory.Release(charged_bytes_);
     charged_bytes_ = 0;
     filled_ = false;
-    next_ = 0;
+    next_ = final_ = 0;
     return input_->Open(state);
   }
 
   Status Next(ExecState& state, RowBatch& out) override {
-    if (!filled_) RETURN_IF_ERROR(Fill(state));
+    while (!filled_ && next_ >= final_) RETURN_IF_ERROR(Fill(state));
     out.Reset(node_.output.size());
-    for (; next_ < entries_.size() && !out.full(); ++next_) {
+    for (; next_ < final_ && !out.full(); ++next_) {
       std::span<Datum> row = out.AddRow();
       std::copy(entries_[next_].row.begin(), entries_[next_].row.end(), row.begin());
     }
@@ -68,13 +69,42 @@ class WindowOperator final : public RowOperator {
   }
 
  private:
-  Status Fill(ExecState& state) {
+  Status ReadAll(ExecState& state) {
     filled_ = true;
     RETURN_IF_ERROR(DrainRows(state, *input_, [&](std::span<const Datum> row) { return Add(state, row); }));
-    std::sort(entries_.begin(), entries_.end(), [this](const Entry& a, const Entry& b) {
+    const auto less = [this](const Entry& a, const Entry& b) {
       const auto order = CompareWindowKeys(node_, a, b, 0, KeyCount());
       return order != 0 ? order < 0 : a.number < b.number;
-    });
+    };
+    if (!std::is_sorted(entries_.begin(), entries_.end(), less)) std::sort(entries_.begin(), entries_.end(), less);
+    final_ = entries_.size();
+    return OkStatus();
+  }
+
+  // Extends the rows fourfold, so that computing each prefix from its start adds little to the total work.
+  Status ReadMore(ExecState& state) {
+    constexpr size_t kFirstRows = 32;
+    const size_t wanted = std::max(kFirstRows, 4 * entries_.size());
+    RowBatch batch;
+    while (!filled_ && entries_.size() < wanted) {
+      batch.set_rows_wanted(wanted - entries_.size());
+      RETURN_IF_ERROR(input_->Next(state, batch));
+      filled_ = batch.empty();
+      for (size_t i = 0; i < batch.count(); ++i) RETURN_IF_ERROR(Add(state, batch.row(i)));
+    }
+    final_ = entries_.size();
+    if (filled_) return OkStatus();
+    const auto needs_peers = [](const WindowCall& call) { return call.kind != WindowFunction::kRowNumber; };
+    if (std::any_of(node_.calls.begin(), node_.calls.end(), needs_peers)) {
+      while (final_ > 0 && CompareWindowKeys(node_, entries_[final_ - 1], entries_.back(), 0, KeyCount()) == 0)
+        --final_;
+    }
+    final_ -= std::min<size_t>(final_, *node_.lookahead);
+    return OkStatus();
+  }
+
+  Status Fill(ExecState& state) {
+    RETURN_IF_ERROR(node_.lookahead ? ReadMore(state) : ReadAll(state));
     RETURN_IF_ERROR(CheckKeys());
     first_call_ = node_.output.size() - node_.calls.size();
     for (Range partition; partition.begin < entries_.size(); partition.begin = partition.end) {
@@ -292,13 +322,15 @@ class WindowOperator final : public RowOperator {
   uint64_t charged_bytes_ = 0;
   size_t first_call_ = 0;
   size_t next_ = 0;
+  size_t final_ = 0;  // more input cannot change the results of the rows before this one
   bool filled_ = false;
 };
 
 }  // namespace
 
 OperatorPtr MakeWindow(const PhysicalWindow& node, OperatorPtr input) {
-  return std::make_unique<WindowOperator>(node, std::move(input));
+  return MakeSegmented(node.presorted, std::move(input),
+                       [&](OperatorPtr rows) { return std::make_unique<WindowOperator>(node, std::move(rows)); });
 }
 
 }  // namespace orrery::sql

@@ -1,26 +1,36 @@
 #include "sql/optimizer/cost/selectivity.h"
 
 #include <algorithm>
-#include <cmath>
-#include <map>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
 
 #include "orrery/base/ordered_encoding.h"
-#include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/row_codec.h"
-#include "sql/optimizer/columns.h"
 #include "sql/optimizer/keys.h"
+#include "sql/optimizer/rewrite/parameters.h"
 
 namespace orrery::sql::optimizer {
 namespace {
 
-// Of what is computed, or too new, nobody has counted the values: PostgreSQL takes them for 200.
+// Guesses where statistics or values are unknown.
 constexpr double kPartOfValue = 0.005;
-constexpr double kPartOfRange = 0.15;  // beyond a value that is not known yet
+constexpr double kPartOfBound = 0.1;
+constexpr double kPartOfRange = 0.002;
+constexpr double kPartOfMatch = 0.01;  // patterns and containment
 constexpr double kPartOfOther = 0.3;
 constexpr double kElementsOfArray = 10;
+constexpr size_t kElementsEstimatedMax = 32;
 constexpr size_t kTextEndBytes = 2;  // of a text in a key
+
+Datum ValueOfKey(Oid type, std::string_view key) {
+  Datum value;
+  return ReadKeyColumn(key, type, ordered::Direction::kAscending, value).ok() ? value : Datum();
+}
 
 // The number that the bytes make behind what both bounds have in common: where a value lies between them.
 double Place(std::string_view bytes, size_t from) {
@@ -33,21 +43,21 @@ double Place(std::string_view bytes, size_t from) {
   return place;
 }
 
-double PartBetween(std::string_view low, std::string_view high, std::string_view value) {
+double PartBetween(Oid type, std::string_view low, std::string_view high, std::string_view value) {
+  // The encoding of integers is not linear.
+  const Datum numbers[] = {ValueOfKey(type, low), ValueOfKey(type, high), ValueOfKey(type, value)};
+  if (std::ranges::all_of(numbers, [](const Datum& d) { return d.kind() == Datum::Kind::kInt; })) {
+    const auto first = double(numbers[0].as_int());
+    return (double(numbers[2].as_int()) - first) / std::max(1.0, double(numbers[1].as_int()) - first);
+  }
   const size_t common = size_t(std::mismatch(low.begin(), low.end(), high.begin(), high.end()).first - low.begin());
   const double begin = Place(low, common);
   const double end = Place(high, common);
   return end > begin ? std::clamp((Place(value, common) - begin) / (end - begin), 0.0, 1.0) : 0.5;
 }
 
-struct KnownColumn {
-  const ColumnStatistics* statistics = nullptr;
-  Oid type = oid::kInvalid;
-  bool is_ordered = true;  // `<` compares as the keys' bytes do
-};
-
 // Which part of the rows has a value below this one, as a key's column.
-double PartBelow(const ColumnStatistics& c, std::string_view key) {
+double PartBelow(Oid type, const ColumnStatistics& c, std::string_view key) {
   double common = 0;
   double below = 0;
   for (size_t i = 0; i < c.common.size(); ++i) {
@@ -61,11 +71,8 @@ double PartBelow(const ColumnStatistics& c, std::string_view key) {
   if (next == c.bounds.end()) return below + rest;
   const double buckets = double(c.bounds.size() - 1);
   const double whole = double(next - c.bounds.begin() - 1);
-  return below + rest * (whole + PartBetween(*std::prev(next), *next, key)) / buckets;
+  return below + rest * (whole + PartBetween(type, *std::prev(next), *next, key)) / buckets;
 }
-
-// Which part has one value that is not among the common ones, or any.
-double PartOfAnyValue(const ColumnStatistics& c) { return (1 - c.null_part) / std::max(1.0, c.distinct); }
 
 double PartOfValue(const ColumnStatistics& c, std::string_view key) {
   double common = 0;
@@ -79,212 +86,278 @@ double PartOfValue(const ColumnStatistics& c, std::string_view key) {
   return part;
 }
 
-class Estimator {
- public:
-  Estimator(const Relation& scan, const TableStatistics& statistics) : scan_(scan), statistics_(statistics) {}
 
-  double All(const std::vector<ExprPtr>& conjuncts) {
-    double part = 1;
-    std::map<ColumnId, std::pair<double, double>> ranges;  // parts below the upper and the lower bound
-    for (const ExprPtr& e : conjuncts) {
-      if (const auto bound = AsBound(*e)) {
-        auto& [below_upper, below_lower] =
-            ranges.try_emplace(bound->column, std::pair(1 - bound->null_part, 0.0)).first->second;
-        if (bound->is_upper) below_upper = std::min(below_upper, bound->below);
-        if (!bound->is_upper) below_lower = std::max(below_lower, bound->below);
-      } else {
-        part *= One(*e);
-      }
-    }
-    for (const auto& [column, range] : ranges) part *= std::max(range.first - range.second, least_);
-    return std::clamp(part, least_, 1.0);
-  }
+double PartOfAnyValue(const ValueProfile& profile) { return (1 - profile.null_part) / profile.distinct; }
 
-  const KnownColumn* Find(const Expr& e) const {
-    const ExprPtr plain = Plain(std::shared_ptr<const Expr>(std::shared_ptr<const Expr>(), &e));
-    if (plain->kind != Expr::Kind::kColumn) return nullptr;
-    for (size_t i = 0; i < scan_.columns.size(); ++i) {
-      if (scan_.columns[i].id != plain->column) continue;
-      const ColumnDescriptor& column = scan_.table->columns()[scan_.ordinals[i]];
-      found_ = {statistics_.Find(column.id), BaseTypeOf(column.type), CollationOfType(column.type) == 0};
-      return found_.statistics ? &found_ : nullptr;
-    }
-    return nullptr;
-  }
+bool HasHistogram(const ValueProfile& profile) {
+  return profile.statistics != nullptr && CollationOfType(profile.type) == 0;
+}
 
- private:
-  struct Bound {
-    ColumnId column = 0;
-    bool is_upper = false;
-    double below = 0;
-    double null_part = 0;
+// The fraction of the sampled values that match a pattern of LIKE or ILIKE.
+double PartOfSample(const ValueProfile& profile, const Function& matches, const Datum& pattern) {
+  EvalContext eval;
+  const auto passes = [&](const std::string& key) {
+    const Datum args[] = {ValueOfKey(profile.type, key), pattern};
+    Datum result;
+    return args[0].kind() == Datum::Kind::kBytes && matches.evaluate(eval, args, &result).ok() && result.as_bool();
   };
-
-  // The constant as a column of that type has it in keys; empty: NULL, or nothing that can be said.
-  static std::string KeyOf(const KnownColumn& column, const Expr& value) {
-    const ExprPtr plain = Plain(std::shared_ptr<const Expr>(std::shared_ptr<const Expr>(), &value));
-    std::string key;
-    if (!IsConstant(*plain) || plain->value.is_null() || !KeyValueFor(column.type, plain)) return key;
-    AppendKeyColumn(key, column.type, plain->value);
-    return key;
+  const ColumnStatistics& c = *profile.statistics;
+  double part = 0;
+  double rest = 1 - c.null_part;
+  for (size_t i = 0; i < c.common.size(); ++i) {
+    rest -= c.common_parts[i];
+    if (passes(c.common[i])) part += c.common_parts[i];
   }
-
-  static bool IsKnownNow(const Expr& value) { return value.kind == Expr::Kind::kConstant; }
-
-  // `column < value` and the like, either way round.
-  std::optional<Bound> AsBound(const Expr& e) const {
-    if (e.kind != Expr::Kind::kFunction || !e.op || e.args.size() != 2) return std::nullopt;
-    const std::string_view name = e.op->name;
-    if (name != "<" && name != "<=" && name != ">" && name != ">=") return std::nullopt;
-    const bool swapped = Find(*e.args[0]) == nullptr;
-    const KnownColumn* const column = Find(*e.args[swapped ? 1 : 0]);
-    const Expr& value = *e.args[swapped ? 0 : 1];
-    if (!column || !column->is_ordered || !IsKnownNow(value)) return std::nullopt;
-    const std::string key = KeyOf(*column, value);
-    if (key.empty()) return std::nullopt;
-    const ExprPtr plain = Plain(e.args[swapped ? 1 : 0]);
-    return Bound{plain->column, (name[0] == '<') != swapped, PartBelow(*column->statistics, key),
-                 column->statistics->null_part};
-  }
-
-  double One(const Expr& e) {
-    switch (e.kind) {
-      case Expr::Kind::kConstant: return e.value.kind() == Datum::Kind::kBool && e.value.as_bool() ? 1 : 0;
-      case Expr::Kind::kColumn: return IsTrue(e);
-      case Expr::Kind::kAnd: return All(e.args);
-      case Expr::Kind::kOr: {
-        double none = 1;
-        for (const ExprPtr& arg : e.args) none *= 1 - All({arg});
-        return 1 - none;
-      }
-      case Expr::Kind::kNot: return std::max(least_, 1 - All({e.args[0]}));
-      case Expr::Kind::kIsNull: {
-        const KnownColumn* const column = Find(*e.args[0]);
-        if (!column) return e.negated ? 1 - kPartOfOther : kPartOfOther;
-        return e.negated ? 1 - column->statistics->null_part : column->statistics->null_part;
-      }
-      case Expr::Kind::kIn: return Listed(e);
-      case Expr::Kind::kAnyArray: return OfArray(e);
-      case Expr::Kind::kFunction: return Compared(e);
-      default: return kPartOfOther;
-    }
-  }
-
-  double IsTrue(const Expr& e) const {
-    const KnownColumn* const column = Find(e);
-    if (!column || column->type != oid::kBool) return kPartOfOther;
-    std::string key;
-    AppendKeyColumn(key, oid::kBool, Datum::Bool(true));
-    return PartOfValue(*column->statistics, key);
-  }
-
-  double Equal(const KnownColumn& column, const Expr& value) const {
-    if (!IsKnownNow(value)) return PartOfAnyValue(*column.statistics);
-    if (value.value.is_null()) return 0;
-    const std::string key = KeyOf(column, value);
-    return key.empty() ? PartOfAnyValue(*column.statistics) : PartOfValue(*column.statistics, key);
-  }
-
-  double Listed(const Expr& e) const {
-    const KnownColumn* const column = Find(*e.args[0]);
-    if (!column) {
-      const double found = std::min(1.0, kPartOfValue * double(e.args.size() - 1));
-      return e.negated ? 1 - found : found;
-    }
-    double part = 0;
-    for (size_t i = 1; i < e.args.size(); ++i) part += Equal(*column, *e.args[i]);
-    part = std::min(part, 1 - column->statistics->null_part);
-    return e.negated ? std::max(0.0, 1 - column->statistics->null_part - part) : part;
-  }
-
-  double OfArray(const Expr& e) const {
-    if (e.negated || !e.op || e.op->name != "=") return kPartOfOther;
-    const KnownColumn* const column = Find(*e.args[0]);
-    double elements = kElementsOfArray;
-    if (IsKnownNow(*e.args[1]) && !e.args[1]->value.is_null()) {
-      elements = double(Array::Unpack(e.args[1]->value).elements.size());
-    }
-    return std::min(1.0, elements * (column ? PartOfAnyValue(*column->statistics) : kPartOfValue));
-  }
-
-  double Compared(const Expr& e) const {
-    if (!e.op || e.args.size() != 2) return kPartOfOther;
-    const std::string_view name = e.op->name;
-    const bool swapped = Find(*e.args[0]) == nullptr;
-    const KnownColumn* const column = Find(*e.args[swapped ? 1 : 0]);
-    const Expr& value = *e.args[swapped ? 0 : 1];
-    if (name == "=") return column ? Equal(*column, value) : kPartOfValue;
-    if (!column) return name == "<>" ? 1 - kPartOfValue : kPartOfOther;
-    if (name == "<>") return std::max(0.0, 1 - column->statistics->null_part - Equal(*column, value));
-    if (name == "~~" && !swapped) return Begins(*column, value);
-    return name[0] == '<' || name[0] == '>' ? kPartOfRange : kPartOfOther;
-  }
-
-  // LIKE, by what stands before the first wildcard.
-  static double Begins(const KnownColumn& column, const Expr& pattern) {
-    if (!IsKnownNow(pattern) || pattern.value.kind() != Datum::Kind::kBytes || !column.is_ordered) return kPartOfRange;
-    const std::string_view text = pattern.value.as_bytes();
-    const std::string_view prefix = text.substr(0, text.find_first_of("%_\\"));
-    if (prefix.empty() || !IsStringType(column.type)) return kPartOfOther;
-    std::string low;
-    AppendKeyColumn(low, column.type, Datum::Bytes(prefix));
-    low.resize(low.size() - kTextEndBytes);
-    const ColumnStatistics& c = *column.statistics;
-    return std::max(PartBelow(c, ordered::PrefixEnd(low)) - PartBelow(c, low), PartOfAnyValue(c));
-  }
-
-  const Relation& scan_;
-  const TableStatistics& statistics_;
-  const double least_ = 1 / std::max(1.0, statistics_.rows);
-  mutable KnownColumn found_;  // what Find gives
-};
+  constexpr double kUnseen = 0.1;
+  return part + rest * (double(std::ranges::count_if(c.bounds, passes)) + kUnseen) / double(c.bounds.size() + 1);
+}
 
 }  // namespace
 
-const TableStatistics* KnownStatistics(const Relation& scan) {
-  return scan.statistics && scan.statistics->rows >= kKnownRowsLeast ? scan.statistics.get() : nullptr;
+double JoinSelectivity(const ValueProfile& left, const ValueProfile& right) {
+  double distinct = std::max(left.distinct, right.distinct);
+  // A column without statistics that is joined with a table's key probably refers to it.
+  const ValueProfile& known = left.is_guess ? right : left;
+  if (left.is_guess != right.is_guess && known.type != oid::kInvalid && known.distinct >= known.source_rows)
+    distinct = known.distinct;
+  return (1 - left.null_part) * (1 - right.null_part) / distinct;
 }
 
-bool IsKnown(const Relation& relation) {
-  if (relation.kind == Relation::Kind::kScan) return KnownStatistics(relation) != nullptr;
-  return std::all_of(relation.inputs.begin(), relation.inputs.end(), [](const RelationPtr& r) { return IsKnown(*r); });
-}
+// All comparisons of one expression with values. They are not independent of each other.
+struct Selectivity::Restriction {
+  ExprPtr subject;
+  ValueProfile profile;
+  ExprPtr value;  // of an equality
+  double equal = 1;
+  double below_lower = 0;
+  double below_upper = 1;
+  bool has_lower = false;
+  bool has_upper = false;
+  bool is_guess = false;
 
-double PartThatPasses(const Relation& scan, const std::vector<ExprPtr>& conjuncts) {
-  return Estimator(scan, *KnownStatistics(scan)).All(conjuncts);
-}
-
-std::optional<double> DistinctValues(const Relation& relation, const Expr& e) {
-  if (relation.kind == Relation::Kind::kScan) {
-    const TableStatistics* const known = KnownStatistics(relation);
-    if (!known) return std::nullopt;
-    const Estimator estimator(relation, *known);
-    const KnownColumn* const column = estimator.Find(e);
-    if (!column) return std::nullopt;
-    return std::max(1.0, column->statistics->distinct);
+  double Part() const {
+    if (value) return equal;
+    const double known = std::max(std::min(below_upper, 1 - profile.null_part) - below_lower, 0.0);
+    return is_guess ? std::min(known, has_lower && has_upper ? kPartOfRange : kPartOfBound) : known;
   }
-  for (const RelationPtr& input : relation.inputs) {
-    if (const auto found = DistinctValues(*input, e)) return found;
-  }
-  return std::nullopt;
+};
+
+bool Selectivity::Varies(const ExprPtr& expr) const {
+  if (!expr) return false;
+  if (expr->kind == Expr::Kind::kColumn) return columns_.contains(expr->column);
+  if (expr->query) return Intersects(Reads(expr), columns_);
+  return std::ranges::any_of(expr->args, [&](const ExprPtr& arg) { return Varies(arg); });
 }
 
-std::optional<double> PartOfPairs(const Relation& left, const Relation& right, const std::vector<ExprPtr>& conjuncts) {
+std::optional<Selectivity::Compared> Selectivity::AsCompared(const ExprPtr& e) const {
+  if (e->kind != Expr::Kind::kFunction || !e->op || e->args.size() != 2) return std::nullopt;
+  const std::string_view name = e->op->name;
+  if (name != "=" && name != "<" && name != "<=" && name != ">" && name != ">=") return std::nullopt;
+  const bool swapped = Varies(e->args[1]);
+  if (swapped == Varies(e->args[0])) return std::nullopt;
+  const char side = name == "=" || !swapped ? name[0] : name[0] == '<' ? '>' : '<';
+  return Compared{Plain(e->args[swapped ? 1 : 0]), e->args[swapped ? 0 : 1], side, name.back() == '='};
+}
+
+// The value in the encoding of the statistics; empty if it is unknown.
+std::string Selectivity::KeyOf(const ValueProfile& profile, const ExprPtr& value) const {
+  constexpr double kDay = 86'400e6;
+  constexpr double kTimeMax = 9e18;
+  std::optional<Datum> known = profile.statistics != nullptr ? values_.Of(value) : std::nullopt;
+  if (!known || known->is_null()) return {};
+  const Oid type = BaseTypeOf(profile.type);
+  if (type != value->type.oid && IsDateOrTimestamp(type) && IsDateOrTimestamp(value->type.oid)) {
+    const double time = double(known->as_int()) * (value->type.oid == oid::kDate ? kDay : 1);
+    known = Datum::Int(int64_t(std::clamp(time, -kTimeMax, kTimeMax) / (type == oid::kDate ? kDay : 1)));
+  } else if (!IsKeyType(type) || !KeyValueFor(type, value)) {
+    return {};
+  }
+  std::string key;
+  AppendKeyColumn(key, type, *known);
+  return key;
+}
+
+double Selectivity::Equal(const ExprPtr& subject, const ExprPtr& value) const {
+  const ValueProfile profile = profiles_.Of(subject);
+  const std::string key = KeyOf(profile, value);
+  if (!key.empty()) return PartOfValue(*profile.statistics, key);
+  // A function may map many values to one.
+  const bool is_computed = profile.is_guess && Plain(subject)->kind != Expr::Kind::kColumn;
+  return std::max(PartOfAnyValue(profile), is_computed ? kPartOfValue : 0);
+}
+
+void Selectivity::Restrict(const Compared& compared, Restriction& r) const {
+  if (compared.side == '=') {
+    r.equal = std::min(r.equal, Equal(compared.subject, compared.value));
+    r.value = compared.value;
+    return;
+  }
+  const bool is_upper = compared.side == '<';
+  (is_upper ? r.has_upper : r.has_lower) = true;
+  const std::string key = HasHistogram(r.profile) ? KeyOf(r.profile, compared.value) : std::string();
+  r.is_guess |= key.empty();
+  if (key.empty()) return;
+  double below = PartBelow(BaseTypeOf(r.profile.type), *r.profile.statistics, key);
+  if (is_upper == compared.inclusive) below += PartOfValue(*r.profile.statistics, key);
+  if (is_upper) r.below_upper = std::min(r.below_upper, below);
+  if (!is_upper) r.below_lower = std::max(r.below_lower, below);
+}
+
+// Removes the equalities that cover column groups with statistics, and returns their selectivity.
+double Selectivity::TakeGroups(std::vector<Restriction>& restrictions) const {
+  if (restrictions.size() < 2) return 1;
+  ColumnSet fixed;
+  for (const Restriction& r : restrictions)
+    if (r.value && r.subject->kind == Expr::Kind::kColumn) fixed.insert(r.subject->column);
   double part = 1;
-  bool is_known = false;
+  while (const Profiles::Group* const group = profiles_.FindGroup(fixed)) {
+    std::string key;
+    bool is_known = true;
+    double rarest = 1;
+    for (const ColumnId id : group->columns) {
+      const auto r = std::ranges::find_if(restrictions, [&](const Restriction& r) { return r.subject->column == id; });
+      const std::string own = r->value ? KeyOf(r->profile, r->value) : std::string();
+      is_known &= !own.empty();
+      key += own;
+      rarest = std::min(rarest, r->equal);
+      restrictions.erase(r);
+      fixed.erase(id);
+    }
+    const ColumnStatistics& values = *group->statistics;
+    part *= std::min(rarest, is_known ? PartOfValue(values, key) : 1 / std::max(1.0, values.distinct));
+  }
+  return part;
+}
+
+double Selectivity::Of(const Conjuncts& conjuncts) const {
+  constexpr size_t kSubjectsMax = 100;
+  double part = 1;
+  std::vector<Restriction> restrictions;
   for (const ExprPtr& e : conjuncts) {
-    if (e->kind != Expr::Kind::kFunction || !e->op || e->op->name != "=" || e->args.size() != 2) {
-      part *= kPartOfOther;
+    const auto compared = restrictions.size() < kSubjectsMax ? AsCompared(e) : std::nullopt;
+    if (!compared) {
+      part *= std::clamp(Single(e), 0.0, 1.0);
       continue;
     }
-    double most = 0;
-    for (const Relation* const side : {&left, &right}) {
-      for (const ExprPtr& arg : e->args) most = std::max(most, DistinctValues(*side, *arg).value_or(0));
-    }
-    is_known = is_known || most > 0;
-    part *= most > 0 ? 1 / most : kPartOfOther;
+    const auto is_same = [&](const Restriction& r) { return SameExpr(*r.subject, *compared->subject); };
+    auto same = std::ranges::find_if(restrictions, is_same);
+    if (same == restrictions.end())
+      same = restrictions.insert(same, {compared->subject, profiles_.Of(compared->subject)});
+    Restrict(*compared, *same);
   }
-  return is_known ? std::optional(part) : std::nullopt;
+  part *= TakeGroups(restrictions);
+  for (const Restriction& r : restrictions) part *= r.Part();
+  return std::clamp(part, 0.0, 1.0);
+}
+
+double Selectivity::Single(const ExprPtr& condition) const {
+  const Expr& e = *condition;
+  if (IsConstant(e)) return e.value.kind() == Datum::Kind::kBool && e.value.as_bool() ? 1 : 0;
+  if (!Varies(condition)) return 1;  // all rows or none; the plan matters in the first case
+  const auto unless_negated = [&](double part) { return e.negated ? 1 - part : part; };
+  switch (e.kind) {
+    case Expr::Kind::kColumn: return Equal(condition, MakeConstant({oid::kBool}, Datum::Bool(true)));
+    case Expr::Kind::kAnd: return Of(ConjunctsOf(condition));
+    case Expr::Kind::kOr: {
+      double none = 1;
+      for (const ExprPtr& arg : e.args) none *= 1 - (Varies(arg) ? Of({arg}) : kPartOfOther);
+      return 1 - none;
+    }
+    case Expr::Kind::kNot: return 1 - Of({e.args[0]});
+    case Expr::Kind::kBooleanTest:
+      if (e.test == ParsedExpr::Test::kTrue) return Of({e.args[0]});
+      return e.test == ParsedExpr::Test::kFalse ? 1 - Of({e.args[0]}) : 0.5;
+    case Expr::Kind::kIsNull: return unless_negated(profiles_.Of(e.args[0]).null_part);
+    case Expr::Kind::kDistinct: return unless_negated(1 - Equal(e.args[0], e.args[1]));
+    case Expr::Kind::kIn:
+    case Expr::Kind::kAnyArray: return OfList(e);
+    case Expr::Kind::kSubquery:
+      if (e.subquery_kind != Expr::SubqueryKind::kAny || e.operators[0]->name != "=") return 0.5;
+      return unless_negated(std::min(0.5, profiles_.RowsOf(*e.query) * PartOfAnyValue(profiles_.Of(e.args[0]))));
+    case Expr::Kind::kFunction: return OfFunction(e);
+    default: return kPartOfOther;
+  }
+}
+
+double Selectivity::ElementsOf(const ExprPtr& array) const {
+  if (array->query && array->subquery_kind == Expr::SubqueryKind::kArray) return profiles_.RowsOf(*array->query);
+  const auto known = ElementTypeOf(array->type.oid) != oid::kInvalid ? values_.Of(array) : std::nullopt;
+  return known && !known->is_null() ? double(Array::Unpack(*known).elements.size()) : kElementsOfArray;
+}
+
+double Selectivity::OfList(const Expr& e) const {
+  std::vector<ExprPtr> values(e.args.begin() + 1, e.args.end());
+  auto count = double(values.size());
+  if (!Varies(e.args[0])) return e.negated ? 1 - kPartOfMatch : kPartOfMatch;
+  if (e.kind == Expr::Kind::kAnyArray) {
+    if (!e.op || e.op->name != (e.negated ? "<>" : "=")) return kPartOfOther;
+    count = ElementsOf(e.args[1]);
+    values.clear();
+    const Oid type = ElementTypeOf(e.args[1]->type.oid);
+    const auto known = count <= kElementsEstimatedMax && type != oid::kInvalid ? values_.Of(e.args[1]) : std::nullopt;
+    if (known && !known->is_null())
+      for (const Datum& element : Array::Unpack(*known).elements)
+        values.push_back(MakeConstant({type}, element.Owned()));
+  }
+  values.resize(std::min(values.size(), kElementsEstimatedMax));
+  const ValueProfile profile = profiles_.Of(e.args[0]);
+  double part = (count - double(values.size())) * PartOfAnyValue(profile);
+  for (const ExprPtr& value : values) part += Equal(e.args[0], value);
+  part = std::min(part, 1 - profile.null_part);
+  return e.negated ? 1 - profile.null_part - part : part;
+}
+
+double Selectivity::OfFunction(const Expr& e) const {
+  if (AsPrefixTest(e) || IsOperator(e, "~~*")) return OfPattern(e);
+  if (!e.op || e.args.size() != 2) return kPartOfOther;
+  const std::string_view name = e.op->name;
+  if (name == "=" || name == "<>") {
+    const size_t own = Varies(e.args[0]) ? 0 : 1;
+    const ValueProfile profile = profiles_.Of(e.args[own]);
+    const ExprPtr& other = e.args[1 - own];
+    const double equal = Varies(other) ? JoinSelectivity(profile, profiles_.Of(other)) : Equal(e.args[own], other);
+    return name == "=" ? equal : 1 - profile.null_part - equal;
+  }
+  if (name == "<" || name == "<=" || name == ">" || name == ">=") return kPartOfOther;
+  return name[0] == '!' ? 1 - kPartOfMatch : kPartOfMatch;
+}
+
+double Selectivity::OfPattern(const Expr& e) const {
+  constexpr size_t kPatternBytesMax = 100;
+  const auto test = AsPrefixTest(e);
+  const ValueProfile profile = profiles_.Of(e.args[0]);
+  const auto pattern = values_.Of(test ? test->value : e.args[1]);
+  if (!pattern || pattern->kind() != Datum::Kind::kBytes || !HasHistogram(profile) || !IsStringType(profile.type))
+    return kPartOfMatch;
+  const std::string_view text = pattern->as_bytes();
+  const std::string_view prefix = !test ? "" : test->is_pattern ? text.substr(0, text.find_first_of("%_\\")) : text;
+  if (prefix.empty()) {
+    const bool is_quick = text.size() <= kPatternBytesMax && !e.function->needs_argument_types;
+    return is_quick ? PartOfSample(profile, *e.function, *pattern) : kPartOfMatch;
+  }
+  std::string low;
+  AppendKeyColumn(low, profile.type, Datum::Bytes(prefix));
+  low.resize(low.size() - kTextEndBytes);
+  const ColumnStatistics& c = *profile.statistics;
+  return std::max(PartBelow(profile.type, c, ordered::PrefixEnd(low)) - PartBelow(profile.type, c, low),
+                  PartOfValue(c, low));
+}
+
+bool Selectivity::DependsOnValues(const ExprPtr& e) const {
+  constexpr double kSkew = 8;
+  constexpr double kSignificantPart = 0.005;
+  if (!HasParameter(e) || !Varies(e)) return false;
+  if (e->kind == Expr::Kind::kOr || e->kind == Expr::Kind::kAnd)
+    return std::ranges::any_of(e->args, [&](const ExprPtr& arg) { return DependsOnValues(arg); });
+  if (e->kind == Expr::Kind::kAnyArray) return true;
+  const auto compared = AsCompared(e);
+  const bool is_equality = compared ? compared->side == '=' : e->kind == Expr::Kind::kIn;
+  if (!compared && !is_equality && !AsPrefixTest(*e)) return false;
+  const ColumnStatistics* const c = profiles_.Of(compared ? compared->subject : e->args[0]).statistics;
+  if (c == nullptr || !is_equality) return c != nullptr;
+  if (c->common.empty() || c->common_parts[0] < kSignificantPart) return false;
+  const bool are_all_common = c->distinct <= double(c->common.size()) && c->common.size() > 1;
+  return c->common_parts[0] > kSkew * (are_all_common ? c->common_parts.back() : PartOfValue(*c, ""));
 }
 
 }  // namespace orrery::sql::optimizer

@@ -1,31 +1,52 @@
-// Selectivity: how many rows pass a condition, by the statistics of their table (docs/design/statistics.md). Where
-// there are none, keys.h and access.h guess by the condition's shape.
+// Selectivity estimates the fraction of rows that pass a condition (docs/design/statistics.md).
 #pragma once
 
 #include <optional>
+#include <string>
 #include <vector>
 
-#include "orrery/sql/binder/relation.h"
+#include "sql/optimizer/cost/known_values.h"
+#include "sql/optimizer/cost/profiles.h"
 
 namespace orrery::sql::optimizer {
 
-// Of tables with fewer rows statistics say nothing that helps: no plan is slow, and they are old as soon as the table
-// grows.
-inline constexpr double kKnownRowsLeast = 100;
+class Selectivity {
+ public:
+  // `columns` are those of the filtered rows; any other column has one unknown value. The arguments must outlive this.
+  Selectivity(const Profiles& profiles, const KnownValues& values, const ColumnSet& columns)
+      : profiles_(profiles), values_(values), columns_(columns) {}
 
-// The statistics of a kScan's table, if they are worth a look.
-const TableStatistics* KnownStatistics(const Relation& scan);
+  double Of(const Conjuncts& conjuncts) const;
+  double ElementsOf(const ExprPtr& array) const;
+  // Whether the values of the condition's parameters can change its selectivity much.
+  bool DependsOnValues(const ExprPtr& condition) const;
 
-// Whether all tables below have statistics.
-bool IsKnown(const Relation& relation);
+ private:
+  struct Compared {
+    ExprPtr subject;
+    ExprPtr value;
+    char side = '=';  // or '<' or '>', as seen from the subject
+    bool inclusive = true;
+  };
+  struct Restriction;
 
-// Which part of the table's rows passes all of the conjuncts. Precondition: KnownStatistics(scan).
-double PartThatPasses(const Relation& scan, const std::vector<ExprPtr>& conjuncts);
+  bool Varies(const ExprPtr& expr) const;
+  std::optional<Compared> AsCompared(const ExprPtr& condition) const;
+  void Restrict(const Compared& compared, Restriction& restriction) const;
+  double TakeGroups(std::vector<Restriction>& restrictions) const;
+  std::string KeyOf(const ValueProfile& profile, const ExprPtr& value) const;
+  double Equal(const ExprPtr& subject, const ExprPtr& value) const;
+  double Single(const ExprPtr& condition) const;
+  double OfFunction(const Expr& call) const;
+  double OfList(const Expr& list) const;
+  double OfPattern(const Expr& match) const;
 
-// How many values the expression has among the rows of the tables below; nullopt: nobody knows.
-std::optional<double> DistinctValues(const Relation& relation, const Expr& e);
+  const Profiles& profiles_;
+  const KnownValues& values_;
+  const ColumnSet& columns_;
+};
 
-// Of all pairs of rows of the two sides, the part that a join's condition leaves; nullopt: nobody knows.
-std::optional<double> PartOfPairs(const Relation& left, const Relation& right, const std::vector<ExprPtr>& conjuncts);
+// The fraction of all pairs in which the two values are equal.
+double JoinSelectivity(const ValueProfile& left, const ValueProfile& right);
 
 }  // namespace orrery::sql::optimizer

@@ -75,7 +75,7 @@ void AddHashJoinProperties(const PhysicalHashJoin& join, std::vector<Property>& 
   for (size_t i = 0; i < join.left_keys.size(); ++i) {
     condition += (i ? " AND " : "") + ("(" + ExprToSql(*join.left_keys[i]) + " = " + ExprToSql(*join.right_keys[i]) + ")");
   }
-  out.emplace_back("Hash Cond", condition);
+  out.emplace_back(join.merges ? "Merge Cond" : "Hash Cond", condition);
   if (join.residual) out.emplace_back("Join Filter", ExprToSql(*join.residual));
   if (join.lookup) {
     const PhysicalLookupJoin& lookup = *join.lookup;
@@ -92,6 +92,26 @@ void AddGroupKeys(const PhysicalAggregate& aggregate, std::vector<Property>& out
   }
 }
 
+void AddOrderProperties(const PhysicalNode& node, std::vector<Property>& out) {
+  std::vector<SortKey> presorted;
+  if (node.kind == PhysicalKind::kHashAggregate || node.kind == PhysicalKind::kStreamAggregate) {
+    const auto& aggregate = node.As<PhysicalAggregate>();
+    if (node.kind == PhysicalKind::kHashAggregate || !aggregate.groups.empty()) AddGroupKeys(aggregate, out);
+    if (aggregate.presorted.size() < aggregate.groups.size()) presorted = aggregate.presorted;
+  } else if (node.kind == PhysicalKind::kSort) {
+    const auto& sort = node.As<PhysicalSort>();
+    out.emplace_back("Sort Key", SortText(sort.keys));
+    presorted.assign(sort.keys.begin(), sort.keys.begin() + ptrdiff_t(sort.presorted));
+  } else if (node.kind == PhysicalKind::kWindow) {
+    const auto& window = node.As<PhysicalWindow>();
+    presorted = window.presorted;
+    if (window.lookahead) presorted.insert(presorted.end(), window.order_by.begin(), window.order_by.end());
+  } else if (node.kind == PhysicalKind::kSetOperation && !node.As<PhysicalSetOperation>().order.empty()) {
+    out.emplace_back("Sort Key", SortText(node.As<PhysicalSetOperation>().order));
+  }
+  if (!presorted.empty()) out.emplace_back("Presorted Key", SortText(presorted));
+}
+
 std::vector<Property> Properties(const PhysicalNode& node) {
   std::vector<Property> out;
   switch (node.kind) {
@@ -102,6 +122,8 @@ std::vector<Property> Properties(const PhysicalNode& node) {
       const auto& scan = node.As<PhysicalScan>();
       std::string condition = optimizer::IndexCondition(scan);
       if (!condition.empty()) out.emplace_back("Index Cond", std::move(condition));
+      if (const size_t parts = scan.skips_first ? 1 : scan.distinct_parts; parts > 0)
+        out.emplace_back("Skip Key", optimizer::LeadingColumns(*scan.table, scan.index, parts));
       AddLeafProperties(scan, out);
       break;
     }
@@ -145,9 +167,7 @@ std::vector<Property> Properties(const PhysicalNode& node) {
     case PhysicalKind::kNestedLoopJoin:
       if (const auto& c = node.As<PhysicalNestedLoopJoin>().condition) out.emplace_back("Join Filter", ExprToSql(*c));
       break;
-    case PhysicalKind::kHashAggregate: AddGroupKeys(node.As<PhysicalAggregate>(), out); break;
-    case PhysicalKind::kSort: out.emplace_back("Sort Key", SortText(node.As<PhysicalSort>().keys)); break;
-    default: break;
+    default: AddOrderProperties(node, out); break;
   }
   return out;
 }
@@ -217,6 +237,16 @@ std::string ActualText(const ExplainedRun::Node& actual, const ExplainOptions& o
          "rows=" + std::to_string(actual.rows / actual.loops) + " loops=" + std::to_string(loops) + ")";
 }
 
+std::vector<std::pair<std::string, uint64_t>> RowCounts(const ExplainedRun::Node* actual,
+                                                        const ExplainOptions& options) {
+  std::vector<std::pair<std::string, uint64_t>> out;
+  if (actual == nullptr || actual->loops == 0) return out;
+  const Traffic& traffic = actual->traffic;
+  if (traffic.rows_removed > 0) out.emplace_back("Rows Removed by Filter", traffic.rows_removed / actual->loops);
+  if (traffic.rows_read > 0 && options.verbose) out.emplace_back("Storage Rows Read", traffic.rows_read);
+  return out;
+}
+
 void TextNode(const PhysicalNode& node, const ExplainOptions& options, const ExplainedRun& run, int depth,
               std::vector<std::string>& lines) {
   if (!IsShown(node)) return TextNode(*node.inputs[0], options, run, depth, lines);
@@ -233,6 +263,8 @@ void TextNode(const PhysicalNode& node, const ExplainOptions& options, const Exp
     lines.push_back(indent + "  Output: " + column_names);
   }
   for (const auto& [name, value] : Properties(node)) lines.push_back(indent + "  " + name + ": " + value);
+  for (const auto& [name, count] : RowCounts(actual, options))
+    lines.push_back(indent + "  " + name + ": " + std::to_string(count));
   if (actual != nullptr)
     for (const std::string& counted : TrafficLines(actual->traffic, options)) lines.push_back(indent + "  " + counted);
   for (const auto& input : node.inputs) TextNode(*input, options, run, depth + 1, lines);
@@ -259,6 +291,7 @@ nlohmann::ordered_json JsonNode(const PhysicalNode& node, const ExplainOptions& 
     out["Actual Loops"] = actual->loops;
   }
   for (const auto& [name, value] : Properties(node)) out[name] = value;
+  for (const auto& [name, count] : RowCounts(actual, options)) out[name] = count;
   if (actual != nullptr) AddTraffic(actual->traffic, options, out);
   for (const auto& input : node.inputs) out["Plans"].push_back(JsonNode(*input, options, run));
   return out;
@@ -281,7 +314,7 @@ std::string IndexScanName(const PhysicalTableLeaf& leaf, bool reverse) {
 
 std::string ScanName(const PhysicalScan& scan) {
   const bool whole = scan.index == 0 && scan.is_one_span() && scan.bounds.unbounded() && !scan.reverse;
-  return whole ? SeqScanName(scan) : IndexScanName(scan, scan.reverse);
+  return whole && scan.distinct_parts == 0 ? SeqScanName(scan) : IndexScanName(scan, scan.reverse);
 }
 
 std::string TableNodeName(const PhysicalNode& node) {
@@ -323,21 +356,26 @@ std::string ExplainNodeName(const PhysicalNode& node) {
     case PhysicalKind::kProject: return "Projection";
     case PhysicalKind::kHashJoin: {
       const JoinType join = node.As<PhysicalHashJoin>().join;
-      return join == JoinType::kInner ? "Hash Join" : "Hash" + JoinPrefix(join);
+      const char* const method = node.As<PhysicalHashJoin>().merges ? "Merge" : "Hash";
+      return method + (join == JoinType::kInner ? " Join" : JoinPrefix(join));
     }
     case PhysicalKind::kNestedLoopJoin: return "Nested Loop" + JoinPrefix(node.As<PhysicalNestedLoopJoin>().join);
     case PhysicalKind::kHashAggregate: return "HashAggregate";
-    case PhysicalKind::kStreamAggregate: return "Aggregate";
+    case PhysicalKind::kStreamAggregate:
+      return node.As<PhysicalAggregate>().groups.empty() ? "Aggregate" : "GroupAggregate";
     case PhysicalKind::kDistinctOn: return "Unique";
     case PhysicalKind::kWindow: return "WindowAgg";
     case PhysicalKind::kWith: return "With";
     case PhysicalKind::kCommonScan: return "CTE Scan on " + node.As<PhysicalCommonScan>().name;
-    case PhysicalKind::kSort: return node.As<PhysicalSort>().top ? "Sort (top rows)" : "Sort";
+    case PhysicalKind::kSort:
+      if (node.As<PhysicalSort>().presorted > 0) return "Incremental Sort";
+      return node.As<PhysicalSort>().top ? "Sort (top rows)" : "Sort";
     case PhysicalKind::kFirstRows: return "First Rows";
     case PhysicalKind::kLockRows: return "LockRows";
     case PhysicalKind::kLimit: return "Limit";
     case PhysicalKind::kSetOperation: {
       const auto& set = node.As<PhysicalSetOperation>();
+      if (!set.order.empty()) return "Merge Append";
       if (set.of_keys) return "BitmapOr";
       if (set.operation == SetOperation::kUnion) return set.all ? "Append" : "Union";
       const std::string name = set.operation == SetOperation::kIntersect ? "SetOp Intersect" : "SetOp Except";
@@ -355,6 +393,7 @@ std::vector<std::string> ExplainPlan(const PhysicalPlan& plan, const ExplainOpti
     for (const auto& subplan : plan.subplans) {
       if (!subplan.of_lock) document["Subplans"].push_back(JsonNode(*subplan.root, options, run));
     }
+    if (!plan.unused_hints.empty()) document["Unused Hints"] = plan.unused_hints;
     if (options.settings) {
       nlohmann::ordered_json& settings = document["Settings"] = nlohmann::ordered_json::object();
       for (const auto& [name, value] : run.settings) settings[name] = value;
@@ -371,6 +410,7 @@ std::vector<std::string> ExplainPlan(const PhysicalPlan& plan, const ExplainOpti
     lines.push_back("  SubPlan " + std::to_string(i + 1));
     TextNode(*plan.subplans[i].root, options, run, 1, lines);
   }
+  for (const std::string& hint : plan.unused_hints) lines.push_back("Unused Hint: " + hint);
   std::string settings;
   for (const auto& [name, value] : run.settings) settings += (settings.empty() ? "" : ", ") + name + " = '" + value + "'";
   if (!settings.empty()) lines.push_back("Settings: " + settings);

@@ -46,7 +46,8 @@ class ConditionText {
   void AddRange(size_t part, const KeyBounds& bounds) {
     if (bounds.lower) AddBound(part, bounds.lower_inclusive ? " >= " : " > ", bounds.lower, bounds.lower_more);
     if (bounds.upper) AddBound(part, bounds.upper_inclusive ? " <= " : " < ", bounds.upper, bounds.upper_more);
-    if (bounds.like) AddLike(part, bounds.like);
+    if (bounds.like && bounds.like_is_prefix) Add(part, " ^@ " + ExprToSql(*bounds.like));
+    if (bounds.like && !bounds.like_is_prefix) AddLike(part, bounds.like);
     if (bounds.not_null && !bounds.lower && !bounds.upper && !bounds.like) Add(part, " IS NOT NULL");
   }
 
@@ -54,6 +55,14 @@ class ConditionText {
     std::string out;
     for (const std::string& condition : conditions_) out += (out.empty() ? "" : " AND ") + condition;
     return conditions_.size() > 1 ? "(" + out + ")" : out;
+  }
+
+  std::string NameOf(size_t part) const {
+    const Table::KeyPart& of = parts_[part];
+    if (of.ordinal != Table::KeyPart::kExpression) return table_.columns()[of.ordinal].name;
+    const IndexPart& stored = index_.descriptor.parts[part];
+    if (stored.column_id != 0) return table_.columns()[size_t(table_.OrdinalOfId(stored.column_id))].name;
+    return WithTypeNames(stored.expression_sql);
   }
 
  private:
@@ -94,14 +103,6 @@ class ConditionText {
       values += ", " + ExprToSql(*next);
     }
     conditions_.push_back("(ROW(" + names + ")" + op + "ROW(" + values + "))");
-  }
-
-  std::string NameOf(size_t part) const {
-    const Table::KeyPart& of = parts_[part];
-    if (of.ordinal != Table::KeyPart::kExpression) return table_.columns()[of.ordinal].name;
-    const IndexPart& stored = index_.descriptor.parts[part];
-    if (stored.column_id != 0) return table_.columns()[size_t(table_.OrdinalOfId(stored.column_id))].name;
-    return WithTypeNames(stored.expression_sql);
   }
 
   static std::string ListText(const std::vector<ExprPtr>& values) {
@@ -165,6 +166,13 @@ std::string IndexCondition(const Table& table, uint32_t index, const std::vector
   ConditionText text(table, index);
   for (size_t i = 0; i < values.size(); ++i) text.AddValue(i, values[i]);
   return text.Text();
+}
+
+std::string LeadingColumns(const Table& table, uint32_t index, size_t parts) {
+  const ConditionText text(table, index);
+  std::string out;
+  for (size_t i = 0; i < parts; ++i) out += (i > 0 ? ", " : "") + text.NameOf(i);
+  return out;
 }
 
 }  // namespace orrery::sql::optimizer

@@ -17,4 +17,7 @@ std::string IndexCondition(const PhysicalKeyLookup& lookup);
 // Of values for the first parts.
 std::string IndexCondition(const Table& table, uint32_t index, const std::vector<ExprPtr>& values);
 
+// "a, b"
+std::string LeadingColumns(const Table& table, uint32_t index, size_t parts);
+
 }  // namespace orrery::sql::optimizer

@@ -4,8 +4,10 @@
 #include <unordered_map>
 #include <utility>
 
+#include "sql/optimizer/constants.h"
 #include "sql/optimizer/expression_growth.h"
 #include "sql/optimizer/guards.h"
+#include "sql/optimizer/relations.h"
 
 namespace orrery::sql::optimizer {
 namespace {
@@ -38,7 +40,6 @@ class Taker {
       Take(r->inputs[0], into);
       size_ = above;
     } else {
-      size_above_[r.get()] = size_;
       into.push_back(r);
     }
   }
@@ -51,38 +52,16 @@ class Taker {
     SplitConjuncts(r.condition, out_.conjuncts);
   }
 
-  // `(a LEFT JOIN b) JOIN c` is `(a JOIN c) LEFT JOIN b`, if nothing reads b: so c may choose the rows of a.
-  void TakeLaterJoins() {
-    std::vector<RelationPtr>& inputs = out_.relations;
-    Resolve();
-    if (!std::ranges::all_of(out_.conjuncts, IsSteadyCondition)) return;  // asked for each row that there is in the end
-    for (size_t i = 0; i < inputs.size(); ++i) {
-      while (inputs[i]->kind == NodeKind::kJoin && inputs[i]->join == JoinType::kLeft && !inputs[i]->lateral) {
-        const RelationPtr join = inputs[i];
-        const ColumnSet right = Outputs(*join->inputs[1]);
-        const bool is_read = Intersects(kept_, right) || std::ranges::any_of(out_.conjuncts, [&](const ExprPtr& e) {
-                               return Intersects(Reads(e), right);
-                             });
-        if (is_read) break;
-        Keep(join->condition);
-        out_.later.push_back({join->inputs[1], join->condition});
-        std::vector<RelationPtr> left;
-        size_ = size_above_.at(join.get());
-        Take(join->inputs[0], left);
-        inputs[i] = left[0];
-        inputs.insert(inputs.end(), left.begin() + 1, left.end());
-        Resolve();
-      }
-    }
-  }
-
   std::vector<RelationPtr>& relations() { return out_.relations; }
-  JoinInputs Finish() { return std::move(out_); }
+  JoinInputs Finish() {
+    Resolve();
+    return std::move(out_);
+  }
 
  private:
   // Columns that subqueries of a condition read stay columns: nothing is put in their place there.
   void Keep(const ExprPtr& condition) {
-    if (condition && HasSubquery(*condition)) AddReads(condition, kept_);
+    kept_.merge(SubqueryReads(condition));
   }
 
   // Whether what the node does can as well be done above the joins.
@@ -115,14 +94,12 @@ class Taker {
     for (auto& [id, expr] : out_.computed) expr = Substitute(expr, out_.computed);
     if (out_.computed.empty()) return;
     for (ExprPtr& e : out_.conjuncts) e = Substitute(e, out_.computed);
-    for (LaterJoin& join : out_.later) join.condition = Substitute(join.condition, out_.computed);
   }
 
   JoinInputs out_;
   std::vector<std::pair<ColumnId, ExprPtr>> computed_;  // from outside to inside
   ColumnSet kept_;
   ExpressionSize size_;  // that the projections opened above the present node give a condition or column
-  std::unordered_map<const Relation*, ExpressionSize> size_above_;  // of the relations that were not opened
 };
 
 }  // namespace
@@ -134,7 +111,6 @@ bool IsInnerJoin(const Relation& r) {
 JoinInputs TakeApart(const Relation& join, std::vector<ExprPtr> above) {
   Taker taker(std::move(above));
   taker.TakeJoin(join, taker.relations());
-  taker.TakeLaterJoins();
   return taker.Finish();
 }
 
@@ -150,6 +126,38 @@ RelationPtr WithColumnsOf(const Relation& join, RelationPtr made, const Substitu
   }
   project->inputs = {std::move(made)};
   return project;
+}
+
+RelationPtr PutTogether(const JoinInputs& inputs) {
+  std::unordered_map<ColumnId, size_t> owners;
+  for (size_t i = 0; i < inputs.relations.size(); ++i)
+    for (const RelationColumn& column : inputs.relations[i]->columns) owners.emplace(column.id, i);
+  std::vector<std::pair<ExprPtr, std::set<size_t>>> waiting;  // each with the inputs that it lacks
+  for (const ExprPtr& e : inputs.conjuncts) {
+    auto& lacks = waiting.emplace_back(e, std::set<size_t>()).second;
+    for (const ColumnId id : Reads(e))
+      if (const auto owner = owners.find(id); owner != owners.end() && owner->second != 0) lacks.insert(owner->second);
+  }
+  std::set<size_t> rest;
+  for (size_t i = 1; i < inputs.relations.size(); ++i) rest.insert(i);
+  RelationPtr joined = inputs.relations[0];
+  while (!rest.empty()) {
+    size_t next = SIZE_MAX;
+    for (const auto& [e, lacks] : waiting)
+      if (lacks.size() == 1) next = std::min(next, *lacks.begin());
+    if (next == SIZE_MAX || inputs.has_lateral) next = *rest.begin();
+    rest.erase(next);
+    Conjuncts on;
+    for (auto& [e, lacks] : waiting)
+      if (lacks.erase(next) > 0 && lacks.empty()) on.push_back(e);
+    ColumnSet outer;
+    if (inputs.has_lateral) AddOuterReads(*inputs.relations[next], outer);
+    const bool is_lateral = !outer.empty() && Intersects(outer, Outputs(*joined));
+    joined = MakeJoin(JoinType::kInner, std::move(joined), inputs.relations[next], std::move(on));
+    joined->lateral = is_lateral;
+    joined = OrNothing(std::move(joined));
+  }
+  return joined;
 }
 
 }  // namespace orrery::sql::optimizer

@@ -9,16 +9,9 @@
 
 namespace orrery::sql::optimizer {
 
-// A left join that is made after the inner joins around it.
-struct LaterJoin {
-  RelationPtr right;
-  ExprPtr condition;
-};
-
 struct JoinInputs {
   std::vector<RelationPtr> relations;  // one may read columns of others: it is made for each of their rows
   std::vector<ExprPtr> conjuncts;      // over columns of all of them
-  std::vector<LaterJoin> later;        // the first is made last
   Substitution computed;               // columns of subselects that are more than columns of the relations
   bool has_lateral = false;
 };
@@ -27,6 +20,8 @@ struct JoinInputs {
 bool IsInnerJoin(const Relation& r);
 // Precondition: IsInnerJoin. `above`: conditions on its rows.
 JoinInputs TakeApart(const Relation& join, std::vector<ExprPtr> above);
+// A left-deep tree in the written order, except that an input waits until a condition connects it.
+RelationPtr PutTogether(const JoinInputs& inputs);
 // What was made of all that, with the columns that the join had.
 RelationPtr WithColumnsOf(const Relation& join, RelationPtr made, const Substitution& computed);
 

@@ -1,20 +1,46 @@
-// Normalize: the logical rewriting of a bound relation. It changes no result, only where work is done:
-//   * filters sink to the lowest node that has their columns,
-//   * `x IN (SELECT …)` and EXISTS over equalities become semi joins,
-//   * inner joins are put in an order that starts from what the keys narrow most,
-//   * right joins become left joins, and left joins inner ones where a filter above rejects the rows without a match.
+// Normalizer applies the rewrites that need no estimates. It moves each condition to the lowest node that has its columns,
+// and calls the other units of this directory on the way. It leaves the join order to the planner. Its arguments are not
+// changed, and share unchanged parts with the results. One Normalizer serves one statement.
 #pragma once
 
-#include "orrery/sql/binder/relation.h"
+#include "orrery/sql/optimizer/optimizer.h"
+#include "sql/optimizer/relations.h"
+#include "sql/optimizer/rewrite/parameters.h"
 
 namespace orrery::sql::optimizer {
 
-// The input tree is not changed; unchanged parts are shared with the result.
-RelationPtr Normalize(const RelationPtr& root);
+class Normalizer {
+ public:
+  Normalizer(const OptimizerOptions& options, PhysicalPlan& plan)
+      : functions_(options.functions), parameters_(options.parameters, plan) {}
 
-// How many rows a relation gives, roughly; there are no statistics, so keys and shapes decide.
-double EstimateRows(const Relation& relation);
-// The same for a join whose sides give so many.
-double JoinedRows(const Relation& join, double left, double right);
+  // Subqueries that remain in expressions are normalized when they are planned.
+  RelationPtr Normalize(const RelationPtr& root);
+  // The rows of a normalized relation that pass the conjuncts, which sink as far as they may. The result reads no
+  // columns other than those that the arguments read.
+  RelationPtr Restrict(const RelationPtr& normalized, Conjuncts conjuncts);
+  ColumnId NewColumn() { return next_column_++; }
+
+ private:
+  RelationPtr Push(const RelationPtr& r, Conjuncts conjuncts);
+  RelationPtr PushInto(const RelationPtr& r, Conjuncts conjuncts);
+  RelationPtr PushThroughFilter(const Relation& r, Conjuncts conjuncts);
+  RelationPtr PushThroughProject(const Relation& r, Conjuncts conjuncts);
+  RelationPtr PushThroughSets(const Relation& r, Conjuncts conjuncts);
+  RelationPtr PushThroughGroups(const Relation& r, const ColumnSet& keys, Conjuncts conjuncts);
+  RelationPtr PushThroughSetOperation(const Relation& r, Conjuncts conjuncts);
+  RelationPtr PushThroughAggregate(const Relation& r, Conjuncts conjuncts);
+  RelationPtr PushThroughLimit(const Relation& r, Conjuncts conjuncts);
+  RelationPtr PushIntoInnerJoin(const Relation& r, Conjuncts conjuncts);
+  RelationPtr PushIntoOuterJoin(const Relation& r, Conjuncts conjuncts);
+  RelationPtr StopAt(const Relation& r, Conjuncts conjuncts);
+  RelationPtr WithRest(const RelationPtr& input, Conjuncts conjuncts);
+  RelationPtr WithCanonicalConditions(const RelationPtr& r);
+
+  const FunctionCatalog& functions_;
+  ParameterFacts parameters_;
+  bool is_restricting_ = false;
+  ColumnId next_column_ = ColumnId{1} << 30;  // beyond the binder's
+};
 
 }  // namespace orrery::sql::optimizer

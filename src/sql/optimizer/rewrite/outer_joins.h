@@ -1,6 +1,7 @@
 // Outer joins below conditions that rows of NULLs do not pass: they need not make such rows.
 #pragma once
 
+#include "sql/optimizer/relations.h"
 #include "sql/optimizer/rewrite/subquery_joins.h"
 
 namespace orrery::sql::optimizer {

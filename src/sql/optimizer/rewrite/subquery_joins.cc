@@ -1,8 +1,11 @@
 #include "sql/optimizer/rewrite/subquery_joins.h"
 
 #include <algorithm>
+#include <unordered_map>
 
+#include "sql/optimizer/guards.h"
 #include "sql/optimizer/keys.h"
+#include "sql/optimizer/properties.h"
 #include "sql/optimizer/rewrite/normalize.h"
 
 namespace orrery::sql::optimizer {
@@ -114,30 +117,7 @@ std::optional<RowsAsked> AsRowsAsked(const ExprPtr& e) {
   if (asked.subquery->kind != Expr::Kind::kSubquery || !asked.subquery->query) return std::nullopt;
   if (asked.subquery->negated) asked.exists = !asked.exists;
   if (asked.subquery->subquery_kind == SubqueryKind::kExists) return asked;
-  // NOT IN is no anti join: a NULL on either side leaves it open.
-  if (asked.subquery->subquery_kind == SubqueryKind::kAny && asked.exists) return asked;
-  return std::nullopt;
-}
-
-ExprPtr Comparison(const Operator& op, const ExprPtr& left, const ExprPtr& right) {
-  auto out = std::make_shared<Expr>();
-  out->kind = Expr::Kind::kFunction;
-  out->type = {oid::kBool, -1};
-  out->op = &op;
-  out->function = op.function;
-  out->args = {left, right};
-  return out;
-}
-
-RelationPtr JoinOf(JoinType type, const RelationPtr& left, const RelationPtr& right, Conjuncts on) {
-  auto join = std::make_shared<Relation>();
-  join->kind = Kind::kJoin;
-  join->join = type;
-  join->columns = left->columns;
-  if (type == JoinType::kLeft) join->columns.insert(join->columns.end(), right->columns.begin(), right->columns.end());
-  join->inputs = {left, right};
-  join->condition = MakeAnd(std::move(on));
-  return join;
+  return asked.subquery->subquery_kind == SubqueryKind::kAny ? std::optional(asked) : std::nullopt;
 }
 
 // Whether a hash join can find the pairs.
@@ -148,105 +128,140 @@ bool AreConnected(const Relation& left, const Relation& right, const Conjuncts& 
                      [&](const ExprPtr& e) { return AsEquiPair(e, left_columns, right_columns).has_value(); });
 }
 
-// Whether the rows of `x IN (SELECT …)` seem few, and an index of the table finds x by them.
-bool FindsRowsByKey(const Relation& left, const ExprPtr& e) {
-  constexpr double kFewRows = 100;
-  if (e->kind != Expr::Kind::kSubquery || e->subquery_kind != SubqueryKind::kAny || !e->query) return false;
-  const Relation& scan = left.kind == Kind::kFilter ? *left.inputs[0] : left;
-  if (scan.kind != Kind::kScan || scan.table->virtual_table || ReadsOutside(*e->query)) return false;
-  if (EstimateRows(*e->query) > kFewRows) return false;
-  Conjuncts all;
-  if (left.kind == Kind::kFilter) SplitConjuncts(left.condition, all);
-  all.push_back(e);
-  for (uint32_t i = 0; i < scan.table->indexes.size(); ++i) {
-    const KeyMatch match = MatchKey(scan, all, i);
-    if (match.array && match.array->kind == Expr::Kind::kSubquery && IsUsable(scan, all, i)) return true;
-  }
-  return false;
-}
-
-RelationPtr TrySemiJoin(const RelationPtr& left, const ExprPtr& e) {
-  const auto asked = AsRowsAsked(e);
-  if (!asked) return nullptr;
-  const Expr& subquery = *asked->subquery;
+// Adds the comparisons of `x IN (SELECT …)` to `on` and returns the relation that they are about, or null.
+RelationPtr ComparedRows(const Expr& subquery, Conjuncts& on) {
   RelationPtr query = std::const_pointer_cast<Relation>(subquery.query);
-  Conjuncts on;
-  if (subquery.subquery_kind == SubqueryKind::kExists) {
-    query = OnlyWhetherRows(std::move(query));
-  } else {
-    while (query->kind == Kind::kSort) query = query->inputs[0];
-    // Without the projection there may be a table, whose key can find the rows.
-    const bool plain =
-        query->kind == Kind::kProject && std::all_of(query->exprs.begin(), query->exprs.end(), CanSubstitute);
-    for (size_t i = 0; i < subquery.args.size(); ++i) {
-      if (HasSubquery(*subquery.args[i]) || IsVolatile(subquery.args[i])) return nullptr;
-      const RelationColumn& column = subquery.query->columns[i];
-      on.push_back(Comparison(*subquery.operators[i], subquery.args[i],
-                              plain ? query->exprs[i] : MakeColumn(column.id, column.type, column.name)));
-    }
-    if (plain) query = query->inputs[0];
+  while (query->kind == Kind::kSort || (query->kind == Kind::kDistinct && query->on.size() >= query->columns.size()))
+    query = query->inputs[0];
+  // Computed columns stay, so that the planner can remove their duplicates.
+  const auto is_simple = [&](const ExprPtr& e) {
+    return CanSubstitute(e) && (Plain(e)->args.empty() || !IsSubset(Reads(e), Outputs(*query->inputs[0])));
+  };
+  const bool plain = query->kind == Kind::kProject && std::ranges::all_of(query->exprs, is_simple);
+  for (size_t i = 0; i < subquery.args.size(); ++i) {
+    if (IsVolatile(subquery.args[i])) return nullptr;
+    const ExprPtr value = plain ? query->exprs[i] : ColumnOf(subquery.query->columns[i]);
+    on.push_back(MakeOperator(*subquery.operators[i], subquery.args[i], value));
   }
-  const RelationPtr right = PullOuterConditions(query, on);
-  if (!right || Locks(*right)) return nullptr;
-  if (!AreConnected(*left, *right, on)) return nullptr;
-  return JoinOf(asked->exists ? JoinType::kSemi : JoinType::kAnti, left, Normalize(right), std::move(on));
+  return plain ? query->inputs[0] : query;
 }
 
-// The subquery's value as an expression over `left` joined with its table, which is joined then; null if it may find
-// more than one row.
-ExprPtr TryScalarJoin(RelationPtr& left, const Expr& subquery) {
-  if (subquery.subquery_kind != SubqueryKind::kScalar || !subquery.query) return nullptr;
-  const Relation& project = *subquery.query;
-  if (project.kind != Kind::kProject || project.exprs.size() != 1 || !CanSubstitute(project.exprs[0])) return nullptr;
-  Conjuncts on;
-  RelationPtr right = PullOuterConditions(project.inputs[0], on);
-  if (!right || on.empty() || Locks(*right)) return nullptr;
-  Conjuncts all = on;
-  const Relation* scan = right.get();
-  if (scan->kind == Kind::kFilter) {
-    SplitConjuncts(scan->condition, all);
-    scan = scan->inputs[0].get();
-  }
-  if (scan->kind != Kind::kScan || scan->table->virtual_table) return nullptr;
-  if (!BestMatch(*scan, all).is_one_row() || !AreConnected(*left, *right, on)) return nullptr;
-  const auto ordinal = std::find(scan->ordinals.begin(), scan->ordinals.end(), scan->table->key()[0].ordinal);
-  const RelationColumn& key = scan->columns[size_t(ordinal - scan->ordinals.begin())];
-  // NULL where no row was found, whatever the expression makes of NULLs.
-  auto found = std::make_shared<Expr>();
-  found->kind = Expr::Kind::kIsNull;
-  found->type = {oid::kBool, -1};
-  found->negated = true;
-  found->args = {MakeColumn(key.id, key.type, key.name)};
-  auto value = std::make_shared<Expr>();
-  value->kind = Expr::Kind::kCase;
-  value->type = subquery.type;
-  value->args = {std::move(found), project.exprs[0], MakeConstant(subquery.type, Datum())};
-  left = JoinOf(JoinType::kLeft, left, Normalize(right), std::move(on));
-  return value;
+std::optional<SemiJoin> TrySemiJoin(const Relation& left, const ExprPtr& e) {
+  const auto asked = AsRowsAsked(e);
+  if (!asked || e->guards) return std::nullopt;
+  const Expr& subquery = *asked->subquery;
+  if (HasSideEffects(*subquery.query) && ReadsOutside(*subquery.query)) return std::nullopt;  // runs for each row
+  SemiJoin join{.type = asked->exists ? JoinType::kSemi : JoinType::kAnti};
+  const RelationPtr query = subquery.subquery_kind == SubqueryKind::kExists
+                                ? OnlyWhetherRows(std::const_pointer_cast<Relation>(subquery.query))
+                                : ComparedRows(subquery, join.on);
+  if (!query) return std::nullopt;
+  const auto is_never_null = [&](const ExprPtr& equal) {
+    return IsEquivalence(*equal) && IsNeverNull(left, equal->args[0]) && IsNeverNull(*query, equal->args[1]);
+  };
+  if (!asked->exists && !std::ranges::all_of(join.on, is_never_null)) return std::nullopt;
+  join.right = PullOuterConditions(query, join.on);
+  if (!join.right || Locks(*join.right) || !AreConnected(left, *join.right, join.on)) return std::nullopt;
+  return join;
 }
 
-ExprPtr WithScalarJoins(RelationPtr& left, const ExprPtr& e) {
-  if (e->kind == Expr::Kind::kSubquery) {
-    ExprPtr value = TryScalarJoin(left, *e);
+// Whether reading all rows of the relation cannot raise an error.
+bool OnlyCompares(const Relation& r) {
+  bool compares = r.kind == Kind::kFilter || r.kind == Kind::kJoin || r.kind == Kind::kProject ||
+                  (r.kind == Kind::kScan && !r.table->virtual_table);
+  VisitExprs(r, [&](const ExprPtr& e) { compares = compares && IsLeakproof(*e); });
+  return compares && std::ranges::all_of(r.inputs, [](const RelationPtr& input) { return OnlyCompares(*input); });
+}
+
+bool IsSafeAggregate(const AggregateCall& call, const ColumnSet& columns) {
+  const std::string_view name = call.function->name;
+  const bool adds = name == "sum" || name == "avg";
+  const auto is_safe = [&](const ExprPtr& e) {
+    const bool may_overflow = adds && !IsIntegral(e->type.oid) && e->type.oid != oid::kNumeric;
+    return !may_overflow && IsLeakproof(*e) && IsSubset(Reads(e), columns);
+  };
+  return call.function->oid < kFirstUserDescriptorId && (adds || name == "count" || name == "min" || name == "max") &&
+         !call.filter && call.order_by.empty() && std::ranges::all_of(call.args, is_safe);
+}
+
+class ScalarJoins {
+ public:
+  ScalarJoins(Normalizer& normalizer, RelationPtr left) : normalizer_(normalizer), left_(std::move(left)) {}
+
+  ExprPtr Rewrite(const ExprPtr& e) {
+    if (e->kind != Expr::Kind::kSubquery) return MapChildren(e, [&](const ExprPtr& child) { return Rewrite(child); });
+    if (e->subquery_kind != SubqueryKind::kScalar || !e->query) return e;
+    const Relation& project = *e->query;
+    if (project.kind != Kind::kProject || project.exprs.size() != 1 || !CanSubstitute(project.exprs[0]) ||
+        HasSideEffects(project))
+      return e;
+    ExprPtr& value = values_[&project];  // BETWEEN repeats its operand
+    if (!value) value = project.inputs[0]->kind == Kind::kAggregate ? JoinGroups(project) : JoinRow(project, e->type);
     return value ? value : e;
   }
-  return MapChildren(e, [&](const ExprPtr& child) { return WithScalarJoins(left, child); });
-}
+  const RelationPtr& joined() const { return left_; }
+
+ private:
+  ExprPtr JoinRow(const Relation& project, Type type) {
+    Conjuncts on;
+    const RelationPtr right = PullOuterConditions(project.inputs[0], on);
+    if (!right || !AreConnected(*left_, *right, on) || !MatchesAtMostOnce(*right, on)) return nullptr;
+    const auto present =
+        std::ranges::find_if(right->columns, [&](const RelationColumn& c) { return IsNeverNull(*right, ColumnOf(c)); });
+    if (present == right->columns.end()) return nullptr;
+    left_ = MakeJoin(JoinType::kLeft, left_, normalizer_.Normalize(right), std::move(on));
+    // NULL where no row was found, whatever the expression makes of NULLs.
+    return MakeExpr(Expr::Kind::kCase, type,
+                    {MakeNotNull(ColumnOf(*present)), project.exprs[0], MakeConstant(type, Datum())});
+  }
+
+  ExprPtr JoinGroups(const Relation& project) {
+    const auto groups = std::make_shared<Relation>(*project.inputs[0]);
+    if (!groups->exprs.empty() || !groups->grouping_sets.empty()) return nullptr;
+    Conjuncts on;
+    const RelationPtr rows = PullOuterConditions(groups->inputs[0], on);
+    if (!rows || !OnlyCompares(*rows) || !AreConnected(*left_, *rows, on)) return nullptr;
+    const ColumnSet columns = Outputs(*rows);
+    groups->inputs = {rows};
+    for (ExprPtr& e : on) {
+      const ExprPtr fixed = FixedColumn(*e, columns);
+      if (!fixed || !IsLeakproof(*e)) return nullptr;
+      const ExprPtr key = Plain(fixed);
+      groups->exprs.insert(groups->exprs.begin(), key);
+      groups->columns.insert(groups->columns.begin(), {normalizer_.NewColumn(), key->name, key->type});
+      e = Substitute(e, {{key->column, ColumnOf(groups->columns[0])}});
+    }
+    Substitution counts;
+    for (const AggregateCall& call : groups->aggregates) {
+      if (!IsSafeAggregate(call, columns)) return nullptr;
+      if (call.function->name != "count") continue;
+      counts[call.output.id] = MakeExpr(Expr::Kind::kCoalesce, call.output.type, {ColumnOf(call.output), MakeCount(0)});
+    }
+    left_ = MakeJoin(JoinType::kLeft, left_, normalizer_.Normalize(groups), std::move(on));
+    return Substitute(project.exprs[0], counts);
+  }
+
+  Normalizer& normalizer_;
+  RelationPtr left_;
+  std::unordered_map<const Relation*, ExprPtr> values_;
+};
 
 }  // namespace
 
-RelationPtr AttachScalarJoins(RelationPtr r, std::vector<ExprPtr>& exprs) {
+RelationPtr AttachScalarJoins(Normalizer& normalizer, RelationPtr r, std::vector<ExprPtr>& exprs) {
   if (std::none_of(exprs.begin(), exprs.end(), [](const ExprPtr& e) { return HasSubquery(*e); })) return r;
-  if (EstimateRows(*r) <= 1) return r;
-  for (ExprPtr& e : exprs) e = WithScalarJoins(r, e);
-  return r;
+  // A join need not keep an order, and is not repeated for the newer version of a locked row.
+  if (IsSortedByQuery(*r) || Locks(*r) || IsUniqueOn(*r, {})) return r;
+  ScalarJoins joins(normalizer, std::move(r));
+  for (ExprPtr& e : exprs) e = joins.Rewrite(e);
+  return joins.joined();
 }
 
-namespace {
-std::optional<EquiPair> PairOf(const ExprPtr& e, const ColumnSet& left, const ColumnSet& right) {
+std::optional<EquiPair> AsEquiPair(const ExprPtr& e, const ColumnSet& left, const ColumnSet& right) {
   if (e->kind != Expr::Kind::kFunction || !e->op || e->op->name != "=" || LacksCollation(*e)) return std::nullopt;
   // Values of one type can be hashed wherever PostgreSQL can sort them; money is such a type.
   if (!e->op->hashes && !(e->op->merges && e->op->left == e->op->right)) return std::nullopt;
+  if (HasSubquery(*e) && !IsSteady(e)) return std::nullopt;
   const ColumnSet a = Reads(e->args[0]);
   const ColumnSet b = Reads(e->args[1]);
   if (a.empty() || b.empty()) return std::nullopt;
@@ -255,41 +270,16 @@ std::optional<EquiPair> PairOf(const ExprPtr& e, const ColumnSet& left, const Co
   if (IsSubset(a, right) && IsSubset(b, left)) return EquiPair{e->args[1], e->args[0], e->function};
   return std::nullopt;
 }
-}  // namespace
 
-std::optional<EquiPair> AsEquiPair(const ExprPtr& e, const ColumnSet& left, const ColumnSet& right) {
-  return HasSubquery(*e) ? std::nullopt : PairOf(e, left, right);
-}
-
-std::optional<EquiPair> AsAskedPair(const ExprPtr& e, const ColumnSet& left, const ColumnSet& right) {
-  const auto pair = PairOf(e, left, right);
-  return pair && !HasSubquery(*pair->right) && IsSteady(pair->left) ? pair : std::nullopt;
-}
-
-RelationPtr AttachSemiJoins(RelationPtr r, Conjuncts& conjuncts) {
-  // Few rows are worth no join: their subqueries end with the first row found.
-  if (conjuncts.empty() || EstimateRows(*r) <= 1) return r;
-  Conjuncts rest;
-  for (const ExprPtr& e : conjuncts) {
-    if (FindsRowsByKey(*r, e)) {
-      auto filter = std::make_shared<Relation>();
-      filter->kind = Kind::kFilter;
-      filter->columns = r->columns;
-      const bool filtered = r->kind == Kind::kFilter;
-      filter->condition = MakeAnd(filtered ? std::vector{r->condition, e} : std::vector{e});
-      filter->inputs = {filtered ? r->inputs[0] : r};
-      r = std::move(filter);
-      continue;
-    }
-    RelationPtr joined = TrySemiJoin(r, e);
-    if (!joined) {
-      rest.push_back(e);
-    } else {
-      r = std::move(joined);
-    }
-  }
-  conjuncts = std::move(rest);
-  return r;
+std::vector<SemiJoin> ExtractSemiJoins(const Relation& left, Conjuncts& conjuncts) {
+  constexpr size_t kJoinsMax = 100;  // each makes the tree deeper
+  std::vector<SemiJoin> joins;
+  std::erase_if(conjuncts, [&](const ExprPtr& e) {
+    const auto join = joins.size() < kJoinsMax ? TrySemiJoin(left, e) : std::nullopt;
+    if (join) joins.push_back(*join);
+    return join.has_value();
+  });
+  return joins;
 }
 
 }  // namespace orrery::sql::optimizer

@@ -6,18 +6,26 @@
 #include <vector>
 
 #include "sql/optimizer/columns.h"
+#include "sql/optimizer/relations.h"
 
 namespace orrery::sql::optimizer {
 
-using Conjuncts = std::vector<ExprPtr>;
+class Normalizer;
 
-// Takes EXISTS, NOT EXISTS and `= ANY` (IN) over subqueries out of `conjuncts`, as semi and anti joins of `r`, where an
-// equality connects the two sides. What cannot be a join stays.
-RelationPtr AttachSemiJoins(RelationPtr r, std::vector<ExprPtr>& conjuncts);
+struct SemiJoin {
+  JoinType type = JoinType::kSemi;  // or kAnti
+  RelationPtr right;                // not normalized
+  Conjuncts on;
+};
+// Takes those EXISTS and IN subqueries and their negations out of `conjuncts` that an equality connects with `left`.
+// Counter-examples: NOT IN is no anti join if either side can be NULL, and a policy's subquery must stay below the
+// conditions that it guards.
+std::vector<SemiJoin> ExtractSemiJoins(const Relation& left, Conjuncts& conjuncts);
 
-// Scalar subqueries in `exprs`, which are over `r`, that look up one row by its full key: their tables become left
-// joins of the relation returned, and the subqueries expressions over its columns.
-RelationPtr AttachScalarJoins(RelationPtr r, std::vector<ExprPtr>& exprs);
+// Turns scalar subqueries in `exprs`, which are over `r`, into left joins of the relation returned: those that look up
+// a row by a unique key, and aggregates that are correlated by equalities. Counter-examples: a second match must raise
+// 21000, count() of no rows is 0 rather than NULL, and `sum(1 / x)` might fail in a group that no outer row has.
+RelationPtr AttachScalarJoins(Normalizer& normalizer, RelationPtr r, std::vector<ExprPtr>& exprs);
 
 // `a = b` that a hash join can use, with one side over `left` and the other over `right`.
 struct EquiPair {
@@ -25,7 +33,5 @@ struct EquiPair {
   const Function* equal;
 };
 std::optional<EquiPair> AsEquiPair(const ExprPtr& e, const ColumnSet& left, const ColumnSet& right);
-// `b = (SELECT …)` about the left row alone: it is asked once for each.
-std::optional<EquiPair> AsAskedPair(const ExprPtr& e, const ColumnSet& left, const ColumnSet& right);
 
 }  // namespace orrery::sql::optimizer

@@ -46,7 +46,6 @@ void NarrowScan(PhysicalProject& project, PhysicalScan& scan) {
   scan.index_only = true;
   scan.filter = WithSlots(scan.filter, places);
   for (ExprPtr& expr : project.exprs) expr = WithSlots(expr, places);
-  SetEstimate(scan, scan.estimate.rows);
 }
 
 void DropUnreadBelow(PhysicalNode& node) {

@@ -94,7 +94,7 @@ RunningPortal::RunningPortal(SessionState& state, StatementRunner& runner, Compi
       parameters(std::move(values)),
       memory(state.NewStatementMemory()),
       env(runner.MakeEnv(parameters, txn, memory)),
-      execution(compiled->plan, env) {}
+      execution(runner.PlanFor(*compiled, parameters), env) {}
 
 Status CursorRunner::OpenPortal(Portal& portal) {
   const PhysicalPlan& plan = PlanOf(*portal.compiled->plan);

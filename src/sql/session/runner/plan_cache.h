@@ -19,6 +19,8 @@
 
 namespace orrery::sql {
 
+class CustomPlans;
+
 // A statement ready to run. Queries and data changes have a plan; COPY, EXPLAIN and DDL keep what the binder
 // made of them; the rest (BEGIN, SET, …) is run from the parsed tree.
 struct CompiledStatement {
@@ -38,6 +40,8 @@ struct CompiledStatement {
   ResolvedNames resolved;
   ConstantErrors constant_errors;                 // of that plan
   uint64_t statistics = 0;                        // StatisticsBook::version() that it was made with
+  PlannerControls controls;                       // likewise
+  std::shared_ptr<CustomPlans> custom_plans;      // null if `plan` suits all values of the parameters
   std::string as_of;                              // AS OF SYSTEM TIME of the query; empty: none
   std::vector<ResultColumn> declared;             // see declared_result()
   std::string cursor;                             // of WHERE CURRENT OF; empty: none

@@ -297,6 +297,7 @@ Status SchemaChangeRunner::FillBeside(const CompiledStatement& compiled, std::sp
   if (!loaded.empty()) RETURN_IF_ERROR(write());
   RETURN_IF_ERROR(InsertError(loader.Finish(state_.context), table, state_.eval.format));
   if (row_count == 0) return OkStatus();
+  runner_.NoteChanges(PlanOf(*compiled.plan), row_count);
   // The transaction must see the rows from now on, and commit at a later timestamp.
   transaction_.txn->BeginStatement();
   return catalog_.Get().NoteRowsBeside(state_.context, table);

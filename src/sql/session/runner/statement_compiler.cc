@@ -23,6 +23,7 @@
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/portals/current_row.h"
 #include "sql/session/portals/portal_set.h"
+#include "sql/session/runner/custom_plans.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/runner/privilege_checker.h"
 #include "sql/session/runner/session_prepared_call.h"
@@ -45,6 +46,10 @@ const BoundStatement* Plannable(const BoundStatement& bound) {
   if (const auto* explain = std::get_if<BoundExplain>(&bound.node)) return Plannable(*explain->statement);
   if (std::holds_alternative<BoundDdl>(bound.node) || std::holds_alternative<BoundUtility>(bound.node)) return nullptr;
   return &bound;
+}
+
+std::shared_ptr<CustomPlans> NewCustomPlans(const PhysicalPlan& generic, std::shared_ptr<const BoundStatement> bound) {
+  return generic.direct || generic.probes.empty() ? nullptr : std::make_shared<CustomPlans>(std::move(bound));
 }
 
 // One row without columns.
@@ -126,6 +131,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   RETURN_IF_ERROR(names_.Refresh());
   compiled->names = names_.KeyOfPlan();
   compiled->statistics = StatisticsVersion();
+  compiled->controls = state_.settings.hot().planner;
   BinderOptions options = OptionsFor(BindAs::kUserWithStatistics);
   options.resolved = resolved;
   auto bound = Binder(options).Bind(state_.context, *parsed, declared);
@@ -150,7 +156,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   compiled->result = shared_bound->result();
   compiled->declared = Declared(compiled->result);
   if (const BoundStatement* plannable = Plannable(*shared_bound)) {
-    auto plan = Optimize(*plannable, {.functions = catalog_.Functions()});
+    auto plan = Plan(*plannable, text, {});
     compiled->constant_errors = plannable->constant_errors;
     // PostgreSQL plans a statement when it is run, and reports only then that it cannot be planned.
     if (plan.status().code() == Code::kUnimplemented && plannable == shared_bound.get()) {
@@ -159,6 +165,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
     }
     RETURN_IF_ERROR(plan.status());
     compiled->cacheable = shared_bound->cacheable && (*plan)->cacheable;
+    compiled->custom_plans = NewCustomPlans(**plan, {shared_bound, plannable});
     compiled->plan = CompilePlan(std::move(*plan));
   }
   compiled->planning = state_.runtime.clock().MonoNow() - start;
@@ -212,6 +219,41 @@ Status StatementCompiler::CheckStart(const CompiledStatement& compiled, std::spa
   return privileges_.Check(compiled);
 }
 
+StatusOr<PhysicalPlanPtr> StatementCompiler::Plan(const BoundStatement& bound, std::string_view text,
+                                                  std::span<const Datum> parameters) {
+  FormatContext format = state_.eval.format;
+  format.session = nullptr;  // probes keep a copy, which other sessions use
+  format.transaction_time = state_.WallNow();
+  const auto& count_nodes = state_.shared.services.node_count;
+  const size_t nodes = count_nodes ? std::max<size_t>(1, count_nodes()) : 1;
+  return Optimize(bound, {.functions = catalog_.Functions(),
+                          .controls = state_.settings.hot().planner,
+                          .text = text,
+                          .parameters = parameters,
+                          .format = &format,
+                          .remote_part = 1 - 1 / double(nodes),
+                          .check = [this] { return state_.context.Check(); }});
+}
+
+ExecutablePlanPtr StatementCompiler::PlanFor(const CompiledStatement& compiled, std::span<const Datum> parameters) {
+  const Settings::Hot& settings = state_.settings.hot();
+  if (!compiled.custom_plans || settings.shared_plans == Settings::SharedPlans::kAlways) return compiled.plan;
+  CustomPlans::Signature signature;
+  for (const auto& probe : PlanOf(*compiled.plan).probes) signature.push_back(probe(parameters));
+  const bool is_shared =
+      settings.shared_plans != Settings::SharedPlans::kNever && compiled.controls == settings.planner;
+  ExecutablePlanPtr plan = is_shared ? compiled.custom_plans->Find(signature) : nullptr;
+  const auto holds = [&](const PhysicalPlan::ParameterProbe& assumption) { return assumption(parameters) != 0; };
+  if (plan && std::ranges::all_of(PlanOf(*plan).assumptions, holds)) return plan;
+  auto custom = Plan(compiled.custom_plans->statement(), compiled.text, parameters);
+  // The caller has relied on properties of the generic plan. A cancellation shows again when that runs.
+  if (!custom.ok() || (*custom)->read_only != PlanOf(*compiled.plan).read_only) return compiled.plan;
+  const bool is_new = plan == nullptr;
+  plan = CompilePlan(std::move(*custom));
+  if (is_shared && is_new) compiled.custom_plans->Insert(std::move(signature), plan);
+  return plan;
+}
+
 PlanKey StatementCompiler::KeyOf(std::string_view text, std::span<const Oid> declared) {
   (void)names_.Refresh().ok();  // on failure no plan is found, and compilation reports the error
   PlanKey key{std::string(text), {declared.begin(), declared.end()}, names_.plan_settings()};
@@ -227,7 +269,7 @@ CompiledStatementPtr StatementCompiler::FindPlan(const PlanKey& key) {
 }
 
 bool StatementCompiler::IsStillValid(const CompiledStatement& compiled) {
-  return privileges_.KnowsTypes(compiled) && IsUsable(compiled);
+  return privileges_.KnowsTypes(compiled) && IsPlannedByLatest(compiled) && IsUsable(compiled);
 }
 
 uint64_t StatementCompiler::StatisticsVersion() const {
@@ -296,7 +338,12 @@ bool StatementCompiler::IsUsable(const CompiledStatement& compiled) {
 }
 
 bool StatementCompiler::IsPlannedByLatest(const CompiledStatement& compiled) const {
-  return compiled.uses.empty() || compiled.statistics == StatisticsVersion();
+  if (compiled.uses.empty()) return true;
+  if (compiled.controls != state_.settings.hot().planner) return false;
+  if (compiled.statistics == StatisticsVersion()) return true;
+  return std::ranges::none_of(compiled.uses, [&](const TableUse& use) {
+    return use.table && state_.shared.services.statistics->VersionOf(use.table->id()) > compiled.statistics;
+  });
 }
 
 // A function or operator was not found: another session may have created its extension.

@@ -56,6 +56,8 @@ class StatementCompiler {
   Status Revalidate(CompiledStatementPtr& compiled);
   // Reports the errors that need no row: those of constants, and missing privileges.
   Status CheckStart(const CompiledStatement& compiled, std::span<const Datum> parameters);
+  // The plan to run for these values: the generic one, or a custom one as plan_cache_mode allows.
+  ExecutablePlanPtr PlanFor(const CompiledStatement& compiled, std::span<const Datum> parameters);
   PlanKey KeyOf(std::string_view text, std::span<const Oid> declared);
   // Null if no plan is cached. The caller must check the result with IsStillValid.
   CompiledStatementPtr FindPlan(const PlanKey& key);
@@ -72,6 +74,7 @@ class StatementCompiler {
   Binder NewBinder(BindAs as);
 
  private:
+  StatusOr<PhysicalPlanPtr> Plan(const BoundStatement& bound, std::string_view text, std::span<const Datum> parameters);
   bool IsUsable(const CompiledStatement& compiled);
   bool IsPlannedByLatest(const CompiledStatement& compiled) const;
   bool HasNewExtensions(const Status& error);

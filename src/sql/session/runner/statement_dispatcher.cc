@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -210,11 +211,22 @@ Status StatementDispatcher::RunAsOf(const CompiledStatement& compiled, std::span
   return then.Commit(state_.context);
 }
 
-Status StatementDispatcher::RunExplain(const CompiledStatement& compiled, std::span<const Datum> parameters,
+Status StatementDispatcher::RunExplain(const CompiledStatement& written, std::span<const Datum> parameters,
                                        Commit commit, ResultSink& sink) {
-  const auto& explain = std::get<BoundExplain>(compiled.bound->node);
+  const auto& explain = std::get<BoundExplain>(written.bound->node);
+  std::optional<PreparedCall> call;
+  if (const auto* execute =
+          std::get_if<ParsedExecute>(&std::get<ParsedExplain>(written.parsed->node).statement->node)) {
+    ASSIGN_OR_RETURN(call, compiler_.BindCall(*execute));
+    parameters = call->parameters();
+    RETURN_IF_ERROR(compiler_.CheckStart(*call->compiled(), parameters));
+    if (!call->compiled()->is_plan() || !call->compiled()->as_of.empty() || !call->compiled()->cursor.empty())
+      return UnsupportedError("EXPLAIN of this prepared statement");
+  }
+  const CompiledStatement& compiled = call ? *call->compiled() : written;
   if (!compiled.plan) return UnsupportedError("EXPLAIN of " + std::string(explain.statement->command));
-  const PhysicalPlan& plan = PlanOf(*compiled.plan);
+  const ExecutablePlanPtr chosen = compiler_.PlanFor(compiled, parameters);
+  const PhysicalPlan& plan = PlanOf(*chosen);
   ExplainedRun run{.planning = compiled.planning};
   if (explain.options.settings) run.settings = PlannerSettings(state_.settings);
   if (explain.options.analyze) {
@@ -232,7 +244,7 @@ Status StatementDispatcher::RunExplain(const CompiledStatement& compiled, std::s
           env.foreign_keys = &changes;
           Traffic traffic;
           env.traffic = &traffic;
-          Execution execution(compiled.plan, env, Execution::Analyze::kOn);
+          Execution execution(chosen, env, Execution::Analyze::kOn);
           CountingSink rows;
           RETURN_IF_ERROR(privileges_.WithoutHiddenValues(execution.Run(state_.context, 0, rows), compiled.privileges));
           run.nodes.clear();

@@ -68,7 +68,7 @@ Status StatementRunner::RunPlanOnce(const CompiledStatement& compiled, std::span
   }
   const std::unique_ptr<VirtualContext> virtual_context = NewVirtualContext(compiled.uses);
   env.virtual_context = virtual_context.get();
-  Execution execution(compiled.plan, env);
+  Execution execution(PlanFor(compiled, parameters), env);
   RETURN_IF_ERROR(privileges_.WithoutHiddenValues(execution.Run(state_.context, 0, sink), compiled.privileges));
   result.row_count = execution.row_count();
   return foreign_keys().Settle(frame.foreign_keys());
@@ -87,6 +87,10 @@ Status StatementRunner::RunNested(const NestedStatement& statement, const FrameO
     return RunDirect(state_.context, *compiled->plan, env, LastWrite::kLeaveOpen, sink, result);
   Execution execution(compiled->plan, env);
   return execution.Run(state_.context, 0, sink);
+}
+
+ExecutablePlanPtr StatementRunner::PlanFor(const CompiledStatement& compiled, std::span<const Datum> parameters) {
+  return compiler_.PlanFor(compiled, parameters);
 }
 
 ExecEnv StatementRunner::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn, MemoryAccount& memory) {

@@ -69,6 +69,7 @@ class StatementRunner {
   ForeignKeyEnforcer foreign_keys();
   // Reports changed rows, which may trigger an automatic ANALYZE.
   void NoteChanges(const PhysicalPlan& plan, uint64_t rows) const;
+  ExecutablePlanPtr PlanFor(const CompiledStatement& compiled, std::span<const Datum> parameters);
 
  private:
   ExecEnv MakeFrameEnv(std::span<const Datum> parameters, kv::Txn* txn);

@@ -1,6 +1,8 @@
 // The settings that PostgreSQL's planner goes by: those with the flag EXPLAIN of pg_settings_get_flags.
 #include <algorithm>
+#include <cstdlib>
 #include <iterator>
+#include <string>
 
 #include "sql/session/settings/settings.h"
 
@@ -20,6 +22,23 @@ bool IsPlannerSetting(std::string_view name) {
   if (std::ranges::find(kNotAmongThem, name) != std::end(kNotAmongThem)) return false;
   return std::ranges::any_of(kStarts, [&](std::string_view start) { return name.starts_with(start); }) ||
          std::ranges::find(kOthers, name) != std::end(kOthers);
+}
+
+void Settings::RefreshPlanner() {
+  PlannerControls& planner = hot_.planner = {};
+  for (size_t i = 0; i < kPlanMethodSettings.size(); ++i) {
+    const std::string* const value = Find(kPlanMethodSettings[i]);
+    if (value != nullptr && *value == "off") planner.disabled |= MethodBit(static_cast<PlanMethod>(i));
+  }
+  const auto number = [this](std::string_view name) {
+    const std::string* const value = Find(name);
+    return value == nullptr ? 0 : uint32_t(std::strtoul(value->c_str(), nullptr, 10));
+  };
+  planner.keeps_join_order = number("join_collapse_limit") == 1;
+  planner.seed = number("orrery.plan_seed");
+  if (planner == PlannerControls()) return;
+  hot_.plan_key += '\0' + std::to_string(planner.disabled) + (planner.keeps_join_order ? 'k' : ' ') +
+                   std::to_string(planner.seed) + '\0';
 }
 
 }  // namespace orrery::sql

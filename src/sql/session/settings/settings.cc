@@ -514,6 +514,7 @@ void Settings::Changed() {
                   Get("datestyle").value_or("") + '\0' + Get("intervalstyle").value_or("") + '\0' +
                   Get("bytea_output").value_or("") + '\0' +
                   Get("extra_float_digits").value_or("") + (hot_.quotes_all_identifiers ? "q" : "");
+  RefreshPlanner();
 }
 
 void Settings::RefreshLogging() {

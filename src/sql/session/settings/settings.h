@@ -15,6 +15,7 @@
 #include "orrery/base/time.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/runtime/stream_server.h"
+#include "orrery/sql/optimizer/planner_controls.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/encoding.h"
 #include "orrery/sql/types/eval_context.h"
@@ -121,6 +122,7 @@ class Settings {
     bool default_deferrable = false;
     Severity client_min_messages = Severity::kNotice;
     SharedPlans shared_plans = SharedPlans::kWhereTheyAreAsGood;
+    PlannerControls planner;
     Logging logging;
     bool tracks_activity = true;
     bool quotes_all_identifiers = false;
@@ -144,6 +146,7 @@ class Settings {
   void RefreshIdentity();
   void RefreshFormat();
   void RefreshLogging();
+  void RefreshPlanner();
   const std::string* Find(std::string_view key) const;  // the value in force; null: the definition's
 
   const TimeZoneDatabase* time_zones_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -29,6 +30,7 @@
 #include "sql/session/session_catalog.h"
 #include "sql/session/session_roles.h"
 #include "sql/session/session_state.h"
+#include "sql/session/stats/table_sampler.h"
 #include "sql/session/transaction/current_transaction.h"
 
 namespace orrery::sql {
@@ -36,18 +38,43 @@ namespace {
 
 constexpr uint64_t kSampleBytes = uint64_t{64} << 20;
 
-class Collecting final : public RowSink {
- public:
-  explicit Collecting(StatisticsCollector& collector) : collector_(collector) {}
-  Status Row(std::span<const Datum> row) override {
-    collector_.Add(row);
-    return OkStatus();
-  }
-  Status CopyOut(std::string_view) override { return OkStatus(); }
+std::string ScanQuery(const Table& table, const std::string& targets) {
+  return "/*+ SeqScan(t) */ SELECT " + targets + " FROM " + QuoteIdentifier(table.schema_name) + "." +
+         QuoteIdentifier(table.name()) + " AS t";
+}
 
- private:
-  StatisticsCollector& collector_;
-};
+// The leading columns of indexes are often restricted together.
+std::vector<std::vector<uint32_t>> ColumnGroups(const Table& table) {
+  constexpr size_t kLeadingMax = 3;
+  std::set<std::vector<uint32_t>> groups;
+  for (const Table::Index& index : table.indexes) {
+    std::set<uint32_t> ids;
+    for (const Table::KeyPart& part : index.parts) {
+      if (part.ordinal == Table::KeyPart::kExpression || ids.size() == kLeadingMax) break;
+      ids.insert(table.columns()[part.ordinal].id);
+      if (ids.size() > 1) groups.emplace(ids.begin(), ids.end());
+    }
+  }
+  return {groups.begin(), groups.end()};
+}
+
+// The expressions of a partial index might fail for other rows.
+std::set<std::string> AnalyzedExpressions(const Table& table) {
+  std::set<std::string> expressions;
+  for (const IndexDescriptor& index : table.descriptor.indexes) {
+    for (const IndexPart& part : index.parts)
+      if (part.column_id == 0 && index.predicate_sql.empty()) expressions.insert(part.expression_sql);
+  }
+  return expressions;
+}
+
+bool MayRunUserCode(const ExprPtr& e) {
+  const auto is_users = [](const Function* f) { return f != nullptr && f->oid >= kFirstUserDescriptorId; };
+  if (!e) return false;
+  if (e->cast && (e->cast->domain || e->cast->element || !e->cast->fields.empty() || is_users(e->cast->function)))
+    return true;
+  return is_users(e->function) || std::ranges::any_of(e->args, MayRunUserCode);
+}
 
 // Of ANALYZE t (a, b). All columns are looked at whichever are named: that costs the same reads.
 Status CheckColumns(const Table& table, const std::vector<std::string>& names) {
@@ -109,18 +136,34 @@ StatusOr<std::string> TableAnalyzer::Run(const ParsedVacuum& statement, ResultSi
 }
 
 // A snapshot that turns out to be too old is exchanged for a later one.
-StatusOr<TableStatistics> TableAnalyzer::Read(const CompiledStatement& compiled,
+StatusOr<TableStatistics> TableAnalyzer::Read(const Table& table, const CompiledStatement& compiled,
                                               const std::vector<StatisticsCollector::Column>& columns, kv::Txn& txn,
                                               MemoryAccount& memory) {
   ExecEnv env = runner_.MakeEnv({}, &txn, memory);
+  Traffic traffic;
+  env.traffic = &traffic;
+  const auto& sizes = state_.shared.services.range_sizes;
+  const auto list_ranges = [&] { return sizes ? sizes(state_.context) : std::vector<RangeSize>(); };
   for (int attempt = 0;; ++attempt) {
     StatisticsCollector collector(columns, state_.runtime.random().Next());
-    Collecting rows(collector);
-    Execution execution(compiled.plan, env);
-    const Status status = execution.Run(state_.context, 0, rows);
-    if (status.ok()) return collector.Finish();
+    const auto rows = TableSampler(state_.context, compiled.plan, env, collector).Run(table, list_ranges);
+    if (rows.ok()) return collector.Finish(ColumnGroups(table), *rows);
+    const Status& status = rows.status();
     if (!IsRetryable(status) || attempt == state_.shared.limits.retries_max) return status;
     RETURN_IF_ERROR(txn.RestartStatement(state_.context, status));
+  }
+}
+
+void TableAnalyzer::AddExpressions(const Table& table, std::vector<StatisticsCollector::Column>& columns,
+                                   std::string& targets) {
+  for (const std::string& sql : AnalyzedExpressions(table)) {
+    const auto alone = compiler_.CompileText(ScanQuery(table, sql), {});
+    if (!alone.ok() || !IsKeyType((*alone)->result[0].type.oid)) continue;
+    // ANALYZE runs with the server's privileges, which the table owner's code must not get.
+    const PhysicalNode& root = *PlanOf(*(*alone)->plan).root;
+    if (root.kind != PhysicalKind::kProject || MayRunUserCode(root.As<PhysicalProject>().exprs[0])) continue;
+    columns.push_back({.type = (*alone)->result[0].type.oid, .expression_sql = sql});
+    targets += (targets.empty() ? "" : ", ") + sql;
   }
 }
 
@@ -137,11 +180,10 @@ Status TableAnalyzer::LookAt(const Table& table) {
     columns.push_back({column.id, column.type, how.target, how.distinct});
     names += (names.empty() ? "" : ", ") + QuoteIdentifier(column.name);
   }
-  const std::string sql = "SELECT " + names + " FROM " + QuoteIdentifier(table.schema_name) + "." +
-                          QuoteIdentifier(table.name());
   StatementFrame frame(state_.frames, {.as_server = true});
   RETURN_IF_ERROR(frame.memory().Charge(kSampleBytes));
-  ASSIGN_OR_RETURN(const CompiledStatementPtr compiled, compiler_.CompileText(sql, {}));
+  AddExpressions(table, columns, names);
+  ASSIGN_OR_RETURN(const CompiledStatementPtr compiled, compiler_.CompileText(ScanQuery(table, names), {}));
   // The node itself looks at the rows of a moment ago, so that nobody who writes now is in its way.
   constexpr Duration kAgo = 5s;
   kv::Database& database = state_.shared.services.database;
@@ -150,7 +192,7 @@ Status TableAnalyzer::LookAt(const Table& table) {
   const std::unique_ptr<kv::Txn> own = transaction_.txn ? nullptr : database.Begin(options);
   kv::Txn* const txn = own ? own.get() : transaction_.txn.get();
   txn->BeginStatement();
-  ASSIGN_OR_RETURN(TableStatistics found, Read(*compiled, columns, *txn, frame.memory()));
+  ASSIGN_OR_RETURN(TableStatistics found, Read(table, *compiled, columns, *txn, frame.memory()));
   found.analyzed = state_.WallNow();
   found.by_itself = state_.is_node ? 1 : 0;
   return book->Store(state_.context, table.id(), found);

@@ -3,14 +3,18 @@
 #include <string>
 
 #include "orrery/runtime/runtime.h"
+#include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/session/no_answer.h"
 
 namespace orrery::sql {
 namespace {
 
-// As often as PostgreSQL looks (autovacuum_naptime).
-constexpr Duration kInterval = std::chrono::minutes(1);
+// Tables that were just loaded are analyzed at the next tick; others once a minute, as in PostgreSQL.
+constexpr Duration kTick = std::chrono::seconds(5);
+constexpr uint64_t kTicksPerRound = 12;
+constexpr StatisticsBook::Threshold kLoaded{.rows = 10'000, .part = 1};
+constexpr StatisticsBook::Threshold kChanged{.rows = 500, .part = 0.1};
 
 // The table may have gone, or somebody has it to himself: another time.
 Status LookAt(const runtime::Context& context, const SqlServices& services, SessionFactory& sessions,
@@ -38,10 +42,11 @@ Status LookAt(const runtime::Context& context, const SqlServices& services, Sess
 }  // namespace
 
 Status KeepStatistics(const runtime::Context& context, const SqlServices& services, SessionFactory& sessions) {
-  for (;;) {
-    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kInterval));
-    if (!services.statistics->Refresh(context).ok()) continue;
-    for (const DescriptorId table : services.statistics->Outdated(context)) {
+  for (uint64_t tick = 1;; ++tick) {
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kTick));
+    const bool is_round = tick % kTicksPerRound == 0;
+    if (is_round && !services.statistics->Refresh(context).ok()) continue;
+    for (const DescriptorId table : services.statistics->Outdated(context, is_round ? kChanged : kLoaded)) {
       (void)LookAt(context, services, sessions, table).ok();
       RETURN_IF_ERROR(context.Check());
     }
