@@ -327,7 +327,9 @@ enum class IntComparison : uint8_t { kNone, kEq, kNe, kLt, kLe, kGt, kGe };
 IntComparison IntComparisonOf(const Expr& e) {
   if (e.kind != Kind::kFunction || e.op == nullptr || e.args.size() != 2) return IntComparison::kNone;
   auto integral = [](Oid t) { return t == oid::kInt2 || t == oid::kInt4 || t == oid::kInt8; };
-  if (!integral(e.op->left) || !integral(e.op->right)) return IntComparison::kNone;
+  const Oid left = e.op->left;
+  const bool is_time = left == oid::kDate || left == oid::kTimestamp || left == oid::kTimestamptz;
+  if (is_time ? left != e.op->right : !integral(left) || !integral(e.op->right)) return IntComparison::kNone;
   if (e.args[0]->kind != Kind::kSlot) return IntComparison::kNone;
   Kind right = e.args[1]->kind;
   if (right != Kind::kConstant && right != Kind::kParameter && right != Kind::kVariable) return IntComparison::kNone;

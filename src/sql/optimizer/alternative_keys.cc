@@ -54,7 +54,7 @@ StatusOr<Built> Builder::BuildAlternatives(const Relation& scan, const std::vect
   built.slots.insert(built.slots.end(), wanted.begin(), wanted.end());
   ASSIGN_OR_RETURN(join->residual, Translate(MakeAnd(conjuncts), built.slots));
   join->inputs.push_back(keys->inputs.size() == 1 ? std::move(keys->inputs[0]) : std::move(keys));
-  SetEstimate(*join, rows);
+  SetEstimate(*join, rows, Cost{0, rows * cost::kGet}.PlusStartup(join->inputs[0]->estimate.total_cost));
   built.node = std::move(join);
   return Arrange(std::move(built), wanted, wanted_columns);
 }

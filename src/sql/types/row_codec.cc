@@ -50,7 +50,7 @@ void PutVarint(std::string& out, uint64_t value) {
   out.push_back(char(value));
 }
 
-bool TakeVarint(std::string_view& in, uint64_t& value) {
+bool TakeLongVarint(std::string_view& in, uint64_t& value) {
   value = 0;
   for (int shift = 0; shift < 64 && !in.empty(); shift += 7) {
     const auto byte = uint8_t(in.front());
@@ -59,6 +59,14 @@ bool TakeVarint(std::string_view& in, uint64_t& value) {
     if (byte < 0x80) return shift < 63 || byte <= 1;
   }
   return false;
+}
+
+// Tags and lengths nearly always have one byte.
+inline bool TakeVarint(std::string_view& in, uint64_t& value) {
+  if (in.empty() || uint8_t(in.front()) >= 0x80) return TakeLongVarint(in, value);
+  value = uint8_t(in.front());
+  in.remove_prefix(1);
+  return true;
 }
 
 uint64_t ZigZag(int64_t v) { return uint64_t(v) << 1 ^ uint64_t(v >> 63); }

@@ -12,6 +12,13 @@ namespace {
 
 std::string_view UserKeyOf(std::string_view engine_key) { return engine_key.substr(0, TerminatedBytes(engine_key)); }
 
+// Each scan iterates over the maps, which takes as long as their capacity. That stays large after a large transaction.
+template <class Map>
+void ShrinkIfSparse(Map& keys) {
+  constexpr size_t kSmallCapacity = 127;
+  if (keys.capacity() > kSmallCapacity && keys.size() < keys.capacity() / 16) keys.rehash(0);
+}
+
 }  // namespace
 
 void KeyIndex::AddTo(Shard& shard, std::string_view user_key, std::string_view engine_key, std::atomic<size_t>& key_count) {
@@ -42,6 +49,7 @@ void KeyIndex::Remove(std::string_view engine_key) {
   if (at != it->second.end()) it->second.erase(at);
   if (!it->second.empty()) return;
   shard.keys.erase(it);
+  ShrinkIfSparse(shard.keys);
   key_count_.fetch_sub(1);
 }
 
@@ -64,6 +72,7 @@ void KeyIndex::RemoveRange(std::string_view lower, std::string_view upper) {
       entries.erase(std::remove_if(entries.begin(), entries.end(), goes), entries.end());
       return entries.empty();
     });
+    ShrinkIfSparse(shard.keys);
     key_count_.fetch_sub(erased);
   }
 }
@@ -116,6 +125,7 @@ void KeyIndex::MakeRunOfAll() {
   for (Shard& shard : shards_) {
     runtime::MutexLock lock(shard.mutex);
     const size_t erased = absl::erase_if(shard.keys, [&](const auto& key) { return key.first >= first && key.first <= last; });
+    ShrinkIfSparse(shard.keys);
     key_count_.fetch_sub(erased);
   }
 }

@@ -102,6 +102,8 @@ ValueProfile Profiles::Of(const ExprPtr& expr) const {
     out.distinct = std::max(out.distinct, argument.distinct);
     out.source_rows = std::max(out.source_rows, argument.source_rows);
   }
+  if (IsOperator(plain, "%") && plain.args[1]->value.kind() == Datum::Kind::kInt)
+    out.distinct = std::min(out.distinct, cost::Rows(double(plain.args[1]->value.as_int())));
   if (plain.type.oid == oid::kBool) out.distinct = 2;
   return out;
 }

@@ -8,6 +8,7 @@
 #include "orrery/sql/types/row_codec.h"
 #include "sql/optimizer/alternatives.h"
 #include "sql/optimizer/guards.h"
+#include "sql/optimizer/keys.h"
 
 namespace orrery::sql::optimizer {
 namespace {
@@ -84,6 +85,15 @@ ExprPtr TimeEqualityAsRange(const FunctionCatalog& functions, const ExprPtr& e) 
                   MakeOperator(*functions.ExactOperator("<=", op.left, op.right), e->args[0], e->args[1])});
 }
 
+// Whether an error, if there is one, does not depend on the row.
+bool IsHarmless(const ExprPtr& e) {
+  if (IsLeakproof(*e)) return true;
+  if (e->kind != Expr::Kind::kFunction || e->function->oid >= kFirstUserDescriptorId) return false;
+  const bool compares = IsOperator(*e, "=") || (AsPrefixTest(*e) && Reads(e->args[1]).empty());
+  return (compares || e->function->name == "lower" || e->function->name == "upper") &&
+         std::ranges::all_of(e->args, IsHarmless);
+}
+
 ExprPtr CanonicalForm(const FunctionCatalog& functions, const ExprPtr& e) {
   const auto canonical = [&](const ExprPtr& arg) { return Canonical(functions, arg); };
   switch (e->kind) {
@@ -116,7 +126,7 @@ ExprPtr ImpliedFor(const Expr& condition, const ColumnSet& columns) {
     Conjuncts own;
     for (const ExprPtr& e : ConjunctsOf(arm)) {
       const ColumnSet reads = Reads(e);
-      const bool is_own = !reads.empty() && IsSubset(reads, columns) && IsLeakproof(*e);
+      const bool is_own = !reads.empty() && IsSubset(reads, columns) && IsHarmless(e);
       if (const ExprPtr implied = is_own ? e : ImpliedFor(*e, columns)) own.push_back(implied);
     }
     if (own.empty()) return nullptr;

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/binder/implication.h"
 #include "sql/optimizer/constants.h"
 #include "sql/optimizer/expression_growth.h"
 #include "sql/optimizer/guards.h"
@@ -155,6 +156,10 @@ RelationPtr Normalizer::PushThroughAggregate(const Relation& r, Conjuncts conjun
 }
 
 
+void Normalizer::AddImplied(const Expr& condition, const ColumnSet& columns, Conjuncts& to) const {
+  if (!is_restricting_) SplitConjuncts(Canonical(functions_, ImpliedFor(condition, columns)), to);
+}
+
 RelationPtr Normalizer::PushIntoOuterJoin(const Relation& r, Conjuncts conjuncts) {
   auto copy = Copy(r);
   if (!copy->lateral) {
@@ -172,6 +177,7 @@ RelationPtr Normalizer::PushIntoOuterJoin(const Relation& r, Conjuncts conjuncts
   const auto is_of_right = [&](const ExprPtr& e) { return IsMovable(e) && !Intersects(Reads(e), left); };
   Conjuncts on = ConjunctsOf(copy->condition);
   Conjuncts to_left = Extract(conjuncts, is_of_left);
+  for (const ExprPtr& e : conjuncts) AddImplied(*e, left, to_left);
   if (copy->join == JoinType::kSemi) {
     const auto cannot_fail = [&](const ExprPtr& e) { return is_of_left(e) && IsLeakproof(*e); };
     to_left = Concatenated(std::move(to_left), Extract(on, cannot_fail));
@@ -181,6 +187,7 @@ RelationPtr Normalizer::PushIntoOuterJoin(const Relation& r, Conjuncts conjuncts
   if (!copy->lateral) {
     Conjuncts implied = PropagateValues(functions_, copy->inputs, Concatenated(on, to_left));
     to_right = Concatenated(Extract(on, is_of_right), Extract(implied, is_of_right));
+    for (const ExprPtr& e : on) AddImplied(*e, right, to_right);
   }
   copy->condition = CheapFirst(std::move(on));
   copy->inputs[1] = Push(copy->inputs[1], std::move(to_right));
@@ -204,9 +211,14 @@ RelationPtr Normalizer::PushIntoInnerJoin(const Relation& r, Conjuncts conjuncts
       continue;
     }
     (HasSubquery(*e) ? pinned : between).push_back(e);  // the former may become semi joins
-    if (is_restricting_ || e->kind != Expr::Kind::kOr) continue;
-    for (const size_t i : inputs)
-      SplitConjuncts(Canonical(functions_, ImpliedFor(*e, Outputs(*tree.relations[i]))), own[i]);
+    for (const size_t i : inputs) {
+      if (e->kind == Expr::Kind::kOr) AddImplied(*e, Outputs(*tree.relations[i]), own[i]);
+      // A join by a column makes an index WHERE column IS NOT NULL usable.
+      for (const IndexExprs& index : tree.relations[i]->index_exprs)
+        if (index.predicate && IsLeakproof(*index.predicate) && Implies({e}, index.predicate) &&
+            IsSubset(Reads(index.predicate), Reads(e)))
+          SplitConjuncts(index.predicate, own[i]);
+    }
   }
   for (size_t i = 0; i < own.size(); ++i) tree.relations[i] = Push(tree.relations[i], std::move(own[i]));
   tree.conjuncts = std::move(between);

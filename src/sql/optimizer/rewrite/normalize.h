@@ -35,6 +35,7 @@ class Normalizer {
   RelationPtr PushIntoOuterJoin(const Relation& r, Conjuncts conjuncts);
   RelationPtr StopAt(const Relation& r, Conjuncts conjuncts);
   RelationPtr WithRest(const RelationPtr& input, Conjuncts conjuncts);
+  void AddImplied(const Expr& condition, const ColumnSet& columns, Conjuncts& to) const;
   RelationPtr WithCanonicalConditions(const RelationPtr& r);
 
   const FunctionCatalog& functions_;

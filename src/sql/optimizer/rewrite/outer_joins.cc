@@ -7,6 +7,7 @@
 #include "sql/optimizer/columns.h"
 #include "sql/optimizer/constants.h"
 #include "sql/optimizer/expression_growth.h"
+#include "sql/optimizer/properties.h"
 
 namespace orrery::sql::optimizer {
 namespace {
@@ -33,6 +34,15 @@ Conjuncts BelowProject(const Relation& project, const Conjuncts& above) {
 Conjuncts Joined(Conjuncts a, const Conjuncts& b) {
   a.insert(a.end(), b.begin(), b.end());
   return a;
+}
+
+// Adds what a row must satisfy, together with some row of the subquery, to pass EXISTS or IN.
+void AddSubqueryConditions(const Expr& e, Conjuncts& out) {
+  if (!e.query || e.negated) return;
+  if (e.subquery_kind != Expr::SubqueryKind::kExists && e.subquery_kind != Expr::SubqueryKind::kAny) return;
+  for (size_t i = 0; i < e.args.size(); ++i)
+    out.push_back(MakeOperator(*e.operators[i], e.args[i], ColumnOf(e.query->columns[i])));
+  out = Joined(std::move(out), PassedConditions(*e.query));
 }
 
 RelationPtr WithInput(const RelationPtr& r, size_t i, const Conjuncts& above) {
@@ -77,6 +87,7 @@ RelationPtr Reduce(const RelationPtr& r, const Conjuncts& above) {
     case Relation::Kind::kFilter: {
       Conjuncts own;
       SplitConjuncts(r->condition, own);
+      for (const ExprPtr& e : Conjuncts(own)) AddSubqueryConditions(*e, own);
       return WithInput(r, 0, Joined(std::move(own), above));
     }
     default: break;

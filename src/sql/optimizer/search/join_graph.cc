@@ -243,6 +243,22 @@ void JoinGraph::Estimate(const std::vector<double>& rows) {
       if (implied) edge.selectivity = std::min(1.0, edge.selectivity / std::max(1e-9, selectivity.Of({implied})));
     }
   }
+  FindCompositeKeys();
+}
+
+// The columns of a composite key are not independent: a table has no more combinations than rows.
+void JoinGraph::FindCompositeKeys() {
+  std::map<LeafSet, std::pair<double, double>> pairs;  // the product of the selectivities, and its lower bound
+  for (const JoinEdge& edge : edges_) {
+    if (edge.sides[0].leaves == 0 || std::popcount(edge.leaves) != 2) continue;
+    auto& [product, least] = pairs.try_emplace(edge.leaves, 1, 1).first->second;
+    const double rows = std::min(edge.sides[0].profile.source_rows, edge.sides[1].profile.source_rows);
+    product *= edge.selectivity;
+    least = std::min({least, edge.selectivity, 1 / cost::Rows(rows)});
+  }
+  for (const auto& [pair, key] : pairs)
+    if (key.first < key.second)
+      composite_keys_.emplace_back(pair, key.second / std::max(key.first, 1 / cost::kRowsMax));
 }
 
 JoinStep JoinGraph::Between(LeafSet left, LeafSet right) const {
@@ -270,13 +286,6 @@ JoinStep JoinGraph::Between(LeafSet left, LeafSet right) const {
 }
 
 void JoinGraph::EstimateStep(LeafSet left, LeafSet right, JoinStep& step) const {
-  // The columns of a composite key are not independent: a table has no more combinations than rows.
-  struct Key {
-    LeafSet leaves;
-    double product;
-    double least;
-  };
-  absl::InlinedVector<Key, 4> keys;
   int inequalities = 0;
   for (const uint32_t i : step.on) {
     const JoinEdge& edge = edges_[i];
@@ -291,17 +300,13 @@ void JoinGraph::EstimateStep(LeafSet left, LeafSet right, JoinStep& step) const 
     step.key_cost[0] += a.cost;
     step.key_cost[1] += b.cost;
     if (!b.profile.is_guess) step.matched = std::min(step.matched, b.profile.distinct / a.profile.distinct);
-    // Through an equivalence class, the parts of one key may be compared with columns of different tables.
-    const JoinEdge::Side& larger = a.profile.source_rows > b.profile.source_rows ? a : b;
-    auto* key = std::ranges::find_if(keys, [&](const Key& k) { return (k.leaves & larger.leaves) != 0; });
-    if (key == keys.end()) key = &keys.emplace_back(Key{edge.leaves, 1, 1});
-    double rows = std::min(a.profile.source_rows, b.profile.source_rows);
-    if (key->leaves != edge.leaves) rows = larger.profile.source_rows;
-    key->product *= edge.selectivity;
-    key->least = std::min({key->least, edge.selectivity, 1 / cost::Rows(rows)});
+    step.has_keys = true;
+    step.key_selectivity *= edge.selectivity;
   }
-  step.has_keys = !keys.empty();
-  for (const Key& key : keys) step.key_selectivity *= std::max(key.product, key.least);
+  double correction = 1;
+  for (const auto& [pair, factor] : composite_keys_)
+    if ((pair & left) != 0 && (pair & right) != 0) correction = std::max(correction, factor);
+  step.key_selectivity = std::min(1.0, step.key_selectivity * correction);
   step.selectivity *= step.key_selectivity;
 }
 

@@ -90,6 +90,7 @@ class JoinGraph {
   void AddEquivalence(const std::vector<ExprPtr>& members, const std::vector<size_t>& written);
   ValueProfile ProfileOfKey(const ExprPtr& key, LeafSet leaves) const;
   LeafSet LeavesOf(const ColumnSet& columns) const;
+  void FindCompositeKeys();
   void EstimateStep(LeafSet left, LeafSet right, JoinStep& step) const;
 
   Planner& planner_;
@@ -97,6 +98,7 @@ class JoinGraph {
   std::vector<JoinEdge> edges_;
   std::unordered_map<ColumnId, size_t> owners_;
   std::vector<std::vector<ExprPtr>> equivalences_;
+  std::vector<std::pair<LeafSet, double>> composite_keys_;  // two leaves, and a factor for their selectivity
 };
 
 // Whether the relation is a join, or a filter that belongs to the joins below it.

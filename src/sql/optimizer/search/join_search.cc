@@ -30,6 +30,7 @@ constexpr double kPairsPerTest = 1.0 / 256;
 constexpr double kFirstLookups = 16;
 constexpr double kNarrowedRowsMax = 256;   // as in narrowed_join.cc
 constexpr double kCachedRowsMax = 50'000;  // a larger hash table misses the CPU's caches
+constexpr double kHashedRowsMax = 2e6;     // a larger one risks the statement's memory limit
 constexpr double kUnmatchedPartMin = 0.02;
 constexpr double kFewRows = 5;
 
@@ -276,6 +277,8 @@ class JoinSearch {
     const JoinChoice* const right = join.right.cheapest();
     const double misses = right->rows > kCachedRowsMax ? 2 : 1;
     double build = right->cost.total + right->rows * (cost::kInsert * misses + join.step.key_cost[1]);
+    if (!std::has_single_bit(right->set)) build += right->rows * cost::kRow;  // joined rows are wider
+    if (right->rows > kHashedRowsMax) build += right->rows * cost::kGet;
     if (join.probes != nullptr && join.probes->finds_catalog_rows && join.left.rows <= kNarrowedRowsMax)
       build = std::min(build, join.left.rows * kFewRows * cost::kCatalogRow);
     if ((join.right.set & varying_) == 0) build /= goal_.runs;  // the table is kept for the next run

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "orrery/sql/catalog/finding_table.h"
 #include "sql/optimizer/guards.h"
 #include "sql/optimizer/properties.h"
 #include "sql/optimizer/search/planner.h"
-#include "sql/optimizer/virtual_keys.h"
 
 namespace orrery::sql::optimizer {
 namespace {
@@ -43,7 +43,14 @@ bool MayRunAgain(const Relation& r) {
 bool FindsCatalogRows(const Relation& leaf, const Conjuncts& on) {
   const Relation* r = &leaf;
   while (r->kind == Relation::Kind::kProject || r->kind == Relation::Kind::kFilter) r = r->inputs[0].get();
-  return r->kind == Relation::Kind::kScan && r->table->virtual_table && FindVirtualKey(*r, on);
+  if (r->kind != Relation::Kind::kScan || !r->table->virtual_table) return false;
+  const auto finds = [&](const ExprPtr& key) {
+    const auto column = std::ranges::find(r->columns, key->column, &RelationColumn::id);
+    return column != r->columns.end() &&
+           FinderBy(*r->table, r->ordinals[size_t(column - r->columns.begin())]) != nullptr;
+  };
+  return std::ranges::any_of(
+      on, [&](const ExprPtr& e) { return IsOperator(*e, "=") && std::ranges::any_of(e->args, finds); });
 }
 
 }  // namespace

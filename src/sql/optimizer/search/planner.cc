@@ -250,7 +250,8 @@ Candidates Planner::PlanLimit(const RelationPtr& r, const Goal& goal) {
   for (const auto& [input, sorted] : Plan(r->inputs[0], below)) {
     const double demand = limit ? cost::Rows(*limit + offset) : 0;
     const double read = limit ? std::min(demand, input->rows) : input->rows;
-    const Cost cost{input->cost.At(offset / input->rows), input->cost.At(read / input->rows)};
+    // Matching rows are rarely spread evenly, so the first ones tend to cost more than their share.
+    const Cost cost{input->cost.At(offset / input->rows), input->cost.At((1.5 * read + 4) / input->rows)};
     Offer(out, {.relation = r, .inputs = {input}, .rows = read - offset, .cost = cost, .demand = demand}, sorted, goal);
   }
   return out;
