@@ -34,6 +34,8 @@ TRIES = {
                              "--gateways", "all", *SHORT)),
     "catalog": (None, ("catalog", "--tables", "10", "--ways", "describe,list", *SHORT)),
     "apps": (None, ("apps", "--documents", "100", "--clients", "2", *SHORT)),
+    "queries": (None, ("queries", "--runs", "1")),
+    "reports": (None, ("reports", "--scale", "0.002", "--runs", "1")),
     "copy": (None, ("copy", "--rows", "2000", "--pairs", "1")),
     "raft": ("etcd", ("raft", "--clients", "4", *SHORT)),
     "failover": (None, ("failover", "--rounds", "1", "--fault-seconds", "0.5")),
