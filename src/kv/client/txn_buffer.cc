@@ -9,6 +9,7 @@ namespace orrery::kv {
 namespace {
 
 constexpr size_t kBufferedAtOnceMax = 32;  // requests of a batch; larger ones are sent as they are
+constexpr size_t kBufferedInRoutinesMax = 512;
 
 struct Written {
   std::string_view key;
@@ -73,7 +74,7 @@ void TxnCoordinator::NoteHeld(const Batch& batch) {
 StatusOr<TxnCoordinator::Buffered> TxnCoordinator::RunBuffered(const runtime::Context& context, Batch& batch) {
   RETURN_IF_ERROR(StrengthenLock(context, batch));
   if (AnswerFromBuffer(batch)) return Buffered::kDone;
-  if (!left_locks_ && FitsBuffer(batch)) {
+  if (MayBuffer() && FitsBuffer(batch)) {
     ASSIGN_OR_RETURN(const Buffered done, BufferWrites(context, batch));
     if (done == Buffered::kDone) return done;
   }
@@ -121,7 +122,7 @@ bool TxnCoordinator::AnswerFromBuffer(Batch& batch) const {
   if (!get || (get->lock != LockStrength::kNone && get->durability == LockDurability::kReplicated)) return false;
   if (!get->row.ts.IsZero()) return false;  // only the range knows whether this is still that row
   const std::optional<std::string>* own = buffer_.Unsent(get->key);
-  if (!own && !left_locks_) own = buffer_.HeldAt(get->key, txn().read_ts);  // intents are not noted in the buffer
+  if (!own && MayBuffer()) own = buffer_.HeldAt(get->key, txn().read_ts);  // intents are not noted in the buffer
   if (!own || (get->lock != LockStrength::kNone && !buffer_.Holds(get->key, get->lock))) return false;
   batch.responses.emplace_back(GetResponse{.value = *own});
   return true;
@@ -131,7 +132,7 @@ bool TxnCoordinator::AnswerFromBuffer(Batch& batch) const {
 bool TxnCoordinator::FitsBuffer(const Batch& batch) const {
   const auto entries = size_t(std::count_if(batch.requests.begin(), batch.requests.end(), IsEntry));
   const size_t keys = batch.requests.size() - entries;
-  if (keys > kBufferedAtOnceMax) return false;
+  if (keys > (buffer_.is_reused() ? kBufferedInRoutinesMax : kBufferedAtOnceMax)) return false;
   size_t bytes = 0;
   for (const Request& request : batch.requests) {
     if (const auto* put = std::get_if<PutRequest>(&request)) {
@@ -210,9 +211,13 @@ StatusOr<TxnCoordinator::Buffered> TxnCoordinator::BufferWrites(const runtime::C
 Status TxnCoordinator::RunConfirmed(const runtime::Context& context, Batch& batch) {
   const bool only_gets = std::all_of(batch.requests.begin(), batch.requests.end(),
                                      [](const Request& r) { return std::holds_alternative<GetRequest>(r); });
+  if (buffer_.is_reused() && view_sequence_ == 0 && !buffer_.HasRoomToConfirm(batch.requests.size()) &&
+      buffer_.has_unconfirmed())
+    RETURN_IF_ERROR(Flush(context));
   const bool in_memory =
-      only_gets && !left_locks_ && view_sequence_ == 0 && buffer_.HasRoomToConfirm(batch.requests.size());
-  if (in_memory && !has_savepoint_ && std::all_of(batch.requests.begin(), batch.requests.end(), IsTakenForGranted)) {
+      only_gets && MayBuffer() && view_sequence_ == 0 && buffer_.HasRoomToConfirm(batch.requests.size());
+  if (in_memory && !left_locks_ && !has_savepoint_ &&
+      std::all_of(batch.requests.begin(), batch.requests.end(), IsTakenForGranted)) {
     // As locks that were lost at once (B44). They are no anchor: that is better where the transaction writes.
     NoteLocked(batch, ++last_sequence_);
     for (const Request& request : batch.requests) {
@@ -283,7 +288,7 @@ void TxnCoordinator::AppendBuffered(std::vector<Request>& out) const {
   }
 }
 
-// Sends what waits, as intents. Nothing is buffered from then on.
+// Sends what waits, as intents. Nothing is buffered from then on, except after ExpectManyWrites.
 Status TxnCoordinator::Flush(const runtime::Context& context) {
   Batch batch;
   AppendBuffered(batch.requests);
@@ -296,7 +301,15 @@ Status TxnCoordinator::Flush(const runtime::Context& context) {
   const Status status = Send(context, batch);
   if (!status.ok()) return LostLock(status);
   buffer_.MarkSent(last_sequence_);
+  if (buffer_.is_reused()) buffer_.Retire(savepoints_);
   return OkStatus();
+}
+
+void TxnCoordinator::ExpectManyWrites() {
+  // After a rollback, unsent values may lie beside sent ones that later writes have overtaken.
+  if (buffer_.is_reused() || (left_locks_ && buffer_.has_unsent())) return;
+  buffer_.Grow();
+  if (left_locks_) buffer_.Retire(savepoints_);
 }
 
 }  // namespace orrery::kv

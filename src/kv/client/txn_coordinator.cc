@@ -92,6 +92,8 @@ void TxnCoordinator::Reset() {
   txn().uncertainty_limit = UncertaintyLimit();
   state_ = State::kOpen;
   last_sequence_ = 0;
+  replicated_sequence_ = 0;
+  savepoints_.clear();
   write_sequences_.clear();
   buffer_.Clear();
   left_locks_ = false;
@@ -161,10 +163,13 @@ void TxnCoordinator::TrackLocks(const Batch& batch) {
     writes |= !std::holds_alternative<GetRequest>(request) && !std::holds_alternative<ScanRequest>(request);
     // A one-phase commit has nothing to resolve, so what has to be resolved rules it out.
     left_locks_ = left_locks_ || IsReplicatedLock(request);
+    if (IsReplicatedLock(request)) replicated_sequence_ = last_sequence_ + 1;
     if (meta.anchor_key.empty()) meta.anchor_key = KeySpanOf(request, request_.header).start;
   }
   if (writes) {
     write_sequences_.push_back(last_sequence_ + 1);
+    replicated_sequence_ = last_sequence_ + 1;
+    if (buffer_.is_reused() && !buffer_.has_unsent()) buffer_.Retire(savepoints_);  // these writes bypass it
     left_locks_ = true;
   }
   if (meta.anchor_key.empty() || heartbeat_) return;
@@ -247,7 +252,7 @@ Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
     view_sequence_ = 0;
     return status;
   }
-  if (!as_viewed && (!left_locks_ || buffer_.has_unsent())) {
+  if (!as_viewed && (MayBuffer() || buffer_.has_unsent())) {
     ASSIGN_OR_RETURN(const Buffered buffered, RunBuffered(context, batch));
     if (buffered == Buffered::kDone) return OkStatus();
   }
@@ -299,7 +304,7 @@ Status TxnCoordinator::FinishSend(const runtime::Context& context, Batch& batch,
   NoteReads(batch.requests, response.responses);
   NoteNewer(batch.requests, response.responses);
   batch.responses = std::move(response.responses);
-  if (!left_locks_) NoteHeld(batch);
+  if (MayBuffer()) NoteHeld(batch);
   return OkStatus();
 }
 

@@ -73,6 +73,10 @@ class TxnCoordinator : public Txn {
   StatusOr<ReadView> OpenLatestView(const runtime::Context& context) override;
   void ExchangeView(ReadView& view) override;
   StatusOr<uint32_t> OwnWritesSoFar(const runtime::Context& context) override;
+  void SuspendStatement() override;
+  void ResumeStatement() override;
+  void ReleaseSavepoint(uint32_t savepoint) override;
+  void ExpectManyWrites() override;
   IsolationLevel isolation() const override { return isolation_; }
   Timestamp read_timestamp() const override { return txn().read_ts; }
   Timestamp commit_timestamp() const override { return commit_ts_; }
@@ -146,6 +150,7 @@ class TxnCoordinator : public Txn {
   // txn_buffer.cc
   enum class Buffered : uint8_t { kDone, kSend };  // whether the batch is answered or still to be sent
   StatusOr<Buffered> RunBuffered(const runtime::Context& context, Batch& batch);
+  bool MayBuffer() const { return !left_locks_ || buffer_.is_reused(); }
   bool AnswerFromBuffer(Batch& batch) const;
   bool FitsBuffer(const Batch& batch) const;
   StatusOr<Buffered> BufferWrites(const runtime::Context& context, Batch& batch);
@@ -200,6 +205,14 @@ class TxnCoordinator : public Txn {
   std::vector<LockedSpan> locked_since_savepoint_;  // a client's first; in order of sequence
   size_t locked_bytes_ = 0;                         // of those; over the limit of `locks_`, that is used in their place
   bool has_savepoint_ = false;
+  std::vector<uint32_t> savepoints_;   // that may be rolled back to, in order
+  size_t first_client_savepoint_ = 0;  // its position among them, if has_savepoint_
+  uint32_t replicated_sequence_ = 0;   // of the first request of the last batch that left intents or replicated locks
+  struct Suspended {
+    ReadView view;
+    absl::flat_hash_map<std::string, Timestamp> newer;
+  };
+  std::vector<Suspended> suspended_;
   bool is_prepared_ = false;    // by somebody, some time ago: it ends by Commit or Rollback alone
   uint32_t view_sequence_ = 0;  // of the cursor whose turn it is; 0: none
   SpanSet reads_;             // not of READ COMMITTED

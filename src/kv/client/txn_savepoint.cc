@@ -7,8 +7,38 @@
 namespace orrery::kv {
 
 uint32_t TxnCoordinator::CreateSavepoint(SavepointUse use) {
-  if (use == SavepointUse::kClient) has_savepoint_ = true;
+  if (use == SavepointUse::kClient && !std::exchange(has_savepoint_, true))
+    first_client_savepoint_ = savepoints_.size();
+  savepoints_.push_back(last_sequence_);
   return last_sequence_;
+}
+
+void TxnCoordinator::ReleaseSavepoint(uint32_t savepoint) {
+  while (!savepoints_.empty() && savepoints_.back() > savepoint) savepoints_.pop_back();
+  if (!savepoints_.empty() && savepoints_.back() == savepoint) savepoints_.pop_back();
+  if (!has_savepoint_ || savepoints_.size() > first_client_savepoint_) return;
+  has_savepoint_ = false;
+  locked_since_savepoint_.clear();
+  locked_bytes_ = 0;
+}
+
+void TxnCoordinator::SuspendStatement() {
+  Suspended& outer = suspended_.emplace_back();
+  outer.view = {.has_read = statement_has_read_,
+                .read_ts = txn().read_ts,
+                .uncertainty_limit = txn().uncertainty_limit,
+                .started = txn().started};
+  ExchangeView(outer.view);
+  outer.newer.swap(newer_);
+}
+
+void TxnCoordinator::ResumeStatement() {
+  Suspended& outer = suspended_.back();
+  // A statement that has not read anything has no snapshot to return to.
+  if (outer.view.has_read || outer.view.sequence != 0) ExchangeView(outer.view);
+  else statement_has_read_ = false;
+  outer.newer.swap(newer_);
+  suspended_.pop_back();
 }
 
 // What is about to be locked, for GiveBackLocks.
@@ -26,7 +56,10 @@ Status TxnCoordinator::RollbackTo(const runtime::Context& context, uint32_t save
   buffer_.RollbackTo(savepoint);
   auto& ignored = txn().ignored;
   std::erase_if(ignored, [&](const SequenceRange& range) { return range.first > savepoint; });
-  if (!Planted(PlantedBug::kRollbackKeepsWrites)) ignored.push_back({savepoint + 1, last_sequence_});
+  // The list travels with every request, so a loop that catches errors must not lengthen it without need.
+  const bool is_in_memory = buffer_.is_reused() && replicated_sequence_ <= savepoint;
+  if (!is_in_memory && !Planted(PlantedBug::kRollbackKeepsWrites)) ignored.push_back({savepoint + 1, last_sequence_});
+  while (!savepoints_.empty() && savepoints_.back() > savepoint) savepoints_.pop_back();
   while (!write_sequences_.empty() && write_sequences_.back() > savepoint) write_sequences_.pop_back();
   if (!is_client || Planted(PlantedBug::kRollbackKeepsWrites)) return OkStatus();
   buffer_.ForgetHeldSince(savepoint);

@@ -15,6 +15,98 @@ void WriteBuffer::Clear() {
   index_entries_ = 0;
   confirmed_.clear();
   moves_.clear();
+  positions_.clear();
+  puts_.clear();
+  retired_.clear();
+}
+
+void WriteBuffer::Grow() {
+  limits_ = {.keys_max = 16384, .bytes_max = size_t{4} << 20};
+  is_reused_ = true;
+  Reindex();
+}
+
+void WriteBuffer::Add(Entry entry) {
+  constexpr size_t kSearchedMax = 16;
+  entries_.push_back(std::move(entry));
+  if (!is_reused_ || (positions_.empty() && entries_.size() <= kSearchedMax)) return;
+  for (size_t i = positions_.size(); i < entries_.size(); ++i)
+    positions_.emplace_hint(positions_.end(), entries_[i].key, i);
+}
+
+// Recomputes all that follows from the entries.
+void WriteBuffer::Reindex() {
+  positions_.clear();
+  puts_.clear();
+  bytes_ = unsent_ = index_entries_ = 0;
+  for (Entry& entry : std::exchange(entries_, {})) {
+    bytes_ += entry.key.size() + (entry.held ? entry.held->size() : 0);
+    unsent_ += entry.unsent() ? 1 : 0;
+    index_entries_ += entry.of_index ? 1 : 0;
+    for (const Value& value : entry.values) {
+      bytes_ += value.bytes ? value.bytes->size() : 0;
+      puts_.emplace_back(value.sequence, entries_.size());
+    }
+    Add(std::move(entry));
+  }
+  std::ranges::sort(puts_);
+}
+
+void WriteBuffer::Retire(const std::vector<uint32_t>& savepoints) {
+  const auto has_savepoint = [&](uint32_t from, uint32_t before) {
+    const auto next = std::ranges::lower_bound(savepoints, from);
+    return next != savepoints.end() && *next < before;
+  };
+  Retired& latest = retired_.emplace_back();
+  latest.entries.swap(entries_);
+  latest.moves.swap(moves_);
+  if (!puts_.empty()) latest.first_sequence = puts_[0].first;
+  for (const Entry& entry : latest.entries) latest.sent_sequence = std::max(latest.sent_sequence, entry.sent_sequence);
+  std::erase_if(retired_, [&](const Retired& old) { return !has_savepoint(old.first_sequence, old.sent_sequence); });
+  std::erase_if(confirmed_, [&](const Confirmed& c) {
+    return c.sent_sequence != 0 && !has_savepoint(c.sequence, c.sent_sequence);
+  });
+  Reindex();
+}
+
+// Takes time in proportion to what is undone. A key that was locked since is forgotten, because the value under its
+// lock may be one that is rolled back.
+void WriteBuffer::RollBackLatest(uint32_t savepoint) {
+  for (; !retired_.empty() && retired_.back().sent_sequence > savepoint; retired_.pop_back()) {
+    entries_ = std::move(retired_.back().entries);
+    moves_ = std::move(retired_.back().moves);
+    std::erase_if(entries_, [&](const Entry& entry) { return entry.sent_sequence <= savepoint; });
+    for (Entry& entry : entries_) {
+      entry.sent_sequence = 0;
+      if (entry.intent_since > savepoint) entry.intent_since = 0;
+    }
+    Reindex();
+  }
+  for (; !puts_.empty() && puts_.back().first > savepoint; puts_.pop_back()) {
+    auto& values = entries_[puts_.back().second].values;
+    if (values.back().bytes) bytes_ -= values.back().bytes->size();
+    values.pop_back();
+    if (values.empty()) --unsent_;
+  }
+  for (; !entries_.empty(); entries_.pop_back()) {
+    const Entry& entry = entries_.back();
+    if (!entry.values.empty() || (!entry.of_index && entry.held_since <= savepoint)) break;
+    bytes_ -= entry.key.size() + (entry.held ? entry.held->size() : 0);
+    index_entries_ -= entry.of_index ? 1 : 0;
+    positions_.erase(entry.key);
+  }
+}
+
+std::vector<const WriteBuffer::Entry*> WriteBuffer::UnsentIn(const Span& span) const {
+  std::vector<const Entry*> out;
+  for (auto at = positions_.lower_bound(span.start); at != positions_.end() && at->first < span.end; ++at) {
+    if (entries_[at->second].unsent()) out.push_back(&entries_[at->second]);
+  }
+  if (!positions_.empty()) return out;
+  for (const Entry& entry : entries_) {
+    if (entry.unsent() && entry.key >= span.start && entry.key < span.end) out.push_back(&entry);
+  }
+  return out;
 }
 
 void WriteBuffer::NoteConfirmed(std::string_view key, uint32_t sequence) {
@@ -31,6 +123,10 @@ void WriteBuffer::AppendConfirmed(std::vector<Request>& out) const {
 }
 
 const WriteBuffer::Entry* WriteBuffer::Find(std::string_view key) const {
+  if (!positions_.empty()) {
+    const auto found = positions_.find(key);
+    return found == positions_.end() ? nullptr : &entries_[found->second];
+  }
   const auto it = std::find_if(entries_.begin(), entries_.end(), [&](const Entry& e) { return e.key == key; });
   return it == entries_.end() ? nullptr : &*it;
 }
@@ -45,13 +141,13 @@ void WriteBuffer::NoteHeld(std::string_view key, const std::optional<std::string
   if (!HasRoom(1, bytes)) return;
   if (entries_.empty()) entries_.reserve(kKeysMostly);
   bytes_ += bytes;
-  entries_.push_back({.key = std::string(key),
-                      .held = value,
-                      .read_at = read_at,
-                      .locked_at = locked_at,
-                      .lock = lock,
-                      .values = {},
-                      .held_since = sequence});
+  Add({.key = std::string(key),
+       .held = value,
+       .read_at = read_at,
+       .locked_at = locked_at,
+       .lock = lock,
+       .values = {},
+       .held_since = sequence});
 }
 
 void WriteBuffer::Put(std::string_view key, std::optional<std::string_view> value, uint32_t sequence) {
@@ -60,6 +156,7 @@ void WriteBuffer::Put(std::string_view key, std::optional<std::string_view> valu
   if (!entry->unsent()) ++unsent_;
   entry->sent_sequence = 0;
   entry->values.push_back({sequence, std::nullopt});
+  if (is_reused_) puts_.emplace_back(sequence, size_t(entry - entries_.data()));
   if (!value) return;
   entry->values.back().bytes.emplace(*value);
   bytes_ += value->size();
@@ -90,11 +187,7 @@ void WriteBuffer::PutEntry(std::string_view key, std::optional<std::string_view>
   if (Find(key) == nullptr) {
     if (entries_.empty()) entries_.reserve(kKeysMostly);
     bytes_ += key.size();
-    entries_.push_back({.key = std::string(key),
-                        .held = std::nullopt,
-                        .values = {},
-                        .held_since = sequence - 1,
-                        .of_index = true});
+    Add({.key = std::string(key), .held = std::nullopt, .values = {}, .held_since = sequence - 1, .of_index = true});
     ++index_entries_;
   }
   Put(key, value, sequence);
@@ -115,20 +208,14 @@ std::optional<std::string> WriteBuffer::Seen(std::string_view key) const {
 
 bool WriteBuffer::OverlapsUnsent(const Span& span) const {
   if (unsent_ == 0) return false;
-  return std::any_of(entries_.begin(), entries_.end(), [&](const Entry& e) {
-    if (!e.unsent()) return false;
-    return span.is_point() ? e.key == span.start : e.key >= span.start && e.key < span.end;
-  });
+  return span.is_point() ? Unsent(span.start) != nullptr : !UnsentIn(span).empty();
 }
 
 void WriteBuffer::Overlay(const ScanRequest& request, ScanResponse& response) const {
   const bool forward = request.direction == Direction::kForward;
   Span covered = request.span;
   if (response.resume) (forward ? covered.end : covered.start) = forward ? response.resume->start : response.resume->end;
-  std::vector<const Entry*> own;
-  for (const Entry& entry : entries_) {
-    if (entry.unsent() && entry.key >= covered.start && entry.key < covered.end) own.push_back(&entry);
-  }
+  std::vector<const Entry*> own = UnsentIn(covered);
   if (own.empty()) return;
   const auto before = [forward](std::string_view a, std::string_view b) { return forward ? a < b : b < a; };
   std::sort(own.begin(), own.end(), [&](const Entry* a, const Entry* b) { return before(a->key, b->key); });
@@ -199,17 +286,19 @@ void WriteBuffer::MarkSent(uint32_t last_sequence) {
 }
 
 void WriteBuffer::RollbackTo(uint32_t savepoint) {
+  if (is_reused_) RollBackLatest(savepoint);
+  while (!moves_.empty() && moves_.back().sequence > savepoint) moves_.pop_back();
+  std::erase_if(confirmed_, [&](const Confirmed& confirmed) { return confirmed.sequence > savepoint; });
+  for (Confirmed& confirmed : confirmed_) {
+    if (confirmed.sent_sequence > savepoint) confirmed.sent_sequence = 0;
+  }
+  if (is_reused_) return;
   for (Entry& entry : entries_) {
     while (!entry.values.empty() && entry.values.back().sequence > savepoint) {
       if (entry.values.back().bytes) bytes_ -= entry.values.back().bytes->size();
       entry.values.pop_back();
     }
     if (entry.sent_sequence > savepoint) entry.sent_sequence = 0;
-  }
-  while (!moves_.empty() && moves_.back().sequence > savepoint) moves_.pop_back();
-  std::erase_if(confirmed_, [&](const Confirmed& confirmed) { return confirmed.sequence > savepoint; });
-  for (Confirmed& confirmed : confirmed_) {
-    if (confirmed.sent_sequence > savepoint) confirmed.sent_sequence = 0;
   }
   // Without a write of its own nothing says that it is ours to write.
   std::erase_if(entries_, [&](const Entry& entry) {
@@ -222,6 +311,7 @@ void WriteBuffer::RollbackTo(uint32_t savepoint) {
 }
 
 void WriteBuffer::ForgetHeldSince(uint32_t savepoint) {
+  if (is_reused_) return;  // RollBackLatest has done it
   std::erase_if(entries_, [&](const Entry& entry) {
     if (entry.held_since <= savepoint) return false;
     bytes_ -= entry.key.size() + (entry.held ? entry.held->size() : 0);

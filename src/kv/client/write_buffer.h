@@ -16,9 +16,11 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
@@ -36,6 +38,14 @@ class WriteBuffer {
   WriteBuffer() : WriteBuffer(Limits{}) {}
 
   void Clear();
+
+  // From now on the buffer is larger, and is used again after each flush (Txn::ExpectManyWrites). Precondition: nothing
+  // has been sent, or Retire follows.
+  void Grow();
+  bool is_reused() const { return is_reused_; }
+  // Forgets all keys, because the ranges have their latest values. Precondition: nothing is unsent. `savepoints` are
+  // those that may still be rolled back to, in order: what they would make unsent again is set aside.
+  void Retire(const std::vector<uint32_t>& savepoints);
   // Notes the value under a lock, kExclusive or kNoKeyExclusive, taken by the request with this number. Ignored when the
   // limits are reached; of a key that is known already the lock alone counts. `read_at`: a snapshot that shows this
   // value, if one is known. `locked_at`: at or above its version, and below any later one.
@@ -77,7 +87,9 @@ class WriteBuffer {
   bool has_unconfirmed() const {
     return std::any_of(confirmed_.begin(), confirmed_.end(), [](const Confirmed& c) { return c.sent_sequence == 0; });
   }
-  bool HasRoomToConfirm(size_t keys) const { return confirmed_.size() + keys <= limits_.keys_max; }
+  bool HasRoomToConfirm(size_t keys) const {
+    return confirmed_.size() + keys <= std::min(limits_.keys_max, kConfirmedMax);
+  }
   // Whether locks of writes to come are held, too.
   bool HoldsAny() const { return !entries_.empty(); }
 
@@ -92,6 +104,7 @@ class WriteBuffer {
   void ForgetHeldSince(uint32_t savepoint);
 
  private:
+  static constexpr size_t kConfirmedMax = 1024;  // they are searched one by one
   struct Value {
     uint32_t sequence;
     std::optional<std::string> bytes;
@@ -114,6 +127,16 @@ class WriteBuffer {
     uint32_t sequence;
     uint32_t sent_sequence = 0;  // 0: only in memory
   };
+  struct Retired {
+    uint32_t first_sequence = UINT32_MAX;  // of its values
+    uint32_t sent_sequence = 0;
+    std::vector<Entry> entries;
+    std::vector<storage::Departure> moves;
+  };
+  void Add(Entry entry);
+  void Reindex();
+  void RollBackLatest(uint32_t savepoint);
+  std::vector<const Entry*> UnsentIn(const Span& span) const;
   const Entry* Find(std::string_view key) const;
   std::vector<storage::Departure> DeparturesOf(const Entry& entry) const;
 
@@ -124,6 +147,11 @@ class WriteBuffer {
   size_t bytes_ = 0;
   size_t unsent_ = 0;
   size_t index_entries_ = 0;
+  // Only if the buffer is reused:
+  bool is_reused_ = false;
+  std::map<std::string, size_t, std::less<>> positions_;  // in entries_; empty while these are few
+  std::vector<std::pair<uint32_t, size_t>> puts_;         // the sequence number and entry of each value, in order
+  std::vector<Retired> retired_;
 };
 
 }  // namespace orrery::kv

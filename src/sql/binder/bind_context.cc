@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "orrery/sql/binder/binder.h"
+#include "orrery/sql/binder/routine_binding.h"
 #include "orrery/sql/parser/parser.h"
 
 namespace orrery::sql {
@@ -37,6 +38,18 @@ Status BindContext::FinishParameters(BoundStatement& out) const {
     out.parameter_types.push_back({parameters_[i], -1});
   }
   return OkStatus();
+}
+
+void BindContext::NoteCall(const Function& function) {
+  required_.Call(function);
+  if (function.oid < kFirstUserOid || options_.routine_uses == nullptr) return;
+  options_.routine_uses->calls = true;
+  options_.routine_uses->calls_volatile |= function.volatility == Volatility::kVolatile;
+}
+
+void BindContext::NoteSchema(int position, const std::string& schema) const {
+  if (!mode_.keeps || !mode_.places || position < 0 || schema == "pg_catalog") return;
+  if (options_.routine_uses != nullptr) options_.routine_uses->schemas[position] = schema;
 }
 
 }  // namespace orrery::sql

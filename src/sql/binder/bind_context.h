@@ -33,6 +33,10 @@ struct BindNesting {
   std::vector<const ParsedCte*> hidden_ctes;  // WITH queries that are declared but not yet visible
   int outer_joins = 0;                        // outer joins whose nullable side is being bound
   int sets = 0;                               // set-returning calls seen so far in the current query
+  std::vector<Oid> inlined;                   // the SQL functions whose bodies are being bound
+  const VariableSource* arguments = nullptr;  // of the innermost of them
+  int inlined_count = 0;                      // in the whole statement
+  const ParsedExpr* expr = nullptr;           // the innermost expression that is being bound
 };
 
 class BindContext {
@@ -77,6 +81,11 @@ class BindContext {
   ResolvedNames& resolved() { return resolved_; }
 
   BindMode& mode() { return mode_; }
+  // Null outside of routines.
+  const VariableSource* variables() const { return nesting_.arguments ? nesting_.arguments : options_.variables; }
+  // Records the call, for its privilege and in RoutineUses.
+  void NoteCall(const Function& function);
+  void NoteSchema(int position, const std::string& schema) const;
   BindNesting& nesting() { return nesting_; }
   const BindNesting& nesting() const { return nesting_; }
 

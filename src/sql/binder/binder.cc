@@ -17,6 +17,7 @@
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/query/query_binder.h"
 #include "sql/binder/statement_binder.h"
+#include "sql/binder/routines/bind_routine_statements.h"
 
 namespace orrery::sql {
 
@@ -38,6 +39,7 @@ const std::vector<ResultColumn>& BoundStatement::result() const {
 }
 
 bool IsUtility(const ParsedNode& node) {
+  if (RoutineActionOf<CallProcedure>(node) != nullptr) return false;
   return !(std::holds_alternative<ParsedSelectPtr>(node) || std::holds_alternative<ParsedInsert>(node) ||
            std::holds_alternative<ParsedUpdate>(node) || std::holds_alternative<ParsedDelete>(node) ||
            std::holds_alternative<ParsedCopy>(node) || std::holds_alternative<ParsedExplain>(node) ||
@@ -46,6 +48,8 @@ bool IsUtility(const ParsedNode& node) {
 }
 
 bool IsSchemaChange(const ParsedNode& node) {
+  if (std::holds_alternative<RoutineStatementPtr>(node))
+    return !RoutineActionOf<DoBlock>(node) && !RoutineActionOf<CallProcedure>(node);
   return std::holds_alternative<ParsedCreateTable>(node) || std::holds_alternative<ParsedDropTable>(node) ||
          std::holds_alternative<ParsedTruncate>(node) || std::holds_alternative<ParsedAlterTable>(node) ||
          std::holds_alternative<ParsedRename>(node) || std::holds_alternative<ParsedCreateIndex>(node) ||
@@ -68,9 +72,15 @@ StatusOr<Output> StatementBinder::Select(const ParsedSelect& select, const Scope
   return queries_.Select(select, parent, unknowns);
 }
 
-StatusOr<BoundNode> StatementBinder::BindChange(const ParsedNode& node) { return dml_.Node(node); }
+StatusOr<BoundNode> StatementBinder::BindChange(const ParsedNode& node) {
+  StatusOr<BoundNode> change = dml_.Node(node);
+  if (change.ok()) NoteTriggers(context_, *change);
+  return change;
+}
 
 StatusOr<std::optional<BoundDdl>> StatementBinder::NextStep(const ParsedStatement& statement, SchemaSteps& steps) {
+  if (std::holds_alternative<RoutineStatementPtr>(statement.node))
+    return BindRoutineStep(context_, expressions_, statement, steps);
   return DdlBinder(context_, expressions_, queries_, dml_.rows()).NextStep(statement, steps);
 }
 
@@ -78,6 +88,10 @@ StatusOr<BoundStatement> StatementBinder::JobInsert(const TableJob& job) { retur
 
 StatusOr<BoundNode> StatementBinder::Node(const ParsedStatement& statement) {
   const ParsedNode& node = statement.node;
+  if (const auto* call = RoutineActionOf<CallProcedure>(node)) return BindProcedureCall(context_, expressions_, *call);
+  if (const auto* update = std::get_if<ParsedUpdate>(&node);
+      update && context_.variables() && !context_.variables()->assigned().empty())
+    return BindPartAssignment(context_, expressions_, *update);
   if (IsSchemaChange(node)) return DdlBinder(context_, expressions_, queries_, dml_.rows()).Node(statement);
   queries_.set_top_ctes(TopCtes(node));
   if (const auto* select = std::get_if<ParsedSelectPtr>(&node)) {
@@ -91,7 +105,7 @@ StatusOr<BoundNode> StatementBinder::Node(const ParsedStatement& statement) {
     return BoundNode(BoundUtility{});
   }
   if (IsUtility(node)) return BoundNode(BoundUtility{});
-  return dml_.Node(node);
+  return BindChange(node);
 }
 
 StatusOr<BoundStatement> StatementBinder::Statement(const ParsedStatement& statement) {

@@ -9,6 +9,7 @@
 
 #include "orrery/sql/catalog/object_names.h"
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/catalog/table_collations.h"
 #include "orrery/sql/catalog/type_names.h"
@@ -121,6 +122,17 @@ StatusOr<Type> CatalogResolver::ResolveType(const ParsedTypeName& name) {
     ASSIGN_OR_RETURN(const Oid made, MadeType(name));
     info = FindType(made);
   }
+  if (!info && name.names[0] != kTypesByOid) {
+    const std::string schema = name.names.size() > 1 ? name.names[name.names.size() - 2] : "";
+    ASSIGN_OR_RETURN(TableUse use, context_.options().catalog.FindTable(context_.runtime_context(), schema, last));
+    if (use.table && !use.table->is_sequence()) {
+      use.is_named = true;
+      ASSIGN_OR_RETURN(const TablePtr relation, UseFound(std::move(use), {}));
+      info = FindType(KnowRowType(*relation));
+    }
+  }
+  if (info && info->oid >= kFirstUserOid && name.names.size() == 1)
+    context_.NoteSchema(name.position, FindUserType(info->oid)->schema);
   if (!info && !is_built_in) {
     return context_.Error("42704", "type \"" + name.names[name.names.size() - 2] + "." + last + "\" does not exist",
                           name.position);
@@ -132,8 +144,7 @@ StatusOr<Type> CatalogResolver::ResolveType(const ParsedTypeName& name) {
                                                   "oidvector", "int2vector", "regcollation"};
     for (const std::string_view later : kLater)
       if (later == last) return context_.At(UnsupportedError("type " + last), name.position);
-    ASSIGN_OR_RETURN(const TableUse use, context_.options().catalog.FindTable(context_.runtime_context(), "", last));
-    if (use.table) return context_.At(UnsupportedError("the row type of table \"" + last + "\""), name.position);
+
     return context_.Error("42704", "type \"" + last + "\" does not exist", name.position);
   }
   Type out{info->oid, -1};
@@ -185,6 +196,7 @@ StatusOr<Oid> CatalogResolver::MadeType(const ParsedTypeName& name) {
   if (std::from_chars(last.data(), end, oid).ptr != end || oid < kFirstUserOid) return Oid{oid::kInvalid};
   if (FindType(oid) == nullptr)
     RETURN_IF_ERROR(context_.options().catalog.FindAccess(context_.runtime_context()).status());  // registers the type
+  RETURN_IF_ERROR(UseRowType(oid));
   return FindType(oid) == nullptr ? Oid{oid::kInvalid} : oid;
 }
 
@@ -221,6 +233,7 @@ StatusOr<Oid> CatalogResolver::FindCollationNamed(const std::vector<std::string>
 
 StatusOr<TablePtr> CatalogResolver::UseFound(TableUse use, const ParsedTableName& name) {
   if (!use.table) return NoRelation(name);
+  if (name.schema.empty()) context_.NoteSchema(name.position, use.table->schema_name);
   // A plan for a table that this transaction has changed cannot be shared.
   if ((!use.lease && !use.table->virtual_table) || use.may_be_hidden) context_.MarkUncacheable();
   if (!use.table->descriptor.key_collations.empty()) RETURN_IF_ERROR(CheckKeyCollations(use.table->descriptor));
@@ -241,6 +254,36 @@ Status CatalogResolver::NoRelation(const ParsedTableName& name) const {
       .WithDetail("There is a WITH item named \"" + name.name +
                   "\", but it cannot be referenced from this part of the query.")
       .WithHint("Use WITH RECURSIVE, or re-order the WITH items to remove forward references.");
+}
+
+Status CatalogResolver::UseRowType(Oid type) {
+  const UserType* const made = FindUserType(type);
+  return made == nullptr || made->relation == 0 ? OkStatus() : RowTypeOfRelation(DescriptorId(made->relation)).status();
+}
+
+StatusOr<Oid> CatalogResolver::RowTypeOfRelation(DescriptorId relation) {
+  for (const TableUse& use : context_.uses())
+    if (use.table->id() == relation) return KnowRowType(*use.table);
+  if (relation.value() < kFirstUserOid) return Oid{0};
+  ASSIGN_OR_RETURN(TableUse use, context_.options().catalog.FindTableById(context_.runtime_context(), relation));
+  if (!use.table) return Oid{0};
+  use.is_named = true;
+  ASSIGN_OR_RETURN(const TablePtr table, UseFound(std::move(use), {}));
+  return KnowRowType(*table);
+}
+
+StatusOr<Type> CatalogResolver::TypeOfColumn(const ParsedTypeName& name) {
+  const size_t size = name.names.size();
+  if (size < 2) return context_.Error("42601", "invalid type name \"" + name.names[0] + "%TYPE\"");
+  const std::string& relation = name.names[size - 2];
+  const auto row = ResolveType({.names = {name.names.begin(), name.names.end() - 1}});
+  if (row.status().sqlstate() == "42704")
+    return context_.Error("42P01", "relation \"" + relation + "\" does not exist");
+  RETURN_IF_ERROR(row.status());
+  for (const RowColumn& column : ColumnsOfComposite(row->oid))
+    if (column.name == name.names.back()) return column.type;
+  return context_.Error("42703",
+                        "column \"" + name.names.back() + "\" of relation \"" + relation + "\" does not exist");
 }
 
 }  // namespace orrery::sql

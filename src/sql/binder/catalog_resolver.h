@@ -34,6 +34,10 @@ class CatalogResolver {
   StatusOr<Type> ResolveType(const ParsedTypeName& name);
   // Returns the user-defined type of this name, or 0 if there is none.
   StatusOr<Oid> MadeType(const ParsedTypeName& name);
+  // If `type` is the row type of a relation, or an array of it, brings it up to date and makes the plan depend on it.
+  Status UseRowType(Oid type);
+  StatusOr<Oid> RowTypeOfRelation(DescriptorId relation);   // 0 if there is none
+  StatusOr<Type> TypeOfColumn(const ParsedTypeName& name);  // table.column%TYPE
   StatusOr<Oid> FindCollationNamed(const std::vector<std::string>& names, int position);
 
  private:

@@ -1,5 +1,6 @@
 // Expressions as SQL text, in the manner of PostgreSQL's ruleutils.c: what EXPLAIN shows and descriptors keep.
 #include "orrery/sql/binder/expr.h"
+#include "orrery/sql/catalog/routine_calls.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
@@ -80,7 +81,12 @@ std::string FunctionSql(const Expr& expr) {
     return BracketSql(expr);
   if (std::string field = FieldSql(expr); !field.empty()) return field;
   const std::vector<Oid>& declared = expr.function->arguments;
-  if (!expr.function->variadic_any || declared.empty() || declared.back() == oid::kAny)
+  const RoutineCall* const call = expr.function->evaluate.routine();
+  const bool is_variadic = call == nullptr ? expr.function->variadic_any
+                                           : expr.args.size() == declared.size() &&
+                                                 std::ranges::count(call->routine->parameters, ParameterMode::kVariadic,
+                                                                    &RoutineParameter::mode) > 0;
+  if (!is_variadic || declared.empty() || declared.back() == oid::kAny)
     return QuoteIdentifier(expr.function->name) + "(" + List(expr.args) + ")";
   std::string out = QuoteIdentifier(expr.function->name) + "(";
   for (size_t i = 0; i + 1 < expr.args.size(); ++i) out += ExprToSql(*expr.args[i]) + ", ";

@@ -7,6 +7,7 @@
 #include "orrery/sql/catalog/changeable_views.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/extension_types.h"
@@ -17,6 +18,7 @@
 #include "sql/catalog/object_oids.h"
 #include "sql/catalog/relations.h"
 #include "sql/catalog/system_views/described_objects.h"
+#include "sql/catalog/system_views/user_routines.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 #include "sql/catalog/writers/comments.h"
 
@@ -202,7 +204,28 @@ class CatalogInfoImpl final : public CatalogInfo {
                          QuoteIdentifier(sequence->table->name()));
   }
 
+  StatusOr<bool> IsRoutineVisible(Oid oid) override {
+    ASSIGN_OR_RETURN(const RoutinePtr routine, FindUserRoutine(oid));
+    return !routine || TextOfRoutines().IsVisible(*routine);
+  }
+
+  Text PartOfRoutine(RoutinePart part, Oid oid, int number) override {
+    if (part == RoutinePart::kTriggerDefinition)
+      return TriggerDefinition(oid, number != 0 ? Parentheses::kPretty : Parentheses::kAll);
+    ASSIGN_OR_RETURN(const RoutinePtr routine, FindUserRoutine(oid));
+    if (part == RoutinePart::kIdentityArguments)
+      return routine ? std::optional(TextOfRoutines().Arguments(*routine, RoutineText::Defaults::kHidden))
+                     : FunctionArguments(oid);
+    if (routine && part == RoutinePart::kSqlBody && routine->has_standard_body) return std::optional(routine->body);
+    if (!routine || number < 1 || size_t(number) > routine->parameters.size() ||
+        routine->parameters[number - 1].default_sql.empty())
+      return std::optional<std::string>();
+    return std::optional(ShowExpression(names_->Apply(routine->parameters[number - 1].default_sql), Parentheses::kAll));
+  }
+
   Text FunctionArguments(Oid oid) override {
+    ASSIGN_OR_RETURN(const RoutinePtr routine, FindUserRoutine(oid));
+    if (routine) return std::optional(TextOfRoutines().Arguments(*routine, RoutineText::Defaults::kShown));
     const Function* const function = functions_.FindFunction(oid);
     std::string list;
     if (function == nullptr) {
@@ -255,6 +278,8 @@ class CatalogInfoImpl final : public CatalogInfo {
   }
 
   Text FunctionResult(Oid oid) override {
+    ASSIGN_OR_RETURN(const RoutinePtr routine, FindUserRoutine(oid));
+    if (routine && routine->kind != RoutineKind::kProcedure) return std::optional(TextOfRoutines().Result(*routine));
     const Function* const function = functions_.FindFunction(oid);
     const SupportFunction* const support = function ? nullptr : FindSupportFunction(oid);
     if (function == nullptr && support == nullptr) return std::optional<std::string>();
@@ -265,6 +290,10 @@ class CatalogInfoImpl final : public CatalogInfo {
 
   // As pg_proc has it.
   Text FunctionDefinition(Oid oid) override {
+    ASSIGN_OR_RETURN(const RoutinePtr routine, FindUserRoutine(oid));
+    if (routine && routine->kind <= RoutineKind::kProcedure)
+      return std::optional(TextOfRoutines().Definition(*routine));
+    if (routine) return Status(Code::kInvalidArgument, "42809", "\"" + routine->name + "\" is an aggregate function");
     const Function* const function = functions_.FindFunction(oid);
     if (function == nullptr) return std::optional<std::string>();
     const std::string name(function->name);
@@ -383,10 +412,38 @@ class CatalogInfoImpl final : public CatalogInfo {
   // By its name alone. Precondition: Find.
   bool IsShownPlain(const RelationEntry& relation) const { return relations_->IsVisible(relation, path_); }
 
+  // Null for a built-in one.
+  StatusOr<RoutinePtr> FindUserRoutine(Oid oid) {
+    if (oid < kFirstUserOid) return RoutinePtr();
+    RETURN_IF_ERROR(Find(0).status());
+    RoutinePtr routine = FindRoutine(*access_, oid);
+    return routine && routine->database == catalog_.database() && routine->kind <= RoutineKind::kOperator ? routine
+                                                                                                          : nullptr;
+  }
+  // Precondition: Find.
+  RoutineText TextOfRoutines(Parentheses parentheses = Parentheses::kAll) const {
+    return {*access_, path_,
+            [this, parentheses](std::string_view sql) { return ShowExpression(names_->Apply(sql), parentheses); },
+            &functions_};
+  }
+  Text TriggerDefinition(Oid oid, Parentheses parentheses) {
+    RETURN_IF_ERROR(Find(0).status());
+    for (const TablePtr& table : relations_->tables()) {
+      const auto trigger = std::ranges::find(table->descriptor.triggers, oid, &TriggerDescriptor::oid);
+      if (trigger == table->descriptor.triggers.end()) continue;
+      const bool is_plain =
+          parentheses == Parentheses::kPretty && IsShownPlain(*relations_->Find(Oid(table->id().value())));
+      const std::string name =
+          (is_plain ? "" : QuoteIdentifier(table->schema_name) + ".") + QuoteIdentifier(table->name());
+      return std::optional(TextOfRoutines(parentheses).Definition(*trigger, *table, name));
+    }
+    return std::optional<std::string>();
+  }
   Status LoadComments() {
     if (has_comments_) return OkStatus();
     RETURN_IF_ERROR(Find(0).status());
-    ASSIGN_OR_RETURN(const std::vector<CatalogReader::Comment> comments, catalog_.ListComments(context_));
+    ASSIGN_OR_RETURN(std::vector<CatalogReader::Comment> comments, catalog_.ListComments(context_));
+    std::ranges::copy(CommentsOfRoutines(*access_, catalog_.database(), *relations_), std::back_inserter(comments));
     for (const CatalogReader::Comment& comment : comments)
       comments_.emplace(std::tuple(Oid(comment.object.value()), int64_t(comment.part), comment.class_oid),
                         comment.text);

@@ -77,6 +77,7 @@ class CatalogImpl final : public Catalog {
   bool has_definition_ids() const;
   bool has_object_ids() const { return version_ == nullptr || version_->IsActive(kv::Feature::kObjectIds); }
   bool has_view_defaults() const;
+  bool has_routines() const { return version_ == nullptr || version_->IsActive(kv::Feature::kRoutines); }
   // Whether functions, built-in types and languages may have privileges.
   bool has_built_in_rights() const { return version_ == nullptr || version_->IsActive(kv::Feature::kBuiltInRights); }
   // Whether all nodes tell of changed relations (relation_cache.h): they do from the release that has parallel commits.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "orrery/sql/catalog/routine_text.h"
+#include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/extension_types.h"
@@ -107,7 +109,11 @@ StatusOr<Oid> ObjectNames::FindTypeOid(std::string_view text) const {
         return is_array ? brought->array : brought->type;
     }
   }
-  ASSIGN_OR_RETURN(const Oid found, FindTypeNamed(context_, *catalog_, role_, schema, parts->back()));
+  ASSIGN_OR_RETURN(Oid found, FindTypeNamed(context_, *catalog_, role_, schema, parts->back()));
+  if (found == oid::kInvalid) {
+    ASSIGN_OR_RETURN(const TableUse use, catalog_->FindTable(context_, schema, parts->back()));
+    if (use.table && !use.table->is_sequence()) found = KnowRowType(*use.table);
+  }
   const TypeInfo* const type = FindType(found);
   if (type == nullptr) return Missing("42704", "type", Trim(text));
   return is_array && type->element == oid::kInvalid ? type->array_oid : found;
@@ -159,18 +165,35 @@ StatusOr<Oid> ObjectNames::FindRelation(std::string_view text) const {
   return Missing("42P01", "relation", name.schema.empty() ? name.name : name.schema + "." + name.name);
 }
 
+// In the order of the search path.
+static std::vector<RoutinePtr> UserFunctionsNamed(const Access& access, const CatalogReader* catalog,
+                                                  const std::string& schema, const std::string& name) {
+  std::vector<RoutinePtr> out;
+  if (catalog == nullptr || !access.descriptor().routines) return out;
+  for (const std::string& candidate : schema.empty() ? catalog->SearchPath() : std::vector{schema}) {
+    for (const RoutinePtr& routine : access.descriptor().routines->Named(name)) {
+      if (routine->is_callable() && routine->schema == catalog->FindSchema(candidate) &&
+          std::ranges::count(out, routine->InputTypes(), &RoutineDescriptor::InputTypes) == 0)
+        out.push_back(routine);
+    }
+  }
+  return out;
+}
+
 StatusOr<Oid> ObjectNames::FindFunction(std::string_view text) const {
   ASSIGN_OR_RETURN(const Qualified name, Split(text, "qualified"));
+  const std::vector<RoutinePtr> defined = UserFunctionsNamed(*FindAccess(), catalog_, name.schema, name.name);
   std::span<const Function* const> overloads;
   if (name.schema.empty() || name.schema == "pg_catalog") overloads = functions_.Overloads(name.name);
-  if (overloads.empty()) {
+  if (overloads.empty() && defined.size() == 1) return defined[0]->id;
+  if (overloads.empty() && defined.empty()) {
     const auto is_it = [&](const SupportFunction& support) { return support.name == name.name; };
     const std::span<const SupportFunction> all = SupportFunctions();
     const auto found = std::ranges::find_if(all, is_it);
     if (found == all.end()) return Missing("42883", "function", Trim(text));
     if (std::ranges::count_if(all, is_it) == 1) return found->oid;
   }
-  if (overloads.size() != 1) {
+  if (overloads.size() + defined.size() != 1) {
     return Status(Code::kInvalidArgument, "42725", "more than one function named \"" + std::string(Trim(text)) + "\"");
   }
   return overloads[0]->oid;
@@ -192,6 +215,8 @@ StatusOr<Oid> ObjectNames::FindProcedure(std::string_view text) const {
     for (const SupportFunction& support : SupportFunctions())
       if (support.name == name.name && support.arguments == numbers) return support.oid;
   }
+  for (const RoutinePtr& routine : UserFunctionsNamed(*FindAccess(), catalog_, name.schema, name.name))
+    if (routine->InputTypes() == types) return routine->id;
   return Missing("42883", "function", Trim(text));
 }
 
@@ -293,6 +318,20 @@ std::optional<std::string> ObjectNames::NameOf(Oid reg_type, Oid object) const {
     const SchemaDescriptor* const schema = access->FindSchema(DescriptorId(object));
     const bool is_here = schema != nullptr && (!schema->database || schema->database == catalog_->database());
     if (is_here) return QuoteIdentifier(schema->name);
+  }
+  const bool has_arguments = reg_type == oid::kRegprocedure || reg_type == oid::kRegoperator;
+  if (object >= kFirstUserOid && catalog_ != nullptr &&
+      (has_arguments || reg_type == oid::kRegproc || reg_type == oid::kRegoper)) {
+    const AccessPtr access = FindAccess();
+    const RoutinePtr routine = FindRoutine(*access, object);
+    if (!routine || routine->kind > RoutineKind::kOperator) return std::nullopt;
+    const bool is_overloaded =
+        UserFunctionsNamed(*access, catalog_, "", routine->name).size() + functions_.Overloads(routine->name).size() >
+        1;
+    const RoutineText text(*access,
+                           has_arguments || !is_overloaded ? catalog_->SearchPath() : std::vector<std::string>(),
+                           nullptr, &functions_);
+    return has_arguments ? text.Signature(*routine) : text.Name(*routine);
   }
   if (reg_type == oid::kRegproc || reg_type == oid::kRegprocedure) {
     const Function* const function = functions_.FindFunction(object);

@@ -26,6 +26,7 @@ constexpr uint64_t kTemporarySchemaIndex = 4;
 constexpr uint64_t kTemporaryHoldIndex = 5;
 constexpr uint64_t kRoleIndex = 2;  // of the access table
 constexpr uint64_t kTypeIndex = 3;  // likewise
+constexpr uint64_t kRoutineIndex = 4;  // likewise
 constexpr DescriptorId kCommentTableId{7};
 }  // namespace
 
@@ -57,6 +58,12 @@ std::string TypeKey(DescriptorId id) {
   return key;
 }
 kv::Span AllTypeRecords() { return WholeIndex(kAccessTableId, kTypeIndex); }
+std::string RoutineKey(uint32_t id) {
+  std::string key = IndexPrefix(kAccessTableId, kRoutineIndex);
+  ordered::AppendUint(key, id);
+  return key;
+}
+kv::Span AllRoutineRecords() { return WholeIndex(kAccessTableId, kRoutineIndex); }
 std::string StatisticsKey(DescriptorId table) {
   std::string key = IndexPrefix(kStatisticsTableId, 1);
   ordered::AppendUint(key, table.value());

@@ -53,6 +53,8 @@ std::string RoleKey(RoleId id);
 kv::Span AllRoles();
 std::string TypeKey(DescriptorId id);  // TypeDescriptor by id
 kv::Span AllTypeRecords();
+std::string RoutineKey(uint32_t id);
+kv::Span AllRoutineRecords();
 std::string AccessHoldKey(NodeId node);
 kv::Span AllAccessHolds();
 struct AccessHoldRecord {

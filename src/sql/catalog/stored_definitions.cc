@@ -87,7 +87,7 @@ bool IsKeptQuery(std::string_view sql) {
 }
 
 StatusOr<ParsedSelectPtr> ParseQuery(std::string_view sql) {
-  ASSIGN_OR_RETURN(std::vector<ParsedStatement> statements, Parse(sql));
+  ASSIGN_OR_RETURN(std::vector<ParsedStatement> statements, Parse(sql, {.is_stored = true}));
   auto* const query = statements.size() == 1 ? std::get_if<ParsedSelectPtr>(&statements[0].node) : nullptr;
   if (query == nullptr || !*query) return InternalError("the stored text of a view is not a query");
   return std::move(*query);
@@ -182,6 +182,7 @@ std::vector<std::string*> DefinitionsOf(TableDescriptor& relation) {
     for (IndexPart& part : index.parts) out.push_back(&part.expression_sql);
   }
   for (PolicyDescriptor& policy : relation.policies) out.insert(out.end(), {&policy.using_sql, &policy.with_check_sql});
+  for (TriggerDescriptor& trigger : relation.triggers) out.push_back(&trigger.when_sql);
   std::erase_if(out, [](const std::string* sql) { return sql->empty(); });
   return out;
 }

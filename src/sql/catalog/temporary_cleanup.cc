@@ -7,6 +7,7 @@
 #include "sql/catalog/catalog_impl.h"
 #include "sql/catalog/catalog_txn.h"
 #include "sql/catalog/ddl/ddl_context.h"
+#include "sql/catalog/ddl/dependents.h"
 #include "sql/catalog/ddl/temporary_ddl.h"
 
 namespace orrery::sql {
@@ -49,6 +50,14 @@ Status CatalogImpl::DropSchemaOfSession(const runtime::Context& context, Descrip
     for (const TablePtr& table : tables)
       if (table->descriptor.schema == schema) relations.push_back(table->id());
     RETURN_IF_ERROR(TemporaryDdl(ddl).DropTemporaries(relations));
+    ASSIGN_OR_RETURN(const AccessPtr access, ddl.schemas.FindAccess(context));
+    std::vector<RoutinePtr> routines;
+    std::ranges::copy_if(RoutinesOf(*access), std::back_inserter(routines),
+                         [&](const RoutinePtr& routine) { return routine->schema == schema; });
+    if (!routines.empty()) ddl.scope.SetDatabase(routines[0]->database);
+    Dependents dependents(ddl, true);
+    RETURN_IF_ERROR(dependents.AddOfRoutines(routines));
+    RETURN_IF_ERROR(dependents.Drop("", ddl.result));
     kv::Batch write;
     write.Delete(TemporarySchemas::RecordKey(schema));
     return ddl.scope.txn()->Run(context, write);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/catalog/catalog_impl.h"
 #include "sql/catalog/txn/schema_lookup.h"
@@ -170,6 +171,15 @@ std::shared_ptr<UserType> MakeUserType(const TypeDescriptor& descriptor, std::st
 }
 
 void KnowTypes(const Access* before, const Access& access) {
+  for (const RoutinePtr& type : RoutinesOf(access)) {
+    if (type->kind != RoutineKind::kRowType) continue;
+    const SchemaDescriptor* const schema = access.FindSchema(type->schema);
+    const UserType* const known = FindUserType(type->id);
+    // An unchanged copy must not replace the type of a relation that a transaction is altering.
+    const bool has_changed = before != nullptr && FindRoutine(*before, type->id) != type;
+    if (known == nullptr || has_changed || (schema != nullptr && known->schema != schema->name))
+      KnowRowType(*type, schema != nullptr ? schema->name : "pg_temp");
+  }
   for (const TypeDescriptor& type : access.types()) {  // by id: what a type is made of comes before it
     const UserType* const known = FindUserType(Oid(type.id.value()));
     const SchemaDescriptor* const found = access.FindSchema(type.schema);

@@ -99,7 +99,8 @@ class DirectRun {
               .subplans = nullptr,
               .lists = {},
               .foreign_keys = env.foreign_keys,
-              .key_moves = env.key_moves} {}
+              .key_moves = env.key_moves,
+              .hooks = env.hooks} {}
 
   Status Get(const PhysicalPointGet& node);
   // Get's two halves, for several runs with one batch: `possible` tells whether there is a request, whose answer stands

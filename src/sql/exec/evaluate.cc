@@ -1,6 +1,7 @@
 #include "sql/exec/evaluate.h"
 
 #include "absl/container/inlined_vector.h"
+#include "orrery/sql/exec/expressions.h"
 #include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/record.h"
@@ -398,6 +399,11 @@ StatusOr<std::optional<int64_t>> EvaluateCount(const Expr& expr, ExprEnv& env) {
   RETURN_IF_ERROR(Evaluate(expr, env, {}, &value));
   if (value.is_null()) return std::optional<int64_t>();
   return std::optional<int64_t>(value.as_int());
+}
+
+Status EvaluateExpression(const Expr& expr, EvalContext& context, std::span<const Datum> parameters, Datum* out) {
+  ExprEnv env{.eval = context, .parameters = parameters, .variables = {}, .lists = {}};
+  return Evaluate(expr, env, {}, out);
 }
 
 }  // namespace orrery::sql

@@ -14,6 +14,8 @@
 
 namespace orrery::sql {
 
+class RowHooks;
+
 // Answers kSubquery expressions; implemented by the execution.
 class SubplanRunner {
  public:
@@ -33,6 +35,7 @@ struct ExprEnv {
   std::shared_ptr<ValueLists> lists;   // made by the first expression that has one
   ForeignKeyChanges* foreign_keys = nullptr;  // ExecEnv's
   KeyMoves* key_moves = nullptr;              // ExecEnv's
+  RowHooks* hooks = nullptr;                  // ExecEnv's
   const ChangedRows* changed_rows = nullptr;  // by other parts of the statement; null: there are none
 };
 

@@ -6,6 +6,7 @@
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "sql/exec/operator.h"
 
 namespace orrery::sql {
@@ -98,7 +99,12 @@ uint64_t IndexFiller::Maker::bytes() const {
 
 Status IndexFiller::Run(Reads reads, const Output& output) {
   makers_.push_back(std::make_unique<Maker>(*this, env_.eval));
-  if (reads == Reads::kBeside) RETURN_IF_ERROR(CutRest());
+  // Only the session's own task can call routines.
+  const auto calls = [](const std::string& sql) { return !RoutinesNamedBy(sql).empty(); };
+  const bool has_calls = std::ranges::any_of(table_.descriptor.indexes, [&](const IndexDescriptor& index) {
+    return calls(index.predicate_sql) || std::ranges::any_of(index.parts, calls, &IndexPart::expression_sql);
+  });
+  if (reads == Reads::kBeside && !has_calls) RETURN_IF_ERROR(CutRest());
   while (true) {
     RETURN_IF_ERROR(ReadSome(reads, output));
     RETURN_IF_ERROR(WriteAll(output));

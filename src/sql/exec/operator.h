@@ -51,9 +51,17 @@ struct ExecState {
   bool reads_ahead = false;   // one scan is all that reads, and it is read to its end
 
   ExecState(ExecEnv& e, const PhysicalPlan& p, SubplanRunner* subplans)
-      : env(e), plan(p), variables(p.variable_count),
-        expr{.eval = e.eval, .parameters = e.parameters, .variables = variables, .subplans = subplans, .lists = {},
-             .foreign_keys = e.foreign_keys, .key_moves = e.key_moves} {}
+      : env(e),
+        plan(p),
+        variables(p.variable_count),
+        expr{.eval = e.eval,
+             .parameters = e.parameters,
+             .variables = variables,
+             .subplans = subplans,
+             .lists = {},
+             .foreign_keys = e.foreign_keys,
+             .key_moves = e.key_moves,
+             .hooks = e.hooks} {}
 
   // Before the first operator is opened.
   Status HideOwnWrites();

@@ -36,9 +36,11 @@ StatusOr<Built> WithOldRowFirst(Builder& builder, Built built, const Relation& i
 }
 
 // The rows to change.
-StatusOr<Built> BuildTarget(Builder& builder, const RelationPtr& input, const std::vector<ColumnId>& old_row) {
+StatusOr<Built> BuildTarget(Builder& builder, const Table& table, const RelationPtr& input,
+                            const std::vector<ColumnId>& old_row) {
   builder.Need(old_row);
-  ASSIGN_OR_RETURN(Built built, builder.BuildLock(input, LockPurpose::kWrite));
+  ASSIGN_OR_RETURN(Built built,
+                   table.is_view() ? builder.Build(*input) : builder.BuildLock(input, LockPurpose::kWrite));
   return WithOldRowFirst(builder, std::move(built), *input, old_row);
 }
 
@@ -77,7 +79,7 @@ StatusOr<PhysicalNodePtr> BuildInsert(Builder& builder, const BoundInsert& inser
 StatusOr<PhysicalNodePtr> BuildUpdate(Builder& builder, const BoundUpdate& update, const RelationPtr& input) {
   for (const auto& a : update.set) NeedAll(builder, {a.expr});
   NeedAll(builder, update.returning);
-  ASSIGN_OR_RETURN(Built built, BuildTarget(builder, input, update.old_row));
+  ASSIGN_OR_RETURN(Built built, BuildTarget(builder, *update.table, input, update.old_row));
   auto node = std::make_unique<PhysicalUpdate>();
   node->table = update.table;
   ASSIGN_OR_RETURN(node->set, TranslateAssignments(builder, update.set, built.slots));
@@ -94,7 +96,7 @@ StatusOr<PhysicalNodePtr> BuildUpdate(Builder& builder, const BoundUpdate& updat
 
 StatusOr<PhysicalNodePtr> BuildDelete(Builder& builder, const BoundDelete& del, const RelationPtr& input) {
   NeedAll(builder, del.returning);
-  ASSIGN_OR_RETURN(Built built, BuildTarget(builder, input, del.old_row));
+  ASSIGN_OR_RETURN(Built built, BuildTarget(builder, *del.table, input, del.old_row));
   auto node = std::make_unique<PhysicalDelete>();
   node->table = del.table;
   ASSIGN_OR_RETURN(node->rules, TranslateRules(builder, del.rules, del.old_row));

@@ -21,6 +21,11 @@ bool AnySubquery(const std::vector<ExprPtr>& exprs) {
 }
 
 // Row security's checks may have some.
+// Only the operators fire triggers.
+bool FiresTriggers(const Table& table, TriggerEvent event) {
+  return std::ranges::any_of(table.descriptor.triggers, [&](const TriggerDescriptor& t) { return t.IsFor(event); });
+}
+
 bool AnySubquery(const BoundRowRules& rules) {
   return std::any_of(rules.checks.begin(), rules.checks.end(),
                      [](const BoundCheck& check) { return HasSubquery(*check.expr); });
@@ -175,6 +180,9 @@ StatusOr<PhysicalNodePtr> TryPointGet(Builder& builder, const Relation& query, P
 }
 
 StatusOr<PhysicalNodePtr> TryPointInsert(Builder& builder, const BoundInsert& insert) {
+  if (FiresTriggers(*insert.table, TriggerEvent::kInsert) ||
+      (insert.on_conflict && FiresTriggers(*insert.table, TriggerEvent::kUpdate)))
+    return PhysicalNodePtr();
   const auto rows = PlainRows(*insert.input);
   if (!rows || AnySubquery(insert.returning) || AnySubquery(insert.rules)) return PhysicalNodePtr();
   if (insert.on_conflict) {
@@ -203,6 +211,7 @@ StatusOr<PhysicalNodePtr> TryPointInsert(Builder& builder, const BoundInsert& in
 }
 
 StatusOr<PhysicalNodePtr> TryPointUpdate(Builder& builder, const BoundUpdate& update) {
+  if (FiresTriggers(*update.table, TriggerEvent::kUpdate)) return PhysicalNodePtr();
   const auto access = AsPointAccess(*update.input);
   if (!access || AssignsKey(*update.table, update.set) || AnySubquery(update.returning) || AnySubquery(update.rules))
     return PhysicalNodePtr();
@@ -225,6 +234,7 @@ StatusOr<PhysicalNodePtr> TryPointUpdate(Builder& builder, const BoundUpdate& up
 }
 
 StatusOr<PhysicalNodePtr> TryPointDelete(Builder& builder, const BoundDelete& del) {
+  if (FiresTriggers(*del.table, TriggerEvent::kDelete)) return PhysicalNodePtr();
   const auto access = AsPointAccess(*del.input);
   if (!access || AnySubquery(del.returning)) return PhysicalNodePtr();
   auto node = std::make_unique<PhysicalPointDelete>();

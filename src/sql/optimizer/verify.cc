@@ -310,7 +310,7 @@ Status Verifier::Shape(const Expr& e) {
   switch (e.kind) {
     case Kind::kFunction:
       RETURN_IF_ERROR(Call(e.function, e.args));
-      RETURN_IF_ERROR(Require(e.function->evaluate, "not in an aggregation: aggregate", e.function->name));
+      RETURN_IF_ERROR(Require(!!e.function->evaluate, "not in an aggregation: aggregate", e.function->name));
       RETURN_IF_ERROR(Require(!e.op || e.args.size() <= 2, "an operator has two operands at most"));
       RETURN_IF_ERROR(Require(Fits(e.function->result, e.type.oid), "result type of function", e.function->name));
       return OkStatus();

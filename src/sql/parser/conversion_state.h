@@ -27,6 +27,7 @@ class ConversionState {
   ConversionState(std::string_view query, const ParserLimits& limits) : query_(query), limits_(limits) {}
 
   std::string_view query() const { return query_; }
+  const ParserLimits& limits() const { return limits_; }
   const Status& status() const { return status_; }
 
   // Each records an error unless there already is one. A location is a byte offset into the query.

@@ -2,6 +2,7 @@
 #include "orrery/sql/parser/parsed_merge.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/parser/parsed_roles.h"
+#include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parsed_sessions.h"
 #include "orrery/sql/parser/parsed_types.h"
 #include "orrery/sql/parser/parsed_views.h"
@@ -92,6 +93,7 @@ struct Namer {
   std::string_view operator()(const TypeStatementPtr& t) const { return t->command; }
   std::string_view operator()(const SessionStatementPtr& s) const { return s->command; }
   std::string_view operator()(const MergeStatementPtr& m) const { return m->command; }
+  std::string_view operator()(const RoutineStatementPtr& r) const { return r->command; }
   std::string_view operator()(const ParsedSetConstraints&) const { return "SET CONSTRAINTS"; }
   std::string_view operator()(const ParsedUnsupported&) const { return ""; }
 };

@@ -16,7 +16,11 @@ std::vector<std::string> Strings(const ::List* list) {
 ParsedExprPtr PostgresQueryTree::Expression(const ::Node* node) {
   if (!node || !state_.status().ok()) return nullptr;
   const auto level = state_.EnterExpression();
-  return state_.TooDeep() ? nullptr : ExpressionOfKind(node);
+  ParsedExprPtr out = state_.TooDeep() ? nullptr : ExpressionOfKind(node);
+  if (!out) return out;
+  out->in_routine = state_.limits().in_routine;
+  out->is_stored = state_.limits().is_stored;
+  return out;
 }
 
 void PostgresQueryTree::Expressions(const ::List* list, std::vector<ParsedExprPtr>& out) {

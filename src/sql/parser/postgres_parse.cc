@@ -155,7 +155,7 @@ StatusOr<std::vector<ParsedStatement>> Parse(std::string_view query, const Parse
     parsed.source = source;
     SetSpan(statement, parsed);
     parsed.node = tree.Statement(statement->stmt);
-    parsed.parameter_count = tree.parameter_count();
+    parsed.parameter_count = limits.in_routine ? 0 : tree.parameter_count();  // there, $1 is a variable
     ShareSource(parsed);
     if (!as_of.empty()) AddAsOf(as_of, parsed);
     // Errors of the text itself end the whole query string; what we do not support, only its statement.
@@ -166,7 +166,9 @@ StatusOr<std::vector<ParsedStatement>> Parse(std::string_view query, const Parse
 
 StatusOr<ParsedExprPtr> ParseExpression(std::string_view text, const ParserLimits& limits) {
   const std::string query = "SELECT " + std::string(text);
-  ASSIGN_OR_RETURN(std::vector<ParsedStatement> statements, Parse(query, limits));
+  ParserLimits stored = limits;
+  stored.is_stored = true;
+  ASSIGN_OR_RETURN(std::vector<ParsedStatement> statements, Parse(query, stored));
   auto* select = statements.size() == 1 ? std::get_if<ParsedSelectPtr>(&statements[0].node) : nullptr;
   if (!select || (*select)->targets.size() != 1 || !(*select)->from.empty())
     return Status(Code::kInvalidArgument, "42601", "not an expression: " + std::string(text));

@@ -37,18 +37,23 @@ ParsedNode PostgresTree::ExtensionToDrop(const ::DropStmt* node) {
 
 // Null: it is about something else, or about more.
 std::optional<ParsedNode> PostgresTree::TriggerSwitch(const ::AlterTableStmt* node) {
-  if (list_length(node->cmds) != 1) return std::nullopt;
-  const auto* const command = Element<::AlterTableCmd>(node->cmds, 0);
-  SwitchTriggers out{
-      .table = queries_.TableName(node->relation), .enables = false, .all = false, .name = Text(command->name)};
-  switch (command->subtype) {
-    case AT_EnableTrigAll: out.all = out.enables = true; break;
-    case AT_DisableTrigAll: out.all = true; break;
-    case AT_EnableTrig:
-    case AT_EnableTrigUser: out.enables = true; break;
-    case AT_DisableTrig:
-    case AT_DisableTrigUser: break;
-    default: return std::nullopt;
+  SwitchTriggers out{.table = queries_.TableName(node->relation), .if_exists = node->missing_ok, .switches = {}};
+  for (int i = 0; i < list_length(node->cmds); ++i) {
+    const auto* const command = Element<::AlterTableCmd>(node->cmds, i);
+    SwitchTriggers::Switch& next = out.switches.emplace_back();
+    next.name = Text(command->name);
+    next.all = command->subtype == AT_EnableTrigAll || command->subtype == AT_DisableTrigAll;
+    switch (command->subtype) {
+      case AT_EnableTrig:
+      case AT_EnableTrigAll:
+      case AT_EnableTrigUser: break;
+      case AT_EnableAlwaysTrig: next.firing = TriggerFiring::kAlways; break;
+      case AT_EnableReplicaTrig: next.firing = TriggerFiring::kReplica; break;
+      case AT_DisableTrig:
+      case AT_DisableTrigAll:
+      case AT_DisableTrigUser: next.firing = TriggerFiring::kNever; break;
+      default: return std::nullopt;
+    }
   }
   return StatementOf("ALTER TABLE", std::move(out));
 }

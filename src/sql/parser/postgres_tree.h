@@ -126,6 +126,9 @@ class PostgresTree {
   PostgresQueryTree queries_{state_};
 };
 
+// postgres_routines.cc. Returns nullopt if the statement is not about routines or triggers.
+std::optional<ParsedNode> ConvertRoutineStatement(const ::Node* node, ConversionState& state,
+                                                  PostgresQueryTree& queries);
 ParsedRoleName RoleOf(const ::RoleSpec* node);  // postgres_grants.cc
 std::string WithKind(std::string_view command, ::ObjectType type);  // postgres_refused.cc: "DROP OPERATOR"
 std::string_view AlterationName(::AlterTableType type);  // likewise: "SET TABLESPACE"

@@ -32,6 +32,7 @@ class MessageSink final : public ResultSink {
   void CommandComplete(std::string_view tag) override;
   void EmptyQuery() override;
   void SendNotice(const ClientNotice& notice) override;
+  Status Deliver() override { return FlushIfFull(); }
   void StartCopyIn(size_t column_count, int16_t format) override;
   void StartCopyOut(size_t column_count, int16_t format) override;
   void FinishCopyOut() override;

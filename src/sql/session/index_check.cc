@@ -4,10 +4,12 @@
 
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/catalog/extension_users.h"
+#include "orrery/sql/catalog/routine_calls.h"
 #include "orrery/sql/exec/foreign_key_audit.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/table_audit.h"
 #include "orrery/sql/optimizer/optimizer.h"
+#include "orrery/sql/types/routine_caller.h"
 
 namespace orrery::sql {
 
@@ -21,7 +23,9 @@ Status CheckIndexes(const runtime::Context& context, kv::Database& database, con
   const SchemaDescriptor* const schema = access->FindSchema(table->descriptor.schema);
   const DescriptorId home = schema != nullptr ? schema->database : previous;
   const uint32_t extensions = ExtensionBitsOf(*access, home);
-  const auto extended = extensions != 0 ? BuildFunctionCatalog({}, extensions) : nullptr;
+  auto extended = extensions != 0 ? BuildFunctionCatalog({}, extensions) : nullptr;
+  if (const auto& routines = access->descriptor().routines)
+    extended = WithRoutines(extended ? *extended : functions, *routines, home);
   const BinderOptions options{.functions = extended ? *extended : functions,
                               .catalog = catalog,
                               .format = eval.format,
@@ -35,7 +39,9 @@ Status CheckIndexes(const runtime::Context& context, kv::Database& database, con
     if (!job.ok() && job.status().sqlstate() == broken) return OkStatus();
   ASSIGN_OR_RETURN(const BoundStatement bound, std::move(job));
   ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = options.functions}));
-  ASSIGN_OR_RETURN(const std::vector<IndexFault> faults, FindIndexFaults(context, database, *plan, eval, 1));
+  auto found = FindIndexFaults(context, database, *plan, eval, 1);
+  if (found.status().sqlstate() == kNoRoutineCaller) return OkStatus();  // only orrery.index_faults can check these
+  ASSIGN_OR_RETURN(const std::vector<IndexFault> faults, std::move(found));
   if (faults.empty()) return OkStatus();
   const IndexFault& fault = faults.front();
   return DataLossError("index " + fault.index + " of table " + table->schema_name + "." + table->name() + ": " +

@@ -14,7 +14,8 @@ namespace orrery::sql {
 
 class Session::Scope {
  public:
-  explicit Scope(Session& session) : session_(session) {
+  explicit Scope(Session& session, ResultSink* client = nullptr) : session_(session) {
+    session.state_.client = client;
     const Settings::Hot& hot = session.state_.settings.hot();
     if (session.locks_.AreLost()) (void)session.locks_.EndForLostLocks();
     session.request_context_ = &session.state_.slot->Start();
@@ -28,6 +29,7 @@ class Session::Scope {
   }
   ~Scope() {
     session_.state_.query_text = {};
+    session_.state_.client = nullptr;
     (void)session_.state_.slot->Finish();
   }
   Scope(const Scope&) = delete;

@@ -74,6 +74,7 @@ Session::Session(SharedSessions& shared, std::shared_ptr<CancelSlot> slot, const
     : state_(shared, std::move(slot), context, start) {
   state_.slot->activity().Open(start, state_.slot->pid(), state_.WallNow(), state_.slot->database());
   state_.eval.volatile_source = &functions_;
+  state_.eval.routines = state_.routines = routines_.get();
   state_.eval.format.session = &info_;
 }
 
@@ -190,7 +191,7 @@ Status Session::TranslateError(Status status) {
 }
 
 StatusOr<Progress> Session::Query(const runtime::Context&, std::string_view text, ResultSink& sink) {
-  Scope scope(*this);
+  Scope scope(*this, &sink);
   NoteStatement(text);
   WarnOfLongIdentifiers(text, sink);
   portal_set_.statements().erase("");
@@ -309,7 +310,7 @@ StatusOr<Progress> Session::RunQueue(ResultSink& sink) {
 
 Status Session::Parse(const runtime::Context&, std::string_view name, std::string_view text,
                       std::span<const Oid> parameter_types, ResultSink& sink) {
-  Scope scope(*this);
+  Scope scope(*this, &sink);
   WarnOfLongIdentifiers(text, sink);
   auto parse = [&]() -> Status {
     if (name.empty()) portal_set_.statements().erase("");  // whatever becomes of the new one
@@ -420,7 +421,7 @@ StatusOr<StatementDescription> Session::DescribePortal(const runtime::Context&, 
 
 StatusOr<Progress> Session::Execute(const runtime::Context&, std::string_view name, uint64_t row_limit,
                                     AfterExecute after, ResultSink& sink) {
-  Scope scope(*this);
+  Scope scope(*this, &sink);
   auto it = portal_set_.portals().find(name);
   if (it == portal_set_.portals().end()) return scope.Finish(NoPortal(name));
   Portal& portal = it->second;
@@ -562,7 +563,8 @@ Status Session::FailCopy(Scope& scope, const Status& status) {
 }
 
 StatusOr<Progress> Session::CopyDone(const runtime::Context&, ResultSink& sink) {
-  Scope scope(*this);
+  Scope scope(*this, &sink);
+  state_.SendNotes(sink);  // of triggers
   if (!copy_.is_receiving()) return Progress::kDone;
   const StatusOr<uint64_t> rows = copy_.FinishInput();
   if (!rows.ok()) return FailCopy(scope, rows.status());

@@ -25,6 +25,7 @@
 #include "sql/session/portals/cursor_runner.h"
 #include "sql/session/portals/portal.h"
 #include "sql/session/portals/portal_set.h"
+#include "sql/session/routines/routine_runner.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/runner/privilege_checker.h"
 #include "sql/session/runner/schema_change_runner.h"
@@ -148,12 +149,15 @@ class Session final : public ClientSession {
   SchemaChangeRunner schema_changes_{state_, transaction_, roles_,    names_,  catalog_,
                                      info_,  portal_set_,  compiler_, runner_, controller_};
   CopyRunner copy_{state_, transaction_, privileges_, compiler_, runner_, controller_};
-  StatementDispatcher dispatcher_{state_,   transaction_, catalog_,     privileges_,     sequences_,
-                                  locks_,   portal_set_,  current_row_, compiler_,       runner_,
-                                  cursors_, controller_,  utility_,     schema_changes_, copy_};
+  StatementDispatcher dispatcher_{state_,      transaction_, catalog_,        sequences_, locks_,
+                                  portal_set_, current_row_, compiler_,       runner_,    cursors_,
+                                  controller_, utility_,     schema_changes_, copy_};
   SessionFunctions functions_{state_, transaction_,   info_,  sequences_,
                               locks_, notifications_, audit_, setting_commands_};
 
+  const std::unique_ptr<RoutineHost> routines_ =
+      NewRoutineRunner({state_, transaction_, roles_, names_, catalog_, privileges_, portal_set_, current_row_,
+                        compiler_, runner_, cursors_, controller_, dispatcher_});
   uint64_t output_bytes_ = 0;  // charged to the session's memory account
   MonoTime statement_begun_;
   const runtime::Context* request_context_ = nullptr;  // without timeouts

@@ -10,6 +10,7 @@
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/extension_users.h"
 #include "orrery/sql/catalog/past_catalog.h"
+#include "orrery/sql/catalog/routine_calls.h"
 #include "sql/session/session_names.h"
 #include "sql/session/session_roles.h"
 #include "sql/session/session_state.h"
@@ -50,7 +51,19 @@ void SessionCatalog::ReleaseCatalog() {
   transaction_.catalog.reset();
 }
 
-const FunctionCatalog& SessionCatalog::Functions() const { return state_.shared.Functions(ExtensionBits()); }
+const FunctionCatalog& SessionCatalog::Functions() const {
+  const FunctionCatalog& built_in = state_.shared.Functions(ExtensionBits());
+  const auto& routines = roles_.known()->descriptor().routines;
+  if (!routines) return built_in;
+  if (built_in_ != &built_in || with_routines_->additions().routines != routines) {
+    if (transaction_.state() == SessionTransaction::State::kNone && transaction_.replaced_functions.size() > 1)
+      transaction_.replaced_functions.clear();
+    transaction_.replaced_functions.push_back(
+        std::exchange(with_routines_, WithRoutines(built_in, *routines, names_.database())));
+    built_in_ = &built_in;
+  }
+  return *with_routines_;
+}
 
 uint32_t SessionCatalog::ExtensionBits() const { return ExtensionBitsOf(*roles_.known(), names_.database()); }
 

@@ -35,6 +35,8 @@ class SessionCatalog {
   CurrentTransaction& transaction_;
   SessionRoles& roles_;
   SessionNames& names_;
+  mutable const FunctionCatalog* built_in_ = nullptr;
+  mutable std::shared_ptr<const FunctionCatalog> with_routines_;  // extends built_in_
 };
 
 }  // namespace orrery::sql

@@ -7,6 +7,7 @@
 #include "orrery/base/hash.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/session/session_roles.h"
 #include "sql/session/session_state.h"
@@ -86,6 +87,8 @@ Status SessionNames::Read(const Access& access) {
   if (!temporary_.relations.empty()) key_ += ";" + ToString(temporary_.id);
   for (const std::string& name : temporary_.relations) key_ += "," + QuoteIdentifier(name);
   key_ += ";" + std::to_string(HashOfExtensionsAndCollations(access));
+  if (const auto& routines = access.descriptor().routines)
+    key_ += ";" + std::to_string(routines->Fingerprint(database_));
   plan_settings_ = key_ + '\0' + hot.plan_key;
   return OkStatus();
 }

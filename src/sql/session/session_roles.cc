@@ -81,9 +81,10 @@ std::string_view SessionRoles::NameOf(RoleId role) {
 }
 
 Status SessionRoles::Set(std::string_view setting, std::string_view role, SettingScope scope) {
-  if (state_.settings.IsRestricted()) {
+  if (state_.settings.IsRestricted() || state_.settings.has_definer()) {
     return {Code::kPermissionDenied, "42501",
-            "cannot set parameter \"" + std::string(setting) + "\" within security-restricted operation"};
+            "cannot set parameter \"" + std::string(setting) + "\" within " +
+                (state_.settings.has_definer() ? "security-definer function" : "security-restricted operation")};
   }
   if (setting == "role" && role == "none") {
     state_.settings.SetIdentity("role", {.role = 0, .name = "none"}, scope);

@@ -18,6 +18,9 @@
 
 namespace orrery::sql {
 
+class RoutineHost;
+class StatementHooks;
+
 struct SessionState {
   SessionState(SharedSessions& node, std::shared_ptr<CancelSlot> cancel_slot,
                const orrery::runtime::Context& first_context, const SessionStart& start);
@@ -25,8 +28,8 @@ struct SessionState {
   TimestampUs WallNow() const;
   Status Sleep(Duration duration) const;
   MemoryAccount NewStatementMemory() { return frames.NewStatementMemory(); }
-  // Whether the statement is one of several in a Query message, which form one transaction.
-  bool IsAmongOthers() const { return in_query && query_size > 1; }
+  // Whether the statement is one of several in a Query message, which form one transaction, or is in a routine.
+  bool IsAmongOthers() const { return (in_query && query_size > 1) || routine_depth > 0; }
   // Applies changed format settings immediately, as PostgreSQL does. now() is unaffected.
   void AdoptFormat();
 
@@ -51,6 +54,11 @@ struct SessionState {
   EvalCache eval_cache;
   EvalContext eval;
   StatementFrames frames;
+  RoutineHost* routines = nullptr;
+  int routine_depth = 0;
+  uint64_t routines_run = 0;
+  StatementHooks* hooks = nullptr;  // of the innermost running statement; null if there is none
+  ResultSink* client = nullptr;     // receives the notices of routines; null if the request has no results
   std::string_view query_text;  // as the client sent it; empty between requests
   bool in_query = false;        // a Query message is in progress
   size_t query_size = 0;        // the number of its statements

@@ -74,6 +74,8 @@ class SessionTransaction {
   void Clear() {
     state_ = State::kNone;
     savepoints.clear();
+    ++serial;
+    replaced_functions.clear();
     written_storages.clear();
     deferred = {};
     key_moves.reset();
@@ -104,6 +106,8 @@ class SessionTransaction {
   MonoTime deadline = MonoTime::Infinite();  // transaction_timeout
   uint64_t statements_run = 0;
   uint64_t savepoint_count = 0;
+  uint64_t serial = 0;                                                     // increases whenever a transaction ends
+  std::vector<std::shared_ptr<const FunctionCatalog>> replaced_functions;  // which its plans may still use
   std::vector<SessionSavepoint> savepoints;
   // Storages whose rows the transaction itself has written, noted once it has changed a schema.
   std::vector<DescriptorId> written_storages;

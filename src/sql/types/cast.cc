@@ -78,6 +78,10 @@ bool FindMethod(const FunctionCatalog& catalog, Oid source, CastPath& path) {
     path.method = CastPath::Method::kRelabel;
     return true;
   }
+  if (source == oid::kRecord && RepresentedAs(target) == oid::kRecord) {
+    path.method = CastPath::Method::kRow;
+    return true;
+  }
   if (source == oid::kUnknown) {
     path.method = CastPath::Method::kText;
     return true;
@@ -131,8 +135,37 @@ Status FitLength(Type type, CastContext context, Datum* value) {
 // Those from integers to bit strings take the modifier too: it says which bits are left.
 Status CallCast(EvalContext& context, const CastPath& path, const Datum& value, Datum* out) {
   if (path.function->arguments.size() < 2) return path.function->evaluate(context, {&value, 1}, out);
-  const Datum args[] = {value, Datum::Int(path.target.typmod)};
-  return path.function->evaluate(context, std::span<const Datum>(args), out);
+  const Datum args[] = {value, Datum::Int(path.target.typmod), Datum::Bool(path.context == CastContext::kExplicit)};
+  return path.function->evaluate(
+      context, std::span<const Datum>(args, path.function->oid < kFirstUserOid ? 2 : path.function->arguments.size()),
+      out);
+}
+
+// Fields of other types are converted through text.
+Status CastToRow(const EvalContext& context, const CastPath& path, const Datum& record, Datum* out) {
+  const std::vector<RowField> given = FieldsOf(record);
+  const UserType* const type = FindUserType(path.target.oid);
+  const std::vector<UserType::Field> wanted = type != nullptr ? type->fields : std::vector<UserType::Field>();
+  if (const auto count = size_t(std::ranges::count(wanted, false, &UserType::Field::dropped)); count != given.size()) {
+    return Status(Code::kInvalidArgument, "42846",
+                  "cannot cast type record to " + std::string(TypeName(path.target.oid)))
+        .WithDetail(count > given.size() ? "Input has too few columns." : "Input has too many columns.");
+  }
+  std::vector<RowField> fields;
+  auto next = given.begin();
+  for (const UserType::Field& field : wanted) {
+    Datum& value = fields.emplace_back(RowField{field.type.oid, Datum()}).value;
+    if (field.dropped) continue;
+    value = next->value;
+    if (!value.is_null() && next->type != field.type.oid) {
+      ASSIGN_OR_RETURN(value,
+                       ParseText({field.type.oid}, FormatText(next->type, value, context.format), context.format));
+    }
+    RETURN_IF_ERROR(ApplyTypmod(field.type, path.context, &value));
+    ++next;
+  }
+  *out = PackFields(fields);
+  return OkStatus();
 }
 
 }  // namespace
@@ -239,8 +272,11 @@ Status Convert(EvalContext& context, const CastPath& path, const Datum& value, D
       *out = array.Pack();
       return OkStatus();
     }
-    case CastPath::Method::kRecord:
-      return CastFields(context, path, value, out);
+    case CastPath::Method::kRow: {
+      RETURN_IF_ERROR(CastToRow(context, path, value, out));
+      return path.element ? EvaluateCast(context, *path.element, Datum(*out), out) : OkStatus();
+    }
+    case CastPath::Method::kRecord: return CastFields(context, path, value, out);
     case CastPath::Method::kText: {
       // Without the modifier, which says how to read plain numbers of interval literals alone.
       const Type type{path.target.oid, -1};

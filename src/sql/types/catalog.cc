@@ -212,6 +212,12 @@ class FunctionCatalogBuilder {
   }
 
   void AddCatalogSetFunctions() {
+    AddSetFunction({4568, "pg_event_trigger_ddl_commands", "", 2249, 's', true, 0, true,
+                    "classid:26 objid:26 objsubid:23 command_tag:25 object_type:25 schema_name:25 object_identity:25 "
+                    "in_extension:16"});
+    AddSetFunction({3566, "pg_event_trigger_dropped_objects", "", 2249, 's', true, 0, true,
+                    "classid:26 objid:26 objsubid:23 original:16 normal:16 is_temporary:16 object_type:25 "
+                    "schema_name:25 object_name:25 object_identity:25 address_names:1009 address_args:1009"});
     AddSetFunction({1689, "aclexplode", "1034", 2249, 's', true, 0, true,
                     "grantor:26 grantee:26 privilege_type:25 is_grantable:16"});
     AddSetFunction({3035, "pg_listening_channels", "", 25, 's', true, 0, true, ""});
@@ -294,7 +300,16 @@ std::shared_ptr<const FunctionCatalog> BuildFunctionCatalog(std::span<const Extr
   return FunctionCatalogBuilder().Build(extra, extensions);
 }
 
+std::shared_ptr<const FunctionCatalog> FunctionCatalog::With(Additions additions) const {
+  std::shared_ptr<FunctionCatalog> out(new FunctionCatalog);
+  out->rep_ = rep_;
+  out->additions_ = std::move(additions);
+  return out;
+}
+
 const Function* FunctionCatalog::FindFunction(Oid oid) const {
+  for (const Function* const added : additions_.cast_functions)
+    if (added->oid == oid) return added;
   const auto it = std::ranges::lower_bound(rep_->functions, oid, {}, &Function::oid);
   return it != rep_->functions.end() && (*it)->oid == oid ? *it : nullptr;
 }
@@ -340,6 +355,8 @@ std::span<const Operator* const> FunctionCatalog::operators() const { return rep
 std::span<const FunctionCatalog::CastRow> FunctionCatalog::casts() const { return rep_->casts; }
 
 const FunctionCatalog::CastRow* FunctionCatalog::FindCastRow(Oid source, Oid target) const {
+  for (const CastRow& added : additions_.casts)
+    if (added.source == source && added.target == target) return &added;
   const auto key = [](const CastRow& row) { return std::pair(row.source, row.target); };
   const auto it = std::ranges::lower_bound(rep_->casts, std::pair(source, target), {}, key);
   return it != rep_->casts.end() && key(*it) == std::pair(source, target) ? &*it : nullptr;

@@ -5,6 +5,7 @@
 
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/functions.h"
+#include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/range_types.h"
 
 namespace orrery::sql {
@@ -15,6 +16,7 @@ struct Candidate {
   std::vector<Oid> types;  // one a call argument
   const Function* function = nullptr;
   const Operator* op = nullptr;
+  size_t position = 0;  // for BestSignatures
 };
 using Candidates = std::vector<Candidate>;
 
@@ -388,6 +390,43 @@ int32_t CommonTypmod(std::span<const Type> types) {
     if (type.oid != types[0].oid || type.typmod != types[0].typmod) return -1;  // whatever their collations are
   }
   return types.empty() ? -1 : types[0].typmod;
+}
+
+bool IsPolymorphicType(Oid type) { return type != oid::kAny && Concrete(type, type, {}) != type; }
+
+std::vector<size_t> BestSignatures(const FunctionCatalog& catalog, std::span<const std::vector<Oid>> signatures,
+                                   std::span<const Oid> args) {
+  std::vector<size_t> best;
+  Candidates candidates;
+  for (size_t i = 0; i < signatures.size(); ++i) {
+    if (std::ranges::equal(signatures[i], args)) best.push_back(i);
+    Candidate candidate{.types = signatures[i], .position = i};
+    if (Accepts(catalog, candidate, args)) candidates.push_back(std::move(candidate));
+  }
+  if (!best.empty()) return best;
+  if (Candidates chosen = candidates; chosen.size() > 1 && SelectCandidate(catalog, chosen, BasesOf(args)))
+    return {chosen[0].position};
+  for (const Candidate& candidate : candidates) best.push_back(candidate.position);
+  return best;
+}
+
+Status ResolvePolymorphicTypes(const FunctionCatalog& catalog, std::span<const Oid> declared, std::span<const Oid> args,
+                               std::span<Oid> types) {
+  Polymorphic polymorphic;
+  if (!Unify(catalog, declared, args, polymorphic))
+    return {Code::kInvalidArgument, "42804", "arguments declared \"anyelement\" are not all alike"};
+  for (Oid& type : types) {
+    if (!IsPolymorphicType(type)) continue;
+    type = Concrete(type, type, polymorphic);
+    if (type == oid::kInvalid) return Undetermined();
+  }
+  return OkStatus();
+}
+
+std::vector<std::vector<Oid>> BuiltInSignatures(const FunctionCatalog& catalog, std::string_view name, size_t count) {
+  std::vector<std::vector<Oid>> out;
+  for (Candidate& candidate : FunctionCandidates(catalog, name, count)) out.push_back(std::move(candidate.types));
+  return out;
 }
 
 }  // namespace orrery::sql

@@ -83,12 +83,27 @@ class ObjectScanner {
     return name ? Name(before + *name) : std::nullopt;
   }
 
+  Name ReadRoutine(bool is_operator) {
+    const Oid routine = MarkedRoutine(TakeQuoted());
+    if (!Take(".") || !naming_.routine) return std::nullopt;
+    Name name = naming_.routine(routine);
+    if (is_operator) rest_.remove_prefix(std::min(rest_.find(')'), rest_.size()));
+    TakeToken();
+    return name;
+  }
+
+  bool IsAtRoutine() const {
+    return rest_.starts_with('"') && MarkedRoutine(rest_.substr(1, rest_.find('"', 1) - 1)) != 0;
+  }
+
   Name ReadExtension() {
+    if (IsAtRoutine()) return ReadRoutine(false);
     const std::string_view extension = MarkedExtension(TakeQuoted());
     return !extension.empty() && Take(".") && naming_.extension ? naming_.extension(extension) : std::nullopt;
   }
 
   Name ReadOperator() {
+    if (IsAtRoutine()) return ReadRoutine(true);
     const Name schema = ReadExtension();
     const std::string name(rest_.substr(0, rest_.find(')')));
     if (!schema || !Take(name + ")")) return std::nullopt;
@@ -139,7 +154,24 @@ class ObjectScanner {
 
 }  // namespace
 
+Oid MarkedRoutine(std::string_view schema) {
+  Oid oid = 0;
+  const bool is_mark =
+      schema.starts_with('#') && std::from_chars(schema.begin() + 1, schema.end(), oid).ptr == schema.end();
+  return is_mark && oid >= kFirstUserOid ? oid : 0;
+}
+
+std::vector<Oid> RoutinesNamedBy(std::string_view sql) {
+  std::vector<Oid> out;
+  WithObjectNames(sql, {.routine = [&](Oid routine) {
+                    out.push_back(routine);
+                    return std::nullopt;
+                  }});
+  return out;
+}
+
 std::string ExtensionMarkOf(Oid function) {
+  if (function >= kFirstUserOid) return "#" + std::to_string(function);
   if (function < kExtensionFunctionOids || function >= kExtensionFunctionOidsEnd) return "";
   for (const ExtensionContents& contents : AllExtensionContents()) {
     const auto is_it = [&](const auto& row) { return row.oid == function; };

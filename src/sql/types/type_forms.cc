@@ -4,10 +4,23 @@
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/system_types.h"
+#include "orrery/sql/types/text_io.h"
 #include "sql/types/acl_forms.h"
 #include "sql/types/containers/range_forms.h"
 
 namespace orrery::sql {
+
+namespace {
+
+const TypeForms kRefcursorForms = {
+    .parse = [](std::string_view text, const FormatContext&) -> StatusOr<Datum> { return Datum::Bytes(text); },
+    .append_text = [](const Datum& value, std::string& out) { out += value.as_bytes(); },
+    .receive = [](BinaryReader& in) { return ReceiveBinary({oid::kText}, in.TakeAll()); },
+    .append_binary = [](const Datum& value, std::string& out) { out += value.as_bytes(); },
+    .is_valid = [](const Datum&) { return true; },
+};
+
+}  // namespace
 
 const TypeForms* FindForms(Oid type) {
   switch (RepresentedAs(type)) {
@@ -24,6 +37,7 @@ const TypeForms* FindForms(Oid type) {
     case oid::kXid8: return &kXid8Forms;
     case oid::kTid: return &kTidForms;
     case oid::kLsn: return &kLsnForms;
+    case oid::kRefcursor: return &kRefcursorForms;
     case oid::kAclitem: return &kAclItemForms;
     case kCitext: return &kCitextForms;
     case kHstore: return &kHstoreForms;

@@ -155,6 +155,16 @@ class Txn {
   // sees what was there before. What waits to be sent goes out first.
   virtual StatusOr<uint32_t> OwnWritesSoFar(const runtime::Context& context) = 0;
 
+  // Statements that run during another statement. Between the two calls, BeginStatement does not disturb the snapshot
+  // or view of the outer one. Calls nest.
+  virtual void SuspendStatement() {}
+  virtual void ResumeStatement() {}
+  // The latest savepoint with this number, and all later ones, will not be rolled back to. Calling it saves memory.
+  virtual void ReleaseSavepoint(uint32_t /*savepoint*/) {}
+  // Many small writes may follow without a round trip to the client. The write buffer grows, and is used again after it
+  // has been flushed.
+  virtual void ExpectManyWrites() {}
+
   virtual IsolationLevel isolation() const = 0;
   virtual Timestamp read_timestamp() const = 0;
   // Known after a successful commit.

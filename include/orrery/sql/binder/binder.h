@@ -20,6 +20,8 @@
 namespace orrery::sql {
 
 class StatisticsBook;  // catalog/table_statistics.h
+class VariableSource;  // routine_binding.h
+struct RoutineUses;
 
 // Everything referenced must outlive the Binder.
 struct BinderOptions {
@@ -34,6 +36,8 @@ struct BinderOptions {
   uint32_t collation = 0;    // of the database (collation.h); 0: bytes, and Unicode's letters
   StatisticsBook* statistics = nullptr;  // null: none are known
   const ResolvedNames* resolved = nullptr;  // of an earlier binding of the same prepared statement
+  const VariableSource* variables = nullptr;  // of the routine that the statement belongs to
+  RoutineUses* routine_uses = nullptr;        // receives what the statement has to do with routines
 };
 
 // How far a schema change has come. ALTER TABLE is bound in steps, PostgreSQL's passes, each against the table as those

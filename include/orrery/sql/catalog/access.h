@@ -144,6 +144,8 @@ struct CollationDescriptor {
   }
 };
 
+class RoutineSet;  // routines.h
+
 // All that is stored, but for the roles.
 struct AccessDescriptor {
   uint64_t version = 0;  // +1 with every change of this or of a role
@@ -159,6 +161,8 @@ struct AccessDescriptor {
   std::vector<ExtensionDescriptor> extensions;
   std::vector<CollationDescriptor> collations;
   std::vector<BuiltInGrants> built_ins;  // by database, kind and number
+  // Stored as separate records. Null: there are none.
+  std::shared_ptr<const RoutineSet> routines;
   template <class V> void Visit(V& v) {
     v(1, version); v(2, authentication_rules); v(3, database); v(4, schemas); v(5, defaults); v(6, settings);
     v(7, database_settings); v(8, databases); v(9, extensions); v(10, collations); v(11, built_ins);

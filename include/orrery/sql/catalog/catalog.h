@@ -184,6 +184,11 @@ class CatalogTxn : public CatalogReader {
   virtual Status NoteRowsBeside(const runtime::Context& context, const Table& table) = 0;
   // Number of schema changes so far, and going back to such a number (savepoints).
   virtual size_t change_count() const = 0;
+  // The relations that later changes have created (no `before`), altered or dropped (no `after`), in order.
+  struct RelationChange {
+    TablePtr before, after;
+  };
+  virtual std::vector<RelationChange> ChangesSince(size_t /*change_count*/) const { return {}; }
   virtual void RollBackChanges(size_t change_count) = 0;
 };
 

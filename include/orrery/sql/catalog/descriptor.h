@@ -14,6 +14,7 @@
 #include "orrery/base/timestamp.h"
 #include "orrery/sql/catalog/privileges.h"
 #include "orrery/sql/catalog/schema_objects.h"
+#include "orrery/sql/catalog/trigger_descriptor.h"
 #include "orrery/sql/parser/on_commit.h"
 #include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/type.h"
@@ -112,6 +113,9 @@ struct TableDescriptor {
   // These only from cluster version 10 on: shown, and without effect.
   ReplicaIdentity replica_identity = ReplicaIdentity::kDefault;
   IndexMarks primary_key_marks;
+  // These only from cluster version 14 on.
+  std::vector<TriggerDescriptor> triggers;  // by name
+  bool ignores_foreign_keys = false;        // DISABLE TRIGGER ALL
   template <class V> void Visit(V& v) {
     v(1, id); v(2, schema); v(3, name); v(4, version); v(5, state); v(6, columns); v(7, next_column_id);
     v(8, primary_key_name); v(9, primary_key); v(10, primary_index); v(11, storage); v(12, checks);
@@ -119,6 +123,8 @@ struct TableDescriptor {
     v(19, kind); v(20, sequence); v(21, owner); v(22, grants); v(23, row_security); v(24, force_row_security);
     v(25, policies); v(26, view); v(27, temporary); v(28, on_commit); v(29, collation); v(30, key_collations);
     v(31, replica_identity); v(32, primary_key_marks.clustered); v(33, primary_key_marks.replica_identity);
+    v(34, triggers);
+    v(35, ignores_foreign_keys);
   }
 };
 

@@ -29,6 +29,7 @@ class ObjectNames {
   StatusOr<Oid> Find(Oid reg_type, std::string_view text) const;
   // As the type prints it; nullopt: as a number. Relations are CatalogInfo's.
   std::optional<std::string> NameOf(Oid reg_type, Oid object) const;
+  const FunctionCatalog& functions() const { return functions_; }
 
  private:
   struct Qualified {

@@ -28,6 +28,7 @@ namespace orrery::sql {
 
 class CatalogTxn;         // catalog.h
 class ForeignKeyChanges;  // foreign_keys.h
+class RowHooks;           // row_hooks.h
 class ExecutablePlan;
 using ExecutablePlanPtr = std::shared_ptr<const ExecutablePlan>;
 ExecutablePlanPtr CompilePlan(PhysicalPlanPtr plan);
@@ -72,6 +73,9 @@ struct ExecEnv {
   const CatalogTxn* held_tables = nullptr;
   KeyMoves* key_moves = nullptr;  // null: the transaction has no cursor
   Traffic* traffic = nullptr;  // not null: all that is read and written is counted here
+  RowHooks* hooks = nullptr;   // null: neither triggers nor routines are involved
+  // Not 0: plain reads do not see the transaction's later writes, which are those of routines that the statement calls.
+  uint32_t own_writes_up_to = 0;
 };
 
 // What becomes of the transaction with the last write.

@@ -101,6 +101,8 @@ struct ParsedExpr {
   bool slice = false;     // kSubscript
   bool within_group = false;  // kFunction: order_by stands in WITHIN GROUP
   bool variadic = false;      // kFunction: f(a, VARIADIC array)
+  bool in_routine = false;    // written in the body of a routine: a name may be that of a variable
+  bool is_stored = false;     // read from a stored definition: only a marked name can mean a user-defined routine
   int position = -1;
   int when_position = -1;  // of the word WHEN before it, in a CASE
   int64_t integer = 0;

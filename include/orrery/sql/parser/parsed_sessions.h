@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "orrery/sql/parser/parsed_query.h"
+#include "orrery/sql/parser/routine_kinds.h"
 
 namespace orrery::sql {
 
@@ -61,10 +62,14 @@ struct DropExtensions {
 
 // ALTER TABLE … DISABLE TRIGGER and ENABLE TRIGGER.
 struct SwitchTriggers {
+  struct Switch {
+    TriggerFiring firing = TriggerFiring::kOrigin;
+    bool all = false;  // those of foreign keys, too
+    std::string name;  // empty: ALL or USER
+  };
   ParsedTableName table;
-  bool enables = false;
-  bool all = false;  // those of foreign keys, too
-  std::string name;  // empty: ALL or USER
+  bool if_exists = false;
+  std::vector<Switch> switches;
 };
 
 // DROP of kinds of objects that this server has none of.

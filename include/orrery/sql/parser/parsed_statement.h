@@ -256,7 +256,7 @@ using ParsedNodeVariant =
                  ParsedExecute, ParsedDeallocate, ParsedDeclareCursor, ParsedFetch, ParsedClose, ParsedVacuum,
                  ParsedDiscard, ParsedCheckpoint, ParsedSetConstraints, ParsedCreateSequence, ParsedAlterSequence,
                  ParsedDropSequence, RoleStatementPtr, GrantStatementPtr, NameStatementPtr, ViewStatementPtr,
-                 TypeStatementPtr, SessionStatementPtr, MergeStatementPtr, ParsedUnsupported>;
+                 TypeStatementPtr, SessionStatementPtr, MergeStatementPtr, RoutineStatementPtr, ParsedUnsupported>;
 using ParsedNode = OutOfLine<ParsedNodeVariant>;
 
 struct ParsedStatement {

@@ -20,6 +20,8 @@ inline constexpr int kExpressionDepthMax = 6000;
 struct ParserLimits {
   size_t query_bytes_max = 64u << 20;  // longer: 54000
   int depth_max = 400;                 // of queries, joins and statements in each other; deeper: 54001
+  bool in_routine = false;             // sets ParsedExpr::in_routine
+  bool is_stored = false;              // sets ParsedExpr::is_stored
 };
 
 // The statements of a query string, in order; empty for an empty string. Syntax errors are 42601 with

@@ -13,6 +13,7 @@ struct ViewStatement;
 struct TypeStatement;
 struct SessionStatement;  // locks on tables, notifications, extensions
 struct MergeStatement;
+struct RoutineStatement;
 using RoleStatementPtr = std::shared_ptr<const RoleStatement>;
 using GrantStatementPtr = std::shared_ptr<const GrantStatement>;
 using NameStatementPtr = std::shared_ptr<const NameStatement>;
@@ -20,5 +21,6 @@ using ViewStatementPtr = std::shared_ptr<const ViewStatement>;
 using TypeStatementPtr = std::shared_ptr<const TypeStatement>;
 using SessionStatementPtr = std::shared_ptr<const SessionStatement>;
 using MergeStatementPtr = std::shared_ptr<const MergeStatement>;
+using RoutineStatementPtr = std::shared_ptr<const RoutineStatement>;
 
 }  // namespace orrery::sql

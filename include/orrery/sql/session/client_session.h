@@ -72,6 +72,8 @@ class ResultSink : public RowSink {
   virtual void CommandComplete(std::string_view tag) = 0;
   virtual void EmptyQuery() = 0;
   virtual void SendNotice(const ClientNotice& notice) = 0;
+  // Sends what has been buffered to the client now. It can no longer be rewound.
+  virtual Status Deliver() { return OkStatus(); }
   // `format`: 0 for text and CSV, 1 for binary.
   virtual void StartCopyIn(size_t column_count, int16_t format) = 0;
   virtual void StartCopyOut(size_t column_count, int16_t format) = 0;

@@ -73,6 +73,10 @@ class CatalogInfo {
   virtual Text FunctionResult(Oid function) = 0;
   // Its CREATE OR REPLACE FUNCTION. 42809 for an aggregate.
   virtual Text FunctionDefinition(Oid /*function*/) { return std::optional<std::string>(); }
+  // Of user-defined routines and of triggers. `number` is that of an argument, or 1 for a pretty definition.
+  enum class RoutinePart : uint8_t { kIdentityArguments, kArgumentDefault, kSqlBody, kTriggerDefinition };
+  virtual Text PartOfRoutine(RoutinePart, Oid /*object*/, int /*number*/) { return std::optional<std::string>(); }
+  virtual StatusOr<bool> IsRoutineVisible(Oid /*routine*/) { return true; }
 
   // Bytes (catalog/relation_sizes.h). kItself: of an index or of a table's rows. nullopt: there is no such object.
   enum class SizeOf : uint8_t { kWhole, kRows, kIndexes, kItself };

@@ -109,6 +109,7 @@ class VolatileSource {
 };
 
 class EvalCache;  // eval_cache.h: compiled patterns and looked-up zones of one executor
+class RoutineCaller;  // routine_caller.h
 
 struct EvalContext {
   FormatContext format;
@@ -119,6 +120,7 @@ struct EvalContext {
   // Set by the caller before evaluating a Function with needs_argument_types; else unused.
   std::span<const Oid> argument_types;
   const Datum* checked_value = nullptr;  // VALUE in the condition of a domain
+  RoutineCaller* routines = nullptr;     // null: user-defined routines cannot be called
 };
 
 }  // namespace orrery::sql

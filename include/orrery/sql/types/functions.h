@@ -3,6 +3,7 @@
 // afterwards: any thread may read it.
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -32,6 +33,31 @@ using Evaluator = Status (*)(EvalContext& context, std::span<const Datum> args, 
 using EmitRow = std::function<Status(std::span<const Datum> row)>;
 using SetEvaluator = Status (*)(EvalContext& context, std::span<const Datum> args, const EmitRow& emit);
 
+struct RoutineCall;  // catalog/routine_calls.h
+Status CallRoutine(const RoutineCall& call, EvalContext& context, std::span<const Datum> args, Datum* out);
+Status CallRoutine(const RoutineCall& call, EvalContext& context, std::span<const Datum> args, const EmitRow& emit);
+
+// The code of a function: a built-in evaluator, a user-defined routine, or nothing.
+template <class Result>
+class FunctionEntry {
+ public:
+  using BuiltIn = Status (*)(EvalContext&, std::span<const Datum>, Result);
+  template <std::convertible_to<BuiltIn> Code>
+  FunctionEntry(Code built_in) : built_in_(built_in) {}
+  explicit FunctionEntry(const RoutineCall& routine) : routine_(&routine) {}
+
+  Status operator()(EvalContext& context, std::span<const Datum> args, Result result) const {
+    return built_in_ != nullptr ? built_in_(context, args, result) : CallRoutine(*routine_, context, args, result);
+  }
+  explicit operator bool() const { return built_in_ != nullptr || routine_ != nullptr; }
+  bool operator==(BuiltIn other) const { return routine_ == nullptr && built_in_ == other; }
+  const RoutineCall* routine() const { return routine_; }
+
+ private:
+  BuiltIn built_in_ = nullptr;
+  const RoutineCall* routine_ = nullptr;
+};
+
 struct Function {
   Oid oid = 0;            // pg_proc.oid
   std::string_view name;  // pg_proc.proname
@@ -45,9 +71,9 @@ struct Function {
   // Trailing arguments with a default: a call may leave them out; `evaluate` accepts fewer
   // arguments then.
   uint8_t defaults = 0;
-  Evaluator evaluate = nullptr;  // null for aggregates
+  FunctionEntry<Datum*> evaluate = nullptr;  // null for aggregates
   const Aggregate* aggregate = nullptr;
-  SetEvaluator rows = nullptr;  // it returns a set; `evaluate` is null then
+  FunctionEntry<const EmitRow&> rows = nullptr;  // it returns a set; `evaluate` is null then
   struct Output {
     std::string_view name;
     Oid type = 0;
@@ -97,6 +123,7 @@ struct CastPath {
     kText,      // output of the source, input of the target; then `element`, if any, checks the domains inside
     kArray,     // `element` converts each element
     kRecord,    // `fields` convert each field: between rows of as many
+    kRow,       // an anonymous record as a composite type; its fields are known only at run time
   };
   Method method = Method::kRelabel;
   Oid source = 0;
@@ -110,6 +137,8 @@ struct CastPath {
   std::shared_ptr<const DomainRules> domain;  // of domain_type
   Type result() const { return domain_type == 0 ? target : Type{domain_type, -1}; }
 };
+
+class RoutineSet;  // catalog/routines.h
 
 class FunctionCatalog {
  public:
@@ -138,13 +167,24 @@ class FunctionCatalog {
   // True if pg_proc of PostgreSQL has the name but this server has no function of it.
   bool IsKnownButUnsupported(std::string_view name) const;
 
+  // What users have defined in one database.
+  struct Additions {
+    std::shared_ptr<const RoutineSet> routines;  // owns the functions
+    std::vector<CastRow> casts;
+    std::vector<const Function*> cast_functions;
+  };
+  // A catalogue in which FindCastRow and FindFunction also find the additions.
+  std::shared_ptr<const FunctionCatalog> With(Additions additions) const;
+  const Additions& additions() const { return additions_; }
+
   ~FunctionCatalog();
 
  private:
   friend class FunctionCatalogBuilder;
   FunctionCatalog();
   struct Rep;
-  std::unique_ptr<Rep> rep_;
+  std::shared_ptr<Rep> rep_;
+  Additions additions_;
 };
 
 // An evaluator that a higher layer brings for a function of pg_proc: one about its catalog, its

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "orrery/sql/types/oid.h"
 
@@ -18,6 +19,9 @@ inline constexpr std::string_view kCollationsByOid = "pg_collation";
 std::string ExtensionMarkOf(Oid function);
 // The extension that such a stand-in means; empty if the name is not one.
 std::string_view MarkedExtension(std::string_view schema);
+// A user-defined function or operator has its OID in place of its schema: "#16400".f(x). 0 if `schema` is no such mark.
+Oid MarkedRoutine(std::string_view schema);
+std::vector<Oid> RoutinesNamedBy(std::string_view sql);
 
 // A reference stays as it is if its member is null or returns nullopt.
 struct ObjectNaming {
@@ -27,6 +31,8 @@ struct ObjectNaming {
   std::function<Name(Oid collation)> collation = nullptr;
   // The qualifier of the extension's types, functions and operators, with its dot; empty for none.
   std::function<Name(std::string_view extension)> extension = nullptr;
+  // The present name of a user-defined function or operator, qualified if necessary.
+  std::function<Name(Oid routine)> routine = nullptr;
 };
 std::string WithObjectNames(std::string_view sql, const ObjectNaming& naming);
 // With collations and objects of extensions by their unqualified names, as before cluster version 13.

@@ -22,6 +22,7 @@
 #include "sql/binder/expr/type_coercer.h"
 #include "sql/binder/query/query_notes.h"
 #include "sql/binder/query/table_binder.h"
+#include "sql/binder/routines/bind_routine_statements.h"
 
 namespace orrery::sql {
 
@@ -71,7 +72,19 @@ StatusOr<GrantedObject> GrantBinder::FindGranted(const GrantedRoutine& routine, 
 
 Status GrantBinder::FindGranted(GrantPrivileges& grant) {
   for (const GrantedRoutine& routine : grant.routines) {
-    ASSIGN_OR_RETURN(grant.found.emplace_back(), FindGranted(routine, grant.word));
+    ParsedRoutineName name{grant.word == "function"    ? RoutineKind::kFunction
+                           : grant.word == "procedure" ? RoutineKind::kProcedure
+                                                       : RoutineKind::kRoutine,
+                           {routine.name.name}};
+    if (!routine.name.schema.empty()) name.names.insert(name.names.begin(), routine.name.schema);
+    if (routine.arguments) {
+      name.arguments.emplace();
+      for (const ParsedTypeName& type : *routine.arguments) name.arguments->push_back({type});
+    }
+    const auto defined = FindNamedRoutine(context_, name);
+    if (defined.status().sqlstate() != "42883") RETURN_IF_ERROR(defined.status());
+    ASSIGN_OR_RETURN(grant.found.emplace_back(), defined.ok() ? (GrantedObject{(*defined)->id, (*defined)->name})
+                                                              : FindGranted(routine, grant.word));
   }
   for (const ParsedTypeName& type : grant.types) {
     ASSIGN_OR_RETURN(const Type found, catalog_.ResolveType(type));
@@ -89,6 +102,10 @@ Status GrantBinder::FindGranted(GrantPrivileges& grant) {
   constexpr std::string_view kLanguages[] = {"internal", "c", "sql"};
   constexpr uint32_t kFirstLanguage = 12;
   for (const ParsedTableName& language : grant.objects) {
+    if (language.name == "plpgsql") {
+      grant.found.push_back({kPlpgsqlLanguageOid, language.name});
+      continue;
+    }
     const auto* const found = std::ranges::find(kLanguages, language.name);
     if (found == std::end(kLanguages))
       return Status(Code::kNotFound, "42704", "language \"" + language.name + "\" does not exist");

@@ -165,12 +165,18 @@ StatusOr<BoundNode> DmlBinder::Insert(const ParsedInsert& insert) {
   RETURN_IF_ERROR(CheckGivenValues(insert, *table, columns));
   BoundInsert out;
   out.table = table;
-  const bool values = !insert.source || (!insert.source->values.empty() && insert.source->order_by.empty() &&
-                                         !insert.source->limit && !insert.source->offset);
+  const auto has_star = [](const auto& row) {
+    return std::ranges::count(row, ParsedExpr::Kind::kStar, &ParsedExpr::kind) > 0;
+  };
+  const bool values =
+      !insert.source || (std::ranges::none_of(insert.source->values, has_star) && !insert.source->values.empty() &&
+                         insert.source->order_by.empty() && !insert.source->limit && !insert.source->offset);
   ASSIGN_OR_RETURN(out.input, values ? InsertValues(insert, *table, columns) : InsertSelect(insert, *table, columns));
   for (size_t i = 0; i < table->columns().size(); ++i) out.new_row.push_back(context_.NewColumn());
   ASSIGN_OR_RETURN(out.rules, rows_.RowRules(table, out.new_row, RowBinder::RowChange::kWrite));
-  if (insert.on_conflict) {
+  if (insert.on_conflict && table->is_view() && insert.on_conflict->has_target)
+    return context_.Error("42P10", "there is no unique or exclusion constraint matching the ON CONFLICT specification");
+  if (insert.on_conflict && !table->is_view()) {
     ASSIGN_OR_RETURN(out.on_conflict, OnConflict(*insert.on_conflict, out, alias));
   }
   ASSIGN_OR_RETURN(Scope scope, target_.TargetRow(table, alias, out.new_row));
@@ -277,10 +283,11 @@ StatusOr<BoundNode> DmlBinder::Update(const ParsedUpdate& update) {
   out.table = table;
   Scope scope;
   RETURN_IF_ERROR(queries_.AddTable(scope, {alias, table->schema_name, table->name(), table}));
-  ASSIGN_OR_RETURN(const RelationPtr scan, tables_.ScanOf(table, alias, context_.required().target(), scope));
-  scan->lock = {RowLock::kNoKeyUpdate, RowWait::kBlock};
+  ASSIGN_OR_RETURN(const RelationPtr scan, TargetRows(table, alias, RowLock::kNoKeyUpdate, scope));
   out.old_row = IdsOf(*scan);
-  ASSIGN_OR_RETURN(const RelationPtr target, target_.ForOwnerOfTarget([&] { return policies_.Target(scan); }));
+  ASSIGN_OR_RETURN(const RelationPtr target, target_.ForOwnerOfTarget([&] {
+    return table->is_view() ? StatusOr<RelationPtr>(scan) : policies_.Target(scan);
+  }));
   ASSIGN_OR_RETURN(RelationPtr input, target_.ShownThroughView(table, out.old_row, target));
   if (target_.through()) {
     ASSIGN_OR_RETURN(scope, target_.TargetRow(table, alias, out.old_row));
@@ -329,10 +336,11 @@ StatusOr<BoundNode> DmlBinder::Delete(const ParsedDelete& statement) {
   out.table = table;
   Scope scope;
   RETURN_IF_ERROR(queries_.AddTable(scope, {alias, table->schema_name, table->name(), table}));
-  ASSIGN_OR_RETURN(const RelationPtr scan, tables_.ScanOf(table, alias, context_.required().target(), scope));
-  scan->lock = {RowLock::kUpdate, RowWait::kBlock};
+  ASSIGN_OR_RETURN(const RelationPtr scan, TargetRows(table, alias, RowLock::kUpdate, scope));
   out.old_row = IdsOf(*scan);
-  ASSIGN_OR_RETURN(const RelationPtr target, target_.ForOwnerOfTarget([&] { return policies_.Target(scan); }));
+  ASSIGN_OR_RETURN(const RelationPtr target, target_.ForOwnerOfTarget([&] {
+    return table->is_view() ? StatusOr<RelationPtr>(scan) : policies_.Target(scan);
+  }));
   ASSIGN_OR_RETURN(RelationPtr input, target_.ShownThroughView(table, out.old_row, target));
   if (target_.through()) {
     ASSIGN_OR_RETURN(scope, target_.TargetRow(table, alias, out.old_row));
@@ -359,6 +367,26 @@ StatusOr<BoundNode> DmlBinder::Delete(const ParsedDelete& statement) {
       [&] { return policies_.Guard(*target, table, out.old_row, PolicyBinder::Use::kDelete); }));
   out.input = queries_.LeaveWith(frames, std::move(out.input));
   return BoundNode(std::move(out));
+}
+
+StatusOr<RelationPtr> DmlBinder::TargetRows(const TablePtr& table, const std::string& alias, RowLock lock,
+                                            Scope& scope) {
+  ASSIGN_OR_RETURN(const RelationPtr scan, tables_.ScanOf(table, alias, context_.required().target(), scope));
+  scan->lock = {lock, RowWait::kBlock};
+  if (!table->is_view()) return scan;
+  ASSIGN_OR_RETURN(const Output rows, queries_.ViewOutput(*table, {}));
+  const auto barrier = std::make_shared<Relation>();
+  barrier->kind = Relation::Kind::kLimit;
+  barrier->columns = rows.root->columns;
+  barrier->offset = MakeGuard(MakeConstant({oid::kInt8}, Datum::Int(0)));
+  barrier->inputs = {rows.root};
+  const auto project = std::make_shared<Relation>();
+  project->kind = Relation::Kind::kProject;
+  project->columns = scan->columns;
+  for (const RelationColumn& column : rows.root->columns)
+    project->exprs.push_back(MakeColumn(column.id, column.type, column.name));
+  project->inputs = {table->descriptor.view.security_barrier ? barrier : rows.root};
+  return project;
 }
 
 }  // namespace orrery::sql

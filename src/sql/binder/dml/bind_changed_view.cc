@@ -18,6 +18,7 @@
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/expr/function_resolver.h"
 #include "sql/binder/query/table_binder.h"
+#include "sql/binder/routines/bind_routine_statements.h"
 
 namespace orrery::sql {
 
@@ -73,7 +74,7 @@ StatusOr<TablePtr> TargetResolver::TargetOfView(const TablePtr& view, Privileges
   auto through = std::make_shared<ChangedView>();
   through->mention = context_.required().Mention(*view, needed);
   TablePtr at = view;
-  while (at->is_view()) {
+  while (at->is_view() && !HasInsteadTrigger(*at, needed)) {
     if (std::ranges::count(through->levels, at->id(), [](const auto& level) { return level.view->id(); }) > 0)
       return context_.Error("42P17", "infinite recursion detected in rules for relation \"" + at->name() + "\"");
     ASSIGN_OR_RETURN(ParsedSelectPtr query, catalog_.StoredQuery(at->descriptor.view.query_sql));
@@ -242,7 +243,7 @@ StatusOr<TablePtr> TargetResolver::FindTarget(const ParsedTableName& name, Privi
                             name.position);
   ASSIGN_OR_RETURN(TablePtr table, catalog_.FindTable(name));
   through_.reset();
-  if (table->is_view()) return TargetOfView(table, needed);
+  if (table->is_view() && !HasInsteadTrigger(*table, needed)) return TargetOfView(table, needed);
   if (table->is_sequence()) return context_.Error("42809", "cannot change sequence \"" + table->name() + "\"");
   if (table->virtual_table)
     return context_.Error("42501", "permission denied: \"" + table->name() + "\" is a system catalog");

@@ -18,7 +18,8 @@ StatusOr<ExprPtr> DmlBinder::ConditionOfChange(const ParsedExpr& where, const Sc
     ASSIGN_OR_RETURN(const ExprPtr condition, expressions_.Bind(where, scope));
     return coercer_.CoerceBool(condition, "WHERE");
   }
-  if (target_.through()) return context_.Error("0A000", "WHERE CURRENT OF on a view is not implemented");
+  if (target_.through() || table.is_view())
+    return context_.Error("0A000", "WHERE CURRENT OF on a view is not implemented");
   std::vector<ExprPtr> parts;
   for (const Table::KeyPart& part : table.key()) {
     const ColumnDescriptor& column = table.columns()[part.ordinal];

@@ -51,6 +51,8 @@ class DmlBinder {
   RowBinder& rows() { return rows_; }
 
  private:
+  // The rows of the table that UPDATE or DELETE changes, or of a view with an INSTEAD OF trigger.
+  StatusOr<RelationPtr> TargetRows(const TablePtr& table, const std::string& alias, RowLock lock, Scope& scope);
   // bind_change.cc
   StatusOr<BoundNode> Insert(const ParsedInsert& insert);
   StatusOr<BoundNode> Update(const ParsedUpdate& update);

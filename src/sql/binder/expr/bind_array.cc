@@ -135,7 +135,12 @@ StatusOr<std::vector<ExprPtr>> ExpressionBinder::Fields(const std::vector<Parsed
         if (candidate.access == Reach::kBadLateral) return columns_.BadLateral(table, field->position);
         of = level;
       }
-    if (!of) return columns_.MissingTable(table, scope, field->position);
+    if (!of) {
+      ASSIGN_OR_RETURN(const std::vector<ExprPtr> parts, FieldsOfVariable(*field));
+      if (parts.empty()) return columns_.MissingTable(table, scope, field->position);
+      out.insert(out.end(), parts.begin(), parts.end());
+      continue;
+    }
     const ExprPtr row = columns_.RowOf(table, *of, field->position);
     out.insert(out.end(), row->args.begin(), row->args.end());
   }

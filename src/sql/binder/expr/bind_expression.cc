@@ -29,7 +29,13 @@ namespace orrery::sql {
 
 StatusOr<ExprPtr> ExpressionBinder::Bind(const ParsedExpr& expr, const Scope& scope) {
   RETURN_IF_ERROR(context_.stack().Check());
-  ASSIGN_OR_RETURN(ExprPtr bound, BindKind(expr, scope));
+  if (!arguments_.empty()) {
+    if (auto known = arguments_.extract(&expr)) return std::move(known.mapped());
+  }
+  const ParsedExpr* const outer = std::exchange(context_.nesting().expr, &expr);
+  StatusOr<ExprPtr> result = BindKind(expr, scope);
+  context_.nesting().expr = outer;
+  ASSIGN_OR_RETURN(ExprPtr bound, std::move(result));
   if (collations_.has_fault()) [[unlikely]]
     return collations_.TakeFault();
   const int begin = BeginningOf(*bound);
@@ -47,9 +53,9 @@ StatusOr<ExprPtr> ExpressionBinder::BindKind(const ParsedExpr& expr, const Scope
     case Kind::kDecimal:
     case Kind::kString: return Literal(expr);
     case Kind::kParameter: return Parameter(expr);
-    case Kind::kColumn: return columns_.Column(expr, scope);
+    case Kind::kColumn: return ColumnOrVariable(expr, scope);
     case Kind::kOperator: return Operator(expr, scope);
-    case Kind::kFunction: return expr.names[0] == kTypesByOid ? StoredRow(expr, scope) : Function(expr, scope);
+    case Kind::kFunction: return expr.names[0] == kTypesByOid ? StoredRow(expr, scope) : Call(expr, scope);
     case Kind::kCast: return Cast(expr, scope);
     case Kind::kAnd:
     case Kind::kOr:
@@ -79,6 +85,7 @@ StatusOr<ExprPtr> ExpressionBinder::BindKind(const ParsedExpr& expr, const Scope
         for (const ScopeTable& table : level->tables)
           if (table.alias == expr.names.back() && table.access == Reach::kOpen)
             return columns_.WholeRowOf(table, *level, expr.position);
+      if (auto row = Variable(expr.names, expr.position); !row.ok() || *row) return row;
       return context_.Error("42601", "row expansion via \"*\" is not supported here", expr.position);
     case Kind::kDefault: return context_.Error("42601", "DEFAULT is not allowed in this context", expr.position);
   }
@@ -127,7 +134,12 @@ StatusOr<ExprPtr> ExpressionBinder::Literal(const ParsedExpr& expr) {
 
 StatusOr<ExprPtr> ExpressionBinder::Parameter(const ParsedExpr& expr) {
   const size_t index = size_t(expr.integer - 1);
-  if (index >= context_.parameters().size())
+  const bool is_variable = expr.in_routine && context_.variables() != nullptr;
+  if (is_variable) {
+    if (auto value = Variable(std::vector{"$" + std::to_string(expr.integer)}, expr.position); !value.ok() || *value)
+      return value;
+  }
+  if (is_variable || index >= context_.parameters().size())
     return context_.Error("42P02", "there is no parameter $" + std::to_string(expr.integer), expr.position);
   auto out = New(Expr::Kind::kParameter, {context_.parameters()[index]}, expr.position);
   out->index = uint32_t(index);

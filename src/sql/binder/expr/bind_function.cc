@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/catalog/routine_calls.h"
 #include "orrery/sql/types/administrative_functions.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
@@ -113,7 +114,8 @@ std::optional<std::vector<const ParsedExpr*>> ByPosition(const ParsedExpr& call)
 StatusOr<ExprPtr> ExpressionBinder::Operator(const ParsedExpr& expr, const Scope& scope) {
   const std::string& name = expr.names.back();
   const std::string& schema = expr.names.front();
-  const bool is_in_schema = expr.names.size() > 1 && schema != "pg_catalog" && MarkedExtension(schema).empty();
+  const bool is_in_schema =
+      expr.names.size() > 1 && schema != "pg_catalog" && MarkedExtension(schema).empty() && MarkedRoutine(schema) == 0;
   if (is_in_schema && !context_.options().catalog.FindSchema(schema))
     return context_.Error("3F000", "schema \"" + schema + "\" does not exist", expr.position);
   if (expr.args.size() == 1) {
@@ -127,7 +129,7 @@ StatusOr<ExprPtr> ExpressionBinder::Operator(const ParsedExpr& expr, const Scope
     return CompareRowWithSubquery(expr, scope);
   ASSIGN_OR_RETURN(ExprPtr left, Bind(*expr.args[0], scope));
   ASSIGN_OR_RETURN(ExprPtr right, Bind(*expr.args[1], scope));
-  if (is_in_schema) {  // only extensions have operators outside pg_catalog
+  if (is_in_schema) {  // a built-in operator is not in that schema
     const auto chosen = functions_.ChooseOperator(name, left->type.oid, right->type.oid);
     if (chosen.ok() && ExtensionMarkOf(chosen->op->function->oid).empty()) {
       const std::string call =
@@ -172,7 +174,7 @@ StatusOr<std::vector<ExprPtr>> ExpressionBinder::Arguments(const ParsedExpr& exp
     const ParsedExpr* const arg = (*by_position)[i];
     ExprPtr bound;
     if (arg) {
-      ASSIGN_OR_RETURN(bound, Bind(*arg, scope));
+      ASSIGN_OR_RETURN(bound, Argument(expr, *arg, scope));
     } else if (const std::string_view text = NamesOf(expr)->DefaultOf(i); !text.empty()) {
       bound = MakeConstant({oid::kUnknown}, Datum::Bytes(text));
     } else {
@@ -185,7 +187,7 @@ StatusOr<std::vector<ExprPtr>> ExpressionBinder::Arguments(const ParsedExpr& exp
   return args;
 }
 
-// There are no user-defined functions, so schema.name(…) is a cast to a type of that schema, or an error.
+// No user-defined function fits, so schema.name(…) is a cast to a type of that schema, or an error.
 StatusOr<ExprPtr> ExpressionBinder::CallInSchema(const ParsedExpr& expr, const Scope& scope) {
   const std::string& schema = expr.names[expr.names.size() - 2];
   if (!context_.options().catalog.FindSchema(schema))
@@ -321,7 +323,8 @@ Status ExpressionBinder::AggregateOrder(const ParsedExpr& expr, const Scope& sco
       RETURN_IF_ERROR(coercer_.CheckCompares(arg->type.oid, TypeCoercer::Needs::kEquality, arg->position));
   // PostgreSQL finds distinct values by sorting them, which shows in what keeps their order.
   const std::string_view name = call.function->name;
-  if (call.distinct && (name == "array_agg" || name == "string_agg" || name.starts_with("json")))
+  if (call.distinct &&
+      (call.function->oid >= kFirstUserOid || name == "array_agg" || name == "string_agg" || name.starts_with("json")))
     for (size_t i = 0; i < call.args.size(); ++i) {
       if (sorted[i]) continue;
       ASSIGN_OR_RETURN(ExprPtr key, collations_.Ordered(call.args[i]));
@@ -542,7 +545,12 @@ StatusOr<ExprPtr> ExpressionBinder::SetReturning(const ParsedExpr& expr, const S
   RETURN_IF_ERROR(functions_.NoAggregateSyntax(expr));
   ASSIGN_OR_RETURN(std::vector<ExprPtr> args, Arguments(expr, scope));
   ASSIGN_OR_RETURN(ExprPtr out, functions_.SetFunctionOf(expr, std::move(args)));
-  if (out->function && out->function->rows && out->type.oid == oid::kRecord && out->function->outputs.empty())
+  return PlaceSet(expr, scope, std::move(out));
+}
+
+StatusOr<ExprPtr> ExpressionBinder::PlaceSet(const ParsedExpr& expr, const Scope& scope, ExprPtr out) {
+  if (out->function && out->function->rows && !out->function->rows.routine() && out->type.oid == oid::kRecord &&
+      out->function->outputs.empty())
     return context_.Error("0A000", "could not determine row type for result of " + expr.names.back())
         .WithHint(
             "Provide a non-null record argument, or call the function in the FROM clause using a column "
@@ -584,13 +592,20 @@ StatusOr<ExprPtr> ExpressionBinder::WindowExpr(const ParsedExpr& expr, const Sco
     return context_.Error("0A000", "aggregate ORDER BY is not implemented for window functions", expr.position);
   Scope inner = scope;
   inner.in_window = true;
-  std::vector<ExprPtr> args;
-  for (const ParsedExprPtr& arg : expr.args) {
-    ASSIGN_OR_RETURN(ExprPtr bound, Bind(*arg, inner));
-    args.push_back(std::move(bound));
-  }
+  ASSIGN_OR_RETURN(BoundCall routine, ResolveCall(expr, inner));
   WindowCall call;
-  RETURN_IF_ERROR(functions_.WindowFunctionOf(expr, args, call));
+  if (routine.call == nullptr) {
+    std::vector<ExprPtr> args;
+    for (const ParsedExprPtr& arg : expr.args) {
+      ASSIGN_OR_RETURN(args.emplace_back(), Argument(expr, *arg, inner));
+    }
+    RETURN_IF_ERROR(functions_.WindowFunctionOf(expr, args, call));
+  } else {
+    call.function = &routine.call->scalar;
+    context_.NoteCall(*call.function);
+    call.args = std::move(routine.args);
+    call.output = {.id = context_.NewColumn(), .name = expr.names.back(), .type = {call.function->result}};
+  }
   if (expr.filter) {
     inner.Enter("FILTER");
     ASSIGN_OR_RETURN(const ExprPtr filter, Bind(*expr.filter, inner));

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "orrery/sql/binder/relation.h"
+#include "orrery/sql/binder/routine_binding.h"
 #include "orrery/sql/types/record.h"
 #include "sql/binder/expr/column_resolver.h"
 
@@ -19,7 +20,7 @@ bool SameColumns(std::span<const RowColumn> a, std::span<const RowColumn> b) {
 // Of what is written out, or comes from a function.
 std::vector<RowColumn> ColumnsOfMadeRow(const Expr& row) {
   std::vector<RowColumn> out;
-  if (row.kind == Expr::Kind::kSet && row.function) {
+  if (row.function && (row.kind == Expr::Kind::kSet || !row.function->outputs.empty())) {
     for (const sql::Function::Output& output : row.function->outputs)
       out.push_back({std::string(output.name), {output.type}});
     return out;
@@ -63,6 +64,12 @@ std::vector<RowColumn> ColumnResolver::ColumnsOfRow(const Expr& row) const {
     case Expr::Kind::kLeast:
       for (const ExprPtr& arg : row.args) values.push_back(arg.get());
       break;
+    case Expr::Kind::kParameter:
+      if (const RoutineUses* const uses = context_.options().routine_uses) {
+        for (const VariableUse& use : uses->variables)
+          if (use.slot == row.index) return use.columns;
+      }
+      return {};
     case Expr::Kind::kNullIf: return ColumnsOfRow(*row.args[2]);
     default: return ColumnsOfMadeRow(row);
   }

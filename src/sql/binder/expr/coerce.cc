@@ -59,8 +59,8 @@ bool ChoosesModifier(const Expr& expr) {
 }  // namespace
 
 ExprPtr TypeCoercer::Fold(ExprPtr expr) {
-  if (expr->function != nullptr) context_.required().Call(*expr->function);
-  if (expr->cast != nullptr && expr->cast->function != nullptr) context_.required().Call(*expr->cast->function);
+  if (expr->function != nullptr) context_.NoteCall(*expr->function);
+  if (expr->cast != nullptr && expr->cast->function != nullptr) context_.NoteCall(*expr->cast->function);
   expr = collations_.Collated(std::move(expr));
   if (!context_.mode().folds || expr->kind == Expr::Kind::kConstant || expr->args.empty()) return expr;
   for (const ExprPtr& arg : expr->args)
@@ -177,7 +177,10 @@ StatusOr<ExprPtr> TypeCoercer::CoerceBool(const ExprPtr& expr, std::string_view 
 }
 
 StatusOr<ExprPtr> TypeCoercer::Assign(const ExprPtr& expr, const ColumnDescriptor& column, int position) {
-  const UserType* const made = expr->type.oid == oid::kRecord ? FindUserType(BaseTypeOf(column.type)) : nullptr;
+  const UserType* const made =
+      expr->type.oid == oid::kRecord && expr->kind != Expr::Kind::kParameter && RowTypeOfWholeRow(*expr) == 0
+          ? FindUserType(BaseTypeOf(column.type))
+          : nullptr;
   if (made != nullptr && made->info.oid == BaseTypeOf(column.type) && made->info.kind == 'c') {
     return context_.Error("42846", "cannot cast type record to " + std::string(TypeName(column.type)),
                           expr->position >= 0 ? expr->position : position);

@@ -98,7 +98,8 @@ Status TypeCoercer::AddRules(CastPath& path) {
   if (path.domain_type != 0 && !path.domain) {
     ASSIGN_OR_RETURN(path.domain, RulesOf(path.domain_type));
   }
-  if (path.method == CastPath::Method::kText) {  // input functions do not check domains
+  if (path.method == CastPath::Method::kText ||
+      path.method == CastPath::Method::kRow) {  // input functions do not check domains
     ASSIGN_OR_RETURN(path.element, RulesWithin(path.target.oid));
     return OkStatus();
   }

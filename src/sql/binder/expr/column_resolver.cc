@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/types/record.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/ddl/storage_parameters.h"
@@ -142,6 +143,10 @@ ExprPtr ColumnResolver::WholeRowOf(const ScopeTable& table, const Scope& level, 
   if (table.is_value && row->args.size() == 1) return row->args[0];
   auto out = std::make_shared<Expr>(*row);
   if (!table.is_join) out->name = table.alias + ".*";
+  const auto first = std::ranges::find(level.columns, table.alias, &ScopeColumn::table);
+  if (!table.schema.empty() && first != level.columns.end() && first->table_oid != 0 &&
+      !(table.table && table.table->is_sequence()))
+    out->index = RowTypeOf(DescriptorId(first->table_oid));
   if (!table.nullable) return out;
   out->function = &WholeRow();
   out->args.insert(out->args.begin(), PresenceOf(table, row->args, position));

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "orrery/sql/binder/binder.h"
+#include "orrery/sql/types/routine_caller.h"
 #include "sql/binder/expr/constant_parts.h"
 
 namespace orrery::sql {
@@ -13,7 +14,7 @@ using Value = ConstantEvaluation::Value;
 namespace {
 
 StatusOr<Value> OpenIfTooLarge(const Status& error) {
-  return error.sqlstate() == "53200" ? StatusOr<Value>(Value()) : error;
+  return error.sqlstate() == "53200" || error.sqlstate() == kNoRoutineCaller ? StatusOr<Value>(Value()) : error;
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/record.h"
 #include "sql/binder/expr/collations.h"
 
 namespace orrery::sql {
@@ -75,6 +76,11 @@ ExprPtr Represented(const ExprPtr& expr, Oid type) {
     path.element = std::make_shared<CastPath>(CastPath{.source = element, .target = {element, -1}});
   }
   return expr->type.oid == type ? expr : CastExpr(expr, std::move(path));
+}
+
+Oid RowTypeOfWholeRow(const Expr& expr) {
+  const bool is_row = expr.function == &RecordConstructor() || expr.function == &WholeRow();
+  return is_row && expr.index >= kFirstUserOid ? expr.index : 0;
 }
 
 }  // namespace orrery::sql

@@ -17,6 +17,9 @@ ExprPtr Represented(const ExprPtr& expr, Oid type);
 int BeginningOf(const Expr& expr);
 ExprPtr BeginningAt(ExprPtr expr, int position);
 
+// The row type of a reference to the whole row of a table or view, which is bound as a record. 0 for other expressions.
+Oid RowTypeOfWholeRow(const Expr& expr);
+
 // unique_rowid(), which returns a new row id (int8) and is volatile. PostgreSQL has no such function.
 const Function& UniqueRowIdFunction();
 

@@ -10,9 +10,11 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "orrery/sql/binder/binder.h"
+#include "orrery/sql/parser/routine_kinds.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
 #include "sql/binder/expr/collation_resolver.h"
@@ -57,6 +59,19 @@ class ExpressionBinder {
   ExprPtr RowOfSubquery(const Output& output, int position);
   // Returns `old` with the part replaced. A null `old` stands for NULL.
   StatusOr<ExprPtr> AssignPart(ExprPtr old, const AssignedPart& part, const Scope& scope);
+
+  // routines/bind_calls.cc. The call has no function if a built-in one is meant.
+  struct BoundCall {
+    const RoutineCall* call = nullptr;
+    std::vector<ExprPtr> args;
+  };
+  StatusOr<BoundCall> ResolveCall(const ParsedExpr& expr, const Scope& scope,
+                                  RoutineKind kind = RoutineKind::kFunction);
+  ExprPtr RowsOfCall(const ParsedExpr& expr, BoundCall bound);
+  // routines/bind_variables.cc. Null if the name is not that of a variable.
+  StatusOr<ExprPtr> Variable(std::span<const std::string> name, int position);
+  // The fields of variable.*; empty if there is no such variable.
+  StatusOr<std::vector<ExprPtr>> FieldsOfVariable(const ParsedExpr& star);
   StatusOr<ExprPtr> DomainCondition(const ParsedExpr& expr, Type base);
   StatusOr<ExprPtr> DomainDefault(const ColumnDescriptor& column);
   // The name of the output column for an expression without an alias.
@@ -134,6 +149,11 @@ class ExpressionBinder {
   // bind_type.cc
   std::optional<Datum> StoredLabels(const ParsedExpr& cast, Type type) const;
   StatusOr<ExprPtr> FieldOfType(const ExprPtr& row, const std::string& name, int position);
+  StatusOr<ExprPtr> ColumnOrVariable(const ParsedExpr& expr, const Scope& scope);
+  StatusOr<ExprPtr> Call(const ParsedExpr& expr, const Scope& scope);
+  StatusOr<ExprPtr> WithRowType(const ExprPtr& expr);
+  StatusOr<ExprPtr> Argument(const ParsedExpr& call, const ParsedExpr& arg, const Scope& scope);
+  StatusOr<ExprPtr> PlaceSet(const ParsedExpr& expr, const Scope& scope, ExprPtr out);
   StatusOr<ExprPtr> StoredRow(const ParsedExpr& call, const Scope& scope);
   ExprPtr FieldOfRecord(const ExprPtr& row, size_t number, Type type, int position);
 
@@ -156,6 +176,7 @@ class ExpressionBinder {
   ColumnResolver columns_;
   std::map<const ParsedSelect*, std::string> scalar_names_;  // the column names of scalar subqueries
   int last_set_position_ = -1;                               // of the last set-returning call
+  std::unordered_map<const ParsedExpr*, ExprPtr> arguments_;  // that ResolveCall has bound for a built-in function
 };
 
 }  // namespace orrery::sql

@@ -15,6 +15,7 @@
 #include "sql/binder/expr/constant_evaluation.h"
 #include "sql/binder/expr/domain_rules.h"
 #include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/routines/routine_resolver.h"
 
 namespace orrery::sql {
 
@@ -194,6 +195,15 @@ Status FunctionResolver::NoSuchFunction(const ParsedExpr& expr, std::span<const 
   for (const std::string& part : expr.names) name += (name.empty() ? "" : ".") + part;
   return context_.Error("42883", "function " + name + "(" + types + ") does not exist", expr.position)
       .WithHint("No function matches the given name and argument types. You might need to add explicit type casts.");
+}
+
+StatusOr<ResolvedOperator> FunctionResolver::ChooseOperator(std::string_view name, Oid left, Oid right) const {
+  const RoutineResolver resolver(context_);
+  if (resolver.routines() == nullptr) return ResolveOperator(context_.options().functions, name, left, right);
+  const ParsedExpr* const written = context_.nesting().expr;  // it may name the schema
+  if (written != nullptr && !written->names.empty() && written->names.back() == name)
+    return resolver.ChooseOperator(written->names, left, right);
+  return resolver.ChooseOperator(std::vector{std::string(name)}, left, right);
 }
 
 }  // namespace orrery::sql

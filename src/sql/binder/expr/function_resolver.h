@@ -29,9 +29,7 @@ class FunctionResolver {
   StatusOr<ResolvedFunction> ChooseFunction(std::string_view name, std::span<const Oid> types) const {
     return ResolveFunction(context_.options().functions, name, types);
   }
-  StatusOr<ResolvedOperator> ChooseOperator(std::string_view name, Oid left, Oid right) const {
-    return ResolveOperator(context_.options().functions, name, left, right);
-  }
+  StatusOr<ResolvedOperator> ChooseOperator(std::string_view name, Oid left, Oid right) const;
 
   StatusOr<ExprPtr> ApplyOperator(std::string_view name, ExprPtr left, ExprPtr right, int position);
   StatusOr<ExprPtr> CompareRow(std::string_view name, std::span<const ExprPtr> left, std::span<const ExprPtr> right,

@@ -88,6 +88,7 @@ StatusOr<RelationPtr> QueryBinder::FromTable(const ParsedFrom& item, Scope& scop
                               item.position);
       return FromCte(*frame, item, scope);
     }
+  if (auto rows = FromTransitionTable(item, scope); !rows.ok() || *rows) return rows;
   ASSIGN_OR_RETURN(const TablePtr table, catalog_.FindTable(item.table));
   const std::string alias = item.alias.name.empty() ? table->name() : item.alias.name;
   if (context_.mode().notes) context_.mode().notes->FromTable(item, *table, alias);

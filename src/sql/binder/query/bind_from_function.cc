@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/routine_caller.h"
 #include "orrery/sql/types/stored_names.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/binder/bind_context.h"
@@ -12,6 +13,7 @@
 #include "sql/binder/expr/type_coercer.h"
 #include "sql/binder/query/query_binder.h"
 #include "sql/binder/query/query_notes.h"
+#include "sql/binder/routines/sql_functions.h"
 #include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
@@ -39,6 +41,13 @@ StatusOr<TablePtr> QueryBinder::PopulatedTable(const ParsedExpr& call) {
 // The functions that one call in FROM stands for: unnest of several arrays is one for each.
 StatusOr<std::vector<ExprPtr>> QueryBinder::FunctionCalls(const ParsedExpr& call, const Scope& scope) {
   std::vector<ExprPtr> out;
+  if (call.kind == ParsedExpr::Kind::kFunction && !call.over) {
+    ASSIGN_OR_RETURN(ExpressionBinder::BoundCall routine, expressions_.ResolveCall(call, scope));
+    if (routine.call != nullptr && !routine.call->aggregate) {
+      RETURN_IF_ERROR(functions_.NoAggregateSyntax(call));
+      return std::vector{expressions_.RowsOfCall(call, std::move(routine))};
+    }
+  }
   if (call.kind != ParsedExpr::Kind::kFunction || !functions_.ReturnsSet(call.names.back()) || call.over) {
     ASSIGN_OR_RETURN(const ExprPtr value, expressions_.Bind(call, scope));
     ASSIGN_OR_RETURN(ExprPtr known, coercer_.KnownType(value));
@@ -242,6 +251,11 @@ StatusOr<RelationPtr> QueryBinder::FromFunction(const ParsedFrom& item, Scope& s
   for (const SetCall& set : relation->sets)
     relation->columns.insert(relation->columns.end(), set.outputs.begin(), set.outputs.end());
   if (item.with_ordinality) relation->columns.push_back({context_.NewColumn(), "ordinality", {oid::kInt8}});
+  if (const std::optional<Output> inlined = InlinedFunction(*relation)) {
+    RETURN_IF_ERROR(AddOutput(*inlined, item.alias, relation->sets[0].function_name, scope));
+    scope.tables.back().unlockable = "a function";
+    return WithPresence(inlined->root, scope);
+  }
   const bool is_value = relation->columns.size() == 1 && relation->sets[0].outputs.size() == 1 &&
                         item.definitions.empty() && RepresentedAs(relation->columns[0].type.oid) != oid::kRecord;
   const std::string name = relation->sets[0].function_name;
@@ -255,6 +269,42 @@ StatusOr<RelationPtr> QueryBinder::FromFunction(const ParsedFrom& item, Scope& s
   scope.tables.back().unlockable = "a function";
   scope.tables.back().is_value = is_value;
   return WithPresence(std::move(relation), scope);
+}
+
+std::optional<Output> QueryBinder::InlinedFunction(const Relation& rows) {
+  const SetCall& set = rows.sets[0];
+  if (rows.sets.size() > 1 || rows.with_ordinality || !set.function || !set.function->rows.routine())
+    return std::nullopt;
+  return InlineQuery(context_, *set.function->rows.routine(), set.args,
+                     [&](const ParsedSelect& query) { return Select(query, nullptr, Unknowns::kToText); });
+}
+
+// Null if the running trigger has no transition table of that name.
+StatusOr<RelationPtr> QueryBinder::FromTransitionTable(const ParsedFrom& item, Scope& scope) {
+  static const sql::Function kRows{.name = "transition_table",
+                                   .volatility = Volatility::kStable,
+                                   .rows = [](EvalContext& context, std::span<const Datum> args, const EmitRow& emit) {
+                                     using Rows = RoutineCaller::TriggerRows;
+                                     return context.routines->EmitTriggerRows(
+                                         args[0].as_bool() ? Rows::kNewTable : Rows::kOldTable, emit);
+                                   }};
+  if (context_.variables() == nullptr || !item.table.schema.empty()) return RelationPtr();
+  const auto [table, is_new] = context_.variables()->FindTransitionTable(item.table.name);
+  if (table == nullptr) return RelationPtr();
+  Output output{std::make_shared<Relation>(), {}};
+  output.root->kind = Relation::Kind::kProjectSet;
+  for (const ColumnDescriptor& column : table->columns()) {
+    if (column.hidden) continue;
+    output.root->columns.push_back({context_.NewColumn(), column.name, column.full_type()});
+    output.result.push_back({column.name, column.full_type()});
+  }
+  output.root->sets.push_back({SetFunction::kRows,
+                               item.table.name,
+                               &kRows,
+                               {MakeConstant({oid::kBool}, Datum::Bool(is_new))},
+                               output.root->columns});
+  RETURN_IF_ERROR(AddOutput(output, item.alias, item.table.name, scope));
+  return WithPresence(std::move(output.root), scope);
 }
 
 }  // namespace orrery::sql

@@ -181,7 +181,9 @@ Status QueryBinder::OuterStar(Block& block, const ParsedExpr& star) {
         block.targets.push_back({.expr = field, .name = field->name.substr(field->name.find('.') + 1)});
       return OkStatus();
     }
-  return columns_.MissingTable(table, block.scope, star.position);
+  ASSIGN_OR_RETURN(const std::vector<ExprPtr> fields, expressions_.FieldsOfVariable(star));
+  for (const ExprPtr& field : fields) block.targets.push_back({.expr = field, .name = field->name});
+  return fields.empty() ? columns_.MissingTable(table, block.scope, star.position) : OkStatus();
 }
 
 Status QueryBinder::Targets(Block& block, const std::vector<ParsedTarget>& targets) {

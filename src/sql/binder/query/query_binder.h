@@ -130,6 +130,8 @@ class QueryBinder {
 
   // bind_view.cc
   StatusOr<RelationPtr> FromView(const ParsedFrom& item, const TablePtr& view, Scope& scope);
+  StatusOr<RelationPtr> FromTransitionTable(const ParsedFrom& item, Scope& scope);
+  std::optional<Output> InlinedFunction(const Relation& rows);
   Status CheckPopulated(const Table& table) const;
 
   // bind_with.cc

@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
+#include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "sql/catalog/records.h"
 
@@ -19,6 +21,24 @@ const std::optional<std::string>& ValueOf(const kv::Batch& batch) {
 }
 }  // namespace
 
+// Routines that have not changed are shared with `known`, which may be null.
+static Status DecodeRoutines(const Access* known, const KvBlock& rows, AccessDescriptor& out) {
+  absl::flat_hash_map<uint64_t, RoutinePtr> unchanged;
+  if (known != nullptr) {
+    for (const RoutinePtr& routine : RoutinesOf(*known)) unchanged[routine->fingerprint] = routine;
+  }
+  std::vector<RoutinePtr> routines;
+  for (auto cursor = rows.Begin(); cursor.Next();) {
+    if (routines.emplace_back(unchanged[Hash64(cursor.value())])) continue;
+    RoutineDescriptor routine;
+    RETURN_IF_ERROR(wire::Decode(cursor.value(), routine).Annotate("routine descriptor"));
+    routines.back() = MakeRoutine(std::move(routine));
+  }
+  if (known != nullptr && std::ranges::equal(routines, RoutinesOf(*known))) out.routines = known->descriptor().routines;
+  else AddRoutines(out, std::move(routines));
+  return OkStatus();
+}
+
 StatusOr<AccessPtr> ReadAccess(const AccessPtr& known, kv::LockStrength lock, const RunBatch& run) {
   if (known || lock != kv::LockStrength::kNone) {  // mostly nothing is new; and what is locked is read afterwards
     kv::Batch look;
@@ -32,6 +52,7 @@ StatusOr<AccessPtr> ReadAccess(const AccessPtr& known, kv::LockStrength lock, co
   read.Get(AccessKey());
   read.Scan(AllRoles());
   read.Scan(AllTypeRecords());
+  read.Scan(AllRoutineRecords());
   RETURN_IF_ERROR(run(read));
   if (!ValueOf(read)) return InitialAccess();
   AccessDescriptor descriptor;
@@ -44,6 +65,7 @@ StatusOr<AccessPtr> ReadAccess(const AccessPtr& known, kv::LockStrength lock, co
   const auto& type_rows = std::get<kv::ScanResponse>(read.responses[2]).rows;
   for (auto cursor = type_rows.Begin(); cursor.Next();)
     RETURN_IF_ERROR(wire::Decode(cursor.value(), types.emplace_back()).Annotate("type descriptor"));
+  RETURN_IF_ERROR(DecodeRoutines(known.get(), std::get<kv::ScanResponse>(read.responses[3]).rows, descriptor));
   auto access = std::make_shared<const Access>(std::move(descriptor), std::move(roles), std::move(types));
   KnowTypes(known.get(), *access);
   return access;

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/types/array.h"
 #include "sql/catalog/deparse/definitions.h"
@@ -245,6 +246,10 @@ const std::optional<Grants>& GrantsOfBuiltIn(const Access& access, DescriptorId 
 }
 
 HeldPrivileges FunctionPrivileges(const Access& access, RoleId role, DescriptorId database, uint32_t function) {
+  if (const RoutinePtr routine = FindRoutine(access, function)) {
+    if (!routine->is_callable()) return FunctionPrivileges(access, role, database, routine->function);
+    return PrivilegesOf(access, role, ObjectKind::kFunction, routine->owner, routine->grants);
+  }
   return PrivilegesOf(access, role, ObjectKind::kFunction, kRoleOid,
                       GrantsOfBuiltIn(access, database, BuiltInGrants::Kind::kFunction, function));
 }

@@ -11,13 +11,16 @@
 #include "orrery/base/wire.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/stored_definitions.h"
+#include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/types/relation_names.h"
 #include "orrery/sql/types/stored_names.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/object_oids.h"
+#include "sql/catalog/writers/access_writer.h"
 #include "sql/catalog/writers/comments.h"
 #include "sql/catalog/writers/descriptor_writer.h"
 
@@ -30,7 +33,7 @@ DescriptorId DatabaseCopy::New(DescriptorId old) const {
 
 Status DatabaseCopy::AssignIds(const TableDescriptor& d) {
   constexpr uint64_t kIdsOfTable = 4;
-  const uint64_t count = kIdsOfTable + d.indexes.size() + d.foreign_keys.size() + d.policies.size();
+  const uint64_t count = kIdsOfTable + d.indexes.size() + d.foreign_keys.size() + d.policies.size() + d.triggers.size();
   ASSIGN_OR_RETURN(const DescriptorId id, ddl_.scope.NewId(ddl_.context, count));
   ids_[d.id] = id;
   ids_[DescriptorId(kIndexOids + d.id.value())] = DescriptorId(kIndexOids + id.value());  // the primary key's
@@ -41,6 +44,7 @@ Status DatabaseCopy::AssignIds(const TableDescriptor& d) {
   assign(d.indexes);
   assign(d.foreign_keys);
   assign(d.policies);
+  for (const TriggerDescriptor& trigger : d.triggers) ids_[DescriptorId(trigger.oid)] = DescriptorId(next++);
   return OkStatus();
 }
 
@@ -78,6 +82,12 @@ TableDescriptor DatabaseCopy::Describe(const TableDescriptor& old) const {
   d.schema = New(old.schema);
   d.version = 1;
   d.rows_since = {};
+  for (std::string* const sql : DefinitionsOf(d)) RenumberRoutines(*sql);
+  for (ColumnDescriptor& column : d.columns) Renumber(column.type);
+  for (TriggerDescriptor& trigger : d.triggers) {
+    Renumber(trigger.oid);
+    Renumber(trigger.function);
+  }
   for (IndexDescriptor& index : d.indexes) index.id = New(index.id);
   for (CheckDescriptor& check : d.checks) RenameSequences(check.sql);
   for (PolicyDescriptor& policy : d.policies) {
@@ -118,8 +128,10 @@ Status DatabaseCopy::Copy(const TablePtr& listed) {
   return ddl_.scope.catalog().sequences().Set(ddl_.context, *to, state);
 }
 
-Status DatabaseCopy::Run(const std::vector<TablePtr>& relations) {
+Status DatabaseCopy::Run(const std::vector<TablePtr>& relations, const Access& access, DescriptorId from,
+                         DescriptorId to) {
   for (const TablePtr& relation : relations) RETURN_IF_ERROR(AssignIds(relation->descriptor));
+  RETURN_IF_ERROR(CopyRoutines(access, from, to, [](RoutineDescriptor&) {}));
   for (const TablePtr& relation : relations)
     if (!relation->is_sequence()) RETURN_IF_ERROR(Copy(relation));
   for (const TablePtr& relation : relations)
@@ -149,6 +161,69 @@ Status DatabaseCopy::CopyComments(DescriptorId from, DescriptorId to) {
     write.Put(CommentKey({record.owner, record.class_oid, record.object, record.part}), wire::Encode(record));
   }
   return write.requests.empty() ? OkStatus() : ddl_.scope.txn()->Run(ddl_.context, write);
+}
+
+// Also row types and their fields.
+void DatabaseCopy::RenumberRoutines(std::string& sql) const {
+  sql = WithQuotedNames(sql, "", [&](std::string_view name) -> std::optional<std::string> {
+    std::optional<PartId> field = ParsePartName(name);
+    Oid object = field ? field->object : MarkedRoutine(name);
+    if (!routines_.contains(object)) return std::nullopt;
+    Renumber(object);
+    return "\"" + (field ? PartName({object, field->number}) : "#" + std::to_string(object)) + "\"";
+  });
+  for (const Oid type : TypesNamedBy(sql)) {
+    if (!routines_.contains(type)) continue;
+    const auto text = [](uint64_t oid) { return std::string(kTypesByOid) + ".\"" + std::to_string(oid) + "\""; };
+    sql.replace(sql.find(text(type)), text(type).size(), text(New(DescriptorId(type)).value()));
+  }
+}
+
+Status DatabaseCopy::CopyRoutines(const Access& source, DescriptorId from, DescriptorId to,
+                                  const std::function<void(RoutineDescriptor&)>& settle) {
+  std::vector<RoutinePtr> copies;
+  for (const RoutinePtr& routine : RoutinesOf(source)) {
+    if (!routine->database) copies.push_back(routine);  // the row type of a system catalog
+    if (routine->database != from || (routine->schema && !Has(routine->schema))) continue;
+    routines_.insert(routine->id);
+    if (routine->kind == RoutineKind::kRowType) {
+      for (const Oid array : {0, 1})
+        ids_[DescriptorId(routine->id - array)] = DescriptorId(RowTypeOf(New(RelationOfRowType(routine->id))) - array);
+    } else {
+      ASSIGN_OR_RETURN(ids_[DescriptorId(routine->id)], ddl_.scope.NewId(ddl_.context, 1));
+    }
+  }
+  if (routines_.empty()) return OkStatus();
+  for (const Oid id : routines_) {
+    RoutineDescriptor copy = *FindRoutine(source, id);
+    copy.database = to;
+    copy.schema = New(copy.schema);
+    for (Oid* const oid :
+         {&copy.id, &copy.result, &copy.function, &copy.final_function, &copy.combine_function, &copy.state_type})
+      Renumber(*oid);
+    for (Oid& needed : copy.needs) Renumber(needed);
+    for (TypeAttribute& field : copy.fields) Renumber(field.type);
+    for (RoutineParameter& parameter : copy.parameters) {
+      Renumber(parameter.type);
+      RenumberRoutines(parameter.default_sql);
+      RenameSequences(parameter.default_sql);
+    }
+    if (copy.kind != RoutineKind::kRowType) settle(copy);
+    copies.push_back(MakeRoutine(std::move(copy)));
+  }
+  ASSIGN_OR_RETURN(const AccessPtr before, AccessWriter(ddl_).FindAccessForChange());
+  AccessDescriptor after = before->descriptor();
+  AddRoutines(after, std::move(copies));
+  std::vector<TypeDescriptor> types = before->types();
+  for (TypeDescriptor& type : types) {
+    const SchemaDescriptor* const schema = before->FindSchema(type.schema);
+    if (schema == nullptr || schema->database != to) continue;
+    for (std::string* const sql : DefinitionsOf(type)) RenumberRoutines(*sql);
+    Renumber(type.base);
+    for (TypeAttribute& attribute : type.attributes) Renumber(attribute.type);
+    ++type.version;
+  }
+  return AccessWriter(ddl_).PublishAccess(*before, std::move(after), before->roles(), std::move(types));
 }
 
 }  // namespace orrery::sql

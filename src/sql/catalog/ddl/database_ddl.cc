@@ -194,7 +194,7 @@ Status DatabaseDdl::Run(const CreateDatabase& command) {
   }
   RETURN_IF_ERROR(AccessWriter(ddl_).PublishAccess(*access, std::move(after), access->roles(), access->types()));
   DatabaseCopy copy(ddl_, std::move(schemas));
-  RETURN_IF_ERROR(copy.Run(tables));
+  RETURN_IF_ERROR(copy.Run(tables, *access, from->id, id));
   return copy.CopyComments(from->id, id);
 }
 

@@ -11,12 +11,14 @@
 #include <vector>
 
 #include "orrery/sql/catalog/ddl/type_commands.h"
+#include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/parser/parsed_types.h"
 #include "sql/catalog/ddl/alter_table_ddl.h"
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/writers/dependency_graph.h"
 #include "sql/catalog/writers/descriptor_writer.h"
+#include "sql/catalog/writers/routine_writer.h"
 
 namespace orrery::sql {
 
@@ -53,7 +55,14 @@ Status Dependents::AddOfRelations(const std::vector<TablePtr>& relations) {
   return Gather(relations, 0, entries_);
 }
 
-Status Dependents::AddOfPart(const TablePtr& table, uint32_t column) { return Gather({table}, column, entries_); }
+Status Dependents::AddOfPart(const TablePtr& table, uint32_t column) {
+  if (const int ordinal = table->OrdinalOfId(column); ordinal >= 0 && !table->descriptor.triggers.empty()) {
+    GatherTriggers(
+        *table, [&](const TriggerDescriptor& trigger) { return TriggerUsesColumn(trigger, column); },
+        "column " + table->columns()[ordinal].name + " of " + ddl_.lookup.Described(ddl_.context, *table));
+  }
+  return Gather({table}, column, entries_);
+}
 
 // A column's sequence is older than its table, and so is told of first.
 Status Dependents::AddOfSequences(const std::vector<TablePtr>& sequences, uint32_t going_column) {
@@ -66,11 +75,16 @@ Status Dependents::AddOfSequences(const std::vector<TablePtr>& sequences, uint32
 }
 
 Status Dependents::AddOfAttribute(PartId attribute, const std::string& on, const std::vector<TablePtr>& relations) {
+  return GatherDefinitions([&](const std::string& sql) { return NamesPart(sql, attribute); }, on, relations);
+}
+
+Status Dependents::GatherDefinitions(const Needs& needs, const std::string& on,
+                                     const std::vector<TablePtr>& relations) {
   for (const TablePtr& listed : relations) {
     if (Goes(listed->id())) continue;
-    if (!NamesPart(listed->descriptor.view.query_sql, attribute)) {
-      GatherOfAttribute(*listed, attribute, on);
-      RETURN_IF_ERROR(GatherOfGenerated(listed, attribute));
+    if (!needs(listed->descriptor.view.query_sql)) {
+      GatherExpressions(*listed, needs, on);
+      RETURN_IF_ERROR(GatherOfGenerated(listed, needs));
       continue;
     }
     ASSIGN_OR_RETURN(const TablePtr view, ddl_.lookup.LoadById(ddl_.context, listed->id()));
@@ -85,18 +99,20 @@ Status Dependents::AddOfAttribute(PartId attribute, const std::string& on, const
   return OkStatus();
 }
 
-// What depends on the generated columns that are computed from the attribute.
-Status Dependents::GatherOfGenerated(const TablePtr& table, PartId attribute) {
+// What depends on the generated columns that are computed from the object.
+Status Dependents::GatherOfGenerated(const TablePtr& table, const Needs& needs) {
   for (const ColumnDescriptor& column : table->columns()) {
-    if (column.generated != Generated::kStored || !NamesPart(column.default_sql.value_or(""), attribute)) continue;
+    if (column.generated != Generated::kStored || !needs(column.default_sql.value_or(""))) continue;
     RETURN_IF_ERROR(Gather({table}, column.id, entries_));
   }
   return OkStatus();
 }
 
-void Dependents::GatherOfAttribute(const Table& table, PartId attribute, const std::string& on) {
-  const auto needs = [&](const std::string& sql) { return NamesPart(sql, attribute); };
+void Dependents::GatherExpressions(const Table& table, const Needs& needs, const std::string& on) {
+  GatherTriggers(
+      table, [&](const TriggerDescriptor& trigger) { return needs(trigger.when_sql); }, on);
   const auto add = [&](const std::string& object, DescriptorId age, Change change) {
+    if (IsTold(object, {})) return;
     Insert(entries_, {.told = {object, on}, .age = age, .drop = Changing(table.id(), std::move(change))});
   };
   const auto described = [&] { return ddl_.lookup.Described(ddl_.context, table); };
@@ -149,6 +165,9 @@ Status Dependents::Gather(const std::vector<TablePtr>& relations, uint32_t colum
   }
   for (const TablePtr& relation : relations) RETURN_IF_ERROR(GatherParts(*relation, column, out));
   for (const ViewDependent& found : views) RETURN_IF_ERROR(GatherParts(*found.view, 0, out));
+  for (const TablePtr& relation : relations)
+    if (column == 0) RETURN_IF_ERROR(GatherOfRowType(*relation));
+  for (const ViewDependent& found : views) RETURN_IF_ERROR(GatherOfRowType(*found.view));
   return OkStatus();
 }
 
@@ -244,6 +263,7 @@ StatusOr<TablePtr> Dependents::Present(DescriptorId table) {
 
 std::function<Status(DdlResult&)> Dependents::Changing(DescriptorId table, Change change) {
   return [this, table, change = std::move(change)](DdlResult&) {
+    if (Goes(table)) return OkStatus();
     if (altered_ == nullptr || altered_->id != table) return DescriptorWriter(ddl_).ChangeOther(table, change);
     change(*altered_);
     return OkStatus();
@@ -264,7 +284,7 @@ Status Dependents::Drop(std::string_view object, DdlResult& result) {
     if (entry.view) RETURN_IF_ERROR(DescriptorWriter(ddl_).Drop(entry.view));
   for (const Entry& entry : entries_)
     if (entry.drop) RETURN_IF_ERROR(entry.drop(result));
-  return OkStatus();
+  return going_routines_.empty() ? OkStatus() : RoutineWriter(ddl_).Remove(going_routines_);
 }
 
 }  // namespace orrery::sql

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/types/stored_names.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl/ddl_context.h"
@@ -32,6 +33,10 @@ class Dependents {
   Status AddOfSequences(const std::vector<TablePtr>& sequences, uint32_t going_column = 0);
   // Of an attribute of a composite type, among the relations. `on`: "column a of composite type t".
   Status AddOfAttribute(PartId attribute, const std::string& on, const std::vector<TablePtr>& relations);
+  // Of routines, which Drop removes too.
+  Status AddOfRoutines(const std::vector<RoutinePtr>& routines);
+  // The routines that use a type, relation or routine, and what depends on them. `on`: "type t".
+  Status AddRoutinesUsing(Oid object, const std::string& on);
   // Something that the caller drops itself. `age`: the id that was new when it was made.
   void Add(Dependent told, DescriptorId age = {}) { Insert(entries_, {.told = std::move(told), .age = age}); }
 
@@ -56,8 +61,18 @@ class Dependents {
   Status Gather(const std::vector<TablePtr>& relations, uint32_t column, Entries& out);
   Status GatherParts(const Table& relation, uint32_t column, Entries& out);
   Status GatherDefaults(const std::vector<TablePtr>& sequences, uint32_t going_column, Entries& out);
-  void GatherOfAttribute(const Table& table, PartId attribute, const std::string& on);
-  Status GatherOfGenerated(const TablePtr& table, PartId attribute);
+  // Whether a stored expression or query uses the object in question.
+  using Needs = std::function<bool(const std::string& sql)>;
+  Status GatherDefinitions(const Needs& needs, const std::string& on, const std::vector<TablePtr>& relations);
+  void GatherExpressions(const Table& table, const Needs& needs, const std::string& on);
+  Status GatherOfGenerated(const TablePtr& table, const Needs& needs);
+  // routines/routine_dependents.cc
+  void GatherTriggers(const Table& table, const std::function<bool(const TriggerDescriptor&)>& needs,
+                      const std::string& on);
+  Status GatherOfRoutine(const RoutineDescriptor& routine);
+  Status GatherOfRowType(const Table& relation);
+  Status GatherColumns(const TablePtr& table, Oid type, const std::string& on);
+  void GatherTypes(const Access& access, Oid object, const Needs& needs, const std::string& on);
   Status GatherDomains(const Table& sequence, Entries& out);
   // The table as the statement has it by now; null if it is gone.
   StatusOr<TablePtr> Present(DescriptorId table);
@@ -67,6 +82,7 @@ class Dependents {
   const bool cascade_;
   TableDescriptor* const altered_;
   std::vector<DescriptorId> going_;
+  std::vector<Oid> going_routines_;
   Entries entries_;
 };
 

@@ -55,6 +55,7 @@ class GrantDdl {
   // grant_ddl_objects.cc: functions, languages and types.
   Status ChangeObjects(const GrantPrivileges& statement);
   Status ChangeBuiltIn(const Change& change, BuiltInGrants::Kind kind, const GrantedObject& object);
+  Status ChangeUserRoutines(const Change& change, const GrantPrivileges& statement);
   Status ChangeType(const Change& change, const GrantPrivileges& statement, const GrantedObject& object);
   Status ChangeDatabase(const GrantPrivileges& statement);
   Status ChangeOwnerOfDatabase(const ChangeObjectOwner& statement);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/parser/parsed_grants.h"
 #include "orrery/sql/types/array.h"
 #include "sql/catalog/ddl/grant_ddl.h"
@@ -79,13 +80,15 @@ Status GrantDdl::ChangeObjects(const GrantPrivileges& statement) {
                   "privileges on functions, types and languages have to wait until every node runs this release")
         .WithHint("A node of an older release would not ask for them.");
   }
+  if (of == ObjectKind::kFunction) RETURN_IF_ERROR(ChangeUserRoutines(change, statement));
   for (const GrantedObject& object : statement.found) {
+    if (of == ObjectKind::kFunction && object.oid >= kFirstUserOid) continue;
     if (is_type) {
       RETURN_IF_ERROR(ChangeType(change, statement, object));
       continue;
     }
     const auto kind = is_language ? BuiltInGrants::Kind::kLanguage : BuiltInGrants::Kind::kFunction;
-    if (is_language && object.name != "sql") {
+    if (is_language && object.name != "sql" && object.name != "plpgsql") {
       return Status(Code::kInvalidArgument, "42809", "language \"" + object.name + "\" is not trusted")
           .WithDetail("GRANT and REVOKE are not allowed on untrusted languages, because only superusers can use "
                       "untrusted languages.");
@@ -93,6 +96,32 @@ Status GrantDdl::ChangeObjects(const GrantPrivileges& statement) {
     RETURN_IF_ERROR(ChangeBuiltIn(change, kind, object));
   }
   return OkStatus();
+}
+
+Status GrantDdl::ChangeUserRoutines(const Change& change, const GrantPrivileges& statement) {
+  const auto is_meant = [&](const RoutinePtr& routine) {
+    if (!statement.all_in_schema) return std::ranges::count(statement.found, routine->id, &GrantedObject::oid) > 0;
+    const bool is_of_kind =
+        statement.word == "routine" || (statement.word == "procedure") == (routine->kind == RoutineKind::kProcedure);
+    return routine->is_callable() && is_of_kind &&
+           std::ranges::any_of(statement.objects, [&](const ParsedTableName& schema) {
+             return ddl_.schemas.FindSchema(schema.name) == routine->schema;
+           });
+  };
+  ASSIGN_OR_RETURN(AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
+  if (std::ranges::none_of(RoutinesOf(*access), is_meant)) return OkStatus();
+  ASSIGN_OR_RETURN(access, AccessWriter(ddl_).FindAccessForChange());
+  std::vector<RoutinePtr> changed;
+  for (const RoutinePtr& routine : RoutinesOf(*access)) {
+    if (!is_meant(routine)) continue;
+    std::vector<Grant> grants = GrantsInForce(ObjectKind::kFunction, routine->owner, routine->grants);
+    RETURN_IF_ERROR(Apply(change, privilege::kExecute,
+                          {ObjectKind::kFunction, routine->owner, "function", routine->name, ""}, {}, grants));
+    RoutineDescriptor after = *routine;
+    after.grants = Grants{std::move(grants)};
+    changed.push_back(MakeRoutine(std::move(after)));
+  }
+  return AccessWriter(ddl_).ChangeAccess([&](AccessDescriptor& after) { AddRoutines(after, changed); });
 }
 
 }  // namespace orrery::sql

@@ -11,9 +11,11 @@
 #include "orrery/sql/catalog/ddl/view_commands.h"
 #include "orrery/sql/catalog/extension_users.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "sql/catalog/ddl/collation_ddl.h"
+#include "sql/catalog/ddl/dependents.h"
 #include "sql/catalog/ddl/extension_ddl.h"
 #include "sql/catalog/ddl/schema_ddl.h"
 #include "sql/catalog/ddl/sequence_ddl.h"
@@ -21,6 +23,7 @@
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl/view_ddl.h"
 #include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/writers/access_writer.h"
 
 namespace orrery::sql {
 
@@ -118,6 +121,7 @@ Status OwnedObjects::Drop(const DropOwned& statement) {
   ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
   ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, ddl_.lookup.ListTables(ddl_.context));
   AddRelations(relations);
+  AddOwnedRoutines(*access);
   AddTypes(*access);
   AddSchemasAndTheirObjects(*access);
   const bool is_one = pending_.size() == 1;
@@ -140,6 +144,20 @@ Status OwnedObjects::Drop(const DropOwned& statement) {
     pending_ = std::move(needed);
   }
   return OkStatus();
+}
+
+void OwnedObjects::AddOwnedRoutines(const Access& access) {
+  for (const RoutinePtr& routine : RoutinesOf(access)) {
+    const bool has_owner = routine->kind != RoutineKind::kCast && routine->kind != RoutineKind::kRowType;
+    if (!has_owner || !IsOwned(routine->owner) || routine->database != ddl_.scope.database()) continue;
+    pending_.emplace_back([this, routine](bool cascade, DdlResult& result) -> Status {
+      ASSIGN_OR_RETURN(const AccessPtr now, AccessWriter(ddl_).FindAccessForChange());
+      if (!FindRoutine(*now, routine->id)) return OkStatus();
+      Dependents dependents(ddl_, cascade);
+      RETURN_IF_ERROR(dependents.AddOfRoutines({routine}));
+      return dependents.Drop(RoutineText(*now, {"public"}).Described(*routine), result);
+    });
+  }
 }
 
 }  // namespace orrery::sql

@@ -25,6 +25,7 @@ class OwnedObjects {
   bool IsOwned(RoleId owner) const;
   void AddRelations(const std::vector<TablePtr>& relations);
   void AddTypes(const Access& access);
+  void AddOwnedRoutines(const Access& access);
   void AddSchemasAndTheirObjects(const Access& access);
   Status DropExtension(const ExtensionDescriptor& extension, bool cascade);
   Status Run(const Dropper& drop, bool cascade);

@@ -5,6 +5,7 @@
 
 #include "orrery/sql/catalog/descriptor.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/catalog/superuser_settings.h"
 #include "orrery/sql/types/password.h"
 #include "sql/catalog/writers/access_changes.h"
@@ -379,6 +380,12 @@ void RoleChanges::Drop(RoleId id) {
 
 void RoleChanges::DropRights(RoleId role) {
   AccessDescriptor descriptor = access_->descriptor();
+  ChangeRoutines(descriptor, [&](const RoutinePtr& routine) {
+    if (routine->database != actor_.database || !HasGrantee(routine->grants, role)) return routine;
+    RoutineDescriptor after = *routine;
+    RemoveGrantee(after.grants, after.owner, role);
+    return MakeRoutine(std::move(after));
+  });
   RemoveGrantee(descriptor.database, access_->FindDatabase(kDatabaseId)->owner, role);
   for (DatabaseDescriptor& database : descriptor.databases) RemoveGrantee(database.grants, database.owner, role);
   for (SchemaDescriptor& schema : descriptor.schemas)
@@ -421,6 +428,13 @@ void RoleChanges::GiveSchemas(RoleId from, RoleId to) {
     owner = to;
     changes = true;
   };
+  ChangeRoutines(descriptor, [&](const RoutinePtr& routine) {
+    if (routine->database != actor_.database || routine->owner != from) return routine;
+    RoutineDescriptor after = *routine;
+    give(after.owner);
+    if (after.grants) ChangeOwner(after.grants->list, from, to);
+    return MakeRoutine(std::move(after));
+  });
   for (CollationDescriptor& collation : descriptor.collations)
     if (IsHere(collation.schema)) give(collation.owner);
   for (ExtensionDescriptor& extension : descriptor.extensions)
@@ -450,6 +464,11 @@ std::vector<std::string> RoleChanges::DependentsOf(RoleId role, const std::vecto
   for (const TypeDescriptor& type : access_->types()) {
     if (type.owner == role) add(type.schema, "owner of type " + type.name);
     else if (HasGrantee(type.grants, role)) add(type.schema, "privileges for type " + type.name);
+  }
+  for (const RoutinePtr& routine : RoutinesOf(*access_)) {
+    if (routine->kind == RoutineKind::kCast || (routine->owner != role && !HasGrantee(routine->grants, role))) continue;
+    add(routine->schema, (routine->owner == role ? "owner of " : "privileges for ") +
+                             RoutineText(*access_, {"public"}).Described(*routine));
   }
   for (const CollationDescriptor& collation : access_->descriptor().collations)
     if (collation.owner == role) add(collation.schema, "owner of collation " + collation.name);

@@ -13,6 +13,7 @@
 #include "orrery/sql/catalog/ddl/type_commands.h"
 #include "orrery/sql/catalog/ddl/view_commands.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parsed_names.h"
@@ -222,6 +223,28 @@ static bool LosesType(const AccessDescriptor& access, const ColumnDescriptor& co
   });
 }
 
+// Adds the schemas' routines, and what depends on them, to `going` and `told`.
+static Status GatherRoutines(const DdlContext& ddl, const Access& access,
+                             const std::vector<const SchemaDescriptor*>& schemas, Dependents& going,
+                             std::vector<Dependent>& told) {
+  const RoutineText text(access, ddl.schemas.SearchPath());
+  std::vector<RoutinePtr> routines;
+  for (const RoutinePtr& routine : RoutinesOf(access)) {
+    if (std::ranges::count(schemas, routine->schema, &SchemaDescriptor::schema) == 0) continue;
+    routines.push_back(routine);
+    if (routine->kind != RoutineKind::kRowType)
+      told.push_back({text.Described(*routine), "schema " + text.SchemaOf(*routine)});
+  }
+  RETURN_IF_ERROR(going.AddOfRoutines(routines));
+  const size_t contents = told.size();
+  for (const Dependent& dependent : going.Told()) {  // but for the parts of what goes anyway
+    if (std::none_of(told.begin(), told.begin() + contents,
+                     [&](const Dependent& other) { return dependent.object.ends_with(other.object); }))
+      told.push_back(dependent);
+  }
+  return OkStatus();
+}
+
 Status SchemaDdl::Run(const DropSchemas& command) {
   ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
   std::vector<const SchemaDescriptor*> schemas;
@@ -256,8 +279,9 @@ Status SchemaDdl::Run(const DropSchemas& command) {
       if (collation.schema == schema->schema)
         dependents.push_back(
             {"collation " + QuoteIdentifier(collation.name), "schema " + QuoteIdentifier(schema->name)});
-  const std::string object =
-      schemas.size() == 1 ? "schema " + schemas[0]->name : std::string(kManyObjects);
+  Dependents routines(ddl_, command.cascade);
+  RETURN_IF_ERROR(GatherRoutines(ddl_, *latest, schemas, routines, dependents));
+  const std::string object = schemas.size() == 1 ? "schema " + schemas[0]->name : std::string(kManyObjects);
   if (!dependents.empty() && !command.cascade) return StillNeeded(object, dependents);
   NoteCascade(dependents, ddl_.result);
   const auto goes = [&](DescriptorId id) {
@@ -267,6 +291,11 @@ Status SchemaDdl::Run(const DropSchemas& command) {
     for (const ColumnDescriptor& column : table->columns())
       if (!goes(table->descriptor.schema) && LosesType(access->descriptor(), column, goes))
         return UnsupportedError("DROP SCHEMA … CASCADE with an extension's type of columns in others");
+  DdlResult unreported;
+  RETURN_IF_ERROR(routines.Drop("", unreported));
+  if (!routines.Told().empty()) {
+    ASSIGN_OR_RETURN(tables, ddl_.lookup.LatestTables(ddl_.context));
+  }
   std::erase_if(tables, [&](const TablePtr& table) { return !goes(table->descriptor.schema); });
   RETURN_IF_ERROR(DropContents(tables));
   RETURN_IF_ERROR(DropTypes(*latest, schemas));

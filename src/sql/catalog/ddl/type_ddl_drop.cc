@@ -13,6 +13,7 @@
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/types/array.h"
 #include "sql/catalog/ddl/alter_table_ddl.h"
+#include "sql/catalog/ddl/dependents.h"
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl/view_ddl.h"
 #include "sql/catalog/ddl_errors.h"
@@ -162,11 +163,17 @@ Status TypeDdl::DropOne(const ParsedTypeName& name, const DropTypes& action, std
   ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
   Users users;
   RETURN_IF_ERROR(CollectUsers(*type, tables, users));
+  Dependents routines(ddl_, action.cascade);
+  for (const Oid going : users.types)
+    RETURN_IF_ERROR(routines.AddRoutinesUsing(going, "type " + NameOf(*FindById(going))));
+  std::ranges::copy(routines.Told(), std::back_inserter(users.dependents));
   if (!users.dependents.empty() && !action.cascade) return StillNeeded("type " + NameOf(*type), users.dependents);
   ASSIGN_OR_RETURN(const std::vector<TablePtr> everywhere, ddl_.lookup.ListAllTables(ddl_.context));
   for (const Oid going : users.types) RETURN_IF_ERROR(CheckNotShared(*access_, *FindById(going), everywhere));
   if (!users.stays.empty()) return UnsupportedError("DROP TYPE … CASCADE where " + users.stays + " has the type");
   NoteCascade(users.dependents, ddl_.result);
+  DdlResult unreported;
+  RETURN_IF_ERROR(routines.Drop("", unreported));
   for (DropViewsCommand* const views : {&users.views, &users.materialized}) {
     if (views->views.empty()) continue;
     DdlResult told_already;

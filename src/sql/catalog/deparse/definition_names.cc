@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/relation_names.h"
@@ -25,7 +26,13 @@ std::string DefinitionNames::Apply(std::string_view sql) const {
                          Oid oid) { return type == oid::kRegclass ? Relation(oid) : objects_.NameOf(type, oid); },
       .row_type = [this](Oid oid) { return Relation(oid); },
       .collation = [this](Oid oid) { return Collation(oid); },
-      .extension = [this](std::string_view name) { return ExtensionQualifier(name); }};
+      .extension = [this](std::string_view name) { return ExtensionQualifier(name); },
+      .routine = [this](Oid oid) -> ObjectNaming::Name {
+        const RoutinePtr routine = FindRoutine(*access_, oid);
+        if (!routine) return std::nullopt;
+        const std::string name = RoutineText(*access_, path_, nullptr, &objects_.functions()).Name(*routine);
+        return routine->kind == RoutineKind::kOperator && name != routine->name ? "OPERATOR(" + name + ")" : name;
+      }};
   return WithTypeNames(WithObjectNames(sql, naming), &path_);
 }
 

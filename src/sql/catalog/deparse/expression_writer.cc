@@ -238,7 +238,8 @@ void QueryWriter::Logic(const P& e) {
 
 std::string QueryWriter::OperatorName(const P& e) const {
   const std::string_view extension = MarkedExtension(e.names[0]);
-  if (extension.empty() || (style_.is_visible && style_.is_visible(extension))) return e.names.back();
+  if (extension.empty() ? MarkedRoutine(e.names[0]) == 0 : style_.is_visible && style_.is_visible(extension))
+    return e.names.back();
   return "OPERATOR(" + QuoteIdentifier(e.names[0]) + "." + e.names.back() + ")";
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "orrery/base/wire.h"
+#include "orrery/sql/catalog/routines.h"
 #include "sql/catalog/object_oids.h"
 
 namespace orrery::sql {
@@ -38,7 +39,10 @@ DescriptorId BackedUpCatalog::LastId() const {
     note_all(relation.indexes);
     note_all(relation.foreign_keys);
     note_all(relation.policies);
+    for (const TriggerDescriptor& trigger : relation.triggers) note(trigger.oid);
   }
+  for (const RoutinePtr& routine : RoutinesOf(*access))
+    if (routine->kind != RoutineKind::kRowType) note(routine->id);
   for (const TypeDescriptor& type : access->types()) {
     for (const DescriptorId id : {type.id, type.array, type.relation}) note(id.value());
     for (const EnumLabel& label : type.labels) note(label.oid);
@@ -72,6 +76,7 @@ class ImageReader {
     if (key == access_key_) return wire::Decode(value, access_).Annotate("descriptor of roles and rights");
     if (roles_span_.Contains(key)) return Append(value, "role descriptor", roles_);
     if (types_span_.Contains(key)) return Append(value, "type descriptor", types_);
+    if (routines_span_.Contains(key)) return Append(value, "routine descriptor", routines_);
     if (comments_.Contains(key)) return Append(value, "comment", out_.comments);
     if (dependencies_.Contains(key)) return Append(value, "dependency", out_.dependencies);
     return OkStatus();  // names, which objects have themselves, and the dependencies once more
@@ -82,6 +87,13 @@ class ImageReader {
     std::erase_if(out_.comments, [&](const CommentRecord& c) { return is_gone(c.owner) || is_gone(c.object); });
     std::erase_if(out_.dependencies,
                   [&](const DependencyRecord& d) { return is_gone(d.needed) || is_gone(d.dependent); });
+    std::vector<RoutinePtr> routines;
+    for (RoutineDescriptor& routine : routines_) {
+      const bool is_temporary = routine.schema.value() >= kFirstUserOid &&
+                                std::ranges::count(access_.schemas, routine.schema, &SchemaDescriptor::schema) == 0;
+      if (!is_temporary) routines.push_back(MakeRoutine(std::move(routine)));
+    }
+    AddRoutines(access_, std::move(routines));
     out_.access = std::make_shared<const Access>(std::move(access_), std::move(roles_), std::move(types_));
     std::sort(out_.relations.begin(), out_.relations.end(),
               [](const TableDescriptor& a, const TableDescriptor& b) { return a.id < b.id; });
@@ -93,11 +105,13 @@ class ImageReader {
   const std::string access_key_ = AccessKey();
   const kv::Span roles_span_ = AllRoles();
   const kv::Span types_span_ = AllTypeRecords();
+  const kv::Span routines_span_ = AllRoutineRecords();
   const kv::Span comments_ = AllComments();
   const kv::Span dependencies_ = AllDependencies();
   AccessDescriptor access_;
   std::vector<RoleDescriptor> roles_;
   std::vector<TypeDescriptor> types_;
+  std::vector<RoutineDescriptor> routines_;
   std::set<DescriptorId> gone_;
   BackedUpCatalog out_;
 };

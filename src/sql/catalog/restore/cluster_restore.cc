@@ -10,6 +10,7 @@
 #include "orrery/base/wire.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/routines.h"
 #include "sql/catalog/deparse/definition_forms.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/writers/access_writer.h"
@@ -60,6 +61,8 @@ Status ClusterRestore::CheckNothingIsThere(const Access& access) {
   for (const SchemaDescriptor& schema : access.schemas())
     if (IsMade(schema.schema.value())) return SomethingIsThere("schema " + schema.name);
   if (!access.types().empty()) return SomethingIsThere("type " + access.types().front().name);
+  for (const RoutinePtr& routine : RoutinesOf(access))
+    if (routine->database) return SomethingIsThere(RoutineKindName(routine->kind) + " " + routine->name);
   const std::vector<ExtensionDescriptor>& extensions = access.descriptor().extensions;
   return extensions.empty() ? OkStatus() : SomethingIsThere("extension " + extensions.front().name);
 }

@@ -221,6 +221,10 @@ Status DatabaseRestore::MakeRelations() {
   ASSIGN_OR_RETURN(auto schemas, FindSchemas(*access, *source));
   DatabaseCopy copy(ddl_, std::move(schemas));
   for (const TableDescriptor& relation : relations) RETURN_IF_ERROR(copy.AssignIds(relation));
+  RETURN_IF_ERROR(copy.CopyRoutines(*backup_.access, source->id, made->id, [&](RoutineDescriptor& routine) {
+    routine.owner = std::max(rights.OwnerNow(routine.owner), kRoleOid);
+    rights.SettleGrants(routine.grants);
+  }));
   // Sequences last: defaults that ask them are noted in their descriptors already.
   for (const TableDescriptor& relation : relations)
     if (relation.kind != RelationKind::kSequence) RETURN_IF_ERROR(MakeRelation(relation, copy, rights));

@@ -15,6 +15,9 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/routines.h"
+#include "orrery/sql/catalog/stored_definitions.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl/index_ddl.h"
 #include "sql/catalog/deparse/definition_forms.h"
@@ -298,6 +301,7 @@ Status TableRestore::Make() {
   rights_.emplace(backup_, access_, ddl_.scope.role(), result_);
   rights_->AddOwner(OwnerOf(*source));
   RETURN_IF_ERROR(rights_->CheckTypes(*source));
+  RETURN_IF_ERROR(CheckRoutines(*source));
   std::string name;
   ASSIGN_OR_RETURN(const std::string schema, ChoosePlace(*source, name));
   std::vector<TableDescriptor> family = FamilyOf(*source);
@@ -437,6 +441,27 @@ Status TableRestore::Complete(const RestoreResult& made) {
   RETURN_IF_ERROR(AddDefaults(*source, made.complete, &after));
   if (wire::Encode(after) == wire::Encode(table->descriptor)) return OkStatus();
   return DescriptorWriter(ddl_).Replace(table, std::move(after)).status();
+}
+
+// The table is restored without routines, so those that it uses must still exist.
+Status TableRestore::CheckRoutines(TableDescriptor table) {
+  std::vector<Oid> used;
+  for (const TriggerDescriptor& trigger : table.triggers) used.push_back(trigger.function);
+  for (const ColumnDescriptor& column : table.columns) used.push_back(column.type);
+  for (const std::string* const sql : DefinitionsOf(table))
+    std::ranges::copy(RoutinesNamedBy(*sql), std::back_inserter(used));
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
+  for (const Oid id : used) {
+    const RoutinePtr then = FindRoutine(*backup_.access, id);
+    const RoutinePtr now = FindRoutine(*access, id);
+    if (!then || (now && now->kind == then->kind && now->name == then->name && now->result == then->result &&
+                  now->database == ddl_.scope.database()))
+      continue;
+    return Status(Code::kNotFound, "42704",
+                  RoutineKindName(then->kind) + " \"" + then->name + "\", which the table uses, does not exist")
+        .WithHint("Restore the whole database under a new name.");
+  }
+  return OkStatus();
 }
 
 }  // namespace orrery::sql

@@ -31,6 +31,7 @@ class TableRestore {
   Status Complete(const RestoreResult& made);
 
  private:
+  Status CheckRoutines(TableDescriptor table);
   StatusOr<const TableDescriptor*> FindSource() const;
   // What a view reads, by its ids in the backup: the relations of these names here. In use until the end.
   StatusOr<std::map<DescriptorId, DescriptorId>> FindWhatIsRead(const TableDescriptor& view);

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <vector>
 
+#include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/relation_names.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/catalog/deparse/definitions.h"
 #include "sql/catalog/object_oids.h"
+#include "sql/catalog/system_views/user_routines.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 #include "sql/catalog/writers/comments.h"
 
@@ -130,6 +132,9 @@ std::optional<std::string> DescribeObject(const DescribedCatalog& catalog, const
   constexpr Oid kFunctions = 1255, kDefaults = 2604, kOperators = 2617, kRules = 2618, kExtensions = 3079,
                 kCollations = 3456;
   const Oid oid = object.object;
+  if (const RoutinePtr routine = FindRoutine(catalog.access, oid);
+      routine && CatalogOfRoutine(*routine) == object.class_oid)
+    return RoutineText(catalog.access, {catalog.path.begin(), catalog.path.end()}).Described(*routine);
   switch (object.class_oid) {
     case kRelationClass: return SayRelationOrPart(catalog, object);
     case kTypeClass: return FindType(oid) == nullptr ? std::nullopt : Said("type " + SayType(catalog, oid));

@@ -14,6 +14,7 @@
 #include "orrery/sql/types/text_io.h"
 #include "sql/catalog/deparse/definitions.h"
 #include "sql/catalog/system_views/shown_privileges.h"
+#include "sql/catalog/system_views/user_routines.h"
 
 namespace orrery::sql {
 
@@ -224,10 +225,10 @@ class ComputedTable final : public FindingTable {
 class Builder {
  public:
   Builder() {
-    for (const auto makers :
-         {RelationRowMakers(), ViewRowMakers(), FunctionRowMakers(), ServerRowMakers(), CollationRowMakers(),
-          InformationRowMakers(), SequenceRowMakers(), CommentRowMakers(), RoleRowMakers(), StatisticsRowMakers(),
-          PrivilegeRowMakers(), TypeRowMakers(), ExtensionRowMakers(), RoutineRowMakers(), UsageRowMakers()})
+    for (const auto makers : {RelationRowMakers(), ViewRowMakers(), FunctionRowMakers(), ServerRowMakers(),
+                              CollationRowMakers(), InformationRowMakers(), SequenceRowMakers(), CommentRowMakers(),
+                              RoleRowMakers(), StatisticsRowMakers(), PrivilegeRowMakers(), TypeRowMakers(),
+                              ExtensionRowMakers(), RoutineRowMakers(), UsageRowMakers(), TriggerRowMakers()})
       for (const RowMaker& maker : makers) makers_.emplace(maker.relation, &maker);
     for (const ConstantRows& rows : ConstantCatalogRows()) constants_.emplace(rows.relation, rows.rows);
   }

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "sql/catalog/object_oids.h"
+#include "sql/catalog/system_views/user_routines.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 #include "sql/catalog/writers/comments.h"
 
@@ -30,6 +31,8 @@ void Descriptions(const CatalogView& view, std::vector<Row>& rows) {
         add(view.relations().OidOf(HashedObject::kCheck, *table, check.name), kConstraintClass, 0, check.comment);
     }
   }
+  for (const CatalogReader::Comment& comment : CommentsOfRoutines(*view.access, view.database, view.relations()))
+    add(int64_t(comment.object.value()), comment.class_oid, 0, comment.text);
 }
 
 constexpr FindingColumn kByObject[] = {{"objoid", FindingColumn::By::kPart}};

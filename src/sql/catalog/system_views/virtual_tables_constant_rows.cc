@@ -16,7 +16,8 @@ constexpr ConstantRows kConstantCatalogRows[] = {
     {"pg_catalog.pg_language",
      "12|internal|10|false|false|0|0|2246|~\n"
      "13|c|10|false|false|0|0|2247|~\n"
-     "14|sql|10|false|true|0|0|2248|~"},
+     "14|sql|10|false|true|0|0|2248|~\n"
+     "13567|plpgsql|10|true|true|0|0|0|~"},
     {"pg_catalog.pg_tablespace",
      "1663|pg_default|10|~|~\n"
      "1664|pg_global|10|~|~"},
@@ -167,6 +168,9 @@ constexpr ConstantRows kConstantCatalogRows[] = {
      "3816|i|x|false|0|-1|0|0|~|~|~\n"
      "1700|numeric|11|10|-1|false|b|N|false|true|,|0|0|0|1231|1701|1702|2460|2461|2917|2918|0|i|"
      "m|false|0|-1|0|0|~|~|~\n"
+     "1790|refcursor|11|10|-1|false|b|U|false|true|,|0|0|0|2201|46|47|2414|2415|0|0|0|i|x|false|0|-1|0|0|~|~|~\n"
+     "2201|_refcursor|11|10|-1|false|b|A|false|true|,|0|6179|1790|0|750|751|2400|2401|0|0|3816|i|x|"
+     "false|0|-1|0|0|~|~|~\n"
      "2202|regprocedure|11|10|4|true|b|N|false|true|,|0|0|0|2207|2212|2213|2446|2447|0|0|0|i|p|"
      "false|0|-1|0|0|~|~|~\n"
      "2203|regoper|11|10|4|true|b|N|false|true|,|0|0|0|2208|2214|2215|2448|2449|0|0|0|i|p|false|"
@@ -443,8 +447,7 @@ constexpr ConstantRows kConstantCatalogRows[] = {
      "10090|2742|jsonb_ops|11|10|4036|3802|true|25\n"
      "10091|2742|jsonb_path_ops|11|10|4037|3802|false|23\n"
      "14470|2742|gin_trgm_ops|11|10|14471|25|false|23"},
-    {"information_schema.character_sets",
-     "~|~|UTF8|UCS|UTF8|postgres|~|~"},
+    {"information_schema.character_sets", "~|~|UTF8|UCS|UTF8|postgres|~|~"},
     {"information_schema.sql_implementation_info",
      "2|DATA SOURCE NAME|~||~\n"
      "13|SERVER NAME|~||~\n"

@@ -7,6 +7,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/ordered_set.h"
 #include "sql/catalog/system_views/shown_privileges.h"
+#include "sql/catalog/system_views/user_routines.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 
 namespace orrery::sql {
@@ -88,6 +89,7 @@ void Proc(const CatalogView& view, std::vector<Row>& rows) {
     row[25] = Text(f.name);
     row[kProAcl] = GrantsOfFunction(view, f.oid);
   }
+  AddUserFunctions(view, rows);
 }
 
 }  // namespace
@@ -125,6 +127,7 @@ void Aggregates(const CatalogView& view, std::vector<Row>& rows) {
                     zero, zero, zero, zero, zero, zero, no, no, Char('r'), Char('r'), zero, Datum::Int(f->result), zero,
                     zero, zero, Datum(), Datum()});
   }
+  AddUserAggregates(view, rows);
 }
 
 void Operators(const CatalogView& view, std::vector<Row>& rows) {
@@ -134,6 +137,7 @@ void Operators(const CatalogView& view, std::vector<Row>& rows) {
                     Datum::Int(op->left), Datum::Int(op->right), Datum::Int(op->result), Datum::Int(op->commutator),
                     Datum::Int(op->negator), Datum::Int(op->function->oid), Datum::Int(0), Datum::Int(0)});
   }
+  AddUserOperators(view, rows);
 }
 
 void Casts(const CatalogView& view, std::vector<Row>& rows) {
@@ -142,6 +146,7 @@ void Casts(const CatalogView& view, std::vector<Row>& rows) {
     rows.push_back({Datum::Int(oid++), Datum::Int(cast.source), Datum::Int(cast.target), Datum::Int(cast.function),
                     Char(cast.context), Char(cast.method)});
   }
+  AddUserCasts(view, rows);
 }
 
 constexpr RowMaker kFunctionMakers[] = {

@@ -4,6 +4,7 @@
 #include "orrery/sql/catalog/column_tuning.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/types/administrative_functions.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
@@ -17,6 +18,7 @@
 #include "sql/catalog/object_oids.h"
 #include "sql/catalog/sequences/sequences.h"
 #include "sql/catalog/system_views/shown_privileges.h"
+#include "sql/catalog/system_views/user_routines.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 
 namespace orrery::sql {
@@ -79,6 +81,12 @@ char ReplicaIdentityOf(const TableDescriptor& d) {
   return 'd';
 }
 
+// PostgreSQL enforces foreign keys with triggers.
+bool HasTriggers(const TableDescriptor& d) {
+  return !d.triggers.empty() || !d.foreign_keys.empty() ||
+         (!d.referenced_by.empty() && d.kind != RelationKind::kSequence);
+}
+
 Row MakeClassRow(const ClassRow& c) {
   const TableDescriptor& d = c.table.descriptor;
   const bool index = c.kind == 'i';
@@ -89,17 +97,18 @@ Row MakeClassRow(const ClassRow& c) {
   const auto no = Datum::Bool(false);
   const auto zero = Datum::Int(0);
   const Datum storage = view ? zero : Datum::Int(c.oid);
-  const bool has_triggers = !d.foreign_keys.empty() || (!d.referenced_by.empty() && !sequence);  // its are for these
+  const bool has_triggers = HasTriggers(d);
+  const Datum row_type = index || c.table.virtual_table || c.kind == 'c' ? zero : Datum::Int(RowTypeOf(d.id));
   const Oid method = index ? MethodOf(*c.index) : view || sequence ? 0 : kHeapOid;
-  return MakeRow(Datum::Int(c.oid), Text(c.name), Datum::Int(int64_t(d.schema.value())), zero, zero,
-                 Datum::Int(OwnerOf(d)), Datum::Int(method), storage, zero, zero, Datum::Float(index ? 0 : c.rows), zero,
-                 zero, Datum::Bool(!index && !ShownIndexes(c.table).empty()), no, Char(d.temporary ? 't' : 'p'),
+  return MakeRow(Datum::Int(c.oid), Text(c.name), Datum::Int(int64_t(d.schema.value())), row_type, zero,
+                 Datum::Int(OwnerOf(d)), Datum::Int(method), storage, zero, zero, Datum::Float(index ? 0 : c.rows),
+                 zero, zero, Datum::Bool(!index && !ShownIndexes(c.table).empty()), no, Char(d.temporary ? 't' : 'p'),
                  Char(c.kind), Datum::Int(c.columns), Datum::Int(index ? 0 : int64_t(d.checks.size())),
                  Datum::Bool(has_rules), Datum::Bool(!index && has_triggers), no, Datum::Bool(!index && d.row_security),
                  Datum::Bool(!index && d.force_row_security), Datum::Bool(is_populated),
                  Char(index || view || c.table.virtual_table ? 'n' : ReplicaIdentityOf(d)), no, zero, zero, zero,
-                 index ? Datum() : RelationGrants(c.table),
-                 OptionsArray(index ? c.index->options : d.options), Datum());
+                 index ? Datum() : RelationGrants(c.table), OptionsArray(index ? c.index->options : d.options),
+                 Datum());
 }
 
 void Class(const CatalogView& view, std::vector<Row>& rows) {
@@ -430,6 +439,7 @@ void Depend(const CatalogView& view, std::vector<Row>& rows) {
   AddForeignKeyDependencies(view, rows);
   AddViewDependencies(view, rows);
   AddTypeDependencies(view, rows);
+  AddRoutineDependencies(view, rows);
 }
 
 void PgTables(const CatalogView& view, std::vector<Row>& rows) {
@@ -437,7 +447,7 @@ void PgTables(const CatalogView& view, std::vector<Row>& rows) {
     if (RelationKindLetter(table) != 'r') return;
     const auto no = Datum::Bool(false);
     rows.push_back({Text(table.schema_name), Text(table.name()), Text(view.access->NameOf(OwnerOf(table.descriptor))),
-                    Datum(), Datum::Bool(!ShownIndexes(table).empty()), no, no,
+                    Datum(), Datum::Bool(!ShownIndexes(table).empty()), no, Datum::Bool(HasTriggers(table.descriptor)),
                     Datum::Bool(table.descriptor.row_security)});
   });
 }

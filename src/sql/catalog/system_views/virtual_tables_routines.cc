@@ -2,10 +2,13 @@
 #include <algorithm>
 #include <charconv>
 
+#include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/types/administrative_functions.h"
 #include "orrery/sql/types/array.h"
 #include "sql/catalog/deparse/definitions.h"
 #include "sql/catalog/system_views/shown_types.h"
+#include "sql/catalog/system_views/user_routines.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 
 namespace orrery::sql {
@@ -22,6 +25,7 @@ struct Routine {
   bool is_immutable = false;
   bool is_strict = false;
   std::span<const Function::Output> outputs = {};
+  const RoutineDescriptor* defined = nullptr;  // by a user
 };
 
 template <class Visit>
@@ -32,9 +36,26 @@ void ForRoutines(const CatalogView& view, const Visit& visit) {
   for (const SupportFunction& f : SupportFunctions())
     if (view.functions.FindFunction(f.oid) == nullptr)
       visit(Routine{f.oid, f.name, ArgumentsOf(f), f.result, f.kind, f.volatility == 'i', f.strict});
+  for (const RoutinePtr& r : RoutinesIn(view, kPgProcClass)) {
+    if (!IsOwner(*view.access, view.role, r->owner) &&
+        FunctionPrivileges(*view.access, view.role, view.database, r->id).held == 0)
+      continue;
+    visit(Routine{r->id,
+                  r->name,
+                  {},
+                  r->result,
+                  "fpa" [int(r->kind)],
+                  r -> volatility == Volatility::kImmutable,
+                  r -> strict,
+                  {},
+                  r.get()});
+  }
 }
 
-Datum SchemaOfRoutine(const Routine& routine) { return Text(IsAdministrative(routine.oid) ? "orrery" : "pg_catalog"); }
+Datum SchemaOfRoutine(const CatalogView& view, const Routine& routine) {
+  if (routine.defined != nullptr) return Text(RoutineText(*view.access, {}).SchemaOf(*routine.defined));
+  return Text(IsAdministrative(routine.oid) ? "orrery" : "pg_catalog");
+}
 Datum SpecificName(const Routine& routine) {
   return Text(std::string(routine.name) + "_" + std::to_string(routine.oid));
 }
@@ -47,7 +68,7 @@ void Routines(const CatalogView& view, std::vector<Row>& rows) {
     const ShownType result = ShowType({routine.result});
     Row row(kColumns);
     row[0] = row[3] = DatabaseName(view);  // of specific_name and routine_name, each with its schema
-    row[1] = row[4] = SchemaOfRoutine(routine);
+    row[1] = row[4] = SchemaOfRoutine(view, routine);
     row[2] = SpecificName(routine);
     row[5] = Text(routine.name);
     if (routine.kind == 'f') row[6] = Text("FUNCTION");
@@ -68,6 +89,17 @@ void Routines(const CatalogView& view, std::vector<Row>& rows) {
     row[49] = Text("INVOKER");  // security_type
     row[53] = no;               // as_locator
     row[57] = no;               // is_udt_dependent
+    if (const RoutineDescriptor* const r = routine.defined; r != nullptr && routine.kind != 'a') {
+      const bool is_sql = r->language == RoutineLanguage::kSql;
+      if (is_sql) row[36] = Text("SQL");
+      row[37] = IsOwner(*view.access, view.role, r->owner) ? Text(r->has_standard_body ? "" : r->body) : Datum();
+      row[39] = Text(is_sql ? "SQL" : "PLPGSQL");
+      if (r->security_definer) row[49] = Text("DEFINER");
+    }
+    if (routine.kind == 'p') {
+      row[6] = Text("PROCEDURE");
+      row[13] = row[28] = row[29] = row[30] = row[35] = Datum();
+    }
     rows.push_back(std::move(row));
   });
 }
@@ -80,7 +112,7 @@ void Parameters(const CatalogView& view, std::vector<Row>& rows) {
       const ShownType shown = ShowType({type});
       Row row(kColumns);
       row[0] = row[23] = DatabaseName(view);  // of specific_name and of the type, each with its schema
-      row[1] = SchemaOfRoutine(routine);
+      row[1] = SchemaOfRoutine(view, routine);
       row[2] = SpecificName(routine);
       row[3] = Datum::Int(++position);
       row[4] = Text(mode);
@@ -94,6 +126,11 @@ void Parameters(const CatalogView& view, std::vector<Row>& rows) {
     };
     for (const Oid argument : routine.arguments) add("IN", argument, Datum());
     for (const Function::Output& output : routine.outputs) add("OUT", output.type, Text(output.name));
+    if (routine.defined == nullptr) return;
+    for (const RoutineParameter& p : routine.defined->parameters) {
+      add(!p.is_input() ? "OUT" : p.is_output() ? "INOUT" : "IN", p.type, p.name.empty() ? Datum() : Text(p.name));
+      if (!p.default_sql.empty()) rows.back().back() = Text(ShownExpression(view, p.default_sql));
+    }
   });
 }
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/range_types.h"
@@ -90,6 +91,13 @@ void ExtensionTypes(const CatalogView& view, std::vector<Row>& rows) {
   }
 }
 
+void AddArrayType(const TypeDescriptor& type, const UserType& made, std::vector<Row>& rows) {
+  Row& array = rows.emplace_back(MakeTypeRow(type, made.array));
+  array[kTypElem] = Number(made.info.oid);
+  array[kTypSubscript] = Number(kArraySubscriptHandler);
+  array[kTypAnalyze] = Number(kArrayTypanalyze);
+}
+
 void Types(const CatalogView& view, std::vector<Row>& rows) {
   ShowBuiltInGrants(view, BuiltInGrants::Kind::kType, kTypAcl, rows);
   ExtensionTypes(view, rows);
@@ -107,10 +115,15 @@ void Types(const CatalogView& view, std::vector<Row>& rows) {
       own[kTypDefaultBin] = type.default_sql ? Text(*type.default_sql) : Datum();
       own[kTypDefault] = type.default_sql ? Text(ShownExpression(view, *type.default_sql)) : Datum();
     }
-    Row& array = rows.emplace_back(MakeTypeRow(type, made->array));
-    array[kTypElem] = Number(made->info.oid);
-    array[kTypSubscript] = Number(kArraySubscriptHandler);
-    array[kTypAnalyze] = Number(kArrayTypanalyze);
+    AddArrayType(type, *made, rows);
+  }
+  for (const TablePtr& table : view.relations().tables()) {
+    const UserTypePtr made = MakeRowType(*table);
+    if (FindUserType(made->info.oid) == nullptr) RegisterUserType(made);  // for format_type
+    const TypeDescriptor type{
+        .schema = table->descriptor.schema, .kind = UserTypeKind::kComposite, .owner = table->descriptor.owner};
+    rows.emplace_back(MakeTypeRow(type, made->info))[kTypRelid] = Number(table->id().value());
+    AddArrayType(type, *made, rows);
   }
 }
 

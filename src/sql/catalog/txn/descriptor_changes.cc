@@ -14,6 +14,7 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/history.h"
+#include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "sql/catalog/catalog_impl.h"
 #include "sql/catalog/records.h"
@@ -116,6 +117,7 @@ void DescriptorChanges::RollBackChanges(size_t change_count) {
     } else if (change.before && change.after) {
       ClearIndexes(*change.after, *change.before);
     }
+    if (change.before) RefreshRowType(*change.before);
     changes_.pop_back();
   }
   drained_.clear();  // the rollback releases the locks that were taken after the savepoint

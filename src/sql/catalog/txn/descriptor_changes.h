@@ -38,6 +38,12 @@ class DescriptorChanges {
   bool empty() const { return changes_.empty(); }
   size_t size() const { return changes_.size(); }
   void Record(Change change) { changes_.push_back(std::move(change)); }
+  std::vector<CatalogTxn::RelationChange> Since(size_t count) const {
+    std::vector<CatalogTxn::RelationChange> out;
+    for (size_t i = count; i < changes_.size(); ++i)
+      if (changes_[i].before || changes_[i].after) out.push_back({changes_[i].before, changes_[i].after});
+    return out;
+  }
   // Marks a new relation as locked out, since no other transaction can be using it.
   void NoteCreated(DescriptorId relation) { drained_.emplace_back(relation, Timestamp()); }
   void NoteCreatedType(DescriptorId type) { created_types_.push_back(type); }

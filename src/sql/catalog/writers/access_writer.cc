@@ -9,9 +9,11 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/kv/client/database.h"
+#include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/catalog/records.h"
+#include "sql/catalog/writers/routine_writer.h"
 
 namespace orrery::sql {
 
@@ -58,7 +60,23 @@ void AddChanges(const Records& before, const Records& after, const KeyOf& key_of
 
 Status AccessWriter::PublishAccess(const Access& before, AccessDescriptor descriptor, std::vector<RoleDescriptor> roles,
                                    std::vector<TypeDescriptor> types) {
-  descriptor.version = std::max(before.version(), descriptor.version) + 1;  // a restored one may be ahead
+  // The command may have dropped or changed routines since it read `before`.
+  const AccessPtr own = ddl_.changes.OwnAccess();
+  const Access& latest = own ? *own : before;
+  if (descriptor.routines == before.descriptor().routines) descriptor.routines = latest.descriptor().routines;
+  ChangeRoutines(descriptor, [&](const RoutinePtr& routine) {
+    const bool has_database = routine->database.value() < kFirstUserDescriptorId ||
+                              std::ranges::count(descriptor.databases, routine->database, &DatabaseDescriptor::id) > 0;
+    return has_database ? routine : nullptr;
+  });
+  std::vector<Oid> used;
+  for (const TypeDescriptor& type : types) {
+    used.push_back(type.base);
+    for (const TypeAttribute& attribute : type.attributes)
+      if (!attribute.dropped) used.push_back(attribute.type);
+  }
+  RETURN_IF_ERROR(RoutineWriter(ddl_).AddRowTypes(used, descriptor));
+  descriptor.version = std::max(latest.version(), descriptor.version) + 1;  // a restored one may be ahead
   auto after = std::make_shared<const Access>(std::move(descriptor), std::move(roles), std::move(types));
   // Keys that were read under a lock are written with the commit, so readers meet no intent (transactions.md).
   kv::Batch lock;
@@ -66,6 +84,7 @@ Status AccessWriter::PublishAccess(const Access& before, AccessDescriptor descri
   write.Put(AccessKey(), wire::Encode(after->descriptor()));
   AddChanges(before.roles(), after->roles(), RoleKey, lock, write);
   AddChanges(before.types(), after->types(), TypeKey, lock, write);
+  RoutineWriter::AddChanges(latest, *after, lock, write);
   if (!lock.requests.empty()) RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, lock));
   RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, write));
   KnowOwnTypes(before, *after);
@@ -82,6 +101,11 @@ Status AccessWriter::ChangeAccess(const std::function<void(AccessDescriptor&)>& 
 
 // Only this transaction can name the types that it created. Others still use the old version of a changed type.
 void AccessWriter::KnowOwnTypes(const Access& before, const Access& after) {
+  for (const RoutinePtr& type : RoutinesOf(after)) {  // of a restore or copy
+    const SchemaDescriptor* const schema = after.FindSchema(type->schema);
+    if (type->kind == RoutineKind::kRowType && schema != nullptr && !FindRoutine(before, type->id))
+      KnowRowType(*type, schema->name);
+  }
   for (const TypeDescriptor& type : after.types()) {
     const TypeDescriptor* const old = before.FindType(type.id);
     if (old != nullptr && old->version == type.version) continue;

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "orrery/kv/client/database.h"
+#include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/stored_objects.h"
@@ -29,7 +30,8 @@ std::set<PartId> ObjectsUsedBy(TableDescriptor relation, const Access& access, D
     return std::nullopt;
   };
   for (const ColumnDescriptor& column : relation.columns) {
-    if (const UserType* const type = FindUserType(column.type)) used.insert({type->info.oid, 0});
+    if (const UserType* const type = FindUserType(column.type); type != nullptr && type->relation == 0)
+      used.insert({type->info.oid, 0});
     for (const ExtensionType& type : ExtensionTypes()) {
       if (type.has(column.type)) extension(type.name);
     }
@@ -39,6 +41,7 @@ std::set<PartId> ObjectsUsedBy(TableDescriptor relation, const Access& access, D
     for (const IndexPart& part : index.parts) collation(part.collation);
   }
   for (const std::string* const sql : DefinitionsOf(relation)) {
+    for (const Oid routine : RoutinesNamedBy(*sql)) used.insert({routine, 0});
     WithObjectNames(*sql, {.collation = collation, .extension = extension});
     WithQuotedNames(*sql, "", [&](std::string_view name) {
       const auto attribute = ParsePartName(name);
@@ -47,6 +50,8 @@ std::set<PartId> ObjectsUsedBy(TableDescriptor relation, const Access& access, D
       return std::nullopt;
     });
   }
+  for (const TriggerDescriptor& trigger : relation.triggers)
+    if (trigger.function >= kFirstUserOid) used.insert({trigger.function, 0});
   return used;
 }
 
@@ -59,6 +64,7 @@ Status CheckStillExists(PartId used, const Access& known, const Access& latest) 
     return {Code::kNotFound, "42703", "column \"" + attribute.name + "\" not found in data type " + type->name};
   }
   const auto describe = [&](const Access& access) -> std::string {
+    if (const RoutinePtr routine = FindRoutine(access, used.object)) return "function " + routine->name;
     for (const CollationDescriptor& collation : access.descriptor().collations) {
       if (collation.id == id) return "collation \"" + collation.name + "\"";
     }

@@ -25,6 +25,7 @@
 #include "sql/catalog/writers/dependency_graph.h"
 #include "sql/catalog/writers/dependency_locks.h"
 #include "sql/catalog/writers/key_collations.h"
+#include "sql/catalog/writers/routine_writer.h"
 
 namespace orrery::sql {
 
@@ -188,6 +189,7 @@ StatusOr<TablePtr> DescriptorWriter::Publish(const TablePtr& before, TableDescri
   TablePtr table = MakeTable(std::move(after), std::move(schema));
   ddl_.scope.NoteTemporaryUse(*table);
   ddl_.changes.Record({.before = before, .after = table, .starts_empty = storage == RowStorage::kEmpty});
+  RETURN_IF_ERROR(RoutineWriter(ddl_).OnPublished(before.get(), *table));
   RETURN_IF_ERROR(NoteDefaults(before ? &before->descriptor : nullptr, &table->descriptor));
   RETURN_IF_ERROR(DependencyGraph(ddl_).NoteNeeds(before ? &before->descriptor : nullptr, table->descriptor));
   return table;
@@ -212,6 +214,7 @@ Status DescriptorWriter::Remove(const TablePtr& relation) const {
   write.Delete(DescriptorKey(relation->id()));
   RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, write));
   ddl_.changes.Record({.before = relation, .after = nullptr});
+  RETURN_IF_ERROR(RoutineWriter(ddl_).OnRemoved(*relation));
   RETURN_IF_ERROR(DependencyGraph(ddl_).WriteNeeds(relation->id(), {}));
   return CommentStore(ddl_).ForgetComments(relation->id(), [](const CommentId&) { return true; });
 }

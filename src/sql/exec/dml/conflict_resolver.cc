@@ -257,6 +257,11 @@ Status ConflictResolver::Update(ExecEnv& env, ExprEnv& expr, const Look& look, s
     RETURN_IF_ERROR(Evaluate(*assignment.expr, expr, both, &row[assignment.ordinal]));
   }
   for (Datum& d : row) d = d.Owned();
+  ASSIGN_OR_RETURN(const bool goes_on, writer_.Admit(expr, existing, row));
+  if (!goes_on) {
+    unwritten_.push_back(look.row_key);
+    return OkStatus();
+  }
   RETURN_IF_ERROR(writer_.Complete(env, expr, row, CheckKind::kUpdated));
   RETURN_IF_ERROR(writer_.Update(expr, look.row_key, existing, row, batch));
   affected.push_back(WithWriter(row, NumberOf(*env.txn)));

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "orrery/kv/api/errors.h"
+#include "orrery/sql/exec/row_hooks.h"
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/moved_rows.h"
 #include "sql/exec/dml/pending_writes.h"
@@ -31,6 +32,8 @@ class MergeOperator final : public RowOperator {
 
   Status Open(ExecState& state) override {
     writes_ = PendingWrites();
+    if (state.env.hooks != nullptr)
+      state.env.hooks->AddWriter(*node_.table, [this, &state] { return writes_.Flush(state, updater_); });
     return input_->Open(state);
   }
 
@@ -139,6 +142,12 @@ class MergeOperator final : public RowOperator {
       RETURN_IF_ERROR(Evaluate(*assignment.expr, state.expr, row, &value));
       after[assignment.ordinal] = value.Owned();
     }
+    const bool inserts = chosen.action->kind == Action::Kind::kInsert;
+    const bool deletes = chosen.action->kind == Action::Kind::kDelete;
+    if (!inserts) RETURN_IF_ERROR((deletes ? deleter_ : updater_).CheckPolicies(state.expr, old, CheckKind::kMatched));
+    ASSIGN_OR_RETURN(const bool goes_on, updater_.Admit(state.expr, old.first(inserts ? 0 : width_),
+                                                        std::span(after).first(deletes ? 0 : width_)));
+    if (!goes_on) return OkStatus();
     switch (chosen.action->kind) {
       case Action::Kind::kNothing: return OkStatus();
       case Action::Kind::kInsert:
@@ -146,13 +155,13 @@ class MergeOperator final : public RowOperator {
         RETURN_IF_ERROR(inserter_.Insert(state.expr, after, writes_.batch()));
         break;
       case Action::Kind::kUpdate:
-        RETURN_IF_ERROR(updater_.CheckPolicies(state.expr, old, CheckKind::kMatched));
+
         RETURN_IF_ERROR(updater_.Complete(state.env, state.expr, after, CheckKind::kUpdated));
         RETURN_IF_ERROR(updater_.Update(state.expr, chosen.key, old, after, writes_.batch()));
         RETURN_IF_ERROR(state.changed_rows->Add(state.env.memory, chosen.key));
         break;
       case Action::Kind::kDelete:
-        RETURN_IF_ERROR(deleter_.CheckPolicies(state.expr, old, CheckKind::kMatched));
+
         RETURN_IF_ERROR(deleter_.Delete(state.expr, chosen.key, old, writes_.batch()));
         RETURN_IF_ERROR(state.changed_rows->Add(state.env.memory, chosen.key));
         break;

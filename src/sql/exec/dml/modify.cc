@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "orrery/sql/exec/loaded_blocks.h"
+#include "orrery/sql/exec/row_hooks.h"
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/conflict_resolver.h"
 #include "sql/exec/dml/pending_writes.h"
@@ -100,6 +101,8 @@ class ModifyOperator : public RowOperator {
     returned_.clear();
     emitter_.Start();
     finished_ = false;
+    if (state.env.hooks != nullptr)
+      state.env.hooks->AddWriter(writer_.table(), [this, &state] { return FlushForRoutine(state); });
     return input_.Open(state);
   }
 
@@ -140,12 +143,32 @@ class ModifyOperator : public RowOperator {
     return OkStatus();
   }
 
+  Status FlushForRoutine(ExecState& state) {
+    if (holds_writes_ && state.env.own_writes_up_to == 0) {
+      ASSIGN_OR_RETURN(state.env.own_writes_up_to, state.env.txn->OwnWritesSoFar(*state.context));
+    }
+    return writes_.Flush(state, writer_);
+  }
+
+  // Fires the row triggers that precede a change. False: there is nothing to write, because a trigger has skipped the
+  // row or acted in place of the statement.
+  StatusOr<bool> Admit(ExecState& state, std::span<const Datum> before, std::span<Datum> after,
+                       std::span<const Datum> returned, RowBatch& out) {
+    if (state.expr.hooks == nullptr) return true;
+    ASSIGN_OR_RETURN(const bool goes_on, writer_.Admit(state.expr, before, after));
+    if (!goes_on || !writer_.table().is_view()) return goes_on;
+    RETURN_IF_ERROR(Return(state, returned, out));
+    return false;
+  }
+
   const TableWriter writer_;
   PendingWrites writes_;
 
  private:
   Status NextRows(ExecState& state, RowBatch& out) {
     while (true) {
+      if (node_.kind == PhysicalKind::kInsert && state.env.hooks != nullptr && state.env.hooks->calls_volatile())
+        in_.set_rows_wanted(1);
       out.Reset(returning_.size());
       Status status = input_.Next(state, in_);
       if (!status.ok()) return FirstFault(state, std::move(status));
@@ -190,9 +213,14 @@ class InsertOperator final : public ModifyOperator {
 
  protected:
   Status ModifyBatch(ExecState& state, RowBatch& in, RowBatch& out) override {
-    if (resolver_) return Upsert(state, in, out);
+    if (resolver_ && state.expr.hooks != nullptr &&
+        (state.expr.hooks->calls_volatile() || !writer_.table().descriptor.triggers.empty()))
+      return UpsertOneByOne(state, in, out);
+    if (resolver_) return Upsert(state, in, 0, in.count(), out);
     if (state.env.loaded_rows != nullptr) return Load(state, in, *state.env.loaded_rows);
     for (size_t i = 0; i < in.count(); ++i) {
+      ASSIGN_OR_RETURN(const bool writes, Admit(state, {}, in.row(i), in.row(i), out));
+      if (!writes) continue;
       RETURN_IF_ERROR(writer_.Complete(state.env, state.expr, in.row(i)));
       RETURN_IF_ERROR(writer_.Insert(state.expr, in.row(i), writes_.batch()));
       if (notes_changes()) RETURN_IF_ERROR(NoteChanged(state, writer_.Key(in.row(i))));
@@ -213,10 +241,21 @@ class InsertOperator final : public ModifyOperator {
     return state.env.on_loaded ? state.env.on_loaded() : OkStatus();
   }
 
-  Status Upsert(ExecState& state, RowBatch& in, RowBatch& out) {
+  Status UpsertOneByOne(ExecState& state, RowBatch& in, RowBatch& out) {
+    for (size_t i = 0; i < in.count(); ++i) {
+      ASSIGN_OR_RETURN(const bool writes, Admit(state, {}, in.row(i), in.row(i), out));
+      if (!writes) continue;
+      state.expr.hooks->ForgetNestedChanges();
+      RETURN_IF_ERROR(FlushForRoutine(state));  // the resolver's batch must not be sent while it adds to it
+      RETURN_IF_ERROR(Upsert(state, in, i, i + 1, out));
+    }
+    return OkStatus();
+  }
+
+  Status Upsert(ExecState& state, RowBatch& in, size_t begin, size_t end, RowBatch& out) {
     std::vector<std::vector<Datum>> rows;
     Status fault;
-    for (size_t i = 0; i < in.count() && fault.ok(); ++i) {
+    for (size_t i = begin; i < end && fault.ok(); ++i) {
       fault = writer_.Complete(state.env, state.expr, in.row(i));
       if (fault.ok()) rows.push_back(CopyOwned(in.row(i)));
     }
@@ -272,6 +311,8 @@ class UpdateOperator final : public ModifyOperator {
     }
     if (IsChanged(key)) return OkStatus();
     for (size_t i = 0; i < node_.set.size(); ++i) row[node_.set[i].ordinal] = values_[i];
+    ASSIGN_OR_RETURN(const bool writes, Admit(state, before_, full, row, out));
+    if (!writes) return OkStatus();
     RETURN_IF_ERROR(writer_.Complete(state.env, state.expr, full, CheckKind::kUpdated));
     RETURN_IF_ERROR(writer_.Update(state.expr, key, before_, full, writes_.batch()));
     if (notes_changes()) {
@@ -300,6 +341,8 @@ class DeleteOperator final : public ModifyOperator {
       const std::span<const Datum> row = in.row(i).first(width);
       const std::string key = writer_.Key(row);
       if (IsChanged(key)) continue;
+      ASSIGN_OR_RETURN(const bool writes, Admit(state, row, {}, in.row(i), out));
+      if (!writes) continue;
       RETURN_IF_ERROR(writer_.Delete(state.expr, key, row, writes_.batch()));
       RETURN_IF_ERROR(NoteChanged(state, key));
       writes_.Count();

@@ -6,6 +6,7 @@
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/exec/row_hooks.h"
 
 namespace orrery::sql {
 
@@ -33,8 +34,9 @@ TableWriter::TableWriter(const Table& table, const PhysicalRowRules& rules, std:
 
 bool IsFaultOfRow(const Status& status) {
   const std::string_view state = status.sqlstate();
-  return !status.ok() && (state.starts_with("21") || state.starts_with("22") || state.starts_with("23") ||
-                          state == "42501" || state == "44000" || state == "55000");  // row security, views
+  return !status.ok() &&
+         (state.starts_with("21") || state.starts_with("22") || state.starts_with("23") || state.starts_with("P0") ||
+          state == "42501" || state == "44000" || state == "55000");  // row security, views
 }
 
 Status KeyCameMeanwhile(const ExecEnv& env) {
@@ -98,6 +100,14 @@ Status TableWriter::CheckPolicies(ExprEnv& expr, std::span<const Datum> row, Che
   return OkStatus();
 }
 
+StatusOr<bool> TableWriter::Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after) const {
+  if (expr.hooks == nullptr) return true;
+  ASSIGN_OR_RETURN(const bool goes_on, expr.hooks->BeforeChange(table_, before, after));
+  if (goes_on && table_.is_view() && !after.empty())
+    RETURN_IF_ERROR(CheckViewOptions(expr, after, before.empty() ? RowOrigin::kInserted : RowOrigin::kUpdated));
+  return goes_on;
+}
+
 Status TableWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made) const {
   for (const PhysicalAssignment& a : rules_.generated) {  // they do not read each other
     Datum value;
@@ -125,14 +135,16 @@ Status TableWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, 
   return OkStatus();
 }
 
-Status TableWriter::NoteChange(ExprEnv& expr, std::span<const Datum> before, std::span<const Datum> after) const {
+Status TableWriter::NoteChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
+                               std::span<const Datum> after) const {
+  if (expr.hooks != nullptr) RETURN_IF_ERROR(expr.hooks->AfterChange(table_, key, before, after));
   if (!HasForeignKeys(rules_)) return OkStatus();
   if (expr.foreign_keys == nullptr) return InternalError("nobody looks after the table's foreign keys");
   return expr.foreign_keys->Note(rules_, before, after);
 }
 
 Status TableWriter::Insert(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const {
-  RETURN_IF_ERROR(NoteChange(expr, {}, row));
+  RETURN_IF_ERROR(NoteChange(expr, "", {}, row));
   // A hidden row id is nobody else's.
   batch.Insert(Key(row), Value(row), table_.has_primary_key() ? kv::InsertedKey::kAnyones : kv::InsertedKey::kFresh);
   for (const IndexEntries& entries : entries_) {
@@ -156,7 +168,7 @@ Status TableWriter::Insert(ExprEnv& expr, std::span<const Datum> row, kv::Batch&
 
 Status TableWriter::Update(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
                            std::span<const Datum> after, kv::Batch& batch) const {
-  RETURN_IF_ERROR(NoteChange(expr, before, after));
+  RETURN_IF_ERROR(NoteChange(expr, key, before, after));
   const bool keeps_keys = std::all_of(referenced_.begin(), referenced_.end(),
                                       [&](uint32_t ordinal) { return IsSameDatum(before[ordinal], after[ordinal]); });
   const std::string new_key = keeps_keys ? std::string() : Key(after);
@@ -235,7 +247,7 @@ Status TableWriter::UpdateEntry(const IndexEntries& entries, ExprEnv& expr, std:
 }
 
 Status TableWriter::Delete(ExprEnv& expr, std::string_view key, std::span<const Datum> row, kv::Batch& batch) const {
-  RETURN_IF_ERROR(NoteChange(expr, row, {}));
+  RETURN_IF_ERROR(NoteChange(expr, key, row, {}));
   if (expr.key_moves != nullptr) RETURN_IF_ERROR(expr.key_moves->Note(table_, key, {}));
   batch.Delete(key);
   for (const IndexEntries& entries : entries_) {
@@ -253,7 +265,7 @@ Status TableWriter::Delete(ExprEnv& expr, std::string_view key, std::span<const 
 
 Status TableWriter::Load(ExprEnv& expr, std::span<const Datum> row, LoadedKeys keys, LoadBuffer& buffer,
                          kv::LoadedRows& rows) const {
-  RETURN_IF_ERROR(NoteChange(expr, {}, row));
+  RETURN_IF_ERROR(NoteChange(expr, "", {}, row));
   auto& [key, value] = buffer;
   key.clear();
   value.clear();

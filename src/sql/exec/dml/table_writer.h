@@ -33,6 +33,8 @@ class TableWriter {
   TableWriter(const Table& table, const PhysicalRowRules& rules, std::span<const uint32_t> arbiters = {});
 
   const Table& table() const { return table_; }
+  // Fires BEFORE or INSTEAD OF row triggers, as RowHooks::BeforeChange.
+  StatusOr<bool> Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after) const;
   // Fills in the hidden row id and generated columns, and tests row security (42501), NOT NULL (23502) and CHECK
   // (23514). `made`: whether INSERT or UPDATE has made the row.
   Status Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made = CheckKind::kInserted) const;
@@ -72,7 +74,8 @@ class TableWriter {
   std::string Value(std::span<const Datum> row) const;
   static void DeleteUnique(const IndexEntries& entries, std::span<const Datum> row, std::string key, kv::Batch& batch);
   // Tells whoever looks after foreign keys. `before` is empty for a new row, `after` for one that is deleted.
-  Status NoteChange(ExprEnv& expr, std::span<const Datum> before, std::span<const Datum> after) const;
+  Status NoteChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
+                    std::span<const Datum> after) const;
   // Writes what differs; `before` is empty for a new row, `after` for one that is deleted.
   static Status UpdateInverted(const IndexEntries& entries, ExprEnv& expr, std::span<const Datum> before,
                                std::span<const Datum> after, kv::Batch& batch);

@@ -36,6 +36,7 @@ kv::WaitPolicy KvWait(RowWait wait) {
 }
 
 Status SendKv(const runtime::Context& context, ExecEnv& env, kv::Batch& batch, const Table* table) {
+  if (batch.own_writes_up_to == 0) batch.own_writes_up_to = env.own_writes_up_to;
   if (env.traffic != nullptr) CountWrites(batch, *env.traffic);
   const Status status = env.txn == nullptr ? ToSqlError(env.database.Read(context, batch), table)
                                            : SendInTxn(context, *env.txn, env.lock_timeout, batch, table);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/ddl/routine_commands.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/parser/parsed_sessions.h"
@@ -18,14 +19,25 @@ namespace {
 
 // Table IDs, each followed by a comma. As a setting, the list is restored by a rollback and by RESET ALL.
 constexpr std::string_view kTables = "orrery.tables_without_triggers";
-constexpr std::string_view kRole = "session_replication_role";
 
 std::string EntryOf(const Table& table) { return ToString(table.id()) + ","; }
 
 }  // namespace
 
-Status TriggerCommands::Run(const SwitchTriggers& statement) {
-  const ParsedTableName& name = statement.table;
+Status TriggerCommands::Run(const SwitchTriggers& statement, ResultSink& sink) {
+  const RoutineCommand command{std::make_shared<const RoutineStatement>(RoutineStatement{"ALTER TABLE", statement})};
+  DdlResult result;
+  const Status status = catalog_.Get().RunDdl(state_.context, std::make_shared<const RoutineCommand>(command), result);
+  for (const DdlNotice& notice : result.notices) state_.Warn(sink, Severity::kNotice, notice.sqlstate, notice.message);
+  const bool has_older_nodes = status.sqlstate() == "55000";
+  if (!has_older_nodes && (!status.ok() || state_.settings.Get(kTables).value_or("").empty())) return status;
+  for (const SwitchTriggers::Switch& change : statement.switches)
+    if (has_older_nodes || change.all) RETURN_IF_ERROR(SwitchForSession(statement.table, change));
+  return OkStatus();
+}
+
+Status TriggerCommands::SwitchForSession(const ParsedTableName& name, const SwitchTriggers::Switch& statement) {
+  const bool enables = statement.firing != TriggerFiring::kNever;
   ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTable(state_.context, name.schema, name.name));
   const std::string full = (name.schema.empty() ? "" : name.schema + ".") + name.name;
   if (!use.table) return {Code::kNotFound, "42P01", "relation \"" + full + "\" does not exist"};
@@ -42,20 +54,20 @@ Status TriggerCommands::Run(const SwitchTriggers& statement) {
   std::string tables = state_.settings.Get(kTables).value_or("");
   const std::string entry = EntryOf(*use.table);
   const size_t at = ("," + tables).find("," + entry);
-  if (statement.enables && at != std::string::npos) tables.erase(at, entry.size());
-  if (!statement.enables && at == std::string::npos) tables += entry;
+  if (enables && at != std::string::npos) tables.erase(at, entry.size());
+  if (!enables && at == std::string::npos) tables += entry;
   return state_.settings.Set(kTables, tables, SettingScope::kSession);
 }
 
 void RemoveDisabledChecks(const Settings& settings, std::vector<ForeignKeyWork>& work) {
-  const bool none = settings.Get(kRole) == "replica";
+  const bool none = settings.hot().is_replica;
   const std::string tables = "," + settings.Get(kTables).value_or("");
-  if (!none && tables.size() == 1) return;
   std::erase_if(work, [&](const ForeignKeyWork& each) {
     const bool of_child = each.kind == ForeignKeyWork::Kind::kChildWritten;
     const Table& changed = of_child ? *each.use.child : *each.use.parent;
     const bool is_foreign = each.kind != ForeignKeyWork::Kind::kKeyWritten;
-    return is_foreign && (none || tables.find("," + EntryOf(changed)) != std::string::npos);
+    return is_foreign && (none || changed.descriptor.ignores_foreign_keys ||
+                          (tables.size() > 1 && tables.find("," + EntryOf(changed)) != std::string::npos));
   });
 }
 

@@ -1,6 +1,6 @@
 // TriggerCommands runs ALTER TABLE … ENABLE and DISABLE TRIGGER. PostgreSQL enforces foreign keys with triggers, so
 // DISABLE TRIGGER ALL turns enforcement off for one table, and session_replication_role = replica for all tables.
-// Unlike in PostgreSQL, the command affects only the session that this object belongs to. Not thread-safe.
+// Before cluster version 14, the command affects only the session that this object belongs to. Not thread-safe.
 #pragma once
 
 #include <string>
@@ -8,6 +8,7 @@
 
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/parser/parsed_sessions.h"
+#include "orrery/sql/session/client_session.h"
 #include "sql/session/settings/settings.h"
 
 namespace orrery::sql {
@@ -24,9 +25,12 @@ class TriggerCommands {
   TriggerCommands(SessionState& state, SessionRoles& roles, SessionCatalog& catalog)
       : state_(state), roles_(roles), catalog_(catalog) {}
 
-  Status Run(const SwitchTriggers& statement);
+  // Precondition: the transaction is open.
+  Status Run(const SwitchTriggers& statement, ResultSink& sink);
 
  private:
+  Status SwitchForSession(const ParsedTableName& name, const SwitchTriggers::Switch& statement);
+
   SessionState& state_;
   SessionRoles& roles_;
   SessionCatalog& catalog_;

@@ -214,7 +214,8 @@ Status UtilityRunner::RunSessionStatement(const SessionStatement& statement, Res
     return notifications_.Unlisten(unlisten->channel);
   if (const auto* notify = std::get_if<Notify>(&statement.action))
     return notifications_.Notify(notify->channel, notify->payload);
-  if (const auto* triggers = std::get_if<SwitchTriggers>(&statement.action)) return triggers_.Run(*triggers);
+  if (const auto* triggers = std::get_if<SwitchTriggers>(&statement.action))
+    return controller_.WithRetries(Commit::kLater, &sink, [&](kv::Txn&) { return triggers_.Run(*triggers, sink); });
   if (const auto* lock = std::get_if<LockTables>(&statement.action)) return RunLockTables(*lock, sink);
   if (const auto* absent = std::get_if<DropAbsent>(&statement.action)) return absent_objects_.Drop(*absent, sink);
   return extensions_.Run(statement, sink);
@@ -300,6 +301,11 @@ Status UtilityRunner::SetConstraints(const ParsedSetConstraints& node, ResultSin
     for (const TablePtr& table : tables) {
       if (!name.schema.empty() && name.schema != table->schema_name) continue;
       is_found = is_found || HasConstraint(table->descriptor, name.name);
+      for (const TriggerDescriptor& trigger : table->descriptor.triggers) {
+        if (!trigger.is_constraint || trigger.name != name.name) continue;
+        is_found = true;
+        if (trigger.deferrable) modes.push_back({DescriptorId(trigger.oid), node.deferred});
+      }
       for (const ForeignKeyDescriptor& key : table->descriptor.foreign_keys)
         if (key.name == name.name && key.deferrable) modes.push_back({key.id, node.deferred});
       for (const IndexDescriptor& index : table->descriptor.indexes)
@@ -312,7 +318,7 @@ Status UtilityRunner::SetConstraints(const ParsedSetConstraints& node, ResultSin
   if (transaction.state() == SessionTransaction::State::kNone) return OkStatus();
   auto& all = transaction.deferred.modes;
   all.insert(all.end(), modes.begin(), modes.end());
-  if (node.deferred || transaction.deferred.work.empty()) return OkStatus();
+  if (node.deferred || transaction.deferred.empty()) return OkStatus();
   return controller_.WithRetries(Commit::kLater, nullptr, [&](kv::Txn&) {
     return runner_.foreign_keys().SettleDeferred(ForeignKeyEnforcer::Deferred::kNoMore);
   });

@@ -10,6 +10,7 @@
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/memory.h"
 #include "sql/session/copy/copy_lines.h"
+#include "sql/session/routines/statement_hooks.h"
 #include "sql/session/runner/plan_cache.h"
 
 namespace orrery::sql {
@@ -26,6 +27,7 @@ struct CopyIn {
   bool in_order = false;                // rows go out in the order in which they came
   kv::LoadedRows rows;                  // encoded, not yet written
   ForeignKeyChanges keys{memory};       // of all rows
+  std::optional<StatementHooks> hooks;  // if routines are involved: rows are then written as INSERT does
   bool beside = false;                  // rows go in beside the transaction (docs/design/bulk_load.md)
   bool pipelined = false;               // blocks are written while the next rows come
   std::unique_ptr<kv::Loader> loader;   // once they are many

@@ -129,7 +129,14 @@ StatusOr<Progress> CopyRunner::StartCopy(const CompiledStatementPtr& compiled, C
         std::make_unique<CopyParser>(copy.options, copy.column_names, state_.settings.hot().client_encoding);
   }
   copy_in_->has_filter = std::get<ParsedCopy>(compiled->parsed->node).where != nullptr;
-  copy_in_->beside = transaction_.MayCopyBeside(*PlanOf(*compiled->plan).root->As<PhysicalInsert>().table);
+  if (compiled->routines.runs_routines()) {
+    txn.ExpectManyWrites();
+    RETURN_IF_ERROR(copy_in_->hooks.emplace(state_, transaction_, *compiled, copy_in_->memory).Run(nullptr, [] {
+      return OkStatus();
+    }));
+  }
+  copy_in_->beside =
+      !copy_in_->hooks && transaction_.MayCopyBeside(*PlanOf(*compiled->plan).root->As<PhysicalInsert>().table);
   copy_in_->pipelined = copy_in_->beside || (MakesRowsAlone(*compiled->plan) && !NamesObjects(copy.column_types));
   if (!copy_in_->beside) transaction_.NoteWrites(PlanOf(*compiled->plan));
   sink.StartCopyIn(copy.column_names.size(), binary ? 1 : 0);
@@ -175,10 +182,12 @@ Status CopyRunner::RunCopyOut(const CompiledStatement& compiled, const BoundCopy
         const std::unique_ptr<VirtualContext> virtual_context = runner_.NewVirtualContext(compiled.uses);
         env.virtual_context = virtual_context.get();
         if (!NamesObjects(copy.column_types) && !virtual_context) env.read_ahead = ReadAhead::kAllowed;
-        Execution execution(compiled.plan, env);
-        RETURN_IF_ERROR(privileges_.WithoutHiddenValues(execution.Run(state_.context, 0, lines), compiled.privileges));
-        rows = execution.row_count();
-        return runner_.foreign_keys().Settle(changes);
+        return runner_.RunWithTriggers(compiled, env, [&] {
+          Execution execution(compiled.plan, env);
+          Status status = execution.Run(state_.context, 0, lines);
+          rows = execution.row_count();
+          return status;
+        });
       }));
   if (alone) RETURN_IF_ERROR(controller_.CommitTransaction());
   RETURN_IF_ERROR(lines.End());
@@ -249,21 +258,28 @@ Status CopyRunner::RunCopyRows(bool& more) {
     if (!found.ok() || !*found) return false;
     copy_in_->lines.Add(*copy_in_->parser);
     for (const Datum& value : row) heap_bytes += value.heap_bytes();
-    more = copy_in_->has_filter || bytes - copy_in_->parser->buffered_bytes() >= kRunBytes || heap_bytes >= kBlockBytes;
+    more = copy_in_->has_filter || copy_in_->hooks || bytes - copy_in_->parser->buffered_bytes() >= kRunBytes ||
+           heap_bytes >= kBlockBytes;
     return true;
   };
-  env.loaded_rows = &copy_in_->rows;
+  if (!copy_in_->hooks) env.loaded_rows = &copy_in_->rows;
   env.foreign_keys = &copy_in_->keys;
-  Execution execution(copy_in_->compiled->plan, env);
+
   class NoRows final : public RowSink {
    public:
     Status Row(std::span<const Datum>) override { return OkStatus(); }
     Status CopyOut(std::string_view) override { return OkStatus(); }
   } nothing;
-  const Status status =
-      privileges_.WithoutHiddenValues(execution.Run(state_.context, 0, nothing), copy_in_->compiled->privileges);
-  const uint64_t encoded = execution.row_count();
-  copy_in_->lines.EndRun(encoded);
+  uint64_t encoded = 0;
+  const auto run = [&] {
+    Execution execution(copy_in_->compiled->plan, env);
+    Status status = execution.Run(state_.context, 0, nothing);
+    if (status.ok() || !copy_in_->hooks) encoded = execution.row_count();
+    return status;
+  };
+  const Status status = privileges_.WithoutHiddenValues(copy_in_->hooks ? copy_in_->hooks->Run(&env, run) : run(),
+                                                        copy_in_->compiled->privileges);
+  copy_in_->lines.EndRun(copy_in_->hooks ? 0 : encoded);
   if (!status.ok()) return CopyErrorAt(status, copy_in_->lines.Where(encoded));
   RETURN_IF_ERROR(unread);
   copy_in_->row_count += encoded;
@@ -338,7 +354,9 @@ Status CopyRunner::FinishCopyRows() {
   }
   // The transaction must see the rows loaded outside it from now on, and commit at a later timestamp.
   if (status.ok() && copy_in_->beside) transaction_.txn->BeginStatement();
-  return status.ok() ? runner_.foreign_keys().Settle(copy_in_->keys) : status;
+  RETURN_IF_ERROR(status);
+  const auto settle = [&] { return runner_.foreign_keys().Settle(copy_in_->keys); };
+  return copy_in_->hooks ? copy_in_->hooks->Finish(settle) : settle();
 }
 
 const Table& CopyRunner::CopyTable() const {

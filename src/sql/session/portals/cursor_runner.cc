@@ -127,6 +127,11 @@ Status CursorRunner::RunDeclare(const ParsedDeclareCursor& node) {
   }
   ASSIGN_OR_RETURN(CompiledStatementPtr compiled,
                    compiler_.CompileParsed(node.query, "DECLARE " + std::string(node.query->text()), {}));
+  return Declare(node, compiled, {});
+}
+
+Status CursorRunner::Declare(const ParsedDeclareCursor& node, const CompiledStatementPtr& compiled,
+                             std::vector<Datum> parameters) {
   if (!compiled->as_of.empty()) {
     return UnsupportedError("a cursor for SELECT ... AS OF SYSTEM TIME")
         .WithHint("Begin the transaction with BEGIN AS OF SYSTEM TIME.");
@@ -140,7 +145,7 @@ Status CursorRunner::RunDeclare(const ParsedDeclareCursor& node) {
     return UnsupportedError(what + " ... FOR UPDATE")
         .WithDetail(node.hold ? "Holdable cursors must be READ ONLY." : "Scrollable cursors must be READ ONLY.");
   }
-  RETURN_IF_ERROR(compiler_.CheckStart(*compiled, {}));
+  RETURN_IF_ERROR(compiler_.CheckStart(*compiled, parameters));
   if (portal_set_.portals().contains(node.name)) {
     return {Code::kAlreadyExists, "42P03", "cursor \"" + node.name + "\" already exists"};
   }
@@ -152,6 +157,7 @@ Status CursorRunner::RunDeclare(const ParsedDeclareCursor& node) {
   for (const ResultColumn& key : portal.keys) transaction_.key_moves->Watch(DescriptorId(key.table_oid));
   portal.key_moves_before = transaction_.key_moves->position();
   portal.cursor = node;
+  portal.parameters = std::move(parameters);
   portal.text = *node.query->source;
   if (node.binary) portal.formats = {1};
   return OpenPortal(portal);
@@ -162,6 +168,7 @@ Status CursorRunner::RunFetch(const ParsedFetch& node, ResultSink& sink) {
   if (it == portal_set_.portals().end())
     return {Code::kNotFound, "34000", "cursor \"" + node.cursor + "\" does not exist"};
   Portal& portal = it->second;
+  if (portal.is_running) return {Code::kFailedPrecondition, "55000", "portal \"" + portal.name + "\" cannot be run"};
   if (!portal.is_open) RETURN_IF_ERROR(OpenPortal(portal));
   const StatusOr<uint64_t> rows = Fetch(portal, node, node.move ? nullptr : &sink);
   portal.has_failed = !rows.ok();
@@ -196,7 +203,9 @@ std::unique_ptr<RunningPortal> CursorRunner::NewRunning(const Portal& portal) {
 StatusOr<uint64_t> CursorRunner::ReadOn(Portal& portal, uint64_t count, RowSink* sink) {
   PortalSink passing(sink, portal.kept.get(), portal.keys.size(), portal.row_keys);
   const Turn turn(*transaction_.txn, portal.view);
+  portal.is_running = true;
   Status status = portal.running->execution.Run(state_.context, count == kAll ? 0 : count, passing);
+  portal.is_running = false;
   portal.has_failed = !status.ok();
   RETURN_IF_ERROR(status);
   if (portal.running->execution.finished()) portal.running.reset();

@@ -31,6 +31,8 @@ class CursorRunner {
   // Sends the next `row_limit` rows; 0 means all.
   StatusOr<Progress> RunPortal(Portal& portal, uint64_t row_limit, ResultSink& sink);
   Status RunDeclare(const ParsedDeclareCursor& node);
+  // With its query already compiled.
+  Status Declare(const ParsedDeclareCursor& node, const CompiledStatementPtr& compiled, std::vector<Datum> parameters);
   Status RunFetch(const ParsedFetch& node, ResultSink& sink);
   // Before a commit, stores the remaining rows of cursors WITH HOLD.
   Status KeepHeldCursors();

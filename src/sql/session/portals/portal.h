@@ -51,6 +51,7 @@ struct Portal {
   TimestampUs created = 0;
   uint64_t savepoints_before = 0;
   bool is_open = false;
+  bool is_running = false;  // its query is calling a routine
   bool has_failed = false;
   bool is_forgotten = false;               // an error elsewhere discarded its statement; the name and columns remain
   bool outlives = false;                   // a cursor WITH HOLD whose transaction has committed

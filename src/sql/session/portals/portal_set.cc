@@ -14,6 +14,7 @@
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/session/client_session.h"
 #include "sql/session/portals/portal.h"
+#include "sql/session/routines/statement_hooks.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/session_catalog.h"
 #include "sql/session/session_state.h"
@@ -75,9 +76,12 @@ Status PortalSet::CheckNotInUse(const DdlCommand& command) {
   for (const auto& [name, portal] : portals_) {
     if (portal.outlives || portal.has_failed || !RunsInPieces(*portal.compiled)) continue;
     for (const TableUse& use : portal.compiled->uses) {
-      if (use.table) in_use.push_back(use.table->id());
+      if (use.table && !use.is_named) in_use.push_back(use.table->id());
     }
   }
+  if (state_.hooks != nullptr) state_.hooks->AppendTablesInUse(in_use);
+  for (const DeferredKeys::Trigger& trigger : transaction_.deferred.triggers)
+    if (!trigger.is_fired) pending.push_back(trigger.call.table->id());
   if (in_use.empty() && pending.empty()) return OkStatus();
   std::vector<TablePtr> found;
   for (const TableName& table : tables) {
@@ -103,9 +107,11 @@ Status PortalSet::CheckNotInUse(const DdlCommand& command) {
 
 Status PortalSet::RunClose(const ParsedClose& node) {
   if (node.cursor.empty()) {
-    std::erase_if(portals_, [](const auto& at) { return !at.first.empty(); });
+    std::erase_if(portals_, [](const auto& at) { return !at.first.empty() && !at.second.is_running; });
     return OkStatus();
   }
+  if (const auto at = portals_.find(node.cursor); at != portals_.end() && at->second.is_running)
+    return {Code::kFailedPrecondition, "24000", "cannot drop active portal \"" + node.cursor + "\""};
   if (portals_.erase(node.cursor) > 0) return OkStatus();
   return {Code::kNotFound, "34000", "cursor \"" + node.cursor + "\" does not exist"};
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "orrery/sql/exec/foreign_keys.h"
+#include "sql/session/routines/trigger_call.h"
 
 namespace orrery::sql {
 
@@ -20,14 +21,30 @@ struct DeferredKeys {
   std::vector<Mode> modes;  // the last one that is about a key says it
   std::unique_ptr<MemoryAccount> memory;  // what `work` takes, or has taken
 
+  struct Trigger {
+    TriggerCall call;
+    bool is_fired = false;
+  };
+  std::vector<Trigger> triggers;  // deferred constraint triggers
+  std::vector<size_t> fired;      // their positions, in the order of firing
   struct Savepoint {
     size_t work = 0;
     size_t modes = 0;
+    size_t triggers = 0;
+    size_t fired = 0;
   };
-  Savepoint savepoint() const { return {work.size(), modes.size()}; }
+  Savepoint savepoint() const { return {work.size(), modes.size(), triggers.size(), fired.size()}; }
+  bool empty() const { return work.empty() && fired.size() == triggers.size(); }
   void RollBackTo(const Savepoint& savepoint) {
     if (work.size() > savepoint.work) work.erase(work.begin() + ptrdiff_t(savepoint.work), work.end());
     if (modes.size() > savepoint.modes) modes.resize(savepoint.modes);
+    for (; fired.size() > savepoint.fired; fired.pop_back()) triggers[fired.back()].is_fired = false;
+    if (triggers.size() > savepoint.triggers) triggers.resize(savepoint.triggers);
+  }
+  bool IsDeferred(const TriggerDescriptor& trigger) const {
+    for (size_t i = modes.size(); trigger.deferrable && i-- > 0;)
+      if (!modes[i].key || modes[i].key.value() == trigger.oid) return modes[i].deferred;
+    return trigger.initially_deferred;
   }
   bool IsDeferred(const ForeignKeyWork& changed) const {
     const bool is_unique = changed.kind == ForeignKeyWork::Kind::kKeyWritten;

@@ -13,6 +13,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "orrery/runtime/sync.h"
 #include "orrery/sql/binder/bound_statement.h"
+#include "orrery/sql/binder/routine_binding.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "orrery/sql/parser/parser.h"
@@ -36,6 +37,9 @@ struct CompiledStatement {
   bool names_types = false;                       // as is one that knows types that users have made
   std::string names;                              // SessionNames::KeyOfPlan() that it was made with
   ResolvedNames resolved;
+  RoutineUses routines;
+  // In place of a plan: the arguments of CALL, or the results of a query without tables in a routine.
+  std::optional<std::vector<ExprPtr>> expressions;
   ConstantErrors constant_errors;                 // of that plan
   uint64_t statistics = 0;                        // StatisticsBook::version() that it was made with
   std::string as_of;                              // AS OF SYSTEM TIME of the query; empty: none

@@ -5,6 +5,7 @@
 
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/exec/error_values.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/session_catalog.h"
@@ -49,10 +50,12 @@ Status PrivilegeChecker::Check(const CompiledStatement& compiled) {
 
 // The role that runs the statement needs EXECUTE, even if a view calls the function.
 Status PrivilegeChecker::CheckCalls(const Access& known, std::span<const Oid> functions) {
-  if (known.descriptor().built_ins.empty()) return OkStatus();
+  if (known.descriptor().built_ins.empty() && !known.descriptor().routines) return OkStatus();
   const RoleId role = roles_.acting();
   for (const Oid oid : functions) {
     if (FunctionPrivileges(known, role, catalog_.Get().database(), oid).held & privilege::kExecute) continue;
+    if (const RoutinePtr routine = FindRoutine(known, oid))
+      return PermissionDenied(RoutineKindName(routine->kind), routine->name);
     const Function* const function = catalog_.Functions().FindFunction(oid);
     if (function == nullptr) continue;  // its extension was dropped
     return PermissionDenied(function->kind == FunctionKind::kAggregate ? "aggregate" : "function", function->name);

@@ -16,6 +16,7 @@
 #include "orrery/sql/binder/bound_statement.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/ddl/ddl.h"
+#include "orrery/sql/catalog/ddl/routine_commands.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/exec/executor.h"
@@ -32,6 +33,7 @@
 #include "sql/session/definition_upgrader.h"
 #include "sql/session/other_sessions.h"
 #include "sql/session/portals/portal_set.h"
+#include "sql/session/routines/ddl_triggers.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/runner/restricted_operation.h"
 #include "sql/session/runner/session_foreign_keys.h"
@@ -92,8 +94,11 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
   RETURN_IF_ERROR(
       controller_.WithRetries(alone ? Commit::kWithStatement : Commit::kLater, &sink, [&](kv::Txn& txn) -> Status {
         tag = compiled.command;
-        RETURN_IF_ERROR(RunSchemaChange(*compiled.parsed, sink, tag));
+        RETURN_IF_ERROR(DdlTriggers(state_, transaction_, roles_, catalog_).RunStatement(compiled, [&] {
+          return RunSchemaChange(*compiled.parsed, sink, tag);
+        }));
         if (!alone) return OkStatus();
+        RETURN_IF_ERROR(runner_.foreign_keys().SettleDeferred());  // of statements that triggers have run
         RETURN_IF_ERROR(controller_.CheckOnCommit());
         // Inside the retry loop, so that a commit that must be retried repeats its statement.
         RETURN_IF_ERROR(controller_.CommitKv(txn));
@@ -142,12 +147,20 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
   std::optional<RestrictedOperation> as_owner;
   while (true) {
     RETURN_IF_ERROR(names_.Refresh());  // Functions() depends on the latest refresh
-    Binder binder = compiler_.NewBinder(has_query ? BindAs::kUser : BindAs::kServer);
+    RoutineUses uses;
+    BinderOptions options = compiler_.OptionsFor(has_query ? BindAs::kUser : BindAs::kServer);
+    options.routine_uses = &uses;
+    if (tag == "CREATE TABLE AS") options.variables = state_.frames.top().variables();
+    Binder binder(options);
     ASSIGN_OR_RETURN(const std::optional<BoundDdl> step, binder.BindNextStep(state_.context, statement, steps));
     if (!step) return RunElements(statement, sink);
     if (step->rows) {
       uint64_t count = 0;
-      RETURN_IF_ERROR(FillTable(*step->rows, call.parameters(), sink, count));
+      std::vector<Datum> values(call.parameters().begin(), call.parameters().end());
+      for (const VariableUse& use : uses.variables) {
+        ASSIGN_OR_RETURN(values.emplace_back(), options.variables->ValueOf(use));
+      }
+      RETURN_IF_ERROR(FillTable(*step->rows, uses, values, sink, count));
       if (tag != "REFRESH MATERIALIZED VIEW") tag = "SELECT " + std::to_string(count);
       continue;
     }
@@ -195,6 +208,12 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
       return CountSessionsIn(state_, database, others == NameStatement::Others::kEnd);
     };
     RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, NameStatementPtr(std::move(complete)), ddl_result));
+  } else if (const auto* routine = std::get_if<RoutineCommandPtr>(&ddl.command)) {
+    RETURN_IF_ERROR(RunRoutineDdl(**routine, ddl_result));
+  } else if (const auto* truncate = std::get_if<TruncateTablesCommand>(&ddl.command)) {
+    RETURN_IF_ERROR(DdlTriggers(state_, transaction_, roles_, catalog_).RunTruncate(*truncate, [&] {
+      return catalog_.Get().RunDdl(state_.context, ddl.command, ddl_result);
+    }));
   } else {
     RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, ddl.command, ddl_result));
   }
@@ -248,11 +267,12 @@ Status SchemaChangeRunner::Validate(const BoundDdl::Validation& validation) {
   return rows.detail.empty() ? validation.error : validation.error.WithDetail(rows.detail);
 }
 
-Status SchemaChangeRunner::FillTable(const BoundStatement& rows, std::span<const Datum> values, ResultSink& sink,
-                                     uint64_t& row_count) {
+Status SchemaChangeRunner::FillTable(const BoundStatement& rows, const RoutineUses& uses, std::span<const Datum> values,
+                                     ResultSink& sink, uint64_t& row_count) {
   ASSIGN_OR_RETURN(PhysicalPlanPtr plan, Optimize(rows, {.functions = state_.shared.services.functions}));
   CompiledStatement compiled;
   compiled.uses = rows.uses;
+  compiled.routines = uses;
   compiled.privileges = rows.privileges;
   compiled.functions = rows.functions;
   compiled.constant_errors = rows.constant_errors;
@@ -261,7 +281,7 @@ Status SchemaChangeRunner::FillTable(const BoundStatement& rows, std::span<const
   const PhysicalNode& root = *PlanOf(*compiled.plan).root;
   const TablePtr table = root.kind == PhysicalKind::kInsert ? root.As<PhysicalInsert>().table : nullptr;
   const bool changes_others = PlanOf(*compiled.plan).hides_own_writes;  // inside WITH
-  if (table && !changes_others && transaction_.MayCopyBeside(*table))
+  if (table && !changes_others && !uses.calls_volatile && transaction_.MayCopyBeside(*table))
     return FillBeside(compiled, values, *table, row_count);
   RunResult result;
   RETURN_IF_ERROR(runner_.RunPlanOnce(compiled, values, Commit::kLater, transaction_.txn.get(), sink, result));
@@ -300,6 +320,32 @@ Status SchemaChangeRunner::FillBeside(const CompiledStatement& compiled, std::sp
   // The transaction must see the rows from now on, and commit at a later timestamp.
   transaction_.txn->BeginStatement();
   return catalog_.Get().NoteRowsBeside(state_.context, table);
+}
+
+Status SchemaChangeRunner::RunRoutineDdl(RoutineCommand command, DdlResult& result) {
+  Settings& settings = state_.settings;
+  std::optional<std::string> search_path;
+  for (ParsedRoutineOptions::Setting& setting : command.options.settings) {
+    if (setting.from_current) setting.value = settings.Get(setting.name).value_or("");
+    if (SessionRoles::IsIdentity(ToLower(setting.name)))
+      return UnsupportedError("SET " + setting.name + " as a clause of a routine");
+    if (!setting.name.empty()) setting.name = Settings::DisplayName(ToLower(setting.name));
+    if (!setting.value) continue;
+    RETURN_IF_ERROR(settings.CheckStored(setting.name, *setting.value));
+    RETURN_IF_ERROR(roles_.CheckMaySet(setting.name));
+    if (setting.name == "search_path") search_path = setting.value;
+  }
+  RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, std::make_shared<const RoutineCommand>(command), result));
+  const RoutineDescriptor& made = command.made;
+  const bool has_body = std::holds_alternative<CreateRoutine>(command.statement->action) &&
+                        made.kind <= RoutineKind::kProcedure && !made.has_standard_body;
+  if (!has_body || settings.Get("check_function_bodies") == "off") return OkStatus();
+  const auto before = settings.CreateSavepoint();
+  Status status = search_path ? settings.Set("search_path", *search_path, SettingScope::kLocal) : OkStatus();
+  if (status.ok()) status = names_.Refresh();
+  if (status.ok()) status = CheckRoutineBody(compiler_.OptionsFor(BindAs::kServer), state_.context, made);
+  settings.RollbackTo(*before);
+  return status;
 }
 
 }  // namespace orrery::sql

@@ -49,6 +49,7 @@ class SchemaChangeRunner {
   StatusOr<Progress> Run(const CompiledStatement& compiled, Commit commit, ResultSink& sink);
 
  private:
+  Status RunRoutineDdl(RoutineCommand command, DdlResult& result);
   // 25001 for commands that PostgreSQL does not allow in a transaction block.
   Status CheckMayRun(const ParsedNode& schema_change) const;
   // Replaces `tag` if the command reports a row count.
@@ -59,7 +60,8 @@ class SchemaChangeRunner {
   Status RunJob(const TableJob& job, std::string_view command);
   // Checks existing rows. The query's first row is a violation, and holds the error's DETAIL or NULL.
   Status Validate(const BoundDdl::Validation& validation);
-  Status FillTable(const BoundStatement& rows, std::span<const Datum> values, ResultSink& sink, uint64_t& row_count);
+  Status FillTable(const BoundStatement& rows, const RoutineUses& uses, std::span<const Datum> values, ResultSink& sink,
+                   uint64_t& row_count);
   // Loads the rows outside the transaction (docs/design/bulk_load.md).
   Status FillBeside(const CompiledStatement& compiled, std::span<const Datum> values, const Table& table,
                     uint64_t& row_count);

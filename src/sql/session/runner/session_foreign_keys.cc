@@ -21,6 +21,7 @@
 #include "orrery/sql/exec/memory.h"
 #include "orrery/sql/types/array.h"
 #include "sql/session/commands/trigger_commands.h"
+#include "sql/session/routines/statement_hooks.h"
 #include "sql/session/runner/statement_runner.h"
 #include "sql/session/session_catalog.h"
 #include "sql/session/session_state.h"
@@ -471,6 +472,8 @@ Status ForeignKeyEnforcer::Settle(ForeignKeyChanges& changes) {
 
 Status ForeignKeyEnforcer::SettleDeferred(Deferred which) {
   const DeferredKeys& deferred = transaction_.deferred;
+  RETURN_IF_ERROR(FireDeferredTriggers(
+      state_, transaction_, which == Deferred::kAll ? DeferredTriggers::kAll : DeferredTriggers::kImmediate));
   if (deferred.work.empty()) return OkStatus();
   MemoryAccount memory = state_.NewStatementMemory();
   ForeignKeyChanges changes(memory);

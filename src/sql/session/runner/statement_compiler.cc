@@ -17,6 +17,7 @@
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "orrery/sql/parser/hidden_passwords.h"
+#include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/client_text.h"
@@ -62,6 +63,17 @@ std::vector<ResultColumn> Declared(std::vector<ResultColumn> columns) {
   if (std::none_of(columns.begin(), columns.end(), is_planned)) return {};
   for (ResultColumn& column : columns) column.type.typmod = column.declared_modifier.value_or(column.type.typmod);
   return columns;
+}
+
+// Returns true if the statement needs no plan.
+bool TakeExpressions(const BoundStatement& bound, const VariableSource* variables, CompiledStatement& out) {
+  const RoutineCall* const procedure = out.routines.procedure;
+  if (procedure == nullptr && (variables == nullptr || variables->needs_plan())) return false;
+  out.expressions = PlainExpressionsOf(bound.node);
+  if (procedure == nullptr) return out.expressions.has_value();
+  out.result.clear();
+  for (const RowColumn& column : procedure->outputs) out.result.push_back({column.name, column.type});
+  return true;
 }
 
 ResultColumn TextColumn(std::string name) { return {.name = std::move(name), .type = {oid::kText, -1}}; }
@@ -128,12 +140,16 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   compiled->statistics = StatisticsVersion();
   BinderOptions options = OptionsFor(BindAs::kUserWithStatistics);
   options.resolved = resolved;
+  options.variables = state_.frames.top().variables();
+  options.routine_uses = &compiled->routines;
+  compiled->routines.routines = options.functions.additions().routines;
   auto bound = Binder(options).Bind(state_.context, *parsed, declared);
   if (!bound.ok() && HasNewExtensions(bound.status())) return CompileHere(std::move(parsed), text, declared, resolved);
   RETURN_IF_ERROR(bound.status());
   auto shared_bound = std::make_shared<const BoundStatement>(std::move(*bound));
   compiled->parameter_types = shared_bound->parameter_types;
-  RETURN_IF_ERROR(CurrentRow::Bound(*parsed, *shared_bound, declared.size(), *compiled));
+  RETURN_IF_ERROR(
+      CurrentRow::Bound(*parsed, *shared_bound, declared.size() + compiled->routines.variables.size(), *compiled));
   compiled->uses = shared_bound->uses;
   compiled->privileges = shared_bound->privileges;
   compiled->functions = shared_bound->functions;
@@ -149,6 +165,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   }
   compiled->result = shared_bound->result();
   compiled->declared = Declared(compiled->result);
+  if (TakeExpressions(*shared_bound, options.variables, *compiled)) return CompiledStatementPtr(compiled);
   if (const BoundStatement* plannable = Plannable(*shared_bound)) {
     auto plan = Optimize(*plannable, {.functions = catalog_.Functions()});
     compiled->constant_errors = plannable->constant_errors;
@@ -170,7 +187,8 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   }
   bool own_changes = transaction_.catalog && transaction_.catalog->has_changes();
   const bool is_of_now = !own_changes && transaction_.read_at.IsZero();
-  if (is_plan && compiled->cacheable && is_of_now) KeepPlan(KeyOf(text, declared), compiled);
+  if (is_plan && compiled->cacheable && is_of_now && options.variables == nullptr)
+    KeepPlan(KeyOf(text, declared), compiled);
   return CompiledStatementPtr(compiled);
 }
 

@@ -31,6 +31,7 @@
 #include "sql/session/portals/cursor_runner.h"
 #include "sql/session/portals/portal.h"
 #include "sql/session/portals/portal_set.h"
+#include "sql/session/routines/routine_host.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/runner/privilege_checker.h"
 #include "sql/session/runner/schema_change_runner.h"
@@ -96,6 +97,10 @@ StatusOr<Progress> StatementDispatcher::RunCompiled(const CompiledStatementPtr& 
     return Progress::kDone;
   }
   const bool is_schema_change = compiled->parsed && IsSchemaChange(compiled->parsed->node);
+  if (!is_schema_change && std::holds_alternative<RoutineStatementPtr>(compiled->parsed->node)) {
+    RETURN_IF_ERROR(state_.routines->RunStatement(compiled, parameters, commit, sink));
+    return Progress::kDone;
+  }
   if (compiled->bound == nullptr && !is_schema_change) {
     const auto* const execute = std::get_if<ParsedExecute>(&compiled->parsed->node);
     return execute ? RunExecute(*execute, formats, commit, sink) : utility_.RunUtility(*compiled, commit, sink);
@@ -132,10 +137,11 @@ Status StatementDispatcher::RunPlan(const CompiledStatement& compiled, std::span
                                     ResultSink& sink, RunResult& result) {
   const PhysicalPlan& plan = PlanOf(*compiled.plan);
   RETURN_IF_ERROR(transaction_.CheckWritable(plan));
-  const SessionLocks::Statement locking(locks_);
+  std::optional<SessionLocks::Statement> locking;
+  if (state_.routine_depth == 0) locking.emplace(locks_);
   const bool alone = commit == Commit::kWithStatement && transaction_.state() == SessionTransaction::State::kNone;
   const bool is_of_now = compiled.as_of.empty();
-  if (!is_of_now || NeedsNoTransaction(plan, alone)) {
+  if (!is_of_now || (NeedsNoTransaction(plan, alone) && !compiled.routines.calls)) {
     Status status = is_of_now ? RunWithoutTransaction(compiled, parameters, commit, sink, result)
                               : RunAsOf(compiled, parameters, sink, result);
     if (alone) {
@@ -149,8 +155,10 @@ Status StatementDispatcher::RunPlan(const CompiledStatement& compiled, std::span
   const auto run = [&](kv::Txn& txn) -> Status {
     if (!alone) return runner_.RunPlanOnce(compiled, parameters, Commit::kLater, &txn, sink, result);
     // No commit deadline yet: the lease may be extended while the statement runs, and a deadline cannot be raised.
-    transaction_.commit_tried = true;
+    transaction_.commit_tried = !compiled.routines.runs_routines();
+    const uint64_t routines_run = state_.routines_run;
     RETURN_IF_ERROR(runner_.RunPlanOnce(compiled, parameters, commit, &txn, sink, result));
+    if (state_.routines_run != routines_run && !result.committed) return controller_.CommitStatement();
     RETURN_IF_ERROR(runner_.foreign_keys().SettleDeferred());
     if (!result.committed) RETURN_IF_ERROR(controller_.CommitKv(txn));
     if (transaction_.catalog) transaction_.catalog->OnCommitted(state_.context);
@@ -232,14 +240,16 @@ Status StatementDispatcher::RunExplain(const CompiledStatement& compiled, std::s
           env.foreign_keys = &changes;
           Traffic traffic;
           env.traffic = &traffic;
-          Execution execution(compiled.plan, env, Execution::Analyze::kOn);
-          CountingSink rows;
-          RETURN_IF_ERROR(privileges_.WithoutHiddenValues(execution.Run(state_.context, 0, rows), compiled.privileges));
-          run.nodes.clear();
-          for (const Execution::NodeStatistics& s : execution.statistics())
-            run.nodes.push_back(
-                {.node = s.node, .rows = s.rows, .loops = s.loops, .time = s.time, .traffic = s.traffic});
-          return runner_.foreign_keys().Settle(changes);
+          return runner_.RunWithTriggers(compiled, env, [&] {
+            Execution execution(compiled.plan, env, Execution::Analyze::kOn);
+            CountingSink rows;
+            RETURN_IF_ERROR(execution.Run(state_.context, 0, rows));
+            run.nodes.clear();
+            for (const Execution::NodeStatistics& s : execution.statistics())
+              run.nodes.push_back(
+                  {.node = s.node, .rows = s.rows, .loops = s.loops, .time = s.time, .traffic = s.traffic});
+            return OkStatus();
+          });
         }));
     if (alone) RETURN_IF_ERROR(controller_.CommitTransaction());
     run.time = state_.runtime.clock().MonoNow() - start;

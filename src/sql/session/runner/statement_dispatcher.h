@@ -23,7 +23,6 @@ class CurrentRow;
 class CurrentTransaction;
 class CursorRunner;
 class PortalSet;
-class PrivilegeChecker;
 class SchemaChangeRunner;
 class SessionCatalog;
 class SessionLocks;
@@ -37,14 +36,14 @@ class UtilityRunner;
 class StatementDispatcher {
  public:
   StatementDispatcher(SessionState& state, CurrentTransaction& transaction, SessionCatalog& catalog,
-                      PrivilegeChecker& privileges, SessionSequences& sequences, SessionLocks& locks,
-                      PortalSet& portal_set, CurrentRow& current_row, StatementCompiler& compiler,
-                      StatementRunner& runner, CursorRunner& cursors, TransactionController& controller,
-                      UtilityRunner& utility, SchemaChangeRunner& schema_changes, CopyRunner& copy)
+                      SessionSequences& sequences, SessionLocks& locks, PortalSet& portal_set, CurrentRow& current_row,
+                      StatementCompiler& compiler, StatementRunner& runner, CursorRunner& cursors,
+                      TransactionController& controller, UtilityRunner& utility, SchemaChangeRunner& schema_changes,
+                      CopyRunner& copy)
       : state_(state),
         transaction_(transaction),
         catalog_(catalog),
-        privileges_(privileges),
+
         sequences_(sequences),
         locks_(locks),
         portal_set_(portal_set),
@@ -79,7 +78,6 @@ class StatementDispatcher {
   SessionState& state_;
   CurrentTransaction& transaction_;
   SessionCatalog& catalog_;
-  PrivilegeChecker& privileges_;
   SessionSequences& sequences_;
   SessionLocks& locks_;
   PortalSet& portal_set_;

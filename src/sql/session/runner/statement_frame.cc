@@ -6,8 +6,10 @@ StatementFrame::StatementFrame(StatementFrames& stack, const FrameOptions& optio
     : stack_(stack),
       outer_(stack.ExchangeTop(this)),
       depth_(outer_ != nullptr ? outer_->depth_ + 1 : 0),
-      is_server_(options.as_server || (outer_ != nullptr && outer_->is_server_)),
-      first_schema_(options.first_schema.empty() && outer_ != nullptr ? outer_->first_schema_ : options.first_schema),
+      is_server_(options.as_server || (outer_ != nullptr && outer_->is_server_ && !options.in_routine)),
+      first_schema_(options.first_schema.empty() && !options.in_routine && outer_ != nullptr ? outer_->first_schema_
+                                                                                             : options.first_schema),
+      variables_(options.variables),
       memory_(stack.NewStatementMemory()),
       foreign_keys_(options.foreign_keys != nullptr ? *options.foreign_keys : own_foreign_keys_) {
   if (outer_ != nullptr) notes_.swap(outer_->notes_);

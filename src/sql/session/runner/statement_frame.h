@@ -19,6 +19,7 @@
 namespace orrery::sql {
 
 class StatementFrames;
+class VariableSource;
 
 // What a frame changes. Everything else is inherited from the enclosing frame.
 struct FrameOptions {
@@ -30,6 +31,10 @@ struct FrameOptions {
   const Settings::Identity* role = nullptr;
   // Receives the statement's key changes. Null: the frame collects them itself.
   ForeignKeyChanges* foreign_keys = nullptr;
+  // The statement belongs to a routine: it inherits neither `as_server` nor `first_schema`.
+  bool in_routine = false;
+  // What the statement can read of the routine. Not inherited.
+  const VariableSource* variables = nullptr;
 };
 
 class StatementFrame {
@@ -50,6 +55,7 @@ class StatementFrame {
   // Notices not yet sent. They move to the innermost frame and back, which preserves their order.
   std::vector<ClientNotice>& notes() { return notes_; }
   StatementFrame* outer() const { return outer_; }
+  const VariableSource* variables() const { return variables_; }
 
  private:
   StatementFrames& stack_;
@@ -57,6 +63,7 @@ class StatementFrame {
   const int depth_;
   const bool is_server_;
   const std::string_view first_schema_;
+  const VariableSource* const variables_;
   std::shared_ptr<const Settings::Savepoint> outer_settings_;  // null unless the frame changes the role
   MemoryAccount memory_;
   ForeignKeyChanges own_foreign_keys_{memory_};

@@ -25,6 +25,7 @@
 #include "sql/session/other_sessions.h"
 #include "sql/session/portals/portal.h"
 #include "sql/session/portals/portal_set.h"
+#include "sql/session/routines/statement_hooks.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/runner/privilege_checker.h"
 #include "sql/session/runner/session_foreign_keys.h"
@@ -52,26 +53,37 @@ bool ReadsVirtualTables(const std::vector<TableUse>& uses) {
 }  // namespace
 
 Status StatementRunner::RunPlanOnce(const CompiledStatement& compiled, std::span<const Datum> parameters, Commit commit,
-                                    kv::Txn* txn, ResultSink& sink, RunResult& result) {
+                                    kv::Txn* txn, RowSink& sink, RunResult& result, const RunLimits& limits) {
   transaction_.NoteWrites(PlanOf(*compiled.plan));
   state_.frames.top().catalog_info().reset();  // the lookups of the previous statement
   StatementFrame frame(state_.frames);
   ExecEnv env = MakeFrameEnv(parameters, txn);
-  if (std::exchange(transaction_.is_first_run, false)) env.leaves_locks = &transaction_.leaves_locks;
+  env.own_writes_up_to = limits.own_writes_up_to;
+  const bool is_plain = !compiled.routines.runs_routines() && state_.routine_depth == 0;
+  if (std::exchange(transaction_.is_first_run, false) && is_plain) env.leaves_locks = &transaction_.leaves_locks;
   result = RunResult();
-  if (PlanOf(*compiled.plan).direct) {
-    const LastWrite last =
-        commit == Commit::kWithStatement && txn != nullptr ? LastWrite::kCommit : LastWrite::kLeaveOpen;
-    const Status status = RunDirect(state_.context, *compiled.plan, env, last, sink, result);
-    if (!status.ok()) return privileges_.WithoutHiddenValues(status, compiled.privileges);
-    return foreign_keys().Settle(frame.foreign_keys());
-  }
-  const std::unique_ptr<VirtualContext> virtual_context = NewVirtualContext(compiled.uses);
-  env.virtual_context = virtual_context.get();
-  Execution execution(compiled.plan, env);
-  RETURN_IF_ERROR(privileges_.WithoutHiddenValues(execution.Run(state_.context, 0, sink), compiled.privileges));
-  result.row_count = execution.row_count();
-  return foreign_keys().Settle(frame.foreign_keys());
+  return RunWithTriggers(compiled, env, [&] {
+    if (PlanOf(*compiled.plan).direct) {
+      const LastWrite last =
+          commit == Commit::kWithStatement && txn != nullptr && is_plain ? LastWrite::kCommit : LastWrite::kLeaveOpen;
+      return RunDirect(state_.context, *compiled.plan, env, last, sink, result);
+    }
+    const std::unique_ptr<VirtualContext> virtual_context = NewVirtualContext(compiled.uses);
+    env.virtual_context = virtual_context.get();
+    Execution execution(compiled.plan, env);
+    Status status = execution.Run(state_.context, limits.rows, sink);
+    result.row_count = execution.row_count();
+    return status;
+  });
+}
+
+Status StatementRunner::RunWithTriggers(const CompiledStatement& compiled, ExecEnv& env,
+                                        absl::FunctionRef<Status()> plan) {
+  if (compiled.routines.runs_routines() && env.txn != nullptr) env.txn->ExpectManyWrites();
+  StatementHooks hooks(state_, transaction_, compiled, env.memory);
+  if (const Status status = hooks.Run(&env, plan); !status.ok())
+    return privileges_.WithoutHiddenValues(status, compiled.privileges);
+  return hooks.Finish([&] { return foreign_keys().Settle(*env.foreign_keys); });
 }
 
 Status StatementRunner::RunNested(const NestedStatement& statement, const FrameOptions& options, RowSink& sink) {
@@ -82,11 +94,15 @@ Status StatementRunner::RunNested(const NestedStatement& statement, const FrameO
   txn.BeginStatement();
   transaction_.NoteWrites(PlanOf(*compiled->plan));
   ExecEnv env = MakeFrameEnv(statement.parameters, &txn);
-  RunResult result;
-  if (PlanOf(*compiled->plan).direct)
-    return RunDirect(state_.context, *compiled->plan, env, LastWrite::kLeaveOpen, sink, result);
-  Execution execution(compiled->plan, env);
-  return execution.Run(state_.context, 0, sink);
+  StatementHooks hooks(state_, transaction_, *compiled, env.memory, state_.hooks);
+  RETURN_IF_ERROR(hooks.Run(&env, [&] {
+    RunResult result;
+    if (PlanOf(*compiled->plan).direct)
+      return RunDirect(state_.context, *compiled->plan, env, LastWrite::kLeaveOpen, sink, result);
+    Execution execution(compiled->plan, env);
+    return execution.Run(state_.context, 0, sink);
+  }));
+  return hooks.Finish([] { return OkStatus(); });
 }
 
 ExecEnv StatementRunner::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn, MemoryAccount& memory) {

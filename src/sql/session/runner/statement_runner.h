@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "orrery/base/status_or.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/virtual_table.h"
@@ -41,6 +42,12 @@ struct NestedStatement {
   std::span<const Datum> parameters;
 };
 
+// How a routine wants its statement to run.
+struct RunLimits {
+  uint64_t rows = 0;              // a query stops after that many; 0: never
+  uint32_t own_writes_up_to = 0;  // as in ExecEnv
+};
+
 class StatementRunner {
  public:
   StatementRunner(SessionState& state, CurrentTransaction& transaction, SessionRoles& roles, SessionCatalog& catalog,
@@ -58,7 +65,10 @@ class StatementRunner {
   // `txn` may be null for a read. With Commit::kWithStatement, a write by key may carry the KV commit, which `result`
   // reports.
   Status RunPlanOnce(const CompiledStatement& compiled, std::span<const Datum> parameters, Commit commit, kv::Txn* txn,
-                     ResultSink& sink, RunResult& result);
+                     RowSink& sink, RunResult& result, const RunLimits& limits = {});
+  // Calls `plan`, which creates and runs an Execution with `env`, between the triggers of the statement, and enforces
+  // foreign keys.
+  Status RunWithTriggers(const CompiledStatement& compiled, ExecEnv& env, absl::FunctionRef<Status()> plan);
   // Compiles and runs the statement in the open KV transaction, as a new KV statement. The caller checks privileges, if
   // they apply, and enforces the key changes that `options.foreign_keys` receives.
   Status RunNested(const NestedStatement& statement, const FrameOptions& options, RowSink& sink);

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <functional>
 #include <iterator>
+#include <utility>
 
 #include "sql/session/settings/setting_values.h"
 
@@ -236,9 +237,8 @@ namespace {
 // With these values PostgreSQL gives other answers, and this server does not: so they are refused.
 Status CheckMeansSomething(const SettingDefinition& d, std::string_view value) {
   static constexpr std::pair<std::string_view, std::string_view> kRefused[] = {
-      {"array_nulls", "off"},
-      {"backslash_quote", "off"},
-      {"standard_conforming_strings", "off"},
+      {"array_nulls", "off"},          {"backslash_quote", "off"},
+      {"default_with_oids", "on"},     {"standard_conforming_strings", "off"},
       {"transform_null_equals", "on"},
   };
   if (std::ranges::find(kRefused, std::pair(d.name, value)) == std::end(kRefused)) return OkStatus();
@@ -435,6 +435,7 @@ std::shared_ptr<const Settings::Savepoint> Settings::CreateSavepoint() const {
   return std::make_shared<Savepoint>(Savepoint{session_, local_});
 }
 void Settings::RollbackTo(const Savepoint& savepoint) {
+  if (session_ == savepoint.session && local_ == savepoint.local) return;
   session_ = savepoint.session;
   local_ = savepoint.local;
   Changed();
@@ -467,6 +468,10 @@ void Settings::RefreshIdentity() {
   hot_.acting_role = hot_.session_role;
   read(kRoleKey, hot_.acting_role);
   read(kRestrictedRoleKey, hot_.acting_role);
+  const std::string* const restricted = Find(kRestrictedRoleKey);
+  if (!has_definer() || (restricted != nullptr && *restricted != definer_.restricted)) return;
+  hot_.acting_role = definer_.owner.role;
+  hot_.is_superuser = definer_.owner.is_superuser;
 }
 
 void Settings::Changed() {
@@ -500,12 +505,8 @@ void Settings::Changed() {
                       : plans == "force_custom_plan" ? SharedPlans::kNever
                                                      : SharedPlans::kWhereTheyAreAsGood;
   hot_.client_encoding = FindEncoding(Get("client_encoding").value_or("")).value_or(Encoding::kUtf8);
-  hot_.search_path.clear();
-  const std::string role = Get("role").value_or("none");
-  const std::string user = role != "none" ? role : Get("session_authorization").value_or("postgres");
-  for (std::string& schema : SplitNames(Get("search_path").value_or("")).value_or(std::vector<std::string>())) {
-    hot_.search_path.push_back(schema == "$user" ? user : std::move(schema));
-  }
+  hot_.is_replica = Get("session_replication_role") == "replica";
+  RefreshSearchPath();
   RefreshFormat();
   RefreshLogging();
   hot_.quotes_all_identifiers = Get("quote_all_identifiers") == "on";
@@ -565,6 +566,45 @@ void Settings::RefreshFormat() {
                                                                : IntervalStyle::kPostgres;
   format.extra_float_digits = std::atoi(Get("extra_float_digits").value_or("1").c_str());
   format.bytea_output = Get("bytea_output") == "escape" ? ByteaOutput::kEscape : ByteaOutput::kHex;
+}
+
+void Settings::RefreshSearchPath() {
+  hot_.search_path.clear();
+  const std::string role = Get("role").value_or("none");
+  const std::string user = has_definer()    ? definer_.owner.name
+                           : role != "none" ? role
+                                            : Get("session_authorization").value_or("postgres");
+  for (std::string& schema : SplitNames(Get("search_path").value_or("")).value_or(std::vector<std::string>())) {
+    hot_.search_path.push_back(schema == "$user" ? user : std::move(schema));
+  }
+  ++hot_.changes;
+}
+
+Settings::Definer Settings::ExchangeDefiner(Definer definer) {
+  const std::string* const restricted = Find(kRestrictedRoleKey);
+  if (!definer.restricted) definer.restricted = restricted != nullptr ? *restricted : "";
+  std::swap(definer, definer_);
+  RefreshIdentity();
+  RefreshSearchPath();
+  return definer;
+}
+
+StatusOr<std::optional<std::string>> Settings::EnterClause(const std::string& key, std::string_view value) {
+  std::optional<std::string> before;
+  if (const auto at = local_.find(key); at != local_.end()) before = at->second;
+  if (key == "search_path") {  // by far the most common one; it was validated when the routine was created
+    local_[key] = value;
+    RefreshSearchPath();
+  } else {
+    RETURN_IF_ERROR(Set(key, value, SettingScope::kLocal));
+  }
+  return before;
+}
+
+void Settings::LeaveClause(const std::string& key, const std::optional<std::string>& before) {
+  if (local_.erase(key) > 0 && before) local_[key] = *before;
+  if (key == "search_path") RefreshSearchPath();
+  else Changed();
 }
 
 }  // namespace orrery::sql

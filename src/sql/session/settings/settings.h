@@ -74,6 +74,16 @@ class Settings {
   // A security-restricted operation: this role acts, whatever `role` says, until the next RollbackTo.
   void Restrict(const Identity& owner);
   bool IsRestricted() const;
+  // The owner of the running SECURITY DEFINER routine, who acts until the returned value is passed back. Role 0: none.
+  struct Definer {
+    Identity owner;
+    std::optional<std::string> restricted;  // a restricted operation that begins later takes precedence
+  };
+  Definer ExchangeDefiner(Definer definer);
+  bool has_definer() const { return definer_.owner.role != 0; }
+  // A routine's SET clause. Leave restores what Enter has returned, unless the routine has used a plain SET.
+  StatusOr<std::optional<std::string>> EnterClause(const std::string& key, std::string_view value);
+  void LeaveClause(const std::string& key, const std::optional<std::string>& before);
   // What RESET goes back to; no access check.
   Status SetDefault(std::string_view name, std::string_view value);
   Status Reset(std::string_view name);
@@ -123,6 +133,7 @@ class Settings {
     SharedPlans shared_plans = SharedPlans::kWhereTheyAreAsGood;
     Logging logging;
     bool tracks_activity = true;
+    bool is_replica = false;  // session_replication_role
     bool quotes_all_identifiers = false;
     runtime::Keepalive keepalive;
     Encoding client_encoding = Encoding::kUtf8;
@@ -142,6 +153,7 @@ class Settings {
   StatusOr<std::string> ValidateString(const SettingDefinition& definition, std::string_view value) const;
   void Changed();
   void RefreshIdentity();
+  void RefreshSearchPath();
   void RefreshFormat();
   void RefreshLogging();
   const std::string* Find(std::string_view key) const;  // the value in force; null: the definition's
@@ -154,6 +166,7 @@ class Settings {
   bool in_transaction_ = false;
   bool report_pending_ = true;
   Values reported_;
+  Definer definer_;
   Hot hot_;
 };
 

@@ -158,7 +158,8 @@ void TransactionController::AdoptTransactionTimeout() {
 // T24, B40.
 Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
                                           const std::function<Status(kv::Txn&)>& body) {
-  ORRERY_ASSERT(state_.frames.top().depth() == 0, "only the outermost statement is retried");
+  if (state_.frames.top().depth() > 0) return body(transaction_.OpenTxn());  // the outermost statement is retried
+  const uint64_t serial = transaction_.serial;
   const uint64_t mark = sink ? sink->Mark() : 0;
   kv::Txn& txn = transaction_.OpenTxn();
   const bool whole = transaction_.statements_run == 0 && commit == Commit::kWithStatement;
@@ -171,11 +172,14 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
   const SessionNotifications::Savepoint notifications = notifications_.savepoint();
   const size_t key_moves = transaction_.key_moves ? transaction_.key_moves->position() : 0;
   const SessionSequences::Statement numbers(sequences_);
+  const uint64_t first_portal = ++transaction_.savepoint_count;
   for (int attempt = 0;; ++attempt) {
     transaction_.is_first_run = by_statement && attempt == 0 && state_.shared.limits.retries_max > 0;
     transaction_.leaves_locks = false;
     Status status = body(txn);
     transaction_.is_first_run = false;
+    if (transaction_.serial != serial) return status;  // the statement has ended the transaction
+    if (status.ok() && !whole) txn.ReleaseSavepoint(savepoint);
     if (status.ok() || !IsRetryable(status)) return status;
     const auto* retry = kv::GetError<kv::TxnRetryError>(status);
     // A deadlock victim is retried too, if the client cannot observe the retry.
@@ -185,6 +189,8 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
     const bool is_late = retry->reason == kv::RetryReason::kDeadlineExceeded;
     if (is_late && !CheckStillHeld(transaction_.catalog.get(), state_.shared.services.database).ok()) return status;
     if (sink && !sink->Rewind(mark)) return status;
+    portal_set_.ClosePortalsSince({.number = first_portal});  // that routines have opened
+    if (transaction_.catalog && transaction_.catalog->has_changes()) roles_.ForgetOwn();
     if (transaction_.catalog) transaction_.catalog->RollBackChanges(changes);
     transaction_.deferred.RollBackTo(deferred);
     if (transaction_.key_moves) transaction_.key_moves->RollBackTo(key_moves);
@@ -208,7 +214,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
 
 Status TransactionController::CommitTransaction() {
   Status status;
-  if (!transaction_.deferred.work.empty())
+  if (!transaction_.deferred.empty())
     status = WithRetries(Commit::kLater, nullptr, [&](kv::Txn&) { return runner_.foreign_keys().SettleDeferred(); });
   if (status.ok()) status = cursors_.KeepHeldCursors();
   if (status.ok()) status = CheckOnCommit();
@@ -322,37 +328,26 @@ Status TransactionController::RunSavepoint(const ParsedTransaction& node) {
     return {Code::kFailedPrecondition, "25P01", command + " can only be used in transaction blocks"};
   }
   if (node.kind == Kind::kSavepoint) {
-    kv::Txn& txn = transaction_.OpenTxn();
-    transaction_.savepoints.push_back(
-        {.name = node.savepoint,
-         .kv = txn.CreateSavepoint(kv::SavepointUse::kClient),
-         .catalog_changes = transaction_.catalog ? transaction_.catalog->change_count() : 0,
-         .settings = state_.settings.CreateSavepoint(),
-         .number = ++transaction_.savepoint_count,
-         .read_only = transaction_.read_only,
-         .deferred = transaction_.deferred.savepoint(),
-         .advisory_locks = locks_.savepoint(),
-         .notifications = notifications_.savepoint(),
-         .key_moves = transaction_.key_moves ? transaction_.key_moves->position() : 0});
+    PushSavepoint(node.savepoint);
     return OkStatus();
   }
   int at = transaction_.FindSavepoint(node.savepoint);
   if (at < 0) return {Code::kNotFound, "3B001", "savepoint \"" + node.savepoint + "\" does not exist"};
   if (node.kind == Kind::kRelease) {
-    transaction_.savepoints.resize(size_t(at));
+    ReleaseSavepoint(size_t(at));
     return OkStatus();
   }
-  transaction_.savepoints.resize(size_t(at) + 1);
-  portal_set_.ClosePortalsSince(transaction_.savepoints.back());
-  RETURN_IF_ERROR(RollBackTo(state_.context, transaction_.savepoints.back()));
+  RETURN_IF_ERROR(RollBackToSavepoint(size_t(at)));
   transaction_.Recover();
   return OkStatus();
 }
 
 Status TransactionController::RollBackTo(const runtime::Context& context, const SessionSavepoint& savepoint) {
-  if (transaction_.catalog && transaction_.catalog->has_changes()) roles_.ForgetOwn();
+  if (transaction_.catalog && transaction_.catalog->change_count() > savepoint.catalog_changes) {
+    roles_.ForgetOwn();
+    names_.NextEpoch();
+  }
   if (transaction_.catalog) transaction_.catalog->RollBackChanges(savepoint.catalog_changes);
-  names_.NextEpoch();
   transaction_.deferred.RollBackTo(savepoint.deferred);
   if (transaction_.key_moves) transaction_.key_moves->RollBackTo(savepoint.key_moves);
   locks_.RollBackTo(savepoint.advisory_locks);
@@ -361,6 +356,43 @@ Status TransactionController::RollBackTo(const runtime::Context& context, const 
   state_.AdoptFormat();
   transaction_.read_only = savepoint.read_only;
   return ToSqlError(transaction_.txn->RollbackTo(context, savepoint.kv, kv::SavepointUse::kClient));
+}
+
+void TransactionController::PushSavepoint(std::string name) {
+  kv::Txn& txn = transaction_.OpenTxn();
+  transaction_.savepoints.push_back({.name = std::move(name),
+                                     .kv = txn.CreateSavepoint(kv::SavepointUse::kClient),
+                                     .catalog_changes = transaction_.catalog ? transaction_.catalog->change_count() : 0,
+                                     .settings = state_.settings.CreateSavepoint(),
+                                     .number = ++transaction_.savepoint_count,
+                                     .read_only = transaction_.read_only,
+                                     .deferred = transaction_.deferred.savepoint(),
+                                     .advisory_locks = locks_.savepoint(),
+                                     .notifications = notifications_.savepoint(),
+                                     .key_moves = transaction_.key_moves ? transaction_.key_moves->position() : 0});
+}
+
+Status TransactionController::RollBackToSavepoint(size_t position) {
+  ReleaseSavepoint(position + 1);
+  portal_set_.ClosePortalsSince(transaction_.savepoints.back());
+  return RollBackTo(state_.context, transaction_.savepoints.back());
+}
+
+void TransactionController::ReleaseSavepoint(size_t position) {
+  for (auto& all = transaction_.savepoints; all.size() > position; all.pop_back())
+    transaction_.txn->ReleaseSavepoint(all.back().kv);
+}
+
+Status TransactionController::CommitStatement() {
+  RETURN_IF_ERROR(runner_.foreign_keys().SettleDeferred());
+  RETURN_IF_ERROR(cursors_.KeepHeldCursors());
+  RETURN_IF_ERROR(CheckOnCommit());
+  RETURN_IF_ERROR(notifications_.BeginListening(state_.context));
+  transaction_.txn->BeginStatement();  // nested statements may have written after reading at later timestamps
+  RETURN_IF_ERROR(CommitKv(*transaction_.txn));
+  if (transaction_.catalog) transaction_.catalog->OnCommitted(state_.context);
+  EndTransaction(true);
+  return OkStatus();
 }
 
 }  // namespace orrery::sql

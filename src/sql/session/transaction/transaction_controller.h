@@ -65,6 +65,13 @@ class TransactionController {
   // Resets the session's transactional state once the outcome is known.
   void EndTransaction(bool committed);
 
+  // Commits a single-statement transaction from within WithRetries, which repeats the statement if that is needed.
+  Status CommitStatement();
+  // Savepoints, also for the exception blocks of routines. Release ends the one at that position and all later ones.
+  void PushSavepoint(std::string name);
+  Status RollBackToSavepoint(size_t position);
+  void ReleaseSavepoint(size_t position);
+
  private:
   Status RunSavepoint(const ParsedTransaction& node);
   Status RollBackTo(const runtime::Context& context, const SessionSavepoint& savepoint);

@@ -85,7 +85,7 @@ Status TwoPhaseCommit::CheckMayPrepare(const std::string& identifier) {
 
 Status TwoPhaseCommit::TryPrepare(const std::string& identifier) {
   SessionTransaction& transaction = transaction_;
-  if (!transaction.deferred.work.empty()) {
+  if (!transaction.deferred.empty()) {
     RETURN_IF_ERROR(controller_.WithRetries(Commit::kLater, nullptr,
                                             [&](kv::Txn&) { return runner_.foreign_keys().SettleDeferred(); }));
   }

@@ -8,6 +8,7 @@
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/quoted_identifiers.h"
 #include "orrery/sql/types/relation_names.h"
+#include "orrery/sql/types/routine_caller.h"
 #include "orrery/sql/types/shown_expression.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/builtins/builtin_tables.h"
@@ -206,9 +207,44 @@ void RegisterAbsences(EvaluatorTable& table) {
     *out = Datum::Bool(false);
     return OkStatus();
   };
-  for (const char* symbol : {"pg_my_temp_schema", "pg_trigger_depth"}) table.Add(symbol, zero);
+  table.Add("pg_my_temp_schema", zero);
   for (const char* symbol : {"pg_is_other_temp_schema", "pg_jit_available", "pg_is_wal_replay_paused"})
     table.Add(symbol, no);
+}
+
+template <CatalogInfo::RoutinePart kPart>
+Status PartOfRoutine(EvalContext& c, Args a, Datum* out) {
+  ASSIGN_OR_RETURN(CatalogInfo* const catalog, CatalogOf(c));
+  const int number = a.size() < 2 ? 0 : a[1].kind() == Datum::Kind::kBool ? int(a[1].as_bool()) : int(a[1].as_int());
+  return SetOptional(catalog->PartOfRoutine(kPart, Oid(a[0].as_int()), number), out);
+}
+
+Status RoutineIsVisible(EvalContext& c, Args a, Datum* out) {
+  CatalogInfo* const catalog = SessionOf(c).catalog_info();
+  ASSIGN_OR_RETURN(const bool is_visible, catalog != nullptr ? catalog->IsRoutineVisible(Oid(a[0].as_int())) : true);
+  *out = Datum::Bool(is_visible);
+  return OkStatus();
+}
+
+template <RoutineCaller::TriggerRows kRows>
+Status EventTriggerRows(EvalContext& c, Args, const EmitRow& emit) {
+  return c.routines != nullptr ? c.routines->EmitTriggerRows(kRows, emit) : OkStatus();
+}
+
+void RegisterRoutineFunctions(EvaluatorTable& table) {
+  using Part = CatalogInfo::RoutinePart;
+  table.Add("pg_get_function_identity_arguments", &PartOfRoutine<Part::kIdentityArguments>);
+  table.Add("pg_get_function_arg_default", &PartOfRoutine<Part::kArgumentDefault>);
+  table.Add("pg_get_function_sqlbody", &PartOfRoutine<Part::kSqlBody>);
+  for (const char* symbol : {"pg_get_triggerdef", "pg_get_triggerdef_ext"})
+    table.Add(symbol, &Quoting<PartOfRoutine<Part::kTriggerDefinition>>);
+  for (const char* symbol : {"pg_function_is_visible", "pg_operator_is_visible"}) table.Add(symbol, &RoutineIsVisible);
+  table.Add("pg_trigger_depth", [](EvalContext& c, Args, Datum* out) {
+    *out = Datum::Int(c.routines != nullptr ? c.routines->trigger_depth() : 0);
+    return OkStatus();
+  });
+  table.AddRows("pg_event_trigger_ddl_commands", &EventTriggerRows<RoutineCaller::TriggerRows::kDdlCommands>);
+  table.AddRows("pg_event_trigger_dropped_objects", &EventTriggerRows<RoutineCaller::TriggerRows::kDroppedObjects>);
 }
 
 void RegisterDefinitions(EvaluatorTable& table) {
@@ -224,18 +260,16 @@ void RegisterDefinitions(EvaluatorTable& table) {
   table.Add("pg_get_expr", &Quoting<GetExpr>);
   table.Add("pg_get_serial_sequence", &Quoting<SerialSequence>);
   table.Add("pg_get_function_arguments", &FunctionArguments);
-  table.Add("pg_get_function_identity_arguments", &FunctionArguments);
+  RegisterRoutineFunctions(table);
   table.Add("pg_get_function_result", &FunctionResult);
   table.Add("pg_get_functiondef", &FunctionDefinition);
   for (const char* symbol : {"pg_get_viewdef", "pg_get_viewdef_name", "pg_get_viewdef_ext", "pg_get_viewdef_name_ext"})
     table.Add(symbol, &Quoting<ViewDef>);
   table.Add("pg_get_viewdef_wrap", &Quoting<WrappedViewDef>);
-  // Triggers, statistics objects, partitions and compressed values do not exist here.
-  for (const char* symbol : {"pg_partition_root", "pg_column_compression", "pg_get_triggerdef", "pg_get_triggerdef_ext",
-                             "pg_get_statisticsobjdef", "pg_get_statisticsobjdef_columns",
-                             "pg_get_statisticsobjdef_expressions", "pg_get_partkeydef",
-                             "pg_get_partition_constraintdef", "pg_get_function_sqlbody",
-                             "pg_get_function_arg_default"})
+  // Statistics objects, partitions and compressed values do not exist here.
+  for (const char* symbol :
+       {"pg_partition_root", "pg_column_compression", "pg_get_statisticsobjdef", "pg_get_statisticsobjdef_columns",
+        "pg_get_statisticsobjdef_expressions", "pg_get_partkeydef", "pg_get_partition_constraintdef"})
     table.Add(symbol, &Null);
 }
 
@@ -252,8 +286,8 @@ void RegisterCatalogFunctions(EvaluatorTable& table) {
   RegisterServerFunctions(table);
   table.Add("pg_table_is_visible", &TableIsVisible);
   table.Add("pg_type_is_visible", &TypeIsVisible);
-  for (const char* kind : {"function", "operator", "opclass", "opfamily", "collation", "conversion", "ts_parser",
-                           "ts_dict", "ts_config", "ts_template", "statistics_obj"})
+  for (const char* kind : {"opclass", "opfamily", "collation", "conversion", "ts_parser", "ts_dict", "ts_config",
+                           "ts_template", "statistics_obj"})
     table.Add("pg_" + std::string(kind) + "_is_visible", &True);
   table.Add("pg_relation_is_publishable", &True);
   table.Add("pg_tablespace_location", [](EvalContext&, Args, Datum* out) { return SetText("", out); });

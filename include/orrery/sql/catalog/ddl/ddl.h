@@ -172,13 +172,15 @@ struct ReindexCommand {
 // Few files need to know what is in these: view_commands.h, type_commands.h.
 struct ViewCommand;
 struct TypeCommand;
+struct RoutineCommand;
+using RoutineCommandPtr = std::shared_ptr<const RoutineCommand>;
 using ViewCommandPtr = std::shared_ptr<const ViewCommand>;
 using TypeCommandPtr = std::shared_ptr<const TypeCommand>;
 using DdlCommandVariant =
     std::variant<CreateTableCommand, DropTablesCommand, TruncateTablesCommand, AlterTableCommand, RenameCommand,
                  DropIndexesCommand, AlterIndexCommand, ReindexCommand, CreateSequenceCommand, AlterSequenceCommand,
                  DropSequencesCommand, RoleStatementPtr, GrantStatementPtr, NameStatementPtr, ViewCommandPtr,
-                 TypeCommandPtr>;
+                 TypeCommandPtr, RoutineCommandPtr>;
 using DdlCommand = OutOfLine<DdlCommandVariant>;
 
 // Work on a table's rows that a schema change needs before its transaction may go on. The catalog keeps descriptors; whoever

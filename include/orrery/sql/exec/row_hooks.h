@@ -1,0 +1,32 @@
+// RowHooks connects the data changes of one statement with its triggers, and with the statements that routines run
+// while it is in progress. Rows are full rows; `before` is empty for an INSERT and `after` for a DELETE. Not
+// thread-safe.
+#pragma once
+
+#include <functional>
+#include <span>
+#include <string_view>
+
+#include "orrery/sql/catalog/descriptor.h"
+#include "orrery/sql/types/datum.h"
+
+namespace orrery::sql {
+
+class RowHooks {
+ public:
+  virtual ~RowHooks() = default;
+  // Fires BEFORE or INSTEAD OF row triggers, which may change `after`. False: the row is skipped.
+  virtual StatusOr<bool> BeforeChange(const Table& table, std::span<const Datum> before, std::span<Datum> after) = 0;
+  // Queues AFTER row triggers. `key` is that of `before`; 27000 if a routine has changed that row during the statement.
+  virtual Status AfterChange(const Table& table, std::string_view key, std::span<const Datum> before,
+                             std::span<const Datum> after) = 0;
+  // The statement is about to read its next row with all of the transaction's writes.
+  virtual void ForgetNestedChanges() = 0;
+  // `flush` sends the writes that an operator has collected. It is called before a routine could miss them, and only
+  // while the plan runs.
+  virtual void AddWriter(const Table& table, std::function<Status()> flush) = 0;
+  // Whether the statement's expressions call volatile routines, which must see the rows before theirs.
+  virtual bool calls_volatile() const = 0;
+};
+
+}  // namespace orrery::sql

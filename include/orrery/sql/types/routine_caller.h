@@ -1,0 +1,27 @@
+// RoutineCaller runs user-defined routines for expressions. The session implements it. Not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "orrery/sql/types/functions.h"
+
+namespace orrery::sql {
+
+class RoutineCaller {
+ public:
+  virtual ~RoutineCaller() = default;
+  virtual Status Call(const RoutineCall& call, std::span<const Datum> args, Datum* out) = 0;
+  // A function that does not return a set emits one row.
+  virtual Status CallForRows(const RoutineCall& call, std::span<const Datum> args, const EmitRow& emit) = 0;
+  // The rows that the running trigger can read.
+  enum class TriggerRows : uint8_t { kOldTable, kNewTable, kDdlCommands, kDroppedObjects };
+  virtual Status EmitTriggerRows(TriggerRows which, const EmitRow& emit) = 0;
+  virtual int trigger_depth() const = 0;
+};
+
+// The SQLSTATE of a call where there is no RoutineCaller, as in constant folding.
+inline constexpr std::string_view kNoRoutineCaller = "2F003";
+
+}  // namespace orrery::sql

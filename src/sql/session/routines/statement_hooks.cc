@@ -1,0 +1,248 @@
+#include "sql/session/routines/statement_hooks.h"
+
+#include <algorithm>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "sql/session/routines/routine_host.h"
+#include "sql/session/shared_sessions.h"
+
+namespace orrery::sql {
+
+namespace {
+
+std::vector<Datum> OwnedValues(std::span<const Datum> row) {
+  std::vector<Datum> out;
+  out.reserve(row.size());
+  for (const Datum& value : row) out.push_back(value.Owned());
+  return out;
+}
+
+uint64_t BytesOfCall(const TriggerCall& call) {
+  uint64_t bytes = sizeof(call);
+  for (const Datum& value : call.before) bytes += sizeof(value) + value.heap_bytes();
+  for (const Datum& value : call.after) bytes += sizeof(value) + value.heap_bytes();
+  return bytes;
+}
+
+// False only if the plan certainly reads no table after it has produced its first row.
+bool MayReadLater(const PhysicalNode& node) {
+  switch (node.kind) {
+    case PhysicalKind::kKeyLookup: return node.estimate.rows > 1;
+    case PhysicalKind::kValues:
+    case PhysicalKind::kExternal:
+    case PhysicalKind::kProjectSet:
+    case PhysicalKind::kProject:
+    case PhysicalKind::kFilter:
+    case PhysicalKind::kLockRows:
+    case PhysicalKind::kInsert:
+    case PhysicalKind::kUpdate:
+    case PhysicalKind::kDelete: return !node.inputs.empty() && MayReadLater(*node.inputs[0]);
+    default: return true;
+  }
+}
+
+}  // namespace
+
+bool IsEnabled(TriggerFiring firing, const Settings& settings) {
+  return firing == TriggerFiring::kAlways ||
+         firing == (settings.hot().is_replica ? TriggerFiring::kReplica : TriggerFiring::kOrigin);
+}
+
+Status StatementHooks::WhileActive(Step step) {
+  outer_ = std::exchange(state_.hooks, this);
+  Status status = step();
+  state_.hooks = std::exchange(outer_, nullptr);
+  return status;
+}
+
+Status StatementHooks::Run(ExecEnv* env, Step plan) {
+  env_ = env;
+  if (env != nullptr && (compiled_.routines.runs_routines() || state_.routine_depth > 0)) env->hooks = this;
+  Status status = WhileActive([&] {
+    RETURN_IF_ERROR(Begin());
+    return plan();
+  });
+  env_ = nullptr;
+  writers_.clear();
+  return flush_error_.ok() ? status : flush_error_;
+}
+
+Status StatementHooks::Begin() {
+  for (const TriggeredChange& change : compiled_.routines.changes) {
+    if (!owner_.begun_.try_emplace({change.table->id(), change.event}).second) continue;
+    for (const TriggerDescriptor& trigger : change.table->descriptor.triggers) {
+      if (trigger.for_each_row || !Fires(trigger, change, TriggerTiming::kBefore)) continue;
+      TriggerCall call{change.table, &trigger, change.event};
+      ASSIGN_OR_RETURN(const bool applies, state_.routines->Applies(call));
+      if (applies) RETURN_IF_ERROR(state_.routines->Fire(call).status());
+    }
+  }
+  return OkStatus();
+}
+
+Status StatementHooks::Finish(Step settle) {
+  const std::vector<TriggeredChange>& changes = compiled_.routines.changes;
+  for (auto change = changes.rbegin(); change != changes.rend(); ++change) {
+    for (const TriggerDescriptor& trigger : change->table->descriptor.triggers) {
+      if (!trigger.for_each_row && Fires(trigger, *change, TriggerTiming::kAfter))
+        RETURN_IF_ERROR(owner_.Queue({change->table, &trigger, change->event}));
+    }
+  }
+  return WhileActive([&] {
+    RETURN_IF_ERROR(settle());
+    return FireQueued();
+  });
+}
+
+bool StatementHooks::Fires(const TriggerDescriptor& trigger, const TriggeredChange& change,
+                           TriggerTiming timing) const {
+  if (trigger.timing != timing || !trigger.IsFor(change.event) || !IsEnabled(trigger.firing, state_.settings))
+    return false;
+  return change.event != TriggerEvent::kUpdate || trigger.columns.empty() ||
+         std::ranges::find_first_of(trigger.columns, change.columns) != trigger.columns.end();
+}
+
+const TriggeredChange* StatementHooks::FindChange(const Table& table, std::span<const Datum> before,
+                                                  std::span<const Datum> after) const {
+  const TriggerEvent event = before.empty()  ? TriggerEvent::kInsert
+                             : after.empty() ? TriggerEvent::kDelete
+                                             : TriggerEvent::kUpdate;
+  for (const TriggeredChange& change : compiled_.routines.changes)
+    if (change.table->id() == table.id() && change.event == event) return &change;
+  return nullptr;
+}
+
+StatusOr<bool> StatementHooks::BeforeChange(const Table& table, std::span<const Datum> before, std::span<Datum> after) {
+  const TriggeredChange* const change = FindChange(table, before, after);
+  if (change == nullptr) return true;
+  TriggerCall call;
+  for (const TriggerDescriptor& trigger : change->table->descriptor.triggers) {
+    if (!trigger.for_each_row ||
+        !Fires(trigger, *change, table.is_view() ? TriggerTiming::kInsteadOf : TriggerTiming::kBefore))
+      continue;
+    if (!call.table) {
+      call = {change->table, nullptr, change->event, OwnedValues(before), OwnedValues(after)};
+      for (size_t i = 0; i < after.size(); ++i)
+        if (table.columns()[i].generated == Generated::kStored && trigger.function >= kFirstUserOid)
+          call.after[i] = Datum();
+    }
+    call.trigger = &trigger;
+    ASSIGN_OR_RETURN(const bool applies, state_.routines->Applies(call));
+    ASSIGN_OR_RETURN(const bool goes_on, applies ? state_.routines->Fire(call) : true);
+    if (!goes_on) return false;
+  }
+  std::ranges::move(call.after, after.begin());
+  return true;
+}
+
+Status StatementHooks::AfterChange(const Table& table, std::string_view key, std::span<const Datum> before,
+                                   std::span<const Datum> after) {
+  if (!nested_changes_.empty() && nested_changes_.contains(std::string(key))) {
+    return Status(Code::kFailedPrecondition, "27000",
+                  std::string("tuple to be ") + (after.empty() ? "deleted" : "updated") +
+                      " was already modified by an operation triggered by the current command")
+        .WithHint("Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.");
+  }
+  for (StatementHooks* outer = outer_; outer != nullptr && !before.empty(); outer = outer->outer_) {
+    const auto is_it = [&](const TableUse& use) { return use.table && use.table->id() == table.id(); };
+    if (outer->env_ == nullptr || PlanOf(*outer->compiled_.plan).read_only ||
+        std::ranges::none_of(outer->compiled_.uses, is_it))
+      continue;
+    if (outer->nested_changes_.emplace(key).second)
+      RETURN_IF_ERROR(outer->memory_.Charge(sizeof(std::string) + key.size()));
+  }
+  const TriggeredChange* const change = FindChange(table, before, after);
+  if (change == nullptr) return OkStatus();
+  const auto call_of = [&](const TriggerDescriptor* trigger) {
+    return TriggerCall{change->table, trigger, change->event, OwnedValues(before), OwnedValues(after)};
+  };
+  bool keeps_rows = false;
+  for (const TriggerDescriptor& trigger : change->table->descriptor.triggers) {
+    if (!Fires(trigger, *change, TriggerTiming::kAfter)) continue;
+    keeps_rows = keeps_rows || !trigger.old_table.empty() || !trigger.new_table.empty();
+    if (trigger.for_each_row) RETURN_IF_ERROR(owner_.Queue(call_of(&trigger)));
+  }
+  if (!keeps_rows) return OkStatus();
+  TriggerCall rows = call_of(nullptr);
+  RETURN_IF_ERROR(owner_.memory_.Charge(BytesOfCall(rows)));
+  TransitionRows& transition = owner_.begun_[{table.id(), change->event}];
+  if (!before.empty()) transition.before.push_back(std::move(rows.before));
+  if (!after.empty()) transition.after.push_back(std::move(rows.after));
+  return OkStatus();
+}
+
+Status StatementHooks::Queue(TriggerCall call) {
+  ASSIGN_OR_RETURN(const bool applies, state_.routines->Applies(call));
+  if (!applies) return OkStatus();
+  if (!call.trigger->for_each_row) {  // it fires once, after the last action of a foreign key
+    const auto [at, is_new] = queued_for_statement_.try_emplace({call.trigger->oid, call.event}, queue_.size());
+    if (!is_new) queue_[std::exchange(at->second, queue_.size())].trigger = nullptr;
+  }
+  return memory_.Charge(BytesOfCall(queue_.emplace_back(std::move(call))));
+}
+
+Status StatementHooks::FireQueued() {
+  DeferredKeys& deferred = transaction_.deferred;
+  for (TriggerCall& call : queue_) {
+    if (call.trigger == nullptr) continue;
+    if (deferred.IsDeferred(*call.trigger)) {
+      if (!deferred.memory)
+        deferred.memory = std::make_unique<MemoryAccount>(state_.shared.limits.statement_memory_bytes, state_.memory);
+      RETURN_IF_ERROR(deferred.memory->Charge(BytesOfCall(call)));
+      deferred.triggers.push_back({std::move(call)});
+      continue;
+    }
+    call.transition = &begun_[{call.table->id(), call.event}];
+    RETURN_IF_ERROR(state_.routines->Fire(call).status());
+  }
+  return OkStatus();
+}
+
+Status StatementHooks::FlushFor(const CompiledStatement* nested) {
+  for (const auto& [table, flush] : writers_) {
+    const auto is_it = [id = table](const TableUse& use) {
+      return use.table && (use.table->id() == id || !use.table->descriptor.referenced_by.empty());
+    };
+    const bool may_miss =
+        nested == nullptr || nested->routines.runs_routines() || std::ranges::any_of(nested->uses, is_it);
+    if (may_miss && flush_error_.ok()) flush_error_ = flush();
+  }
+  return flush_error_;
+}
+
+Status StatementHooks::HideLaterWrites() {
+  for (StatementHooks* at = this; at != nullptr; at = at->outer_) {
+    if (at->env_ == nullptr || at->env_->own_writes_up_to != 0) continue;
+    const PhysicalPlan& plan = PlanOf(*at->compiled_.plan);
+    if (plan.direct || (plan.subplans.empty() && !MayReadLater(*plan.root))) continue;
+    ASSIGN_OR_RETURN(at->env_->own_writes_up_to, transaction_.txn->OwnWritesSoFar(state_.context));
+  }
+  return OkStatus();
+}
+
+void StatementHooks::AppendTablesInUse(std::vector<DescriptorId>& out) const {
+  for (const StatementHooks* at = this; at != nullptr; at = at->outer_) {
+    for (const TableUse& use : at->compiled_.uses)
+      if (use.table && !use.is_named) out.push_back(use.table->id());
+    for (const auto& [change, rows] : at->begun_) out.push_back(change.first);
+  }
+}
+
+Status FireDeferredTriggers(SessionState& state, CurrentTransaction& transaction, DeferredTriggers which) {
+  DeferredKeys& deferred = transaction.deferred;
+  for (size_t i = 0; i < deferred.triggers.size(); ++i) {  // a trigger may add more
+    DeferredKeys::Trigger& next = deferred.triggers[i];
+    if (next.is_fired || (which == DeferredTriggers::kImmediate && deferred.IsDeferred(*next.call.trigger))) continue;
+    next.is_fired = true;
+    deferred.fired.push_back(i);
+    TriggerCall call = next.call;
+    RETURN_IF_ERROR(state.routines->Fire(call).status());
+  }
+  return OkStatus();
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,89 @@
+// StatementHooks fires the triggers of one statement, and keeps the statement consistent with those that routines run
+// while it is in progress (docs/design/routines.md). While they are active, the hooks of nested statements form a chain
+// from SessionState::hooks outwards. The arguments of the constructor must outlive the object. Not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_set.h"
+#include "absl/functional/function_ref.h"
+#include "orrery/sql/exec/row_hooks.h"
+#include "sql/session/routines/trigger_call.h"
+#include "sql/session/runner/plan_cache.h"
+#include "sql/session/session_state.h"
+#include "sql/session/transaction/current_transaction.h"
+
+namespace orrery::sql {
+
+class StatementHooks final : public RowHooks {
+ public:
+  using Step = absl::FunctionRef<Status()>;
+  // The action of a foreign key leaves its AFTER triggers to `owner`, the statement that caused it.
+  StatementHooks(SessionState& state, CurrentTransaction& transaction, const CompiledStatement& compiled,
+                 MemoryAccount& memory, StatementHooks* owner = nullptr)
+      : state_(state),
+        transaction_(transaction),
+        compiled_(compiled),
+        memory_(memory),
+        owner_(owner != nullptr ? *owner : *this) {}
+
+  // Fires the BEFORE statement triggers, unless they have fired, and then calls `plan`, which runs with `env` if that
+  // is not null. The Execution must be created and destroyed within `plan`.
+  Status Run(ExecEnv* env, Step plan);
+  // Calls `settle`, which enforces foreign keys, and fires or defers the AFTER triggers.
+  Status Finish(Step settle);
+
+  // Sends this statement's collected writes that `nested` could miss; all if it is null.
+  Status FlushFor(const CompiledStatement* nested);
+  // Hides the transaction's later writes from this statement and those around it.
+  Status HideLaterWrites();
+  uint32_t own_writes_up_to() const { return env_ != nullptr ? env_->own_writes_up_to : 0; }
+  // Of this statement and those around it.
+  void AppendTablesInUse(std::vector<DescriptorId>& out) const;
+
+  StatusOr<bool> BeforeChange(const Table& table, std::span<const Datum> before, std::span<Datum> after) override;
+  Status AfterChange(const Table& table, std::string_view key, std::span<const Datum> before,
+                     std::span<const Datum> after) override;
+  void ForgetNestedChanges() override { nested_changes_.clear(); }
+  void AddWriter(const Table& table, std::function<Status()> flush) override {
+    writers_.emplace_back(table.id(), std::move(flush));
+  }
+  bool calls_volatile() const override { return compiled_.routines.calls_volatile; }
+
+ private:
+  Status WhileActive(Step step);
+  const TriggeredChange* FindChange(const Table& table, std::span<const Datum> before,
+                                    std::span<const Datum> after) const;
+  bool Fires(const TriggerDescriptor& trigger, const TriggeredChange& change, TriggerTiming timing) const;
+  Status Begin();
+  Status Queue(TriggerCall call);
+  Status FireQueued();
+
+  SessionState& state_;
+  CurrentTransaction& transaction_;
+  const CompiledStatement& compiled_;
+  MemoryAccount& memory_;
+  StatementHooks& owner_;
+  StatementHooks* outer_ = nullptr;
+  ExecEnv* env_ = nullptr;  // while the plan runs
+  Status flush_error_;      // fails the statement even if a routine catches it
+  std::vector<std::pair<DescriptorId, std::function<Status()>>> writers_;
+  absl::flat_hash_set<std::string> nested_changes_;  // the keys of rows that nested statements have changed
+  std::map<std::pair<DescriptorId, TriggerEvent>, TransitionRows> begun_;
+  std::vector<TriggerCall> queue_;                                       // a cancelled entry has no trigger
+  std::map<std::pair<Oid, TriggerEvent>, size_t> queued_for_statement_;  // positions in queue_
+};
+
+bool IsEnabled(TriggerFiring firing, const Settings& settings);
+// Fires the deferred triggers: all of them, or those that SET CONSTRAINTS has made immediate.
+enum class DeferredTriggers : uint8_t { kAll, kImmediate };
+Status FireDeferredTriggers(SessionState& state, CurrentTransaction& transaction, DeferredTriggers which);
+
+}  // namespace orrery::sql
