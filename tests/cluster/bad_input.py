@@ -217,7 +217,7 @@ class Bad:
         if self.postgres:
             return None
         told = []
-        for sql, name in (("CREATE TRIGGER t BEFORE INSERT ON kept EXECUTE FUNCTION f()", "TRIGGER"),
+        for sql, name in (("CREATE RULE r AS ON INSERT TO kept DO NOTHING", "RULE"),
                           ("CREATE EXTENSION postgis", "EXTENSION"), ("CREATE PUBLICATION p", "PUBLICATION"),
                           ("CREATE TABLE m (a int) PARTITION BY RANGE (a)", "PARTITION BY"),
                           ("CREATE RULE r AS ON INSERT TO kept DO NOTHING", "RULE"),

@@ -135,8 +135,8 @@ def features_page(session: Session) -> Iterator[str]:
         yield f"## {title}"
         yield wrap(names(functions(session, f"prokind = '{kind}' AND pronamespace <> 'orrery'::regnamespace")))
     yield "## Extensions"
-    yield wrap("Enable an extension with `CREATE EXTENSION`. `plpgsql` and `btree_gist` are accepted so that dumps "
-               "load; PL/pgSQL and GiST indexes are not supported.")
+    yield wrap("Enable an extension with `CREATE EXTENSION`. `btree_gist` is accepted so that dumps "
+               "load; GiST indexes are not supported.")
     new_type, new_function = ("oid <> ALL ('" + session.value(f"SELECT array_agg(oid) FROM {catalog}") + "')"
                               for catalog in ("pg_type", "pg_proc"))
     for name, version in session.rows("SELECT name, default_version FROM pg_available_extensions "

@@ -21,6 +21,7 @@ if(TARGET dbserver AND TARGET dbctl)
   random_test(random_locks random_locks --seeds 1..10 --nodes 3)
   random_test(random_definitions random_definitions --seeds 1..12 --statements 8)
   random_test(random_privileges random_privileges --seeds 1..15 --statements 60)
+  random_test(random_routines random_routines --seeds 1..10 --nodes 3)
   # Rows and entries on several leaseholders.
   random_test(random_sql_split random_sql --seeds 21..30 --statements 100 --nodes 3 --splits 8)
   random_test(random_rivals_split random_rivals --seeds 11..15 --statements 50 --nodes 3 --splits 2)

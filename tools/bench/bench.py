@@ -15,6 +15,7 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "apps": "an ORM's INSERT, jsonb by its index, a job queue, on one node beside PostgreSQL",
          "catalog": "what psql, an ORM and pg_dump ask about 10,000 tables, beside PostgreSQL",
          "copy": "COPY in and out beside PostgreSQL", "index": "CREATE INDEX beside PostgreSQL",
+         "routines": "PL/pgSQL and triggers beside PostgreSQL",
          "raft": "puts of single keys, three nodes beside three of etcd",
          "backup": "what the archive costs, what is lost when everything burns, how long a restore takes",
          "redis": "GET by Redis clients beside redis-server",

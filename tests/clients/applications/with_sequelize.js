@@ -13,6 +13,7 @@ const House = sequelize.define('house', {
 const Room = sequelize.define('room', {
   name: { type: DataTypes.STRING(40), defaultValue: 'room' },
   area: { type: DataTypes.DECIMAL(6, 2), validate: { min: 0 } },
+  outlook: { type: DataTypes.ENUM('street', 'garden'), defaultValue: 'street' },
 }, { timestamps: false, indexes: [{ fields: [{ name: 'area', order: 'DESC' }], where: { name: 'room' } }] });
 const Guest = sequelize.define('guest', { email: { type: DataTypes.STRING, unique: true }, vip: DataTypes.BOOLEAN }, {
   paranoid: true, underscored: true,
@@ -90,7 +91,8 @@ async function main() {
   await house.destroy();
   show(await Room.count(), await Stay.count());
   await look(queries);
-  await sequelize.drop();
+  await sequelize.drop({});
+  await queries.dropAllEnums();
   show(await queries.showAllTables());
 }
 

@@ -1,4 +1,6 @@
 // Savepoints of clients, and cursors that run while their transaction writes.
+#include <random>
+
 #include "unit/kv_client/fixture.h"
 
 namespace orrery::kv {
@@ -106,6 +108,43 @@ TEST_F(SavepointTest, BufferedWritesOutliveTheIntentsThatWereGivenBack) {
   ASSERT_TRUE(Put(*txn, "b", "3").ok());
   ASSERT_TRUE(txn->Commit(context_).ok());
   EXPECT_EQ(Committed("a") + Committed("b"), "13");
+}
+
+// A buffer that is used again after each flush, against a model. Scans cause the flushes.
+TEST_F(SavepointTest, AReusedBufferRollsBackToAnySavepoint) {
+  for (uint32_t seed = 1; seed <= 200; ++seed) {
+    SCOPED_TRACE(seed);
+    std::minstd_rand random(seed);
+    std::string model(24, '0');
+    const auto key = [](size_t i) { return std::string(1, char('a' + i)); };
+    for (size_t i = 0; i < model.size(); ++i) ASSERT_TRUE(AutoCommit({{key(i), "0"}}).ok());
+    std::vector<std::pair<uint32_t, std::string>> savepoints;
+    auto txn = db_->Begin({});
+    for (uint32_t step = 0; step < 120; ++step) {
+      if (step == seed % 20) txn->ExpectManyWrites();
+      const size_t i = random() % (seed % 2 ? 3 : model.size()), action = random() % 12;
+      if (action < 6) {
+        if (action > 0) ASSERT_EQ(LockingGet(*txn, key(i)), model.substr(i, 1));
+        model[i] = char('A' + step % 26);
+        ASSERT_TRUE(Put(*txn, key(i), model.substr(i, 1)).ok());
+      } else if (action < 8) {
+        savepoints.emplace_back(txn->CreateSavepoint(SavepointUse::kClient), model);
+      } else if (action == 8 && !savepoints.empty()) {
+        savepoints.resize(1 + i % savepoints.size());
+        ASSERT_TRUE(RollbackTo(*txn, savepoints.back().first).ok());
+        model = savepoints.back().second;
+      } else if (action == 9 && !savepoints.empty()) {
+        txn->ReleaseSavepoint(savepoints.back().first);
+        savepoints.pop_back();
+      } else if (action == 10) {
+        ASSERT_EQ(Scan(*txn, "a", "z"), model);
+      } else {
+        ASSERT_EQ(Get(*txn, key(i)), model.substr(i, 1));
+      }
+    }
+    ASSERT_TRUE(txn->Commit(context_).ok());
+    for (size_t i = 0; i < model.size(); ++i) ASSERT_EQ(Committed(key(i)), model.substr(i, 1));
+  }
 }
 
 TEST_F(SavepointTest, AViewSeesWhatWasThereWhenItWasOpened) {

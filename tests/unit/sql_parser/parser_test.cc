@@ -80,7 +80,7 @@ TEST(ParserTest, OneStatementOfEachKind) {
 
 TEST(ParserTest, UnsupportedConstructsAreNamed) {
   const std::pair<const char*, const char*> kCases[] = {
-      {"CREATE TRIGGER t AFTER INSERT ON a EXECUTE FUNCTION f()", "CREATE TRIGGER"},
+      {"CREATE RULE r AS ON INSERT TO a DO NOTHING", "CREATE RULE"},
       {"CREATE TABLE t (a int, EXCLUDE USING gist (a WITH =))", "EXCLUDE"},
       {"CREATE TABLE t (a int) PARTITION BY RANGE (a)", "PARTITION BY"},
       {"CREATE PUBLICATION p", "CREATE PUBLICATION"},

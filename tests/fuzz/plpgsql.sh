@@ -1,0 +1,14 @@
+#!/bin/bash
+# usage: tests/fuzz/plpgsql.sh [SECONDS]
+# Fuzzes the PL/pgSQL parser under AddressSanitizer, starting from the bodies in the SQL logic tests. Only that parser
+# and its tokenizer are instrumented; the rest comes from `./dev build`. Needs libclang-rt-19-dev.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+out=build/fuzz
+mkdir -p $out/corpus
+printf '#include "%s"\n' src/sql/parser/{plpgsql*,text_tokens}.cc tests/fuzz/plpgsql.cc >$out/all.cc
+clang++-19 -std=c++20 -O1 -gline-tables-only -fsanitize=address,fuzzer -fclang-abi-compat=17 -D_GLIBCXX_ASSERTIONS \
+  -I. -Iinclude -Isrc $out/all.cc -Wl,--allow-multiple-definition "$(find build/dev -name liborrery_sql_parser.a)" \
+  "$(find build/dev -name liborrery_base.a)" -lpg_query -o $out/plpgsql
+grep -hoP '\$\$\K.+(?=\$\$)' tests/sql/cases/{plpgsql_*,trigger*,routines}.sqltest | split -l 1 -a 3 - $out/corpus/seed
+exec $out/plpgsql -max_total_time="${1:-600}" -timeout=10 -artifact_prefix=$out/ $out/corpus
