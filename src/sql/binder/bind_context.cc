@@ -45,6 +45,7 @@ void BindContext::NoteCall(const Function& function) {
   if (function.oid < kFirstUserOid || options_.routine_uses == nullptr) return;
   options_.routine_uses->calls = true;
   options_.routine_uses->calls_volatile |= function.volatility == Volatility::kVolatile;
+  options_.routine_uses->calls_stable |= function.volatility == Volatility::kStable;
 }
 
 void BindContext::NoteSchema(int position, const std::string& schema) const {

@@ -80,6 +80,13 @@ class CatalogInfoImpl final : public CatalogInfo {
     for (const TypeDescriptor& type : access->types())
       for (const DomainCheck& own : type.checks)
         if (own.oid == constraint) return std::optional(CheckText({own.name, own.sql, own.not_valid}, Of(style)));
+    for (const TablePtr& table : relations_->tables()) {
+      for (const TriggerDescriptor& trigger : table->descriptor.triggers) {
+        if (trigger.oid != constraint || !trigger.is_constraint) continue;
+        return std::optional(std::string("TRIGGER") + (trigger.deferrable ? " DEFERRABLE" : "") +
+                             (trigger.initially_deferred ? " INITIALLY DEFERRED" : ""));
+      }
+    }
     return std::optional<std::string>();
   }
 

@@ -188,26 +188,16 @@ ParsedNode PostgresTree::DropOther(const ::DropStmt* node) {
   DropAbsent out{.kind = kind->word, .objects = {}, .if_exists = node->missing_ok};
   for (int i = 0; i < list_length(node->objects); ++i) {
     const auto* const object = Element<::Node>(node->objects, i);
-    DropAbsent::Object& absent = out.objects.emplace_back();
-    if (!IsA(object, ObjectWithArgs)) {
-      absent.names = IsA(object, List) ? Strings(As<::List>(object)) : std::vector{Text(strVal(object))};
-      continue;
-    }
-    const auto* const routine = As<::ObjectWithArgs>(object);
-    absent.names = Strings(routine->objname);
-    if (routine->args_unspecified) continue;
-    absent.arguments.emplace();
-    for (int j = 0; j < list_length(routine->objargs); ++j)
-      absent.arguments->push_back(queries_.TypeName(Element<::TypeName>(routine->objargs, j)));
+    out.objects.push_back({IsA(object, List) ? Strings(As<::List>(object)) : std::vector{Text(strVal(object))}});
   }
   return std::make_shared<const SessionStatement>(SessionStatement{kind->command, std::move(out)});
 }
 
 ParsedNode PostgresTree::DropSubscription(const ::DropSubscriptionStmt* node) {
-  return std::make_shared<const SessionStatement>(
-      SessionStatement{"DROP SUBSCRIPTION", DropAbsent{.kind = "subscription",
-                                                       .objects = {{.names = {Text(node->subname)}, .arguments = {}}},
-                                                       .if_exists = node->missing_ok}});
+  return std::make_shared<const SessionStatement>(SessionStatement{
+      "DROP SUBSCRIPTION",
+      DropAbsent{
+          .kind = "subscription", .objects = {{.names = {Text(node->subname)}}}, .if_exists = node->missing_ok}});
 }
 
 }  // namespace orrery::sql

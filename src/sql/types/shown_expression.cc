@@ -127,7 +127,7 @@ class PhraseReader {
     return out;
   }
 
-  std::string Identifier() { return rest_.starts_with('"') ? Quoted() : Take(WordSize()); }
+  std::string Identifier() { return rest_.starts_with('"') ? Quoted() : Take(rest_.starts_with('*') ? 1 : WordSize()); }
 
   Piece Element() {  // a slice has a colon
     Piece out = Phrase();

@@ -58,6 +58,7 @@ struct RoutineUses {
   std::shared_ptr<const RoutineSet> routines;  // keeps the RoutineCalls alive
   bool calls = false;                          // a routine that was not inlined
   bool calls_volatile = false;
+  bool calls_stable = false;
   std::vector<TriggeredChange> changes;
   std::vector<VariableUse> variables;
   // CALL: it is bound as a query of the input arguments.

@@ -75,8 +75,7 @@ struct SwitchTriggers {
 // DROP of kinds of objects that this server has none of.
 struct DropAbsent {
   struct Object {
-    std::vector<std::string> names;  // of a trigger or rule: the table's, then its own
-    std::optional<std::vector<ParsedTypeName>> arguments;  // of a function; none: any
+    std::vector<std::string> names;  // of a rule: the table's, then its own
   };
   std::string_view kind;  // "publication"
   std::vector<Object> objects;

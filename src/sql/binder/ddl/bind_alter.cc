@@ -7,6 +7,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/routine_caller.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
 #include "sql/binder/ddl/alter_steps.h"
@@ -203,6 +204,7 @@ Status DdlBinder::AddColumnAction(const ParsedAlterTable::Command& parsed, Alter
       const auto missing = EvaluateConstant(eval, *value);
       const bool breaks_domain = missing.status().sqlstate() == "23502" || missing.status().sqlstate() == "23514";
       if (missing.ok()) command.missing = missing->Owned();
+      else if (missing.status().sqlstate() == kNoRoutineCaller) command.computed_sql = *column.default_sql;
       else if (!breaks_domain) return missing.status();
       else state.validations.push_back({"SELECT NULL FROM " + TableSql(table) + " LIMIT 1", missing.status()});
     }
@@ -210,9 +212,13 @@ Status DdlBinder::AddColumnAction(const ParsedAlterTable::Command& parsed, Alter
     ASSIGN_OR_RETURN(const ExprPtr value, expressions_.DomainDefault(column));
     EvalContext eval{.format = context_.options().format};
     const auto missing = EvaluateConstant(eval, *value);
-    if (missing.ok()) command.missing = missing->Owned();
-    else  // rows that are there would have it
+    if (missing.ok()) {
+      command.missing = missing->Owned();
+    } else if (missing.status().sqlstate() == kNoRoutineCaller) {
+      ASSIGN_OR_RETURN(command.computed_sql, StatusOr<std::string>(DefinitionBinder::StoredSql(value)));
+    } else {  // rows that are there would have it
       state.validations.push_back({"SELECT NULL FROM " + TableSql(table) + " LIMIT 1", missing.status()});
+    }
   }
   if (column.not_null && command.missing.is_null() && !command.sequence)
     state.validations.push_back(NoNulls(table, column.name));

@@ -139,7 +139,11 @@ StatusOr<RelationPtr> DmlBinder::InsertSelect(const ParsedInsert& insert, const 
     const RelationColumn& column = output.root->columns[i];
     ASSIGN_OR_RETURN(const bool is_stored, rows_.TakesValue(insert.overriding, table.columns()[columns[i]]));
     if (!is_stored) continue;
-    const ExprPtr value = BeginningAt(MakeColumn(column.id, column.type, column.name), output.PositionOf(i));
+    ExprPtr value = BeginningAt(MakeColumn(column.id, column.type, column.name), output.PositionOf(i));
+    const Type wanted = table.columns()[columns[i]].full_type();
+    if (output.root->kind == Relation::Kind::kProject && RowTypeOfWholeRow(*output.root->exprs[i]) == wanted.oid) {
+      ASSIGN_OR_RETURN(value, coercer_.Coerce(value, wanted, CastContext::kAssignment));
+    }
     ASSIGN_OR_RETURN(exprs[columns[i]], coercer_.Assign(value, table.columns()[columns[i]], -1));
   }
   return rows_.FullRow(table, std::move(output.root), std::move(exprs));

@@ -16,7 +16,7 @@ namespace orrery::sql {
 
 StatusOr<RelationPtr> TableBinder::ScanOf(const TablePtr& table, const std::string& alias, uint32_t mention,
                                           Scope& scope) {
-  if (table->is_view()) return InternalError("a view has no rows of its own");
+  if (table->is_view() && table->descriptor.triggers.empty()) return InternalError("a view has no rows of its own");
   auto scan = std::make_shared<Relation>();
   scan->kind = Relation::Kind::kScan;
   scan->table = table;

@@ -112,9 +112,9 @@ StatusOr<ExprPtr> ExpressionBinder::WithRowType(const ExprPtr& expr) {
 StatusOr<ExprPtr> ExpressionBinder::Argument(const ParsedExpr& call, const ParsedExpr& arg, const Scope& scope) {
   ASSIGN_OR_RETURN(ExprPtr bound, Bind(arg, scope));
   const std::string& name = call.names.back();
-  const bool needs_type =
-      call.over ? FunctionResolver::IsWindowFunction(name)
-                : name == "array_agg" || name == "pg_typeof" || name.find("populate_record") != std::string::npos;
+  const bool needs_type = call.over ? FunctionResolver::IsWindowFunction(name)
+                                    : name == "array_agg" || name == "pg_typeof" || name == "hstore" ||
+                                          name.find("populate_record") != std::string::npos;
   return needs_type ? WithRowType(bound) : bound;
 }
 

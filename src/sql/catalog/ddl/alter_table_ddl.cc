@@ -194,7 +194,8 @@ bool Involves(const IndexDescriptor& index, const ColumnDescriptor& column) {
 }
 
 Status InPolicy(const std::string& policy, const std::string& column) {
-  return Status(Code::kFailedPrecondition, "0A000", "cannot alter type of a column used in a policy definition")
+  const std::string kind = policy.starts_with("trigger ") ? "trigger" : "policy";
+  return Status(Code::kFailedPrecondition, "0A000", "cannot alter type of a column used in a " + kind + " definition")
       .WithDetail(policy + " depends on column \"" + column + "\"");
 }
 

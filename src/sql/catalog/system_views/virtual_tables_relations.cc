@@ -372,6 +372,12 @@ void Constraint(const CatalogView& view, std::vector<Row>& rows) {
       row[kConKey] = Int2Array(ColumnsOfExpression(*table, check.sql));
       row[kConBin] = Text(check.sql);
     }
+    for (const TriggerDescriptor& trigger : table->descriptor.triggers) {
+      if (!trigger.is_constraint) continue;
+      Row& row = rows.emplace_back(MakeConstraintRow(trigger.oid, trigger.name, *table, 't'));
+      row[kConDeferrable] = Datum::Bool(trigger.deferrable);
+      row[kConDeferrable + 1] = Datum::Bool(trigger.initially_deferred);
+    }
   }
   AddForeignKeyConstraints(view, rows);
   AddDomainConstraints(view, rows);

@@ -68,10 +68,18 @@ void InformationViews(const CatalogView& view, std::vector<Row>& rows) {
     const bool shown = IsOwner(*view.access, view.role, OwnerOf(table->descriptor));
     const bool takes_changes = ChangesOf(*table, view.functions, find) != 0;
     const Datum updatable = yes_no(takes_changes);
+    const auto has_trigger = [&](TriggerEvent event) {
+      return yes_no(std::ranges::any_of(table->descriptor.triggers, [&](const TriggerDescriptor& trigger) {
+        return trigger.timing == TriggerTiming::kInsteadOf && trigger.IsFor(event);
+      }));
+    };
     rows.push_back({Text(view.database_name), Text(table->schema_name), Text(table->name()),
                     shown ? view.definition(*table) : Datum(),
-                    Text(check == Check::kNone ? "NONE" : check == Check::kLocal ? "LOCAL" : "CASCADED"), updatable,
-                    updatable, yes_no(false), yes_no(false), yes_no(false)});
+                    Text(check == Check::kNone    ? "NONE"
+                         : check == Check::kLocal ? "LOCAL"
+                                                  : "CASCADED"),
+                    updatable, updatable, has_trigger(TriggerEvent::kUpdate), has_trigger(TriggerEvent::kDelete),
+                    has_trigger(TriggerEvent::kInsert)});
   }
 }
 

@@ -19,18 +19,6 @@ std::string Dotted(const std::vector<std::string>& names) {
   return out;
 }
 
-// A notice repeats the type names as written; an error uses their canonical names.
-std::string ListOfTypes(const std::vector<ParsedTypeName>& types, bool is_notice) {
-  std::string out;
-  for (const ParsedTypeName& type : types) {
-    const TypeInfo* const known = is_notice ? nullptr : FindTypeByName(type.names.back());
-    if (!out.empty()) out += is_notice ? "," : ", ";
-    out += known != nullptr ? FormatType({known->oid, -1}) : Dotted(type.names);
-    if (type.array_dimensions > 0) out += "[]";
-  }
-  return out;
-}
-
 }  // namespace
 
 Status AbsentObjects::Drop(const DropAbsent& statement, ResultSink& sink) {
@@ -43,10 +31,7 @@ Status AbsentObjects::Drop(const DropAbsent& statement, ResultSink& sink) {
 }
 
 Status AbsentObjects::Missing(const DropAbsent& statement, const DropAbsent::Object& object) {
-  if (statement.kind == "trigger" || statement.kind == "rule") return MissingOnTable(statement, object);
-  const bool is_routine = statement.kind == "function" || statement.kind == "procedure" ||
-                          statement.kind == "routine" || statement.kind == "aggregate";
-  if (is_routine) return MissingRoutine(statement, object);
+  if (statement.kind == "rule") return MissingRule(object);
   static constexpr std::pair<std::string_view, std::string_view> kBuiltIn[] = {
       {"language", "c"},         {"language", "internal"},   {"language", "plpgsql"},    {"language", "sql"},
       {"access method", "brin"}, {"access method", "btree"}, {"access method", "gin"},   {"access method", "gist"},
@@ -57,32 +42,17 @@ Status AbsentObjects::Missing(const DropAbsent& statement, const DropAbsent::Obj
   return {Code::kNotFound, "42704", std::string(statement.kind) + " \"" + Dotted(object.names) + "\" does not exist"};
 }
 
-Status AbsentObjects::MissingOnTable(const DropAbsent& statement, const DropAbsent::Object& object) {
+Status AbsentObjects::MissingRule(const DropAbsent::Object& object) {
   std::vector<std::string> table = object.names;
   const std::string name = std::move(table.back());
   table.pop_back();
   const std::string schema = table.size() > 1 ? table[table.size() - 2] : "";
   ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTable(state_.context, schema, table.back()));
   if (!use.table) return {Code::kNotFound, "42P01", "relation \"" + Dotted(table) + "\" does not exist"};
-  const bool is_view_itself = statement.kind == "rule" && name == "_RETURN" && use.table->is_view();
+  const bool is_view_itself = name == "_RETURN" && use.table->is_view();
   if (is_view_itself) return UnsupportedError("DROP RULE \"_RETURN\"");
-  const std::string_view of = statement.kind == "trigger" && !statement.if_exists ? "table" : "relation";
-  return {Code::kNotFound, "42704",
-          std::string(statement.kind) + " \"" + name + "\" for " + std::string(of) + " \"" + use.table->name() +
-              "\" does not exist"};
-}
 
-Status AbsentObjects::MissingRoutine(const DropAbsent& statement, const DropAbsent::Object& object) {
-  const std::string kind(statement.kind);
-  if (!catalog_.Functions().Overloads(object.names.back()).empty())
-    return UnsupportedError("DROP of the built-in function " + object.names.back());
-  const std::string name = Dotted(object.names);
-  if (!object.arguments && !statement.if_exists) {
-    return {Code::kNotFound, "42883",
-            "could not find " + std::string(kind == "aggregate" ? "an " : "a ") + kind + " named \"" + name + "\""};
-  }
-  const std::string types = object.arguments ? ListOfTypes(*object.arguments, statement.if_exists) : "";
-  return {Code::kNotFound, "42883", kind + " " + name + "(" + types + ") does not exist"};
+  return {Code::kNotFound, "42704", "rule \"" + name + "\" for relation \"" + use.table->name() + "\" does not exist"};
 }
 
 }  // namespace orrery::sql

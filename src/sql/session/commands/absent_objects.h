@@ -15,14 +15,13 @@ struct SessionState;
 class AbsentObjects {
  public:
   AbsentObjects(SessionState& state, SessionCatalog& catalog) : state_(state), catalog_(catalog) {}
-  // 42704, 42883 or 42P01 without IF EXISTS. 0A000: it is built in.
+  // 42704 or 42P01 without IF EXISTS. 0A000: it is built in.
   Status Drop(const DropAbsent& statement, ResultSink& sink);
 
  private:
   // kNotFound, unless it is built in.
   Status Missing(const DropAbsent& statement, const DropAbsent::Object& object);
-  Status MissingOnTable(const DropAbsent& statement, const DropAbsent::Object& object);
-  Status MissingRoutine(const DropAbsent& statement, const DropAbsent::Object& object);
+  Status MissingRule(const DropAbsent::Object& object);
 
   SessionState& state_;
   SessionCatalog& catalog_;

@@ -11,6 +11,7 @@
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/ddl/ddl.h"
+#include "orrery/sql/catalog/ddl/routine_commands.h"
 #include "orrery/sql/catalog/ddl/view_commands.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
@@ -199,6 +200,13 @@ Status UtilityRunner::DropTemporaryRelations() {
   if (!views.views.empty()) commands.emplace_back(std::make_shared<const ViewCommand>(ViewCommand{std::move(views)}));
   if (!tables.tables.empty()) commands.emplace_back(std::move(tables));
   if (!sequences.sequences.empty()) commands.emplace_back(std::move(sequences));
+  RoutineCommand routines{std::make_shared<const RoutineStatement>(
+      RoutineStatement{"DROP ROUTINE", DropRoutines{.if_exists = true, .cascade = true}})};
+  ASSIGN_OR_RETURN(const AccessPtr access, catalog_.Get().FindAccess(state_.context));
+  for (const RoutinePtr& routine : RoutinesOf(*access))
+    if (routine->schema == names_.temporary().id && routine->kind != RoutineKind::kRowType)
+      routines.targets.push_back(routine->id);
+  if (!routines.targets.empty()) commands.emplace_back(std::make_shared<const RoutineCommand>(std::move(routines)));
   CatalogTxn& catalog = catalog_.Get();
   catalog.SetRole(kRoleOid);  // the session owns them, whichever role created them; Get() resets this
   for (const DdlCommand& command : commands) {

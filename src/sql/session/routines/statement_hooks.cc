@@ -31,7 +31,7 @@ uint64_t BytesOfCall(const TriggerCall& call) {
 // False only if the plan certainly reads no table after it has produced its first row.
 bool MayReadLater(const PhysicalNode& node) {
   switch (node.kind) {
-    case PhysicalKind::kKeyLookup: return node.estimate.rows > 1;
+    case PhysicalKind::kKeyLookup: return static_cast<const PhysicalKeyLookup&>(node).keys.size() != 1;
     case PhysicalKind::kValues:
     case PhysicalKind::kExternal:
     case PhysicalKind::kProjectSet:
@@ -218,7 +218,8 @@ Status StatementHooks::HideLaterWrites() {
   for (StatementHooks* at = this; at != nullptr; at = at->outer_) {
     if (at->env_ == nullptr || at->env_->own_writes_up_to != 0) continue;
     const PhysicalPlan& plan = PlanOf(*at->compiled_.plan);
-    if (plan.direct || (plan.subplans.empty() && !MayReadLater(*plan.root))) continue;
+    const bool has_read = plan.direct || (plan.subplans.empty() && !MayReadLater(*plan.root));
+    if (has_read && !at->compiled_.routines.calls_stable) continue;
     ASSIGN_OR_RETURN(at->env_->own_writes_up_to, transaction_.txn->OwnWritesSoFar(state_.context));
   }
   return OkStatus();

@@ -6,6 +6,9 @@
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/json_text.h"
 #include "orrery/sql/types/jsonb.h"
+#include "orrery/sql/types/record.h"
+#include "orrery/sql/types/text_io.h"
+#include "orrery/sql/types/user_types.h"
 #include "sql/types/extensions/extension_contents.h"
 #include "sql/types/extensions/hstore.h"
 
@@ -135,6 +138,52 @@ std::string JsonOf(const Datum& value) {
   return out + "}";
 }
 
+StatusOr<const UserType*> TypeOfRowArgument(const EvalContext& context) {
+  const Oid type = BaseTypeOf(context.argument_types[0]);
+  const UserType* const made = FindUserType(type);
+  if (made != nullptr && made->info.kind == 'c' && made->info.oid == type) return made;
+  if (type == oid::kRecord) return UnsupportedError("hstore with a row of no composite type");
+  return Status(Code::kInvalidArgument, "42804", "first argument must be a rowtype");
+}
+
+std::vector<RowField> FieldsOfRowArgument(const UserType& type, const Datum& row) {
+  std::vector<RowField> fields = row.is_null() ? std::vector<RowField>() : FieldsOf(row);
+  while (fields.size() < type.fields.size()) fields.push_back({type.fields[fields.size()].type.oid, Datum()});
+  return fields;
+}
+
+Status PairsOfRow(EvalContext& context, Args a, Datum* out) {
+  ASSIGN_OR_RETURN(const UserType* const type, TypeOfRowArgument(context));
+  const std::vector<RowField> fields = FieldsOfRowArgument(*type, a[0]);
+  std::vector<Datum> keys, values;
+  for (size_t i = 0; i < type->fields.size(); ++i) {
+    if (type->fields[i].dropped) continue;
+    const RowField& field = fields[i];
+    keys.push_back(Datum::Bytes(type->fields[i].name));
+    values.push_back(field.value.is_null() ? Datum()
+                                           : Datum::Bytes(FormatText(field.type, field.value, context.format)));
+  }
+  ASSIGN_OR_RETURN(*out, FromTexts(keys, 1, values, 0));
+  return OkStatus();
+}
+
+Status RowWithPairs(EvalContext& context, Args a, Datum* out) {
+  ASSIGN_OR_RETURN(const UserType* const type, TypeOfRowArgument(context));
+  *out = a[0];
+  if (a[1].is_null()) return OkStatus();
+  std::vector<RowField> fields = FieldsOfRowArgument(*type, a[0]);
+  const Pairs pairs = HstorePairs(a[1]);
+  for (size_t i = 0; i < type->fields.size(); ++i) {
+    const UserType::Field& field = type->fields[i];
+    const HstorePair* const found = field.dropped ? nullptr : FindPair(pairs, field.name);
+    if (found == nullptr) continue;
+    ASSIGN_OR_RETURN(fields[i].value,
+                     found->value ? ParseText(field.type, *found->value, context.format) : StatusOr<Datum>(Datum()));
+  }
+  *out = PackFields(fields);
+  return OkStatus();
+}
+
 void RegisterLists(EvaluatorTable& table) {
   table.Add("hstore_akeys", [](EvalContext&, Args a, Datum* out) -> Status {
     std::vector<Datum> texts;
@@ -205,6 +254,8 @@ void RegisterHstore(EvaluatorTable& table) {
   RegisterLists(table);
   RegisterTests(table);
   table.Add("hstore_fetchval", &FetchValue);
+  table.AddTyped("hstore_from_record", &PairsOfRow);
+  table.AddTyped("hstore_populate_record", &RowWithPairs);
   table.Add("hstore_slice_to_array", &FetchValues);
   table.Add("hstore_concat", &ConcatenatePairs);
   table.Add("hstore_from_text", &FromPair);
@@ -266,6 +317,8 @@ constexpr FunctionRow kHstoreFunctions[] = {
     {14730, "hstore_to_array", "hstore_to_array", "14700", 1009, 'f', 'i', true, false, 0},
     {14731, "hstore_to_json", "hstore_to_json", "14700", 114, 'f', 'i', true, false, 0},
     {14732, "hstore_to_jsonb", "hstore_to_jsonb", "14700", 3802, 'f', 'i', true, false, 0},
+    {14733, "hstore", "hstore_from_record", "2249", 14700, 'f', 'i', false, false, 0},
+    {14734, "populate_record", "hstore_populate_record", "2283 14700", 2283, 'f', 'i', false, false, 0},
 };
 
 constexpr SetFunctionRow kHstoreSetFunctions[] = {
@@ -289,6 +342,7 @@ constexpr OperatorRow kHstoreOperators[] = {
     {14761, "-", 14700, 1009, 14700, 14723, 0, 0, false, false},
     {14762, "-", 14700, 14700, 14700, 14724, 0, 0, false, false},
     {14763, "%%", 0, 14700, 1009, 14730, 0, 0, false, false},
+    {14764, "#=", 2283, 14700, 2283, 14734, 0, 0, false, false},
 };
 
 constexpr CastRowData kHstoreCasts[] = {
