@@ -42,6 +42,7 @@ const Function& AlwaysEvaluated() {
 }
 
 bool BuildsUncheckedValues(const Function& function) {
+  if (function.name == "populate_record") return true;  // of hstore
   return function.name.starts_with("json") &&
          (function.name.ends_with("_record") || function.name.ends_with("_recordset"));
 }

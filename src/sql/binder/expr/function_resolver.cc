@@ -31,6 +31,7 @@ StatusOr<ExprPtr> FunctionResolver::ApplyOperator(std::string_view name, ExprPtr
   }
   ASSIGN_OR_RETURN(right, coercer_.Coerce(right, {resolved->right}, CastContext::kImplicit));
   out->args.push_back(std::move(right));
+  if (BuildsUncheckedValues(*out->function)) return coercer_.Ruled(std::move(out));
   return coercer_.Fold(std::move(out));
 }
 

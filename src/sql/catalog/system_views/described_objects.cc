@@ -101,6 +101,14 @@ Said SayPolicy(const DescribedCatalog& catalog, Oid object) {
   return std::nullopt;
 }
 
+Said SayTrigger(const DescribedCatalog& catalog, Oid object) {
+  for (const TablePtr& table : catalog.relations.tables())
+    for (const TriggerDescriptor& trigger : table->descriptor.triggers)
+      if (trigger.oid == object)
+        return "trigger " + trigger.name + " on " + SayRelation(catalog, *catalog.relations.Find(TableOid(*table)));
+  return std::nullopt;
+}
+
 Said SayFunction(const DescribedCatalog& catalog, Oid object) {
   const Function* const function = catalog.functions.FindFunction(object);
   if (function == nullptr) return std::nullopt;
@@ -130,7 +138,7 @@ Said SayNamed(std::string_view word, const std::string* name) {
 
 std::optional<std::string> DescribeObject(const DescribedCatalog& catalog, const DescribedObject& object) {
   constexpr Oid kFunctions = 1255, kDefaults = 2604, kOperators = 2617, kRules = 2618, kExtensions = 3079,
-                kCollations = 3456;
+                kCollations = 3456, kLanguages = 2612, kTriggers = 2620;
   const Oid oid = object.object;
   if (const RoutinePtr routine = FindRoutine(catalog.access, oid);
       routine && CatalogOfRoutine(*routine) == object.class_oid)
@@ -144,6 +152,8 @@ std::optional<std::string> DescribeObject(const DescribedCatalog& catalog, const
     case kDefaults: return SayDefault(catalog, oid);
     case kPolicyClass: return SayPolicy(catalog, oid);
     case kExtensions: return SayExtension(catalog, oid);
+    case kLanguages: return oid == kPlpgsqlLanguageOid ? Said("language plpgsql") : std::nullopt;
+    case kTriggers: return SayTrigger(catalog, oid);
     case kRules: {
       const RelationEntry* const view = catalog.relations.FindOwner(oid);
       const bool is_rule = view != nullptr && RuleOid(*view->table) == oid;

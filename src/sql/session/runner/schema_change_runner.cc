@@ -83,7 +83,8 @@ bool HasQuery(const ParsedNode& node) {
 
 }  // namespace
 
-StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Commit commit, ResultSink& sink) {
+StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Commit commit, ResultSink& sink,
+                                           std::span<const Datum> parameters) {
   bool alone = commit == Commit::kWithStatement && transaction_.state() == SessionTransaction::State::kNone;
   if (transaction_.IsReadOnly()) {
     return Status(Code::kFailedPrecondition, "25006",
@@ -95,7 +96,7 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
       controller_.WithRetries(alone ? Commit::kWithStatement : Commit::kLater, &sink, [&](kv::Txn& txn) -> Status {
         tag = compiled.command;
         RETURN_IF_ERROR(DdlTriggers(state_, transaction_, roles_, catalog_).RunStatement(compiled, [&] {
-          return RunSchemaChange(*compiled.parsed, sink, tag);
+          return RunSchemaChange(*compiled.parsed, sink, tag, compiled.parameter_types, parameters);
         }));
         if (!alone) return OkStatus();
         RETURN_IF_ERROR(runner_.foreign_keys().SettleDeferred());  // of statements that triggers have run
@@ -130,15 +131,18 @@ Status SchemaChangeRunner::CheckMayRun(const ParsedNode& schema_change) const {
   return {Code::kFailedPrecondition, "25001", std::string(command) + " cannot run inside a transaction block"};
 }
 
-Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, ResultSink& sink, std::string& tag) {
+Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, ResultSink& sink, std::string& tag,
+                                           std::span<const Type> types, std::span<const Datum> parameters) {
   PreparedCall call;
   ParsedStatement substituted;
   SchemaSteps steps;
   if (const ParsedExecute* const execute = PreparedCall::InTableAs(written)) {
     ASSIGN_OR_RETURN(call, compiler_.BindCall(*execute));
     ASSIGN_OR_RETURN(substituted, call.SubstituteIn(written));
-    for (const Type& type : call.compiled()->parameter_types) steps.parameter_types.push_back(type.oid);
+    types = call.compiled()->parameter_types;
+    parameters = call.parameters();
   }
+  for (const Type& type : types) steps.parameter_types.push_back(type.oid);
   const ParsedStatement& statement = call.compiled() ? substituted : written;
   RETURN_IF_ERROR(names_.Refresh());  // Functions() depends on the latest refresh
   const bool has_query = HasQuery(statement.node);
@@ -156,7 +160,8 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
     if (!step) return RunElements(statement, sink);
     if (step->rows) {
       uint64_t count = 0;
-      std::vector<Datum> values(call.parameters().begin(), call.parameters().end());
+      std::vector<Datum> values(parameters.begin(), parameters.end());
+      values.resize(types.size());
       for (const VariableUse& use : uses.variables) {
         ASSIGN_OR_RETURN(values.emplace_back(), options.variables->ValueOf(use));
       }
@@ -317,6 +322,7 @@ Status SchemaChangeRunner::FillBeside(const CompiledStatement& compiled, std::sp
   if (!loaded.empty()) RETURN_IF_ERROR(write());
   RETURN_IF_ERROR(InsertError(loader.Finish(state_.context), table, state_.eval.format));
   if (row_count == 0) return OkStatus();
+  runner_.NoteChanges(PlanOf(*compiled.plan), row_count);
   // The transaction must see the rows from now on, and commit at a later timestamp.
   transaction_.txn->BeginStatement();
   return catalog_.Get().NoteRowsBeside(state_.context, table);

@@ -46,14 +46,16 @@ class SchemaChangeRunner {
         controller_(controller) {}
 
   // Runs the statement with retries, commits a single-statement transaction, and sends the command tag.
-  StatusOr<Progress> Run(const CompiledStatement& compiled, Commit commit, ResultSink& sink);
+  StatusOr<Progress> Run(const CompiledStatement& compiled, Commit commit, ResultSink& sink,
+                         std::span<const Datum> parameters);
 
  private:
   Status RunRoutineDdl(RoutineCommand command, DdlResult& result);
   // 25001 for commands that PostgreSQL does not allow in a transaction block.
   Status CheckMayRun(const ParsedNode& schema_change) const;
   // Replaces `tag` if the command reports a row count.
-  Status RunSchemaChange(const ParsedStatement& written, ResultSink& sink, std::string& tag);
+  Status RunSchemaChange(const ParsedStatement& written, ResultSink& sink, std::string& tag,
+                         std::span<const Type> types = {}, std::span<const Datum> parameters = {});
   // The subcommands of CREATE SCHEMA, in that schema.
   Status RunElements(const ParsedStatement& statement, ResultSink& sink);
   Status RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResult& ddl_result);

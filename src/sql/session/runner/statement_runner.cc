@@ -70,7 +70,7 @@ Status StatementRunner::RunPlanOnce(const CompiledStatement& compiled, std::span
     }
     const std::unique_ptr<VirtualContext> virtual_context = NewVirtualContext(compiled.uses);
     env.virtual_context = virtual_context.get();
-    Execution execution(compiled.plan, env);
+    Execution execution(PlanFor(compiled, parameters), env);
     Status status = execution.Run(state_.context, limits.rows, sink);
     result.row_count = execution.row_count();
     return status;
@@ -103,6 +103,10 @@ Status StatementRunner::RunNested(const NestedStatement& statement, const FrameO
     return execution.Run(state_.context, 0, sink);
   }));
   return hooks.Finish([] { return OkStatus(); });
+}
+
+ExecutablePlanPtr StatementRunner::PlanFor(const CompiledStatement& compiled, std::span<const Datum> parameters) {
+  return compiler_.PlanFor(compiled, parameters);
 }
 
 ExecEnv StatementRunner::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn, MemoryAccount& memory) {
