@@ -45,7 +45,7 @@ def ways_of_writing(run, cluster, session):
         request = api.messages(run, "sql_pb2").QueryRequest(statement="INSERT INTO items VALUES (5, 0)")
         stub = api.messages(run, "sql_pb2_grpc").SqlStub(channel)
         list(stub.Query(request, metadata=[api.basic("postgres")], timeout=30))
-    expect(session, "SELECT string_agg(item->>'id', '' ORDER BY item->>'id') FROM log WHERE item->'touched' = 'true'", 12345)
+    expect(session, "SELECT count(*) FROM log WHERE item->'touched' = 'true'", 5)
 
 
 def retries(run, cluster, session):

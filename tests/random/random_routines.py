@@ -21,7 +21,7 @@ CONDITIONS = ["OTHERS", "OTHERS", "unique_violation", "division_by_zero OR raise
 
 
 class Writer:
-    """Writes code of one level. It changes only tables below that level and calls only functions below it, so it ends."""
+    """Writes code of one level. It changes tables and calls functions only of lower levels, so it ends."""
 
     def __init__(self, rng: random.Random, level: int, variables: list[str]) -> None:
         self.rng, self.level, self.variables = rng, level, variables
@@ -33,9 +33,9 @@ class Writer:
         x, y, table = self.atom(), self.atom(), f"t{self.rng.randrange(TABLES)}"
         calls = [f"f{self.rng.randrange(self.level)}({x})", f"f0(q => {x}, p => {y})"] if self.level else []
         return self.rng.choice([
-            x, f"({x} + {y}) % 9", f"{x} * {y} % 11", f"{x} / (p - {y})", f"nullif({x}, {y})", f"coalesce(list[{x}], 1)",
+            x, f"({x} + {y}) % 9", f"{x} * {y} % 11", f"{x} / (p - {y})", f"nullif({x}, {y})",
             f"(SELECT count(*) FROM {table})", f"(SELECT v FROM {table} WHERE id = {x})", f"twice({x}) % 7",
-            f"total({x}) % 5", f"(SELECT max(s) FROM upto({x}) s)", *calls])
+            f"total({x}) % 5", f"(SELECT max(s) FROM upto({x}) s)", f"coalesce(list[{x}], 1)", *calls])
 
     def condition(self) -> str:
         return self.rng.choice(["FOUND", f"{self.number()} > {self.atom()}", f"{self.atom()} % 2 = 0", "a IS NULL"])
@@ -84,7 +84,8 @@ class Writer:
             f"FOREACH b IN ARRAY list[:2] LOOP {leave} {one} END LOOP",
             f"DECLARE c refcursor; BEGIN OPEN c FOR {query}; {one} FETCH c INTO pair; CLOSE c; END",
             f"DECLARE b int := a + 1; BEGIN {one} END",
-            f"BEGIN {one} {caught} {two} END", f"BEGIN {one} {two} {caught} END", f"BEGIN {one} RAISE 'undo'; {caught} END"])
+            f"BEGIN {one} {caught} {two} END", f"BEGIN {one} {two} {caught} END",
+            f"BEGIN {one} RAISE 'undo'; {caught} END"])
 
     def body(self, declared: str, result: str) -> str:
         handler = self.rng.choice(["", f"EXCEPTION WHEN OTHERS THEN RAISE NOTICE '%', SQLSTATE; {result}"])
@@ -102,7 +103,8 @@ def function(rng: random.Random, level: int) -> str:
 
 
 def trigger(rng: random.Random) -> list[str]:
-    level, timing, each = rng.randrange(TABLES), rng.choice(["BEFORE", "AFTER"]), rng.choice(["ROW", "ROW", "STATEMENT"])
+    level = rng.randrange(TABLES)
+    timing, each = rng.choice(["BEFORE", "AFTER"]), rng.choice(["ROW", "ROW", "STATEMENT"])
     name = f"g{level}{rng.choice('abc')}"
     events = " OR ".join(rng.sample(["INSERT", rng.choice(["UPDATE", "UPDATE OF v"]), "DELETE"], rng.randint(1, 3)))
     kind = clause = when = ""
@@ -127,7 +129,8 @@ def setup(rng: random.Random) -> list[str]:
     for n in range(TABLES):
         out += [f"CREATE TABLE t{n} (id int PRIMARY KEY, v int {rng.choice(['', '', 'UNIQUE', 'CHECK (v < 9)'])})",
                 f"INSERT INTO t{n} VALUES (1, 2), (2, 5), (4, 1), (6, 0)"]
-    out += ["CREATE INDEX ON t0 (v)", "CREATE FUNCTION twice(int) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT $1 + $1'",
+    out += ["CREATE INDEX ON t0 (v)",
+            "CREATE FUNCTION twice(int) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT $1 + $1'",
             "CREATE FUNCTION total(int) RETURNS int LANGUAGE sql STABLE AS 'SELECT sum(v) FROM t0 WHERE id > $1'",
             "CREATE FUNCTION upto(n int) RETURNS SETOF int LANGUAGE plpgsql AS "
             "'BEGIN RETURN NEXT 0; RETURN QUERY SELECT v FROM t1 WHERE id < n; END'",
@@ -143,7 +146,8 @@ def step(rng: random.Random) -> list[str]:
 
     block = ["BEGIN", use(), "SAVEPOINT s", use(), rng.choice(["ROLLBACK TO s", "SET CONSTRAINTS ALL IMMEDIATE"]),
              use(), "COMMIT"]
-    chosen = rng.choice([[use()], [use()], [use()], block, block, trigger(rng), [function(rng, rng.randint(0, TABLES))]])
+    chosen = rng.choice([[use()], [use()], [use()], block, block, trigger(rng),
+                         [function(rng, rng.randint(0, TABLES))]])
     return [*chosen, *(f"TABLE t{n}" for n in range(TABLES)), "DELETE FROM log RETURNING *"]
 
 

@@ -80,7 +80,7 @@ EndTxnRequest TxnCoordinator::EndRequest() {
   return {.outcome = TxnStatus::kCommitted, .lock_spans = locks_.Normalised(), .deadline = deadline_};
 }
 
-bool TxnCoordinator::FitsOnePhase(const Batch& batch) {
+bool FitsOnePhase(const Batch& batch) {
   if (batch.max_keys != 0 || batch.max_bytes != 0) return false;
   bool writes = false;
   for (const Request& request : batch.requests) {

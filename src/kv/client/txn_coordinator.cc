@@ -134,7 +134,7 @@ Status TxnCoordinator::CheckUsable() {
 
 // SKIP LOCKED: what others hold is not locked. A worker that has passed by the jobs of many would otherwise name them all
 // when it commits, and its commit would not be one of one phase.
-bool TxnCoordinator::LocksWhatItFinds(const Batch& batch) {
+bool LocksWhatItFinds(const Batch& batch) {
   return batch.wait == WaitPolicy::kSkip &&
          std::all_of(batch.requests.begin(), batch.requests.end(),
                      [](const Request& request) { return std::holds_alternative<GetRequest>(request); });
@@ -438,7 +438,7 @@ void TxnCoordinator::NotePlainRead(const ScanRequest* scan, const GetRequest* ge
 }
 
 // Only as far as it came (B46: what a limit cut off was not read, all before it was, rows or not).
-void TxnCoordinator::NoteScan(const ScanRequest& scan, const ScanResponse* answer, SpanSet& reads) {
+void NoteScan(const ScanRequest& scan, const ScanResponse* answer, SpanSet& reads) {
   if (!answer || !answer->resume) {
     reads.Add(scan.span.start, scan.span.end);
   } else if (scan.direction == Direction::kForward) {

@@ -110,7 +110,6 @@ class TxnCoordinator : public Txn {
   Status Send(const runtime::Context& context, Batch& batch);
   Status FinishSend(const runtime::Context& context, Batch& batch, uint32_t first_sequence, Status status, BatchResponse& response);
   void TrackLocks(const Batch& batch);
-  static bool LocksWhatItFinds(const Batch& batch);
   void NoteLocked(const Batch& batch, uint32_t sequence);
   void ForgetLocks();
   void NumberRequests();
@@ -124,7 +123,6 @@ class TxnCoordinator : public Txn {
   Status Refresh(const runtime::Context& context, Timestamp to);
   void NoteReads(const std::vector<Request>& requests, const std::vector<Response>& responses);
   void NotePlainRead(const ScanRequest* scan, const GetRequest* get, const ScanResponse* answer);
-  static void NoteScan(const ScanRequest& scan, const ScanResponse* answer, SpanSet& reads);
   void NoteNewer(const std::vector<Request>& requests, const std::vector<Response>& responses);
   void SayWhatWasSeen(std::vector<Request>& requests) const;
   void NameSnapshotRows(std::vector<Request>& requests) const;
@@ -175,7 +173,6 @@ class TxnCoordinator : public Txn {
   Status RollBackPrepared(const runtime::Context& context);
 
   // txn_commit.cc
-  static bool FitsOnePhase(const Batch& batch);
   Status CommitInOnePhase(const runtime::Context& context, Batch& batch);
   Status ReadWhereWritten(const runtime::Context& context);
   Status CommitWrites(const runtime::Context& context);
@@ -237,5 +234,9 @@ class TxnCoordinator : public Txn {
   size_t wait_to_resend_ ABSL_GUARDED_BY(beside_mutex_) = 0;  // before those: it has its numbers
   bool alone_ ABSL_GUARDED_BY(beside_mutex_) = false;
 };
+
+bool LocksWhatItFinds(const Batch& batch);
+bool FitsOnePhase(const Batch& batch);
+void NoteScan(const ScanRequest& scan, const ScanResponse* answer, SpanSet& reads);
 
 }  // namespace orrery::kv

@@ -9,7 +9,8 @@ import tempfile
 URL = f"postgresql://postgres@127.0.0.1:{sys.argv[1]}/postgres"
 CHANGES = {
     "notes": ("CREATE TABLE notes (id int PRIMARY KEY, changed timestamptz);", "TABLE notes;", "DROP TABLE notes;"),
-    "touch": ("CREATE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.changed = now(); RETURN NEW; END';"
+    "touch": ("CREATE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql "
+              "AS 'BEGIN NEW.changed = now(); RETURN NEW; END';"
               "CREATE TRIGGER touch BEFORE UPDATE ON notes FOR EACH ROW EXECUTE FUNCTION touch();",
               "DO $$ BEGIN ASSERT has_function_privilege('touch()', 'execute'); END $$;",
               "DROP TRIGGER touch ON notes; DROP FUNCTION touch;"),

@@ -21,7 +21,8 @@ from driver.loads import Load, Pgbench
 from harness import pgbench
 
 SCALE = 10
-TABLES = "DROP TABLE IF EXISTS items, log; CREATE TABLE items (id int PRIMARY KEY, n int); CREATE TABLE log (item jsonb)"
+TABLES = """DROP TABLE IF EXISTS items, log;
+CREATE TABLE items (id int PRIMARY KEY, n int); CREATE TABLE log (item jsonb)"""
 AUDIT = """INSERT INTO items SELECT g, 0 FROM generate_series(1, {rows}) g;
 CREATE OR REPLACE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN INSERT INTO log VALUES (to_jsonb(NEW)); RETURN NULL; END $$;

@@ -70,6 +70,16 @@ std::vector<ResultColumn> Declared(std::vector<ResultColumn> columns) {
   return columns;
 }
 
+void CopyProperties(const BoundStatement& bound, CompiledStatement& out) {
+  out.uses = bound.uses;
+  out.privileges = bound.privileges;
+  out.functions = bound.functions;
+  out.made_for = bound.made_for;
+  out.names_types = bound.names_types;
+  out.resolved = bound.resolved;
+  out.result = bound.result();
+}
+
 // Returns true if the statement needs no plan.
 bool TakeExpressions(const BoundStatement& bound, const VariableSource* variables, CompiledStatement& out) {
   const RoutineCall* const procedure = out.routines.procedure;
@@ -158,12 +168,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   compiled->parameter_types = shared_bound->parameter_types;
   RETURN_IF_ERROR(
       CurrentRow::Bound(*parsed, *shared_bound, declared.size() + compiled->routines.variables.size(), *compiled));
-  compiled->uses = shared_bound->uses;
-  compiled->privileges = shared_bound->privileges;
-  compiled->functions = shared_bound->functions;
-  compiled->made_for = shared_bound->made_for;
-  compiled->names_types = shared_bound->names_types;
-  compiled->resolved = shared_bound->resolved;
+  CopyProperties(*shared_bound, *compiled);
   if (compiled->made_for || compiled->names_types) {
     ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
     // Another transaction may get the same number for other changes.
@@ -171,7 +176,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
     const bool has_own_types = compiled->names_types && (is_own || !transaction_.read_at.IsZero());
     compiled->made_with = has_own_types ? 0 : known->version();
   }
-  compiled->result = shared_bound->result();
+
   compiled->declared = Declared(compiled->result);
   if (TakeExpressions(*shared_bound, options.variables, *compiled)) return CompiledStatementPtr(compiled);
   if (const BoundStatement* plannable = Plannable(*shared_bound)) {
