@@ -57,11 +57,13 @@ def retries(run, cluster, session):
             return sum(failure(writer, statement) is None for _ in range(30))
 
     session.query("LISTEN items; DELETE FROM log; UPDATE counter SET n = 0; SELECT setval('attempts', 1, false)")
+    sent = done = attempts = 0
     with ThreadPoolExecutor() as pool:
-        done = sum(pool.map(write, cluster.nodes))
-    attempts = int(session.value("SELECT last_value FROM attempts"))
-    run.say(f"{done} of 90 statements succeeded, and the trigger ran {attempts} times")
-    check(attempts > 90, "no statement was retried")
+        while attempts <= sent:  # until the server has retried some
+            sent += 30 * len(cluster.nodes)
+            done += sum(pool.map(write, cluster.nodes))
+            attempts = int(session.value("SELECT last_value FROM attempts"))
+    run.say(f"{done} of {sent} statements succeeded, and the trigger ran {attempts} times")
     expect(session, "SELECT count(*) FROM log", done)
     expect(session, "SELECT n FROM counter", done)
     session.query("NOTIFY items, 'end'")

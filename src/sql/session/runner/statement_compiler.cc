@@ -78,6 +78,7 @@ void CopyProperties(const BoundStatement& bound, CompiledStatement& out) {
   out.names_types = bound.names_types;
   out.resolved = bound.resolved;
   out.result = bound.result();
+  out.declared = Declared(out.result);
 }
 
 // Returns true if the statement needs no plan.
@@ -177,7 +178,6 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
     compiled->made_with = has_own_types ? 0 : known->version();
   }
 
-  compiled->declared = Declared(compiled->result);
   if (TakeExpressions(*shared_bound, options.variables, *compiled)) return CompiledStatementPtr(compiled);
   if (const BoundStatement* plannable = Plannable(*shared_bound)) {
     auto plan = Plan(*plannable, text, {});
