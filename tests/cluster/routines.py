@@ -80,6 +80,23 @@ def replacement(cluster, session):
             expect(other, "EXECUTE ask", n)
 
 
+def copies(cluster, session):
+    session.query("CREATE DATABASE model")
+
+    def run_in(database, *statements):
+        with wire.Session(cluster.nodes[1].port, database=database, timeout=60) as other:
+            return [failure(other, statement) for statement in statements]
+
+    found = run_in("model", SCHEMA.read_text(encoding="utf-8"), "INSERT INTO items VALUES (1, 1); DROP VIEW summary",
+                   "CREATE FUNCTION top() RETURNS int RETURN (SELECT max(n) FROM items)",
+                   "ALTER TABLE items RENAME n TO m", "ALTER TABLE log RENAME what TO operation")
+    check(found == [None, None, None, "0A000", None], f"renames under a standard body: {found}")
+    session.query("CREATE DATABASE twin TEMPLATE model")
+    found = run_in("twin", "INSERT INTO items VALUES (2, top())", "CREATE TABLE lists (list items[])")
+    check(found == [None, None], f"the copy: {found}")
+    check(failure(session, "CREATE DATABASE third TEMPLATE twin") == "0A000", "a copy with arrays of a row type")
+
+
 def limits(run, cluster, session):
     endless = "DO 'BEGIN LOOP BEGIN LOOP END LOOP; EXCEPTION WHEN OTHERS THEN END; END LOOP; END'"
     with cluster.session(1, 60) as busy, ThreadPoolExecutor() as pool:
@@ -101,6 +118,7 @@ def test(run):
         ways_of_writing(run, cluster, session)
         retries(run, cluster, session)
         replacement(cluster, session)
+        copies(cluster, session)
         limits(run, cluster, session)
     cluster.down()
 

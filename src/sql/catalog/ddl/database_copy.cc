@@ -26,6 +26,28 @@
 
 namespace orrery::sql {
 
+namespace {
+
+// Stored arrays and rows contain the OIDs of their parts' types, but the row types of a copy have new OIDs.
+bool EmbedsRowType(const Access& access, Oid type, bool is_part) {
+  const auto in_field = [&](const TypeAttribute& field) {
+    return !field.dropped && EmbedsRowType(access, field.type, true);
+  };
+  for (const TypeDescriptor& made : access.types()) {
+    if (made.id.value() != type && made.array.value() != type) continue;
+    return std::ranges::any_of(made.attributes, in_field) ||
+           (made.base != 0 && EmbedsRowType(access, made.base, is_part || made.id.value() != type));
+  }
+  for (const Oid array : {0, 1}) {
+    const RoutinePtr row = FindRoutine(access, type + array);
+    if (row && row->database && row->kind == RoutineKind::kRowType)
+      return is_part || array == 1 || std::ranges::any_of(row->fields, in_field);
+  }
+  return false;
+}
+
+}  // namespace
+
 DescriptorId DatabaseCopy::New(DescriptorId old) const {
   const auto found = ids_.find(old);
   return found == ids_.end() ? old : found->second;
@@ -36,6 +58,8 @@ Status DatabaseCopy::AssignIds(const TableDescriptor& d) {
   const uint64_t count = kIdsOfTable + d.indexes.size() + d.foreign_keys.size() + d.policies.size() + d.triggers.size();
   ASSIGN_OR_RETURN(const DescriptorId id, ddl_.scope.NewId(ddl_.context, count));
   ids_[d.id] = id;
+  for (const ColumnDescriptor& column : d.columns)
+    if (d.kind != RelationKind::kView) column_types_.insert(column.type);
   ids_[DescriptorId(kIndexOids + d.id.value())] = DescriptorId(kIndexOids + id.value());  // the primary key's
   uint64_t next = id.value() + kIdsOfTable;
   const auto assign = [&](const auto& parts) {
@@ -194,6 +218,9 @@ Status DatabaseCopy::CopyRoutines(const Access& source, DescriptorId from, Descr
     }
   }
   if (routines_.empty()) return OkStatus();
+  for (const Oid type : column_types_)
+    if (EmbedsRowType(source, type, false))
+      return UnsupportedError("copying a database that stores a table's row type inside an array or a composite type");
   for (const Oid id : routines_) {
     RoutineDescriptor copy = *FindRoutine(source, id);
     copy.database = to;

@@ -44,6 +44,7 @@ class DatabaseCopy {
   const DdlContext ddl_;
   std::map<DescriptorId, DescriptorId> ids_;  // new ones by old ones
   std::set<Oid> routines_;                    // the old ids of the copied routines and row types
+  std::set<Oid> column_types_;                // of the relations that have rows
 };
 
 }  // namespace orrery::sql

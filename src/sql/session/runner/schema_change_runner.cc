@@ -20,6 +20,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/exec/executor.h"
+#include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/loaded_blocks.h"
 #include "orrery/sql/exec/memory.h"
 #include "orrery/sql/exec/table_jobs.h"
@@ -75,6 +76,18 @@ class FaultSink final : public RowSink {  // of a validation
   std::string detail;
 };
 
+bool RemovesName(const ParsedNode& node) {
+  if (const auto* const alter = std::get_if<ParsedAlterTable>(&node))
+    return std::ranges::count(alter->commands, ParsedAlterTable::Kind::kDropColumn, &ParsedAlterTable::Command::kind) >
+           0;
+  if (const auto* const alter = RoutineActionOf<AlterRoutine>(node))
+    return !alter->new_name.empty() || !alter->new_schema.empty();
+  if (const auto* const names = std::get_if<NameStatementPtr>(&node))
+    return std::holds_alternative<RenameSchema>((*names)->action) ||
+           std::holds_alternative<MoveToSchema>((*names)->action);
+  return std::holds_alternative<ParsedRename>(node);
+}
+
 // Whether the statement contains a query that is bound for the effective role, unlike stored definitions.
 bool HasQuery(const ParsedNode& node) {
   const auto* const create = std::get_if<ParsedCreateTable>(&node);
@@ -96,7 +109,10 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
       controller_.WithRetries(alone ? Commit::kWithStatement : Commit::kLater, &sink, [&](kv::Txn& txn) -> Status {
         tag = compiled.command;
         RETURN_IF_ERROR(DdlTriggers(state_, transaction_, roles_, catalog_).RunStatement(compiled, [&] {
-          return RunSchemaChange(*compiled.parsed, sink, tag, compiled.parameter_types, parameters);
+          const auto change = [&] {
+            return RunSchemaChange(*compiled.parsed, sink, tag, compiled.parameter_types, parameters);
+          };
+          return RemovesName(compiled.parsed->node) ? KeepingStandardBodies(change) : change();
         }));
         if (!alone) return OkStatus();
         RETURN_IF_ERROR(runner_.foreign_keys().SettleDeferred());  // of statements that triggers have run
@@ -109,6 +125,31 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
       }));
   sink.CommandComplete(tag);
   return Progress::kDone;
+}
+
+Status SchemaChangeRunner::KeepingStandardBodies(absl::FunctionRef<Status()> change) {
+  const auto check = [&](const RoutineDescriptor& routine) {
+    return CheckRoutineBody(compiler_.OptionsFor(BindAs::kServer), state_.context, routine);
+  };
+  RETURN_IF_ERROR(names_.Refresh());
+  const AccessPtr access = roles_.known();
+  std::vector<RoutinePtr> valid;
+  for (const RoutinePtr& routine : RoutinesOf(*access)) {
+    if (routine->database != names_.database() || routine->needs.empty()) continue;
+    const Status status = check(*routine);
+    if (IsRetryable(status)) return status;
+    if (status.ok()) valid.push_back(routine);
+  }
+  RETURN_IF_ERROR(change());
+  if (!valid.empty()) RETURN_IF_ERROR(names_.Refresh());
+  for (const RoutinePtr& routine : valid) {
+    const Status status = FindRoutine(*roles_.known(), routine->id) ? check(*routine) : OkStatus();
+    if (status.ok()) continue;
+    if (!status.sqlstate().starts_with("42") && status.sqlstate() != "3F000") return status;
+    return UnsupportedError("renaming or dropping what the body of routine " + routine->name + " refers to")
+        .WithHint("Drop the routine first, and create it again afterwards.");
+  }
+  return OkStatus();
 }
 
 Status SchemaChangeRunner::CheckMayRun(const ParsedNode& schema_change) const {
@@ -239,6 +280,7 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
 Status SchemaChangeRunner::RunJob(const TableJob& job, std::string_view command) {
   const bool beside = transaction_.isolation == kv::IsolationLevel::kReadCommitted;
   if (beside) transaction_.txn->BeginStatement();
+  RETURN_IF_ERROR(names_.Refresh());  // CREATE DATABASE has copied the routines that indexes call
   Binder binder = compiler_.NewBinder(BindAs::kServer);
   ASSIGN_OR_RETURN(const BoundStatement bound, binder.BindJob(state_.context, job));
   ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = catalog_.Functions()}));

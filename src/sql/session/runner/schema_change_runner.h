@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "orrery/base/status_or.h"
 #include "orrery/sql/binder/bound_statement.h"
 #include "orrery/sql/catalog/ddl/ddl.h"
@@ -58,6 +59,8 @@ class SchemaChangeRunner {
                          std::span<const Type> types = {}, std::span<const Datum> parameters = {});
   // The subcommands of CREATE SCHEMA, in that schema.
   Status RunElements(const ParsedStatement& statement, ResultSink& sink);
+  // BEGIN ATOMIC bodies are stored by name. Fails if the change breaks one, because its dump could not be restored.
+  Status KeepingStandardBodies(absl::FunctionRef<Status()> change);
   Status RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResult& ddl_result);
   Status RunJob(const TableJob& job, std::string_view command);
   // Checks existing rows. The query's first row is a violation, and holds the error's DETAIL or NULL.
