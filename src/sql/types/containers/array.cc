@@ -7,6 +7,7 @@
 #include "orrery/base/hash.h"
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/text_io.h"
+#include "sql/types/containers/packed_list.h"
 #include "sql/types/user_type_io.h"
 #include "sql/types/value_order.h"
 
@@ -42,6 +43,13 @@ class Reader {
   std::string_view bytes_;
 };
 
+int32_t Int32At(std::string_view bytes, size_t offset) {
+  int32_t value = 0;
+  Reader(bytes.substr(offset)).Int32(value);
+  return value;
+}
+
+constexpr size_t kListLengthOffset = 12, kListHeaderBytes = 20;
 constexpr std::string_view kIncorrect = "incorrect binary data format";
 
 Status Malformed(std::string_view message) { return {Code::kInvalidArgument, "22P03", message}; }
@@ -134,6 +142,49 @@ std::string Write(const Array& array, ArrayForm form) {
 }
 
 }  // namespace
+
+std::optional<PackedList> PackedList::Of(const Datum& array) {
+  if (array.is_null() || Int32At(array.as_bytes(), 0) != 1) return std::nullopt;
+  PackedList out;
+  out.bytes_ = array.as_bytes();
+  out.has_nulls_ = Int32At(out.bytes_, 4) != 0;
+  out.element_ = Oid(Int32At(out.bytes_, 8));
+  out.dimension_ = {Int32At(out.bytes_, kListLengthOffset), Int32At(out.bytes_, kListLengthOffset + 4)};
+  return out.dimension_.length > 0 ? std::optional(out) : std::nullopt;
+}
+
+size_t PackedList::OffsetOf(int64_t position) const {
+  if (position >= dimension_.length) return bytes_.size();
+  const auto size_at = [&](size_t offset) { return 4 + size_t(std::max(Int32At(bytes_, offset), 0)); };
+  size_t offset = kListHeaderBytes;
+  const bool has_one_size =
+      element_ == oid::kInt4 || element_ == oid::kInt8 || element_ == oid::kFloat8 || element_ == oid::kBool;
+  if (has_one_size && !has_nulls_) return offset + size_t(position) * size_at(offset);
+  while (position-- > 0) offset += size_at(offset);
+  return offset;
+}
+
+StatusOr<Datum> PackedList::At(int64_t subscript) const {
+  const int64_t position = subscript - dimension_.lower;
+  if (position < 0 || position >= dimension_.length) return Datum();
+  const size_t offset = OffsetOf(position);
+  const int32_t size = Int32At(bytes_, offset);
+  if (size < 0) return Datum();
+  return ReadPacked({element_}, bytes_.substr(offset + 4, size_t(size)));
+}
+
+std::optional<Datum> PackedList::With(int64_t subscript, const Datum& value) const {
+  const int64_t position = subscript - dimension_.lower;
+  if (has_nulls_ || value.is_null() || position < 0 || position > dimension_.length) return std::nullopt;
+  if (position + 1 >= kElementsMax || subscript >= INT32_MAX) return std::nullopt;
+  std::string element, out(bytes_.substr(0, kListLengthOffset));
+  AppendPacked(element_, value, element);
+  out.reserve(bytes_.size() + 4 + element.size());
+  PutInt32(std::max<int64_t>(dimension_.length, position + 1), out);
+  out += bytes_.substr(out.size(), OffsetOf(position) - out.size());
+  PutInt32(int64_t(element.size()), out);
+  return Datum::Bytes(out.append(element).append(bytes_.substr(OffsetOf(position + 1))));
+}
 
 Array Array::OfList(Oid element, std::vector<Datum> elements) {
   Array out;
@@ -319,6 +370,10 @@ Status Subscript(EvalContext&, Args args, Datum* out) {
   for (const Datum& arg : args) {
     if (arg.is_null()) return OkStatus();
   }
+  if (const auto list = PackedList::Of(args[0]); list && args.size() == 2) {
+    ASSIGN_OR_RETURN(*out, list->At(args[1].as_int()));
+    return OkStatus();
+  }
   const Array array = Array::Unpack(args[0]);
   if (array.dimensions.size() + 1 != args.size()) return OkStatus();
   size_t at = 0;
@@ -392,6 +447,11 @@ Status AssignElement(EvalContext& context, Args args, Datum* out) {
   const Args subscripts = args.subspan(2);
   for (const Datum& subscript : subscripts)
     if (subscript.is_null()) return {Code::kInvalidArgument, "22004", "array subscript in assignment must not be null"};
+  const auto list = subscripts.size() == 1 ? PackedList::Of(args[0]) : std::nullopt;
+  if (auto changed = list ? list->With(subscripts[0].as_int(), args[1]) : std::nullopt) {
+    *out = std::move(*changed);
+    return OkStatus();
+  }
   Array array;
   array.element = ElementTypeOf(context.argument_types[0]);
   if (!args[0].is_null()) array = Array::Unpack(args[0]);

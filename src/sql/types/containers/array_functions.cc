@@ -5,6 +5,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/text_io.h"
+#include "sql/types/containers/packed_list.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
 #include "sql/types/text/utf8.h"
@@ -27,6 +28,12 @@ const ArrayDimension* DimensionOf(const Array& array, const Datum& number) {
   return n < 1 || size_t(n) > array.dimensions.size() ? nullptr : &array.dimensions[size_t(n - 1)];
 }
 
+// The result may lack the elements.
+Array WithDimensionsOf(const Datum& array) {
+  const auto list = PackedList::Of(array);
+  return list ? Array{.dimensions = {list->dimension()}} : Array::Unpack(array);
+}
+
 Status Dims(EvalContext&, Args a, Datum* out) {
   std::string text;
   for (const ArrayDimension& d : Array::Unpack(a[0]).dimensions) {
@@ -41,30 +48,37 @@ Status DimensionCount(EvalContext&, Args a, Datum* out) {
   return OkStatus();
 }
 Status Lower(EvalContext&, Args a, Datum* out) {
-  const Array array = Array::Unpack(a[0]);
+  const Array array = WithDimensionsOf(a[0]);
   const ArrayDimension* const d = DimensionOf(array, a[1]);
   *out = d == nullptr ? Datum() : Datum::Int(d->lower);
   return OkStatus();
 }
 Status Upper(EvalContext&, Args a, Datum* out) {
-  const Array array = Array::Unpack(a[0]);
+  const Array array = WithDimensionsOf(a[0]);
   const ArrayDimension* const d = DimensionOf(array, a[1]);
   *out = d == nullptr ? Datum() : Datum::Int(int64_t(d->lower) + d->length - 1);
   return OkStatus();
 }
 Status Length(EvalContext&, Args a, Datum* out) {
-  const Array array = Array::Unpack(a[0]);
+  const Array array = WithDimensionsOf(a[0]);
   const ArrayDimension* const d = DimensionOf(array, a[1]);
   *out = d == nullptr ? Datum() : Datum::Int(d->length);
   return OkStatus();
 }
 Status Cardinality(EvalContext&, Args a, Datum* out) {
-  *out = Datum::Int(int64_t(Array::Unpack(a[0]).elements.size()));
+  const auto list = PackedList::Of(a[0]);
+  *out = Datum::Int(list ? list->dimension().length : int64_t(Array::Unpack(a[0]).elements.size()));
   return OkStatus();
 }
 
 // array_append and array_prepend: `array` and the new element at one end.
 Status Extend(EvalContext& c, const Datum& array_value, Oid array_type, const Datum& element, bool at_end, Datum* out) {
+  const auto list = at_end ? PackedList::Of(array_value) : std::nullopt;
+  if (auto longer =
+          list ? list->With(int64_t(list->dimension().lower) + list->dimension().length, element) : std::nullopt) {
+    *out = std::move(*longer);
+    return OkStatus();
+  }
   Array array;
   array.element = ElementTypeOf(array_type);
   if (!array_value.is_null()) array = Array::Unpack(array_value);
