@@ -127,7 +127,7 @@ class PhraseReader {
     return out;
   }
 
-  std::string Identifier() { return rest_.starts_with('"') ? Quoted() : Take(rest_.starts_with('*') ? 1 : WordSize()); }
+  std::string Identifier() { return rest_.starts_with('"') ? Quoted() : Take(WordSize()); }
 
   Piece Element() {  // a slice has a colon
     Piece out = Phrase();
@@ -146,7 +146,7 @@ class PhraseReader {
     std::string word;
     do {
       if (rest_.starts_with('"')) word += Quoted();
-      else word += Take(NumberOrWordSize());
+      else word += Take(rest_.starts_with('*') ? 1 : NumberOrWordSize());
     } while (good_ && rest_.starts_with('.') && !(word += Take(1)).empty());
     if (word.empty() || word == "SELECT" || word == "VALUES") good_ = false;  // a subquery has its lines already
     if (word == "CASE") return Case();

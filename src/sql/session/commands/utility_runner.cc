@@ -200,8 +200,8 @@ Status UtilityRunner::DropTemporaryRelations() {
   if (!views.views.empty()) commands.emplace_back(std::make_shared<const ViewCommand>(ViewCommand{std::move(views)}));
   if (!tables.tables.empty()) commands.emplace_back(std::move(tables));
   if (!sequences.sequences.empty()) commands.emplace_back(std::move(sequences));
-  RoutineCommand routines{std::make_shared<const RoutineStatement>(
-      RoutineStatement{"DROP ROUTINE", DropRoutines{.if_exists = true, .cascade = true}})};
+  RoutineCommand routines{std::make_shared<const RoutineStatement>(RoutineStatement{
+      "DROP ROUTINE", DropRoutines{.targets = {ParsedRoutineName()}, .if_exists = true, .cascade = true}})};
   ASSIGN_OR_RETURN(const AccessPtr access, catalog_.Get().FindAccess(state_.context));
   for (const RoutinePtr& routine : RoutinesOf(*access))
     if (routine->schema == names_.temporary().id && routine->kind != RoutineKind::kRowType)

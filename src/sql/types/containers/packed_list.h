@@ -1,12 +1,10 @@
 // Access to one element of a one-dimensional array without unpacking the others, for loops over arrays.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string_view>
 
-#include "cstdint"
-#include "optional"
-#include "string_view"
 #include "orrery/sql/types/array.h"
 
 namespace orrery::sql {

@@ -9,6 +9,7 @@
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
+#include "sql/types/containers/record_fields.h"
 #include "sql/types/extensions/extension_contents.h"
 #include "sql/types/extensions/hstore.h"
 
@@ -153,13 +154,9 @@ std::vector<RowField> FieldsOfRowArgument(const UserType& type, const Datum& row
 }
 
 Status PairsOfRow(EvalContext& context, Args a, Datum* out) {
-  ASSIGN_OR_RETURN(const UserType* const type, TypeOfRowArgument(context));
-  const std::vector<RowField> fields = FieldsOfRowArgument(*type, a[0]);
   std::vector<Datum> keys, values;
-  for (size_t i = 0; i < type->fields.size(); ++i) {
-    if (type->fields[i].dropped) continue;
-    const RowField& field = fields[i];
-    keys.push_back(Datum::Bytes(type->fields[i].name));
+  for (const RowField& field : FieldsOf(context.argument_types[0], a[0].is_null() ? PackFields({}) : a[0])) {
+    keys.push_back(Datum::Bytes(field.name.empty() ? "f" + std::to_string(keys.size() + 1) : field.name));
     values.push_back(field.value.is_null() ? Datum()
                                            : Datum::Bytes(FormatText(field.type, field.value, context.format)));
   }
