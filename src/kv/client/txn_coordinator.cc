@@ -92,6 +92,8 @@ void TxnCoordinator::Reset() {
   txn().uncertainty_limit = UncertaintyLimit();
   state_ = State::kOpen;
   last_sequence_ = 0;
+  replicated_sequence_ = 0;
+  savepoints_.clear();
   write_sequences_.clear();
   buffer_.Clear();
   left_locks_ = false;
@@ -132,7 +134,7 @@ Status TxnCoordinator::CheckUsable() {
 
 // SKIP LOCKED: what others hold is not locked. A worker that has passed by the jobs of many would otherwise name them all
 // when it commits, and its commit would not be one of one phase.
-bool TxnCoordinator::LocksWhatItFinds(const Batch& batch) {
+bool LocksWhatItFinds(const Batch& batch) {
   return batch.wait == WaitPolicy::kSkip &&
          std::all_of(batch.requests.begin(), batch.requests.end(),
                      [](const Request& request) { return std::holds_alternative<GetRequest>(request); });
@@ -161,10 +163,13 @@ void TxnCoordinator::TrackLocks(const Batch& batch) {
     writes |= !std::holds_alternative<GetRequest>(request) && !std::holds_alternative<ScanRequest>(request);
     // A one-phase commit has nothing to resolve, so what has to be resolved rules it out.
     left_locks_ = left_locks_ || IsReplicatedLock(request);
+    if (IsReplicatedLock(request)) replicated_sequence_ = last_sequence_ + 1;
     if (meta.anchor_key.empty()) meta.anchor_key = KeySpanOf(request, request_.header).start;
   }
   if (writes) {
     write_sequences_.push_back(last_sequence_ + 1);
+    replicated_sequence_ = last_sequence_ + 1;
+    if (buffer_.is_reused() && !buffer_.has_unsent()) buffer_.Retire(savepoints_);  // these writes bypass it
     left_locks_ = true;
   }
   if (meta.anchor_key.empty() || heartbeat_) return;
@@ -247,7 +252,7 @@ Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
     view_sequence_ = 0;
     return status;
   }
-  if (!as_viewed && (!left_locks_ || buffer_.has_unsent())) {
+  if (!as_viewed && (MayBuffer() || buffer_.has_unsent())) {
     ASSIGN_OR_RETURN(const Buffered buffered, RunBuffered(context, batch));
     if (buffered == Buffered::kDone) return OkStatus();
   }
@@ -299,7 +304,7 @@ Status TxnCoordinator::FinishSend(const runtime::Context& context, Batch& batch,
   NoteReads(batch.requests, response.responses);
   NoteNewer(batch.requests, response.responses);
   batch.responses = std::move(response.responses);
-  if (!left_locks_) NoteHeld(batch);
+  if (MayBuffer()) NoteHeld(batch);
   return OkStatus();
 }
 
@@ -433,7 +438,7 @@ void TxnCoordinator::NotePlainRead(const ScanRequest* scan, const GetRequest* ge
 }
 
 // Only as far as it came (B46: what a limit cut off was not read, all before it was, rows or not).
-void TxnCoordinator::NoteScan(const ScanRequest& scan, const ScanResponse* answer, SpanSet& reads) {
+void NoteScan(const ScanRequest& scan, const ScanResponse* answer, SpanSet& reads) {
   if (!answer || !answer->resume) {
     reads.Add(scan.span.start, scan.span.end);
   } else if (scan.direction == Direction::kForward) {

@@ -73,6 +73,10 @@ class TxnCoordinator : public Txn {
   StatusOr<ReadView> OpenLatestView(const runtime::Context& context) override;
   void ExchangeView(ReadView& view) override;
   StatusOr<uint32_t> OwnWritesSoFar(const runtime::Context& context) override;
+  void SuspendStatement() override;
+  void ResumeStatement() override;
+  void ReleaseSavepoint(uint32_t savepoint) override;
+  void ExpectManyWrites() override;
   IsolationLevel isolation() const override { return isolation_; }
   Timestamp read_timestamp() const override { return txn().read_ts; }
   Timestamp commit_timestamp() const override { return commit_ts_; }
@@ -106,7 +110,6 @@ class TxnCoordinator : public Txn {
   Status Send(const runtime::Context& context, Batch& batch);
   Status FinishSend(const runtime::Context& context, Batch& batch, uint32_t first_sequence, Status status, BatchResponse& response);
   void TrackLocks(const Batch& batch);
-  static bool LocksWhatItFinds(const Batch& batch);
   void NoteLocked(const Batch& batch, uint32_t sequence);
   void ForgetLocks();
   void NumberRequests();
@@ -120,7 +123,6 @@ class TxnCoordinator : public Txn {
   Status Refresh(const runtime::Context& context, Timestamp to);
   void NoteReads(const std::vector<Request>& requests, const std::vector<Response>& responses);
   void NotePlainRead(const ScanRequest* scan, const GetRequest* get, const ScanResponse* answer);
-  static void NoteScan(const ScanRequest& scan, const ScanResponse* answer, SpanSet& reads);
   void NoteNewer(const std::vector<Request>& requests, const std::vector<Response>& responses);
   void SayWhatWasSeen(std::vector<Request>& requests) const;
   void NameSnapshotRows(std::vector<Request>& requests) const;
@@ -146,6 +148,7 @@ class TxnCoordinator : public Txn {
   // txn_buffer.cc
   enum class Buffered : uint8_t { kDone, kSend };  // whether the batch is answered or still to be sent
   StatusOr<Buffered> RunBuffered(const runtime::Context& context, Batch& batch);
+  bool MayBuffer() const { return !left_locks_ || buffer_.is_reused(); }
   bool AnswerFromBuffer(Batch& batch) const;
   bool FitsBuffer(const Batch& batch) const;
   StatusOr<Buffered> BufferWrites(const runtime::Context& context, Batch& batch);
@@ -170,7 +173,6 @@ class TxnCoordinator : public Txn {
   Status RollBackPrepared(const runtime::Context& context);
 
   // txn_commit.cc
-  static bool FitsOnePhase(const Batch& batch);
   Status CommitInOnePhase(const runtime::Context& context, Batch& batch);
   Status ReadWhereWritten(const runtime::Context& context);
   Status CommitWrites(const runtime::Context& context);
@@ -200,6 +202,14 @@ class TxnCoordinator : public Txn {
   std::vector<LockedSpan> locked_since_savepoint_;  // a client's first; in order of sequence
   size_t locked_bytes_ = 0;                         // of those; over the limit of `locks_`, that is used in their place
   bool has_savepoint_ = false;
+  std::vector<uint32_t> savepoints_;   // that may be rolled back to, in order
+  size_t first_client_savepoint_ = 0;  // its position among them, if has_savepoint_
+  uint32_t replicated_sequence_ = 0;   // of the first request of the last batch that left intents or replicated locks
+  struct Suspended {
+    ReadView view;
+    absl::flat_hash_map<std::string, Timestamp> newer;
+  };
+  std::vector<Suspended> suspended_;
   bool is_prepared_ = false;    // by somebody, some time ago: it ends by Commit or Rollback alone
   uint32_t view_sequence_ = 0;  // of the cursor whose turn it is; 0: none
   SpanSet reads_;             // not of READ COMMITTED
@@ -224,5 +234,9 @@ class TxnCoordinator : public Txn {
   size_t wait_to_resend_ ABSL_GUARDED_BY(beside_mutex_) = 0;  // before those: it has its numbers
   bool alone_ ABSL_GUARDED_BY(beside_mutex_) = false;
 };
+
+bool LocksWhatItFinds(const Batch& batch);
+bool FitsOnePhase(const Batch& batch);
+void NoteScan(const ScanRequest& scan, const ScanResponse* answer, SpanSet& reads);
 
 }  // namespace orrery::kv

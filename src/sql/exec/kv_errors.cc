@@ -9,6 +9,7 @@
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/shown_expression.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/exec/table_rows.h"
 
@@ -42,7 +43,8 @@ Status Retry(const Status& status, const kv::TxnRetryError& error) {
 
 // Of an index: a call as it is, anything else in parentheses.
 std::string ShownPart(const std::string& sql) {
-  const std::string shown = ShowExpression(sql, Parentheses::kPretty);
+  const std::string unmarked = WithObjectNames(sql, {.routine = [](Oid) { return std::string(); }});
+  const std::string shown = ShowExpression(unmarked, Parentheses::kPretty);
   return IsBareCall(shown) ? shown : "(" + shown + ")";
 }
 

@@ -330,8 +330,8 @@ StatusOr<Built> Builder::BuildAggregate(const Path& path, double demand) {
   const Relation& r = *path.relation;
   ASSIGN_OR_RETURN(Built input, BuildInput(path, path.keys.empty() ? 0 : demand));
   const bool is_sorted = path.keys.size() == r.exprs.size() && r.grouping_sets.empty();
-  auto node = std::make_unique<PhysicalAggregate>(is_sorted ? PhysicalKind::kStreamAggregate
-                                                               : PhysicalKind::kHashAggregate);
+  auto node =
+      std::make_unique<PhysicalAggregate>(is_sorted ? PhysicalKind::kStreamAggregate : PhysicalKind::kHashAggregate);
   node->grouping_sets = r.grouping_sets;
   Built built;
   ASSIGN_OR_RETURN(node->presorted, TranslateKeys(path.keys, input.slots));
@@ -565,7 +565,6 @@ StatusOr<std::vector<VariableBinding>> Builder::CloseScope(const std::vector<Col
   }
   return bindings;
 }
-
 
 StatusOr<std::vector<SortKey>> Builder::TranslateKeys(std::vector<SortKey> keys, const std::vector<ColumnId>& slots) {
   for (SortKey& key : keys) {

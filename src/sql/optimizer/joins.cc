@@ -56,7 +56,6 @@ bool AreConstants(const std::vector<ExprPtr>& exprs) {
   });
 }
 
-
 Built JoinOf(PhysicalNodePtr node, JoinType type, Built left, Built right) {
   JoinOutput(*node, left, right.node->output, type);
   node->inputs.push_back(std::move(left.node));

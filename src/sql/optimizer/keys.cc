@@ -233,7 +233,8 @@ struct BoundFields {
   bool& inclusive;
 };
 
-// Of two bounds on one side, the tighter one is chosen at run time if they are comparable. Returns whether there is one.
+// Of two bounds on one side, the tighter one is chosen at run time if they are comparable. Returns whether there is
+// one.
 bool Tighten(const BoundFields& from, const BoundFields& into, Expr::Kind choice) {
   if (!from.value) return true;
   if (!into.value) {
@@ -533,7 +534,8 @@ std::optional<PrefixTest> AsPrefixTest(const Expr& e) {
   size_t end = std::min(pattern.size(), pattern.find_first_of("\\^$.[]()*+?{}", 1));
   // A quantifier, which may follow a comment in parentheses, makes the last character optional.
   if (end < pattern.size() && std::string_view("*?{(").find(pattern[end]) != std::string_view::npos) {
-    while (end > 1 && (uint8_t(pattern[--end]) & 0xC0) == 0x80) {}
+    while (end > 1 && (uint8_t(pattern[--end]) & 0xC0) == 0x80) {
+    }
   }
   if (end == 1) return std::nullopt;
   return PrefixTest{e.args[0], MakeConstant({oid::kText, -1}, Datum::Bytes(pattern.substr(1, end - 1)))};

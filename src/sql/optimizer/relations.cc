@@ -26,7 +26,7 @@ bool IsMadeOfParts(const Expr& e) {
 double CallCount(const Expr& e, double subquery_calls) {
   double cost = 0;
   switch (e.kind) {
-    case Expr::Kind::kFunction: cost = IsMadeOfParts(e) ? 0 : 1; break;
+    case Expr::Kind::kFunction: cost = IsMadeOfParts(e) ? 0 : e.function->oid >= kFirstUserOid ? 100 : 1; break;
     case Expr::Kind::kDistinct:
     case Expr::Kind::kGreatest:
     case Expr::Kind::kLeast:

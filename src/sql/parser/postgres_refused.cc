@@ -15,11 +15,9 @@ struct StatementName {
 };
 constexpr StatementName kStatementNames[] = {
     {T_AlterDatabaseRefreshCollStmt, "ALTER DATABASE … REFRESH COLLATION VERSION"},
-    {T_AlterEventTrigStmt, "ALTER EVENT TRIGGER"},
     {T_AlterExtensionContentsStmt, "ALTER EXTENSION … ADD"},
     {T_AlterFdwStmt, "ALTER FOREIGN DATA WRAPPER"},
     {T_AlterForeignServerStmt, "ALTER SERVER"},
-    {T_AlterFunctionStmt, "ALTER FUNCTION"},
     {T_AlterObjectDependsStmt, "ALTER … DEPENDS ON EXTENSION"},
     {T_AlterOpFamilyStmt, "ALTER OPERATOR FAMILY"},
     {T_AlterOperatorStmt, "ALTER OPERATOR"},
@@ -32,16 +30,12 @@ constexpr StatementName kStatementNames[] = {
     {T_AlterTableMoveAllStmt, "ALTER … ALL IN TABLESPACE"},
     {T_AlterTableSpaceOptionsStmt, "ALTER TABLESPACE"},
     {T_AlterUserMappingStmt, "ALTER USER MAPPING"},
-    {T_CallStmt, "CALL"},
     {T_ClusterStmt, "CLUSTER"},
     {T_CreateAmStmt, "CREATE ACCESS METHOD"},
-    {T_CreateCastStmt, "CREATE CAST"},
     {T_CreateConversionStmt, "CREATE CONVERSION"},
-    {T_CreateEventTrigStmt, "CREATE EVENT TRIGGER"},
     {T_CreateFdwStmt, "CREATE FOREIGN DATA WRAPPER"},
     {T_CreateForeignServerStmt, "CREATE SERVER"},
     {T_CreateForeignTableStmt, "CREATE FOREIGN TABLE"},
-    {T_CreateFunctionStmt, "CREATE FUNCTION"},
     {T_CreateOpClassStmt, "CREATE OPERATOR CLASS"},
     {T_CreateOpFamilyStmt, "CREATE OPERATOR FAMILY"},
     {T_CreatePLangStmt, "CREATE LANGUAGE"},
@@ -51,9 +45,7 @@ constexpr StatementName kStatementNames[] = {
     {T_CreateSubscriptionStmt, "CREATE SUBSCRIPTION"},
     {T_CreateTableSpaceStmt, "CREATE TABLESPACE"},
     {T_CreateTransformStmt, "CREATE TRANSFORM"},
-    {T_CreateTrigStmt, "CREATE TRIGGER"},
     {T_CreateUserMappingStmt, "CREATE USER MAPPING"},
-    {T_DoStmt, "DO"},
     {T_DropTableSpaceStmt, "DROP TABLESPACE"},
     {T_DropUserMappingStmt, "DROP USER MAPPING"},
     {T_ImportForeignSchemaStmt, "IMPORT FOREIGN SCHEMA"},
@@ -121,20 +113,14 @@ struct AbsentKind {
 };
 constexpr AbsentKind kAbsentKinds[] = {
     {OBJECT_ACCESS_METHOD, "DROP ACCESS METHOD", "access method"},
-    {OBJECT_AGGREGATE, "DROP AGGREGATE", "aggregate"},
     {OBJECT_CONVERSION, "DROP CONVERSION", "conversion"},
-    {OBJECT_EVENT_TRIGGER, "DROP EVENT TRIGGER", "event trigger"},
     {OBJECT_FDW, "DROP FOREIGN DATA WRAPPER", "foreign-data wrapper"},
     {OBJECT_FOREIGN_SERVER, "DROP SERVER", "server"},
     {OBJECT_FOREIGN_TABLE, "DROP FOREIGN TABLE", "foreign table"},
-    {OBJECT_FUNCTION, "DROP FUNCTION", "function"},
     {OBJECT_LANGUAGE, "DROP LANGUAGE", "language"},
-    {OBJECT_PROCEDURE, "DROP PROCEDURE", "procedure"},
     {OBJECT_PUBLICATION, "DROP PUBLICATION", "publication"},
-    {OBJECT_ROUTINE, "DROP ROUTINE", "routine"},
     {OBJECT_RULE, "DROP RULE", "rule"},
     {OBJECT_STATISTIC_EXT, "DROP STATISTICS", "statistics object"},
-    {OBJECT_TRIGGER, "DROP TRIGGER", "trigger"},
     {OBJECT_TSCONFIGURATION, "DROP TEXT SEARCH CONFIGURATION", "text search configuration"},
     {OBJECT_TSDICTIONARY, "DROP TEXT SEARCH DICTIONARY", "text search dictionary"},
     {OBJECT_TSPARSER, "DROP TEXT SEARCH PARSER", "text search parser"},
@@ -202,26 +188,16 @@ ParsedNode PostgresTree::DropOther(const ::DropStmt* node) {
   DropAbsent out{.kind = kind->word, .objects = {}, .if_exists = node->missing_ok};
   for (int i = 0; i < list_length(node->objects); ++i) {
     const auto* const object = Element<::Node>(node->objects, i);
-    DropAbsent::Object& absent = out.objects.emplace_back();
-    if (!IsA(object, ObjectWithArgs)) {
-      absent.names = IsA(object, List) ? Strings(As<::List>(object)) : std::vector{Text(strVal(object))};
-      continue;
-    }
-    const auto* const routine = As<::ObjectWithArgs>(object);
-    absent.names = Strings(routine->objname);
-    if (routine->args_unspecified) continue;
-    absent.arguments.emplace();
-    for (int j = 0; j < list_length(routine->objargs); ++j)
-      absent.arguments->push_back(queries_.TypeName(Element<::TypeName>(routine->objargs, j)));
+    out.objects.push_back({IsA(object, List) ? Strings(As<::List>(object)) : std::vector{Text(strVal(object))}});
   }
   return std::make_shared<const SessionStatement>(SessionStatement{kind->command, std::move(out)});
 }
 
 ParsedNode PostgresTree::DropSubscription(const ::DropSubscriptionStmt* node) {
-  return std::make_shared<const SessionStatement>(
-      SessionStatement{"DROP SUBSCRIPTION", DropAbsent{.kind = "subscription",
-                                                       .objects = {{.names = {Text(node->subname)}, .arguments = {}}},
-                                                       .if_exists = node->missing_ok}});
+  return std::make_shared<const SessionStatement>(SessionStatement{
+      "DROP SUBSCRIPTION",
+      DropAbsent{
+          .kind = "subscription", .objects = {{.names = {Text(node->subname)}}}, .if_exists = node->missing_ok}});
 }
 
 }  // namespace orrery::sql

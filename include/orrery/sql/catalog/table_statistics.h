@@ -39,7 +39,12 @@ struct DerivedStatistics {
   std::vector<uint32_t> columns;  // ascending ids; empty for an expression
   std::string expression_sql;
   ColumnStatistics values;
-  template <class V> void Visit(V& v) { v(1, columns); v(2, expression_sql); v(3, values); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, columns);
+    v(2, expression_sql);
+    v(3, values);
+  }
 };
 
 struct TableStatistics {
@@ -48,7 +53,14 @@ struct TableStatistics {
   uint8_t by_itself = 0;     // 1: nobody had asked for it
   std::vector<ColumnStatistics> columns;  // by id; none of a type that no key can have
   std::vector<DerivedStatistics> derived;
-  template <class V> void Visit(V& v) { v(1, rows); v(2, analyzed); v(3, by_itself); v(4, columns); v(5, derived); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, rows);
+    v(2, analyzed);
+    v(3, by_itself);
+    v(4, columns);
+    v(5, derived);
+  }
 
   const ColumnStatistics* Find(uint32_t column) const {
     for (const ColumnStatistics& c : columns) {

@@ -203,9 +203,9 @@ class Book final : public StatisticsBook {
  private:
   struct Changes {
     RowChanges all;
-    RowChanges analyzed;  // those that the statistics include
-    RowChanges recent;    // at the last call of Outdated
-    RowChanges settled;   // at the call before
+    RowChanges analyzed;                      // those that the statistics include
+    RowChanges recent;                        // at the last call of Outdated
+    RowChanges settled;                       // at the call before
     double replanned_at = 2 * kGrownRowsMin;  // the growth that next invalidates plans
     double growth() const { return double(all.inserted - analyzed.inserted) - double(all.deleted - analyzed.deleted); }
   };

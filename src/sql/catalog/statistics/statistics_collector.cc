@@ -96,9 +96,10 @@ class StatisticsCollector::Impl {
     std::vector<uint32_t> arrival(order_.size());
     for (uint32_t i = 0; i < by_arrival.size(); ++i) arrival[by_arrival[i]] = i;
     for (size_t i = 0; i < columns_.size(); ++i) {
-      ColumnStatistics& described = columns_[i].expression_sql.empty()
-          ? out.columns.emplace_back()
-          : out.derived.emplace_back(DerivedStatistics{.expression_sql = columns_[i].expression_sql}).values;
+      ColumnStatistics& described =
+          columns_[i].expression_sql.empty()
+              ? out.columns.emplace_back()
+              : out.derived.emplace_back(DerivedStatistics{.expression_sql = columns_[i].expression_sql}).values;
       described = Describe(columns_[i], values_[i], arrival);
     }
     for (const std::vector<uint32_t>& group : groups) AddGroup(group, arrival, out);

@@ -86,7 +86,6 @@ double PartOfValue(const ColumnStatistics& c, std::string_view key) {
   return part;
 }
 
-
 double PartOfAnyValue(const ValueProfile& profile) { return (1 - profile.null_part) / profile.distinct; }
 
 bool HasHistogram(const ValueProfile& profile) {

@@ -60,9 +60,7 @@ class Taker {
 
  private:
   // Columns that subqueries of a condition read stay columns: nothing is put in their place there.
-  void Keep(const ExprPtr& condition) {
-    kept_.merge(SubqueryReads(condition));
-  }
+  void Keep(const ExprPtr& condition) { kept_.merge(SubqueryReads(condition)); }
 
   // Whether what the node does can as well be done above the joins.
   bool MayOpen(const Relation& r) const {

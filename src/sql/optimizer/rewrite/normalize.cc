@@ -48,7 +48,6 @@ ColumnSet PartitionColumns(const Relation& window) {
   return columns;
 }
 
-
 }  // namespace
 
 // Conjuncts that stay above a relation. Subqueries become joins of the rows that passed the rest, if they can.
@@ -94,9 +93,9 @@ RelationPtr Normalizer::PushThroughSets(const Relation& r, Conjuncts conjuncts) 
     ColumnSet made;
     for (const SetCall& call : r.sets)
       for (const RelationColumn& output : call.outputs) made.insert(output.id);
-    copy->inputs[0] = Push(r.inputs[0], Extract(conjuncts, [&](const ExprPtr& e) {
-                             return CanSubstitute(e) && !Intersects(Reads(e), made);
-                           }));
+    copy->inputs[0] =
+        Push(r.inputs[0],
+             Extract(conjuncts, [&](const ExprPtr& e) { return CanSubstitute(e) && !Intersects(Reads(e), made); }));
   }
   return WithRest(std::move(copy), std::move(conjuncts));
 }
@@ -106,9 +105,9 @@ RelationPtr Normalizer::PushThroughGroups(const Relation& r, const ColumnSet& ke
   ColumnSet others = Outputs(r);
   for (const ColumnId key : keys) others.erase(key);
   auto copy = Copy(r);
-  copy->inputs[0] = Push(r.inputs[0], Extract(conjuncts, [&](const ExprPtr& e) {
-                           return CanSubstitute(e) && !Intersects(Reads(e), others);
-                         }));
+  copy->inputs[0] =
+      Push(r.inputs[0],
+           Extract(conjuncts, [&](const ExprPtr& e) { return CanSubstitute(e) && !Intersects(Reads(e), others); }));
   if (r.kind == Relation::Kind::kWindow) copy = WithWindowLimit(copy, conjuncts);
   return WithRest(std::move(copy), std::move(conjuncts));
 }
@@ -154,7 +153,6 @@ RelationPtr Normalizer::PushThroughAggregate(const Relation& r, Conjuncts conjun
   copy->inputs[0] = Push(r.inputs[0], std::move(below));
   return WithRest(std::move(copy), std::move(conjuncts));
 }
-
 
 void Normalizer::AddImplied(const Expr& condition, const ColumnSet& columns, Conjuncts& to) const {
   if (!is_restricting_) SplitConjuncts(Canonical(functions_, ImpliedFor(condition, columns)), to);
@@ -239,7 +237,6 @@ RelationPtr Normalizer::PushThroughLimit(const Relation& r, Conjuncts conjuncts)
   copy->inputs[0] = Push(r.inputs[0], Extract(conjuncts, [&](const ExprPtr& e) { return IsLeakproofIn(r, e); }));
   return WithRest(std::move(copy), std::move(conjuncts));
 }
-
 
 RelationPtr Normalizer::PushThroughFilter(const Relation& r, Conjuncts conjuncts) {
   Conjuncts own = ConjunctsOf(r.condition);

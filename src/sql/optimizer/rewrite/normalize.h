@@ -1,5 +1,7 @@
-// Normalizer applies the rewrites that need no estimates. It moves each condition to the lowest node that has its columns,
-// and calls the other units of this directory on the way. It leaves the join order to the planner. Its arguments are not
+// Normalizer applies the rewrites that need no estimates. It moves each condition to the lowest node that has its
+// columns,
+// and calls the other units of this directory on the way. It leaves the join order to the planner. Its arguments are
+// not
 // changed, and share unchanged parts with the results. One Normalizer serves one statement.
 #pragma once
 

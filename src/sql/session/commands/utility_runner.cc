@@ -11,6 +11,7 @@
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/ddl/ddl.h"
+#include "orrery/sql/catalog/ddl/routine_commands.h"
 #include "orrery/sql/catalog/ddl/view_commands.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
@@ -199,6 +200,13 @@ Status UtilityRunner::DropTemporaryRelations() {
   if (!views.views.empty()) commands.emplace_back(std::make_shared<const ViewCommand>(ViewCommand{std::move(views)}));
   if (!tables.tables.empty()) commands.emplace_back(std::move(tables));
   if (!sequences.sequences.empty()) commands.emplace_back(std::move(sequences));
+  RoutineCommand routines{std::make_shared<const RoutineStatement>(RoutineStatement{
+      "DROP ROUTINE", DropRoutines{.targets = {ParsedRoutineName()}, .if_exists = true, .cascade = true}})};
+  ASSIGN_OR_RETURN(const AccessPtr access, catalog_.Get().FindAccess(state_.context));
+  for (const RoutinePtr& routine : RoutinesOf(*access))
+    if (routine->schema == names_.temporary().id && routine->kind != RoutineKind::kRowType)
+      routines.targets.push_back(routine->id);
+  if (!routines.targets.empty()) commands.emplace_back(std::make_shared<const RoutineCommand>(std::move(routines)));
   CatalogTxn& catalog = catalog_.Get();
   catalog.SetRole(kRoleOid);  // the session owns them, whichever role created them; Get() resets this
   for (const DdlCommand& command : commands) {
@@ -214,7 +222,8 @@ Status UtilityRunner::RunSessionStatement(const SessionStatement& statement, Res
     return notifications_.Unlisten(unlisten->channel);
   if (const auto* notify = std::get_if<Notify>(&statement.action))
     return notifications_.Notify(notify->channel, notify->payload);
-  if (const auto* triggers = std::get_if<SwitchTriggers>(&statement.action)) return triggers_.Run(*triggers);
+  if (const auto* triggers = std::get_if<SwitchTriggers>(&statement.action))
+    return controller_.WithRetries(Commit::kLater, &sink, [&](kv::Txn&) { return triggers_.Run(*triggers, sink); });
   if (const auto* lock = std::get_if<LockTables>(&statement.action)) return RunLockTables(*lock, sink);
   if (const auto* absent = std::get_if<DropAbsent>(&statement.action)) return absent_objects_.Drop(*absent, sink);
   return extensions_.Run(statement, sink);
@@ -300,6 +309,11 @@ Status UtilityRunner::SetConstraints(const ParsedSetConstraints& node, ResultSin
     for (const TablePtr& table : tables) {
       if (!name.schema.empty() && name.schema != table->schema_name) continue;
       is_found = is_found || HasConstraint(table->descriptor, name.name);
+      for (const TriggerDescriptor& trigger : table->descriptor.triggers) {
+        if (!trigger.is_constraint || trigger.name != name.name) continue;
+        is_found = true;
+        if (trigger.deferrable) modes.push_back({DescriptorId(trigger.oid), node.deferred});
+      }
       for (const ForeignKeyDescriptor& key : table->descriptor.foreign_keys)
         if (key.name == name.name && key.deferrable) modes.push_back({key.id, node.deferred});
       for (const IndexDescriptor& index : table->descriptor.indexes)
@@ -312,7 +326,7 @@ Status UtilityRunner::SetConstraints(const ParsedSetConstraints& node, ResultSin
   if (transaction.state() == SessionTransaction::State::kNone) return OkStatus();
   auto& all = transaction.deferred.modes;
   all.insert(all.end(), modes.begin(), modes.end());
-  if (node.deferred || transaction.deferred.work.empty()) return OkStatus();
+  if (node.deferred || transaction.deferred.empty()) return OkStatus();
   return controller_.WithRetries(Commit::kLater, nullptr, [&](kv::Txn&) {
     return runner_.foreign_keys().SettleDeferred(ForeignKeyEnforcer::Deferred::kNoMore);
   });

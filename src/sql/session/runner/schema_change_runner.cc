@@ -16,9 +16,11 @@
 #include "orrery/sql/binder/bound_statement.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/ddl/ddl.h"
+#include "orrery/sql/catalog/ddl/routine_commands.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/exec/executor.h"
+#include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/loaded_blocks.h"
 #include "orrery/sql/exec/memory.h"
 #include "orrery/sql/exec/table_jobs.h"
@@ -32,6 +34,7 @@
 #include "sql/session/definition_upgrader.h"
 #include "sql/session/other_sessions.h"
 #include "sql/session/portals/portal_set.h"
+#include "sql/session/routines/ddl_triggers.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/runner/restricted_operation.h"
 #include "sql/session/runner/session_foreign_keys.h"
@@ -73,6 +76,18 @@ class FaultSink final : public RowSink {  // of a validation
   std::string detail;
 };
 
+bool RemovesName(const ParsedNode& node) {
+  if (const auto* const alter = std::get_if<ParsedAlterTable>(&node))
+    return std::ranges::count(alter->commands, ParsedAlterTable::Kind::kDropColumn, &ParsedAlterTable::Command::kind) >
+           0;
+  if (const auto* const alter = RoutineActionOf<AlterRoutine>(node))
+    return !alter->new_name.empty() || !alter->new_schema.empty();
+  if (const auto* const names = std::get_if<NameStatementPtr>(&node))
+    return std::holds_alternative<RenameSchema>((*names)->action) ||
+           std::holds_alternative<MoveToSchema>((*names)->action);
+  return std::holds_alternative<ParsedRename>(node);
+}
+
 // Whether the statement contains a query that is bound for the effective role, unlike stored definitions.
 bool HasQuery(const ParsedNode& node) {
   const auto* const create = std::get_if<ParsedCreateTable>(&node);
@@ -81,7 +96,8 @@ bool HasQuery(const ParsedNode& node) {
 
 }  // namespace
 
-StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Commit commit, ResultSink& sink) {
+StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Commit commit, ResultSink& sink,
+                                           std::span<const Datum> parameters) {
   bool alone = commit == Commit::kWithStatement && transaction_.state() == SessionTransaction::State::kNone;
   if (transaction_.IsReadOnly()) {
     return Status(Code::kFailedPrecondition, "25006",
@@ -92,8 +108,14 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
   RETURN_IF_ERROR(
       controller_.WithRetries(alone ? Commit::kWithStatement : Commit::kLater, &sink, [&](kv::Txn& txn) -> Status {
         tag = compiled.command;
-        RETURN_IF_ERROR(RunSchemaChange(*compiled.parsed, sink, tag));
+        RETURN_IF_ERROR(DdlTriggers(state_, transaction_, roles_, catalog_).RunStatement(compiled, [&] {
+          const auto change = [&] {
+            return RunSchemaChange(*compiled.parsed, sink, tag, compiled.parameter_types, parameters);
+          };
+          return RemovesName(compiled.parsed->node) ? KeepingStandardBodies(change) : change();
+        }));
         if (!alone) return OkStatus();
+        RETURN_IF_ERROR(runner_.foreign_keys().SettleDeferred());  // of statements that triggers have run
         RETURN_IF_ERROR(controller_.CheckOnCommit());
         // Inside the retry loop, so that a commit that must be retried repeats its statement.
         RETURN_IF_ERROR(controller_.CommitKv(txn));
@@ -103,6 +125,31 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
       }));
   sink.CommandComplete(tag);
   return Progress::kDone;
+}
+
+Status SchemaChangeRunner::KeepingStandardBodies(absl::FunctionRef<Status()> change) {
+  const auto check = [&](const RoutineDescriptor& routine) {
+    return CheckRoutineBody(compiler_.OptionsFor(BindAs::kServer), state_.context, routine);
+  };
+  RETURN_IF_ERROR(names_.Refresh());
+  const AccessPtr access = roles_.known();
+  std::vector<RoutinePtr> valid;
+  for (const RoutinePtr& routine : RoutinesOf(*access)) {
+    if (routine->database != names_.database() || routine->needs.empty()) continue;
+    const Status status = check(*routine);
+    if (IsRetryable(status)) return status;
+    if (status.ok()) valid.push_back(routine);
+  }
+  RETURN_IF_ERROR(change());
+  if (!valid.empty()) RETURN_IF_ERROR(names_.Refresh());
+  for (const RoutinePtr& routine : valid) {
+    const Status status = FindRoutine(*roles_.known(), routine->id) ? check(*routine) : OkStatus();
+    if (status.ok()) continue;
+    if (!status.sqlstate().starts_with("42") && status.sqlstate() != "3F000") return status;
+    return UnsupportedError("renaming or dropping what the body of routine " + routine->name + " refers to")
+        .WithHint("Drop the routine first, and create it again afterwards.");
+  }
+  return OkStatus();
 }
 
 Status SchemaChangeRunner::CheckMayRun(const ParsedNode& schema_change) const {
@@ -125,15 +172,18 @@ Status SchemaChangeRunner::CheckMayRun(const ParsedNode& schema_change) const {
   return {Code::kFailedPrecondition, "25001", std::string(command) + " cannot run inside a transaction block"};
 }
 
-Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, ResultSink& sink, std::string& tag) {
+Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, ResultSink& sink, std::string& tag,
+                                           std::span<const Type> types, std::span<const Datum> parameters) {
   PreparedCall call;
   ParsedStatement substituted;
   SchemaSteps steps;
   if (const ParsedExecute* const execute = PreparedCall::InTableAs(written)) {
     ASSIGN_OR_RETURN(call, compiler_.BindCall(*execute));
     ASSIGN_OR_RETURN(substituted, call.SubstituteIn(written));
-    for (const Type& type : call.compiled()->parameter_types) steps.parameter_types.push_back(type.oid);
+    types = call.compiled()->parameter_types;
+    parameters = call.parameters();
   }
+  for (const Type& type : types) steps.parameter_types.push_back(type.oid);
   const ParsedStatement& statement = call.compiled() ? substituted : written;
   RETURN_IF_ERROR(names_.Refresh());  // Functions() depends on the latest refresh
   const bool has_query = HasQuery(statement.node);
@@ -142,12 +192,21 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
   std::optional<RestrictedOperation> as_owner;
   while (true) {
     RETURN_IF_ERROR(names_.Refresh());  // Functions() depends on the latest refresh
-    Binder binder = compiler_.NewBinder(has_query ? BindAs::kUser : BindAs::kServer);
+    RoutineUses uses;
+    BinderOptions options = compiler_.OptionsFor(has_query ? BindAs::kUser : BindAs::kServer);
+    options.routine_uses = &uses;
+    if (tag == "CREATE TABLE AS") options.variables = state_.frames.top().variables();
+    Binder binder(options);
     ASSIGN_OR_RETURN(const std::optional<BoundDdl> step, binder.BindNextStep(state_.context, statement, steps));
     if (!step) return RunElements(statement, sink);
     if (step->rows) {
       uint64_t count = 0;
-      RETURN_IF_ERROR(FillTable(*step->rows, call.parameters(), sink, count));
+      std::vector<Datum> values(parameters.begin(), parameters.end());
+      values.resize(types.size());
+      for (const VariableUse& use : uses.variables) {
+        ASSIGN_OR_RETURN(values.emplace_back(), options.variables->ValueOf(use));
+      }
+      RETURN_IF_ERROR(FillTable(*step->rows, uses, values, sink, count));
       if (tag != "REFRESH MATERIALIZED VIEW") tag = "SELECT " + std::to_string(count);
       continue;
     }
@@ -195,6 +254,12 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
       return CountSessionsIn(state_, database, others == NameStatement::Others::kEnd);
     };
     RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, NameStatementPtr(std::move(complete)), ddl_result));
+  } else if (const auto* routine = std::get_if<RoutineCommandPtr>(&ddl.command)) {
+    RETURN_IF_ERROR(RunRoutineDdl(**routine, ddl_result));
+  } else if (const auto* truncate = std::get_if<TruncateTablesCommand>(&ddl.command)) {
+    RETURN_IF_ERROR(DdlTriggers(state_, transaction_, roles_, catalog_).RunTruncate(*truncate, [&] {
+      return catalog_.Get().RunDdl(state_.context, ddl.command, ddl_result);
+    }));
   } else {
     RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, ddl.command, ddl_result));
   }
@@ -215,6 +280,7 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
 Status SchemaChangeRunner::RunJob(const TableJob& job, std::string_view command) {
   const bool beside = transaction_.isolation == kv::IsolationLevel::kReadCommitted;
   if (beside) transaction_.txn->BeginStatement();
+  RETURN_IF_ERROR(names_.Refresh());  // CREATE DATABASE has copied the routines that indexes call
   Binder binder = compiler_.NewBinder(BindAs::kServer);
   ASSIGN_OR_RETURN(const BoundStatement bound, binder.BindJob(state_.context, job));
   ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = catalog_.Functions()}));
@@ -248,11 +314,12 @@ Status SchemaChangeRunner::Validate(const BoundDdl::Validation& validation) {
   return rows.detail.empty() ? validation.error : validation.error.WithDetail(rows.detail);
 }
 
-Status SchemaChangeRunner::FillTable(const BoundStatement& rows, std::span<const Datum> values, ResultSink& sink,
-                                     uint64_t& row_count) {
+Status SchemaChangeRunner::FillTable(const BoundStatement& rows, const RoutineUses& uses, std::span<const Datum> values,
+                                     ResultSink& sink, uint64_t& row_count) {
   ASSIGN_OR_RETURN(PhysicalPlanPtr plan, Optimize(rows, {.functions = state_.shared.services.functions}));
   CompiledStatement compiled;
   compiled.uses = rows.uses;
+  compiled.routines = uses;
   compiled.privileges = rows.privileges;
   compiled.functions = rows.functions;
   compiled.constant_errors = rows.constant_errors;
@@ -261,7 +328,7 @@ Status SchemaChangeRunner::FillTable(const BoundStatement& rows, std::span<const
   const PhysicalNode& root = *PlanOf(*compiled.plan).root;
   const TablePtr table = root.kind == PhysicalKind::kInsert ? root.As<PhysicalInsert>().table : nullptr;
   const bool changes_others = PlanOf(*compiled.plan).hides_own_writes;  // inside WITH
-  if (table && !changes_others && transaction_.MayCopyBeside(*table))
+  if (table && !changes_others && !uses.calls_volatile && transaction_.MayCopyBeside(*table))
     return FillBeside(compiled, values, *table, row_count);
   RunResult result;
   RETURN_IF_ERROR(runner_.RunPlanOnce(compiled, values, Commit::kLater, transaction_.txn.get(), sink, result));
@@ -301,6 +368,32 @@ Status SchemaChangeRunner::FillBeside(const CompiledStatement& compiled, std::sp
   // The transaction must see the rows from now on, and commit at a later timestamp.
   transaction_.txn->BeginStatement();
   return catalog_.Get().NoteRowsBeside(state_.context, table);
+}
+
+Status SchemaChangeRunner::RunRoutineDdl(RoutineCommand command, DdlResult& result) {
+  Settings& settings = state_.settings;
+  std::optional<std::string> search_path;
+  for (ParsedRoutineOptions::Setting& setting : command.options.settings) {
+    if (setting.from_current) setting.value = settings.Get(setting.name).value_or("");
+    if (SessionRoles::IsIdentity(ToLower(setting.name)))
+      return UnsupportedError("SET " + setting.name + " as a clause of a routine");
+    if (!setting.name.empty()) setting.name = Settings::DisplayName(ToLower(setting.name));
+    if (!setting.value) continue;
+    RETURN_IF_ERROR(settings.CheckStored(setting.name, *setting.value));
+    RETURN_IF_ERROR(roles_.CheckMaySet(setting.name));
+    if (setting.name == "search_path") search_path = setting.value;
+  }
+  RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, std::make_shared<const RoutineCommand>(command), result));
+  const RoutineDescriptor& made = command.made;
+  const bool has_body = std::holds_alternative<CreateRoutine>(command.statement->action) &&
+                        made.kind <= RoutineKind::kProcedure && !made.has_standard_body;
+  if (!has_body || settings.Get("check_function_bodies") == "off") return OkStatus();
+  const auto before = settings.CreateSavepoint();
+  Status status = search_path ? settings.Set("search_path", *search_path, SettingScope::kLocal) : OkStatus();
+  if (status.ok()) status = names_.Refresh();
+  if (status.ok()) status = CheckRoutineBody(compiler_.OptionsFor(BindAs::kServer), state_.context, made);
+  settings.RollbackTo(*before);
+  return status;
 }
 
 }  // namespace orrery::sql

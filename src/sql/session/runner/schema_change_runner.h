@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "orrery/base/status_or.h"
 #include "orrery/sql/binder/bound_statement.h"
 #include "orrery/sql/catalog/ddl/ddl.h"
@@ -46,20 +47,26 @@ class SchemaChangeRunner {
         controller_(controller) {}
 
   // Runs the statement with retries, commits a single-statement transaction, and sends the command tag.
-  StatusOr<Progress> Run(const CompiledStatement& compiled, Commit commit, ResultSink& sink);
+  StatusOr<Progress> Run(const CompiledStatement& compiled, Commit commit, ResultSink& sink,
+                         std::span<const Datum> parameters);
 
  private:
+  Status RunRoutineDdl(RoutineCommand command, DdlResult& result);
   // 25001 for commands that PostgreSQL does not allow in a transaction block.
   Status CheckMayRun(const ParsedNode& schema_change) const;
   // Replaces `tag` if the command reports a row count.
-  Status RunSchemaChange(const ParsedStatement& written, ResultSink& sink, std::string& tag);
+  Status RunSchemaChange(const ParsedStatement& written, ResultSink& sink, std::string& tag,
+                         std::span<const Type> types = {}, std::span<const Datum> parameters = {});
   // The subcommands of CREATE SCHEMA, in that schema.
   Status RunElements(const ParsedStatement& statement, ResultSink& sink);
+  // BEGIN ATOMIC bodies are stored by name. Fails if the change breaks one, because its dump could not be restored.
+  Status KeepingStandardBodies(absl::FunctionRef<Status()> change);
   Status RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResult& ddl_result);
   Status RunJob(const TableJob& job, std::string_view command);
   // Checks existing rows. The query's first row is a violation, and holds the error's DETAIL or NULL.
   Status Validate(const BoundDdl::Validation& validation);
-  Status FillTable(const BoundStatement& rows, std::span<const Datum> values, ResultSink& sink, uint64_t& row_count);
+  Status FillTable(const BoundStatement& rows, const RoutineUses& uses, std::span<const Datum> values, ResultSink& sink,
+                   uint64_t& row_count);
   // Loads the rows outside the transaction (docs/design/bulk_load.md).
   Status FillBeside(const CompiledStatement& compiled, std::span<const Datum> values, const Table& table,
                     uint64_t& row_count);

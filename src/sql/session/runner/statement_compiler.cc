@@ -17,6 +17,7 @@
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "orrery/sql/parser/hidden_passwords.h"
+#include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/client_text.h"
@@ -69,6 +70,28 @@ std::vector<ResultColumn> Declared(std::vector<ResultColumn> columns) {
   return columns;
 }
 
+void CopyProperties(const BoundStatement& bound, CompiledStatement& out) {
+  out.uses = bound.uses;
+  out.privileges = bound.privileges;
+  out.functions = bound.functions;
+  out.made_for = bound.made_for;
+  out.names_types = bound.names_types;
+  out.resolved = bound.resolved;
+  out.result = bound.result();
+  out.declared = Declared(out.result);
+}
+
+// Returns true if the statement needs no plan.
+bool TakeExpressions(const BoundStatement& bound, const VariableSource* variables, CompiledStatement& out) {
+  const RoutineCall* const procedure = out.routines.procedure;
+  if (procedure == nullptr && (variables == nullptr || variables->needs_plan())) return false;
+  out.expressions = PlainExpressionsOf(bound.node);
+  if (procedure == nullptr) return out.expressions.has_value();
+  out.result.clear();
+  for (const RowColumn& column : procedure->outputs) out.result.push_back({column.name, column.type});
+  return true;
+}
+
 ResultColumn TextColumn(std::string name) { return {.name = std::move(name), .type = {oid::kText, -1}}; }
 
 }  // namespace
@@ -118,6 +141,8 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   compiled->text = text;
   compiled->command = CommandName(parsed->node);
   if (const auto* unsupported = std::get_if<ParsedUnsupported>(&parsed->node)) return unsupported->status;
+  if (state_.routine_depth > 0 && compiled->command == "CREATE TABLE AS")  // EXECUTE with USING
+    for (const Oid type : declared) compiled->parameter_types.push_back({type});
   if (IsSchemaChange(parsed->node)) return CompiledStatementPtr(compiled);  // bound when it runs
   if (IsUtility(parsed->node)) {
     const CompiledStatement* const inner = portal_set_.RowsOf(parsed->node);
@@ -134,18 +159,17 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   compiled->controls = state_.settings.hot().planner;
   BinderOptions options = OptionsFor(BindAs::kUserWithStatistics);
   options.resolved = resolved;
+  options.variables = state_.frames.top().variables();
+  options.routine_uses = &compiled->routines;
+  compiled->routines.routines = options.functions.additions().routines;
   auto bound = Binder(options).Bind(state_.context, *parsed, declared);
   if (!bound.ok() && HasNewExtensions(bound.status())) return CompileHere(std::move(parsed), text, declared, resolved);
   RETURN_IF_ERROR(bound.status());
   auto shared_bound = std::make_shared<const BoundStatement>(std::move(*bound));
   compiled->parameter_types = shared_bound->parameter_types;
-  RETURN_IF_ERROR(CurrentRow::Bound(*parsed, *shared_bound, declared.size(), *compiled));
-  compiled->uses = shared_bound->uses;
-  compiled->privileges = shared_bound->privileges;
-  compiled->functions = shared_bound->functions;
-  compiled->made_for = shared_bound->made_for;
-  compiled->names_types = shared_bound->names_types;
-  compiled->resolved = shared_bound->resolved;
+  RETURN_IF_ERROR(
+      CurrentRow::Bound(*parsed, *shared_bound, declared.size() + compiled->routines.variables.size(), *compiled));
+  CopyProperties(*shared_bound, *compiled);
   if (compiled->made_for || compiled->names_types) {
     ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
     // Another transaction may get the same number for other changes.
@@ -153,8 +177,8 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
     const bool has_own_types = compiled->names_types && (is_own || !transaction_.read_at.IsZero());
     compiled->made_with = has_own_types ? 0 : known->version();
   }
-  compiled->result = shared_bound->result();
-  compiled->declared = Declared(compiled->result);
+
+  if (TakeExpressions(*shared_bound, options.variables, *compiled)) return CompiledStatementPtr(compiled);
   if (const BoundStatement* plannable = Plannable(*shared_bound)) {
     auto plan = Plan(*plannable, text, {});
     compiled->constant_errors = plannable->constant_errors;
@@ -177,7 +201,8 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   }
   bool own_changes = transaction_.catalog && transaction_.catalog->has_changes();
   const bool is_of_now = !own_changes && transaction_.read_at.IsZero();
-  if (is_plan && compiled->cacheable && is_of_now) KeepPlan(KeyOf(text, declared), compiled);
+  if (is_plan && compiled->cacheable && is_of_now && options.variables == nullptr)
+    KeepPlan(KeyOf(text, declared), compiled);
   return CompiledStatementPtr(compiled);
 }
 

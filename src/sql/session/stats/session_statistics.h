@@ -41,8 +41,8 @@ class TableAnalyzer {
   // Adds the expressions that get statistics to `columns` and `targets`.
   void AddExpressions(const Table& table, std::vector<StatisticsCollector::Column>& columns, std::string& targets);
   StatusOr<TableStatistics> Read(const Table& table, const CompiledStatement& compiled,
-                                 const std::vector<StatisticsCollector::Column>& columns,
-                                 kv::Txn& txn, MemoryAccount& memory);
+                                 const std::vector<StatisticsCollector::Column>& columns, kv::Txn& txn,
+                                 MemoryAccount& memory);
 
   SessionState& state_;
   CurrentTransaction& transaction_;
