@@ -3,7 +3,7 @@ foreach(folder
     base runtime runtime/threads runtime/sim observability storage/engine storage/mvcc raft
     kv/api kv/hlc kv/concurrency kv/txn kv/replica kv/store kv/changes kv/client kv/cluster kv/placement
     sql/types sql/parser sql/catalog sql/binder sql/optimizer sql/exec sql/session sql/pgwire
-    backup cache
+    backup cache checker workload
     server simulator cli)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})

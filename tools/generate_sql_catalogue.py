@@ -138,7 +138,7 @@ def functions(args):
 
 
 # txid_current() and its kin have PostgreSQL's evaluators for xid8, whose values are others than a bigint's here.
-SYMBOL = """case when p.prokind = 'a' then 'agg_' || p.proname when p.proname ~ '^txid_current' then p.proname
+SYMBOL = """case when p.prokind = 'a' then 'agg_' || p.proname when p.proname ~ '^txid_(cur|sta)' then p.proname
                     when l.lanname = 'internal' then p.prosrc else 'sql_' || p.proname || '_' || p.oid end"""
 
 

@@ -8,6 +8,7 @@ set(ORRERY_HUGE_SEGMENTS LINKER:-z,max-page-size=0x200000,-z,separate-loadable-s
 orrery_library(cli_words SOURCES dbctl_words.cc suggest.cc LIBS CLI11::CLI11)
 orrery_library(cli_backup_words SOURCES backup_words.cc DEPS base sql_types)
 orrery_library(cli_configuration SOURCES configuration.cc DEPS base cli_words LIBS CLI11::CLI11 nlohmann_json::nlohmann_json)
+add_subdirectory(faults)
 add_subdirectory(table_file)
 # A separate library, because it changes with every commit.
 orrery_library(cli_version SOURCES version.cc)
@@ -21,7 +22,7 @@ orrery_library(cli SOURCES start.cc first_password.cc join_certificate.cc demo.c
 set(dbserver_sources dbserver_main.cc)
 set(dbctl_sources dbctl_main.cc dbctl_account.cc dbctl_ask.cc dbctl_backup.cc dbctl_cache.cc dbctl_cert.cc
   dbctl_events.cc dbctl_import.cc dbctl_job.cc api_client.cc table_printer.cc dbctl_settings.cc dbctl_sql.cc
-  dbctl_user.cc dbctl_s3.cc dbctl_examples.cc)
+  dbctl_user.cc dbctl_s3.cc dbctl_examples.cc dbctl_faults.cc dbctl_workload.cc)
 orrery_merge_sources(dbctl dbctl_sources)
 foreach(program dbserver dbctl)
   add_executable(${program} ${${program}_sources})
@@ -31,7 +32,7 @@ foreach(program dbserver dbctl)
 endforeach()
 target_compile_options(dbctl PRIVATE ${ORRERY_UNOPTIMISED})
 target_link_libraries(dbctl PRIVATE orrery_cli_words orrery_cli_backup_words orrery_cli_table_file orrery_api_messages
-  nlohmann_json::nlohmann_json)
+  orrery_cli_faults nlohmann_json::nlohmann_json)
 target_include_directories(dbctl SYSTEM PRIVATE ${PostgreSQL_INCLUDE_DIRS})
 target_link_libraries(dbserver PRIVATE orrery_simulator orrery_cli_allocator)
 target_link_options(dbserver PRIVATE ${ORRERY_HUGE_SEGMENTS})

@@ -52,6 +52,7 @@ struct StartSettings {
   std::string table_ranges = "shared";
   std::string commit_ways = "both";  // over several ranges: docs/design/commits.md
   std::string test_clock;  // ThreadsRuntimeOptions::wall_offset_file
+  std::string test_disk;   // storage/engine/faulty_disk.h
   std::string config;      // a file of settings: cli/configuration.h
 };
 

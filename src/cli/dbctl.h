@@ -55,6 +55,8 @@ void AddCacheCommands(CLI::App& app);
 void AddSqlCommand(CLI::App& app);
 void AddUserCommands(CLI::App& app);
 void AddSettingsCommands(CLI::App& app);
+void AddWorkloadCommands(CLI::App& app);
+void AddFaultsCommands(CLI::App& app);
 // Appends examples to the help of the commands, which must all have been added.
 void AddExamples(CLI::App& app);
 

@@ -37,6 +37,11 @@ void AddExamples(CLI::App& app) {
                  "orders.xlsx orders --url postgresql://postgres@127.0.0.1:16432/postgres"});
   add("sql", {"'SELECT * FROM orders WHERE id = $1' 42"});
   add("user create", {"ann --password --in staff"});
+  add("workload init", {"tpcc --scale 4"});
+  add("workload run", {"orders --clients 16 --duration 10m", "ycsb --mix b --url postgresql://app@db1:5432/shop"});
+  add("faults run", {"--duration 30m", "--nodes 3 --faults kill,isolate --workloads append,bank",
+                     "--url postgresql://postgres@db1:15432/postgres --url postgresql://postgres@db2:15432/postgres"});
+  add("faults check", {"results/history.jsonl --expect serializable --report strict.html"});
   add("settings set", {"statement_timeout 5s --for-user ann"});
 }
 

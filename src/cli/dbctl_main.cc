@@ -259,6 +259,8 @@ int main(int argc, char** argv) {
   orrery::cli::AddSqlCommand(app);
   orrery::cli::AddUserCommands(app);
   orrery::cli::AddSettingsCommands(app);
+  orrery::cli::AddWorkloadCommands(app);
+  orrery::cli::AddFaultsCommands(app);
   orrery::cli::AddExamples(app);
   orrery::cli::AddVersionCommand(app, "dbctl");
   if (const std::string wrong = orrery::cli::WrongWords(app, {argv + 1, argv + argc}); !wrong.empty()) {

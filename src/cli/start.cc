@@ -29,6 +29,7 @@
 #include "orrery/server/certificate_messages.h"
 #include "orrery/server/node.h"
 #include "orrery/storage/engine/cached_engine.h"
+#include "orrery/storage/engine/faulty_disk.h"
 #include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/engine/rocksdb_engine.h"
 #include "server/administration.h"
@@ -311,11 +312,16 @@ storage::StoreOptions MakeStoreOptions(const StartSettings& settings, const Desc
 
 // An engine in memory if the store is damaged, and why: the node asks the others for another place, or ends.
 StatusOr<std::unique_ptr<storage::Engine>> OpenEngine(const runtime::Context& context, observability::Logger& log,
-                                                      const std::string& folder, storage::StoreOptions options,
+                                                      const StartSettings& settings, storage::StoreOptions options,
                                                       Status& unreadable) {
   // Nodes with the same ranges get the same writes, and with the same memtables would compact at the same moment.
   options.memtable_bytes -= context.runtime().random().Below(options.memtable_bytes / 4 + 1);
-  auto engine = OpenPatiently(context, log, [&] { return storage::OpenStore(folder + "/engine", options); });
+  const std::string& folder = settings.store;
+  auto engine = OpenPatiently(context, log, [&]() -> StatusOr<std::unique_ptr<storage::Engine>> {
+    if (settings.test_disk.empty()) return storage::OpenStore(folder + "/engine", options);
+    ASSIGN_OR_RETURN(storage::DiskFaults* const faults, storage::MapDiskFaults(settings.test_disk));
+    return storage::OpenStoreOnFaultyDisk(folder + "/engine", options, *faults);
+  });
   if (engine.ok()) return engine;
   const Status why = engine.status().Annotate("opening the store " + folder);
   if (why.code() != Code::kDataLoss) return why;
@@ -354,7 +360,7 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
   auto lock = OpenPatiently(root, log, [&] { return runtime->file_system().Lock(settings.store + "/lock"); });
   if (!lock.ok()) return Fail(lock.status().Annotate("the store " + settings.store + " is in use"));
   Status unreadable;
-  auto engine = OpenEngine(root, log, settings.store, MakeStoreOptions(settings, descriptors, *memory), unreadable);
+  auto engine = OpenEngine(root, log, settings, MakeStoreOptions(settings, descriptors, *memory), unreadable);
   if (!engine.ok()) return Fail(engine.status());
   // A quarter of the rows' memory is for those that are scanned.
   const uint64_t row_bytes = memory->version_cache;
@@ -512,6 +518,7 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
                  "ranges), parallel (several nodes do), both, or two-rounds (none)")
       ->check(CLI::IsMember({"two-rounds", "joint", "parallel", "both"}))->capture_default_str();
   app.add_option("--test-clock", s.test_clock)->group("");  // of tests alone: not shown
+  app.add_option("--test-disk", s.test_disk)->group("");
   app.add_option("--max-connections", s.max_connections, "Maximum number of SQL sessions")->capture_default_str();
 }
 

@@ -13,11 +13,13 @@
 #include "orrery/kv/store/store.h"
 #include "orrery/runtime/sim/simulator.h"
 #include "orrery/storage/engine/mem_engine.h"
+#include "orrery/workload/rng.h"
 #include "simulator/host.h"
 #include "simulator/report.h"
-#include "simulator/rng.h"
 
 namespace orrery::cli {
+
+using workload::Rng;
 
 struct SimClusterOptions {
   uint64_t seed = 1;

@@ -12,19 +12,19 @@
 #include <nlohmann/json.hpp>
 
 #include "simulator/run.h"
+#include "simulator/workload_choice.h"
 
 namespace orrery::cli {
 namespace {
 
 constexpr std::string_view kOperation = "operation";
 
-struct SimSettings {
+struct SimSettings : WorkloadChoice {
   std::string seeds = "1..20";
   uint64_t seed = 0;  // given: only this one
   uint64_t nodes = 3;
   bool grow = false;
   bool spread = false;
-  std::string workload = "bank";
   std::string backend = "fiber";
   std::string stack = "server";
   std::string format = "text";
@@ -51,7 +51,7 @@ void OnFatalSignal(int signal) {
 
 std::string ReplayCommand(const SimSettings& s, uint64_t seed) {
   std::string command = "dbserver sim --seed=" + std::to_string(seed) +
-                        " --nodes=" + std::to_string(s.nodes) + " --workload=" + s.workload;
+                        " --nodes=" + std::to_string(s.nodes) + ReplayOptions(s);
   if (s.grow) command += " --grow";
   if (s.spread) command += " --spread";
   if (s.duration_s != SimSettings().duration_s)
@@ -82,28 +82,18 @@ std::optional<FaultPlan> FaultsOf(const SimSettings& s, uint64_t seed) {
   return s.nemesis == kOperation ? PlanFaultsOfOperation(seed) : ParseFaults(s.nemesis);
 }
 
-RunResult RunSeed(const SimSettings& s, uint64_t seed) {
+RunResult RunSeed(const SimSettings& s, RunOptions options, uint64_t seed) {
   ArmCrashNotice(s, seed);
-  RunOptions options;
   options.seed = seed;
   options.nodes = s.nodes;
   options.grow = s.grow;
   options.spread = s.spread;
-  options.workload = s.workload == "bank"     ? WorkloadKind::kBank
-                     : s.workload == "load"   ? WorkloadKind::kLoad
-                     : s.workload == "schema" ? WorkloadKind::kSchema
-                     : s.workload == "backup" ? WorkloadKind::kBackup
-                     : s.workload == "archive" ? WorkloadKind::kArchive
-                     : s.workload == "cache"  ? WorkloadKind::kCache
-                     : s.workload == "ledger" ? WorkloadKind::kLedger
-                                              : WorkloadKind::kRegister;
   options.backend = s.backend == "baton" ? runtime::SimBackend::kBaton : runtime::SimBackend::kFiber;
   options.fault_time = Duration(int64_t(s.duration_s * 1e9));
   if (s.nemesis != SimSettings().nemesis) options.faults = FaultsOf(s, seed);
   if (!s.plant.empty()) options.planted = *kv::PlantedBugByName(s.plant);
   options.record_trace = s.trace;
   options.print_logs = s.logs;
-  options.stack = s.stack == "kv" ? NodeStack::kKv : NodeStack::kServer;
   return RunOnce(options);
 }
 
@@ -184,6 +174,11 @@ void PrintTotals(const Totals& totals) {
   std::fflush(stdout);
 }
 
+int RejectInput(const Status& status) {
+  std::fprintf(stderr, "dbserver sim: %s\n", std::string(status.message()).c_str());
+  return 2;
+}
+
 int RunAll(const SimSettings& s) {
   uint64_t first = 0;
   uint64_t last = 0;
@@ -205,12 +200,16 @@ int RunAll(const SimSettings& s) {
     std::fprintf(stderr, "dbserver sim: --grow wants at least %llu nodes\n", static_cast<unsigned long long>(kGrownNodesMin));
     return 2;
   }
+  RunOptions options;
+  options.stack = s.stack == "kv" ? NodeStack::kKv : NodeStack::kServer;
+  if (const Status chosen = ChooseWorkload(s, options); !chosen.ok()) return RejectInput(chosen);
   const bool text = s.format == "text";
   Totals totals;
   for (uint64_t seed = first; seed <= last; ++seed) {
-    RunResult result = RunSeed(s, seed);
+    RunResult result = RunSeed(s, options, seed);
+    if (!result.schema_error.ok()) return RejectInput(result.schema_error);
     if (s.repeat_every != 0 && (seed - first) % s.repeat_every == 0 && !result.failed()) {
-      const RunResult again = RunSeed(s, seed);
+      const RunResult again = RunSeed(s, options, seed);
       if (again.trace_hash != result.trace_hash) {
         result.report.Violate("a seed decides the run",
                               "a second run has trace " + HashText(again.trace_hash));
@@ -254,9 +253,12 @@ void AddSimCommand(CLI::App& app, void (*set_exit_code)(int)) {
   sim->add_flag("--grow", s->grow, "Begin with node 1 alone: the others join while the workload and the faults go on");
   sim->add_flag("--spread", s->spread,
                 "Put rows into ranges of their own, led by different nodes: nearly all commits are parallel ones");
-  sim->add_option("--workload", s->workload, "What clients do")
-      ->check(CLI::IsMember({"bank", "register", "load", "schema", "backup", "archive", "cache", "ledger"}))
+  sim->add_option("--workload", s->workload,
+                  "With --schema, a file of transactions and invariants; otherwise one of " + SimWorkloadNames())
       ->capture_default_str();
+  sim->add_option("--schema", s->schema, "SQL file that creates and fills the tables of a workload file");
+  sim->add_option("--isolation", s->isolation, "Default: read-committed for a file, by the seed for sql- workloads")
+      ->check(CLI::IsMember(checker::IsolationNames()));
   sim->add_option("--backend", s->backend, "fiber is fast; baton runs under debuggers and sanitizers")
       ->check(CLI::IsMember({"fiber", "baton"}))
       ->capture_default_str();

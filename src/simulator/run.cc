@@ -2,6 +2,7 @@
 
 #include <iterator>
 
+#include "orrery/checker/judge.h"
 #include "simulator/checkers/audit.h"
 #include "simulator/workloads/growth.h"
 #include "simulator/workloads/workload.h"
@@ -49,11 +50,13 @@ class Run {
       case WorkloadKind::kArchive: return NewArchiveWorkload(cluster_);
       case WorkloadKind::kLedger: return NewLedgerWorkload(cluster_);
       case WorkloadKind::kCache:
+      case WorkloadKind::kSql:
       case WorkloadKind::kRegister: break;
     }
     const bool broken = result_.faults.clocks_broken || result_.faults.clock_leaps;
     const ClockPromise clocks = broken ? ClockPromise::kBroken : ClockPromise::kWithinBound;
     if (options_.workload == WorkloadKind::kCache) return NewCacheWorkload(cluster_, clocks);
+    if (options_.workload == WorkloadKind::kSql) return NewSqlWorkload(cluster_, options_.sql, clocks);
     return NewRegisterWorkload(cluster_, clocks);
   }
 
@@ -65,7 +68,7 @@ class Run {
     cluster.grows = options.grow;
     cluster.stack = options.stack;
     cluster.store.planted = options.planted;
-    cluster.serves_redis = options.workload == WorkloadKind::kCache;
+    cluster.serves_redis = options.workload == WorkloadKind::kCache || options.sql.needs_redis;
     cluster.print_logs = options.print_logs;
     // Delay makes offsets look larger than they are, so that clocks well within the bound may seem beyond it.
     cluster.disks_lie = faults.lying_disk;
@@ -159,6 +162,7 @@ class Run {
     do {
       (void)context.runtime().scheduler().SleepFor(context, 200ms).ok();
       status = cluster_.RunOn(NodeId(1), "setup", [&](ClientEnv& env) { return workload_->Setup(env); });
+      if (options_.sql.create && checker::IsUnexpectedError(status.sqlstate())) return result_.schema_error = status;
     } while (!status.ok() && cluster_.sim().now() < end);
     return status;
   }

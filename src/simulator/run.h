@@ -9,10 +9,11 @@
 #include "orrery/runtime/sim/simulator.h"
 #include "simulator/nemesis.h"
 #include "simulator/report.h"
+#include "simulator/workloads/sql_workload.h"
 
 namespace orrery::cli {
 
-enum class WorkloadKind : uint8_t { kBank, kRegister, kLoad, kSchema, kBackup, kArchive, kCache, kLedger };
+enum class WorkloadKind : uint8_t { kBank, kRegister, kLoad, kSchema, kBackup, kArchive, kCache, kLedger, kSql };
 
 struct RunOptions {
   uint64_t seed = 1;
@@ -20,6 +21,7 @@ struct RunOptions {
   bool grow = false;  // begins with node 1 alone; at least three nodes
   bool spread = false;  // rows in ranges of their own, led by different nodes: nearly all commits are parallel ones
   WorkloadKind workload = WorkloadKind::kBank;
+  SqlWorkloadOptions sql;  // of WorkloadKind::kSql
   runtime::SimBackend backend = runtime::SimBackend::kFiber;
   Duration fault_time = 8s;  // virtual
   std::optional<FaultPlan> faults;  // none: chosen by the seed
@@ -36,6 +38,7 @@ struct RunResult {
   uint64_t step_count = 0;
   Duration virtual_time{0};
   std::vector<std::string> trace;
+  Status schema_error;  // the nodes rejected the schema of WorkloadKind::kSql
   bool failed() const { return report.failed(); }
 };
 

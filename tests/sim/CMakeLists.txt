@@ -24,6 +24,14 @@ set_tests_properties(sim_archive PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
 add_test(NAME sim_ledger COMMAND ${run_sim} --seeds=1..30 --nodes=3 --workload=ledger)
 set_tests_properties(sim_ledger PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
 
+# The workloads and checkers of the fault suite, and a user's SQL.
+foreach(workload append register redis set long-fork monotonic mutex keys outcomes bank orders tpcc ycsb)
+  add_test(NAME sim_sql_${workload} COMMAND ${run_sim} --seeds=1..3 --workload=sql-${workload} --duration=4)
+  set_tests_properties(sim_sql_${workload} PROPERTIES TIMEOUT 600 LABELS sim)
+endforeach()
+add_test(NAME sim_own_sql COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_own_sql.py $<TARGET_FILE:dbserver>)
+set_tests_properties(sim_own_sql PROPERTIES TIMEOUT 600 LABELS sim)
+
 # Few enough for the sanitizers.
 foreach(workload bank ledger schema backup)
   add_test(NAME sim_sample_${workload} COMMAND ${run_sim} --seeds=101..103 --nodes=3 --workload=${workload})

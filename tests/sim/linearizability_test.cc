@@ -1,13 +1,13 @@
 // Golden histories: the checker accepts what can be put in order, and refuses what cannot. A checker that
 // accepts everything would make every simulation worthless.
-#include "simulator/checkers/linearizability.h"
+#include "orrery/checker/linearizability.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <random>
 
-namespace orrery::cli {
+namespace orrery::checker {
 namespace {
 
 using Kind = RegisterOp::Kind;
@@ -117,4 +117,4 @@ TEST(Linearizability, GivingUpIsNotAVerdict) {
 }
 
 }  // namespace
-}  // namespace orrery::cli
+}  // namespace orrery::checker

@@ -12,6 +12,7 @@ from driver import command  # noqa: E402
 
 NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": "sysbench's OLTP scripts on one node beside PostgreSQL",
          "cluster": "both on three nodes beside PostgreSQL with two synchronous standbys",
+         "tpcc": "a TPC-C-like load and orders, on one node and on three, beside PostgreSQL",
          "apps": "an ORM's INSERT, jsonb by its index, a job queue, on one node beside PostgreSQL",
          "catalog": "what psql, an ORM and pg_dump ask about 10,000 tables, beside PostgreSQL",
          "copy": "COPY in and out beside PostgreSQL", "index": "CREATE INDEX beside PostgreSQL",

@@ -21,7 +21,7 @@ case ${1:-} in
   raft) extra+=(etcd-server) targets+=(bench_puts) ;;
   redis) extra+=(redis-server redis-tools) ;;
   catalog) extra+=(python3-django python3-psycopg2 python3-sqlalchemy) ;;
-  oltp | apps | copy | index | tls | failover | idle | backup) ;;
+  oltp | tpcc | apps | copy | index | tls | failover | idle | backup) ;;
   *) exec /usr/bin/python3 "$script" "${profile[@]}" "$@" ;;
 esac
 ensure_packages "${HARNESS_PACKAGES[@]}" "${extra[@]}"

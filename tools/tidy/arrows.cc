@@ -51,6 +51,8 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
       {"sql/pgwire", kSqlTop},
       {"backup", {"runtime", "observability", "kv/api", "kv/client", "kv/changes", "sql/types", "sql/catalog"}},
       {"cache", kCache},
+      {"checker", {}},
+      {"workload", {"runtime", "checker"}},
       {"server", {"*"}},
       {"simulator", {"*"}},
       {"cli", {"*"}},

@@ -3,11 +3,14 @@
 #include <charconv>
 
 #include "orrery/kv/api/errors.h"
-#include "simulator/checkers/linearizability.h"
+#include "orrery/checker/linearizability.h"
 #include "simulator/workloads/workload.h"
 
 namespace orrery::cli {
 namespace {
+
+using checker::RegisterOp;
+using checker::RegisterVerdict;
 
 const std::string kLinearRule = "I13 operations on a key are linearizable";
 const std::string kModelRule = "I12 reads equal the model at their timestamp";

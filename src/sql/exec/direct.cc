@@ -7,6 +7,7 @@
 #include "orrery/sql/exec/key_reads.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/types/advisory_locks.h"
+#include "orrery/sql/types/transaction_ids.h"
 #include "sql/exec/dml/conflict_resolver.h"
 #include "sql/exec/dml/moved_rows.h"
 #include "sql/exec/executable_plan.h"
@@ -181,6 +182,8 @@ class DirectRun {
   // Whether nothing is left to do once the write stands: no foreign key has to be looked after.
   StatusOr<bool> MayCommit() {
     if (last_write_ != LastWrite::kCommit || (env_.keeps_open != nullptr && *env_.keeps_open)) return false;
+    const TransactionIds* const ids = TransactionIdsOf(env_.eval);
+    if (ids != nullptr && ids->assigned_transaction_id() != 0) return false;  // T36: the commit records its outcome
     VolatileSource* const session = env_.eval.volatile_source;
     const AdvisoryLocks* const locks = session != nullptr ? session->advisory_locks() : nullptr;
     if (locks != nullptr && locks->HoldsAny()) return false;  // T35: the session confirms them first

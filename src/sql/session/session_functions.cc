@@ -24,6 +24,22 @@
 
 namespace orrery::sql {
 
+StatusOr<uint64_t> SessionFunctions::AssignTransactionId() {
+  if (!transaction_.id) {
+    transaction_.NeedTransaction();
+    ASSIGN_OR_RETURN(transaction_.id, state_.shared.outcomes.Assign(state_.context));
+  }
+  return transaction_.id->value();
+}
+
+uint64_t SessionFunctions::assigned_transaction_id() const { return transaction_.id ? transaction_.id->value() : 0; }
+
+bool SessionFunctions::TransactionHasWritten() const { return transaction_.txn && transaction_.txn->has_writes(); }
+
+StatusOr<TransactionOutcome> SessionFunctions::FindOutcome(uint64_t id) {
+  return state_.shared.outcomes.Find(state_.context, id);
+}
+
 TimestampUs SessionFunctions::WallNow() { return state_.WallNow(); }
 
 uint64_t SessionFunctions::NextRandom() { return state_.random->Next(); }

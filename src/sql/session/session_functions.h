@@ -10,6 +10,7 @@
 
 #include "orrery/base/status_or.h"
 #include "orrery/sql/types/eval_context.h"
+#include "orrery/sql/types/transaction_ids.h"
 
 namespace orrery::sql {
 
@@ -22,7 +23,7 @@ class SessionSequences;
 struct SessionState;
 class SettingCommands;
 
-class SessionFunctions final : public VolatileSource {
+class SessionFunctions final : public VolatileSource, public TransactionIds {
  public:
   SessionFunctions(SessionState& state, CurrentTransaction& transaction, SessionInfoSource& info,
                    SessionSequences& sequences, SessionLocks& locks, SessionNotifications& notifications,
@@ -35,6 +36,11 @@ class SessionFunctions final : public VolatileSource {
         notifications_(notifications),
         audit_(audit),
         setting_commands_(setting_commands) {}
+
+  StatusOr<uint64_t> AssignTransactionId() override;
+  uint64_t assigned_transaction_id() const override;
+  bool TransactionHasWritten() const override;
+  StatusOr<TransactionOutcome> FindOutcome(uint64_t id) override;
 
   TimestampUs WallNow() override;
   uint64_t NextRandom() override;

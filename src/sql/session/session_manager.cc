@@ -86,6 +86,7 @@ class SessionManager final : public SessionFactory {
     group.Spawn({.name = "notifications"}, [this](const runtime::Context& c) {
       return shared_.notifications.Run(c, shared_.services.tell_notified);
     });
+    group.Spawn({.name = "outcomes"}, [this](const runtime::Context& c) { return shared_.outcomes.Run(c); });
     group.Spawn({.name = "definitions"},
                 [this](const runtime::Context& c) { return UpgradeAllDefinitions(c, shared_); });
     if (shared_.services.statistics != nullptr) {

@@ -139,6 +139,7 @@ const FunctionCatalog& SharedSessions::Functions(uint32_t extensions) {
 }
 
 StatusOr<bool> SharedSessions::Signal(const runtime::Context& context, const SessionSignal& signal) {
+  if (signal.transaction != 0) return outcomes.IsRunningHere(signal.transaction);
   const std::shared_ptr<CancelSlot> slot = Find(signal.pid);
   if (!slot) return false;
   if (signal.kind == SessionSignal::Kind::kLook) return true;

@@ -15,6 +15,7 @@
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/stats/activity.h"
 #include "sql/session/stats/statement_metrics.h"
+#include "sql/session/transaction/outcome_log.h"
 
 namespace orrery::sql {
 
@@ -76,6 +77,7 @@ struct SharedSessions {
   StatementMetrics metrics;
   DeadlockWatch deadlocks;
   NotificationHub notifications;
+  OutcomeLog outcomes{services};
   const Timestamp started;  // when the node did
   std::atomic<int64_t> last_row_id{0};
   runtime::Mutex mutex{"sessions"};

@@ -15,6 +15,7 @@
 #include "sql/session/runner/deferred_keys.h"
 #include "sql/session/session_notifications.h"
 #include "sql/session/settings/settings.h"
+#include "sql/session/transaction/outcome_log.h"
 
 namespace orrery::sql {
 
@@ -82,6 +83,7 @@ class SessionTransaction {
     read_at = {};
     txn.reset();
     catalog.reset();
+    id.reset();
   }
   // What is known of a transaction that ends without a successful commit.
   CatalogTxn::End rollback_end() const {
@@ -114,6 +116,7 @@ class SessionTransaction {
   bool leaves_locks = false;  // ExecEnv::leaves_locks, of its present run
   std::unique_ptr<CatalogTxn> catalog;  // null until a name is looked up
   std::unique_ptr<kv::Txn> txn;         // null until KV is needed
+  std::unique_ptr<AssignedId> id;       // null until pg_current_xact_id() is called
 
  private:
   State state_ = State::kNone;

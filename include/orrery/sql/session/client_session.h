@@ -188,7 +188,8 @@ struct SessionSignal {
   int32_t pid = 0;
   Kind kind = Kind::kCancel;
   uint32_t role = 0;  // whose rights count
-  template <class V> void Visit(V& v) { v(1, pid); v(2, kind); v(3, role); }
+  uint64_t transaction = 0;  // with kLook, instead of a pid: the ID of the session's transaction
+  template <class V> void Visit(V& v) { v(1, pid); v(2, kind); v(3, role); v(4, transaction); }
 };
 
 // Opens sessions. Thread-safe.

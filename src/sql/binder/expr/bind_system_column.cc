@@ -1,6 +1,7 @@
 // System columns (PostgreSQL documentation, "System Columns"), as far as there is something true to say of them;
 // docs/guide/postgresql.md says what clients may do with each.
 #include "orrery/sql/types/system_types.h"
+#include "orrery/sql/types/transaction_ids.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/column_resolver.h"
 #include "sql/binder/expr/expr_nodes.h"
@@ -10,6 +11,21 @@ namespace orrery::sql {
 namespace {
 
 bool IsInteger(Oid type) { return type == oid::kInt2 || type == oid::kInt4 || type == oid::kInt8; }
+
+// Changes a call of pg_current_xact_id() so that it assigns no ID: reading a catalog must not cost a write.
+ExprPtr WithoutAssigningId(const Expr& call) {
+  static const Function kApproximate = [&] {
+    Function function = *call.function;
+    function.evaluate = [](EvalContext& context, auto /*arguments*/, Datum* out) -> Status {
+      *out = Datum::Int(FromUnsigned(ApproximateTransactionId(context)));
+      return OkStatus();
+    };
+    return function;
+  }();
+  auto changed = std::make_shared<Expr>(call);
+  changed->function = &kApproximate;
+  return changed;
+}
 
 }  // namespace
 
@@ -35,7 +51,7 @@ StatusOr<ExprPtr> ColumnResolver::SystemColumn(const ScopeTable& of, const Scope
   } else if (name == "xmin" && of.table->virtual_table) {
     // Its rows are made as they are read: tools that look for what has changed since find all of it.
     ASSIGN_OR_RETURN(const ExprPtr number, functions_.CallFunction("pg_current_xact_id", {}, position));
-    ASSIGN_OR_RETURN(value, functions_.CallFunction("xid", {number}, position));
+    ASSIGN_OR_RETURN(value, functions_.CallFunction("xid", {WithoutAssigningId(*number)}, position));
   } else if ((name == "cmin" || name == "cmax") && of.table->virtual_table) {
     value = MakeConstant({oid::kCid}, Datum::Int(0));
   } else if (name == "ctid" && of.table->key().size() == 1 && IsInteger(of.present.type.oid)) {

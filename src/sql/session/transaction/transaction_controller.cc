@@ -213,7 +213,7 @@ Status TransactionController::CommitTransaction() {
   if (status.ok()) status = cursors_.KeepHeldCursors();
   if (status.ok()) status = CheckOnCommit();
   if (status.ok()) status = notifications_.BeginListening(state_.context);
-  if (status.ok() && *notifications_.has_messages()) (void)transaction_.OpenTxn();
+  if (status.ok() && (*notifications_.has_messages() || transaction_.id)) (void)transaction_.OpenTxn();
   portal_set_.ClosePortals();
   if (!status.ok()) {
     LeaveTransaction();
@@ -251,6 +251,7 @@ void TransactionController::Abort() {
   portal_set_.FailPortals(transaction_.savepoints.empty() ? 0 : transaction_.savepoints.back().number);
   if (transaction_.savepoints.empty()) {
     LeaveTransaction();
+    transaction_.id.reset();
     state_.settings.EndTransaction(false);
     locks_.RollBackTo(0);
     notifications_.RollBackTo({});
@@ -285,6 +286,7 @@ Status TransactionController::CommitKv(kv::Txn& txn) {
   RETURN_IF_ERROR(locks_.Fence(txn));
   if (transaction_.catalog) txn.LimitCommit(transaction_.catalog->CommitDeadline());
   transaction_.commit_tried = true;
+  if (transaction_.id) return transaction_.id->Commit(state_.context, txn);
   return ToSqlError(txn.Commit(state_.context));
 }
 

@@ -121,6 +121,7 @@ Status TwoPhaseCommit::TryPrepare(const std::string& identifier) {
     transaction.txn->LimitCommit(deadline);
     ASSIGN_OR_RETURN(record.changes, transaction.catalog->DescribeChanges());
   }
+  if (transaction.id) RETURN_IF_ERROR(transaction.id->Record(state_.context, *transaction.txn));
   RETURN_IF_ERROR(locks_.Fence(*transaction.txn));
   if (locks_.savepoint() > 0) {
     RETURN_IF_ERROR(locks_.Prepare([&](std::string_view state) { return Note(state, record.locks, record); }));

@@ -535,7 +535,7 @@ constexpr FunctionRow kBuiltinFunctions2[] = {
     {3348, "txid_current_if_assigned",
      "txid_current_if_assigned", "", 20, 'f', 's', true, false, 0},
     {3352, "pg_get_partkeydef", "pg_get_partkeydef", "26", 25, 'f', 's', true, false, 0},
-    {3360, "txid_status", "pg_xact_status", "20", 25, 'f', 'v', true, false, 0},
+    {3360, "txid_status", "txid_status", "20", 25, 'f', 'v', true, false, 0},
     {3382, "pg_identify_object_as_address",
      "pg_identify_object_as_address", "26 26 23", 2249, 'f', 's', true, false, 0},
     {3408, "pg_get_partition_constraintdef",

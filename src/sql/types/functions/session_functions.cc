@@ -17,6 +17,7 @@
 #include "sql/types/datetime/datetime.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
+#include "sql/types/functions/transaction_id_functions.h"
 
 namespace orrery::sql {
 namespace {
@@ -174,24 +175,6 @@ Status Administer(EvalContext& c, Args a, Datum* out) {
   return OkStatus();
 }
 
-// Transactions have no numbers here. When one has begun, and in which session, tells it from all others.
-uint64_t TransactionNumber(const EvalContext& context) {
-  constexpr int kSessionBits = 12;
-  const auto pid = uint64_t(uint32_t(SessionOf(context).backend_pid()));
-  const uint64_t session = pid * 0x9E3779B97F4A7C15u >> (64 - kSessionBits);
-  return uint64_t(context.format.transaction_time) << kSessionBits | session;
-}
-
-// How far back a number lies. Nothing has to be frozen, so where PostgreSQL's catalogs have the oldest one that does,
-// there is 0, whose age is none.
-Status AgeOfTransaction(EvalContext& c, Args a, Datum* out) {
-  constexpr uint32_t kFirstNormal = 3;  // those below are of no transaction
-  const auto number = uint32_t(a[0].as_int());
-  const auto age = int32_t(uint32_t(TransactionNumber(c)) - number);
-  *out = Datum::Int(number == 0 ? 0 : number < kFirstNormal ? INT32_MAX : age);
-  return OkStatus();
-}
-
 }  // namespace
 
 std::span<const FunctionRow> OwnFunctionRows() {
@@ -264,27 +247,6 @@ static void RegisterActingFunctions(EvaluatorTable& table) {
   });
 }
 
-static void RegisterTransactionNumbers(EvaluatorTable& table) {
-  table.Add("txid_current", [](EvalContext& c, Args, Datum* out) -> Status {
-    *out = Datum::Int(int64_t(TransactionNumber(c)));
-    return OkStatus();
-  });
-  table.Add("pg_current_xact_id", [](EvalContext& c, Args, Datum* out) -> Status {
-    *out = Datum::Int(FromUnsigned(TransactionNumber(c)));
-    return OkStatus();
-  });
-  table.Add("txid_current_if_assigned", [](EvalContext& c, Args, Datum* out) -> Status {  // always: it has it from birth
-    *out = Datum::Int(int64_t(TransactionNumber(c)));
-    return OkStatus();
-  });
-  table.Add("pg_current_xact_id_if_assigned", [](EvalContext& c, Args, Datum* out) -> Status {
-    *out = Datum::Int(FromUnsigned(TransactionNumber(c)));
-    return OkStatus();
-  });
-  table.Add("xid_age", &AgeOfTransaction);
-  table.Add("mxid_age", &AgeOfTransaction);
-}
-
 void RegisterSessionFunctions(EvaluatorTable& table) {
   RegisterActingFunctions(table);
   table.Add("pgsql_version", [](EvalContext& c, Args, Datum* out) -> Status {
@@ -312,7 +274,7 @@ void RegisterSessionFunctions(EvaluatorTable& table) {
     *out = Datum::Int(SessionOf(c).backend_pid());
     return OkStatus();
   });
-  RegisterTransactionNumbers(table);
+  RegisterTransactionIdFunctions(table);
   table.Add("pg_is_in_recovery", [](EvalContext&, Args, Datum* out) -> Status {
     *out = Datum::Bool(false);
     return OkStatus();

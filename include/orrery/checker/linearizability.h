@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace orrery::cli {
+namespace orrery::checker {
 
 // Times are true ones: nanoseconds of the simulation's own clock.
 struct RegisterOp {
@@ -36,4 +36,4 @@ struct RegisterVerdict {
 // verdict is right anyway.
 RegisterVerdict CheckRegister(std::vector<RegisterOp> ops, uint64_t initial, uint64_t steps_max = 5'000'000);
 
-}  // namespace orrery::cli
+}  // namespace orrery::checker

@@ -8,7 +8,7 @@
 #include "orrery/base/hash.h"
 #include "orrery/base/time.h"
 
-namespace orrery::cli {
+namespace orrery::workload {
 
 class Rng {
  public:
@@ -29,4 +29,4 @@ class Rng {
   uint64_t state_;
 };
 
-}  // namespace orrery::cli
+}  // namespace orrery::workload

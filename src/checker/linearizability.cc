@@ -1,11 +1,11 @@
-#include "simulator/checkers/linearizability.h"
+#include "orrery/checker/linearizability.h"
 
 #include <algorithm>
 #include <set>
 
 #include "orrery/base/hash.h"
 
-namespace orrery::cli {
+namespace orrery::checker {
 namespace {
 
 using Kind = RegisterOp::Kind;
@@ -174,4 +174,4 @@ RegisterVerdict CheckRegister(std::vector<RegisterOp> ops, uint64_t initial, uin
   return Search(ops, initial, steps_max).Run();
 }
 
-}  // namespace orrery::cli
+}  // namespace orrery::checker

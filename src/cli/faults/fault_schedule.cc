@@ -1,0 +1,120 @@
+#include "cli/faults/fault_schedule.h"
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+#include "cli/faults/fault_types.h"
+#include "cli/faults/interruptible.h"
+
+namespace orrery::cli {
+namespace {
+
+constexpr Duration kSinglePassTimeMax = 240s;
+constexpr Duration kCalmTime = 2s;  // between faults
+constexpr Duration kEvidencePatience = 30s;
+
+class FaultInjector {
+ public:
+  FaultInjector(LocalCluster& cluster, const Traffic& traffic, checker::History& history)
+      : cluster_(cluster), traffic_(traffic), records_(history.faults), rng_(history.seed, "faults") {}
+
+  Status Run(const FaultSchedule& schedule) {
+    std::vector<const FaultType*> deck;
+    for (const FaultType& type : FaultTypes()) {
+      if (std::ranges::count(schedule.faults, type.name) == 0) continue;
+      if (type.nodes_min <= cluster_.size()) deck.push_back(&type);
+      else Skip(type, "requires " + std::to_string(type.nodes_min) + " nodes");
+    }
+    const Status status = Deal(deck, schedule);
+    for (const FaultType* type : deck) {
+      if (std::ranges::count(records_, type->name, &checker::FaultRecord::name) == 0)
+        Skip(*type, "the run ended first");
+    }
+    return status;
+  }
+
+ private:
+  // Every fault occurs once before any occurs again. After the first pass, some have a mild one in the background.
+  Status Deal(std::vector<const FaultType*>& deck, const FaultSchedule& schedule) {
+    RETURN_IF_ERROR(Pause(cluster_.context(), kCalmTime));
+    for (int pass = 0; !deck.empty() && (pass == 0 || schedule.duration); ++pass) {
+      Shuffle(deck);
+      for (const FaultType* type : deck) {
+        if (traffic_.Elapsed() >= schedule.duration.value_or(kSinglePassTimeMax)) return OkStatus();
+        const FaultType* other = deck[rng_.Below(deck.size())];
+        const bool overlaps = pass > 0 && other->kind == FaultClass::kMild && type->kind != FaultClass::kMild;
+        RETURN_IF_ERROR(overlaps ? Play(*other, type) : Play(*type, nullptr));
+        RETURN_IF_ERROR(Pause(cluster_.context(), kCalmTime));
+      }
+    }
+    return OkStatus();
+  }
+
+  template <class T>
+  void Shuffle(std::vector<T>& items) {
+    for (size_t size = items.size(); size > 1; --size) std::swap(items[size - 1], items[rng_.Below(size)]);
+  }
+
+  void Skip(const FaultType& type, std::string why) {
+    records_.push_back({.name = std::string(type.name), .not_run = std::move(why)});
+  }
+
+  // Nodes without a lease come last, because a fault would test little there.
+  std::vector<int> ChooseVictims() {
+    std::vector<int> nodes(cluster_.size());
+    std::iota(nodes.begin(), nodes.end(), 1);
+    Shuffle(nodes);
+    std::ranges::stable_partition(nodes, [&](int node) {
+      const StatusOr<server::NodeReport> report = cluster_.ReportOf(node);
+      return report.ok() && report->lease_count > 0;
+    });
+    return nodes;
+  }
+
+  // `inner`, if any, is played while `type` is active.
+  Status Play(const FaultType& type, const FaultType* inner) {
+    checker::FaultRecord record{.name = std::string(type.name)};
+    Status status = Apply(type, inner, record);
+    if (status.ok()) status = cluster_.AwaitRecovery();
+    if (record.end == 0 || record.breaks_clock_bound) record.end = traffic_.Elapsed().count();
+    records_.push_back(record);
+    return status.Annotate(record.name);
+  }
+
+  Status Apply(const FaultType& type, const FaultType* inner, checker::FaultRecord& record) {
+    const FaultSite site{cluster_, rng_, ChooseVictims()};
+    record.start = traffic_.Elapsed().count();
+    const Duration until = traffic_.Elapsed() + rng_.Between(3s, 7s);
+    ASSIGN_OR_RETURN(const ActiveFault fault, type.inject(site));
+    if (fault.isolated_node != 0) record.start = traffic_.Elapsed().count();  // only now are all links cut
+    record.target = fault.target;
+    record.isolated_node = fault.isolated_node;
+    record.breaks_clock_bound = fault.breaks_clock_bound;
+    traffic_.Announce(record.name + ": " + fault.target);
+    do {
+      if (std::string evidence = fault.evidence(); !evidence.empty()) record.evidence = std::move(evidence);
+      RETURN_IF_ERROR(Pause(cluster_.context(), 250ms));
+    } while (traffic_.Elapsed() < (record.evidence.empty() ? until + kEvidencePatience : until));
+    if (type.kind == FaultClass::kOneNode) {
+      RETURN_IF_ERROR(cluster_.Await("the majority to commit", [&] { return cluster_.Probe(site.nodes[1]); }));
+    }
+    if (inner != nullptr) RETURN_IF_ERROR(Play(*inner, nullptr));
+    record.end = traffic_.Elapsed().count();
+    return fault.heal();
+  }
+
+  LocalCluster& cluster_;
+  const Traffic& traffic_;
+  std::vector<checker::FaultRecord>& records_;
+  workload::Rng rng_;
+};
+
+}  // namespace
+
+Status InjectFaults(LocalCluster& cluster, const Traffic& traffic, const FaultSchedule& schedule,
+                    checker::History& history) {
+  return FaultInjector(cluster, traffic, history).Run(schedule);
+}
+
+}  // namespace orrery::cli

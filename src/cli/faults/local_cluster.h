@@ -1,0 +1,85 @@
+// LocalCluster runs dbserver processes on loopback addresses, with a proxy between them and a clock and a disk that can
+// be manipulated. It signals only its own children and writes only below its directory (H10). The kernel kills the
+// children when the thread that started them ends, so only the main thread may use this class.
+//
+// Nodes are numbered from 1. A node keeps its number and addresses when it loses its store and gets a new node ID.
+#pragma once
+
+#include <sys/types.h>
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cli/faults/network_proxy.h"
+#include "cli/faults/server_connection.h"
+#include "orrery/server/admin_messages.h"
+#include "orrery/storage/engine/faulty_disk.h"
+
+namespace orrery::cli {
+
+struct LocalClusterOptions {
+  std::string program;
+  std::string directory;
+  int nodes = 5;
+};
+
+// Deletes the stores of a cluster that has stopped. The logs remain.
+void RemoveStores(const LocalClusterOptions& options);
+
+class LocalCluster {
+ public:
+  LocalCluster(const runtime::Context& context, LocalClusterOptions options);
+  ~LocalCluster() { KillAll(); }
+
+  // Starts all nodes but the spare, and waits until they serve.
+  Status Create();
+  int size() const { return options_.nodes; }
+  int spare() const { return options_.nodes + 1; }
+  const runtime::Context& context() const { return context_; }
+  Endpoint EndpointOf(int node) const;
+  std::string StoreOf(int node) const { return DirectoryOf(node) + "/store"; }
+  NetworkProxy& network() { return network_; }
+  storage::DiskFaults& disk(int node) { return *nodes_.at(node).disk; }
+
+  Status Start(int node);
+  void Signal(int node, int signal);
+  bool IsPaused(int node) const;
+  // Sends SIGKILL or SIGTERM to the nodes and waits for their end. An error if one ends in any other way.
+  Status Stop(const std::vector<int>& nodes, int signal);
+  void KillAll();
+  Status SetClockOffset(int node, Duration offset);
+  Status RemoveStore(int node);
+
+  // An administrative call, which bypasses the proxy.
+  StatusOr<std::string> Call(int node, runtime::Method method, const std::string& request, Duration timeout = 5s);
+  StatusOr<server::NodeReport> ReportOf(int node);
+  // Commits a write through the node.
+  Status Probe(int node);
+
+  // Repeats `attempt` until it succeeds. Fails after two minutes, or as soon as a node ends by itself.
+  Status Await(const std::string& what, const std::function<Status()>& attempt);
+  // Until every range has three replicas on running nodes, and every node commits a write.
+  Status AwaitRecovery();
+
+ private:
+  struct Node {
+    std::string sql, rpc, http, redis, advertised;
+    storage::DiskFaults* disk = nullptr;
+    pid_t pid = 0;  // not yet reaped, so it cannot belong to another process
+  };
+  std::string DirectoryOf(int node) const { return options_.directory + "/node" + std::to_string(node); }
+  Status Provision(int node, const std::string& host);
+  // False if the process is still running.
+  bool Reap(int node, int options, int& status);
+  Status UnexpectedEnd(int node, int status) const;
+  Status CheckReplication();
+
+  const runtime::Context context_;
+  const LocalClusterOptions options_;
+  NetworkProxy network_;
+  std::map<int, Node> nodes_;
+};
+
+}  // namespace orrery::cli

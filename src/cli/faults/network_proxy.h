@@ -1,0 +1,54 @@
+// NetworkProxy relays all TCP connections between the nodes of a local cluster, and can cut or delay each direction
+// between two of them without privileges. A cut link holds its bytes back until it heals, which is what packet loss
+// looks like to a user of TCP. Thread-safe, except that only the owner calls Expose.
+#pragma once
+
+#include <sys/types.h>
+
+#include <atomic>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "orrery/runtime/runtime.h"
+
+namespace orrery::cli {
+
+class NetworkProxy {
+ public:
+  using Link = std::pair<int, int>;  // from one node to another
+
+  explicit NetworkProxy(const runtime::Context& context) : tasks_(context, "proxy") {}
+  ~NetworkProxy();
+
+  // Returns an address on the same host that leads to `address`, for the node to advertise.
+  StatusOr<std::string> Expose(int node, const std::string& address);
+  // Only connections from these processes are relayed. 0: the node has no process.
+  void SetProcess(int node, pid_t pid);
+
+  // Each replaces the previous setting.
+  void Cut(std::set<Link> links);
+  void Delay(Duration delay);
+  // Since the last call of Cut or Delay.
+  size_t links_holding_data();
+  uint64_t delayed_bytes() const { return delayed_bytes_; }
+
+ private:
+  void Relay(const runtime::Context& context, runtime::ByteStream& caller, int node, const std::string& address);
+  void Pump(const runtime::Context& context, Link link, runtime::ByteStream& from, runtime::ByteStream& to);
+  Status Traverse(const runtime::Context& context, Link link, size_t bytes);
+  int FindCaller(const std::string& peer, int callee);
+
+  std::atomic<Duration> delay_{Duration(0)};
+  std::atomic<uint64_t> delayed_bytes_{0};
+  runtime::Mutex mutex_{"network_proxy"};
+  runtime::CondVar healed_;
+  std::map<int, pid_t> processes_ ABSL_GUARDED_BY(mutex_);
+  std::map<int, std::string> exposed_ ABSL_GUARDED_BY(mutex_);
+  std::set<Link> cut_ ABSL_GUARDED_BY(mutex_);
+  std::set<Link> holding_ ABSL_GUARDED_BY(mutex_);
+  runtime::TaskGroup tasks_;
+};
+
+}  // namespace orrery::cli

@@ -1,0 +1,1 @@
+orrery_test(checker DEPS checker workload)
