@@ -22,6 +22,28 @@ struct Dependency {
   bool is_wr() const { return to.verb() == Verb::kReadList; }
 };
 
+using Lists = std::map<int64_t, std::vector<Access>>;
+
+// Whether each operation has committed. One with an unknown outcome has if any of its elements was read.
+std::vector<bool> FindCommitted(const Examination& examination, const Lists& lists) {
+  std::vector<bool> committed(examination.history().operations.size());
+  for (const auto& [key, accesses] : lists) {
+    std::map<int64_t, uint32_t> uncertain;  // from element to operation
+    for (const Access& access : accesses) {
+      const uint32_t index = examination.IndexOf(*access.operation);
+      if (access.ok()) committed[index] = true;
+      else if (!access.failed() && access.verb() == Verb::kAppend) uncertain[access.value()] = index;
+    }
+    for (const Access& read : accesses) {
+      if (uncertain.empty() || !read.ok() || read.verb() != Verb::kReadList) continue;
+      for (const int64_t element : read.step->values) {
+        if (const auto writer = uncertain.find(element); writer != uncertain.end()) committed[writer->second] = true;
+      }
+    }
+  }
+  return committed;
+}
+
 // Checks the reads of one list and derives its dependencies.
 class ListAnalysis {
  public:
@@ -29,10 +51,10 @@ class ListAnalysis {
                std::vector<Dependency>& dependencies)
       : examination_(examination), key_(key), accesses_(accesses), dependencies_(dependencies) {}
 
-  void Run() {
+  void Run(const std::vector<bool>& committed) {
     IndexAppends();
     if (longest_.step == nullptr || !CheckElements(longest_)) return;
-    OrderVersions();
+    OrderVersions(committed);
     const Frontier frontier = LengthFrontier();
     std::vector<int64_t> own;  // what the current transaction has appended so far
     const Operation* current = nullptr;
@@ -96,7 +118,7 @@ class ListAnalysis {
     if (from.operation != to.operation) dependencies_.push_back({from, to});
   }
 
-  void OrderVersions() {
+  void OrderVersions(const std::vector<bool>& committed) {
     constexpr size_t kUnobservedMax = 8;  // bounds the number of dependencies
     for (const int64_t element : longest_.step->values) {
       Append& append = appends_.at(element);
@@ -105,7 +127,8 @@ class ListAnalysis {
       append.length = int64_t(order_.size());
     }
     for (const auto& [element, append] : appends_) {
-      if (append.length != kUnobserved || !append.access.ok() || unobserved_.size() == kUnobservedMax) continue;
+      if (append.length != kUnobserved || unobserved_.size() == kUnobservedMax) continue;
+      if (!committed[examination_.IndexOf(*append.access.operation)]) continue;
       unobserved_.push_back(append.access);
       if (!order_.empty()) Depend(order_.back()->access, append.access);
     }
@@ -252,9 +275,9 @@ void ReportCycles(Examination& examination, const std::vector<Dependency>& depen
 
 void CheckLists(Examination& examination) {
   std::vector<Dependency> dependencies;
-  for (const auto& [key, accesses] : examination.ByKey({Verb::kAppend, Verb::kReadList})) {
-    ListAnalysis(examination, key, accesses, dependencies).Run();
-  }
+  const Lists lists = examination.ByKey({Verb::kAppend, Verb::kReadList});
+  const std::vector<bool> committed = FindCommitted(examination, lists);
+  for (const auto& [key, accesses] : lists) ListAnalysis(examination, key, accesses, dependencies).Run(committed);
   if (dependencies.empty()) return;
   const Isolation level = examination.expected();
   ReportCycles(examination, dependencies, CycleClass::kWrites);

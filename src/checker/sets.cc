@@ -15,7 +15,9 @@ std::vector<int64_t> SortedValues(const Access& access) {
   return values;
 }
 
-void CheckSetRead(Examination& examination, const Access& read, const std::map<int64_t, Access>& adds) {
+// `known` has, for each element, the first operation that added or saw it.
+void CheckSetRead(Examination& examination, const Access& read, const std::map<int64_t, Access>& adds,
+                  const std::map<int64_t, Access>& known) {
   const auto describe = [&](const char* verb, int64_t element, const char* rest) {
     return absl::StrCat(examination.Name(read), verb, element, " of set ", read.step->key, rest);
   };
@@ -32,11 +34,11 @@ void CheckSetRead(Examination& examination, const Access& read, const std::map<i
     }
   }
   if (!examination.MustBeFresh(*read.operation)) return;
-  for (const auto& [element, add] : adds) {
-    if (!add.ok() || add.operation->completed >= read.operation->invoked) continue;
+  for (const auto& [element, earlier] : known) {
+    if (earlier.operation->completed >= read.operation->invoked) continue;
     if (std::ranges::binary_search(members, element)) continue;
     examination.Report(read.operation->name == kAudit ? "lost write" : "stale read",
-                       describe(" did not see element ", element, ", which had been acknowledged"), {add, read});
+                       describe(" did not see element ", element, ", which had been committed"), {earlier, read});
   }
 }
 
@@ -45,11 +47,14 @@ void CheckSetRead(Examination& examination, const Access& read, const std::map<i
 void CheckSets(Examination& examination) {
   for (const auto& [key, accesses] : examination.ByKey({Verb::kAdd, Verb::kMembers})) {
     std::map<int64_t, Access> adds;
+    std::map<int64_t, Access> known;
     for (const Access& access : accesses) {
       if (access.verb() == Verb::kAdd) adds.emplace(access.value(), access);
+      if (!access.ok()) continue;
+      for (const int64_t element : access.step->values) known.try_emplace(element, access);
     }
     for (const Access& access : accesses) {
-      if (access.verb() == Verb::kMembers && access.ok()) CheckSetRead(examination, access, adds);
+      if (access.verb() == Verb::kMembers && access.ok()) CheckSetRead(examination, access, adds, known);
     }
   }
 }

@@ -25,7 +25,7 @@ struct WorkloadSettings {
   std::string mix;
   uint32_t seconds = 60;
   uint32_t progress_seconds = 5;
-  LoadOptions load{.urls = {"postgresql://postgres@127.0.0.1:15432/postgres"}};
+  WorkloadRunOptions load{.urls = {"postgresql://postgres@127.0.0.1:15432/postgres"}};
 };
 
 // The table dbctl_workload marks a schema as ours. It gets its row, the scale, when the load is complete.
@@ -78,12 +78,12 @@ StatusOr<std::unique_ptr<workload::Workload>> OpenWorkload(const runtime::Contex
 Status RunWorkload(const runtime::Context& context, const WorkloadSettings& s) {
   if (!s.mix.empty() && s.name != "ycsb") return InvalidArgumentError("--mix applies only to ycsb");
   ASSIGN_OR_RETURN(const auto workload, OpenWorkload(context, s));
-  LoadOptions options = s.load;
+  WorkloadRunOptions options = s.load;
   options.client = {s.name, checker::ParseIsolation(s.isolation).value_or(options.client.isolation)};
   options.duration = s.seconds * 1s;
   options.progress_interval = s.progress_seconds * 1s;
   if (options.seed == 0) options.seed = context.runtime().random().Next();
-  const LoadResult result = RunLoad(context, *workload, options);
+  const WorkloadResult result = RunLoad(context, *workload, options);
   std::fputs((s.format == "json" ? LoadJson(result) : LoadText(result)).c_str(), stdout);
   for (const auto& [sqlstate, error] : result.errors) {
     if (checker::IsUnexpectedError(sqlstate)) return InternalError("unexpected error: " + error.first_message);

@@ -445,6 +445,11 @@ int Run(const StartSettings& settings, JoinMode mode) {
   }
 }
 
+void AddHiddenTestOptions(CLI::App& app, StartSettings& s) {
+  app.add_option("--test-clock", s.test_clock)->group("");
+  app.add_option("--test-disk", s.test_disk)->group("");
+}
+
 }  // namespace
 
 int ExitCode() { return exit_code; }
@@ -517,8 +522,7 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
                  "Which transactions over several ranges commit in one round trip: joint (one node leads all "
                  "ranges), parallel (several nodes do), both, or two-rounds (none)")
       ->check(CLI::IsMember({"two-rounds", "joint", "parallel", "both"}))->capture_default_str();
-  app.add_option("--test-clock", s.test_clock)->group("");  // of tests alone: not shown
-  app.add_option("--test-disk", s.test_disk)->group("");
+  AddHiddenTestOptions(app, s);
   app.add_option("--max-connections", s.max_connections, "Maximum number of SQL sessions")->capture_default_str();
 }
 

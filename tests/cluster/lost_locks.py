@@ -60,6 +60,7 @@ def test(run):
     leader = cluster.ranges()[right].leaseholder
     gateway, other = (n for n in sorted(cluster.nodes) if n != leader)
     holders = [begin(cluster, gateway, lock, FIRST_ROW + i) for i, (lock, _) in enumerate(pairs)]
+    collider = begin(cluster, gateway, TOUCH, FIRST_ROW + 19)
     upsert = begin(cluster, gateway, SKIPPED_UPSERT, FIRST_ROW + 20)
     check(cluster.ranges()[right].leaseholder == leader, "the lease has moved before its holder was killed")
     cluster.kill(leader)
@@ -70,6 +71,11 @@ def test(run):
             outcome = attempt(holder, "COMMIT")
             check(outcome == "40001", f"{lock}, then {rival} by another transaction: {outcome}")
             holder.close()
+        insert = f"INSERT INTO {ranges.TABLE} VALUES ({FIRST_ROW + 30}, 'x')"
+        session.query(f"{TOUCH.format(FIRST_ROW + 19)}; {insert}")
+        outcome = attempt(collider, insert)
+        check(outcome == "40001", f"a duplicate key that the lost lock would have prevented: {outcome}")
+        collider.close()
         check(session.value("SELECT count(*) FROM ledger") == "0", "a transaction that failed has written")
         outcome = attempt(session, FOR_UPDATE.format(FIRST_ROW + 20) + " NOWAIT")
         check(outcome == "55P03", f"the lock of an upsert that has written nothing is lost: {outcome}")

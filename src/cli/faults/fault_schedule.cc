@@ -10,7 +10,7 @@
 namespace orrery::cli {
 namespace {
 
-constexpr Duration kSinglePassTimeMax = 240s;
+constexpr Duration kSinglePassTimeMax = 230s;
 constexpr Duration kCalmTime = 2s;  // between faults
 constexpr Duration kEvidencePatience = 30s;
 

@@ -34,14 +34,14 @@ nlohmann::ordered_json TallyJson(const LoadTally& tally, double seconds) {
 
 class LoadRun {
  public:
-  LoadRun(const runtime::Context& context, workload::Workload& workload, const LoadOptions& options)
+  LoadRun(const runtime::Context& context, workload::Workload& workload, const WorkloadRunOptions& options)
       : context_(context),
         workload_(workload),
         options_(options),
         start_(NowOf(context)),
         end_(start_ + options.duration) {}
 
-  LoadResult Run() {
+  WorkloadResult Run() {
     runtime::TaskGroup clients(context_, "client");
     for (uint32_t i = 0; i < options_.clients; ++i) clients.Spawn({}, [this, i](const auto&) { return RunClient(i); });
     absl::FPrintF(stderr, " elapsed %s\n", kTallyTitles);
@@ -93,27 +93,28 @@ class LoadRun {
       if (status.ok()) tally->completed.Add(latency);
     }
     if (status.ok()) return;
-    LoadResult::Error& error = result_.errors[std::string(status.sqlstate())];
+    WorkloadResult::Error& error = result_.errors[std::string(status.sqlstate())];
     if (++error.count == 1) error.first_message = status.message();
   }
 
   const runtime::Context& context_;
   workload::Workload& workload_;
-  const LoadOptions& options_;
+  const WorkloadRunOptions& options_;
   const MonoTime start_;
   const MonoTime end_;
   runtime::Mutex mutex_{"load_run"};
   LoadTally recent_ ABSL_GUARDED_BY(mutex_);
-  LoadResult result_;  // guarded by mutex_ while clients run
+  WorkloadResult result_;  // guarded by mutex_ while clients run
 };
 
 }  // namespace
 
-LoadResult RunLoad(const runtime::Context& context, workload::Workload& workload, const LoadOptions& options) {
+WorkloadResult RunLoad(const runtime::Context& context, workload::Workload& workload,
+                       const WorkloadRunOptions& options) {
   return LoadRun(context, workload, options).Run();
 }
 
-std::string LoadText(const LoadResult& result) {
+std::string LoadText(const WorkloadResult& result) {
   std::string text = absl::StrFormat("%-17s %s\n", "transaction", kTallyTitles);
   for (const auto& [name, tally] : result.transactions) {
     absl::StrAppendFormat(&text, "%-17s %s\n", name, TallyLine(tally, result.seconds));
@@ -125,7 +126,7 @@ std::string LoadText(const LoadResult& result) {
   return text;
 }
 
-std::string LoadJson(const LoadResult& result) {
+std::string LoadJson(const WorkloadResult& result) {
   nlohmann::ordered_json json = TallyJson(result.total, result.seconds);
   json["seconds"] = result.seconds;
   json["transactions"] = nlohmann::ordered_json::object();

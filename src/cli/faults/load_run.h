@@ -10,7 +10,7 @@
 
 namespace orrery::cli {
 
-struct LoadOptions {
+struct WorkloadRunOptions {
   std::vector<std::string> urls;
   workload::ClientOptions client;
   uint64_t seed = 0;
@@ -26,7 +26,7 @@ struct LoadTally {
   std::map<std::string, uint64_t> outcomes = {{"SUCCESS", 0}, {"ERROR", 0}};
 };
 
-struct LoadResult {
+struct WorkloadResult {
   struct Error {
     uint64_t count = 0;
     std::string first_message;
@@ -38,9 +38,10 @@ struct LoadResult {
 };
 
 // Runs until the duration is over or the context is cancelled, and prints progress on standard error.
-LoadResult RunLoad(const runtime::Context& context, workload::Workload& workload, const LoadOptions& options);
+WorkloadResult RunLoad(const runtime::Context& context, workload::Workload& workload,
+                       const WorkloadRunOptions& options);
 
-std::string LoadText(const LoadResult& result);
-std::string LoadJson(const LoadResult& result);
+std::string LoadText(const WorkloadResult& result);
+std::string LoadJson(const WorkloadResult& result);
 
 }  // namespace orrery::cli

@@ -4,9 +4,10 @@
 
 #include <filesystem>
 #include <fstream>
-#include <sstream>
+#include <vector>
 
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_split.h"
 #include "cli/faults/interruptible.h"
 
 namespace orrery::cli {
@@ -19,27 +20,30 @@ std::string ProcAddress(const std::string& address) {
                          std::stoi(address.substr(colon + 1)));
 }
 
-// The target of the links in /proc/PID/fd to the socket with these two ends; empty if there is none.
-std::string FindSocket(const std::string& ends) {
-  constexpr int kInodeField = 10;
-  std::ifstream table("/proc/net/tcp");
-  for (std::string line; std::getline(table, line);) {
-    if (line.find(ends) == std::string::npos) continue;
-    std::istringstream fields(line);
-    std::string field;
-    for (int i = 0; i < kInodeField; ++i) fields >> field;
-    return "socket:[" + field + "]";
+// The node that owns each TCP socket of these processes, by the socket's two ends.
+std::map<std::string, int> ListSockets(const std::map<int, pid_t>& processes) {
+  constexpr size_t kInodeField = 9;
+  constexpr size_t kAddressLength = 13;  // also the end of an IPv4-mapped IPv6 address, which gRPC uses
+  std::map<std::string, int> owners;
+  for (const auto& [node, pid] : processes) {
+    std::error_code error;
+    std::filesystem::directory_iterator file(absl::StrFormat("/proc/%d/fd", pid), error);
+    for (std::error_code closed; !error && file != end(file); file.increment(error)) {
+      owners[std::filesystem::read_symlink(file->path(), closed)] = node;
+    }
   }
-  return "";
-}
-
-bool HasOpen(pid_t pid, const std::string& target) {
-  std::error_code error;
-  for (std::filesystem::directory_iterator file(absl::StrFormat("/proc/%d/fd", pid), error), end; !error && file != end;
-       file.increment(error)) {
-    if (std::error_code closed; std::filesystem::read_symlink(file->path(), closed) == target) return true;
+  std::map<std::string, int> sockets;
+  for (const char* path : {"/proc/net/tcp", "/proc/net/tcp6"}) {
+    std::ifstream table(path);
+    for (std::string line; std::getline(table, line);) {
+      const std::vector<std::string> fields = absl::StrSplit(line, ' ', absl::SkipEmpty());
+      const auto owner =
+          fields.size() > kInodeField ? owners.find("socket:[" + fields[kInodeField] + "]") : owners.end();
+      const auto address = [&](size_t i) { return fields[i].substr(fields[i].size() - kAddressLength); };
+      if (owner != owners.end()) sockets[address(1) + address(2)] = owner->second;
+    }
   }
-  return false;
+  return sockets;
 }
 
 }  // namespace
@@ -52,23 +56,23 @@ NetworkProxy::~NetworkProxy() {
 StatusOr<std::string> NetworkProxy::Expose(int node, const std::string& address) {
   runtime::Network& network = tasks_.context().runtime().network();
   ASSIGN_OR_RETURN(auto listener, network.Listen(address.substr(0, address.rfind(':')) + ":0"));
-  const runtime::MutexLock lock(mutex_);
-  exposed_[node] = listener->address();
+  std::string exposed = listener->address();
   tasks_.Spawn({}, [this, node, address, listener = std::move(listener)](const runtime::Context& context) {
     runtime::TaskGroup relays(context, "relay");
     for (auto caller = listener->Accept(context); caller.ok(); caller = listener->Accept(context)) {
       relays.Spawn({}, [&, stream = std::move(*caller)](const runtime::Context& relay) {
-        Relay(relay, *stream, node, address);
+        Route route{ProcAddress(stream->peer()) + ProcAddress(listener->address()), node};
+        Relay(relay, route, *stream, address);
         return OkStatus();
       });
     }
     return relays.Join();
   });
-  return exposed_[node];
+  return exposed;
 }
 
 void NetworkProxy::SetProcess(int node, pid_t pid) {
-  const runtime::MutexLock lock(mutex_);
+  const runtime::MutexLock lock(callers_mutex_);
   processes_[node] = pid;
 }
 
@@ -90,52 +94,45 @@ size_t NetworkProxy::links_holding_data() {
 }
 
 // All nodes connect from the same address, so the caller is the one that owns the socket. 0 if none does.
-int NetworkProxy::FindCaller(const std::string& peer, int callee) {
-  constexpr int kAttemptsMax = 3;  // the table may skip an entry while it changes
-  std::map<int, pid_t> processes;
-  std::string ends;
-  {
-    const runtime::MutexLock lock(mutex_);
-    processes = processes_;
-    ends = ProcAddress(peer) + " " + ProcAddress(exposed_[callee]);
-  }
-  std::string target;
-  for (int attempt = 0; attempt < kAttemptsMax && target.empty(); ++attempt) target = FindSocket(ends);
-  for (const auto& [node, pid] : processes) {
-    if (pid != 0 && !target.empty() && HasOpen(pid, target)) return node;
-  }
-  return 0;
+int NetworkProxy::FindCaller(const std::string& ends) {
+  constexpr int kAttemptsMax = 2;  // the table may skip an entry while it changes
+  const runtime::MutexLock lock(callers_mutex_);
+  for (int attempt = 0; attempt < kAttemptsMax && !callers_.contains(ends); ++attempt)
+    callers_ = ListSockets(processes_);
+  return callers_[ends];
 }
 
-void NetworkProxy::Relay(const runtime::Context& context, runtime::ByteStream& caller, int node,
+void NetworkProxy::Relay(const runtime::Context& context, Route& route, runtime::ByteStream& caller,
                          const std::string& address) {
-  const auto callee = context.runtime().network().Connect(context, address);
-  const int source = callee.ok() ? FindCaller(caller.peer(), node) : 0;
-  if (source == 0) return;
-  const auto responses =
-      context.runtime().scheduler().Spawn(context, {.name = "relay"}, [&](const runtime::Context& c) {
-        Pump(c, {node, source}, **callee, caller);
-      });
-  Pump(context, {source, node}, caller, **callee);
-  responses->Join();
-}
-
-void NetworkProxy::Pump(const runtime::Context& context, Link link, runtime::ByteStream& from,
-                        runtime::ByteStream& to) {
-  char buffer[64 << 10];
-  for (;;) {
-    const StatusOr<size_t> read = from.Read(context, buffer, sizeof buffer);
-    const size_t size = read.ok() ? *read : 0;
-    if (!Traverse(context, link, size).ok() || size == 0 || !to.Write(context, {buffer, size}).ok()) break;
+  const auto pump = [&](Flow flow, runtime::ByteStream& from, runtime::ByteStream& to) {
+    char buffer[64 << 10];
+    for (;;) {
+      const StatusOr<size_t> read = from.Read(context, buffer, sizeof buffer);
+      const size_t size = read.ok() ? *read : 0;
+      if (!Traverse(context, route, flow, size).ok() || size == 0 || !to.Write(context, {buffer, size}).ok()) break;
+    }
+    to.Close();
+  };
+  if (const auto callee = context.runtime().network().Connect(context, address); callee.ok()) {
+    const auto responses = context.runtime().scheduler().Spawn(
+        context, {.name = "relay"}, [&](const runtime::Context&) { pump(Flow::kToCaller, **callee, caller); });
+    pump(Flow::kToCallee, caller, **callee);
+    responses->Join();
   }
-  to.Close();
+  const runtime::MutexLock lock(callers_mutex_);
+  callers_.erase(route.ends);
 }
 
-Status NetworkProxy::Traverse(const runtime::Context& context, Link link, size_t bytes) {
+Status NetworkProxy::Traverse(const runtime::Context& context, Route& route, Flow flow, size_t bytes) {
   if (const Duration delay = delay_; delay > 0s) {
     delayed_bytes_ += bytes;
     RETURN_IF_ERROR(Pause(context, delay));
   }
+  if (const runtime::MutexLock lock(mutex_); cut_.empty()) return OkStatus();
+  if (route.caller == 0 && bytes > 0) route.caller = FindCaller(route.ends);
+  const int caller = route.caller;
+  if (caller == 0) return UnavailableError("the connection is closed");
+  const Link link = flow == Flow::kToCallee ? Link(caller, route.callee) : Link(route.callee, caller);
   const runtime::MutexLock lock(mutex_);
   if (bytes > 0 && cut_.contains(link)) holding_.insert(link);
   return WaitUntil(context, mutex_, healed_, [&] { return !cut_.contains(link); });

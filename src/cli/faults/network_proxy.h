@@ -24,7 +24,7 @@ class NetworkProxy {
 
   // Returns an address on the same host that leads to `address`, for the node to advertise.
   StatusOr<std::string> Expose(int node, const std::string& address);
-  // Only connections from these processes are relayed. 0: the node has no process.
+  // Identifies the connections that the node opens. 0: the node has no process.
   void SetProcess(int node, pid_t pid);
 
   // Each replaces the previous setting.
@@ -35,19 +35,26 @@ class NetworkProxy {
   uint64_t delayed_bytes() const { return delayed_bytes_; }
 
  private:
-  void Relay(const runtime::Context& context, runtime::ByteStream& caller, int node, const std::string& address);
-  void Pump(const runtime::Context& context, Link link, runtime::ByteStream& from, runtime::ByteStream& to);
-  Status Traverse(const runtime::Context& context, Link link, size_t bytes);
-  int FindCaller(const std::string& peer, int callee);
+  struct Route {
+    std::string ends;  // the caller's address and ours, as the kernel's socket table shows them
+    int callee = 0;
+    std::atomic<int> caller{0};  // determined only when a link is cut, because that is slow
+  };
+  enum class Flow : uint8_t { kToCallee, kToCaller };
+
+  void Relay(const runtime::Context& context, Route& route, runtime::ByteStream& caller, const std::string& address);
+  Status Traverse(const runtime::Context& context, Route& route, Flow flow, size_t bytes);
+  int FindCaller(const std::string& ends);
 
   std::atomic<Duration> delay_{Duration(0)};
   std::atomic<uint64_t> delayed_bytes_{0};
   runtime::Mutex mutex_{"network_proxy"};
   runtime::CondVar healed_;
-  std::map<int, pid_t> processes_ ABSL_GUARDED_BY(mutex_);
-  std::map<int, std::string> exposed_ ABSL_GUARDED_BY(mutex_);
   std::set<Link> cut_ ABSL_GUARDED_BY(mutex_);
   std::set<Link> holding_ ABSL_GUARDED_BY(mutex_);
+  runtime::Mutex callers_mutex_{"network_proxy_callers"};  // never held together with mutex_
+  std::map<int, pid_t> processes_ ABSL_GUARDED_BY(callers_mutex_);
+  std::map<std::string, int> callers_ ABSL_GUARDED_BY(callers_mutex_);  // a cache, by Route::ends
   runtime::TaskGroup tasks_;
 };
 

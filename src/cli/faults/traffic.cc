@@ -11,7 +11,6 @@
 namespace orrery::cli {
 namespace {
 
-constexpr Duration kTransactionTimeout = 5s;
 constexpr Duration kAdministrationTimeout = 120s;
 constexpr uint32_t kTeamSizeMin = 5;
 constexpr uint32_t kBurstTransactions = 3;
@@ -79,6 +78,8 @@ Traffic::Process Traffic::NewProcess(uint32_t number) const {
 
 void Traffic::RunClient(const runtime::Context& pacing, uint32_t number, uint32_t teams) {
   Process process = NewProcess(number);
+  // Patient clients see a transaction through a failover. The others keep up the load on the available ranges.
+  const Duration timeout = number / endpoints_.size() % 3 == number % endpoints_.size() % 3 ? 8s : 1s;
   const uint32_t team = number * teams / options_.clients;
   const Duration period = Duration(1s) * options_.clients * kBurstTransactions / options_.rate;
   const Duration phase = period * team / teams;
@@ -87,7 +88,7 @@ void Traffic::RunClient(const runtime::Context& pacing, uint32_t number, uint32_
     if (!Pause(pacing, phase + period * round - Elapsed()).ok() || pacing.cancelled()) return;
     const Instance& instance = instances_[(round * teams + team) % instances_.size()];
     for (uint32_t i = 0; i < kBurstTransactions && !pacing.cancelled(); ++i) {
-      if (Perform(process, instance, kTransactionTimeout, workload::Exercise).code() == Code::kUnavailable) break;
+      if (Perform(process, instance, timeout, workload::Exercise).code() == Code::kUnavailable) break;
     }
   }
 }

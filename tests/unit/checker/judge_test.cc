@@ -147,7 +147,8 @@ TEST(Registers, AViolationIsReducedToItsProof) {
   ASSERT_EQ(Kinds(operations), "not linearizable");
   EXPECT_EQ(Judge(HistoryOf(operations)).workloads[0].anomalies[0].witnesses.size(), 3u);
   EXPECT_EQ(Kinds({Do(Verb::kCompareAndSet, {0, 1}), Do(Verb::kCompareAndSet, {0, 2})}), "not linearizable");
-  EXPECT_EQ(Kinds({Do(Verb::kWrite, {1}, Outcome::kUnknown), At(1, Do(Verb::kRead, {0})), At(2, Do(Verb::kRead, {1}))}), "");
+  EXPECT_EQ(Kinds({Do(Verb::kWrite, {1}, Outcome::kUnknown), At(1, Do(Verb::kRead, {0})), At(2, Do(Verb::kRead, {1}))}),
+            "");
 }
 
 TEST(Sets, ContainExactlyWhatWasAdded) {
@@ -190,7 +191,8 @@ TEST(Outcomes, AgreeWithTheRows) {
   const Operation lost = Txn({{Verb::kTakeId, 7}, {Verb::kAdd, 7, {7}}}, Outcome::kUnknown);
   const Operation present = Final(Do(Verb::kMembers, {7}));
   const Operation absent = Final(Do(Verb::kMembers, {}));
-  EXPECT_EQ(Kinds({lost, Do(Verb::kStatus, {kReportedInProgress}), Do(Verb::kStatus, {kReportedCommitted}), present}), "");
+  EXPECT_EQ(Kinds({lost, Do(Verb::kStatus, {kReportedInProgress}), Do(Verb::kStatus, {kReportedCommitted}), present}),
+            "");
   EXPECT_EQ(Kinds({lost, Do(Verb::kStatus, {kReportedAborted}), absent}), "");
   EXPECT_EQ(Kinds({lost, Do(Verb::kStatus, {kReportedAborted}), present}), "wrong outcome");
   EXPECT_EQ(Kinds({lost, Do(Verb::kStatus, {kReportedCommitted}), absent}), "wrong outcome");
@@ -220,7 +222,8 @@ TEST(Judge, ARunThatProvesNothingIsInconclusive) {
   EXPECT_EQ(verdict_after([](History&) {}), "passed");
   EXPECT_EQ(verdict_after([](History& h) { h.operations[0].outcome = Outcome::kUnknown; }), "inconclusive");
   EXPECT_EQ(verdict_after([](History& h) { h.operations.pop_back(); }), "inconclusive");
-  EXPECT_EQ(verdict_after([](History& h) { h.operations.push_back(Txn({A(1, 1)}, Outcome::kFailed)); }), "inconclusive");
+  EXPECT_EQ(verdict_after([](History& h) { h.operations.push_back(Txn({A(1, 1)}, Outcome::kFailed)); }),
+            "inconclusive");
   EXPECT_EQ(verdict_after([](History& h) { h.faults.push_back({.name = "pause"}); }), "inconclusive");
   EXPECT_EQ(verdict_after([](History& h) { h.workloads[0].not_run = "0A000"; }), "inconclusive");
   EXPECT_EQ(verdict_after([](History& h) { h.incomplete = "interrupted"; }), "inconclusive");

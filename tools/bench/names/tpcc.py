@@ -6,6 +6,7 @@ checked after the runs. tpcc has no think times, so its results are not comparab
 
 import argparse
 import json
+import shutil
 from typing import Any
 
 from driver import pairs
@@ -56,6 +57,9 @@ def compare_layout(run: Any, nodes: int) -> Any:
                 pairs.compare(run, sides, document, cell, Workload(run, name, clients))
             for side in sides:
                 dbctl(run, side, "check", name)
+    for side in sides:  # the next layout uses the same directories
+        for directory in run.folder.glob(f"{side.name}*/"):
+            shutil.rmtree(directory)
     return document
 
 

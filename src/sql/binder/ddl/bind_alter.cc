@@ -95,6 +95,13 @@ bool KeepsValues(Type from, Type to) {
          PrecisionOfTypmod(from.typmod) <= PrecisionOfTypmod(to.typmod);
 }
 
+// Only the executor has the session that assigns the ID.
+bool TakesTransactionId(const Expr& expr) {
+  const std::string_view name = expr.function != nullptr ? std::string_view(expr.function->name) : "";
+  if (name.starts_with("txid_current") || name.starts_with("pg_current_xact_id")) return true;
+  return std::ranges::any_of(expr.args, [](const ExprPtr& arg) { return arg && TakesTransactionId(*arg); });
+}
+
 }  // namespace
 
 // What is bound so far of the present step.
@@ -196,7 +203,7 @@ Status DdlBinder::AddColumnAction(const ParsedAlterTable::Command& parsed, Alter
     Scope nothing;
     ASSIGN_OR_RETURN(const ExprPtr bound, expressions_.Bind(*parsed.column.default_value, nothing));
     ASSIGN_OR_RETURN(const ExprPtr value, coercer_.Assign(bound, column, -1));
-    if (VolatilityOf(*value) == Volatility::kVolatile) {
+    if (VolatilityOf(*value) == Volatility::kVolatile || TakesTransactionId(*value)) {
       command.computed_sql = *column.default_sql;
     } else {  // now() is the same for all rows
       EvalContext eval{.format = context_.options().format};

@@ -37,6 +37,19 @@ namespace {
 
 Status TooLate(std::string_view what) { return {Code::kFailedPrecondition, "25001", what}; }
 
+// T33: a transaction that has lost a lock may collide with the rows of the rival that took it, for example if both drew
+// a number from one counter. The client must then get 40001, not a constraint violation that its lock should have ruled
+// out. Sending the buffered writes of the earlier statements reveals the loss.
+Status ConfirmViolation(const runtime::Context& context, kv::Txn& txn, uint32_t statement, const Status& error) {
+  if (!error.sqlstate().starts_with("23")) return error;
+  Status sent = txn.RollbackTo(context, statement, kv::SavepointUse::kStatement);
+  if (!sent.ok() && !IsRetryable(sent)) return error;
+  if (sent.ok()) sent = txn.OwnWritesSoFar(context).status();
+  if (!sent.ok()) return ToSqlError(sent);
+  const Status held = txn.ConfirmLocks(context).status();  // intents are lost if the transaction seemed abandoned
+  return held.ok() ? error : ToSqlError(held).WithDetail("The transaction's locks could not be confirmed.");
+}
+
 }  // namespace
 
 Status TransactionController::RunTransaction(const ParsedTransaction& node, ResultSink& sink) {
@@ -176,7 +189,10 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
     transaction_.leaves_locks = false;
     Status status = body(txn);
     transaction_.is_first_run = false;
-    if (status.ok() || !IsRetryable(status)) return status;
+    if (status.ok()) return status;
+    if (!IsRetryable(status)) {
+      return transaction_.statements_run > 1 ? ConfirmViolation(state_.context, txn, savepoint, status) : status;
+    }
     const auto* retry = kv::GetError<kv::TxnRetryError>(status);
     // A deadlock victim is retried too, if the client cannot observe the retry.
     if (attempt >= state_.shared.limits.retries_max || !state_.context.Check().ok()) return status;

@@ -11,8 +11,7 @@ namespace {
 template <Oid Type>
 Status CurrentTransactionId(EvalContext& context, Args, Datum* out) {
   TransactionIds* const ids = TransactionIdsOf(context);
-  if (ids == nullptr) return UnsupportedError("a transaction ID outside of a session");
-  ASSIGN_OR_RETURN(const uint64_t id, ids->AssignTransactionId());
+  ASSIGN_OR_RETURN(const uint64_t id, ids != nullptr ? ids->AssignTransactionId() : ApproximateTransactionId(context));
   *out = Datum::Int(Type == oid::kXid8 ? FromUnsigned(id) : int64_t(id));
   return OkStatus();
 }
@@ -57,9 +56,10 @@ TransactionIds* TransactionIdsOf(const EvalContext& context) {
 }
 
 uint64_t ApproximateTransactionId(const EvalContext& context) {
+  constexpr uint64_t kRecordedFlag = 1 << 14;  // docs/formats/catalog.md
   const TransactionIds* const ids = TransactionIdsOf(context);
   if (ids != nullptr && ids->assigned_transaction_id() != 0) return ids->assigned_transaction_id();
-  return uint64_t(context.format.transaction_time) << 12 | 0xfff;
+  return (uint64_t(context.format.transaction_time) << 12 | 0xfff) & ~kRecordedFlag;
 }
 
 void RegisterTransactionIdFunctions(EvaluatorTable& table) {
