@@ -238,8 +238,14 @@ std::pair<CycleClass, Anomaly> Classify(const std::vector<Dependency>& cycle) {
   return {CycleClass::kWrites, {"G0", "dirty write: the writes of these transactions are interleaved"}};
 }
 
-Witness WitnessOfDependency(const Examination& examination, const Dependency& dependency) {
-  Witness witness = examination.WitnessOf(dependency.from);
+// Shows only the steps by which the cycle enters and leaves the transaction.
+Witness WitnessInCycle(const Examination& examination, const std::vector<Dependency>& cycle, size_t position) {
+  const Dependency& dependency = cycle[position];
+  const Step* const entry = cycle[(position + cycle.size() - 1) % cycle.size()].to.step;
+  Witness witness{.operation = examination.IndexOf(*dependency.from.operation)};
+  for (const Step& step : dependency.from.operation->steps) {
+    if (&step == entry || &step == dependency.from.step) witness.steps.push_back(Describe(step));
+  }
   const std::string from = examination.Name(dependency.from);
   const std::string to = examination.Name(dependency.to);
   const std::string list = absl::StrCat(" list ", dependency.from.step->key);
@@ -265,8 +271,7 @@ void ReportCycles(Examination& examination, const std::vector<Dependency>& depen
     for (const uint32_t label : labels) cycle.push_back(dependencies[label]);
     auto [found, anomaly] = Classify(cycle);
     if (found != kind || !examination.Wants(anomaly.kind)) continue;  // a narrower class has its own search
-    for (const Dependency& dependency : cycle)
-      anomaly.witnesses.push_back(WitnessOfDependency(examination, dependency));
+    for (size_t i = 0; i < cycle.size(); ++i) anomaly.witnesses.push_back(WitnessInCycle(examination, cycle, i));
     examination.Report(std::move(anomaly));
   }
 }

@@ -29,7 +29,7 @@ def isolation_levels(run, url, session):
     check(suite.anomalies(skew) == {"G2"}, f"REPEATABLE READ allows write skew and nothing else: {skew}")
     check("class='anomaly'" in (run.folder / "skew/report.html").read_text(encoding="utf-8"), "no anomaly is drawn")
     suite.dbctl(run, suite.PASSED, "faults", "check", "skew/history.jsonl", "--expect=repeatable-read")
-    report = suite.dbctl(run, suite.PASSED, *words, "--duration=6", "--isolation=serializable")
+    report = suite.dbctl(run, suite.PASSED, *words, "--duration=8", "--isolation=serializable")
     check([w["name"] for w in report["workloads"] if w["verdict"] != "passed"] == ["redis"], f"not run: {report}")
     idle = suite.dbctl(run, suite.INCONCLUSIVE, "faults", "run", url, "--duration=1", "--rate=1", "--workloads=set")
     check(idle["verdict"] == "inconclusive", f"an idle run: {idle}")
@@ -66,7 +66,8 @@ def interrupted(run, status, interrupt):
     with subprocess.Popen([run.bin / "dbctl", *words, f"--output={run.folder}/end{status}"], text=True,
                           stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as process:
         check(any("pause: node" in line for line in process.stderr), "no fault was injected")
-        nodes = [int(pid) for pid in pathlib.Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()]
+        children = pathlib.Path(f"/proc/{process.pid}/task/{process.pid}/children")
+        nodes = [int(pid) for pid in children.read_text(encoding="ascii").split()]
         interrupt(process.pid, nodes)
         check(process.wait() == status, f"exit status {process.returncode}: {process.stderr.read()}")
     check(len(nodes) == 3 and processes.wait_gone(nodes, 10), f"some of {nodes} are still running")

@@ -11,7 +11,7 @@ namespace orrery::cli {
 namespace {
 
 constexpr Duration kSinglePassTimeMax = 230s;
-constexpr Duration kCalmTime = 2s;  // between faults
+constexpr Duration kCalmTime = 1500ms;  // between faults
 constexpr Duration kEvidencePatience = 30s;
 
 class FaultInjector {

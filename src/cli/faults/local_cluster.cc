@@ -199,13 +199,16 @@ Status LocalCluster::Probe(int node) {
 }
 
 Status LocalCluster::Await(const std::string& what, const std::function<Status()>& attempt) {
-  const MonoTime deadline = NowOf(context_) + kClusterPatience;
+  const MonoTime latest = NowOf(context_) + 5 * kClusterPatience;
+  MonoTime deadline = latest;
+  std::set<std::string> obstacles;
   for (;;) {
     for (const auto& [node, slot] : nodes_) {
       if (int status = 0; slot.pid != 0 && Reap(node, WNOHANG, status)) return UnexpectedEnd(node, status);
     }
     const Status status = attempt();
-    if (status.ok() || NowOf(context_) > deadline) return status.Annotate("waited two minutes for " + what);
+    if (obstacles.emplace(status.message()).second) deadline = std::min(latest, NowOf(context_) + kClusterPatience);
+    if (status.ok() || NowOf(context_) > deadline) return status.Annotate("timed out waiting for " + what);
     RETURN_IF_ERROR(Pause(context_, 200ms));
   }
 }

@@ -58,7 +58,8 @@ class LocalCluster {
   // Commits a write through the node.
   Status Probe(int node);
 
-  // Repeats `attempt` until it succeeds. Fails after two minutes, or as soon as a node ends by itself.
+  // Repeats `attempt` until it succeeds. Fails when its error has not changed for two minutes, after ten minutes in
+  // total, or as soon as a node ends by itself.
   Status Await(const std::string& what, const std::function<Status()>& attempt);
   // Until every range has three replicas on running nodes, and every node commits a write.
   Status AwaitRecovery();

@@ -36,6 +36,7 @@ std::map<std::string, int> ListSockets(const std::map<int, pid_t>& processes) {
   for (const char* path : {"/proc/net/tcp", "/proc/net/tcp6"}) {
     std::ifstream table(path);
     for (std::string line; std::getline(table, line);) {
+      if (line.find(" 01 ") == std::string::npos) continue;  // not established
       const std::vector<std::string> fields = absl::StrSplit(line, ' ', absl::SkipEmpty());
       const auto owner =
           fields.size() > kInodeField ? owners.find("socket:[" + fields[kInodeField] + "]") : owners.end();
@@ -72,7 +73,7 @@ StatusOr<std::string> NetworkProxy::Expose(int node, const std::string& address)
 }
 
 void NetworkProxy::SetProcess(int node, pid_t pid) {
-  const runtime::MutexLock lock(callers_mutex_);
+  const runtime::MutexLock lock(mutex_);
   processes_[node] = pid;
 }
 
@@ -94,11 +95,24 @@ size_t NetworkProxy::links_holding_data() {
 }
 
 // All nodes connect from the same address, so the caller is the one that owns the socket. 0 if none does.
-int NetworkProxy::FindCaller(const std::string& ends) {
-  constexpr int kAttemptsMax = 2;  // the table may skip an entry while it changes
-  const runtime::MutexLock lock(callers_mutex_);
-  for (int attempt = 0; attempt < kAttemptsMax && !callers_.contains(ends); ++attempt)
-    callers_ = ListSockets(processes_);
+// Concurrent lookups share their scans, so that a flood of new connections does not stall the intact links.
+int NetworkProxy::FindCaller(const runtime::Context& context, const std::string& ends) {
+  constexpr uint64_t kScansMax = 2;  // the table may skip an entry while it changes
+  const runtime::MutexLock lock(mutex_);
+  for (const uint64_t last = scans_ + is_scanning_ + kScansMax; scans_ < last && !callers_.contains(ends);) {
+    if (std::exchange(is_scanning_, true)) {
+      if (!scanned_.Wait(context, mutex_).ok()) return 0;
+      continue;
+    }
+    const std::map<int, pid_t> processes = processes_;
+    mutex_.Unlock();
+    std::map<std::string, int> sockets = ListSockets(processes);
+    mutex_.Lock();
+    callers_ = std::move(sockets);
+    is_scanning_ = false;
+    ++scans_;
+    scanned_.NotifyAll();
+  }
   return callers_[ends];
 }
 
@@ -119,7 +133,7 @@ void NetworkProxy::Relay(const runtime::Context& context, Route& route, runtime:
     pump(Flow::kToCallee, caller, **callee);
     responses->Join();
   }
-  const runtime::MutexLock lock(callers_mutex_);
+  const runtime::MutexLock lock(mutex_);
   callers_.erase(route.ends);
 }
 
@@ -129,7 +143,7 @@ Status NetworkProxy::Traverse(const runtime::Context& context, Route& route, Flo
     RETURN_IF_ERROR(Pause(context, delay));
   }
   if (const runtime::MutexLock lock(mutex_); cut_.empty()) return OkStatus();
-  if (route.caller == 0 && bytes > 0) route.caller = FindCaller(route.ends);
+  if (route.caller == 0 && bytes > 0) route.caller = FindCaller(context, route.ends);
   const int caller = route.caller;
   if (caller == 0) return UnavailableError("the connection is closed");
   const Link link = flow == Flow::kToCallee ? Link(caller, route.callee) : Link(route.callee, caller);

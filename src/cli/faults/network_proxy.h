@@ -44,7 +44,7 @@ class NetworkProxy {
 
   void Relay(const runtime::Context& context, Route& route, runtime::ByteStream& caller, const std::string& address);
   Status Traverse(const runtime::Context& context, Route& route, Flow flow, size_t bytes);
-  int FindCaller(const std::string& ends);
+  int FindCaller(const runtime::Context& context, const std::string& ends);
 
   std::atomic<Duration> delay_{Duration(0)};
   std::atomic<uint64_t> delayed_bytes_{0};
@@ -52,9 +52,11 @@ class NetworkProxy {
   runtime::CondVar healed_;
   std::set<Link> cut_ ABSL_GUARDED_BY(mutex_);
   std::set<Link> holding_ ABSL_GUARDED_BY(mutex_);
-  runtime::Mutex callers_mutex_{"network_proxy_callers"};  // never held together with mutex_
-  std::map<int, pid_t> processes_ ABSL_GUARDED_BY(callers_mutex_);
-  std::map<std::string, int> callers_ ABSL_GUARDED_BY(callers_mutex_);  // a cache, by Route::ends
+  runtime::CondVar scanned_;
+  bool is_scanning_ ABSL_GUARDED_BY(mutex_) = false;
+  uint64_t scans_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::map<int, pid_t> processes_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, int> callers_ ABSL_GUARDED_BY(mutex_);  // a cache, by Route::ends
   runtime::TaskGroup tasks_;
 };
 

@@ -17,7 +17,7 @@ namespace orrery::cli {
 
 struct TrafficOptions {
   uint32_t clients = 60;
-  uint32_t rate = 400;  // transactions per second, at most
+  uint32_t rate = 250;  // transactions per second, at most
 };
 
 class Traffic {
