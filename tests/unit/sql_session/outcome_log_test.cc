@@ -64,7 +64,7 @@ TEST(OutcomeLog, IdsOfOneInstantDiffer) {
 
 TEST(OutcomeLog, RecordsOnlyAfterTheUpgrade) {
   WithLogs([](TwoLogs& logs) {
-    logs.version.Raise(uint32_t(kv::Feature::kObjectIds) - 1);
+    logs.version.Raise(uint32_t(kv::Feature::kTransactionOutcomes) - 1);
     const uint64_t before = logs.Commit();
     EXPECT_EQ(logs.Records().count(), 0u);
     logs.version.Raise(kv::kNewestClusterVersion);

@@ -32,11 +32,12 @@ enum class Feature : uint32_t {
   kViewDefaults = 11,   // defaults of the columns of views
   kDepartures = 12,     // versions record which rows have left their key (storage/mvcc/departure.h)
   kObjectIds = 13,      // definitions identify collations, row types and extensions (sql/types/stored_objects.h)
+  kTransactionOutcomes = 14,  // records for pg_xact_status() (sql/session/transaction/outcome_log.h)
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 13;
+inline constexpr uint32_t kNewestClusterVersion = 14;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }

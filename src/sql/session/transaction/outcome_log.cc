@@ -105,7 +105,7 @@ Status AssignedId::Commit(const runtime::Context& context, kv::Txn& txn) const {
 }
 
 bool OutcomeLog::IsEnabled() const {
-  return services_.version == nullptr || services_.version->IsActive(kv::Feature::kObjectIds);
+  return services_.version == nullptr || services_.version->IsActive(kv::Feature::kTransactionOutcomes);
 }
 
 Status OutcomeLog::LoadHorizon(const runtime::Context& context) {
