@@ -33,11 +33,12 @@ enum class Feature : uint32_t {
   kDepartures = 12,     // versions record which rows have left their key (storage/mvcc/departure.h)
   kObjectIds = 13,      // definitions identify collations, row types and extensions (sql/types/stored_objects.h)
   kRoutines = 14,       // functions, procedures, triggers and row types (sql/catalog/routines.h)
+  kTransactionOutcomes = 15,  // records for pg_xact_status() (sql/session/transaction/outcome_log.h)
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 14;
+inline constexpr uint32_t kNewestClusterVersion = 15;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }

@@ -37,6 +37,19 @@ namespace {
 
 Status TooLate(std::string_view what) { return {Code::kFailedPrecondition, "25001", what}; }
 
+// T33: a transaction that has lost a lock may collide with the rows of the rival that took it, for example if both drew
+// a number from one counter. The client must then get 40001, not a constraint violation that its lock should have ruled
+// out. Sending the buffered writes of the earlier statements reveals the loss.
+Status ConfirmViolation(const runtime::Context& context, kv::Txn& txn, uint32_t statement, const Status& error) {
+  if (!error.sqlstate().starts_with("23")) return error;
+  Status sent = txn.RollbackTo(context, statement, kv::SavepointUse::kStatement);
+  if (!sent.ok() && !IsRetryable(sent)) return error;
+  if (sent.ok()) sent = txn.OwnWritesSoFar(context).status();
+  if (!sent.ok()) return ToSqlError(sent);
+  const Status held = txn.ConfirmLocks(context).status();  // intents are lost if the transaction seemed abandoned
+  return held.ok() ? error : ToSqlError(held).WithDetail("The transaction's locks could not be confirmed.");
+}
+
 }  // namespace
 
 Status TransactionController::RunTransaction(const ParsedTransaction& node, ResultSink& sink) {
@@ -180,7 +193,10 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
     transaction_.is_first_run = false;
     if (transaction_.serial != serial) return status;  // the statement has ended the transaction
     if (status.ok() && !whole) txn.ReleaseSavepoint(savepoint);
-    if (status.ok() || !IsRetryable(status)) return status;
+    if (status.ok()) return status;
+    if (!IsRetryable(status)) {
+      return transaction_.statements_run > 1 ? ConfirmViolation(state_.context, txn, savepoint, status) : status;
+    }
     const auto* retry = kv::GetError<kv::TxnRetryError>(status);
     // A deadlock victim is retried too, if the client cannot observe the retry.
     if (attempt >= state_.shared.limits.retries_max || !state_.context.Check().ok()) return status;
@@ -219,7 +235,7 @@ Status TransactionController::CommitTransaction() {
   if (status.ok()) status = cursors_.KeepHeldCursors();
   if (status.ok()) status = CheckOnCommit();
   if (status.ok()) status = notifications_.BeginListening(state_.context);
-  if (status.ok() && *notifications_.has_messages()) (void)transaction_.OpenTxn();
+  if (status.ok() && (*notifications_.has_messages() || transaction_.id)) (void)transaction_.OpenTxn();
   portal_set_.ClosePortals();
   if (!status.ok()) {
     LeaveTransaction();
@@ -257,6 +273,7 @@ void TransactionController::Abort() {
   portal_set_.FailPortals(transaction_.savepoints.empty() ? 0 : transaction_.savepoints.back().number);
   if (transaction_.savepoints.empty()) {
     LeaveTransaction();
+    transaction_.id.reset();
     state_.settings.EndTransaction(false);
     locks_.RollBackTo(0);
     notifications_.RollBackTo({});
@@ -291,6 +308,7 @@ Status TransactionController::CommitKv(kv::Txn& txn) {
   RETURN_IF_ERROR(locks_.Fence(txn));
   if (transaction_.catalog) txn.LimitCommit(transaction_.catalog->CommitDeadline());
   transaction_.commit_tried = true;
+  if (transaction_.id) return transaction_.id->Commit(state_.context, txn);
   return ToSqlError(txn.Commit(state_.context));
 }
 
