@@ -50,7 +50,8 @@ def choices(session):
 
 def controls(session):
     plans(session, JOIN, "Lookup Join")
-    for off, *parts in ((["nestloop", "mergejoin"], "Hash Join", "!First Rows"), (["nestloop", "hashjoin"], "Merge Join"),
+    for off, *parts in ((["nestloop", "mergejoin"], "Hash Join", "!First Rows"),
+                        (["nestloop", "hashjoin"], "Merge Join"),
                         (["indexscan", "bitmapscan"], "!Index"), (["indexscan", "seqscan"], "Bitmap Heap Scan")):
         session.query("; ".join(f"SET enable_{name} = off" for name in off))
         plans(session, JOIN, *parts)
@@ -58,11 +59,13 @@ def controls(session):
         session.query("RESET ALL")
     three = "SELECT * FROM a JOIN b ON b.id = a.b JOIN c ON c.id = b.c WHERE a.id < 5"
     plans(session, f"/*+ MergeJoin(a b) SeqScan(a) */ {JOIN}", "Merge Join", "Seq Scan on a", "!Unused")
-    plans(session, f"/*+ Leading(((c b) a)) HashJoin(b c) HashJoin(a b c) */ {three}", "on c", "on b", "on a", "!Unused")
+    plans(session, f"/*+ Leading(((c b) a)) HashJoin(b c) HashJoin(a b c) */ {three}",
+          "on c", "on b", "on a", "!Unused")
     plans(session, f"/*+ Leading((b a)) NestLoop(a b) IndexScan(a a_b) */ {JOIN}", "using a_b")
     plans(session, "/*+ SeqScan(a) */ SELECT * FROM a WHERE id = 1", "Seq Scan")
     plans(session, "SELECT /*+ Set(enable_hashagg off) */ city, count(*) FROM a GROUP BY 1", "GroupAggregate", "Sort")
-    plans(session, f"/*+ SeqScan(z) Fast(a) Leading(((a */ {JOIN}", "Hint: SeqScan(z)", "Hint: Fast(a)", "Hint: Leading")
+    plans(session, f"/*+ SeqScan(z) Fast(a) Leading(((a */ {JOIN}",
+          "Hint: SeqScan(z)", "Hint: Fast(a)", "Hint: Leading")
     plans(session, "SELECT '/*+ SeqScan(a) */' FROM a WHERE id = 1", "Index Scan")
     estimates(session, f"/*+ Rows(a b #777) */ {JOIN}", 777)
     seen = set()
@@ -100,7 +103,8 @@ def sampling(cluster, session):
     rows = 200_000
     session.query("CREATE TABLE large (id int PRIMARY KEY, cluster int, kind int)")
     storage = int(session.value("SELECT relfilenode FROM pg_class WHERE relname = 'large'")).to_bytes(2, "big")
-    keys = [b"\x08\x02" + storage + b"\x01\x01\x10\x83" + (100_000 + i).to_bytes(3, "big") for i in range(999, rows, 33_000)]
+    keys = [b"\x08\x02" + storage + b"\x01\x01\x10\x83" + (100_000 + i).to_bytes(3, "big")
+            for i in range(999, rows, 33_000)]
     cluster.split(["".join(f"\\x{byte:02x}" for byte in key) for key in keys])
     session.query(f"INSERT INTO large SELECT 100000 + g, g / 4, g % 7 FROM generate_series(1, {rows}) g")
     session.query("ANALYZE large")
@@ -112,7 +116,8 @@ def sampling(cluster, session):
 
 def joined(count, star):
     return "SELECT count(*) FROM large t0" + "".join(
-        f" JOIN large t{i} ON t{i}.id = " + (f"t0.cluster + {i}" if star else f"t{i - 1}.cluster") for i in range(1, count))
+        f" JOIN large t{i} ON t{i}.id = " + (f"t0.cluster + {i}" if star else f"t{i - 1}.cluster")
+        for i in range(1, count))
 
 
 def large_joins(run, session):

@@ -20,7 +20,8 @@ READS_FACTOR, READS_MIN, CLIFFS_PART = 20, 1000, 0.01
 METHODS = ("seqscan", "indexscan", "indexonlyscan", "nestloop", "hashjoin", "mergejoin", "sort", "hashagg")
 VISIBLE = f"score IS DISTINCT FROM {orm.HIDDEN_SCORE}"
 # The same rows are visible through policies and through barriers, some by a subquery that is costly to test first.
-SECURITY = ["CREATE ROLE plan_reader", "CREATE SCHEMA barriers", f"CREATE TABLE hidden AS SELECT {orm.HIDDEN_SCORE} AS n"]
+SECURITY = ["CREATE ROLE plan_reader", "CREATE SCHEMA barriers",
+            f"CREATE TABLE hidden AS SELECT {orm.HIDDEN_SCORE} AS n"]
 for number, name in enumerate(orm.TABLES):
     visible = VISIBLE if number % 2 else "NOT EXISTS (SELECT FROM hidden WHERE n = score)"
     SECURITY += [f"ALTER TABLE {name} ENABLE ROW LEVEL SECURITY", f"CREATE POLICY p ON {name} USING ({visible})",

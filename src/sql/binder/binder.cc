@@ -12,6 +12,7 @@
 #include "sql/binder/bind_context.h"
 #include "sql/binder/ddl/ddl_binder.h"
 #include "sql/binder/dml/dml_binder.h"
+#include "sql/binder/ddl/bind_statistics.h"
 #include "sql/binder/expr/constant_parts.h"
 #include "sql/binder/expr/domain_rules.h"
 #include "sql/binder/expr/expression_binder.h"
@@ -58,7 +59,7 @@ bool IsSchemaChange(const ParsedNode& node) {
          std::holds_alternative<ParsedAlterSequence>(node) || std::holds_alternative<ParsedDropSequence>(node) ||
          std::holds_alternative<RoleStatementPtr>(node) || std::holds_alternative<GrantStatementPtr>(node) ||
          std::holds_alternative<NameStatementPtr>(node) || std::holds_alternative<ViewStatementPtr>(node) ||
-         std::holds_alternative<TypeStatementPtr>(node);
+         std::holds_alternative<TypeStatementPtr>(node) || std::holds_alternative<StatisticsStatementPtr>(node);
 }
 
 StatementBinder::StatementBinder(const BinderOptions& options, const runtime::Context& context, std::string_view query,
@@ -81,6 +82,8 @@ StatusOr<BoundNode> StatementBinder::BindChange(const ParsedNode& node) {
 StatusOr<std::optional<BoundDdl>> StatementBinder::NextStep(const ParsedStatement& statement, SchemaSteps& steps) {
   if (std::holds_alternative<RoutineStatementPtr>(statement.node))
     return BindRoutineStep(context_, expressions_, statement, steps);
+  if (const auto* const statistics = std::get_if<StatisticsStatementPtr>(&statement.node))
+    return BindStatisticsStep(context_, expressions_, *statistics, steps);
   return DdlBinder(context_, expressions_, queries_, dml_.rows()).NextStep(statement, steps);
 }
 

@@ -17,6 +17,7 @@
 #include "sql/catalog/foreign_key_rows.h"
 #include "sql/catalog/object_oids.h"
 #include "sql/catalog/relations.h"
+#include "sql/catalog/statistics/statistics_objects.h"
 #include "sql/catalog/system_views/described_objects.h"
 #include "sql/catalog/system_views/user_routines.h"
 #include "sql/catalog/system_views/virtual_tables.h"
@@ -228,6 +229,24 @@ class CatalogInfoImpl final : public CatalogInfo {
         routine->parameters[number - 1].default_sql.empty())
       return std::optional<std::string>();
     return std::optional(ShowExpression(names_->Apply(routine->parameters[number - 1].default_sql), Parentheses::kAll));
+  }
+
+  Text PartOfStatistics(StatisticsPart part, Oid oid) override {
+    RETURN_IF_ERROR(Find(0).status());
+    const auto show = [&](const std::string& sql) { return ShowExpression(names_->Apply(sql), Parentheses::kPretty); };
+    for (const TablePtr& table : relations_->tables()) {
+      const auto object = std::ranges::find(table->descriptor.statistics, DescriptorId(oid), &StatisticsObject::id);
+      if (object == table->descriptor.statistics.end()) continue;
+      const std::string columns = StatisticsColumns(*table, *object, show);
+      if (part == StatisticsPart::kColumns) return std::optional(columns);
+      const SchemaDescriptor* const schema = SchemaOfStatistics(*access_, *table, *object);
+      const bool is_plain = IsShownPlain(*relations_->Find(Oid(table->id().value())));
+      return std::optional(
+          "CREATE STATISTICS " + QuoteIdentifier(schema != nullptr ? schema->name : table->schema_name) + "." +
+          QuoteIdentifier(object->name) + StatisticsKindsClause(*object) + " ON " + columns + " FROM " +
+          (is_plain ? "" : QuoteIdentifier(table->schema_name) + ".") + QuoteIdentifier(table->name()));
+    }
+    return std::optional<std::string>();
   }
 
   Text FunctionArguments(Oid oid) override {

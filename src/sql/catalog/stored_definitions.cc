@@ -183,6 +183,8 @@ std::vector<std::string*> DefinitionsOf(TableDescriptor& relation) {
   }
   for (PolicyDescriptor& policy : relation.policies) out.insert(out.end(), {&policy.using_sql, &policy.with_check_sql});
   for (TriggerDescriptor& trigger : relation.triggers) out.push_back(&trigger.when_sql);
+  for (StatisticsObject& object : relation.statistics)
+    for (std::string& sql : object.expressions) out.push_back(&sql);
   std::erase_if(out, [](const std::string* sql) { return sql->empty(); });
   return out;
 }

@@ -4,6 +4,7 @@
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parsed_sessions.h"
+#include "orrery/sql/parser/parsed_statistics.h"
 #include "orrery/sql/parser/parsed_types.h"
 #include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
@@ -93,6 +94,7 @@ struct Namer {
   std::string_view operator()(const TypeStatementPtr& t) const { return t->command; }
   std::string_view operator()(const SessionStatementPtr& s) const { return s->command; }
   std::string_view operator()(const MergeStatementPtr& m) const { return m->command; }
+  std::string_view operator()(const StatisticsStatementPtr& s) const { return s->command; }
   std::string_view operator()(const RoutineStatementPtr& r) const { return r->command; }
   std::string_view operator()(const ParsedSetConstraints&) const { return "SET CONSTRAINTS"; }
   std::string_view operator()(const ParsedUnsupported&) const { return ""; }

@@ -91,6 +91,7 @@ ParsedNode PostgresTree::Execute(const ::ExecuteStmt* node) {
 
 ParsedNode PostgresTree::StatementOfKind(const ::Node* node) {
   if (auto routine = ConvertRoutineStatement(node, state_, queries_)) return std::move(*routine);
+  if (StatisticsStatementPtr statistics = Statistics(node)) return statistics;
   if (IsAboutTypes(node)) return Type(node);
   switch (nodeTag(node)) {
     case T_SelectStmt: return Query(node);

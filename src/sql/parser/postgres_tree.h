@@ -68,6 +68,9 @@ class PostgresTree {
   ParsedNode DropIndex(const ::DropStmt* node);
   ParsedNode Reindex(const ::ReindexStmt* node);
   void KeyConstraint(const ::Constraint* node, ParsedConstraint& out);
+  // postgres_statistics.cc
+  StatisticsStatementPtr Statistics(const ::Node* node);  // null for other statements
+
   // postgres_sequences.cc
   std::vector<ParsedSequenceOption> SequenceOptions(const ::List* list);
   ParsedNode CreateSequence(const ::CreateSeqStmt* node);

@@ -44,7 +44,6 @@ ParsedNode PostgresTree::CreateTableAs(const ::CreateTableAsStmt* node) {
                      out.materialized_view ? "CREATE MATERIALIZED VIEW" : "CREATE TABLE AS");
 }
 
-// Of the options, STATISTICS has nothing to copy here.
 ParsedLike PostgresTree::Like(const ::TableLikeClause* node) {
   ParsedLike out;
   out.table = queries_.TableName(node->relation);
@@ -55,6 +54,7 @@ ParsedLike PostgresTree::Like(const ::TableLikeClause* node) {
   out.generated = has(CREATE_TABLE_LIKE_GENERATED);
   out.identity = has(CREATE_TABLE_LIKE_IDENTITY);
   out.indexes = has(CREATE_TABLE_LIKE_INDEXES);
+  out.statistics = has(CREATE_TABLE_LIKE_STATISTICS);
   out.storage = has(CREATE_TABLE_LIKE_STORAGE);
   out.compression = has(CREATE_TABLE_LIKE_COMPRESSION);
   return out;

@@ -117,7 +117,8 @@ class Queries:
         rows = f"FROM {related.table} {related.alias} WHERE {self.condition(related, depth + 1)}"
         exists = f"EXISTS (SELECT 1 {rows} AND {other} = {own})"
         return self.pick(
-            exists, exists, f"NOT {exists}", f"{own} IN (SELECT {other} {rows})", f"{own} NOT IN (SELECT {other} {rows})",
+            exists, exists, f"NOT {exists}", f"{own} IN (SELECT {other} {rows})",
+            f"{own} NOT IN (SELECT {other} {rows})",
             f"({own}, {source.alias}.state) IN (SELECT {other}, {related.alias}.state {rows})",
             f"{own} = (SELECT max({other}) {rows})", f"({exists} OR {self.wide(source)})",
             f"{own} IN (SELECT {other} {rows} ORDER BY {related.alias}.id LIMIT 10)",

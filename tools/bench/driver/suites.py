@@ -98,21 +98,19 @@ def same_rows(first: Rows, second: Rows) -> bool:
 
 
 def _timed(engine: Engine, sql: str) -> tuple[float, Rows]:
-    changes = sql.startswith(("UPDATE", "DELETE"))
-    if changes:
-        engine.rows("BEGIN")
     begin = time.monotonic()
     rows = engine.rows(sql)
-    took = time.monotonic() - begin
-    if changes:
-        engine.rows("ROLLBACK")
-    return 1000 * took, rows
+    return 1000 * (time.monotonic() - begin), rows
+
+
+def _is_change(sql: str) -> bool:
+    return sql.startswith(("UPDATE", "DELETE"))
 
 
 def measure(run: Any, suite: Suite, engines: dict[str, Engine]) -> list[dict[str, Any]]:
     """One result for each query that --only selects. The first engine is ours, and the second its peer."""
     results = []
-    for title, sql in suite.queries.items():
+    for title, sql in sorted(suite.queries.items(), key=lambda query: _is_change(query[1])):
         if not re.search(run.options.only, title):
             continue
         times: dict[str, list[float]] = {name: [] for name in engines}

@@ -1,6 +1,6 @@
 """Everyday queries over 170,000 rows, on OrreryDB and PostgreSQL 15 in turn. Each is fast only with the right plan.
 
-Data changes are rolled back, which is not timed. The statements are in tools/bench/queries/everyday.sql.
+Data changes come last and are committed. The statements are in tools/bench/queries/everyday.sql.
 """
 
 # mypy: allow-untyped-calls

@@ -116,7 +116,7 @@ SELECT sum(i.price) FROM articles a JOIN items i ON i.article = a.id WHERE a.mak
 -- query: w18 large purchases
 SELECT b.name, p.id, p.total, sum(i.quantity) FROM buyers b, purchases p, items i
 WHERE p.buyer = b.id AND i.purchase = p.id
-  AND p.id IN (SELECT purchase FROM items GROUP BY purchase HAVING sum(quantity) > 190)
+  AND p.id IN (SELECT purchase FROM items GROUP BY purchase HAVING sum(quantity) > 177)
 GROUP BY b.name, p.id, p.total ORDER BY p.total DESC, p.id LIMIT 50;
 -- query: w19 three campaigns
 SELECT sum(i.price) FROM items i, articles a

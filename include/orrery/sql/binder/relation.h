@@ -129,6 +129,7 @@ struct Relation {
   std::string alias;
   LockClause lock;
   std::vector<IndexExprs> index_exprs;  // of those that have any
+  std::vector<std::pair<std::string, ExprPtr>> analyzed_exprs;  // that have statistics, with their stored texts
   // kValues
   std::vector<std::vector<ExprPtr>> rows;
   // kProjectSet: the input's columns, then those of the sets, then perhaps an int8 that counts
@@ -155,7 +156,6 @@ struct Relation {
   // kWith, kCommonScan: numbers of common tables, unique in the statement; each is computed once, whoever reads it
   std::vector<uint32_t> commons;
   std::shared_ptr<const BoundStatement> change;  // kChange
-  double expected_rows = 1000;  // kCommonScan: a guess, which the optimizer betters
   // kSetOp
   SetOperation set_operation = SetOperation::kUnion;
   bool set_all = false;

@@ -14,6 +14,7 @@
 #include "orrery/base/timestamp.h"
 #include "orrery/sql/catalog/privileges.h"
 #include "orrery/sql/catalog/schema_objects.h"
+#include "orrery/sql/catalog/statistics_object.h"
 #include "orrery/sql/catalog/trigger_descriptor.h"
 #include "orrery/sql/parser/on_commit.h"
 #include "orrery/sql/types/row_codec.h"
@@ -116,6 +117,7 @@ struct TableDescriptor {
   // These only from cluster version 14 on.
   std::vector<TriggerDescriptor> triggers;  // by name
   bool ignores_foreign_keys = false;        // DISABLE TRIGGER ALL
+  std::vector<StatisticsObject> statistics;
   template <class V> void Visit(V& v) {
     v(1, id); v(2, schema); v(3, name); v(4, version); v(5, state); v(6, columns); v(7, next_column_id);
     v(8, primary_key_name); v(9, primary_key); v(10, primary_index); v(11, storage); v(12, checks);
@@ -125,6 +127,7 @@ struct TableDescriptor {
     v(31, replica_identity); v(32, primary_key_marks.clustered); v(33, primary_key_marks.replica_identity);
     v(34, triggers);
     v(35, ignores_foreign_keys);
+    v(36, statistics);
   }
 };
 

@@ -66,6 +66,7 @@ struct ParsedLike {
   size_t column = 0;  // how many columns were written before it
   bool comments = false, constraints = false, defaults = false, generated = false, identity = false, indexes = false;
   bool storage = false, compression = false;
+  bool statistics = false;
 };
 struct ParsedCreateTable {
   ParsedTableName table;
@@ -256,7 +257,8 @@ using ParsedNodeVariant =
                  ParsedExecute, ParsedDeallocate, ParsedDeclareCursor, ParsedFetch, ParsedClose, ParsedVacuum,
                  ParsedDiscard, ParsedCheckpoint, ParsedSetConstraints, ParsedCreateSequence, ParsedAlterSequence,
                  ParsedDropSequence, RoleStatementPtr, GrantStatementPtr, NameStatementPtr, ViewStatementPtr,
-                 TypeStatementPtr, SessionStatementPtr, MergeStatementPtr, RoutineStatementPtr, ParsedUnsupported>;
+                 TypeStatementPtr, SessionStatementPtr, MergeStatementPtr, RoutineStatementPtr,
+                 StatisticsStatementPtr, ParsedUnsupported>;
 using ParsedNode = OutOfLine<ParsedNodeVariant>;
 
 struct ParsedStatement {

@@ -13,6 +13,8 @@ struct ViewStatement;
 struct TypeStatement;
 struct SessionStatement;  // locks on tables, notifications, extensions
 struct MergeStatement;
+struct StatisticsStatement;
+using StatisticsStatementPtr = std::shared_ptr<const StatisticsStatement>;
 struct RoutineStatement;
 using RoleStatementPtr = std::shared_ptr<const RoleStatement>;
 using GrantStatementPtr = std::shared_ptr<const GrantStatement>;

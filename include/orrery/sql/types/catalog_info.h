@@ -77,6 +77,8 @@ class CatalogInfo {
   enum class RoutinePart : uint8_t { kIdentityArguments, kArgumentDefault, kSqlBody, kTriggerDefinition };
   virtual Text PartOfRoutine(RoutinePart, Oid /*object*/, int /*number*/) { return std::optional<std::string>(); }
   virtual StatusOr<bool> IsRoutineVisible(Oid /*routine*/) { return true; }
+  enum class StatisticsPart : uint8_t { kDefinition, kColumns };
+  virtual Text PartOfStatistics(StatisticsPart, Oid /*object*/) { return std::optional<std::string>(); }
 
   // Bytes (catalog/relation_sizes.h). kItself: of an index or of a table's rows. nullopt: there is no such object.
   enum class SizeOf : uint8_t { kWhole, kRows, kIndexes, kItself };

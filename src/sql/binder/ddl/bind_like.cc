@@ -120,11 +120,16 @@ Status DdlBinder::LikeConstraints(const ParsedLike& like, const Table& from, siz
       if (like.comments) copy.comment = check.comment;
     }
   }
-  if (!like.indexes) return OkStatus();
   const auto id_of = [&](uint32_t column) -> uint32_t {
     const int ordinal = from.OrdinalOfId(column);
     return ordinal < 0 ? 0 : table.columns[first + size_t(ordinal)].id;
   };
+  for (StatisticsObject object : like.statistics ? from.descriptor.statistics : std::vector<StatisticsObject>()) {
+    for (uint32_t& column : object.columns) column = id_of(column);
+    if (!like.comments) object.comment.clear();
+    table.statistics.push_back(std::move(object));
+  }
+  if (!like.indexes) return OkStatus();
   if (from.has_primary_key() && !table.primary_key.empty())
     return context_.Error("42P16", "multiple primary keys for table \"" + table.name + "\" are not allowed");
   if (from.has_primary_key()) {

@@ -41,6 +41,14 @@ StatusOr<RelationPtr> TableBinder::ScanOf(const TablePtr& table, const std::stri
   for (const RelationColumn& column : scan->columns) row.push_back(column.id);
   const Requirements::Uncalled uncalled(context_.required());
   ASSIGN_OR_RETURN(scan->index_exprs, IndexExpressions(*table, row));
+  for (const StatisticsObject& object : table->descriptor.statistics) {
+    for (const std::string& sql : object.expressions) {
+      ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(sql));
+      // A column's type may have changed since, which must not fail the query.
+      const auto expr = expressions_.Bind(*parsed, StoredScope(*table, row, "statistics expressions"));
+      if (expr.ok()) scan->analyzed_exprs.emplace_back(sql, *expr);
+    }
+  }
   const bool is_named = !scope.tables.empty() && scope.tables.back().table == table;
   if (is_named && !table->key().empty()) scope.tables.back().present = scan->columns[table->key()[0].ordinal];
   return scan;

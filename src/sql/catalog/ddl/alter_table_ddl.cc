@@ -241,6 +241,11 @@ Status AlterTableDdl::Apply(Alteration& a, const DropColumnCommand& action) {
   RETURN_IF_ERROR(SequenceDdl(ddl_).DropSequences(sequences));
   std::erase_if(d.checks, [&](const CheckDescriptor& check) { return UsesColumn(check.sql, column.name); });
   std::erase_if(d.indexes, [&](const IndexDescriptor& index) { return Involves(index, column); });
+  std::erase_if(d.statistics, [&](const StatisticsObject& object) {
+    return std::ranges::count(object.columns, column.id) > 0 ||
+           std::ranges::any_of(object.expressions,
+                               [&](const std::string& sql) { return UsesColumn(sql, column.name); });
+  });
   if (a.InKey(column.id)) {
     DropPrimaryKey(d);
     a.rewrites = true;

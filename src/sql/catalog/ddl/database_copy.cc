@@ -55,7 +55,8 @@ DescriptorId DatabaseCopy::New(DescriptorId old) const {
 
 Status DatabaseCopy::AssignIds(const TableDescriptor& d) {
   constexpr uint64_t kIdsOfTable = 4;
-  const uint64_t count = kIdsOfTable + d.indexes.size() + d.foreign_keys.size() + d.policies.size() + d.triggers.size();
+  const uint64_t count = kIdsOfTable + d.indexes.size() + d.foreign_keys.size() + d.policies.size() +
+                         d.triggers.size() + d.statistics.size();
   ASSIGN_OR_RETURN(const DescriptorId id, ddl_.scope.NewId(ddl_.context, count));
   ids_[d.id] = id;
   for (const ColumnDescriptor& column : d.columns)
@@ -68,6 +69,7 @@ Status DatabaseCopy::AssignIds(const TableDescriptor& d) {
   assign(d.indexes);
   assign(d.foreign_keys);
   assign(d.policies);
+  assign(d.statistics);
   for (const TriggerDescriptor& trigger : d.triggers) ids_[DescriptorId(trigger.oid)] = DescriptorId(next++);
   return OkStatus();
 }
@@ -112,6 +114,7 @@ TableDescriptor DatabaseCopy::Describe(const TableDescriptor& old) const {
     Renumber(trigger.oid);
     Renumber(trigger.function);
   }
+  for (StatisticsObject& object : d.statistics) object.id = New(object.id);
   for (IndexDescriptor& index : d.indexes) index.id = New(index.id);
   for (CheckDescriptor& check : d.checks) RenameSequences(check.sql);
   for (PolicyDescriptor& policy : d.policies) {

@@ -20,6 +20,7 @@
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl/view_ddl.h"
 #include "sql/catalog/routines/routine_ddl.h"
+#include "sql/catalog/statistics/statistics_objects.h"
 #include "sql/catalog/writers/access_writer.h"
 
 namespace orrery::sql {
@@ -65,6 +66,7 @@ Status Dispatch(const DdlContext& ddl, const DropSequencesCommand& command) { re
 Status Dispatch(const DdlContext& ddl, const RoleStatementPtr& command) { return RoleDdl(ddl).Run(command); }
 Status Dispatch(const DdlContext& ddl, const ViewCommandPtr& command) { return ViewDdl(ddl).Run(command); }
 Status Dispatch(const DdlContext& ddl, const TypeCommandPtr& command) { return TypeDdl::Execute(ddl, *command); }
+Status Dispatch(const DdlContext& ddl, const StatisticsCommand& command) { return RunStatisticsCommand(ddl, command); }
 Status Dispatch(const DdlContext& ddl, const RoutineCommandPtr& command) { return RunRoutineCommand(ddl, *command); }
 
 Status Dispatch(const DdlContext& ddl, const NameStatementPtr& statement) {

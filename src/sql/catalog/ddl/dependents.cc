@@ -145,6 +145,12 @@ void Dependents::GatherExpressions(const Table& table, const Needs& needs, const
       std::erase_if(d.indexes, [&](const IndexDescriptor& other) { return other.id == id; });
     });
   }
+  for (const StatisticsObject& object : table.descriptor.statistics) {
+    if (std::ranges::none_of(object.expressions, needs)) continue;
+    add("statistics object " + object.name, object.id, [id = object.id](TableDescriptor& d) {
+      std::erase_if(d.statistics, [&](const StatisticsObject& other) { return other.id == id; });
+    });
+  }
   for (const PolicyDescriptor& policy : table.descriptor.policies) {
     if (!needs(policy.using_sql) && !needs(policy.with_check_sql)) continue;
     add("policy " + policy.name + " on " + described(), policy.id, [id = policy.id](TableDescriptor& d) {

@@ -10,6 +10,7 @@
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/deparse/definition_forms.h"
 #include "sql/catalog/records.h"
+#include "sql/catalog/statistics/statistics_objects.h"
 #include "sql/catalog/txn/descriptor_lookup.h"
 #include "sql/catalog/writers/comment_store.h"
 #include "sql/catalog/writers/descriptor_writer.h"
@@ -57,6 +58,7 @@ Status TableDdl::Run(const CreateTableCommand& command) {
     RETURN_IF_ERROR(IndexDdl(ddl_).NameIndex(schema, descriptor, index));
     descriptor.indexes.push_back(std::move(index));
   }
+  RETURN_IF_ERROR(NameCopiedStatistics(ddl_, descriptor));
   ddl_.changes.NoteCreated(descriptor.id);
   for (const AddForeignKeyCommand& key : command.foreign_keys)
     RETURN_IF_ERROR(ForeignKeyDdl(ddl_).AddForeignKey(key, schema, descriptor, nullptr));

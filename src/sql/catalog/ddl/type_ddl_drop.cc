@@ -64,6 +64,10 @@ void TakeExpressions(TableDescriptor& table, const TypeDescriptor& type, const s
     for (const IndexPart& part : index.parts) sql += " " + part.expression_sql;
     if (Mentions(sql, oid) && !goes(sql) && tell("index " + index.name)) stays = "index " + index.name;
   }
+  std::erase_if(table.statistics, [&](const StatisticsObject& object) {
+    const auto has_it = [&](const std::string& sql) { return Mentions(sql, oid) && !goes(sql); };
+    return std::ranges::any_of(object.expressions, has_it) && tell("statistics object " + object.name);
+  });
   std::erase_if(table.policies, [&](const PolicyDescriptor& policy) {
     const bool has_it = Mentions(policy.using_sql, oid) || Mentions(policy.with_check_sql, oid);
     return has_it && tell("policy " + policy.name + " on table " + table.name);

@@ -40,6 +40,7 @@ DescriptorId BackedUpCatalog::LastId() const {
     note_all(relation.foreign_keys);
     note_all(relation.policies);
     for (const TriggerDescriptor& trigger : relation.triggers) note(trigger.oid);
+    for (const StatisticsObject& object : relation.statistics) note(object.id.value());
   }
   for (const RoutinePtr& routine : RoutinesOf(*access))
     if (routine->kind != RoutineKind::kRowType) note(routine->id);

@@ -7,6 +7,7 @@
 #include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/catalog/object_oids.h"
+#include "sql/catalog/statistics/statistics_objects.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 
 namespace orrery::sql {
@@ -97,12 +98,32 @@ void Stats(const CatalogView& view, std::vector<Row>& rows) {
   }
 }
 
+void StatisticsObjects(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TablePtr& table : view.tables) {
+    for (const StatisticsObject& object : table->descriptor.statistics) {
+      const SchemaDescriptor* const schema = SchemaOfStatistics(*view.access, *table, object);
+      std::vector<Datum> kinds;
+      for (const char kind : object.kinds) kinds.push_back(Datum::Int(kind));
+      std::string expressions;
+      for (const std::string& sql : object.expressions) expressions += (expressions.empty() ? "" : ", ") + sql;
+      rows.push_back(MakeRow(
+          Datum::Int(int64_t(object.id.value())), Datum::Int(int64_t(table->id().value())), Text(object.name),
+          Datum::Int(int64_t((schema != nullptr ? schema->id : table->descriptor.schema).value())),
+          Datum::Int(OwnerOf(table->descriptor)), Datum::Int(object.target.value_or(-1)),
+          MakeVector(oid::kInt2, std::vector<int64_t>(object.columns.begin(), object.columns.end())),
+          Array::OfList(oid::kChar, std::move(kinds)).Pack(), expressions.empty() ? Datum() : Text(expressions)));
+    }
+  }
+}
+
+constexpr FindingColumn kByTableOfObject[] = {{"stxrelid"}};
 constexpr FindingColumn kByAnalyzedTable[] = {{"relid"}, {"relname", FindingColumn::By::kName}};
 constexpr FindingColumn kByDescribedTable[] = {{"tablename", FindingColumn::By::kName}};
 
 constexpr RowMaker kStatisticsMakers[] = {
     {"pg_catalog.pg_stat_all_tables", kTables, &StatTables, kByAnalyzedTable},
     {"pg_catalog.pg_stat_user_tables", kTables, &StatTables, kByAnalyzedTable},
+    {"pg_catalog.pg_statistic_ext", kTables, &StatisticsObjects, kByTableOfObject},
     {"pg_catalog.pg_stats", kTables, &Stats, kByDescribedTable},
 };
 

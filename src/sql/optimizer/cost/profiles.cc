@@ -80,6 +80,7 @@ void Profiles::AddDerived(const Relation& scan, const DerivedStatistics& derived
     if (expr && sql == derived.expression_sql)
       expressions_.emplace_back(Plain(expr), ProfileOfStatistics(derived.values, expr->type.oid, TableRows(scan)));
   };
+  for (const auto& [sql, expr] : scan.analyzed_exprs) add(sql, expr);
   for (const IndexExprs& index : scan.index_exprs) {
     const auto& parts = scan.table->indexes[index.index].descriptor.parts;
     for (size_t i = 0; i < parts.size(); ++i) add(parts[i].expression_sql, index.parts[i]);

@@ -55,6 +55,13 @@ std::vector<std::vector<uint32_t>> ColumnGroups(const Table& table) {
       if (ids.size() > 1) groups.emplace(ids.begin(), ids.end());
     }
   }
+  for (const StatisticsObject& object : table.descriptor.statistics) {
+    const std::vector<uint32_t>& ids = object.columns;
+    if (object.target == 0 || ids.size() < 2) continue;
+    groups.insert(ids);
+    for (size_t a = 0; a < ids.size(); ++a)
+      for (size_t b = a + 1; b < ids.size(); ++b) groups.insert(std::vector{ids[a], ids[b]});
+  }
   return {groups.begin(), groups.end()};
 }
 
@@ -65,15 +72,21 @@ std::set<std::string> AnalyzedExpressions(const Table& table) {
     for (const IndexPart& part : index.parts)
       if (part.column_id == 0 && index.predicate_sql.empty()) expressions.insert(part.expression_sql);
   }
+  for (const StatisticsObject& object : table.descriptor.statistics)
+    if (object.target != 0) expressions.insert(object.expressions.begin(), object.expressions.end());
   return expressions;
 }
 
-bool MayRunUserCode(const ExprPtr& e) {
+bool IsTimeValue(const ExprPtr& e) { return e && e->type.oid == oid::kTimestamptz; }
+
+bool MayUsePrivileges(const ExprPtr& e) {
   const auto is_users = [](const Function* f) { return f != nullptr && f->oid >= kFirstUserDescriptorId; };
   if (!e) return false;
+  if (OwnVolatility(*e) == Volatility::kVolatile) return true;
+  if (OwnVolatility(*e) != Volatility::kImmutable && !std::ranges::any_of(e->args, IsTimeValue)) return true;
   if (e->cast && (e->cast->domain || e->cast->element || !e->cast->fields.empty() || is_users(e->cast->function)))
     return true;
-  return is_users(e->function) || std::ranges::any_of(e->args, MayRunUserCode);
+  return is_users(e->function) || std::ranges::any_of(e->args, MayUsePrivileges);
 }
 
 // Of ANALYZE t (a, b). All columns are looked at whichever are named: that costs the same reads.
@@ -161,7 +174,7 @@ void TableAnalyzer::AddExpressions(const Table& table, std::vector<StatisticsCol
     if (!alone.ok() || !IsKeyType((*alone)->result[0].type.oid)) continue;
     // ANALYZE runs with the server's privileges, which the table owner's code must not get.
     const PhysicalNode& root = *PlanOf(*(*alone)->plan).root;
-    if (root.kind != PhysicalKind::kProject || MayRunUserCode(root.As<PhysicalProject>().exprs[0])) continue;
+    if (root.kind != PhysicalKind::kProject || MayUsePrivileges(root.As<PhysicalProject>().exprs[0])) continue;
     columns.push_back({.type = (*alone)->result[0].type.oid, .expression_sql = sql});
     targets += (targets.empty() ? "" : ", ") + sql;
   }

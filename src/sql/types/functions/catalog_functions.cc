@@ -219,6 +219,12 @@ Status PartOfRoutine(EvalContext& c, Args a, Datum* out) {
   return SetOptional(catalog->PartOfRoutine(kPart, Oid(a[0].as_int()), number), out);
 }
 
+template <CatalogInfo::StatisticsPart kPart>
+Status PartOfStatistics(EvalContext& c, Args a, Datum* out) {
+  ASSIGN_OR_RETURN(CatalogInfo* const catalog, CatalogOf(c));
+  return SetOptional(catalog->PartOfStatistics(kPart, Oid(a[0].as_int())), out);
+}
+
 Status RoutineIsVisible(EvalContext& c, Args a, Datum* out) {
   CatalogInfo* const catalog = SessionOf(c).catalog_info();
   ASSIGN_OR_RETURN(const bool is_visible, catalog != nullptr ? catalog->IsRoutineVisible(Oid(a[0].as_int())) : true);
@@ -266,10 +272,13 @@ void RegisterDefinitions(EvaluatorTable& table) {
   for (const char* symbol : {"pg_get_viewdef", "pg_get_viewdef_name", "pg_get_viewdef_ext", "pg_get_viewdef_name_ext"})
     table.Add(symbol, &Quoting<ViewDef>);
   table.Add("pg_get_viewdef_wrap", &Quoting<WrappedViewDef>);
-  // Statistics objects, partitions and compressed values do not exist here.
+  table.Add("pg_get_statisticsobjdef", &Quoting<PartOfStatistics<CatalogInfo::StatisticsPart::kDefinition>>);
+  table.Add("pg_get_statisticsobjdef_columns", &PartOfStatistics<CatalogInfo::StatisticsPart::kColumns>);
+  table.Add("pg_get_statisticsobjdef_expressions",
+            [](EvalContext&, Args, Datum*) { return UnsupportedError("pg_get_statisticsobjdef_expressions"); });
+  // Partitions and compressed values do not exist here.
   for (const char* symbol :
-       {"pg_partition_root", "pg_column_compression", "pg_get_statisticsobjdef", "pg_get_statisticsobjdef_columns",
-        "pg_get_statisticsobjdef_expressions", "pg_get_partkeydef", "pg_get_partition_constraintdef"})
+       {"pg_partition_root", "pg_column_compression", "pg_get_partkeydef", "pg_get_partition_constraintdef"})
     table.Add(symbol, &Null);
 }
 

@@ -172,6 +172,10 @@ struct ReindexCommand {
 // Few files need to know what is in these: view_commands.h, type_commands.h.
 struct ViewCommand;
 struct TypeCommand;
+struct StatisticsCommand {
+  StatisticsStatementPtr statement;
+  StatisticsObject created;  // without id, name and schema
+};
 struct RoutineCommand;
 using RoutineCommandPtr = std::shared_ptr<const RoutineCommand>;
 using ViewCommandPtr = std::shared_ptr<const ViewCommand>;
@@ -180,7 +184,7 @@ using DdlCommandVariant =
     std::variant<CreateTableCommand, DropTablesCommand, TruncateTablesCommand, AlterTableCommand, RenameCommand,
                  DropIndexesCommand, AlterIndexCommand, ReindexCommand, CreateSequenceCommand, AlterSequenceCommand,
                  DropSequencesCommand, RoleStatementPtr, GrantStatementPtr, NameStatementPtr, ViewCommandPtr,
-                 TypeCommandPtr, RoutineCommandPtr>;
+                 TypeCommandPtr, RoutineCommandPtr, StatisticsCommand>;
 using DdlCommand = OutOfLine<DdlCommandVariant>;
 
 // Work on a table's rows that a schema change needs before its transaction may go on. The catalog keeps descriptors; whoever
