@@ -31,6 +31,7 @@
 #include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/session/client_session.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "sql/session/definition_upgrader.h"
 #include "sql/session/other_sessions.h"
 #include "sql/session/portals/portal_set.h"
@@ -281,6 +282,9 @@ Status SchemaChangeRunner::RunJob(const TableJob& job, std::string_view command)
   const bool beside = transaction_.isolation == kv::IsolationLevel::kReadCommitted;
   if (beside) transaction_.txn->BeginStatement();
   RETURN_IF_ERROR(names_.Refresh());  // CREATE DATABASE has copied the routines that indexes call
+  std::optional<RestrictedOperation> as_owner;
+  if (std::ranges::any_of(job.to->descriptor.indexes, IndexCallsRoutine))
+    as_owner.emplace(state_, transaction_, *roles_.known(), OwnerOf(job.to->descriptor));
   Binder binder = compiler_.NewBinder(BindAs::kServer);
   ASSIGN_OR_RETURN(const BoundStatement bound, binder.BindJob(state_.context, job));
   ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = catalog_.Functions()}));

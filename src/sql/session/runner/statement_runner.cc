@@ -13,6 +13,7 @@
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/binder/bound_statement.h"
 #include "orrery/sql/catalog/prepared_transactions.h"
+#include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/exec/executor.h"
@@ -28,6 +29,7 @@
 #include "sql/session/routines/statement_hooks.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/runner/privilege_checker.h"
+#include "sql/session/runner/restricted_operation.h"
 #include "sql/session/runner/session_foreign_keys.h"
 #include "sql/session/runner/statement_compiler.h"
 #include "sql/session/runner/statement_frame.h"
@@ -95,13 +97,26 @@ Status StatementRunner::RunNested(const NestedStatement& statement, const FrameO
   transaction_.NoteWrites(PlanOf(*compiled->plan));
   ExecEnv env = MakeFrameEnv(statement.parameters, &txn);
   StatementHooks hooks(state_, transaction_, *compiled, env.memory, state_.hooks);
-  RETURN_IF_ERROR(hooks.Run(&env, [&] {
+  // The action of a foreign key runs its table's routines as that table's owner.
+  std::optional<Settings::Definer> outer;
+  if (compiled->routines.runs_routines() && !compiled->uses.empty() && compiled->uses[0].table) {
+    const RoleId owner = OwnerOf(compiled->uses[0].table->descriptor);
+    const Access& access = *roles_.known();
+    outer = state_.settings.ExchangeDefiner({{owner, access.NameOf(owner), access.IsSuperuser(owner)}, {}});
+    state_.AdoptFormat();
+  }
+  const Status status = hooks.Run(&env, [&] {
     RunResult result;
     if (PlanOf(*compiled->plan).direct)
       return RunDirect(state_.context, *compiled->plan, env, LastWrite::kLeaveOpen, sink, result);
     Execution execution(compiled->plan, env);
     return execution.Run(state_.context, 0, sink);
-  }));
+  });
+  if (outer) {
+    state_.settings.ExchangeDefiner(*outer);
+    state_.AdoptFormat();
+  }
+  RETURN_IF_ERROR(status);
   return hooks.Finish([] { return OkStatus(); });
 }
 
@@ -195,6 +210,9 @@ StatusOr<std::vector<IndexFaultRow>> StatementRunner::FindFaultsOfIndexes() {
     if (!use.table) continue;  // dropped concurrently
     ASSIGN_OR_RETURN(const BoundStatement bound, binder.BindJob(state_.context, {.from = use.table, .to = use.table}));
     ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = catalog_.Functions()}));
+    std::optional<RestrictedOperation> as_owner;
+    if (std::ranges::any_of(use.table->descriptor.indexes, IndexCallsRoutine))
+      as_owner.emplace(state_, transaction_, *roles_.known(), OwnerOf(use.table->descriptor));
     ASSIGN_OR_RETURN(std::vector<IndexFault> faults,
                      FindIndexFaults(state_.context, state_.shared.services.database, *plan, state_.eval, kFaultsMax));
     for (IndexFault& fault : faults) {
