@@ -3,7 +3,8 @@
 # For tests that only compute: those that want an answer in time (tests/cluster) have the processor first.
 set(ORRERY_STEP_BACK nice -n 10)
 
-# Tests and the commands of dbctl spend their time in the libraries, so optimising them would only slow the build.
+# Optimising tests would only slow the build. Not for programs: the linker also gives their libraries the unoptimised
+# copies of shared templates.
 set(ORRERY_UNOPTIMISED -O0)
 
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")

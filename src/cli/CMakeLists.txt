@@ -30,7 +30,6 @@ foreach(program dbserver dbctl)
   target_compile_options(${program} PRIVATE ${ORRERY_WARNINGS})
   target_link_libraries(${program} PRIVATE orrery_cli orrery_server CLI11::CLI11)
 endforeach()
-target_compile_options(dbctl PRIVATE ${ORRERY_UNOPTIMISED})
 target_link_libraries(dbctl PRIVATE orrery_cli_words orrery_cli_backup_words orrery_cli_table_file orrery_api_messages
   orrery_cli_faults nlohmann_json::nlohmann_json)
 target_include_directories(dbctl SYSTEM PRIVATE ${PostgreSQL_INCLUDE_DIRS})
