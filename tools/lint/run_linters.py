@@ -70,7 +70,8 @@ def check_python(paths: list[str], options: argparse.Namespace, records: Records
         commands.append(["mypy", "--strict", "--follow-imports=silent", "--no-error-summary",
                          "--cache-dir", os.fspath(options.directory / "mypy"), *typed])
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
-    if any([subprocess.run(command, env=environment | {"MYPYPATH": "tools/dev"}).returncode for command in commands]):
+    environment["MYPYPATH"] = "tools/dev:tests/cluster"
+    if any([subprocess.run(command, env=environment).returncode for command in commands]):
         return False
     for path in pending:
         records.add(path)

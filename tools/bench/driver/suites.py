@@ -129,6 +129,6 @@ def measure(run: Any, suite: Suite, engines: dict[str, Engine]) -> list[dict[str
 def document(run: Any, results: list[dict[str, Any]]) -> dict[str, Any]:
     check(results, "no query matches --only")
     columns = list(results[0])
-    mean = {"query": "geometric mean", **{c: statistics.geometric_mean(r[c] for r in results) for c in columns[1:]}}
+    mean = {column: statistics.geometric_mean(result[column] for result in results) for column in columns[1:]}
     note = f"Medians of {run.options.runs} runs at the client. ratio: {columns[2]} / ours ms. All rows agree."
-    return {"columns": columns, "results": [*results, mean], "notes": [note]}
+    return {"columns": columns, "results": [*results, {"query": "geometric mean"} | mean], "notes": [note]}

@@ -115,7 +115,7 @@ class StatisticsDdl {
         object.target = std::min(statement_.target, kStatisticsTargetMax);
         break;
       case Action::kSetOwner: {
-        const auto* const role = access_.FindRole(value);
+        const auto* const role = access_.Find(value);
         if ((value.empty() ? ddl_.scope.role() : role != nullptr ? role->id : 0) != OwnerOf(table.descriptor))
           return UnsupportedError("a statistics object with another owner than its table");
         break;

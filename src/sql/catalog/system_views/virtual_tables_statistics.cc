@@ -108,7 +108,7 @@ void StatisticsObjects(const CatalogView& view, std::vector<Row>& rows) {
       for (const std::string& sql : object.expressions) expressions += (expressions.empty() ? "" : ", ") + sql;
       rows.push_back(MakeRow(
           Datum::Int(int64_t(object.id.value())), Datum::Int(int64_t(table->id().value())), Text(object.name),
-          Datum::Int(int64_t((schema != nullptr ? schema->id : table->descriptor.schema).value())),
+          Datum::Int(int64_t((schema != nullptr ? schema->schema : table->descriptor.schema).value())),
           Datum::Int(OwnerOf(table->descriptor)), Datum::Int(object.target.value_or(-1)),
           MakeVector(oid::kInt2, std::vector<int64_t>(object.columns.begin(), object.columns.end())),
           Array::OfList(oid::kChar, std::move(kinds)).Pack(), expressions.empty() ? Datum() : Text(expressions)));

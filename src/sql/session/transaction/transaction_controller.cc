@@ -199,8 +199,9 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
     }
     const auto* retry = kv::GetError<kv::TxnRetryError>(status);
     // A deadlock victim is retried too, if the client cannot observe the retry.
-    if (attempt >= state_.shared.limits.retries_max || !state_.context.Check().ok()) return status;
+    if (attempt >= state_.shared.limits.retries_max) return status;
     if (!whole && (!by_statement || retry->aborted())) return status;
+    RETURN_IF_ERROR(state_.context.Check());
     // T28: expired descriptor leases stay expired for this transaction, however often the statement runs.
     const bool is_late = retry->reason == kv::RetryReason::kDeadlineExceeded;
     if (is_late && !CheckStillHeld(transaction_.catalog.get(), state_.shared.services.database).ok()) return status;
