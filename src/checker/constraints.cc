@@ -1,7 +1,6 @@
 // The checkers of counters, row locks, unique and foreign keys, and account totals.
 #include <algorithm>
 #include <map>
-#include <numeric>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -78,7 +77,8 @@ void CheckKeys(Examination& examination) {
 void CheckBalances(Examination& examination) {
   for (const auto& [total, accesses] : examination.ByKey({Verb::kBalances})) {
     for (const Access& read : CommittedSteps(accesses, Verb::kBalances)) {
-      const auto sum = int64_t(std::accumulate(read.step->values.begin(), read.step->values.end(), uint64_t{0}));
+      int64_t sum = 0;
+      for (const int64_t balance : read.step->values) sum = int64_t(uint64_t(sum) + uint64_t(balance));  // may wrap
       if (sum == total) continue;
       examination.Report("wrong total", absl::StrCat("the balances add up to ", sum, " instead of ", total), {read});
     }

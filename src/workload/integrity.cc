@@ -187,7 +187,8 @@ class OutcomesWorkload final : public Workload {
   // A transaction whose client has left may take some seconds to end.
   void ReadAll(Client& client) override {
     int waits_left = 60;
-    for (int64_t age = 0; const int64_t id = RecentId(age); ++age) {
+    for (int64_t age = 0; RecentId(age) != 0; ++age) {
+      const int64_t id = RecentId(age);
       int64_t status = StatusOf(client, id);
       for (; status == checker::kReportedInProgress && waits_left > 0; --waits_left) {
         client.Sleep(500ms);

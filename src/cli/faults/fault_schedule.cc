@@ -65,7 +65,7 @@ class FaultInjector {
     std::vector<int> nodes(cluster_.size());
     std::iota(nodes.begin(), nodes.end(), 1);
     Shuffle(nodes);
-    std::ranges::stable_partition(nodes, [&](int node) {
+    std::stable_partition(nodes.begin(), nodes.end(), [&](int node) {
       const StatusOr<server::NodeReport> report = cluster_.ReportOf(node);
       return report.ok() && report->lease_count > 0;
     });

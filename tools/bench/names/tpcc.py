@@ -4,6 +4,9 @@ One node is compared with PostgreSQL, and three nodes with PostgreSQL and two sy
 checked after the runs. tpcc has no think times, so its results are not comparable with published TPC-C results.
 """
 
+# The benchmark driver has no annotations.
+# mypy: allow-untyped-calls
+
 import argparse
 import json
 import shutil
