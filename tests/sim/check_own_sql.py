@@ -44,7 +44,7 @@ def main():
     simulate(0, *example, "--seeds=1..3", "--isolation=serializable")
     found = simulate(1, *example, "--seeds=1..50", "--isolation=repeatable-read", "--stop-at-failure")
     again = simulate(1, *shlex.split(re.search("again: dbserver sim (.*)", found)[1]))
-    for pattern in (r"trace \w+", '"somebody is on call" does not hold.*\n.*'):
+    for pattern in (r"trace \w+", '"a doctor is on call" does not hold.*\n.*'):
         assert re.search(pattern, found)[0] == re.search(pattern, again)[0], found + again
     with tempfile.TemporaryDirectory() as directory:
         for schema, workload, status, text in CASES:

@@ -53,7 +53,7 @@ STRINGS = Vocabulary(SETUP, FORMS, MORE)
 
 # Answers in an order that a server is free to choose: so many answers make one of its pieces.
 FREE_ORDER = {"smembers": 1, "sinter": 1, "sunion": 1, "sdiff": 1, "hkeys": 1, "hvals": 1, "hgetall": 2, "sscan": 1,
-              "hscan": 2}
+              "hscan": 2, "zscan": 2}
 
 
 def in_order(words, answer, queued=None):

@@ -9,5 +9,5 @@ COMMIT;
 \transaction new_shift
 UPDATE doctors SET on_call = true;
 
-\invariant somebody is on call
+\invariant a doctor is on call
 SELECT bool_or(on_call) FROM doctors;
