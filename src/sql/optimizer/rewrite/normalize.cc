@@ -179,6 +179,9 @@ RelationPtr Normalizer::PushIntoOuterJoin(const Relation& r, Conjuncts conjuncts
   if (copy->join == JoinType::kSemi) {
     const auto cannot_fail = [&](const ExprPtr& e) { return is_of_left(e) && IsLeakproof(*e); };
     to_left = Concatenated(std::move(to_left), Extract(on, cannot_fail));
+    Conjuncts implied =
+        copy->lateral ? Conjuncts() : PropagateValues(functions_, copy->inputs, Concatenated(on, to_left));
+    to_left = Concatenated(std::move(to_left), Extract(implied, cannot_fail));
   }
   copy->inputs[0] = Push(copy->inputs[0], to_left);
   Conjuncts to_right;
@@ -214,7 +217,7 @@ RelationPtr Normalizer::PushIntoInnerJoin(const Relation& r, Conjuncts conjuncts
       // A join by a column makes an index WHERE column IS NOT NULL usable.
       for (const IndexExprs& index : tree.relations[i]->index_exprs)
         if (index.predicate && IsLeakproof(*index.predicate) && Implies({e}, index.predicate) &&
-            IsSubset(Reads(index.predicate), Reads(e)))
+            IsSubset(Reads(index.predicate), Reads(e)) && !Implies(own[i], index.predicate))
           SplitConjuncts(index.predicate, own[i]);
     }
   }

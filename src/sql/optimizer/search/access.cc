@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/binder/implication.h"
 #include "orrery/sql/catalog/entry_columns.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/types/collation.h"
@@ -184,8 +185,9 @@ Access AccessPaths::Estimate(KeyMatch key) const {
   out.fetches = match.index != 0 && !(may_be_index_only && IsIndexOnly(scan_, match.index, needed_));
   const double spans = SpanCount(match);
   const ExprPtr predicate = PredicateOf(scan_, match.index);
-  out.entries =
-      match.full_key ? spans : cost::Rows(rows_ * selectivity.Of(Concatenated(ConjunctsOf(predicate), match.bounding)));
+  Conjuncts limiting = ConjunctsOf(predicate);
+  std::erase_if(limiting, [&](const ExprPtr& e) { return Implies(match.bounding, e); });
+  out.entries = match.full_key ? spans : cost::Rows(rows_ * selectivity.Of(Concatenated(limiting, match.bounding)));
   Conjuncts early;
   for (const ExprPtr& e : match.rest)
     if (match.index != 0 && std::ranges::count(match.bounding, e) == 0 && IsTold(scan_, match.index, e))

@@ -167,7 +167,14 @@ Candidates Planner::PlanWindow(const RelationPtr& r, const Goal& goal) {
     lookahead = lookahead && own ? std::max(lookahead, own) : std::nullopt;
   }
   Candidates out;
-  for (const auto& [in, sorted] : Plan(r->inputs[0], goal.ForAllRows(order))) {
+  const Goal below = goal.ForAllRows(order);
+  Candidates inputs = Plan(r->inputs[0], below);
+  // An incremental sort completes a partial order, so that the first rows need not wait for their whole partition.
+  const Candidates streamable = lookahead && order.size() == keys ? inputs : Candidates();
+  for (const Candidate& input : streamable) {
+    if (input.sorted > r->exprs.size() && input.sorted < keys) Offer(inputs, Sorted(input, below), keys, below);
+  }
+  for (const auto& [in, sorted] : inputs) {
     const auto partitioned = ptrdiff_t(std::min(sorted, r->exprs.size()));
     Path path{.relation = r, .inputs = {in}, .rows = in->rows, .keys = {order.begin(), order.begin() + partitioned}};
     double segment =

@@ -198,11 +198,13 @@ std::vector<SortKey> JoinGraph::OrderFor(size_t leaf, const std::vector<SortKey>
   return own;
 }
 
-// Values that were propagated to both sides must not count again in the join.
+// Values that were propagated to both sides, and NULLs that were filtered out, must not count again in the join.
 ValueProfile JoinGraph::ProfileOfKey(const ExprPtr& key, LeafSet leaves) const {
   ValueProfile profile = planner_.context().profiles().Of(key);
   const JoinLeaf& leaf = leaves_[FirstLeaf(leaves)];
   for (const ExprPtr& e : PassedConditions(*leaf.relation)) {
+    if (e->kind == Expr::Kind::kIsNull && e->negated && SameExpr(*Plain(e->args[0]), *Plain(key)))
+      profile.null_part = 0;
     const bool is_list = (e->kind == Expr::Kind::kIn || e->kind == Expr::Kind::kAnyArray) && !e->negated;
     const ExprPtr subject = is_list ? e->args[0] : FixedColumn(*e, leaf.columns);
     if (!subject || !SameExpr(*Plain(subject), *Plain(key))) continue;
