@@ -13,8 +13,8 @@ import statistics
 import time
 from typing import Any
 
-from harness import pgbench  # type: ignore[import]
-from harness.run import check  # type: ignore[import]
+from harness import pgbench
+from harness.run import check
 
 from driver import accounting
 from driver.command import names

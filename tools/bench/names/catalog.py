@@ -24,7 +24,7 @@ from driver.accounting import Sample
 from driver.catalog_questions import QUESTIONS
 from driver.command import add_pair_options, names
 from driver.loads import Load
-from harness import pgbench  # type: ignore[import]
+from harness import pgbench
 
 WAYS = ("describe", "orm", "reflect", "keys", "standard", "list", "dump")
 

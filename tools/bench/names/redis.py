@@ -19,8 +19,8 @@ import subprocess
 from argparse import ArgumentParser
 from typing import Any
 
-from harness import resp  # type: ignore[import]
-from harness.run import check  # type: ignore[import]
+from harness import resp
+from harness.run import check
 
 from driver import pairs
 from driver.accounting import Sample

@@ -12,7 +12,7 @@ import signal
 from argparse import ArgumentParser
 from typing import Any
 
-from harness import pgbench, wire  # type: ignore[import]
+from harness import pgbench, wire
 
 from driver import pairs
 from driver.command import add_pair_options, names, numbers
