@@ -40,7 +40,7 @@ class FakeReader : public CatalogReader {
     cat.checks = {{"cat_amount_check", "(amount > (0)::numeric)"}};
     tables.push_back(MakeTable(std::move(cat), "public"));
     TableDescriptor heap;
-    heap.id = DescriptorId(16385);
+    heap.id = DescriptorId(16388);
     heap.schema = kPublicSchemaId;
     heap.name = "heap";
     heap.columns = {{.id = 1, .name = "a", .type = oid::kText},

@@ -106,7 +106,7 @@ TEST_F(VirtualTablesTest, AttributesHideTheRowIdAndKeepNumbers) {
   EXPECT_EQ(rows[1]["attidentity"], "");
   EXPECT_EQ(rows[1]["attcollation"], "100");
   EXPECT_EQ(rows[2]["attstorage"], "m");
-  auto heap = RowsWhere("pg_attribute", "attrelid", "16385");
+  auto heap = RowsWhere("pg_attribute", "attrelid", "16388");
   ASSERT_EQ(heap.size(), 1u);
   EXPECT_EQ(heap[0]["attname"], "a");
   auto defaults = RowsWhere("pg_attrdef", "adrelid", "16384");
@@ -161,7 +161,7 @@ TEST_F(VirtualTablesTest, InformationSchema) {
 }
 
 TEST_F(VirtualTablesTest, TablesAreReadOnceAndOnlyWhereNeeded) {
-  Rows("pg_type");
+  Rows("pg_am");
   Rows("pg_proc");
   EXPECT_EQ(reader_.lists, 0);
   Rows("pg_attribute");

@@ -41,7 +41,8 @@ RowShapePtr ShapeOfResult(std::span<const ResultColumn> columns) {
 }
 
 PlValue RowValue(RowShapePtr shape, std::span<const Datum> fields) {
-  PlValue out{.type = {shape->type}, .is_row = true, .is_null_row = false, .shape = std::move(shape)};
+  const Type type{shape->type};
+  PlValue out{.type = type, .is_row = true, .is_null_row = false, .shape = std::move(shape)};
   out.fields.resize(out.shape->columns.size());
   for (size_t i = 0; i < fields.size() && i < out.fields.size(); ++i) out.fields[i] = fields[i].Owned();
   return out;
