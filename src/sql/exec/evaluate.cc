@@ -39,16 +39,36 @@ Status CallFunction(const Expr& e, const Function& function, ExprEnv& env, std::
   return function.evaluate(env.eval, args, out);
 }
 
-Status EvaluateFunction(const Expr& e, ExprEnv& env, std::span<const Datum> row, Datum* out) {
-  Args args(e.args.size());
+// Null if `e` must be evaluated.
+const Datum* LeafValue(const Expr& e, const ExprEnv& env, std::span<const Datum> row) {
+  if (e.kind == Kind::kConstant) return &e.value;
+  if (e.kind == Kind::kSlot && e.index < row.size()) return &row[e.index];
+  return e.kind == Kind::kParameter && e.index < env.parameters.size() ? &env.parameters[e.index] : nullptr;
+}
+
+[[gnu::always_inline]] inline Status EvaluateCall(const Expr& e, ExprEnv& env, std::span<const Datum> row,
+                                                  std::span<Datum> args, Datum* out) {
   bool temporaries = false;
   for (size_t i = 0; i < e.args.size(); ++i) {
+    if (const Datum* const value = LeafValue(*e.args[i], env, row)) {
+      args[i] = *value;
+      continue;
+    }
     RETURN_IF_ERROR(Evaluate(*e.args[i], env, row, &args[i]));
     temporaries = temporaries || !IsLeaf(*e.args[i]);
   }
   RETURN_IF_ERROR(CallFunction(e, *e.function, env, std::span<const Datum>(args.data(), args.size()), out));
   if (temporaries && out->borrows()) *out = out->Owned();
   return OkStatus();
+}
+
+Status EvaluateFunction(const Expr& e, ExprEnv& env, std::span<const Datum> row, Datum* out) {
+  if (e.args.size() <= 2) {  // setting up a vector would cost more than most operators
+    Datum args[2];
+    return EvaluateCall(e, env, row, {args, e.args.size()}, out);
+  }
+  Args args(e.args.size());
+  return EvaluateCall(e, env, row, {args.data(), args.size()}, out);
 }
 
 // Equality by `function` with SQL's NULL rule: nullopt for unknown.
