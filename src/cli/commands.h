@@ -42,6 +42,7 @@ struct StartSettings {
   bool s3_instance_metadata = false;
   uint64_t cache_mib = 64;
   std::optional<uint64_t> version_cache_mib;  // none: cli/memory.h
+  std::optional<uint64_t> column_cache_mib;   // likewise
   std::optional<uint64_t> max_memory_mib;     // likewise
   std::optional<uint64_t> disk_reserve_mib;  // none: a twentieth of the disk, 64 MiB to 1 GiB
   uint64_t max_clock_offset_ms = 500;

@@ -80,6 +80,10 @@ std::optional<MemoryShares> ShareMemory(uint64_t usable, const MemoryWishes& wis
   const uint64_t more = MoreForMemtables(shares, disk, left);
   shares.memtables += more;
   shares.statements = std::max(left - more, kStatementBytesMin);
+  const uint64_t beyond_min = shares.statements - kStatementBytesMin;
+  if (wishes.column_cache > beyond_min / kMib) return std::nullopt;
+  shares.column_cache = wishes.column_cache ? *wishes.column_cache * kMib : beyond_min / 4;
+  shares.statements -= shares.column_cache;
   return shares;
 }
 

@@ -20,6 +20,7 @@ struct MemoryWishes {
   std::optional<uint64_t> all;            // of the process; else three quarters of what is usable
   uint64_t block_cache = 0;
   std::optional<uint64_t> version_cache;  // else a sixth of `all`, or less where the block cache has most of it
+  std::optional<uint64_t> column_cache = {};  // else a quarter of what is left beyond kStatementBytesMin
 };
 
 // In bytes; together with an eighth for what nobody counts they are `all`.
@@ -27,6 +28,7 @@ struct MemoryShares {
   uint64_t all = 0;
   uint64_t block_cache = 0;
   uint64_t version_cache = 0;
+  uint64_t column_cache = 0;
   uint64_t memtables = 0;
   uint64_t statements = 0;  // of all sessions together
 };

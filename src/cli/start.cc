@@ -147,6 +147,8 @@ server::NodeOptions MakeNodeOptions(const StartSettings& settings, JoinMode mode
   options.sql_streams_max = descriptors.streams;
   options.descriptor_shortage = descriptors.shortage;
   options.sql_memory_bytes = memory.statements;
+  options.column_cache_bytes = memory.column_cache;
+  options.query_workers = runtime::ProcessorCount();
   options.trusts_others = settings.insecure_listen;
   options.requires_login = settings.require_login;
   options.audit_log = settings.audit_log;
@@ -173,15 +175,17 @@ DescriptorShares TakeDescriptors(uint64_t connections_max) {
 bool MayUseHugePages(const MemoryShares& memory) { return memory.all >= uint64_t{1} << 30; }
 
 StatusOr<MemoryShares> TakeMemory(const StartSettings& settings) {
-  const MemoryWishes wishes{
-      .all = settings.max_memory_mib, .block_cache = settings.cache_mib, .version_cache = settings.version_cache_mib};
+  const MemoryWishes wishes{.all = settings.max_memory_mib,
+                            .block_cache = settings.cache_mib,
+                            .version_cache = settings.version_cache_mib,
+                            .column_cache = settings.column_cache_mib};
   const auto shares = ShareMemory(UsableMemoryBytes(), wishes, DiskBytes(settings.store));
   if (shares && !MayUseHugePages(*shares)) ForgoHugePages();
   if (shares) return *shares;
   return InvalidArgumentError("--max-memory " + std::to_string(*settings.max_memory_mib) +
                               " leaves less than " + std::to_string(kStatementBytesMin >> 20) +
                               " MiB for statements after the caches")
-      .WithHint("Give the node more, or less to --cache and --version-cache.");
+      .WithHint("Give the node more, or less to --cache, --version-cache and --column-cache.");
 }
 
 uint64_t DiskReserveBytes(const StartSettings& settings) {
@@ -455,6 +459,17 @@ void AddHiddenTestOptions(CLI::App& app, StartSettings& s) {
 int ExitCode() { return exit_code; }
 void SetExitCode(int code) { exit_code = code; }
 
+static void AddMemoryOptions(CLI::App& app, StartSettings& s) {
+  app.add_option("--cache", s.cache_mib, "Block cache in MiB")->capture_default_str();
+  app.add_option("--version-cache", s.version_cache_mib, "Cache of hot rows in MiB (default: a sixth of --max-memory)");
+  app.add_option(
+      "--column-cache", s.column_cache_mib,
+      "Cache of columns and query results in MiB (default: a quarter of the memory that other caches leave)");
+  app.add_option("--max-memory", s.max_memory_mib,
+                 "Memory limit in MiB, including caches (default: three quarters of the machine's or container's "
+                 "memory)");
+}
+
 void AddStartOptions(CLI::App& app, StartSettings& s) {
   app.add_option("--config", s.config,
                  "Configuration file with lines such as `sql-addr = 127.0.0.1:15432`. The command line overrides the "
@@ -500,11 +515,7 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
   app.add_option("--s3-session-token", s.s3_session_token, "S3 session token, for temporary credentials");
   app.add_flag("--s3-instance-metadata", s.s3_instance_metadata,
                "Use the EC2 instance metadata service if there is no other source of S3 credentials");
-  app.add_option("--cache", s.cache_mib, "Block cache in MiB")->capture_default_str();
-  app.add_option("--version-cache", s.version_cache_mib, "Cache of hot rows in MiB (default: a sixth of --max-memory)");
-  app.add_option("--max-memory", s.max_memory_mib,
-                 "Memory limit in MiB, including caches (default: three quarters of the machine's or container's "
-                 "memory)");
+  AddMemoryOptions(app, s);
   app.add_option("--disk-reserve", s.disk_reserve_mib,
                  "Disk space in MiB that new data may not use (default: a twentieth of the disk, 64 to 1024)");
   app.add_option("--max-clock-offset", s.max_clock_offset_ms,

@@ -518,6 +518,7 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
   };
   services.log_statement = [this](const sql::LoggedStatement& logged) { LogStatement(log_, logged); };
   services.node_count = [this] { return membership_->Nodes().size(); };
+  services.query_engine = BuildQueryEngine();
   services.offers_tls = options_.certificates != nullptr;
   StartBackups(context, services);
   RETURN_IF_ERROR(OpenAudit());

@@ -102,6 +102,7 @@ class NodeImpl final : public Node {
   uint64_t MemoryBytes() const;
   // node_cache.cc
   void RegisterCacheMetrics();
+  sql::QueryEngine* BuildQueryEngine();
   CacheReport ReportCache(const runtime::Context& context);
   std::vector<CacheReport> ReportCaches(const runtime::Context& context);
   std::vector<sql::CacheRow> CacheRows(const runtime::Context& context);
@@ -189,6 +190,7 @@ class NodeImpl final : public Node {
   std::unique_ptr<sql::Catalog> catalog_;
   std::unique_ptr<sql::StatisticsBook> statistics_;
   sql::MemoryPool sql_memory_;
+  std::shared_ptr<sql::QueryEngine> query_engine_;
   std::unique_ptr<AuditFile> audit_;  // null: nobody wants to know
   std::unique_ptr<sql::SessionFactory> sessions_;
   std::unique_ptr<LoginSetup> login_setup_;

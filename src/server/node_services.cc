@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "orrery/sql/exec/query_engine.h"
 #include "server/cluster_id.h"
 #include "server/node.h"
 #include "server/range_admin.h"
@@ -29,6 +30,9 @@ struct SessionList {
 
 // What others ask of, or tell, this node's sessions.
 void NodeImpl::RegisterSessionHandlers() {
+  runtime_.transport().Serve(Method::kFragment, [this](const Context& c, NodeId from, std::string_view bytes) {
+    return from && ready_ ? query_engine_->ServeFragment(c, bytes) : StatusOr<std::string>(Unready());
+  });
   auto& transport = runtime_.transport();
   transport.Serve(kRunningStatementMethod, [this](const Context&, NodeId, std::string_view bytes) -> StatusOr<std::string> {
     RunningStatementRequest request;

@@ -49,6 +49,7 @@ class Run {
       case WorkloadKind::kBackup: return NewBackupWorkload(cluster_);
       case WorkloadKind::kArchive: return NewArchiveWorkload(cluster_);
       case WorkloadKind::kLedger: return NewLedgerWorkload(cluster_);
+      case WorkloadKind::kReports:
       case WorkloadKind::kCache:
       case WorkloadKind::kSql:
       case WorkloadKind::kRegister: break;
@@ -57,6 +58,7 @@ class Run {
     const ClockPromise clocks = broken ? ClockPromise::kBroken : ClockPromise::kWithinBound;
     if (options_.workload == WorkloadKind::kCache) return NewCacheWorkload(cluster_, clocks);
     if (options_.workload == WorkloadKind::kSql) return NewSqlWorkload(cluster_, options_.sql, clocks);
+    if (options_.workload == WorkloadKind::kReports) return NewReportsWorkload(cluster_, clocks);
     return NewRegisterWorkload(cluster_, clocks);
   }
 

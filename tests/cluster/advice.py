@@ -12,8 +12,8 @@ from harness.wire import ServerError
 FILES_MAX = 128
 MEMORY_MB = 384
 ROWS = 300_000
-SORT = (f"SELECT w FROM (SELECT repeat('x', 600) || g AS w FROM generate_series(1, {ROWS}) g) s "
-        f"ORDER BY w DESC LIMIT 1 OFFSET {ROWS - 1}")
+# The sort of an ordered-set aggregate cannot spill.
+SORT = f"SELECT mode() WITHIN GROUP (ORDER BY repeat('x', 600) || g) FROM generate_series(1, {ROWS}) g"
 
 
 def restart(run, cluster, command):

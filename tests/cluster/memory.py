@@ -20,7 +20,8 @@ ROWS = 300_000
 GROUP_MB = 1536
 GROUP_ROWS = 1_000_000
 BATCH = 50_000
-SORT = "DECLARE sorted CURSOR FOR SELECT id, repeat('x', 600) || id AS wide FROM t ORDER BY id % 1000, id"
+# The sort of an ordered-set aggregate cannot spill.
+SORT = "DECLARE sorted CURSOR FOR SELECT mode() WITHIN GROUP (ORDER BY repeat('x', 600) || id) FROM t GROUP BY id % 99"
 
 
 def peak_bytes(pid):

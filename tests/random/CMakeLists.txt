@@ -26,5 +26,7 @@ if(TARGET dbserver AND TARGET dbctl)
   random_test(random_routines random_routines --seeds 1..10 --nodes 3)
   # Rows and entries on several leaseholders.
   random_test(random_sql_split random_sql --seeds 21..30 --statements 100 --nodes 3 --splits 8)
+  random_test(random_sql_batches random_sql --seeds 31..40 --nodes 3 --splits 4 --force-batches)
+  random_test(random_columns random_columns --seeds 1..12 --nodes 3 --splits 3)
   random_test(random_rivals_split random_rivals --seeds 11..15 --statements 50 --nodes 3 --splits 2)
 endif()

@@ -58,6 +58,8 @@ def compare_reads(pair, query):
 def compare_rows(pair, query, rng):
     settings = [f"SET LOCAL orrery.plan_seed = {rng.randint(1, 10**9)}; SET LOCAL enable_{rng.choice(METHODS)} ="
                 f" {rng.choice(('on', 'off'))}" for _ in range(PLANS)]
+    settings += [f"{plan}; SET LOCAL orrery.execution_seed = {rng.randint(1, 10**9)}"
+                 for plan in (settings[0], "SET LOCAL enable_nestloop = off; SET LOCAL enable_mergejoin = off")]
     ((chosen, theirs),) = pair.run([query])
     if theirs.error or theirs.end:
         return f"PostgreSQL: {theirs.text()}"

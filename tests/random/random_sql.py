@@ -43,6 +43,8 @@ def run_seed(pair: Pair, findings: Findings, calls: list[Call], seed: int, state
         blocks = [b for b in blocks if not any(re.search(findings.chosen.without, s.text) for s in b.statements)]
     before: list[str] = []  # what changed data since the tables were made
     forced = [f"SET orrery.plan_seed = {seed}"] if getattr(findings.chosen, "force_plans", False) else []
+    if getattr(findings.chosen, "force_batches", False):
+        forced.append(f"SET orrery.execution_seed = {seed}; SET orrery.result_cache = {seed % 5 == 0}")
     fresh = False
     at = 0
     while at < len(blocks) and not pair.over:
@@ -96,6 +98,7 @@ def run_seed(pair: Pair, findings: Findings, calls: list[Call], seed: int, state
 def main() -> int:
     parser = option.parser(__doc__ or "", statements=100)
     parser.add_argument("--force-plans", action="store_true", help="choose plans at random, by each seed")
+    parser.add_argument("--force-batches", action="store_true", help="force fragments, tiny batches and spilling")
     chosen = parser.parse_args()
     with option.servers(chosen, "random_sql") as pair:
         findings = Findings(pair, chosen)

@@ -22,7 +22,8 @@ set_tests_properties(sim_archive PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
 
 # A row as a lock, while leases are lost and moved.
 add_test(NAME sim_ledger COMMAND ${run_sim} --seeds=1..30 --nodes=3 --workload=ledger)
-set_tests_properties(sim_ledger PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
+add_test(NAME sim_reports COMMAND ${run_sim} --seeds=1..20 --nodes=3 --workload=reports)
+set_tests_properties(sim_ledger sim_reports PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
 
 # The workloads and checkers of the fault suite, and a user's SQL.
 foreach(workload append register redis set long-fork monotonic mutex keys trigger outcomes bank orders tpcc ycsb)

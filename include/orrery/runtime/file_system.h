@@ -18,6 +18,14 @@ class FileLock {
   virtual ~FileLock() = default;
 };
 
+// A file without a name: it disappears with this object or with the process. Not thread-safe.
+class TemporaryFile {
+ public:
+  virtual ~TemporaryFile() = default;
+  virtual Status Append(std::string_view bytes) = 0;                        // 53100 if the disk is full
+  virtual Status Read(uint64_t offset, size_t size, std::string& out) = 0;  // exactly `size` bytes
+};
+
 class FileSystem {
  public:
   virtual ~FileSystem() = default;
@@ -32,6 +40,9 @@ class FileSystem {
   virtual StatusOr<bool> Exists(std::string_view path) = 0;
   // FailedPrecondition, naming the holder if it can, when somebody else has it.
   virtual StatusOr<std::unique_ptr<FileLock>> Lock(std::string_view path) = 0;
+  virtual StatusOr<std::unique_ptr<TemporaryFile>> CreateTemporary(std::string_view /*directory*/) {
+    return UnsupportedError("temporary files");
+  }
 };
 
 }  // namespace orrery::runtime

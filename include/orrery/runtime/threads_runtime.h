@@ -61,4 +61,7 @@ StatusOr<std::string> ReachableFromOutside(std::string_view listen_address);
 // Without one (NOTIFY_SOCKET is not set) nothing happens.
 Status TellServiceManager(std::string_view state);
 
+// The CPUs that this process may run on.
+size_t ProcessorCount();
+
 }  // namespace orrery::runtime

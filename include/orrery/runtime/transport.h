@@ -30,6 +30,7 @@ enum class Method : uint16_t {
   kSqlCancel = 8,       // call: a cancel request that belongs to another node
   kDescriptorLease = 9, // call: sql/catalog asks a node to let go of an old descriptor version
   kDebug = 10,          // call: fault hooks of test builds
+  kFragment = 20,       // call: sql/exec runs part of a query where the data is
 };
 
 // Who asks: the sender's node, none for an unidentified caller (dbctl, a joining node).

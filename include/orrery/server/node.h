@@ -43,6 +43,8 @@ struct NodeOptions {
   size_t sql_streams_max = 11'100;      // connections, those included that are told that they are too many
   std::string descriptor_shortage;      // why there are no more; empty: nobody wants more
   uint64_t sql_memory_bytes = sql::MemoryPool::kUnlimited;  // of all statements together
+  uint64_t column_cache_bytes = uint64_t{16} << 20;
+  size_t query_workers = 2;
   bool trusts_others = false;           // of other machines, without TLS and password, until somebody sets rules
   bool requires_login = false;          // no client is trusted, on any port (docs/guide/security.md)
   std::string first_password;           // of `postgres`, at the cluster's first start: a verifier; empty: none

@@ -21,9 +21,7 @@ class PastTxn final : public Txn {
     if (!std::all_of(batch.requests.begin(), batch.requests.end(), ReadsOnly)) {
       return {Code::kFailedPrecondition, "25006", "a transaction that reads as of the past writes and locks nothing"};
     }
-    if (read_at_ > clock_.Now()) {
-      return {Code::kInvalidArgument, "22023", "cannot read as of " + read_at_.ToString() + ": it lies in the future"};
-    }
+    RETURN_IF_ERROR(CheckPast());
     BatchRequest request;
     request.header.ts = read_at_;
     request.header.max_keys = batch.max_keys;
@@ -35,6 +33,12 @@ class PastTxn final : public Txn {
     if (response.error) return ToStatus(*response.error);
     batch.responses = std::move(response.responses);
     return OkStatus();
+  }
+  Status Delegate(const runtime::Context&, const DelegatedRead& reads) override {
+    RETURN_IF_ERROR(CheckPast());
+    BatchHeader header;
+    header.ts = read_at_;
+    return reads.read(header).status();
   }
   Status RunBeside(const runtime::Context& context, Batch& batch) override { return Run(context, batch); }
   Status RunAndCommit(const runtime::Context& context, Batch& batch) override {
@@ -78,6 +82,13 @@ class PastTxn final : public Txn {
   void LimitCommit(Timestamp deadline) override { deadline_ = std::min(deadline_, deadline); }
 
  private:
+  Status CheckPast() const {
+    if (read_at_ > clock_.Now()) {
+      return {Code::kInvalidArgument, "22023", "cannot read as of " + read_at_.ToString() + ": it lies in the future"};
+    }
+    return OkStatus();
+  }
+
   DistSender& sender_;
   HybridClock& clock_;
   const IsolationLevel isolation_;

@@ -37,6 +37,16 @@ bool IsReadOrWrite(const Request& request) {
          std::holds_alternative<DeleteRequest>(request) || std::holds_alternative<InsertManyRequest>(request);
 }
 
+std::string NewTxnId(runtime::Random& random, uint32_t owner) {
+  std::string id(storage::kTxnIdBytes, '\0');
+  for (size_t i = 0; i < storage::kTxnIdBytes; i += 8) {
+    const uint64_t bits = random.Next();
+    std::copy_n(reinterpret_cast<const char*>(&bits), 8, id.data() + i);
+  }
+  for (size_t i = 0; i < kTxnOwnerBytes; ++i) id[i] = char(owner >> (8 * (kTxnOwnerBytes - 1 - i)));
+  return id;
+}
+
 }  // namespace
 
 bool IsRecordGone(const Status& status) {
@@ -61,16 +71,6 @@ TxnCoordinator::~TxnCoordinator() {
   if (!locks_.empty()) env_.background.Enqueue({txn(), TxnStatus::kAborted, locks_.Normalised()});
 }
 
-std::string TxnCoordinator::NewId() const {
-  std::string id(storage::kTxnIdBytes, '\0');
-  for (size_t i = 0; i < storage::kTxnIdBytes; i += 8) {
-    const uint64_t bits = env_.random.Next();
-    std::copy_n(reinterpret_cast<const char*>(&bits), 8, id.data() + i);
-  }
-  for (size_t i = 0; i < kTxnOwnerBytes; ++i) id[i] = char(owner_ >> (8 * (kTxnOwnerBytes - 1 - i)));
-  return id;
-}
-
 // T11: of a reader that begins now.
 Timestamp TxnCoordinator::UncertaintyLimit() const {
   if (Planted(PlantedBug::kNoUncertainty)) return txn().read_ts;
@@ -80,7 +80,7 @@ Timestamp TxnCoordinator::UncertaintyLimit() const {
 // A fresh transaction: new id, nothing read, nothing locked.
 void TxnCoordinator::Reset() {
   Transaction fresh;
-  fresh.meta.id = NewId();
+  fresh.meta.id = NewTxnId(env_.random, owner_);
   fresh.read_ts = env_.clock.Now();
   fresh.meta.write_ts = fresh.read_ts;
   fresh.meta.min_ts = fresh.read_ts;
@@ -186,7 +186,7 @@ void TxnCoordinator::Rename() {
   SpanSet locks = locks_;
   env_.background.Unregister(heartbeat_);
   env_.background.Enqueue({txn(), TxnStatus::kAborted, locks.Normalised()});
-  txn().meta.id = NewId();
+  txn().meta.id = NewTxnId(env_.random, owner_);
   txn().meta.min_ts = env_.clock.Now();
   heartbeat_ = env_.background.Register(txn());
 }
@@ -341,6 +341,26 @@ Status TxnCoordinator::SendAndRecover(const runtime::Context& context, DistSende
   }
   txn().uncertainty_limit = limit;
   return status;
+}
+
+Status TxnCoordinator::Delegate(const runtime::Context& context, const DelegatedRead& reads) {
+  RETURN_IF_ERROR(CheckUsable());
+  const uint32_t view = view_sequence_ != 0 ? view_sequence_ : reads.own_writes_up_to;
+  if (view == 0 && buffer_.OverlapsUnsent(reads.span)) RETURN_IF_ERROR(Flush(context));
+  for (int resends = 0;; ++resends) {
+    BatchHeader header;
+    header.txn = txn();
+    header.txn->meta.sequence = view != 0 ? view : last_sequence_ + 1;
+    const StatusOr<std::vector<Span>> covered = reads.read(header);
+    if (covered.ok()) {
+      std::vector<Request> scans;
+      for (const Span& span : *covered) scans.emplace_back(ScanRequest{.span = span});
+      if (!Planted(PlantedBug::kForgetsFragmentReads)) NoteReads(scans, {});
+      return OkStatus();
+    }
+    const Status recovered = resends < kResendsMax ? Recover(context, covered.status()) : covered.status();
+    if (!recovered.ok()) return Failed({}, 0, recovered);
+  }
 }
 
 // Whether all of this is read for the second time at the same timestamp. What is new there has come since the reader

@@ -55,6 +55,7 @@ class TxnCoordinator : public Txn {
 
   Status Run(const runtime::Context& context, Batch& batch) override;
   Status RunBeside(const runtime::Context& context, Batch& batch) override;
+  Status Delegate(const runtime::Context& context, const DelegatedRead& reads) override;
   Status RunAndCommit(const runtime::Context& context, Batch& batch) override;
   Status Commit(const runtime::Context& context) override;
   Status Rollback(const runtime::Context& context) override;
@@ -104,7 +105,6 @@ class TxnCoordinator : public Txn {
 
   // Stages.
   Status CheckUsable();
-  std::string NewId() const;
   void Reset();
   void Rename();
   Status Send(const runtime::Context& context, Batch& batch);

@@ -1,1 +1,2 @@
-orrery_library(kv_replica DEPS base runtime raft storage_engine storage_mvcc kv_api kv_hlc kv_concurrency kv_txn)
+orrery_library(kv_replica DEPS base runtime raft storage_engine storage_mvcc kv_api kv_hlc kv_concurrency kv_txn
+  kv_changes)

@@ -95,6 +95,20 @@ class Incarnation::NodeFiles final : public FileSystem {
  public:
   NodeFiles(Incarnation& self, Disk& disk) : self_(self), disk_(disk) {}
 
+  StatusOr<std::unique_ptr<TemporaryFile>> CreateTemporary(std::string_view) override {
+    struct InMemory final : TemporaryFile {
+      Status Append(std::string_view bytes) override {
+        contents += bytes;
+        return OkStatus();
+      }
+      Status Read(uint64_t offset, size_t size, std::string& out) override {
+        out = contents.substr(offset, size);
+        return OkStatus();
+      }
+      std::string contents;
+    };
+    return std::unique_ptr<TemporaryFile>(std::make_unique<InMemory>());
+  }
   StatusOr<std::string> ReadFile(std::string_view path) override {
     RETURN_IF_ERROR(Readable());
     const std::string* contents = disk_.Find(path);

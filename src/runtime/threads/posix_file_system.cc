@@ -64,6 +64,31 @@ Status WriteAll(int fd, std::string_view bytes, uint64_t offset, const std::stri
   return OkStatus();
 }
 
+class PosixTemporaryFile final : public TemporaryFile {
+ public:
+  explicit PosixTemporaryFile(OwnedFd fd) : fd_(std::move(fd)) {}
+
+  Status Append(std::string_view bytes) override {
+    RETURN_IF_ERROR(WriteAll(fd_.get(), bytes, size_, "a temporary file"));
+    size_ += bytes.size();
+    return OkStatus();
+  }
+  Status Read(uint64_t offset, size_t size, std::string& out) override {
+    out.resize(size);
+    for (size_t done = 0; done < size;) {
+      const ssize_t n = ::pread(fd_.get(), out.data() + done, size - done, off_t(offset + done));
+      if (n < 0 && errno == EINTR) continue;
+      if (n <= 0) return ErrnoError(n < 0 ? errno : EIO, "reading", "a temporary file");
+      done += size_t(n);
+    }
+    return OkStatus();
+  }
+
+ private:
+  OwnedFd fd_;
+  uint64_t size_ = 0;
+};
+
 class PosixFileLock final : public FileLock {
  public:
   explicit PosixFileLock(OwnedFd fd) : fd_(std::move(fd)) {}
@@ -176,6 +201,18 @@ StatusOr<std::unique_ptr<FileLock>> PosixFileSystem::Lock(std::string_view path_
   if (::ftruncate(fd.get(), 0) != 0) return ErrnoError(errno, "writing", path);
   RETURN_IF_ERROR(WriteAll(fd.get(), pid, 0, path));
   return std::unique_ptr<FileLock>(std::make_unique<PosixFileLock>(std::move(fd)));
+}
+
+StatusOr<std::unique_ptr<TemporaryFile>> PosixFileSystem::CreateTemporary(std::string_view directory) {
+  std::string path(directory);
+  int fd = ::open(path.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+  if (fd < 0 && errno == EOPNOTSUPP) {
+    path += "/temporary-XXXXXX";
+    fd = ::mkostemp(path.data(), O_CLOEXEC);
+    if (fd >= 0) ::unlink(path.c_str());
+  }
+  if (fd < 0) return ErrnoError(errno, "creating a temporary file in", directory);
+  return std::unique_ptr<TemporaryFile>(std::make_unique<PosixTemporaryFile>(OwnedFd(fd)));
 }
 
 }  // namespace orrery::runtime

@@ -22,6 +22,7 @@ class PosixFileSystem final : public FileSystem {
   Status Remove(std::string_view path) override;
   StatusOr<bool> Exists(std::string_view path) override;
   StatusOr<std::unique_ptr<FileLock>> Lock(std::string_view path) override;
+  StatusOr<std::unique_ptr<TemporaryFile>> CreateTemporary(std::string_view directory) override;
 };
 
 }  // namespace orrery::runtime

@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "orrery/base/assert.h"
+#include "orrery/runtime/threads_runtime.h"
 
 namespace orrery::runtime {
 
@@ -20,11 +21,6 @@ constexpr uint64_t kNudgeKey = UINT64_MAX - 1;
 constexpr uint32_t kEvents = EPOLLIN | EPOLLRDHUP | EPOLLET;
 constexpr Duration kAtOnce = 3us;  // a thread that slept and was woken takes longer
 constexpr int kRoundsMax = 16;  // of one stream, before others have their turn
-
-size_t ProcessorCount() {
-  cpu_set_t set;
-  return sched_getaffinity(0, sizeof set, &set) == 0 ? size_t(std::max(1, CPU_COUNT(&set))) : 1;
-}
 
 }  // namespace
 

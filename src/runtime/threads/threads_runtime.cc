@@ -1,6 +1,8 @@
 #include "orrery/runtime/threads_runtime.h"
 
+#include <algorithm>
 #include <fcntl.h>
+#include <sched.h>
 #include <sys/mman.h>
 #include <sys/random.h>
 #include <time.h>
@@ -127,6 +129,11 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
 
 std::unique_ptr<ThreadsRuntime> ThreadsRuntime::Create(ThreadsRuntimeOptions options) {
   return std::make_unique<ThreadsRuntimeImpl>(options);
+}
+
+size_t ProcessorCount() {
+  cpu_set_t set;
+  return sched_getaffinity(0, sizeof set, &set) == 0 ? size_t(std::max(1, CPU_COUNT(&set))) : 1;
 }
 
 }  // namespace orrery::runtime

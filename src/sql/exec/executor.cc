@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "orrery/runtime/runtime.h"
+#include "orrery/sql/exec/workspace.h"
+#include "sql/exec/columnar/column_plan.h"
 #include "sql/exec/executable_plan.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/narrowed_join.h"
@@ -19,30 +21,16 @@ class CountingOperator final : public RowOperator {
   CountingOperator(OperatorPtr inner, NodeCounters& counters) : inner_(std::move(inner)), counters_(counters) {}
   Status Open(ExecState& state) override {
     ++counters_.loops;
-    return Measured(state, [&] { return inner_->Open(state); });
+    return Measure(state, counters_, [&] { return inner_->Open(state); });
   }
   Status Next(ExecState& state, RowBatch& out) override {
-    Status status = Measured(state, [&] { return inner_->Next(state, out); });
+    Status status = Measure(state, counters_, [&] { return inner_->Next(state, out); });
     if (status.ok()) counters_.rows += out.count();
     return status;
   }
   bool CellsLiveWithPins() const override { return inner_->CellsLiveWithPins(); }
 
  private:
-  // Of the node and all below it.
-  template <class Run>
-  Status Measured(ExecState& state, const Run& run) {
-    const Traffic* const traffic = state.env.traffic;
-    const Traffic before = traffic == nullptr ? Traffic() : *traffic;
-    const MonoTime start = state.context->runtime().clock().MonoNow();
-    uint64_t* const outer = std::exchange(state.rows_removed, &counters_.traffic.rows_removed);
-    Status status = run();
-    state.rows_removed = outer;
-    counters_.time += state.context->runtime().clock().MonoNow() - start;
-    if (traffic != nullptr) counters_.traffic += traffic->Since(before);
-    return status;
-  }
-
   OperatorPtr inner_;
   NodeCounters& counters_;
 };
@@ -126,12 +114,37 @@ bool ChangesData(PhysicalKind kind) {
   }
 }
 
+Status Measure(ExecState& state, NodeCounters& counters, const std::function<Status()>& work) {
+  const Traffic* const traffic = state.env.traffic;
+  const Traffic before = traffic == nullptr ? Traffic() : *traffic;
+  const MonoTime start = state.context->runtime().clock().MonoNow();
+  uint64_t* unused = nullptr;
+  uint64_t*& spilled = state.env.workspace != nullptr ? state.env.workspace->bytes_spilled : unused;
+  uint64_t* const outer_spilled = std::exchange(spilled, &counters.traffic.bytes_spilled);
+  uint64_t* const outer_removed = std::exchange(state.rows_removed, &counters.traffic.rows_removed);
+  Status status = work();
+  state.rows_removed = outer_removed;
+  spilled = outer_spilled;
+  counters.time += state.context->runtime().clock().MonoNow() - start;
+  if (traffic != nullptr) counters.traffic += traffic->Since(before);
+  return status;
+}
+
+const PhysicalPlan& OperatorBuilder::plan() const { return *plan_.plan; }
+
+NodeCounters* OperatorBuilder::AddCounters(const PhysicalNode& node) {
+  if (counters_ == nullptr || !IsShown(node)) return nullptr;
+  return counters_->emplace_back(std::make_unique<NodeCounters>(NodeCounters{.node = &node})).get();
+}
+
 OperatorPtr OperatorBuilder::Build(const PhysicalNode& node) {
-  if (counters_ == nullptr || !IsShown(node)) return BuildPlain(node);
-  counters_->push_back(std::make_unique<NodeCounters>());
-  NodeCounters& counters = *counters_->back();
-  counters.node = &node;
-  return std::make_unique<CountingOperator>(BuildPlain(node), counters);
+  // A dump of a table gains nothing from columns, and should not fill their cache.
+  if (plan().has_columnar_scans && !IsOneScan(plan())) {
+    if (OperatorPtr rows = columnar::TryBuild(node, *this)) return rows;
+  }
+  NodeCounters* const counters = AddCounters(node);
+  if (counters == nullptr) return BuildPlain(node);
+  return std::make_unique<CountingOperator>(BuildPlain(node), *counters);
 }
 
 namespace {
@@ -202,7 +215,8 @@ OperatorPtr OperatorBuilder::BuildPlain(const PhysicalNode& node) {
     case PhysicalKind::kProject: return MakeProject(node.As<PhysicalProject>(), input(0));
     case PhysicalKind::kLockRows: return MakeLockRows(node.As<PhysicalLockRows>(), input(0), *this);
     case PhysicalKind::kLimit: return MakeLimit(node.As<PhysicalLimit>(), input(0));
-    case PhysicalKind::kSort: return MakeSort(node.As<PhysicalSort>(), input(0));
+    case PhysicalKind::kSort:
+      return MakeSort(node.As<PhysicalSort>(), columnar::BuildSortInput(node.As<PhysicalSort>(), *this));
     case PhysicalKind::kWindow: return MakeWindow(node.As<PhysicalWindow>(), input(0));
     case PhysicalKind::kDistinctOn: return MakeDistinctOn(node.As<PhysicalDistinctOn>(), input(0));
     case PhysicalKind::kHashAggregate:

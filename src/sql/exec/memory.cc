@@ -48,6 +48,15 @@ uint64_t MemoryAccount::free_bytes() const {
   return std::min(own, pool->free_bytes() + drawn - std::min(drawn, used_bytes_));
 }
 
+uint64_t MemoryAccount::spare_bytes() const {
+  constexpr uint64_t kReserveBytes = uint64_t{12} << 20;
+  const uint64_t own = limit_bytes_ - std::min(limit_bytes_, used_bytes_ + std::min(kReserveBytes, limit_bytes_ / 2));
+  const MemoryPool* const pool = root().pool_;
+  if (pool == nullptr) return own;
+  const uint64_t free = pool->free_bytes();
+  return std::min(own, free - std::min(free, pool->limit_bytes() / 4));
+}
+
 Status MemoryAccount::Draw(uint64_t bytes) {
   if (used_bytes_ > limit_bytes_) {
     return OutOfMemory("The statement needs more than its limit of " + Megabytes(limit_bytes_) + ".",

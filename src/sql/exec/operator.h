@@ -116,6 +116,9 @@ struct NodeCounters {
   Duration time{0};
   Traffic traffic = {};
 };
+// Runs `work` and attributes its time, traffic and spills to a node.
+Status Measure(ExecState& state, NodeCounters& counters, const std::function<Status()>& work);
+
 struct CommonQuery;
 // Makes operators; wraps each in a counter when the run is analysed.
 class OperatorBuilder {
@@ -123,11 +126,14 @@ class OperatorBuilder {
   OperatorBuilder(const ExecutablePlan& plan, std::vector<std::unique_ptr<NodeCounters>>* counters)
       : plan_(plan), counters_(counters) {}
   OperatorPtr Build(const PhysicalNode& node);
+  // The node's own row operator, uncounted.
+  OperatorPtr BuildPlain(const PhysicalNode& node);
+  NodeCounters* AddCounters(const PhysicalNode& node);  // null if the run is not analysed
+  const PhysicalPlan& plan() const;
   // For parts of a plan that EXPLAIN does not show.
   OperatorBuilder Uncounted() const { return {plan_, nullptr}; }
 
  private:
-  OperatorPtr BuildPlain(const PhysicalNode& node);
   CommonQuery BuildCommon(const PhysicalNode& node, uint32_t number);
   const ExecutablePlan& plan_;
   std::vector<std::unique_ptr<NodeCounters>>* counters_;  // null: not analysed

@@ -23,7 +23,7 @@ class RowBatch {
     width_ = width;
     count_ = 0;
     pins_.clear();
-    pinned_bytes_ = 0;
+    pinned_bytes_ = stored_bytes_ = 0;
   }
   size_t width() const { return width_; }
   size_t count() const { return count_; }
@@ -32,7 +32,7 @@ class RowBatch {
   // by row, would not come to. What comes in one piece may be more.
   size_t rows_wanted() const { return rows_wanted_; }
   void set_rows_wanted(size_t rows) { rows_wanted_ = std::clamp<size_t>(rows, 1, kRowsMax); }
-  bool full() const { return count_ >= rows_wanted_; }
+  bool full() const { return count_ >= rows_wanted_ || stored_bytes_ > kStoredBytesMax; }
 
   std::span<Datum> row(size_t i) { return {cells_.data() + i * width_, width_}; }
   std::span<const Datum> row(size_t i) const { return {cells_.data() + i * width_, width_}; }
@@ -41,6 +41,14 @@ class RowBatch {
     size_t needed = (count_ + 1) * width_;
     if (cells_.size() < needed) cells_.resize(std::max(needed, cells_.size() * 2));
     return row(count_++);
+  }
+  // Adds a row that begins with these cells. They may come from a temporary file, in which case only this batch holds
+  // their bytes, so large ones fill it early.
+  std::span<Datum> AddStoredRow(std::span<const Datum> cells) {
+    const std::span<Datum> added = AddRow();
+    std::copy(cells.begin(), cells.end(), added.begin());
+    for (const Datum& cell : cells) stored_bytes_ += cell.heap_bytes();
+    return added;
   }
   void RemoveLast() { --count_; }
   void Truncate(size_t count) { count_ = std::min(count, count_); }
@@ -62,6 +70,8 @@ class RowBatch {
   void Swap(RowBatch& other) noexcept { std::swap(*this, other); }
 
  private:
+  static constexpr uint64_t kStoredBytesMax = uint64_t{2} << 20;
+  uint64_t stored_bytes_ = 0;
   size_t width_ = 0;
   size_t count_ = 0;
   size_t rows_wanted_ = kRowsMax;

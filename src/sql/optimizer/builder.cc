@@ -74,6 +74,12 @@ StatusOr<Built> Builder::BuildPath(const Path& path, double demand) {
   ASSIGN_OR_RETURN(Built built, BuildStep(path, demand));
   evaluations_ = outer;
   SetEstimate(*built.node, path.rows, path.cost);
+  if (path.step == Path::Step::kScan && built.node->kind == PhysicalKind::kScan && context_.allows_columnar()) {
+    const bool repays = path.accesses[0].entries * fraction >= cost::kColumnarRowsMin ||
+                        context_.controls().columnar == PlannerControls::Columnar::kAlways;
+    if (repays && path.accesses[0].may_be_columnar())
+      plan_.has_columnar_scans = static_cast<PhysicalScan&>(*built.node).columnar = true;
+  }
   return built;
 }
 
@@ -506,6 +512,7 @@ StatusOr<ExprPtr> Builder::Translate(const ExprPtr& expr, const std::vector<Colu
     if (joined != expr) return Translate(joined, slots);
   }
   if (expr->function && expr->function->volatility == Volatility::kVolatile) ++volatile_parts_;
+  if (OwnVolatility(*expr) != Volatility::kImmutable) plan_.is_immutable = false;
   Status failed;
   ExprPtr mapped = MapChildren(expr, [&](const ExprPtr& child) -> ExprPtr {
     auto translated = Translate(child, slots);

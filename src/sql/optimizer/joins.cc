@@ -124,6 +124,7 @@ StatusOr<Built> Builder::BuildJoin(const Path& path, double demand) {
   auto hash = std::make_unique<PhysicalHashJoin>();
   hash->join = path.join;
   hash->merges = path.step == Path::Step::kMergeJoin;
+  hash->keeps_order = path.keeps_order;
   hash->repeatable_right = VaryingSoFar() == before;
   const ColumnSet left_columns(left.slots.begin(), left.slots.end());
   const ColumnSet right_columns(right.slots.begin(), right.slots.end());

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/sql/exec/memory.h"
+#include "orrery/sql/exec/row_store.h"
 #include "orrery/sql/session/client_session.h"
 
 namespace orrery::sql {
@@ -15,31 +16,25 @@ namespace orrery::sql {
 class KeptRows {
  public:
   // `first`: how many rows came before and are not kept.
-  KeptRows(uint64_t limit_bytes, MemoryAccount& session, uint64_t first)
-      : memory_(limit_bytes, session), first_(first) {}
+  KeptRows(uint64_t limit_bytes, MemoryAccount& session, Workspace* workspace, uint64_t first)
+      : memory_(limit_bytes, session), first_(first), rows_(memory_, workspace) {}
 
-  Status Add(std::span<const Datum> row) {
-    std::vector<Datum> copy;
-    copy.reserve(row.size());
-    uint64_t bytes = sizeof copy + row.size() * sizeof(Datum);
-    for (const Datum& value : row) {
-      copy.push_back(value.Owned());
-      bytes += copy.back().heap_bytes();
-    }
-    rows_.push_back(std::move(copy));
-    return memory_.Charge(bytes);
-  }
-  void Truncate(size_t count) { rows_.resize(std::min(count, rows_.size())); }  // its bytes stay charged
+  Status Add(std::span<const Datum> row) { return rows_.Add(row); }
+  void Truncate(size_t count) { rows_.Truncate(count); }
   size_t count() const { return rows_.size(); }
   // Rows are counted from 0 over all there were.
   uint64_t begin() const { return first_; }
   uint64_t end() const { return first_ + rows_.size(); }
-  std::span<const Datum> row(uint64_t i) const { return rows_[i - first_]; }
+  StatusOr<std::span<const Datum>> row(uint64_t i) {
+    const std::span<const Datum> found = rows_.At(i - first_);
+    RETURN_IF_ERROR(rows_.status());
+    return found;
+  }
 
  private:
   MemoryAccount memory_;
   const uint64_t first_;
-  std::vector<std::vector<Datum>> rows_;
+  RowStore rows_;
 };
 
 class KeepingSink final : public ResultSink {

@@ -34,6 +34,7 @@ SessionState::SessionState(SharedSessions& node, std::shared_ptr<CancelSlot> can
       is_node(start.is_node),
       memory(MemoryPool::kUnlimited, node.services.memory),
       settings(node.services.time_zones),
+      workspace{.engine = node.services.query_engine, .settings = settings.hot().execution},
       frames(settings, memory, node.limits.statement_memory_bytes) {
   eval.cache = &eval_cache;
   // A value is built before it can be accounted for. Limit it to an eighth of the memory, but allow the largest row.

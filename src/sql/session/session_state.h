@@ -28,6 +28,7 @@ struct SessionState {
   TimestampUs WallNow() const;
   Status Sleep(Duration duration) const;
   MemoryAccount NewStatementMemory() { return frames.NewStatementMemory(); }
+  Workspace* WorkspaceOrNull() { return workspace.engine != nullptr ? &workspace : nullptr; }
   // Whether the statement is one of several in a Query message, which form one transaction, or is in a routine.
   bool IsAmongOthers() const { return (in_query && query_size > 1) || routine_depth > 0; }
   // Applies changed format settings immediately, as PostgreSQL does. now() is unaffected.
@@ -51,6 +52,7 @@ struct SessionState {
   const bool is_node;    // the client is the node itself
   MemoryAccount memory;  // of all statements and portals
   Settings settings;
+  Workspace workspace;
   EvalCache eval_cache;
   EvalContext eval;
   StatementFrames frames;

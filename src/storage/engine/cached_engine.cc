@@ -464,6 +464,7 @@ Status CachedEngine::Write(const WriteBatch& batch, SyncMode sync) {
   const Status status = base_.Write(batch, sync);
   EndWrite(ops, shards, status.ok());
   deleted_->OnWrite(ops);
+  watches_.OnWrite(ops);
   scans_->EndWrite(began, ops, status.ok() ? ScanCache::Outcome::kWritten : ScanCache::Outcome::kUnknown);
   return status;
 }
@@ -550,6 +551,7 @@ Status CachedEngine::Ingest(const WriteBatch& rows, std::unique_ptr<PreparedLoad
   const uint64_t began = scans_->BeginWrite();
   const Status status = base_.Ingest(rows, std::move(prepared));
   marks.End(status.ok());
+  watches_.OnWrite(MvccOps(interval));
   absent_->EndWrite();
   deleted_->OnLoad(prefix.empty() ? first : prefix, std::string(last) + '\0');
   scans_->EndWrite(began, MvccOps(interval), ScanCache::Outcome::kUnknown);

@@ -25,7 +25,8 @@ CONNECTIONS = 40
 MEMORY_MB = 512
 SORT_SECONDS = 240  # a busy machine takes its time to fill the memory
 HOUR = 3600.0
-SORT = "SELECT w FROM (SELECT repeat('x', 600) || g AS w FROM generate_series(1, 600000) g) s ORDER BY w OFFSET 700000"
+# The sort of an ordered-set aggregate cannot spill.
+SORT = "SELECT mode() WITHIN GROUP (ORDER BY repeat('x', 600) || g) FROM generate_series(1, 600000) g"
 
 
 class Land(netns.Cluster):

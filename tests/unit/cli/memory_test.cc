@@ -49,7 +49,9 @@ TEST_F(MemoryTest, AContainersLimitIsFoundAtTheRoot) {
 constexpr uint64_t kMib = uint64_t{1} << 20;
 
 void ExpectWithin(const MemoryShares& shares) {
-  EXPECT_LE(shares.block_cache + shares.version_cache + shares.memtables + shares.statements + shares.all / 8, shares.all);
+  EXPECT_LE(shares.block_cache + shares.version_cache + shares.column_cache + shares.memtables + shares.statements +
+                shares.all / 8,
+            shares.all);
 }
 
 TEST(MemorySharesTest, AContainerIsNotFilled) {
@@ -57,7 +59,8 @@ TEST(MemorySharesTest, AContainerIsNotFilled) {
   ASSERT_TRUE(shares);
   EXPECT_EQ(shares->all, 1152 * kMib);
   EXPECT_EQ(shares->version_cache, 192 * kMib);
-  EXPECT_EQ(shares->statements, 624 * kMib);
+  EXPECT_EQ(shares->column_cache, 148 * kMib);
+  EXPECT_EQ(shares->statements, 476 * kMib);
   ExpectWithin(*shares);
 }
 

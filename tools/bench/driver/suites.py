@@ -107,8 +107,9 @@ def _is_change(sql: str) -> bool:
     return sql.startswith(("UPDATE", "DELETE"))
 
 
-def measure(run: Any, suite: Suite, engines: dict[str, Engine]) -> list[dict[str, Any]]:
-    """One result for each query that --only selects. The first engine is ours, and the second its peer."""
+def measure(run: Any, suite: Suite, engines: dict[str, Engine], cold: Optional[Engine] = None) -> list[dict[str, Any]]:
+    """One result for each query that --only selects. The first engine is ours, and the second its peer.
+    `cold` runs each query once more."""
     results = []
     for title, sql in sorted(suite.queries.items(), key=lambda query: _is_change(query[1])):
         if not re.search(run.options.only, title):
@@ -122,6 +123,10 @@ def measure(run: Any, suite: Suite, engines: dict[str, Engine]) -> list[dict[str
         medians = {f"{name} ms": statistics.median(taken) for name, taken in times.items()}
         ours, peer, *_others = medians.values()
         results.append({"query": title, **medians, "ratio": peer / ours})
+        if cold:
+            took, rows = _timed(cold, sql)
+            check(same_rows(answers["ours"][1], rows), f"{title}: a cold run returns other rows")
+            results[-1] |= {"cold ms": took, "cold ratio": peer / took}
         run.say(f"{title}: {ours:.2f} / {peer:.2f} ms")
     return results
 

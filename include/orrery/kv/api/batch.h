@@ -47,11 +47,13 @@ struct GetRequest {
   storage::RowAtKey row{};  // of kReadRowOnly (seen_rows.h), if it is not the one visible at the read timestamp
   template <class V> void Visit(V& v) { v(1, key); v(2, lock); v(3, durability); v(4, must_exist); v(5, row); }
 };
+struct ScanBase;  // span_image.h
 struct ScanRequest {
   Span span;
   Direction direction = Direction::kForward;
   LockStrength lock = LockStrength::kNone;
   LockDurability durability = LockDurability::kUnreplicated;
+  const ScanBase* base = nullptr;  // of a plain forward scan; it is not sent
   template <class V> void Visit(V& v) { v(1, span); v(2, direction); v(3, lock); v(4, durability); }
 };
 // Whether a write may change what other rows refer to, as any deletion may; others go with FOR KEY SHARE.

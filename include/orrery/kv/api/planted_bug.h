@@ -57,6 +57,11 @@ enum class PlantedBug : uint8_t {
   kActsOnOldStaging,      // B36: what was proved of one staging ends the next one
   kCountsHigherIntents,   // B38: a write above the staged timestamp counts for the commit
   kAnswersBeforeAll,      // B39, T15: the client is told "committed" when the record is staged
+  // Fragments and the caches of queries.
+  kStaleChunks,           // cached columns are used without the rows that have changed since
+  kCountsFragmentsTwice,  // after a node has failed, a piece of the result is taken twice
+  kForgetsFragmentReads,  // T12: what fragments have read is not refreshed
+  kStaleResults,          // a cached result is returned although rows have changed
   // Exports.
   kForgetsExports,        // I20, T6: what was exported is not remembered as read: later writes get below its end
   kExportsPastIntents,    // I20: an export does not wait for transactions that may commit within its interval

@@ -95,6 +95,15 @@ struct TakenLock {
   uint32_t after = 0;
 };
 
+// Plain reads that other tasks and nodes perform for a transaction.
+struct DelegatedRead {
+  Span span;                      // contains all of them
+  uint32_t own_writes_up_to = 0;  // as in Batch
+  // Sends scans with this header, waits for all of them, and returns the spans that they covered. After a TxnRetryError
+  // it may be called again with a later snapshot, and must then discard the results of the failed call.
+  std::function<StatusOr<std::vector<Span>>(const BatchHeader&)> read;
+};
+
 // Not thread-safe, but for RunBeside: one task at a time. Destroying an open Txn rolls it back in the background.
 class Txn {
  public:
@@ -106,7 +115,9 @@ class Txn {
   // As Run. Several tasks may call this at once, as long as nobody calls anything else: a load's blocks (InsertMany) of different
   // keys are on their way side by side then; other batches, and those of the same keys, go one after the other.
   virtual Status RunBeside(const runtime::Context& context, Batch& batch) = 0;
-  // The same and commits with it: one consensus round when all of it is one range's (1PC). On an error the
+  // Isolates the reads as if Run had performed them. Errors are those of Run.
+  virtual Status Delegate(const runtime::Context&, const DelegatedRead&) { return UnsupportedError("delegated reads"); }
+  // As Run, and commits with it: one consensus round when all of it is one range's (1PC). On an error the
   // transaction is not committed, unless the code is Ambiguous (T18).
   virtual Status RunAndCommit(const runtime::Context& context, Batch& batch) = 0;
   virtual Status Commit(const runtime::Context& context) = 0;

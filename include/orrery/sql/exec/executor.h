@@ -29,6 +29,7 @@ namespace orrery::sql {
 class CatalogTxn;         // catalog.h
 class ForeignKeyChanges;  // foreign_keys.h
 class RowHooks;           // row_hooks.h
+struct Workspace;         // workspace.h
 class ExecutablePlan;
 using ExecutablePlanPtr = std::shared_ptr<const ExecutablePlan>;
 ExecutablePlanPtr CompilePlan(PhysicalPlanPtr plan);
@@ -77,6 +78,7 @@ struct ExecEnv {
   RowHooks* hooks = nullptr;   // null: neither triggers nor routines are involved
   // Not 0: plain reads do not see the transaction's later writes, which are those of routines that the statement calls.
   uint32_t own_writes_up_to = 0;
+  Workspace* workspace = nullptr;  // null: there are neither fragments nor temporary files
 };
 
 // What becomes of the transaction with the last write.

@@ -51,6 +51,8 @@ class MemoryAccount {
   }
   uint64_t used_bytes() const { return used_bytes_; }
   uint64_t free_bytes() const;
+  // The free bytes, less a reserve for what cannot spill.
+  uint64_t spare_bytes() const;
 
  private:
   Status Draw(uint64_t bytes);

@@ -26,6 +26,7 @@ struct OptimizerOptions {
   std::span<const Datum> parameters = {};
   const FormatContext* format = nullptr;  // lets estimates evaluate now() and the like
   double remote_part = 0;                 // the fraction of KV requests that go to another node
+  uint64_t column_cache_bytes = 0;        // of the whole cluster
   std::function<Status()> check = {};     // called regularly; an error ends planning
 };
 

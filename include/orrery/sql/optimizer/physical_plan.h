@@ -46,6 +46,7 @@ struct PhysicalScan : PhysicalTableLeaf {
   uint32_t distinct_parts = 0;
   bool reverse = false;
   std::optional<uint64_t> row_hint;  // how many rows are probably needed, after the filter
+  bool columnar = false;  // it runs as a fragment, together with what can be computed from it in column batches
 };
 // Rows by full keys of a unique index, in their order: each element of `keys` has one expression a key column.
 // Duplicates count once; NULLs find nothing.
@@ -120,6 +121,7 @@ struct PhysicalHashJoin : PhysicalNode {
   bool repeatable_right = false;    // run again, the right side gives the same rows
   // Merge join: there is one key, by which both inputs ascend with NULLs last. Not for kRight and kFull.
   bool merges = false;
+  bool keeps_order = true;  // that of the left side, even if the join spills
   // The same join by key, without inputs: for the first left rows, as long as the right side seems large. Null: none.
   std::unique_ptr<PhysicalLookupJoin> lookup;
 };
@@ -233,6 +235,8 @@ struct PhysicalPlan {
   bool hides_own_writes = false;
   RowLock locks = RowLock::kNone;        // a query's locking clause
   bool cacheable = true;
+  bool has_columnar_scans = false;
+  bool is_immutable = true;  // its rows depend only on the parameters and on the tables
   // The root is one kPointGet, kPointInsert, kPointUpdate or kPointDelete and there are no subplans.
   bool direct = false;
   // A probe classifies parameter values; values of different classes may deserve different plans.

@@ -34,6 +34,8 @@ struct PlannerControls {
   PlanMethods disabled = 0;       // used only where no other method works
   bool keeps_join_order = false;  // join_collapse_limit = 1
   uint32_t seed = 0;              // if not 0, costs are distorted at random, so that tests reach unusual plans
+  enum class Columnar : uint8_t { kByCost, kNever, kAlways };
+  Columnar columnar = Columnar::kByCost;
   friend bool operator==(const PlannerControls&, const PlannerControls&) = default;
 };
 

@@ -26,6 +26,8 @@
 
 namespace orrery::sql {
 
+class QueryEngine;
+
 // What log_statement, log_duration and their kin ask for. Valid during the call.
 struct LoggedStatement {
   int32_t pid = 0;
@@ -79,12 +81,14 @@ struct SqlServices {
   bool offers_tls = false;  // SHOW ssl
   // For the planner's cost of network round trips. May be empty: there is one node.
   std::function<size_t()> node_count = {};
+  // Null: queries run row by row on this node, and in memory only.
+  QueryEngine* query_engine = nullptr;
 };
 
 struct SessionLimits {
   size_t sessions_max = 10'000;                          // more: 53300
   std::string sessions_max_reason = {};                  // what else than the operator's wish bounds them
-  uint64_t statement_memory_bytes = uint64_t{512} << 20;  // more: 53200
+  uint64_t statement_memory_bytes = uint64_t{512} << 20;  // unless a session sets orrery.statement_memory
   size_t cached_plans_max = 4096;
   int retries_max = 100;                                 // automatic restarts of one statement (T24)
 };

@@ -20,6 +20,7 @@
 
 #include "orrery/storage/engine/engine.h"
 #include "orrery/storage/engine/newest_entries.h"
+#include "orrery/storage/engine/span_watches.h"
 #include "orrery/storage/engine/suffix_walks.h"
 
 namespace orrery::storage {
@@ -86,6 +87,7 @@ class CachedEngine : public Engine, public NewestEntries, public SuffixWalks {
   DeletedRuns& deleted_runs() const override { return *deleted_; }
 
   CachedEngineMetrics metrics() const;
+  SpanWatches& watches() { return watches_; }
 
  private:
   struct Shard;
@@ -105,6 +107,7 @@ class CachedEngine : public Engine, public NewestEntries, public SuffixWalks {
   const std::unique_ptr<AbsentKeys> absent_;
   const std::unique_ptr<DeletedRuns> deleted_;
   const std::unique_ptr<KeyGroups> groups_;
+  SpanWatches watches_;
 };
 
 }  // namespace orrery::storage

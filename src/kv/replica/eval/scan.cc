@@ -1,4 +1,5 @@
 #include "kv/replica/eval/eval.h"
+#include "orrery/kv/changes/span_images.h"
 
 namespace orrery::kv::eval {
 namespace {
@@ -26,6 +27,10 @@ StatusOr<Response> Evaluate(Evaluation& e, const ScanRequest& request) {
   if (e.limit_reached()) {
     response.resume = request.span;
     return Response(std::move(response));
+  }
+  if (request.base != nullptr && request.base->span == request.span) {
+    ASSIGN_OR_RETURN(auto differences, ReadDifferences(*request.base, e.reader, e.read_ts, e.ReadOptions()));
+    if (differences) return Response(ScanResponse{std::move(*differences), std::nullopt});
   }
   storage::MvccScanOptions options;
   static_cast<storage::MvccReadOptions&>(options) = e.ReadOptions();

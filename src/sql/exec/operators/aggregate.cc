@@ -1,5 +1,7 @@
-// Aggregation by hash, DISTINCT and set operations: all keep one entry a distinct row.
+// Aggregation by hash, DISTINCT and set operations: all keep one entry a distinct row. When memory is short, the rows
+// of new groups are sorted by hash, and processed in segments after the groups in memory.
 #include <algorithm>
+#include <optional>
 
 #include "absl/container/flat_hash_map.h"
 #include "orrery/sql/types/aggregates.h"
@@ -8,6 +10,7 @@
 #include "orrery/sql/types/ordered_set.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/sorted_inputs.h"
+#include "sql/exec/spill/row_sorter.h"
 
 namespace orrery::sql {
 namespace {
@@ -16,18 +19,18 @@ namespace {
 class RowSet {
  public:
   explicit RowSet(std::vector<Oid> types) : types_(std::move(types)) {}
-  void Clear() {
-    cells_.clear();
-    next_.clear();
-    first_.clear();
-  }
-  // Index of the row equal to `row`; inserted if there was none. −1: absent and not to be inserted.
-  enum class Mode : uint8_t { kFind, kInsert };
-  int Find(std::span<const Datum> row, Mode mode, KeptPins::Cells cells = KeptPins::Cells::kCopied) {
+  void Clear() { *this = RowSet(std::move(types_)); }
+  uint64_t Hash(std::span<const Datum> row) const {
     uint64_t hash = 0;
     for (size_t i = 0; i < types_.size(); ++i) {
       hash = row[i].is_null() ? hash * 31 + 7 : HashDatum(types_[i], row[i], hash);
     }
+    return hash;
+  }
+  // Index of the row equal to `row`; inserted if there was none. −1: absent and not to be inserted.
+  enum class Mode : uint8_t { kFind, kInsert };
+  int Find(std::span<const Datum> row, Mode mode, KeptPins::Cells cells = KeptPins::Cells::kCopied) {
+    const uint64_t hash = Hash(row);
     auto it = first_.find(hash);
     for (int at = it == first_.end() ? -1 : it->second; at >= 0; at = next_[size_t(at)]) {
       if (!Same(this->row(size_t(at)), row)) continue;
@@ -54,6 +57,12 @@ class RowSet {
     }
     return OkStatus();
   }
+  bool Same(std::span<const Datum> a, std::span<const Datum> b) const {
+    for (size_t i = 0; i < types_.size(); ++i) {
+      if (!NotDistinct(types_[i], a[i], b[i])) return false;
+    }
+    return true;
+  }
   size_t size() const { return next_.size(); }
   std::span<const Datum> row(size_t i) const { return {cells_.data() + i * types_.size(), types_.size()}; }
 
@@ -64,12 +73,6 @@ class RowSet {
       if (order != 0) return order < 0;
     }
     return false;
-  }
-  bool Same(std::span<const Datum> a, std::span<const Datum> b) const {
-    for (size_t i = 0; i < types_.size(); ++i) {
-      if (!NotDistinct(types_[i], a[i], b[i])) return false;
-    }
-    return true;
   }
   std::vector<Oid> types_;
   std::vector<Datum> cells_;  // row by row
@@ -84,27 +87,18 @@ std::vector<Oid> TypesOf(const std::vector<ExprPtr>& exprs) {
   return types;
 }
 
-// What an operator has charged, to be given back when it starts again.
-class Charges {
- public:
-  Status Add(ExecState& state, uint64_t bytes) {
-    bytes_ += bytes;
-    return state.Charge(bytes);
-  }
-  void Release(ExecState& state) {
-    state.env.memory.Release(bytes_);
-    bytes_ = 0;
-  }
-
- private:
-  uint64_t bytes_ = 0;
+// What the states of one call share.
+struct CallSpace {
+  SpillBudget& budget;
+  // Once memory is short, the inputs of a DISTINCT call that are not in its set: the group, then the arguments.
+  std::unique_ptr<RowSorter> unseen;
 };
 
 // One aggregate call within one group.
 class AggregateState {
  public:
-  AggregateState(const PhysicalAggregateCall& call, Charges& charges)
-      : call_(&call), charges_(&charges), set_(OrderedSetOf(*call.function)) {
+  AggregateState(const PhysicalAggregateCall& call, CallSpace& space, size_t group)
+      : call_(&call), space_(&space), group_(group), set_(OrderedSetOf(*call.function)) {
     if (set_) return;
     const Aggregate& aggregate = *call.function->aggregate;
     memory_.reset(new uint64_t[(aggregate.state_bytes() + 7) / 8]);
@@ -129,23 +123,29 @@ class AggregateState {
     if (aggregate().skips_nulls() && !args.empty() && args[0].is_null()) return OkStatus();
     if (call_->distinct) {
       if (!seen_) seen_ = std::make_unique<RowSet>(TypesOf(call_->args));
+      if (call_->order_by.empty() && (space_->unseen || space_->budget.IsExceeded())) return Postpone(state, args);
       size_t before = seen_->size();
       seen_->Find(args, RowSet::Mode::kInsert);
       if (seen_->size() == before) return OkStatus();
-      RETURN_IF_ERROR(charges_->Add(state, BytesOf(args) + 16));
+      RETURN_IF_ERROR(space_->budget.Add(BytesOf(args) + 16));
       if (!call_->order_by.empty()) return Keep(state, row, args);
     } else if (!call_->order_by.empty()) {
       return Keep(state, row, args);
     }
+    return Accumulate(state, args);
+  }
+
+  Status Accumulate(ExecState& state, std::span<const Datum> args) {
     const ArgumentTypes types(state.env.eval, *call_->function, call_->args);
     uint64_t before = aggregate().heap_bytes(memory_.get());
     RETURN_IF_ERROR(aggregate().Update(state.env.eval, memory_.get(), args));
     uint64_t after = aggregate().heap_bytes(memory_.get());
-    return after > before ? charges_->Add(state, after - before) : OkStatus();
+    return after > before ? space_->budget.Add(after - before) : OkStatus();
   }
 
   Status Final(ExecState& state, Datum* out) {
     if (seen_) RETURN_IF_ERROR(seen_->CheckRows());
+    if (space_->unseen) RETURN_IF_ERROR(TakePostponed(state, *space_->unseen));
     if (!call_->order_by.empty()) {
       const std::vector<std::span<const Datum>> rows = Ordered();
       if (set_) return FinalOfSet(state, rows, out);
@@ -175,6 +175,26 @@ class AggregateState {
  private:
   const Aggregate& aggregate() const { return *call_->function->aggregate; }
 
+  Status Postpone(ExecState& state, std::span<const Datum> args) {
+    if (seen_->Find(args, RowSet::Mode::kFind) >= 0) return OkStatus();
+    if (!space_->unseen) {
+      std::vector<RowSorter::Key> keys(1);
+      for (const ExprPtr& arg : call_->args) keys.push_back({keys.size(), arg->type.oid});
+      space_->unseen = std::make_unique<RowSorter>(state, std::move(keys));
+    }
+    return space_->unseen->Add(group_, args);
+  }
+  // Groups are finished in the order of their numbers.
+  Status TakePostponed(ExecState& state, RowSorter& sorted) {
+    for (OwnedRow last; !sorted.ended() && size_t(sorted.row()[0].as_int()) == group_;) {
+      const std::span<const Datum> args = sorted.row().subspan(1);
+      if (last.empty() || !seen_->Same(last, args)) RETURN_IF_ERROR(Accumulate(state, args));
+      last.assign(args.begin(), args.end());
+      RETURN_IF_ERROR(sorted.Advance());
+    }
+    return OkStatus();
+  }
+
   Status FinalOfSet(ExecState& state, std::span<const std::span<const Datum>> rows, Datum* out) {
     RETURN_IF_ERROR(ReadDirect(state, {}));
     std::vector<OrderedSetKey> keys;
@@ -192,7 +212,7 @@ class AggregateState {
       cells_.push_back(value.Owned());
     }
     for (const Datum& arg : args) cells_.push_back(arg.Owned());
-    return charges_->Add(state, BytesOf(std::span(cells_).subspan(begin)));
+    return space_->budget.Add(BytesOf(std::span(cells_).subspan(begin)));
   }
   // The rows that were kept: sort keys, then arguments.
   std::vector<std::span<const Datum>> Ordered() const {
@@ -213,7 +233,8 @@ class AggregateState {
   }
 
   const PhysicalAggregateCall* call_;
-  Charges* charges_;
+  CallSpace* space_;
+  size_t group_;
   std::unique_ptr<uint64_t[]> memory_;
   std::unique_ptr<RowSet> seen_;
   std::vector<Datum> cells_;  // of the rows that wait for their order
@@ -231,17 +252,19 @@ class AggregateOperator final : public RowOperator {
 
   Status Open(ExecState& state) override {
     state.env.memory.Release(kept_.pins().pinned_bytes());
-    charges_.Release(state);
+    if (!budget_) budget_.emplace(state.env.memory, state.env.workspace);
+    while (spaces_.size() < node_.aggregates.size()) spaces_.push_back({*budget_, nullptr});
     kept_.Clear();
-    groups_.Clear();
-    states_.clear();
+    ClearGroups();
+    overflow_.reset();
     done_ = false;
-    next_ = 0;
+    rows_ = 0;
     return input_->Open(state);
   }
 
   Status Next(ExecState& state, RowBatch& out) override {
     if (!done_) RETURN_IF_ERROR(Fill(state));
+    if (next_ == groups_.size() && overflow_) RETURN_IF_ERROR(FillFromOverflow(state));
     out.Reset(node_.output.size());
     out.PinAllOf(kept_.pins());
     for (; next_ < groups_.size() && !out.full(); ++next_) {
@@ -270,7 +293,7 @@ class AggregateOperator final : public RowOperator {
       if (!node_.grouping_sets[i].empty()) continue;
       in_set_.assign(node_.groups.size() + 1, Datum());
       in_set_.back() = Datum::Int(int64_t(i) + 1);
-      ASSIGN_OR_RETURN(const size_t index, GroupOf(state, in_set_, KeptPins::Cells::kCopied));
+      ASSIGN_OR_RETURN(const size_t index, GroupOf(in_set_, KeptPins::Cells::kCopied));
       RETURN_IF_ERROR(ReadDirect(state, index, {}, std::vector<Datum>(node_.inputs[0]->output.size())));
     }
     return OkStatus();
@@ -280,11 +303,12 @@ class AggregateOperator final : public RowOperator {
     done_ = true;
     RETURN_IF_ERROR(AddEmptySets(state));
     if (node_.groups.empty() && node_.grouping_sets.empty())
-      RETURN_IF_ERROR(GroupOf(state, {}, KeptPins::Cells::kCopied).status());
+      RETURN_IF_ERROR(GroupOf({}, KeptPins::Cells::kCopied).status());
     std::vector<Datum> group(node_.groups.size());
     while (true) {
       RETURN_IF_ERROR(input_->Next(state, batch_));
-      if (batch_.empty()) return groups_.CheckRows();
+      if (batch_.empty() && overflow_) RETURN_IF_ERROR(overflow_->Finish());
+      if (batch_.empty()) return FinishGroups();
       RETURN_IF_ERROR(state.context->Check());
       KeptPins::Cells cells = KeptPins::Cells::kCopied;
       if (groups_are_slots_ && !group.empty()) {
@@ -294,22 +318,54 @@ class AggregateOperator final : public RowOperator {
     }
   }
 
+  void ClearGroups() {
+    groups_.Clear();
+    states_ = std::vector<AggregateState>();
+    for (CallSpace& space : spaces_) space.unseen.reset();
+    budget_->Release();
+    next_ = 0;
+  }
+  Status FinishGroups() {
+    for (CallSpace& space : spaces_)
+      if (space.unseen) RETURN_IF_ERROR(space.unseen->Finish());
+    return groups_.CheckRows();
+  }
+  Status FillFromOverflow(ExecState& state) {
+    ClearGroups();
+    const size_t width = node_.inputs[0]->output.size();
+    RETURN_IF_ERROR(TakeHashSegment(*overflow_, RowBatch::kRowsMax, [&](std::span<const Datum> row) {
+      return AddToGroup(state, row.first(row.size() - width), row.last(width), KeptPins::Cells::kCopied);
+    }));
+    return FinishGroups();
+  }
+
   Status Add(ExecState& state, std::span<const Datum> row, std::vector<Datum>& group, KeptPins::Cells cells) {
+    // Beyond its first batch, a segment of sorted input has only one key, so its order cannot be disturbed.
+    const bool may_reorder = ++rows_ > RowBatch::kRowsMax || node_.presorted.empty();
+    if (!overflow_ && may_reorder && budget_->IsExceeded()) overflow_ = std::make_unique<RowSorter>(state);
     for (size_t i = 0; i < group.size(); ++i) RETURN_IF_ERROR(Evaluate(*node_.groups[i], state.expr, row, &group[i]));
     for (size_t i = 0; i < node_.grouping_sets.size(); ++i) {
       in_set_.assign(group.size() + 1, Datum());
       for (const uint32_t at : node_.grouping_sets[i]) in_set_[at] = group[at];
       in_set_.back() = Datum::Int(int64_t(i) + 1);
-      const size_t known = groups_.size();
-      ASSIGN_OR_RETURN(const size_t index, GroupOf(state, in_set_, cells));
-      if (index == known) RETURN_IF_ERROR(ReadDirect(state, index, node_.grouping_sets[i], row));
-      RETURN_IF_ERROR(Update(state, index, row));
+      RETURN_IF_ERROR(Route(state, in_set_, row, cells));
     }
     if (!node_.grouping_sets.empty()) return OkStatus();
-    size_t index = 0;
-    if (!group.empty()) {
-      ASSIGN_OR_RETURN(index, GroupOf(state, group, cells));
-    }
+    return group.empty() ? Update(state, 0, row) : Route(state, group, row, cells);
+  }
+
+  Status Route(ExecState& state, std::span<const Datum> group, std::span<const Datum> row, KeptPins::Cells cells) {
+    if (!overflow_ || groups_.Find(group, RowSet::Mode::kFind) >= 0) return AddToGroup(state, group, row, cells);
+    head_.assign(1, Datum::Int(int64_t(groups_.Hash(group))));
+    head_.insert(head_.end(), group.begin(), group.end());
+    return overflow_->Add(head_, row);
+  }
+
+  Status AddToGroup(ExecState& state, std::span<const Datum> group, std::span<const Datum> row, KeptPins::Cells cells) {
+    const size_t known = groups_.size();
+    ASSIGN_OR_RETURN(const size_t index, GroupOf(group, cells));
+    if (index == known && !node_.grouping_sets.empty())
+      RETURN_IF_ERROR(ReadDirect(state, index, node_.grouping_sets[size_t(group.back().as_int() - 1)], row));
     return Update(state, index, row);
   }
 
@@ -334,16 +390,17 @@ class AggregateOperator final : public RowOperator {
     return OkStatus();
   }
 
-  StatusOr<size_t> GroupOf(ExecState& state, std::span<const Datum> group, KeptPins::Cells cells) {
+  StatusOr<size_t> GroupOf(std::span<const Datum> group, KeptPins::Cells cells) {
     size_t before = groups_.size();
     size_t index = size_t(groups_.Find(group, RowSet::Mode::kInsert, cells));
     if (groups_.size() == before) return index;
-    uint64_t bytes = BytesOf(group) + 32;
+    uint64_t bytes = BytesOf(groups_.row(index)) + 32;
     for (const PhysicalAggregateCall& call : node_.aggregates) {
-      states_.emplace_back(call, charges_);
+      states_.emplace_back(call, spaces_[states_.size() % spaces_.size()], index);
+      bytes += call.args.size() * sizeof(Datum) + (call.distinct ? 2 * sizeof(RowSet) : 0);
       bytes += sizeof(AggregateState) + (call.function->aggregate ? call.function->aggregate->state_bytes() : 0);
     }
-    RETURN_IF_ERROR(charges_.Add(state, bytes));
+    RETURN_IF_ERROR(budget_->Add(bytes));
     return index;
   }
 
@@ -353,7 +410,11 @@ class AggregateOperator final : public RowOperator {
   const bool groups_are_slots_;
   RowBatch batch_;
   KeptPins kept_;                       // what the groups borrow from
-  Charges charges_;
+  std::optional<SpillBudget> budget_;
+  std::vector<CallSpace> spaces_;
+  std::unique_ptr<RowSorter> overflow_;  // hash, group, input row
+  OwnedRow head_;
+  uint64_t rows_ = 0;
   std::vector<AggregateState> states_;  // group by group
   std::vector<Datum> in_set_;           // a row's groups as one of the sets has them
   bool done_ = false;
@@ -366,11 +427,10 @@ class SetOperationOperator final : public RowOperator {
       : node_(node), left_(std::move(left)), right_(std::move(right)), rows_(Types(node)) {}
 
   Status Open(ExecState& state) override {
-    charges_.Release(state);
-    rows_.Clear();
-    copies_.clear();
+    if (!budget_) budget_.emplace(state.env.memory, state.env.workspace);
+    ClearRows();
+    overflow_.reset();
     filled_ = false;
-    next_ = 0;
     RETURN_IF_ERROR(left_->Open(state));
     return right_->Open(state);
   }
@@ -378,14 +438,16 @@ class SetOperationOperator final : public RowOperator {
   Status Next(ExecState& state, RowBatch& out) override {
     if (!filled_) RETURN_IF_ERROR(Fill(state));
     out.Reset(node_.output.size());
-    while (next_ < copies_.size() && !out.full()) {
-      if (copies_[next_] == 0) {
+    while (!out.full()) {
+      if (next_ == rows_.size()) {
+        if (!overflow_ || overflow_->ended()) break;
+        RETURN_IF_ERROR(FillFromOverflow());
+      } else if (given_++ < Copies(counts_[next_][0], counts_[next_][1])) {
+        out.AddStoredRow(rows_.row(next_));
+      } else {
         ++next_;
-        continue;
+        given_ = 0;
       }
-      --copies_[next_];
-      const std::span<const Datum> row = rows_.row(next_);
-      std::copy(row.begin(), row.end(), out.AddRow().begin());
     }
     return OkStatus();
   }
@@ -396,45 +458,60 @@ class SetOperationOperator final : public RowOperator {
     for (const OutputColumn& column : node.output) types.push_back(column.type.oid);
     return types;
   }
-  Status Count(ExecState& state, RowOperator& input, std::vector<int64_t>& counts) {
-    return DrainRows(state, input, [&](std::span<const Datum> row) -> Status {
-      size_t index = size_t(rows_.Find(row, RowSet::Mode::kInsert));
-      if (index >= counts.size()) {
-        RETURN_IF_ERROR(charges_.Add(state, BytesOf(row) + 32));
-        counts.resize(index + 1);
-      }
-      ++counts[index];
-      return OkStatus();
-    });
+  void ClearRows() {
+    rows_.Clear();
+    counts_ = decltype(counts_)();
+    budget_->Release();
+    next_ = given_ = 0;
   }
-  // How often each distinct row is given out: PostgreSQL documentation, 7.4.
+  // Left rows come first. Only UNION needs a right row that is not among them.
+  Status Count(std::span<const Datum> row, size_t side, RowSorter* overflow) {
+    const bool inserts = overflow == nullptr && (side == 0 || node_.operation == SetOperation::kUnion);
+    const int index = rows_.Find(row, inserts || may_be_unlike_ ? RowSet::Mode::kInsert : RowSet::Mode::kFind);
+    if (index < 0 && overflow == nullptr) return OkStatus();
+    if (index < 0) return overflow->Add(std::array{Datum::Int(int64_t(rows_.Hash(row))), Datum::Bool(side == 1)}, row);
+    if (size_t(index) == counts_.size()) {
+      counts_.emplace_back();
+      RETURN_IF_ERROR(budget_->Add(BytesOf(rows_.row(size_t(index))) + 32));
+    }
+    ++counts_[size_t(index)][side];
+    return OkStatus();
+  }
   Status Fill(ExecState& state) {
     filled_ = true;
-    std::vector<int64_t> left, right;
-    RETURN_IF_ERROR(Count(state, *left_, left));
-    if (left.empty() && node_.operation != SetOperation::kUnion) return OkStatus();
-    RETURN_IF_ERROR(Count(state, *right_, right));
-    RETURN_IF_ERROR(rows_.CheckRows());
-    left.resize(rows_.size());
-    right.resize(rows_.size());
-    copies_.resize(rows_.size());
-    for (size_t i = 0; i < copies_.size(); ++i) {
-      int64_t n = 1;
-      if (node_.operation == SetOperation::kIntersect) n = std::min(left[i], right[i]);
-      if (node_.operation == SetOperation::kExcept) {
-        n = node_.all ? std::max<int64_t>(left[i] - right[i], 0) : (right[i] > 0 ? 0 : left[i]);
-      }
-      copies_[i] = node_.all ? n : std::min<int64_t>(n, 1);
+    for (const size_t side : {0U, 1U}) {
+      RETURN_IF_ERROR(DrainRows(state, side == 0 ? *left_ : *right_, [&](std::span<const Datum> row) {
+        if (!overflow_ && budget_->IsExceeded()) overflow_ = std::make_unique<RowSorter>(state);
+        return Count(row, side, overflow_.get());
+      }));
+      if (counts_.empty() && node_.operation != SetOperation::kUnion) return OkStatus();
     }
-    return OkStatus();
+    if (overflow_) RETURN_IF_ERROR(overflow_->Finish());
+    return rows_.CheckRows();
+  }
+  Status FillFromOverflow() {
+    ClearRows();
+    return TakeHashSegment(*overflow_, RowBatch::kRowsMax, [this](std::span<const Datum> row) {
+      return Count(row.subspan(1), row[0].as_bool(), nullptr);
+    });
+  }
+  // How often a distinct row is given out: PostgreSQL documentation, 7.4.
+  uint64_t Copies(uint64_t left, uint64_t right) const {
+    uint64_t n = 1;
+    if (node_.operation == SetOperation::kIntersect) n = std::min(left, right);
+    if (node_.operation == SetOperation::kExcept) n = node_.all || right == 0 ? left - std::min(left, right) : 0;
+    return node_.all ? n : std::min<uint64_t>(n, 1);
   }
 
   const PhysicalSetOperation& node_;
   OperatorPtr left_;
   OperatorPtr right_;
   RowSet rows_;
-  Charges charges_;
-  std::vector<int64_t> copies_;
+  const bool may_be_unlike_ = std::ranges::any_of(Types(node_), MayBeUnlike);  // then all rows must be compared
+  std::optional<SpillBudget> budget_;
+  std::unique_ptr<RowSorter> overflow_;          // hash, side, row
+  std::vector<std::array<uint64_t, 2>> counts_;  // by row and side
+  uint64_t given_ = 0;                           // copies of the next row
   bool filled_ = false;
   size_t next_ = 0;
 };

@@ -1,8 +1,10 @@
 // The queries of WITH that are computed once, whoever reads them: rows are kept as far as anybody has read.
 #include <algorithm>
+#include <optional>
 #include <unordered_map>
 #include <utility>
 
+#include "orrery/sql/exec/row_store.h"
 #include "orrery/sql/types/compare.h"
 #include "sql/exec/operator.h"
 
@@ -15,7 +17,7 @@ class CommonTable {
   explicit CommonTable(CommonQuery query) : query_(std::move(query)) {}
 
   void Restart(ExecState& state) {
-    rows_.clear();
+    rows_.reset();
     seen_.clear();
     state.env.memory.Release(charged_bytes_);
     charged_bytes_ = 0;
@@ -24,13 +26,14 @@ class CommonTable {
     ended_ = false;
   }
 
-  // The row with this index; null behind the last.
-  StatusOr<const OwnedRow*> Row(ExecState& state, size_t index) {
+  // Adds the row with this index to `out`. False: it is behind the last.
+  StatusOr<bool> Row(ExecState& state, size_t index, RowBatch& out) {
+    if (!rows_) rows_.emplace(state.env.memory, state.env.workspace);
     if (reading_) {
       if (round_end_ == 0) return InternalError("a common table reads itself before its first round");
-      return index < round_end_ - round_begin_ ? &rows_[round_begin_ + index] : nullptr;
+      return index < round_end_ - round_begin_ ? Copy(round_begin_ + index, out) : false;
     }
-    while (index >= rows_.size() && !ended_) {
+    while (index >= rows_->size() && !ended_) {
       RETURN_IF_ERROR(state.context->Check());
       reading_ = true;
       state.recursions += round_end_ > 0;
@@ -40,12 +43,13 @@ class CommonTable {
       RETURN_IF_ERROR(status);
       if (batch_.empty()) EndRound();
     }
-    return index < rows_.size() ? &rows_[index] : nullptr;
+    return index < rows_->size() ? Copy(index, out) : false;
   }
 
   // Nobody reads it any more.
   Status RunToEnd(ExecState& state) {
     keeps_rows_ = false;
+    if (!rows_) rows_.emplace(state.env.memory, state.env.workspace);
     while (!ended_) {
       RETURN_IF_ERROR(state.context->Check());
       RETURN_IF_ERROR(Read(state, *query_.input));
@@ -55,6 +59,12 @@ class CommonTable {
   }
 
  private:
+  StatusOr<bool> Copy(size_t index, RowBatch& out) {
+    out.AddStoredRow(rows_->At(index));
+    RETURN_IF_ERROR(rows_->status());
+    return true;
+  }
+
   Status Read(ExecState& state, RowOperator& from) {
     RETURN_IF_ERROR(state.stack.Check());  // each common table of a chain reads the one before
     if (!opened_) RETURN_IF_ERROR(from.Open(state));
@@ -62,16 +72,15 @@ class CommonTable {
     RETURN_IF_ERROR(from.Next(state, batch_));
     for (size_t i = 0; i < batch_.count() && keeps_rows_; ++i) {
       if (!query_.distinct.empty() && !IsNew(batch_.row(i))) continue;
-      rows_.push_back(CopyOwned(batch_.row(i)));
-      const uint64_t bytes = BytesOf(rows_.back());
-      charged_bytes_ += bytes;
-      RETURN_IF_ERROR(state.Charge(bytes));
+      RETURN_IF_ERROR(rows_->Add(batch_.row(i)));
     }
-    return OkStatus();
+    constexpr uint64_t kSeenBytes = 48;
+    RETURN_IF_ERROR(state.env.memory.Resize(charged_bytes_, seen_.size() * kSeenBytes));
+    return rows_->status();
   }
 
   void EndRound() {
-    round_begin_ = std::exchange(round_end_, rows_.size());
+    round_begin_ = std::exchange(round_end_, rows_->size());
     ended_ = query_.step == nullptr || round_begin_ == round_end_;
     opened_ = false;
   }
@@ -80,7 +89,7 @@ class CommonTable {
   bool IsNew(std::span<const Datum> row) {
     uint64_t hash = 0;
     for (size_t i = 0; i < row.size(); ++i) hash = HashDatum(query_.distinct[i], row[i], hash);
-    const auto equals = [&](const OwnedRow& other) {
+    const auto equals = [&](std::span<const Datum> other) {
       for (size_t i = 0; i < row.size(); ++i) {
         if (row[i].is_null() != other[i].is_null()) return false;
         if (!row[i].is_null() && CompareDatums(query_.distinct[i], row[i], other[i]) != 0) return false;
@@ -89,14 +98,14 @@ class CommonTable {
     };
     const auto [begin, end] = seen_.equal_range(hash);
     for (auto at = begin; at != end; ++at)
-      if (equals(rows_[at->second])) return false;
-    seen_.emplace(hash, rows_.size());
+      if (equals(rows_->At(at->second))) return false;
+    seen_.emplace(hash, rows_->size());
     return true;
   }
 
   CommonQuery query_;
   RowBatch batch_;
-  std::vector<OwnedRow> rows_;
+  std::optional<RowStore> rows_;
   std::unordered_multimap<uint64_t, size_t> seen_;  // hash of a row → its index
   size_t round_begin_ = 0;                          // the rows that the step reads; it runs once there are any
   size_t round_end_ = 0;
@@ -124,9 +133,10 @@ class WithOperator final : public RowOperator {
       state.commons[number] = tables_[i].get();
       if (ChangesData(node_.inputs[i + 1]->kind)) state.changes.push_back(tables_[i].get());
     }
+    RowBatch none;
     // A statement that writes reads what was there before.
     for (size_t i = 0; i < tables_.size() && !state.plan.read_only && state.own_writes_up_to == 0; ++i)
-      RETURN_IF_ERROR(tables_[i]->Row(state, SIZE_MAX).status());
+      RETURN_IF_ERROR(tables_[i]->Row(state, SIZE_MAX, none).status());
     return input_->Open(state);
   }
   Status Next(ExecState& state, RowBatch& out) override { return input_->Next(state, out); }
@@ -151,9 +161,8 @@ class CommonScanOperator final : public RowOperator {
   Status Next(ExecState& state, RowBatch& out) override {
     out.Reset(node_.output.size());
     while (!out.full()) {
-      ASSIGN_OR_RETURN(const OwnedRow* const row, state.commons[node_.common]->Row(state, next_));
-      if (!row) break;
-      std::copy(row->begin(), row->end(), out.AddRow().begin());
+      ASSIGN_OR_RETURN(const bool found, state.commons[node_.common]->Row(state, next_, out));
+      if (!found) break;
       ++next_;
     }
     return OkStatus();

@@ -1,4 +1,5 @@
-// Hash join. The right side is kept in memory; the left side streams.
+// Hash join. The right side is kept in memory if it fits; the left side streams.
+#include <optional>
 #include <utility>
 
 #include "orrery/sql/types/compare.h"
@@ -6,6 +7,7 @@
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/hash_index.h"
 #include "sql/exec/operators/join_core.h"
+#include "sql/exec/spill/spilled_join.h"
 
 namespace orrery::sql {
 namespace {
@@ -33,10 +35,12 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
   }
 
   Status Open(ExecState& state) override {
-    if (!built_ || !node_.repeatable_right || state.recursions > 0 || std::exchange(forgets_right_, false)) {
-      const uint64_t charged_bytes = std::exchange(charged_bytes_, 0);
-      state.env.memory.Release(charged_bytes);
-      if (charged_bytes > kMuchBytes) cells_ = std::vector<Datum>();  // its room too
+    if (!budget_) budget_.emplace(state.env.memory, state.env.workspace);
+    if (!built_ || spilled_ || !node_.repeatable_right || state.recursions > 0 ||
+        std::exchange(forgets_right_, false)) {
+      if (budget_->bytes() > kMuchBytes) cells_ = std::vector<Datum>();  // its room too
+      budget_->Release();
+      spilled_.reset();
       cells_.clear();
       index_.Clear();
       built_ = building_ = false;
@@ -55,6 +59,7 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
 
   Status Next(ExecState& state, RowBatch& out) override {
     if (!built_ && !left_done_) RETURN_IF_ERROR(Start(state));
+    if (spilled_) return NextSpilled(state, out);
     out.Reset(core_.output_width());
     while (!out.full()) {
       if (probing_) {
@@ -90,8 +95,9 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
       for (size_t i = 0; i < right_batch_.count(); ++i) {
         Prefetch(node_.right_keys, right_batch_, i + kAhead);
         RETURN_IF_ERROR(Add(state, right_batch_.row(i)));
+        if (budget_->bytes() > bytes_max) return Right::kTooLarge;
+        if (budget_->IsExceeded()) RETURN_IF_ERROR(Spill(state));
       }
-      if (charged_bytes_ > bytes_max) return Right::kTooLarge;
     }
     return Right::kPart;
   }
@@ -105,6 +111,28 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
       if (left_done_) return OkStatus();
     }
     return Build(state, UINT64_MAX, UINT64_MAX).status();
+  }
+
+  Status Spill(ExecState& state) {
+    spilled_ = std::make_unique<SpilledJoin>(node_, state);
+    for (size_t i = 0; i < index_.size(); ++i) {
+      for (size_t key = 0; key < right_keys_.size(); ++key) right_keys_[key] = KeyAt(i, key);
+      RETURN_IF_ERROR(spilled_->AddRight(right_keys_, RowAt(i)));
+    }
+    cells_ = std::vector<Datum>();
+    index_ = HashIndex();
+    budget_->Release();
+    return OkStatus();
+  }
+
+  Status NextSpilled(ExecState& state, RowBatch& out) {
+    if (!std::exchange(left_done_, true)) {
+      RETURN_IF_ERROR(spilled_->FinishRight());
+      for (size_t i = 0; i < left_batch_.count(); ++i) RETURN_IF_ERROR(spilled_->AddLeft(left_batch_.row(i)));
+      RETURN_IF_ERROR(DrainRows(state, *left_, [&](std::span<const Datum> row) { return spilled_->AddLeft(row); }));
+      RETURN_IF_ERROR(spilled_->FinishLeft());
+    }
+    return spilled_->Next(out);
   }
 
   std::span<const Datum> RowAt(size_t i) const { return {cells_.data() + i * stride_, row_width_}; }
@@ -132,7 +160,7 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
     matched_.assign(keeps_unmatched_ ? index_.size() : 0, false);
     built_ = true;
     // Nothing to meet: the left side need not be read.
-    left_done_ = index_.size() == 0 && (node_.join == JoinType::kInner || node_.join == JoinType::kSemi);
+    left_done_ = !spilled_ && index_.size() == 0 && (node_.join == JoinType::kInner || node_.join == JoinType::kSemi);
     return Right::kWhole;
   }
 
@@ -143,6 +171,7 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
     uint64_t hash = 0;
     const bool usable = Hash(node_.right_keys, right_keys_, hash);
     if (!usable && !keeps_unmatched_) return OkStatus();
+    if (spilled_) return spilled_->AddRight(right_keys_, row.first(row_width_));
     if (keys_only_ && HasKeys(hash)) return OkStatus();
     cells_.resize(cells_.size() + stride_);
     Datum* const cells = cells_.data() + cells_.size() - stride_;
@@ -151,9 +180,7 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
       if (cell_of_key_[i] >= row_width_) cells[cell_of_key_[i]] = right_keys_[i].Owned();
     }
     index_.Add(hash);
-    const uint64_t bytes = BytesOf({cells, stride_}) + HashIndex::kEntryBytes;
-    charged_bytes_ += bytes;
-    return state.Charge(bytes);
+    return budget_->Add(BytesOf({cells, stride_}) + HashIndex::kEntryBytes);
   }
 
   // Of a semi join each key is kept once.
@@ -228,7 +255,8 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
   size_t left_next_ = 0;
   size_t right_next_ = 0;
   int32_t at_ = HashIndex::kNone;  // the next candidate of the present left row
-  uint64_t charged_bytes_ = 0;
+  std::optional<SpillBudget> budget_;
+  std::unique_ptr<SpilledJoin> spilled_;
   bool building_ = false;  // the right side is open
   bool built_ = false;
   bool forgets_right_ = false;

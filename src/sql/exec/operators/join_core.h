@@ -57,10 +57,7 @@ class JoinCore {
   }
 
  private:
-  void Emit(RowBatch& out) {
-    std::span<Datum> row = out.AddRow();
-    std::copy(joined_.begin(), joined_.begin() + ptrdiff_t(row.size()), row.begin());
-  }
+  void Emit(RowBatch& out) { out.AddStoredRow(std::span(joined_).first(out.width())); }
 
   const JoinType join_;
   const size_t left_width_;

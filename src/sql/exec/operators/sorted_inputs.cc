@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "orrery/sql/exec/row_store.h"
 #include "orrery/sql/types/compare.h"
 #include "sql/exec/operators/join_core.h"
 
@@ -186,6 +187,7 @@ class MergeJoinOperator final : public RowOperator {
 
   Status Open(ExecState& state) override {
     key_ = Datum::Null();
+    group_ = std::make_unique<RowStore>(state.env.memory, state.env.workspace);
     in_left_row_ = is_exhausted_ = false;
     RETURN_IF_ERROR(left_.Open(state));
     return right_.Open(state);
@@ -217,15 +219,14 @@ class MergeJoinOperator final : public RowOperator {
     next_ = 0;
     in_left_row_ = true;
     const bool needs_match = node_.join == JoinType::kInner || node_.join == JoinType::kSemi;
-    is_exhausted_ = needs_match && group_rows_ == 0 && right_.ended();
-    return group_rows_ > RowBatch::kRowsMax ? state.context->Check() : OkStatus();
+    is_exhausted_ = needs_match && group_->size() == 0 && right_.ended();
+    return group_->size() > RowBatch::kRowsMax ? state.context->Check() : OkStatus();
   }
 
   // Buffers the right rows that have key_.
   Status ReadGroup(ExecState& state) {
-    group_.clear();
-    group_rows_ = 0;
-    for (uint64_t bytes = 0; !key_.is_null(); right_.Advance()) {
+    group_->Truncate(0);
+    for (; !key_.is_null(); right_.Advance()) {
       RETURN_IF_ERROR(right_.Load(state));
       if (right_.ended()) break;
       Datum key;
@@ -233,18 +234,16 @@ class MergeJoinOperator final : public RowOperator {
       const auto order = CompareForSort(type_, key, key_, SortDirection::kAscending, NullsOrder::kLast);
       if (order > 0) break;
       if (order < 0) continue;
-      for (const Datum& cell : right_.row()) group_.push_back(cell.Owned());
-      ++group_rows_;
-      bytes += BytesOf(std::span(group_).last(width_));
-      if (bytes > charged_bytes_) RETURN_IF_ERROR(state.env.memory.Resize(charged_bytes_, bytes));
+      RETURN_IF_ERROR(group_->Add(right_.row()));
     }
     return OkStatus();
   }
 
   Status JoinGroup(ExecState& state, RowBatch& out) {
-    while (next_ < group_rows_) {
+    while (next_ < group_->size()) {
       if (out.full()) return OkStatus();
-      const std::span<const Datum> pair = core_.Pair(std::span(group_).subspan(next_++ * width_, width_));
+      const std::span<const Datum> pair = core_.Pair(group_->At(next_++));
+      RETURN_IF_ERROR(group_->status());
       if (node_.residual) {
         ASSIGN_OR_RETURN(const bool matches, IsTrue(*node_.residual, state.expr, pair));
         if (!matches) continue;
@@ -263,10 +262,8 @@ class MergeJoinOperator final : public RowOperator {
   const size_t width_;  // of a right row
   JoinCore core_;
   Datum key_;
-  std::vector<Datum> group_;  // row by row
-  size_t group_rows_ = 0;
+  std::unique_ptr<RowStore> group_;
   size_t next_ = 0;
-  uint64_t charged_bytes_ = 0;
   bool in_left_row_ = false;
   bool is_exhausted_ = false;
 };

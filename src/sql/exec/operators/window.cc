@@ -1,7 +1,9 @@
 // Window functions: the input is read to its end and sorted by partition and order; then partition by partition each
 // call is computed for all rows. A frame that only grows from row to row is aggregated once.
 #include <algorithm>
+#include <deque>
 #include <memory>
+#include <optional>
 
 #include "orrery/sql/types/aggregates.h"
 #include "orrery/sql/types/alike.h"
@@ -9,11 +11,11 @@
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/sorted_inputs.h"
 #include "sql/exec/operators/window_frames.h"
+#include "sql/exec/spill/row_sorter.h"
 
 namespace orrery::sql {
 namespace {
 
-using Entry = WindowEntry;
 using Range = RowRange;
 
 // An aggregate's state, over the rows of one frame.
@@ -50,9 +52,9 @@ class WindowOperator final : public RowOperator {
   WindowOperator(const PhysicalWindow& node, OperatorPtr input) : node_(node), input_(std::move(input)) {}
 
   Status Open(ExecState& state) override {
-    entries_.clear();
-    state.env.memory.Release(charged_bytes_);
-    charged_bytes_ = 0;
+    sorter_.reset();
+    entries_.emplace(state.env.memory, state.env.workspace);
+    while (results_.size() < node_.calls.size()) results_.emplace_back(state.env.memory, state.env.workspace);
     filled_ = false;
     next_ = final_ = 0;
     return input_->Open(state);
@@ -62,41 +64,58 @@ class WindowOperator final : public RowOperator {
     while (!filled_ && next_ >= final_) RETURN_IF_ERROR(Fill(state));
     out.Reset(node_.output.size());
     for (; next_ < final_ && !out.full(); ++next_) {
-      std::span<Datum> row = out.AddRow();
-      std::copy(entries_[next_].row.begin(), entries_[next_].row.end(), row.begin());
+      const std::span<Datum> calls = out.AddStoredRow(Input(next_)).last(node_.calls.size());
+      for (size_t i = 0; i < calls.size(); ++i) calls[i] = results_[i].At(next_)[0];
     }
-    return OkStatus();
+    for (const RowStore& results : results_) RETURN_IF_ERROR(results.status());
+    return entries_->status();
   }
 
  private:
-  Status ReadAll(ExecState& state) {
-    filled_ = true;
+  Status Sort(ExecState& state) {
+    std::vector<RowSorter::Key> keys;
+    for (const ExprPtr& e : node_.partition_by) keys.push_back({keys.size(), e->type.oid});
+    for (const SortKey& key : node_.order_by)
+      keys.push_back({keys.size(), key.expr->type.oid, key.direction, key.nulls});
+    sorter_.emplace(state, std::move(keys));
     RETURN_IF_ERROR(DrainRows(state, *input_, [&](std::span<const Datum> row) { return Add(state, row); }));
-    const auto less = [this](const Entry& a, const Entry& b) {
-      const auto order = CompareWindowKeys(node_, a, b, 0, KeyCount());
-      return order != 0 ? order < 0 : a.number < b.number;
-    };
-    if (!std::is_sorted(entries_.begin(), entries_.end(), less)) std::sort(entries_.begin(), entries_.end(), less);
-    final_ = entries_.size();
+    return sorter_->Finish();
+  }
+
+  // Replaces the entries with the next whole partitions.
+  Status ReadPartitions(ExecState& state) {
+    constexpr size_t kRowsMin = 128;
+    if (!sorter_) RETURN_IF_ERROR(Sort(state));
+    entries_->Truncate(0);
+    for (next_ = final_ = 0; !sorter_->ended(); ++final_) {
+      if (final_ >= kRowsMin &&
+          !HaveSameKeys(node_, entries_->At(final_ - 1), sorter_->row(), node_.partition_by.size()))
+        return OkStatus();
+      RETURN_IF_ERROR(entries_->Add(sorter_->row()));
+      RETURN_IF_ERROR(sorter_->Advance());
+    }
+    filled_ = true;
+    sorter_.reset();
     return OkStatus();
   }
 
   // Extends the rows fourfold, so that computing each prefix from its start adds little to the total work.
   Status ReadMore(ExecState& state) {
     constexpr size_t kFirstRows = 32;
-    const size_t wanted = std::max(kFirstRows, 4 * entries_.size());
+    const size_t wanted = std::max(kFirstRows, 4 * entries_->size());
     RowBatch batch;
-    while (!filled_ && entries_.size() < wanted) {
-      batch.set_rows_wanted(wanted - entries_.size());
+    while (!filled_ && entries_->size() < wanted) {
+      batch.set_rows_wanted(wanted - entries_->size());
       RETURN_IF_ERROR(input_->Next(state, batch));
       filled_ = batch.empty();
       for (size_t i = 0; i < batch.count(); ++i) RETURN_IF_ERROR(Add(state, batch.row(i)));
     }
-    final_ = entries_.size();
+    final_ = entries_->size();
     if (filled_) return OkStatus();
     const auto needs_peers = [](const WindowCall& call) { return call.kind != WindowFunction::kRowNumber; };
     if (std::any_of(node_.calls.begin(), node_.calls.end(), needs_peers)) {
-      while (final_ > 0 && CompareWindowKeys(node_, entries_[final_ - 1], entries_.back(), 0, KeyCount()) == 0)
+      while (final_ > 0 &&
+             HaveSameKeys(node_, entries_->At(final_ - 1), entries_->At(entries_->size() - 1), KeyCount()))
         --final_;
     }
     final_ -= std::min<size_t>(final_, *node_.lookahead);
@@ -104,77 +123,68 @@ class WindowOperator final : public RowOperator {
   }
 
   Status Fill(ExecState& state) {
-    RETURN_IF_ERROR(node_.lookahead ? ReadMore(state) : ReadAll(state));
+    RETURN_IF_ERROR(node_.lookahead ? ReadMore(state) : ReadPartitions(state));
     RETURN_IF_ERROR(CheckKeys());
-    first_call_ = node_.output.size() - node_.calls.size();
-    for (Range partition; partition.begin < entries_.size(); partition.begin = partition.end) {
-      partition.end = RunEnd(partition.begin, entries_.size(), node_.partition_by.size());
+    for (RowStore& results : results_) results.Truncate(0);
+    for (Range partition; partition.begin < entries_->size(); partition.begin = partition.end) {
+      partition.end = RunEnd(partition.begin, entries_->size(), node_.partition_by.size());
       for (size_t i = 0; i < node_.calls.size(); ++i) RETURN_IF_ERROR(Compute(state, i, partition));
-      RETURN_IF_ERROR(state.context->Check());
     }
-    return OkStatus();
+    return state.context->Check();
   }
 
   // 42804 if two of the rows have keys that do not compare (orrery/sql/types/alike.h).
-  Status CheckKeys() const {
+  Status CheckKeys() {
     std::vector<Oid> types;
     for (const ExprPtr& e : node_.partition_by) types.push_back(e->type.oid);
     for (const SortKey& key : node_.order_by) types.push_back(key.expr->type.oid);
     if (std::none_of(types.begin(), types.end(), MayBeUnlike)) return OkStatus();
-    for (size_t i = 1; i < entries_.size(); ++i)
-      RETURN_IF_ERROR(CheckAlike(types, entries_[i - 1].keys, entries_[i].keys));
+    for (size_t i = 1; i < entries_->size(); ++i)
+      RETURN_IF_ERROR(CheckAlike(types, entries_->At(i - 1).first(types.size()), entries_->At(i).first(types.size())));
     return OkStatus();
   }
 
   Status Add(ExecState& state, std::span<const Datum> row) {
-    Entry entry;
-    entry.number = entries_.size();
-    for (const ExprPtr& e : node_.partition_by) {
-      RETURN_IF_ERROR(Evaluate(*e, state.expr, row, &entry.keys.emplace_back()));
-    }
-    for (const SortKey& key : node_.order_by) {
-      RETURN_IF_ERROR(Evaluate(*key.expr, state.expr, row, &entry.keys.emplace_back()));
-    }
-    for (Datum& key : entry.keys) key = key.Owned();
-    entry.row = CopyOwned(row);
-    entry.row.resize(node_.output.size());
-    const uint64_t bytes = BytesOf(entry.row) + BytesOf(entry.keys);
-    charged_bytes_ += bytes;
-    entries_.push_back(std::move(entry));
-    return state.Charge(bytes);
+    entry_.resize(KeyCount());
+    Datum* key = entry_.data();
+    for (const ExprPtr& e : node_.partition_by) RETURN_IF_ERROR(Evaluate(*e, state.expr, row, key++));
+    for (const SortKey& order : node_.order_by) RETURN_IF_ERROR(Evaluate(*order.expr, state.expr, row, key++));
+    if (sorter_) return sorter_->Add(entry_, row);
+    entry_.insert(entry_.end(), row.begin(), row.end());
+    return entries_->Add(entry_);
   }
 
   size_t KeyCount() const { return node_.partition_by.size() + node_.order_by.size(); }
 
   // The end of the run of rows that are equal to `begin` in the first `keys` keys.
-  size_t RunEnd(size_t begin, size_t limit, size_t keys) const {
+  size_t RunEnd(size_t begin, size_t limit, size_t keys) {
+    if (keys == 0) return limit;
     size_t end = begin + 1;
-    while (end < limit && CompareWindowKeys(node_, entries_[begin], entries_[end], 0, keys) == 0) ++end;
+    while (end < limit && HaveSameKeys(node_, entries_->At(end - 1), entries_->At(end), keys)) ++end;
     return end;
   }
 
   Status Compute(ExecState& state, size_t index, Range partition) {
     const WindowCall& call = node_.calls[index];
-    const size_t slot = first_call_ + index;
+    RowStore& results = results_[index];
     switch (call.kind) {
       case WindowFunction::kRowNumber:
       case WindowFunction::kRank:
       case WindowFunction::kDenseRank:
       case WindowFunction::kPercentRank:
       case WindowFunction::kCumeDist:
-        Rank(call.kind, slot, partition);
-        return OkStatus();
+        return Rank(call.kind, results, partition);
       case WindowFunction::kNtile:
-        return Ntile(state, call, slot, partition);
+        return Ntile(state, call, results, partition);
       case WindowFunction::kLag:
       case WindowFunction::kLead:
-        return Shift(state, call, slot, partition);
+        return Shift(state, call, results, partition);
       default:
-        return OverFrames(state, call, slot, partition);
+        return OverFrames(state, call, results, partition);
     }
   }
 
-  void Rank(WindowFunction kind, size_t slot, Range partition) {
+  Status Rank(WindowFunction kind, RowStore& results, Range partition) {
     int64_t dense = 0;
     const auto count = double(partition.end - partition.begin);
     for (size_t peers = partition.begin; peers < partition.end;) {
@@ -182,42 +192,41 @@ class WindowOperator final : public RowOperator {
       ++dense;
       const auto before = double(peers - partition.begin);
       for (size_t i = peers; i < end; ++i) {
-        Datum& out = entries_[i].row[slot];
+        Datum out;
         if (kind == WindowFunction::kRowNumber) out = Datum::Int(int64_t(i - partition.begin) + 1);
         if (kind == WindowFunction::kRank) out = Datum::Int(int64_t(peers - partition.begin) + 1);
         if (kind == WindowFunction::kDenseRank) out = Datum::Int(dense);
         if (kind == WindowFunction::kPercentRank) out = Datum::Float(count > 1 ? before / (count - 1) : 0);
         if (kind == WindowFunction::kCumeDist) out = Datum::Float(double(end - partition.begin) / count);
+        RETURN_IF_ERROR(results.Add({&out, 1}));
       }
       peers = end;
     }
+    return OkStatus();
   }
 
-  Status Ntile(ExecState& state, const WindowCall& call, size_t slot, Range partition) {
+  Status Ntile(ExecState& state, const WindowCall& call, RowStore& results, Range partition) {
     Datum buckets;
     RETURN_IF_ERROR(Evaluate(*call.args[0], state.expr, Input(partition.begin), &buckets));
-    if (buckets.is_null()) return OkStatus();
-    const int64_t n = buckets.as_int();
+    const int64_t n = buckets.is_null() ? 1 : buckets.as_int();
     if (n <= 0) return {Code::kInvalidArgument, "22014", "argument of ntile must be greater than zero"};
     const auto count = int64_t(partition.end - partition.begin);
     const int64_t size = count / n, larger = count % n;  // the first `larger` buckets have one more
     for (int64_t i = 0; i < count; ++i) {
       const int64_t bucket = i < larger * (size + 1) ? i / (size + 1) : larger + (i - larger * (size + 1)) / std::max<int64_t>(size, 1);
-      entries_[partition.begin + size_t(i)].row[slot] = Datum::Int(bucket + 1);
+      RETURN_IF_ERROR(results.Add(std::array{buckets.is_null() ? buckets : Datum::Int(bucket + 1)}));
     }
     return OkStatus();
   }
 
-  std::span<const Datum> Input(size_t index) const {
-    return std::span<const Datum>(entries_[index].row).first(node_.inputs[0]->output.size());
-  }
+  std::span<const Datum> Input(size_t index) { return entries_->At(index).subspan(KeyCount()); }
   Status ValueAt(ExecState& state, const ExprPtr& expr, size_t index, Datum* out) {
     RETURN_IF_ERROR(Evaluate(*expr, state.expr, Input(index), out));
     *out = out->Owned();
     return OkStatus();
   }
 
-  Status Shift(ExecState& state, const WindowCall& call, size_t slot, Range partition) {
+  Status Shift(ExecState& state, const WindowCall& call, RowStore& results, Range partition) {
     for (size_t i = partition.begin; i < partition.end; ++i) {
       Datum offset = Datum::Int(1), value;
       if (call.args.size() > 1) RETURN_IF_ERROR(ValueAt(state, call.args[1], i, &offset));
@@ -230,7 +239,7 @@ class WindowOperator final : public RowOperator {
           RETURN_IF_ERROR(ValueAt(state, call.args[2], i, &value));
         }
       }
-      entries_[i].row[slot] = std::move(value);
+      RETURN_IF_ERROR(results.Add({&value, 1}));
     }
     return OkStatus();
   }
@@ -244,28 +253,33 @@ class WindowOperator final : public RowOperator {
            std::all_of(call.args.begin(), call.args.end(), exact);
   }
 
-  Status OverFrames(ExecState& state, const WindowCall& call, size_t slot, Range partition) {
-    WindowFrames frames(call.frame, node_, entries_, partition);
+  Status OverFrames(ExecState& state, const WindowCall& call, RowStore& results, Range partition) {
+    WindowFrames frames(state, call.frame, node_, *entries_, partition);
     RETURN_IF_ERROR(frames.Prepare(state));
-    if (call.kind == WindowFunction::kAggregate) return Aggregates(state, call, slot, partition, frames);
+    if (call.kind == WindowFunction::kAggregate) return Aggregates(state, call, results, partition, frames);
     for (size_t i = partition.begin; i < partition.end; ++i) {
       ASSIGN_OR_RETURN(const FrameRows frame, frames.Of(state, i));
-      RETURN_IF_ERROR(Pick(state, call, i, frame, &entries_[i].row[slot]));
+      Datum value;
+      RETURN_IF_ERROR(Pick(state, call, i, frame, &value));
+      RETURN_IF_ERROR(results.Add({&value, 1}));
     }
     return OkStatus();
   }
 
-  Status Aggregates(ExecState& state, const WindowCall& call, size_t slot, Range partition, WindowFrames& frames) {
+  Status Aggregates(ExecState& state, const WindowCall& call, RowStore& results, Range partition,
+                    WindowFrames& frames) {
     FrameState aggregate(*call.function->aggregate);
     const bool backward = call.frame.end == ParsedWindow::Bound::kUnboundedFollowing && AnyOrder(call);
+    RowStore reversed(state.env.memory, state.env.workspace);
+    RowStore& values = backward ? reversed : results;
+    Datum out;
     FrameRows held;    // what `aggregate` has taken in
     size_t taken = 0;  // rows, again and again where frames move on
     for (size_t n = 0; n < partition.end - partition.begin; ++n) {
       const size_t i = backward ? partition.end - 1 - n : partition.begin + n;
       ASSIGN_OR_RETURN(const FrameRows frame, frames.Of(state, i));
-      Datum& out = entries_[i].row[slot];
       if (n > 0 && frame == held) {
-        out = entries_[backward ? i + 1 : i - 1].row[slot];
+        RETURN_IF_ERROR(values.Add({&out, 1}));
         continue;
       }
       // The new rows, if the frame has all the old ones.
@@ -286,8 +300,10 @@ class WindowOperator final : public RowOperator {
         }
       held = frame;
       RETURN_IF_ERROR(aggregate.Result(state.env.eval, &out));
+      RETURN_IF_ERROR(values.Add({&out, 1}));
     }
-    return OkStatus();
+    for (uint64_t i = reversed.size(); i-- > 0;) RETURN_IF_ERROR(results.Add(reversed.At(i)));
+    return reversed.status();
   }
 
   Status Take(ExecState& state, const WindowCall& call, size_t index, FrameState& aggregate) {
@@ -318,9 +334,10 @@ class WindowOperator final : public RowOperator {
 
   const PhysicalWindow& node_;
   OperatorPtr input_;
-  std::vector<Entry> entries_;
-  uint64_t charged_bytes_ = 0;
-  size_t first_call_ = 0;
+  std::optional<RowSorter> sorter_;
+  std::optional<RowStore> entries_;
+  std::deque<RowStore> results_;  // for each call, one value for each entry
+  OwnedRow entry_;
   size_t next_ = 0;
   size_t final_ = 0;  // more input cannot change the results of the rows before this one
   bool filled_ = false;

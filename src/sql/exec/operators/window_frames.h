@@ -4,15 +4,12 @@
 #include <array>
 #include <vector>
 
+#include "orrery/sql/exec/row_store.h"
 #include "sql/exec/operator.h"
 
 namespace orrery::sql {
 
-struct WindowEntry {
-  OwnedRow keys;  // partition, then order
-  OwnedRow row;   // with room for the calls
-  uint64_t number = 0;
-};
+// An entry of a window is a row of the partition keys, the order keys and the input row.
 
 // Rows [begin, end) of a window's entries.
 struct RowRange {
@@ -34,20 +31,21 @@ struct FrameRows {
   friend bool operator==(const FrameRows&, const FrameRows&) = default;
 };
 
-// Order of entries by keys [from, to).
-std::strong_ordering CompareWindowKeys(const PhysicalWindow& node, const WindowEntry& a, const WindowEntry& b,
-                                       size_t from, size_t to);
+// Whether two entries are equal in their first `keys` keys.
+bool HaveSameKeys(const PhysicalWindow& node, std::span<const Datum> a, std::span<const Datum> b, size_t keys);
 
 // The frames of one call in one partition, whose entries are sorted.
 class WindowFrames {
  public:
-  WindowFrames(const WindowFrame& frame, const PhysicalWindow& node, const std::vector<WindowEntry>& entries,
+  WindowFrames(ExecState& state, const WindowFrame& frame, const PhysicalWindow& node, RowStore& entries,
                RowRange partition)
-      : frame_(frame), node_(node), entries_(entries), partition_(partition) {}
+      : frame_(frame), node_(node), entries_(entries), partition_(partition),
+        groups_(state.env.memory, state.env.workspace), edges_{partition.begin, partition.begin} {}
 
   // Finds peers, and evaluates the offsets: 22004 for NULL, 22013 for one below zero.
   Status Prepare(ExecState& state);
-  StatusOr<FrameRows> Of(ExecState& state, size_t row) const;
+  // Takes time in proportion to the distance from the previous row.
+  StatusOr<FrameRows> Of(ExecState& state, size_t row);
 
  private:
   using Bound = WindowFrame::Bound;
@@ -59,22 +57,20 @@ class WindowFrames {
   enum class Side : uint8_t { kStart, kEnd };
 
   StatusOr<int64_t> Offset(ExecState& state, const ExprPtr& expr, Side side) const;
-  StatusOr<size_t> Find(ExecState& state, size_t row, Side side) const;
-  size_t FindGroup(size_t row, Bound bound, int64_t offset, Side side) const;
-  StatusOr<size_t> FindValue(ExecState& state, size_t row, Bound bound, Side side) const;
+  StatusOr<size_t> Find(ExecState& state, size_t row, Side side);
+  size_t FindGroup(Bound bound, int64_t offset, Side side);
+  StatusOr<size_t> FindValue(ExecState& state, size_t row, Bound bound, Side side);
   std::strong_ordering Compare(const Datum& key, const Edge& edge) const;
-  std::span<const Datum> Input(size_t row) const {
-    return std::span<const Datum>(entries_[row].row).first(node_.inputs[0]->output.size());
-  }
-  const RowRange& PeersOf(size_t row) const { return groups_[group_of_[row - partition_.begin]]; }
+  std::span<const Datum> Input(size_t row) const { return entries_.At(row).last(node_.inputs[0]->output.size()); }
+  RowRange GroupAt(size_t number);
 
   const WindowFrame& frame_;
   const PhysicalWindow& node_;
-  const std::vector<WindowEntry>& entries_;
+  RowStore& entries_;
   const RowRange partition_;
-  std::vector<RowRange> groups_;    // of peers
-  std::vector<uint32_t> group_of_;  // by row
-  std::vector<Datum> range_keys_;   // by row; RANGE with an offset
+  RowStore groups_;   // of peers: begin and end. Empty if the frame does not depend on them
+  size_t group_ = 0;  // of the current row
+  std::array<size_t, 2> edges_;  // RANGE with an offset: the previous result for each side
   int64_t start_offset_ = 0;
   int64_t end_offset_ = 0;
 };

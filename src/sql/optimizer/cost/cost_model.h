@@ -34,6 +34,19 @@ inline constexpr double kSeek = 3;     // the start of a span
 inline constexpr double kRequest = 3;  // a batch, on the local node
 inline constexpr double kWrite = 5;
 
+// Column batches
+inline constexpr double kColumnarRowsMin = 10'000;  // a smaller scan does not repay a fragment
+inline constexpr double kCachedValueBytes = 12;
+// A large input as so many rows at the prices above. The first rows get no discount: the column cache may be cold, and
+// a short statement should not depend on it.
+inline double Columnar(double rows, double speedup) {
+  constexpr double kFullPriceRows = 100'000;
+  return std::min(rows, kFullPriceRows + (rows - kFullPriceRows) / speedup);
+}
+inline constexpr double kScanSpeedup = 40;
+inline constexpr double kProbeSpeedup = 15;
+inline constexpr double kBuildSpeedup = 8;
+
 // Network
 inline constexpr double kRoundTrip = 100;
 inline constexpr double kRowsPerPage = 4096;

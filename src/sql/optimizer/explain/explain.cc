@@ -244,6 +244,20 @@ std::vector<std::pair<std::string, uint64_t>> RowCounts(const ExplainedRun::Node
   const Traffic& traffic = actual->traffic;
   if (traffic.rows_removed > 0) out.emplace_back("Rows Removed by Filter", traffic.rows_removed / actual->loops);
   if (traffic.rows_read > 0 && options.verbose) out.emplace_back("Storage Rows Read", traffic.rows_read);
+  if (traffic.bytes_spilled > 0) out.emplace_back("Bytes Spilled", traffic.bytes_spilled);
+  if (traffic.ranges > 0) out.emplace_back("Ranges", traffic.ranges);
+  return out;
+}
+
+// One object for each node that ran fragments of the scan.
+nlohmann::ordered_json FragmentsOf(const ExplainedRun::Node* actual) {
+  nlohmann::ordered_json out;
+  if (actual == nullptr) return out;
+  for (const auto& [node, work] : actual->traffic.fragments) {
+    out.push_back({{"Node", node}, {"Rows Read", work.rows_read}, {"Bytes Read", work.bytes_read},
+                   {"Rows Sent", work.rows_sent}, {"Bytes Sent", work.bytes_sent}, {"Cache Hits", work.chunk_hits},
+                   {"Cache Misses", work.chunk_misses}, {"Chunks Skipped", work.chunks_skipped}});
+  }
   return out;
 }
 
@@ -265,6 +279,10 @@ void TextNode(const PhysicalNode& node, const ExplainOptions& options, const Exp
   for (const auto& [name, value] : Properties(node)) lines.push_back(indent + "  " + name + ": " + value);
   for (const auto& [name, count] : RowCounts(actual, options))
     lines.push_back(indent + "  " + name + ": " + std::to_string(count));
+  for (const auto& fragment : FragmentsOf(actual)) {
+    lines.push_back(indent);
+    for (const auto& item : fragment.items()) lines.back() += "  " + item.key() + ": " + item.value().dump();
+  }
   if (actual != nullptr)
     for (const std::string& counted : TrafficLines(actual->traffic, options)) lines.push_back(indent + "  " + counted);
   for (const auto& input : node.inputs) TextNode(*input, options, run, depth + 1, lines);
@@ -292,6 +310,7 @@ nlohmann::ordered_json JsonNode(const PhysicalNode& node, const ExplainOptions& 
   }
   for (const auto& [name, value] : Properties(node)) out[name] = value;
   for (const auto& [name, count] : RowCounts(actual, options)) out[name] = count;
+  if (auto fragments = FragmentsOf(actual); !fragments.empty()) out["Fragments"] = std::move(fragments);
   if (actual != nullptr) AddTraffic(actual->traffic, options, out);
   for (const auto& input : node.inputs) out["Plans"].push_back(JsonNode(*input, options, run));
   return out;

@@ -24,6 +24,9 @@ struct Access {
   double entries = 0;           // that it reads
   double passed = 0;            // entries that pass the conditions that need no row
   Cost cost;
+  bool may_be_columnar() const {
+    return !reverse && !fetches && distinct_parts == 0 && !match.full_key && !match.skips_first && match.is_one_span();
+  }
   bool is_bounded() const { return match.fixed_parts > 0 || match.bounds.has_range(); }
 };
 

@@ -28,6 +28,14 @@ class PlanningContext {
 
   Selectivity SelectivityOver(const ColumnSet& columns) const { return {profiles_, values_, columns}; }
   double request_cost() const { return cost::kRequest + options_.remote_part * cost::kRoundTrip; }
+  uint64_t column_cache_bytes() const { return options_.column_cache_bytes; }
+  // Not for UPDATE, DELETE and MERGE, which would cache what they are about to change.
+  bool allows_columnar() const {
+    return controls_.columnar != PlannerControls::Columnar::kNever && (plan_.read_only || plan_.command == "INSERT");
+  }
+  double ColumnarRows(double rows, double speedup) const {
+    return allows_columnar() ? cost::Columnar(rows, speedup) : rows;
+  }
   double Penalty(PlanMethod method) const {
     return (controls_.disabled & MethodBit(method)) != 0 ? cost::kDisabled : 0;
   }

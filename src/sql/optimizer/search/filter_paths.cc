@@ -82,6 +82,13 @@ Candidates Planner::PlanScan(const RelationPtr& scan, const Conjuncts& conjuncts
       const std::vector keys(goal.order.begin(), goal.order.begin() + ptrdiff_t(goal.distinct_keys));
       if (const auto skipping = paths.SkippingDuplicates(access, keys)) offer(*skipping, skipping->entries);
     }
+    const double bytes = all * double(scan->columns.size() + 1) * cost::kCachedValueBytes;
+    const double part = context_.ColumnarRows(access.entries, cost::kScanSpeedup) / access.entries;
+    if (access.may_be_columnar() && part < 1 && bytes < double(context_.column_cache_bytes())) {
+      Access cached = access;
+      cached.cost = Cost().PlusStartup(access.cost.At(part));
+      offer(std::move(cached), rows);
+    }
     offer(std::move(access), rows);
   }
   if (alternatives) {

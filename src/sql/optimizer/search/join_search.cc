@@ -30,7 +30,7 @@ constexpr double kPairsPerTest = 1.0 / 256;
 constexpr double kFirstLookups = 16;
 constexpr double kNarrowedRowsMax = 256;   // as in narrowed_join.cc
 constexpr double kCachedRowsMax = 50'000;  // a larger hash table misses the CPU's caches
-constexpr double kHashedRowsMax = 2e6;     // a larger one risks the statement's memory limit
+constexpr double kHashedRowsMax = 4e6;     // a larger one probably spills
 constexpr double kUnmatchedPartMin = 0.02;
 constexpr double kFewRows = 5;
 
@@ -276,16 +276,18 @@ class JoinSearch {
   void AddHashJoins(const JoinSides& join) {
     const JoinChoice* const right = join.right.cheapest();
     const double misses = right->rows > kCachedRowsMax ? 2 : 1;
-    double build = right->cost.total + right->rows * (cost::kInsert * misses + join.step.key_cost[1]);
-    if (!std::has_single_bit(right->set)) build += right->rows * cost::kRow;  // joined rows are wider
-    if (right->rows > kHashedRowsMax) build += right->rows * cost::kGet;
+    const double built = context_.ColumnarRows(right->rows, cost::kBuildSpeedup);
+    double build = right->cost.total + built * (cost::kInsert * misses + join.step.key_cost[1]);
+    if (!std::has_single_bit(right->set)) build += built * cost::kRow;  // joined rows are wider
+    if (right->rows > kHashedRowsMax) build += (right->rows + join.left.rows) * cost::kGet;
     if (join.probes != nullptr && join.probes->finds_catalog_rows && join.left.rows <= kNarrowedRowsMax)
       build = std::min(build, join.left.rows * kFewRows * cost::kCatalogRow);
     if ((join.right.set & varying_) == 0) build /= goal_.runs;  // the table is kept for the next run
     const double probe = join.left.rows * (cost::kProbe * misses + join.step.key_cost[0]) +
                          PairCost(join, join.step.key_selectivity, join.step.rest_cost);
+    const double part = context_.ColumnarRows(join.left.rows, cost::kProbeSpeedup) / join.left.rows;
     for (const JoinChoice* const left : join.left.choices) {
-      const Cost cost = left->cost.PlusStartup(build).PlusRun(probe);
+      const Cost cost = left->cost.PlusStartup(build).PlusRun(probe * part);
       Offer(join, {.step = Path::Step::kHashJoin, .cost = cost, .left = left, .right = right, .probes = join.probes});
     }
   }
@@ -367,7 +369,9 @@ class JoinSearch {
     choice.rows = join.result.rows;
     choice.type = join.step.type;
     if (choice.step != Path::Step::kMergeJoin && !KeepsUnmatchedRight(choice.type)) choice.sorted = choice.left->sorted;
-    choice.cost = context_.Distorted(choice.cost.PlusRun(choice.rows * cost::kRow))
+    const bool is_hashed = choice.step == Path::Step::kHashJoin;
+    const double passed = is_hashed ? context_.ColumnarRows(choice.rows, cost::kProbeSpeedup) : choice.rows;
+    choice.cost = context_.Distorted(choice.cost.PlusRun(passed * cost::kRow))
                       .PlusStartup(hints_.Penalty(MethodOf(choice.step), join.left.set, join.right.set));
     const auto beats = [&](const JoinChoice& a, const JoinChoice& b) {
       return a.sorted >= b.sorted && IsNoWorse(a.cost, b.cost, goal_);
@@ -385,7 +389,8 @@ class JoinSearch {
               .inputs = {Realize(*choice.left)},
               .rows = choice.rows,
               .cost = choice.cost,
-              .join = choice.type};
+              .join = choice.type,
+              .keeps_order = !goal_.order.empty()};
     if (choice.step == Path::Step::kSort) {
       const JoinEdge& edge = graph_.edges()[choice.merge_edge];
       path.keys = {{edge.condition->args[Includes(choice.set, edge.sides[0].leaves) ? 0 : 1]}};

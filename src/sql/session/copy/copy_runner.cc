@@ -119,7 +119,7 @@ StatusOr<Progress> CopyRunner::StartCopy(const CompiledStatementPtr& compiled, C
   kv::Txn& txn = transaction_.OpenTxn();
   if (transaction_.isolation == kv::IsolationLevel::kReadCommitted) txn.BeginStatement();
   ++transaction_.statements_run;
-  copy_in_.emplace(state_.shared.limits.statement_memory_bytes, state_.memory);
+  copy_in_.emplace(state_.frames.statement_bytes_max(), state_.memory);
   copy_in_->compiled = compiled;
   const bool binary = copy.options.format == CopyFormat::kBinary;
   if (binary) {

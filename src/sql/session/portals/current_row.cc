@@ -99,7 +99,7 @@ StatusOr<std::vector<Datum>> CurrentRow::AddKey(const CompiledStatement& compile
   if (portal.position == 0 || portal.is_behind_end) return BadCursor(portal.name, "is not positioned on a row");
   std::span<const Datum> keys = portal.row_keys;
   if (portal.kept) {
-    const std::span<const Datum> row = portal.kept->row(portal.position - 1);
+    ASSIGN_OR_RETURN(const std::span<const Datum> row, portal.kept->row(portal.position - 1));
     keys = row.subspan(row.size() - portal.keys.size());
   }
   std::vector<Datum> out(given.begin(), given.end());

@@ -73,10 +73,10 @@ Status ForwardOnly() {
       .WithHint("Declare it with SCROLL option to enable backward scan.");
 }
 
-// A stored row without its key columns.
-std::span<const Datum> ShownOf(const Portal& portal, uint64_t row) {
-  const std::span<const Datum> values = portal.kept->row(row);
-  return values.first(values.size() - portal.keys.size());
+// Sends a stored row without its key columns.
+Status SendKept(const Portal& portal, uint64_t row, RowSink& sink) {
+  ASSIGN_OR_RETURN(const std::span<const Datum> values, portal.kept->row(row));
+  return sink.Row(values.first(values.size() - portal.keys.size()));
 }
 
 // The statement's tag with the row count of one portion.
@@ -189,7 +189,8 @@ Status CursorRunner::KeepHeldCursors() {
 }
 
 std::unique_ptr<KeptRows> CursorRunner::NewKeptRows(uint64_t first) {
-  return std::make_unique<KeptRows>(state_.shared.limits.statement_memory_bytes, state_.memory, first);
+  return std::make_unique<KeptRows>(state_.frames.statement_bytes_max(), state_.memory, state_.WorkspaceOrNull(),
+                                    first);
 }
 
 std::unique_ptr<RunningPortal> CursorRunner::NewRunning(const Portal& portal) {
@@ -222,7 +223,7 @@ StatusOr<uint64_t> CursorRunner::Advance(Portal& portal, uint64_t count, RowSink
   if (count == 0) return count;
   uint64_t given = 0;
   for (; portal.kept && given < count && portal.position < portal.kept->end(); ++given) {
-    if (sink) RETURN_IF_ERROR(sink->Row(ShownOf(portal, portal.position)));
+    if (sink) RETURN_IF_ERROR(SendKept(portal, portal.position, *sink));
     ++portal.position;
   }
   if (given < count && portal.running) {
@@ -248,7 +249,7 @@ StatusOr<uint64_t> CursorRunner::StepBack(Portal& portal, uint64_t count, RowSin
   uint64_t given = 0;
   for (; given < count && at > portal.kept->begin() + 1; ++given) {
     --at;
-    if (sink) RETURN_IF_ERROR(sink->Row(ShownOf(portal, at - 1)));
+    if (sink) RETURN_IF_ERROR(SendKept(portal, at - 1, *sink));
   }
   if (given < count) at = 0;
   portal.position = at;

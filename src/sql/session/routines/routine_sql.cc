@@ -305,7 +305,7 @@ Status RoutineSql::Notify(const ClientNotice& notice) {
   undelivered_bytes_ += bytes;
   if (state.client == nullptr) {
     state.frames.top().notes().push_back(notice);
-    if (undelivered_bytes_ <= state.shared.limits.statement_memory_bytes) return OkStatus();
+    if (undelivered_bytes_ <= state.frames.statement_bytes_max()) return OkStatus();
     return {Code::kResourceExhausted, "53200", "out of memory for notices"};
   }
   state.SendNotes(*state.client);

@@ -191,7 +191,7 @@ Status StatementHooks::FireQueued() {
     if (call.trigger == nullptr) continue;
     if (deferred.IsDeferred(*call.trigger)) {
       if (!deferred.memory)
-        deferred.memory = std::make_unique<MemoryAccount>(state_.shared.limits.statement_memory_bytes, state_.memory);
+        deferred.memory = std::make_unique<MemoryAccount>(state_.frames.statement_bytes_max(), state_.memory);
       RETURN_IF_ERROR(deferred.memory->Charge(BytesOfCall(call)));
       deferred.triggers.push_back({std::move(call)});
       continue;

@@ -449,7 +449,7 @@ Status ForeignKeyEnforcer::Settle(ForeignKeyChanges& changes) {
       return !work.is_deferrable() || !deferred.IsDeferred(work);
     });
     if (waits != all.end() && !deferred.memory) {
-      const uint64_t limit = state_.shared.limits.statement_memory_bytes;
+      const uint64_t limit = state_.frames.statement_bytes_max();
       deferred.memory = std::make_unique<MemoryAccount>(limit, state_.memory);
     }
     for (auto late = waits; late != all.end(); ++late) {

@@ -15,6 +15,7 @@
 #include "orrery/sql/binder/bound_statement.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/table_statistics.h"
+#include "orrery/sql/exec/query_engine.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "orrery/sql/parser/hidden_passwords.h"
 #include "orrery/sql/parser/parsed_routines.h"
@@ -251,12 +252,14 @@ StatusOr<PhysicalPlanPtr> StatementCompiler::Plan(const BoundStatement& bound, s
   format.transaction_time = state_.WallNow();
   const auto& count_nodes = state_.shared.services.node_count;
   const size_t nodes = count_nodes ? std::max<size_t>(1, count_nodes()) : 1;
+  const QueryEngine* const engine = state_.workspace.engine;
   return Optimize(bound, {.functions = catalog_.Functions(),
                           .controls = state_.settings.hot().planner,
                           .text = text,
                           .parameters = parameters,
                           .format = &format,
                           .remote_part = 1 - 1 / double(nodes),
+                          .column_cache_bytes = engine != nullptr ? nodes * engine->options().cache_bytes : 0,
                           .check = [this] { return state_.context.Check(); }});
 }
 

@@ -81,7 +81,11 @@ class StatementFrames {
   StatementFrame& top() { return *top_; }
   // Discards the catalog lookups of all frames. Required when the catalog transaction is replaced.
   void DropCatalogInfo();
-  MemoryAccount NewStatementMemory() { return {statement_bytes_max_, memory_}; }
+  uint64_t statement_bytes_max() const {
+    const uint64_t chosen = settings_.hot().execution.statement_memory_bytes;
+    return chosen != 0 ? chosen : statement_bytes_max_;
+  }
+  MemoryAccount NewStatementMemory() { return {statement_bytes_max(), memory_}; }
 
   // For StatementFrame.
   StatementFrame* ExchangeTop(StatementFrame* frame) { return std::exchange(top_, frame); }

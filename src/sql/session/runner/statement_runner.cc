@@ -18,6 +18,7 @@
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/memory.h"
+#include "orrery/sql/exec/query_engine.h"
 #include "orrery/sql/exec/table_audit.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "orrery/sql/optimizer/physical_changes.h"
@@ -72,6 +73,11 @@ Status StatementRunner::RunPlanOnce(const CompiledStatement& compiled, std::span
     }
     const std::unique_ptr<VirtualContext> virtual_context = NewVirtualContext(compiled.uses);
     env.virtual_context = virtual_context.get();
+    if (env.workspace != nullptr && env.workspace->settings.uses_result_cache && is_plain && limits.rows == 0) {
+      const auto rows = env.workspace->engine->RunCached(state_.context, PlanFor(compiled, parameters), env, sink);
+      if (rows.ok()) result.row_count = *rows;
+      return rows.status();
+    }
     Execution execution(PlanFor(compiled, parameters), env);
     Status status = execution.Run(state_.context, limits.rows, sink);
     result.row_count = execution.row_count();
@@ -136,7 +142,8 @@ ExecEnv StatementRunner::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn
           .next_row_id = [this] { return state_.shared.NextRowId(state_.runtime.clock()); },
           .keeps_open = notifications_.has_messages(),
           .held_tables = transaction_.catalog.get(),
-          .key_moves = transaction_.key_moves.get()};
+          .key_moves = transaction_.key_moves.get(),
+          .workspace = state_.WorkspaceOrNull()};
 }
 
 std::unique_ptr<VirtualContext> StatementRunner::NewVirtualContext(const std::vector<TableUse>& uses) {

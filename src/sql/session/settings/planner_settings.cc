@@ -4,6 +4,7 @@
 #include <iterator>
 #include <string>
 
+#include "sql/session/settings/setting_values.h"
 #include "sql/session/settings/settings.h"
 
 namespace orrery::sql {
@@ -24,7 +25,25 @@ bool IsPlannerSetting(std::string_view name) {
          std::ranges::find(kOthers, name) != std::end(kOthers);
 }
 
+void Settings::RefreshExecution() {
+  const auto number = [this](std::string_view name) -> int64_t {
+    const std::string* const value = Find(name);
+    if (value == nullptr) return -1;
+    const SettingDefinition& definition = *std::ranges::find(SettingDefinitions(), name, &SettingDefinition::name);
+    return std::strtoll(NumberInUnit(definition, *value).c_str(), nullptr, 10);
+  };
+  ExecutionSettings& execution = hot_.execution = {};
+  if (const int64_t kb = number("orrery.statement_memory"); kb >= 0)
+    execution.statement_memory_bytes = uint64_t(kb) << 10;
+  if (const int64_t kb = number("temp_file_limit"); kb >= 0) execution.temp_bytes_max = uint64_t(kb) << 10;
+  if (const int64_t n = number("max_parallel_workers_per_gather"); n >= 0) execution.workers_max = uint32_t(n) + 1;
+  execution.seed = uint32_t(std::max<int64_t>(0, number("orrery.execution_seed")));
+  execution.uses_column_cache = Get("orrery.column_cache") == "on";
+  execution.uses_result_cache = Get("orrery.result_cache") == "on";
+}
+
 void Settings::RefreshPlanner() {
+  RefreshExecution();
   PlannerControls& planner = hot_.planner = {};
   for (size_t i = 0; i < kPlanMethodSettings.size(); ++i) {
     const std::string* const value = Find(kPlanMethodSettings[i]);
@@ -36,9 +55,11 @@ void Settings::RefreshPlanner() {
   };
   planner.keeps_join_order = number("join_collapse_limit") == 1;
   planner.seed = number("orrery.plan_seed");
+  if (hot_.execution.seed != 0) planner.columnar = PlannerControls::Columnar::kAlways;
+  if (Get("orrery.columnar") == "off") planner.columnar = PlannerControls::Columnar::kNever;
   if (planner == PlannerControls()) return;
   hot_.plan_key += '\0' + std::to_string(planner.disabled) + (planner.keeps_join_order ? 'k' : ' ') +
-                   std::to_string(planner.seed) + '\0';
+                   std::to_string(planner.seed) + char('a' + int(planner.columnar)) + '\0';
 }
 
 }  // namespace orrery::sql

@@ -143,11 +143,26 @@ std::vector<SettingDefinition> OwnDefinitions() {
   };
 }
 
+std::vector<SettingDefinition> ExecutionDefinitions() {
+  using K = SettingDefinition::Kind;
+  constexpr auto kAnyone = SettingDefinition::Access::kUser;
+  return {
+      {"orrery.statement_memory", K::kBytes, "512MB", "Limits the memory of one statement.", kAnyone, false, "", 16384},
+      {"orrery.columnar", K::kBool, "on", "Lets large scans run in column batches at the leaseholders."},
+      {"orrery.column_cache", K::kBool, "on", "Lets large scans use and fill the column cache."},
+      {"orrery.result_cache", K::kBool, "off", "Reuses the results of queries whose tables have not changed."},
+      {"orrery.execution_seed", K::kInt, "0", "For tests: forces tiny batches and spilling.", kAnyone, false, "", 0},
+      {"temp_file_limit", K::kInt, "-1", "Limits the size of a session's temporary files.", kAnyone, false, "", -1,
+       2147483647, "kB"},
+  };
+}
+
 }  // namespace
 
 const std::vector<SettingDefinition>& SettingDefinitions() {
   static const auto* const kDefinitions = [] {
     auto* const all = new std::vector<SettingDefinition>(OwnDefinitions());
+    for (const SettingDefinition& d : ExecutionDefinitions()) all->push_back(d);
     for (const SettingDefinition& d : InertSettingDefinitions()) all->push_back(d);
     std::sort(all->begin(), all->end(), [](const SettingDefinition& a, const SettingDefinition& b) {
       return ToLower(a.name) < ToLower(b.name);

@@ -15,6 +15,7 @@
 #include "orrery/base/time.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/runtime/stream_server.h"
+#include "orrery/sql/exec/workspace.h"
 #include "orrery/sql/optimizer/planner_controls.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/encoding.h"
@@ -133,6 +134,7 @@ class Settings {
     Severity client_min_messages = Severity::kNotice;
     SharedPlans shared_plans = SharedPlans::kWhereTheyAreAsGood;
     PlannerControls planner;
+    ExecutionSettings execution;
     Logging logging;
     bool tracks_activity = true;
     bool is_replica = false;  // session_replication_role
@@ -159,6 +161,7 @@ class Settings {
   void RefreshFormat();
   void RefreshLogging();
   void RefreshPlanner();
+  void RefreshExecution();
   const std::string* Find(std::string_view key) const;  // the value in force; null: the definition's
 
   const TimeZoneDatabase* time_zones_;

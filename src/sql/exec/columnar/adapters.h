@@ -1,0 +1,17 @@
+// Conversions between row operators and streams of column batches.
+#pragma once
+
+#include <functional>
+
+#include "sql/exec/columnar/column_batch.h"
+#include "sql/exec/operator.h"
+
+namespace orrery::sql::columnar {
+
+// Opens the operator when it is first read. The references must outlive the stream.
+StreamPtr StreamOfRows(RowOperator& rows, ColumnMask needed, ExecState& state);
+
+// The first `width` columns of the stream that `start` returns. It is called for the first batch after each Open.
+OperatorPtr RowsOfStream(size_t width, std::function<StatusOr<StreamPtr>(ExecState&)> start);
+
+}  // namespace orrery::sql::columnar

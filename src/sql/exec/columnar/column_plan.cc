@@ -1,0 +1,223 @@
+#include "sql/exec/columnar/column_plan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "sql/exec/columnar/adapters.h"
+#include "sql/exec/columnar/kernels.h"
+#include "sql/exec/columnar/pipeline.h"
+#include "sql/exec/fragments/fragment_stream.h"
+#include "sql/exec/narrowing.h"
+
+namespace orrery::sql::columnar {
+namespace {
+
+std::vector<ExprPtr> ConditionsOf(const ExprPtr& condition) {
+  std::vector<ExprPtr> out;
+  SplitConjuncts(condition, out);
+  return out;
+}
+
+bool IsAppend(const PhysicalNode& node) {
+  return node.kind == PhysicalKind::kSetOperation && node.As<PhysicalSetOperation>().IsAppend() &&
+         node.As<PhysicalSetOperation>().order.empty();
+}
+
+// Whether the node's rows stem from a columnar scan, so that there are probably many.
+bool IsFedByColumns(const PhysicalNode& node, int depth = 0) {
+  constexpr int kDepthMax = 64;
+  if (node.kind == PhysicalKind::kScan) return node.As<PhysicalScan>().columnar;
+  if (node.inputs.empty() || depth > kDepthMax || node.kind == PhysicalKind::kLimit ||
+      node.kind == PhysicalKind::kHashedFilter || node.kind == PhysicalKind::kLockRows || ChangesData(node.kind))
+    return false;
+  const auto is_fed = [depth](const PhysicalNodePtr& input) { return IsFedByColumns(*input, depth + 1); };
+  return IsAppend(node) ? std::ranges::any_of(node.inputs, is_fed) : is_fed(node.inputs[0]);
+}
+
+// Applies the conditions of a scan that its fragment cannot.
+class RemainingFilter final : public RowOperator {
+ public:
+  RemainingFilter(OperatorPtr input, std::vector<ExprPtr> conditions, NodeCounters* counters)
+      : input_(std::move(input)), conditions_(std::move(conditions)), counters_(counters) {}
+  Status Open(ExecState& state) override { return input_->Open(state); }
+  Status Next(ExecState& state, RowBatch& out) override {
+    do {
+      RETURN_IF_ERROR(state.context->Check());
+      RETURN_IF_ERROR(input_->Next(state, out));
+      const size_t before = out.count();
+      if (before == 0 || !CanRunFragments(state)) break;  // the row scan applies all conditions
+      for (const ExprPtr& condition : conditions_) RETURN_IF_ERROR(FilterBatch(*condition, state.expr, out));
+      if (counters_ == nullptr) continue;
+      counters_->rows -= before - out.count();
+      counters_->traffic.rows_removed += before - out.count();
+    } while (out.empty());
+    return OkStatus();
+  }
+
+ private:
+  OperatorPtr input_;
+  const std::vector<ExprPtr> conditions_;
+  NodeCounters* const counters_;
+};
+
+class PipelinePlanner {
+ public:
+  explicit PipelinePlanner(OperatorBuilder& builder) : builder_(builder) {}
+
+  OperatorPtr TryBuild(const PhysicalNode& node) {
+    if (Supports(node)) return RowsOf(Plan(node), node);
+    if (node.kind != PhysicalKind::kScan || !node.As<PhysicalScan>().columnar) return nullptr;
+    std::vector<ExprPtr> rest = ConditionsOf(node.As<PhysicalScan>().filter);
+    Pipeline scan = PlanScan(node.As<PhysicalScan>(), rest);
+    NodeCounters* const counters = scan.stages[0].counters = builder_.AddCounters(node);
+    return std::make_unique<RemainingFilter>(RowsOf(std::move(scan), node), std::move(rest), counters);
+  }
+
+  OperatorPtr BuildSortInput(const PhysicalSort& sort) {
+    const PhysicalNode& input = *sort.inputs[0];
+    std::vector<ExprPtr> keys;
+    for (const SortKey& key : sort.keys) keys.push_back(key.expr);
+    const auto is_plain = [](const ExprPtr& key) { return HashedType(key->type.oid) == key->type.oid; };
+    if (!sort.top || !Supports(input) || !AreDetachable(keys) || !AreDetachable({sort.top}) ||
+        !std::ranges::all_of(keys, is_plain))
+      return builder_.Build(input);
+    Pipeline out = Plan(input);
+    Step top{.kind = Step::Kind::kTopRows};
+    for (size_t i = 0; const uint32_t column : AddKeys(out, input, keys)) {
+      const SortKey& key = sort.keys[i++];
+      top.order.push_back({column, key.expr->type.oid, key.direction, key.nulls});
+    }
+    Add(out, {.step = std::move(top), .limit = sort.top}, out.width);
+    return RowsOf(std::move(out), input);
+  }
+
+ private:
+  bool AreDetachable(const std::vector<ExprPtr>& exprs) const {
+    return std::ranges::all_of(exprs, [&](const ExprPtr& e) { return !e || IsDetachable(*e, builder_.plan()); });
+  }
+
+  bool SupportsJoin(const PhysicalHashJoin& join) const {
+    const auto family = [](const ExprPtr& key) {
+      const Oid type = HashedType(key->type.oid);
+      return IsIntegerType(type) ? oid::kInt8 : type == oid::kVarchar ? oid::kText : type;
+    };
+    for (size_t i = 0; i < join.equals.size(); ++i) {
+      const Oid type = family(join.left_keys[i]);
+      if (type == 0 || type != family(join.right_keys[i]) || join.equals[i]->evaluate.routine() != nullptr)
+        return false;
+    }
+    return !join.merges && AreDetachable(join.left_keys) && AreDetachable(join.right_keys) &&
+           AreDetachable({join.residual}) && !NarrowingOf(*join.inputs[1], join.right_keys);
+  }
+
+  bool Supports(const PhysicalNode& node) const {
+    if (!IsFedByColumns(node)) return false;
+    switch (node.kind) {
+      case PhysicalKind::kScan: return AreDetachable(ConditionsOf(node.As<PhysicalScan>().filter));
+      case PhysicalKind::kFilter:
+        return AreDetachable({node.As<PhysicalFilter>().condition}) && Supports(*node.inputs[0]);
+      case PhysicalKind::kProject: return AreDetachable(node.As<PhysicalProject>().exprs) && Supports(*node.inputs[0]);
+      case PhysicalKind::kHashJoin: return SupportsJoin(node.As<PhysicalHashJoin>());
+      case PhysicalKind::kHashAggregate:
+      case PhysicalKind::kStreamAggregate: {
+        const auto grouping = PlanGrouping(node.As<PhysicalAggregate>());
+        return grouping && AreDetachable(grouping->inputs);
+      }
+      default:
+        return IsAppend(node) &&
+               std::ranges::all_of(node.inputs, [this](const auto& input) { return Supports(*input); });
+    }
+  }
+
+  Pipeline Plan(const PhysicalNode& node) {
+    if (!Supports(node)) return {.rows = builder_.Build(node), .width = node.output.size()};
+    NodeCounters* const counters = builder_.AddCounters(node);
+    Pipeline out{.width = node.output.size()};
+    if (node.kind == PhysicalKind::kScan) {
+      std::vector<ExprPtr> conditions = ConditionsOf(node.As<PhysicalScan>().filter);
+      out = PlanScan(node.As<PhysicalScan>(), conditions);
+    } else if (node.kind == PhysicalKind::kFilter) {
+      out = Plan(*node.inputs[0]);
+      Add(out, {.exprs = ConditionsOf(node.As<PhysicalFilter>().condition)}, out.width);
+    } else if (node.kind == PhysicalKind::kProject) {
+      out = Plan(*node.inputs[0]);
+      AddProjection(out, node.As<PhysicalProject>().exprs);
+    } else if (node.kind == PhysicalKind::kHashJoin) {
+      out = PlanJoin(node.As<PhysicalHashJoin>());
+    } else {
+      for (const PhysicalNodePtr& input : node.inputs) out.inputs.push_back(Plan(*input));
+      if (!IsAppend(node)) out.grouping = PlanGrouping(node.As<PhysicalAggregate>());
+      if (out.grouping) AddPartial(out.inputs[0], *out.grouping);
+      Add(out, {}, out.width);  // for counting
+    }
+    out.stages.back().counters = counters;
+    return out;
+  }
+
+  // Takes the conditions up to the first that is not detachable, since later ones may rely on it.
+  Pipeline PlanScan(const PhysicalScan& scan, std::vector<ExprPtr>& conditions) {
+    Pipeline out{.scan = &scan, .rows = builder_.BuildPlain(scan), .width = scan.output.size()};
+    const auto end = std::ranges::find_if_not(conditions, [this](const ExprPtr& e) { return AreDetachable({e}); });
+    Add(out, {.exprs = {conditions.begin(), end}}, out.width);
+    conditions.erase(conditions.begin(), end);
+    return out;
+  }
+
+  Pipeline PlanJoin(const PhysicalHashJoin& join) {
+    Pipeline out = Plan(*join.inputs[0]);
+    Stage stage{.step = {.kind = Step::Kind::kJoin, .join = join.join, .width = uint32_t(out.width)},
+                .exprs = ConditionsOf(join.residual),
+                .join = &join,
+                .right = std::make_shared<Pipeline>(Plan(*join.inputs[1]))};
+    stage.step.keys = AddKeys(out, *join.inputs[0], join.left_keys);
+    stage.right_keys = AddKeys(*stage.right, *join.inputs[1], join.right_keys);
+    for (const ExprPtr& key : join.left_keys) stage.step.types.push_back(HashedType(key->type.oid));
+    Add(out, std::move(stage), join.output.size());
+    return out;
+  }
+
+  static void Add(Pipeline& to, Stage stage, size_t output_width) {
+    stage.input_width = std::exchange(to.width, output_width);
+    to.stages.push_back(std::move(stage));
+  }
+  static void AddProjection(Pipeline& to, const std::vector<ExprPtr>& exprs) {
+    Add(to, {.step = {.kind = Step::Kind::kProject}, .exprs = exprs}, exprs.size());
+  }
+  static void AddPartial(Pipeline& to, const Grouping& grouping) {
+    AddProjection(to, grouping.inputs);
+    Add(to, {.step = grouping.partial}, to.width);
+  }
+  // The columns of the keys. Those that must be computed are added after the node's own.
+  static std::vector<uint32_t> AddKeys(Pipeline& to, const PhysicalNode& node, const std::vector<ExprPtr>& keys) {
+    std::vector<ExprPtr> exprs;
+    for (const OutputColumn& column : node.output) exprs.push_back(MakeSlot(uint32_t(exprs.size()), column.type));
+    std::vector<uint32_t> columns;
+    for (const ExprPtr& key : keys) {
+      columns.push_back(key->kind == Expr::Kind::kSlot ? key->index : uint32_t(exprs.size()));
+      if (key->kind != Expr::Kind::kSlot) exprs.push_back(key);
+    }
+    if (exprs.size() > to.width) AddProjection(to, exprs);
+    return columns;
+  }
+  static OperatorPtr RowsOf(Pipeline pipeline, const PhysicalNode& node) {
+    const size_t width = node.output.size();
+    return RowsOfStream(width, [pipeline = std::move(pipeline), width](ExecState& state) mutable {
+      return Run(pipeline, ColumnMask(width, true), state);
+    });
+  }
+
+  OperatorBuilder& builder_;
+};
+
+}  // namespace
+
+OperatorPtr TryBuild(const PhysicalNode& node, OperatorBuilder& builder) {
+  return PipelinePlanner(builder).TryBuild(node);
+}
+
+OperatorPtr BuildSortInput(const PhysicalSort& sort, OperatorBuilder& builder) {
+  if (!builder.plan().has_columnar_scans) return builder.Build(*sort.inputs[0]);
+  return PipelinePlanner(builder).BuildSortInput(sort);
+}
+
+}  // namespace orrery::sql::columnar

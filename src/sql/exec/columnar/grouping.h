@@ -1,0 +1,28 @@
+// The gateway's half of an aggregation: it merges partial results, spilling if necessary, and computes the final
+// values. Grouping sets and DISTINCT arguments are aggregated twice: first by all keys and that argument, then as
+// written.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "sql/exec/columnar/step.h"
+
+namespace orrery::sql::columnar {
+
+struct Grouping {
+  const PhysicalAggregate* node = nullptr;
+  std::vector<ExprPtr> inputs = {};  // of `partial`
+  Step partial = {.kind = Step::Kind::kAggregate};
+  std::vector<uint32_t> presorted = {};  // positions among the keys
+};
+
+// None if the node needs the row operator.
+std::optional<Grouping> PlanGrouping(const PhysicalAggregate& node);
+// The node's output from that of the partial step. The references must outlive the stream.
+StreamPtr FinishGrouping(const Grouping& grouping, StreamPtr partials, ExecState& state);
+
+// The type by which any task can hash and compare such values for equality. 0 if there is none.
+Oid HashedType(Oid type);
+
+}  // namespace orrery::sql::columnar

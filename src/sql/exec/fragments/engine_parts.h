@@ -1,0 +1,26 @@
+// What a QueryEngine consists of. Each part is thread-safe.
+#pragma once
+
+#include "orrery/sql/exec/query_engine.h"
+#include "sql/exec/fragments/column_cache.h"
+#include "sql/exec/fragments/result_cache.h"
+#include "sql/exec/fragments/worker_pool.h"
+
+namespace orrery::sql {
+
+struct QueryEngine::Parts {
+  explicit Parts(const QueryEngineOptions& options);
+
+  columnar::ColumnCache columns;
+  columnar::ResultCache results;
+  columnar::WorkerPool workers;
+  const uint64_t hash_seed;  // random, so that rows cannot be crafted to have the stamp of others
+  observability::Counter& chunk_hits;
+  observability::Counter& chunk_misses;
+  observability::Counter& rows_read;
+  observability::Counter& fragments_served;
+  observability::Counter& fragments_failed;
+  observability::Counter& bytes_spilled;
+};
+
+}  // namespace orrery::sql

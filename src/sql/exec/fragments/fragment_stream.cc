@@ -1,0 +1,290 @@
+#include "sql/exec/fragments/fragment_stream.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "orrery/sql/exec/kv_errors.h"
+#include "sql/exec/fragments/engine_parts.h"
+#include "sql/exec/fragments/fragment_wire.h"
+#include "sql/exec/key_spans.h"
+
+namespace orrery::sql::columnar {
+namespace {
+
+constexpr uint64_t kRoundPiecesMax = 1024;  // for each node
+constexpr uint64_t kRoundRangesMax = 256;
+constexpr Duration kCallTimeout = 10s;
+
+class Rounds {
+ public:
+  // Rounds begin with `first_pieces` and grow.
+  Rounds(Fragment fragment, const kv::Span& span, uint64_t first_pieces, ExecState& state, Traffic* shown)
+      : fragment_(std::move(fragment)),
+        span_(span),
+        state_(state),
+        engine_(*state.env.workspace->engine),
+        node_(engine_.options()),
+        shown_(shown),
+        memory_(state.env.memory, nullptr),
+        pieces_max_(first_pieces),
+        unread_{{span.start, span.end}} {
+    fragment_.format = state.env.eval.format;
+    fragment_.text_bytes_max = TextBytesMax(state);
+    fragment_.settings = state.env.workspace->settings;
+  }
+
+  const Fragment& fragment() const { return fragment_; }
+  uint64_t rows_read() const { return rows_read_; }
+
+  // In key order. None at the end.
+  StatusOr<std::optional<Piece>> Next() {
+    while (!unread_.empty() && (ready_.empty() || unread_.begin()->first < ready_.begin()->first))
+      RETURN_IF_ERROR(RunRound());
+    if (ready_.empty()) return std::optional<Piece>();
+    Piece piece = std::move(ready_.extract(ready_.begin()).mapped());
+    RETURN_IF_ERROR(memory_.Resize(memory_.bytes() - piece.bytes));
+    return std::optional(std::move(piece));
+  }
+
+ private:
+  struct Call {
+    Assignment assignment;
+    StatusOr<Outcome> outcome = Outcome();
+  };
+  struct Target {
+    kv::Span span;
+    kv::RangeLocation range;
+  };
+
+  // The first unread spans, cut at the borders of ranges.
+  std::vector<Target> Locate(size_t count) const {
+    std::vector<Target> out;
+    for (auto at = unread_.begin(); at != unread_.end() && out.size() < count; ++at) {
+      for (std::string key = at->first; key < at->second && out.size() < count; key = out.back().span.end) {
+        auto range = node_.sender.Locate(*state_.context, key);
+        if (!range.ok()) {  // the scan itself waits for the range, or reports the error
+          out.push_back({{key, at->second}, {}});
+          return out;
+        }
+        out.push_back({{key, std::min(at->second, range->descriptor->end)}, std::move(*range)});
+      }
+    }
+    return out;
+  }
+
+  // Reading an absent key of each range finds its leaseholder, and takes the reading of its clock that bounds the
+  // transaction's uncertainty there.
+  StatusOr<std::vector<Target>> FindLeaseholders(size_t count) const {
+    std::vector<Target> targets = Locate(count);
+    kv::Batch probes;
+    for (const Target& target : targets)
+      if (target.range.leaseholder != node_.node) probes.Get(target.span.start + '\0');
+    if (probes.requests.empty()) return targets;
+    RETURN_IF_ERROR(state_.RunKv(probes, fragment_.table.get()));
+    return Locate(count);
+  }
+
+  bool CanSendTo(NodeId node) {
+    if (!node || node == node_.node || failed_.contains(node) || !node_.version.IsActive(kv::Feature::kFragments))
+      return false;
+    if (!std::exchange(is_encoded_, true)) program_ = EncodeFragment(fragment_, node_);
+    return !program_.bytes.empty();
+  }
+
+  StatusOr<std::map<NodeId, Call>> Assign() {
+    constexpr uint64_t kTaskBytes = uint64_t{8} << 20;  // what one worker's piece may take
+    const uint64_t spare = state_.env.memory.spare_bytes();
+    const uint64_t bytes_max = std::min(spare / 8, uint64_t{16} << 20);
+    const uint64_t tasks_max = 1 + spare / kTaskBytes;
+    // While much is waiting behind the first unread span, only that is read.
+    ASSIGN_OR_RETURN(const auto targets,
+                     FindLeaseholders(memory_.bytes() > 2 * bytes_max ? 1 : std::min(pieces_max_, kRoundRangesMax)));
+    std::map<NodeId, Call> calls;
+    for (const Target& target : targets) {
+      const NodeId node = CanSendTo(target.range.leaseholder) ? target.range.leaseholder : node_.node;
+      if (!calls.contains(node) && calls.size() >= tasks_max) break;
+      Assignment& assignment = calls[node].assignment;
+      assignment.spans.push_back(target.span);
+      assignment.reads_remotely |= node != target.range.leaseholder;
+      if (shown_ != nullptr && target.range.descriptor && ranges_.insert(target.range.descriptor->range).second)
+        ++shown_->ranges;
+    }
+    for (auto& [node, call] : calls) {
+      call.assignment.pieces_max = pieces_max_;
+      call.assignment.bytes_max = 1 + bytes_max / calls.size();
+      call.assignment.workers_max =
+          std::min<uint64_t>({tasks_max / calls.size(), pieces_max_, fragment_.settings.workers_max});
+      call.assignment.pieces_before = pieces_;
+    }
+    pieces_max_ = std::min(2 * pieces_max_, kRoundPiecesMax);
+    return calls;
+  }
+
+  Status RunRound() {
+    ASSIGN_OR_RETURN(auto calls, Assign());
+    const kv::DelegatedRead reads{span_,
+                                  state_.own_writes_up_to != 0 ? state_.own_writes_up_to : state_.env.own_writes_up_to,
+                                  [&](const kv::BatchHeader& header) { return Perform(header, calls); }};
+    RETURN_IF_ERROR(ToSqlError(state_.env.txn->Delegate(*state_.context, reads), fragment_.table.get()));
+    for (auto& [node, call] : calls) {
+      if (!call.outcome.ok()) continue;
+      const FragmentWork& work = call.outcome->work;
+      rows_read_ += work.rows_read;
+      if (shown_ != nullptr) shown_->fragments[node.value()].Add(work);
+      if (state_.env.traffic != nullptr)
+        *state_.env.traffic += {.bytes_read = work.bytes_read, .rows_read = work.rows_read};
+      for (Piece& piece : call.outcome->pieces) RETURN_IF_ERROR(Accept(std::move(piece)));
+    }
+    return OkStatus();
+  }
+
+  StatusOr<std::vector<kv::Span>> Perform(kv::BatchHeader header, std::map<NodeId, Call>& calls) {
+    header.lock_timeout_ns = uint64_t(state_.env.lock_timeout.count());
+    runtime::TaskGroup group(*state_.context, "fragments");
+    for (auto& entry : calls) {
+      entry.second.assignment.header = header;
+      if (entry.first == node_.node) continue;
+      group.Spawn({.name = "fragment call"}, [this, &entry](const runtime::Context& context) {
+        entry.second.outcome = CallNode(context, entry.first, entry.second.assignment);
+        return OkStatus();
+      });
+    }
+    if (const auto own = calls.find(node_.node); own != calls.end())
+      own->second.outcome = RunFragment(*state_.context, engine_, fragment_, own->second.assignment);
+    RETURN_IF_ERROR(group.Join());
+    RETURN_IF_ERROR(state_.context->Check());
+    std::vector<kv::Span> covered;
+    for (const auto& [node, call] : calls) {
+      if (call.outcome.ok()) {
+        for (const Piece& piece : call.outcome->pieces) covered.push_back(piece.span);
+        continue;
+      }
+      const Status& error = call.outcome.status();
+      if (node == node_.node || kv::GetError<kv::TxnRetryError>(error) || kv::GetError<kv::LockConflictError>(error))
+        return error;
+      ORRERY_PROBE(node_.runtime, "sql: a fragment is retried");
+      engine_.parts().fragments_failed.Add();
+      failed_.insert(node);
+      repeats_by_mistake_ = node_.planted == kv::PlantedBug::kCountsFragmentsTwice;
+    }
+    return covered;
+  }
+
+  StatusOr<Outcome> CallNode(const runtime::Context& context, NodeId node, const Assignment& assignment) const {
+    ASSIGN_OR_RETURN(const std::string response,
+                     node_.runtime.transport().Call(context.WithTimeout(kCallTimeout), node, runtime::Method::kFragment,
+                                                    EncodeRequest(program_, assignment)));
+    return DecodeOutcome(response, program_);
+  }
+
+  // Each key is accepted once.
+  Status Accept(Piece piece) {
+    if (std::exchange(repeats_by_mistake_, false))
+      ready_.emplace(piece.span.start + '\0', piece).first->second.bytes = 0;
+    auto at = unread_.upper_bound(piece.span.start);
+    if (at == unread_.begin() || (--at)->second < piece.span.end)
+      return InternalError("a fragment returned rows that were not assigned to it");
+    if (piece.span.end < at->second) unread_[piece.span.end] = at->second;
+    at->second = piece.span.start;
+    if (at->first == at->second) unread_.erase(at);
+    ++pieces_;
+    RETURN_IF_ERROR(memory_.Add(piece.bytes));
+    Piece& place = ready_[piece.span.start];
+    place = std::move(piece);
+    return OkStatus();
+  }
+
+  Fragment fragment_;
+  const kv::Span span_;
+  ExecState& state_;
+  QueryEngine& engine_;
+  const QueryEngineOptions& node_;
+  Traffic* const shown_;
+  SpillBudget memory_;  // of ready_
+  uint64_t pieces_max_;
+  uint64_t pieces_ = 0;
+  uint64_t rows_read_ = 0;
+  std::map<std::string, std::string> unread_;  // spans
+  std::map<std::string, Piece> ready_;         // by the start of their spans
+  std::set<NodeId> failed_;                    // the gateway reads their ranges itself
+  std::set<RangeId> ranges_;
+  Program program_;
+  bool is_encoded_ = false;
+  bool repeats_by_mistake_ = false;
+};
+
+class FragmentStream final : public Stream {
+ public:
+  FragmentStream(const FragmentPlan& plan, const kv::Span& span, BatchEvaluator& evaluator, ExecState& state)
+      : rounds_(
+            {plan.scan.table, plan.scan.index, plan.scan.ordinals, {plan.steps.begin(), plan.steps.end()}, plan.output},
+            span, plan.scan.row_hint || state.env.workspace->settings.seed % 3 == 1 ? 1 : kRoundPiecesMax, state,
+            plan.counters != nullptr ? &plan.counters->traffic : nullptr),
+        counts_(plan.counts),
+        evaluator_(evaluator) {}
+
+  Status Next(ColumnBatch& out) override {
+    while (true) {
+      RETURN_IF_ERROR(current_->Next(out));
+      if (out.size > 0) return OkStatus();
+      ASSIGN_OR_RETURN(std::optional<Piece> piece, rounds_.Next());
+      if (!piece) return OkStatus();
+      current_ = StreamOf(std::move(piece->batches));
+      const std::vector<Step>& steps = rounds_.fragment().steps;
+      for (size_t i = 0; i < piece->counts.size(); ++i) {
+        counts_[i].rows_in += piece->counts[i].rows_in;
+        counts_[i].rows_out += piece->counts[i].rows_out;
+      }
+      for (size_t i = piece->counts.size(); i < steps.size(); ++i)
+        current_ = Apply(steps[i], std::move(current_), evaluator_, counts_[i]);
+    }
+  }
+
+ private:
+  Rounds rounds_;
+  const std::span<StepCounts> counts_;
+  BatchEvaluator& evaluator_;
+  StreamPtr current_ = StreamOf({});
+};
+
+}  // namespace
+
+bool CanRunFragments(const ExecState& state) {
+  const bool is_rationed = state.allowance.rows < UINT64_MAX / 2;
+  return state.env.workspace != nullptr && state.env.txn != nullptr && state.env.sampled_span == nullptr &&
+         !is_rationed;
+}
+
+size_t TextBytesMax(const ExecState& state) {
+  return state.env.eval.cache != nullptr ? state.env.eval.cache->text_bytes_max() : EvalCache::kTextBytesMax;
+}
+
+StatusOr<StreamPtr> StartFragments(const FragmentPlan& plan, BatchEvaluator& evaluator, ExecState& state) {
+  ASSIGN_OR_RETURN(const auto spans, SpansOf(plan.scan, state, plan.scan.table->indexes[plan.scan.index].key_prefix));
+  if (spans.empty()) return StreamOf({});
+  return StreamPtr(std::make_unique<FragmentStream>(plan, spans[0], evaluator, state));
+}
+
+StatusOr<std::optional<uint64_t>> StampTables(ExecState& state, double rows_max) {
+  constexpr double kRowsPerPiece = 30'000;
+  uint64_t stamp = 0;
+  for (const TableUse& use : state.plan.uses) {
+    if (!use.table || use.table->is_view() || use.table->virtual_table) continue;
+    const std::string& prefix = use.table->key_prefix();
+    const auto pieces = uint64_t(std::min(1 + rows_max / kRowsPerPiece, double{kRoundPiecesMax}));
+    Rounds rounds({.table = use.table, .stamps_only = true}, {prefix, ordered::PrefixEnd(prefix)}, pieces, state,
+                  nullptr);
+    while (true) {
+      ASSIGN_OR_RETURN(const std::optional<Piece> piece, rounds.Next());
+      if (!piece) break;
+      if (double(rounds.rows_read()) > rows_max) return std::optional<uint64_t>();
+      stamp += piece->stamp;
+    }
+  }
+  return std::optional(stamp);
+}
+
+}  // namespace orrery::sql::columnar

@@ -1,0 +1,461 @@
+#include "sql/exec/fragments/fragment_wire.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "orrery/base/hash.h"
+#include "orrery/base/wire.h"
+#include "orrery/sql/catalog/entry_columns.h"
+#include "orrery/sql/types/collation.h"
+
+namespace orrery::sql::columnar {
+namespace {
+
+constexpr uint64_t kBroadcastBytesMax = uint64_t{16} << 20;
+
+// Fields are numbered from 1, so new ones go at the end.
+template <class V, class... Fields>
+void VisitInOrder(V& v, Fields&... fields) {
+  uint32_t number = 0;
+  (v(++number, fields), ...);
+}
+
+struct VectorMessage {
+  bool is_present = {};
+  Form form = {};
+  uint8_t scale = {};
+  std::string tags = {};
+  std::string words = {};
+  std::string datums = {};
+  template <class V>
+  void Visit(V& v) {
+    VisitInOrder(v, is_present, form, scale, tags, words, datums);
+  }
+};
+
+struct BatchMessage {
+  uint64_t size = {};
+  std::vector<VectorMessage> columns = {};
+  template <class V>
+  void Visit(V& v) {
+    VisitInOrder(v, size, columns);
+  }
+};
+
+struct CastMessage {
+  CastPath::Method method = {};
+  CastContext context = {};
+  Oid source = {};
+  Oid target = {};
+  int32_t typmod = {};
+  Oid function = {};
+  template <class V>
+  void Visit(V& v) {
+    VisitInOrder(v, method, context, source, target, typmod, function);
+  }
+};
+
+struct ExprMessage {
+  Expr::Kind kind = {};
+  Oid type = {};
+  bool negated = {};
+  ParsedExpr::Test test = {};
+  uint32_t index = {};
+  std::string value = {};
+  Oid function = {};
+  Oid op = {};
+  std::optional<CastMessage> cast = {};
+  std::vector<ExprMessage> args = {};
+  template <class V>
+  void Visit(V& v) {
+    VisitInOrder(v, kind, type, negated, test, index, value, function, op, cast, args);
+  }
+};
+
+struct MeasureMessage {
+  Measurement::Kind kind = {};
+  Oid function = {};
+  template <class V>
+  void Visit(V& v) {
+    VisitInOrder(v, kind, function);
+  }
+};
+
+struct OrderMessage {
+  uint64_t column = {};
+  Oid type = {};
+  SortDirection direction = {};
+  NullsOrder nulls = {};
+  template <class V>
+  void Visit(V& v) {
+    VisitInOrder(v, column, type, direction, nulls);
+  }
+};
+
+struct StepMessage {
+  Step::Kind kind = {};
+  std::string reads = {};
+  std::vector<ExprMessage> exprs = {};
+  std::vector<uint32_t> keys = {};
+  std::vector<Oid> types = {};
+  JoinType join = {};
+  uint32_t width = {};
+  BatchMessage table = {};
+  std::vector<uint32_t> table_keys = {};
+  std::vector<uint64_t> filter = {};
+  std::vector<MeasureMessage> measures = {};
+  std::vector<OrderMessage> order = {};
+  uint64_t limit = {};
+  template <class V>
+  void Visit(V& v) {
+    VisitInOrder(v, kind, reads, exprs, keys, types, join, width, table, table_keys, filter, measures, order, limit);
+  }
+};
+
+struct FormatMessage {
+  std::string zone = {};
+  DateOrder date_order = {};
+  DateStyle date_style = {};
+  IntervalStyle interval_style = {};
+  int32_t extra_float_digits = {};
+  ByteaOutput bytea_output = {};
+  int64_t transaction_time = {};
+  template <class V>
+  void Visit(V& v) {
+    VisitInOrder(v, zone, date_order, date_style, interval_style, extra_float_digits, bytea_output, transaction_time);
+  }
+};
+
+struct FragmentMessage {
+  std::string table = {};
+  uint32_t index = {};
+  std::vector<uint32_t> ordinals = {};
+  std::vector<StepMessage> steps = {};
+  std::string output = {};
+  FormatMessage format = {};
+  uint64_t text_bytes_max = {};
+  bool uses_column_cache = {};
+  uint32_t seed = {};
+  bool stamps_only = {};
+  template <class V>
+  void Visit(V& v) {
+    VisitInOrder(v, table, index, ordinals, steps, output, format, text_bytes_max, uses_column_cache, seed,
+                 stamps_only);
+  }
+};
+
+struct RequestMessage {
+  std::string fragment = {};
+  uint64_t checksum = {};
+  Assignment assignment = {};
+  template <class V>
+  void Visit(V& v) {
+    VisitInOrder(v, fragment, checksum, assignment);
+  }
+};
+
+struct PieceMessage {
+  kv::Span span = {};
+  std::vector<StepCounts> counts = {};
+  std::vector<BatchMessage> batches = {};
+  uint64_t stamp = {};
+  template <class V>
+  void Visit(V& v) {
+    VisitInOrder(v, span, counts, batches, stamp);
+  }
+};
+
+struct OutcomeMessage {
+  std::optional<kv::KvError> error = {};
+  std::vector<PieceMessage> pieces = {};
+  FragmentWork work = {};
+  template <class V>
+  void Visit(V& v) {
+    VisitInOrder(v, error, pieces, work);
+  }
+};
+
+Status MalformedFragment() { return DataLossError("malformed fragment message"); }
+
+// Precondition: the batch is compact.
+BatchMessage EncodeBatch(const ColumnBatch& batch) {
+  BatchMessage out{batch.size};
+  for (const Column& column : batch.columns) {
+    VectorMessage& message = out.columns.emplace_back();
+    if (!column.values) continue;
+    const Vector& values = *column.values;
+    message = {true, values.form, values.scale, {values.tags.begin(), values.tags.end()}};
+    for (const int64_t word : values.words) wire::AppendVarint(message.words, wire::ZigZag(word));
+    EncodeDatums(values.dictionary ? values.dictionary->datums : values.datums, message.datums);
+  }
+  return out;
+}
+
+StatusOr<VectorPtr> DecodeVector(const VectorMessage& message, size_t size) {
+  if (!message.is_present) return VectorPtr();
+  OwnedRow values;
+  RETURN_IF_ERROR(DecodeDatums(message.datums, values));
+  Vector datums{.form = Form::kDatum};
+  for (const Datum& value : values) datums.Append(value);
+  if (message.form == Form::kDatum && values.size() == size) return Share(std::move(datums));
+  Vector out{.form = message.form, .scale = message.scale, .tags = {message.tags.begin(), message.tags.end()}};
+  std::string_view words = message.words;
+  for (uint64_t word = 0; wire::ReadVarint(words, word);) out.words.push_back(wire::UnZigZag(word));
+  if (out.form > Form::kCoded || out.scale > kDecimalScaleMax || out.size() != size ||
+      (!out.tags.empty() && out.tags.size() != size))
+    return MalformedFragment();
+  if (out.form == Form::kCoded) {
+    if (const auto [min, max] = BoundsOf(out); min < 0 || max >= std::ssize(values)) return MalformedFragment();
+    out.dictionary = Share(std::move(datums));
+  }
+  return Share(std::move(out));
+}
+
+StatusOr<ColumnBatch> DecodeBatch(const BatchMessage& message) {
+  ColumnBatch out{message.size};
+  for (const VectorMessage& column : message.columns) {
+    ASSIGN_OR_RETURN(out.columns.emplace_back().values, DecodeVector(column, out.size));
+  }
+  return out;
+}
+
+StatusOr<std::shared_ptr<const TimeZone>> FindZone(const std::string& name, const QueryEngineOptions& node) {
+  if (name == TimeZone::Utc()->name()) return TimeZone::Utc();
+  return node.time_zones.Find(name);
+}
+
+// Functions, operators and types travel as built-in OIDs. Once something cannot, is_complete() is false.
+class StepEncoder {
+ public:
+  explicit StepEncoder(const FunctionCatalog& functions) : functions_(functions) {}
+  bool is_complete() const { return is_complete_; }
+
+  StepMessage Encode(const Step& step) {
+    StepMessage out{.kind = step.kind,
+                    .reads = {step.reads.begin(), step.reads.end()},
+                    .keys = step.keys,
+                    .types = step.types,
+                    .join = step.join,
+                    .width = step.width,
+                    .filter = step.filter.words,
+                    .limit = step.limit};
+    for (const BatchExpr& e : step.exprs) out.exprs.push_back(Encode(*e.expr));
+    for (const Measurement& measure : step.measures) out.measures.push_back({measure.kind, OidOf(measure.function)});
+    for (const RowSorter::Key& key : step.order) out.order.push_back({key.cell, key.type, key.direction, key.nulls});
+    if (!step.table) return out;
+    table_bytes_ += step.table->bytes();
+    is_complete_ &= table_bytes_ <= kBroadcastBytesMax;
+    if (is_complete_) out.table = EncodeBatch(step.table->rows());
+    out.table_keys = step.table->keys();
+    return out;
+  }
+
+ private:
+  Oid OidOf(const Function* function) {
+    if (function == nullptr) return 0;
+    // Collated and variadic forms share the OID of the plain one.
+    const Function* const plain = functions_.FindFunction(function->oid);
+    is_complete_ &= plain != nullptr && plain->arguments == function->arguments && !plain->variadic_any &&
+                    plain->needs_argument_types == function->needs_argument_types;
+    return function->oid;
+  }
+
+  ExprMessage Encode(const Expr& e) {
+    ExprMessage out{e.kind,
+                    RepresentedAs(e.type.oid),
+                    e.negated,
+                    e.test,
+                    e.index,
+                    "",
+                    OidOf(e.function),
+                    e.op != nullptr ? e.op->oid : 0};
+    is_complete_ &= e.op == nullptr || functions_.FindOperator(out.op) != nullptr;
+    EncodeDatums({&e.value, 1}, out.value);
+    if (const CastPath* const cast = e.cast.get()) {
+      out.cast = {cast->method,     cast->context,       BaseTypeOf(cast->source),
+                  cast->target.oid, cast->target.typmod, OidOf(cast->function)};
+      is_complete_ &= !cast->element && std::max(BaseTypeOf(cast->source), cast->target.oid) < kFirstUserOid;
+    }
+    for (const ExprPtr& arg : e.args) {
+      const bool needs_type = e.function != nullptr && e.function->needs_argument_types;
+      is_complete_ &=
+          (needs_type || IsCollated(arg->type.oid) ? arg->type.oid : RepresentedAs(arg->type.oid)) < kFirstUserOid;
+      out.args.push_back(Encode(*arg));
+    }
+    return out;
+  }
+
+  const FunctionCatalog& functions_;
+  uint64_t table_bytes_ = 0;
+  bool is_complete_ = true;
+};
+
+// Another release may lack a function. The gateway then does the work itself.
+StatusOr<const Function*> DecodeFunction(Oid oid, const FunctionCatalog& functions) {
+  const Function* const found = oid == 0 ? nullptr : functions.FindFunction(oid);
+  if (oid != 0 && found == nullptr) return UnsupportedError("function " + std::to_string(oid) + " in a fragment");
+  return found;
+}
+
+StatusOr<ExprPtr> DecodeExpr(const ExprMessage& message, const FunctionCatalog& functions) {
+  OwnedRow value;
+  RETURN_IF_ERROR(DecodeDatums(message.value, value));
+  if (value.size() != 1 || message.kind > Expr::Kind::kRaise) return MalformedFragment();
+  Expr e{.kind = message.kind,
+         .type = {message.type},
+         .negated = message.negated,
+         .test = message.test,
+         .index = message.index,
+         .value = value[0]};
+  ASSIGN_OR_RETURN(e.function, DecodeFunction(message.function, functions));
+  if (message.op != 0) e.op = functions.FindOperator(message.op);
+  if (e.kind == Expr::Kind::kRaise) e.error = InternalError("an error that the gateway reports");
+  if (const std::optional<CastMessage>& cast = message.cast) {
+    CastPath path{.method = cast->method,
+                  .source = cast->source,
+                  .target = {cast->target, cast->typmod},
+                  .context = cast->context};
+    ASSIGN_OR_RETURN(path.function, DecodeFunction(cast->function, functions));
+    e.cast = std::make_shared<const CastPath>(std::move(path));
+  }
+  for (const ExprMessage& arg : message.args) {
+    ASSIGN_OR_RETURN(e.args.emplace_back(), DecodeExpr(arg, functions));
+  }
+  return std::make_shared<const Expr>(std::move(e));
+}
+
+StatusOr<Step> DecodeStep(const StepMessage& message, const FunctionCatalog& functions) {
+  if (message.kind > Step::Kind::kTopRows) return MalformedFragment();
+  Step step{.kind = message.kind,
+            .reads = ColumnMask(message.reads.begin(), message.reads.end()),
+            .keys = message.keys,
+            .types = message.types,
+            .join = message.join,
+            .width = message.width,
+            .filter = {message.filter},
+            .limit = message.limit};
+  for (const ExprMessage& e : message.exprs) {
+    ASSIGN_OR_RETURN(ExprPtr decoded, DecodeExpr(e, functions));
+    step.exprs.emplace_back(std::move(decoded));
+  }
+  for (const MeasureMessage& measure : message.measures) {
+    ASSIGN_OR_RETURN(const Function* const function, DecodeFunction(measure.function, functions));
+    step.measures.push_back({measure.kind, function});
+  }
+  for (const OrderMessage& key : message.order) step.order.push_back({key.column, key.type, key.direction, key.nulls});
+  if (step.kind != Step::Kind::kJoin) return step;
+  ASSIGN_OR_RETURN(ColumnBatch rows, DecodeBatch(message.table));
+  step.table = std::make_shared<const JoinTable>(std::move(rows), message.table_keys, step.types);
+  return step;
+}
+
+// With the built-in types that domains and enums are stored as. Empty if the scan needs other user-defined types.
+std::string EncodeTable(const Fragment& fragment) {
+  const auto is_built_in = [](Oid type) { return RepresentedAs(PlainType(type)) < kFirstUserOid; };
+  TableDescriptor table = fragment.table->descriptor;
+  for (ColumnDescriptor& column : table.columns) column.type = RepresentedAs(column.type);
+  const bool is_known =
+      std::ranges::all_of(fragment.ordinals, [&](uint32_t i) { return is_built_in(table.columns[i].type); }) &&
+      std::ranges::all_of(KeyPartsOf(*fragment.table, fragment.index), [&](const Table::KeyPart& part) {
+        return part.ordinal == Table::KeyPart::kExpression ? part.type < kFirstUserOid : is_built_in(part.type);
+      });
+  return is_known ? wire::Encode(table) : "";
+}
+
+}  // namespace
+
+Program EncodeFragment(const Fragment& fragment, const QueryEngineOptions& node) {
+  const FormatContext& format = fragment.format;
+  FragmentMessage out{EncodeTable(fragment),
+                      fragment.index,
+                      fragment.ordinals,
+                      {},
+                      {fragment.output.begin(), fragment.output.end()},
+                      {format.time_zone->name(), format.date_order, format.date_style, format.interval_style,
+                       format.extra_float_digits, format.bytea_output, format.transaction_time},
+                      fragment.text_bytes_max,
+                      fragment.settings.uses_column_cache,
+                      fragment.settings.seed,
+                      fragment.stamps_only};
+  const auto zone = FindZone(out.format.zone, node);
+  if (out.table.empty() || !zone.ok() || (*zone)->FixedOffset() != format.time_zone->FixedOffset()) return {};
+  StepEncoder encoder(node.functions);
+  size_t count = 0;
+  for (const Step& step : fragment.steps) {
+    StepMessage message = encoder.Encode(step);
+    if (!encoder.is_complete()) {
+      out.output = message.reads;
+      if (!step.drops_unmatched()) break;
+      out.steps.push_back(encoder.Encode({.kind = Step::Kind::kKeyFilter,
+                                          .reads = step.reads,
+                                          .keys = step.keys,
+                                          .types = step.types,
+                                          .filter = step.table->MakeFilter()}));
+      break;
+    }
+    out.steps.push_back(std::move(message));
+    ++count;
+  }
+  return {wire::Encode(out), count};
+}
+
+std::string EncodeRequest(const Program& program, const Assignment& assignment) {
+  return wire::Encode(RequestMessage{program.bytes, Hash64(program.bytes), assignment});
+}
+
+StatusOr<Fragment> DecodeRequest(std::string_view bytes, const QueryEngineOptions& node, Assignment& assignment) {
+  RequestMessage request;
+  FragmentMessage message;
+  TableDescriptor table;
+  RETURN_IF_ERROR(wire::Decode(bytes, request));
+  if (Hash64(request.fragment) != request.checksum) return MalformedFragment();
+  RETURN_IF_ERROR(wire::Decode(request.fragment, message));
+  RETURN_IF_ERROR(wire::Decode(message.table, table));
+  assignment = std::move(request.assignment);
+  const FormatMessage& format = message.format;
+  ASSIGN_OR_RETURN(const auto zone, FindZone(format.zone, node));
+  Fragment out{MakeTable(std::move(table), ""),
+               message.index,
+               message.ordinals,
+               {},
+               ColumnMask(message.output.begin(), message.output.end()),
+               {zone, format.date_order, format.date_style, format.interval_style, format.extra_float_digits,
+                format.bytea_output, format.transaction_time, &node.time_zones},
+               message.text_bytes_max,
+               {.uses_column_cache = message.uses_column_cache, .seed = message.seed},
+               message.stamps_only};
+  for (const StepMessage& step : message.steps) {
+    ASSIGN_OR_RETURN(out.steps.emplace_back(), DecodeStep(step, node.functions));
+  }
+  return out;
+}
+
+std::string EncodeOutcome(const StatusOr<Outcome>& outcome) {
+  if (!outcome.ok()) return wire::Encode(OutcomeMessage{kv::FromStatus(outcome.status())});
+  OutcomeMessage out{.work = outcome->work};
+  for (const Piece& piece : outcome->pieces) {
+    out.pieces.push_back({piece.span, piece.counts, {}, piece.stamp});
+    for (const ColumnBatch& batch : piece.batches) out.pieces.back().batches.push_back(EncodeBatch(batch));
+  }
+  return wire::Encode(out);
+}
+
+StatusOr<Outcome> DecodeOutcome(std::string_view bytes, const Program& program) {
+  OutcomeMessage message;
+  RETURN_IF_ERROR(wire::Decode(bytes, message));
+  if (message.error) return kv::ToStatus(*message.error);
+  Outcome out{.work = message.work};
+  out.work.bytes_sent = bytes.size();
+  for (const PieceMessage& sent : message.pieces) {
+    Piece& piece = out.pieces.emplace_back(Piece{sent.span, sent.counts, {}, sent.stamp, sizeof(Piece)});
+    piece.counts.resize(std::min(piece.counts.size(), program.steps));
+    for (const BatchMessage& batch : sent.batches) {
+      ASSIGN_OR_RETURN(piece.batches.emplace_back(), DecodeBatch(batch));
+      piece.bytes += piece.batches.back().Compact();
+    }
+  }
+  return out;
+}
+
+}  // namespace orrery::sql::columnar

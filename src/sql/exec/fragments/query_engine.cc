@@ -1,0 +1,48 @@
+#include "orrery/sql/exec/query_engine.h"
+
+#include <utility>
+
+#include "sql/exec/fragments/engine_parts.h"
+#include "sql/exec/fragments/fragment_wire.h"
+
+namespace orrery::sql {
+
+QueryEngine::Parts::Parts(const QueryEngineOptions& options)
+    : columns(options.cache_bytes / 16 * 15),
+      results(options.cache_bytes / 16, options.metrics),
+      workers(options.workers),
+      hash_seed(options.runtime.random().Fork("query engine")->Next()),
+      chunk_hits(options.metrics.GetCounter("orrery_column_cache_hits_total", "Chunks read from the column cache.")),
+      chunk_misses(options.metrics.GetCounter("orrery_column_cache_misses_total", "Chunks decoded from stored rows.")),
+      rows_read(options.metrics.GetCounter("orrery_fragment_rows_total", "Rows that fragments read on this node.")),
+      fragments_served(options.metrics.GetCounter("orrery_fragments_served_total", "Fragments run for other nodes.")),
+      fragments_failed(
+          options.metrics.GetCounter("orrery_fragments_failed_total", "Fragments that another node did not complete.")),
+      bytes_spilled(options.metrics.GetCounter("orrery_spilled_bytes_total", "Bytes written to temporary files.")) {
+  options.metrics.AddCallbackGauge("orrery_column_cache_bytes", "Memory used by the column cache.",
+                                   [this] { return double(columns.bytes()); });
+}
+
+QueryEngine::QueryEngine(QueryEngineOptions options)
+    : options_(std::move(options)), parts_(std::make_unique<Parts>(options_)) {}
+QueryEngine::~QueryEngine() = default;
+
+StatusOr<std::string> QueryEngine::ServeFragment(const runtime::Context& context, std::string_view request) {
+  MemoryAccount memory(MemoryPool::kUnlimited, &options_.memory);
+  columnar::Assignment assignment;
+  ASSIGN_OR_RETURN(const columnar::Fragment fragment, columnar::DecodeRequest(request, options_, assignment));
+  RETURN_IF_ERROR(memory.Charge(2 * assignment.bytes_max));
+  for (const columnar::Step& step : fragment.steps)
+    if (step.table) RETURN_IF_ERROR(memory.Charge(step.table->bytes()));
+  parts_->fragments_served.Add();
+  return columnar::EncodeOutcome(columnar::RunFragment(context, *this, fragment, assignment));
+}
+
+StatusOr<uint64_t> QueryEngine::RunCached(const runtime::Context& context, const ExecutablePlanPtr& plan, ExecEnv& env,
+                                          RowSink& sink) {
+  return parts_->results.Run(context, plan, env, sink);
+}
+
+void QueryEngine::CountSpilled(uint64_t bytes) { parts_->bytes_spilled.Add(bytes); }
+
+}  // namespace orrery::sql

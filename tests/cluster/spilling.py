@@ -1,0 +1,86 @@
+#!/usr/bin/python3
+"""Statements over ten times their memory give the right rows within --max-memory, and leave no temporary file."""
+
+import contextlib
+import os
+import pathlib
+import re
+
+from harness import ranges, run as run_module, servers
+from harness.run import check
+from harness.wire import ServerError
+
+ROWS = 340_000
+NODE_MB, STATEMENT_MB = 384, 32
+SUM = ROWS * (ROWS - 1) // 2
+# `w` has 1,000 bytes, and the order of `k`, which is a permutation of `id`.
+SETUP = f"""CREATE TABLE t (id int PRIMARY KEY, k int);
+INSERT INTO t SELECT g, g::bigint * 7919 % {ROWS} FROM generate_series(0, {ROWS - 1}) g;
+CREATE VIEW wide AS SELECT id, k, (1000000 + k) || repeat('x', 993) AS w FROM t OFFSET 0"""
+SORT = f"SELECT k FROM wide ORDER BY w OFFSET {ROWS - 1}"
+QUERIES = {
+    SORT: ROWS - 1,
+    "SELECT sum(a.id) FROM wide a JOIN wide b USING (w)": SUM,
+    "SELECT count(b.w) FROM (VALUES (0), (1)) a (n) FULL JOIN (SELECT k / 1000000 AS n, w FROM wide) b USING (n)": ROWS,
+    "SELECT sum(s) FROM (SELECT sum(id) AS s FROM wide GROUP BY w) g": SUM,
+    "SELECT sum(s[1]) FROM (SELECT array_agg(id) AS s FROM wide GROUP BY w) g": SUM,
+    "SELECT count(DISTINCT w) + count(DISTINCT id % 7) FROM wide": ROWS + 7,
+    "SELECT count(*) FROM (SELECT w FROM wide EXCEPT SELECT w FROM wide WHERE id < 5) e": ROWS - 5,
+    "SELECT count(*) FROM (SELECT k, count(*) OVER (ORDER BY w) AS n FROM wide) s WHERE n = k + 1": ROWS,
+    "WITH c AS MATERIALIZED (TABLE wide) SELECT (SELECT count(w) FROM c) + (SELECT max(k) FROM c)": 2 * ROWS - 1,
+    "DECLARE c SCROLL CURSOR WITH HOLD FOR SELECT * FROM wide; MOVE LAST c; FETCH ABSOLUTE 8 c": 7,
+}
+
+
+def restart(run, cluster, *options):
+    cluster.kill(1)
+    cluster.start(1, "--max-memory", str(NODE_MB), *options)
+    run.wait_until(lambda: cluster.readiness(1)[0], 60, "the node is ready")
+    session = cluster.session(1, 240)
+    session.query(f"SET orrery.statement_memory = '{STATEMENT_MB}MB'")
+    return session
+
+
+def temporary_files(cluster):
+    paths = []
+    for link in pathlib.Path(f"/proc/{cluster.nodes[1].pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            paths.append(os.readlink(link))
+    return [path for path in paths if re.search(r"/(#\d+|temporary-\w+)", path)]
+
+
+def fails(session, sql, state):
+    try:
+        session.query(sql)
+    except ServerError as error:
+        return check(error.sqlstate == state, f"{sql}: {error}")
+    check(False, f"{sql} did not fail with {state}")
+
+
+def test(run):
+    cluster = servers.Cluster(run, 1)
+    cluster.up()
+    cluster.session(1, 240).query(SETUP)
+    session = restart(run, cluster)
+    for sql, expected in QUERIES.items():
+        before = ranges.metric(cluster, 1, "orrery_spilled_bytes_total")
+        found = session.value(sql)
+        spilled = int(ranges.metric(cluster, 1, "orrery_spilled_bytes_total") - before) >> 20
+        peak = int(re.search(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{cluster.nodes[1].pid}/status").read_text())[1]) >> 10
+        run.say(f"{spilled} MiB spilled, {peak} MiB at most: {sql}")
+        check(found == str(expected), f"the result is {found}, not {expected}")
+        check(spilled >= 9 * STATEMENT_MB, "the statement did not spill what exceeds its memory")
+        check(peak < NODE_MB, "the process exceeds --max-memory")
+    held = temporary_files(cluster)
+    check(len(held) == 1 and held[0].endswith("(deleted)"), f"only the cursor has a file, without a name: {held}")
+    session.query("CLOSE c")
+    fails(session, f"SET temp_file_limit = '5MB'; {SORT}", "53400")
+    check(not temporary_files(cluster), "a file outlives its statement")
+    plan = session.rows("EXPLAIN ANALYZE SELECT * FROM t ORDER BY k")
+    check("Bytes Spilled" in str(plan), f"EXPLAIN shows no spill: {plan}")
+    session = restart(run, cluster, "--disk-reserve", str(1 << 30))
+    fails(session, SORT, "53100")
+    cluster.down()
+
+
+run_module.main(test, "spilling", deadline=400)
