@@ -107,7 +107,9 @@ Candidates Planner::PlanGroups(const RelationPtr& r, const std::vector<ExprPtr>&
     for (const SortKey& key : path.keys) prefix.push_back(key.expr);
     const double segment = std::max(kStreamedRows, in->rows / std::min(rows, profiles.Distinct(prefix, in->rows)));
     const double per_group = cost::kInsert * double(1 + r->aggregates.size()) / (sorted > 0 ? 2 : 1);
-    path.cost = cost::InBatches(in->cost.PlusRun(in->rows * per_row + rows * per_group), in->rows, segment);
+    const double grouping = context_.ColumnarRows(in->rows, cost::kProbeSpeedup) * per_row +
+                            context_.ColumnarRows(rows, cost::kBuildSpeedup) * per_group;
+    path.cost = cost::InBatches(in->cost.PlusRun(grouping), in->rows, segment);
     if (sorted < groups.size()) path.cost = path.cost.PlusStartup(context_.Penalty(PlanMethod::kHashAggregate));
     Offer(out, std::move(path), std::min(sorted, provided), goal);
   }
