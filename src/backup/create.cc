@@ -113,6 +113,7 @@ Status Creation::Begin(const Context& context, const Manifest* parent) {
   ASSIGN_OR_RETURN(relations_, ReadRelations(context, deps_.database, manifest_.to));
   sums_.resize(relations_.size());
   ASSIGN_OR_RETURN(manifest_.spans, ExtentOf(relations_, options_));
+  if (std::ranges::any_of(relations_, &StoredRelation::has_buckets)) manifest_.format = kFormatWithBuckets;
   rest_ = manifest_.spans;
   return NoteBegun(context, deps_.database, UnfinishedBackup{manifest_, options_.place.address.url, owner_});
 }

@@ -6,6 +6,7 @@
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/counter.h"
 #include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/types/row_codec.h"
 
 namespace orrery::backup {
@@ -45,6 +46,7 @@ Status EachValue(const Context& context, kv::Database& database, const std::stri
 StoredRelation RelationOf(const sql::TableDescriptor& descriptor, const sql::Access& access) {
   StoredRelation out{.id = descriptor.id, .name = descriptor.name, .is_temporary = descriptor.temporary};
   out.storage = StoragesFrom(descriptor.storage, descriptor.storage);
+  out.has_buckets = sql::HasBuckets(descriptor);
   const bool has_rows =
       descriptor.kind == sql::RelationKind::kTable || descriptor.kind == sql::RelationKind::kMaterializedView;
   if (has_rows) out.row_prefix = IndexPrefixOf(descriptor.storage, descriptor.primary_index);

@@ -20,6 +20,7 @@ struct StoredRelation {
   kv::Span storage;
   std::string row_prefix;  // of its rows: those of the primary index. Empty: it is no table, nobody counts its rows
   bool is_temporary = false;
+  bool has_buckets = false;
   std::vector<DescriptorId> sequences;  // that belong to its columns
 };
 

@@ -130,7 +130,7 @@ StatusOr<Manifest> UnpackManifest(Keyring& keyring, std::string_view id, std::st
   ASSIGN_OR_RETURN(const std::string content, Unpack(keyring, bytes));
   Manifest manifest;
   RETURN_IF_ERROR(wire::Decode(content, manifest));
-  if (manifest.format > Manifest().format) {
+  if (manifest.format > kFormatWithBuckets) {
     return UnsupportedError("a backup of format " + std::to_string(manifest.format));
   }
   if (manifest.id != id) return DataLossError("it is the manifest of " + Printable(manifest.id));

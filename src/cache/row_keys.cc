@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/types/oid.h"
 #include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/text_io.h"
@@ -30,14 +31,14 @@ std::optional<std::string> RowKeyOf(const sql::Table& table, std::span<const std
     const sql::Table::KeyPart& part = table.key()[i];
     const auto value = sql::ParseText({.oid = part.type}, parts[i], sql::FormatContext());
     if (!value.ok()) return std::nullopt;
-    sql::AppendKeyColumn(key, part.type, *value, part.direction);
+    sql::AppendKeyPart(part, *value, key);
   }
   return key;
 }
 
 std::optional<std::vector<std::string>> PartsOfRowKey(const sql::Table& table, std::string_view key) {
   if (!HaveOneText(table) || !key.starts_with(table.key_prefix())) return std::nullopt;
-  key.remove_prefix(table.key_prefix().size());
+  key.remove_prefix(std::min(key.size(), sql::ColumnsOffset(table.indexes[0])));
   std::vector<std::string> parts;
   for (const sql::Table::KeyPart& part : table.key()) {
     sql::Datum value;
@@ -50,7 +51,7 @@ std::optional<std::vector<std::string>> PartsOfRowKey(const sql::Table& table, s
 
 std::optional<std::string> FirstPartOfRowKey(const sql::Table& table, std::string_view key) {
   if (!key.starts_with(table.key_prefix())) return std::nullopt;
-  key.remove_prefix(table.key_prefix().size());
+  key.remove_prefix(std::min(key.size(), sql::ColumnsOffset(table.indexes[0])));
   sql::Datum value;
   const sql::Table::KeyPart& part = table.key()[0];
   if (!sql::ReadKeyColumn(key, part.type, part.direction, value).ok() || value.is_null()) return std::nullopt;

@@ -27,6 +27,7 @@ struct StartSettings {
   std::string audit_classes = "login,schema,role,setting,read,write";
   bool insecure_listen = false;  // addresses may be other than loopback though nothing asks clients who they are
   bool require_login = false;
+  bool hold_upgrade = false;
   std::string certs;           // a folder (runtime/certificates.h); empty: no TLS
   bool plaintext_too = false;  // with certificates
   std::string token;           // for them (cli/join_certificate.h)

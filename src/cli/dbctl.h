@@ -47,6 +47,8 @@ void AddOptions(CLI::App& command, Settings& settings, const std::vector<std::st
 // With the options that all commands have.
 CLI::App* AddCommand(CLI::App& parent, const char* name, const char* help, std::function<int(const Settings&)> run);
 void AddEventsCommand(CLI::App& app);
+void AddPlacementCommands(CLI::App& range);
+void AddUpgradeCommands(CLI::App& app);
 void AddBackupCommands(CLI::App& app);
 void AddCertCommands(CLI::App& app);
 void AddTokenCommands(CLI::App& app);

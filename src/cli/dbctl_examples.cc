@@ -21,6 +21,7 @@ void AddExamples(CLI::App& app) {
   add("node status", {"--host 127.0.0.1:16532",
                       "--certs /etc/orrery/certs --format json"});
   add("node decommission", {"4"});
+  add("range move", {"17 --to 4", "17 --to 4,5,6"});
   add("events", {"--since 2h"});
   add("backup create", {"file:///var/backups/orrery",
                         "file:///var/backups/orrery --incremental",

@@ -246,10 +246,12 @@ int main(int argc, char** argv) {
   node->require_subcommand(1);
   orrery::cli::AddCommand(*node, "status", "Show the state, ranges and leases of each node", orrery::cli::NodeStatus);
   orrery::cli::AddDecommission(*node);
-  auto* range = app.add_subcommand("range", "Inspect and split ranges");
+  auto* range = app.add_subcommand("range", "Inspect, split, merge and move ranges");
   range->require_subcommand(1);
   orrery::cli::AddCommand(*range, "list", "List each replica's range, lease and progress", orrery::cli::RangeList);
   orrery::cli::AddRangeSplit(*range);
+  orrery::cli::AddPlacementCommands(*range);
+  orrery::cli::AddUpgradeCommands(app);
   orrery::cli::AddEventsCommand(app);
   orrery::cli::AddBackupCommands(app);
   orrery::cli::AddCertCommands(app);

@@ -21,6 +21,7 @@ struct WorkloadSettings {
   std::string format = "table";
   int64_t scale = 1;
   bool drops = false;
+  bool at_home = false;
   std::string isolation = "read-committed";
   std::string mix;
   uint32_t seconds = 60;
@@ -77,9 +78,11 @@ StatusOr<std::unique_ptr<workload::Workload>> OpenWorkload(const runtime::Contex
 
 Status RunWorkload(const runtime::Context& context, const WorkloadSettings& s) {
   if (!s.mix.empty() && s.name != "ycsb") return InvalidArgumentError("--mix applies only to ycsb");
+  if (s.at_home && s.name != "tpcc") return InvalidArgumentError("--home applies only to tpcc");
   ASSIGN_OR_RETURN(const auto workload, OpenWorkload(context, s));
   WorkloadRunOptions options = s.load;
   options.client = {s.name, checker::ParseIsolation(s.isolation).value_or(options.client.isolation)};
+  if (s.at_home) options.client.homes = std::ssize(options.urls);
   options.duration = s.seconds * 1s;
   options.progress_interval = s.progress_seconds * 1s;
   if (options.seed == 0) options.seed = context.runtime().random().Next();
@@ -156,6 +159,7 @@ void AddWorkloadCommands(CLI::App& app) {
       ->capture_default_str();
   run->add_option("--mix", s->mix, "YCSB mix, a to f (default: a)")
       ->check(CLI::IsMember({"a", "b", "c", "d", "e", "f"}));
+  run->add_flag("--home", s->at_home, "For tpcc: give the clients of each --url their own warehouses");
   run->add_option("--seed", s->load.seed, "Seed of the clients' choices (default: random)");
   add("check", "Check a workload's invariants, also while it runs", CheckWorkload);
 }

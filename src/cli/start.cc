@@ -151,6 +151,7 @@ server::NodeOptions MakeNodeOptions(const StartSettings& settings, JoinMode mode
   options.requires_login = settings.require_login;
   options.audit_log = settings.audit_log;
   options.audit_classes = settings.audit_classes;
+  options.holds_upgrade = settings.hold_upgrade;
   options.table_ranges = settings.table_ranges == "own" ? kv::TableRanges::kOwn : kv::TableRanges::kShared;
   options.store.joint_entries = settings.commit_ways == "joint" || settings.commit_ways == "both";
   options.parallel_commits = settings.commit_ways == "parallel" || settings.commit_ways == "both";
@@ -455,6 +456,16 @@ void AddHiddenTestOptions(CLI::App& app, StartSettings& s) {
 int ExitCode() { return exit_code; }
 void SetExitCode(int code) { exit_code = code; }
 
+static void AddClusterOptions(CLI::App& app, StartSettings& s) {
+  app.add_flag("--hold-upgrade", s.hold_upgrade, "Keep an older cluster's version until dbctl upgrade finalize");
+  app.add_option("--table-ranges", s.table_ranges, "shared: small tables share a range; own: a range for each")
+      ->check(CLI::IsMember({"shared", "own"}))->capture_default_str();
+  app.add_option("--commit-ways", s.commit_ways,
+                 "Which transactions over several ranges commit in one round trip: joint (one node leads all "
+                 "ranges), parallel (several nodes do), both, or two-rounds (none)")
+      ->check(CLI::IsMember({"two-rounds", "joint", "parallel", "both"}))->capture_default_str();
+}
+
 void AddStartOptions(CLI::App& app, StartSettings& s) {
   app.add_option("--config", s.config,
                  "Configuration file with lines such as `sql-addr = 127.0.0.1:15432`. The command line overrides the "
@@ -516,12 +527,7 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
       ->capture_default_str();
   app.add_option("--audit-interval", s.audit_interval_min,
                  "Minutes in which the replicas of each range are compared once; 0: never")->capture_default_str();
-  app.add_option("--table-ranges", s.table_ranges, "shared: small tables share a range; own: a range for each")
-      ->check(CLI::IsMember({"shared", "own"}))->capture_default_str();
-  app.add_option("--commit-ways", s.commit_ways,
-                 "Which transactions over several ranges commit in one round trip: joint (one node leads all "
-                 "ranges), parallel (several nodes do), both, or two-rounds (none)")
-      ->check(CLI::IsMember({"two-rounds", "joint", "parallel", "both"}))->capture_default_str();
+  AddClusterOptions(app, s);
   AddHiddenTestOptions(app, s);
   app.add_option("--max-connections", s.max_connections, "Maximum number of SQL sessions")->capture_default_str();
 }

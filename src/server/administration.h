@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/kv/api/range_admin.h"
 #include "orrery/server/admin_messages.h"
 #include "orrery/server/backup_messages.h"
 #include "orrery/server/event_messages.h"
@@ -15,7 +16,8 @@ namespace orrery::server {
 inline std::vector<runtime::Method> AdministrativeMethods() {
   using runtime::Method;
   return {Method::kBootstrap, Method::kStoreStatus, kRangeSplitMethod, kRetireNodeMethod, kEventListMethod,
-          kStartJobMethod,    kJobMethod,           kJobListMethod,    kBackupListMethod, kArchiveMethod};
+          kStartJobMethod,    kJobMethod,           kJobListMethod,    kBackupListMethod, kArchiveMethod,
+          kUpgradeMethod,     kv::kRangeAdminMethod};
 }
 
 inline constexpr std::string_view kDbctlService = "/orrery.Dbctl/";

@@ -125,7 +125,12 @@ void EventLog::Keep(LogLevel level, int64_t wall_ns, std::string_view event,
   if (counts_.size() >= kCountedMax && !counts_.contains(kind)) kind.first = "other";
   ++counts_[std::move(kind)];
   events_.push_back(std::move(record));
-  if (events_.size() > kKeptMax) events_.pop_front();
+  if (events_.size() > kKeptMax) {
+    // Rebalancing can move thousands of ranges, which must not displace all other events.
+    const auto is_move = [](const EventRecord& kept) { return kept.event.starts_with("range "); };
+    const bool has_many = size_t(std::ranges::count_if(events_, is_move)) > kKeptMax / 2;
+    events_.erase(has_many ? std::ranges::find_if(events_, is_move) : events_.begin());
+  }
   unwritten_ = std::min(unwritten_ + 1, events_.size());
   wake_.NotifyOne();
 }

@@ -174,6 +174,7 @@ Status NodeImpl::StartListening(runtime::TaskGroup& group) {
                                                           .started = started_, .parts = [this] { return Parts(); },
                                                           .sql_memory = sql_memory_});
   RegisterHandlers();
+  RegisterRangeHandlers();
   // The identity, if there is one, must be known to the transport before the first peer is met.
   if (const auto id = identity_->identity()) runtime_.transport().SetIdentity(id->node, id->cluster_id);
   ASSIGN_OR_RETURN(const std::string listening, runtime_.transport().Start(group.context(), options_.rpc_address));
@@ -345,23 +346,34 @@ Status NodeImpl::BuildKv(const runtime::Context&) {
   store.store = self_.store;
   store.seed = runtime_.random().Next();
   store.incarnation_mark = incarnations_->mark();
-  store_ = kv::Store::Create(store, {.engine = engine_, .clock = *clock_, .sender = client_->sender(),
-                                     .placement = placement_.get(), .liveness = membership_.get(),
-                                     .changes = &changed_keys_, .version = &version_,
-                                     .on_first_range = [this](const auto& d) { membership_->SetFirstRange(d); },
-                                     .on_disk_space = [this](const auto& space) { TellDiskSpace(space); },
-                                     .on_unknown_command = [this](const Status& status) { Fail(status); },
-                                     .on_lease = [this](const auto& d, NodeId n) { client_->sender().TellLease(d, n); },
-                                     .is_current = [this](NodeId n, uint64_t mark) { return incarnations_->IsCurrent(n, mark); },
-                                     .on_damage = [this](const auto& all) { damage_news_.Tell(all); },
-                                     .on_slow_disk = [this](Duration sync) { damage_news_.TellSlowDisk(sync); },
-                                     .on_damaged_file = [this] { damage_news_.TellDamagedFile(); },
-                                     .on_difference = [this](const auto& d) { damage_news_.TellDifference(d); },
-                                     .kept_since = [this](const runtime::Context& c, const auto& range, Timestamp usual) {
-                                       return history_->KeptSince(c, range, usual);
-                                     },
-                                     .on_recall = [this](RangeId r) { client_->sender().GiveBack(r, runtime_.clock().MonoNow()); }});
+  store_ = kv::Store::Create(
+      store, {.engine = engine_,
+              .clock = *clock_,
+              .sender = client_->sender(),
+              .placement = placement_.get(),
+              .liveness = membership_.get(),
+              .changes = &changed_keys_,
+              .version = &version_,
+              .on_first_range = [this](const auto& d) { membership_->SetFirstRange(d); },
+              .on_disk_space = [this](const auto& space) { TellDiskSpace(space); },
+              .on_unknown_command = [this](const Status& status) { Fail(status); },
+              .on_lease = [this](const auto& d, NodeId n) { client_->sender().TellLease(d, n); },
+              .is_current = [this](NodeId n, uint64_t mark) { return incarnations_->IsCurrent(n, mark); },
+              .on_damage = [this](const auto& all) { damage_news_.Tell(all); },
+              .on_slow_disk = [this](Duration sync) { damage_news_.TellSlowDisk(sync); },
+              .on_damaged_file = [this] { damage_news_.TellDamagedFile(); },
+              .on_difference = [this](const auto& d) { damage_news_.TellDifference(d); },
+              .kept_since = [this](const runtime::Context& c, const auto& range,
+                                   Timestamp usual) { return history_->KeptSince(c, range, usual); },
+              .on_recall = [this](RangeId r) { client_->sender().GiveBack(r, runtime_.clock().MonoNow()); },
+              .on_repair = [this](RangeId r, const auto& action) { LogRepair(r, action); }});
   client_->SetLocal(*store_);
+  BuildBalancer();
+  BuildVersionKeeper();
+  return OkStatus();
+}
+
+void NodeImpl::BuildVersionKeeper() {
   version_keeper_ = std::make_unique<kv::VersionKeeper>(
       runtime_, version_, *membership_, client_->database(),
       kv::VersionHooks{
@@ -371,7 +383,7 @@ Status NodeImpl::BuildKv(const runtime::Context&) {
               [this](uint32_t version) {
                 log_.Event("cluster version raised", {{"version", version}});
               }});
-  return OkStatus();
+  if (options_.holds_upgrade) version_keeper_->HoldAtStart();
 }
 
 // B49: timestamps below what the former incarnation issued must not be issued again.
@@ -414,6 +426,7 @@ Status NodeImpl::StartKv(const runtime::Context& context, runtime::TaskGroup& gr
   kv_built_ = true;
   membership_->Start(group);
   version_keeper_->Start(context);
+  balancer_->Start(context);
   group.Spawn(Named("clock"), [this](const runtime::Context& c) {
     KeepTime(c);
     return OkStatus();
@@ -503,6 +516,7 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
     }
   };
   services.list_locks = [this](const runtime::Context& c) { return ListLocks(c); };
+  services.ranges = [this](const runtime::Context& c, const auto& request) { return AdministerRanges(c, request); };
   services.range_sizes = [this](const runtime::Context& c) { return ListRangeSizes(c); };
   services.statement_elsewhere = [this](const runtime::Context& c, NodeId node, int32_t pid) {
     RunningStatementResponse answer;
@@ -598,6 +612,7 @@ void NodeImpl::StopAll(kv::StopMode mode) {
   if (resp_) resp_->Stop();
   if (catalog_) catalog_->Stop();
   if (kv_built_) {
+    balancer_->Stop();
     version_keeper_->Stop();
     store_->Stop(mode);
     client_->Stop();

@@ -13,6 +13,7 @@
 #include "orrery/kv/cluster/membership.h"
 #include "orrery/kv/cluster/version_keeper.h"
 #include "orrery/kv/hlc/hybrid_clock.h"
+#include "orrery/kv/placement/balancer.h"
 #include "orrery/kv/placement/placement.h"
 #include "orrery/observability/health.h"
 #include "orrery/observability/metrics.h"
@@ -80,6 +81,7 @@ class NodeImpl final : public Node {
   Status WaitForBound(const runtime::Context& context);
   void KeepTime(const runtime::Context& context);
   Status BuildKv(const runtime::Context& context);
+  void BuildVersionKeeper();
   Status StartKv(const runtime::Context& context, runtime::TaskGroup& group);
   Status UntilItCanBeRead(const runtime::Context& context,
                           const std::function<Status(const runtime::Context&)>& step);
@@ -134,6 +136,12 @@ class NodeImpl final : public Node {
   std::vector<sql::JobRow> JobRows(const runtime::Context& context);
   StatusOr<std::vector<sql::BackupScheduleRow>> BackupScheduleRows(const runtime::Context& context);
   StatusOr<std::vector<sql::RehearsalRow>> RehearsalRows(const runtime::Context& context);
+  // node_ranges.cc
+  void BuildBalancer();
+  void RegisterRangeHandlers();
+  void LogRepair(RangeId range, const kv::PlacementAction& action);
+  StatusOr<kv::RangeAdminResponse> AdministerRanges(const runtime::Context& context,
+                                                    const kv::RangeAdminRequest& request);
   // node_http.cc
   void RegisterHttp();
   HttpResponse Readiness();
@@ -184,6 +192,8 @@ class NodeImpl final : public Node {
   kv::ChangedKeys changed_keys_{tracked_keys_};
   std::unique_ptr<kv::Store> store_;
   std::unique_ptr<kv::VersionKeeper> version_keeper_;
+  std::unique_ptr<kv::Balancer> balancer_;
+  std::atomic<uint64_t> range_moves_{0};
   std::shared_ptr<const sql::FunctionCatalog> functions_;
   std::unique_ptr<sql::TimeZoneDatabase> time_zones_;
   std::unique_ptr<sql::Catalog> catalog_;

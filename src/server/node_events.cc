@@ -55,6 +55,7 @@ sql::ServerViews NodeImpl::MakeViews() {
           .rehearsals = [this](const Context& c) { return RehearsalRows(c); },
           .cache = [this](const Context& c) { return CacheRows(c); },
           .cache_keys = [this](const Context& c) { return CachedKeyRows(c); },
+          .ranges = [this](const Context& c, const auto& request) { return AdministerRanges(c, request); },
           .built_in_rules = ChooseBuiltInRules()};
 }
 

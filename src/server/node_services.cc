@@ -278,6 +278,9 @@ void NodeImpl::RegisterMetrics() {
         &kv::StoreMetrics::raft_groups_synced);
   total("orrery_raft_synced_entries_total", "Log entries in those writes.", &kv::StoreMetrics::entries_synced);
   total("orrery_kv_splits_total", "Ranges split.", &kv::StoreMetrics::splits);
+  total("orrery_kv_merges_total", "Range merges applied.", &kv::StoreMetrics::merges);
+  metrics_.AddCallbackCounter("orrery_kv_allocator_moves_total", "Moves, splits and merges that this node directed.",
+                              [this] { return range_moves_.load(); });
   total("orrery_raft_snapshots_sent_total", "RaftSnapshots sent.", &kv::StoreMetrics::snapshots_sent);
   total("orrery_raft_snapshots_installed_total", "RaftSnapshots installed.", &kv::StoreMetrics::snapshots_installed);
   total("orrery_kv_ambiguous_results_total", "Writes whose outcome could not be told.", &kv::StoreMetrics::ambiguous_results);

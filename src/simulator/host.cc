@@ -7,6 +7,7 @@
 #include "orrery/kv/client/kv_client.h"
 #include "orrery/kv/cluster/membership.h"
 #include "orrery/kv/hlc/hybrid_clock.h"
+#include "orrery/kv/placement/balancer.h"
 #include "orrery/kv/placement/placement.h"
 #include "orrery/observability/log.h"
 #include "orrery/runtime/sim/simulator.h"
@@ -58,6 +59,7 @@ class KvNode {
     RETURN_IF_ERROR(store_->Start(context));
     built_ = true;
     membership_->Start(group);
+    balancer_->Start(context);
     group.Spawn({.name = "clock bound"}, [this](const Context& c) {
       while (runtime_.scheduler().SleepFor(c, kClockTick).ok()) clock_->Maintain();
       return OkStatus();
@@ -65,6 +67,7 @@ class KvNode {
     return OkStatus();
   }
   void Stop() {
+    if (built_) balancer_->Stop();
     if (built_) store_->Stop(kv::StopMode::kImmediate);
     if (client_) client_->Stop();
     built_ = false;
@@ -115,6 +118,12 @@ class KvNode {
                                          client_->sender().GiveBack(range, runtime_.clock().MonoNow());
                                        }});
     client_->SetLocal(*store_);
+    balancer_ = kv::Balancer::Create(
+        {store.queue_interval, store.cool_down, int64_t(store.range_bytes_max)},
+        {.membership = *membership_,
+         .local_store = [this](const Context& c, const auto& command) { return store_->RunCommand(c, command); },
+         .list_ranges = [this](const Context& c,
+                               const auto& span) { return client_->database().ListRanges(c, span); }});
     return OkStatus();
   }
   kv::NodeLoad Load() {
@@ -131,6 +140,19 @@ class KvNode {
     transport.Serve(Method::kKvBatch, [this, unready](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
       if (!built_) return unready;
       return kv::ServeKvBatch(*store_, *clock_, c, bytes);
+    });
+    using Answer = StatusOr<std::string>;
+    transport.Serve(kv::kRangeCommandMethod,
+                    [this, unready](const Context& c, NodeId, std::string_view bytes) -> Answer {
+                      if (!built_) return unready;
+                      return store_->HandleCommand(c, bytes);
+                    });
+    transport.Serve(kv::kRangeAdminMethod, [this, unready](const Context& c, NodeId, std::string_view bytes) -> Answer {
+      if (!built_) return unready;
+      kv::RangeAdminRequest request;
+      RETURN_IF_ERROR(wire::Decode(bytes, request));
+      ASSIGN_OR_RETURN(const kv::RangeAdminResponse response, balancer_->Administer(c, request));
+      return wire::Encode(response);
     });
     transport.Serve(Method::kRaftSnapshot, [this, unready](const Context& c, NodeId from, std::string_view bytes) -> StatusOr<std::string> {
       if (!built_) return unready;
@@ -160,6 +182,7 @@ class KvNode {
   std::unique_ptr<kv::MembershipPlacement> placement_;
   std::unique_ptr<kv::KvClient> client_;
   std::unique_ptr<kv::Store> store_;
+  std::unique_ptr<kv::Balancer> balancer_;
   bool built_ = false;
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "simulator/range_faults.h"
 #include "simulator/workloads/growth.h"
 
 namespace orrery::cli {
@@ -18,6 +19,8 @@ FaultPlan PlanFaults(uint64_t seed) {
                    &plan.pauses};
   for (uint64_t left = 2 + rng.Below(3); left > 0; --left) *kinds[rng.Below(std::size(kinds))] = true;
   plan.clock_leaps = Rng(seed, "clock leaps").Percent(8);
+  plan.merges = plan.splits && Rng(seed, "merges").Percent(50);
+  plan.moves = Rng(seed, "moves").Percent(10);
   return plan;
 }
 
@@ -48,6 +51,7 @@ constexpr FaultName kFaultNames[] = {
     {"clock", &FaultPlan::clocks},             {"clock-broken", &FaultPlan::clocks_broken},
     {"clock-leap", &FaultPlan::clock_leaps},
     {"split", &FaultPlan::splits},             {"lease-transfer", &FaultPlan::lease_transfers},
+    {"merge", &FaultPlan::merges},             {"move", &FaultPlan::moves},
     {"stop", &FaultPlan::stops},               {"pause", &FaultPlan::pauses},
     {"replicas", &FaultPlan::replica_changes}, {kLyingDisk, &FaultPlan::lying_disk},
     {kOldCopy, &FaultPlan::old_copy},          {kTwin, &FaultPlan::twin},
@@ -382,6 +386,8 @@ void HealAll(SimCluster& cluster) {
 
 void AdministerOnce(ClientEnv& env, SimCluster& cluster, const Workload& workload, const FaultPlan& plan) {
   const Context context = env.context.WithTimeout(20s);
+  if (plan.merges && env.rng.Percent(35)) return MergeRangeOnce(context, env, cluster);
+  if (plan.moves && env.rng.Percent(25)) return MoveRangeOnce(context, env, cluster);
   if (plan.replica_changes && (env.rng.Percent(30) || !(plan.splits || plan.lease_transfers))) {
     return ChangeReplicasOnce(env, cluster, context);
   }

@@ -23,6 +23,8 @@ struct FaultPlan {
   bool clocks_broken = false;  // beyond the bound: isolation must hold, real time need not (I13)
   bool clock_leaps = false;    // all clocks are far ahead for a while, and then right again
   bool splits = false;
+  bool merges = false;
+  bool moves = false;          // of a range to other nodes
   bool lease_transfers = false;
   bool replica_changes = false;  // ranges lose voters, down to one, or change them for others; the queue adds what is missing
   bool stops = false;          // graceful: nothing is lost

@@ -68,6 +68,7 @@ class Run {
     cluster.grows = options.grow;
     cluster.stack = options.stack;
     cluster.store.planted = options.planted;
+    if (faults.merges) cluster.store.cool_down = Rng(options.seed, "cool down").Between(500ms, 10s);
     cluster.serves_redis = options.workload == WorkloadKind::kCache || options.sql.needs_redis;
     cluster.print_logs = options.print_logs;
     // Delay makes offsets look larger than they are, so that clocks well within the bound may seem beyond it.

@@ -22,7 +22,7 @@ class TpccWorkload final : public Workload {
   std::vector<Invariant> Invariants() const override { return TpccInvariants(size_); }
 
   void Transact(Client& client) override {
-    const int64_t w = client.Random(1, size_.warehouses);
+    const int64_t w = client.RandomAtHome(size_.warehouses);
     const int64_t d = client.Random(1, size_.districts);
     const int64_t choice = client.Random(1, 100);
     client.Begin();

@@ -18,6 +18,8 @@ PURPOSES = {
     "cache": "[Cache statistics](cache.md#cache-statistics-and-hot-keys) of each node.",
     "cache_keys": "The keys that Redis clients [read most](cache.md#cache-statistics-and-hot-keys).",
     "events": "The recent [events](operating.md#events-and-logs) of all live nodes.",
+    "hot_ranges": "The [ranges with load](scaling.md#inspect-ranges), busiest first.",
+    "ranges": "All [ranges](scaling.md#inspect-ranges), with the OIDs of their tables and indexes.",
     "index_faults": "Index entries that disagree with their table; `REINDEX` repairs them. Reads all indexed tables.",
     "jobs": "The running and finished [backup jobs](backup.md#inspect-backups-and-jobs) of all live nodes.",
     "rehearsals": "The [scheduled rehearsals](backup.md#rehearsals) and their latest results.",
@@ -26,6 +28,10 @@ PURPOSES = {
     "drop_backup_schedule": "Removes a backup schedule, but not its backups.",
     "drop_rehearsal": "Removes a scheduled rehearsal.",
     "rehearse_restore": "Starts one rehearsal and returns its job number. Only `url` is required.",
+    "scatter": "`ALTER TABLE … SCATTER`. Returns the number of ranges moved.",
+    "split_at": "`ALTER TABLE … SPLIT AT` for one key, given as the text of a row, such as `'(17,abc)'`.",
+    "unsplit_all": "`ALTER TABLE … UNSPLIT ALL`. Returns the number of boundaries unpinned.",
+    "unsplit_at": "`ALTER TABLE … UNSPLIT AT` for one key, given as for `split_at`.",
     "schedule_backup": "Creates a [backup schedule](backup.md#schedules). The arguments after `keep` are optional.",
     "schedule_rehearsal": "Schedules a [rehearsal](backup.md#rehearsals). The arguments after `every` are optional.",
 }
@@ -82,7 +88,8 @@ def dbctl_page(run: Run) -> Iterator[str]:
 
 def schema_page(session: Session) -> Iterator[str]:
     yield wrap("Every database has the schema `orrery`, with views and functions for the whole cluster. Its functions "
-               "are for superusers, and their names must be qualified with the schema.")
+               "are for superusers, except that a table's owner may change its ranges. Their names must be qualified "
+               "with the schema.")
     yield "## Views"
     for oid, name in session.rows("SELECT oid, relname FROM pg_class WHERE relnamespace = 'orrery'::regnamespace "
                                   "ORDER BY 2"):

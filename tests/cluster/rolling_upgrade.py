@@ -1,14 +1,15 @@
 #!/usr/bin/python3
-"""A cluster of the last release is upgraded node by node under pgbench. No transaction fails or is lost, what either
-release stores meanwhile is read by the other, and the cluster version rises after the last node.
+"""A cluster of a released binary is upgraded node by node under pgbench and `orders`, with the version held. It goes
+back, is upgraded again, and is finalized. No transaction is lost, and each release reads what the other has stored.
 """
 
 import json
 import pathlib
 import signal
 
-from harness import pgbench, processes, run as run_module, servers
-from harness.run import PATIENCE, ROOT, check
+from harness import orders, pgbench, processes, run as run_module, servers
+from harness.run import PATIENCE, ROOT, Failure, check
+from harness.wire import ServerError
 
 RELEASE = "111b397e"
 BY_NAMES = "SELECT count(*) FROM pg_rewrite WHERE ev_action::text NOT LIKE '/*ids%'"
@@ -28,6 +29,7 @@ CHANGES = """
     ALTER TABLE stall{n} RENAME rent TO price;
     ALTER TABLE lease{n} ADD note text;
     UPDATE stall{n} SET id = id + 100"""
+SHARDED = "CREATE TABLE sharded (id int PRIMARY KEY WITH (buckets = 4))"
 ROW = ["102", "20", "40", "high", "4", "7"]
 
 
@@ -51,12 +53,26 @@ def cluster_version(cluster, node):
     return json.loads(cluster.http(node, "/api/nodes", 30)[1])["cluster_version"]
 
 
-def upgrade(run, cluster, node):
-    cluster.signal(node, signal.SIGTERM)
-    check(processes.wait_gone([cluster.nodes[node].pid], 30 * PATIENCE), f"node {node} does not stop")
-    cluster.nodes[node].command[0] = str(run.bin / "dbserver")
-    cluster.start(node)
-    run.wait_until(lambda: cluster.readiness(node)[0], 60, f"node {node} is ready")
+def restart(run, cluster, node, programs):
+    def is_ready():
+        return succeeds(lambda: cluster.dbctl("upgrade", "check"))
+    run.wait_until(is_ready, 60, "the preflight check passes")
+    with orders.running(run, cluster, [n for n in cluster.nodes if n != node], f"node {node} restarts", rate=20):
+        cluster.signal(node, signal.SIGTERM)
+        check(processes.wait_gone([cluster.nodes[node].pid], 30 * PATIENCE), f"node {node} does not stop")
+        check(not is_ready(), "the preflight check passes while a node is down")
+        cluster.nodes[node].command[0] = str(programs / "dbserver")
+        cluster.start(node)
+        run.wait_until(lambda: cluster.readiness(node)[0], 60, f"node {node} is ready")
+        cluster.wait_whole(60)
+
+
+def succeeds(action):
+    try:
+        action()
+    except (Failure, ServerError):
+        return False
+    return True
 
 
 def stop_loads(loads):
@@ -71,17 +87,22 @@ def test(run):
     run.bin = pathlib.Path(run.command([ROOT / "tools" / "dev" / "released.sh", RELEASE], 3600).strip())
     cluster = servers.Cluster(run, 3)
     cluster.up()
-    run.bin = current
+    released, run.bin = run.bin, current
     old_version = cluster_version(cluster, 1)
     pgbench.initialise(run, cluster.nodes[1].port, 1, 120)
+    orders.initialise(run, cluster)
+    cluster.dbctl("range", "split", "\\x09")
     cluster.wait_whole(60)
     committed = schemas = 0
     for node in sorted(cluster.nodes):
         check(cluster_version(cluster, 1) == old_version, f"the cluster version rose before node {node} was upgraded")
         others = [other for other in sorted(cluster.nodes) if other != node]
-        loads = [pgbench.start(cluster.nodes[other].port, "-n", "-c", 2, "-R", 100, "-T", 3600) for other in others]
-        upgrade(run, cluster, node)
-        loads.append(pgbench.start(cluster.nodes[node].port, "-n", "-c", 2, "-R", 100, "-T", 3600))
+        loads = [pgbench.start(cluster.nodes[other].port, "-n", "-c", 2, "-R", 20, "-T", 3600) for other in others]
+        restart(run, cluster, node, current)
+        if node == 1:
+            cluster.dbctl("upgrade", "hold", at=1)
+            check(not succeeds(lambda: cluster.dbctl("upgrade", "finalize", at=1)), "finalized beside older nodes")
+        loads.append(pgbench.start(cluster.nodes[node].port, "-n", "-c", 2, "-R", 20, "-T", 3600))
         for creator, changer in ((node, others[-1]), (others[-1], node), (node, node)):
             run_each(cluster, creator, SCHEMA, schemas)
             run_each(cluster, changer, CHANGES, schemas)
@@ -90,14 +111,28 @@ def test(run):
         committed += stop_loads(loads)
         cluster.wait_whole(60)
         run.say(f"node {node} is upgraded; {committed} transactions so far")
-    run.wait_until(lambda: all(cluster_version(cluster, n) > old_version for n in cluster.nodes), 60,
-                   "the cluster version rises")
     with cluster.session(1, 120) as session:
+        check(not succeeds(lambda: session.query(SHARDED)), "a new format is written before the upgrade is finalized")
+        session.query("ALTER TABLE pgbench_accounts SPLIT AT VALUES (50000); ALTER TABLE pgbench_accounts SCATTER")
+    for programs in (released, current):
+        for node in sorted(cluster.nodes, reverse=True):
+            restart(run, cluster, node, programs)
+        read_everywhere(cluster, schemas)
+        check(cluster_version(cluster, 1) == old_version, "the cluster version rose although it is held")
+    with cluster.session(1, 120) as session, orders.running(run, cluster, cluster.nodes, "finalization"):
+        check(json.loads(cluster.dbctl("upgrade", "check"))["held"], "the hold is lost")
+        cluster.dbctl("upgrade", "finalize", at=2)
+        run.wait_until(lambda: all(cluster_version(cluster, n) > old_version for n in cluster.nodes), 60,
+                       "the cluster version rises")
         run.wait_until(lambda: session.value(BY_NAMES) == "0", 60, "all views are stored by ids")
+        session.query(SHARDED)
+        run.wait_until(lambda: session.value(r"SELECT pinned FROM orrery.ranges WHERE start_key = '\x09'") == "t", 60,
+                       "the boundary from the older release is pinned")
         rows = int(session.value("SELECT count(*) FROM pgbench_history"))
     check(rows == committed, f"pgbench committed {committed} transactions, pgbench_history has {rows} rows")
     read_everywhere(cluster, schemas)
     pgbench.invariants(cluster)
+    orders.check_invariants(run, cluster)
     cluster.down()
 
 

@@ -13,6 +13,7 @@ from driver import command  # noqa: E402
 NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": "sysbench's OLTP scripts on one node beside PostgreSQL",
          "cluster": "both on three nodes beside PostgreSQL with two synchronous standbys",
          "tpcc": "a TPC-C-like load and orders, on one node and on three, beside PostgreSQL",
+         "scale": "projected capacity of 3, 6 and 9 nodes",
          "apps": "an ORM's INSERT, jsonb by its index, a job queue, on one node beside PostgreSQL",
          "catalog": "what psql, an ORM and pg_dump ask about 10,000 tables, beside PostgreSQL",
          "copy": "COPY in and out beside PostgreSQL", "index": "CREATE INDEX beside PostgreSQL",
@@ -26,7 +27,7 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "failover": "how long clients wait when a leading node dies, sleeps or is cut off",
          "idle": "CPU and memory of many ranges and of many connections without work"}
 
-UNPROFILED = ("failover", "queries", "reports")
+UNPROFILED = ("scale", "failover", "queries", "reports")
 
 
 def usage(program):

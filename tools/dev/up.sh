@@ -34,6 +34,10 @@ dir=$(cd "$dir" && pwd)
 CLUSTER=""  # of folders from before clusters had names
 if [ -f "$dir/cluster.conf" ]; then
   . "$dir/cluster.conf"
+  if [[ $nodes =~ ^[1-9][0-9]?$ ]] && [ "$NODES" -ge 3 ] && [ "$nodes" -gt "$NODES" ]; then  # the new ones join
+    NODES=$nodes
+    sed -i "s/^NODES=.*/NODES=$NODES/" "$dir/cluster.conf"
+  fi
   [ -z "$nodes" ] || [ "$nodes" = "$NODES" ] || die "$dir holds a cluster of $NODES nodes; use another --dir for $nodes"
   [ -z "$port" ] || [ "$port" = "$PORT" ] || die "$dir holds a cluster on base port $PORT; use another --dir for $port"
 else

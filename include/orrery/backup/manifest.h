@@ -41,6 +41,9 @@ struct TableTotals {
   }
 };
 
+// Of a backup with hash-sharded keys, which older releases would misread.
+inline constexpr uint32_t kFormatWithBuckets = 2;
+
 struct Manifest {
   uint32_t format = 1;
   std::string id;            // "20261220T101500Z-3f2a": its place among others by time, and who wrote it

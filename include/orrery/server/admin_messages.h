@@ -199,4 +199,16 @@ struct CancelMessage {
   template <class V> void Visit(V& v) { v(1, pid); v(2, secret); }
 };
 
+inline constexpr auto kUpgradeMethod = runtime::Method(61);  // kv/cluster/version_keeper.h
+struct UpgradeRequest {
+  enum class Action : uint8_t { kShow = 0, kHold = 1, kFinalize = 2 };
+  Action action = Action::kShow;
+  template <class V> void Visit(V& v) { v(1, action); }
+};
+struct UpgradeResponse {
+  uint32_t version = 0;
+  bool held = false;
+  template <class V> void Visit(V& v) { v(1, version); v(2, held); }
+};
+
 }  // namespace orrery::server

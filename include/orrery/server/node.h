@@ -50,6 +50,7 @@ struct NodeOptions {
   std::string audit_classes;            // "login,role"
   kv::TableRanges table_ranges = kv::TableRanges::kShared;
   bool parallel_commits = false;  // KvClientOptions
+  bool holds_upgrade = false;     // kv::VersionKeeper::HoldAtStart
   Duration repair_delay = std::chrono::minutes(5);  // a node that is silent for longer has its replicas replaced
   std::shared_ptr<runtime::Certificates> certificates;  // the runtime's; null: no TLS
   std::string certificate_folder;                       // theirs

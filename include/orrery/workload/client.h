@@ -3,6 +3,7 @@
 // constructor must outlive it. Not thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <string>
 #include <string_view>
@@ -18,6 +19,9 @@ struct ClientOptions {
   std::string schema;  // qualifies each name that begins with @; empty: statements are sent unchanged
   checker::Isolation isolation = checker::Isolation::kReadCommitted;
   std::string redis_address;
+  // The client works on part `home`, from 0, of `homes` equal parts of the data, if the workload has such parts.
+  int64_t home = 0;
+  int64_t homes = 1;
 };
 
 class Client {
@@ -44,6 +48,12 @@ class Client {
   // The operation certainly had no effect. Ignored after an earlier error.
   void Fail(const Status& status);
   void Sleep(Duration duration);
+
+  // A random number from 1 to `count` in the client's home part.
+  int64_t RandomAtHome(int64_t count) {
+    const int64_t first = count * options_.home / options_.homes + 1;
+    return Random(first, std::max(first, count * (options_.home + 1) / options_.homes));
+  }
 
   void Name(std::string_view name) { operation_.name = name; }
   // Does nothing after an error: record a write before its statement, and a read after it.

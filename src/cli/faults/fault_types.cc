@@ -12,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/kv/api/keys.h"
+#include "orrery/kv/api/range_admin.h"
 #include "server/clock_gate.h"
 
 namespace orrery::cli {
@@ -324,6 +325,56 @@ Injected SplitRanges(const FaultSite& site) {
   return ActiveFault{absl::StrCat(request.keys.size(), " keys"), evidence};
 }
 
+StatusOr<std::vector<kv::RangeSummary>> AdministerRanges(const FaultSite& site, const kv::RangeAdminRequest& request) {
+  ASSIGN_OR_RETURN(const std::string bytes,
+                   site.cluster.Call(site.nodes[0], kv::kRangeAdminMethod, wire::Encode(request), 60s));
+  kv::RangeAdminResponse response;
+  RETURN_IF_ERROR(wire::Decode(bytes, response));
+  return std::move(response.ranges);
+}
+
+// Splits first, so that there is always a range to merge.
+Injected MergeRanges(const FaultSite& site) {
+  RETURN_IF_ERROR(SplitRanges(site).status());
+  constexpr size_t kSystemRanges = 2;
+  RangeId merged;
+  RETURN_IF_ERROR(site.cluster.Await("ranges to merge", [&]() -> Status {
+    ASSIGN_OR_RETURN(const auto ranges, AdministerRanges(site, {}));
+    if (ranges.size() <= kSystemRanges) return FailedPreconditionError("no range is left to merge");
+    merged = ranges[kSystemRanges + site.rng.Below(ranges.size() - kSystemRanges)].descriptor.range;
+    return AdministerRanges(site, {.kind = kv::RangeAdminRequest::Kind::kMerge, .range = merged}).status();
+  }));
+  const auto evidence = [=] {
+    const auto ranges = AdministerRanges(site, {});
+    const auto is_it = [&](const kv::RangeSummary& range) { return range.descriptor.range == merged; };
+    return ranges.ok() && std::ranges::none_of(*ranges, is_it) ? "range " + ToString(merged) + " is gone" : "";
+  };
+  return ActiveFault{"range " + ToString(merged), evidence};
+}
+
+// Moves a lease, and a replica too if the chosen node has none.
+Injected MoveRange(const FaultSite& site) {
+  kv::RangeAdminRequest move{.kind = kv::RangeAdminRequest::Kind::kMove};
+  RETURN_IF_ERROR(site.cluster.Await("a range to move", [&]() -> Status {
+    ASSIGN_OR_RETURN(const auto ranges, AdministerRanges(site, {}));
+    ASSIGN_OR_RETURN(const auto target, site.cluster.ReportOf(site.nodes[site.rng.Below(site.nodes.size())]));
+    const kv::RangeSummary& range = ranges[site.rng.Below(ranges.size())];
+    if (range.leaseholder == target.node.node) return UnavailableError("the range is already there");
+    move.range = range.descriptor.range;
+    move.nodes = {target.node.node};
+    return AdministerRanges(site, move).status();
+  }));
+  const auto evidence = [=] {
+    const auto ranges = AdministerRanges(site, {});
+    const auto is_it = [&](const kv::RangeSummary& range) {
+      return range.descriptor.range == move.range && range.leaseholder == move.nodes[0];
+    };
+    return ranges.ok() && std::ranges::any_of(*ranges, is_it) ? "node " + ToString(move.nodes[0]) + " has its lease"
+                                                              : "";
+  };
+  return ActiveFault{"range " + ToString(move.range), evidence};
+}
+
 // Adds a column and an index to a table that is in use, and drops them again. The index includes the table's last
 // column, which is the one that the workloads update.
 Injected ChangeSchema(const FaultSite& site) {
@@ -368,6 +419,8 @@ std::span<const FaultType> FaultTypes() {
       {"wipe-disk", WipeDisk},
       {"corrupt-disk", CorruptDisk},
       {"split", SplitRanges, FaultClass::kMild},
+      {"merge", MergeRanges, FaultClass::kMild},
+      {"move", MoveRange, FaultClass::kMild},
       {"join", JoinNode},
       {.name = "leave", .inject = LeaveCluster, .nodes_min = 4},
       {"schema-change", ChangeSchema, FaultClass::kMild},

@@ -66,6 +66,8 @@ class LoadRun {
     constexpr Duration kTimeout = 30s;
     size_t server = number % options_.urls.size();
     auto connection = NewServerConnection({options_.urls[server]});
+    workload::ClientOptions own = options_.client;
+    own.home = int64_t(server) % own.homes;
     workload::Rng rng(options_.seed, "client", number);
     for (int64_t turn = number;; turn += options_.clients) {
       // With a rate, latency counts from the scheduled start, so that a stall shows in every transaction it delays.
@@ -73,7 +75,7 @@ class LoadRun {
       const MonoTime due = options_.rate == 0 ? now : start_ + Duration(1s) / options_.rate * turn;
       if (std::max(now, due) >= end_) return OkStatus();
       if (due > now) RETURN_IF_ERROR(Pause(context_, due - now));
-      workload::Client client(context_.WithTimeout(kTimeout), *connection, rng, options_.client);
+      workload::Client client(context_.WithTimeout(kTimeout), *connection, rng, own);
       workload_.Transact(client);
       const checker::Operation operation = client.Finish();
       RETURN_IF_ERROR(context_.Check());

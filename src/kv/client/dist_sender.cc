@@ -108,7 +108,7 @@ BatchResponse DistSender::CommitTogether(const runtime::Context& context, BatchR
   request.header.gateway = options_.node;
   const NodeId leader = LeaseholderOfAll(request);
   const bool is_on = options_.joint_entries && (!version_ || version_->IsActive(Feature::kJointEntries));
-  if (is_on && local_) local_->NoteCommit(request, /*may_be_apart=*/!leader);
+  if (is_on && local_) local_->NoteCommit(request);
   const bool goes_there = is_on && leader && leader != options_.node;
   if (!goes_there) return local_ ? local_->CommitTogether(context, request) : refused;
   request.header.range = RangeId();

@@ -1,3 +1,4 @@
+#include "orrery/base/hash.h"
 #include "orrery/kv/cluster/membership.h"
 
 #include <algorithm>
@@ -77,6 +78,8 @@ bool Membership::LearnLocked(const NodeDescriptor& descriptor) {
   if (peer.descriptor.node && peer.descriptor.started_at_ns >= descriptor.started_at_ns) return false;
   const bool moved = peer.descriptor.rpc_address != descriptor.rpc_address;
   peer.descriptor = descriptor;
+  peer.learned_at = ++changes_;
+  peer.agreed_at = peer.directory_hash = 0;
   if (moved) runtime_.transport().SetAddress(descriptor.node, descriptor.rpc_address);
   return true;
 }
@@ -115,9 +118,13 @@ void Membership::Absorb(const GossipMessage& message) {
       // A message of an earlier incarnation, late on the wire, proves nothing about this one.
       if (peer.descriptor.started_at_ns == message.self.started_at_ns) {
         peer.load = message.load;
+        peer.directory_hash = message.directory_hash;
+        if (peer.directory_hash == DirectoryHashLocked()) peer.agreed_at = changes_;
         time_ns = MeasureOffsetLocked(peer, message, now);
         peer.heard = peer.sound = now;
         peer.echo_mono_ns = message.sent_mono_ns;
+      } else {
+        peer.agreed_at = peer.directory_hash = 0;  // or it has restarted with its clock set back, and must learn that
       }
     }
     if (message.first_range && (!first_range_ || first_range_->generation < message.first_range->generation)) {
@@ -173,13 +180,29 @@ void Membership::Receive(std::string_view bytes) {
   if (wire::Decode(bytes, message).ok()) Absorb(message);
 }
 
+uint64_t Membership::DirectoryHashLocked() const {
+  const auto hash = [](NodeId node, int64_t state) { return Hash64(std::to_string(node.value()), uint64_t(state)); };
+  uint64_t sum = hash(id_, self_.started_at_ns);
+  for (const auto& [id, peer] : peers_) sum += hash(id, peer.descriptor.started_at_ns);
+  for (const auto& [id, gone] : retired_) sum += hash(id, gone ? -1 : -2);
+  if (first_range_) sum += hash(NodeId(), int64_t(first_range_->generation.value()));
+  return sum | 1;
+}
+
 GossipMessage Membership::MessageForLocked(const Peer* peer, MonoTime now) const {
   GossipMessage message;
   message.self = self_;
   if (hooks_.load) message.load = hooks_.load();
-  for (const auto& [id, other] : peers_) message.nodes.push_back(other.descriptor);
-  message.first_range = first_range_;
-  for (const auto& [node, gone] : retired_) message.retired.push_back({node, gone});
+  message.directory_hash = DirectoryHashLocked();
+  if (!peer || peer->directory_hash != message.directory_hash || !LiveLocked(*peer, now)) {
+    // An incarnation forgets nothing, but a silent node may have restarted.
+    const uint64_t known = peer && LiveLocked(*peer, now) ? peer->agreed_at : 0;
+    for (const auto& [id, other] : peers_) {
+      if (other.learned_at > known) message.nodes.push_back(other.descriptor);
+    }
+    message.first_range = first_range_;
+    for (const auto& [node, gone] : retired_) message.retired.push_back({node, gone});
+  }
   if (options_.version) message.cluster_version = options_.version->active();
   message.wall_ns = runtime_.clock().WallNowNs();
   if (options_.clock) message.time_ns = options_.clock->PhysicalNowNs();

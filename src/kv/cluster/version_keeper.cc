@@ -8,6 +8,7 @@ namespace orrery::kv {
 namespace {
 
 constexpr Duration kInterval = 5s;
+constexpr std::string_view kVersionHold = "version_hold";  // a record of the cluster span
 
 // Of the live nodes alone: cheap, and mostly the end of it.
 uint32_t LiveVersion(const std::vector<NodeState>& nodes) {
@@ -56,6 +57,9 @@ void VersionKeeper::Learn(uint32_t version) {
 void VersionKeeper::Start(const runtime::Context& context) {
   tasks_.emplace(context, "cluster version");
   tasks_->Spawn({.name = "cluster version"}, [this](const runtime::Context& c) {
+    while (holds_at_start_ && version_.active() < version_.understood() && !Hold(c).ok()) {
+      RETURN_IF_ERROR(runtime_.scheduler().SleepFor(c, 100ms));
+    }
     // Who knows of nobody else need not wait to hear what the others are.
     if (membership_.Nodes().size() == 1) (void)Look(c).ok();
     while (runtime_.scheduler().SleepFor(c, kInterval).ok()) (void)Look(c).ok();  // again at the next look
@@ -71,24 +75,57 @@ void VersionKeeper::Stop() {
 }
 
 Status VersionKeeper::Look(const runtime::Context& context) {
-  std::vector<NodeState> nodes = membership_.Nodes();
+  const std::vector<NodeState> nodes = membership_.Nodes();
   if (LiveVersion(nodes) <= version_.active() || !IsFirstLive(nodes, membership_.self())) return OkStatus();
+  ASSIGN_OR_RETURN(const bool held, IsHeld(context));
+  return held ? OkStatus() : Raise(context, IfHeld::kStay);
+}
+
+Status VersionKeeper::Hold(const runtime::Context& context) {
+  return database_.RunTxn(context, "hold the cluster version", [&](Txn& txn) {
+    Batch batch;
+    batch.Put(ClusterKey(kVersionHold), "1");
+    return txn.Run(context, batch);
+  });
+}
+
+StatusOr<bool> VersionKeeper::IsHeld(const runtime::Context& context) {
+  Batch batch;
+  batch.Get(ClusterKey(kVersionHold));
+  RETURN_IF_ERROR(database_.Read(context, batch));
+  const auto* got = std::get_if<GetResponse>(&batch.responses[0]);
+  if (!got) return DataLossError("malformed answer to a read");
+  return got->value.has_value();
+}
+
+Status VersionKeeper::Finalize(const runtime::Context& context) { return Raise(context, IfHeld::kRelease); }
+
+Status VersionKeeper::Raise(const runtime::Context& context, IfHeld if_held) {
   ASSIGN_OR_RETURN(const auto ranges, database_.ListRanges(context, {std::string(kMinKey), std::string(kMaxKey)}));
-  nodes = membership_.Nodes();  // as they are now: who joined meanwhile counts
+  const std::vector<NodeState> nodes = membership_.Nodes();  // as they are now: who joined meanwhile counts
   const uint32_t common = CommonVersion(nodes, ranges);
-  if (common <= version_.active()) return OkStatus();
+  const auto is_ahead = [&](const NodeState& node) { return node.live && UnderstoodBy(node.descriptor) > common; };
+  if (if_held == IfHeld::kRelease && std::ranges::any_of(nodes, is_ahead)) {
+    return FailedPreconditionError("some nodes still run an older release")
+        .WithHint("dbctl upgrade check lists them. Upgrade or decommission them first.");
+  }
+  if (if_held == IfHeld::kStay && common <= version_.active()) return OkStatus();
   const std::string key = ClusterKey(kClusterVersion);
   uint64_t decided = common;
   RETURN_IF_ERROR(database_.RunTxn(context, "cluster version", [&](Txn& txn) -> Status {
     Batch batch;
     batch.Get(key, LockStrength::kExclusive);
+    batch.Get(ClusterKey(kVersionHold), LockStrength::kExclusive);
     RETURN_IF_ERROR(txn.Run(context, batch));
     const auto* got = std::get_if<GetResponse>(&batch.responses[0]);
     if (!got) return DataLossError("malformed answer to a read");
     ASSIGN_OR_RETURN(const uint64_t before, DecodeCounter(got->value));
-    decided = std::max<uint64_t>(before, common);
-    if (decided == before) return OkStatus();
+    const auto* hold = std::get_if<GetResponse>(&batch.responses[1]);
+    const bool stays = if_held == IfHeld::kStay && (!hold || hold->value);
+    decided = stays ? before : std::max<uint64_t>(before, common);
+    if (stays) return OkStatus();
     batch.Clear();
+    batch.Delete(ClusterKey(kVersionHold));
     batch.Put(key, EncodeCounter(decided));
     return txn.Run(context, batch);
   }));

@@ -9,7 +9,7 @@ using runtime::MutexLock;
 std::optional<RaftTerm> Replica::AtRest::EndWrites(Timestamp from, Timestamp to, CycleOutput& out) {
   Replica& range = replica_;
   const bool leads = range.soft_state_.role == raft::Role::kLeader && range.owns_lease_.load();
-  if (!leads || range.dead_ || range.quarantined_) return std::nullopt;
+  if (!leads || range.state_.freeze || range.dead_ || range.quarantined_) return std::nullopt;
   if (range.state_.write_ts_max > from || range.state_.stats.lock_count != 0) return std::nullopt;
   if (!BindLaterLeaders(range.soft_state_.term, to, out)) return std::nullopt;
   const RangeDescriptor& descriptor = *range.current_descriptor_;

@@ -52,6 +52,7 @@ struct ReplicaCounters {
   std::atomic<uint64_t> locks_inherited{0};
   std::atomic<uint64_t> locks_lost{0};
   std::atomic<uint64_t> splits{0};
+  std::atomic<uint64_t> merges{0};
   std::atomic<uint64_t> snapshots_sent{0};
   std::atomic<uint64_t> snapshots_installed{0};
   std::atomic<uint64_t> times_quiet{0};
@@ -112,6 +113,9 @@ class ReplicaHost {
   // Stages the initial state of a split's right half, or its removal if it is known to be gone here.
   virtual void StageRightHalf(const Command& command, const Lease& left_lease, const AppliedStateRecord& left_state,
                               storage::WriteBatch& effects) = 0;
+  virtual std::shared_ptr<Replica> Find(RangeId range) const = 0;  // null: the store has no replica of it
+  // Inside a cycle: retires the right range of a merge, and stages the removal of its records in out.effects.
+  virtual void OnMergeApplied(const std::shared_ptr<Replica>& right, CycleOutput& out) = 0;
   virtual void OnDescriptorChanged(const RangeDescriptor& descriptor) = 0;
   // Inside a cycle: an entry of the log asks for more than this release understands. The node must stop.
   virtual void OnUnknownCommand(const Status& status) = 0;
@@ -120,8 +124,9 @@ class ReplicaHost {
   // Inside a cycle: a RaftSnapshot must be sent to this peer.
   virtual void SendRaftSnapshot(std::shared_ptr<Replica> replica, RaftEnvelope envelope) = 0;
   // Inside a cycle: the staged RaftSnapshot for this replica is wanted by its raft group; writes it to the
-  // engine. Not OK: nothing usable was staged.
-  virtual Status InstallStagedSnapshot(Replica& replica, const raft::SnapshotMeta& meta) = 0;
+  // engine. Not OK: nothing usable was staged. False: another task is writing it; the replica must do nothing but
+  // call this again whenever it is driven.
+  virtual StatusOr<bool> InstallStagedSnapshot(Replica& replica, const raft::SnapshotMeta& meta, CycleOutput& out) = 0;
 };
 
 }  // namespace orrery::kv

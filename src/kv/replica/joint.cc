@@ -24,7 +24,7 @@ void Replica::Joint::DropPart(CommitPart& part) {
 bool Replica::Joint::KeepsLocks(LeaseSequence sequence, Timestamp commit_ts) const {
   {
     MutexLock lock(replica_.mutex_);
-    if (replica_.lease_.sequence != sequence) return false;
+    if (replica_.lease_.sequence != sequence || replica_.applied_.freeze) return false;
   }
   return replica_.IsPromised(commit_ts.wall_ns) && replica_.IsLeaseholder();
 }
@@ -54,7 +54,7 @@ Fate Replica::Joint::FateOf(const Command& command) {
 
 // What is applied the log may have dropped, what is not it still has.
 Fate Replica::Joint::FateOf(raft::EntryId entry) const {
-  if (replica_.dead_ || replica_.quarantined_ || !replica_.raft_) return Fate::kOpen;
+  if (replica_.dead_ || replica_.quarantined_ || replica_.installing_ || !replica_.raft_) return Fate::kOpen;
   const RaftIndex known = std::min(entry.index, replica_.raft_->CommitIndex());
   if (replica_.Planted(PlantedBug::kTrustsIndexes) && known == entry.index) return Fate::kCommitted;
   if (known == replica_.state_.index) return kv::FateOf(entry, {replica_.state_.term, known});
@@ -69,7 +69,7 @@ Fate Replica::Joint::FateOf(raft::EntryId entry) const {
 CommittedTerms Replica::Joint::Tell() const {
   CommittedTerms told;
   told.range = replica_.range_;
-  if (replica_.dead_ || replica_.quarantined_ || !replica_.raft_) return told;
+  if (replica_.dead_ || replica_.quarantined_ || replica_.installing_ || !replica_.raft_) return told;
   told.terms = replica_.joint_.terms;
   told.last = {replica_.state_.index, replica_.state_.term};
   for (RaftIndex i = told.last.index.Next(); i <= replica_.raft_->CommitIndex(); i = i.Next()) {

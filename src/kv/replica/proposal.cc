@@ -66,7 +66,7 @@ class SpecBuilder {
     if (!resolves) return AddRecord(*spec_.txn, Isolated::kByOthers);
     AddRecord(*spec_.txn);
     AddResolved(r.lock_spans, min_ts_);
-    if (r.split) Latch(WholeRange(), Access::kWrite, {});
+    if (r.split || r.merge) Latch(WholeRange(), Access::kWrite, {});
   }
   void Add(const HeartbeatTxnRequest&) {
     if (spec_.txn) AddRecord(*spec_.txn);

@@ -24,6 +24,17 @@ namespace orrery::kv {
 inline constexpr RaftIndex kInitialIndex{10};
 inline constexpr RaftTerm kInitialTerm{5};
 
+// The range serves nothing, because its left neighbour may have absorbed it (R4).
+struct FreezeRecord {
+  uint64_t id = 0;
+  RangeId left;
+  RangeGeneration left_generation;
+  template <class V> void Visit(V& v) { v(1, id); v(2, left); v(3, left_generation); }
+};
+
+// Whether a range may merge into its left neighbour.
+enum class Boundary : uint8_t { kUnchanged = 0, kPinned = 1, kMergeable = 2 };
+
 // Changes with every applied command, in its batch (A3, B6).
 struct AppliedStateRecord {
   RaftIndex index;
@@ -34,9 +45,11 @@ struct AppliedStateRecord {
   Timestamp closed_ts;
   Timestamp write_ts_max;            // of all commands: who gets the state by a RaftSnapshot is no further behind
   RaftIndex estimated_at;            // since this command `stats` are an estimate; none: they are exact (I19)
+  bool mergeable = false;            // no user asked for the boundary at its start
+  std::optional<FreezeRecord> freeze;
   template <class V> void Visit(V& v) {
     v(1, index); v(2, term); v(3, lease_applied_index); v(4, stats); v(5, gc_threshold); v(6, closed_ts);
-    v(7, write_ts_max); v(8, estimated_at);
+    v(7, write_ts_max); v(8, estimated_at); v(9, mergeable); v(10, freeze);
   }
 };
 
@@ -112,12 +125,18 @@ struct Command {
   std::vector<Sibling> siblings;      // it takes effect with them or not at all (T31); from Feature::kJointEntries on
   uint8_t tells_commits = 0;          // 1: `commits` names all that there are (T18); from kToldCommits on
   std::vector<ToldCommit> commits;
+  // These only from Feature::kRangeMerges on.
+  std::optional<MergeTrigger> merge;  // with right_read_bound
+  std::optional<FreezeRecord> freeze;
+  uint64_t thaw = 0;                  // ends the freeze with this id
+  Boundary boundary = Boundary::kUnchanged;
   template <class V> void Visit(V& v) {
     v(3, lease_sequence); v(4, lease_applied_index); v(5, effects); v(6, stats_delta);
     v(7, write_ts); v(8, closed_ts); v(9, gc_threshold); v(10, lease); v(11, split); v(12, right_stats);
     v(13, right_read_bound); v(14, change_replicas); v(15, truncate);
     v(16, lock_handover); v(17, new_rows); v(18, estimated); v(19, recount_of);
     v(20, audit); v(21, siblings); v(22, tells_commits); v(23, commits);
+    v(24, merge); v(25, freeze); v(26, thaw); v(27, boundary);
   }
 };
 

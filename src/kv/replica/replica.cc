@@ -156,30 +156,6 @@ Replica::Replica(ReplicaHost& host, RangeId range, ReplicaId id)
 
 Replica::~Replica() = default;
 
-std::shared_ptr<const RangeDescriptor> Replica::descriptor() const {
-  MutexLock lock(mutex_);
-  return descriptor_;
-}
-Lease Replica::lease() const {
-  MutexLock lock(mutex_);
-  return lease_;
-}
-AppliedStateRecord Replica::applied_state() const {
-  MutexLock lock(mutex_);
-  return applied_;
-}
-raft::GroupStatus Replica::raft_status() const {
-  MutexLock lock(mutex_);
-  return raft_status_;
-}
-uint64_t Replica::raft_log_bytes() const {
-  MutexLock lock(mutex_);
-  return log_bytes_;
-}
-MonoTime Replica::last_leader_contact() const {
-  MutexLock lock(mutex_);
-  return leader_contact_;
-}
 bool Replica::IsLeaseholder() const {
   return host_.mono_clock().MonoNow().ns < serving_until_ns_.load(std::memory_order_acquire);
 }
@@ -350,8 +326,9 @@ Status Replica::CheckMayLock(const BatchRequest& batch) const {
 
 Status Replica::CheckRouting(const BatchRequest& batch) const {
   if (retired_ || !descriptor_) return ToStatus(KvError{RangeNotFoundError{range_}, std::nullopt});
+  const bool is_frozen = applied_.freeze && !Planted(PlantedBug::kServesWhileFrozen);  // R4
   for (const auto& request : batch.requests) {
-    if (!Contains(*descriptor_, request, batch.header)) {
+    if (is_frozen || !Contains(*descriptor_, request, batch.header)) {
       return ToStatus(KvError{RangeKeyMismatchError{{*descriptor_}}, std::nullopt});
     }
   }
@@ -428,6 +405,10 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     {
       MutexLock lock(mutex_);
       status = CheckRouting(batch);  // R1: under latches
+      // Latches that were chosen before a merge do not cover the absorbed keys.
+      if (descriptor_ != before && descriptor_->end > before->end) {
+        status = ToStatus(KvError{RangeKeyMismatchError{{*descriptor_}}, std::nullopt});
+      }
       lent = status.ok() && attempt.writes && MustRecall(*attempt.request, host_.mono_clock().MonoNow());
       if (status.ok() && !lent) ChooseTimestamps(batch, attempt);
     }
@@ -702,11 +683,12 @@ Status Replica::FinishWrite(const runtime::Context& context, const BatchRequest&
   command.write_ts = std::max(e.txn ? e.txn->write_ts : e.write_ts, e.resolved_ts);
   command.gc_threshold = e.gc_threshold;
   command.split = std::move(e.split);
+  if (e.merge) command.merge = *e.merge;
   command.right_stats = e.right_stats;
   command.estimated = e.estimated ? 1 : 0;
   command.change_replicas = std::move(e.change_replicas);
   // The split holds a latch that no read passes, so what was read lies at or below our clock (T3).
-  if (command.split) command.right_read_bound = host_.clock().Now();
+  if (command.split || command.merge) command.right_read_bound = host_.clock().Now();
   if (attempt.part && attempt.part->record == CommitPart::Record::kElsewhere) {
     // Here, too, its locks in memory go with the commit.
     proposal->local.record = TxnRecord{*e.txn, TxnStatus::kCommitted, e.view.now, attempt.part->lock_spans,

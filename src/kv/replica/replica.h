@@ -23,7 +23,7 @@
 #include "kv/replica/inbox.h"
 #include "kv/replica/joint_state.h"
 #include "kv/replica/leaving.h"
-#include "kv/replica/main_gateway.h"
+#include "kv/replica/load_sampler.h"
 #include "kv/replica/proposal.h"
 #include "kv/replica/raft_log.h"
 #include "kv/replica/read_loans.h"
@@ -51,7 +51,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   // replica_loans.cc, as Sender's: for requests of this node.
   bool ReadLent(const BatchRequest& batch, BatchResponse& response);
   void AcceptLoan(LentPart part, const ReadLoan& loan, MonoTime asked_at);
-  MainGateway& main_gateway() { return main_gateway_; }
+  RequestSampler& load() { return load_; }
   RangeId range() const { return range_; }
   ReplicaId id() const { return id_; }
   bool initialised() const { return initialised_.load(std::memory_order_acquire); }  // once it is, it stays so
@@ -82,8 +82,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   // Proposes and waits: OK once applied (a commit: T32); NotLeaseholder: certainly not executed; Ambiguous.
   Status ProposeAndWait(const runtime::Context& context, const std::shared_ptr<Proposal>& proposal);
   void MaybeStall(const runtime::Context& context);
-  // ---- DrivenRange
-  bool MayProposeTogether(const Proposal& proposal) const override;
+  bool MayProposeTogether(const Proposal& proposal) const override;  // DrivenRange, as all overrides
   std::optional<Sibling> NextPlace() const override;
   void ProposeTogether(std::shared_ptr<Proposal> proposal, CycleOutput& out) override;
   void RefuseTogether(std::shared_ptr<Proposal> proposal, CycleOutput& out) override;
@@ -99,8 +98,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   // ---- Inside a cycle, to InheritFromLeftHalf.
   raft::RawNode* raft() { return raft_.get(); }
   RaftLog& log() { return log_; }
-  // The replica is gone from the engine; everything that waits is turned away (A6).
-  void Retire(CycleOutput& out);
+  void Retire(CycleOutput& out);  // the replica is gone from the engine; everything that waits is turned away (A6)
   Status ReloadAfterInstall();  // of a RaftSnapshot: reads descriptor, lease and applied state anew
   // The raft group's leadership, and so the lease, goes to that node, its locks first. OK: begun.
   Status TransferLeadershipTo(NodeId target, LeaseMove move, MonoTime now);
@@ -110,6 +108,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   Status EraseTxnRecord(const runtime::Context& context, const TxnRecord& record);  // unneeded; leaves its mark
 
  private:
+  friend class ReplicaMerge;
   struct Attempt;  // one evaluation of a batch (replica.cc)
   // replica.cc: the request path. replica_read.cc: its short cut. replica_take.cc: a queue's next job.
   BatchResponse Fail(const Status& status, const BatchRequest& batch) const;
@@ -166,8 +165,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   class ActiveRequest;  // active_request.h; replica_quiet.cc
   void WakeForRequest();
   Status AwaitLease(const runtime::Context& context);
-  // Inside a cycle.
-  bool AdmitWhileQuiet(RaftEnvelope& envelope, CycleOutput& out);
+  bool AdmitWhileQuiet(RaftEnvelope& envelope, CycleOutput& out);  // inside a cycle, from here on
   void MaybeQuiesce(MonoTime now);
   bool NoteQuiet(CycleOutput& out);
   bool LivesAreUnchanged() const;
@@ -231,7 +229,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   std::atomic<int64_t> promised_wall_ns_{0};   // reads up to here may be served
   std::atomic<bool> initialised_{false};       // written with descriptor_
   std::atomic<int64_t> requests_since_tick_{0};
-  MainGateway main_gateway_;
+  RequestSampler load_;
   std::atomic<int64_t> lease_start_wall_ns_{0};  // of our latest lease
   std::atomic<bool> closed_{false};            // the lease is leaving: nothing is admitted; written under mutex_
   // Quiescence: the order of writing and reading these two between requests and the cycle counts (ActiveRequest).
@@ -259,6 +257,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   MonoTime leader_contact_ ABSL_GUARDED_BY(mutex_);
   uint64_t log_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   bool retired_ ABSL_GUARDED_BY(mutex_) = false;
+  bool rows_in_flux_ ABSL_GUARDED_BY(mutex_) = false;  // a snapshot is replacing them
   Rest rest_ ABSL_GUARDED_BY(mutex_);  // what raft_status_ does not say of it
 
   mutable runtime::Mutex inbox_mutex_{"replica.inbox"};
@@ -277,6 +276,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   std::map<ReplicaId, storage::SpaceLevel> full_peers_;  // below kEnough, as their last messages say
   bool majority_has_space_ = true;                      // of the voters that the leader hears from
   raft::PersistToken persist_token_;
+  std::unique_ptr<raft::Ready> installing_;  // with a snapshot that another task writes; the replica pauses
   std::vector<raft::Entry> committed_;
   std::vector<raft::Entry> alone_;  // of this cycle: what ApplyAlone is to apply
   bool applied_alone_ = false;      // it did

@@ -6,6 +6,7 @@
 #include "kv/replica/joint.h"
 #include "kv/replica/local_keys.h"
 #include "kv/replica/replica.h"
+#include "kv/replica/replica_merge.h"
 #include "orrery/storage/load.h"
 
 namespace orrery::kv {
@@ -67,6 +68,7 @@ bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
         Quarantine(status, out);
         return false;
       }
+      if (!ReplicaMerge(*this).CheckRightRange(command, out)) return false;
       const Fate fate = Joint(*this).FateOf(command);  // T31
       if (fate == Fate::kOpen) {
         if (!own) joint_.first = std::make_unique<Command>(std::move(decoded));
@@ -126,6 +128,7 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
   }
   if (command.lease_sequence != current_lease_.sequence) return false;
   if (command.lease_applied_index <= state_.lease_applied_index) return false;
+  if (!ReplicaMerge(*this).Admits(command)) return false;
   auto effects = storage::WriteBatch::FromBytes(std::move(command.effects));
   if (!effects.ok()) {
     Quarantine(effects.status(), out);
@@ -148,6 +151,7 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
   if (command.split) ApplySplit(command, out);
   if (command.lock_handover) inherited_ = Inherited{command.lease_sequence, std::move(*command.lock_handover)};
   if (command.change_replicas) ApplyChangeReplicas(*command.change_replicas, out);
+  ReplicaMerge(*this).Apply(command, entry.index, out);
   return true;
 }
 
@@ -164,8 +168,12 @@ void Replica::ApplyLease(const Lease& lease, CycleOutput& out) {
   TakeOver(lease, ours ? Holder::kThisReplica : Holder::kAnother);
   current_lease_ = lease;
   // What was evaluated under an earlier lease can no longer take effect (T4): certainly not executed.
-  FailInFlight([&](const Proposal& p) { return p.command.lease_sequence < lease.sequence && !p.command.lease; },
-               NotLeaseholder(), out);
+  // A merge begins a lease while its own entry is being applied.
+  const auto is_void = [&](const Proposal& p) {
+    const bool is_this_merge = p.command.merge && p.entry == raft::EntryId{lease.term, state_.index.Next()};
+    return p.command.lease_sequence < lease.sequence && !p.command.lease && !is_this_merge;
+  };
+  FailInFlight(is_void, NotLeaseholder(), out);
   out.after.push_back([this, descriptor = current_descriptor_, holder = lease.holder.node] {
     host_.OnLeaseChanged(*descriptor, holder);
   });

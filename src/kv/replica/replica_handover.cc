@@ -129,7 +129,6 @@ void Replica::TakeOver(const Lease& lease, Holder holder) {
   }
   if (holder == Holder::kAnother) return;
   lease_start_wall_ns_.store(lease.start.wall_ns, std::memory_order_relaxed);
-  main_gateway_.Begin(host_.node(), host_.mono_clock().MonoNow());
   MutexLock lock(mutex_);
   Woken woken;
   concurrency_.OnLeaseLost(woken);  // what late requests of an earlier lease of ours have left

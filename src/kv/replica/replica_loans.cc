@@ -127,7 +127,7 @@ void Replica::AcceptLoan(LentPart part, const ReadLoan& loan, MonoTime asked_at)
 }
 
 bool Replica::MayReadLent(const BatchRequest& batch, Timestamp ts, MonoTime now) const {
-  if (retired_ || !descriptor_ || batch.header.generation < descriptor_->generation) return false;
+  if (retired_ || rows_in_flux_ || !descriptor_ || batch.header.generation < descriptor_->generation) return false;
   const LentPart part = LentPartOf(batch);
   if (ts <= applied_.gc_threshold || !loans_.borrowed.Allows(part, ts, now, lease_.sequence, applied_.index)) return false;
   return std::all_of(batch.requests.begin(), batch.requests.end(), [this](const Request& request) {

@@ -20,7 +20,8 @@ Replica::ActiveRequest::ActiveRequest(Replica& replica) : replica_(replica) {
 Replica::ActiveRequest::ActiveRequest(Replica& replica, const BatchRequest& batch) : ActiveRequest(replica) {
   if (IsLook(batch)) return;
   replica.requests_since_tick_.fetch_add(1, std::memory_order_relaxed);
-  replica.main_gateway_.Count(batch.header.gateway);
+  if (!batch.header.gateway || batch.requests.empty() || !replica.owns_lease_.load(std::memory_order_relaxed)) return;
+  replica.load_.Record([&](uint32_t random) { return SampleRequest(batch, random); });
 }
 Replica::ActiveRequest::~ActiveRequest() { replica_.requests_active_.fetch_sub(1); }
 
@@ -110,7 +111,7 @@ bool Replica::LeaderLives() const {
 // leader has to say once more what is committed.
 bool Replica::MayStartQuiet() const {
   if (host_.limits().quiesce_after <= Duration(0) || !current_descriptor_) return false;
-  if (state_.index != log_.LastIndex() || MustBeReplaced(fitness_.own())) return false;
+  if (state_.index != log_.LastIndex() || state_.freeze || MustBeReplaced(fitness_.own())) return false;
   const auto& replicas = current_descriptor_->replicas;
   const bool settled = replicas.size() > 1 && std::all_of(replicas.begin(), replicas.end(), [](const auto& r) {
                          return r.type == ReplicaType::kVoter;
@@ -170,7 +171,7 @@ bool Replica::AdmitWhileQuiet(RaftEnvelope& envelope, CycleOutput& out) {
 void Replica::MaybeQuiesce(MonoTime now) {
   const Duration patience = host_.limits().quiesce_after;
   if (patience <= Duration(0) || soft_state_.role != raft::Role::kLeader) return;
-  const bool moves = leaving_ || !owns_lease_.load();
+  const bool moves = leaving_ || state_.freeze || !owns_lease_.load();
   if (moves || requests_active_.load() > 0 || !in_flight_.empty() || !waiting_.empty() || !completed_.empty()) last_work_ = now;
   if (now - last_work_ < patience) return;
   if (host_.disk_space() != storage::SpaceLevel::kEnough || !full_peers_.empty()) return;

@@ -99,12 +99,37 @@ Status Replica::ReloadAfterInstall() {
   MutexLock lock(mutex_);
   PublishState();
   recent_commits_.Forget(state_.write_ts_max);
+  rows_in_flux_ = false;
   inherited_.reset();
   return OkStatus();
 }
 
 // ---- From outside a cycle.
 
+std::shared_ptr<const RangeDescriptor> Replica::descriptor() const {
+  MutexLock lock(mutex_);
+  return descriptor_;
+}
+Lease Replica::lease() const {
+  MutexLock lock(mutex_);
+  return lease_;
+}
+AppliedStateRecord Replica::applied_state() const {
+  MutexLock lock(mutex_);
+  return applied_;
+}
+raft::GroupStatus Replica::raft_status() const {
+  MutexLock lock(mutex_);
+  return raft_status_;
+}
+uint64_t Replica::raft_log_bytes() const {
+  MutexLock lock(mutex_);
+  return log_bytes_;
+}
+MonoTime Replica::last_leader_contact() const {
+  MutexLock lock(mutex_);
+  return leader_contact_;
+}
 void Replica::PostMessage(RaftEnvelope envelope) {
   MutexLock lock(inbox_mutex_);
   inbox_.messages.push_back(std::move(envelope));
@@ -132,6 +157,7 @@ void Replica::Submit(std::shared_ptr<Proposal> proposal) {
 // ---- Inside a cycle.
 
 void Replica::Collect(CycleOutput& out) {
+  if (installing_) return TakeReady(out);
   Inbox inbox;
   {
     MutexLock lock(inbox_mutex_);
@@ -184,8 +210,8 @@ void Replica::Collect(CycleOutput& out) {
 
 void Replica::TakeReady(CycleOutput& out) {
   persist_token_ = {};
-  if (!raft_->HasReady()) return;
-  raft::Ready ready = raft_->TakeReady();
+  if (!installing_ && !raft_->HasReady()) return;
+  raft::Ready ready = installing_ ? std::move(*std::exchange(installing_, nullptr)) : raft_->TakeReady();
   if (!ready.storage_error.ok()) return Quarantine(ready.storage_error, out);
   if (ready.soft_state) {
     const bool was_leader = soft_state_.role == raft::Role::kLeader;
@@ -197,11 +223,19 @@ void Replica::TakeReady(CycleOutput& out) {
     }
     if (!same_term) lease_proposed_ = false;
   }
-  Route(std::move(ready.messages), out.messages);
+  Route(std::exchange(ready.messages, {}), out.messages);
   if (ready.snapshot) {
-    // A7: its chunks are staged on this store. They go in at once, so that Readys stay in order.
-    const Status installed = host_.InstallStagedSnapshot(*this, *ready.snapshot);
-    if (!installed.ok()) return Quarantine(installed, out);
+    {
+      MutexLock lock(mutex_);
+      rows_in_flux_ = true;
+    }
+    // A7: its chunks are staged on this store. Nothing else happens until they are in, so that Readys stay in order.
+    const StatusOr<bool> installed = host_.InstallStagedSnapshot(*this, *ready.snapshot, out);
+    if (!installed.ok()) return Quarantine(installed.status(), out);
+    if (!*installed) {
+      installing_ = std::make_unique<raft::Ready>(std::move(ready));
+      return;
+    }
     FailInFlight([](const Proposal&) { return true; },
                  AmbiguousError("the range was replaced by a RaftSnapshot; the outcome of a write is not known"), out);
     out.after.push_back([this] { host_.OnDescriptorChanged(*current_descriptor_); });
@@ -240,6 +274,7 @@ void Replica::Apply(CycleOutput& out) {
 }
 
 void Replica::ApplyCommitted(CycleOutput& out) {
+  if (installing_) return;
   Joint(*this).TakeHeld(committed_);
   if (committed_.empty()) return;
   size_t applied = 0;
@@ -298,6 +333,7 @@ void Replica::PublishApplied(CycleOutput& out) {
 bool Replica::Finish(CycleOutput& out) {
   if (dead_ || quarantined_) return false;
   PublishApplied(out);
+  if (installing_) return false;
   bool leaving_may_go_on = false;
   raft::GroupStatus raft_status = raft_->GetStatus();
   Joint(*this).TellCommits(raft_status.commit);
@@ -422,7 +458,7 @@ Status Replica::ProposeOne(Proposal& proposal) {
   } else {
     // What followers do nothing with but to write it down, they may hear of later.
     RETURN_IF_ERROR(raft_->MayPropose(command.effects.size()));  // before it is encoded, as it may be asked many times
-    const bool awaited = command.lease || command.split || command.lock_handover;
+    const bool awaited = command.lease || command.split || command.lock_handover || command.merge || command.freeze;
     std::string payload;
     payload.reserve(command.effects.size() + kOtherFieldsBytes);
     wire::EncodeTo(command, payload);

@@ -45,7 +45,7 @@ bool Replica::ReadAtOnce(const BatchRequest& batch, BatchResponse& response) {
   {
     MutexLock lock(mutex_);
     if (retired_ || !descriptor_ || header.generation < descriptor_->generation) return false;
-    if (ts <= applied_.gc_threshold) return false;
+    if (ts <= applied_.gc_threshold || applied_.freeze) return false;
     generation = descriptor_->generation;
     for (const Request& request : batch.requests) {
       const std::string& key = std::get<GetRequest>(request).key;
@@ -60,7 +60,7 @@ bool Replica::ReadAtOnce(const BatchRequest& batch, BatchResponse& response) {
   {
     // No latch has kept a split from giving keys away, nor the collector (B52) from its work.
     MutexLock lock(mutex_);
-    stands = stands && descriptor_->generation == generation && applied_.gc_threshold < ts;
+    stands = stands && descriptor_->generation == generation && applied_.gc_threshold < ts && !applied_.freeze;
     if (stands && header.may_borrow != 0) response.loan = Lend(batch, now);
   }
   if (!stands) {

@@ -13,7 +13,8 @@ constexpr size_t kCommandBytesMax = 4096;
 
 // Commands that change who votes, where the range ends or who leads it, and what comes to later commands of the same cycle by it.
 bool ChangesTheRange(const Command& command) {
-  return command.lease || command.lock_handover || command.split || command.change_replicas || command.audit;
+  return command.lease || command.lock_handover || command.split || command.change_replicas || command.audit ||
+         command.merge || command.freeze;
 }
 
 }  // namespace
@@ -47,7 +48,7 @@ bool Replica::MayCommitAlone(const raft::Ready& ready) const {
 // Raft hears of the write before it is done. What follows from that stays within this cycle until it is (B4): if the write
 // fails, the store is lost and no other cycle follows.
 void Replica::ApplyAlone(CycleOutput& out) {
-  if (alone_.empty()) return;
+  if (alone_.empty() || dead_) return;
   std::vector<raft::Entry> entries = std::exchange(alone_, {});
   raft_->OnPersisted(persist_token_, out.now);
   persist_token_ = {};

@@ -3,6 +3,7 @@
 // win (R9).
 #include <algorithm>
 
+#include "kv/replica/replica_merge.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/counter.h"
@@ -28,19 +29,20 @@ Status StatusOf(const BatchResponse& response) {
 }  // namespace
 
 // A short transaction of the store itself: all its locks are on meta records.
-class StoreImpl::AdminTxn {
+class RangeChanger::AdminTxn {
  public:
   AdminTxn(StoreImpl& store, const ReplicaPtr& replica, const RangeDescriptor& range)
       : store_(store), replica_(replica), range_(range) {
-    txn_.meta.id = store.NewTxnId();
+    const uint64_t id[] = {store.runtime().random().Next(), store.runtime().random().Next()};
+    txn_.meta.id.assign(reinterpret_cast<const char*>(id), sizeof(id));
     txn_.meta.epoch = 1;
     txn_.meta.sequence = 1;
     txn_.meta.anchor_key = range.start.empty() ? MetaKey(range.end) : range.start;
     txn_.meta.isolation = kSnapshotIsolation;
-    txn_.read_ts = store.deps_.clock.Now();
+    txn_.read_ts = store.deps().clock.Now();
     txn_.meta.write_ts = txn_.meta.min_ts = txn_.read_ts;
-    txn_.uncertainty_limit = store.deps_.clock.UncertaintyLimit(txn_.read_ts);
-    txn_.gateway = store.options_.node;
+    txn_.uncertainty_limit = store.deps().clock.UncertaintyLimit(txn_.read_ts);
+    txn_.gateway = store.options().node;
   }
 
   // All of them, or the transaction is to be aborted.
@@ -50,7 +52,7 @@ class StoreImpl::AdminTxn {
       locks_.push_back({put.key, ""});
       batch.requests.push_back(std::move(put));
     }
-    const BatchResponse response = store_.deps_.sender.Send(context, batch);
+    const BatchResponse response = store_.deps().sender.Send(context, batch);
     RETURN_IF_ERROR(StatusOf(response));
     if (response.txn) txn_.meta.write_ts.Forward(response.txn->meta.write_ts);
     ++txn_.meta.sequence;
@@ -96,16 +98,16 @@ class StoreImpl::AdminTxn {
   BatchRequest NewBatch() {
     BatchRequest batch;
     batch.header.txn = txn_;
-    batch.header.now = store_.deps_.clock.Peek();
-    batch.header.gateway = store_.options_.node;
+    batch.header.now = store_.deps().clock.Peek();
+    batch.header.gateway = store_.options().node;
     return batch;
   }
   Status Resolve(const runtime::Context& context, TxnStatus status) {
     BatchRequest batch;
-    batch.header.now = store_.deps_.clock.Peek();
-    batch.header.gateway = store_.options_.node;
+    batch.header.now = store_.deps().clock.Peek();
+    batch.header.gateway = store_.options().node;
     for (const Span& span : locks_) batch.requests.push_back(ResolveIntentRequest{span, txn_.meta, status, {}});
-    return StatusOf(store_.deps_.sender.Send(context, batch));
+    return StatusOf(store_.deps().sender.Send(context, batch));
   }
 
   StoreImpl& store_;
@@ -115,43 +117,38 @@ class StoreImpl::AdminTxn {
   std::vector<Span> locks_;
 };
 
-std::string StoreImpl::NewTxnId() {
-  const uint64_t low = txn_seed_.fetch_add(1, std::memory_order_relaxed);
-  const uint64_t parts[] = {runtime_->random().Next(), Hash64(std::to_string(low), options_.store.value())};
-  return std::string(reinterpret_cast<const char*>(parts), sizeof(parts));
+Status RangeChanger::RunAdminTxn(const runtime::Context& context, const ReplicaPtr& replica,
+                                 const RangeDescriptor& range, std::vector<ConditionalPutRequest> puts,
+                                 EndTxnRequest end, const std::function<Status()>& prepare) {
+  if (replica->applied_state().freeze) return AbortedError("the range is being merged");
+  AdminTxn txn(store(), replica, range);
+  Status status = txn.Put(context, std::move(puts));
+  if (status.ok() && prepare) status = prepare();
+  if (status.ok()) return txn.Commit(context, std::move(end));
+  txn.Abort(context);
+  return status;
 }
 
-bool StoreImpl::BeginChange(RangeId range) {
+bool RangeChanger::BeginChange(RangeId range) {
   MutexLock lock(mutex_);
   return changing_.insert(range.value()).second;
 }
-void StoreImpl::EndChange(RangeId range) {
+void RangeChanger::EndChange(RangeId range) {
   MutexLock lock(mutex_);
   changing_.erase(range.value());
 }
 
-bool StoreImpl::IsAdmin(const BatchRequest& request) const {
+bool RangeChanger::IsAdmin(const BatchRequest& request) {
   if (request.requests.size() != 1) return false;
   const Request& only = request.requests.front();
   return std::holds_alternative<AdminSplitRequest>(only) || std::holds_alternative<AdminTransferLeaseRequest>(only) ||
          std::holds_alternative<AdminChangeReplicasRequest>(only);
 }
 
-namespace {
-
-// Leases follow their requests (kv/placement/placement.cc). To send one elsewhere for its company's sake would only make
-// it come back, and while it travels the company goes on to meet it where it was.
-bool StaysWithItsRequests(Replica& replica, const AdminTransferLeaseRequest& move, MonoTime now) {
-  if (move.for_company == 0) return false;
-  const NodeId gateway = replica.main_gateway().Likely(*replica.descriptor(), now);
-  return gateway && gateway != move.target;
-}
-
-}  // namespace
-
-BatchResponse StoreImpl::SendAdmin(const runtime::Context& context, ReplicaPtr replica, const BatchRequest& request) {
+BatchResponse RangeChanger::SendAdmin(const runtime::Context& context, ReplicaPtr replica,
+                                      const BatchRequest& request) {
   BatchResponse response;
-  response.now = deps_.clock.Peek();
+  response.now = deps().clock.Peek();
   if (!replica->EnsureLease(context).ok()) {
     NotLeaseholderError error{replica->range(), {}};
     const auto descriptor = replica->descriptor();
@@ -169,12 +166,10 @@ BatchResponse StoreImpl::SendAdmin(const runtime::Context& context, ReplicaPtr r
   const Request& only = request.requests.front();
   Status status;
   if (const auto* split = std::get_if<AdminSplitRequest>(&only)) {
-    status = AdminSplit(context, replica, split->split_key);
+    status = AdminSplit(context, replica, split->split_key, Boundary::kPinned);
   } else if (const auto* move = std::get_if<AdminTransferLeaseRequest>(&only)) {
-    status = StaysWithItsRequests(*replica, *move, mono_clock().MonoNow())
-                 ? FailedPreconditionError("the lease stays with its requests")
-                 : AdminTransferLease(context, replica, move->target,
-                                      move->for_company != 0 ? LeaseMove::kPutOff : LeaseMove::kRequired);
+    status = AdminTransferLease(context, replica, move->target,
+                                move->for_company != 0 ? LeaseMove::kPutOff : LeaseMove::kRequired);
   } else {
     status = AdminChangeReplicas(context, replica, std::get<AdminChangeReplicasRequest>(only));
   }
@@ -184,11 +179,11 @@ BatchResponse StoreImpl::SendAdmin(const runtime::Context& context, ReplicaPtr r
   } else {
     response.error = FromStatus(status);
   }
-  response.now = deps_.clock.Peek();
+  response.now = deps().clock.Peek();
   return response;
 }
 
-StatusOr<RangeId> StoreImpl::AllocateRangeId(const runtime::Context& context) {
+StatusOr<RangeId> RangeChanger::AllocateRangeId(const runtime::Context& context) {
   const std::string key = ClusterKey(kNextRangeId);
   for (int i = 0; i < kCommitAttemptsMax; ++i) {
     {
@@ -196,17 +191,17 @@ StatusOr<RangeId> StoreImpl::AllocateRangeId(const runtime::Context& context) {
       if (range_ids_next_ < range_ids_end_) return RangeId(range_ids_next_++);
     }
     BatchRequest read;
-    read.header.now = deps_.clock.Peek();
+    read.header.now = deps().clock.Peek();
     read.requests.push_back(GetRequest{key});
-    const BatchResponse value = deps_.sender.Send(context, read);
+    const BatchResponse value = deps().sender.Send(context, read);
     RETURN_IF_ERROR(StatusOf(value));
     const auto* get = value.responses.empty() ? nullptr : std::get_if<GetResponse>(&value.responses[0]);
     if (!get) return InternalError("a Get was answered with something else");
     ASSIGN_OR_RETURN(const uint64_t last, DecodeCounter(get->value));
     BatchRequest write;
-    write.header.now = deps_.clock.Peek();
+    write.header.now = deps().clock.Peek();
     write.requests.push_back(ConditionalPutRequest{key, EncodeCounter(last + kRangeIdsAtOnce), get->value});
-    const Status written = StatusOf(deps_.sender.Send(context, write));
+    const Status written = StatusOf(deps().sender.Send(context, write));
     if (written.ok()) {
       MutexLock lock(mutex_);
       range_ids_next_ = last + 2;
@@ -218,9 +213,12 @@ StatusOr<RangeId> StoreImpl::AllocateRangeId(const runtime::Context& context) {
   return AbortedError("the counter of range ids is contended");
 }
 
-Status StoreImpl::AdminSplit(const runtime::Context& context, const ReplicaPtr& replica, const std::string& key) {
+Status RangeChanger::AdminSplit(const runtime::Context& context, const ReplicaPtr& replica, const std::string& key,
+                                Boundary boundary) {
   const auto descriptor = replica->descriptor();
-  if (descriptor->start == key) return OkStatus();
+  if (descriptor->start == key) {
+    return boundary == Boundary::kPinned ? ReplicaMerge(*replica).SetBoundary(context, boundary) : OkStatus();
+  }
   if (!descriptor->ContainsKey(key)) return ToStatus(KvError{RangeKeyMismatchError{{*descriptor}}, std::nullopt});
   if (std::string_view(key) < kTableDataStart) return InvalidArgumentError("the first range is never split");
   for (const auto& r : descriptor->replicas) {
@@ -233,21 +231,16 @@ Status StoreImpl::AdminSplit(const runtime::Context& context, const ReplicaPtr& 
   split.right.range = id;
   split.right.start = key;
   split.right.generation = split.left.generation;
-  AdminTxn txn(*this, replica, *descriptor);
-  const Status status = txn.Put(context, {{MetaKey(descriptor->end), wire::Encode(split.right), wire::Encode(*descriptor)},
-                                          {MetaKey(key), wire::Encode(split.left), std::nullopt}});
-  if (!status.ok()) {
-    txn.Abort(context);
-    return status;
-  }
-  EndTxnRequest end;
-  end.split = std::move(split);
-  return txn.Commit(context, std::move(end));
+  split.mergeable = boundary == Boundary::kMergeable && store().HasFeature(Feature::kRangeMerges);
+  return RunAdminTxn(context, replica, *descriptor,
+                     {{MetaKey(descriptor->end), wire::Encode(split.right), wire::Encode(*descriptor)},
+                      {MetaKey(key), wire::Encode(split.left), std::nullopt}},
+                     {.split = split});
 }
 
-Status StoreImpl::AdminTransferLease(const runtime::Context& context, const ReplicaPtr& replica, NodeId target,
-                                     LeaseMove move) {
-  if (target == options_.node) return OkStatus();
+Status RangeChanger::AdminTransferLease(const runtime::Context& context, const ReplicaPtr& replica, NodeId target,
+                                        LeaseMove move) {
+  if (target == options().node) return OkStatus();
   struct Begun {
     Status status;
   };
@@ -256,53 +249,50 @@ Status StoreImpl::AdminTransferLease(const runtime::Context& context, const Repl
   replica->Post([begun, target, move](Replica& self, CycleOutput& out) {
     begun->Set({self.TransferLeadershipTo(target, move, out.now)});
   });
-  driver_->Enqueue(replica);
-  driver_->Nudge();
+  store().driver().Enqueue(replica);
+  store().driver().Nudge();
   ASSIGN_OR_RETURN(const Begun result, begun->Take(context));
   RETURN_IF_ERROR(result.status);
   // Nobody needs to know how it ends, and so many can be under way at once.
   if (move == LeaseMove::kPutOff) return OkStatus();
-  const MonoTime limit = mono_clock().MonoNow() + 3 * options_.election_timeout;
-  while (mono_clock().MonoNow() < limit) {
+  const MonoTime limit = Now() + 3 * options().election_timeout;
+  while (Now() < limit) {
     const auto raft = replica->raft_status();
     if (raft.role != raft::Role::kLeader && raft.leader) return OkStatus();
-    RETURN_IF_ERROR(runtime_->scheduler().SleepFor(context, 10ms));
+    RETURN_IF_ERROR(Sleep(context, 10ms));
   }
   return AbortedError("the lease could not be moved");
 }
 
-Status StoreImpl::ChangeDescriptor(const runtime::Context& context, const ReplicaPtr& replica,
-                                   const RangeDescriptor& from, const RangeDescriptor& to) {
+Status RangeChanger::ChangeDescriptor(const runtime::Context& context, const ReplicaPtr& replica,
+                                      const RangeDescriptor& from, const RangeDescriptor& to) {
   Status status;
   for (int i = 0; i < kCommitAttemptsMax; ++i) {
     if (!replica->EnsureLease(context).ok()) return AbortedError("the lease has moved");
-    AdminTxn txn(*this, replica, from);
-    status = txn.Put(context, {{MetaKey(from.end), wire::Encode(to), wire::Encode(from)}});
-    if (!status.ok()) {
-      txn.Abort(context);
-      if (GetError<ConditionFailedError>(status)) return AbortedError("the range was changed meanwhile");
-    } else {
-      EndTxnRequest end;
-      end.change_replicas = ChangeReplicasTrigger{to};
-      status = txn.Commit(context, std::move(end));
-      if (status.ok() || status.code() == Code::kAmbiguous) return status;
-    }
+    status = RunAdminTxn(context, replica, from, {{MetaKey(from.end), wire::Encode(to), wire::Encode(from)}},
+                         {.change_replicas = ChangeReplicasTrigger{to}});
+    if (GetError<ConditionFailedError>(status)) return AbortedError("the range was changed meanwhile");
+    if (status.ok() || status.code() == Code::kAmbiguous || replica->applied_state().freeze) return status;
     // A change of membership has its times: the former one applied, the read promise handed on (B7, B29).
-    RETURN_IF_ERROR(runtime_->scheduler().SleepFor(context, kRetryPause));
+    RETURN_IF_ERROR(Sleep(context, kRetryPause));
   }
   return status;
 }
 
-Status StoreImpl::WaitForCaughtUp(const runtime::Context& context, const ReplicaPtr& replica, ReplicaId learner) {
-  const MonoTime limit = mono_clock().MonoNow() + kCatchUpTimeout;
-  while (mono_clock().MonoNow() < limit) {
+Status RangeChanger::WaitForCaughtUp(const runtime::Context& context, const ReplicaPtr& replica, ReplicaId learner) {
+  const MonoTime limit = Now() + kCatchUpTimeout;
+  while (Now() < limit) {
     if (!replica->EnsureLease(context).ok()) return AbortedError("the lease has moved");
+    const auto range = replica->descriptor();
+    const ReplicaDescriptor* const added = range->FindReplica(learner);
+    if (!added || (deps().liveness && !store().LifeOf(added->node).live))
+      return AbortedError("the new replica is down");
     const auto status = replica->raft_status();
     for (const auto& peer : status.peers) {
       const bool close = peer.match.value() + 64 >= status.commit.value();
       if (peer.id == learner && peer.state == raft::ProgressState::kReplicate && close) return OkStatus();
     }
-    RETURN_IF_ERROR(runtime_->scheduler().SleepFor(context, kRetryPause / 2));
+    RETURN_IF_ERROR(Sleep(context, kRetryPause / 2));
   }
   return AbortedError("the new replica did not catch up in time");
 }
@@ -336,8 +326,8 @@ RangeDescriptor Successor(const RangeDescriptor& descriptor) {
 }  // namespace
 
 // R10: learner, RaftSnapshot, promotion; a replacement swaps in one joint change; B9: demotion before removal.
-Status StoreImpl::AdminChangeReplicas(const runtime::Context& context, const ReplicaPtr& replica,
-                                      const AdminChangeReplicasRequest& request) {
+Status RangeChanger::AdminChangeReplicas(const runtime::Context& context, const ReplicaPtr& replica,
+                                         const AdminChangeReplicasRequest& request) {
   const CountedWhile counted(changes_under_way_);
   RangeDescriptor now = *replica->descriptor();
   if (request.expected_generation && request.expected_generation != now.generation) {

@@ -29,60 +29,65 @@ constexpr Duration kLookMax = 60s;
 // ---- Of a leaseholder.
 
 // Ranges that were here when the store started have their turns spread over the interval.
-bool StoreImpl::IsAuditDue(const Replica& replica, MonoTime now) {
+bool ConsistencyQueue::IsAuditDue(const Replica& replica, MonoTime now) {
   const auto descriptor = replica.descriptor();
   if (!descriptor || descriptor->replicas.size() < 2 || !replica.OwnsLease()) return false;
-  const Duration interval = options_.audit_interval;
+  const Duration interval = options().audit_interval;
   MutexLock lock(mutex_);
-  auto& audited = upkeep_[replica.range().value()].audited;
+  auto& audited = audited_[replica.range()];
   if (!audited)
-    audited = now - Duration(int64_t(Hash64(ToString(replica.range()), options_.seed) % uint64_t(interval.count())));
+    audited = now - Duration(int64_t(Hash64(ToString(replica.range()), options().seed) % uint64_t(interval.count())));
   return now - *audited >= interval;
 }
 
-void StoreImpl::RunAudits(const runtime::Context& context) {
-  const Duration pause = std::clamp(options_.audit_interval / kLooksPerInterval, options_.tick_interval, kLookMax);
-  while (runtime_->scheduler().SleepFor(context, pause).ok()) {
-    if (!HasFeature(Feature::kAudits)) continue;
-    for (const auto& replica : AllReplicas()) {
+void ConsistencyQueue::RunAudits(const runtime::Context& context) {
+  const Duration pause = std::clamp(options().audit_interval / kLooksPerInterval, options().tick_interval, kLookMax);
+  while (Sleep(context, pause).ok()) {
+    if (!store().HasFeature(Feature::kAudits)) continue;
+    for (const auto& replica : store().AllReplicas()) {
       if (context.cancelled()) return;
-      if (!IsAuditDue(*replica, mono_clock().MonoNow())) continue;
+      if (!IsAuditDue(*replica, Now())) continue;
       (void)Audit(context, replica).ok();  // what has come to nothing is tried in its next turn
       MutexLock lock(mutex_);
-      upkeep_[replica->range().value()].audited = mono_clock().MonoNow();
+      audited_[replica->range()] = Now();
     }
   }
 }
 
-Status StoreImpl::Audit(const runtime::Context& context, const ReplicaPtr& replica) {
+Status ConsistencyQueue::Audit(const runtime::Context& context, const ReplicaPtr& replica) {
   const int64_t bytes = std::max<int64_t>(0, replica->applied_state().stats.TotalBytes());
-  const Duration reading = Duration(int64_t(double(bytes) / double(options_.audit_bytes_per_second) * 1e9));
+  const Duration reading = Duration(int64_t(double(bytes) / double(options().audit_bytes_per_second) * 1e9));
   Replica::Care care(*replica);
-  const uint64_t audit = runtime_->random().Next() | 1;
+  const uint64_t audit = store().runtime().random().Next() | 1;
   ASSIGN_OR_RETURN(const auto digests,
-                   care.CompareData(context, audit, mono_clock().MonoNow() + 2 * reading + kPatience));
+                   care.CompareData(context, audit, Now() + 2 * reading + kPatience));
   audits_.fetch_add(1, std::memory_order_relaxed);
   const bool same = std::ranges::all_of(digests, [&](const auto& d) { return d.second == digests.begin()->second; });
   if (same) return OkStatus();
   const auto descriptor = replica->descriptor();
   const std::vector<ReplicaId> differing = NotTheMajoritys(digests, descriptor->replicas.size());
-  if (deps_.on_difference) {
+  if (deps().on_difference) {
     DifferingReplicas found{replica->range(), {}};
     for (const ReplicaId id : differing) {
       if (const auto* r = descriptor->FindReplica(id)) found.differing.push_back(r->node);
     }
-    deps_.on_difference(found);
+    deps().on_difference(found);
   }
   return differing.empty() ? OkStatus() : care.TellDiffering(context, differing);
+}
+
+void ConsistencyQueue::Forget(RangeId range) {
+  MutexLock lock(mutex_);
+  audited_.erase(range);
 }
 
 // ---- Of every replica.
 
 void StoreImpl::MakeDigest(AuditJob job) { (void)digests_wanted_->TrySend(std::move(job)); }
 
-void StoreImpl::RunDigests(const runtime::Context& context) {
+void ConsistencyQueue::RunDigests(const runtime::Context& context, runtime::Channel<AuditJob>& jobs) {
   for (;;) {
-    auto job = digests_wanted_->Receive(context);
+    auto job = jobs.Receive(context);
     if (!job.ok() || !*job) return;
     const auto digest = DigestSlowly(context, **job);
     Replica::Care care(*(*job)->replica);
@@ -91,7 +96,7 @@ void StoreImpl::RunDigests(const runtime::Context& context) {
   }
 }
 
-StatusOr<uint64_t> StoreImpl::DigestSlowly(const runtime::Context& context, const AuditJob& job) {
+StatusOr<uint64_t> ConsistencyQueue::DigestSlowly(const runtime::Context& context, const AuditJob& job) {
   const RangeDescriptor& range = *job.descriptor;
   const auto bounds = storage::BoundsOf(range.start, range.end);
   struct Part {
@@ -103,7 +108,7 @@ StatusOr<uint64_t> StoreImpl::DigestSlowly(const runtime::Context& context, cons
       {ColumnFamily::kMvcc, bounds.lower, bounds.upper},
       {ColumnFamily::kLock, bounds.lower, bounds.upper},
       {ColumnFamily::kState, local_keys::TxnRecordsStart(range.start), local_keys::TxnRecordsStart(range.end)}};
-  const Duration pause = Duration(int64_t(double(kBytesAtOnce) / double(options_.audit_bytes_per_second) * 1e9));
+  const Duration pause = Duration(int64_t(double(kBytesAtOnce) / double(options().audit_bytes_per_second) * 1e9));
   uint64_t digest = Hash64(wire::Encode(job.stats), range.generation.value());
   uint64_t bytes = 0;
   for (const Part& part : parts) {
@@ -113,7 +118,7 @@ StatusOr<uint64_t> StoreImpl::DigestSlowly(const runtime::Context& context, cons
       bytes += it->key().size() + it->value().size();
       if (bytes < kBytesAtOnce) continue;
       bytes = 0;
-      RETURN_IF_ERROR(runtime_->scheduler().SleepFor(context, pause));
+      RETURN_IF_ERROR(Sleep(context, pause));
     }
     RETURN_IF_ERROR(it->status());
   }

@@ -49,6 +49,7 @@ void StageInitialRange(storage::WriteBatch& batch, const InitialRange& range) {
   applied.gc_threshold = range.gc_threshold;
   applied.closed_ts = range.closed_ts;
   applied.write_ts_max = range.write_ts_max;
+  applied.mergeable = range.mergeable;
   PutRecord(batch, ColumnFamily::kState, local_keys::Descriptor(id), range.descriptor);
   PutRecord(batch, ColumnFamily::kState, local_keys::AppliedState(id), applied);
   PutRecord(batch, ColumnFamily::kState, local_keys::LeaseRecord(id), range.lease);

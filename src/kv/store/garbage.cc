@@ -29,20 +29,20 @@ bool MayHoldGarbage(const AppliedStateRecord& applied) {
 
 }  // namespace
 
-void StoreImpl::RunGarbageCollection(const runtime::Context& context) {
-  const auto pause_max = uint64_t(options_.gc_ttl / options_.gc_interval);
+void MvccGcQueue::Run(const runtime::Context& context) {
+  const auto pause_max = uint64_t(options().gc_ttl / options().gc_interval);
   std::map<RangeId, Pause> pauses;
-  while (runtime_->scheduler().SleepFor(context, options_.gc_interval).ok()) {
+  while (Sleep(context, options().gc_interval).ok()) {
     auto before = std::exchange(pauses, {});  // ranges that are served elsewhere by now are forgotten
-    for (const auto& replica : AllReplicas()) {
-      if (disk_space() == storage::SpaceLevel::kExhausted) break;
+    for (const auto& replica : store().AllReplicas()) {
+      if (store().disk_space() == storage::SpaceLevel::kExhausted) break;
       if (!replica->initialised() || !replica->OwnsLease() || !MayHoldGarbage(replica->applied_state())) continue;
       Pause& pause = pauses[replica->range()] = before[replica->range()];
       if (pause.left > 0) {
         --pause.left;
         continue;
       }
-      const MonoTime start = mono_clock().MonoNow();
+      const MonoTime start = Now();
       const int64_t versions = replica->applied_state().stats.version_count;
       const Status collected = CollectGarbage(context, replica);
       Replica::Care(*replica).NoteDamage(collected);
@@ -51,33 +51,37 @@ void StoreImpl::RunGarbageCollection(const runtime::Context& context) {
         pause.length = removed * kPaysFrom >= versions ? pause.length / 2 : std::min(pause.length * 2 + 1, pause_max);
         pause.left = pause.length;
       }
-      const Duration rest = std::min((mono_clock().MonoNow() - start) * kRest, options_.gc_interval);
-      if (!runtime_->scheduler().SleepFor(context, rest).ok()) return;
+      const Duration rest = std::min((Now() - start) * kRest, options().gc_interval);
+      if (!Sleep(context, rest).ok()) return;
     }
   }
 }
 
-Status StoreImpl::CollectGarbage(const runtime::Context& context, const ReplicaPtr& replica) {
+StatusOr<Timestamp> MvccGcQueue::ThresholdOf(const runtime::Context& context, const RangeDescriptor& range) {
   // By the earlier of the two clocks: versions do not age faster because one of them was ahead.
-  const int64_t now = std::min(deps_.clock.Peek().wall_ns, runtime_->clock().WallNowNs());
-  Timestamp threshold{now - options_.gc_ttl.count(), 0};
+  const int64_t now = std::min(deps().clock.Peek().wall_ns, store().runtime().clock().WallNowNs());
+  const Timestamp usual{now - options().gc_ttl.count(), 0};
+  if (!deps().kept_since) return usual;
+  const auto since = deps().kept_since(context.WithTimeout(kRequestTimeout), range, usual);
+  if (!since.ok()) return UnavailableError("nobody knows which versions are protected");  // no damage of this range
+  return *since;
+}
+
+Status MvccGcQueue::CollectGarbage(const runtime::Context& context, const ReplicaPtr& replica) {
   const auto descriptor = replica->descriptor();
-  if (deps_.kept_since) {
-    const auto since = deps_.kept_since(context.WithTimeout(kRequestTimeout), *descriptor, threshold);
-    if (!since.ok()) return UnavailableError("nobody knows which versions are protected");  // no damage of this range
-    threshold = *since;
-  }
+  ASSIGN_OR_RETURN(const Timestamp threshold, ThresholdOf(context, *descriptor));
   std::string from = descriptor->start;
-  ++counters_.garbage_walks;
+  ++store().counters().garbage_walks;
   while (true) {
     GcRequest gc;
     gc.threshold = threshold;
     {
-      const auto snapshot = deps_.engine.NewSnapshot();
+      const auto snapshot = deps().engine.NewSnapshot();
       ASSIGN_OR_RETURN(auto garbage, storage::MvccFindGarbage(*snapshot, from, descriptor->end, threshold, kKeysPerRequest));
       for (auto& key : garbage) gc.keys.push_back({std::move(key.key), key.ts});
     }
-    if (gc.keys.empty()) return OkStatus();
+    // After a merge, the range may hold a table that retains more history.
+    if (gc.keys.empty() || replica->descriptor()->end > descriptor->end) return OkStatus();
     const size_t count = gc.keys.size();
     from = gc.keys.back().key + '\0';
     BatchRequest batch;
@@ -86,7 +90,7 @@ Status StoreImpl::CollectGarbage(const runtime::Context& context, const ReplicaP
     batch.requests.push_back(std::move(gc));
     const BatchResponse response = replica->Send(context.WithTimeout(kRequestTimeout), batch);
     if (response.error) return ToStatus(*response.error);
-    counters_.keys_collected += count;
+    store().counters().keys_collected += count;
     if (count < kKeysPerRequest) return OkStatus();
   }
 }

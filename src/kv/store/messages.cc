@@ -84,13 +84,9 @@ void StoreImpl::HandleRaftMessages(const runtime::Context&, NodeId from, std::st
 // descriptor to ask by, and nothing to lose; the next message finds its place empty.
 void StoreImpl::NoteSuperseded(const ReplicaPtr& replica, ReplicaId younger) {
   if (younger < replica->id()) return;  // a late message
-  if (replica->initialised()) {
-    MutexLock lock(mutex_);
-    in_the_way_.insert(replica->range());
-    return;
-  }
+  if (replica->initialised()) return replica_gc_.Suspect(replica->range());
   RunInCycle([this, replica, younger](CycleOutput& out) {
-    if (!replica->initialised()) Bury(replica, younger, out);
+    if (!replica->initialised()) Bury(replica, younger, out.log, out);
   });
 }
 
@@ -101,7 +97,7 @@ StatusOr<bool> StoreImpl::IsBuried(RangeId range, ReplicaId replica) const {
   return found && replica < tombstone.next_replica;
 }
 
-StoreImpl::ReplicaPtr StoreImpl::MakeUninitialised(const RaftEnvelope& envelope, CycleOutput& out) {
+ReplicaPtr StoreImpl::MakeUninitialised(const RaftEnvelope& envelope, CycleOutput& out) {
   if (const auto existing = Find(envelope.range)) {
     return existing->id() == envelope.to.replica ? existing : nullptr;
   }
@@ -116,21 +112,17 @@ StoreImpl::ReplicaPtr StoreImpl::MakeUninitialised(const RaftEnvelope& envelope,
   return replica;
 }
 
-// What overlaps is the other half of a split that is yet to be applied here, or was left behind before it: then nobody
-// speaks to it, and the range queue that would find it out may wait for a learner elsewhere that waits for this one.
-Status StoreImpl::CheckNoOverlap(RangeId range, const RangeDescriptor& descriptor) {
+std::vector<ReplicaPtr> StoreImpl::FindOverlapping(const RangeDescriptor& descriptor) const {
+  std::vector<ReplicaPtr> found;
   // As those here do not overlap each other, only the last one before the span can reach into it.
   MutexLock lock(mutex_);
   auto it = by_start_.upper_bound(descriptor.start);
   if (it != by_start_.begin()) --it;
   for (; it != by_start_.end() && it->first < descriptor.end; ++it) {
-    if (it->second->range() == range) continue;
     const auto other = it->second->descriptor();
-    if (!other || other->start >= descriptor.end || descriptor.start >= other->end) continue;
-    in_the_way_.insert(other->range);
-    return FailedPreconditionError("a replica of range " + ToString(other->range) + " overlaps");
+    if (other && other->range != descriptor.range && descriptor.start < other->end) found.push_back(it->second);
   }
-  return OkStatus();
+  return found;
 }
 
 }  // namespace orrery::kv

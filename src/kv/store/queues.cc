@@ -2,6 +2,7 @@
 // that an idle range costs no timer.
 #include <algorithm>
 
+#include "kv/replica/joint.h"
 #include "kv/store/store_impl.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/mvcc/keys.h"
@@ -44,27 +45,36 @@ void StoreImpl::RunTicks(const runtime::Context& context) {
 }
 
 void StoreImpl::RunQueues(const runtime::Context& context) {
+  runtime::TaskGroup changes(context, "range change");
   while (runtime_->scheduler().SleepFor(context, options_.queue_interval).ok()) {
-    GatherLeases(context);
     for (const auto& replica : NextToLookAfter()) {
-      if (context.cancelled()) return;
-      LookAfter(context, replica);
+      if (!context.cancelled()) LookAfter(context, replica, changes);
+    }
+  }
+  (void)changes.Join().ok();
+}
+
+// The other queues may be waiting for a frozen range, so this has its own task.
+void StoreImpl::RunMergeRecovery(const runtime::Context& context) {
+  while (runtime_->scheduler().SleepFor(context, options_.queue_interval).ok()) {
+    for (const auto& replica : AwakeReplicas()) {
+      if (replica->OwnsLease()) (void)changer_.ResolveFreeze(context, replica).ok();
     }
   }
 }
 
 // Failures are met again at the next look: nothing here is urgent, and nothing depends on it for safety.
-void StoreImpl::LookAfter(const runtime::Context& context, const ReplicaPtr& replica) {
+void StoreImpl::LookAfter(const runtime::Context& context, const ReplicaPtr& replica, runtime::TaskGroup& changes) {
   if (!replica->initialised()) return;
   if (!replica->OwnsLease()) return LookAfterFollower(context, replica);
   const runtime::Context limited = context.WithTimeout(180s);
   Replica::Care care(*replica);
-  if (!draining_ && BeginChange(replica->range())) {
-    care.NoteDamage(MaybeSplit(limited, replica));
-    (void)MaybeReplicate(limited, replica).ok();
-    EndChange(replica->range());
+  if (replica->applied_state().freeze) return;
+  if (!draining_ && changer_.BeginChange(replica->range())) {
+    care.NoteDamage(split_queue_.MaybeSplit(limited, replica));
+    replicate_queue_.MaybeRepair(replica, changes);
   }
-  if (disk_space() != storage::SpaceLevel::kExhausted) care.NoteDamage(MaybeCleanUp(limited, replica));
+  if (disk_space() != storage::SpaceLevel::kExhausted) care.NoteDamage(cleanup_.MaybeCleanUp(limited, replica));
 }
 
 // A quiet one is so at its leader's word, who has not been heard to be gone; one that has slept since the start finds
@@ -77,77 +87,84 @@ void StoreImpl::LookAfterFollower(const runtime::Context& context, const Replica
     replica->PostWake(WakeReason::kNobodyLeads);
     driver_->Nudge();
   } else if (!rest.quiet || rest.since_start) {
-    (void)MaybeRemoveReplica(context, replica).ok();
+    (void)replica_gc_.MaybeRemoveReplica(context, replica).ok();
   }
 }
 
-Status StoreImpl::MaybeSplit(const runtime::Context& context, const ReplicaPtr& replica) {
+Status SplitQueue::MaybeSplit(const runtime::Context& context, const ReplicaPtr& replica) {
   const auto descriptor = replica->descriptor();
   if (std::string_view(descriptor->start) < kTableDataStart) return OkStatus();
-  const auto is_small = [&] { return replica->applied_state().stats.TotalBytes() <= int64_t(options_.range_bytes_max); };
+  const auto is_small = [&] {
+    return replica->applied_state().stats.TotalBytes() <= int64_t(options().range_bytes_max);
+  };
   if (is_small()) return OkStatus();
   RETURN_IF_ERROR(replica->Recount(context));
   if (is_small()) return OkStatus();
   const auto stats = replica->applied_state().stats;
-  const auto snapshot = deps_.engine.NewSnapshot();
+  const auto snapshot = deps().engine.NewSnapshot();
   ASSIGN_OR_RETURN(const auto key, storage::MvccFindSplitKey(*snapshot, descriptor->start, descriptor->end,
                                                                (stats.key_bytes + stats.version_bytes) / 2));
   if (!key) return OkStatus();
-  return AdminSplit(context, replica, *key);
+  return store().changer().AdminSplit(context, replica, *key, Boundary::kMergeable);
 }
 
-Status StoreImpl::MaybeReplicate(const runtime::Context& context, const ReplicaPtr& replica) {
-  const auto descriptor = replica->descriptor();
-  AdminChangeReplicasRequest change;
-  change.expected_generation = descriptor->generation;
-  for (const auto& r : descriptor->replicas) {
-    if (r.type == ReplicaType::kVoter) continue;
-    change.remove = r;  // left over from a change that did not end
-    return AdminChangeReplicas(context, replica, change);
-  }
-  if (!deps_.placement) return OkStatus();
-  const MonoTime now = mono_clock().MonoNow();
-  auto requests = replica->main_gateway().Requests(*descriptor);  // before they are taken
-  PlacementQuestion question{.descriptor = *descriptor,
-                             .range_bytes = replica->applied_state().stats.TotalBytes(),
-                             .active_voters = {},
-                             .main_gateway = replica->main_gateway().Take(*descriptor, now),
-                             .is_in_company = written_together_.WasLately(replica->range(), now),
-                             .requests = std::move(requests)};
-  const raft::GroupStatus status = replica->raft_status();
+PlacementQuestion ReplicateQueue::Describe(const Replica& replica, const RangeDescriptor& descriptor) const {
+  PlacementQuestion question{.descriptor = descriptor};
+  const raft::GroupStatus status = replica.raft_status();
   for (const auto& peer : status.peers) {
-    const auto* r = descriptor->FindReplica(peer.id);
-    const ReplicaHealth health = peer.id == replica->id() ? ReplicaHealth::kSound : replica->fitness().Of(peer.id);
+    const auto* r = descriptor.FindReplica(peer.id);
+    const ReplicaHealth health = peer.id == replica.id() ? ReplicaHealth::kSound : replica.fitness().Of(peer.id);
     if (r && MustBeReplaced(health)) question.damaged.push_back(r->node);
-    if (r && health == ReplicaHealth::kSound && IsActive(peer, *r, status.quiet))
+    if (r && health == ReplicaHealth::kSound && store().IsActive(peer, *r, status.quiet))
       question.active_voters.push_back(r->node);
   }
-  const PlacementAction action = deps_.placement->Decide(question);
-  if (action.add || action.remove) {
-    if (action.remove && action.remove->node == options_.node) {  // the lease first (R10)
-      for (const NodeId node : question.active_voters) {
-        if (node != options_.node) return AdminTransferLease(context, replica, node, LeaseMove::kRequired);
-      }
-      return OkStatus();
-    }
-    change.add = action.add;
-    change.remove = action.remove;
-    return AdminChangeReplicas(context, replica, change);
+  return question;
+}
+
+void ReplicateQueue::MaybeRepair(const ReplicaPtr& replica, runtime::TaskGroup& tasks) {
+  const auto descriptor = replica->descriptor();
+  PlacementAction action;
+  for (const auto& r : descriptor->replicas) {
+    if (r.type != ReplicaType::kVoter) action.remove = r;  // left over from a change that did not end
   }
-  if (action.move_lease_to) {
-    HurryLooks();
-    return AdminTransferLease(context, replica, *action.move_lease_to, LeaseMove::kPutOff);
+  if (action.empty() && deps().placement) action = deps().placement->Decide(Describe(*replica, *descriptor));
+  if (action.empty() || !slots_.Send(tasks.context(), true).ok()) return store().changer().EndChange(replica->range());
+  store().HurryLooks();
+  const AdminChangeReplicasRequest change{action.add, action.remove, descriptor->generation};
+  tasks.Spawn({}, [this, replica, change](const runtime::Context& context) {
+    (void)Repair(context.WithTimeout(180s), replica, change).ok();
+    store().changer().EndChange(replica->range());
+    return slots_.Receive(context).status();
+  });
+}
+
+Status ReplicateQueue::Repair(const runtime::Context& context, const ReplicaPtr& replica,
+                              const AdminChangeReplicasRequest& change) {
+  RangeChanger& changer = store().changer();
+  if (!change.remove || change.remove->node != options().node) {
+    RETURN_IF_ERROR(changer.AdminChangeReplicas(context, replica, change));
+    if (deps().on_repair) deps().on_repair(replica->range(), {change.add, change.remove});
+    return OkStatus();
+  }
+  const auto descriptor = replica->descriptor();
+  for (const NodeId node : Describe(*replica, *descriptor).active_voters) {  // the lease first (R10)
+    if (node != options().node) return changer.AdminTransferLease(context, replica, node, LeaseMove::kRequired);
   }
   return OkStatus();
 }
 
-Status StoreImpl::MaybeCleanUp(const runtime::Context& context, const ReplicaPtr& replica) {
-  const MonoTime now = mono_clock().MonoNow();
+void CleanupQueue::Forget(RangeId range) {
+  MutexLock lock(mutex_);
+  upkeep_.erase(range.value());
+}
+
+Status CleanupQueue::MaybeCleanUp(const runtime::Context& context, const ReplicaPtr& replica) {
+  const MonoTime now = Now();
   const RaftIndex applied = replica->applied_state().index;  // before the look
   {
     MutexLock lock(mutex_);
     Upkeep& upkeep = upkeep_[replica->range().value()];
-    if (upkeep.cleaned && now - *upkeep.cleaned < options_.clean_up_interval) return OkStatus();
+    if (upkeep.cleaned && now - *upkeep.cleaned < options().clean_up_interval) return OkStatus();
     upkeep.cleaned = now;
     if (applied && upkeep.nothing_up_to == applied) return OkStatus();
   }
@@ -160,14 +177,14 @@ Status StoreImpl::MaybeCleanUp(const runtime::Context& context, const ReplicaPtr
 
 // What transactions left behind: final records (their locks are resolved, then they go) and locks whose holder
 // is finished or abandoned (T22: decided by its record alone).
-StatusOr<bool> StoreImpl::CleanUpTransactions(const runtime::Context& context, const ReplicaPtr& replica) {
+StatusOr<bool> CleanupQueue::CleanUpTransactions(const runtime::Context& context, const ReplicaPtr& replica) {
   const auto descriptor = replica->descriptor();
-  const Timestamp old{deps_.clock.Peek().wall_ns - kCleanUpAge.count(), 0};
+  const Timestamp old{deps().clock.Peek().wall_ns - kCleanUpAge.count(), 0};
   std::vector<TxnRecord> records;
   std::vector<storage::LockConflict> locks;
   bool nothing = true;
   {
-    const auto snapshot = deps_.engine.NewSnapshot();
+    const auto snapshot = deps().engine.NewSnapshot();
     auto it = snapshot->NewIterator(ColumnFamily::kState, {local_keys::TxnRecordsStart(descriptor->start),
                                                            local_keys::TxnRecordsStart(descriptor->end)});
     for (it->SeekToFirst(); it->Valid() && records.size() < kLocksPerLook; it->Next()) {
@@ -197,15 +214,15 @@ StatusOr<bool> StoreImpl::CleanUpTransactions(const runtime::Context& context, c
   return nothing;
 }
 
-Status StoreImpl::AskAndResolve(const runtime::Context& context, const TxnMeta& txn, std::optional<Span> lock) {
+Status CleanupQueue::AskAndResolve(const runtime::Context& context, const TxnMeta& txn, std::optional<Span> lock) {
   PushTxnRequest query;
   query.pushee = txn;
   query.type = PushType::kQuery;
   BatchRequest batch;
-  batch.header.now = deps_.clock.Peek();
-  batch.header.gateway = options_.node;
+  batch.header.now = deps().clock.Peek();
+  batch.header.gateway = options().node;
   batch.requests.push_back(std::move(query));
-  const BatchResponse response = deps_.sender.Send(context, batch);
+  const BatchResponse response = deps().sender.Send(context, batch);
   if (response.error) return ToStatus(*response.error);
   const auto* answer = response.responses.empty() ? nullptr : std::get_if<PushTxnResponse>(&response.responses[0]);
   if (!answer || !lock) return OkStatus();
@@ -214,16 +231,16 @@ Status StoreImpl::AskAndResolve(const runtime::Context& context, const TxnMeta& 
   return ResolveSpans(context, answer->pushee, {*lock});
 }
 
-Status StoreImpl::ResolveSpans(const runtime::Context& context, const TxnRecord& record,
-                               const std::vector<Span>& spans) {
+Status CleanupQueue::ResolveSpans(const runtime::Context& context, const TxnRecord& record,
+                                  const std::vector<Span>& spans) {
   for (const Span& span : spans) {
     std::optional<Span> rest = span;
     while (rest) {
       BatchRequest batch;
-      batch.header.now = deps_.clock.Peek();
-      batch.header.gateway = options_.node;
+      batch.header.now = deps().clock.Peek();
+      batch.header.gateway = options().node;
       batch.requests.push_back(ResolveIntentRequest{*rest, record.meta, record.status, record.ignored});
-      const BatchResponse response = deps_.sender.Send(context, batch);
+      const BatchResponse response = deps().sender.Send(context, batch);
       if (response.error) return ToStatus(*response.error);
       const auto* answer =
           response.responses.empty() ? nullptr : std::get_if<ResolveIntentResponse>(&response.responses[0]);
@@ -234,25 +251,30 @@ Status StoreImpl::ResolveSpans(const runtime::Context& context, const TxnRecord&
 }
 
 // R12: only the meta record can say that a replica no longer belongs here (RemoveUnlessMember).
-Status StoreImpl::MaybeRemoveReplica(const runtime::Context& context, const ReplicaPtr& replica) {
-  if (mono_clock().MonoNow() - replica->last_leader_contact() < kSilenceBeforeAsking) return OkStatus();
+Status ReplicaGcQueue::MaybeRemoveReplica(const runtime::Context& context, const ReplicaPtr& replica) {
+  if (Now() - replica->last_leader_contact() < kSilenceBeforeAsking) return OkStatus();
   if (!replica->MembershipIsInDoubt()) return OkStatus();
   const auto mine = replica->descriptor();
   if (mine->range == RangeId(1) && mine->replicas.size() == 1) return OkStatus();
   return RemoveUnlessMember(context, replica);
 }
 
+void ReplicaGcQueue::Suspect(RangeId range) {
+  MutexLock lock(mutex_);
+  in_the_way_.insert(range);
+}
+
 // A task of its own: a queue may be waiting for a learner on a store whose queue waits for one here, and neither can
 // be made before the older replica in its place is gone.
-void StoreImpl::RunRemovals(const runtime::Context& context) {
-  while (runtime_->scheduler().SleepFor(context, options_.queue_interval).ok()) {
+void ReplicaGcQueue::Run(const runtime::Context& context) {
+  while (Sleep(context, options().queue_interval).ok()) {
     std::set<RangeId> ranges;
     {
       MutexLock lock(mutex_);
       ranges.swap(in_the_way_);
     }
     for (const RangeId range : ranges) {
-      const ReplicaPtr replica = Find(range);
+      const ReplicaPtr replica = store().Find(range);
       if (replica && replica->initialised()) (void)RemoveUnlessMember(context, replica).ok();  // or at the next message
     }
   }
@@ -276,55 +298,81 @@ StatusOr<std::optional<RangeDescriptor>> StoreImpl::FindRangeOf(const runtime::C
   return range;
 }
 
-Status StoreImpl::RemoveUnlessMember(const runtime::Context& context, const ReplicaPtr& replica) {
+Status ReplicaGcQueue::RemoveUnlessMember(const runtime::Context& context, const ReplicaPtr& replica) {
   const auto mine = replica->descriptor();
-  ASSIGN_OR_RETURN(const auto found, FindRangeOf(context.WithTimeout(kSilenceBeforeAsking), mine->start));
+  ASSIGN_OR_RETURN(const auto found, store().FindRangeOf(context.WithTimeout(kSilenceBeforeAsking), mine->start));
   if (!found) return OkStatus();
   const RangeDescriptor& truth = *found;
-  if (truth.range != mine->range || truth.generation < mine->generation) return OkStatus();
+  if (truth.range != mine->range) {
+    // Only a merge takes its first key from a range. The left replica on this store may still have to apply it.
+    const bool is_merged = truth.ContainsKey(mine->start) && truth.generation > mine->generation;
+    if (!is_merged || store().changer().FindAbsorber(*replica)) return OkStatus();
+    ORRERY_PROBE(context.runtime(), "store: a replica of a merged range is removed");
+    return RemoveReplica(replica, kNoMoreReplicas);
+  }
+  if (truth.generation < mine->generation) return OkStatus();
   if (truth.FindReplica(replica->id())) {
     replica->NoteMembershipConfirmed();
     return OkStatus();
   }
   // A younger replica may be due here already: the tombstone must not bar it (B21).
-  const auto* successor = truth.FindNode(options_.node);
+  const auto* successor = truth.FindNode(options().node);
   return RemoveReplica(replica, successor ? successor->replica : truth.next_replica);
 }
 
-Status StoreImpl::RemoveReplica(const ReplicaPtr& replica, ReplicaId next_replica) {
-  RunInCycle([this, replica, next_replica](CycleOutput& out) { Bury(replica, next_replica, out); });
-  driver_->Nudge();
+Status ReplicaGcQueue::RemoveReplica(const ReplicaPtr& replica, ReplicaId next_replica) {
+  store().RunInCycle(
+      [this, replica, next_replica](CycleOutput& out) { store().Bury(replica, next_replica, out.log, out); });
+  store().driver().Nudge();
   return OkStatus();
 }
 
 // A6: data, state, log and the tombstone that bars its return, in one synced batch.
-void StoreImpl::Bury(const ReplicaPtr& replica, ReplicaId next_replica, CycleOutput& out) {
-  if (Find(replica->range()) != replica) return;
-  const RangeId range = replica->range();
+void StoreImpl::Bury(const ReplicaPtr& replica, ReplicaId next_replica, storage::WriteBatch& batch, CycleOutput& out) {
+  if (Find(replica->range()) != replica || snapshots_.IsInstalling(replica->range())) return;
   if (const auto descriptor = replica->descriptor()) {
-    if (MustBeReplaced(replica->fitness().own())) {
+    if (MustBeReplaced(replica->fitness().own()) && &batch == &out.log) {
       out.after.push_back([this, descriptor] {
         const auto bounds = storage::BoundsOf(descriptor->start, descriptor->end);
         deps_.engine.DropErased(ColumnFamily::kMvcc, bounds.lower, bounds.upper);
       });
     }
-    storage::MvccClearRange(out.log, descriptor->start, descriptor->end);
-    out.log.DeleteRange(ColumnFamily::kState, local_keys::TxnRecordsStart(descriptor->start),
-                        local_keys::TxnRecordsStart(descriptor->end));
+    storage::MvccClearRange(batch, descriptor->start, descriptor->end);
+    batch.DeleteRange(ColumnFamily::kState, local_keys::TxnRecordsStart(descriptor->start),
+                      local_keys::TxnRecordsStart(descriptor->end));
   }
-  out.log.DeleteRange(ColumnFamily::kState, local_keys::RangePrefix(range), local_keys::RangePrefixEnd(range));
-  out.log.DeleteRange(ColumnFamily::kRaft, local_keys::RaftPrefix(range), local_keys::RaftPrefixEnd(range));
-  out.log.Delete(ColumnFamily::kState, local_keys::LocalReplica(range));
-  PutRecord(out.log, ColumnFamily::kState, local_keys::Tombstone(range), TombstoneRecord{next_replica});
   out.sync = true;
+  Retire(replica, next_replica, batch, out);
+  if (deps_.changes != nullptr) deps_.changes->OnMissed();
+}
+
+void StoreImpl::OnMergeApplied(const ReplicaPtr& right, CycleOutput& out) {
+  CommittedTerms log = Replica::Joint(*right).Tell();
+  Retire(right, kNoMoreReplicas, out.effects, out);
+  counters_.merges.fetch_add(1, std::memory_order_relaxed);
+  RaftMessageBatch news{.told = {std::move(log)}};
+  HearOfLogs(options_.node, news);
+}
+
+void StoreImpl::Retire(const ReplicaPtr& replica, ReplicaId next_replica, storage::WriteBatch& batch,
+                       CycleOutput& out) {
+  const RangeId range = replica->range();
+  batch.DeleteRange(ColumnFamily::kState, local_keys::RangePrefix(range), local_keys::RangePrefixEnd(range));
+  batch.DeleteRange(ColumnFamily::kRaft, local_keys::RaftPrefix(range), local_keys::RaftPrefixEnd(range));
+  if (&batch != &out.log) {  // the entries of this cycle may be written after `batch`
+    out.log.DeleteRange(ColumnFamily::kRaft, local_keys::RaftPrefix(range), local_keys::RaftPrefixEnd(range));
+  }
+  batch.Delete(ColumnFamily::kState, local_keys::LocalReplica(range));
+  PutRecord(batch, ColumnFamily::kState, local_keys::Tombstone(range), TombstoneRecord{next_replica});
   replica->Retire(out);
+  cleanup_.Forget(range);
+  consistency_.Forget(range);
   bool was_damaged = false;
   {
     MutexLock lock(mutex_);
     Forget(range);
     was_damaged = damaged_.erase(range) != 0;
   }
-  if (deps_.changes != nullptr) deps_.changes->OnMissed();
   if (was_damaged) TellDamage();
 }
 

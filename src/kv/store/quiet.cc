@@ -24,7 +24,7 @@ constexpr Duration kChangeLook = 10ms;
 
 NodeLife StoreImpl::LifeOf(NodeId node) const { return deps_.liveness ? deps_.liveness->LifeOf(node) : NodeLife{}; }
 
-std::vector<StoreImpl::ReplicaPtr> StoreImpl::AwakeReplicas() const {
+std::vector<ReplicaPtr> StoreImpl::AwakeReplicas() const {
   MutexLock lock(mutex_);
   std::vector<ReplicaPtr> all;
   all.reserve(awake_.size());
@@ -32,7 +32,7 @@ std::vector<StoreImpl::ReplicaPtr> StoreImpl::AwakeReplicas() const {
   return all;
 }
 
-std::vector<StoreImpl::ReplicaPtr> StoreImpl::QuietReplicas() const {
+std::vector<ReplicaPtr> StoreImpl::QuietReplicas() const {
   MutexLock lock(mutex_);
   std::vector<ReplicaPtr> all;
   all.reserve(quiet_.size());
@@ -109,7 +109,7 @@ void StoreImpl::HurryLooks() {
 }
 
 // All that are awake, and the next of those that are not.
-std::vector<StoreImpl::ReplicaPtr> StoreImpl::NextToLookAfter() {
+std::vector<ReplicaPtr> StoreImpl::NextToLookAfter() {
   std::vector<ReplicaPtr> next = AwakeReplicas();
   MutexLock lock(mutex_);
   size_t looks = hurried_looks_ > 0 ? kHurriedLooks : kQuietLooks;
@@ -151,14 +151,15 @@ void StoreImpl::HandOver(const runtime::Context& context, const ReplicaPtr& repl
   // A change of the range's replicas ends first: it needs its leader, and nobody can take over before it is applied. None
   // begins after it, as nobody ends this one.
   const MonoTime limit = mono_clock().MonoNow() + kChangePatience;
-  while (!BeginChange(replica->range()) && mono_clock().MonoNow() < limit) {
+  while (!changer_.BeginChange(replica->range()) && mono_clock().MonoNow() < limit) {
     if (!runtime_->scheduler().SleepFor(context, kChangeLook).ok()) return;
   }
   std::vector<NodeId> refused;  // a damaged replica does
   while (replica->OwnsLease()) {
     const NodeId successor = FindSuccessor(*replica, refused);
     if (!successor || context.cancelled()) return;
-    if (!AdminTransferLease(context, replica, successor, LeaseMove::kRequired).ok()) refused.push_back(successor);
+    if (!changer_.AdminTransferLease(context, replica, successor, LeaseMove::kRequired).ok())
+      refused.push_back(successor);
   }
 }
 

@@ -15,6 +15,7 @@ struct InitialRange {
   Timestamp gc_threshold;
   Timestamp closed_ts;
   Timestamp write_ts_max;
+  bool mergeable = false;
   raft::HardState hard_state;  // of an uninitialised replica that voted already (B20); default: none
 };
 // Everything but the data.

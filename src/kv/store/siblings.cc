@@ -79,7 +79,19 @@ void StoreImpl::RunSiblingQuestions(const runtime::Context& context) {
 // The range keeps its first key when it is split, and meta says who has it now.
 Status StoreImpl::AskOtherStores(const runtime::Context& context, const Sibling& sibling) {
   ASSIGN_OR_RETURN(const auto now, FindRangeOf(context.WithTimeout(kLookUpTimeout), sibling.start));
-  if (!now || now->range != sibling.range) return UnavailableError("the sibling's range is not known");
+  if (!now || now->range != sibling.range) {  // it was merged, and left a summary of its log
+    BatchRequest read;
+    read.header.now = deps_.clock.Peek();
+    read.requests.emplace_back(GetRequest{MergedRangeKey(sibling.range)});
+    const BatchResponse response = deps_.sender.Send(context.WithTimeout(kLookUpTimeout), read);
+    const auto* record = response.responses.empty() ? nullptr : std::get_if<GetResponse>(&response.responses[0]);
+    if (!record || !record->value) return UnavailableError("the sibling's range is not known");
+    ORRERY_PROBE(*runtime_, "store: a part's sibling is in a merged range");
+    RaftMessageBatch news;
+    RETURN_IF_ERROR(wire::Decode(*record->value, news.told.emplace_back()));
+    HearOfLogs(options_.node, news);
+    return OkStatus();
+  }
   for (const ReplicaDescriptor& replica : now->replicas) {
     if (replica.node == options_.node) continue;
     RaftMessageBatch question;

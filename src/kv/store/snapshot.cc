@@ -88,8 +88,37 @@ void StageClear(storage::WriteBatch& batch, const RangeDescriptor& descriptor) {
                     local_keys::TxnRecordsStart(descriptor.end));
 }
 
+// Writes chunks to the engine. Versions are collected and ingested as files, which bypasses the WAL and the memtable.
+class ChunkWriter {
+ public:
+  ChunkWriter(storage::Engine& engine, uint64_t load_bytes_min) : engine_(engine), load_bytes_min_(load_bytes_min) {}
+
+  Status Add(storage::WriteBatch chunk) {
+    constexpr size_t kFileBytes = 16 << 20;
+    versions_.Append(chunk.TakeOut([](const auto& op) { return op.cf == ColumnFamily::kMvcc; }));
+    if (!chunk.empty()) RETURN_IF_ERROR(engine_.Write(chunk, storage::SyncMode::kNoSync));
+    return versions_.bytes().size() < kFileBytes ? OkStatus() : Flush();
+  }
+
+  Status Flush() {
+    const storage::WriteBatch rows = std::exchange(versions_, {});
+    if (rows.empty()) return OkStatus();
+    if (load_bytes_min_ > 0 && rows.bytes().size() >= load_bytes_min_ && rows.IsLoad()) {
+      auto file = engine_.PrepareLoad(rows);
+      if (file.ok()) return engine_.Ingest(rows, std::move(*file));
+    }
+    return engine_.Write(rows, storage::SyncMode::kNoSync);
+  }
+
+ private:
+  storage::Engine& engine_;
+  const uint64_t load_bytes_min_;
+  storage::WriteBatch versions_;
+};
+
 // From the marker on: may run again after a crash at any point, as the chunks stay until the last batch.
-Status InstallChunks(storage::Engine& engine, RangeId range, const InstallMarkerRecord& marker) {
+Status InstallChunks(storage::Engine& engine, RangeId range, const InstallMarkerRecord& marker,
+                     uint64_t load_bytes_min) {
   storage::WriteBatch clear;
   RangeDescriptor old;
   auto found = ReadRecord(engine, ColumnFamily::kState, local_keys::Descriptor(range), old);
@@ -98,16 +127,18 @@ Status InstallChunks(storage::Engine& engine, RangeId range, const InstallMarker
   clear.DeleteRange(ColumnFamily::kState, local_keys::RangePrefix(range), local_keys::RangePrefixEnd(range));
   RETURN_IF_ERROR(engine.Write(clear, storage::SyncMode::kNoSync));
   storage::WriteBatch done;
+  ChunkWriter writer(engine, load_bytes_min);
   for (uint64_t i = 0; i < marker.chunk_count; ++i) {
     const std::string key = local_keys::StagedChunk(range, i);
     std::string bytes;
     ASSIGN_OR_RETURN(const bool present, engine.GetInto(ColumnFamily::kState, key, bytes));
     if (!present) return DataLossError("a staged chunk of a RaftSnapshot is missing");
     ASSIGN_OR_RETURN(const std::string_view body, OpenRecord(key, bytes));
-    ASSIGN_OR_RETURN(const storage::WriteBatch chunk, storage::WriteBatch::FromBytes(std::string(body)));
-    RETURN_IF_ERROR(engine.Write(chunk, storage::SyncMode::kNoSync));
+    ASSIGN_OR_RETURN(storage::WriteBatch chunk, storage::WriteBatch::FromBytes(std::string(body)));
+    RETURN_IF_ERROR(writer.Add(std::move(chunk)));
     done.Delete(ColumnFamily::kState, key);
   }
+  RETURN_IF_ERROR(writer.Flush());
   raft::HardState hard;  // term and vote as they were (A7, B20)
   found = ReadRecord(engine, ColumnFamily::kRaft, local_keys::HardState(range), hard);
   if (!found.ok()) return found.status();
@@ -128,14 +159,14 @@ Status InstallChunks(storage::Engine& engine, RangeId range, const InstallMarker
 
 // ---- Sending.
 
-void StoreImpl::SendRaftSnapshot(std::shared_ptr<Replica> replica, RaftEnvelope envelope) {
+void SnapshotTransfer::Enqueue(std::shared_ptr<Replica> replica, RaftEnvelope envelope) {
   const std::pair<uint64_t, uint64_t> key{envelope.range.value(), envelope.to.replica.value()};
   {
     MutexLock lock(mutex_);
     if (!sending_.insert(key).second) return;  // under way; raft hears of its end
   }
   const ReplicaId peer = envelope.to.replica;
-  if (!outgoing_->TrySend({replica, std::move(envelope)})) {
+  if (!outgoing_.TrySend({replica, std::move(envelope)})) {
     MutexLock lock(mutex_);
     sending_.erase(key);
     replica->Post([peer](Replica& self, CycleOutput&) {
@@ -144,37 +175,37 @@ void StoreImpl::SendRaftSnapshot(std::shared_ptr<Replica> replica, RaftEnvelope 
   }
 }
 
-void StoreImpl::RunSnapshotSender(const runtime::Context& context) {
+void SnapshotTransfer::RunSender(const runtime::Context& context) {
   for (;;) {
-    auto job = outgoing_->Receive(context);
+    auto job = outgoing_.Receive(context);
     if (!job.ok() || !*job) return;
     const ReplicaId peer = (*job)->envelope.to.replica;
     const ReplicaPtr replica = (*job)->replica;
     const StatusOr<bool> sent = SendSnapshot(context, **job);
-    if (sent.ok() && *sent) counters_.snapshots_sent.fetch_add(1, std::memory_order_relaxed);
+    if (sent.ok() && *sent) store().counters().snapshots_sent.fetch_add(1, std::memory_order_relaxed);
     {
       MutexLock lock(mutex_);
       sending_.erase({replica->range().value(), peer.value()});
     }
-    if (!sent.ok()) (void)runtime_->scheduler().SleepFor(context, options_.heartbeat_interval).ok();
+    if (!sent.ok()) (void)Sleep(context, options().heartbeat_interval).ok();
     replica->Post([peer, ok = sent.ok()](Replica& self, CycleOutput&) {
       self.raft()->ReportSnapshot(peer, ok ? raft::RawNode::SnapshotResult::kDelivered
                                            : raft::RawNode::SnapshotResult::kFailed);
     });
-    driver_->Enqueue(replica);
-    driver_->Nudge();
+    store().driver().Enqueue(replica);
+    store().driver().Nudge();
   }
 }
 
 // False: the replica needs none.
-StatusOr<bool> StoreImpl::SendSnapshot(const runtime::Context& context, OutgoingSnapshot& job) {
+StatusOr<bool> SnapshotTransfer::SendSnapshot(const runtime::Context& context, OutgoingSnapshot& job) {
   if (job.replica->fitness().own() >= ReplicaHealth::kDiffers)
     return FailedPreconditionError("damaged data are not passed on (B58)");
-  const auto rows = deps_.engine.NewSnapshot();
+  const auto rows = deps().engine.NewSnapshot();
   std::unique_ptr<storage::EngineSnapshot> later;
-  if (options_.planted == PlantedBug::kTearsSnapshots) {
-    (void)runtime_->scheduler().SleepFor(context, kTorn).ok();
-    later = deps_.engine.NewSnapshot();
+  if (options().planted == PlantedBug::kTearsSnapshots) {
+    (void)Sleep(context, kTorn).ok();
+    later = deps().engine.NewSnapshot();
   }
   const storage::Reader& state = later ? *later : *rows;
   const RangeId range = job.envelope.range;
@@ -183,18 +214,20 @@ StatusOr<bool> StoreImpl::SendSnapshot(const runtime::Context& context, Outgoing
   raft::ConfState membership;
   ASSIGN_OR_RETURN(bool found, ReadRecord(state, ColumnFamily::kState, local_keys::Descriptor(range), descriptor));
   if (!found) return NotFoundError("the range is gone");
+  ASSIGN_OR_RETURN(const auto marker, state.Get(ColumnFamily::kState, local_keys::InstallMarker(range)));
+  if (marker) return FailedPreconditionError("the replica is being replaced");
   ASSIGN_OR_RETURN(found, ReadRecord(state, ColumnFamily::kState, local_keys::AppliedState(range), applied));
   ASSIGN_OR_RETURN(found, ReadRecord(state, ColumnFamily::kState, local_keys::Membership(range), membership));
   job.envelope.message.snapshot = raft::SnapshotMeta{applied.index, applied.term, membership};
   SnapshotChunk chunk;
   chunk.range = range;
   chunk.to = job.envelope.to;
-  chunk.snapshot = runtime_->random().Next();
+  chunk.snapshot = store().runtime().random().Next();
   chunk.descriptor = descriptor;
   TruncatedStateRecord truncated;
   ASSIGN_OR_RETURN(found, ReadRecord(state, ColumnFamily::kRaft, local_keys::TruncatedState(range), truncated));
   if (found) chunk.log_first = truncated.index.Next();
-  ChunkReader reader(state, *rows, descriptor, options_.snapshot_chunk_bytes);
+  ChunkReader reader(state, *rows, descriptor, options().snapshot_chunk_bytes);
   storage::WriteBatch data;
   for (;;) {
     const StatusOr<bool> read = reader.Next(data);
@@ -209,30 +242,42 @@ StatusOr<bool> StoreImpl::SendSnapshot(const runtime::Context& context, Outgoing
     }
     chunk.bytes = data.bytes();
     chunk.checksum = Hash64(chunk.bytes);
-    auto answer = runtime_->transport().Call(context.WithTimeout(kChunkTimeout), chunk.to.node,
+    auto answer = store().runtime().transport().Call(context.WithTimeout(kChunkTimeout), chunk.to.node,
                                              runtime::Method::kRaftSnapshot, wire::Encode(chunk));
     if (!answer.ok()) return answer.status();
     if (*answer == kNotNeeded) return false;
     if (!more) return true;
+    RETURN_IF_ERROR(Pace(context, chunk.bytes.size()));
     ++chunk.sequence;
     chunk.descriptor = {};
     chunk.log_first = {};
   }
 }
 
+Status SnapshotTransfer::Pace(const runtime::Context& context, size_t bytes) {
+  MonoTime turn;
+  {
+    MutexLock lock(mutex_);
+    turn = std::max(next_turn_, Now());
+    next_turn_ = turn + Duration(int64_t(1e9 * double(bytes) / double(options().snapshot_bytes_per_second)));
+  }
+  return context.runtime().scheduler().SleepUntil(context, turn);
+}
+
 // ---- Receiving.
 
-StatusOr<std::string> StoreImpl::HandleSnapshotChunk(const runtime::Context&, NodeId from, std::string_view request) {
+StatusOr<std::string> SnapshotTransfer::HandleChunk(NodeId from, std::string_view request) {
   SnapshotChunk chunk;
   RETURN_IF_ERROR(wire::Decode(request, chunk));
-  if (!driver_ || chunk.to.store != options_.store) return FailedPreconditionError("another store is meant");
+  if (chunk.to.store != options().store) return FailedPreconditionError("another store is meant");
   if (Hash64(chunk.bytes) != chunk.checksum) return DataLossError("a chunk of a RaftSnapshot was damaged");
   if (chunk.sequence == 0) {
-    if (const ReplicaPtr here = Find(chunk.range); here && CanGoOn(*here, chunk)) return std::string(kNotNeeded);
-    RETURN_IF_ERROR(CheckNoOverlap(chunk.range, chunk.descriptor));
+    if (const ReplicaPtr here = store().Find(chunk.range); here && CanGoOn(*here, chunk))
+      return std::string(kNotNeeded);
+    RETURN_IF_ERROR(CheckNoOverlap(chunk.descriptor));
     MutexLock lock(mutex_);
     auto& incoming = incoming_[chunk.range.value()];
-    const MonoTime now = mono_clock().MonoNow();
+    const MonoTime now = Now();
     const bool busy = incoming.snapshot != 0 && !incoming.complete && now - incoming.touched < kTransferIdleMax;
     if (busy || incoming.complete) return UnavailableError("another RaftSnapshot of the range is arriving");
     incoming = Incoming{chunk.snapshot, 0, chunk.descriptor, now, false, {}};
@@ -244,71 +289,149 @@ StatusOr<std::string> StoreImpl::HandleSnapshotChunk(const runtime::Context&, No
         it->second.next_sequence != chunk.sequence) {
       return FailedPreconditionError("the chunk belongs to no transfer");
     }
-    it->second.touched = mono_clock().MonoNow();
+    it->second.touched = Now();
     if (!chunk.last) ++it->second.next_sequence;
   }
   if (!chunk.last) {
-    if (disk_space() != storage::SpaceLevel::kEnough) RETURN_IF_ERROR(deps_.engine.CheckSpace().status);
+    if (store().disk_space() != storage::SpaceLevel::kEnough) RETURN_IF_ERROR(deps().engine.CheckSpace().status);
     storage::WriteBatch stage;
     const std::string key = local_keys::StagedChunk(chunk.range, chunk.sequence);
     stage.Put(ColumnFamily::kState, key, SealRecord(key, chunk.bytes));
-    RETURN_IF_ERROR(deps_.engine.Write(stage, storage::SyncMode::kNoSync));
+    RETURN_IF_ERROR(deps().engine.Write(stage, storage::SyncMode::kNoSync));
     return std::string();
   }
   if (!chunk.last->message.snapshot || chunk.last->from.node != from) return InvalidArgumentError("no snapshot");
-  {
-    MutexLock lock(mutex_);
-    auto& incoming = incoming_[chunk.range.value()];
-    incoming.complete = true;
-    incoming.meta = *chunk.last->message.snapshot;
-  }
-  RunInCycle([this, envelope = std::move(*chunk.last)](CycleOutput& out) mutable {
-    const RangeId range = envelope.range;
-    const ReplicaPtr replica = MakeUninitialised(envelope, out);
-    auto forget = [this, range] {  // wanted or not, the transfer ends with this message
-      MutexLock lock(mutex_);
-      incoming_.erase(range.value());
-    };
-    if (!replica) return forget();
-    replica->PostMessage(std::move(envelope));
-    // Takes in what was posted; the next cycle's Collect has installed it or ignored it.
-    driver_->Enqueue(replica);
-    replica->Post([forget](Replica&, CycleOutput& cycle) { cycle.after.push_back(forget); });
-  });
-  driver_->Nudge();
-  return std::string();
-}
-
-Status StoreImpl::InstallStagedSnapshot(Replica& replica, const raft::SnapshotMeta& meta) {
-  InstallMarkerRecord marker;
   RangeDescriptor descriptor;
   {
     MutexLock lock(mutex_);
-    const auto it = incoming_.find(replica.range().value());
-    if (it == incoming_.end() || !it->second.complete || !(it->second.meta == meta)) {
+    auto& incoming = incoming_[chunk.range.value()];
+    descriptor = incoming.descriptor;
+    incoming.complete = true;
+    incoming.meta = *chunk.last->message.snapshot;
+  }
+  store().RunInCycle([this, descriptor, envelope = std::move(*chunk.last)](CycleOutput& out) mutable {
+    // After the cycle's writes: it may be deleting a replica in this span.
+    const ReplicaPtr replica = store().MakeUninitialised(envelope, out);
+    out.after.push_back([this, replica, descriptor, envelope] { Offer(replica, descriptor, envelope); });
+  });
+  store().driver().Nudge();
+  return std::string();
+}
+
+// Reserves the span and hands the message to the Raft group. The next cycle begins to install it or ignores it.
+void SnapshotTransfer::Offer(const ReplicaPtr& replica, const RangeDescriptor& descriptor, RaftEnvelope envelope) {
+  const uint64_t range = envelope.range.value();
+  const bool fits = replica && store().Find(envelope.range) == replica && CheckNoOverlap(descriptor).ok();
+  uint64_t snapshot = 0;
+  {
+    MutexLock lock(mutex_);
+    if (!fits) return (void)incoming_.erase(range);
+    incoming_[range].reserved = true;
+    snapshot = incoming_[range].snapshot;
+  }
+  replica->PostMessage(std::move(envelope));
+  replica->Post([this, range, snapshot](Replica&, CycleOutput& out) {
+    out.after.push_back([this, range, snapshot] {
+      MutexLock lock(mutex_);
+      const auto it = incoming_.find(range);
+      if (it != incoming_.end() && it->second.snapshot == snapshot && !it->second.installing) incoming_.erase(it);
+    });
+  });
+  store().driver().Enqueue(replica);
+}
+
+// B22. An overlapping replica has a split to apply, or is obsolete and must be checked, because nobody contacts it.
+// The exception is the frozen right range of a merge that the snapshot contains.
+Status SnapshotTransfer::CheckNoOverlap(const RangeDescriptor& descriptor) {
+  RangeId other;
+  for (const ReplicaPtr& replica : store().FindOverlapping(descriptor)) {
+    const ReplicaPtr absorber = store().changer().FindAbsorber(*replica);
+    const bool is_absorbed = absorber && absorber->range() == descriptor.range &&
+                             absorber->descriptor()->generation < descriptor.generation;
+    if (is_absorbed) continue;
+    other = replica->range();
+    store().replica_gc().Suspect(other);
+  }
+  MutexLock lock(mutex_);
+  for (const auto& [range, incoming] : incoming_) {
+    const bool overlaps = incoming.descriptor.start < descriptor.end && descriptor.start < incoming.descriptor.end;
+    if (incoming.reserved && overlaps && RangeId(range) != descriptor.range) other = RangeId(range);
+  }
+  return other ? FailedPreconditionError("a replica of range " + ToString(other) + " overlaps") : OkStatus();
+}
+
+bool SnapshotTransfer::IsInstalling(RangeId range) {
+  MutexLock lock(mutex_);
+  const auto it = incoming_.find(range.value());
+  return it != incoming_.end() && it->second.installing;
+}
+
+StatusOr<bool> SnapshotTransfer::Install(Replica& replica, const raft::SnapshotMeta& meta, CycleOutput& out) {
+  const RangeId range = replica.range();
+  Incoming incoming;
+  {
+    MutexLock lock(mutex_);
+    const auto it = incoming_.find(range.value());
+    if (it == incoming_.end() || !it->second.reserved || !(it->second.meta == meta)) {
       return DataLossError("the RaftSnapshot that the group wants is not staged");
     }
-    marker = {it->second.next_sequence, replica.id(), meta};
-    descriptor = it->second.descriptor;
+    incoming = it->second;
+    it->second.installing = true;
   }
-  RETURN_IF_ERROR(CheckNoOverlap(replica.range(), descriptor));  // B22
-  storage::WriteBatch batch;
-  PutRecord(batch, ColumnFamily::kState, local_keys::InstallMarker(replica.range()), marker);
-  RETURN_IF_ERROR(deps_.engine.Write(batch, storage::SyncMode::kSync));
-  RETURN_IF_ERROR(InstallChunks(deps_.engine, replica.range(), marker));
-  storage::WriteBatch nothing;
-  replica.log().StageReset(nothing, {meta.index, meta.term});
-  counters_.snapshots_installed.fetch_add(1, std::memory_order_relaxed);
-  RETURN_IF_ERROR(replica.ReloadAfterInstall());
-  NoteStart(replica.range(), descriptor.start);
-  if (deps_.changes != nullptr) deps_.changes->OnMissed();
-  return OkStatus();
+  if (!incoming.installing) {
+    InstallJob job{replica.shared_from_this(), {incoming.next_sequence, replica.id(), meta}};
+    PutRecord(job.begin, ColumnFamily::kState, local_keys::InstallMarker(range), job.marker);
+    const std::vector<ReplicaPtr> absorbed = store().FindOverlapping(incoming.descriptor);
+    for (const ReplicaPtr& right : absorbed) {
+      ORRERY_PROBE(store().runtime(), "store: a snapshot contains a merge");
+      store().Bury(right, kNoMoreReplicas, job.begin, out);
+    }
+    // A merge may need a frozen replica at any moment, and the span of an absorbed one is free from now on.
+    const bool is_urgent = !absorbed.empty() || replica.applied_state().freeze;
+    if (is_urgent || !installs_.TrySend(job)) incoming.result = Write(job);
+  }
+  if (!incoming.result) return false;
+  Status status = *incoming.result;
+  if (status.ok()) {
+    storage::WriteBatch nothing;
+    replica.log().StageReset(nothing, {meta.index, meta.term});
+    store().counters().snapshots_installed.fetch_add(1, std::memory_order_relaxed);
+    status = replica.ReloadAfterInstall();
+  }
+  if (status.ok()) store().NoteStart(range, incoming.descriptor.start);
+  if (deps().changes != nullptr) deps().changes->OnMissed();
+  MutexLock lock(mutex_);
+  incoming_.erase(range.value());
+  RETURN_IF_ERROR(status);
+  return true;
+}
+
+Status SnapshotTransfer::Write(const InstallJob& job) {
+  RETURN_IF_ERROR(deps().engine.Write(job.begin, storage::SyncMode::kSync));
+  return InstallChunks(deps().engine, job.replica->range(), job.marker, options().load_bytes_min);
+}
+
+void SnapshotTransfer::RunInstaller(const runtime::Context& context) {
+  for (;;) {
+    const auto job = installs_.Receive(context);
+    if (!job.ok() || !*job) return;
+    if (context.runtime().probes().Buggify("store: a snapshot takes long to install", 300)) {
+      if (!Sleep(context, Duration(int64_t(context.runtime().random().Below(1'000'000'000)))).ok()) return;
+    }
+    const Status written = Write(**job);
+    {
+      MutexLock lock(mutex_);
+      incoming_[(*job)->replica->range().value()].result = written;
+    }
+    store().driver().Enqueue((*job)->replica);
+    store().driver().Nudge();
+  }
 }
 
 // At start: installs that a crash interrupted are completed, transfers that it interrupted are forgotten.
-Status StoreImpl::FinishInstalls() {
+Status SnapshotTransfer::FinishInstalls() {
   std::vector<std::pair<RangeId, InstallMarkerRecord>> markers;
-  auto it = deps_.engine.NewIterator(
+  auto it = deps().engine.NewIterator(
       ColumnFamily::kState,
       {std::string(local_keys::kInstallMarkerPrefix), ordered::PrefixEnd(local_keys::kInstallMarkerPrefix)});
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
@@ -321,13 +444,15 @@ Status StoreImpl::FinishInstalls() {
     markers.emplace_back(range, marker);
   }
   RETURN_IF_ERROR(it->status());
-  for (const auto& [range, marker] : markers) RETURN_IF_ERROR(InstallChunks(deps_.engine, range, marker));
+  for (const auto& [range, marker] : markers) {
+    RETURN_IF_ERROR(InstallChunks(deps().engine, range, marker, options().load_bytes_min));
+  }
   storage::WriteBatch waste;
-  it = deps_.engine.NewIterator(ColumnFamily::kState, {std::string(local_keys::kStagedPrefix),
+  it = deps().engine.NewIterator(ColumnFamily::kState, {std::string(local_keys::kStagedPrefix),
                                                        ordered::PrefixEnd(local_keys::kStagedPrefix)});
   for (it->SeekToFirst(); it->Valid(); it->Next()) waste.Delete(ColumnFamily::kState, it->key());
   RETURN_IF_ERROR(it->status());
-  return waste.empty() ? OkStatus() : deps_.engine.Write(waste, storage::SyncMode::kNoSync);
+  return waste.empty() ? OkStatus() : deps().engine.Write(waste, storage::SyncMode::kNoSync);
 }
 
 }  // namespace orrery::kv

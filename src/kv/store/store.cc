@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kv/replica/replica_merge.h"
 #include "kv/store/range_state.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/hash.h"
@@ -17,7 +18,7 @@ namespace {
 
 // How far ahead of the present need the bound on read promises is written: one sync in this time at most.
 constexpr Duration kPromiseBoundAhead = 1s;
-constexpr size_t kOutgoingSnapshotsQueued = 64;
+constexpr size_t kSnapshotInstallers = 2;
 constexpr size_t kDigestsQueued = 16;  // each holds a snapshot of the store; an audit beyond them comes to nothing
 
 // T32: long enough for a client that has its answer to ask again, through another node.
@@ -33,6 +34,17 @@ void MaybeStallAfterAnswers(const runtime::Context& context) {
 std::unique_ptr<Store> Store::Create(const StoreOptions& options, StoreDeps deps) {
   return std::make_unique<StoreImpl>(options, std::move(deps));
 }
+
+StatusOr<std::string> Store::HandleCommand(const runtime::Context& context, std::string_view request) {
+  RangeCommand command;
+  RETURN_IF_ERROR(wire::Decode(request, command));
+  ASSIGN_OR_RETURN(const RangeCommandResult result, RunCommand(context, command));
+  return wire::Encode(result);
+}
+
+const StoreOptions& StorePart::options() const { return store_.options(); }
+const StoreDeps& StorePart::deps() const { return store_.deps(); }
+MonoTime StorePart::Now() const { return store_.mono_clock().MonoNow(); }
 
 // Runs posted actions inside a cycle.
 class StoreImpl::Agent final : public DrivenRange {
@@ -99,36 +111,33 @@ Status StoreImpl::Start(const runtime::Context& context) {
   driver_ = std::make_unique<RaftDriver>(deps_.engine, runtime_->clock(), std::move(hooks));
   ASSIGN_OR_RETURN(const auto bound, storage::ReadBound(deps_.engine, storage::kReadPromiseName));
   if (bound) initial_read_promise_ = promise_bound_ = *bound;
-  txn_seed_ = runtime_->random().Next();
-  RETURN_IF_ERROR(FinishInstalls());
+  RETURN_IF_ERROR(snapshots_.FinishInstalls());
   RETURN_IF_ERROR(LoadReplicas());
   tasks_ = std::make_unique<runtime::TaskGroup>(context, "store");
   context_ = tasks_->context();
-  outgoing_ = std::make_unique<runtime::Channel<OutgoingSnapshot>>(kOutgoingSnapshotsQueued);
   digests_wanted_ = std::make_unique<runtime::Channel<AuditJob>>(kDigestsQueued);
-  auto spawn = [this](std::string_view name, void (StoreImpl::*body)(const runtime::Context&)) {
-    tasks_->Spawn({.name = name}, [this, body](const runtime::Context& c) {
-      (this->*body)(c);
+  const auto spawn = [this](std::string_view name, auto* part, auto body, auto... arguments) {
+    tasks_->Spawn({.name = name}, [=](const runtime::Context& c) {
+      (part->*body)(c, arguments...);
       return OkStatus();
     });
   };
-  tasks_->Spawn({.name = "raft driver"}, [this](const runtime::Context& c) {
-    driver_->Run(c);
-    return OkStatus();
-  });
-  tasks_->Spawn({.name = "spare appends"}, [this](const runtime::Context& c) {
-    spare_appends_.Run(c);
-    return OkStatus();
-  });
-  spawn("raft ticks", &StoreImpl::RunTicks);
-  spawn("range queues", &StoreImpl::RunQueues);
-  spawn("removals", &StoreImpl::RunRemovals);
-  spawn("sibling questions", &StoreImpl::RunSiblingQuestions);
-  spawn("garbage collection", &StoreImpl::RunGarbageCollection);
-  spawn("verification", &StoreImpl::RunVerification);
-  spawn("digests", &StoreImpl::RunDigests);
-  if (options_.audit_interval > Duration(0)) spawn("audits", &StoreImpl::RunAudits);
-  for (uint64_t i = 0; i < options_.snapshots_outgoing_max; ++i) spawn("snapshot sender", &StoreImpl::RunSnapshotSender);
+  spawn("raft driver", driver_.get(), &RaftDriver::Run);
+  spawn("spare appends", &spare_appends_, &SpareAppends::Run);
+  spawn("raft ticks", this, &StoreImpl::RunTicks);
+  spawn("range queues", this, &StoreImpl::RunQueues);
+  spawn("merge recovery", this, &StoreImpl::RunMergeRecovery);
+  spawn("removals", &replica_gc_, &ReplicaGcQueue::Run);
+  spawn("sibling questions", this, &StoreImpl::RunSiblingQuestions);
+  spawn("garbage collection", &mvcc_gc_, &MvccGcQueue::Run);
+  spawn("verification", this, &StoreImpl::RunVerification);
+  spawn("digests", &consistency_, &ConsistencyQueue::RunDigests, std::ref(*digests_wanted_));
+  if (options_.audit_interval > Duration(0)) spawn("audits", &consistency_, &ConsistencyQueue::RunAudits);
+  for (uint64_t i = 0; i < options_.snapshots_outgoing_max; ++i) {
+    spawn("snapshot sender", &snapshots_, &SnapshotTransfer::RunSender);
+  }
+  for (size_t i = 0; i < kSnapshotInstallers; ++i)
+    spawn("snapshot writer", &snapshots_, &SnapshotTransfer::RunInstaller);
   for (const auto& replica : AllReplicas()) {
     if (const auto descriptor = replica->descriptor()) {
       OnDescriptorChanged(*descriptor);
@@ -183,7 +192,6 @@ void StoreImpl::Stop(StopMode mode) {
   if (!tasks_) return;
   if (mode == StopMode::kDrain) HandOverLeases();
   driver_->Stop();
-  outgoing_->Close();
   digests_wanted_->Close();
   tasks_->Cancel();
   (void)tasks_->Join().ok();
@@ -191,13 +199,13 @@ void StoreImpl::Stop(StopMode mode) {
   tasks_.reset();
 }
 
-StoreImpl::ReplicaPtr StoreImpl::Find(RangeId range) const {
+ReplicaPtr StoreImpl::Find(RangeId range) const {
   MutexLock lock(mutex_);
   const auto it = replicas_.find(range.value());
   return it == replicas_.end() ? nullptr : it->second;
 }
 
-std::vector<StoreImpl::ReplicaPtr> StoreImpl::AllReplicas() const {
+std::vector<ReplicaPtr> StoreImpl::AllReplicas() const {
   std::vector<ReplicaPtr> all;
   {
     MutexLock lock(mutex_);
@@ -232,7 +240,6 @@ void StoreImpl::Forget(RangeId range) {
   replicas_.erase(it);
   awake_.erase(range.value());
   quiet_.erase(range.value());
-  upkeep_.erase(range.value());
 }
 
 BatchResponse StoreImpl::Send(const runtime::Context& context, const BatchRequest& request) {
@@ -250,10 +257,13 @@ BatchResponse StoreImpl::Send(const runtime::Context& context, const BatchReques
   if (!replica || !replica->initialised()) {
     BatchResponse response;
     response.error = KvError{RangeNotFoundError{request.header.range}, std::nullopt};
+    // The range may have been merged, and the meta records may not say so yet.
+    if (!request.requests.empty())
+      AddDescriptorOf(SpanOf(request.requests[0], request.header).start, response.descriptors);
     response.now = deps_.clock.Peek();
     return response;
   }
-  if (IsAdmin(request)) return SendAdmin(context, std::move(replica), request);
+  if (RangeChanger::IsAdmin(request)) return changer_.SendAdmin(context, std::move(replica), request);
   return SendTo(*replica, context, request);
 }
 
@@ -262,6 +272,12 @@ BatchResponse StoreImpl::SendTo(Replica& replica, const runtime::Context& contex
   if (response.error && !request.requests.empty()) {
     auto* mismatch = std::get_if<RangeKeyMismatchError>(&response.error->detail);
     if (mismatch) AddDescriptorOf(SpanOf(request.requests.front(), request.header).start, mismatch->descriptors);
+  }
+  // The boundaries of a dropped table or index go with its data.
+  const auto* clear = request.requests.empty() ? nullptr : std::get_if<ClearRangeRequest>(&request.requests[0]);
+  if (clear && !response.error && clear->span.start == replica.descriptor()->start &&
+      HasFeature(Feature::kRangeMerges)) {
+    (void)ReplicaMerge(replica).SetBoundary(context, Boundary::kMergeable).ok();  // it only costs an empty range
   }
   return response;
 }
@@ -285,7 +301,7 @@ void StoreImpl::AddDescriptorOf(std::string_view key, std::vector<RangeDescripto
   if (!known) descriptors.push_back(*descriptor);
 }
 
-StoreImpl::ReplicaPtr StoreImpl::FindByStart(std::string_view key) const {
+ReplicaPtr StoreImpl::FindByStart(std::string_view key) const {
   MutexLock lock(mutex_);
   auto it = by_start_.upper_bound(key);
   return it == by_start_.begin() ? nullptr : (--it)->second;
@@ -340,6 +356,7 @@ std::vector<RangeStatus> StoreImpl::ListRanges() const {
     status.raft_log_bytes = replica->raft_log_bytes();
     out.push_back(std::move(status));
   }
+  std::erase_if(out, [this](const RangeStatus& status) { return !Find(status.descriptor.range); });  // merged meanwhile
   return out;
 }
 
@@ -367,6 +384,7 @@ StoreMetrics StoreImpl::GetMetrics() const {
   metrics.raft_groups_synced = driver_->metrics().groups_synced;
   metrics.entries_synced = driver_->metrics().entries_synced;
   metrics.splits = counters_.splits;
+  metrics.merges = counters_.merges;
   metrics.locks_inherited = counters_.locks_inherited;
   metrics.locks_lost = counters_.locks_lost;
   metrics.snapshots_sent = counters_.snapshots_sent;
@@ -379,9 +397,9 @@ StoreMetrics StoreImpl::GetMetrics() const {
   metrics.garbage_walks = counters_.garbage_walks;
   metrics.keys_collected = counters_.keys_collected;
   metrics.recounts = counters_.recounts;
-  metrics.audits = audits_;
+  metrics.audits = consistency_.audit_count();
   metrics.damage_told = counters_.damage_told;
-  metrics.changes_under_way = changes_under_way_;
+  metrics.changes_under_way = changer_.changes_under_way();
   return metrics;
 }
 
@@ -396,7 +414,8 @@ StatusOr<RangeDigest> StoreImpl::ReadDigest(RangeId range) const {
   RangeDescriptor descriptor;
   ASSIGN_OR_RETURN(const bool found,
                    ReadRecord(*snapshot, ColumnFamily::kState, local_keys::Descriptor(range), descriptor));
-  if (!found) return NotFoundError("no replica of range " + ToString(range));
+  ASSIGN_OR_RETURN(const auto installing, snapshot->Get(ColumnFamily::kState, local_keys::InstallMarker(range)));
+  if (!found || installing) return NotFoundError("no replica of range " + ToString(range));
   AppliedStateRecord applied;
   auto read = ReadRecord(*snapshot, ColumnFamily::kState, local_keys::AppliedState(range), applied);
   if (!read.ok()) return read.status();
@@ -430,7 +449,7 @@ void StoreImpl::StageRightHalf(const Command& command, const Lease& left_lease, 
   InitialRange initial{.descriptor = right, .self = self->replica, .lease = left_lease, .stats = command.right_stats,
                        .estimated = command.estimated,
                        .gc_threshold = left_state.gc_threshold, .closed_ts = left_state.closed_ts,
-                       .write_ts_max = left_state.write_ts_max};  // R3
+                       .write_ts_max = left_state.write_ts_max, .mergeable = command.split->mergeable};  // R3
   initial.lease.term = kInitialTerm;
   const auto* holder = right.FindNode(left_lease.holder.node);
   initial.lease.holder = holder ? *holder : ReplicaDescriptor();

@@ -1,8 +1,6 @@
-// StoreImpl: the parts of a Store. store.cc serves, messages.cc speaks raft with other stores, snapshot.cc moves
-// RaftSnapshots, admin.cc changes ranges, together.cc commits over several of them and siblings.cc knows whether that took
-// place, queues.cc looks after them,
-// quiet.cc knows which of them sleep, damage.cc which are unfit, audit.cc compares them, bootstrap.cc makes the
-// first ones.
+// StoreImpl holds the replicas of a store and serves their requests (store.cc), exchanges Raft messages (messages.cc),
+// commits over several ranges (together.cc, siblings.cc), and tracks quiesced and corrupt replicas (quiet.cc,
+// damage.cc). Background work is done by the StoreParts that it owns.
 #pragma once
 
 #include <deque>
@@ -16,31 +14,17 @@
 #include "absl/container/flat_hash_map.h"
 #include "kv/replica/care.h"
 #include "kv/replica/local_keys.h"
+#include "kv/store/queues.h"
+#include "kv/store/range_changer.h"
+#include "kv/store/range_commands.h"
 #include "kv/store/rest_survey.h"
+#include "kv/store/snapshot_transfer.h"
 #include "kv/store/spare_appends.h"
 #include "kv/store/sync_watch.h"
-#include "kv/store/written_together.h"
 #include "orrery/kv/store/store.h"
 #include "orrery/runtime/runtime.h"
 
 namespace orrery::kv {
-
-// One chunk of a RaftSnapshot on the wire (docs/formats/snapshot.md).
-struct SnapshotChunk {
-  RangeId range;
-  ReplicaDescriptor to;
-  uint64_t snapshot = 0;             // names the transfer
-  uint64_t sequence = 0;             // of the chunk, from 0
-  std::string bytes;                 // a serialised storage::WriteBatch of puts
-  uint64_t checksum = 0;             // Hash64 of bytes
-  RangeDescriptor descriptor;        // in the first chunk
-  std::optional<RaftEnvelope> last;  // in the last chunk: the kSnap message
-  RaftIndex log_first;               // in the first chunk: where the sender's log begins; none: it does not say
-  template <class V> void Visit(V& v) {
-    v(1, range); v(2, to); v(3, snapshot); v(4, sequence); v(5, bytes); v(6, checksum); v(7, descriptor); v(8, last);
-    v(9, log_first);
-  }
-};
 
 class StoreImpl final : public Store, public ReplicaHost {
  public:
@@ -52,12 +36,17 @@ class StoreImpl final : public Store, public ReplicaHost {
   void Stop(StopMode mode) override;
   BatchResponse Send(const runtime::Context& context, const BatchRequest& request) override;
   BatchResponse CommitTogether(const runtime::Context& context, const BatchRequest& request) override;
-  void NoteCommit(const BatchRequest& request, bool may_be_apart) override;
+  void NoteCommit(const BatchRequest& request) override;
   bool ReadLent(const BatchRequest& request, BatchResponse& response) override;
   void AcceptLoan(RangeId range, LentPart part, const ReadLoan& loan, MonoTime asked_at) override;
   void HandleRaftMessages(const runtime::Context& context, NodeId from, std::string_view message) override;
-  StatusOr<std::string> HandleSnapshotChunk(const runtime::Context& context, NodeId from,
-                                            std::string_view request) override;
+  StatusOr<std::string> HandleSnapshotChunk(const runtime::Context&, NodeId from, std::string_view request) override {
+    if (!driver_) return UnavailableError("the store has not started");
+    return snapshots_.HandleChunk(from, request);
+  }
+  StatusOr<RangeCommandResult> RunCommand(const runtime::Context& context, const RangeCommand& command) override {
+    return commands_.Run(context, command);
+  }
   // unchanged.cc
   std::vector<Span> FindUnchanged(const runtime::Context& context, Timestamp from, Timestamp to) override;
   std::vector<RangeStatus> ListRanges() const override;
@@ -100,22 +89,44 @@ class StoreImpl final : public Store, public ReplicaHost {
   void OnLeaseChanged(const RangeDescriptor& descriptor, NodeId holder) override {
     if (deps_.on_lease) deps_.on_lease(descriptor, holder);
   }
-  void SendRaftSnapshot(std::shared_ptr<Replica> replica, RaftEnvelope envelope) override;
-  Status InstallStagedSnapshot(Replica& replica, const raft::SnapshotMeta& meta) override;
+  void SendRaftSnapshot(ReplicaPtr replica, RaftEnvelope envelope) override {
+    snapshots_.Enqueue(std::move(replica), std::move(envelope));
+  }
+  StatusOr<bool> InstallStagedSnapshot(Replica& replica, const raft::SnapshotMeta& meta, CycleOutput& out) override {
+    return snapshots_.Install(replica, meta, out);
+  }
+  ReplicaPtr Find(RangeId range) const override;
+  void OnMergeApplied(const ReplicaPtr& right, CycleOutput& out) override;
+
+  // ---- For the StoreParts.
+  const StoreOptions& options() const { return options_; }
+  const StoreDeps& deps() const { return deps_; }
+  runtime::Runtime& runtime() const { return *runtime_; }
+  RangeChanger& changer() { return changer_; }
+  ReplicateQueue& replicate_queue() { return replicate_queue_; }
+  ReplicaGcQueue& replica_gc() { return replica_gc_; }
+  MvccGcQueue& mvcc_gc() { return mvcc_gc_; }
+  void RunInCycle(std::function<void(CycleOutput&)> action);
+  std::vector<ReplicaPtr> AllReplicas() const;  // in order of range id, as the next
+  std::vector<ReplicaPtr> AwakeReplicas() const;
+  // The initialised replicas of other ranges in the descriptor's span.
+  std::vector<ReplicaPtr> FindOverlapping(const RangeDescriptor& descriptor) const;
+  StatusOr<std::optional<RangeDescriptor>> FindRangeOf(const runtime::Context& context, std::string_view key);
+  // Inside a cycle: deletes the replica and its data with `batch`, unless it is installing a snapshot.
+  void Bury(const ReplicaPtr& replica, ReplicaId next_replica, storage::WriteBatch& batch, CycleOutput& out);
+  void NoteStart(RangeId range, const std::string& start);
+  // Inside a cycle: a replica without data, made because a peer speaks to it. Null if it may not be (B21).
+  ReplicaPtr MakeUninitialised(const RaftEnvelope& envelope, CycleOutput& out);
+  void HurryLooks();
+  // Whether a leader's peer takes part: the leader hears from it; or the range is quiet, and the peer's node lives.
+  bool IsActive(const raft::PeerStatus& peer, const ReplicaDescriptor& replica, bool quiet) const;
 
  private:
-  using ReplicaPtr = std::shared_ptr<Replica>;
-
   // A range of the driver that stands for the store itself: what must not race with applying runs in it.
   class Agent;
-  void RunInCycle(std::function<void(CycleOutput&)> action);
 
-  ReplicaPtr Find(RangeId range) const;
-  std::vector<ReplicaPtr> AllReplicas() const;    // in order of range id, as the two below
-  std::vector<ReplicaPtr> AwakeReplicas() const;
   std::vector<ReplicaPtr> QuietReplicas() const;
   void Insert(ReplicaPtr replica);
-  void NoteStart(RangeId range, const std::string& start);
   // The initialised replica whose range begins nearest below the key: the only one that may hold it.
   ReplicaPtr FindByStart(std::string_view key) const;
   void Forget(RangeId range) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -124,47 +135,17 @@ class StoreImpl final : public Store, public ReplicaHost {
   void NoteSuperseded(const ReplicaPtr& replica, ReplicaId younger);
   // Whether a tombstone bars the replica from this store (B21).
   StatusOr<bool> IsBuried(RangeId range, ReplicaId replica) const;
-  // Inside a cycle: a replica without data, made because a peer speaks to it. Null if it may not be (B21).
-  ReplicaPtr MakeUninitialised(const RaftEnvelope& envelope, CycleOutput& out);
-  // Whether the span overlaps an initialised replica of another range (B22), which the store asks about if so.
-  Status CheckNoOverlap(RangeId range, const RangeDescriptor& descriptor);
   void AddDescriptorOf(std::string_view key, std::vector<RangeDescriptor>& descriptors) const;
   bool CoverPromise(Timestamp promise, CycleOutput& out);
   void SendMessages(NodeId to, RaftMessageBatch batch);
   void Transmit(NodeId to, RaftMessageBatch batch);
   void LoseOneRange(RaftMessageBatch& batch);
 
-  // snapshot.cc
-  struct OutgoingSnapshot {
-    ReplicaPtr replica;
-    RaftEnvelope envelope;
-  };
-  StatusOr<bool> SendSnapshot(const runtime::Context& context, OutgoingSnapshot& job);
-  void RunSnapshotSender(const runtime::Context& context);
-  Status FinishInstalls();
-
-  // admin.cc
-  class AdminTxn;
-  bool IsAdmin(const BatchRequest& request) const;
   BatchResponse SendTo(Replica& replica, const runtime::Context& context, const BatchRequest& request);
-  BatchResponse SendAdmin(const runtime::Context& context, ReplicaPtr replica, const BatchRequest& request);
-  Status AdminSplit(const runtime::Context& context, const ReplicaPtr& replica, const std::string& key);
-  Status AdminTransferLease(const runtime::Context& context, const ReplicaPtr& replica, NodeId target,
-                            LeaseMove move);
-  Status AdminChangeReplicas(const runtime::Context& context, const ReplicaPtr& replica,
-                             const AdminChangeReplicasRequest& request);
-  Status ChangeDescriptor(const runtime::Context& context, const ReplicaPtr& replica, const RangeDescriptor& from,
-                          const RangeDescriptor& to);
-  Status WaitForCaughtUp(const runtime::Context& context, const ReplicaPtr& replica, ReplicaId learner);
-  StatusOr<RangeId> AllocateRangeId(const runtime::Context& context);
-  std::string NewTxnId();
-  bool BeginChange(RangeId range);
-  void EndChange(RangeId range);
 
   // together.cc
   bool MayBeJoint(const RangeDescriptor& range) const;
   std::vector<CommitPart> CutByRange(const BatchRequest& request) const;
-  void GatherLeases(const runtime::Context& context);
   BatchResponse ProposeTogether(const runtime::Context& context, const BatchRequest& request,
                                 std::vector<CommitPart>& parts);
 
@@ -188,13 +169,11 @@ class StoreImpl final : public Store, public ReplicaHost {
   void OnNodeChanged(NodeId node, Heard heard, NodeLife before, NodeLife now);
   void WakeSome();
   std::vector<ReplicaPtr> NextToLookAfter();
-  void HurryLooks();
   void HandOverLeases();
   void HandOver(const runtime::Context& context, const ReplicaPtr& replica);
   NodeId FindSuccessor(const Replica& replica, const std::vector<NodeId>& but) const;
 
-  // Whether a leader's peer takes part: the leader hears from it; or the range is quiet, and the peer's node lives.
-  bool IsActive(const raft::PeerStatus& peer, const ReplicaDescriptor& replica, bool quiet) const;
+
 
   // damage.cc
   void LookAtSyncs();
@@ -203,34 +182,15 @@ class StoreImpl final : public Store, public ReplicaHost {
 
   StatusOr<RangeDigest> ReadDigest(RangeId range) const;
 
-  // audit.cc
-  void RunAudits(const runtime::Context& context);
-  void RunDigests(const runtime::Context& context);
-  bool IsAuditDue(const Replica& replica, MonoTime now);
-  Status Audit(const runtime::Context& context, const ReplicaPtr& replica);
-  StatusOr<uint64_t> DigestSlowly(const runtime::Context& context, const AuditJob& job);
-
   // queues.cc
   void LookAtDisk();
   void RunTicks(const runtime::Context& context);
   void RunQueues(const runtime::Context& context);
-  void LookAfter(const runtime::Context& context, const ReplicaPtr& replica);
+  void RunMergeRecovery(const runtime::Context& context);
+  void LookAfter(const runtime::Context& context, const ReplicaPtr& replica, runtime::TaskGroup& changes);
   void LookAfterFollower(const runtime::Context& context, const ReplicaPtr& replica);
-  Status MaybeSplit(const runtime::Context& context, const ReplicaPtr& replica);
-  Status MaybeReplicate(const runtime::Context& context, const ReplicaPtr& replica);
-  Status MaybeCleanUp(const runtime::Context& context, const ReplicaPtr& replica);
-  Status AskAndResolve(const runtime::Context& context, const TxnMeta& txn, std::optional<Span> lock);
-  Status ResolveSpans(const runtime::Context& context, const TxnRecord& record, const std::vector<Span>& spans);
-  // True if there was nothing at all to clean up, now or soon.
-  StatusOr<bool> CleanUpTransactions(const runtime::Context& context, const ReplicaPtr& replica);
-  Status MaybeRemoveReplica(const runtime::Context& context, const ReplicaPtr& replica);
-  StatusOr<std::optional<RangeDescriptor>> FindRangeOf(const runtime::Context& context, std::string_view key);
-  Status RemoveUnlessMember(const runtime::Context& context, const ReplicaPtr& replica);
-  void RunRemovals(const runtime::Context& context);
-  void RunGarbageCollection(const runtime::Context& context);
-  Status CollectGarbage(const runtime::Context& context, const ReplicaPtr& replica);
-  Status RemoveReplica(const ReplicaPtr& replica, ReplicaId next_replica);
-  void Bury(const ReplicaPtr& replica, ReplicaId next_replica, CycleOutput& out);
+  // As Bury, but the data stays.
+  void Retire(const ReplicaPtr& replica, ReplicaId next_replica, storage::WriteBatch& batch, CycleOutput& out);
 
   const StoreOptions options_;
   const StoreDeps deps_;
@@ -242,18 +202,22 @@ class StoreImpl final : public Store, public ReplicaHost {
   std::shared_ptr<Agent> agent_;
   std::optional<runtime::Context> context_;
   std::unique_ptr<runtime::TaskGroup> tasks_;
-  std::unique_ptr<runtime::Channel<OutgoingSnapshot>> outgoing_;
   std::unique_ptr<runtime::Channel<AuditJob>> digests_wanted_;
-  std::atomic<uint64_t> audits_{0};
-  WrittenTogether written_together_;
+  SnapshotTransfer snapshots_{*this};
+  RangeChanger changer_{*this};
+  RangeCommands commands_{*this};
+  SplitQueue split_queue_{*this};
+  ReplicateQueue replicate_queue_{*this};
+  CleanupQueue cleanup_{*this};
+  ReplicaGcQueue replica_gc_{*this};
+  MvccGcQueue mvcc_gc_{*this};
+  ConsistencyQueue consistency_{*this};
   RestSurvey rest_survey_;
   Timestamp initial_read_promise_;
-  std::atomic<uint64_t> txn_seed_{0};
   std::atomic<bool> draining_{false};  // no range is changed any more
   std::atomic<storage::SpaceLevel> disk_space_{storage::SpaceLevel::kEnough};  // written by the task of the ticks
   SyncWatch sync_watch_;                                                       // of that task
   std::atomic<ReplicaHealth> store_health_{ReplicaHealth::kSound};             // written by that task
-  std::atomic<uint64_t> changes_under_way_{0};
 
   mutable runtime::Mutex mutex_{"store"};
   absl::flat_hash_map<uint64_t, ReplicaPtr> replicas_ ABSL_GUARDED_BY(mutex_);
@@ -263,29 +227,9 @@ class StoreImpl final : public Store, public ReplicaHost {
   std::map<NodeId, NodeLife> lives_ ABSL_GUARDED_BY(mutex_);      // of nodes that quiet ranges rest on, as last seen
   uint64_t next_quiet_look_ ABSL_GUARDED_BY(mutex_) = 0;          // the walk over quiet ranges goes on here
   size_t hurried_looks_ ABSL_GUARDED_BY(mutex_) = 0;              // of that walk: nodes have changed, or leases move
-  uint64_t range_ids_next_ ABSL_GUARDED_BY(mutex_) = 0;          // allocated and not used yet: up to range_ids_end_
-  uint64_t range_ids_end_ ABSL_GUARDED_BY(mutex_) = 0;
-  std::set<uint64_t> changing_ ABSL_GUARDED_BY(mutex_);          // ranges with an administrative change (R9)
-  struct Upkeep {  // when a range was last looked at
-    std::optional<MonoTime> cleaned;  // for abandoned transactions, and estimates
-    RaftIndex nothing_up_to;          // so far none was left behind
-    std::optional<MonoTime> audited;  // its replicas were compared, or it has been here since then
-  };
-  std::map<uint64_t, Upkeep> upkeep_ ABSL_GUARDED_BY(mutex_);
   std::map<RangeId, DamagedReplica> damaged_ ABSL_GUARDED_BY(mutex_);
-  std::set<RangeId> in_the_way_ ABSL_GUARDED_BY(mutex_);  // in whose replica's place another is meant to be
   std::map<RangeId, Sibling> to_ask_about_ ABSL_GUARDED_BY(mutex_);        // of joint entries, and open for long
   std::map<RangeId, CommittedTerms> told_terms_ ABSL_GUARDED_BY(mutex_);  // by other stores, of such ranges
-  struct Incoming {
-    uint64_t snapshot = 0;
-    uint64_t next_sequence = 0;
-    RangeDescriptor descriptor;
-    MonoTime touched;
-    bool complete = false;
-    raft::SnapshotMeta meta;
-  };
-  std::map<uint64_t, Incoming> incoming_ ABSL_GUARDED_BY(mutex_);  // by range
-  std::set<std::pair<uint64_t, uint64_t>> sending_ ABSL_GUARDED_BY(mutex_);  // (range, replica) of snapshots under way
 
   // Of the task of the ticks: quiet ranges to wake, a few at each tick.
   std::deque<std::pair<ReplicaPtr, WakeReason>> to_wake_;

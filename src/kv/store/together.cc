@@ -30,14 +30,6 @@ std::string_view KeyOf(const Request& request) {
   return {};
 }
 
-bool AreOnSameStores(const RangeDescriptor& a, const RangeDescriptor& b) {
-  if (a.replicas.size() != b.replicas.size()) return false;
-  return std::ranges::all_of(a.replicas, [&](const ReplicaDescriptor& replica) {
-    const ReplicaDescriptor* other = b.FindNode(replica.node);
-    return other && other->store == replica.store;
-  });
-}
-
 BatchResponse Refused(const Status& status) {
   BatchResponse response;
   response.error = FromStatus(status);
@@ -165,53 +157,8 @@ BatchResponse StoreImpl::CommitTogether(const runtime::Context& context, const B
   return Refused(NotTogether());
 }
 
-void StoreImpl::NoteCommit(const BatchRequest& request, bool may_be_apart) {
-  if (!may_be_apart && !written_together_.IsCounting()) return;
-  if (!options_.joint_entries || !eval::IsOnePhase(request)) return;
-  std::map<RangeId, WrittenTogether::LedRange> ranges;
-  for (size_t i = 0; i + 1 < request.requests.size(); ++i) {
-    const std::string_view key = KeyOf(request.requests[i]);
-    const ReplicaPtr replica = key.empty() ? nullptr : FindByStart(key);
-    const auto descriptor = replica ? replica->descriptor() : nullptr;
-    if (!descriptor || !descriptor->ContainsKey(key) || !MayBeJoint(*descriptor)) return;
-    const Rest rest = replica->rest();
-    const NodeId leader = rest.leads ? options_.node : rest.leader;
-    if (!leader) return;
-    ranges[descriptor->range] = {descriptor->range, leader};
-  }
-  std::vector<WrittenTogether::LedRange> led;
-  for (const auto& [id, range] : ranges) led.push_back(range);
-  written_together_.Note(led);
-}
-
-namespace {
-
-bool StaysAt(NodeId self, Replica& replica, MonoTime now) {
-  return replica.rest().leads && replica.main_gateway().Shown(*replica.descriptor(), now) == self;
-}
-
-}  // namespace
-
-// At each round of the queues. The leaseholders are asked, as by an administrator.
-void StoreImpl::GatherLeases(const runtime::Context& context) {
-  const MonoTime now = mono_clock().MonoNow();
-  for (WrittenTogether::Wish wish : written_together_.TakeWishes(now)) {
-    // One that stays with its requests would refuse. Its head may have too few of its own to follow them here.
-    if (const ReplicaPtr follower = Find(wish.range); follower && StaysAt(options_.node, *follower, now)) {
-      wish.range = wish.head;
-      wish.leader = options_.node;
-    }
-    const ReplicaPtr replica = Find(wish.range);
-    const Rest rest = replica ? replica->rest() : Rest();
-    const NodeId leader = rest.leads ? options_.node : rest.leader;
-    if (!leader || leader == wish.leader || !LifeOf(wish.leader).live) continue;
-    BatchRequest move;
-    move.header.range = wish.range;
-    move.header.now = deps_.clock.Peek();
-    move.header.gateway = options_.node;
-    move.requests.emplace_back(AdminTransferLeaseRequest{wish.leader, 1});
-    (void)Call(context.WithTimeout(limits_.election_timeout), leader, move);  // or when more commits have met this
-  }
+void StoreImpl::NoteCommit(const BatchRequest& request) {
+  if (eval::IsOnePhase(request)) commands_.RecordCommit(request);
 }
 
 BatchResponse StoreImpl::ProposeTogether(const runtime::Context& context, const BatchRequest& request,
@@ -260,7 +207,6 @@ BatchResponse StoreImpl::ProposeTogether(const runtime::Context& context, const 
     if (!part.writes) Replica::Joint(*part.replica).DropLocks(*request.header.txn, part.lock_spans);
   }
   counters_.commits_together.fetch_add(1, std::memory_order_relaxed);
-  for (const CommitPart& part : parts) written_together_.NoteCommitted(part.descriptor->range, mono_clock().MonoNow());
   return Merge(request, parts);
 }
 

@@ -76,6 +76,7 @@ class CatalogImpl final : public Catalog {
   // Whether stored definitions refer to columns and attributes by id.
   bool has_definition_ids() const;
   bool has_object_ids() const { return version_ == nullptr || version_->IsActive(kv::Feature::kObjectIds); }
+  bool has_hash_sharding() const { return version_ == nullptr || version_->IsActive(kv::Feature::kHashSharding); }
   bool has_view_defaults() const;
   bool has_routines() const { return version_ == nullptr || version_->IsActive(kv::Feature::kRoutines); }
   // Whether functions, built-in types and languages may have privileges.

@@ -4,6 +4,7 @@
 
 #include "orrery/base/assert.h"
 #include "orrery/kv/api/keys.h"
+#include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/types/collation.h"
 #include "sql/catalog/object_oids.h"
@@ -64,6 +65,7 @@ IndexDescriptor PrimaryIndex(const TableDescriptor& d) {
   out.unique = true;
   out.constraint = IndexConstraint::kPrimaryKey;
   out.marks = d.primary_key_marks;
+  if (d.primary_key_buckets > 0) out.options = {"buckets=" + std::to_string(d.primary_key_buckets)};
   for (const KeyColumn& part : d.primary_key) {
     out.parts.push_back({.column_id = part.column_id, .expression_sql = {}, .direction = part.direction});
   }
@@ -78,6 +80,7 @@ Table::Index MakeIndex(const Table& table, IndexDescriptor descriptor) {
   for (const IndexPart& part : index.descriptor.parts) {
     Table::KeyPart& out = index.parts.emplace_back();
     out = {Table::KeyPart::kExpression, part.type, part.direction, part.nulls_moved};
+    if (index.parts.size() == 1) out.buckets = uint16_t(BucketsOf(index.descriptor.options));
     if (part.column_id == 0) out.type = CollatedType(part.type, CollationOfPart(table.descriptor, part, nullptr));
     if (IsInverted(index.descriptor)) out.type = oid::kBytea;
     if (part.column_id == 0 || IsInverted(index.descriptor)) continue;

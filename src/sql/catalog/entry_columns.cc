@@ -9,7 +9,7 @@ std::vector<Table::KeyPart> KeyPartsOf(const Table& table, uint32_t index) {
   std::vector<Table::KeyPart> out = of.parts;
   if (index == 0 || of.descriptor.unique) return out;
   for (const Table::KeyPart& part : table.key()) {
-    if (of.PositionOf(part.ordinal) < 0) out.push_back(part);
+    if (of.PositionOf(part.ordinal) < 0) out.emplace_back(part).buckets = 0;
   }
   return out;
 }

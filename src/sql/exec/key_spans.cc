@@ -182,13 +182,18 @@ StatusOr<std::vector<kv::Span>> SpansOf(const PhysicalScan& scan, ExecState& sta
     ASSIGN_OR_RETURN(const bool possible, AppendKeyValues(index, 0, begin, state, {}, key));
     if (possible) keys.push_back(std::move(key));
   }
-  if (scan.begins.empty()) keys.push_back(prefix);
+  if (ReadsAllBuckets(scan)) {
+    for (uint32_t bucket = 0; bucket < BucketsOf(index); ++bucket) keys.push_back(prefix + char(bucket));
+  } else if (scan.begins.empty()) {
+    keys.push_back(prefix);
+  }
   size_t part = scan.columns_before();
   if (scan.array) RETURN_IF_ERROR(AppendElements(scan, index.parts[part - 1], state, keys));
   std::string equal;
   ASSIGN_OR_RETURN(bool possible, AppendKeyValues(index, part, scan.bounds.equal, state, {}, equal));
   part += scan.bounds.equal.size();
-  const std::vector<Table::KeyPart> key_parts = KeyPartsOf(*scan.table, scan.index);
+  std::vector<Table::KeyPart> key_parts = KeyPartsOf(*scan.table, scan.index);
+  if (BucketsOf(index) > 0) key_parts[0].buckets = 0;  // a bound applies within each bucket
   std::optional<PartRange> range;
   if (possible && scan.bounds.has_range()) {
     range.emplace(scan.bounds, std::span(key_parts).subspan(part));
@@ -201,7 +206,7 @@ StatusOr<std::vector<kv::Span>> SpansOf(const PhysicalScan& scan, ExecState& sta
     kv::Span span = range ? range->Behind(key) : kv::Span{key, ordered::PrefixEnd(key)};
     if (span.start < span.end) spans.push_back(std::move(span));
   }
-  const auto by_start = [](const kv::Span& a, const kv::Span& b) { return a.start < b.start; };
+  const auto by_start = [&](const kv::Span& a, const kv::Span& b) { return IsBeforeInIndex(index, a.start, b.start); };
   std::sort(spans.begin(), spans.end(), by_start);
   spans.erase(std::unique(spans.begin(), spans.end()), spans.end());
   return spans;

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/optimizer/physical_plan.h"
 #include "sql/exec/operator.h"
 
@@ -18,5 +19,16 @@ StatusOr<std::vector<kv::Span>> SpansOf(const PhysicalScan& scan, ExecState& sta
 // False: a value to compare with is NULL, and nothing equals it.
 StatusOr<bool> AppendKeyValues(const Table::Index& index, size_t first, std::span<const ExprPtr> values,
                                ExecState& state, std::span<const Datum> row, std::string& key);
+
+// Whether the index is hash-sharded and its first column is not fixed. SpansOf then returns a span for each bucket.
+inline bool ReadsAllBuckets(const PhysicalScan& scan) {
+  return BucketsOf(scan.table->indexes[scan.index]) > 0 && scan.columns_before() + scan.bounds.equal.size() == 0;
+}
+
+// Compares keys by their columns, whatever their buckets.
+inline bool IsBeforeInIndex(const Table::Index& index, std::string_view a, std::string_view b) {
+  if (BucketsOf(index) == 0) return a < b;
+  return std::pair(a.substr(ColumnsOffset(index)), a) < std::pair(b.substr(ColumnsOffset(index)), b);
+}
 
 }  // namespace orrery::sql

@@ -72,7 +72,7 @@ std::string DescribeKey(const Table& table, const Table::Index& index, const std
                         std::string_view tuple, const FormatContext& format) {
   std::string names;
   std::string values;
-  std::string_view key = whole_key.substr(std::min(whole_key.size(), index.key_prefix.size()));
+  std::string_view key = whole_key.substr(std::min(whole_key.size(), ColumnsOffset(index)));
   for (size_t i = 0; i < index.parts.size(); ++i) {
     const Table::KeyPart& part = index.parts[i];
     Datum value;

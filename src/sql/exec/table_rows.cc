@@ -59,7 +59,7 @@ RowReader::RowReader(const Table& table, uint32_t index, std::span<const uint32_
       }()) {}
 
 RowReader::RowReader(const Table& table, uint32_t index, const std::vector<Wanted>& wanted)
-    : prefix_bytes_(table.indexes[index].key_prefix.size()) {
+    : prefix_bytes_(ColumnsOffset(table.indexes[index])) {
   std::vector<TupleReader::Column> values;
   std::vector<TupleReader::Column> inexact;
   const std::vector<Table::KeyPart> key = KeyPartsOf(table, index);
@@ -99,11 +99,11 @@ Status RowReader::Read(std::string_view key, std::string_view value, std::span<D
 }
 
 EntryRowKey::EntryRowKey(const Table& table, uint32_t index)
-    : table_(&table), prefix_bytes_(table.indexes[index].key_prefix.size()) {
+    : table_(&table), prefix_bytes_(ColumnsOffset(table.indexes[index])) {
   const Table::Index& of = table.indexes[index];
   const bool whole = std::none_of(table.key().begin(), table.key().end(),
                                   [&](const Table::KeyPart& part) { return of.PositionOf(part.ordinal) >= 0; });
-  if (whole && !of.descriptor.unique) {
+  if (whole && !of.descriptor.unique && BucketsOf(table.indexes[0]) == 0) {
     skipped_ = of.parts;
     return;
   }
@@ -142,7 +142,7 @@ RowWriter::RowWriter(const Table& table) : table_(&table) {
 
 void AppendKeyOfRow(const Table& table, std::span<const Datum> row, std::string& key) {
   key += table.key_prefix();
-  for (const Table::KeyPart& part : table.key()) AppendKeyColumn(key, part.type, row[part.ordinal], part.direction);
+  for (const Table::KeyPart& part : table.key()) AppendKeyPart(part, row[part.ordinal], key);
 }
 
 void RowWriter::AppendKey(std::span<const Datum> row, std::string& key) const { AppendKeyOfRow(*table_, row, key); }
@@ -165,16 +165,11 @@ void RowWriter::AppendValue(std::span<const Datum> row, std::string& value) cons
               std::span<const Datum>(values.data(), values.size()));
 }
 
-void AppendKeyPart(const Table::KeyPart& part, const Datum& value, std::string& key) {
-  if (value.is_null() && part.nulls_moved) return ordered::AppendMovedNull(key, part.direction);
-  AppendKeyColumn(key, part.type, value, part.direction);
-}
-
 bool AppendRowKey(const Table& table, std::span<const Datum> key_values, std::string& key) {
   key += table.key_prefix();
   for (size_t i = 0; i < table.key().size(); ++i) {
     if (key_values[i].is_null()) return false;
-    AppendKeyColumn(key, table.key()[i].type, key_values[i], table.key()[i].direction);
+    AppendKeyPart(table.key()[i], key_values[i], key);
   }
   return true;
 }

@@ -11,6 +11,7 @@
 
 #include "orrery/base/status.h"
 #include "orrery/kv/api/keys.h"
+#include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/descriptor.h"
 #include "orrery/sql/types/row_codec.h"
 
@@ -81,8 +82,6 @@ class RowWriter {
 
 // As RowWriter::AppendKey, for who writes no value.
 void AppendKeyOfRow(const Table& table, std::span<const Datum> row, std::string& key);
-// Appends a column of a key, NULL included.
-void AppendKeyPart(const Table::KeyPart& part, const Datum& value, std::string& key);
 // Appends the key with these key-column values; false if one of them is NULL (no row has it).
 bool AppendRowKey(const Table& table, std::span<const Datum> key_values, std::string& key);
 

@@ -6,6 +6,7 @@
 
 extern "C" {
 #include "pg_query.h"
+#include "sql/parser/range_statements.h"
 // From libpg_query's pg_query_internal.h, which cannot be included from C++.
 typedef struct {
   ::List* tree;
@@ -142,6 +143,8 @@ void AddAsOf(const std::vector<AsOfClause>& clauses, ParsedStatement& statement)
 
 StatusOr<std::vector<ParsedStatement>> Parse(std::string_view query, const ParserLimits& limits) {
   RETURN_IF_ERROR(CheckQuery(query, limits));
+  const std::optional<std::string> rewritten = RewriteRangeStatements(query);
+  if (rewritten) query = *rewritten;
   auto source = std::make_shared<const std::string>(query);
   ASSIGN_OR_RETURN(const std::vector<AsOfClause> as_of, FindAsOf(query));
   const std::string without_as_of = as_of.empty() ? "" : WithoutAsOf(query, as_of);

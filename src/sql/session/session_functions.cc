@@ -1,6 +1,7 @@
 #include "sql/session/session_functions.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -8,6 +9,7 @@
 
 #include "orrery/base/status_or.h"
 #include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/table_ranges.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/cluster_settings.h"
 #include "sql/session/other_sessions.h"
@@ -107,6 +109,15 @@ StatusOr<std::string> SessionFunctions::ChangeSetting(std::string_view name, std
 StatusOr<std::string> SessionFunctions::Administer(std::string_view command, std::string_view arguments) {
   ASSIGN_OR_RETURN(const AccessPtr access, state_.shared.services.catalog.FindAccess(state_.context));
   const RoleDescriptor* const role = access->Find(info_.current_user());
+  if (command.starts_with("ranges.") && role != nullptr && transaction_.catalog) {
+    if (transaction_.IsReadOnly())
+      return Status(Code::kFailedPrecondition, "25006", "cannot change ranges in a read-only transaction");
+    RangeFunctionCall call{command.substr(command.find('.') + 1), 0, arguments.substr(arguments.find(' ') + 1),
+                           role->id};
+    std::from_chars(arguments.data(), arguments.data() + arguments.size(), call.relation);
+    return CallRangeFunction(state_.context, state_.shared.services.ranges, *transaction_.catalog, state_.eval.format,
+                             call);
+  }
   if (role == nullptr || !role->superuser)
     return Status(Code::kPermissionDenied, "42501", "must be superuser to administer the cluster");
   if (!state_.shared.services.administer) return UnsupportedError("administration of the cluster by this node");

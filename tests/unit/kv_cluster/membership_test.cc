@@ -42,6 +42,55 @@ TEST(Membership, AFormerLifeStaysFormer) {
   EXPECT_TRUE(status.ok()) << status.ToString();
 }
 
+TEST(Membership, GossipSendsOnlyChanges) {
+  constexpr uint64_t kNodes = 12;
+  runtime::Simulator simulator(1, {.buggify = false});
+  std::map<uint64_t, size_t> known;
+  size_t most_sent = 0;  // descriptors in a message between the first nodes
+  const auto start = [&](uint64_t id) {
+    simulator.StartNode(NodeId(id), [&, id](const runtime::Context& context) {
+      const auto describe = [](uint64_t n) {
+        return NodeDescriptor{
+            .node = NodeId(n), .rpc_address = runtime::Simulator::RpcAddress(NodeId(n)), .started_at_ns = 1};
+      };
+      Membership self(context.runtime(), {.self = describe(id), .known = {describe(1)}}, {});
+      runtime::Transport& transport = context.runtime().transport();
+      transport.ServeOneWay(runtime::Method::kGossip,
+                            [&](const runtime::Context&, NodeId from, std::string_view bytes) {
+                              GossipMessage message;
+                              EXPECT_TRUE(wire::Decode(bytes, message).ok());
+                              if (id < kNodes && from.value() < kNodes)
+                                most_sent = std::max(most_sent, message.nodes.size());
+                              self.Receive(bytes);
+                              known[id] = self.Nodes().size();
+                            });
+      EXPECT_TRUE(transport.Start(context, describe(id).rpc_address).ok());
+      runtime::TaskGroup group(context, "gossip");
+      self.Start(group);
+      (void)group.Join().ok();
+      transport.Stop();
+    });
+  };
+  const Status status = simulator.Run([&](const runtime::Context& context) -> Status {
+    const auto observe = [&] {
+      most_sent = 0;
+      (void)context.runtime().scheduler().SleepFor(context, 3s).ok();
+      return most_sent;
+    };
+    for (uint64_t id = 1; id < kNodes; ++id) start(id);
+    EXPECT_GT(observe(), 1u);
+    EXPECT_EQ(observe(), 0u);
+    start(kNodes);
+    EXPECT_EQ(observe(), 1u);
+    for (uint64_t id = 1; id <= kNodes; ++id) {
+      EXPECT_EQ(known[id], kNodes);
+      simulator.StopNode(NodeId(id));
+    }
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
 // R15: what tells a range without a majority from one that is between two leaders.
 TEST(Membership, KnowsSinceWhenAMajorityIsSilent) {
   runtime::Simulator simulator(1, {.buggify = false});

@@ -4,8 +4,6 @@
 
 #include <random>
 
-#include "orrery/runtime/sim/simulator.h"
-
 namespace orrery::kv {
 namespace {
 
@@ -103,61 +101,12 @@ TEST(Placement, ARetiredNodeIsReplacedWhereThatIsPossible) {
   EXPECT_FALSE(without.add);
 }
 
-TEST(Placement, TheLeaseGoesToItsRequestsAndStaysWithThem) {
-  auto nodes = Live(3);
-  nodes[0].lease_count = 9;
-  const RangeDescriptor d = RangeOn({1, 2, 3});
-  const std::vector<NodeId> active{NodeId(1), NodeId(2)};
-  const auto decide = [&](uint64_t gateway) {
-    return DecidePlacement({}, nodes, NodeId(1), d, active, NodeId(gateway)).move_lease_to;
-  };
-  EXPECT_EQ(decide(0), NodeId(2));       // evened out
-  EXPECT_EQ(decide(1), std::nullopt);    // busy here: counts do not matter
-  nodes[0].lease_count = 0;
-  EXPECT_EQ(decide(0), std::nullopt);
-  EXPECT_EQ(decide(2), NodeId(2));
-  EXPECT_EQ(decide(3), std::nullopt);    // it lags behind
-  nodes[1].draining = true;
-  EXPECT_EQ(decide(2), std::nullopt);
-}
-
-// A new cluster's tables are all led somewhere else than their clients are: each second of that would be a slow one.
-TEST(Placement, AllThatFollowTheirRequestsGoAtOnce) {
-  runtime::Simulator simulator(1, {.buggify = false});
-  const Status status = simulator.Run([](const runtime::Context& context) -> Status {
-    Membership membership(context.runtime(), {.self = {.node = NodeId(1), .started_at_ns = 10}}, {});
-    for (uint64_t n = 2; n <= 3; ++n) {
-      const NodeDescriptor node{.node = NodeId(n), .rpc_address = std::to_string(n), .started_at_ns = 10};
-      membership.Receive(wire::Encode(GossipMessage{.self = node}));
-    }
-    MembershipPlacement placement(membership, context.runtime().clock(), {});
-    const RangeDescriptor range = RangeOn({1, 2, 3});
-    for (int i = 0; i < 5; ++i) {
-      const PlacementQuestion question{.descriptor = range,
-                                       .active_voters = {NodeId(1), NodeId(2), NodeId(3)},
-                                       .main_gateway = NodeId(2)};
-      EXPECT_EQ(placement.Decide(question).move_lease_to, NodeId(2)) << i;
-    }
-    return OkStatus();
-  });
-  EXPECT_TRUE(status.ok()) << status.ToString();
-}
-
-// Thousands of leases are evened out in minutes, a handful one by one, and nobody overshoots.
-TEST(Placement, MovesGoByHowUnevenItIs) {
-  auto nodes = Live(3);
-  const PlacementAction move{.move_lease_to = NodeId(2)};
-  nodes[0].lease_count = 10'000;
-  EXPECT_EQ(BalancingMoves(nodes, NodeId(1), move), 100u);
-  nodes[0].lease_count = 100;
-  nodes[1].lease_count = 40;
-  EXPECT_EQ(BalancingMoves(nodes, NodeId(1), move), 10u);
-  nodes[0].lease_count = 43;
-  EXPECT_EQ(BalancingMoves(nodes, NodeId(1), move), 1u);
-  nodes[0].lease_count = 3;  // it follows its requests
-  EXPECT_EQ(BalancingMoves(nodes, NodeId(1), move), 1u);
-  nodes[0].lease_count = 10'000;
-  EXPECT_EQ(BalancingMoves(nodes, NodeId(1), {.add = ReplicaDescriptor{}, .remove = ReplicaDescriptor{}}), 1u);
+TEST(Placement, AReplacementPrefersAnUnusedFailureDomain) {
+  auto nodes = Live(5);
+  nodes[2].domain = nodes[4].domain = "far";
+  nodes[2].gone = true;
+  nodes[4].range_count = 9;
+  EXPECT_EQ(Decide(nodes, RangeOn({1, 2, 3})).add->node, NodeId(5));
 }
 
 TEST(Placement, NothingMovesWhileAChangeIsUnderWay) {
@@ -169,18 +118,6 @@ TEST(Placement, NothingMovesWhileAChangeIsUnderWay) {
 TEST(Placement, SurplusReplicasGoButNeverTheLeaseholders) {
   EXPECT_EQ(Decide(Live(4), RangeOn({1, 2, 3, 4}), 4).remove->node, NodeId(3));
   EXPECT_EQ(Decide(Live(4), RangeOn({1, 2, 3, 4}), 1).remove->node, NodeId(4));
-}
-
-TEST(Placement, LeasesEvenOut) {
-  auto nodes = Live(3);
-  nodes[0].lease_count = 5;
-  nodes[1].lease_count = 3;
-  nodes[2].lease_count = 2;
-  const std::vector<NodeId> voters{NodeId(1), NodeId(2), NodeId(3)};
-  EXPECT_TRUE(DecidePlacement({}, nodes, NodeId(1), RangeOn({1, 2, 3}), voters, NodeId(), {}, /*is_in_company=*/true).empty());
-  EXPECT_EQ(Decide(nodes, RangeOn({1, 2, 3})).move_lease_to, NodeId(3));
-  nodes[2].draining = true;
-  EXPECT_TRUE(Decide(nodes, RangeOn({1, 2, 3})).empty());
 }
 
 TEST(Placement, AStoreReplacedAtTheSameAddressIsGoneAtOnce) {

@@ -77,6 +77,27 @@ StatusOr<uint64_t> Recorded(const runtime::Context& context, Database& database)
   return DecodeCounter(std::get<GetResponse>(batch.responses[0]).value);
 }
 
+TEST(ClusterVersion, AHoldLastsUntilItIsFinalized) {
+  runtime::Simulator simulator(1, {.buggify = false});
+  const Status status = simulator.Run([](const runtime::Context& context) -> Status {
+    const auto database = MakeFakeDatabase();
+    Member first(context, *database, Node(1, kNewestClusterVersion));
+    Member old(context, *database, Node(2, kFirstClusterVersion));
+    first.Hear(old);
+    RETURN_IF_ERROR(first.keeper.Hold(context));
+    EXPECT_EQ(first.keeper.Finalize(context).code(), Code::kFailedPrecondition);
+    Member upgraded(context, *database, Node(2, kNewestClusterVersion, 20));
+    first.Hear(upgraded);
+    RETURN_IF_ERROR(first.keeper.Look(context));
+    EXPECT_EQ(first.version.active(), kFirstClusterVersion);
+    RETURN_IF_ERROR(first.keeper.Finalize(context));
+    EXPECT_EQ(first.version.active(), kNewestClusterVersion);
+    EXPECT_FALSE(*first.keeper.IsHeld(context));
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
 TEST(ClusterVersion, WaitsForTheLastNodeOfAnOlderRelease) {
   runtime::Simulator simulator(1, {.buggify = false});
   const Status status = simulator.Run([](const runtime::Context& context) -> Status {

@@ -3,6 +3,7 @@
 // has one entry a request, or an error and then no effect (except replicated locks and what `Ambiguous` says).
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -107,7 +108,15 @@ struct ClearRangeRequest {
 struct SplitTrigger {
   RangeDescriptor left;
   RangeDescriptor right;
-  template <class V> void Visit(V& v) { v(1, left); v(2, right); }
+  bool mergeable = false;  // no user asked for this boundary; from Feature::kRangeMerges on
+  template <class V> void Visit(V& v) { v(1, left); v(2, right); v(3, mergeable); }
+};
+struct MergeTrigger {
+  RangeDescriptor merged;
+  RangeGeneration left_generation;  // before the merge
+  RangeId right;
+  uint64_t freeze = 0;  // identifies the attempt that froze `right`
+  template <class V> void Visit(V& v) { v(1, merged); v(2, left_generation); v(3, right); v(4, freeze); }
 };
 struct ChangeReplicasTrigger {
   RangeDescriptor descriptor;
@@ -121,6 +130,7 @@ struct EndTxnRequest {
   std::optional<SplitTrigger> split;
   std::optional<ChangeReplicasTrigger> change_replicas;
   std::vector<StagedWrite> staged;            // kStaging: on their way to other ranges
+  std::shared_ptr<const MergeTrigger> merge = {};  // only from the range's own store: it is not sent
   template <class V> void Visit(V& v) {
     v(1, outcome); v(2, lock_spans); v(3, deadline); v(4, split); v(5, change_replicas); v(6, staged);
   }
@@ -172,7 +182,7 @@ struct AdminSplitRequest {
 };
 struct AdminTransferLeaseRequest {
   NodeId target;
-  // 1: to where ranges are led that are written with it; not if its requests come through another node.
+  // 1: sent by an older release to gather leases. The transfer may be put off.
   uint8_t for_company = 0;
   template <class V> void Visit(V& v) { v(1, target); v(2, for_company); }
 };

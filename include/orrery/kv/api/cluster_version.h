@@ -34,11 +34,13 @@ enum class Feature : uint32_t {
   kObjectIds = 13,      // definitions identify collations, row types and extensions (sql/types/stored_objects.h)
   kRoutines = 14,       // functions, procedures, triggers and row types (sql/catalog/routines.h)
   kTransactionOutcomes = 15,  // records for pg_xact_status() (sql/session/transaction/outcome_log.h)
+  kRangeMerges = 17,          // merges, mergeable boundaries and RangeCommand (kv/api/range_control.h)
+  kHashSharding = 17,         // keys and indexes WITH (buckets = n) (sql/catalog/buckets.h)
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 15;
+inline constexpr uint32_t kNewestClusterVersion = 17;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }

@@ -3,7 +3,6 @@
 // never depends on its answers (R13): a change that does not fit is refused where it is applied.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <vector>
 
@@ -13,23 +12,16 @@ namespace orrery::kv {
 
 struct PlacementQuestion {
   const RangeDescriptor& descriptor;
-  int64_t range_bytes = 0;
   // Voters that the leader heard from lately, itself included, without unfit ones (replica_health.h).
   std::vector<NodeId> active_voters;
-  // The node through which nearly all of the range's requests came lately; none if there were few, or from all over.
-  NodeId main_gateway;
   std::vector<NodeId> damaged = {};  // whose replicas must be replaced
-  // Its lease is where those of other ranges are that the same transactions write: it is not moved for balance.
-  bool is_in_company = false;
-  std::map<NodeId, uint64_t> requests = {};  // by gateway, since the last question; none if there were few
 };
 
 // At most one step at a time. `add` and `remove` may come together: a replacement.
 struct PlacementAction {
   std::optional<ReplicaDescriptor> add;     // node and store
   std::optional<ReplicaDescriptor> remove;  // as in the descriptor
-  std::optional<NodeId> move_lease_to;      // used only if nothing is added or removed
-  bool empty() const { return !add && !remove && !move_lease_to; }
+  bool empty() const { return !add && !remove; }
 };
 
 // Thread-safe. Must not block.

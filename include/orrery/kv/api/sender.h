@@ -39,9 +39,8 @@ class Sender {
     response.error = KvError{RangeKeyMismatchError{}, std::nullopt};
     return response;
   }
-  // Such a transaction of this node's clients is about to be sent, here or elsewhere. `may_be_apart`: no node is known
-  // to lead all its ranges.
-  virtual void NoteCommit(const BatchRequest&, bool /*may_be_apart*/) {}
+  // Such a transaction of this node's clients is about to be sent, here or elsewhere.
+  virtual void NoteCommit(const BatchRequest&) {}
   // A batch of reads that this node was lent. False: not answered, and nothing has happened. The response's `loan` is set
   // if it is time to ask for the next one.
   virtual bool ReadLent(const BatchRequest&, BatchResponse&) { return false; }

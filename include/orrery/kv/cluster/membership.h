@@ -1,5 +1,6 @@
 // Membership: which nodes there are, where, and which of them are alive. Every node tells every other one twice
-// a second what it knows (full mesh: clusters here are tens of nodes); news travel in one round. What it says
+// a second that it is alive, and what has changed in its directory of nodes; news travel in one round.
+// What it says
 // is a hint: safety rests on Raft and leases, never on who looks alive.
 //
 // Liveness is measured on the own monotonic clock: a node is live if it was heard from lately. Clock offsets
@@ -54,7 +55,7 @@ struct RetiredNodes {
 struct GossipMessage {
   NodeDescriptor self;
   NodeLoad load;
-  std::vector<NodeDescriptor> nodes;           // all others that the sender knows
+  std::vector<NodeDescriptor> nodes;           // the others that the receiver may not know
   std::optional<RangeDescriptor> first_range;  // range 1 as last heard of
   int64_t wall_ns = 0;                         // the sender's wall clock when it sent this
   int64_t sent_mono_ns = 0;                    // and its monotonic clock
@@ -63,9 +64,12 @@ struct GossipMessage {
   uint32_t cluster_version = 0;                // as the sender knows it
   int64_t time_ns = 0;                         // the time of its timestamps (HybridClock::PhysicalNowNs); 0: it does not say
   std::vector<RetiredNode> retired;            // all that the sender knows of
+  // Of the sender's nodes, retired nodes and range 1. It omits those while the receiver's hash is the same. 0: it never does.
+  uint64_t directory_hash = 0;
   template <class V> void Visit(V& v) {
     v(1, self); v(2, load); v(3, nodes); v(4, first_range); v(5, wall_ns); v(6, sent_mono_ns);
     v(7, echo_mono_ns); v(8, held_ns); v(9, cluster_version); v(10, time_ns); v(11, retired);
+    v(12, directory_hash);
   }
 };
 
@@ -140,6 +144,9 @@ class Membership final : public NodeLiveness {
     std::optional<MonoTime> sound;  // anything
     int64_t echo_mono_ns = 0;  // of its last message
     std::optional<Duration> clock_offset;
+    uint64_t learned_at = 0;      // the value of changes_ when its descriptor arrived
+    uint64_t agreed_at = 0;       // and when this incarnation of it last had our directory
+    uint64_t directory_hash = 0;  // of its last message
   };
   Status Run(const runtime::Context& context);
   void Round(const runtime::Context& context);
@@ -152,6 +159,7 @@ class Membership final : public NodeLiveness {
   // The time of its timestamps, if its wall clock agrees with ours; else 0.
   int64_t MeasureOffsetLocked(Peer& peer, const GossipMessage& message, MonoTime now);
   GossipMessage MessageForLocked(const Peer* peer, MonoTime now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  uint64_t DirectoryHashLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool LiveLocked(const Peer& peer, MonoTime now) const;
   Status ClockFaultLocked(MonoTime now) const;
   bool HasLastedLocked(const Status& fault, MonoTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -163,6 +171,7 @@ class Membership final : public NodeLiveness {
   mutable runtime::Mutex mutex_{"membership"};
   NodeDescriptor self_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, Peer> peers_ ABSL_GUARDED_BY(mutex_);
+  uint64_t changes_ ABSL_GUARDED_BY(mutex_) = 0;  // counts new descriptors in peers_
   MonoTime started_ ABSL_GUARDED_BY(mutex_);
   std::optional<MonoTime> clock_fault_since_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, bool> retired_ ABSL_GUARDED_BY(mutex_);  // true: gone

@@ -38,7 +38,19 @@ class VersionKeeper {
   // One look. OK also if it cannot go up yet.
   Status Look(const runtime::Context& context);
 
+  // From now on the version rises only by Finalize. The hold is a record in range 1, so it survives restarts.
+  Status Hold(const runtime::Context& context);
+  // Before Start: sets the hold ahead of the first look, if the cluster is older than this release.
+  void HoldAtStart() { holds_at_start_ = true; }
+  StatusOr<bool> IsHeld(const runtime::Context& context);
+  // Ends the hold and raises the version. FailedPrecondition, and no effect, while a node runs an older release.
+  Status Finalize(const runtime::Context& context);
+
  private:
+  enum class IfHeld : uint8_t { kStay, kRelease };
+  Status Raise(const runtime::Context& context, IfHeld if_held);
+
+  bool holds_at_start_ = false;
   runtime::Runtime& runtime_;
   ClusterVersion& version_;
   const Membership& membership_;

@@ -20,6 +20,7 @@
 #include "orrery/kv/api/node_liveness.h"
 #include "orrery/kv/api/placement_policy.h"
 #include "orrery/kv/api/planted_bug.h"
+#include "orrery/kv/api/range_control.h"
 #include "orrery/kv/api/sender.h"
 #include "orrery/kv/changes/command_sink.h"
 #include "orrery/kv/store/damage.h"
@@ -61,7 +62,8 @@ struct StoreOptions {
   uint64_t versions_counted_max = 10'000;       // under a latch: statistics of more are estimated, then recounted
   uint64_t scan_bytes_max = 16ull << 20;        // one batch's answer when the request sets no limit
   uint64_t snapshot_chunk_bytes = 512ull << 10;
-  uint64_t snapshots_outgoing_max = 2;
+  uint64_t snapshots_outgoing_max = 4;
+  uint64_t snapshot_bytes_per_second = 64ull << 20;  // of all snapshots that the store sends
   Duration proposal_timeout = 5s;               // then its outcome is ambiguous (R15)
   Duration push_delay = 50ms;                   // a waiter pushes a lock's holder after this
   Duration slow_sync = 1s;                      // a disk that takes so long over a synced write loses its leases (B57)
@@ -71,6 +73,7 @@ struct StoreOptions {
 
   // Queues.
   Duration queue_interval = 1s;                 // between looks at each range
+  Duration cool_down = 5min;                    // without load, before a range may merge (BalancerOptions)
   Duration clean_up_interval = 10s;             // between looks at what transactions have left in a range
   Duration gc_interval = 10min;                 // between rounds of collection, or longer where it does not pay
   Duration gc_ttl = 4h;                         // versions older than this are garbage
@@ -113,6 +116,8 @@ struct StoreDeps {
   // Called when a leaseholder takes back reads that it has lent to this node (read_loans.md): none is answered under that
   // loan once this returns. Null: nothing is borrowed but by replicas.
   std::function<void(RangeId)> on_recall = {};
+  // Called, from any task, after the replicate queue has changed the replicas of a range.
+  std::function<void(RangeId, const PlacementAction&)> on_repair = {};
 };
 
 struct RangeStatus {
@@ -138,6 +143,7 @@ struct StoreMetrics {
   uint64_t raft_groups_synced = 0;     // synced batches
   uint64_t entries_synced = 0;         // entries in them: the ratio is the group commit's size
   uint64_t splits = 0;
+  uint64_t merges = 0;
   uint64_t locks_inherited = 0;        // from former leaseholders and left halves of splits (B44)
   uint64_t locks_lost = 0;             // in memory, as a lease ended here that did not take them along
   uint64_t snapshots_sent = 0;
@@ -196,6 +202,10 @@ class Store : public Sender {
   virtual void HandleRaftMessages(const runtime::Context& context, NodeId from, std::string_view message) = 0;
   virtual StatusOr<std::string> HandleSnapshotChunk(const runtime::Context& context, NodeId from,
                                                     std::string_view request) = 0;
+
+  // Executes a command of the allocator or an operator. The second form is the handler of kRangeCommandMethod.
+  virtual StatusOr<RangeCommandResult> RunCommand(const runtime::Context& context, const RangeCommand& command) = 0;
+  StatusOr<std::string> HandleCommand(const runtime::Context& context, std::string_view request);
 
   // Spans of the ranges whose lease is here in which nothing was committed after `from` up to `to`, and nothing will
   // be: their export (ExportRequest) would be empty. It may leave out some. `to` lies in the past by more than clocks

@@ -114,6 +114,7 @@ struct TableDescriptor {
   // These only from cluster version 10 on: shown, and without effect.
   ReplicaIdentity replica_identity = ReplicaIdentity::kDefault;
   IndexMarks primary_key_marks;
+  uint32_t primary_key_buckets = 0;  // buckets.h; only from cluster version 17 on
   // These only from cluster version 14 on.
   std::vector<TriggerDescriptor> triggers;  // by name
   bool ignores_foreign_keys = false;        // DISABLE TRIGGER ALL
@@ -125,6 +126,7 @@ struct TableDescriptor {
     v(19, kind); v(20, sequence); v(21, owner); v(22, grants); v(23, row_security); v(24, force_row_security);
     v(25, policies); v(26, view); v(27, temporary); v(28, on_commit); v(29, collation); v(30, key_collations);
     v(31, replica_identity); v(32, primary_key_marks.clustered); v(33, primary_key_marks.replica_identity);
+    v(37, primary_key_buckets);
     v(34, triggers);
     v(35, ignores_foreign_keys);
     v(36, statistics);
@@ -143,6 +145,7 @@ struct Table {
     uint32_t type = 0;  // a collated one (collation.h) where strings are not sorted by their bytes
     ordered::Direction direction = ordered::Direction::kAscending;
     bool nulls_moved = false;
+    uint16_t buckets = 0;  // of the first part of a hash-sharded index (buckets.h)
   };
   struct Index {
     IndexDescriptor descriptor;

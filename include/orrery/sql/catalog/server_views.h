@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "orrery/kv/api/range_admin.h"
 #include "orrery/sql/catalog/authentication_rules.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/types/eval_context.h"
@@ -99,6 +100,7 @@ struct ServerViews {
   std::function<StatusOr<std::vector<RehearsalRow>>(const runtime::Context&)> rehearsals = {};             // likewise
   std::function<std::vector<CacheRow>(const runtime::Context&)> cache = {};           // by node; likewise
   std::function<std::vector<CachedKeyRow>(const runtime::Context&)> cache_keys = {};  // of each node the hottest first
+  kv::RangeAdmin ranges = {};
   // What pg_hba_file_rules shows until somebody sets rules.
   BuiltInRules built_in_rules = {};
 };

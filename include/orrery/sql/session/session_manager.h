@@ -12,6 +12,7 @@
 #include "orrery/base/ids.h"
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/kv/api/lock_report.h"
+#include "orrery/kv/api/range_admin.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/observability/metrics.h"
 #include "orrery/runtime/context.h"
@@ -55,6 +56,8 @@ struct SqlServices {
   std::string sql_address = {};
   // What the ranges of the cluster take, for pg_table_size() and its kind. May be empty: it is not known.
   std::function<std::vector<RangeSize>(const runtime::Context&)> range_sizes = {};
+  // For SPLIT AT and SCATTER. May be empty: they are not supported.
+  kv::RangeAdmin ranges = {};
   // The sessions of all other nodes, for pg_stat_activity. May be empty: there are none.
   std::function<std::vector<ActivityRow>(const runtime::Context&)> activity_elsewhere = {};
   // What a session of another node runs: StatementOf there. May be empty: it is not known.

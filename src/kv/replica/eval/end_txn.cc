@@ -10,11 +10,14 @@ namespace {
 // R2: the trigger leads from the range's present descriptor to its successor.
 Status CheckTriggers(const RangeDescriptor& now, const EndTxnRequest& request) {
   if (request.split) {
-    const auto& [left, right] = *request.split;
+    const auto& [left, right, mergeable] = *request.split;
     const bool fits = left.range == now.range && left.start == now.start && left.end == right.start &&
                       right.end == now.end && left.generation == now.generation.Next() &&
                       left.replicas == now.replicas;
     if (!fits) return FailedPreconditionError("the range has changed since its split was planned");
+  }
+  if (request.merge && (request.merge->merged.range != now.range || request.merge->left_generation != now.generation)) {
+    return FailedPreconditionError("the range has changed since its merge was planned");
   }
   if (request.change_replicas) {
     const auto& next = request.change_replicas->descriptor;
@@ -38,6 +41,7 @@ Status RunTriggers(Evaluation& e, const EndTxnRequest& request) {
     ASSIGN_OR_RETURN(e.right_stats, Count(e, {right.start, right.end}, half));
     e.split = request.split;
   }
+  e.merge = request.merge.get();
   e.change_replicas = request.change_replicas;
   return OkStatus();
 }

@@ -95,6 +95,7 @@ struct Evaluation {
   LocalEffects local;
   std::optional<Transaction> txn_out;
   std::optional<SplitTrigger> split;
+  const MergeTrigger* merge = nullptr;  // of the request
   std::optional<ChangeReplicasTrigger> change_replicas;
   storage::MvccStats right_stats;
   bool estimated = false;         // stats or right_stats

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 
+#include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/parser/parser.h"
@@ -252,7 +253,8 @@ Status DdlBinder::AddConstraint(const ParsedConstraint& constraint, AlterState& 
       ASSIGN_OR_RETURN(const std::vector<uint32_t> columns,
                        indexes_.KeyColumns(constraint, table.descriptor, IndexBinder::KeyOf::kTable));
       if (!constraint.foreign_key.deferrable) {
-        state.command.actions.push_back(AddPrimaryKeyCommand{constraint.columns, constraint.name});
+        ASSIGN_OR_RETURN(const std::vector<std::string> options, ReadIndexParameters(constraint.options));
+        state.command.actions.push_back(AddPrimaryKeyCommand{constraint.columns, constraint.name, BucketsOf(options)});
         return OkStatus();
       }
       for (const uint32_t id : columns) {

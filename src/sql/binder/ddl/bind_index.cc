@@ -1,6 +1,7 @@
 // Indexes: CREATE INDEX, and the constraints that are kept by one.
 #include <algorithm>
 
+#include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/types/citext.h"
 #include "orrery/sql/types/inverted_keys.h"
@@ -105,6 +106,8 @@ Status IndexBinder::AddKey(const ParsedConstraint& constraint, TableDescriptor& 
     return OkStatus();
   }
   ASSIGN_OR_RETURN(const std::vector<uint32_t> columns, KeyColumns(constraint, table, KeyOf::kNewTable));
+  ASSIGN_OR_RETURN(const std::vector<std::string> options, ReadIndexParameters(constraint.options));
+  table.primary_key_buckets = BucketsOf(options);
   table.primary_key_name = constraint.name.empty() ? table.name + "_pkey" : constraint.name;
   for (const uint32_t id : columns) {
     for (ColumnDescriptor& column : table.columns)
@@ -189,7 +192,7 @@ StatusOr<IndexDescriptor> IndexBinder::UniqueIndex(const ParsedConstraint& const
 // UNIQUE twice over the same columns, or over those of the primary key, makes one index in CREATE TABLE, unless the
 // second has a name of its own.
 bool IndexBinder::IsRepeated(const IndexDescriptor& index, const TableDescriptor& table) {
-  if (!index.name.empty() || !index.included.empty()) return false;
+  if (!index.name.empty() || !index.included.empty() || BucketsOf(index.options) > 0) return false;
   const auto same = [](const auto& a, const auto& b) { return a.column_id == b.column_id; };
   const auto equal = [&](const auto& parts) {
     return std::equal(index.parts.begin(), index.parts.end(), parts.begin(), parts.end(), same);
@@ -384,6 +387,8 @@ StatusOr<BoundNode> IndexBinder::AlterIndex(const ParsedAlterIndex& alter) {
     command.column = change.column;
     command.column_number = change.column_number;
     command.statistics = change.statistics;
+    if (std::ranges::count(change.options, "buckets", &ParsedOption::name) > 0)
+      return UnsupportedError("changing the buckets of an index").WithHint("Create a new index and drop this one.");
     if (change.reset) {
       for (const ParsedOption& option : change.options) command.options.push_back(option.name);
       continue;

@@ -134,6 +134,7 @@ Status DdlBinder::LikeConstraints(const ParsedLike& like, const Table& from, siz
     return context_.Error("42P16", "multiple primary keys for table \"" + table.name + "\" are not allowed");
   if (from.has_primary_key()) {
     table.primary_key_name = table.name + "_pkey";
+    table.primary_key_buckets = from.descriptor.primary_key_buckets;
     for (const KeyColumn& part : from.descriptor.primary_key)
       table.primary_key.push_back({.column_id = id_of(part.column_id), .direction = part.direction});
   }

@@ -51,6 +51,7 @@ constexpr Parameter kParameters[] = {
 };
 
 constexpr Parameter kIndexParameters[] = {
+    {"buckets", Kind::kInt, Of::kTable, 2, 256},  // of our own: hash sharding
     {"fillfactor", Kind::kInt, Of::kTable, 10, 100},
     {"deduplicate_items", Kind::kBool, Of::kTable},
 };

@@ -66,6 +66,7 @@ Status AlterTableDdl::Run(const AlterTableCommand& command) {
 Status AlterTableDdl::Apply(Alteration& a, const AddPrimaryKeyCommand& action) {
   IndexDescriptor index{.name = action.name, .constraint = IndexConstraint::kPrimaryKey};
   RETURN_IF_ERROR(IndexDdl(ddl_).NameIndex(a.table->schema_name, a.descriptor, index));
+  a.descriptor.primary_key_buckets = action.buckets;
   return MakePrimaryKey(a, action.columns, index.name);
 }
 
@@ -105,6 +106,7 @@ Status AlterTableDdl::Apply(Alteration& a, const AddCheckCommand& action) {
 
 static void DropPrimaryKey(TableDescriptor& d) {
   d.primary_key_marks = {};
+  d.primary_key_buckets = 0;
   d.primary_key_name.clear();
   d.primary_key.clear();
   AddRowId(d);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "sql/catalog/ddl/alter_table_ddl.h"
@@ -126,6 +127,7 @@ Status IndexDdl::Apply(Alteration& a, const AddConstraintUsingIndexCommand& acti
     for (const ColumnDescriptor& column : d.columns)
       if (column.id == part.column_id) columns.push_back(column.name);
   const IndexMarks marks = found->marks;
+  d.primary_key_buckets = BucketsOf(found->options);
   d.indexes.erase(found);
   RETURN_IF_ERROR(AlterTableDdl(ddl_).MakePrimaryKey(a, columns, name));
   d.primary_key_marks = marks;

@@ -1,6 +1,7 @@
 #include "orrery/sql/catalog/server_views.h"
 
 #include "orrery/sql/catalog/schemas.h"
+#include "orrery/sql/catalog/table_ranges.h"
 #include "orrery/sql/types/array.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 
@@ -253,6 +254,7 @@ std::vector<TablePtr> BuildVirtualTables(const ServerViews& views) {
   auto cache_keys = MakeVirtualTable({"orrery", kOrrerySchemaId}, kCacheKeys);
   cache_keys->virtual_table = std::make_shared<CacheKeysView>(views);
   tables.push_back(std::move(cache_keys));
+  for (TablePtr& view : BuildRangeViews(views.ranges)) tables.push_back(std::move(view));
   return tables;
 }
 

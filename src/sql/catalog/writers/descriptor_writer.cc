@@ -11,6 +11,7 @@
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/database.h"
+#include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/user_types.h"
@@ -148,6 +149,8 @@ StatusOr<TablePtr> DescriptorWriter::Publish(const TablePtr& before, TableDescri
     return Status(Code::kFailedPrecondition, "55000",
                   "deferrable primary keys have to wait until every node runs this release");
   }
+  if (!ddl_.scope.catalog().has_hash_sharding() && HasBuckets(after))
+    return Status(Code::kFailedPrecondition, "55000", "hash sharding has to wait until the upgrade is finalized");
   if (!ddl_.scope.catalog().has_table_tuning() && HasTuning(after)) {
     return Status(Code::kFailedPrecondition, "55000",
                   "statistics targets, storage and options of columns, CLUSTER ON and REPLICA IDENTITY have to wait "

@@ -6,6 +6,7 @@
 #include "sql/exec/index_access.h"
 #include "sql/exec/key_spans.h"
 #include "sql/exec/operator.h"
+#include "sql/exec/operators/bucket_merge.h"
 
 namespace orrery::sql {
 namespace {
@@ -32,6 +33,11 @@ class IndexScanOperator final : public RowOperator {
       unskipped_ = kv::Span{index().key_prefix, ordered::PrefixEnd(index().key_prefix)};
     } else {
       ASSIGN_OR_RETURN(spans_, SpansOf(node_, state, index().key_prefix));
+    }
+    buckets_.reset();
+    if (ReadsAllBuckets(node_)) {
+      if (state.env.sampled_span != nullptr && node_.index == 0) spans_ = {*state.env.sampled_span};
+      buckets_.emplace(node_, spans_);
     }
     if (node_.reverse) std::reverse(spans_.begin(), spans_.end());
     uint64_t bytes = 0;
@@ -165,7 +171,21 @@ class IndexScanOperator final : public RowOperator {
     return false;
   }
 
+  Status ReadMergedPage(ExecState& state) {
+    ASSIGN_OR_RETURN(KvBlock entries, buckets_->NextPage(state, page_entries_));
+    page_entries_ = std::min(page_entries_ * 4, kEntriesMax);
+    if (entries.empty()) next_span_ = spans_.size();
+    state.allowance.Use(entries.count());
+    const auto batch = std::make_shared<kv::Batch>();
+    batch->responses.emplace_back(kv::ScanResponse{std::move(entries)});
+    response_ = 0;
+    page_ = batch;
+    cursor_.emplace(std::get<kv::ScanResponse>(page_->responses[0]).rows.Begin());
+    return state.env.memory.Resize(page_bytes_, BytesOfPage(*batch) + buckets_->buffered_bytes());
+  }
+
   Status ReadPage(ExecState& state) {
+    if (buckets_) return ReadMergedPage(state);
     const auto batch = std::make_shared<kv::Batch>();
     batch->max_keys = node_.distinct_parts > 0 ? 1 : page_entries_;
     batch->max_bytes = kEntryBytesMax;
@@ -202,6 +222,7 @@ class IndexScanOperator final : public RowOperator {
   const IndexAccess& access_;
   const bool filter_may_fail_;
   std::optional<kv::Span> unskipped_;  // of a skip scan: where further values of the first column may be
+  std::optional<BucketMerge> buckets_;
   std::vector<kv::Span> spans_;  // in the order of reading
   size_t next_span_ = 0;         // those before it are on the page, or used
   uint64_t span_bytes_ = 0;      // charged

@@ -226,7 +226,7 @@ class KeyLookupOperator final : public RowOperator {
       if (possible) keys_.push_back(std::move(key));
     }
     if (node_.array) RETURN_IF_ERROR(AddElements(state));
-    std::sort(keys_.begin(), keys_.end());
+    std::ranges::sort(keys_, [&](const auto& a, const auto& b) { return IsBeforeInIndex(index_, a, b); });
     keys_.erase(std::unique(keys_.begin(), keys_.end()), keys_.end());
     if (node_.reverse) std::reverse(keys_.begin(), keys_.end());
     return OkStatus();
@@ -295,7 +295,7 @@ class KeyLookupOperator final : public RowOperator {
 }  // namespace
 
 OperatorPtr MakeScan(const PhysicalScan& node, const IndexAccess& access) {
-  if (node.index == 0 && node.is_one_span() && !node.skips_first && node.distinct_parts == 0)
+  if (node.index == 0 && node.is_one_span() && !node.skips_first && node.distinct_parts == 0 && !ReadsAllBuckets(node))
     return std::make_unique<ScanOperator>(node, access.entries());
   return MakeIndexScan(node, access);
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/sql/binder/implication.h"
+#include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/entry_columns.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/types/collation.h"
@@ -207,6 +208,10 @@ Access AccessPaths::Estimate(KeyMatch key) const {
   double run = spans * per_span + read * per_entry;
   if (out.fetches) run += out.passed * (cost::kGet + cost::kTableRow);
   out.cost = Cost{0, run}.PlusStartup(out.fetches ? 2 * request : request);
+  // Without a value for the first column, each bucket is read before the first row is known.
+  if (const uint32_t buckets = BucketsOf(scan_.table->indexes[match.index]);
+      buckets > 0 && !match.full_key && match.fixed_parts == 0)
+    out.cost = out.cost.PlusStartup((buckets - 1) * (cost::kSeek + request));
   return out;
 }
 
@@ -217,6 +222,7 @@ void AccessPaths::AddMatches(const Conjuncts& conjuncts, uint32_t index, std::ve
   if (auto listed = MatchAlternatives(scan_, conjuncts, index)) out.push_back(std::move(*listed));
   const Table::KeyPart& first = scan_.table->indexes[index].parts[0];
   if (!is_unbounded || first.ordinal == Table::KeyPart::kExpression || CollationOfType(first.type) != 0) return;
+  if (first.buckets > 0) return;
   const ValueProfile profile = ProfileOfColumn(scan_, first.ordinal);
   if (!context_.is_steered() && (profile.is_guess || profile.distinct * kRowsPerSkipMin > rows_)) return;
   if (auto skipping = MatchSkipping(scan_, conjuncts, index)) out.push_back(std::move(*skipping));
@@ -253,6 +259,7 @@ std::vector<Access> AccessPaths::All(const Conjuncts& conjuncts, const std::vect
 std::optional<Access> AccessPaths::SkippingDuplicates(Access access, const std::vector<SortKey>& keys) const {
   const KeyMatch& match = access.match;
   if (!match.rest.empty() || match.full_key || match.skips_first || !match.is_one_span()) return std::nullopt;
+  if (BucketsOf(scan_.table->indexes[match.index]) > 0) return std::nullopt;
   OrderMatcher matcher(scan_, match);
   matcher.Match(keys);
   const auto& parts = scan_.table->indexes[match.index].parts;

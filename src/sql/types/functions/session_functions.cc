@@ -175,6 +175,22 @@ Status Administer(EvalContext& c, Args a, Datum* out) {
   return OkStatus();
 }
 
+constexpr std::string_view kRangeFunctions[] = {"ranges.split_at", "ranges.unsplit_at", "ranges.unsplit_all",
+                                                "ranges.scatter"};
+
+// The arguments are passed as the relation's OID, a space and the text of a row. The result is a key or a count.
+template <size_t kNumber>
+Status ChangeRanges(EvalContext& c, Args a, Datum* out) {
+  if (c.volatile_source == nullptr) return InternalError("a function on ranges: no session");
+  const bool has_key = a.size() > 1;
+  const std::string arguments = std::to_string(a[0].as_int()) + " " + std::string(has_key ? a[1].as_bytes() : "");
+  ASSIGN_OR_RETURN(const std::string answer, c.volatile_source->Administer(kRangeFunctions[kNumber], arguments));
+  int64_t count = 0;
+  std::from_chars(answer.data(), answer.data() + answer.size(), count);
+  *out = has_key ? Datum::Bytes(answer).Owned() : Datum::Int(count);
+  return OkStatus();
+}
+
 }  // namespace
 
 std::span<const FunctionRow> OwnFunctionRows() {
@@ -189,6 +205,10 @@ std::span<const FunctionRow> OwnFunctionRows() {
       {15956, "schedule_rehearsal", "orrery_schedule_rehearsal", "25 25 1186 25 114 25", 2278, 'f', 'v', false, false,
        3},
       {15957, "drop_rehearsal", "orrery_drop_rehearsal", "25", 2278, 'f', 'v', false, false, 0},
+      {15958, "split_at", "orrery_split_at", "2205 25", 25, 'f', 'v', true, false, 0},
+      {15959, "unsplit_at", "orrery_unsplit_at", "2205 25", 25, 'f', 'v', true, false, 0},
+      {15960, "unsplit_all", "orrery_unsplit_all", "2205", 20, 'f', 'v', true, false, 0},
+      {15961, "scatter", "orrery_scatter", "2205", 20, 'f', 'v', true, false, 0},
   };
   return kRows;
 }
@@ -283,6 +303,10 @@ void RegisterSessionFunctions(EvaluatorTable& table) {
   table.Add("show_config_by_name_missing_ok", &CurrentSetting);
   table.Add("set_config_by_name", &SetConfig);
   table.Add(kAuthenticationRules, &SetAuthenticationRules);
+  table.Add("orrery_split_at", &ChangeRanges<0>);
+  table.Add("orrery_unsplit_at", &ChangeRanges<1>);
+  table.Add("orrery_unsplit_all", &ChangeRanges<2>);
+  table.Add("orrery_scatter", &ChangeRanges<3>);
   table.Add("orrery_create_backup", &Administer<kCreateBackup>);
   table.Add("orrery_schedule_backup", &Administer<kScheduleBackup>);
   table.Add("orrery_drop_backup_schedule", &Administer<kDropBackupSchedule>);

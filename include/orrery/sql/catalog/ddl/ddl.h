@@ -46,6 +46,7 @@ struct TruncateTablesCommand {
 struct AddPrimaryKeyCommand {
   std::vector<std::string> columns;
   std::string name;  // empty: <table>_pkey
+  uint32_t buckets = 0;
 };
 // CREATE INDEX and UNIQUE.
 struct AddIndexCommand {

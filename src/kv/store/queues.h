@@ -1,0 +1,109 @@
+// The queues that maintain a store's ranges. What fails is retried at a later visit, and safety depends on none of
+// them. All are thread-safe; each Run method is the body of a task.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "kv/store/store_part.h"
+
+namespace orrery::kv {
+
+// Splits a range that is too large. The caller has begun a change of the range.
+class SplitQueue : public StorePart {
+ public:
+  using StorePart::StorePart;
+  Status MaybeSplit(const runtime::Context& context, const ReplicaPtr& replica);
+};
+
+// Repairs ranges as the PlacementPolicy decides, several at a time.
+class ReplicateQueue : public StorePart {
+ public:
+  using StorePart::StorePart;
+  // Takes over the change of the range that the caller has begun, and ends it. A repair runs in `tasks`.
+  void MaybeRepair(const ReplicaPtr& replica, runtime::TaskGroup& tasks);
+  // The state of the range's replicas, as the leader sees it.
+  PlacementQuestion Describe(const Replica& replica, const RangeDescriptor& descriptor) const;
+
+ private:
+  Status Repair(const runtime::Context& context, const ReplicaPtr& replica, const AdminChangeReplicasRequest& change);
+
+  static constexpr size_t kRepairsMax = 4;
+  runtime::Channel<bool> slots_{kRepairsMax};  // an item for each repair in progress
+};
+
+// Cleans up after finished and abandoned transactions, and recounts estimated statistics.
+class CleanupQueue : public StorePart {
+ public:
+  using StorePart::StorePart;
+  Status MaybeCleanUp(const runtime::Context& context, const ReplicaPtr& replica);
+  void Forget(RangeId range);
+
+ private:
+  // True if there was nothing to clean up, now or soon.
+  StatusOr<bool> CleanUpTransactions(const runtime::Context& context, const ReplicaPtr& replica);
+  Status AskAndResolve(const runtime::Context& context, const TxnMeta& txn, std::optional<Span> lock);
+  Status ResolveSpans(const runtime::Context& context, const TxnRecord& record, const std::vector<Span>& spans);
+
+  struct Upkeep {
+    std::optional<MonoTime> cleaned;
+    RaftIndex nothing_up_to;  // nothing was left behind up to this applied index
+  };
+  runtime::Mutex mutex_{"store.cleanup"};
+  std::map<uint64_t, Upkeep> upkeep_ ABSL_GUARDED_BY(mutex_);
+};
+
+// Deletes replicas that were removed from their range, or whose range was merged (R12).
+class ReplicaGcQueue : public StorePart {
+ public:
+  using StorePart::StorePart;
+  Status MaybeRemoveReplica(const runtime::Context& context, const ReplicaPtr& replica);
+  // The replica is probably obsolete, and Run checks it soon.
+  void Suspect(RangeId range);
+  void Run(const runtime::Context& context);
+
+ private:
+  Status RemoveUnlessMember(const runtime::Context& context, const ReplicaPtr& replica);
+  Status RemoveReplica(const ReplicaPtr& replica, ReplicaId next_replica);
+
+  runtime::Mutex mutex_{"store.replica_gc"};
+  std::set<RangeId> in_the_way_ ABSL_GUARDED_BY(mutex_);
+};
+
+// Removes old MVCC versions (garbage.cc).
+class MvccGcQueue : public StorePart {
+ public:
+  using StorePart::StorePart;
+  void Run(const runtime::Context& context);
+  // The range's versions must be readable from this timestamp on.
+  StatusOr<Timestamp> ThresholdOf(const runtime::Context& context, const RangeDescriptor& range);
+
+ private:
+  Status CollectGarbage(const runtime::Context& context, const ReplicaPtr& replica);
+};
+
+// Compares the replicas of each range (audit.cc).
+class ConsistencyQueue : public StorePart {
+ public:
+  using StorePart::StorePart;
+  using AuditJob = ReplicaHost::AuditJob;
+  void RunAudits(const runtime::Context& context);
+  void RunDigests(const runtime::Context& context, runtime::Channel<AuditJob>& jobs);
+  void Forget(RangeId range);
+  uint64_t audit_count() const { return audits_; }
+
+ private:
+  bool IsAuditDue(const Replica& replica, MonoTime now);
+  Status Audit(const runtime::Context& context, const ReplicaPtr& replica);
+  StatusOr<uint64_t> DigestSlowly(const runtime::Context& context, const AuditJob& job);
+
+  std::atomic<uint64_t> audits_{0};
+  runtime::Mutex mutex_{"store.consistency"};
+  std::map<RangeId, std::optional<MonoTime>> audited_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace orrery::kv

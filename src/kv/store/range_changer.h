@@ -1,0 +1,72 @@
+// RangeChanger splits and merges the ranges that a store leads, and moves their leases and replicas (admin.cc,
+// merge.cc). A range has one change at a time (R9), which callers enclose in BeginChange and EndChange. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "kv/store/store_part.h"
+
+namespace orrery::kv {
+
+// A tombstone with this id bars every replica of a merged range.
+inline constexpr ReplicaId kNoMoreReplicas{~uint64_t{0}};
+
+// The record in range 1 that exists if and only if the range was merged away. It holds the range's CommittedTerms.
+std::string MergedRangeKey(RangeId range);
+bool AreOnSameStores(const RangeDescriptor& a, const RangeDescriptor& b);
+
+class RangeChanger : public StorePart {
+ public:
+  using StorePart::StorePart;
+
+  bool BeginChange(RangeId range);  // false: another change is in progress
+  void EndChange(RangeId range);
+  uint64_t changes_under_way() const { return changes_under_way_; }
+
+  static bool IsAdmin(const BatchRequest& request);
+  // Begins and ends the change itself.
+  BatchResponse SendAdmin(const runtime::Context& context, ReplicaPtr replica, const BatchRequest& request);
+
+  Status AdminSplit(const runtime::Context& context, const ReplicaPtr& replica, const std::string& key,
+                    Boundary boundary);
+  Status AdminTransferLease(const runtime::Context& context, const ReplicaPtr& replica, NodeId target, LeaseMove move);
+  Status AdminChangeReplicas(const runtime::Context& context, const ReplicaPtr& replica,
+                             const AdminChangeReplicasRequest& request);
+
+  // RangeCommand::Kind::kMerge. Begins and ends the change of the right range itself.
+  Status Merge(const runtime::Context& context, const ReplicaPtr& left, const RangeCommand& command);
+  // RangeCommand::Kind::kConfirmMerge.
+  Status ConfirmMerge(const runtime::Context& context, const RangeCommand& command);
+  // If the range is frozen, waits for the outcome of its merge, and thaws it unless that committed.
+  Status ResolveFreeze(const runtime::Context& context, const ReplicaPtr& right);
+  // The local replica that needs this frozen one in order to apply a merge, or null.
+  ReplicaPtr FindAbsorber(const Replica& right) const;
+
+ private:
+  class AdminTxn;
+  // Writes the meta records, runs `prepare` if there is one, and commits with the trigger of `end` (R2).
+  Status RunAdminTxn(const runtime::Context& context, const ReplicaPtr& replica, const RangeDescriptor& range,
+                     std::vector<ConditionalPutRequest> puts, EndTxnRequest end,
+                     const std::function<Status()>& prepare = {});
+  Status ChangeDescriptor(const runtime::Context& context, const ReplicaPtr& replica, const RangeDescriptor& from,
+                          const RangeDescriptor& to);
+  Status WaitForCaughtUp(const runtime::Context& context, const ReplicaPtr& replica, ReplicaId learner);
+  StatusOr<RangeId> AllocateRangeId(const runtime::Context& context);
+  Status RunMerge(const runtime::Context& context, const ReplicaPtr& left, const ReplicaPtr& right, bool force);
+  Status ConfirmEverywhere(const runtime::Context& context, const RangeDescriptor& left, RangeId right,
+                           uint64_t freeze);
+
+  std::atomic<uint64_t> changes_under_way_{0};
+  runtime::Mutex mutex_{"store.changer"};
+  uint64_t range_ids_next_ ABSL_GUARDED_BY(mutex_) = 0;  // allocated and unused, up to range_ids_end_
+  uint64_t range_ids_end_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::set<uint64_t> changing_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace orrery::kv

@@ -1,0 +1,95 @@
+// Connects the allocator and the administration of ranges and upgrades to a node.
+#include <string>
+#include <vector>
+
+#include "orrery/server/admin_messages.h"
+#include "server/node.h"
+#include "server/range_admin.h"
+
+namespace orrery::server {
+namespace {
+
+std::string VotersText(const kv::Voters& voters) {
+  std::string text;
+  for (const NodeId node : voters) text += (text.empty() ? "" : ",") + ToString(node);
+  return text;
+}
+
+// Keys are users' data, so events do not contain them.
+void LogMove(observability::Logger& log, const kv::RangeMove& move, const Status& status) {
+  const std::string_view cause = kv::ReasonText(move.reason);
+  if (!status.ok()) {
+    log.Info("a range could not be changed", {{"range", move.range}, {"cause", cause}, {"error", status}});
+  } else if (move.merge_into) {
+    log.Event("range merged", {{"range", move.range}, {"cause", cause}, {"into", move.merge_into}});
+  } else if (!move.split_keys.empty()) {
+    log.Event("range split", {{"range", move.range}, {"cause", cause}, {"parts", move.split_keys.size() + 1}});
+  } else {
+    log.Event(move.CopiesData() ? "range moved" : "range lease moved",
+              {{"range", move.range}, {"cause", cause}, {"from", VotersText(move.from)}, {"to", VotersText(move.to)}});
+  }
+}
+
+}  // namespace
+
+void NodeImpl::BuildBalancer() {
+  balancer_ = kv::Balancer::Create(
+      {options_.store.queue_interval, options_.store.cool_down, int64_t(options_.store.range_bytes_max)},
+      {.membership = *membership_,
+       .version = &version_,
+       .local_store = [this](const runtime::Context& c, const auto& command) { return store_->RunCommand(c, command); },
+       .list_ranges = [this](const runtime::Context& c,
+                             const auto& span) { return client_->database().ListRanges(c, span); },
+       .on_move =
+           [this](const kv::RangeMove& move, const Status& status) {
+             if (status.ok()) ++range_moves_;
+             LogMove(log_, move, status);
+           }});
+}
+
+void NodeImpl::LogRepair(RangeId range, const kv::PlacementAction& action) {
+  const kv::ReplicaDescriptor none;
+  log_.Event("range repaired", {{"range", range},
+                                {"cause", action.remove ? "a replica was lost, corrupt, surplus or on a leaving node"
+                                                        : "it had too few replicas"},
+                                {"added", action.add.value_or(none).node},
+                                {"removed", action.remove.value_or(none).node}});
+}
+
+StatusOr<kv::RangeAdminResponse> NodeImpl::AdministerRanges(const runtime::Context& context,
+                                                            const kv::RangeAdminRequest& request) {
+  if (!kv_built_) return Unready();
+  if (request.kind != kv::RangeAdminRequest::Kind::kSplit) return balancer_->Administer(context, request);
+  RETURN_IF_ERROR(SplitRangesAt(context, client_->sender(), {request.span.start}));
+  return kv::RangeAdminResponse();
+}
+
+void NodeImpl::RegisterRangeHandlers() {
+  using Answer = StatusOr<std::string>;
+  ServeAdministration(kv::kRangeCommandMethod,
+                      [this](const runtime::Context& c, NodeId, std::string_view bytes) -> Answer {
+                        if (!kv_built_) return Unready();
+                        return store_->HandleCommand(c, bytes);
+                      });
+  ServeAdministration(kv::kRangeAdminMethod,
+                      [this](const runtime::Context& c, NodeId, std::string_view bytes) -> Answer {
+                        kv::RangeAdminRequest request;
+                        RETURN_IF_ERROR(wire::Decode(bytes, request));
+                        ASSIGN_OR_RETURN(const kv::RangeAdminResponse response, AdministerRanges(c, request));
+                        return wire::Encode(response);
+                      });
+  ServeAdministration(kUpgradeMethod, [this](const runtime::Context& c, NodeId, std::string_view bytes) -> Answer {
+    UpgradeRequest request;
+    RETURN_IF_ERROR(wire::Decode(bytes, request));
+    if (!ready_) return Unready();
+    if (request.action == UpgradeRequest::Action::kHold) {
+      RETURN_IF_ERROR(version_keeper_->Hold(c));
+      log_.Event("cluster version held", {{"version", version_.active()}});
+    }
+    if (request.action == UpgradeRequest::Action::kFinalize) RETURN_IF_ERROR(version_keeper_->Finalize(c));
+    ASSIGN_OR_RETURN(const bool held, version_keeper_->IsHeld(c));
+    return wire::Encode(UpgradeResponse{version_.active(), held});
+  });
+}
+
+}  // namespace orrery::server

@@ -1,0 +1,47 @@
+#include "simulator/range_faults.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "orrery/kv/api/range_admin.h"
+
+namespace orrery::cli {
+namespace {
+
+const kv::RangeDescriptor* ChooseAnyRange(ClientEnv& env, const std::vector<kv::RangeStatus>& ranges) {
+  return ranges.empty() ? nullptr : &ranges[env.rng.Below(ranges.size())].descriptor;
+}
+
+// As dbctl does it.
+bool AdministerRange(const runtime::Context& context, const ClientEnv& env, const kv::RangeAdminRequest& request) {
+  kv::RangeAdminResponse response;
+  return runtime::CallMessage(context.runtime().transport(), context.WithTimeout(5s), env.life->identity,
+                              kv::kRangeAdminMethod, request, response)
+      .ok();
+}
+
+}  // namespace
+
+void MergeRangeOnce(const runtime::Context& context, ClientEnv& env, SimCluster& cluster) {
+  std::vector<kv::RangeStatus> ranges = env.life->store->ListRanges();
+  std::erase_if(ranges, [](const kv::RangeStatus& range) { return range.descriptor.start <= kv::kTableDataStart; });
+  const kv::RangeDescriptor* const range = ChooseAnyRange(env, ranges);
+  if (range == nullptr) return;
+  const bool done = AdministerRange(context, env, {.kind = kv::RangeAdminRequest::Kind::kMerge, .range = range->range});
+  cluster.report().Count(done ? "merges asked for and done" : "merges refused");
+}
+
+void MoveRangeOnce(const runtime::Context& context, ClientEnv& env, SimCluster& cluster) {
+  std::vector<kv::RangeStatus> ranges = env.life->store->ListRanges();
+  const kv::RangeDescriptor* const range = ChooseAnyRange(env, ranges);
+  if (range == nullptr) return;
+  std::vector<NodeId> nodes = cluster.nodes();
+  for (size_t i = 1; i < nodes.size(); ++i) std::swap(nodes[i], nodes[env.rng.Below(i + 1)]);
+  nodes.resize(1 + env.rng.Below(std::min(nodes.size(), range->replicas.size())));
+  const bool done = AdministerRange(
+      context, env, {.kind = kv::RangeAdminRequest::Kind::kMove, .range = range->range, .nodes = std::move(nodes)});
+  cluster.report().Count(done ? "moves asked for and done" : "moves refused");
+}
+
+}  // namespace orrery::cli
