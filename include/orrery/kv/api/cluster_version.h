@@ -35,11 +35,13 @@ enum class Feature : uint32_t {
   kRoutines = 14,       // functions, procedures, triggers and row types (sql/catalog/routines.h)
   kTransactionOutcomes = 15,  // records for pg_xact_status() (sql/session/transaction/outcome_log.h)
   kFragments = 16,            // nodes run parts of each other's queries (Method::kFragment)
+  kRangeMerges = 17,          // merges, mergeable boundaries and RangeCommand (kv/api/range_control.h)
+  kHashSharding = 17,         // keys and indexes WITH (buckets = n) (sql/catalog/buckets.h)
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 16;
+inline constexpr uint32_t kNewestClusterVersion = 17;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }
