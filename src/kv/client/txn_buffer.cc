@@ -8,7 +8,7 @@
 namespace orrery::kv {
 namespace {
 
-constexpr size_t kBufferedAtOnceMax = 32;  // requests of a batch; larger ones are sent as they are
+constexpr size_t kBufferedAtOnceMax = 32;  // keys of a batch that have yet to be locked; with more it is sent as it is
 constexpr size_t kBufferedInRoutinesMax = 512;
 
 struct Written {
@@ -132,19 +132,21 @@ bool TxnCoordinator::AnswerFromBuffer(Batch& batch) const {
 bool TxnCoordinator::FitsBuffer(const Batch& batch) const {
   const auto entries = size_t(std::count_if(batch.requests.begin(), batch.requests.end(), IsEntry));
   const size_t keys = batch.requests.size() - entries;
-  if (keys > (buffer_.is_reused() ? kBufferedInRoutinesMax : kBufferedAtOnceMax)) return false;
+  if (keys > kBufferedInRoutinesMax) return false;
+  size_t new_keys = 0;
   size_t bytes = 0;
   for (const Request& request : batch.requests) {
     if (const auto* put = std::get_if<PutRequest>(&request)) {
       if (!put->is_entry && !buffer_.Holds(put->key, LockFor(IntentOf(*put)))) return false;
       bytes += put->key.size() + put->value.size();
     } else if (const auto* cput = std::get_if<ConditionalPutRequest>(&request)) {
+      new_keys += buffer_.Holds(cput->key, LockFor(IntentOf(*cput))) ? 0 : 1;
       bytes += cput->key.size() + cput->value.size() + (cput->expected ? cput->expected->size() : 0);
     } else if (const auto* del = std::get_if<DeleteRequest>(&request); !del || (!del->is_entry && !buffer_.Holds(del->key))) {
       return false;
     }
   }
-  return buffer_.HasRoom(keys, bytes);
+  return (buffer_.is_reused() || new_keys <= kBufferedAtOnceMax) && buffer_.HasRoom(new_keys, bytes);
 }
 
 // The condition of a conditional put is judged now, under a lock that holds until the commit.

@@ -27,9 +27,9 @@ void WriteBuffer::Grow() {
 }
 
 void WriteBuffer::Add(Entry entry) {
-  constexpr size_t kSearchedMax = 16;
+  constexpr size_t kSearchedMax = 32;
   entries_.push_back(std::move(entry));
-  if (!is_reused_ || (positions_.empty() && entries_.size() <= kSearchedMax)) return;
+  if (positions_.empty() && entries_.size() <= kSearchedMax) return;
   for (size_t i = positions_.size(); i < entries_.size(); ++i)
     positions_.emplace_hint(positions_.end(), entries_[i].key, i);
 }
@@ -300,6 +300,7 @@ void WriteBuffer::RollbackTo(uint32_t savepoint) {
     }
     if (entry.sent_sequence > savepoint) entry.sent_sequence = 0;
   }
+  positions_.clear();  // Add computes them again
   // Without a write of its own nothing says that it is ours to write.
   std::erase_if(entries_, [&](const Entry& entry) {
     if (!entry.of_index || !entry.values.empty()) return false;
@@ -312,6 +313,7 @@ void WriteBuffer::RollbackTo(uint32_t savepoint) {
 
 void WriteBuffer::ForgetHeldSince(uint32_t savepoint) {
   if (is_reused_) return;  // RollBackLatest has done it
+  positions_.clear();
   std::erase_if(entries_, [&](const Entry& entry) {
     if (entry.held_since <= savepoint) return false;
     bytes_ -= entry.key.size() + (entry.held ? entry.held->size() : 0);

@@ -141,7 +141,8 @@ class WriteBuffer {
   std::vector<storage::Departure> DeparturesOf(const Entry& entry) const;
 
   Limits limits_;
-  std::vector<Entry> entries_;  // few: searched in turn
+  std::vector<Entry> entries_;
+  std::map<std::string, size_t, std::less<>> positions_;  // in entries_; empty while these are few
   std::vector<Confirmed> confirmed_;
   std::vector<storage::Departure> moves_;  // by sequence number
   size_t bytes_ = 0;
@@ -149,7 +150,6 @@ class WriteBuffer {
   size_t index_entries_ = 0;
   // Only if the buffer is reused:
   bool is_reused_ = false;
-  std::map<std::string, size_t, std::less<>> positions_;  // in entries_; empty while these are few
   std::vector<std::pair<uint32_t, size_t>> puts_;         // the sequence number and entry of each value, in order
   std::vector<Retired> retired_;
 };
