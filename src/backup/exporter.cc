@@ -120,9 +120,13 @@ Status Exporter::Write(const Context& context, KvBlock& versions, std::vector<Da
 }
 
 void Exporter::Tell(uint64_t bytes) {
-  runtime::MutexLock lock(mutex_);
-  progress_.bytes_done += bytes;
-  if (work_.observer) work_.observer(progress_);
+  Progress progress;
+  {
+    runtime::MutexLock lock(mutex_);
+    progress_.bytes_done += bytes;
+    progress = progress_;
+  }
+  if (work_.observer) work_.observer(progress);
 }
 
 }  // namespace

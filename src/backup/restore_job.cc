@@ -377,6 +377,7 @@ Status RestoreJob::CompleteTable(RestoreChange& change) {
   Status failure;
   const auto complete = [&] {
     result = {};
+    change.catalog().SetLockTimeout(20s);
     return change.catalog().Restore(context_, command, result);
   };
   RETURN_IF_ERROR(change.Try(complete, failure));

@@ -12,6 +12,7 @@ StorageTotals::StorageTotals(const sql::Table& table) {
   const size_t of_table = kv::TablePrefix(table.descriptor.storage).size();
   for (const sql::Table::Index& index : table.indexes)
     indexes_.push_back({.prefix = index.key_prefix.substr(of_table)});
+  if (table.descriptor.values_apart) ordered::AppendUint(indexes_.emplace_back().prefix, 0);  // their chunks
 }
 
 bool StorageTotals::Add(std::string_view key, std::string_view value) {

@@ -73,7 +73,8 @@ class ProgressLine {
 // The node that worked at it is lost, perhaps.
 std::string_view HowToGoOn(server::JobKind kind) {
   if (kind == server::JobKind::kRestore) return "Run the same command on another node to resume the restore.";
-  if (kind == server::JobKind::kCreate) return "Run the command with --resume on another node to resume the backup.";
+  if (kind == server::JobKind::kCreate)
+    return "Another node may continue the job. If SHOW JOBS reports a failure, run the command with --resume.";
   return "The view orrery.jobs shows the running jobs.";
 }
 

@@ -528,6 +528,7 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
   }
   sessions_ = sql::NewSessionManager(services, {.sessions_max = options_.sql_connections_max,
                                                 .sessions_max_reason = options_.descriptor_shortage});
+  jobs_->Start();
   group.Spawn(Named("sql sessions"), [this](const runtime::Context& c) {
     (void)sessions_->Run(c).ok();  // it ends with the node
     return OkStatus();

@@ -116,6 +116,7 @@ class NodeImpl final : public Node {
   void RegisterSessionHandlers();
   StatusOr<std::string> HandleJoin(const runtime::Context& context, std::string_view bytes);
   std::vector<kv::LockReport> ListLocks(const runtime::Context& context);
+  std::vector<kv::LockReport> ListOwnLocks(size_t row_locks_max) const;
   std::vector<sql::RangeSize> ListRangeSizes(const runtime::Context& context);
   uint64_t CountSessionsElsewhere(const runtime::Context& context, uint64_t database);
   void HandleCancel(const runtime::Context& context, std::string_view bytes);
@@ -200,6 +201,7 @@ class NodeImpl final : public Node {
   std::unique_ptr<cache::RespServer> resp_;  // null: none is wanted
   std::unique_ptr<StatusService> status_;
   std::unique_ptr<NodeRetirement> retirement_;
+  std::unique_ptr<jobs::Registry> jobs_;
   std::unique_ptr<Backups> backups_;
   bool new_cluster_ = false;
   bool has_new_place_ = false;

@@ -131,13 +131,25 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
   work.query = [this](const Context& c, const std::string& database, const std::string& text) {
     return QueryAsNode(c, *sessions_, database, text);
   };
+  const auto is_strained = [this] {
+    return std::ranges::any_of(health_.Conditions(), [](const observability::Health::Condition& condition) {
+      return condition.effect == observability::Health::Effect::kBlocks || condition.name.ends_with("memory");
+    });
+  };
+  jobs_ = std::make_unique<jobs::Registry>(context, client_->database(),
+                                           jobs::RegistryOptions{self_.node, is_strained, options_.store.planted});
+  services.jobs = jobs_.get();
+  const auto older_nodes = [this] {
+    return version_.IsActive(kv::Feature::kOnlineChanges) ? std::vector<NodeId>() : OtherLiveNodes();
+  };
   backups_ = std::make_unique<Backups>(context, BackupsDeps{.runtime = runtime_,
                                                             .database = client_->database(),
                                                             .log = log_,
                                                             .health = health_,
+                                                            .jobs = *jobs_,
                                                             .node = self_.node,
                                                             .work = std::move(work),
-                                                            .others = [this] { return OtherLiveNodes(); }});
+                                                            .others = older_nodes});
   backups_->Start();
   services.administer = [this](const Context& c, std::string_view command, std::string_view arguments) {
     return backups_->Administer(c, command, arguments);
@@ -146,7 +158,7 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
 
 std::vector<sql::JobRow> NodeImpl::JobRows(const Context& context) {
   std::vector<sql::JobRow> rows;
-  for (JobReport& job : backups_->desk().ListJobs(context, StatusScope::kCluster)) {
+  const auto add = [&](JobReport job) {
     rows.push_back({.job = job.job,
                     .node = job.node.value(),
                     .kind = NameOf(job.kind),
@@ -159,7 +171,21 @@ std::vector<sql::JobRow> NodeImpl::JobRows(const Context& context) {
                     .started = TimeOrNone(job.started_wall_ns),
                     .finished = TimeOrNone(job.finished_wall_ns),
                     .error = std::move(job.error.message)});
+  };
+  if (const auto records = jobs_->List(context); records.ok()) {
+    for (const jobs::Record& record : *records) {
+      add(ReportOfJob(record));
+      sql::JobRow& row = rows.back();
+      if (record.kind != kBackupJobs) row.kind = record.kind;
+      if (record.state == jobs::State::kRunning && record.request == jobs::Request::kPause) row.state = "paused";
+      row.description = record.description;
+      row.rows_done = record.progress.rows_done;
+    }
   }
+  if (version_.IsActive(kv::Feature::kOnlineChanges)) return rows;
+  for (JobReport& job : backups_->desk().ListJobs(context, StatusScope::kCluster))
+    if (std::ranges::count(rows, job.job, &sql::JobRow::job) == 0) add(std::move(job));
+  std::ranges::sort(rows, {}, &sql::JobRow::job);
   return rows;
 }
 

@@ -114,7 +114,7 @@ void NodeImpl::RegisterHandlers() {
     LockListRequest request;
     RETURN_IF_ERROR(wire::Decode(bytes, request));
     if (!kv_built_) return Unready();
-    return wire::Encode(LockListResponse{store_->ListLocks(std::min<uint64_t>(request.reports_max, kLocksListedMax))});
+    return wire::Encode(LockListResponse{ListOwnLocks(std::min<uint64_t>(request.reports_max, kLocksListedMax))});
   });
   ServeAdministration(kEventListMethod,
                       [this](const Context& c, NodeId, std::string_view bytes) { return HandleEventList(c, bytes); });
@@ -128,12 +128,18 @@ void NodeImpl::RegisterHandlers() {
   });
 }
 
+std::vector<kv::LockReport> NodeImpl::ListOwnLocks(size_t row_locks_max) const {
+  std::vector<kv::LockReport> locks = store_->ListLocks(row_locks_max);
+  if (ready_) std::ranges::move(catalog_->ListTableLocks(), std::back_inserter(locks));
+  return locks;
+}
+
 // Of all nodes. One that does not answer says nothing of its locks.
 std::vector<kv::LockReport> NodeImpl::ListLocks(const Context& context) {
-  std::vector<kv::LockReport> locks = store_->ListLocks(kLocksListedMax);
+  std::vector<kv::LockReport> locks = ListOwnLocks(kLocksListedMax);
   for (const kv::NodeState& node : membership_->Nodes()) {
-    if (!node.live || node.descriptor.node == self_.node || locks.size() >= kLocksListedMax) continue;
-    const LockListRequest question{kLocksListedMax - locks.size()};
+    if (!node.live || node.descriptor.node == self_.node) continue;
+    const LockListRequest question{kLocksListedMax};
     LockListResponse answer;
     const Status asked = runtime::CallMessage(runtime_.transport(), context.WithTimeout(kListTimeout),
                                               node.descriptor.node, kLockListMethod, question, answer);

@@ -13,7 +13,18 @@
 
 namespace orrery::cli {
 
-enum class WorkloadKind : uint8_t { kBank, kRegister, kLoad, kSchema, kBackup, kArchive, kCache, kLedger, kSql };
+enum class WorkloadKind : uint8_t {
+  kBank,
+  kRegister,
+  kLoad,
+  kSchema,
+  kBackup,
+  kArchive,
+  kCache,
+  kLedger,
+  kMigration,
+  kSql
+};
 
 struct RunOptions {
   uint64_t seed = 1;

@@ -10,7 +10,7 @@ namespace {
 
 // In the order of WorkloadKind.
 constexpr std::string_view kNativeWorkloads[] = {"bank",   "register", "load",  "schema",
-                                                 "backup", "archive",  "cache", "ledger"};
+                                                 "backup", "archive",  "cache", "ledger", "migration"};
 constexpr std::string_view kSuitePrefix = "sql-";
 
 StatusOr<std::string> ReadSqlFile(const std::string& path) {

@@ -200,14 +200,14 @@ class Bad:
         return str(answer[0])
 
     def huge_rows(self):
-        """A row has a limit, which the refusal names; a statement of many large rows has none."""
+        """An index entry has a limit, which the refusal names; a statement of many large rows has none."""
         if self.postgres:
             return None
         with Session(self.port, timeout=120) as session:
             session.query("CREATE TABLE huge (id int PRIMARY KEY, v text)")
             session.query("INSERT INTO huge SELECT i, repeat('x', 10000000) FROM generate_series(1, 8) i")
             check(session.value("SELECT sum(length(v)) FROM huge") == "80000000", "large rows are missing")
-            session.query("DROP TABLE huge; CREATE TABLE huge (id int PRIMARY KEY, v text)")
+            session.query("DROP TABLE huge; CREATE TABLE huge (id int, v text); CREATE INDEX ON huge (id) INCLUDE (v)")
         error = self.expect("INSERT INTO huge VALUES (9, repeat('x', 100000000))", ("54000",))
         check(str(60 << 20) in error.message, f"a refusal without its limit: {error.message}")
         return error.message

@@ -50,7 +50,7 @@ def test(run):
         lose_node_half_way(run, cluster, place)
         report = json.loads(run.command(restore_words(run, cluster, 1, place), 180))
         check(report["tables"][0]["rows"] == run.options.rows, f"other rows are back: {report}")
-        check("a restore goes on that was interrupted" in cluster.log(1), "the restore has begun anew")
+        check("a restore goes on that was interrupted" in cluster.log(1) + cluster.log(2), "the restore has begun anew")
         for table in ("large", "again"):
             found = session.value(f"{TOTALS} {table}")
             check(found == before, f"{table} has {found} (rows, sum, different ones) in the place of {before}")

@@ -24,6 +24,12 @@ set_tests_properties(sim_archive PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
 add_test(NAME sim_ledger COMMAND ${run_sim} --seeds=1..30 --nodes=3 --workload=ledger)
 set_tests_properties(sim_ledger PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
 
+# Online schema changes under writes.
+add_test(NAME sim_migration COMMAND ${run_sim} --seeds=1..30 --workload=migration --duration=4)
+set_tests_properties(sim_migration PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
+add_test(NAME sim_migration_long COMMAND ${run_sim} --seeds=31..1000 --workload=migration --duration=4)
+set_tests_properties(sim_migration_long PROPERTIES TIMEOUT 3600 COST 150 LABELS "sim;full")
+
 # The workloads and checkers of the fault suite, and a user's SQL.
 foreach(workload append register redis set long-fork monotonic mutex keys trigger outcomes bank orders tpcc ycsb)
   add_test(NAME sim_sql_${workload} COMMAND ${run_sim} --seeds=1..3 --workload=sql-${workload} --duration=4)

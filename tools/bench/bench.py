@@ -19,6 +19,7 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "routines": "PL/pgSQL and triggers beside PostgreSQL",
          "raft": "puts of single keys, three nodes beside three of etcd",
          "backup": "what the archive costs, what is lost when everything burns, how long a restore takes",
+         "bulk": "statements that change many rows, beside PostgreSQL",
          "queries": "everyday queries that need the right plan, beside PostgreSQL",
          "reports": "analytical queries beside PostgreSQL and DuckDB",
          "redis": "GET by Redis clients beside redis-server",
@@ -26,7 +27,7 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "failover": "how long clients wait when a leading node dies, sleeps or is cut off",
          "idle": "CPU and memory of many ranges and of many connections without work"}
 
-UNPROFILED = ("failover", "queries", "reports")
+UNPROFILED = ("bulk", "failover", "queries", "reports")
 
 
 def usage(program):

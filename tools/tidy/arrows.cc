@@ -11,7 +11,7 @@ using Layers = std::set<std::string, std::less<>>;
 // Direct arrows: what a layer may include besides itself and base. Kept equal to docs/design/architecture.md.
 const std::map<std::string, Layers, std::less<>>& Arrows() {
   static const Layers kSqlTop = {"runtime", "observability", "sql/types", "sql/parser", "sql/catalog", "sql/binder",
-                                 "sql/optimizer", "sql/exec", "sql/session", "kv/api", "kv/client"};
+                                 "sql/optimizer", "sql/exec", "sql/session", "kv/api", "kv/client", "jobs"};
   static const Layers kCache = [] {
     Layers layers = kSqlTop;
     layers.insert("sql/pgwire");  // who may come in is decided in one place
@@ -49,6 +49,7 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
                     "sql/optimizer", "kv/api", "kv/client"}},
       {"sql/session", kSqlTop},
       {"sql/pgwire", kSqlTop},
+      {"jobs", {"runtime", "kv/api", "kv/client"}},
       {"backup", {"runtime", "observability", "kv/api", "kv/client", "kv/changes", "sql/types", "sql/catalog"}},
       {"cache", kCache},
       {"checker", {}},

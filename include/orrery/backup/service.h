@@ -54,7 +54,7 @@ struct Progress {
   uint64_t bytes_total = 0;  // zero: not known
   template <class V> void Visit(V& v) { v(1, phase); v(2, bytes_done); v(3, bytes_total); }
 };
-// Called by the task that works, often; does not wait.
+// Called often, and concurrently by the tasks that work. It may wait, which pauses them.
 using Observer = std::function<void(const Progress&)>;
 
 // What came back, or would.

@@ -153,8 +153,7 @@ struct JobReport {
   }
 };
 
-// NotFound: no live node knows it. It is remembered by the node that worked on it, until that restarts or has had a
-// hundred others.
+// NotFound: there is no such job, or its record has been removed (jobs::Registry::kHistoryMax).
 struct JobRequest {
   uint64_t job = 0;
   uint8_t cancel = 0;  // it is to end; it may still succeed

@@ -333,8 +333,9 @@ Injected ChangeSchema(const FaultSite& site) {
   const std::string table = tables.Text(0, site.rng.Below(tables.size()));
   ASSIGN_OR_RETURN(const workload::Rows shape, run("SELECT * FROM " + table + " LIMIT 0"));
   RETURN_IF_ERROR(run("ALTER TABLE " + table + " ADD COLUMN IF NOT EXISTS added int DEFAULT 7").status());
-  RETURN_IF_ERROR(
-      run("CREATE INDEX IF NOT EXISTS added ON " + table + " (added, " + shape.columns.back() + ")").status());
+  const std::string create = site.rng.Percent(75) ? "CREATE INDEX CONCURRENTLY" : "CREATE INDEX";
+  RETURN_IF_ERROR(run(create + " IF NOT EXISTS added ON " + table + " (added, " + shape.columns.back() + ")").status());
+  if (site.rng.Percent(50)) RETURN_IF_ERROR(run("REINDEX TABLE CONCURRENTLY " + table).status());
   const auto evidence = [=] {
     const StatusOr<workload::Rows> rows = run("SELECT count(*) FROM " + table + " WHERE added = 7");
     return rows.ok() ? "a new indexed column in " + rows->Text() + " rows" : "";

@@ -52,6 +52,8 @@ class KvClientImpl : public KvClient, public Database {
     }
     BatchRequest request;
     request.requests.swap(batch.requests);
+    request.header.wait = batch.wait;
+    request.header.lock_timeout_ns = uint64_t(batch.lock_timeout.count());
     request.header.max_keys = batch.max_keys;
     request.header.max_bytes = batch.max_bytes;
     BatchResponse response = sender_.Route(context, request, DistSender::Pieces::kOne);

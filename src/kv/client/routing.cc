@@ -63,6 +63,7 @@ Request WithSpan(const Request& request, Span span) {
     for (auto row = many->rows.Begin(); row.Next();) {
       if (span.Contains(row.key())) part.rows.Append(row.key(), row.value());
     }
+    part.backfill_of = many->backfill_of;
     part.span = std::move(span);
     return part;
   }

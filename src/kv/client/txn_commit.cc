@@ -1,6 +1,7 @@
 // How a TxnCoordinator ends: one phase, two phases, rollback, and finding out what became of a commit.
 #include <algorithm>
 
+#include "kv/client/large_batch.h"
 #include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"
 
@@ -81,7 +82,7 @@ EndTxnRequest TxnCoordinator::EndRequest() {
 }
 
 bool FitsOnePhase(const Batch& batch) {
-  if (batch.max_keys != 0 || batch.max_bytes != 0) return false;
+  if (batch.max_keys != 0 || batch.max_bytes != 0 || IsTooLargeToSend(batch)) return false;
   bool writes = false;
   for (const Request& request : batch.requests) {
     if (const auto* get = std::get_if<GetRequest>(&request)) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/client/key_runs.h"
+#include "kv/client/large_batch.h"
 #include "kv/client/routing.h"
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/seen_rows.h"
@@ -240,6 +241,7 @@ Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
     return InvalidArgumentError("a transaction's batch holds reads and writes only");
   }
   if (std::any_of(batch.requests.begin(), batch.requests.end(), IsToConfirm)) return RunConfirmed(context, batch);
+  if (IsTooLargeToSend(batch)) return RunInParts(context, *this, batch);
   // What waits here was written after the view was opened.
   const bool as_viewed = (view_sequence_ != 0 || batch.own_writes_up_to != 0) &&
                          std::all_of(batch.requests.begin(), batch.requests.end(),

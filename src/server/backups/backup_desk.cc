@@ -38,6 +38,21 @@ Status CheckRequest(const StartJobRequest& request) {
 
 }  // namespace
 
+BackupDesk::BackupDesk(runtime::Transport& transport, JobDesk& jobs, BackupWork work, Others others)
+    : transport_(transport), jobs_(jobs), work_(std::move(work)), others_(std::move(others)) {
+  jobs_.SetResumer([this](const std::string& stored) -> JobDesk::Body {
+    StartJobRequest request;
+    if (Status status = wire::Decode(stored, request); !status.ok()) return [status](auto&&...) { return status; };
+    request.create.resume = true;
+    return BodyOf(std::move(request));
+  });
+}
+
+JobDesk::Body BackupDesk::BodyOf(StartJobRequest request) {
+  return [this, request = std::move(request)](const Context& c, const backup::Observer& observer,
+                                              JobReport& result) mutable { return Work(c, request, observer, result); };
+}
+
 Status BackupDesk::Work(const Context& context, StartJobRequest& request, const backup::Observer& observer,
                         JobReport& result) {
   if (request.kind == JobKind::kCreate) {
@@ -75,10 +90,10 @@ StatusOr<uint64_t> BackupDesk::Start(const Context& context, StartJobRequest req
   JobReport about;
   about.kind = request.kind;
   about.url = PlaceOf(request).address.url;
-  return jobs_.Begin(
-      context, std::move(about),
-      [this, request = std::move(request)](const Context& c, const backup::Observer& observer,
-                                           JobReport& result) mutable { return Work(c, request, observer, result); });
+  const backup::Place& place = PlaceOf(request);
+  const bool has_secrets = !(place.passphrase + place.address.secret_key + place.address.session_token).empty();
+  const std::string stored = has_secrets || request.kind == JobKind::kRehearse ? "" : wire::Encode(request);
+  return jobs_.Begin(context, about, BodyOf(std::move(request)), stored);
 }
 
 StatusOr<std::string> BackupDesk::HandleStart(const Context& context, std::string_view bytes) {
@@ -89,9 +104,11 @@ StatusOr<std::string> BackupDesk::HandleStart(const Context& context, std::strin
 }
 
 StatusOr<JobReport> BackupDesk::Ask(const Context& context, const JobRequest& request) {
-  if (request.cancel != 0) (void)jobs_.Cancel(request.job).ok();  // not of this node: Find says so
-  StatusOr<JobReport> found = jobs_.Find(request.job);
-  if (found.ok() || request.scope == StatusScope::kNode) return found;
+  const StatusOr<jobs::Record> record = request.cancel != 0
+                                            ? jobs_.registry().Control(context, request.job, jobs::Request::kCancel)
+                                            : jobs_.registry().Find(context, request.job);
+  if (record.ok()) return ReportOfJob(*record);
+  if (request.scope == StatusScope::kNode) return record.status();
   JobRequest question = request;
   question.scope = StatusScope::kNode;
   for (const NodeId node : others_()) {
@@ -100,7 +117,7 @@ StatusOr<JobReport> BackupDesk::Ask(const Context& context, const JobRequest& re
         runtime::CallMessage(transport_, context.WithTimeout(kAskTimeout), node, kJobMethod, question, answer);
     if (asked.ok()) return answer;
   }
-  return found;
+  return record.status();
 }
 
 StatusOr<std::string> BackupDesk::HandleJob(const Context& context, std::string_view bytes) {
@@ -112,7 +129,13 @@ StatusOr<std::string> BackupDesk::HandleJob(const Context& context, std::string_
 
 // A node that does not answer says nothing of its jobs.
 std::vector<JobReport> BackupDesk::ListJobs(const Context& context, StatusScope scope) {
-  std::vector<JobReport> all = jobs_.List();
+  std::vector<JobReport> all;
+  if (const auto records = jobs_.registry().List(context); records.ok()) {
+    for (const jobs::Record& record : *records) {
+      const bool is_wanted = scope != StatusScope::kNode || record.owner == jobs_.registry().options().node;
+      if (is_wanted && record.kind == kBackupJobs) all.push_back(ReportOfJob(record));
+    }
+  }
   if (scope == StatusScope::kNode) return all;
   for (const NodeId node : others_()) {
     JobListResponse answer;
@@ -121,6 +144,7 @@ std::vector<JobReport> BackupDesk::ListJobs(const Context& context, StatusScope 
     if (asked.ok()) std::ranges::move(answer.jobs, std::back_inserter(all));
   }
   std::ranges::sort(all, {}, &JobReport::job);
+  all.erase(std::ranges::unique(all, {}, &JobReport::job).begin(), all.end());
   return all;
 }
 

@@ -40,12 +40,11 @@ inline constexpr std::string_view kVersionsStay =
 
 class BackupDesk {
  public:
-  // The live nodes other than this one.
+  // The live nodes that may be of an older release, whose jobs are only in their memory.
   using Others = std::function<std::vector<NodeId>()>;
 
   // All outlive it.
-  BackupDesk(runtime::Transport& transport, JobDesk& jobs, BackupWork work, Others others)
-      : transport_(transport), jobs_(jobs), work_(std::move(work)), others_(std::move(others)) {}
+  BackupDesk(runtime::Transport& transport, JobDesk& jobs, BackupWork work, Others others);
 
   // Handlers of the methods of backup_messages.h.
   StatusOr<std::string> HandleStart(const runtime::Context& context, std::string_view bytes);
@@ -63,6 +62,7 @@ class BackupDesk {
                   JobReport& result);
 
  private:
+  JobDesk::Body BodyOf(StartJobRequest request);
   Status Work(const runtime::Context& context, StartJobRequest& request, const backup::Observer& observer,
               JobReport& result);
 

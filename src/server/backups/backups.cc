@@ -15,8 +15,6 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr Duration kTidyInterval = std::chrono::minutes(10);
-constexpr std::string_view kNextJob = "next_job_id";  // a counter of the cluster span
-
 constexpr int64_t kMicrosecondNs = 1000;
 constexpr int64_t kDayUs = int64_t{24} * 3600 * 1'000'000;
 
@@ -48,8 +46,7 @@ Backups::Backups(const Context& context, BackupsDeps deps)
     : runtime_(deps.runtime),
       scope_(context.WithCancel()),
       work_(std::move(deps.work)),
-      jobs_(context, deps.log, deps.node,
-            [&database = deps.database](const Context& c) { return database.AllocateIds(c, kNextJob, 1); }),
+      jobs_(deps.jobs, deps.log),
       desk_(deps.runtime.transport(), jobs_, work_, std::move(deps.others)),
       turn_(deps.database, deps.node),
       schedules_(deps.database, turn_, jobs_, ScheduledBackups(deps.database, work_), deps.log, deps.health),
@@ -131,6 +128,13 @@ StatusOr<std::string> Backups::CancelJob(const Context& context, Arguments& argu
   return std::string(report.state == JobState::kRunning || report.state == JobState::kCancelled ? "true" : "false");
 }
 
+StatusOr<std::string> Backups::ControlJob(const Context& context, Arguments& arguments, jobs::Request request) {
+  const auto job = uint64_t(arguments.Get("job", int64_t{0}));
+  RETURN_IF_ERROR(arguments.error());
+  ASSIGN_OR_RETURN(const jobs::Record record, jobs_.registry().Control(context, job, request));
+  return std::string(record.state == jobs::State::kRunning && record.request == request ? "true" : "false");
+}
+
 StatusOr<std::string> Backups::Administer(const Context& context, std::string_view command, std::string_view text) {
   Arguments arguments(text);
   if (command == "create_backup") return CreateBackup(context, arguments);
@@ -140,6 +144,8 @@ StatusOr<std::string> Backups::Administer(const Context& context, std::string_vi
   if (command == "schedule_rehearsal") return ScheduleRehearsal(context, arguments);
   if (command == "drop_rehearsal") return DropFrom(context, rehearsals_, arguments);
   if (command == "cancel_job") return CancelJob(context, arguments);
+  if (command == "pause_job") return ControlJob(context, arguments, jobs::Request::kPause);
+  if (command == "resume_job") return ControlJob(context, arguments, jobs::Request::kRun);
   return UnsupportedError("orrery." + std::string(command));
 }
 
@@ -199,7 +205,7 @@ void Backups::Start() {
 void Backups::Stop() {
   scope_.Cancel();
   for (const auto& task : std::exchange(tasks_, {})) task->Join();
-  jobs_.Stop();
+  jobs_.registry().Stop();
 }
 
 }  // namespace orrery::server

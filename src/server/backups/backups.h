@@ -19,6 +19,7 @@ struct BackupsDeps {
   kv::Database& database;
   observability::Logger& log;
   observability::Health& health;
+  jobs::Registry& jobs;
   NodeId node;
   BackupWork work;
   BackupDesk::Others others;
@@ -43,7 +44,7 @@ class Backups {
                                    std::string_view arguments);
   // From now on the cluster's schedules and archive go on when it is this node's turn. Once.
   void Start();
-  // Cancels the jobs and waits for them. Idempotent.
+  // Stops the schedules, the archive and the registry of jobs. Idempotent.
   void Stop();
 
  private:
@@ -54,6 +55,7 @@ class Backups {
   StatusOr<std::string> RehearseRestore(const runtime::Context& context, Arguments& arguments);
   StatusOr<std::string> ScheduleRehearsal(const runtime::Context& context, Arguments& arguments);
   StatusOr<std::string> CancelJob(const runtime::Context& context, Arguments& arguments);
+  StatusOr<std::string> ControlJob(const runtime::Context& context, Arguments& arguments, jobs::Request request);
   StatusOr<std::string> DropFrom(const runtime::Context& context, ScheduleKeeper& schedules, Arguments& arguments);
   // A place that cannot be read now is better told now.
   Status CheckPlace(const runtime::Context& context, const BackupSchedule& schedule);

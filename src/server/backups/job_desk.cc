@@ -1,4 +1,5 @@
 #include "server/backups/job_desk.h"
+#include "orrery/base/wire.h"
 
 #include <algorithm>
 #include <string_view>
@@ -7,7 +8,7 @@
 namespace orrery::server {
 
 using runtime::Context;
-using runtime::MutexLock;
+
 
 namespace {
 
@@ -35,71 +36,63 @@ std::string_view FailedEvent(JobKind kind) {
 
 }  // namespace
 
-JobDesk::JobDesk(const Context& context, observability::Logger& log, NodeId node,
-                 std::function<StatusOr<uint64_t>(const Context&)> next_number)
-    : root_(context.WithCancel()), log_(log), node_(node), next_number_(std::move(next_number)) {}
-
-JobDesk::~JobDesk() { Stop(); }
-
-JobDesk::Tasks JobDesk::TakeEndedLocked() {
-  Tasks tasks;
-  size_t ended = 0;
-  for (const auto& [number, job] : jobs_) {
-    if (!job->has_returned) continue;
-    ++ended;
-    if (job->task) tasks.push_back(std::move(job->task));
-  }
-  for (auto job = jobs_.begin(); job != jobs_.end() && ended > kRememberedMax;) {
-    const bool is_old = job->second->has_returned;
-    job = is_old ? jobs_.erase(job) : std::next(job);
-    ended -= is_old ? 1 : 0;
-  }
-  return tasks;
+JobReport ReportOfJob(const jobs::Record& record) {
+  JobReport report;
+  if (record.kind != kBackupJobs || !wire::Decode(record.checkpoint, report).ok()) report.error.message = record.error;
+  report.job = record.id;
+  report.node = record.owner;
+  report.state = JobState(record.state);
+  report.started_wall_ns = record.started_wall_ns;
+  report.finished_wall_ns = record.finished_wall_ns;
+  report.progress = {record.progress.phase, record.progress.bytes_done, record.progress.bytes_total};
+  return report;
 }
 
-StatusOr<uint64_t> JobDesk::Begin(const Context& context, JobReport about, Body body) {
-  ASSIGN_OR_RETURN(about.job, next_number_(context));
-  about.node = node_;
-  about.started_wall_ns = context.runtime().clock().WallNowNs();
-  const uint64_t number = about.job;
-  const auto job = std::make_shared<Job>(Job{.report = std::move(about), .scope = root_.context.WithCancel()});
-  Tasks ended;
-  {
-    const MutexLock lock(mutex_);
-    if (stops_) return UnavailableError("this node is stopping");
-    const auto running = std::ranges::count_if(jobs_, [](const auto& each) { return !each.second->has_returned; });
-    if (size_t(running) >= kRunningMax)
-      return ResourceExhaustedError("this node is already running " + std::to_string(running) + " jobs")
-          .WithHint("orrery.jobs shows them; orrery.cancel_job(number) ends one.");
-    ended = TakeEndedLocked();
-    jobs_.emplace(number, job);
-    job->task = context.runtime().scheduler().Spawn(
-        job->scope.context, {.name = "backup job", .stack_bytes = size_t(1) << 20},
-        [this, job, body = std::move(body)](const Context& c) { Run(c, job, body); });
+StatusOr<uint64_t> JobDesk::Begin(const Context& context, const JobReport& about, Body body,
+                                  const std::string& request) {
+  if (about.kind == JobKind::kRestore && !request.empty()) {  // a client that lost its node repeats its command
+    ASSIGN_OR_RETURN(const std::vector<jobs::Record> all, registry_.List(context));
+    for (const jobs::Record& other : all) {
+      const bool continues = other.state == jobs::State::kRunning && other.request != jobs::Request::kCancel;
+      if (continues && other.payload == request) return other.id;
+    }
   }
-  for (const auto& task : ended) task->Join();
-  return number;
+  if (const size_t running = registry_.background_count(); running >= kRunningMax)
+    return ResourceExhaustedError("this node is already running " + std::to_string(running) + " jobs")
+        .WithHint("orrery.jobs shows them; orrery.cancel_job(number) ends one.");
+  jobs::Record record{.kind = std::string(kBackupJobs), .payload = request, .checkpoint = wire::Encode(about)};
+  RETURN_IF_ERROR(registry_.database().RunTxn(context, "create job",
+                                              [&](kv::Txn& txn) { return registry_.Create(context, txn, record); }));
+  registry_.Launch(record, [this, body = std::move(body)](const Context& c, jobs::Job& job) { Run(c, job, body); });
+  return record.id;
 }
 
-void JobDesk::Run(const Context& context, const std::shared_ptr<Job>& job, const Body& body) {
-  JobReport result;
-  {
-    const MutexLock lock(mutex_);
-    result = job->report;
-  }
+void JobDesk::SetResumer(std::function<Body(const std::string&)> body_of) {
+  registry_.SetResumer(std::string(kBackupJobs), [this, body_of = std::move(body_of)](const Context& c,
+                                                                                      jobs::Job& job) {
+    const Body give_up = [](const Context&, const backup::Observer&, JobReport&) {
+      return UnavailableError("the node that ran the job was lost")
+          .WithHint("Run the command again, with --resume for a backup. A schedule continues automatically.");
+    };
+    Run(c, job, job.record().payload.empty() ? give_up : body_of(job.record().payload));
+  });
+}
+
+void JobDesk::Run(const Context& context, jobs::Job& job, const Body& body) {
+  JobReport result = ReportOfJob(job.record());
   const auto observe = [&](const backup::Progress& progress) {
-    const MutexLock lock(mutex_);
-    job->report.progress = progress;
+    job.SetProgress({progress.phase, progress.bytes_done, progress.bytes_total});
+    (void)job.Pace().ok();  // the work notices a cancellation itself
   };
-  const Status status = body(context, observe, result);
+  const Status status = body(job.context(), observe, result);
+  if (job.is_lost() || (!status.ok() && context.cancelled())) return;  // another node continues
   result.finished_wall_ns = context.runtime().clock().WallNowNs();
   result.error = ErrorOf(status);
-  result.state = status.ok() ? JobState::kDone : context.cancelled() ? JobState::kCancelled : JobState::kFailed;
+  result.state = status.ok() ? JobState::kDone : job.is_cancelled() ? JobState::kCancelled : JobState::kFailed;
   Tell(result, status);
-  const MutexLock lock(mutex_);
-  result.progress = std::move(job->report.progress);
-  job->report = std::move(result);
-  job->has_returned = true;
+  const jobs::Job::Outcome outcome{jobs::State(result.state), result.error.message, wire::Encode(result)};
+  while (!job.Finish(context.Detached().WithTimeout(5s), outcome).ok() && !job.is_lost())
+    if (!context.runtime().scheduler().SleepFor(context, 1s).ok()) return;
 }
 
 void JobDesk::Tell(const JobReport& report, const Status& status) {
@@ -115,45 +108,6 @@ void JobDesk::Tell(const JobReport& report, const Status& status) {
   if (status.ok()) return log_.Event(DoneEvent(report.kind), tags);
   tags.emplace_back("cause", status);
   log_.Warning(FailedEvent(report.kind), tags);
-}
-
-StatusOr<JobReport> JobDesk::Find(uint64_t job) const {
-  const MutexLock lock(mutex_);
-  const auto found = jobs_.find(job);
-  if (found == jobs_.end())
-    return NotFoundError("there is no job " + std::to_string(job) + ", or the node that worked on it was restarted");
-  return found->second->report;
-}
-
-Status JobDesk::Cancel(uint64_t job) {
-  std::shared_ptr<Job> cancelled;
-  {
-    const MutexLock lock(mutex_);
-    const auto found = jobs_.find(job);
-    if (found != jobs_.end()) cancelled = found->second;
-  }
-  if (!cancelled) return Find(job).status();
-  cancelled->scope.Cancel();
-  return OkStatus();
-}
-
-std::vector<JobReport> JobDesk::List() const {
-  std::vector<JobReport> reports;
-  const MutexLock lock(mutex_);
-  for (const auto& [number, job] : jobs_) reports.push_back(job->report);
-  return reports;
-}
-
-void JobDesk::Stop() {
-  Tasks tasks;
-  {
-    const MutexLock lock(mutex_);
-    stops_ = true;
-    for (const auto& [number, job] : jobs_)
-      if (job->task) tasks.push_back(std::move(job->task));
-  }
-  root_.Cancel();
-  for (const auto& task : tasks) task->Join();
 }
 
 }  // namespace orrery::server

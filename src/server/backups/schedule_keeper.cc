@@ -94,7 +94,7 @@ void ScheduleKeeper::Look(const Context& context) {
   const StatusOr<bool> is_ours = schedules.empty() ? false : turn_.Take(context);
   if (!is_ours.ok()) return;
   if (!*is_ours) {
-    GiveUpRuns();
+    GiveUpRuns(context);
     return health_.Clear(sort_.condition);
   }
   const int64_t now = database_.Now().wall_ns;
@@ -123,8 +123,9 @@ void ScheduleKeeper::Begin(const Context& context, const BackupSchedule& schedul
 }
 
 bool ScheduleKeeper::NoteEnd(const Context& context, const std::string& name, uint64_t job) {
-  const StatusOr<JobReport> report = jobs_.Find(job);
-  if (!report.ok()) return true;
+  const StatusOr<jobs::Record> record = jobs_.registry().Find(context, job);
+  if (!record.ok()) return record.status().code() == Code::kNotFound;
+  const std::optional<JobReport> report = ReportOfJob(*record);
   if (report->state == JobState::kRunning) return false;
   const ScheduledRun run{.made = report->made ? &report->made->manifest : nullptr,
                          .rehearsed = report->rehearsed ? &*report->rehearsed : nullptr,
@@ -142,8 +143,9 @@ bool ScheduleKeeper::NoteEnd(const Context& context, const std::string& name, ui
   return noted.ok();
 }
 
-void ScheduleKeeper::GiveUpRuns() {
-  for (const auto& [name, job] : std::exchange(runs_, {})) (void)jobs_.Cancel(job).ok();  // it may have ended
+void ScheduleKeeper::GiveUpRuns(const Context& context) {
+  for (const auto& [name, job] : std::exchange(runs_, {}))
+    (void)jobs_.registry().Control(context, job, jobs::Request::kCancel).ok();  // or its lease expires
 }
 
 void ScheduleKeeper::TellHealth(const std::vector<BackupSchedule>& schedules, int64_t now) {

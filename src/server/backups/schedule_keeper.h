@@ -48,7 +48,7 @@ class ScheduleKeeper {
   // False: it still runs.
   bool NoteEnd(const runtime::Context& context, const std::string& name, uint64_t job);
   Status CheckSchedule(const BackupSchedule& schedule) const;
-  void GiveUpRuns();
+  void GiveUpRuns(const runtime::Context& context);
   void TellHealth(const std::vector<BackupSchedule>& schedules, int64_t now);
 
   kv::Database& database_;

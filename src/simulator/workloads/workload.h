@@ -46,6 +46,7 @@ std::unique_ptr<Workload> NewBackupWorkload(SimCluster& cluster);
 // These speak SQL: they need NodeStack::kServer. The last one Redis' protocol, too: SimClusterOptions::serves_redis.
 std::unique_ptr<Workload> NewSchemaWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewLedgerWorkload(SimCluster& cluster);
+std::unique_ptr<Workload> NewMigrationWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewArchiveWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewCacheWorkload(SimCluster& cluster, ClockPromise clocks);
 

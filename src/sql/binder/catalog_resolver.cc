@@ -28,14 +28,14 @@ std::string FullName(const ParsedTableName& name) {
 
 }  // namespace
 
-StatusOr<TablePtr> CatalogResolver::FindTable(const ParsedTableName& name) {
+StatusOr<TablePtr> CatalogResolver::FindTable(const ParsedTableName& name, TableLockMode mode) {
   RETURN_IF_ERROR(CheckDatabase(name));
   const bool is_in_policy = !context_.policies().guarded.empty();
   if (name.schema == kRelationsById && (!context_.nesting().views.empty() || is_in_policy)) {
     uint64_t id = 0;
     std::from_chars(name.name.data(), name.name.data() + name.name.size(), id);
     ASSIGN_OR_RETURN(TableUse use,
-                     context_.options().catalog.FindTableById(context_.runtime_context(), DescriptorId(id)));
+                     context_.options().catalog.OpenTableById(context_.runtime_context(), DescriptorId(id), mode));
     return UseFound(std::move(use), name);
   }
   // Older releases stored policies as they were written. The reader's search path, on which temporary tables come
@@ -44,12 +44,13 @@ StatusOr<TablePtr> CatalogResolver::FindTable(const ParsedTableName& name) {
     for (const std::string_view schema :
          {std::string_view("pg_catalog"), std::string_view(context_.policies().schema)}) {
       ASSIGN_OR_RETURN(TableUse use,
-                       context_.options().catalog.FindTable(context_.runtime_context(), schema, name.name));
+                       context_.options().catalog.OpenTable(context_.runtime_context(), schema, name.name, mode));
       if (use.table) return UseFound(std::move(use), name);
     }
   }
   const std::string_view schema = is_in_policy && name.schema.empty() ? std::string_view("public") : name.schema;
-  ASSIGN_OR_RETURN(TableUse use, context_.options().catalog.FindTable(context_.runtime_context(), schema, name.name));
+  ASSIGN_OR_RETURN(TableUse use,
+                   context_.options().catalog.OpenTable(context_.runtime_context(), schema, name.name, mode));
   return UseFound(std::move(use), name);
 }
 

@@ -18,7 +18,7 @@ class CatalogResolver {
   explicit CatalogResolver(BindContext& context) : context_(context) {}
 
   // Returns 42P01 if there is no such relation.
-  StatusOr<TablePtr> FindTable(const ParsedTableName& name);
+  StatusOr<TablePtr> FindTable(const ParsedTableName& name, TableLockMode mode = TableLockMode::kAccessShare);
   StatusOr<TablePtr> UseTable(DescriptorId id);
   // Whether a relation has this name. Returns 3F000 if the schema does not exist.
   StatusOr<bool> IsTaken(const ParsedTableName& name);

@@ -86,7 +86,7 @@ Status CatalogImpl::Start(const runtime::Context& context) {
           return wire::Encode(ReleaseResponse{db_.Now()});
         }
         ASSIGN_OR_RETURN(const Timestamp released,
-                         leases_.Release(call, request.table, Duration(request.wait_ns), 0));
+                         leases_.Release(call, request, nullptr));
         return wire::Encode(ReleaseResponse{released});
       });
   worker_ = runtime_.scheduler().Spawn(scope_.context, {.name = "catalog"},

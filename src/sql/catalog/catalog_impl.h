@@ -34,6 +34,7 @@ class CatalogImpl final : public Catalog {
   void Stop() override;
   std::unique_ptr<CatalogTxn> BeginTxn() override;
   uint64_t generation() const override { return leases_.generation(); }
+  std::vector<kv::LockReport> ListTableLocks() const override { return leases_.users().Reports(); }
   StatusOr<AccessPtr> FindAccess(const runtime::Context& context) override {
     if (access_.ShouldRenew()) Enqueue({Job::Kind::kHoldAccess, {}, {}});
     return access_.Find(context);
@@ -77,6 +78,7 @@ class CatalogImpl final : public Catalog {
   bool has_definition_ids() const;
   bool has_object_ids() const { return version_ == nullptr || version_->IsActive(kv::Feature::kObjectIds); }
   bool has_view_defaults() const;
+  bool has_values_apart() const { return version_ == nullptr || version_->IsActive(kv::Feature::kValuesApart); }
   bool has_routines() const { return version_ == nullptr || version_->IsActive(kv::Feature::kRoutines); }
   // Whether functions, built-in types and languages may have privileges.
   bool has_built_in_rights() const { return version_ == nullptr || version_->IsActive(kv::Feature::kBuiltInRights); }

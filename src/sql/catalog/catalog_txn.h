@@ -16,6 +16,7 @@
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/ddl/ddl.h"
 #include "orrery/sql/catalog/descriptor.h"
+#include "orrery/sql/catalog/online_ddl.h"
 #include "sql/catalog/access/privilege_checks.h"
 #include "sql/catalog/catalog_impl.h"
 #include "sql/catalog/ddl/ddl_context.h"
@@ -44,6 +45,8 @@ class CatalogTxnImpl final : public CatalogTxn, public RelationSource {
   void SetTemporary(TemporarySchema* schema) override { scope_.SetTemporary(schema); }
   void SetRole(RoleId role) override { scope_.SetRole(role); }
   void SetLockTimeout(Duration timeout) override { scope_.SetLockTimeout(timeout); }
+  DdlLocking ExchangeLocking(DdlLocking locking) override { return scope_.ExchangeLocking(locking); }
+  void SetLockOwner(LockOwner* owner) override { pins_.user().SetOwner(owner); }
   DescriptorId database() const override { return scope_.database(); }
   const TemporarySchema* temporary() const override { return scope_.temporary(); }
 
@@ -54,6 +57,13 @@ class CatalogTxnImpl final : public CatalogTxn, public RelationSource {
   StatusOr<TableUse> FindTable(const runtime::Context& context, std::string_view schema,
                                std::string_view name) override {
     return lookup_.FindTable(context, schema, name);
+  }
+  StatusOr<TableUse> OpenTable(const runtime::Context& context, std::string_view schema, std::string_view name,
+                               TableLockMode mode) override {
+    return lookup_.FindTable(context, schema, name, mode);
+  }
+  StatusOr<TableUse> OpenTableById(const runtime::Context& context, DescriptorId id, TableLockMode mode) override {
+    return lookup_.FindTableById(context, id, mode);
   }
   StatusOr<TableUse> FindTableForChange(const runtime::Context& context, std::string_view schema,
                                         std::string_view name) override {
@@ -95,6 +105,7 @@ class CatalogTxnImpl final : public CatalogTxn, public RelationSource {
   Status Restore(const runtime::Context& context, const RestoreCommand& command, RestoreResult& result) override;
   Status SetAuthenticationRules(const runtime::Context& context, std::string_view rules) override;
   Status SetExtensions(const runtime::Context& context, const ChangeExtensions& change) override;
+  OnlineDdl* online() override { return scope_.catalog().leases().has_lock_modes() ? &online_ : nullptr; }
   bool has_changes() const override { return !changes_.empty(); }
   size_t change_count() const override { return changes_.size(); }
   std::vector<RelationChange> ChangesSince(size_t change_count) const override { return changes_.Since(change_count); }
@@ -124,6 +135,7 @@ class CatalogTxnImpl final : public CatalogTxn, public RelationSource {
   SchemaLookup schemas_{scope_, changes_};
   PrivilegeChecks privileges_{scope_, schemas_};
   DescriptorLookup lookup_{scope_, pins_, changes_, schemas_, privileges_};
+  OnlineDdl online_{*this, pins_};
 };
 
 }  // namespace orrery::sql

@@ -7,6 +7,7 @@
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/types/collation.h"
 #include "sql/catalog/object_oids.h"
+#include "sql/catalog/records.h"
 #include "sql/catalog/sequences/sequences.h"
 #include "sql/catalog/writers/key_collations.h"
 
@@ -112,6 +113,11 @@ TablePtr MakeTable(TableDescriptor descriptor, std::string schema_name) {
   for (const uint32_t ordinal : ordinals)
     table->value_columns.push_back({d.columns[ordinal].id, d.columns[ordinal].type});
   table->value_ordinals = std::move(ordinals);
+  if (d.change && !d.change->target.empty()) {
+    auto target = DecodeDescriptor(d.change->target);
+    ORRERY_ASSERT(target.ok(), "the target of a change is valid: DecodeDescriptor refuses others");
+    table->target = MakeTable(std::move(*target), table->schema_name);
+  }
   return table;
 }
 

@@ -1,5 +1,6 @@
 #include "sql/catalog/lease_manager.h"
 
+#include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/errors.h"
 #include "sql/catalog/catalog_impl.h"
@@ -10,6 +11,11 @@ namespace {
 // A refused or unreachable holder is asked again after this long.
 constexpr Duration kRetryPause = 50ms;
 constexpr int kTakeHoldAttemptsMax = 10;
+constexpr Duration kReleaseWait = 2s;  // of one request, after which the holder's lease is checked again
+
+TableLockMode ModeOfRelease(const ReleaseRequest& request) {
+  return request.mode == 0 ? TableLockMode::kAccessExclusive : TableLockMode(request.mode);
+}
 
 const std::optional<std::string>& ValueOf(const kv::Batch& batch, size_t i) {
   return std::get<kv::GetResponse>(batch.responses[i]).value;
@@ -25,24 +31,24 @@ bool LeaseManager::wants_renewal() const {
   return expiration().wall_ns - db_.Now().wall_ns < options_.lease_duration.count() / 2;
 }
 
-bool LeaseManager::Pin(TableLease& lease) { return db_.Now() < expiration() && lease.Pin(); }
-
-void LeaseManager::Unpin(TableLease& lease) {
-  if (!lease.Unpin()) return;
-  runtime::MutexLock lock(mutex_);
-  unpinned_.NotifyAll();
+void LeaseManager::RetireLocked(Held& held) {
+  if (!held.current) return;
+  held.current->ended = true;
+  const TableDescriptor& table = held.current->table->descriptor;
+  const auto named = by_name_.find(Name(table.schema.value(), table.name));
+  if (named != by_name_.end() && named->second == held.current) by_name_.erase(named);
+  held.current.reset();
+  generation_.fetch_add(1, std::memory_order_release);
 }
 
 void LeaseManager::EndAll() {
   runtime::MutexLock lock(mutex_);
-  for (auto& [id, lease] : by_id_) lease->Lapse(expiration());  // the order has no effect
-  for (auto& [id, leases] : ending_) {
-    for (const TableLeasePtr& lease : leases) lease->Lapse(expiration());
+  for (auto& [id, held] : by_id_) {  // the order has no effect
+    held.state->lapse_wall_ns = expiration().wall_ns;
+    RetireLocked(held);
   }
   by_id_.clear();
-  ending_.clear();
-  by_name_.clear();
-  generation_.fetch_add(1, std::memory_order_release);
+  epoch_ = 0;
 }
 
 Status LeaseManager::EnsureNodeLease(const runtime::Context& context) {
@@ -53,7 +59,7 @@ Status LeaseManager::EnsureNodeLease(const runtime::Context& context) {
 Status LeaseManager::Renew(const runtime::Context& context) {
   {
     runtime::MutexLock lock(mutex_);
-    RETURN_IF_ERROR(runtime::WaitUntil(context, mutex_, unpinned_, [&] { return !renewing_; }));
+    RETURN_IF_ERROR(runtime::WaitUntil(context, mutex_, renewed_, [&] { return !renewing_; }));
     if (!wants_renewal()) return OkStatus();
     renewing_ = true;
   }
@@ -81,193 +87,241 @@ Status LeaseManager::Renew(const runtime::Context& context) {
   });
   runtime::MutexLock lock(mutex_);
   renewing_ = false;
-  unpinned_.NotifyAll();
+  renewed_.NotifyAll();
   if (!status.ok()) return status.Annotate("renewing the node's descriptor lease");
   epoch_ = epoch;
   expiration_wall_ns_.store(until.wall_ns, std::memory_order_release);
   return OkStatus();
 }
 
-TableLeasePtr LeaseManager::FindPinned(DescriptorId schema, std::string_view schema_name, std::string_view name) {
+TableLeasePtr LeaseManager::FindPinned(TableUser& user, const Wanted& wanted) {
   if (!is_live()) return nullptr;
   runtime::MutexLock lock(mutex_);
-  auto it = by_name_.find(Name(schema.value(), name));
+  const auto it = by_name_.find(Name(wanted.schema.value(), wanted.name));
   if (it == by_name_.end()) return nullptr;
-  if (it->second->table->schema_name == schema_name) return it->second->Pin() ? it->second : nullptr;
-  const uint64_t id = it->second->table->id().value();
-  it->second->End();
-  generation_.fetch_add(1, std::memory_order_release);
-  ending_[id].push_back(std::move(it->second));
-  by_name_.erase(it);
-  by_id_.erase(id);
+  if (it->second->table->schema_name == wanted.schema_name)
+    return user.TryPin(it->second, wanted.mode) ? it->second : nullptr;
+  RetireLocked(by_id_[it->second->table->id().value()]);  // the schema was renamed
   return nullptr;
 }
 
-StatusOr<TableLeasePtr> LeaseManager::Acquire(const runtime::Context& context, DescriptorId schema,
-                                              std::string_view schema_name, std::string_view name) {
-  for (int attempt = 0; attempt < kTakeHoldAttemptsMax; ++attempt) {
-    RETURN_IF_ERROR(EnsureNodeLease(context));
-    if (TableLeasePtr lease = FindPinned(schema, schema_name, name)) return lease;
-    ASSIGN_OR_RETURN(TableLeasePtr lease, TakeHold(context, schema, schema_name, name));
-    if (!lease) return TableLeasePtr();
-    if (lease->Pin()) return lease;
+StatusOr<DescriptorId> LeaseManager::Resolve(const runtime::Context& context, const Wanted& wanted) {
+  {
+    runtime::MutexLock lock(mutex_);
+    const auto it = by_name_.find(Name(wanted.schema.value(), wanted.name));
+    if (it != by_name_.end()) return it->second->table->id();
   }
-  return Status(Code::kAborted, "40001", "table \"" + std::string(name) + "\" keeps changing");
+  ASSIGN_OR_RETURN(const CommittedValue found, ReadCommitted(context, db_, NamespaceKey(wanted.schema, wanted.name)));
+  NamespaceRecord record;
+  if (found.value) RETURN_IF_ERROR(wire::Decode(*found.value, record));
+  return record.table ? DescriptorId() : record.id;
 }
 
-StatusOr<TableLeasePtr> LeaseManager::AcquireById(const runtime::Context& context, DescriptorId id, Duration margin) {
+StatusOr<TableLeasePtr> LeaseManager::Acquire(const runtime::Context& context, TableUser& user, const Wanted& wanted) {
+  DescriptorId gone;
+  for (;;) {  // a round is repeated only because of another transaction's schema change
+    RETURN_IF_ERROR(EnsureNodeLease(context));
+    if (TableLeasePtr lease = FindPinned(user, wanted)) return lease;
+    ASSIGN_OR_RETURN(const DescriptorId id, Resolve(context, wanted));
+    if (!id || id == gone) return TableLeasePtr();
+    ASSIGN_OR_RETURN(const std::optional<TableLeasePtr> lease, TakeHold(context, user, id, wanted));
+    if (lease && *lease) return *lease;
+    if (lease) gone = id;  // another table may have taken its name
+    RETURN_IF_ERROR(context.Check());
+  }
+}
+
+StatusOr<TableLeasePtr> LeaseManager::AcquireById(const runtime::Context& context, TableUser& user, DescriptorId id,
+                                                  Duration margin) {
   for (int attempt = 0; attempt < kTakeHoldAttemptsMax; ++attempt) {
     if (db_.Now().wall_ns + margin.count() < expiration().wall_ns) {
       runtime::MutexLock lock(mutex_);
       const auto it = by_id_.find(id.value());
-      if (it != by_id_.end() && it->second->Pin()) return it->second;
+      if (it != by_id_.end() && it->second.current && user.TryPin(it->second.current, TableLockMode::kAccessShare))
+        return it->second.current;
     } else {
       RETURN_IF_ERROR(Renew(context));
       continue;
     }
     // Leases are taken by name, and the name may change meanwhile.
-    kv::Batch read;
-    read.Get(DescriptorKey(id));
-    RETURN_IF_ERROR(db_.Read(context, read));
-    if (!ValueOf(read, 0)) return TableLeasePtr();
-    ASSIGN_OR_RETURN(const TableDescriptor descriptor, DecodeDescriptor(*ValueOf(read, 0)));
+    ASSIGN_OR_RETURN(const CommittedValue stored, ReadCommitted(context, db_, DescriptorKey(id)));
+    if (!stored.value) return TableLeasePtr();
+    ASSIGN_OR_RETURN(const TableDescriptor descriptor, DecodeDescriptor(*stored.value));
     ASSIGN_OR_RETURN(const std::string schema, name_of_schema_(context, descriptor.schema));
-    ASSIGN_OR_RETURN(const TableLeasePtr lease, Acquire(context, descriptor.schema, schema, descriptor.name));
+    ASSIGN_OR_RETURN(const TableLeasePtr lease, Acquire(context, user, {descriptor.schema, schema, descriptor.name}));
     if (lease && lease->table->id() == id) return lease;
-    if (lease) Unpin(*lease);
   }
   return Status(Code::kAborted, "40001", "relation " + ToString(id) + " keeps changing");
 }
 
-StatusOr<TableLeasePtr> LeaseManager::TakeHold(const runtime::Context& context, DescriptorId schema,
-                                               std::string_view schema_name, std::string_view name) {
-  uint64_t epoch = 0;
-  std::optional<TableDescriptor> descriptor;
-  uint64_t releases_before = 0;
-  Status status = db_.RunTxn(context, "take hold of table", [&](kv::Txn& txn) {
-    descriptor.reset();
-    kv::Batch lookup;
-    lookup.Get(NamespaceKey(schema, name));
-    RETURN_IF_ERROR(txn.Run(context, lookup));
-    if (!ValueOf(lookup, 0)) return OkStatus();
-    NamespaceRecord record;
-    RETURN_IF_ERROR(wire::Decode(*ValueOf(lookup, 0), record));
-    {
-      runtime::MutexLock lock(mutex_);
-      releases_before = releases_[record.id.value()];
-      epoch = epoch_;
+// Waits for all of `gates` but the version gate. Returns those that were found free.
+StatusOr<Gates> LeaseManager::PassGates(const runtime::Context& context, const TableUser& user, DescriptorId id,
+                                        TableLockMode mode, Gates gates) {
+  using enum TableLockMode;
+  std::vector<TableLockKey> keys{{id, TableLockKey::Kind::kVersion}};
+  for (const TableLockMode strong : {kShare, kShareRowExclusive, kExclusive, kAccessExclusive})
+    if ((gates & GateOf(strong)) != 0) keys.push_back({.table = id, .mode = strong});
+  gates |= kVersionGate;
+  while (!keys.empty()) {
+    ASSIGN_OR_RETURN(const std::optional<TableLockKey> held, FindHeldGate(context, db_, keys));
+    if (!held) break;
+    std::erase_if(keys, [&](const TableLockKey& key) { return key.kind == held->kind && key.mode == held->mode; });
+    if (held->kind == TableLockKey::Kind::kVersion) {
+      gates &= ~kVersionGate;
+      continue;
     }
-    // The lock waits for a schema change in progress, and keeps the next one waiting for our hold.
-    kv::Batch read;
-    read.Get(DescriptorKey(record.id), kv::LockStrength::kShared, kv::LockDurability::kReplicated);
-    RETURN_IF_ERROR(txn.Run(context, read));
-    if (!ValueOf(read, 0)) return OkStatus();
-    ASSIGN_OR_RETURN(descriptor, DecodeDescriptor(*ValueOf(read, 0)));
-    const HoldRecord hold{.node = options_.node, .epoch = epoch, .version = descriptor->version};
-    kv::Batch write;
-    write.Put(HoldKey(record.id, options_.node), wire::Encode(hold));
-    return txn.Run(context, write);
-  });
-  if (!status.ok()) return status.Annotate("reading the descriptor of table " + std::string(name));
-  if (!descriptor || descriptor->state == DescriptorState::kDropped || descriptor->name != name ||
-      descriptor->schema != schema)
-    return TableLeasePtr();
-  const uint64_t id = descriptor->id.value();
-  auto lease = std::make_shared<TableLease>(MakeTable(std::move(*descriptor), std::string(schema_name)));
-  runtime::MutexLock lock(mutex_);
-  if (releases_[id] != releases_before || epoch_ != epoch) {
-    lease->End();  // released, or the node's lease lapsed, while we were taking hold: try again
-    return lease;
+    RETURN_IF_ERROR(user.Wait(context, {id, TableLockKey::Kind::kWanted, mode}, kv::LockStrength::kNone,
+                              [&](const runtime::Context& c) { return AwaitGate(c, db_, *held, user.pid()); }));
   }
-  if (auto it = by_id_.find(id); it != by_id_.end()) return it->second;  // another task was quicker
-  by_id_[id] = lease;
-  by_name_[Name(schema.value(), name)] = lease;
-  return lease;
+  return gates;
 }
 
-StatusOr<Timestamp> LeaseManager::Release(const runtime::Context& context, DescriptorId table, Duration wait,
-                                          uint64_t own_pins) {
-  const runtime::Context limited = context.WithTimeout(wait);
-  ASSIGN_OR_RETURN(const TablePtr released, LetGo(limited, table, own_pins));
+StatusOr<LeaseManager::Checked> LeaseManager::ReadDescriptor(const runtime::Context& context, DescriptorId id,
+                                                             Gates open) {
+  Checked out{.open = open};
+  ASSIGN_OR_RETURN(CommittedValue stored, ReadCommitted(context, db_, DescriptorKey(id)));
+  if (!stored.value) return out;
+  ASSIGN_OR_RETURN(out.descriptor, DecodeDescriptor(*stored.value));
+  const bool is_new_user = (open & GateOf(TableLockMode::kAccessExclusive)) != 0;
+  if (is_new_user && !(has_lock_modes() && HasGates(*out.descriptor))) {  // the descriptor itself is the gate
+    RETURN_IF_ERROR(db_.RunTxn(context, "wait for schema change", [&](kv::Txn& txn) {
+      kv::Batch read;
+      read.Get(DescriptorKey(id), kv::LockStrength::kShared);
+      RETURN_IF_ERROR(txn.Run(context, read));
+      out.is_void = ValueOf(read, 0) != stored.value;
+      return OkStatus();
+    }));
+  } else if (is_new_user && stored.is_changing && (open & kVersionGate) != 0) {
+    // The writer holds no gate: it has only just begun, or an older release has prepared it.
+    out.is_void = true;
+    RETURN_IF_ERROR(runtime_.scheduler().SleepFor(context, kRetryPause));
+  }
+  out.fingerprint = Hash64(*stored.value);
+  return out;
+}
+
+StatusOr<std::optional<TableLeasePtr>> LeaseManager::TakeHold(const runtime::Context& context, TableUser& user,
+                                                              DescriptorId id, const Wanted& wanted) {
+  const std::optional<TableLeasePtr> again;
+  Held before;
+  uint64_t epoch = 0;
+  {
+    runtime::MutexLock lock(mutex_);
+    before = by_id_[id.value()];
+    epoch = epoch_;
+  }
+  if (epoch == 0) return again;
+  if (before.epoch != epoch) {
+    RETURN_IF_ERROR(db_.RunTxn(context, "take hold of table", [&](kv::Txn& txn) {
+      kv::Batch read, write;
+      read.Get(HoldKey(id, options_.node), kv::LockStrength::kExclusive);
+      RETURN_IF_ERROR(txn.Run(context, read));
+      HoldRecord hold;
+      if (ValueOf(read, 0)) RETURN_IF_ERROR(wire::Decode(*ValueOf(read, 0), hold));
+      if (hold.epoch >= epoch) return OkStatus();
+      write.Put(HoldKey(id, options_.node), wire::Encode(HoldRecord{.node = options_.node, .epoch = epoch}));
+      return txn.Run(context, write);
+    }));
+  }
+  const Gates closed = user.GatesTo(id, wanted.mode) & before.state->closed.load();
+  ASSIGN_OR_RETURN(const Gates open, PassGates(context, user, id, wanted.mode, closed));
+  ASSIGN_OR_RETURN(Checked checked, ReadDescriptor(context, id, open));
+  const std::optional<TableDescriptor>& found = checked.descriptor;
+  TableLeasePtr lease = before.current;
+  if (!found || found->state == DescriptorState::kDropped || found->name != wanted.name ||
+      found->schema != wanted.schema) {
+    lease = nullptr;
+  } else if (!lease || lease->fingerprint != checked.fingerprint) {
+    lease = std::make_shared<TableLease>(MakeTable(*found, std::string(wanted.schema_name)), before.state,
+                                         checked.fingerprint);
+  }
+  runtime::MutexLock lock(mutex_);
+  Held& held = by_id_[id.value()];
+  if (held.state != before.state || epoch_ != epoch) return again;
+  held.epoch = epoch;
+  if (checked.is_void || held.events != before.events || held.current != before.current) return again;
+  if (lease != held.current) {
+    RetireLocked(held);
+    ++held.events;
+  }
+  if (!lease) return std::optional(lease);
+  held.current = by_name_[Name(wanted.schema.value(), wanted.name)] = lease;
+  held.state->fingerprint = lease->fingerprint;
+  held.state->closed &= ~open;
+  return user.TryPin(lease, wanted.mode, kVersionGate) ? std::optional(lease) : again;
+}
+
+StatusOr<Timestamp> LeaseManager::Release(const runtime::Context& context, const ReleaseRequest& request,
+                                          const TableUser* except) {
+  if (request.mode > uint8_t(TableLockMode::kAccessExclusive)) return InvalidArgumentError("unknown table lock mode");
+  const runtime::Context limited = context.WithTimeout(Duration(request.wait_ns));
+  const TableLockMode mode = ModeOfRelease(request);
+  {
+    runtime::MutexLock lock(mutex_);
+    Held& held = by_id_[request.table.value()];
+    ++held.events;
+    held.state->closed |= request.version != 0 ? kVersionGate : GateOf(mode);
+    if (request.version == 0 && mode == TableLockMode::kAccessExclusive && held.current) {
+      held.released = held.current->table;
+      RetireLocked(held);
+    }
+  }
+  RETURN_IF_ERROR(
+      users_.Await(limited, {request.table, mode, request.version != 0 ? request.version : UINT64_MAX, except}));
+  TablePtr released;
+  {
+    runtime::MutexLock lock(mutex_);
+    released.swap(by_id_[request.table.value()].released);
+  }
   if (released && on_released_) on_released_(limited, *released);
   return db_.Now();
 }
 
-StatusOr<TablePtr> LeaseManager::LetGo(const runtime::Context& limited, DescriptorId table, uint64_t own_pins) {
-  const uint64_t id = table.value();
-  runtime::MutexLock lock(mutex_);
-  ++releases_[id];
-  std::erase_if(ending_[id], [](const TableLeasePtr& lease) { return lease->users() == 0; });
-  if (auto it = by_id_.find(id); it != by_id_.end()) {
-    it->second->End();
-    generation_.fetch_add(1, std::memory_order_release);
-    const TableDescriptor& d = it->second->table->descriptor;
-    by_name_.erase(Name(d.schema.value(), d.name));
-    ending_[id].push_back(std::move(it->second));
-    by_id_.erase(it);
-  }
-  // Users of before an earlier change that was given up count as well; new ones have a lease of their own since.
-  RETURN_IF_ERROR(runtime::WaitUntil(limited, mutex_, unpinned_, [&] {
-    uint64_t users = 0;
-    for (const TableLeasePtr& lease : ending_[id]) users += lease->users();
-    return users <= own_pins;
-  }));
-  const std::vector<TableLeasePtr>& ended = ending_[id];
-  TablePtr newest = ended.empty() ? nullptr : ended.back()->table;
-  ending_.erase(id);
-  return newest;
-}
-
-StatusOr<bool> LeaseManager::ReleaseHolder(const runtime::Context& context, DescriptorId table, const HoldRecord& hold,
-                                           uint64_t own_pins, MonoTime deadline, Timestamp& released) {
+StatusOr<bool> LeaseManager::ReleaseHolder(const runtime::Context& context, const TableUser& user,
+                                           const ReleaseRequest& request, const HoldRecord& hold, Timestamp& released) {
+  const Timestamp now = db_.Now();  // before the read, which prevents a renewal below it
   kv::Batch read;
   read.Get(NodeLeaseKey(hold.node));
   RETURN_IF_ERROR(db_.Read(context, read));
   NodeLeaseRecord lease;
   if (ValueOf(read, 0)) RETURN_IF_ERROR(wire::Decode(*ValueOf(read, 0), lease));
-  const Timestamp now = db_.Now();
   if (lease.epoch != hold.epoch || lease.expiration <= now) {
-    released.Forward(now);
+    released.Forward(db_.Now());
     return true;
   }
-  const Duration wait = deadline - runtime_.clock().MonoNow();
   if (hold.node == options_.node) {
-    auto ended = Release(context, table, wait, own_pins);
+    auto ended = Release(context, request, &user);
     if (ended.ok()) released.Forward(*ended);
     return ended.ok();
   }
-  const ReleaseRequest request{.table = table, .wait_ns = wait.count()};
   ReleaseResponse response;
-  const Status status = runtime::CallMessage(runtime_.transport(), context.WithDeadline(deadline), hold.node,
+  const Status status = runtime::CallMessage(runtime_.transport(), context.WithTimeout(2 * kReleaseWait), hold.node,
                                              runtime::Method::kDescriptorLease, request, response);
   if (status.ok()) released.Forward(response.released);
   return status.ok();
 }
 
-StatusOr<Timestamp> LeaseManager::Drain(const runtime::Context& context, DescriptorId table, uint64_t own_pins) {
-  const MonoTime deadline = runtime_.clock().MonoNow() + options_.drain_timeout + options_.lease_duration;
-  const MonoTime busy_deadline = runtime_.clock().MonoNow() + options_.drain_timeout;
+StatusOr<Timestamp> LeaseManager::Drain(const runtime::Context& context, const TableUser& user,
+                                        ReleaseRequest request) {
+  request.wait_ns = kReleaseWait.count();
   Timestamp released;
   kv::Batch read;
-  read.Scan(HoldsOf(table));
+  read.Scan(HoldsOf(request.table));
   RETURN_IF_ERROR(db_.Read(context, read));
-  const auto& rows = std::get<kv::ScanResponse>(read.responses[0]).rows;
-  for (auto cursor = rows.Begin(); cursor.Next();) {
-    HoldRecord hold;
-    RETURN_IF_ERROR(wire::Decode(cursor.value(), hold));
-    while (true) {
-      RETURN_IF_ERROR(context.Check());
-      ASSIGN_OR_RETURN(const bool done, ReleaseHolder(context, table, hold, own_pins, busy_deadline, released));
-      if (done) break;
-      // A live holder whose transactions go on is an error after a while, as with lock_timeout; a silent
-      // one is waited for until its lease ends.
-      const MonoTime now = runtime_.clock().MonoNow();
-      if (now >= deadline || (now >= busy_deadline && hold.node == options_.node))
-        return Status(Code::kAborted, "55P03", "canceling statement due to lock timeout")
-            .WithDetail("Transactions on node " + ToString(hold.node) + " keep using the table.");
-      RETURN_IF_ERROR(runtime_.scheduler().SleepUntil(context, now + kRetryPause));
+  const auto drain = [&](const runtime::Context& watched) -> Status {
+    for (auto cursor = std::get<kv::ScanResponse>(read.responses[0]).rows.Begin(); cursor.Next();) {
+      HoldRecord hold;
+      RETURN_IF_ERROR(wire::Decode(cursor.value(), hold));
+      while (true) {
+        ASSIGN_OR_RETURN(const bool done, ReleaseHolder(watched, user, request, hold, released));
+        if (done) break;
+        RETURN_IF_ERROR(runtime_.scheduler().SleepFor(watched, kRetryPause));
+      }
     }
-  }
+    return OkStatus();
+  };
+  RETURN_IF_ERROR(
+      user.Wait(context, {request.table, TableLockKey::Kind::kUsers}, ReportedStrength(ModeOfRelease(request)), drain));
   return released;
 }
 

@@ -155,6 +155,7 @@ StatusOr<TableDescriptor> DecodeDescriptor(std::string_view bytes) {
   }
   for (const ColumnDescriptor& column : out.columns)  // types that users make may not be known here yet
     good = good && (column.type >= kFirstUserOid || FindType(column.type) != nullptr);
+  if (out.change && !out.change->target.empty()) good = good && DecodeDescriptor(out.change->target).ok();
   if (!good) return DataLossError("table descriptor " + ToString(out.id) + " is damaged");
   UseColumnNames(out);
   return out;

@@ -111,7 +111,11 @@ struct StatisticsNews {
 struct ReleaseRequest {
   DescriptorId table;  // kAccessTableId: the node's copy of roles and rights
   int64_t wait_ns = 0;
-  template <class V> void Visit(V& v) { v(1, table); v(2, wait_ns); }
+  // These only from cluster version 18 on. The node waits for its transactions whose locks conflict with `mode`.
+  uint8_t mode = 0;      // a strong TableLockMode; 0: ACCESS EXCLUSIVE
+  uint64_t version =
+      0;  // not 0: only for users of older versions, and it closes the version gate instead of the mode's
+  template <class V> void Visit(V& v) { v(1, table); v(2, wait_ns); v(13, mode); v(14, version); }
 };
 struct ReleaseResponse {
   Timestamp released;  // every transaction that used the table had ended by then

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "orrery/base/hash.h"
+#include "sql/catalog/locks/gates.h"
 #include "sql/catalog/records.h"
 
 namespace orrery::sql {
@@ -27,15 +28,14 @@ RelationsPtr SelectRelations(const StoredRelations& stored, const RelationScope&
   return std::make_shared<const Relations>(std::move(tables), virtual_tables);
 }
 
-StatusOr<StoredRelationsPtr> RelationCache::Read(const RunBatch& run, const NameOfSchema& name_of) {
+StatusOr<StoredRelationsPtr> RelationCache::Read(const runtime::Context& context, const RunBatch& run,
+                                                 const NameOfSchema& name_of) {
   StoredRelationsPtr known;
   {
     runtime::MutexLock lock(mutex_);
     known = known_;
   }
-  kv::Batch read;
-  read.Scan(AllDescriptors());
-  RETURN_IF_ERROR(run(read));
+  ASSIGN_OR_RETURN(const KvBlock rows, ScanCatalog(context, db_, AllDescriptors(), run));
   auto out = std::make_shared<StoredRelations>();
   if (known) out->entries.reserve(known->entries.size());
   absl::flat_hash_map<uint64_t, const StoredRelations::Entry*> by_hash;
@@ -44,7 +44,6 @@ StatusOr<StoredRelationsPtr> RelationCache::Read(const RunBatch& run, const Name
     for (const StoredRelations::Entry& entry : known->entries) by_hash.emplace(entry.hash, &entry);
   }
   bool is_known = bool(known);
-  const auto& rows = std::get<kv::ScanResponse>(read.responses[0]).rows;
   for (auto cursor = rows.Begin(); cursor.Next();) {
     const uint64_t hash = Hash64(cursor.value());
     if (const auto same = by_hash.find(hash); same != by_hash.end()) {
@@ -75,7 +74,7 @@ StatusOr<StoredRelationsPtr> RelationCache::FindStored(const runtime::Context& c
   }
   const bool is_told = now() < told_until;
   ASSIGN_OR_RETURN(StoredRelationsPtr found,
-                   Read([&](kv::Batch& batch) { return db_.Read(context, batch); }, name_of));
+                   Read(context, [&](kv::Batch& batch) { return db_.Read(context, batch); }, name_of));
   runtime::MutexLock lock(mutex_);
   if (forgotten_ != forgotten_before) return found;
   if (known_ != found) selected_.clear();

@@ -51,7 +51,7 @@ class RelationCache {
   StatusOr<RelationsPtr> Find(const runtime::Context& context, const RelationScope& scope, bool may_keep,
                               std::span<const TablePtr> virtual_tables);
   // As `run` reads them.
-  StatusOr<StoredRelationsPtr> Read(const RunBatch& run, const NameOfSchema& name_of);
+  StatusOr<StoredRelationsPtr> Read(const runtime::Context& context, const RunBatch& run, const NameOfSchema& name_of);
   // Somebody has changed one.
   void Forget();
 

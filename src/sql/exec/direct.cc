@@ -323,7 +323,15 @@ Status DirectRun::Insert(const PhysicalPointInsert& node) {
   if (node.on_conflict && node.on_conflict->replaces_row && last_write_ == LastWrite::kCommit) {
     // Not in a longer transaction: there the row is locked from the statement on, by looking at it.
     RETURN_IF_ERROR(ReplaceRows(*plan_.writer, rows, write));
-  } else if (node.on_conflict) {
+    // A row that has values apart must be read, so that they can be removed.
+    if (!fault.ok() || !node.returning.empty()) write.Clear();
+    if (const Status status = Write(write); !write.requests.empty() && status.sqlstate() != kRowHasValuesApart) {
+      result_.row_count = rows.size();
+      return status;
+    }
+    write.Clear();
+  }
+  if (node.on_conflict) {
     ConflictResolver resolver(*plan_.writer, *node.on_conflict);
     std::vector<std::vector<Datum>> affected;
     auto send = [&](kv::Batch& batch) { return SendKv(context_, env_, batch, node.table.get()); };

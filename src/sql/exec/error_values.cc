@@ -7,6 +7,7 @@
 
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/types/text_io.h"
+#include "sql/exec/dml/values_apart.h"
 
 namespace orrery::sql {
 namespace {
@@ -78,7 +79,9 @@ Status WithFailingRow(const Status& error, const Table& table, std::span<const D
     const ColumnDescriptor& column = table.columns()[i];
     if (column.hidden) continue;
     values->columns.push_back(column.id);
-    values->texts.push_back(row[i].is_null() ? "null" : ClippedValue(FormatText(column.type, row[i], format)));
+    values->texts.push_back(row[i].is_null()        ? "null"
+                            : IsPlaceholder(row[i]) ? "..."
+                                                    : ClippedValue(FormatText(column.type, row[i], format)));
     all += (values->texts.size() > 1 ? ", " : "") + values->texts.back();
   }
   return error.WithDetail("Failing row contains (" + all + ").").WithPayload(std::move(values));

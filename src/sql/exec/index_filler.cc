@@ -7,6 +7,7 @@
 #include "orrery/runtime/scheduler.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/types/stored_objects.h"
+#include "sql/exec/dml/values_apart.h"
 #include "sql/exec/operator.h"
 
 namespace orrery::sql {
@@ -152,7 +153,9 @@ Status IndexFiller::ReadPage(Reads reads, const runtime::Context& context, const
   page.max_bytes = kFilledPageBytes;
   if (reads == Reads::kInTxn) return SendKv(context, env_, page, &table_);
   for (int attempt = 0;; ++attempt) {
-    const Status status = env_.database.Read(context, page);
+    const auto run = [&](kv::Batch& read) { return env_.database.Read(context, read); };
+    Status status = run(page);
+    if (status.ok()) status = FetchValuesApart(table_, {run}, page);
     if (!IsRetryable(status) || attempt == kAttemptsMax) return ToSqlError(status, &table_);
   }
 }

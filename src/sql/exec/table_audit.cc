@@ -7,6 +7,7 @@
 
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/exec/dml/table_writer.h"
+#include "sql/exec/dml/values_apart.h"
 
 namespace orrery::sql {
 namespace {
@@ -30,6 +31,7 @@ class TableAudit {
   Status Run() {
     RETURN_IF_ERROR(ReadPages(table_.key_prefix(), [&](const KvBlock& page) { return CompareRows(page); }));
     for (uint32_t i = 1; i < table_.indexes.size(); ++i) {
+      if (table_.indexes[i].descriptor.is_pending()) continue;
       RETURN_IF_ERROR(
           ReadPages(table_.indexes[i].key_prefix, [&](const KvBlock& page) { return CompareEntries(i, page); }));
     }
@@ -45,13 +47,21 @@ class TableAudit {
     std::string value;
   };
 
+  // Fetches the large values that index entries are made of.
+  Status Read(kv::Batch& batch) {
+    const auto run = [&](kv::Batch& read) { return txn_.Run(context_, read); };
+    const std::vector<RequiredPrivilege> as_deletion{{.object = table_.id(), .needed = privilege::kDelete}};
+    RETURN_IF_ERROR(run(batch));
+    return FetchValuesApart(table_, {run, &as_deletion}, batch);
+  }
+
   Status ReadPages(const std::string& prefix, const std::function<Status(const KvBlock&)>& use) {
     std::optional<kv::Span> rest = kv::Span{prefix, ordered::PrefixEnd(prefix)};
     while (rest && faults_.size() < faults_max_) {
       kv::Batch read;
       read.Scan(*rest);
       read.max_bytes = kAuditedPageBytes;
-      RETURN_IF_ERROR(txn_.Run(context_, read));
+      RETURN_IF_ERROR(Read(read));
       const auto& page = std::get<kv::ScanResponse>(read.responses[0]);
       RETURN_IF_ERROR(use(page.rows));
       rest = page.resume;
@@ -65,6 +75,7 @@ class TableAudit {
     for (auto at = page.Begin(); at.Next();) {
       RETURN_IF_ERROR(reader_.Read(at.key(), at.value(), row));
       for (uint32_t i = 1; i < table_.indexes.size(); ++i) {
+        if (table_.indexes[i].descriptor.is_pending()) continue;
         ASSIGN_OR_RETURN(const std::vector<std::string> keys, writer_.entries(i).KeysOf(expr_, row));
         std::string value;
         if (!keys.empty()) writer_.entries(i).AppendValue(row, value);
@@ -73,7 +84,7 @@ class TableAudit {
     }
     kv::Batch look;
     for (const Entry& entry : entries) look.Get(entry.key);
-    if (!entries.empty()) RETURN_IF_ERROR(txn_.Run(context_, look));
+    if (!entries.empty()) RETURN_IF_ERROR(Read(look));
     for (size_t i = 0; i < entries.size(); ++i) {
       const auto& stored = std::get<kv::GetResponse>(look.responses[i]).value;
       if (stored == entries[i].value) continue;
@@ -99,7 +110,7 @@ class TableAudit {
       look.Get(row_key);
     }
     if (look.requests.empty()) return OkStatus();
-    RETURN_IF_ERROR(txn_.Run(context_, look));
+    RETURN_IF_ERROR(Read(look));
     std::vector<Datum> row(table_.columns().size());
     size_t i = 0;
     for (auto at = page.Begin(); at.Next(); ++i) {

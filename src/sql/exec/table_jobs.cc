@@ -8,6 +8,7 @@
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/loader.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/exec/loaded_blocks.h"
 #include "sql/exec/dml/table_writer.h"
 #include "sql/exec/index_filler.h"
 #include "sql/exec/operator.h"
@@ -60,21 +61,7 @@ class JobRun {
   std::optional<kv::Loader> loader_;
 };
 
-Status JobRun::Convert(const Status& status) const {
-  const Table& to = *job_.to;
-  if (const auto* failed = kv::GetError<kv::ConditionFailedError>(status)) {
-    return DuplicateInIndex(to, failed->key, failed->actual.value_or(""), env_.eval.format);
-  }
-  const bool is_null = status.sqlstate() == "23502";
-  if (!is_null && status.sqlstate() != "23514") return ToSqlError(status, &to);
-  ErrorFields fields = status.fields();
-  fields.detail.clear();
-  const std::string message =
-      is_null ? "column \"" + fields.column + "\" of relation \"" + to.name() + "\" contains null values"
-              : "check constraint \"" + fields.constraint + "\" of relation \"" + to.name() +
-                    "\" is violated by some row";
-  return Status(status.code(), status.sqlstate(), message).WithFields(std::move(fields));
-}
+Status JobRun::Convert(const Status& status) const { return ErrorOfExistingRow(status, *job_.to, env_.eval.format); }
 
 Status JobRun::ReadPages(const Table& table, const std::function<Status(const KvBlock&)>& use) {
   std::optional<kv::Span> rest = kv::Span{table.key_prefix(), ordered::PrefixEnd(table.key_prefix())};
@@ -105,7 +92,9 @@ Status JobRun::WriteRows() {
   kv::LoadedRows rows;
   const auto write = [&]() -> Status {
     auto block = rows.Take();
-    return block.ok() ? Write(std::move(*block)) : Convert(block.status());
+    RETURN_IF_ERROR(Convert(block.status()));
+    for (KvBlock& piece : CutByIndex(*job_.to, std::move(*block))) RETURN_IF_ERROR(Write(std::move(piece)));
+    return OkStatus();
   };
   RETURN_IF_ERROR(ReadPages(*job_.from, [&](const KvBlock& page) -> Status {
     auto cursor = page.Begin();
@@ -177,6 +166,21 @@ Status RunTableJob(const runtime::Context& context, const TableJob& job, const P
                    JobWrites writes, const JobObserver& observer) {
   if (plan->root->kind != PhysicalKind::kInsert) return InternalError("a table job's plan is an INSERT");
   return JobRun(context, job, plan, env, writes, observer).Run();
+}
+
+Status ErrorOfExistingRow(const Status& status, const Table& to, const FormatContext& format) {
+  if (const auto* failed = kv::GetError<kv::ConditionFailedError>(status)) {
+    return DuplicateInIndex(to, failed->key, failed->actual.value_or(""), format);
+  }
+  const bool is_null = status.sqlstate() == "23502";
+  if (!is_null && status.sqlstate() != "23514") return ToSqlError(status, &to);
+  ErrorFields fields = status.fields();
+  fields.detail.clear();
+  const std::string message =
+      is_null ? "column \"" + fields.column + "\" of relation \"" + to.name() + "\" contains null values"
+              : "check constraint \"" + fields.constraint + "\" of relation \"" + to.name() +
+                    "\" is violated by some row";
+  return Status(status.code(), status.sqlstate(), message).WithFields(std::move(fields));
 }
 
 }  // namespace orrery::sql

@@ -128,6 +128,11 @@ StatusOr<PhysicalRowRules> TranslateRules(Builder& builder, const BoundRowRules&
     ASSIGN_OR_RETURN(translated.parts, builder.TranslateAll(index.parts, row));
     ASSIGN_OR_RETURN(translated.predicate, builder.Translate(index.predicate, row));
   }
+  if (rules.target) {
+    ASSIGN_OR_RETURN(out.target_values, builder.TranslateAll(rules.target->values, row));
+    ASSIGN_OR_RETURN(PhysicalRowRules target, TranslateRules(builder, rules.target->rules, rules.target->row));
+    out.target = std::make_shared<const PhysicalRowRules>(std::move(target));
+  }
   return out;
 }
 
@@ -141,6 +146,7 @@ bool IsEqualOnlyToItself(Oid type) {
 bool ReplacesRow(const Table& table, const PhysicalOnConflict& clause) {
   if (clause.action != ParsedOnConflict::Action::kUpdate || clause.where) return false;
   const TableDescriptor& d = table.descriptor;  // the old row tells which entries go, and who may refer to it
+  if (table.target) return false;
   if (table.indexes.size() > 1 || !d.foreign_keys.empty() || !d.referenced_by.empty() || d.row_security) return false;
   const size_t width = table.columns().size();
   std::vector<bool> replaced(width);

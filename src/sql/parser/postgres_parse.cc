@@ -2,10 +2,13 @@
 // object with a destructor is in a frame of the library.
 #include "orrery/sql/parser/as_of.h"
 #include "orrery/sql/parser/parsed_names.h"
+#include "sql/parser/explained_ddl.h"
 #include "sql/parser/postgres_tree.h"
 
 extern "C" {
 #include "pg_query.h"
+#include <algorithm>
+#include <optional>
 // From libpg_query's pg_query_internal.h, which cannot be included from C++.
 typedef struct {
   ::List* tree;
@@ -145,7 +148,15 @@ StatusOr<std::vector<ParsedStatement>> Parse(std::string_view query, const Parse
   auto source = std::make_shared<const std::string>(query);
   ASSIGN_OR_RETURN(const std::vector<AsOfClause> as_of, FindAsOf(query));
   const std::string without_as_of = as_of.empty() ? "" : WithoutAsOf(query, as_of);
-  RawTree raw(as_of.empty() ? source->c_str() : without_as_of.c_str());
+  std::optional<RawTree> tried(std::in_place, as_of.empty() ? source->c_str() : without_as_of.c_str());
+  std::string without_explain;
+  std::vector<size_t> explained;
+  if (tried->error()) {
+    without_explain = as_of.empty() ? *source : without_as_of;
+    ASSIGN_OR_RETURN(explained, HideExplainOfDdl(without_explain));
+    if (!explained.empty()) tried.emplace(without_explain.c_str());
+  }
+  const RawTree& raw = *tried;
   if (raw.error()) return ToStatus(*raw.error(), *source);
   std::vector<ParsedStatement> out;
   for (int i = 0; i < list_length(raw.statements()); ++i) {
@@ -156,10 +167,23 @@ StatusOr<std::vector<ParsedStatement>> Parse(std::string_view query, const Parse
     SetSpan(statement, parsed);
     parsed.node = tree.Statement(statement->stmt);
     parsed.parameter_count = limits.in_routine ? 0 : tree.parameter_count();  // there, $1 is a variable
+    const auto explain = std::ranges::lower_bound(explained, parsed.begin);
+    if (explain != explained.end() && *explain < parsed.begin + parsed.size && tree.status().ok()) {
+      auto inner = std::make_unique<ParsedStatement>();
+      inner->node = std::move(parsed.node);
+      parsed.node = ParsedExplain{std::move(inner), {}};
+    }
     ShareSource(parsed);
     if (!as_of.empty()) AddAsOf(as_of, parsed);
     // Errors of the text itself end the whole query string; what we do not support, only its statement.
     if (!tree.status().ok() && tree.status().code() != Code::kUnimplemented) return tree.status();
+  }
+  tried.reset();  // the library parses one text at a time
+  for (ParsedStatement& parsed : out) {
+    const auto* const show = std::get_if<ParsedShow>(&parsed.node);
+    if (show == nullptr || show->name != "jobs") continue;
+    ASSIGN_OR_RETURN(std::vector<ParsedStatement> select, Parse("TABLE orrery.jobs", limits));
+    parsed.node = std::move(select[0].node);
   }
   return out;
 }

@@ -9,6 +9,7 @@
 
 #include "orrery/kv/api/txn_owner.h"
 #include "orrery/sql/catalog/advisory_keys.h"
+#include "orrery/sql/catalog/table_locks.h"
 
 namespace orrery::sql {
 
@@ -87,6 +88,7 @@ class Search {
 };
 
 std::string WaitedFor(const kv::LockReport& wait) {
+  if (const auto table = TableLockKey::Decode(wait.key)) return "a lock on relation " + ToString(table->table);
   const auto lock = ReadAdvisoryLockKey(wait.key);
   if (!lock) return "ShareLock on transaction " + std::to_string(wait.txn.min_ts.wall_ns);
   const bool shared = wait.strength == kv::LockStrength::kShared;
@@ -120,7 +122,7 @@ std::optional<SessionDeadlock> FindOwnDeadlock(const std::vector<kv::LockReport>
   for (size_t i = 0; i < circle.size(); ++i) {
     const kv::LockReport& wait = *circle[i];
     const uint32_t waiter = PidOf(wait);
-    if (waiter > pid && ReadAdvisoryLockKey(wait.key)) return std::nullopt;
+    if (waiter > pid && (ReadAdvisoryLockKey(wait.key) || TableLockKey::Decode(wait.key))) return std::nullopt;
     if (i > 0) found.detail += "\n";
     found.detail += "Process " + std::to_string(waiter) + " waits for " + WaitedFor(wait) + "; blocked by process " +
                     std::to_string(PidOf(*circle[(i + 1) % circle.size()])) + ".";

@@ -1,5 +1,5 @@
-// DeadlockWatch: finds sessions that wait for each other in a circle with an advisory lock in it. KV finds circles of
-// transactions; a session that has advisory locks is two of them. Thread-safe.
+// DeadlockWatch: finds sessions that wait for each other in a circle with an advisory or table lock in it. KV finds
+// circles of transactions; a session that has advisory locks is two of them. Thread-safe.
 #pragma once
 
 #include <functional>

@@ -24,6 +24,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/held_tables.h"
+#include "sql/session/online/change_job.h"
 #include "sql/session/other_sessions.h"
 #include "sql/session/portals/portal.h"
 #include "sql/session/runner/plan_cache.h"
@@ -531,6 +532,14 @@ Status Session::CloseStatement(std::string_view name) {
 Status Session::ClosePortal(std::string_view name) {
   if (auto it = portal_set_.portals().find(name); it != portal_set_.portals().end()) portal_set_.portals().erase(it);
   return OkStatus();
+}
+
+Status Session::ResumeJob(jobs::Job& job) {
+  constexpr Duration kUndoPatience = 1h;  // then it is adopted again
+  Scope scope(*this);
+  NoteStatement(job.record().description);
+  const OnlineParts parts = schema_changes_.online_parts();
+  return scope.Finish(ChangeJob(parts, job).Run(kUndoPatience));
 }
 
 Status Session::Sync(const runtime::Context&) {

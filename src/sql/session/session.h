@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "orrery/base/status_or.h"
+#include "orrery/jobs/job.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/session/client_session.h"
@@ -61,6 +62,8 @@ class Session final : public ClientSession {
   ~Session() override;
   // Whom `access` lets in, and the parameters of the start-up packet.
   Status ApplyStart(const SessionStart& start, AccessPtr access);
+  // Continues an online schema change whose client is gone.
+  Status ResumeJob(jobs::Job& job);
 
   StatusOr<Progress> Query(const runtime::Context&, std::string_view text, ResultSink& sink) override;
   Status Parse(const runtime::Context&, std::string_view name, std::string_view text,

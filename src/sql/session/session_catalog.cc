@@ -11,6 +11,7 @@
 #include "orrery/sql/catalog/extension_users.h"
 #include "orrery/sql/catalog/past_catalog.h"
 #include "orrery/sql/catalog/routine_calls.h"
+#include "sql/session/other_sessions.h"
 #include "sql/session/session_names.h"
 #include "sql/session/session_roles.h"
 #include "sql/session/session_state.h"
@@ -22,6 +23,7 @@ CatalogTxn& SessionCatalog::Get() {
   if (!transaction_.catalog) {
     state_.frames.DropCatalogInfo();
     transaction_.catalog = state_.shared.services.catalog.BeginTxn();
+    transaction_.catalog->SetLockOwner(this);
     if (const Timestamp at = transaction_.read_at; !at.IsZero()) {
       auto then = state_.shared.services.database.Begin({.read_at = at});
       transaction_.catalog =
@@ -66,5 +68,14 @@ const FunctionCatalog& SessionCatalog::Functions() const {
 }
 
 uint32_t SessionCatalog::ExtensionBits() const { return ExtensionBitsOf(*roles_.known(), names_.database()); }
+
+uint32_t SessionCatalog::pid() const { return uint32_t(state_.slot->pid()); }
+
+Status SessionCatalog::WatchForDeadlock(const runtime::Context& context, Wait wait) {
+  const DeadlockWatch::Wait watched(state_.shared.deadlocks, context, pid());
+  const Status status = wait(watched.context());
+  const std::optional<SessionDeadlock> deadlock = status.ok() ? std::nullopt : watched.deadlock();
+  return deadlock ? DeadlockError(state_, *deadlock) : status;
+}
 
 }  // namespace orrery::sql

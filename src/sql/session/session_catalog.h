@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/catalog/table_locks.h"
 #include "orrery/sql/types/functions.h"
 
 namespace orrery::sql {
@@ -15,7 +16,7 @@ class SessionNames;
 class SessionRoles;
 struct SessionState;
 
-class SessionCatalog {
+class SessionCatalog final : public LockOwner {
  public:
   SessionCatalog(SessionState& state, CurrentTransaction& transaction, SessionRoles& roles, SessionNames& names)
       : state_(state), transaction_(transaction), roles_(roles), names_(names) {}
@@ -29,6 +30,9 @@ class SessionCatalog {
   // The database's extensions as last seen. Never waits, so that statements without tables can run while the cluster is
   // unavailable.
   uint32_t ExtensionBits() const;
+
+  uint32_t pid() const override;
+  Status WatchForDeadlock(const runtime::Context& context, Wait wait) override;
 
  private:
   SessionState& state_;

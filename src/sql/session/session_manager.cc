@@ -8,9 +8,11 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/wire.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/session/definition_upgrader.h"
+#include "sql/session/online/change_job.h"
 #include "sql/session/session.h"
 #include "sql/session/shared_sessions.h"
 #include "sql/session/stats/statistics_keeper.h"
@@ -20,7 +22,12 @@ namespace {
 
 class SessionManager final : public SessionFactory {
  public:
-  SessionManager(const SqlServices& services, const SessionLimits& limits) : shared_(services, limits) {}
+  SessionManager(const SqlServices& services, const SessionLimits& limits) : shared_(services, limits) {
+    if (services.jobs == nullptr) return;
+    services.jobs->SetResumer(std::string(kSchemaChangeJobs), [this](const runtime::Context& c, jobs::Job& job) {
+      (void)ResumeJob(c, job).ok();  // the job's record has the outcome
+    });
+  }
   ~SessionManager() override {
     runtime::MutexLock lock(shared_.mutex);
     ORRERY_ASSERT(shared_.slots.empty(), "sessions end before their manager");
@@ -101,6 +108,20 @@ class SessionManager final : public SessionFactory {
   void OnError(std::string_view sqlstate) override { shared_.metrics.Failed(sqlstate); }
 
  private:
+  Status ResumeJob(const runtime::Context& context, jobs::Job& job) {
+    ChangePayload payload;
+    RETURN_IF_ERROR(wire::Decode(job.record().payload, payload));
+    ASSIGN_OR_RETURN(const AccessPtr access, shared_.services.catalog.FindAccess(context));
+    const DatabaseDescriptor* const database = access->FindDatabase(payload.database);
+    const SessionStart start{.user = "postgres",
+                             .database = database != nullptr ? database->name : "postgres",
+                             .parameters = {{"application_name", "schema change"}, {"lock_timeout", "0"}},
+                             .peer = "unix:node",
+                             .is_node = true};
+    ASSIGN_OR_RETURN(const auto session, Open(context, start));
+    return static_cast<Session&>(*session).ResumeJob(job);
+  }
+
   StatusOr<std::shared_ptr<CancelSlot>> NewSlot(const runtime::Context& context, const RoleDescriptor& role,
                                                 const DatabaseDescriptor& database) {
     int32_t secret = int32_t(context.runtime().random().Next());

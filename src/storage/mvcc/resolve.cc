@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "orrery/base/hash.h"
+#include "orrery/storage/engine/sorted_reader.h"
 #include "storage/mvcc/departure_list.h"
 #include "storage/mvcc/internal.h"
 
@@ -21,6 +22,7 @@ struct HeldLock {
   LockStrength strength = LockStrength::kNone;
   size_t bytes = 0;  // of its value
   std::shared_ptr<const LockRecord> record;  // many locks of one batch share it
+  bool follows_other = false;                // another transaction's lock lies between the previous one and this
 };
 
 // Records that were decoded lately. Locks that were written together hold the same, and those of a few writers alternate.
@@ -51,6 +53,16 @@ class Resolver {
  public:
   Resolver(OverlayBatch& batch, const LockUpdate& update, MvccStats* stats)
       : batch_(batch), update_(update), stats_(stats) {}
+
+  // For many locks in key order, whose versions are then read in one pass.
+  void ReadInOrder(const std::vector<HeldLock>& locks) {
+    versions_ = &sorted_.emplace(batch_, locks.front().user_key, locks.back().user_key);
+  }
+  // Precondition: all of them will be removed, and no other lock lies between them.
+  void RemoveTogether(const std::vector<HeldLock>& locks) {
+    batch_.DeleteRange(ColumnFamily::kLock, locks.front().lock_key, locks.back().lock_key + '\0');
+    removed_together_ = true;
+  }
 
   // Sets `changed` if the lock was touched at all.
   Status Resolve(const HeldLock& lock, bool& changed) {
@@ -158,7 +170,7 @@ class Resolver {
   Status LoadProvisional(const HeldLock& lock) {
     version_key_ = VersionKey(lock.user_key, lock.record->txn.write_ts);
     ASSIGN_OR_RETURN(const bool found,
-                     batch_.GetInto(ColumnFamily::kMvcc, version_key_, provisional_bytes_));
+                     versions_->GetInto(ColumnFamily::kMvcc, version_key_, provisional_bytes_));
     if (!found) return DataLossError("intent without its provisional value on " + Printable(lock.user_key));
     return DecodeVersionValue(version_key_, provisional_bytes_, provisional_);
   }
@@ -168,7 +180,7 @@ class Resolver {
     std::string key;
     std::string bytes;
     ASSIGN_OR_RETURN(below.exists,
-                     batch_.SeekInPrefix(ColumnFamily::kMvcc, target, target.size() - kVersionSuffixBytes,
+                     versions_->SeekInPrefix(ColumnFamily::kMvcc, target, target.size() - kVersionSuffixBytes,
                                          key, bytes));
     if (!below.exists) return OkStatus();
     VersionValue version;
@@ -198,11 +210,14 @@ class Resolver {
   }
 
   void RemoveLock(const HeldLock& lock) {
-    batch_.Delete(ColumnFamily::kLock, lock.lock_key);
+    if (!removed_together_) batch_.Delete(ColumnFamily::kLock, lock.lock_key);
     stats_.RemoveLock(lock.strength, lock.lock_key.size() + lock.bytes);
   }
 
   OverlayBatch& batch_;
+  const Reader* versions_ = &batch_;
+  std::optional<SortedReader> sorted_;
+  bool removed_together_ = false;
   const LockUpdate& update_;
   StatsDelta stats_;
   std::string version_key_;
@@ -218,10 +233,12 @@ Status CollectLocks(const OverlayBatch& batch, const LockUpdate& update, uint64_
   const auto it = batch.NewIterator(ColumnFamily::kLock, {bounds.lower, bounds.upper});
   std::string txn_id;
   LateRecords records;
+  bool is_other = false;
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     HeldLock lock;
     ASSIGN_OR_RETURN(lock.record, records.Read(it->key(), it->value()));
-    if (lock.record->txn.id != update.txn_id) continue;
+    lock.follows_other = std::exchange(is_other, lock.record->txn.id != update.txn_id) && !locks.empty();
+    if (is_other) continue;
     if (!DecodeLockKey(it->key(), lock.user_key, lock.strength, txn_id)) return DataLossError("malformed lock key");
     const bool new_key = locks.empty() || locks.back().user_key != lock.user_key;
     if (locks_max != 0 && locks.size() >= locks_max && new_key) {
@@ -318,6 +335,13 @@ StatusOr<MvccResolveResult> MvccResolveLocks(OverlayBatch& batch, const LockUpda
     RETURN_IF_ERROR(CollectLocks(batch, update, locks_max, locks, result.resume));
   }
   Resolver resolver(batch, update, stats);
+  if (locks.size() >= kIntervalMin) {
+    resolver.ReadInOrder(locks);
+    const auto goes = [&](const HeldLock& lock) {
+      return !lock.follows_other && lock.record->txn.epoch <= update.epoch;
+    };
+    if (update.status != TxnStatus::kPending && std::ranges::all_of(locks, goes)) resolver.RemoveTogether(locks);
+  }
   for (const HeldLock& lock : locks) {
     bool changed = false;
     RETURN_IF_ERROR(resolver.Resolve(lock, changed));

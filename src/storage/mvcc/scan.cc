@@ -49,7 +49,9 @@ class Scanner final : private NewestEntries::Visitor {
     RETURN_IF_ERROR(locks_->status());
     has_locks_ = locks_->Valid();
     // Who locks has to see the locks of deleted keys, too.
-    if (forward() && (!has_locks_ || options_.strength == LockStrength::kNone)) {
+    const bool needs_locks =
+        options_.strength != LockStrength::kNone && options_.lock_policy != LockPolicy::kSkipLocked;
+    if (forward() && !(has_locks_ && needs_locks)) {
       newest_ = dynamic_cast<const NewestEntries*>(&reader_);
       deleted_from_ = bounds_.lower;
       settled_ = SettledAt(ts_);
@@ -60,7 +62,7 @@ class Scanner final : private NewestEntries::Visitor {
     if (forward() && !has_locks_) {
       RETURN_IF_ERROR(VisitUnlockedKeys());
     } else {
-      RETURN_IF_ERROR(VisitKeys());
+      RETURN_IF_ERROR(forward() ? VisitKeys() : VisitKeysBackward());
     }
     RETURN_IF_ERROR(versions_->status());
     if (!conflicts_.empty()) return LockConflictStatus(std::move(conflicts_));
@@ -227,6 +229,32 @@ class Scanner final : private NewestEntries::Visitor {
     return OkStatus();
   }
 
+  // Skips the known runs of deleted keys, and notes those that it has had to walk over.
+  Status VisitKeysBackward() {
+    const auto* const known = dynamic_cast<const NewestEntries*>(&reader_);
+    if (known == nullptr || (has_locks_ && options_.strength != LockStrength::kNone)) return VisitKeys();
+    DeletedRuns& runs = known->deleted_runs();
+    std::string low, high;  // of the present stretch of keys without a row
+    int count = 0;
+    const auto end_stretch = [&] {
+      return std::exchange(count, 0) > kDeletedMax ? WalkDeleted(reader_, runs, low, high, ts_).status() : OkStatus();
+    };
+    while (versions_->Valid() && !full_) {
+      const uint64_t rows = result_.rows.count();
+      RETURN_IF_ERROR(VisitKey());
+      if (result_.rows.count() > rows) {
+        RETURN_IF_ERROR(end_stretch());
+        continue;
+      }
+      low = prefix_;
+      if (count++ == 0) high = internal::BehindVersions(prefix_);
+      if (count % kStepsMax != 0) continue;
+      const std::optional<DeletedRun> run = runs.Next(low, internal::BehindVersions(low), ts_);
+      if (run && run->begin < low) versions_->SeekForPrev(run->begin);
+    }
+    return end_stretch();
+  }
+
   // Whether there were deleted keys to be passed at once where `versions_` stands.
   StatusOr<bool> PassDeletedHere() {
     std::string_view prefix;
@@ -300,7 +328,8 @@ class Scanner final : private NewestEntries::Visitor {
   }
 
   Status ViewLocks(KeyView& view) {
-    if (!locks_->Valid() || !forward() || locks_->key() < prefix_) locks_->Seek(prefix_);
+    // Going forward, a seek after the last lock would only step over removed ones again.
+    if (!forward() || (locks_->Valid() && locks_->key() < prefix_)) locks_->Seek(prefix_);
     LockStrength strength;
     std::string lock_user_key;
     std::string txn_id;

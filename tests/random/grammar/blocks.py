@@ -306,6 +306,8 @@ def definition(rng: random.Random, world: World) -> Block:
     out.append(rng.choice(("DROP TABLE d", "ALTER TABLE d RENAME TO e")))
     if rng.random() < 0.3:
         out = ["BEGIN", *out, rng.choice(("ROLLBACK", "COMMIT"))]
+    elif len(out) % 2 == 0:  # even a small table is then altered online
+        out = ["SET orrery.checkpoint_rows = 2", *out, "RESET orrery.checkpoint_rows"]
     return Block((*(Statement(s) for s in out), Statement("DROP TABLE IF EXISTS d, e")), True)
 
 

@@ -46,7 +46,7 @@ class TextSink final : public sql::ResultSink {
 class Cluster {
  public:
   explicit Cluster(const runtime::Context& context) : context_(context) {
-    catalog_ = sql::NewCatalog(context_, *db_, {.node = NodeId(1), .drain_timeout = 50ms});
+    catalog_ = sql::NewCatalog(context_, *db_, {.node = NodeId(1)});
     EXPECT_TRUE(catalog_->Start(context_).ok());
     sessions_ = sql::NewSessionManager({.database = *db_, .catalog = *catalog_, .functions = *functions_});
     auto session = sessions_->Open(context_, {.user = "postgres", .database = "postgres", .is_node = true});

@@ -96,10 +96,12 @@ struct Node {
       : runtime(context.runtime()),
         log(runtime.clock(), *sink, observability::LogFormat::kText, observability::LogLevel::kInfo),
         health(runtime.clock(), log, metrics),
+        jobs(context, database, {.node = NodeId(id)}),
         backups(context, {.runtime = runtime,
                           .database = database,
                           .log = log,
                           .health = health,
+                          .jobs = jobs,
                           .node = NodeId(id),
                           .work = WorkOn(store),
                           .others = [] { return std::vector<NodeId>(); }}) {}
@@ -119,6 +121,7 @@ struct Node {
   observability::Logger log;
   observability::Registry metrics;
   observability::Health health;
+  jobs::Registry jobs;
   Backups backups;
 };
 

@@ -12,7 +12,7 @@ namespace {
 class CatalogTest : public testing::Test {
  protected:
   CatalogTest() {
-    catalog_ = NewCatalog(context_, *db_, {.node = NodeId(1), .drain_timeout = 50ms});
+    catalog_ = NewCatalog(context_, *db_, {.node = NodeId(1)});
     EXPECT_TRUE(catalog_->Start(context_).ok());
   }
   ~CatalogTest() override { catalog_->Stop(); }
@@ -35,6 +35,7 @@ class CatalogTest : public testing::Test {
   Session Begin() {
     Session out{catalog_->BeginTxn(), db_->Begin({})};
     out.catalog->SetTxn(out.txn.get());
+    out.catalog->SetLockTimeout(50ms);
     return out;
   }
   Status Commit(Session& session) {
@@ -172,16 +173,16 @@ TEST_F(CatalogTest, SnapshotsFromBeforeRowsBesideAreRefusedTheTable) {
   }
 }
 
-// DROP TABLE waits for the other users while it uses the table itself: each that goes must be heard of.
-TEST(TableLeaseTest, EveryUserOfAnEndedLeaseIsHeardOf) {
-  TableLease lease(nullptr);
-  ASSERT_TRUE(lease.Pin() && lease.Pin() && lease.Pin());
-  EXPECT_FALSE(lease.Unpin());
-  lease.End();
-  EXPECT_FALSE(lease.Pin());
-  EXPECT_EQ(lease.users(), 2u);
-  EXPECT_TRUE(lease.Unpin());
-  EXPECT_TRUE(lease.Unpin());
+// DROP TABLE waits for the other users while it uses the table itself.
+TEST_F(CatalogTest, ASchemaChangeWaitsForEveryUserButItself) {
+  ASSERT_TRUE(Run(Create("t")).ok());
+  Session changer = Begin(), first = Begin(), second = Begin();
+  for (Session* user : {&changer, &first, &second}) ASSERT_TRUE(user->catalog->FindTable(context_, "", "t")->table);
+  first.catalog->OnRolledBack();
+  DdlResult result;
+  EXPECT_EQ(changer.catalog->RunDdl(context_, DropTablesCommand{{{"", "t"}}}, result).sqlstate(), "55P03");
+  second.catalog->OnRolledBack();
+  EXPECT_TRUE(changer.catalog->RunDdl(context_, DropTablesCommand{{{"", "t"}}}, result).ok());
 }
 
 TEST_F(CatalogTest, LeasesAreReusedAndEndWithASchemaChange) {

@@ -33,7 +33,7 @@ class LeaseRenewal : public testing::Test {
     EXPECT_TRUE(status.ok()) << status.ToString();
   }
   std::unique_ptr<Catalog> StartCatalog(const Context& context, uint64_t node) {
-    auto catalog = NewCatalog(context, *db_, {.node = NodeId(node), .lease_duration = kLease, .drain_timeout = 90s});
+    auto catalog = NewCatalog(context, *db_, {.node = NodeId(node), .lease_duration = kLease});
     EXPECT_TRUE(catalog->Start(context).ok());
     return catalog;
   }

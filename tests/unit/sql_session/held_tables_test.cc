@@ -57,7 +57,7 @@ TEST(HeldTables, AReadLongerThanTheHoldIsNoAnswer) {
   const Context context(*runtime);
   StallingDatabase database;
   const auto functions = BuildFunctionCatalog();
-  const auto catalog = NewCatalog(context, database, {.node = NodeId(1), .lease_duration = 20s, .drain_timeout = 50ms});
+  const auto catalog = NewCatalog(context, database, {.node = NodeId(1), .lease_duration = 20s});
   ASSERT_TRUE(catalog->Start(context).ok());
   const auto sessions = NewSessionManager({.database = database, .catalog = *catalog, .functions = *functions});
   auto session = sessions->Open(context, {.user = "postgres", .database = "postgres", .is_node = true});

@@ -63,7 +63,10 @@ struct PutRequest {
   Timestamp seen{};  // READ COMMITTED: of a version above the read timestamp that the transaction has locked and seen
   bool is_entry = false;  // Batch::PutEntry; only the client's buffer asks: it is not sent
   std::vector<storage::Departure> departures{};  // rows that the transaction has taken from this key (T34)
-  template <class V> void Visit(V& v) { v(1, key); v(2, value); v(3, key_columns); v(4, seen); v(5, departures); }
+  uint8_t unless_marked = 0;  // not 0: ConditionFailedError if the newest value begins with this byte
+  template <class V> void Visit(V& v) {
+    v(1, key); v(2, value); v(3, key_columns); v(4, seen); v(5, departures); v(16, unless_marked);
+  }
 };
 // Writes only if the current value is `expected` (absent: if there is none). Else ConditionFailedError. Current is what
 // the transaction sees; under READ COMMITTED, the newest committed value.
@@ -96,7 +99,10 @@ struct DeleteRequest {
 struct InsertManyRequest {
   Span span;     // [first key, what follows the last key)
   KvBlock rows;  // by key, strictly ascending
-  template <class V> void Visit(V& v) { v(1, span); v(2, rows); }
+  // Not zero: a backfill of pairs that were computed from a snapshot at this time. Keys that have a value or a
+  // later version are skipped (T38). From cluster version 18 on.
+  Timestamp backfill_of{};
+  template <class V> void Visit(V& v) { v(1, span); v(2, rows); v(13, backfill_of); }
 };
 // Erases a span without history: only for spans no reader can address any more (dropped or truncated tables).
 struct ClearRangeRequest {

@@ -34,11 +34,13 @@ enum class Feature : uint32_t {
   kObjectIds = 13,      // definitions identify collations, row types and extensions (sql/types/stored_objects.h)
   kRoutines = 14,       // functions, procedures, triggers and row types (sql/catalog/routines.h)
   kTransactionOutcomes = 15,  // records for pg_xact_status() (sql/session/transaction/outcome_log.h)
+  kOnlineChanges = 18,        // table lock modes, two versions of a descriptor, and backfills (schema_changes.md)
+  kValuesApart = 18,          // large values under keys of their own (TableDescriptor::values_apart)
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 15;
+inline constexpr uint32_t kNewestClusterVersion = 18;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }

@@ -57,6 +57,10 @@ enum class PlantedBug : uint8_t {
   kActsOnOldStaging,      // B36: what was proved of one staging ends the next one
   kCountsHigherIntents,   // B38: a write above the staged timestamp counts for the commit
   kAnswersBeforeAll,      // B39, T15: the client is told "committed" when the record is staged
+  // Online schema changes.
+  kBackfillsOverNewer,  // T38: a backfill overwrites what was written after its snapshot
+  kSkipsIndexState,     // T37: a backfill begins while writers may still be in the delete-only state
+  kTwoJobOwners,        // T39: a node that has lost a job continues to commit its steps
   // Exports.
   kForgetsExports,        // I20, T6: what was exported is not remembered as read: later writes get below its end
   kExportsPastIntents,    // I20: an export does not wait for transactions that may commit within its interval

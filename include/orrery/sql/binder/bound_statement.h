@@ -63,6 +63,7 @@ struct BoundAssignment {
 };
 
 // What a table asks of each of its rows. Expressions are over the row's columns: `new_row` or `old_row` of a statement.
+struct BoundTargetRow;
 struct BoundRowRules {
   std::vector<BoundCheck> checks;
   std::vector<BoundAssignment> generated;  // computed after all others, before the checks
@@ -70,6 +71,13 @@ struct BoundRowRules {
   std::vector<ForeignKeyUse> references;   // from this table
   std::vector<ForeignKeyUse> referenced_by;
   std::vector<ForeignKeyUse> unique_keys;  // deferrable ones
+  std::shared_ptr<const BoundTargetRow> target = nullptr;
+};
+// What a row becomes in Table::target, while an online schema change is in progress.
+struct BoundTargetRow {
+  std::vector<ExprPtr> values;  // over the table's row, by the target's ordinals
+  std::vector<ColumnId> row;    // what `rules` are over
+  BoundRowRules rules;
 };
 
 struct BoundOnConflict {

@@ -21,17 +21,21 @@
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/ddl/ddl.h"
 #include "orrery/sql/catalog/descriptor.h"
+#include "orrery/sql/parser/table_lock_mode.h"
 #include "orrery/sql/types/sequence_source.h"
 
 namespace orrery::kv {
 class Database;
 class Txn;
+struct LockReport;
 }  // namespace orrery::kv
 
 namespace orrery::sql {
 
 // A lease on one version of one table, held by this node. Opaque; kept by plans.
 class TableLease;
+class LockOwner;  // table_locks.h
+class OnlineDdl;  // online_ddl.h
 
 // A version of a table that a plan was made for.
 struct TableUse {
@@ -39,6 +43,7 @@ struct TableUse {
   std::shared_ptr<TableLease> lease;  // null: a virtual table, or one this transaction itself changed
   bool is_named = false;              // by a constant alone, nextval('s'): the plan does not read it
   bool may_be_hidden = false;         // by a relation of that name made later, in a schema earlier on the search path
+  TableLockMode mode = TableLockMode::kAccessShare;  // at most kRowExclusive
 };
 
 // What a session has made for itself alone: its schema pg_temp. Its CatalogTxns keep this up to date.
@@ -60,8 +65,15 @@ class CatalogReader {
   // table if there is none. Pins the version until the transaction ends. May wait for KV (first use).
   virtual StatusOr<TableUse> FindTable(const runtime::Context& context, std::string_view schema,
                                        std::string_view name) = 0;
-  // The same for a schema change: waits until nobody else uses the table, which from then on this transaction has to
-  // itself. Without a transaction: FindTable.
+  // FindTable and FindTableById lock in ACCESS SHARE mode. These take ROW SHARE and ROW EXCLUSIVE as well.
+  virtual StatusOr<TableUse> OpenTable(const runtime::Context& context, std::string_view schema, std::string_view name,
+                                       TableLockMode) {
+    return FindTable(context, schema, name);
+  }
+  virtual StatusOr<TableUse> OpenTableById(const runtime::Context& context, DescriptorId id, TableLockMode) {
+    return FindTableById(context, id);
+  }
+  // The same for a schema change, which locks the table as DdlLocking says. Without a transaction: FindTable.
   virtual StatusOr<TableUse> FindTableForChange(const runtime::Context& context, std::string_view schema,
                                                 std::string_view name) {
     return FindTable(context, schema, name);
@@ -109,6 +121,13 @@ class CatalogReader {
 struct RestoreCommand;  // restore.h
 struct RestoreResult;
 
+// How schema changes and LockTable lock the tables that they touch.
+struct DdlLocking {
+  TableLockMode mode = TableLockMode::kAccessExclusive;  // at least kShareUpdateExclusive
+  bool waits_for_jobs = true;  // false for the steps of a job, and for changes that cannot disturb one
+  bool is_trial = false;       // the change will be rolled back immediately, so it need not wait for users
+};
+
 class CatalogTxn : public CatalogReader {
  public:
   // The transaction that reads and changes go through once there are changes. Call when the SQL
@@ -130,7 +149,13 @@ class CatalogTxn : public CatalogReader {
   // CREATE, ALTER and DROP EXTENSION: `change` makes of them what they are from now on. `new_id`: for one that is made.
   using ChangeExtensions = std::function<Status(std::vector<ExtensionDescriptor>& extensions, uint32_t new_id)>;
   virtual Status SetExtensions(const runtime::Context&, const ChangeExtensions&) { return UnsupportedError("extensions"); }
-  // LOCK TABLE: from now on only this transaction uses the table. Null: there is none. 42501 without one of the
+  // Returns the previous value.
+  virtual DdlLocking ExchangeLocking(DdlLocking locking) { return locking; }
+  // Call before the first lookup. The owner must outlive this.
+  virtual void SetLockOwner(LockOwner*) {}
+  // Null while older nodes are running, and for a view of the past.
+  virtual OnlineDdl* online() { return nullptr; }
+  // LOCK TABLE in the mode of DdlLocking. Null: there is none. 42501 without one of the
   // privileges. Precondition: SetTxn.
   virtual StatusOr<TablePtr> LockTable(const runtime::Context&, std::string_view /*schema*/, std::string_view /*name*/,
                                        Privileges /*any*/) {
@@ -195,7 +220,6 @@ class CatalogTxn : public CatalogReader {
 struct CatalogOptions {
   NodeId node;
   Duration lease_duration = 60s;      // without renewal, and so the wait for a dead node's leases
-  Duration drain_timeout = 20s;       // how long DDL waits for transactions that use the table: then 55P03
   const kv::ClusterVersion* version = nullptr;  // null: all nodes understand all that this one does
 };
 
@@ -220,6 +244,8 @@ class Catalog {
   // Changes whenever a table version known on this node ends: while it stands still, cached plans need no
   // closer look than Use().
   virtual uint64_t generation() const = 0;
+  // The table locks that only this node knows: those in weak modes, and all waits (table_locks.h).
+  virtual std::vector<kv::LockReport> ListTableLocks() const = 0;
 };
 
 // `db` and the runtime of `context` must outlive the catalog.

@@ -118,6 +118,9 @@ struct TableDescriptor {
   std::vector<TriggerDescriptor> triggers;  // by name
   bool ignores_foreign_keys = false;        // DISABLE TRIGGER ALL
   std::vector<StatisticsObject> statistics;
+  // These only from cluster version 18 on.
+  std::optional<PendingChange> change;
+  bool values_apart = false;  // large values have keys of their own; fixed for the life of a storage ID
   template <class V> void Visit(V& v) {
     v(1, id); v(2, schema); v(3, name); v(4, version); v(5, state); v(6, columns); v(7, next_column_id);
     v(8, primary_key_name); v(9, primary_key); v(10, primary_index); v(11, storage); v(12, checks);
@@ -128,6 +131,7 @@ struct TableDescriptor {
     v(34, triggers);
     v(35, ignores_foreign_keys);
     v(36, statistics);
+    v(40, change); v(41, values_apart);
   }
 };
 
@@ -159,6 +163,7 @@ struct Table {
   std::vector<TupleColumn> value_columns;   // columns outside the key, by ascending id
   std::vector<uint32_t> value_ordinals;     // their ordinals, at the same positions
   std::shared_ptr<const VirtualTable> virtual_table;  // null: an ordinary table. A sequence has one, for its row
+  std::shared_ptr<const Table> target;                // PendingChange::target; usually null
 
   DescriptorId id() const { return descriptor.id; }
   const std::string& name() const { return descriptor.name; }

@@ -61,6 +61,10 @@ struct IndexPart {
 enum class IndexState : uint8_t {
   kPublic = 0,
   kBuilding = 1,  // every write keeps it, no statement reads it
+  // The states of an online change, from cluster version 18 on. Entries may be missing, and no statement reads them.
+  kDeleteOnly = 12,  // writes remove entries but add none
+  kWriteOnly = 13,   // writes remove and add entries
+  kUnused = 14,      // writes ignore it
 };
 // What CLUSTER ON and REPLICA IDENTITY USING INDEX have chosen: only kept and shown. From cluster version 10 on.
 struct IndexMarks {
@@ -88,6 +92,8 @@ struct IndexDescriptor {
   // UNIQUE … DEFERRABLE, PRIMARY KEY … DEFERRABLE: `unique` is false, as there may be duplicates until somebody looks
   // for them (from cluster versions 6 and 9 on).
   bool is_deferrable() const { return constraint != IndexConstraint::kNone && !unique; }
+  // A job is building or dropping it.
+  bool is_pending() const { return state >= IndexState::kDeleteOnly; }
   template <class V> void Visit(V& v) {
     v(1, id); v(2, number); v(3, name); v(4, parts); v(5, included); v(6, unique); v(7, nulls_not_distinct);
     v(8, constraint); v(9, predicate_sql); v(10, state); v(11, options); v(12, asked_for_hash);
@@ -154,6 +160,23 @@ struct SequenceDescriptor {
     v(1, type); v(2, start); v(3, increment); v(4, min); v(5, max); v(6, cache); v(7, cycle); v(8, owner_table);
     v(9, owner_column); v(10, identity);
   }
+};
+
+// The online schema change that a job is making to a table (docs/design/schema_changes.md).
+struct PendingChange {
+  struct Computed {
+    uint32_t column_id = 0;  // in the target
+    std::string sql;         // over the table's present columns
+    template <class V> void Visit(V& v) { v(1, column_id); v(2, sql); }
+  };
+  uint64_t job = 0;
+  // The encoded descriptor that will replace the table's; empty if only indexes change. New rows must satisfy its
+  // constraints. If it has another storage ID, writes maintain that copy as they would an index in `state`.
+  std::string target;
+  IndexState state = IndexState::kPublic;  // of the copy, and of all pending indexes
+  std::vector<Computed> computed;
+  std::string time_zone;  // in which `computed` is evaluated
+  template <class V> void Visit(V& v) { v(1, job); v(2, target); v(3, state); v(4, computed); v(5, time_zone); }
 };
 
 }  // namespace orrery::sql

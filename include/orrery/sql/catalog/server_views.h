@@ -39,6 +39,8 @@ struct JobRow {
   TimestampUs started = 0;
   TimestampUs finished = 0;  // 0: NULL
   std::string error;         // empty: NULL
+  std::string description;   // the statement of a schema change; empty: NULL
+  uint64_t rows_done = 0;
 };
 
 // One row of orrery.backup_schedules.

@@ -17,6 +17,7 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/kv/client/loader.h"
 #include "orrery/runtime/context.h"
+#include "orrery/sql/catalog/privileges.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/exec/key_moves.h"
 #include "orrery/sql/exec/memory.h"
@@ -72,6 +73,8 @@ struct ExecEnv {
   const bool* keeps_open = nullptr;
   // A commit with the last write has to come before the holds on these end (T28). Null: none are held.
   const CatalogTxn* held_tables = nullptr;
+  // Names every column that the statement reads; large values of the others are not fetched. Null: all are fetched.
+  const std::vector<RequiredPrivilege>* columns_used = nullptr;
   KeyMoves* key_moves = nullptr;  // null: the transaction has no cursor
   Traffic* traffic = nullptr;  // not null: all that is read and written is counted here
   RowHooks* hooks = nullptr;   // null: neither triggers nor routines are involved

@@ -29,4 +29,7 @@ using JobObserver = std::function<void(const JobProgress&)>;
 Status RunTableJob(const runtime::Context& context, const TableJob& job, const PhysicalPlanPtr& plan, ExecEnv& env,
                    JobWrites writes, const JobObserver& observer = {});
 
+// Rewords the error of writing a row for a schema change that finds the row already there.
+Status ErrorOfExistingRow(const Status& status, const Table& to, const FormatContext& format);
+
 }  // namespace orrery::sql

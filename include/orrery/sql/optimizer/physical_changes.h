@@ -28,6 +28,8 @@ struct PhysicalRowRules {
   std::vector<ForeignKeyUse> references;
   std::vector<ForeignKeyUse> referenced_by;
   std::vector<ForeignKeyUse> unique_keys;
+  std::vector<ExprPtr> target_values = {};  // BoundTargetRow
+  std::shared_ptr<const PhysicalRowRules> target = nullptr;
 };
 struct PhysicalOnConflict {
   ParsedOnConflict::Action action = ParsedOnConflict::Action::kNothing;

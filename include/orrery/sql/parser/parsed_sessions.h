@@ -11,20 +11,10 @@
 
 #include "orrery/sql/parser/parsed_query.h"
 #include "orrery/sql/parser/routine_kinds.h"
+#include "orrery/sql/parser/table_lock_mode.h"
 
 namespace orrery::sql {
 
-// In the order of their strength.
-enum class TableLockMode : uint8_t {
-  kAccessShare = 1,
-  kRowShare,
-  kRowExclusive,
-  kShareUpdateExclusive,
-  kShare,
-  kShareRowExclusive,
-  kExclusive,
-  kAccessExclusive,
-};
 struct LockTables {
   std::vector<ParsedTableName> tables;
   TableLockMode mode = TableLockMode::kAccessExclusive;

@@ -24,6 +24,10 @@
 #include "orrery/sql/types/functions.h"
 #include "orrery/sql/types/time_zone.h"
 
+namespace orrery::jobs {
+class Registry;
+}  // namespace orrery::jobs
+
 namespace orrery::sql {
 
 // What log_statement, log_duration and their kin ask for. Valid during the call.
@@ -74,6 +78,8 @@ struct SqlServices {
   AuditLog* audit = nullptr;
   // What ANALYZE finds, and plans are made by. Null: nothing is known of any table.
   StatisticsBook* statistics = nullptr;
+  // Null: schema changes are never made online.
+  jobs::Registry* jobs = nullptr;
   // Writes a line of the log. May be empty.
   std::function<void(const LoggedStatement&)> log_statement = {};
   bool offers_tls = false;  // SHOW ssl

@@ -71,7 +71,7 @@ bool OnlyReads(const BatchRequest& batch) {
 constexpr size_t kWrittenAtOnceMin = 256;
 
 std::optional<storage::MvccManyWrite> ManyWriteOf(const Evaluation& e, const Request& request) {
-  if (const auto* put = std::get_if<PutRequest>(&request); put && put->departures.empty()) {
+  if (const auto* put = std::get_if<PutRequest>(&request); put && put->departures.empty() && put->unless_marked == 0) {
     return storage::MvccManyWrite{put->key, put->value, e.written_over(put->seen), IntentOf(*put)};
   }
   const auto* del = std::get_if<DeleteRequest>(&request);

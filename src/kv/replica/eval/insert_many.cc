@@ -1,4 +1,5 @@
 #include "kv/replica/eval/eval.h"
+#include "orrery/storage/mvcc/backfill.h"
 
 namespace orrery::kv::eval {
 
@@ -29,6 +30,14 @@ Status PutAll(Evaluation& e, const InsertManyRequest& request) {
 
 StatusOr<Response> Evaluate(Evaluation& e, const InsertManyRequest& request) {
   RETURN_IF_ERROR(CheckInSpan(request));
+  if (!request.backfill_of.IsZero()) {
+    if (request.backfill_of <= e.view.gc_threshold)
+      return Status(Code::kOutOfRange, "72000", "snapshot too old: its versions were collected");
+    const Timestamp snapshot =
+        e.view.planted == PlantedBug::kBackfillsOverNewer ? Timestamp::Max() : request.backfill_of;
+    ASSIGN_OR_RETURN(KvBlock missing, storage::MvccMissingPairs(e.overlay, request.rows, snapshot, e.txn));
+    return Evaluate(e, InsertManyRequest{.span = request.span, .rows = std::move(missing)});
+  }
   if (e.view.planted == PlantedBug::kInsertsUnchecked) {
     RETURN_IF_ERROR(PutAll(e, request));
     return Response(EmptyResponse{});

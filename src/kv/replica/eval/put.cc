@@ -3,6 +3,13 @@
 namespace orrery::kv::eval {
 
 StatusOr<Response> Evaluate(Evaluation& e, const PutRequest& request) {
+  if (request.unless_marked != 0) {
+    storage::MvccReadOptions committed;
+    committed.lock_policy = storage::LockPolicy::kInconsistent;  // the write below waits for intents
+    ASSIGN_OR_RETURN(const auto newest, storage::MvccGet(e.overlay, request.key, Timestamp::Max(), committed));
+    if (newest && newest->value.starts_with(char(request.unless_marked)))
+      return ToStatus(KvError{ConditionFailedError{request.key, newest->value}, std::nullopt});
+  }
   ASSIGN_OR_RETURN(const auto result,
                    storage::MvccPut(e.overlay, request.key, e.written_over(request.seen), request.value,
                                     e.WriteOptions(IntentOf(request), request.departures)));

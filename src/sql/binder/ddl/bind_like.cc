@@ -138,6 +138,7 @@ Status DdlBinder::LikeConstraints(const ParsedLike& like, const Table& from, siz
       table.primary_key.push_back({.column_id = id_of(part.column_id), .direction = part.direction});
   }
   for (IndexDescriptor index : from.descriptor.indexes) {
+    index.state = IndexState::kPublic;
     if (index.constraint == IndexConstraint::kPrimaryKey && !PrimaryKeyColumns(table).empty())
       return context_.Error("42P16", "multiple primary keys for table \"" + table.name + "\" are not allowed");
     index.id = {};

@@ -87,7 +87,7 @@ StatusOr<TablePtr> TargetResolver::TargetOfView(const TablePtr& view, Privileges
     level.query = std::move(query);
     level.owner = at->descriptor.view.security_invoker ? 0 : OwnerOf(at->descriptor);
     const ViewLevel inside(context_, expressions_, tables_, level);
-    ASSIGN_OR_RETURN(level.base, catalog_.FindTable(level.query->from[0]->table));
+    ASSIGN_OR_RETURN(level.base, catalog_.FindTable(level.query->from[0]->table, TableLockMode::kRowExclusive));
     if (!level.base->is_view() && level.base->descriptor.kind != RelationKind::kTable)
       return NotChangeable(*at, needed,
                            "Views that do not select from a single table or view are not automatically updatable.");
@@ -241,7 +241,7 @@ StatusOr<TablePtr> TargetResolver::FindTarget(const ParsedTableName& name, Privi
     if (frame->cte->name == name.name)
       return context_.Error("42809", "relation \"" + name.name + "\" cannot be the target of a modifying statement",
                             name.position);
-  ASSIGN_OR_RETURN(TablePtr table, catalog_.FindTable(name));
+  ASSIGN_OR_RETURN(TablePtr table, catalog_.FindTable(name, TableLockMode::kRowExclusive));
   through_.reset();
   if (table->is_view() && !HasInsteadTrigger(*table, needed)) return TargetOfView(table, needed);
   if (table->is_sequence()) return context_.Error("42809", "cannot change sequence \"" + table->name() + "\"");

@@ -84,6 +84,7 @@ StatusOr<std::vector<uint32_t>> DmlBinder::Arbiters(const ParsedOnConflict& conf
     SplitConjuncts(condition, target.conjuncts);
   }
   for (uint32_t i = table.has_primary_key() ? 0 : 1; i < table.indexes.size(); ++i) {
+    if (table.indexes[i].descriptor.is_pending()) continue;
     const bool wanted = conflict.has_target
                             ? Matches(table.indexes[i], ExprsOf(insert.rules, i), target)
                             : table.indexes[i].descriptor.unique || table.indexes[i].descriptor.is_deferrable();

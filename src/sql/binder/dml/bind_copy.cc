@@ -306,7 +306,8 @@ StatusOr<BoundNode> DmlBinder::Copy(const ParsedCopy& copy) {
       out.column_types.push_back(column.type);
     }
   } else {
-    ASSIGN_OR_RETURN(table, catalog_.FindTable(copy.table));
+    ASSIGN_OR_RETURN(
+        table, catalog_.FindTable(copy.table, copy.from ? TableLockMode::kRowExclusive : TableLockMode::kAccessShare));
     if (copy.from && table->descriptor.kind == RelationKind::kMaterializedView)
       return context_.Error("42809", "cannot copy to materialized view \"" + table->name() + "\"");
     if (copy.from) {

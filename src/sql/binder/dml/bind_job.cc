@@ -17,17 +17,16 @@ ExprPtr MissingOf(const ColumnDescriptor& column) {
   return MakeConstant(column.full_type(), value.Owned());
 }
 
+// Existing rows need not satisfy a constraint that is NOT VALID.
+void DropUnvalidatedChecks(const Table& table, BoundRowRules& rules) {
+  for (const CheckDescriptor& check : table.descriptor.checks)
+    if (check.not_valid) std::erase_if(rules.checks, [&](const BoundCheck& bound) { return bound.name == check.name; });
+}
+
 }  // namespace
 
-StatusOr<BoundStatement> RowBinder::JobInsert(const TableJob& job) {
+StatusOr<std::vector<ExprPtr>> RowBinder::ConvertedRow(const TableJob& job, std::span<const ColumnId> old_row) {
   const Table& from = *job.from;
-  auto rows = std::make_shared<Relation>();
-  rows->kind = Relation::Kind::kExternal;
-  std::vector<ColumnId> old_row;
-  for (const ColumnDescriptor& column : from.columns()) {
-    old_row.push_back(context_.NewColumn());
-    rows->columns.push_back({old_row.back(), column.name, column.full_type()});
-  }
   std::vector<ExprPtr> exprs;
   for (const ColumnDescriptor& column : job.to->columns()) {
     const int ordinal = from.OrdinalOfId(column.id);
@@ -45,14 +44,39 @@ StatusOr<BoundStatement> RowBinder::JobInsert(const TableJob& job) {
                      expressions_.Bind(*parsed, TableBinder::StoredScope(from, old_row, "transform expressions")));
     ASSIGN_OR_RETURN(exprs[size_t(ordinal)], coercer_.Assign(expr, job.to->columns()[size_t(ordinal)], -1));
   }
+  return exprs;
+}
+
+StatusOr<std::shared_ptr<const BoundTargetRow>> RowBinder::TargetRow(const TablePtr& table,
+                                                                     std::span<const ColumnId> row) {
+  const Requirements::Uncalled uncalled(context_.required());
+  TableJob job{.from = table, .to = table->target};
+  for (const PendingChange::Computed& computed : table->descriptor.change->computed)
+    job.computed.push_back({computed.column_id, computed.sql});
+  BoundTargetRow out;
+  ASSIGN_OR_RETURN(out.values, ConvertedRow(job, row));
+  for (size_t i = 0; i < out.values.size(); ++i) out.row.push_back(context_.NewColumn());
+  ASSIGN_OR_RETURN(out.rules, RowRules(job.to, out.row, RowChange::kMove));
+  DropUnvalidatedChecks(*job.to, out.rules);
+  return std::make_shared<const BoundTargetRow>(std::move(out));
+}
+
+StatusOr<BoundStatement> RowBinder::JobInsert(const TableJob& job) {
+  const Table& from = *job.from;
+  auto rows = std::make_shared<Relation>();
+  rows->kind = Relation::Kind::kExternal;
+  std::vector<ColumnId> old_row;
+  for (const ColumnDescriptor& column : from.columns()) {
+    old_row.push_back(context_.NewColumn());
+    rows->columns.push_back({old_row.back(), column.name, column.full_type()});
+  }
+  ASSIGN_OR_RETURN(std::vector<ExprPtr> exprs, ConvertedRow(job, old_row));
   BoundInsert insert;
   insert.table = job.to;
   insert.input = FullRow(*job.to, std::move(rows), std::move(exprs));
   for (size_t i = 0; i < job.to->columns().size(); ++i) insert.new_row.push_back(context_.NewColumn());
   ASSIGN_OR_RETURN(insert.rules, RowRules(job.to, insert.new_row, RowChange::kMove));
-  for (const CheckDescriptor& check : job.to->descriptor.checks)  // NOT VALID: old rows need not pass it
-    if (check.not_valid)
-      std::erase_if(insert.rules.checks, [&](const BoundCheck& bound) { return bound.name == check.name; });
+  DropUnvalidatedChecks(*job.to, insert.rules);
   BoundStatement out;
   out.command = "INSERT";
   out.node = std::move(insert);

@@ -168,7 +168,7 @@ StatusOr<BoundNode> DmlBinder::Merge(const MergeStatement& merge) {
   CteFrames frames;
   RETURN_IF_ERROR(queries_.EnterWith(merge.ctes, nullptr, frames));
   RETURN_IF_ERROR(merging.CheckReachable());
-  const auto named = catalog_.FindTable(merge.table);
+  const auto named = catalog_.FindTable(merge.table, TableLockMode::kRowExclusive);
   const bool is_view = named.ok() && (*named)->is_view();
   if (is_view || (named.ok() && (*named)->descriptor.kind == RelationKind::kMaterializedView))
     return context_.Error("0A000", "cannot execute MERGE on relation \"" + (*named)->name() + "\"")

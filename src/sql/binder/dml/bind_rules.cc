@@ -49,6 +49,9 @@ Status RowBinder::ForeignKeys(const TablePtr& table, BoundRowRules& out) {
 
 StatusOr<BoundRowRules> RowBinder::RowRules(const TablePtr& table, std::span<const ColumnId> row, RowChange change) {
   BoundRowRules out;
+  if (table->target) {
+    ASSIGN_OR_RETURN(out.target, TargetRow(table, row));
+  }
   std::optional<Requirements::Uncalled> uncalled;
   if (change == RowChange::kDelete) uncalled.emplace(context_.required());  // PostgreSQL leaves the entries to VACUUM
   ASSIGN_OR_RETURN(out.indexes, tables_.IndexExpressions(*table, row));

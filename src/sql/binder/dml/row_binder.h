@@ -52,6 +52,9 @@ class RowBinder {
 
   StatusOr<std::vector<BoundCheck>> Checks(const Table& table, std::span<const ColumnId> row);
   Status ForeignKeys(const TablePtr& table, BoundRowRules& out);
+  // The columns of `job.to`, over a row of `job.from`.
+  StatusOr<std::vector<ExprPtr>> ConvertedRow(const TableJob& job, std::span<const ColumnId> old_row);
+  StatusOr<std::shared_ptr<const BoundTargetRow>> TargetRow(const TablePtr& table, std::span<const ColumnId> row);
 
   BindContext& context_;
   CatalogResolver& catalog_;

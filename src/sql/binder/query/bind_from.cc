@@ -89,7 +89,10 @@ StatusOr<RelationPtr> QueryBinder::FromTable(const ParsedFrom& item, Scope& scop
       return FromCte(*frame, item, scope);
     }
   if (auto rows = FromTransitionTable(item, scope); !rows.ok() || *rows) return rows;
-  ASSIGN_OR_RETURN(const TablePtr table, catalog_.FindTable(item.table));
+  const bool locks_rows =
+      LockOf(scope, item.alias.name.empty() ? item.table.name : item.alias.name).strength != RowLock::kNone;
+  ASSIGN_OR_RETURN(const TablePtr table,
+                   catalog_.FindTable(item.table, locks_rows ? TableLockMode::kRowShare : TableLockMode::kAccessShare));
   const std::string alias = item.alias.name.empty() ? table->name() : item.alias.name;
   if (context_.mode().notes) context_.mode().notes->FromTable(item, *table, alias);
   if (table->is_view()) return FromView(item, table, scope);

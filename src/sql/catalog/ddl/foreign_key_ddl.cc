@@ -227,7 +227,11 @@ Status ForeignKeyDdl::AddForeignKey(const AddForeignKeyCommand& command, const s
     child.referenced_by.push_back(reference);
     return OkStatus();
   }
-  return writer_.ChangeOther(parent->id(), [&](TableDescriptor& d) { d.referenced_by.push_back(reference); });
+  RETURN_IF_ERROR(ddl_.changes.Lock(ddl_.context, *parent, TableLockMode::kShareRowExclusive));
+  TableDescriptor referenced = parent->descriptor;
+  ++referenced.version;
+  referenced.referenced_by.push_back(reference);
+  return writer_.Publish(parent, std::move(referenced)).status();
 }
 
 Status ForeignKeyDdl::Apply(Alteration& a, const AddForeignKeyCommand& action) {

@@ -244,6 +244,7 @@ Status IndexDdl::Run(const ReindexCommand& command) {
     ++descriptor.version;
     ASSIGN_OR_RETURN(descriptor.storage, ddl_.scope.NewId(ddl_.context));
     descriptor.rows_since = {};
+    descriptor.values_apart = ddl_.scope.catalog().has_values_apart();
     ASSIGN_OR_RETURN(TablePtr to, writer_.Publish(table, std::move(descriptor)));
     ddl_.result.jobs.push_back({.from = table, .to = std::move(to)});
   }

@@ -62,6 +62,7 @@ Status TableDdl::Run(const CreateTableCommand& command) {
   ddl_.changes.NoteCreated(descriptor.id);
   for (const AddForeignKeyCommand& key : command.foreign_keys)
     RETURN_IF_ERROR(ForeignKeyDdl(ddl_).AddForeignKey(key, schema, descriptor, nullptr));
+  descriptor.values_apart = ddl_.scope.catalog().has_values_apart();
   ASSIGN_OR_RETURN(ddl_.result.made, writer_.Publish(nullptr, std::move(descriptor), RowStorage::kEmpty));
   for (const CopiedComments& copied : command.comments)
     RETURN_IF_ERROR(CommentStore(ddl_).CopyComments(copied, ddl_.result.made->descriptor));
@@ -186,7 +187,7 @@ Status TableDdl::Run(const RenameCommand& command) {
   } else if (!command.column.empty()) RETURN_IF_ERROR(RenameColumn(*table, command, descriptor));
   else RETURN_IF_ERROR(RenameConstraint(*table, command, descriptor));
   if (whole && command.new_name == table->name()) return NameIsTaken(command.new_name);
-  RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *table));
+  RETURN_IF_ERROR(ddl_.changes.Lock(ddl_.context, *table, TableLockMode::kAccessExclusive));
   if (command.constraint.empty() && !table->is_sequence())
     RETURN_IF_ERROR(DefinitionForms(ddl_).KeepMeanings(*table, descriptor));
   return writer_.Publish(table, std::move(descriptor)).status();

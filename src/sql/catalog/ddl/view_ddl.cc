@@ -203,9 +203,12 @@ Status ViewDdl::Run(const AlterViewCommand& command) {
   return writer_.Replace(view, std::move(after)).status();
 }
 
-// Whoever reads the view goes on: it is used, and not locked.
+// The statement's lock mode is EXCLUSIVE, which admits readers.
 Status ViewDdl::CheckConcurrentRefresh(const TableName& name) {
-  ASSIGN_OR_RETURN(const TableUse use, ddl_.lookup.FindTable(ddl_.context, name.schema, name.name));
+  ASSIGN_OR_RETURN(const TableUse use, ddl_.scope.catalog().leases().has_lock_modes()
+                                           ? ddl_.lookup.FindTableForChange(ddl_.context, name.schema, name.name)
+                                           : ddl_.lookup.FindTable(ddl_.context, name.schema, name.name));
+  ddl_.scope.txn()->BeginStatement();  // it may have waited for another refresh
   if (!use.table) return ddl_.schemas.NoTable(name);
   const Table& view = *use.table;
   if (view.descriptor.kind != RelationKind::kMaterializedView)

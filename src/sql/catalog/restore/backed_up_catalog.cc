@@ -132,6 +132,7 @@ std::vector<IndexDescriptor> DropUnfinishedIndexes(TableDescriptor& table) {
   const auto first = std::stable_partition(table.indexes.begin(), table.indexes.end(), is_finished);
   std::vector<IndexDescriptor> out(std::make_move_iterator(first), std::make_move_iterator(table.indexes.end()));
   table.indexes.erase(first, table.indexes.end());
+  table.change.reset();  // its job is not restored
   return out;
 }
 

@@ -99,21 +99,15 @@ StatusOr<int64_t> CatalogTxnImpl::NextValue(const runtime::Context& context, Des
   ASSIGN_OR_RETURN(const TablePtr own, OwnVersion(context, id));
   if (own && !own->is_sequence()) return NotASequence(*own);
   if (own) return scope_.catalog().sequences().Next(context, *own, own);
+  TableUser user(scope_.catalog().leases().users(), pins_.user().owner());
   TableLeasePtr lease;
   RETURN_IF_ERROR(scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
-    ASSIGN_OR_RETURN(lease, scope_.catalog().leases().AcquireById(limited, id, kLeaseMargin));
+    ASSIGN_OR_RETURN(lease, scope_.catalog().leases().AcquireById(limited, user, id, kLeaseMargin));
     return OkStatus();
   }));
-  if (lease && !schemas_.IsOfDatabase(lease->table->descriptor)) {
-    scope_.catalog().leases().Unpin(*lease);
-    lease.reset();
-  }
-  if (!lease) return NoSuchRelation(id);
-  StatusOr<int64_t> value = lease->table->is_sequence()
-                                ? scope_.catalog().sequences().Next(context, *lease->table, lease)
-                                : StatusOr<int64_t>(NotASequence(*lease->table));
-  scope_.catalog().leases().Unpin(*lease);
-  return value;
+  if (!lease || !schemas_.IsOfDatabase(lease->table->descriptor)) return NoSuchRelation(id);
+  if (!lease->table->is_sequence()) return NotASequence(*lease->table);
+  return scope_.catalog().sequences().Next(context, *lease->table, lease);
 }
 
 Status CatalogTxnImpl::SetSequence(const runtime::Context& context, DescriptorId id, const SequenceState& state) {
@@ -146,7 +140,7 @@ Status CatalogTxnImpl::SetSequence(const runtime::Context& context, DescriptorId
       const TablePtr table = MakeTable(std::move(descriptor), "");
       RETURN_IF_ERROR(check(*table));
       RETURN_IF_ERROR(txn.Run(limited, write));
-      RETURN_IF_ERROR(scope_.catalog().leases().Drain(limited, id, 0).status());
+      RETURN_IF_ERROR(scope_.catalog().leases().Drain(limited, pins_.user(), {.table = id}).status());
       return scope_.catalog().sequences().Set(limited, *table, state);
     });
   });

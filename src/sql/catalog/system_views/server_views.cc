@@ -35,7 +35,7 @@ Datum IntOrNull(int64_t value) { return value == 0 ? Datum() : Datum::Int(value)
 constexpr RelationSpec kJobs = {15903, 'v', "jobs",
                                 "job int8, node int8, kind text, url text, schedule text, state text, phase text, "
                                 "bytes_done int8, bytes_total int8, started timestamptz, finished timestamptz, "
-                                "error text"};
+                                "error text, description text, rows_done int8"};
 
 class JobsView final : public VirtualTable {
  public:
@@ -48,7 +48,8 @@ class JobsView final : public VirtualTable {
       rows.push_back({Datum::Int(int64_t(job.job)), Datum::Int(int64_t(job.node)), Text(job.kind), Text(job.url),
                       TextOrNull(job.schedule), Text(job.state), TextOrNull(job.phase),
                       Datum::Int(int64_t(job.bytes_done)), IntOrNull(int64_t(job.bytes_total)),
-                      Datum::Int(job.started), IntOrNull(job.finished), TextOrNull(job.error)});
+                      Datum::Int(job.started), IntOrNull(job.finished), TextOrNull(job.error),
+                      TextOrNull(job.description), IntOrNull(int64_t(job.rows_done))});
     }
     return rows;
   }

@@ -6,6 +6,7 @@
 
 #include "orrery/kv/api/txn_owner.h"
 #include "orrery/sql/catalog/advisory_keys.h"
+#include "orrery/sql/catalog/table_locks.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
@@ -178,11 +179,24 @@ void AdvisoryRows(const std::vector<kv::LockReport>& locks, std::vector<Row>& ro
   }
 }
 
-// Advisory locks, row locks, and who waits for them. A schema change waits for the holds on a table, which are neither.
+void RelationLockRows(const CatalogView& view, const std::vector<kv::LockReport>& locks, std::vector<Row>& rows) {
+  const Datum null{};
+  for (const TableLock& lock : TableLocksIn(locks)) {
+    if (std::ranges::find(view.tables, lock.table, &Table::id) == view.tables.end()) continue;
+    rows.push_back({Text("relation"), Datum::Int(int64_t(view.database.value())),
+                    Datum::Int(int64_t(lock.table.value())), null, null, null, null, null, null, null,
+                    Datum::Bytes(std::to_string(lock.pid) + "/0"), lock.pid == 0 ? null : Datum::Int(int32_t(lock.pid)),
+                    Text(LockModeName(lock.mode)), Datum::Bool(lock.granted),
+                    Datum::Bool(lock.granted && IsWeak(lock.mode)), null});
+  }
+}
+
+// Advisory locks, table locks and row locks, and the waits for them.
 void Locks(const CatalogView& view, std::vector<Row>& rows) {
   if (!view.locks) return;
   const std::vector<kv::LockReport> locks = view.locks();
   AdvisoryRows(locks, rows);
+  RelationLockRows(view, locks, rows);
   std::map<std::string_view, Oid> tables;  // and indexes, by what their keys begin with
   for (const TablePtr& table : view.tables) {
     tables.emplace(table->key_prefix(), TableOid(*table));

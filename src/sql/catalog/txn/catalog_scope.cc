@@ -55,4 +55,10 @@ const Access& CatalogScope::CommittedNames() const {
   return *names_;
 }
 
+StatusOr<KvBlock> CatalogScope::ScanForView(const runtime::Context& context, const kv::Span& span) const {
+  return ScanCatalog(context, catalog_.db(), span, [&](kv::Batch& read) {
+    return txn_ != nullptr ? txn_->Run(context, read) : catalog_.db().Read(context, read);
+  });
+}
+
 }  // namespace orrery::sql

@@ -37,6 +37,8 @@ class CatalogScope {
   void SetRole(RoleId role) { role_ = role; }
   void SetTemporary(TemporarySchema* schema) { temporary_ = schema; }
   void SetLockTimeout(Duration timeout) { lock_timeout_ = timeout; }
+  const DdlLocking& locking() const { return locking_; }
+  DdlLocking ExchangeLocking(DdlLocking locking) { return std::exchange(locking_, locking); }
   // Every statement calls these two, so they copy only what has changed.
   void SetSearchPath(const std::vector<std::string>& schemas) {
     if (search_path_ != schemas) search_path_ = schemas;
@@ -54,6 +56,8 @@ class CatalogScope {
   StatusOr<DescriptorId> NewId(const runtime::Context& context, uint64_t count = 4);
   // Ensures that reads see everything committed until `drained`, or requests a retry of the transaction.
   Status CheckFresh(Timestamp drained);
+  // Scans catalog records for a system view, in the transaction if there is one (ScanCatalog).
+  StatusOr<KvBlock> ScanForView(const runtime::Context& context, const kv::Span& span) const;
   // Whether the name refers to the session's temporary schema, which need not exist yet.
   bool IsTemporary(std::string_view schema) const;
   void NoteTemporaryUse(const Table& table);
@@ -76,6 +80,7 @@ class CatalogScope {
   TemporarySchema* temporary_ = nullptr;
   bool used_temporary_ = false;  // as in PostgreSQL, a rollback to a savepoint does not clear it
   Duration lock_timeout_{0};
+  DdlLocking locking_;
   mutable AccessPtr names_;  // null until it is set or first needed
 };
 

@@ -94,6 +94,10 @@ void DescriptorChanges::OnCommitted() {
     if (change.access) continue;
     const DescriptorId before = change.before ? change.before->descriptor.storage : DescriptorId();
     const DescriptorId after = change.after ? change.after->descriptor.storage : DescriptorId();
+    if (change.before && change.before->target && !(change.after && change.after->target)) {
+      const DescriptorId copy = change.before->target->descriptor.storage;
+      if (copy != before && copy != after) scope_.catalog().ClearLater(copy);  // an abandoned online change
+    }
     if (before == after) {
       ClearIndexes(*change.before, *change.after);
       continue;
@@ -112,7 +116,8 @@ void DescriptorChanges::RollBackChanges(size_t change_count) {
     const Change& change = changes_.back();
     if (change.MakesStorage()) {
       const DescriptorId storage = change.after->descriptor.storage;
-      if (!kept_storages_.contains(storage)) scope_.catalog().ClearLater(storage);
+      const bool is_of_job = change.before && change.before->target;  // which may try again
+      if (!is_of_job && !kept_storages_.contains(storage)) scope_.catalog().ClearLater(storage);
       if (change.after->is_sequence()) scope_.catalog().sequences().Forget(change.after->descriptor.storage);
     } else if (change.before && change.after) {
       ClearIndexes(*change.after, *change.before);
@@ -120,7 +125,10 @@ void DescriptorChanges::RollBackChanges(size_t change_count) {
     if (change.before) RefreshRowType(*change.before);
     changes_.pop_back();
   }
-  drained_.clear();  // the rollback releases the locks that were taken after the savepoint
+  // The rollback releases the locks that were taken after the savepoint.
+  doubtful_.insert(doubtful_.end(), locks_.begin(), locks_.end());
+  locks_.clear();
+  announced_.clear();
   loaded_.insert(loaded_.end(), locked_.begin(), locked_.end());
   locked_.clear();
 }
@@ -162,30 +170,6 @@ TablePtr DescriptorChanges::FindLocked(DescriptorId schema, std::string_view nam
   return nullptr;
 }
 
-Status DescriptorChanges::LockOut(const runtime::Context& context, const Table& table) {
-  const DescriptorId id = table.id();
-  for (const auto& [done, at] : drained_)
-    if (done == id) return OkStatus();
-  uint64_t own_pins = 0;
-  for (const auto& pin : pins_.all()) own_pins += pin->table->id() == id;
-  TableDescriptor next = table.descriptor;
-  ++next.version;
-  Timestamp drained;
-  RETURN_IF_ERROR(scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
-    RETURN_IF_ERROR(WriteDescriptor(limited, next));
-    ASSIGN_OR_RETURN(drained, scope_.catalog().leases().Drain(limited, id, own_pins));
-    return OkStatus();
-  }));
-  drained_.emplace_back(id, drained);
-  return OkStatus();
-}
-
-Timestamp DescriptorChanges::DrainedAt(DescriptorId id) const {
-  for (const auto& [drained, at] : drained_)
-    if (drained == id) return at;
-  return {};
-}
-
 bool DescriptorChanges::HasTemporary(std::string_view relation) const {
   if (scope_.temporary() == nullptr || !scope_.temporary()->id) return false;
   TablePtr own;
@@ -213,12 +197,6 @@ bool DescriptorChanges::ForgetLoaded(DescriptorId id) {
   return std::erase_if(loaded_, [&](const TablePtr& table) { return table->id() == id; }) > 0;
 }
 
-void DescriptorChanges::KeepLocked(const TablePtr& table) {
-  const DescriptorId schema = table->descriptor.schema;
-  TablePtr own;
-  if (!OwnChange(schema, table->name(), own) && !FindLocked(schema, table->name())) NoteLocked(table);
-}
-
 std::optional<TablePtr> DescriptorChanges::FindOwn(DescriptorId id) const {
   for (auto change = changes_.rbegin(); change != changes_.rend(); ++change) {
     if (change->after && change->after->id() == id) return change->after;
@@ -235,11 +213,13 @@ std::string DescriptorChanges::Encode(TableDescriptor descriptor) const {
 }
 
 std::vector<DescriptorChanges::Change> DescriptorChanges::Finish() {
-  drained_.clear();
+  locks_.clear();
+  doubtful_.clear();
+  announced_.clear();
   locked_.clear();
   loaded_.clear();
   scope_.SetTxn(nullptr);
-  pins_.Unpin();
+  pins_.user().UnpinFrom(0);
   return std::exchange(changes_, {});
 }
 

@@ -45,7 +45,7 @@ class DescriptorChanges {
     return out;
   }
   // Marks a new relation as locked out, since no other transaction can be using it.
-  void NoteCreated(DescriptorId relation) { drained_.emplace_back(relation, Timestamp()); }
+  void NoteCreated(DescriptorId relation) { locks_.push_back({.table = relation}); }
   void NoteCreatedType(DescriptorId type) { created_types_.push_back(type); }
   bool IsCreatedType(DescriptorId type) const { return std::ranges::count(created_types_, type) > 0; }
   // Exempts the rows under this storage ID from removal at rollback.
@@ -56,10 +56,6 @@ class DescriptorChanges {
   void NoteLoaded(const TablePtr& table) { loaded_.push_back(table); }
   // Returns whether the relation was among them.
   bool ForgetLoaded(DescriptorId id);
-  // Has lookups return this version of a table that is locked out and unchanged.
-  void NoteLocked(const TablePtr& table) { locked_.push_back(table); }
-  // The same, unless the transaction already has a version under that name.
-  void KeepLocked(const TablePtr& table);
   // The version that the transaction has changed or locked out: null if it was dropped, absent if there is none.
   std::optional<TablePtr> FindOwn(DescriptorId id) const;
   // Encodes a descriptor in the form that the cluster version allows.
@@ -77,9 +73,17 @@ class DescriptorChanges {
   Status NoteRowsBeside(const runtime::Context& context, const Table& table);
   void OnRolledBack(CatalogTxn::End end);
   TablePtr FindLocked(DescriptorId schema, std::string_view name) const;
-  // Writes the descriptor, whose intent blocks new users, and waits until no other transaction uses the table. This is
-  // the equivalent of PostgreSQL's ACCESS EXCLUSIVE lock.
-  Status LockOut(const runtime::Context& context, const Table& table);
+  // Locks the table in a strong mode, by default that of the statement, and waits for conflicting users. From then on
+  // lookups return this version. 55006 if a job is changing it, which LoadById would have waited for.
+  Status LockOut(const runtime::Context& context, const Table& table) {
+    return Lock(context, table, scope_.locking().mode);
+  }
+  Status Lock(const runtime::Context& context, const Table& table, TableLockMode mode);
+  // Call before writing the descriptor of a locked table. The users that remain will check it for each statement.
+  Status AnnounceVersion(const runtime::Context& context, const Table& table);
+  bool Holds(DescriptorId table, TableLockMode mode) const;
+  // Removes and returns the modes in which the table was locked before a rollback to a savepoint.
+  std::vector<TableLockMode> TakeDoubtful(DescriptorId table);
   // When the last other user left a table that is locked out; zero if it is new or not locked out.
   Timestamp DrainedAt(DescriptorId id) const;
   bool HasTemporary(std::string_view relation) const;
@@ -95,11 +99,19 @@ class DescriptorChanges {
   void GiveUp(const Table& table);
   Status WriteDescriptor(const runtime::Context& context, const TableDescriptor& descriptor);
   void AdoptTemporary();
+  Status LockDescriptor(const runtime::Context& context, const Table& table, kv::LockStrength strength);
 
   CatalogScope& scope_;
   TablePins& pins_;
   std::vector<Change> changes_;
-  std::vector<std::pair<DescriptorId, Timestamp>> drained_;  // locked-out tables, and when their last user left
+  struct StrongLock {
+    DescriptorId table;
+    TableLockMode mode = TableLockMode::kAccessExclusive;
+    Timestamp drained{};  // when the last conflicting user left
+  };
+  std::vector<StrongLock> locks_;
+  std::vector<StrongLock> doubtful_;  // only KV knows which of them were taken before the savepoint
+  std::vector<DescriptorId> announced_;
   std::vector<TablePtr> locked_;
   std::vector<TablePtr> loaded_;
   std::set<DescriptorId> kept_storages_;

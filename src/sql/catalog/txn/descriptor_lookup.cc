@@ -20,59 +20,81 @@
 
 namespace orrery::sql {
 
+namespace {
+
+kv::LockStrength DescriptorLockFor(TableLockMode mode) {
+  return mode == TableLockMode::kShare ? kv::LockStrength::kShared : kv::LockStrength::kExclusive;
+}
+
+}  // namespace
+
+StatusOr<TableUse> DescriptorLookup::UseOwn(const runtime::Context& context, TablePtr table, TableLockMode mode) {
+  if (!table) return TableUse{};
+  scope_.NoteTemporaryUse(*table);
+  // SHARE is the only strong mode that other transactions may hold as well.
+  const bool upgrades = mode == TableLockMode::kRowExclusive && changes_.Holds(table->id(), TableLockMode::kShare);
+  if (upgrades) RETURN_IF_ERROR(changes_.Lock(context, *table, TableLockMode::kShareRowExclusive));
+  return TableUse{.table = std::move(table), .mode = mode};
+}
+
+StatusOr<TableLeasePtr> DescriptorLookup::Lease(const runtime::Context& context, const LeaseManager::Wanted& wanted) {
+  TableUser& user = pins_.user();
+  for (const TableUser::Pin& pin : user.pins()) {
+    const Table& table = *pin.lease->table;
+    if (table.descriptor.schema == wanted.schema && table.name() == wanted.name && user.TryPin(pin.lease, wanted.mode))
+      return pin.lease;
+  }
+  TableLeasePtr lease;
+  RETURN_IF_ERROR(scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
+    ASSIGN_OR_RETURN(lease, scope_.catalog().leases().Acquire(limited, user, wanted));
+    return OkStatus();
+  }));
+  scope_.catalog().RenewIfDue();
+  return lease;
+}
+
 StatusOr<TableUse> DescriptorLookup::FindIn(const runtime::Context& context, std::string_view schema,
-                                            std::string_view name) {
+                                            std::string_view name, TableLockMode mode) {
   if (TablePtr table = scope_.catalog().FindVirtual(schema, name)) return TableUse{table, nullptr};
   const DescriptorId id = schemas_.FindSchema(schema);
   if (!id || IsSystemSchema(id)) return TableUse{};
   if (scope_.IsTemporary(schema)) schema = scope_.temporary()->name;  // a lease remembers the name of the schema
   TablePtr own;
-  if (changes_.OwnChange(id, name, own)) {
-    if (own) scope_.NoteTemporaryUse(*own);
-    return TableUse{own, nullptr};
-  }
-  if (TablePtr locked = changes_.FindLocked(id, name)) return TableUse{std::move(locked), nullptr};
-  for (const auto& pin : pins_.all()) {
-    if (pin->table->descriptor.schema != id || pin->table->name() != name) continue;
-    scope_.NoteTemporaryUse(*pin->table);
-    return AsOfSnapshot(context, {pin->table, pin});
-  }
+  if (changes_.OwnChange(id, name, own)) return UseOwn(context, std::move(own), mode);
+  if (TablePtr locked = changes_.FindLocked(id, name)) return UseOwn(context, std::move(locked), mode);
+  const LeaseManager::Wanted wanted{id, schema, name, mode};
+  const size_t pinned = pins_.user().pins().size();
   TableLeasePtr lease;
   const auto is_it = [&](const TablePtr& t) { return t->descriptor.schema == id && t->name() == name; };
   if (const auto loaded = std::ranges::find_if(changes_.loaded(), is_it); loaded != changes_.loaded().end()) {
-    lease = scope_.catalog().leases().FindPinned(id, schema, name);
+    lease = scope_.catalog().leases().FindPinned(pins_.user(), wanted);
     if (!lease) {
       ASSIGN_OR_RETURN(TablePtr table, TakeLoaded(context, (*loaded)->id()));
-      if (table && is_it(table)) return TableUse{std::move(table), nullptr};
+      if (table && is_it(table)) return UseOwn(context, std::move(table), mode);
     }
   }
   if (!lease) {
-    RETURN_IF_ERROR(scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
-      ASSIGN_OR_RETURN(lease, scope_.catalog().leases().Acquire(limited, id, schema, name));
-      return OkStatus();
-    }));
+    ASSIGN_OR_RETURN(lease, Lease(context, wanted));
   }
   if (!lease) return TableUse{};
   scope_.NoteTemporaryUse(*lease->table);
   if (lease->table->is_sequence()) {  // pinned only briefly, so that no schema change waits for the commit
-    scope_.catalog().leases().Unpin(*lease);
+    pins_.user().UnpinFrom(pinned);
     return TableUse{lease->table, lease};
   }
-  pins_.Add(lease);
-  scope_.catalog().RenewIfDue();
-  return AsOfSnapshot(context, {lease->table, lease});
+  return AsOfSnapshot(context, {.table = lease->table, .lease = lease, .mode = mode});
 }
 
 StatusOr<TableUse> DescriptorLookup::FindTable(const runtime::Context& context, std::string_view schema,
-                                               std::string_view name) {
+                                               std::string_view name, TableLockMode mode) {
   if (!schema.empty()) {
     ASSIGN_OR_RETURN(const bool may_use, privileges_.MayUseSchema(context, schema));
     if (!may_use) return PermissionDenied("schema", schema);
-    return FindIn(context, schema, name);
+    return FindIn(context, schema, name, mode);
   }
   const auto is_temporary = [&](const std::string& candidate) { return scope_.IsTemporary(candidate); };
   if (changes_.HasTemporary(name) && std::ranges::none_of(scope_.search_path(), is_temporary)) {
-    ASSIGN_OR_RETURN(TableUse use, FindIn(context, scope_.temporary()->name, name));
+    ASSIGN_OR_RETURN(TableUse use, FindIn(context, scope_.temporary()->name, name, mode));
     if (use.table) return use;
   }
   if (std::find(scope_.search_path().begin(), scope_.search_path().end(), "pg_catalog") == scope_.search_path().end())
@@ -82,7 +104,7 @@ StatusOr<TableUse> DescriptorLookup::FindTable(const runtime::Context& context, 
     ASSIGN_OR_RETURN(const bool may_use, privileges_.MayUseSchema(context, candidate));
     if (!may_use || (is_temporary(candidate) && !changes_.HasTemporary(name)))
       continue;  // the key of a plan covers those
-    ASSIGN_OR_RETURN(TableUse use, FindIn(context, candidate, name));
+    ASSIGN_OR_RETURN(TableUse use, FindIn(context, candidate, name, mode));
     const DescriptorId id = schemas_.FindSchema(candidate);
     use.may_be_hidden = searched && searched != id;
     if (use.table) return use;
@@ -91,21 +113,22 @@ StatusOr<TableUse> DescriptorLookup::FindTable(const runtime::Context& context, 
   return TableUse{};
 }
 
-StatusOr<TableUse> DescriptorLookup::FindTableById(const runtime::Context& context, DescriptorId id) {
-  if (std::optional<TablePtr> own = changes_.FindOwn(id)) return TableUse{std::move(*own), nullptr};
-  for (const auto& pin : pins_.all())
-    if (pin->table->id() == id) return AsOfSnapshot(context, {pin->table, pin});
+StatusOr<TableUse> DescriptorLookup::FindTableById(const runtime::Context& context, DescriptorId id,
+                                                   TableLockMode mode) {
+  if (std::optional<TablePtr> own = changes_.FindOwn(id)) return UseOwn(context, std::move(*own), mode);
+  for (const auto& pin : pins_.user().pins()) {
+    if (pin.lease->table->id() == id && pins_.user().TryPin(pin.lease, mode))
+      return AsOfSnapshot(context, {.table = pin.lease->table, .lease = pin.lease, .mode = mode});
+  }
   // Leases are taken by name, and the name may change meanwhile.
   constexpr int kAttemptsMax = 8;
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
-    kv::Batch read;
-    read.Get(DescriptorKey(id));
-    RETURN_IF_ERROR(scope_.catalog().db().Read(context, read));
-    const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value;
+    ASSIGN_OR_RETURN(const CommittedValue stored, ReadCommitted(context, scope_.catalog().db(), DescriptorKey(id)));
+    const auto& bytes = stored.value;
     if (!bytes) return TableUse{};
     ASSIGN_OR_RETURN(const TableDescriptor descriptor, DecodeDescriptor(*bytes));
     if (!schemas_.IsOfDatabase(descriptor)) return TableUse{};
-    ASSIGN_OR_RETURN(TableUse use, FindIn(context, schemas_.SchemaNameOf(descriptor.schema), descriptor.name));
+    ASSIGN_OR_RETURN(TableUse use, FindIn(context, schemas_.SchemaNameOf(descriptor.schema), descriptor.name, mode));
     if (use.table && use.table->id() == id) return use;
   }
   return Status(Code::kAborted, "40001", "table " + ToString(id) + " keeps changing");
@@ -122,7 +145,7 @@ StatusOr<std::vector<TablePtr>> DescriptorLookup::ListAllTables(const runtime::C
     return scope_.txn() ? scope_.txn()->Run(context, read) : scope_.catalog().db().Read(context, read);
   };
   const auto name_of = [&](DescriptorId schema) { return schemas_.SchemaNameOf(schema); };
-  ASSIGN_OR_RETURN(const StoredRelationsPtr stored, scope_.catalog().relations().Read(run, name_of));
+  ASSIGN_OR_RETURN(const StoredRelationsPtr stored, scope_.catalog().relations().Read(context, run, name_of));
   std::vector<TablePtr> out;
   out.reserve(stored->entries.size());
   for (const StoredRelations::Entry& entry : stored->entries) out.push_back(entry.table);
@@ -146,7 +169,7 @@ StatusOr<RelationsPtr> DescriptorLookup::FindRelations(const runtime::Context& c
                                                               scope_.catalog().virtual_tables()));
   } else {
     const auto run = [&](kv::Batch& read) { return scope_.txn()->Run(context, read); };
-    ASSIGN_OR_RETURN(const StoredRelationsPtr stored, scope_.catalog().relations().Read(run, scope.name_of));
+    ASSIGN_OR_RETURN(const StoredRelationsPtr stored, scope_.catalog().relations().Read(context, run, scope.name_of));
     found = SelectRelations(*stored, scope, scope_.catalog().virtual_tables());
   }
   relations_ = {.found = found, .at = at, .change_count = changes_.size()};
@@ -167,13 +190,9 @@ bool DescriptorLookup::Use(const std::vector<TableUse>& uses) {
       if (changes_.OwnChange(use.table->descriptor.schema, use.table->name(), own)) return false;
     }
     scope_.NoteTemporaryUse(*use.table);
-    if (pins_.Contains(use.lease)) continue;
-    if (!scope_.catalog().leases().Pin(*use.lease)) return false;
-    if (use.table->is_sequence()) {
-      scope_.catalog().leases().Unpin(*use.lease);
-      continue;
-    }
-    pins_.Add(use.lease);
+    const size_t pinned = pins_.user().pins().size();
+    if (!scope_.catalog().leases().Pin(pins_.user(), use.lease, use.mode)) return false;
+    if (use.table->is_sequence()) pins_.user().UnpinFrom(pinned);
   }
   if (!uses.empty()) scope_.catalog().RenewIfDue();
   return true;
@@ -207,26 +226,59 @@ StatusOr<TablePtr> DescriptorLookup::LoadFrom(const runtime::Context& context, s
 
 StatusOr<TablePtr> DescriptorLookup::LoadById(const runtime::Context& context, DescriptorId id) {
   if (std::optional<TablePtr> own = changes_.FindOwn(id)) return std::move(*own);
-  kv::Batch read;
-  read.Get(DescriptorKey(id), kv::LockStrength::kExclusive);
-  RETURN_IF_ERROR(
-      scope_.WaitForLocks(context, [&](const runtime::Context& limited) { return scope_.txn()->Run(limited, read); }));
-  const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value;
-  if (!bytes) return TablePtr();
-  ASSIGN_OR_RETURN(TableDescriptor descriptor, DecodeDescriptor(*bytes));
-  std::string schema(schemas_.SchemaNameOf(descriptor.schema));
-  TablePtr table = MakeTable(std::move(descriptor), std::move(schema));
+  std::optional<TableDescriptor> descriptor;
+  const auto shown = pins_.ShowWait(id, scope_.locking().mode);
+  RETURN_IF_ERROR(scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
+    for (kv::Txn& txn = *scope_.txn();;) {
+      const uint32_t unlocked = txn.CreateSavepoint(kv::SavepointUse::kClient);
+      kv::Batch read;
+      read.Get(DescriptorKey(id), load_strength_);
+      RETURN_IF_ERROR(txn.Run(limited, read));
+      descriptor.reset();
+      if (const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value) {
+        ASSIGN_OR_RETURN(descriptor, DecodeDescriptor(*bytes));
+      }
+      // The job needs the descriptor for each of its steps.
+      const bool waits = descriptor && descriptor->change && scope_.locking().waits_for_jobs;
+      if (waits) RETURN_IF_ERROR(txn.RollbackTo(limited, unlocked, kv::SavepointUse::kClient));
+      txn.ReleaseSavepoint(unlocked);
+      if (!waits) return OkStatus();
+      RETURN_IF_ERROR(pins_.AwaitJob(limited, id));
+      txn.BeginStatement();
+    }
+  }));
+  if (!descriptor) return TablePtr();
+  std::string schema(schemas_.SchemaNameOf(descriptor->schema));
+  TablePtr table = MakeTable(std::move(*descriptor), std::move(schema));
   changes_.NoteLoaded(table);
   scope_.NoteTemporaryUse(*table);
   return table;
 }
 
 StatusOr<TablePtr> DescriptorLookup::TakeLoaded(const runtime::Context& context, DescriptorId id) {
-  if (!changes_.ForgetLoaded(id)) return TablePtr();
-  ASSIGN_OR_RETURN(TablePtr table, LoadById(context, id));  // a rollback to a savepoint may have released the lock
-  if (!table) return table;
-  RETURN_IF_ERROR(changes_.LockOut(context, *table));
-  changes_.NoteLocked(table);
+  const auto loaded = std::ranges::find(changes_.loaded(), id, &Table::id);
+  if (loaded == changes_.loaded().end()) return TablePtr();
+  const bool has_gates = HasGates((*loaded)->descriptor) && scope_.catalog().leases().has_lock_modes();
+  changes_.ForgetLoaded(id);
+  TablePtr table;
+  for (const TableLockMode mode :
+       has_gates ? changes_.TakeDoubtful(id) : std::vector{TableLockMode::kAccessExclusive}) {
+    if (mode == TableLockMode::kShareUpdateExclusive) continue;  // it blocks no lease
+    if (has_gates) {
+      const TableLockKey gate{.table = id, .mode = mode};
+      ASSIGN_OR_RETURN(const auto held, FindHeldGate(context, scope_.catalog().db(), {&gate, 1}));
+      if (!held) continue;
+    }
+    ASSIGN_OR_RETURN(table, LoadToLock(mode, [&] { return LoadById(context, id); }));
+    if (table) RETURN_IF_ERROR(changes_.Lock(context, *table, mode));
+  }
+  return table;
+}
+
+StatusOr<TablePtr> DescriptorLookup::LoadToLock(TableLockMode mode, absl::FunctionRef<StatusOr<TablePtr>()> load) {
+  load_strength_ = DescriptorLockFor(mode);
+  StatusOr<TablePtr> table = load();
+  load_strength_ = kv::LockStrength::kExclusive;
   return table;
 }
 
@@ -253,7 +305,6 @@ StatusOr<TableUse> DescriptorLookup::FindTableForChange(const runtime::Context& 
   if (table) RETURN_IF_ERROR(privileges_.CheckOwner(context, *table));  // before others have to wait
   if (!table || table->virtual_table) return TableUse{std::move(table), nullptr};
   RETURN_IF_ERROR(changes_.LockOut(context, *table));
-  changes_.KeepLocked(table);
   return TableUse{std::move(table), nullptr};
 }
 
@@ -319,13 +370,15 @@ std::string DescriptorLookup::Described(const runtime::Context& context, const T
 StatusOr<TablePtr> DescriptorLookup::LockTable(const runtime::Context& context, std::string_view schema,
                                                std::string_view name, Privileges any) {
   ORRERY_ASSERT(scope_.txn() != nullptr, "CatalogTxn: SetTxn before LockTable");
-  ASSIGN_OR_RETURN(TablePtr table, LoadForChange(context, {std::string(schema), std::string(name)}));
+  ASSIGN_OR_RETURN(TablePtr table, LoadToLock(scope_.locking().mode, [&] {
+                     return LoadForChange(context, {std::string(schema), std::string(name)});
+                   }));
   return LockLoaded(context, std::move(table), scope_.role(), any);
 }
 
 StatusOr<TablePtr> DescriptorLookup::LockTableById(const runtime::Context& context, DescriptorId id, RoleId role,
                                                    Privileges any) {
-  ASSIGN_OR_RETURN(TablePtr table, LoadById(context, id));
+  ASSIGN_OR_RETURN(TablePtr table, LoadToLock(scope_.locking().mode, [&] { return LoadById(context, id); }));
   if (!table || (table->descriptor.kind != RelationKind::kTable && !table->is_view())) return TablePtr();
   return LockLoaded(context, std::move(table), role, any);
 }
@@ -338,7 +391,6 @@ StatusOr<TablePtr> DescriptorLookup::LockLoaded(const runtime::Context& context,
     return PermissionDenied(KindName(*table), table->name());
   }
   RETURN_IF_ERROR(changes_.LockOut(context, *table));
-  changes_.KeepLocked(table);
   return table;
 }
 

@@ -35,8 +35,10 @@ class DescriptorLookup {
                    PrivilegeChecks& privileges)
       : scope_(scope), pins_(pins), changes_(changes), schemas_(schemas), privileges_(privileges) {}
 
-  StatusOr<TableUse> FindTable(const runtime::Context& context, std::string_view schema, std::string_view name);
-  StatusOr<TableUse> FindTableById(const runtime::Context& context, DescriptorId id);
+  StatusOr<TableUse> FindTable(const runtime::Context& context, std::string_view schema, std::string_view name,
+                               TableLockMode mode = TableLockMode::kAccessShare);
+  StatusOr<TableUse> FindTableById(const runtime::Context& context, DescriptorId id,
+                                   TableLockMode mode = TableLockMode::kAccessShare);
   StatusOr<std::vector<TablePtr>> ListTables(const runtime::Context& context);
   // The relations of all databases.
   StatusOr<std::vector<TablePtr>> ListAllTables(const runtime::Context& context);
@@ -49,8 +51,8 @@ class DescriptorLookup {
   // descriptor.
   StatusOr<TablePtr> LoadFrom(const runtime::Context& context, std::string_view schema, std::string_view name);
   StatusOr<TablePtr> LoadById(const runtime::Context& context, DescriptorId id);
-  // Locks out a relation that was loaded but not changed, and returns it; null if there is none. The lock on its
-  // descriptor would block a new lease, which is acquired by a separate transaction.
+  // If the transaction's own locks on a loaded relation would block a new lease, locks it again and returns it.
+  // Otherwise returns null.
   StatusOr<TablePtr> TakeLoaded(const runtime::Context& context, DescriptorId id);
   StatusOr<TablePtr> LoadForChange(const runtime::Context& context, const TableName& name);
   StatusOr<TableUse> FindTableForChange(const runtime::Context& context, std::string_view schema,
@@ -68,8 +70,13 @@ class DescriptorLookup {
   void ForgetRelations() { relations_ = {}; }
 
  private:
+  StatusOr<TablePtr> LoadToLock(TableLockMode mode, absl::FunctionRef<StatusOr<TablePtr>()> load);
   StatusOr<TablePtr> LockLoaded(const runtime::Context& context, TablePtr table, RoleId role, Privileges any);
-  StatusOr<TableUse> FindIn(const runtime::Context& context, std::string_view schema, std::string_view name);
+  StatusOr<TableUse> FindIn(const runtime::Context& context, std::string_view schema, std::string_view name,
+                            TableLockMode mode);
+  // A table on which the transaction has a strong lock needs no lease.
+  StatusOr<TableUse> UseOwn(const runtime::Context& context, TablePtr table, TableLockMode mode);
+  StatusOr<TableLeasePtr> Lease(const runtime::Context& context, const LeaseManager::Wanted& wanted);
   // Whether the transaction's snapshot predates rows that were bulk loaded into the table.
   bool SnapshotIsOlder(const Table& table) const;
   // The table as such a snapshot may use it.
@@ -80,6 +87,7 @@ class DescriptorLookup {
   DescriptorChanges& changes_;
   SchemaLookup& schemas_;
   PrivilegeChecks& privileges_;
+  kv::LockStrength load_strength_ = kv::LockStrength::kExclusive;  // shared during LOCK TABLE IN SHARE MODE
   struct Listed {
     RelationsPtr found;
     Timestamp at;  // the read timestamp of the transaction

@@ -12,9 +12,14 @@
 namespace orrery::sql {
 
 // Statements of READ COMMITTED read as of later than the table was found, and so do transactions not yet begun.
+// The exception is a table that gained an index while the transaction was using it: a running statement may be older.
 bool DescriptorLookup::SnapshotIsOlder(const Table& table) const {
-  return scope_.txn() != nullptr && scope_.txn()->isolation() != kv::IsolationLevel::kReadCommitted &&
-         scope_.txn()->read_timestamp() < table.descriptor.rows_since;
+  if (scope_.txn() == nullptr || scope_.txn()->read_timestamp() >= table.descriptor.rows_since) return false;
+  if (scope_.txn()->isolation() != kv::IsolationLevel::kReadCommitted) return true;
+  return std::ranges::any_of(pins_.user().pins(), [&](const TableUser::Pin& pin) {
+    const TableDescriptor& used = pin.lease->table->descriptor;
+    return used.id == table.id() && used.rows_since <= scope_.txn()->read_timestamp();
+  });
 }
 
 // An index that is newer than the snapshot lacks what was deleted meanwhile, and its entries cannot be seen: the
@@ -33,6 +38,7 @@ StatusOr<TableUse> DescriptorLookup::AsOfSnapshot(const runtime::Context& contex
     ASSIGN_OR_RETURN(before, DecodeDescriptor(*bytes));
   }
   if (before.storage != table.descriptor.storage || scope_.txn()->read_timestamp() < before.rows_since) {
+    if (scope_.txn()->isolation() == kv::IsolationLevel::kReadCommitted) return use;
     kv::KvError error;
     error.detail = kv::TxnRetryError{.reason = kv::RetryReason::kSerializable,
                                      .txn_id = scope_.txn()->id(),
@@ -42,9 +48,10 @@ StatusOr<TableUse> DescriptorLookup::AsOfSnapshot(const runtime::Context& contex
   }
   TableDescriptor now = table.descriptor;
   for (IndexDescriptor& index : now.indexes) {
-    const bool is_older = std::any_of(before.indexes.begin(), before.indexes.end(),
-                                      [&](const IndexDescriptor& other) { return other.number == index.number; });
-    if (!is_older) index.state = IndexState::kBuilding;
+    const bool is_older = std::any_of(before.indexes.begin(), before.indexes.end(), [&](const IndexDescriptor& other) {
+      return other.number == index.number && other.state == IndexState::kPublic;
+    });
+    if (!is_older && index.state == IndexState::kPublic) index.state = IndexState::kBuilding;
   }
   now.rows_since = before.rows_since;
   // Without a lease: no plan of others goes by it.

@@ -8,24 +8,74 @@
 namespace orrery::sql {
 
 Timestamp TablePins::CommitDeadline() const {
-  if (pins_.empty()) return Timestamp::Max();
+  if (user_.pins().empty()) return Timestamp::Max();
   Timestamp deadline = scope_.catalog().leases().expiration();
-  for (const auto& pin : pins_) deadline = std::min(deadline, pin->deadline());
+  for (const auto& pin : user_.pins())
+    deadline.wall_ns = std::min(deadline.wall_ns, pin.lease->state->lapse_wall_ns.load());
   return deadline;
 }
 
-void TablePins::Unpin() {
-  for (const auto& pin : pins_) scope_.catalog().leases().Unpin(*pin);
-  pins_.clear();
+std::shared_ptr<void> TablePins::ShowWait(DescriptorId table, TableLockMode mode) {
+  return scope_.catalog().leases().users().Report(
+      user_.ReportOf({table, TableLockKey::Kind::kWanted, mode}, kv::LockStrength::kNone));
 }
 
-// A lease ends with its node. A lock on the descriptor survives it and also blocks every schema change.
+std::shared_ptr<void> TablePins::ShowJob(DescriptorId table) {
+  kv::LockReport report = user_.ReportOf({table, TableLockKey::Kind::kJob}, kv::LockStrength::kExclusive);
+  report.granted = 1;
+  return scope_.catalog().leases().users().Report(std::move(report));
+}
+
+StatusOr<Timestamp> TablePins::AwaitUsers(const runtime::Context& context, const TableDescriptor& table,
+                                          TableLockMode mode, uint64_t version) {
+  using enum TableLockMode;
+  constexpr Duration kTurn = 200ms;
+  kv::Database& db = scope_.catalog().db();
+  ASSIGN_OR_RETURN(
+      Timestamp ended,
+      scope_.catalog().leases().Drain(context, user_, {.table = table.id, .mode = uint8_t(mode), .version = version}));
+  // A transaction that is prepared locks these keys before it releases its pins.
+  std::vector<TableLockKey> keys;
+  for (const TableLockMode weak : {kAccessShare, kRowShare, kRowExclusive})
+    if (HasGates(table) && ModesConflict(weak, mode)) keys.push_back({.table = table.id, .mode = weak});
+  while (!keys.empty()) {
+    ASSIGN_OR_RETURN(const std::optional<TableLockKey> held, FindHeldGate(context, db, keys));
+    if (!held) break;
+    // The wait is interrupted because other transactions cannot be prepared during it.
+    if (AwaitGate(context.WithTimeout(kTurn), db, *held, 0).ok())
+      std::erase_if(keys, [&](const TableLockKey& key) { return key.mode == held->mode; });
+    else
+      RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kTurn));
+    ended.Forward(db.Now());
+  }
+  return ended;
+}
+
+Status TablePins::AwaitJob(const runtime::Context& context, DescriptorId table) {
+  constexpr Duration kPoll = 100ms;
+  const auto wait = [&](const runtime::Context& watched) -> Status {
+    for (;;) {
+      ASSIGN_OR_RETURN(const CommittedValue stored,
+                       ReadCommitted(watched, scope_.catalog().db(), DescriptorKey(table)));
+      if (!stored.value) return OkStatus();
+      ASSIGN_OR_RETURN(const TableDescriptor descriptor, DecodeDescriptor(*stored.value));
+      if (!descriptor.change) return OkStatus();
+      RETURN_IF_ERROR(watched.runtime().scheduler().SleepFor(watched, kPoll));
+    }
+  };
+  return user_.Wait(context, {table, TableLockKey::Kind::kJob}, kv::LockStrength::kShared, wait);
+}
+
+// A lease ends with its node, but a replicated lock survives it.
 Status TablePins::HoldTablesForGood(const runtime::Context& context) {
   if (scope_.used_temporary())
     return {Code::kUnimplemented, "0A000", "cannot PREPARE a transaction that has operated on temporary objects"};
   kv::Batch hold;
-  for (const auto& pin : pins_) {
-    hold.Get(DescriptorKey(pin->table->id()), kv::LockStrength::kShared, kv::LockDurability::kReplicated);
+  for (const auto& pin : user_.pins()) {
+    const DescriptorId id = pin.lease->table->id();
+    HoldGate({.table = id, .mode = pin.mode}, hold);
+    if (!scope_.catalog().leases().has_lock_modes())
+      hold.Get(DescriptorKey(id), kv::LockStrength::kShared, kv::LockDurability::kReplicated);
   }
   if (hold.requests.empty()) return OkStatus();
   return scope_.WaitForLocks(context,

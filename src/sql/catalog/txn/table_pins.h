@@ -1,41 +1,34 @@
-// TablePins holds the descriptor leases that a transaction has pinned. A schema change waits until all pins on its
-// table are released. It belongs to one transaction and is not thread-safe. The arguments of its constructor must
-// outlive it.
+// TablePins holds a transaction's weak table locks, and waits for those of others. It belongs to one transaction and is
+// not thread-safe. The arguments of its constructor must outlive it.
 #pragma once
 
-#include <algorithm>
-#include <span>
+#include <vector>
 
-#include "absl/container/inlined_vector.h"
-#include "orrery/base/status.h"
-#include "orrery/base/timestamp.h"
-#include "orrery/runtime/context.h"
-#include "sql/catalog/lease_manager.h"
 #include "sql/catalog/txn/catalog_scope.h"
 
 namespace orrery::sql {
 
 class TablePins {
  public:
-  explicit TablePins(CatalogScope& scope) : scope_(scope) {}
-  TablePins(const TablePins&) = delete;
-  TablePins& operator=(const TablePins&) = delete;
-  ~TablePins() { Unpin(); }
+  explicit TablePins(CatalogScope& scope) : scope_(scope), user_(scope.catalog().leases().users()) {}
 
-  std::span<const TableLeasePtr> all() const { return {pins_.data(), pins_.size()}; }
-  bool Contains(const TableLeasePtr& lease) const { return std::ranges::find(pins_, lease) != pins_.end(); }
-  // Takes over a pin that the caller has acquired.
-  void Add(const TableLeasePtr& lease) { pins_.push_back(lease); }
-
+  TableUser& user() { return user_; }
   Timestamp CommitDeadline() const;
-  // Releases all pins.
-  void Unpin();
-  // Locks the descriptors of the pinned tables for PREPARE TRANSACTION.
+  // Makes the weak locks durable, for PREPARE TRANSACTION.
   Status HoldTablesForGood(const runtime::Context& context);
+  // Waits for other transactions, prepared ones included, whose weak locks conflict with `mode`; if `version` is not
+  // zero, only for users of older versions. Returns a timestamp by which they had ended.
+  StatusOr<Timestamp> AwaitUsers(const runtime::Context& context, const TableDescriptor& table, TableLockMode mode,
+                                 uint64_t version = 0);
+  // Waits until no job is changing the table.
+  Status AwaitJob(const runtime::Context& context, DescriptorId table);
+  // pg_locks shows the wait for `mode` until the result is destroyed.
+  std::shared_ptr<void> ShowWait(DescriptorId table, TableLockMode mode);
+  std::shared_ptr<void> ShowJob(DescriptorId table);  // OnlineDdl::ShowJob
 
  private:
   CatalogScope& scope_;
-  absl::InlinedVector<TableLeasePtr, 4> pins_;
+  TableUser user_;
 };
 
 }  // namespace orrery::sql

@@ -81,10 +81,7 @@ StatusOr<std::vector<CatalogReader::Comment>> ReadComments(const runtime::Contex
   add_extension(kFirstExtensionOid, kFirstExtension);
   for (const ExtensionDescriptor& extension : access->descriptor().extensions)
     if (extension.database == scope.database()) add_extension(extension.id, extension.name);
-  kv::Batch read;
-  read.Scan(AllComments());
-  RETURN_IF_ERROR(scope.txn() ? scope.txn()->Run(context, read) : scope.catalog().db().Read(context, read));
-  const auto& rows = std::get<kv::ScanResponse>(read.responses[0]).rows;
+  ASSIGN_OR_RETURN(const KvBlock rows, scope.ScanForView(context, AllComments()));
   for (auto cursor = rows.Begin(); cursor.Next();) {
     CommentRecord record;
     RETURN_IF_ERROR(wire::Decode(cursor.value(), record));

@@ -184,10 +184,8 @@ StatusOr<std::vector<CatalogReader::Dependency>> ReadDependencies(const runtime:
                                                                   const CatalogScope& scope) {
   std::vector<CatalogReader::Dependency> out;
   if (!scope.catalog().has_names()) return out;
-  kv::Batch read;
-  read.Scan(AllDependencies());
-  RETURN_IF_ERROR(scope.txn() ? scope.txn()->Run(context, read) : scope.catalog().db().Read(context, read));
-  ASSIGN_OR_RETURN(std::vector<DependencyRecord> records, RecordsOf(read.responses[0]));
+  ASSIGN_OR_RETURN(KvBlock rows, scope.ScanForView(context, AllDependencies()));
+  ASSIGN_OR_RETURN(std::vector<DependencyRecord> records, RecordsOf(kv::ScanResponse{.rows = std::move(rows)}));
   for (DependencyRecord& record : records) out.push_back({record.needed, record.dependent, std::move(record.columns)});
   return out;
 }

@@ -154,6 +154,8 @@ StatusOr<TablePtr> DescriptorWriter::Publish(const TablePtr& before, TableDescri
                   "until every node runs this release")
         .WithHint("A node of an older release would forget them with its next change of the table.");
   }
+  if (after.values_apart && !ddl_.scope.catalog().has_values_apart())
+    return Status(Code::kFailedPrecondition, "55000", "this table has to wait until every node runs this release");
   const auto has_default = [](const ColumnDescriptor& column) { return column.default_sql.has_value(); };
   if (after.kind == RelationKind::kView && !ddl_.scope.catalog().has_view_defaults() &&
       std::ranges::any_of(after.columns, has_default)) {
@@ -175,6 +177,7 @@ StatusOr<TablePtr> DescriptorWriter::Publish(const TablePtr& before, TableDescri
     after.temporary = true;
   const DefinitionForms definitions(ddl_);
   RETURN_IF_ERROR(definitions.Fit(after, after));
+  if (before) RETURN_IF_ERROR(ddl_.changes.AnnounceVersion(ddl_.context, *before));
   kv::Batch write;
   RETURN_IF_ERROR(WriteNames(before ? &before->descriptor : nullptr, &after, write));
   write.Put(DescriptorKey(after.id), ddl_.changes.Encode(after));
@@ -208,7 +211,7 @@ Status DescriptorWriter::Drop(const TablePtr& relation) const {
 }
 
 Status DescriptorWriter::Remove(const TablePtr& relation) const {
-  RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *relation));
+  RETURN_IF_ERROR(ddl_.changes.Lock(ddl_.context, *relation, TableLockMode::kAccessExclusive));
   kv::Batch write;
   RETURN_IF_ERROR(WriteNames(&relation->descriptor, nullptr, write));
   write.Delete(DescriptorKey(relation->id()));

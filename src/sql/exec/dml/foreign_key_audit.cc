@@ -10,6 +10,7 @@
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/foreign_keys.h"
+#include "sql/exec/dml/values_apart.h"
 #include "sql/exec/table_rows.h"
 
 namespace orrery::sql {
@@ -35,7 +36,9 @@ class ForeignKeyAudit {
       kv::Batch read;
       read.Scan(*rest);
       read.max_bytes = kChildPageBytes;
-      RETURN_IF_ERROR(database_.Read(context_, read));
+      const auto run = [&](kv::Batch& batch) { return database_.Read(context_, batch); };
+      RETURN_IF_ERROR(run(read));
+      RETURN_IF_ERROR(FetchValuesApart(*use_.child, {run}, read));
       const auto& page = std::get<kv::ScanResponse>(read.responses[0]);
       RETURN_IF_ERROR(Check(page.rows));
       rest = page.resume;

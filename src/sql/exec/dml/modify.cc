@@ -122,7 +122,13 @@ class ModifyOperator : public RowOperator {
 
  protected:
   virtual Status ModifyBatch(ExecState& state, RowBatch& in, RowBatch& out) = 0;
-  Status SendWrites(ExecState& state) { return holds_writes_ ? writes_.Hold(state) : writes_.Flush(state, writer_); }
+  Status SendWrites(ExecState& state) {
+    using enum DeferredEntries::Which;
+    if (holds_writes_) return writes_.Hold(state);
+    // A portal may be left before all rows of RETURNING are read, and other parts of the statement may write the table.
+    if (!is_root_ || !returning_.empty() || changed_) return writes_.Flush(state, writer_);
+    return writes_.FlushRows(state, writer_, node_.kind == PhysicalKind::kDelete ? kAll : kNonUnique);
+  }
 
   // Whether another part of the statement has changed the row: what PostgreSQL's does then is nothing.
   bool IsChanged(std::string_view key) const { return changed_ && changed_->Has(key); }
@@ -359,7 +365,7 @@ bool MakesRowsAlone(const ExecutablePlan& executable) {
   const PhysicalPlan& plan = PlanOf(executable);
   if (plan.root->kind != PhysicalKind::kInsert || !plan.subplans.empty()) return false;
   const PhysicalRowRules& rules = plan.root->As<PhysicalInsert>().rules;
-  if (!rules.checks.empty() || !rules.generated.empty() || !rules.indexes.empty()) return false;
+  if (!rules.checks.empty() || !rules.generated.empty() || !rules.indexes.empty() || rules.target) return false;
   const PhysicalNode* input = plan.root->inputs[0].get();
   if (input->kind == PhysicalKind::kProject) {
     for (const ExprPtr& expr : input->As<PhysicalProject>().exprs) {

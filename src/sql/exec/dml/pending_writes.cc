@@ -91,13 +91,13 @@ void PendingWrites::SortByKey(kv::Batch& batch) {
   batch.requests = std::move(sorted);
 }
 
-Status PendingWrites::Send(ExecState& state, const TableWriter& writer, kv::Batch& batch) {
+Status PendingWrites::Send(const runtime::Context& context, ExecEnv& env, const TableWriter& writer, kv::Batch& batch) {
   if (batch.requests.empty()) return OkStatus();
   if (std::optional<KvBlock> rows = BlockOf(batch, writer.table())) {
-    Traffic* const traffic = state.env.traffic;
+    Traffic* const traffic = env.traffic;
     if (traffic != nullptr) *traffic += {.writes = rows->count(), .bytes_written = rows->bytes()};
     const Status status =
-        InsertRows(*state.context, *state.env.txn, state.env.lock_timeout, writer.table(), std::move(*rows));
+        InsertRows(context, *env.txn, env.lock_timeout, writer.table(), std::move(*rows));
     // Of several keys that are taken the first row's is the error: it is found row by row.
     if (kv::GetError<kv::ConditionFailedError>(status) == nullptr) {
       batch.Clear();
@@ -105,10 +105,30 @@ Status PendingWrites::Send(ExecState& state, const TableWriter& writer, kv::Batc
     }
   }
   SortByKey(batch);
-  Status status = SendKv(*state.context, state.env, batch, &writer.table());
-  if (!status.ok()) status = writer.ConvertError(status, batch, state.env);
+  Status status = SendKv(context, env, batch, &writer.table());
+  if (!status.ok()) status = writer.ConvertError(status, batch, env);
   batch.Clear();
   return status;
+}
+
+Status PendingWrites::Flush(const runtime::Context& context, ExecEnv& env, const TableWriter& writer) {
+  for (kv::Batch& batch : held_) RETURN_IF_ERROR(Send(context, env, writer, batch));
+  held_.clear();
+  bytes_ = counted_ = 0;
+  if (deferred_.empty()) return Send(context, env, writer, batch_);
+  deferred_.Take(writer.table(), defers_, batch_);
+  RETURN_IF_ERROR(Send(context, env, writer, batch_));
+  return deferred_.Send(context, env, writer.table());
+}
+
+Status PendingWrites::FlushRows(ExecState& state, const TableWriter& writer, DeferredEntries::Which which) {
+  const bool is_large = !deferred_.empty() || batch_.requests.size() >= kSortedMin;
+  if (!is_large || state.env.hooks != nullptr || writer.table().descriptor.change) return Flush(state, writer);
+  bytes_ = counted_ = 0;
+  defers_ = which;
+  deferred_.Take(writer.table(), which, batch_);
+  RETURN_IF_ERROR(Send(*state.context, state.env, writer, batch_));
+  return deferred_.SendIfFull(*state.context, state.env, writer.table());
 }
 
 }  // namespace orrery::sql

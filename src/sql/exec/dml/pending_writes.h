@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "sql/exec/dml/deferred_entries.h"
 #include "sql/exec/dml/table_writer.h"
 #include "sql/exec/operator.h"
 
@@ -17,14 +18,14 @@ class PendingWrites {
   void Count() {
     for (; counted_ < batch_.requests.size(); ++counted_) bytes_ += BytesOf(batch_.requests[counted_]);
   }
-  bool full() const { return batch_.requests.size() >= kRequestsMax || bytes_ >= kBytesMax; }
-  Status Flush(ExecState& state, const TableWriter& writer) {
-    for (kv::Batch& batch : held_) RETURN_IF_ERROR(Send(state, writer, batch));
-    held_.clear();
-    bytes_ = 0;
-    counted_ = 0;
-    return Send(state, writer, batch_);
+  bool full() const {
+    return batch_.requests.size() >= (deferred_.empty() ? 1 : 2) * kRequestsMax || bytes_ >= kBytesMax;
   }
+  Status Flush(ExecState& state, const TableWriter& writer) { return Flush(*state.context, state.env, writer); }
+  Status Flush(const runtime::Context& context, ExecEnv& env, const TableWriter& writer);
+  // Like Flush, but the index entries of a large statement may wait for a later one, which must follow. Until then the
+  // statement must not reach the rows that it has changed through those indexes.
+  Status FlushRows(ExecState& state, const TableWriter& writer, DeferredEntries::Which which);
   // Keeps what Flush would send, as full batches.
   Status Hold(ExecState& state) {
     if (!full()) return OkStatus();
@@ -42,10 +43,12 @@ class PendingWrites {
 
   static size_t BytesOf(const kv::Request& request);
   static void SortByKey(kv::Batch& batch);
-  static Status Send(ExecState& state, const TableWriter& writer, kv::Batch& batch);
+  static Status Send(const runtime::Context& context, ExecEnv& env, const TableWriter& writer, kv::Batch& batch);
 
   std::vector<kv::Batch> held_;
   kv::Batch batch_;
+  DeferredEntries deferred_;
+  DeferredEntries::Which defers_ = DeferredEntries::Which::kNonUnique;
   size_t bytes_ = 0;
   size_t counted_ = 0;  // requests of batch_ that are in bytes_
 };

@@ -7,11 +7,13 @@
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/row_hooks.h"
+#include "sql/exec/dml/pending_pairs.h"
 
 namespace orrery::sql {
 
 Status InsertError(const Status& status, const Table& table, const FormatContext& format, std::string_view value) {
   if (const auto* failed = kv::GetError<kv::ConditionFailedError>(status)) {
+    if (table.target && !table.IndexOfKey(failed->key)) return InsertError(status, *table.target, format, value);
     // What is there looks much like it.
     return UniqueViolation(table, failed->key, value.empty() && failed->actual ? *failed->actual : value, format);
   }
@@ -30,6 +32,7 @@ TableWriter::TableWriter(const Table& table, const PhysicalRowRules& rules, std:
     entries_.emplace_back(table, i, exprs == rules.indexes.end() ? nullptr : &*exprs);
     has_unique_entries_ |= table.indexes[i].descriptor.unique;
   }
+  if (table.descriptor.change) pending_ = std::make_shared<const PendingPairs>(table, rules);
 }
 
 bool IsFaultOfRow(const Status& status) {
@@ -109,6 +112,14 @@ StatusOr<bool> TableWriter::Admit(ExprEnv& expr, std::span<const Datum> before, 
 }
 
 Status TableWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made) const {
+  for (const Table::KeyPart& part : table_.key()) {
+    if (row[part.ordinal].is_null() && table_.columns()[part.ordinal].hidden)
+      row[part.ordinal] = Datum::Int(env.next_row_id());
+  }
+  return CompleteExisting(expr, row, made);
+}
+
+Status TableWriter::CompleteExisting(ExprEnv& expr, std::span<Datum> row, CheckKind made) const {
   for (const PhysicalAssignment& a : rules_.generated) {  // they do not read each other
     Datum value;
     RETURN_IF_ERROR(Evaluate(*a.expr, expr, row, &value));
@@ -119,10 +130,8 @@ Status TableWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, 
   for (uint32_t i = 0; i < row.size(); ++i) {
     if (!row[i].is_null()) continue;
     const ColumnDescriptor& column = table_.columns()[i];
-    if (column.hidden) {
-      row[i] = Datum::Int(env.next_row_id());
-    } else if (column.not_null || table_.KeyPosition(i) >= 0) {
-      return WithFailingRow(NotNullViolation(table_, column), table_, row, origin, env.eval.format);
+    if (column.not_null || table_.KeyPosition(i) >= 0) {
+      return WithFailingRow(NotNullViolation(table_, column), table_, row, origin, expr.eval.format);
     }
   }
   for (const PhysicalCheck& check : rules_.checks) {
@@ -130,7 +139,7 @@ Status TableWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, 
     Datum result;
     RETURN_IF_ERROR(Evaluate(*check.expr, expr, row, &result));
     if (!result.is_null() && !result.as_bool())
-      return WithFailingRow(CheckViolation(table_, check), table_, row, origin, env.eval.format);
+      return WithFailingRow(CheckViolation(table_, check), table_, row, origin, expr.eval.format);
   }
   return OkStatus();
 }
@@ -148,6 +157,7 @@ Status TableWriter::Insert(ExprEnv& expr, std::span<const Datum> row, kv::Batch&
   // A hidden row id is nobody else's.
   batch.Insert(Key(row), Value(row), table_.has_primary_key() ? kv::InsertedKey::kAnyones : kv::InsertedKey::kFresh);
   for (const IndexEntries& entries : entries_) {
+    if (entries.index().descriptor.is_pending()) continue;
     if (entries.is_inverted()) {
       RETURN_IF_ERROR(UpdateInverted(entries, expr, {}, row, batch));
       continue;
@@ -163,6 +173,8 @@ Status TableWriter::Insert(ExprEnv& expr, std::span<const Datum> row, kv::Batch&
       batch.PutEntry(key, value);
     }
   }
+  WriteChunks({}, row, batch);
+  if (pending_) RETURN_IF_ERROR(pending_->Write(expr, {}, row, batch));
   return CheckViewOptions(expr, row, RowOrigin::kInserted);
 }
 
@@ -174,14 +186,19 @@ Status TableWriter::Update(ExprEnv& expr, std::string_view key, std::span<const 
   const std::string new_key = keeps_keys ? std::string() : Key(after);
   if (keeps_keys || new_key == key) {
     batch.Put(key, Value(after), keeps_keys ? kv::KeyColumns::kKept : kv::KeyColumns::kMayChange);
+    WriteChunks(before, after, batch);
   } else {
     if (expr.key_moves != nullptr) RETURN_IF_ERROR(expr.key_moves->Note(table_, key, after));
     batch.DeleteMoved(key, new_key);
     batch.Insert(new_key, Value(after));
+    WriteChunks(before, {}, batch);
+    WriteChunks({}, after, batch);
   }
   for (const IndexEntries& entries : entries_) {
+    if (entries.index().descriptor.is_pending()) continue;
     if (entries.MayDiffer(before, after)) RETURN_IF_ERROR(UpdateEntry(entries, expr, before, after, batch));
   }
+  if (pending_) RETURN_IF_ERROR(pending_->Write(expr, before, after, batch));
   return CheckViewOptions(expr, after, RowOrigin::kUpdated);
 }
 
@@ -251,6 +268,7 @@ Status TableWriter::Delete(ExprEnv& expr, std::string_view key, std::span<const 
   if (expr.key_moves != nullptr) RETURN_IF_ERROR(expr.key_moves->Note(table_, key, {}));
   batch.Delete(key);
   for (const IndexEntries& entries : entries_) {
+    if (entries.index().descriptor.is_pending()) continue;
     if (entries.is_inverted()) {
       RETURN_IF_ERROR(UpdateInverted(entries, expr, row, {}, batch));
       continue;
@@ -260,7 +278,8 @@ Status TableWriter::Delete(ExprEnv& expr, std::string_view key, std::span<const 
     if (form == IndexEntries::Form::kShared) batch.DeleteEntry(entry);
     if (form == IndexEntries::Form::kUnique) DeleteUnique(entries, row, std::move(entry), batch);
   }
-  return OkStatus();
+  WriteChunks(row, {}, batch);
+  return pending_ ? pending_->Write(expr, row, {}, batch) : OkStatus();
 }
 
 Status TableWriter::Load(ExprEnv& expr, std::span<const Datum> row, LoadedKeys keys, LoadBuffer& buffer,
@@ -270,10 +289,15 @@ Status TableWriter::Load(ExprEnv& expr, std::span<const Datum> row, LoadedKeys k
   key.clear();
   value.clear();
   rows_.AppendKey(row, key);
-  rows_.AppendValue(row, value);
+  const bool has_chunks = apart_.Applies(row);
+  has_chunks ? apart_.AppendValue(rows_, row, value) : rows_.AppendValue(row, value);
   rows.Append(key, value);
+  if (has_chunks)
+    apart_.WriteChunks(key, {}, row, [&](const std::string& at, auto chunk) { rows.AppendEntry(at, *chunk); });
   if (keys == LoadedKeys::kOfRows) return OkStatus();
+  if (pending_) RETURN_IF_ERROR(pending_->Load(expr, row, rows));
   for (const IndexEntries& entries : entries_) {
+    if (entries.index().descriptor.is_pending()) continue;
     if (entries.is_inverted()) {
       value.clear();
       entries.AppendValue(row, value);
@@ -293,6 +317,16 @@ Status TableWriter::Load(ExprEnv& expr, std::span<const Datum> row, LoadedKeys k
 
 void TableWriter::Replace(std::span<const Datum> row, kv::Batch& batch) const {
   batch.Put(Key(row), Value(row), kv::KeyColumns::kKept);
+  if (table_.descriptor.values_apart) std::get<kv::PutRequest>(batch.requests.back()).unless_marked = kValuesApartMark;
+  WriteChunks({}, row, batch);
+}
+
+// Both rows have the same key, unless one is empty.
+void TableWriter::WriteChunks(std::span<const Datum> before, std::span<const Datum> after, kv::Batch& batch) const {
+  if (!apart_.Applies(before) && !apart_.Applies(after)) return;
+  apart_.WriteChunks(Key(after.empty() ? before : after), before, after, [&](const std::string& key, auto chunk) {
+    chunk ? batch.PutEntry(key, *chunk) : batch.DeleteEntry(key);
+  });
 }
 
 std::string TableWriter::Key(std::span<const Datum> row) const {
@@ -302,13 +336,16 @@ std::string TableWriter::Key(std::span<const Datum> row) const {
 }
 std::string TableWriter::Value(std::span<const Datum> row) const {
   std::string value;
-  rows_.AppendValue(row, value);
+  apart_.Applies(row) ? apart_.AppendValue(rows_, row, value) : rows_.AppendValue(row, value);
   return value;
 }
 
 Status TableWriter::ConvertError(const Status& status, const kv::Batch& batch, const ExecEnv& env) const {
   const auto* failed = kv::GetError<kv::ConditionFailedError>(status);
   if (failed == nullptr) return InsertError(status, table_, env.eval.format);
+  const auto* const first = batch.requests.empty() ? nullptr : std::get_if<kv::PutRequest>(&batch.requests[0]);
+  if (first != nullptr && first->unless_marked != 0)
+    return {Code::kAborted, kRowHasValuesApart, "the row has values apart"};
   const Table::Index* index = table_.IndexOfKey(failed->key);
   const bool looked =
       std::any_of(arbiters_.begin(), arbiters_.end(), [&](uint32_t i) { return &table_.indexes[i] == index; });

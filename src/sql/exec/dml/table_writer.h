@@ -2,6 +2,7 @@
 // changes data goes through it: the operators, the direct path, COPY, table jobs. Immutable after construction.
 #pragma once
 
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -11,13 +12,18 @@
 #include "orrery/kv/client/loader.h"
 #include "orrery/sql/exec/error_values.h"
 #include "orrery/sql/optimizer/physical_plan.h"
+#include "sql/exec/dml/values_apart.h"
 #include "sql/exec/evaluate.h"
 #include "sql/exec/index_entries.h"
 #include "sql/exec/table_rows.h"
 
 namespace orrery::sql {
 
-struct ExecEnv;
+class PendingPairs;
+
+// Of TableWriter::Replace; never reaches a client.
+inline constexpr std::string_view kRowHasValuesApart = "XXV01";
+
 enum class LoadedKeys : uint8_t;
 
 // Whether an error is about a row's data, as opposed to one of the transaction or the server. The statement ends with
@@ -38,6 +44,8 @@ class TableWriter {
   // Fills in the hidden row id and generated columns, and tests row security (42501), NOT NULL (23502) and CHECK
   // (23514). `made`: whether INSERT or UPDATE has made the row.
   Status Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made = CheckKind::kInserted) const;
+  // The same for a row that has its row id.
+  Status CompleteExisting(ExprEnv& expr, std::span<Datum> row, CheckKind made) const;
   // What row security says of a row that is written, or that MERGE has found.
   Status CheckPolicies(ExprEnv& expr, std::span<const Datum> row, CheckKind kind) const;
   // Whether row security (42501) and views (55000) let ON CONFLICT DO UPDATE see the row that it has found.
@@ -58,12 +66,15 @@ class TableWriter {
   Status Load(ExprEnv& expr, std::span<const Datum> row, LoadedKeys keys, LoadBuffer& buffer,
               kv::LoadedRows& rows) const;
   // INSERT … ON CONFLICT that replaces the whole row (PhysicalOnConflict::replaces_row). Precondition: no entries.
+  // The write fails with kRowHasValuesApart if the existing row has.
   void Replace(std::span<const Datum> row, kv::Batch& batch) const;
 
   // Each row inserted has a key that nobody else can have, and no other key of it is unique.
   bool has_fresh_keys() const { return !table_.has_primary_key() && !has_unique_entries_; }
   bool has_entries() const { return !entries_.empty(); }
   std::string Key(std::span<const Datum> row) const;
+  std::string Value(std::span<const Datum> row) const;
+  const ApartWriter& apart() const { return apart_; }
   // Of the index with this number in Table::indexes, from 1.
   const IndexEntries& entries(uint32_t index) const { return entries_[index - 1]; }
   // Of the batch that was sent: 23505 in place of ConditionFailedError, but a retry error if the key is an arbiter's or was
@@ -71,7 +82,7 @@ class TableWriter {
   Status ConvertError(const Status& status, const kv::Batch& batch, const ExecEnv& env) const;
 
  private:
-  std::string Value(std::span<const Datum> row) const;
+  void WriteChunks(std::span<const Datum> before, std::span<const Datum> after, kv::Batch& batch) const;
   static void DeleteUnique(const IndexEntries& entries, std::span<const Datum> row, std::string key, kv::Batch& batch);
   // Tells whoever looks after foreign keys. `before` is empty for a new row, `after` for one that is deleted.
   Status NoteChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
@@ -86,6 +97,8 @@ class TableWriter {
   const Table& table_;
   const PhysicalRowRules& rules_;
   const RowWriter rows_;
+  const ApartWriter apart_{table_};
+  std::shared_ptr<const PendingPairs> pending_;  // null unless a job is changing the table
   std::vector<IndexEntries> entries_;  // of Table::indexes[1] and so on
   std::span<const uint32_t> arbiters_;
   std::vector<uint32_t> referenced_;   // ordinals: Table::MayBeReferenced

@@ -9,6 +9,7 @@
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/types/array.h"
 #include "sql/exec/dml/changed_rows.h"
+#include "sql/exec/dml/values_apart.h"
 #include "sql/exec/index_access.h"
 #include "sql/exec/key_spans.h"
 #include "sql/exec/operator.h"
@@ -40,6 +41,7 @@ Status SendKv(const runtime::Context& context, ExecEnv& env, kv::Batch& batch, c
   if (env.traffic != nullptr) CountWrites(batch, *env.traffic);
   const Status status = env.txn == nullptr ? ToSqlError(env.database.Read(context, batch), table)
                                            : SendInTxn(context, *env.txn, env.lock_timeout, batch, table);
+  if (status.ok() && table != nullptr) RETURN_IF_ERROR(FetchValuesApart(context, env, *table, batch));
   if (env.traffic != nullptr && status.ok()) CountReads(batch, *env.traffic);
   return status;
 }

@@ -223,7 +223,10 @@ Status UtilityRunner::RunSessionStatement(const SessionStatement& statement, Res
   if (const auto* notify = std::get_if<Notify>(&statement.action))
     return notifications_.Notify(notify->channel, notify->payload);
   if (const auto* triggers = std::get_if<SwitchTriggers>(&statement.action))
-    return controller_.WithRetries(Commit::kLater, &sink, [&](kv::Txn&) { return triggers_.Run(*triggers, sink); });
+    return controller_.WithRetries(Commit::kLater, &sink, [&](kv::Txn&) {
+      const ScopedLocking locking(catalog_.Get(), {.mode = TableLockMode::kShareRowExclusive});
+      return triggers_.Run(*triggers, sink);
+    });
   if (const auto* lock = std::get_if<LockTables>(&statement.action)) return RunLockTables(*lock, sink);
   if (const auto* absent = std::get_if<DropAbsent>(&statement.action)) return absent_objects_.Drop(*absent, sink);
   return extensions_.Run(statement, sink);
@@ -234,7 +237,7 @@ Status UtilityRunner::LockRelationsOf(const TablePtr& view, TableLockMode mode) 
   const Privileges any = NeededFor(mode);
   const auto lock = [&](DescriptorId id, RoleId role) -> StatusOr<TablePtr> {
     if (mode > TableLockMode::kRowExclusive) return catalog.LockTableById(state_.context, id, role, any);
-    ASSIGN_OR_RETURN(const TableUse use, catalog.FindTableById(state_.context, id));
+    ASSIGN_OR_RETURN(const TableUse use, catalog.OpenTableById(state_.context, id, mode));
     if (!use.table || (use.table->descriptor.kind != RelationKind::kTable && !use.table->is_view())) return TablePtr();
     ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
     if ((TablePrivileges(*known, role, *use.table).held & any) != 0) return use.table;
@@ -253,8 +256,6 @@ Status UtilityRunner::LockRelationsOf(const TablePtr& view, TableLockMode mode) 
   return OkStatus();
 }
 
-// A table that a transaction uses cannot be dropped until it ends, which satisfies the three weakest modes. The other
-// modes lock the table exclusively, because readers cannot be distinguished from writers.
 Status UtilityRunner::RunLockTables(const LockTables& node, ResultSink& sink) {
   constexpr Duration kNoPatience = 250ms;  // for NOWAIT: time for idle nodes to release their descriptor leases
   if (!transaction_.in_block() && !state_.IsAmongOthers()) {
@@ -265,13 +266,14 @@ Status UtilityRunner::RunLockTables(const LockTables& node, ResultSink& sink) {
     CatalogTxn& catalog = catalog_.Get();
     if (node.nowait) catalog.SetLockTimeout(kNoPatience);
     if (node.mode > TableLockMode::kRowExclusive) return catalog.LockTable(state_.context, name.schema, name.name, any);
-    ASSIGN_OR_RETURN(const TableUse use, catalog.FindTable(state_.context, name.schema, name.name));
+    ASSIGN_OR_RETURN(const TableUse use, catalog.OpenTable(state_.context, name.schema, name.name, node.mode));
     if (!use.table) return TablePtr();
     ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
     if ((TablePrivileges(*known, roles_.acting(), *use.table).held & any) != 0) return use.table;
     return PermissionDenied(KindName(*use.table), use.table->name());
   };
   return controller_.WithRetries(Commit::kLater, &sink, [&](kv::Txn&) -> Status {
+    const ScopedLocking locking(catalog_.Get(), {.mode = std::max(node.mode, TableLockMode::kShareUpdateExclusive)});
     for (const ParsedTableName& name : node.tables) {
       StatusOr<TablePtr> table = lock(name);
       if (table.ok() && *table && (*table)->is_view()) {

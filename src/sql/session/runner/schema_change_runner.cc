@@ -23,6 +23,7 @@
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/loaded_blocks.h"
 #include "orrery/sql/exec/memory.h"
+#include "orrery/sql/exec/refresh_view.h"
 #include "orrery/sql/exec/table_jobs.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "orrery/sql/optimizer/physical_changes.h"
@@ -33,6 +34,8 @@
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "sql/session/definition_upgrader.h"
+#include "sql/session/online/ddl_locks.h"
+#include "sql/session/online/online_change.h"
 #include "sql/session/other_sessions.h"
 #include "sql/session/portals/portal_set.h"
 #include "sql/session/routines/ddl_triggers.h"
@@ -97,6 +100,10 @@ bool HasQuery(const ParsedNode& node) {
 
 }  // namespace
 
+OnlineParts SchemaChangeRunner::online_parts() const {
+  return {state_, transaction_, roles_, names_, catalog_, compiler_, runner_, controller_};
+}
+
 StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Commit commit, ResultSink& sink,
                                            std::span<const Datum> parameters) {
   bool alone = commit == Commit::kWithStatement && transaction_.state() == SessionTransaction::State::kNone;
@@ -105,10 +112,23 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
                   "cannot execute " + std::string(compiled.command) + " in a read-only transaction");
   }
   RETURN_IF_ERROR(CheckMayRun(compiled.parsed->node));
+  // In a pipeline, CONCURRENTLY commits by itself, but ALTER TABLE belongs to the transaction of what follows.
+  const bool may_commit = alone || (transaction_.state() == SessionTransaction::State::kNone &&
+                                    !std::holds_alternative<ParsedAlterTable>(compiled.parsed->node));
+  ASSIGN_OR_RETURN(const bool is_done,
+                   may_commit && !state_.IsAmongOthers() ? RunOnline(online_parts(), compiled, sink) : false);
+  if (is_done) {
+    sink.CommandComplete(compiled.command);
+    return Progress::kDone;
+  }
   std::string tag;
   RETURN_IF_ERROR(
       controller_.WithRetries(alone ? Commit::kWithStatement : Commit::kLater, &sink, [&](kv::Txn& txn) -> Status {
         tag = compiled.command;
+        if (const ParsedStatement* const explained = ExplainedChange(compiled.parsed->node)) {
+          RETURN_IF_ERROR(ExplainChange(online_parts(), *explained, sink));
+          return alone ? controller_.CommitStatement() : OkStatus();
+        }
         RETURN_IF_ERROR(DdlTriggers(state_, transaction_, roles_, catalog_).RunStatement(compiled, [&] {
           const auto change = [&] {
             return RunSchemaChange(*compiled.parsed, sink, tag, compiled.parameter_types, parameters);
@@ -190,6 +210,8 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
   const bool has_query = HasQuery(statement.node);
   RETURN_IF_ERROR(UpgradeDefinitionsBefore(state_.context, statement.node, state_.shared.services,
                                            compiler_.OptionsFor(BindAs::kServer), catalog_.Get()));
+  const ScopedLocking locking(catalog_.Get(), LockingOf(statement.node));
+  std::shared_ptr<const BoundStatement> deletion;
   std::optional<RestrictedOperation> as_owner;
   while (true) {
     RETURN_IF_ERROR(names_.Refresh());  // Functions() depends on the latest refresh
@@ -200,6 +222,11 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
     Binder binder(options);
     ASSIGN_OR_RETURN(const std::optional<BoundDdl> step, binder.BindNextStep(state_.context, statement, steps));
     if (!step) return RunElements(statement, sink);
+    if (step->rows && IsConcurrentRefresh(statement.node)) {
+      if (deletion) return RefreshTable(*deletion, *step->rows, uses, sink);
+      deletion = step->rows;
+      continue;
+    }
     if (step->rows) {
       uint64_t count = 0;
       std::vector<Datum> values(parameters.begin(), parameters.end());
@@ -318,8 +345,8 @@ Status SchemaChangeRunner::Validate(const BoundDdl::Validation& validation) {
   return rows.detail.empty() ? validation.error : validation.error.WithDetail(rows.detail);
 }
 
-Status SchemaChangeRunner::FillTable(const BoundStatement& rows, const RoutineUses& uses, std::span<const Datum> values,
-                                     ResultSink& sink, uint64_t& row_count) {
+StatusOr<CompiledStatement> SchemaChangeRunner::PlanRows(const BoundStatement& rows, const RoutineUses& uses,
+                                                         std::span<const Datum> values) {
   ASSIGN_OR_RETURN(PhysicalPlanPtr plan, Optimize(rows, {.functions = state_.shared.services.functions}));
   CompiledStatement compiled;
   compiled.uses = rows.uses;
@@ -329,6 +356,31 @@ Status SchemaChangeRunner::FillTable(const BoundStatement& rows, const RoutineUs
   compiled.constant_errors = rows.constant_errors;
   compiled.plan = CompilePlan(std::move(plan));
   RETURN_IF_ERROR(compiler_.CheckStart(compiled, values));
+  return compiled;
+}
+
+Status SchemaChangeRunner::RefreshTable(const BoundStatement& deletion, const BoundStatement& rows,
+                                        const RoutineUses& uses, ResultSink& sink) {
+  ASSIGN_OR_RETURN(const CompiledStatement compiled, PlanRows(rows, uses, {}));
+  // An older snapshot may lack the rows of the previous refresh. Deleting all rows detects that.
+  const bool is_current = transaction_.isolation == kv::IsolationLevel::kReadCommitted && catalog_.Get().online();
+  if (is_current && PlanOf(*compiled.plan).root->kind == PhysicalKind::kInsert && !uses.calls_volatile) {
+    transaction_.NoteWrites(PlanOf(*compiled.plan));
+    MemoryAccount memory = state_.NewStatementMemory();
+    ExecEnv env = runner_.MakeEnv({}, transaction_.txn.get(), memory);
+    const std::unique_ptr<VirtualContext> virtual_context = runner_.NewVirtualContext(compiled.uses);
+    env.virtual_context = virtual_context.get();
+    ASSIGN_OR_RETURN(const bool is_done, RefreshByDifference(state_.context, compiled.plan, env, sink));
+    if (is_done) return OkStatus();
+  }
+  uint64_t count = 0;
+  RETURN_IF_ERROR(FillTable(deletion, uses, {}, sink, count));
+  return FillTable(rows, uses, {}, sink, count);
+}
+
+Status SchemaChangeRunner::FillTable(const BoundStatement& rows, const RoutineUses& uses, std::span<const Datum> values,
+                                     ResultSink& sink, uint64_t& row_count) {
+  ASSIGN_OR_RETURN(const CompiledStatement compiled, PlanRows(rows, uses, values));
   const PhysicalNode& root = *PlanOf(*compiled.plan).root;
   const TablePtr table = root.kind == PhysicalKind::kInsert ? root.As<PhysicalInsert>().table : nullptr;
   const bool changes_others = PlanOf(*compiled.plan).hides_own_writes;  // inside WITH

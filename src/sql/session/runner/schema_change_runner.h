@@ -20,6 +20,7 @@
 namespace orrery::sql {
 
 class CurrentTransaction;
+struct OnlineParts;
 class PortalSet;
 class SessionCatalog;
 class SessionInfoSource;
@@ -50,6 +51,8 @@ class SchemaChangeRunner {
   StatusOr<Progress> Run(const CompiledStatement& compiled, Commit commit, ResultSink& sink,
                          std::span<const Datum> parameters);
 
+  OnlineParts online_parts() const;
+
  private:
   Status RunRoutineDdl(RoutineCommand command, DdlResult& result);
   // 25001 for commands that PostgreSQL does not allow in a transaction block.
@@ -67,6 +70,11 @@ class SchemaChangeRunner {
   Status Validate(const BoundDdl::Validation& validation);
   Status FillTable(const BoundStatement& rows, const RoutineUses& uses, std::span<const Datum> values, ResultSink& sink,
                    uint64_t& row_count);
+  StatusOr<CompiledStatement> PlanRows(const BoundStatement& rows, const RoutineUses& uses,
+                                       std::span<const Datum> values);
+  // REFRESH CONCURRENTLY, which is bound as a DELETE of all rows and an INSERT.
+  Status RefreshTable(const BoundStatement& deletion, const BoundStatement& rows, const RoutineUses& uses,
+                      ResultSink& sink);
   // Loads the rows outside the transaction (docs/design/bulk_load.md).
   Status FillBeside(const CompiledStatement& compiled, std::span<const Datum> values, const Table& table,
                     uint64_t& row_count);

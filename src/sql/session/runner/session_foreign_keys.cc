@@ -35,6 +35,7 @@ using WorkKind = ForeignKeyWork::Kind;
 using Changes = std::span<const ForeignKeyChange>;
 
 constexpr size_t kAtOnceMax = 1000;  // keys of one statement
+constexpr size_t kActedOnMax = 65536;  // of one that changes children, whose writes are sorted together
 
 std::string QualifiedName(const Table& table) {
   return QuoteIdentifier(table.schema_name) + "." + QuoteIdentifier(table.name());
@@ -157,7 +158,9 @@ class ForeignKeyEnforcer::Round {
     RETURN_IF_ERROR(ToSqlError(txn_.OpenView(state_.context).status()));
     const Changes all(work.changes);
     // A default may refer to a key that goes, too: whether that is a fault follows from which of them goes first.
-    const size_t at_once = work.action() == ForeignKeyAction::kSetDefault ? 1 : kAtOnceMax;
+    const size_t at_once = work.action() == ForeignKeyAction::kSetDefault ? 1
+                           : work.action() >= ForeignKeyAction::kCascade  ? kActedOnMax
+                                                                          : kAtOnceMax;
     for (size_t begin = 0; begin < all.size(); begin += at_once) {
       const Changes some = all.subspan(begin, std::min(at_once, all.size() - begin));
       const bool acts = work.action() >= ForeignKeyAction::kCascade;

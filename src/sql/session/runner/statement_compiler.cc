@@ -22,6 +22,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/client_text.h"
 #include "orrery/sql/types/text_io.h"
+#include "sql/session/online/online_change.h"
 #include "sql/session/portals/current_row.h"
 #include "sql/session/portals/portal_set.h"
 #include "sql/session/runner/custom_plans.h"
@@ -143,7 +144,8 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   if (const auto* unsupported = std::get_if<ParsedUnsupported>(&parsed->node)) return unsupported->status;
   if (state_.routine_depth > 0 && compiled->command == "CREATE TABLE AS")  // EXECUTE with USING
     for (const Oid type : declared) compiled->parameter_types.push_back({type});
-  if (IsSchemaChange(parsed->node)) return CompiledStatementPtr(compiled);  // bound when it runs
+  if (ExplainedChange(parsed->node) != nullptr) compiled->result = {TextColumn("QUERY PLAN")};
+  if (IsSchemaChange(parsed->node) || !compiled->result.empty()) return CompiledStatementPtr(compiled);  // bound later
   if (IsUtility(parsed->node)) {
     const CompiledStatement* const inner = portal_set_.RowsOf(parsed->node);
     compiled->passes_rows_on = inner && inner->returns_rows();
@@ -177,7 +179,6 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
     const bool has_own_types = compiled->names_types && (is_own || !transaction_.read_at.IsZero());
     compiled->made_with = has_own_types ? 0 : known->version();
   }
-
   if (TakeExpressions(*shared_bound, options.variables, *compiled)) return CompiledStatementPtr(compiled);
   if (const BoundStatement* plannable = Plannable(*shared_bound)) {
     auto plan = Plan(*plannable, text, {});

@@ -28,6 +28,7 @@
 #include "sql/session/copy/copy_runner.h"
 #include "sql/session/held_tables.h"
 #include "sql/session/kept_rows.h"
+#include "sql/session/online/online_change.h"
 #include "sql/session/portals/current_row.h"
 #include "sql/session/portals/cursor_runner.h"
 #include "sql/session/portals/portal.h"
@@ -97,7 +98,8 @@ StatusOr<Progress> StatementDispatcher::RunCompiled(const CompiledStatementPtr& 
     sink.CommandComplete(CommandTag(*compiled, result.row_count));
     return Progress::kDone;
   }
-  const bool is_schema_change = compiled->parsed && IsSchemaChange(compiled->parsed->node);
+  const bool is_schema_change =
+      compiled->parsed && (IsSchemaChange(compiled->parsed->node) || ExplainedChange(compiled->parsed->node));
   if (!is_schema_change && std::holds_alternative<RoutineStatementPtr>(compiled->parsed->node)) {
     RETURN_IF_ERROR(state_.routines->RunStatement(compiled, parameters, commit, sink));
     return Progress::kDone;
@@ -113,7 +115,8 @@ StatusOr<Progress> StatementDispatcher::RunCompiled(const CompiledStatementPtr& 
     sink.CommandComplete("EXPLAIN");
     return Progress::kDone;
   }
-  return schema_changes_.Run(*compiled, commit, sink, parameters);
+  const CompiledStatementPtr kept = compiled;  // an online change commits, which closes its portal
+  return schema_changes_.Run(*kept, commit, sink, parameters);
 }
 
 StatusOr<Progress> StatementDispatcher::RunInPortions(Portal& started, uint64_t row_limit, Commit commit,

@@ -52,6 +52,13 @@ bool ReadsVirtualTables(const std::vector<TableUse>& uses) {
   return false;
 }
 
+// Views and policies read columns for which the statement needs no privilege.
+bool NamesAllColumns(const std::vector<TableUse>& uses) {
+  return std::ranges::none_of(uses, [](const TableUse& use) {
+    return use.table && (use.table->is_view() || use.table->descriptor.row_security);
+  });
+}
+
 }  // namespace
 
 Status StatementRunner::RunPlanOnce(const CompiledStatement& compiled, std::span<const Datum> parameters, Commit commit,
@@ -63,6 +70,7 @@ Status StatementRunner::RunPlanOnce(const CompiledStatement& compiled, std::span
   env.own_writes_up_to = limits.own_writes_up_to;
   const bool is_plain = !compiled.routines.runs_routines() && state_.routine_depth == 0;
   if (std::exchange(transaction_.is_first_run, false) && is_plain) env.leaves_locks = &transaction_.leaves_locks;
+  if (is_plain && NamesAllColumns(compiled.uses)) env.columns_used = &compiled.privileges;
   result = RunResult();
   return RunWithTriggers(compiled, env, [&] {
     if (PlanOf(*compiled.plan).direct) {

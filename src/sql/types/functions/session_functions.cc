@@ -153,6 +153,8 @@ constexpr AdministrativeFunction kScheduleRehearsal = {
     "schedule_rehearsal", {"name", "url", "every", "database", "checks", "passphrase_file"}};
 constexpr AdministrativeFunction kDropRehearsal = {"drop_rehearsal", {"name"}};
 constexpr AdministrativeFunction kCancelJob = {"cancel_job", {"job"}};
+constexpr AdministrativeFunction kPauseJob = {"pause_job", {"job"}};
+constexpr AdministrativeFunction kResumeJob = {"resume_job", {"job"}};
 
 // The answer is a number, true, false, or null where the result is void.
 template <const AdministrativeFunction& kFunction>
@@ -189,6 +191,8 @@ std::span<const FunctionRow> OwnFunctionRows() {
       {15956, "schedule_rehearsal", "orrery_schedule_rehearsal", "25 25 1186 25 114 25", 2278, 'f', 'v', false, false,
        3},
       {15957, "drop_rehearsal", "orrery_drop_rehearsal", "25", 2278, 'f', 'v', false, false, 0},
+      {15968, "pause_job", "orrery_pause_job", "20", 16, 'f', 'v', false, false, 0},
+      {15969, "resume_job", "orrery_resume_job", "20", 16, 'f', 'v', false, false, 0},
   };
   return kRows;
 }
@@ -287,6 +291,8 @@ void RegisterSessionFunctions(EvaluatorTable& table) {
   table.Add("orrery_schedule_backup", &Administer<kScheduleBackup>);
   table.Add("orrery_drop_backup_schedule", &Administer<kDropBackupSchedule>);
   table.Add("orrery_cancel_job", &Administer<kCancelJob>);
+  table.Add("orrery_pause_job", &Administer<kPauseJob>);
+  table.Add("orrery_resume_job", &Administer<kResumeJob>);
   table.Add("orrery_rehearse_restore", &Administer<kRehearseRestore>);
   table.Add("orrery_schedule_rehearsal", &Administer<kScheduleRehearsal>);
   table.Add("orrery_drop_rehearsal", &Administer<kDropRehearsal>);

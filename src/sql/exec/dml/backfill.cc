@@ -1,0 +1,184 @@
+#include "orrery/sql/exec/backfill.h"
+
+#include <algorithm>
+
+#include "orrery/base/hash.h"
+#include "orrery/kv/api/index_of_key.h"
+#include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/exec/table_jobs.h"
+#include "sql/exec/dml/pending_pairs.h"
+#include "sql/exec/operator.h"
+
+namespace orrery::sql {
+namespace {
+
+class Backfill {
+ public:
+  Backfill(const runtime::Context& context, const BackfillEnv& env)
+      : context_(context),
+        env_(env),
+        table_(*env.plan.root->As<PhysicalInsert>().table),
+        changed_(table_.target ? *table_.target : table_),
+        pending_(table_, env.plan.root->As<PhysicalInsert>().rules),
+        reader_(RowReader::Full(table_)),
+        expr_{.eval = env.exec.eval, .parameters = {}, .variables = {}} {}
+
+  Status Fill(uint64_t rows_max, BackfillPosition& position) {
+    const uint64_t rows_end = position.rows + rows_max;
+    const uint64_t bytes_max = std::min(kSortedBytesMax, env_.exec.memory.free_bytes() / 2);
+    std::vector<Pair> pairs;
+    uint64_t charged = 0;
+    do {
+      const size_t known = pairs.size();
+      RETURN_IF_ERROR(ReadRows(position, rows_end - position.rows, pairs));
+      uint64_t bytes = charged;
+      for (const Pair& pair : std::span(pairs).subspan(known))
+        bytes += sizeof pair + pair.key.size() + pair.value.size();
+      RETURN_IF_ERROR(env_.exec.memory.Resize(charged, bytes));
+    } while (!position.next_key.empty() && position.rows < rows_end && charged < bytes_max);
+    std::vector<const Pair*> sorted;
+    for (const Pair& pair : pairs) sorted.push_back(&pair);
+    std::ranges::stable_sort(sorted, {}, &Pair::key);
+    const auto collide = [](const Pair* a, const Pair* b) { return a->is_unique && a->key == b->key; };
+    if (const auto twice = std::ranges::adjacent_find(sorted, collide); twice != sorted.end()) return Mismatch(**twice);
+    return Write(sorted);
+  }
+
+  // Sums of hashes do not depend on the order, so both sides are read sequentially.
+  Status Validate() {
+    uint64_t difference = 0;
+    RETURN_IF_ERROR(ForEachPage([&](const std::vector<Pair>& pairs) {
+      for (const Pair& pair : pairs) difference += HashOf(pair.key, pair.value);
+      return OkStatus();
+    }));
+    for (const kv::Span& span : pending_.Spans()) {
+      for (std::optional<kv::Span> rest = span; rest;) {
+        ASSIGN_OR_RETURN(const kv::ScanResponse page, ReadPage(*rest, 0));
+        for (auto pair = page.rows.Begin(); pair.Next();) difference -= HashOf(pair.key(), pair.value());
+        rest = page.resume;
+      }
+    }
+    if (difference == 0) return OkStatus();
+    RETURN_IF_ERROR(ForEachPage([&](const std::vector<Pair>& pairs) { return FindLostKey(pairs); }));
+    // Rows that were converted to identical ones have left no other trace.
+    if (table_.target && has_unique_)
+      return {Code::kAlreadyExists, "23505", "could not create a unique index of table \"" + table_.name() + "\""};
+    return {Code::kDataLoss, "XX002",
+            "the new index or copy of table \"" + table_.name() + "\" does not match its rows"};
+  }
+
+ private:
+  using Pair = PendingPairs::Pair;
+  static constexpr uint64_t kSortedBytesMax = uint64_t{32} << 20;
+  // A request holds a latch on its whole span, for which writers wait.
+  static constexpr uint64_t kRequestBytes = uint64_t{256} << 10;
+  static constexpr size_t kRequestPairs = 4096;
+  static constexpr Duration kLockPatience = 200ms;
+
+  uint64_t HashOf(std::string_view key, std::string_view value) const {
+    return Hash64(key) * (pending_.IsVolatile(key) ? 1 : Hash64(value) | 1);
+  }
+
+  Status Mismatch(const Pair& pair) const {
+    return DuplicateInIndex(changed_, pair.key, pair.value, expr_.eval.format);
+  }
+
+  StatusOr<kv::ScanResponse> ReadPage(const kv::Span& span, uint64_t rows_max) const {
+    kv::Batch read;
+    read.Scan(span);
+    read.max_bytes = kRequestBytes;
+    read.max_keys = rows_max;
+    RETURN_IF_ERROR(SendKv(context_, env_.exec, read, &table_));
+    RETURN_IF_ERROR(env_.pace());
+    return std::move(std::get<kv::ScanResponse>(read.responses[0]));
+  }
+
+  Status ReadRows(BackfillPosition& position, uint64_t rows_max, std::vector<Pair>& pairs) {
+    const kv::Span rest{std::max(table_.key_prefix(), position.next_key), ordered::PrefixEnd(table_.key_prefix())};
+    ASSIGN_OR_RETURN(const kv::ScanResponse page, ReadPage(rest, rows_max));
+    std::vector<Datum> row(table_.columns().size());
+    for (auto stored = page.rows.Begin(); stored.Next();) {
+      RETURN_IF_ERROR(reader_.Read(stored.key(), stored.value(), row));
+      if (const Status status = pending_.Append(expr_, row, pairs); !status.ok())
+        return ErrorOfExistingRow(status, changed_, expr_.eval.format);
+    }
+    position = {page.resume ? page.resume->start : "", position.rows + page.rows.count(),
+                position.bytes + page.rows.bytes()};
+    return OkStatus();
+  }
+
+  Status ForEachPage(absl::FunctionRef<Status(const std::vector<Pair>&)> use) {
+    BackfillPosition position;
+    std::vector<Pair> pairs;
+    do {
+      pairs.clear();
+      RETURN_IF_ERROR(ReadRows(position, 0, pairs));
+      RETURN_IF_ERROR(use(pairs));
+    } while (!position.next_key.empty());
+    return OkStatus();
+  }
+
+  // A unique key that is missing, or is another row's, was wanted by two rows.
+  Status FindLostKey(std::vector<Pair> pairs) {
+    std::erase_if(pairs, [&](const Pair& pair) { return !pair.is_unique; });
+    has_unique_ = has_unique_ || !pairs.empty();
+    kv::Batch read;
+    for (const Pair& pair : pairs) read.Get(pair.key);
+    RETURN_IF_ERROR(SendKv(context_, env_.exec, read, &table_));
+    for (size_t i = 0; i < pairs.size(); ++i) {
+      const auto& stored = std::get<kv::GetResponse>(read.responses[i]).value;
+      if (!stored || HashOf(pairs[i].key, *stored) != HashOf(pairs[i].key, pairs[i].value)) return Mismatch(pairs[i]);
+    }
+    return OkStatus();
+  }
+
+  // Clients win every conflict. The block then shrinks, so that it gets through between their transactions.
+  Status Write(std::span<const Pair* const> pairs) const {
+    for (size_t count_max = kRequestPairs; !pairs.empty();) {
+      const std::string_view index = kv::IndexOfKey(pairs[0]->key);
+      KvBlock block;
+      for (const Pair* pair : pairs.first(std::min(count_max, pairs.size()))) {
+        if (block.bytes() >= kRequestBytes || !pair->key.starts_with(index)) break;
+        block.Append(pair->key, pair->value);
+      }
+      const size_t count = block.count();
+      kv::Batch write;
+      write.lock_timeout = kLockPatience;
+      write.InsertMany(std::move(block));
+      std::get<kv::InsertManyRequest>(write.requests[0]).backfill_of = env_.exec.txn->read_timestamp();
+      const auto txn = env_.exec.database.Begin({.name = "backfill", .priority = -1});
+      const Timestamp limit = env_.commit_limit();
+      if (limit <= txn->read_timestamp()) return UnavailableError("the job's lease has expired");
+      txn->LimitCommit(limit);
+      const Status status = txn->RunAndCommit(context_, write);
+      if (!IsRetryable(status) && kv::GetError<kv::LockConflictError>(status) == nullptr) RETURN_IF_ERROR(status);
+      RETURN_IF_ERROR(txn->Rollback(context_));
+      if (status.ok()) pairs = pairs.subspan(count);
+      count_max = status.ok() ? std::min(2 * count_max, kRequestPairs) : (count + 1) / 2;
+      RETURN_IF_ERROR(env_.pace());
+    }
+    return OkStatus();
+  }
+
+  const runtime::Context& context_;
+  const BackfillEnv& env_;
+  const Table& table_;
+  const Table& changed_;
+  const PendingPairs pending_;
+  const RowReader reader_;
+  ExprEnv expr_;
+  bool has_unique_ = false;
+};
+
+}  // namespace
+
+Status BackfillRows(const runtime::Context& context, const BackfillEnv& env, uint64_t rows_max,
+                    BackfillPosition& position) {
+  return Backfill(context, env).Fill(rows_max, position);
+}
+
+Status ValidatePendingChange(const runtime::Context& context, const BackfillEnv& env) {
+  return Backfill(context, env).Validate();
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,293 @@
+#include "sql/exec/dml/values_apart.h"
+
+#include <openssl/rand.h>
+
+#include <algorithm>
+
+#include "orrery/base/hash.h"
+#include "orrery/base/wire.h"
+#include "orrery/sql/catalog/names.h"
+#include "orrery/sql/exec/kv_errors.h"
+
+namespace orrery::sql {
+namespace {
+
+constexpr size_t kInRowBytesMax = size_t{32} << 10;
+constexpr size_t kChunkBytes = size_t{1} << 20;
+constexpr size_t kFetchedTogether = 4 * kChunkBytes;
+constexpr size_t kPlaceholderTagBytes = 16;
+
+struct ValuePointer {
+  uint32_t column_id = 0;
+  uint64_t bytes = 0;
+  uint64_t hash = 0;
+  template <class V>
+  void Visit(V& v) {
+    v(1, column_id);
+    v(2, bytes);
+    v(3, hash);
+  }
+};
+
+struct MarkedRow {
+  std::string tuple;  // with NULL for the values apart
+  std::vector<ValuePointer> values;
+  template <class V>
+  void Visit(V& v) {
+    v(1, tuple);
+    v(2, values);
+  }
+};
+
+// Secret, so that no client can supply a value that passes for a placeholder. It never leaves the process.
+const std::string& PlaceholderTag() {
+  static const auto* const kTag = [] {
+    auto* const tag = new std::string(kPlaceholderTagBytes, '\0');
+    const int result = RAND_bytes(reinterpret_cast<unsigned char*>(tag->data()), int(tag->size()));
+    ORRERY_ASSERT(result == 1, "the system provides random numbers");
+    return tag;
+  }();
+  return *kTag;
+}
+
+ValuePointer PointerIn(const Datum& placeholder) {
+  ValuePointer pointer;
+  const Status decoded = wire::Decode(placeholder.as_bytes().substr(kPlaceholderTagBytes), pointer);
+  ORRERY_ASSERT(decoded.ok(), "a placeholder holds a pointer");
+  return pointer;
+}
+
+// Zero if the value stays in its row.
+uint64_t BytesApart(std::span<const Datum> row, uint32_t ordinal) {
+  if (row.empty() || row[ordinal].kind() != Datum::Kind::kBytes) return 0;
+  if (const size_t bytes = row[ordinal].as_bytes().size(); bytes > kInRowBytesMax) return bytes;
+  return IsPlaceholder(row[ordinal]) ? PointerIn(row[ordinal]).bytes : 0;
+}
+
+std::string ChunkKey(const Table& table, std::string_view row_key, uint32_t column_id, uint64_t offset) {
+  std::string key(kv::kTableDataStart);
+  AppendIndexPrefix(key, table.descriptor.storage.value(), 0);
+  key += row_key.substr(table.key_prefix().size());
+  ordered::AppendUint(key, column_id);
+  ordered::AppendUint(key, offset / kChunkBytes);
+  return key;
+}
+
+// Whether writing a row evaluates the column.
+bool IsUsedByRules(const Table& table, const ColumnDescriptor& column) {
+  const auto names = [&](const std::string& sql) { return !sql.empty() && UsesColumn(sql, column.name); };
+  const auto has = [&](const std::vector<uint32_t>& ids) { return std::ranges::count(ids, column.id) > 0; };
+  const auto in_index = [&](const IndexDescriptor& index) {
+    return has(index.included) || names(index.predicate_sql) ||
+           std::ranges::any_of(index.parts, names, &IndexPart::expression_sql) ||
+           std::ranges::count(index.parts, column.id, &IndexPart::column_id) > 0;
+  };
+  const auto generates = [&](const ColumnDescriptor& other) {
+    const bool is_key = std::ranges::count(table.descriptor.primary_key, other.id, &KeyColumn::column_id) > 0;
+    return other.generated == Generated::kStored && (is_key || names(other.default_sql.value_or("")));
+  };
+  const TableDescriptor& d = table.descriptor;
+  return table.target || std::ranges::any_of(d.indexes, in_index) || std::ranges::any_of(d.columns, generates) ||
+         std::ranges::any_of(d.checks, names, &CheckDescriptor::sql) ||
+         std::ranges::any_of(d.foreign_keys, has, &ForeignKeyDescriptor::columns);
+}
+
+enum class ValueUse : uint8_t { kUnknown, kNone, kCarried, kRead };
+
+ValueUse UseOf(const Table& table, const ColumnDescriptor& column, const std::vector<RequiredPrivilege>* used) {
+  if (used == nullptr) return ValueUse::kRead;
+  const auto is_key = [&](uint32_t id) {
+    return std::ranges::count(table.descriptor.primary_key, id, &KeyColumn::column_id) > 0;
+  };
+  bool is_written = false;
+  for (const RequiredPrivilege& need : *used) {
+    if (need.object != table.id()) continue;
+    if (need.needed == privilege::kSelect && std::ranges::count(need.columns, column.id) > 0) return ValueUse::kRead;
+    if (need.needed == privilege::kUpdate && std::ranges::any_of(need.columns, is_key)) return ValueUse::kRead;
+    is_written = is_written || need.needed != privilege::kSelect;
+  }
+  return !is_written ? ValueUse::kNone : IsUsedByRules(table, column) ? ValueUse::kRead : ValueUse::kCarried;
+}
+
+bool IsMarked(const Table& table, std::string_view key, std::string_view value) {
+  return value.starts_with(char(kValuesApartMark)) && key.starts_with(table.key_prefix());
+}
+
+bool HasMarkedRows(const Table& table, const kv::Batch& batch) {
+  for (size_t i = 0; i < batch.responses.size(); ++i) {
+    if (const auto* get = std::get_if<kv::GetResponse>(&batch.responses[i])) {
+      if (get->value && IsMarked(table, std::get<kv::GetRequest>(batch.requests[i]).key, *get->value)) return true;
+    } else if (const auto* scan = std::get_if<kv::ScanResponse>(&batch.responses[i])) {
+      for (auto row = scan->rows.Begin(); row.Next();)
+        if (IsMarked(table, row.key(), row.value())) return true;
+    }
+  }
+  return false;
+}
+
+class ValueFetcher {
+ public:
+  ValueFetcher(const Table& table, const ValueSource& source, kv::Batch& batch)
+      : table_(table),
+        source_(source),
+        batch_(batch),
+        reader_(RowReader::Full(table)),
+        writer_(table),
+        uses_(table.columns().size()) {}
+
+  Status Run() {
+    for (size_t i = 0; i < batch_.responses.size(); ++i) {
+      if (auto* scan = std::get_if<kv::ScanResponse>(&batch_.responses[i]))
+        RETURN_IF_ERROR(CompletePage(std::get<kv::ScanRequest>(batch_.requests[i]), *scan));
+      auto* const get = std::get_if<kv::GetResponse>(&batch_.responses[i]);
+      if (get == nullptr || !get->value) continue;
+      const auto& request = std::get<kv::GetRequest>(batch_.requests[i]);
+      ASSIGN_OR_RETURN(get->value, Complete(request.key, *get->value, request.lock));
+      if (batch_.max_bytes != 0 && batch_.requests.size() > 1 && fetched_ > batch_.max_bytes)
+        return {Code::kResourceExhausted, "53200", "the rows are too large"};  // as in kv/api/get_limit.h
+    }
+    return OkStatus();
+  }
+
+ private:
+  Status CompletePage(const kv::ScanRequest& request, kv::ScanResponse& page) {
+    const auto is_full = [&] {
+      return (batch_.max_keys != 0 || batch_.max_bytes != 0) && fetched_ >= kFetchedTogether;
+    };
+    KvBlock rows;
+    if (is_cut_) page.resume = request.span;
+    for (auto row = page.rows.Begin(); !is_cut_ && row.Next();) {
+      is_cut_ = is_full();
+      if (is_cut_) {
+        const std::string key(row.key());
+        page.resume = request.direction == kv::Direction::kForward ? kv::Span{key, request.span.end}
+                                                                   : kv::Span{request.span.start, key + '\0'};
+        break;
+      }
+      ASSIGN_OR_RETURN(const std::string value, Complete(row.key(), row.value(), request.lock));
+      rows.Append(row.key(), value);
+    }
+    page.rows = std::move(rows);
+    return OkStatus();
+  }
+
+  StatusOr<std::string> Complete(std::string_view key, std::string_view stored, kv::LockStrength lock) {
+    if (!IsMarked(table_, key, stored)) return std::string(stored);
+    MarkedRow marked;
+    RETURN_IF_ERROR(wire::Decode(stored.substr(1), marked));
+    std::vector<Datum> row(table_.columns().size());
+    RETURN_IF_ERROR(reader_.Read(key, marked.tuple, row));
+    for (const ValuePointer& pointer : marked.values) {
+      const int ordinal = table_.OrdinalOfId(pointer.column_id);
+      if (ordinal < 0) continue;  // dropped
+      ValueUse& use = uses_[ordinal];
+      if (use == ValueUse::kUnknown) use = UseOf(table_, table_.columns()[ordinal], source_.columns_used);
+      if (use != ValueUse::kRead) {  // a reader that decodes the column after all fails on a Boolean
+        row[ordinal] =
+            use == ValueUse::kNone ? Datum::Bool(true) : Datum::Bytes(PlaceholderTag() + wire::Encode(pointer));
+        continue;
+      }
+      fetched_ += pointer.bytes;
+      if (fetched_ > source_.bytes_max) return Status(Code::kResourceExhausted, "53200", "out of memory");
+      StatusOr<Datum> value = Fetch(key, pointer, kv::LockStrength::kNone);
+      // A locking read may have found a row that is newer than the snapshot.
+      if (value.status().code() == Code::kDataLoss && lock != kv::LockStrength::kNone)
+        value = Fetch(key, pointer, kv::LockStrength::kKeyShared);
+      ASSIGN_OR_RETURN(row[ordinal], std::move(value));
+    }
+    std::string tuple;
+    writer_.AppendValue(row, tuple);
+    return tuple;
+  }
+
+  StatusOr<Datum> Fetch(std::string_view key, const ValuePointer& pointer, kv::LockStrength lock) const {
+    const uint8_t newest = lock == kv::LockStrength::kNone ? 0 : 2;
+    std::string value;
+    value.reserve(pointer.bytes);
+    for (uint64_t offset = 0; offset < pointer.bytes;) {
+      kv::Batch read;
+      read.own_writes_up_to = batch_.own_writes_up_to;
+      for (const uint64_t end = std::min(pointer.bytes, offset + kFetchedTogether); offset < end; offset += kChunkBytes)
+        read.requests.emplace_back(kv::GetRequest{
+            .key = ChunkKey(table_, key, pointer.column_id, offset), .lock = lock, .must_exist = newest});
+      RETURN_IF_ERROR(source_.run(read));
+      for (const kv::Response& response : read.responses)
+        if (const auto& chunk = std::get<kv::GetResponse>(response).value) value += *chunk;
+    }
+    if (value.size() == pointer.bytes && Hash64(value) == pointer.hash) return Datum::Bytes(value);
+    return DataLossError("a large value of table \"" + table_.name() + "\" does not match its row");
+  }
+
+  const Table& table_;
+  const ValueSource& source_;
+  kv::Batch& batch_;
+  const RowReader reader_;
+  const RowWriter writer_;
+  std::vector<ValueUse> uses_;  // by ordinal
+  uint64_t fetched_ = 0;
+  bool is_cut_ = false;
+};
+
+}  // namespace
+
+bool IsPlaceholder(const Datum& value) {
+  return value.kind() == Datum::Kind::kBytes && value.as_bytes().starts_with(PlaceholderTag());
+}
+
+ApartWriter::ApartWriter(const Table& table) : table_(table) {
+  if (table.descriptor.values_apart) ordinals_ = table.value_ordinals;
+}
+
+bool ApartWriter::Applies(std::span<const Datum> row) const {
+  return std::ranges::any_of(ordinals_, [&](uint32_t ordinal) { return BytesApart(row, ordinal) > 0; });
+}
+
+void ApartWriter::AppendValue(const RowWriter& rows, std::span<const Datum> row, std::string& value) const {
+  MarkedRow marked;
+  std::vector<Datum> rest(row.begin(), row.end());
+  for (const uint32_t ordinal : ordinals_) {
+    const uint64_t bytes = BytesApart(row, ordinal);
+    if (bytes == 0) continue;
+    const Datum large = std::exchange(rest[ordinal], Datum());
+    const uint64_t hash = IsPlaceholder(large) ? PointerIn(large).hash : Hash64(large.as_bytes());
+    marked.values.push_back({table_.columns()[ordinal].id, bytes, hash});
+  }
+  rows.AppendValue(rest, marked.tuple);
+  value.append(1, char(kValuesApartMark)).append(wire::Encode(marked));
+}
+
+void ApartWriter::WriteChunks(std::string_view key, std::span<const Datum> before, std::span<const Datum> after,
+                              WriteChunk write) const {
+  for (const uint32_t ordinal : ordinals_) {
+    const uint64_t old_bytes = BytesApart(before, ordinal);
+    const uint64_t new_bytes = BytesApart(after, ordinal);
+    if (old_bytes + new_bytes == 0 || (new_bytes > 0 && IsPlaceholder(after[ordinal]))) continue;
+    const ColumnDescriptor& column = table_.columns()[ordinal];
+    // A row that predates its column has the default without any chunks.
+    const bool is_stored = !column.missing || column.missing->size() < old_bytes;
+    if (is_stored && old_bytes == new_bytes && before[ordinal].as_bytes() == after[ordinal].as_bytes()) continue;
+    for (uint64_t offset = 0; offset < std::max(old_bytes, new_bytes); offset += kChunkBytes) {
+      write(ChunkKey(table_, key, column.id, offset),
+            offset < new_bytes ? std::optional(after[ordinal].as_bytes().substr(offset, kChunkBytes)) : std::nullopt);
+    }
+  }
+}
+
+Status FetchValuesApart(const Table& table, const ValueSource& source, kv::Batch& batch) {
+  return HasMarkedRows(table, batch) ? ValueFetcher(table, source, batch).Run() : OkStatus();
+}
+
+Status FetchValuesApart(const runtime::Context& context, ExecEnv& env, const Table& table, kv::Batch& batch) {
+  if (!table.descriptor.values_apart || !HasMarkedRows(table, batch)) return OkStatus();
+  const auto fetch = [&](kv::Txn& txn) {
+    // Without a transaction the rows are read again, in one snapshot with their values.
+    if (env.txn == nullptr) RETURN_IF_ERROR(txn.Run(context, batch));
+    const auto run = [&](kv::Batch& read) { return txn.Run(context, read); };
+    // A scan that reads ahead must not touch the account, and has a limit.
+    const uint64_t bytes_max = batch.max_bytes != 0 ? UINT64_MAX : env.memory.free_bytes();
+    return FetchValuesApart(table, {run, env.columns_used, bytes_max}, batch);
+  };
+  return ToSqlError(env.txn != nullptr ? fetch(*env.txn) : env.database.RunTxn(context, "large values", fetch), &table);
+}
+
+}  // namespace orrery::sql

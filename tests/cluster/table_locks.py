@@ -1,0 +1,163 @@
+#!/usr/bin/python3
+"""Table locks across three nodes: statements wait for open transactions exactly where they do in PostgreSQL."""
+
+import concurrent.futures
+import itertools
+
+from harness import run as run_module, servers
+from harness.run import check
+from harness.wire import ServerError, message
+
+SETUP = """
+    DROP SCHEMA IF EXISTS {0} CASCADE; CREATE SCHEMA {0};
+    CREATE TABLE parent (id int PRIMARY KEY);
+    CREATE TABLE t (id int PRIMARY KEY, v int, p int);
+    CREATE INDEX t_v ON t (v);
+    INSERT INTO parent VALUES (1); INSERT INTO t VALUES (1, 1, 1), (2, 2, 1);
+    ALTER TABLE t ADD CONSTRAINT positive CHECK (v > 0) NOT VALID;
+    ALTER TABLE t ADD CONSTRAINT known FOREIGN KEY (p) REFERENCES parent NOT VALID"""
+READ, WRITE = "SELECT * FROM t", "UPDATE t SET v = v + 1 WHERE id = 1"
+LOCKS = [f"LOCK t IN {mode} MODE" for mode in (
+    "ACCESS SHARE", "ROW SHARE", "ROW EXCLUSIVE", "SHARE UPDATE EXCLUSIVE", "SHARE", "SHARE ROW EXCLUSIVE", "EXCLUSIVE",
+    "ACCESS EXCLUSIVE")]
+DDL = [
+    "GRANT SELECT ON t TO PUBLIC",
+    "GRANT UPDATE (v) ON t TO PUBLIC",
+    "REVOKE ALL ON t FROM PUBLIC",
+    "COMMENT ON TABLE t IS 'x'",
+    "COMMENT ON COLUMN t.v IS 'x'",
+    "COMMENT ON CONSTRAINT positive ON t IS 'x'",
+    "COMMENT ON INDEX t_v IS 'x'",
+    "ALTER TABLE t VALIDATE CONSTRAINT positive",
+    "ALTER TABLE t VALIDATE CONSTRAINT known",
+    "ALTER TABLE t SET (fillfactor = 70)",
+    "ALTER TABLE t ALTER v SET STATISTICS 50",
+    "ALTER TABLE t CLUSTER ON t_v",
+    "ALTER INDEX t_v RENAME TO renamed",
+    "ANALYZE t",
+    "CREATE STATISTICS s ON v, p FROM t",
+    "CREATE VIEW w AS SELECT * FROM t",
+    "CREATE MATERIALIZED VIEW m AS SELECT * FROM t",
+    "CREATE TABLE similar_one (LIKE t INCLUDING ALL)",
+    "CREATE SEQUENCE q OWNED BY t.v",
+    "CREATE INDEX ON t (p)",
+    "CREATE UNIQUE INDEX ON t (id, v)",
+    "CREATE TABLE child (id int REFERENCES t)",
+    "ALTER TABLE t ADD FOREIGN KEY (p) REFERENCES parent",
+    "ALTER TABLE parent ADD FOREIGN KEY (id) REFERENCES t",
+    "CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION public.unchanged()",
+    "ALTER TABLE t ADD c int",
+    "ALTER TABLE t ALTER v TYPE bigint",
+    "ALTER TABLE t ALTER v SET NOT NULL",
+    "ALTER TABLE t ENABLE ROW LEVEL SECURITY",
+    "ALTER TABLE t RENAME p TO q",
+    "DROP INDEX t_v",
+    "TRUNCATE t",
+    "DROP TABLE t",
+]
+PAIRS = [*itertools.product((READ, WRITE), DDL + LOCKS), *itertools.product(DDL + LOCKS, (READ, WRITE)),
+         *itertools.product(LOCKS, LOCKS)]
+LANES = 6
+
+
+def start(session, statement):
+    session.send(message("Q", statement.encode() + b"\0"))
+
+
+def outcome(session, statement=None):
+    try:
+        session.query(statement) if statement else session.results()
+        return "ok"
+    except ServerError as error:
+        return error.sqlstate
+
+
+def meet(sessions, first, second, timeout):
+    sessions[0].query(f"BEGIN; {first}")
+    result = outcome(sessions[1], f"BEGIN; SET LOCAL lock_timeout = '{timeout}'; {second}")
+    for session in reversed(sessions):
+        session.query("ROLLBACK")
+    return result
+
+
+def compare_lane(cluster, postgres, lane):
+    ours = [cluster.session(1, 60), cluster.session(1 + lane % 3, 60)]
+    theirs = [postgres.session(1, 60), postgres.session(1, 60)]
+    for session in ours + theirs:
+        session.query(f"SET search_path = lane{lane}")
+    for session in ours[0], theirs[0]:
+        session.query(SETUP.format(f"lane{lane}"))
+    differences = []
+    for first, second in PAIRS[lane::LANES]:
+        wanted = meet(theirs, first, second, "50ms")
+        found = meet(ours, first, second, "10s" if wanted == "ok" else "100ms")
+        if found != wanted:
+            differences.append(f"{second} after {first}: {found}, in PostgreSQL {wanted}")
+    return differences
+
+
+def await_waiter(run, session):
+    run.wait_until(lambda: session.rows("SELECT FROM pg_locks WHERE NOT granted"), 30, "pg_locks shows the wait")
+
+
+def waiting_changes_block_nobody(run, holder, changer, other):
+    for statement in ("CREATE INDEX CONCURRENTLY t_p ON t (p)", "REINDEX INDEX CONCURRENTLY t_p",
+                      "DROP INDEX CONCURRENTLY t_p"):
+        holder.query(f"BEGIN; {WRITE}")
+        start(changer, statement)
+        await_waiter(run, other)
+        other.query(f"{READ}; UPDATE t SET v = v + 1 WHERE id = 2")
+        holder.query(f"{WRITE}; COMMIT")
+        changer.results()
+        check(not other.rows("SELECT * FROM orrery.index_faults"), f"{statement} left a wrong index")
+
+
+def deadlocks_are_found(run, first, second, other):
+    for held, wanted in ((READ, "LOCK t"), (WRITE, "CREATE INDEX ON t (p)")):
+        first.query(f"BEGIN; {held}")
+        second.query("BEGIN; INSERT INTO parent VALUES (7); SELECT FROM parent FOR UPDATE")
+        start(second, wanted)
+        await_waiter(run, other)
+        ends = {outcome(first, "SELECT FROM parent FOR UPDATE"), outcome(second)}
+        check(ends == {"ok", "40P01"}, f"a deadlock through {wanted} ended with {ends}")
+        first.query("ROLLBACK")
+        second.query("ROLLBACK")
+
+
+def revoke_reaches_open_transactions(user, owner):
+    owner.query("CREATE ROLE clerk; GRANT USAGE ON SCHEMA lane0 TO clerk; GRANT SELECT ON t TO clerk")
+    user.query(f"BEGIN; SET LOCAL ROLE clerk; {READ}")
+    owner.query("REVOKE SELECT ON t FROM clerk")
+    check(outcome(user, READ) == "42501", "a revoked privilege is still usable")
+    user.query("ROLLBACK")
+
+
+def prepared_transactions(preparer, other):
+    preparer.query(f"BEGIN ISOLATION LEVEL SERIALIZABLE; CREATE TABLE fresh (id int); {READ}; PREPARE TRANSACTION 'p'")
+    check(not other.rows("SELECT FROM pg_tables WHERE tablename = 'fresh'"), "a prepared table is visible")
+    check(outcome(other, "SET LOCAL lock_timeout = '200ms'; DROP TABLE t") == "55P03", "a prepared reader lost its lock")
+    other.query("CREATE INDEX ON t (p)")
+    other.query("COMMIT PREPARED 'p'")
+
+
+def test(run):
+    cluster, postgres = servers.Cluster(run, 3), servers.PostgresServer(run)
+    for server in cluster, postgres:
+        server.up()
+        server.session(1, 60).query(
+            "CREATE FUNCTION unchanged() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'")
+    with concurrent.futures.ThreadPoolExecutor(LANES) as pool:
+        differences = sum(pool.map(lambda lane: compare_lane(cluster, postgres, lane), range(LANES)), [])
+    check(not differences, "\n".join(differences))
+    run.say(f"{len(PAIRS)} pairs of statements wait as in PostgreSQL")
+    sessions = [cluster.session(node, 60) for node in (1, 2, 3)]
+    for session in sessions:
+        session.query("SET search_path = lane0")
+    waiting_changes_block_nobody(run, *sessions)
+    deadlocks_are_found(run, *sessions)
+    revoke_reaches_open_transactions(*sessions[:2])
+    prepared_transactions(*sessions[:2])
+
+
+if __name__ == "__main__":
+    run_module.main(test, "table_locks", deadline=240)
