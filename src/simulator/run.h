@@ -23,6 +23,7 @@ enum class WorkloadKind : uint8_t {
   kCache,
   kLedger,
   kReports,
+  kMigration,
   kSql
 };
 

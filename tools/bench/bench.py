@@ -20,6 +20,7 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "routines": "PL/pgSQL and triggers beside PostgreSQL",
          "raft": "puts of single keys, three nodes beside three of etcd",
          "backup": "what the archive costs, what is lost when everything burns, how long a restore takes",
+         "bulk": "statements that change many rows, beside PostgreSQL",
          "queries": "everyday queries that need the right plan, beside PostgreSQL",
          "reports": "analytical queries beside PostgreSQL and DuckDB",
          "redis": "GET by Redis clients beside redis-server",
@@ -27,7 +28,7 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "failover": "how long clients wait when a leading node dies, sleeps or is cut off",
          "idle": "CPU and memory of many ranges and of many connections without work"}
 
-UNPROFILED = ("scale", "failover", "queries", "reports")
+UNPROFILED = ("scale", "bulk", "failover", "queries", "reports")
 
 
 def usage(program):

@@ -37,11 +37,13 @@ enum class Feature : uint32_t {
   kFragments = 16,            // nodes run parts of each other's queries (Method::kFragment)
   kRangeMerges = 17,          // merges, mergeable boundaries and RangeCommand (kv/api/range_control.h)
   kHashSharding = 17,         // keys and indexes WITH (buckets = n) (sql/catalog/buckets.h)
+  kOnlineChanges = 18,        // table lock modes, two versions of a descriptor, and backfills (schema_changes.md)
+  kValuesApart = 18,          // large values under keys of their own (TableDescriptor::values_apart)
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 17;
+inline constexpr uint32_t kNewestClusterVersion = 18;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }

@@ -62,6 +62,10 @@ enum class PlantedBug : uint8_t {
   kCountsFragmentsTwice,  // after a node has failed, a piece of the result is taken twice
   kForgetsFragmentReads,  // T12: what fragments have read is not refreshed
   kStaleResults,          // a cached result is returned although rows have changed
+  // Online schema changes.
+  kBackfillsOverNewer,  // T38: a backfill overwrites what was written after its snapshot
+  kSkipsIndexState,     // T37: a backfill begins while writers may still be in the delete-only state
+  kTwoJobOwners,        // T39: a node that has lost a job continues to commit its steps
   // Exports.
   kForgetsExports,        // I20, T6: what was exported is not remembered as read: later writes get below its end
   kExportsPastIntents,    // I20: an export does not wait for transactions that may commit within its interval

@@ -6,6 +6,7 @@
 #include "orrery/base/hash.h"
 #include "sql/exec/columnar/kernels.h"
 #include "sql/exec/columnar/loops.h"
+#include "sql/exec/dml/values_apart.h"
 #include "sql/exec/table_rows.h"
 
 namespace orrery::sql::columnar {
@@ -16,6 +17,27 @@ std::string ColumnIdentity(const ColumnDescriptor& column) {
   return std::to_string(column.id) + ' ' + std::to_string(RepresentedAs(column.type)) + ' ' +
          column.missing.value_or("");
 }
+
+// A RowReader that also reads the other columns of rows that have values apart.
+class ChunkRowReader {
+ public:
+  ChunkRowReader(const Fragment& fragment, std::span<const uint32_t> ordinals)
+      : fragment_(fragment), ordinals_(ordinals), reader_(*fragment.table, fragment.index, ordinals) {}
+
+  Status Read(std::string_view key, std::string_view value, std::span<Datum> row) {
+    if (fragment_.index == 0 && value.starts_with(char(kValuesApartMark))) {
+      ASSIGN_OR_RETURN(tuple_, TupleOfMarkedRow(*fragment_.table, value, ordinals_));
+      value = tuple_;
+    }
+    return reader_.Read(key, value, row);
+  }
+
+ private:
+  const Fragment& fragment_;
+  const std::span<const uint32_t> ordinals_;
+  const RowReader reader_;
+  std::string tuple_;
+};
 
 VectorPtr Concatenate(const Vector& first, const Vector& second) {
   Vector out = first;
@@ -36,7 +58,7 @@ class Patcher {
   Patcher(const Chunk& chunk, const KvBlock& differences, const Fragment& fragment)
       : chunk_(chunk),
         cursor_(differences.Begin()),
-        reader_(*fragment.table, fragment.index, fragment.ordinals),
+        reader_(fragment, fragment.ordinals),
         added_(fragment.scanned()),
         row_(fragment.ordinals.size()) {
     cursor_.Next();  // the marker
@@ -70,7 +92,7 @@ class Patcher {
   const Chunk& chunk_;
   KvBlock::Cursor cursor_;
   size_t place_ = 0;  // of the cursor's key
-  const RowReader reader_;
+  ChunkRowReader reader_;
   BatchBuilder added_;
   OwnedRow row_;
 };
@@ -129,14 +151,17 @@ StatusOr<Chunk> DecodeChunk(const KvBlock& rows, const Fragment& fragment, const
       ordinals.push_back(i);
     }
   }
-  const RowReader reader(*fragment.table, fragment.index, ordinals);
+  ChunkRowReader reader(fragment, ordinals);
   std::vector<Vector> columns(ordinals.size());
   for (Vector& column : columns) column.words.reserve(rows.count());
   out.key_ends.reserve(rows.count());
   OwnedRow row(ordinals.size());
   KvBlock::Cursor cursor = rows.Begin();
   while (cursor.Next()) {
-    RETURN_IF_ERROR(reader.Read(cursor.key(), cursor.value(), row));
+    const Status read = reader.Read(cursor.key(), cursor.value(), row);
+    if (!read.ok() && previous != nullptr)
+      return DecodeChunk(rows, fragment, nullptr, hash_seed);  // with fewer columns
+    RETURN_IF_ERROR(read);
     for (size_t i = 0; i < row.size(); ++i) columns[i].Append(row[i]);
     out.keys += cursor.key();
     out.key_ends.push_back(uint32_t(out.keys.size()));

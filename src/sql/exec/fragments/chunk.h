@@ -30,7 +30,8 @@ struct Chunk {
 };
 using ChunkPtr = std::shared_ptr<const Chunk>;
 
-// Decodes the columns that the fragment reads, and those of `previous` if there is one.
+// Decodes the columns that the fragment reads, and those of `previous` if there is one. This and ReadChunk return
+// Unimplemented if they need a value that is stored apart from its row.
 StatusOr<Chunk> DecodeChunk(const KvBlock& rows, const Fragment& fragment, const Chunk* previous, uint64_t hash_seed);
 uint64_t HashRows(const KvBlock& rows, uint64_t seed);
 

@@ -91,7 +91,11 @@ class FragmentRun {
       if (morsel.cached || morsel.image) RETURN_IF_ERROR(Validate(context, morsel));
       RETURN_IF_ERROR(parts_.workers.Run(context, morsel.number, [&] {
         limited = context.WithTimeout(kPieceTime);
-        return Compute(morsel, evaluator);
+        const Status status = Compute(morsel, evaluator);
+        if (status.code() != Code::kUnimplemented) return status;
+        const runtime::MutexLock lock(mutex_);
+        outcome_.pieces.push_back({.span = morsel.span, .has_values_apart = true});
+        return OkStatus();
       }));
     }
   }

@@ -51,8 +51,9 @@ struct Piece {
   // then applies them, only as far as its rows are wanted.
   std::vector<StepCounts> counts = {};
   std::vector<ColumnBatch> batches = {};
-  uint64_t stamp = 0;  // a hash of the rows that were read
-  uint64_t bytes = 0;  // of memory
+  uint64_t stamp = 0;             // a hash of the rows that were read
+  uint64_t bytes = 0;             // of memory
+  bool has_values_apart = false;  // in the columns that are needed: the gateway reads the span itself
 };
 
 struct Outcome {

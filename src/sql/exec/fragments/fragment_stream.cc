@@ -10,6 +10,7 @@
 #include "sql/exec/fragments/engine_parts.h"
 #include "sql/exec/fragments/fragment_wire.h"
 #include "sql/exec/key_spans.h"
+#include "sql/exec/table_rows.h"
 
 namespace orrery::sql::columnar {
 namespace {
@@ -21,16 +22,16 @@ constexpr Duration kCallTimeout = 10s;
 class Rounds {
  public:
   // Rounds begin with `first_pieces` and grow.
-  Rounds(Fragment fragment, const kv::Span& span, uint64_t first_pieces, ExecState& state, Traffic* shown)
+  Rounds(Fragment fragment, const std::vector<kv::Span>& spans, uint64_t first_pieces, ExecState& state, Traffic* shown)
       : fragment_(std::move(fragment)),
-        span_(span),
         state_(state),
         engine_(*state.env.workspace->engine),
         node_(engine_.options()),
         shown_(shown),
         memory_(state.env.memory, nullptr),
-        pieces_max_(first_pieces),
-        unread_{{span.start, span.end}} {
+        pieces_max_(first_pieces) {
+    for (const kv::Span& span : spans) unread_[span.start] = span.end;
+    span_ = {unread_.begin()->first, unread_.rbegin()->second};
     fragment_.format = state.env.eval.format;
     fragment_.text_bytes_max = TextBytesMax(state);
     fragment_.settings = state.env.workspace->settings;
@@ -198,7 +199,7 @@ class Rounds {
   }
 
   Fragment fragment_;
-  const kv::Span span_;
+  kv::Span span_;  // around all spans
   ExecState& state_;
   QueryEngine& engine_;
   const QueryEngineOptions& node_;
@@ -216,15 +217,47 @@ class Rounds {
   bool repeats_by_mistake_ = false;
 };
 
+// Reads the span of a piece that needs values stored apart. The transaction's own scans fetch them.
+class PageStream final : public Stream {
+ public:
+  PageStream(const Fragment& fragment, const kv::Span& span, ExecState& state)
+      : fragment_(fragment), reader_(*fragment.table, fragment.index, fragment.ordinals), rest_(span), state_(state) {}
+
+  Status Next(ColumnBatch& out) override {
+    BatchBuilder rows(fragment_.scanned());
+    for (OwnedRow row(fragment_.ordinals.size()); rest_ && rows.size() == 0;) {
+      kv::Batch batch;
+      batch.max_keys = kBatchRows;
+      batch.max_bytes = uint64_t{2} << 20;
+      batch.Scan(*rest_);
+      RETURN_IF_ERROR(state_.RunKv(batch, fragment_.table.get()));
+      const auto& page = std::get<kv::ScanResponse>(batch.responses[0]);
+      for (auto pair = page.rows.Begin(); pair.Next(); rows.AddRow(row))
+        RETURN_IF_ERROR(reader_.Read(pair.key(), pair.value(), row));
+      rest_ = page.resume;
+    }
+    out = rows.Finish();
+    return OkStatus();
+  }
+
+ private:
+  const Fragment& fragment_;
+  const RowReader reader_;
+  std::optional<kv::Span> rest_;
+  ExecState& state_;
+};
+
 class FragmentStream final : public Stream {
  public:
-  FragmentStream(const FragmentPlan& plan, const kv::Span& span, BatchEvaluator& evaluator, ExecState& state)
+  FragmentStream(const FragmentPlan& plan, const std::vector<kv::Span>& spans, BatchEvaluator& evaluator,
+                 ExecState& state)
       : rounds_(
             {plan.scan.table, plan.scan.index, plan.scan.ordinals, {plan.steps.begin(), plan.steps.end()}, plan.output},
-            span, plan.scan.row_hint || state.env.workspace->settings.seed % 3 == 1 ? 1 : kRoundPiecesMax, state,
+            spans, plan.scan.row_hint || state.env.workspace->settings.seed % 3 == 1 ? 1 : kRoundPiecesMax, state,
             plan.counters != nullptr ? &plan.counters->traffic : nullptr),
         counts_(plan.counts),
-        evaluator_(evaluator) {}
+        evaluator_(evaluator),
+        state_(state) {}
 
   Status Next(ColumnBatch& out) override {
     while (true) {
@@ -233,6 +266,7 @@ class FragmentStream final : public Stream {
       ASSIGN_OR_RETURN(std::optional<Piece> piece, rounds_.Next());
       if (!piece) return OkStatus();
       current_ = StreamOf(std::move(piece->batches));
+      if (piece->has_values_apart) current_ = std::make_unique<PageStream>(rounds_.fragment(), piece->span, state_);
       const std::vector<Step>& steps = rounds_.fragment().steps;
       for (size_t i = 0; i < piece->counts.size(); ++i) {
         counts_[i].rows_in += piece->counts[i].rows_in;
@@ -247,6 +281,7 @@ class FragmentStream final : public Stream {
   Rounds rounds_;
   const std::span<StepCounts> counts_;
   BatchEvaluator& evaluator_;
+  ExecState& state_;
   StreamPtr current_ = StreamOf({});
 };
 
@@ -265,7 +300,7 @@ size_t TextBytesMax(const ExecState& state) {
 StatusOr<StreamPtr> StartFragments(const FragmentPlan& plan, BatchEvaluator& evaluator, ExecState& state) {
   ASSIGN_OR_RETURN(const auto spans, SpansOf(plan.scan, state, plan.scan.table->indexes[plan.scan.index].key_prefix));
   if (spans.empty()) return StreamOf({});
-  return StreamPtr(std::make_unique<FragmentStream>(plan, spans[0], evaluator, state));
+  return StreamPtr(std::make_unique<FragmentStream>(plan, spans, evaluator, state));
 }
 
 StatusOr<std::optional<uint64_t>> StampTables(ExecState& state, double rows_max) {
@@ -275,7 +310,7 @@ StatusOr<std::optional<uint64_t>> StampTables(ExecState& state, double rows_max)
     if (!use.table || use.table->is_view() || use.table->virtual_table) continue;
     const std::string& prefix = use.table->key_prefix();
     const auto pieces = uint64_t(std::min(1 + rows_max / kRowsPerPiece, double{kRoundPiecesMax}));
-    Rounds rounds({.table = use.table, .stamps_only = true}, {prefix, ordered::PrefixEnd(prefix)}, pieces, state,
+    Rounds rounds({.table = use.table, .stamps_only = true}, {{prefix, ordered::PrefixEnd(prefix)}}, pieces, state,
                   nullptr);
     while (true) {
       ASSIGN_OR_RETURN(const std::optional<Piece> piece, rounds.Next());

@@ -160,9 +160,10 @@ struct PieceMessage {
   std::vector<StepCounts> counts = {};
   std::vector<BatchMessage> batches = {};
   uint64_t stamp = {};
+  bool has_values_apart = {};
   template <class V>
   void Visit(V& v) {
-    VisitInOrder(v, span, counts, batches, stamp);
+    VisitInOrder(v, span, counts, batches, stamp, has_values_apart);
   }
 };
 
@@ -435,7 +436,7 @@ std::string EncodeOutcome(const StatusOr<Outcome>& outcome) {
   if (!outcome.ok()) return wire::Encode(OutcomeMessage{kv::FromStatus(outcome.status())});
   OutcomeMessage out{.work = outcome->work};
   for (const Piece& piece : outcome->pieces) {
-    out.pieces.push_back({piece.span, piece.counts, {}, piece.stamp});
+    out.pieces.push_back({piece.span, piece.counts, {}, piece.stamp, piece.has_values_apart});
     for (const ColumnBatch& batch : piece.batches) out.pieces.back().batches.push_back(EncodeBatch(batch));
   }
   return wire::Encode(out);
@@ -448,7 +449,8 @@ StatusOr<Outcome> DecodeOutcome(std::string_view bytes, const Program& program) 
   Outcome out{.work = message.work};
   out.work.bytes_sent = bytes.size();
   for (const PieceMessage& sent : message.pieces) {
-    Piece& piece = out.pieces.emplace_back(Piece{sent.span, sent.counts, {}, sent.stamp, sizeof(Piece)});
+    Piece& piece =
+        out.pieces.emplace_back(Piece{sent.span, sent.counts, {}, sent.stamp, sizeof(Piece), sent.has_values_apart});
     piece.counts.resize(std::min(piece.counts.size(), program.steps));
     for (const BatchMessage& batch : sent.batches) {
       ASSIGN_OR_RETURN(piece.batches.emplace_back(), DecodeBatch(batch));

@@ -244,6 +244,7 @@ std::vector<Access> AccessPaths::All(const Conjuncts& conjuncts, const std::vect
     Access& access = out.emplace_back(Estimate(std::move(match)));
     access.sorted = sorted;
     access.reverse = matcher.reverse();
+    access.merges_buckets = sorted > 0 && BucketsOf(scan_.table->indexes[access.match.index]) > 0;
     if (!access.match.rest.empty()) access.cost = cost::InBatches(access.cost, access.entries, kFirstPageEntries);
     if (access.match.index == 0 && !access.is_bounded() && access.reverse && Penalty(access) > 0) {
       access.reverse = false;
