@@ -155,6 +155,7 @@ VectorPtr BatchEvaluator::TryEvaluate(const BatchExpr& e, ColumnBatch& batch) {
   std::vector<VectorPtr> inputs;
   for (const BatchExpr& input : e.inputs)
     if (!inputs.emplace_back(TryEvaluate(input, batch))) return nullptr;
+  if (VectorPtr result = TryTextMatch(*e.expr, inputs[0])) return result;
   if (kind != Expr::Kind::kIn && e.call->args.size() <= kKernelArgumentsMax) {
     std::vector<VectorPtr> args;
     for (const ExprPtr& arg : e.call->args)

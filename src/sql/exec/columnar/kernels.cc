@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <cstring>
 #include <string_view>
 
 #include "orrery/sql/types/record.h"
@@ -18,7 +19,7 @@ unsigned OrdersOf(const Expr& e) {
 }
 
 void AddNulls(const Vector& from, Vector& to) {
-  if (std::ranges::count(from.tags, kNullTag) == 0) return;
+  if (from.tags.empty() || std::memchr(from.tags.data(), kNullTag, from.tags.size()) == nullptr) return;
   to.tags.resize(to.size());
   std::ranges::transform(from.tags, to.tags, to.tags.begin(),
                          [](uint8_t a, uint8_t b) { return a == kNullTag ? a : b; });
@@ -230,6 +231,30 @@ Selection SelectTrue(const Vector& truth) {
   rows.resize(count);
   if (!truth.tags.empty()) std::erase_if(rows, [&](uint32_t row) { return truth.IsNull(row); });
   return rows;
+}
+
+VectorPtr TryTextMatch(const Expr& e, const VectorPtr& texts) {
+  constexpr size_t kListMax = 16;
+  const bool is_list = e.kind == Expr::Kind::kIn;
+  if ((!is_list && OrdersOf(e) != kEqual) || e.function->name != "texteq" || e.function->needs_argument_types ||
+      e.args.size() > kListMax || !texts->has_datums())
+    return nullptr;
+  if (texts->dictionary && texts->dictionary->size() < texts->size()) {
+    const VectorPtr known = TryTextMatch(e, texts->dictionary);
+    if (!known) return nullptr;
+    return MapWords(Form::kBool, texts, [words = known->words.data()](int64_t code) { return words[code]; });
+  }
+  std::vector<std::string_view> wanted;
+  for (const ExprPtr& arg : std::span(e.args).subspan(1)) {
+    if (arg->kind != Expr::Kind::kConstant || arg->value.is_null()) return nullptr;
+    wanted.push_back(arg->value.as_bytes());
+  }
+  auto out = StrictResult(Form::kBool, {&texts, 1});
+  for (size_t i = 0; i < out->words.size(); ++i) {
+    const bool is_found = !texts->IsNull(i) && std::ranges::find(wanted, texts->Stored(i).as_bytes()) != wanted.end();
+    out->words[i] = is_found != (is_list && e.negated);
+  }
+  return out;
 }
 
 }  // namespace orrery::sql::columnar

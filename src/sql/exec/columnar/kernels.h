@@ -15,6 +15,8 @@ unsigned IntegerComparison(const Expr& e);
 
 // The value of `e` from those of its arguments, of which there is at least one. Null if no kernel applies.
 VectorPtr TryKernel(const Expr& e, std::span<const VectorPtr> args);
+// The same for `text = constant` and `text IN (constants)`, from the first argument alone.
+VectorPtr TryTextMatch(const Expr& e, const VectorPtr& texts);
 // The rows whose value is true.
 Selection SelectTrue(const Vector& truth);
 

@@ -158,7 +158,8 @@ void Vector::AppendAll(const Vector& from) {
     tags.resize(size() + from.size());
     std::ranges::copy(from.tags, tags.begin() + ptrdiff_t(size()));
   }
-  words.insert(words.end(), from.words.begin(), from.words.end());
+  words.resize(words.size() + from.size());
+  std::copy_backward(from.words.begin(), from.words.end(), words.end());
 }
 
 std::shared_ptr<Vector> NewVector(Form form, size_t size) {

@@ -141,6 +141,13 @@ StatusOr<Chunk> DecodeChunk(const KvBlock& rows, const Fragment& fragment, const
   ColumnMask is_read(all.size());
   for (size_t i = 0; i < fragment.ordinals.size(); ++i)
     if (fragment.scanned()[i]) is_read[fragment.ordinals[i]] = true;
+  // Queries evidently differ in their columns. Decoding the small ones now spares a scan for each.
+  if (previous != nullptr && fragment.index == 0 && !previous->columns.empty() && !previous->HasColumnsOf(fragment)) {
+    constexpr size_t kColumnsMax = 24;
+    constexpr Oid kSmall[] = {oid::kBool, oid::kDate, oid::kFloat8, oid::kNumeric, oid::kTimestamp, oid::kTimestamptz};
+    for (size_t i = 0; i < std::min(all.size(), kColumnsMax); ++i)
+      if (!all[i].hidden && (IsIntegerType(all[i].type) || std::ranges::count(kSmall, all[i].type) > 0)) is_read[i] = true;
+  }
   std::vector<uint32_t> ordinals;
   for (uint32_t i = 0; i < all.size(); ++i) {
     const std::string identity = ColumnIdentity(all[i]);
