@@ -76,7 +76,6 @@ Status TypeDdl::Apply(const AlterDomain& action) {
     ASSIGN_OR_RETURN(const TablePtr latest, ddl_.lookup.LoadById(ddl_.context, table->id()));
     if (!latest) continue;  // dropped meanwhile
     RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *latest));
-    ddl_.changes.KeepLocked(latest);  // the queries are to find the table as it is locked
     drained = std::max(drained, ddl_.changes.DrainedAt(table->id()));
   }
   return drained.IsZero() ? OkStatus() : ddl_.scope.CheckFresh(drained);

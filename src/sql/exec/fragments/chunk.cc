@@ -146,7 +146,8 @@ StatusOr<Chunk> DecodeChunk(const KvBlock& rows, const Fragment& fragment, const
     constexpr size_t kColumnsMax = 24;
     constexpr Oid kSmall[] = {oid::kBool, oid::kDate, oid::kFloat8, oid::kNumeric, oid::kTimestamp, oid::kTimestamptz};
     for (size_t i = 0; i < std::min(all.size(), kColumnsMax); ++i)
-      if (!all[i].hidden && (IsIntegerType(all[i].type) || std::ranges::count(kSmall, all[i].type) > 0)) is_read[i] = true;
+      if (!all[i].hidden && (IsIntegerType(all[i].type) || std::ranges::count(kSmall, all[i].type) > 0))
+        is_read[i] = true;
   }
   std::vector<uint32_t> ordinals;
   for (uint32_t i = 0; i < all.size(); ++i) {
