@@ -4,6 +4,7 @@
 
 #include "orrery/sql/exec/loaded_blocks.h"
 #include "orrery/sql/exec/row_hooks.h"
+#include "orrery/sql/exec/row_store.h"
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/conflict_resolver.h"
 #include "sql/exec/dml/pending_writes.h"
@@ -50,34 +51,33 @@ class ModifyInput {
  public:
   ModifyInput(OperatorPtr input, Buffering buffering) : input_(std::move(input)), buffering_(buffering) {}
   Status Open(ExecState& state) {
-    rows_.clear();
-    emitter_.Start();
-    filled_ = false;
+    rows_.reset();
+    next_ = 0;
     return input_->Open(state);
   }
   Status Next(ExecState& state, RowBatch& out) {
-    const bool streams = buffering_ == Buffering::kNone || (state.own_writes_up_to != 0 && !filled_);
+    const bool streams = buffering_ == Buffering::kNone || (state.own_writes_up_to != 0 && !rows_);
     if (streams) return input_->Next(state, out);
-    if (!filled_) {
-      filled_ = true;
+    if (!rows_) {
+      rows_ = std::make_unique<RowStore>(state.env.memory, state.env.workspace);
       fault_ = DrainRows(state, *input_, [&](std::span<const Datum> row) {
-        rows_.push_back(CopyOwned(row));
         width_ = row.size();
-        return state.Charge(BytesOf(rows_.back()));
+        return rows_->Add(row);
       });
       if (!IsFaultOfRow(fault_)) RETURN_IF_ERROR(fault_);
     }
-    emitter_.Next(rows_, width_, out);
+    out.Reset(width_);
+    while (next_ < rows_->size() && !out.full()) std::ranges::copy(rows_->At(next_++), out.AddRow().begin());
+    RETURN_IF_ERROR(rows_->status());
     return out.empty() ? fault_ : OkStatus();
   }
 
  private:
   OperatorPtr input_;
   const Buffering buffering_;
-  std::vector<OwnedRow> rows_;
-  RowEmitter emitter_;
+  std::unique_ptr<RowStore> rows_;
+  uint64_t next_ = 0;
   size_t width_ = 0;
-  bool filled_ = false;
   Status fault_;  // of the row behind the last one
 };
 
