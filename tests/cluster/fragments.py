@@ -47,7 +47,7 @@ def distribution(run, session, rows):
     part = total(remote, "Bytes Sent") / total(remote, "Bytes Read")
     run.say(f"a filter that keeps 1 % sends {part:.2%} of the bytes")
     check(part <= 0.02, remote)
-    work = fragments(session, "SELECT * FROM facts WHERE kind % 2 = 1 LIMIT 100")
+    work = fragments(session, "SELECT * FROM facts WHERE kind >= 0 LIMIT 15000")
     check(0 < total(work, "Rows Read") <= rows / 2, f"LIMIT stops the scan: {work}")
 
 
