@@ -29,6 +29,9 @@ class Allocation {
   bool MayCopy(const AllocatorRange& range) const;
   bool MayPlace(const AllocatorRange& range, const Voters& to) const;
 
+  // Whether the ranges that are moving have much of the load. Copies for mere balance would soon be outdated then.
+  bool IsInFlux() const;
+
   void Add(RangeMove move);
   std::vector<RangeMove> TakeMoves() { return std::move(moves_); }
 

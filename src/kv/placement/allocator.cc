@@ -161,6 +161,18 @@ bool Allocation::MayPlace(const AllocatorRange& range, const Voters& to) const {
          std::ranges::all_of(to, [&](NodeId node) { return HasVoter(range.voters, node) || Accepts(node); });
 }
 
+bool Allocation::IsInFlux() const {
+  constexpr double kMovingShareMax = 0.1;
+  double all = 0;
+  double moving = 0;
+  for (const AllocatorRange& range : state_.ranges) {
+    if (range.temperature < Temperature::kWarm) continue;
+    all += range.rates.TotalRequests();
+    if (!IsFree(range)) moving += range.rates.TotalRequests();
+  }
+  return moving > kMovingShareMax * all;
+}
+
 void Allocation::Add(RangeMove move) {
   --(move.CopiesData() ? copies_left_ : transfers_left_);
   taken_.insert({move.range, move.merge_into});
@@ -173,7 +185,7 @@ std::vector<RangeMove> Allocate(const ClusterState& state) {
   if (state.nodes.size() > 1) BalanceLoad(allocation);
   if (state.has_all_ranges) {
     if (state.may_reshape) MergeDormantRanges(allocation);
-    BalanceDisks(allocation);
+    if (!allocation.IsInFlux()) BalanceDisks(allocation);
     BalanceLeaseCounts(allocation);
   }
   return allocation.TakeMoves();

@@ -24,6 +24,7 @@ constexpr size_t kMoversMax = 8;  // for moves that copy data, and as many for t
 constexpr Duration kRestAfterMove = 2s;
 constexpr Duration kRestAfterFailure = 10s;
 constexpr Duration kDoubtAfterFailure = 30s;  // of a node that did not take a replica
+constexpr int kRoundsAfterJoin = 8;  // without copies: nodes, and their clients, tend to arrive together
 constexpr int kRoundsBetweenSurveysMax = 60;
 constexpr size_t kSurveyedRangesPerRound = 2000;
 constexpr int kUserAttemptsMax = 5;
@@ -133,6 +134,12 @@ class BalancerImpl final : public Balancer {
         std::ranges::count_if(nodes, [&](const NodeState& node) { return mover_.IsReachable(node); });
     const bool is_complete = std::ssize(reports) >= reachable;
     state.has_all_ranges = is_survey;
+    if (std::exchange(node_count_, state.nodes.size()) < state.nodes.size()) rounds_since_join_ = 0;
+    if (rounds_since_join_ < kRoundsAfterJoin) {
+      ++rounds_since_join_;
+      state.copies_max = 0;
+      survey_pause_ = 1;
+    }
     std::vector<Lane*> to_start;
     {
       const MutexLock lock(mutex_);
@@ -308,6 +315,8 @@ class BalancerImpl final : public Balancer {
   Counts surveyed_counts_;
   int rounds_since_survey_ = 0;
   int survey_pause_ = 1;
+  size_t node_count_ = 0;
+  int rounds_since_join_ = 0;
 
   runtime::Mutex mutex_{"balancer"};
   runtime::CondVar ended_;

@@ -91,7 +91,9 @@ class LoadPass {
     for (const auto& [node, load] : loads_) mean_ += load / double(loads_.size());
   }
 
-  void Place(const RangeGroup& group) {
+  enum class Goal : uint8_t { kLocality, kBalance };
+
+  void Place(const RangeGroup& group, Goal goal) {
     const auto any = [&](const auto& test) { return std::ranges::any_of(group.ranges, test); };
     if (SplitByGateway(group) || any([&](const auto* range) { return !allocation_.IsFree(*range); })) return;
     if (!any([](const auto* range) { return range->temperature >= Temperature::kHot; })) return;
@@ -100,13 +102,17 @@ class LoadPass {
     const std::optional<Choice> best = Choose(group, 1);
     if (!best) return;
     const bool diversifies = best->domains > allocation_.CountDomains(current);
-    if (!is_apart && !diversifies && best->worth <= kGainMin * mean_) return MaybeHalve(group);
+    if (!is_apart && !diversifies && best->worth <= kGainMin * mean_) {
+      if (goal == Goal::kBalance) MaybeHalve(group);
+      return;
+    }
     const auto local = group.rates.requests.find(best->voters[0]);
     const bool is_near = local != group.rates.requests.end() && local->second * 2 > group.requests;
     const MoveReason reason = is_apart                                   ? MoveReason::kWrittenTogether
                               : diversifies                              ? MoveReason::kDiversity
                               : is_near && best->voters[0] != current[0] ? MoveReason::kNearClients
                                                                          : MoveReason::kLoad;
+    if (reason == MoveReason::kLoad && goal != Goal::kBalance) return;
     for (const AllocatorRange* range : group.ranges) {
       if (!IsSamePlacement(range->voters, best->voters))
         allocation_.Add({range->range, reason, range->voters, best->voters});
@@ -168,7 +174,7 @@ class LoadPass {
     return found;
   }
 
-  // Sets of voters, each sorted: those that the ranges have, and those with one node replaced.
+  // Sets of voters, each sorted: those that the ranges have, and those with newcomers in place of some.
   std::set<Voters> FindVoterSets(const RangeGroup& group, bool may_copy) const {
     std::set<Voters> sets;
     const auto add = [&](Voters voters) {
@@ -177,9 +183,8 @@ class LoadPass {
     };
     for (const AllocatorRange* range : group.ranges) add(range->voters);
     if (!may_copy) return sets;
-    const std::set<Voters> present = sets;
     for (const NodeId node : FindNewcomers(group)) {
-      for (const Voters& voters : present) {
+      for (const Voters& voters : std::set<Voters>(sets)) {
         for (size_t slot = 0; slot < voters.size() && !HasVoter(voters, node); ++slot) {
           Voters changed = voters;
           changed[slot] = node;
@@ -194,10 +199,13 @@ class LoadPass {
   std::optional<Choice> Choose(const RangeGroup& group, double share) const {
     Loads removed;
     bool may_copy = true;
+    double unproven = 0;
     for (const AllocatorRange* range : group.ranges) {
       AddPlacedLoad(range->rates, range->rates.TotalRequests(), range->voters, -share, removed);
-      may_copy = may_copy && range->temperature != Temperature::kHot && allocation_.MayCopy(*range);
+      may_copy = may_copy && allocation_.MayCopy(*range);
+      if (range->temperature != Temperature::kSustained) unproven += range->rates.TotalRequests();
     }
+    may_copy = may_copy && unproven * 20 < group.requests;
     std::optional<Choice> best;
     for (Voters voters : FindVoterSets(group, may_copy)) {
       double copies = 0;
@@ -251,7 +259,10 @@ std::map<NodeId, double> EstimateLoad(const ClusterState& state) {
 
 void BalanceLoad(Allocation& allocation) {
   LoadPass pass(allocation);
-  for (const RangeGroup& group : FindGroups(allocation.state())) pass.Place(group);
+  const std::vector<RangeGroup> groups = FindGroups(allocation.state());
+  for (const RangeGroup& group : groups) pass.Place(group, LoadPass::Goal::kLocality);
+  if (allocation.IsInFlux()) return;
+  for (const RangeGroup& group : groups) pass.Place(group, LoadPass::Goal::kBalance);
 }
 
 }  // namespace orrery::kv

@@ -16,12 +16,12 @@ constexpr Duration kPausedAfter = 3s;
 constexpr Duration kForgottenAfter = 20s;
 constexpr double kEvidenceMin = 40;  // requests
 constexpr double kSharedCommitsMin = 10;
-constexpr double kHotRateMin = 4;
+constexpr double kHotRateMin = 3;
 constexpr double kUsedRateMin = 1;
 constexpr size_t kSamplesKeptMax = 1024;
 
 // Whether the load is so different that its past says nothing about it.
-bool HasShifted(const RangeRates& recent, const RangeRates& lasting) {
+bool HasShifted(const RangeRates& recent, const RangeRates& lasting, double evidence) {
   const double now = recent.TotalRequests();
   const double before = lasting.TotalRequests();
   double shifted = 0;
@@ -29,7 +29,7 @@ bool HasShifted(const RangeRates& recent, const RangeRates& lasting) {
     const auto earlier = lasting.requests.find(gateway);
     shifted += std::max(0.0, rate / now - (earlier == lasting.requests.end() ? 0 : earlier->second / before));
   }
-  const double noise = std::sqrt(double(recent.requests.size()) / (now * kRecentSeconds));
+  const double noise = std::sqrt(double(recent.requests.size()) / evidence);
   return now > 4 * before || shifted > 0.25 + noise;
 }
 
@@ -108,10 +108,12 @@ void LoadHistory::CountCommits(const std::map<NodeId, RangeCommandResult>& repor
 void LoadHistory::Advance(MonoTime now, Entry& entry) const {
   const double elapsed = double((now - updated_).count()) / 1e9;
   const RangeRates latest = std::exchange(entry.latest, {});
-  entry.recent.Add(latest, elapsed, kRecentSeconds);
+  // A low rate needs more time to show a shift.
+  const double rate = std::max(entry.recent.Rates().TotalRequests(), kHotRateMin);
+  entry.recent.Add(latest, elapsed, std::max(kRecentSeconds, 1.5 * kEvidenceMin / rate));
   const bool has_shifted = entry.recent.counts.TotalRequests() >= kEvidenceMin &&
                            entry.lasting.seconds > kRecentSeconds &&
-                           HasShifted(entry.recent.Rates(), entry.lasting.Rates());
+                           HasShifted(entry.recent.Rates(), entry.lasting.Rates(), entry.recent.counts.TotalRequests());
   const bool is_forgotten = now - entry.requested > kForgottenAfter;
   if (has_shifted || is_forgotten) {
     entry.recent = entry.lasting = {};

@@ -19,8 +19,9 @@ constexpr double kStraddlingShareMax = 0.1;
 class SplitKeyFinder {
  public:
   explicit SplitKeyFinder(const std::deque<RequestSample>& samples) : samples_(samples) {
+    const std::string user_data = TablePrefix(DescriptorId(100));  // the system tables stay together
     for (size_t i = 0; i < samples.size(); ++i) {
-      points_.push_back({samples[i].key, samples[i].gateway, i * 2 >= samples.size()});
+      if (samples[i].key >= user_data) points_.push_back({samples[i].key, samples[i].gateway, i * 4 / samples.size()});
     }
     std::ranges::stable_sort(points_, {}, &Point::key);
     for (size_t i = 1; i < points_.size(); ++i) {
@@ -32,6 +33,7 @@ class SplitKeyFinder {
 
   std::vector<std::string> FindGatewayBoundaries() const {
     std::vector<std::string> keys;
+    if (points_.empty()) return keys;
     for (const size_t cut : FindCuts(FindRuns(0, points_.size()))) keys.push_back(KeyBefore(cut));
     return keys;
   }
@@ -57,7 +59,7 @@ class SplitKeyFinder {
   struct Point {
     std::string_view key;
     NodeId gateway;
-    bool is_recent = false;
+    size_t quarter = 0;  // of the sampled time
     size_t depth = kSameKey;  // the number of bytes that it shares with the previous key
   };
   // Consecutive points.
@@ -96,8 +98,10 @@ class SplitKeyFinder {
   }
 
   bool IsSteady(const Run& run) const {
-    const double recent = ShareOf(run, &Point::is_recent, true);
-    return recent > 0.3 && recent < 0.7;
+    for (size_t quarter = 0; quarter < 4; ++quarter) {
+      if (ShareOf(run, &Point::quarter, quarter) < 0.08) return false;
+    }
+    return true;
   }
 
   bool StandsOut(const Run& run, const Run& other) const {
@@ -147,7 +151,6 @@ class SplitKeyFinder {
 }  // namespace
 
 SplitKeys FindSplitKeys(const std::deque<RequestSample>& samples) {
-  if (samples.empty()) return {};
   const SplitKeyFinder finder(samples);
   return {finder.FindGatewayBoundaries(), finder.FindMiddle()};
 }

@@ -15,8 +15,8 @@ struct SplitKeys {
   std::string middle;
 };
 
-// `samples` are ordered by time. A pattern counts only if it shows in both the older and the newer half, which
-// excludes rising keys.
+// `samples` are ordered by time. A pattern counts only if it shows in each quarter of them, which excludes
+// rising keys and bursts.
 SplitKeys FindSplitKeys(const std::deque<RequestSample>& samples);
 
 }  // namespace orrery::kv

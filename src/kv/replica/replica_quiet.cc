@@ -21,6 +21,13 @@ Replica::ActiveRequest::ActiveRequest(Replica& replica, const BatchRequest& batc
   if (IsLook(batch)) return;
   replica.requests_since_tick_.fetch_add(1, std::memory_order_relaxed);
   if (!batch.header.gateway || batch.requests.empty() || !replica.owns_lease_.load(std::memory_order_relaxed)) return;
+  // Cleanup comes from any node, and would hide where the clients are.
+  const Request& first = batch.requests[0];
+  if (std::holds_alternative<ResolveIntentRequest>(first) || std::holds_alternative<PushTxnRequest>(first) ||
+      std::holds_alternative<QueryIntentRequest>(first) || std::holds_alternative<RecoverTxnRequest>(first) ||
+      std::holds_alternative<EndTxnRequest>(first)) {
+    return;
+  }
   replica.load_.Record([&](uint32_t random) { return SampleRequest(batch, random); });
 }
 Replica::ActiveRequest::~ActiveRequest() { replica_.requests_active_.fetch_sub(1); }

@@ -94,7 +94,7 @@ class ChunkWriter {
   ChunkWriter(storage::Engine& engine, uint64_t load_bytes_min) : engine_(engine), load_bytes_min_(load_bytes_min) {}
 
   Status Add(storage::WriteBatch chunk) {
-    constexpr size_t kFileBytes = 16 << 20;
+    constexpr size_t kFileBytes = 32 << 20;
     versions_.Append(chunk.TakeOut([](const auto& op) { return op.cf == ColumnFamily::kMvcc; }));
     if (!chunk.empty()) RETURN_IF_ERROR(engine_.Write(chunk, storage::SyncMode::kNoSync));
     return versions_.bytes().size() < kFileBytes ? OkStatus() : Flush();
@@ -103,7 +103,8 @@ class ChunkWriter {
   Status Flush() {
     const storage::WriteBatch rows = std::exchange(versions_, {});
     if (rows.empty()) return OkStatus();
-    if (load_bytes_min_ > 0 && rows.bytes().size() >= load_bytes_min_ && rows.IsLoad()) {
+    // Many small files would make the engine stall all writes.
+    if (load_bytes_min_ > 0 && rows.bytes().size() >= 8 * load_bytes_min_ && rows.IsLoad()) {
       auto file = engine_.PrepareLoad(rows);
       if (file.ok()) return engine_.Ingest(rows, std::move(*file));
     }
@@ -266,11 +267,13 @@ Status SnapshotTransfer::Pace(const runtime::Context& context, size_t bytes) {
 
 // ---- Receiving.
 
-StatusOr<std::string> SnapshotTransfer::HandleChunk(NodeId from, std::string_view request) {
+StatusOr<std::string> SnapshotTransfer::HandleChunk(const runtime::Context& context, NodeId from,
+                                                    std::string_view request) {
   SnapshotChunk chunk;
   RETURN_IF_ERROR(wire::Decode(request, chunk));
   if (chunk.to.store != options().store) return FailedPreconditionError("another store is meant");
   if (Hash64(chunk.bytes) != chunk.checksum) return DataLossError("a chunk of a RaftSnapshot was damaged");
+  RETURN_IF_ERROR(Pace(context, 2 * chunk.bytes.size()));  // it will be written twice
   if (chunk.sequence == 0) {
     if (const ReplicaPtr here = store().Find(chunk.range); here && CanGoOn(*here, chunk))
       return std::string(kNotNeeded);

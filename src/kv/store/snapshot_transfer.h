@@ -47,7 +47,7 @@ class SnapshotTransfer : public StorePart {
   Status FinishInstalls();
   void RunSender(const runtime::Context& context);
   void RunInstaller(const runtime::Context& context);
-  StatusOr<std::string> HandleChunk(NodeId from, std::string_view request);
+  StatusOr<std::string> HandleChunk(const runtime::Context& context, NodeId from, std::string_view request);
   bool IsInstalling(RangeId range);
 
   // Inside a cycle: ReplicaHost::SendRaftSnapshot and InstallStagedSnapshot.
@@ -89,7 +89,7 @@ class SnapshotTransfer : public StorePart {
   runtime::Mutex mutex_{"store.snapshots"};
   std::map<uint64_t, Incoming> incoming_ ABSL_GUARDED_BY(mutex_);            // by range
   std::set<std::pair<uint64_t, uint64_t>> sending_ ABSL_GUARDED_BY(mutex_);  // range and replica
-  MonoTime next_turn_ ABSL_GUARDED_BY(mutex_);                               // for sending a chunk
+  MonoTime next_turn_ ABSL_GUARDED_BY(mutex_);                               // for the next chunk
 };
 
 }  // namespace orrery::kv

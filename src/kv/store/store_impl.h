@@ -40,9 +40,10 @@ class StoreImpl final : public Store, public ReplicaHost {
   bool ReadLent(const BatchRequest& request, BatchResponse& response) override;
   void AcceptLoan(RangeId range, LentPart part, const ReadLoan& loan, MonoTime asked_at) override;
   void HandleRaftMessages(const runtime::Context& context, NodeId from, std::string_view message) override;
-  StatusOr<std::string> HandleSnapshotChunk(const runtime::Context&, NodeId from, std::string_view request) override {
+  StatusOr<std::string> HandleSnapshotChunk(const runtime::Context& context, NodeId from,
+                                            std::string_view request) override {
     if (!driver_) return UnavailableError("the store has not started");
-    return snapshots_.HandleChunk(from, request);
+    return snapshots_.HandleChunk(context, from, request);
   }
   StatusOr<RangeCommandResult> RunCommand(const runtime::Context& context, const RangeCommand& command) override {
     return commands_.Run(context, command);
