@@ -135,7 +135,7 @@ def revoke_reaches_open_transactions(user, owner):
 def prepared_transactions(preparer, other):
     preparer.query(f"BEGIN ISOLATION LEVEL SERIALIZABLE; CREATE TABLE fresh (id int); {READ}; PREPARE TRANSACTION 'p'")
     check(not other.rows("SELECT FROM pg_tables WHERE tablename = 'fresh'"), "a prepared table is visible")
-    check(outcome(other, "SET LOCAL lock_timeout = '200ms'; DROP TABLE t") == "55P03", "a prepared reader lost its lock")
+    check(outcome(other, "SET LOCAL lock_timeout = '200ms'; DROP TABLE t") == "55P03", "a prepared reader has no lock")
     other.query("CREATE INDEX ON t (p)")
     other.query("COMMIT PREPARED 'p'")
 
