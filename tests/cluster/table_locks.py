@@ -112,6 +112,14 @@ def waiting_changes_block_nobody(run, holder, changer, other):
         check(not other.rows("SELECT * FROM orrery.index_faults"), f"{statement} left a wrong index")
 
 
+def online_changes_take_turns(sessions):
+    for turn in range(3):
+        for number, session in enumerate(sessions):
+            start(session, f"CREATE INDEX CONCURRENTLY i_{turn}_{number} ON parent (id)")
+        for session in sessions:
+            session.results()
+
+
 def deadlocks_are_found(run, first, second, other):
     for held, wanted in ((READ, "LOCK t"), (WRITE, "CREATE INDEX ON t (p)")):
         first.query(f"BEGIN; {held}")
@@ -154,6 +162,7 @@ def test(run):
     for session in sessions:
         session.query("SET search_path = lane0")
     waiting_changes_block_nobody(run, *sessions)
+    online_changes_take_turns(sessions)
     deadlocks_are_found(run, *sessions)
     revoke_reaches_open_transactions(*sessions[:2])
     prepared_transactions(*sessions[:2])

@@ -127,7 +127,8 @@ std::optional<LockWait> LockTable::Obstacle(const Admission& request, const KeyL
     wait.is_claim = is_claim;
     wait.push = excludes ? PushType::kAbort : PushType::kTimestamp;
     wait.push_to = request.spec().read_ts;
-    if (request.spec().wait == WaitPolicy::kError && excludes) {
+    // NOWAIT does not apply to the plain reads of a transaction. The catalog reads outside of one.
+    if (request.spec().wait == WaitPolicy::kError && (excludes || !request.spec().txn)) {
       wait.fail_if_pending = true;
       wait.push = PushType::kQuery;
     }

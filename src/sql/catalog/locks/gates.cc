@@ -67,7 +67,7 @@ StatusOr<KvBlock> ScanCatalog(const runtime::Context& context, kv::Database& db,
   kv::Batch read;
   for (;;) {  // each round skips another key
     read.Clear();
-    read.lock_timeout = kPushPatience;
+    read.lock_timeout = skipped.empty() ? kPushPatience : kPushPatience / 10;
     read.wait = skipped.empty() ? kv::WaitPolicy::kBlock : kv::WaitPolicy::kError;
     std::string start = span.start;
     for (const std::string& key : skipped) read.Scan({std::exchange(start, key + '\0'), key});

@@ -233,7 +233,7 @@ Status UtilityRunner::RunSessionStatement(const SessionStatement& statement, Res
 }
 
 Status UtilityRunner::LockRelationsOf(const TablePtr& view, TableLockMode mode) {
-  CatalogTxn& catalog = catalog_.Get();
+  CatalogTxn& catalog = *transaction_.catalog;  // Get() would reset the timeout of NOWAIT
   const Privileges any = NeededFor(mode);
   const auto lock = [&](DescriptorId id, RoleId role) -> StatusOr<TablePtr> {
     if (mode > TableLockMode::kRowExclusive) return catalog.LockTableById(state_.context, id, role, any);

@@ -52,7 +52,10 @@ DdlLocking LockingOf(const ParsedNode& node) {
     return {kShareUpdateExclusive};
   if (std::holds_alternative<ParsedAlterIndex>(node) || std::holds_alternative<StatisticsStatementPtr>(node))
     return {kShareUpdateExclusive};
-  if (std::holds_alternative<ParsedCreateIndex>(node)) return {kShare};
+  // For the table of OWNED BY. The sequence itself is always locked exclusively.
+  if (std::holds_alternative<ParsedCreateSequence>(node) || std::holds_alternative<ParsedAlterSequence>(node))
+    return {kShareUpdateExclusive};
+if (std::holds_alternative<ParsedCreateIndex>(node)) return {kShare};
   if (RoutineActionOf<CreateTrigger>(node) || RoutineActionOf<SwitchTriggers>(node)) return {kShareRowExclusive};
   return {IsConcurrentRefresh(node) ? kExclusive : kAccessExclusive};
 }

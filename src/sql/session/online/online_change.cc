@@ -18,7 +18,11 @@ class OnlineStatement {
 
   StatusOr<bool> Run(ResultSink& sink) {
     do {
-      RETURN_IF_ERROR(parts_.InTransaction([&](OnlineDdl& ddl, kv::Txn& txn) { return BeginNext(ddl, txn); }));
+      Status begun;
+      do {  // in a new transaction, because a retried statement would keep the descriptor from the other job
+        begun = parts_.InTransaction([&](OnlineDdl& ddl, kv::Txn& txn) { return BeginNext(ddl, txn); });
+      } while (std::exchange(is_overtaken_, false));
+      RETURN_IF_ERROR(begun);
       if (!is_online_) return false;
       for (const DdlNotice& notice : done_.empty() ? trial_.result.notices : std::vector<DdlNotice>())
         parts_.state.Warn(sink, Severity::kNotice, notice.sqlstate, notice.message, notice.detail);
@@ -41,9 +45,8 @@ class OnlineStatement {
     });
     if (!is_online_ || next == trial_.changes.end()) return OkStatus();
     const auto edit = [&](const Table& before, TableDescriptor& after) -> Status {
-      if (before.descriptor.version != next->before->descriptor.version)
-        return kv::ToStatus(
-            {kv::TxnRetryError{kv::RetryReason::kWriteTooOld, txn.id(), txn.read_timestamp(), ""}, std::nullopt});
+      is_overtaken_ = before.descriptor.version != next->before->descriptor.version;
+      if (is_overtaken_) return {Code::kFailedPrecondition, "55006", "the table was changed concurrently"};
       payload_ = {
           .database = parts_.names.database(), .table = before.id(), .checkpoint_rows = parts_.CheckpointRows()};
       PendingChange change = plan_.change.value_or(PendingChange{.state = IndexState::kDeleteOnly});
@@ -143,6 +146,7 @@ class OnlineStatement {
   const CompiledStatement& statement_;
   const ParsedNode& node_;
   bool is_online_ = false;
+  bool is_overtaken_ = false;  // the table has changed since the trial
   TablePtr altered_;
   ChangeTrial trial_;
   AlterPlan plan_;
