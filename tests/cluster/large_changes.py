@@ -68,7 +68,7 @@ def test(run):
     cluster.up()
     cluster.kill(1)
     cluster.start(1, "--max-memory", "2048")
-    run.wait_until(lambda: cluster.healthy(1), 60, "the node is back")
+    run.wait_until(lambda: cluster.readiness(1)[0], 60, "the node is back")
     session = cluster.session(1, 1800)
     session.query("CREATE TABLE other (id int PRIMARY KEY, v int); INSERT INTO other VALUES (1, 0)")
     session.query("CREATE TABLE t (id int PRIMARY KEY, v int);"

@@ -56,7 +56,7 @@ DDL = [
     "DROP TABLE t",
 ]
 PAIRS = [*itertools.product((READ, WRITE), DDL + LOCKS), *itertools.product(DDL + LOCKS, (READ, WRITE)),
-         *itertools.product(LOCKS, LOCKS)]
+         *itertools.product(LOCKS, LOCKS), ("DROP TABLE t", "SELECT 't'::regclass, 't_v'::regclass")]
 LANES = 6
 
 
@@ -143,6 +143,9 @@ def revoke_reaches_open_transactions(user, owner):
 def prepared_transactions(preparer, other):
     preparer.query(f"BEGIN ISOLATION LEVEL SERIALIZABLE; CREATE TABLE fresh (id int); {READ}; PREPARE TRANSACTION 'p'")
     check(not other.rows("SELECT FROM pg_tables WHERE tablename = 'fresh'"), "a prepared table is visible")
+    for catalog, in other.rows("SELECT oid::regclass FROM pg_class WHERE relnamespace = 11 AND relname IN "
+                               "('pg_attribute', 'pg_depend', 'pg_description', 'pg_type', 'pg_stats', 'pg_locks')"):
+        other.query(f"SELECT count(*), to_regclass('fresh') FROM {catalog}")
     check(outcome(other, "SET LOCAL lock_timeout = '200ms'; DROP TABLE t") == "55P03", "a prepared reader has no lock")
     other.query("CREATE INDEX ON t (p)")
     other.query("COMMIT PREPARED 'p'")

@@ -140,7 +140,7 @@ class MigrationWorkload final : public Workload {
     const std::string state(status.sqlstate());
     report_.Count(what + " that ended with " + (state.empty() ? "no SQLSTATE" : state));
     if (state == "XX002") report_.Violate(kMigratedIndexRule, status.ToString());
-    else if (state.starts_with("XX") || state.starts_with("42") || state.starts_with("22") || state == "0A000")
+    else if (state.starts_with("XX") || state.starts_with("42") || state.starts_with("22") || state == "2BP01")
       report_.Violate(kMigrationErrorRule, status.ToString());
   }
 

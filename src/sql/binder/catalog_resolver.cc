@@ -13,6 +13,7 @@
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/catalog/table_collations.h"
 #include "orrery/sql/catalog/type_names.h"
+#include "orrery/sql/catalog/unlocked_lookup.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/stored_objects.h"
@@ -79,8 +80,8 @@ StatusOr<bool> CatalogResolver::IsTaken(const ParsedTableName& name) {
 bool CatalogResolver::NamesSequence(std::string_view text) {
   const auto names = SplitQualifiedName(text);
   if (!names.ok() || names->size() > 2) return false;
-  auto use = context_.options().catalog.FindTable(context_.runtime_context(), names->size() == 2 ? (*names)[0] : "",
-                                                  names->back());
+  auto use = FindUnlocked(context_.runtime_context(), context_.options().catalog, names->size() == 2 ? (*names)[0] : "",
+                          names->back());
   if (!use.ok() || !use->table || !use->table->is_sequence() || !use->lease) return false;
   use->is_named = true;
   context_.uses().push_back(std::move(*use));

@@ -6,6 +6,7 @@
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/type_names.h"
+#include "orrery/sql/catalog/unlocked_lookup.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/relation_names.h"
@@ -152,7 +153,7 @@ StatusOr<ObjectNames::Qualified> ObjectNames::Split(std::string_view text, std::
 StatusOr<Oid> ObjectNames::FindRelation(std::string_view text) const {
   ASSIGN_OR_RETURN(const Qualified name, Split(text, "relation"));
   if (catalog_ != nullptr) {
-    ASSIGN_OR_RETURN(const TableUse use, catalog_->FindTable(context_, name.schema, name.name));
+    ASSIGN_OR_RETURN(const TableUse use, FindUnlocked(context_, *catalog_, name.schema, name.name));
     if (use.table) return Oid(use.table->id().value());
     ASSIGN_OR_RETURN(const DescriptorId index, catalog_->FindIndex(context_, name.schema, name.name));
     if (index) return Oid(index.value());

@@ -15,12 +15,32 @@
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/schemas.h"
+#include "orrery/sql/catalog/unlocked_lookup.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/catalog/records.h"
 
 namespace orrery::sql {
 
 namespace {
+
+// The latest committed version, or null. Leaves no lock behind.
+StatusOr<TablePtr> PeekByName(const runtime::Context& context, CatalogImpl& catalog, TableUser& user,
+                              const LeaseManager::Wanted& wanted) {
+  const size_t pinned = user.pins().size();
+  if (const TableLeasePtr lease = catalog.leases().FindPinned(user, wanted)) {
+    user.UnpinFrom(pinned);
+    return lease->table;
+  }
+  ASSIGN_OR_RETURN(CommittedValue stored,
+                   ReadCommitted(context, catalog.db(), NamespaceKey(wanted.schema, wanted.name)));
+  NamespaceRecord record;
+  if (stored.value) RETURN_IF_ERROR(wire::Decode(*stored.value, record));
+  if (!record.id || record.table) return TablePtr();
+  ASSIGN_OR_RETURN(stored, ReadCommitted(context, catalog.db(), DescriptorKey(record.id)));
+  if (!stored.value) return TablePtr();
+  ASSIGN_OR_RETURN(TableDescriptor descriptor, DecodeDescriptor(*stored.value));
+  return MakeTable(std::move(descriptor), std::string(wanted.schema_name));
+}
 
 kv::LockStrength DescriptorLockFor(TableLockMode mode) {
   return mode == TableLockMode::kShare ? kv::LockStrength::kShared : kv::LockStrength::kExclusive;
@@ -62,6 +82,11 @@ StatusOr<TableUse> DescriptorLookup::FindIn(const runtime::Context& context, std
   TablePtr own;
   if (changes_.OwnChange(id, name, own)) return UseOwn(context, std::move(own), mode);
   if (TablePtr locked = changes_.FindLocked(id, name)) return UseOwn(context, std::move(locked), mode);
+  if (mode == kNoTableLock) {
+    ASSIGN_OR_RETURN(TablePtr table, PeekByName(context, scope_.catalog(), pins_.user(), {id, schema, name}));
+    if (!table || !table->is_sequence()) return TableUse{.table = std::move(table)};
+    mode = TableLockMode::kAccessShare;
+  }
   const LeaseManager::Wanted wanted{id, schema, name, mode};
   const size_t pinned = pins_.user().pins().size();
   TableLeasePtr lease;
@@ -316,6 +341,8 @@ StatusOr<FoundIndex> DescriptorLookup::FindIndexForChange(const runtime::Context
     if (!record.id) continue;
     if (!record.table) return FoundIndex();  // a table hides indexes later on the path
     ASSIGN_OR_RETURN(TablePtr table, LoadById(context, record.table));
+    ASSIGN_OR_RETURN(const NamespaceRecord after_wait, FindRelation(context, schema, name.name));
+    if (after_wait.id != record.id) return FindIndexForChange(context, name);  // a job has dropped it
     if (table) return FoundIndex{std::move(table), record.id};
   }
   return FoundIndex();
@@ -326,12 +353,10 @@ StatusOr<DescriptorId> DescriptorLookup::FindIndex(const runtime::Context& conte
   const std::vector<std::string> path = schema.empty() ? schemas_.SearchPath() : std::vector{std::string(schema)};
   for (const std::string& candidate : path) {
     if (!schemas_.FindSchema(candidate)) continue;
-    kv::Batch lookup;
-    lookup.Get(NamespaceKey(schemas_.FindSchema(candidate), name));
-    RETURN_IF_ERROR(scope_.txn() ? scope_.txn()->Run(context, lookup) : scope_.catalog().db().Read(context, lookup));
-    const auto& found = std::get<kv::GetResponse>(lookup.responses[0]).value;
+    const std::string key = NamespaceKey(schemas_.FindSchema(candidate), name);
+    ASSIGN_OR_RETURN(const KvBlock found, scope_.ScanForView(context, {key, key + '\0'}));
     NamespaceRecord record;
-    if (found) RETURN_IF_ERROR(wire::Decode(*found, record));
+    if (auto row = found.Begin(); row.Next()) RETURN_IF_ERROR(wire::Decode(row.value(), record));
     if (record.table) return record.id;
   }
   return DescriptorId();

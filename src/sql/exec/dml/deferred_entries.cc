@@ -32,7 +32,7 @@ Status DeferredEntries::SendIfFull(const runtime::Context& context, ExecEnv& env
 }
 
 Status DeferredEntries::Send(const runtime::Context& context, ExecEnv& env, const Table& table) {
-  constexpr size_t kBatchEntries = 16384;
+  constexpr size_t kBatchEntries = 65536;  // each batch becomes a file, and few files mean few compactions
   constexpr size_t kBatchBytes = size_t{4} << 20;
   std::vector<Entry> entries = std::exchange(entries_, {});
   std::ranges::stable_sort(entries, {}, [&](const Entry& entry) { return KeyOf(entry); });
