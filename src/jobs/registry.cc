@@ -40,6 +40,7 @@ void Registry::Start() {
     for (Duration pause = kBusyPoll; scheduler.SleepFor(c, pause).ok();) {
       const StatusOr<bool> is_busy = AdoptExpired(c.WithTimeout(kLease));
       pause = is_busy.ok() && !*is_busy ? kLease : kBusyPoll;
+      if (options_.planted == kv::PlantedBug::kTwoJobOwners) pause = 100ms;
     }
   });
 }
