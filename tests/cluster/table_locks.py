@@ -56,7 +56,7 @@ DDL = [
     "DROP TABLE t",
 ]
 PAIRS = [*itertools.product((READ, WRITE), DDL + LOCKS), *itertools.product(DDL + LOCKS, (READ, WRITE)),
-         *itertools.product(LOCKS, LOCKS)]
+         *itertools.product(LOCKS, LOCKS), ("DROP TABLE t", "SELECT 't'::regclass, 't_v'::regclass")]
 LANES = 6
 
 
@@ -112,6 +112,14 @@ def waiting_changes_block_nobody(run, holder, changer, other):
         check(not other.rows("SELECT * FROM orrery.index_faults"), f"{statement} left a wrong index")
 
 
+def online_changes_take_turns(sessions):
+    for turn in range(3):
+        for number, session in enumerate(sessions):
+            start(session, f"CREATE INDEX CONCURRENTLY i_{turn}_{number} ON parent (id)")
+        for session in sessions:
+            session.results()
+
+
 def deadlocks_are_found(run, first, second, other):
     for held, wanted in ((READ, "LOCK t"), (WRITE, "CREATE INDEX ON t (p)")):
         first.query(f"BEGIN; {held}")
@@ -135,7 +143,10 @@ def revoke_reaches_open_transactions(user, owner):
 def prepared_transactions(preparer, other):
     preparer.query(f"BEGIN ISOLATION LEVEL SERIALIZABLE; CREATE TABLE fresh (id int); {READ}; PREPARE TRANSACTION 'p'")
     check(not other.rows("SELECT FROM pg_tables WHERE tablename = 'fresh'"), "a prepared table is visible")
-    check(outcome(other, "SET LOCAL lock_timeout = '200ms'; DROP TABLE t") == "55P03", "a prepared reader lost its lock")
+    for catalog, in other.rows("SELECT oid::regclass FROM pg_class WHERE relnamespace = 11 AND relname IN "
+                               "('pg_attribute', 'pg_depend', 'pg_description', 'pg_type', 'pg_stats', 'pg_locks')"):
+        other.query(f"SELECT count(*), to_regclass('fresh') FROM {catalog}")
+    check(outcome(other, "SET LOCAL lock_timeout = '200ms'; DROP TABLE t") == "55P03", "a prepared reader has no lock")
     other.query("CREATE INDEX ON t (p)")
     other.query("COMMIT PREPARED 'p'")
 
@@ -154,6 +165,7 @@ def test(run):
     for session in sessions:
         session.query("SET search_path = lane0")
     waiting_changes_block_nobody(run, *sessions)
+    online_changes_take_turns(sessions)
     deadlocks_are_found(run, *sessions)
     revoke_reaches_open_transactions(*sessions[:2])
     prepared_transactions(*sessions[:2])
