@@ -80,7 +80,8 @@ def statements(run, cluster, session):
     expect(session, f"""SELECT 1; alter {table} split at SELECT 80, 'a;"b' -- why""", [["it's/80/a;\"b"]])
     expect(session, "ALTER INDEX by_b SPLIT AT VALUES ('m')", [["by_b/m"]])
     check(boundaries(session, "INDEX by_b") == ["by_b/m"], "the index has other ranges")
-    for wrong, sqlstate in ((f"{table} SPLIT AT VALUES ('x')", "22P02"), (f"{table} SPLIT AT VALUES (1, 2, 3)", "22023"),
+    for wrong, sqlstate in ((f"{table} SPLIT AT VALUES ('x')", "22P02"),
+                            (f"{table} SPLIT AT VALUES (1, 2, 3)", "22023"),
                             ("TABLE missing SCATTER", "42P01"), ("TABLE pg_class SCATTER", "42809"),
                             (f"{table} UNSPLIT AT VALUES (21)", "42704"), (f"{table} SPLIT", "42601")):
         expect(session, f"ALTER {wrong}", sqlstate)
@@ -159,7 +160,8 @@ def start_on(run, archive, *options):
 
 def stored_forms(run):
     node = start_on(run, "definitions/ranges")
-    succeeds(node.psql("SELECT sum((SELECT id FROM shards WHERE id = i) + (SELECT id FROM shards WHERE code = 'c' || i)) "
+    succeeds(node.psql("SELECT sum((SELECT id FROM shards WHERE id = i) + "
+                       "(SELECT id FROM shards WHERE code = 'c' || i)) "
                        "FROM generate_series(1, 40) i"), "1640")
     succeeds(node.psql("SELECT count(*) = 0 FROM orrery.index_faults"), "t")
     query = "SELECT start_key, pinned FROM orrery.ranges WHERE range > 2"

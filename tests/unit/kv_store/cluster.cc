@@ -41,6 +41,19 @@ class SlowEngine final : public storage::CachedEngine {
   const Duration& sync_time_;
 };
 
+void ServeStore(runtime::Transport& transport, Store& store) {
+  transport.ServeOneWay(Method::kRaftMessages,
+                        [&](const Context& c, NodeId from, auto bytes) { store.HandleRaftMessages(c, from, bytes); });
+  transport.Serve(Method::kRaftSnapshot,
+                  [&](const Context& c, NodeId from, auto part) { return store.HandleSnapshotChunk(c, from, part); });
+  transport.Serve(kRangeCommandMethod, [&](auto& c, NodeId, auto bytes) { return store.HandleCommand(c, bytes); });
+  transport.Serve(Method::kKvBatch, [&](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
+    BatchRequest request;
+    RETURN_IF_ERROR(wire::Decode(bytes, request));
+    return wire::Encode(store.Send(c, request));
+  });
+}
+
 }  // namespace
 
 Cluster::Cluster(ClusterOptions options)
@@ -148,15 +161,7 @@ void Cluster::Main(const Context& context, NodeId id) {
   if (options_.replication) deps.placement = &placement;
   auto store = Store::Create(options, deps);
   auto& transport = runtime.transport();
-  transport.ServeOneWay(Method::kRaftMessages,
-                        [&](const Context& c, NodeId from, auto bytes) { store->HandleRaftMessages(c, from, bytes); });
-  transport.Serve(Method::kRaftSnapshot,
-                  [&](const Context& c, NodeId from, auto part) { return store->HandleSnapshotChunk(c, from, part); });
-  transport.Serve(Method::kKvBatch, [&](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
-    BatchRequest request;
-    RETURN_IF_ERROR(wire::Decode(bytes, request));
-    return wire::Encode(store->Send(c, request));
-  });
+  ServeStore(transport, *store);
   transport.SetIdentity(id, "test");
   const auto running = std::make_shared<bool>();
   sim_.OnFence(id, [&, incarnation = std::weak_ptr(running)](runtime::Random& random) {

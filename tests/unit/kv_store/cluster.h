@@ -138,7 +138,6 @@ class Cluster {
   std::map<NodeId, Node> nodes_;
   uint64_t next_txn_ = 1;
   uint64_t sent_by_stores_ = 0;
-  int64_t last_ts_ = 0;
 };
 
 // A body's expectation: returns the Status on failure.
