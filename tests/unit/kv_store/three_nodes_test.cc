@@ -252,6 +252,7 @@ TEST(ThreeNodes, AFollowerThatIsLateWithASplitNeedsNoRaftSnapshot) {
   const Status status = cluster.Run([&](const Context& context) -> Status {
     RETURN_IF_ERROR(cluster.Put(context, "\x10k", "0"));
     CLUSTER_CHECK(cluster.Eventually(context, 60s, [&] { return AllOnThreeVoters(cluster); }));
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 1s));  // the last replica change ends
     const NodeId holder = cluster.LeaseholderOf("\x10k");
     CLUSTER_CHECK(holder);
     const NodeId late = holder == NodeId(3) ? NodeId(2) : NodeId(3);
