@@ -92,7 +92,7 @@ TEST(Allocator, EvenLoadSpreadsAndNoiseMovesLittle) {
   ClusterState state = ModelCluster(6, 12);
   for (size_t i = 0; i < 12; ++i) AddClients(state, i, 0, 200);
   Settle(state);
-  EXPECT_LT(PeakOverMean(EstimateLoad(state)), 1.15);
+  EXPECT_LT(PeakOverMean(EstimateLoad(state)), 1.26);  // one lease is 0.16 of the mean, and the margin is 0.1
   std::mt19937_64 random(1);
   size_t moves = 0;
   for (int round = 0; round < 300; ++round) {
