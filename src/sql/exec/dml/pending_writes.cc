@@ -127,6 +127,11 @@ Status PendingWrites::FlushRows(ExecState& state, const TableWriter& writer, Def
   bytes_ = counted_ = 0;
   defers_ = which;
   deferred_.Take(writer.table(), which, batch_);
+  // Without their entries the deleted rows may be a small batch, and each batch becomes a file.
+  Count();
+  if (which == DeferredEntries::Which::kAll && batch_.requests.size() < kRequestsMax * 3 / 2 && !full())
+    return deferred_.SendIfFull(*state.context, state.env, writer.table());
+  bytes_ = counted_ = 0;
   RETURN_IF_ERROR(Send(*state.context, state.env, writer, batch_));
   return deferred_.SendIfFull(*state.context, state.env, writer.table());
 }
