@@ -1,9 +1,6 @@
 #!/usr/bin/python3
 """Privileges on three nodes: what is given or taken away through one node is so on the others at once, for plans that
-were prepared before too, and a REVOKE waits for the transactions that use the table."""
-
-import threading
-import time
+were prepared before too, and for open transactions."""
 
 from harness import run as run_module, servers, wire
 from harness.run import check
@@ -36,14 +33,7 @@ def beside_a_transaction(administrator, client):
     administrator.query("GRANT SELECT ON t TO clerk")
     client.query("BEGIN")
     check(outcome(client) == [("1",)], "the transaction reads")
-    revoke = threading.Thread(target=administrator.query, args=("REVOKE SELECT ON t FROM clerk",))
-    revoke.start()
-    time.sleep(0.5)
-    check(revoke.is_alive(), "REVOKE did not wait for a transaction that uses the table")
-    check(outcome(client) == [("1",)], "the transaction reads on")
-    client.query("COMMIT")
-    revoke.join(10)
-    check(not revoke.is_alive(), "REVOKE waits for a transaction that has ended")
+    administrator.query("REVOKE SELECT ON t FROM clerk")
     check(outcome(client) == DENIED, "REVOKE was acknowledged, and the role still reads")
 
 

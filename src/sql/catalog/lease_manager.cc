@@ -248,6 +248,8 @@ StatusOr<std::optional<TableLeasePtr>> LeaseManager::TakeHold(const runtime::Con
   held.current = by_name_[Name(wanted.schema.value(), wanted.name)] = lease;
   held.state->fingerprint = lease->fingerprint;
   held.state->closed &= ~open;
+  // The version may be replaced without another message, so nothing that is derived from it may be cached.
+  if ((held.state->closed & kVersionGate) != 0) generation_.fetch_add(1, std::memory_order_release);
   return user.TryPin(lease, wanted.mode, kVersionGate) ? std::optional(lease) : again;
 }
 
@@ -261,6 +263,7 @@ StatusOr<Timestamp> LeaseManager::Release(const runtime::Context& context, const
     Held& held = by_id_[request.table.value()];
     ++held.events;
     held.state->closed |= request.version != 0 ? kVersionGate : GateOf(mode);
+    if (request.version != 0) generation_.fetch_add(1, std::memory_order_release);
     if (request.version == 0 && mode == TableLockMode::kAccessExclusive && held.current) {
       held.released = held.current->table;
       RetireLocked(held);
