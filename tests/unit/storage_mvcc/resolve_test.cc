@@ -88,7 +88,7 @@ TEST_F(Resolve, OthersLocksBehindThemStay) {
 TEST_F(Resolve, VersionsThatMoveAreWrittenAgain) {
   const TxnMeta txn = SomeTxn('t', 10);
   Write(txn, 0, kLockedKeys);
-  EXPECT_EQ(Commit(txn, 12), size_t(3 * kLockedKeys));
+  EXPECT_EQ(Commit(txn, 12), size_t(2 * kLockedKeys + 1));  // one deletion removes all locks
   EXPECT_FALSE(MvccGet(engine_, LockedKey(7), {11, 0}).value().has_value());
   EXPECT_EQ(MvccGet(engine_, LockedKey(7), {12, 0}).value()->value, "new");
 }
