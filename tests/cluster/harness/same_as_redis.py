@@ -95,7 +95,8 @@ def request(rng, vocabulary):
     words = [rng.choice(choices) for choices in vocabulary.forms[name]]
     while name in vocabulary.more and rng.random() < 0.5:
         words += [word if isinstance(word, str) else rng.choice(word) for word in rng.choice(vocabulary.more[name])]
-    if rng.random() < 0.05:
+    # Debian's Redis predates the optional last word of ZRANK, and so refuses to queue it.
+    if rng.random() < 0.05 and name not in ("ZRANK", "ZREVRANK"):
         words += [rng.choice(WORDS)]
     elif words and rng.random() < 0.05:
         words.pop()

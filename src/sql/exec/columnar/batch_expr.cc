@@ -44,7 +44,9 @@ bool IsDetachableCall(const Expr& e) {
     return std::ranges::any_of(e.args, [&](const ExprPtr& arg) { return test(arg->type.oid); });
   };
   const bool is_equality = e.kind == Expr::Kind::kIn || (e.op != nullptr && (e.op->name == "=" || e.op->name == "<>"));
-  const auto needs_catalog = [&](Oid type) { return !IsSelfContained(is_equality && !IsCollated(type) ? RepresentedAs(type) : type); };
+  const auto needs_catalog = [&](Oid type) {
+    return !IsSelfContained(is_equality && !IsCollated(type) ? RepresentedAs(type) : type);
+  };
   if (CallsUserCode(e) || needs_catalog(e.type.oid) || any_argument(needs_catalog)) return false;
   if (OwnVolatility(e) != Volatility::kStable) return OwnVolatility(e) == Volatility::kImmutable;
   // Those that are stable because of the time zone or the date style.
