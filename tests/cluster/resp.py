@@ -302,6 +302,8 @@ def what_is_read_most(cluster, ports):
         for i in range(50):
             client("GET public.hot:7")
             client(f"HGET public.hot:{i % 5} x")
+        unapplied = "SELECT FROM orrery.cache_keys WHERE node = 1 AND key = 'public.hot:7' AND age IS NULL"
+        cluster.run.wait_until(lambda: not session.rows(unapplied), 30, "node 1's replica has the row")
         rows = session.rows("SELECT key, hits, age < interval '1 minute', bytes BETWEEN 100 AND 200"
                             " FROM orrery.cache_keys WHERE node = 1 AND key LIKE 'public.hot:%' ORDER BY hits DESC")
         check(list(rows[0]) == ["public.hot:7", "50", "t", "t"] and len(rows) == 6, rows)
