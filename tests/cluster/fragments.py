@@ -15,7 +15,9 @@ JOIN = "SELECT name, sum(amount) FROM facts JOIN kinds ON kinds.id = kind GROUP 
 def fragments(session, sql):
     """What each node did in the scan of `facts`."""
     def find(plan):
-        return plan.get("Fragments", []) if "on facts" in plan["Node Type"] else sum(map(find, plan.get("Plans", [])), [])
+        if "on facts" in plan["Node Type"]:
+            return plan.get("Fragments", [])
+        return sum(map(find, plan.get("Plans", [])), [])
     return find(json.loads(session.value(f"EXPLAIN (ANALYZE, FORMAT JSON) {sql}"))[0]["Plan"])
 
 

@@ -66,7 +66,8 @@ def test(run):
         before = ranges.metric(cluster, 1, "orrery_spilled_bytes_total")
         found = session.value(sql)
         spilled = int(ranges.metric(cluster, 1, "orrery_spilled_bytes_total") - before) >> 20
-        peak = int(re.search(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{cluster.nodes[1].pid}/status").read_text())[1]) >> 10
+        status = pathlib.Path(f"/proc/{cluster.nodes[1].pid}/status").read_text()
+        peak = int(re.search(r"VmHWM:\s+(\d+)", status)[1]) >> 10
         run.say(f"{spilled} MiB spilled, {peak} MiB at most: {sql}")
         check(found == str(expected), f"the result is {found}, not {expected}")
         check(spilled >= 9 * STATEMENT_MB, "the statement did not spill what exceeds its memory")

@@ -87,7 +87,8 @@ class Reports:
             kind = self.pick("", "LEFT", "RIGHT", "FULL")
             return f"x {kind} JOIN y ON {on} WHERE {self.pick('true', self.condition)}"
         self.aliases = "x"
-        return "x WHERE " + self.pick("true", self.condition, f"{self.pick('', 'NOT')} EXISTS (SELECT FROM y WHERE {on})")
+        exists = f"{self.pick('', 'NOT')} EXISTS (SELECT FROM y WHERE {on})"
+        return "x WHERE " + self.pick("true", self.condition, exists)
 
     def aggregate(self):
         call = self.pick("count(*)", f"{self.pick('sum', 'sum', 'avg', 'count', 'var_pop')}({self.number()})",

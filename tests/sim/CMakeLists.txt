@@ -64,13 +64,12 @@ add_test(NAME sim_register_spread COMMAND ${run_sim} --seeds=4000151..4000223 --
 set_tests_properties(sim_bank_spread sim_register_spread PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
 
 # Ranges split, merge and move while nodes fail.
-foreach(run "bank kv 1..15" "register kv 16..30" "backup server 31..33")
+foreach(run "bank 1..15" "register 16..30" "backup 31..50")
   separate_arguments(run)
   list(GET run 0 workload)
-  list(GET run 1 stack)
-  list(GET run 2 seeds)
+  list(GET run 1 seeds)
   add_test(NAME sim_${workload}_merges COMMAND ${run_sim} --seeds=${seeds} --nodes=4 --workload=${workload}
-    --stack=${stack} --nemesis=split,merge,move,crash,partition --duration=4)
+    --stack=kv --nemesis=split,merge,move,crash,partition --duration=4)
   set_tests_properties(sim_${workload}_merges PROPERTIES TIMEOUT 600 LABELS sim)
 endforeach()
 
