@@ -283,7 +283,7 @@ class BalancerImpl final : public Balancer {
           .WithHint("It must be live, run this release, have disk space, and not be leaving.");
     }
     Voters kept = range.voters;
-    std::ranges::stable_partition(kept, [&](NodeId node) { return state.nodes.contains(node); });
+    std::stable_partition(kept.begin(), kept.end(), [&](NodeId node) { return state.nodes.contains(node); });
     for (const NodeId node : kept) {
       if (to.size() < kept.size() && !HasVoter(to, node)) to.push_back(node);
     }

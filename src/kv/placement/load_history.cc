@@ -148,6 +148,7 @@ AllocatorRange LoadHistory::Summarize(MonoTime now, Entry& entry) const {
   return range;
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the samples are moved out of the reports
 std::vector<AllocatorRange> LoadHistory::Update(MonoTime now, std::map<NodeId, RangeCommandResult> reports) {
   std::vector<AllocatorRange> ranges;
   std::set<RangeId> reported;

@@ -56,7 +56,7 @@ Status RangeChanger::RunMerge(const runtime::Context& context, const ReplicaPtr&
   RangeDescriptor merged = lower;
   merged.end = upper.end;
   merged.generation = std::max(lower.generation, upper.generation).Next();
-  end.merge = std::make_shared<MergeTrigger>(merged, lower.generation, upper.range, freeze.id);
+  end.merge = std::make_shared<MergeTrigger>(MergeTrigger{merged, lower.generation, upper.range, freeze.id});
 
   ASSIGN_OR_RETURN(const Timestamp kept_since, store().mvcc_gc().ThresholdOf(context, merged));
   const auto check_harmless = [&]() -> Status {

@@ -144,7 +144,8 @@ std::vector<JobReport> BackupDesk::ListJobs(const Context& context, StatusScope 
     if (asked.ok()) std::ranges::move(answer.jobs, std::back_inserter(all));
   }
   std::ranges::sort(all, {}, &JobReport::job);
-  all.erase(std::ranges::unique(all, {}, &JobReport::job).begin(), all.end());
+  const auto same_job = [](const JobReport& a, const JobReport& b) { return a.job == b.job; };
+  all.erase(std::unique(all.begin(), all.end(), same_job), all.end());
   return all;
 }
 

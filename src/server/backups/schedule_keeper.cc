@@ -115,7 +115,7 @@ void ScheduleKeeper::Begin(const Context& context, const BackupSchedule& schedul
   about.kind = sort_.kind;
   about.url = schedule.url;
   about.schedule = schedule.name;
-  const auto job = jobs_.Begin(context, std::move(about),
+  const auto job = jobs_.Begin(context, about,
                                [this, schedule](const Context& c, const backup::Observer& observer, JobReport& result) {
                                  return sort_.run(c, schedule, observer, result);
                                });

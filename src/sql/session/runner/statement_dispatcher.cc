@@ -115,7 +115,8 @@ StatusOr<Progress> StatementDispatcher::RunCompiled(const CompiledStatementPtr& 
     sink.CommandComplete("EXPLAIN");
     return Progress::kDone;
   }
-  const CompiledStatementPtr kept = compiled;  // an online change commits, which closes its portal
+  // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): an online change commits, which closes its portal
+  const CompiledStatementPtr kept = compiled;
   return schema_changes_.Run(*kept, commit, sink, parameters);
 }
 
