@@ -109,6 +109,7 @@ Context Context::Detached() const {
   Context result = *this;
   if (scope_ && scope_->root()) result.scope_ = scope_->root();
   result.deadline_ = MonoTime::Infinite();
+  result.activity_ = nullptr;
   return result;
 }
 

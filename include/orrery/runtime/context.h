@@ -1,6 +1,6 @@
 // Context: what one chain of calls carries down with it: the runtime, a deadline, cancellation, a trace id.
 // It is the first argument of every function that may wait, and such a function can return Cancelled or
-// DeadlineExceeded. Cheap to copy (two pointers and two words). Thread-safe.
+// DeadlineExceeded. Cheap to copy (three pointers and two words). Thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,7 @@
 
 namespace orrery::runtime {
 
+class Activity;
 class Runtime;
 
 // The state behind one cancellable scope; made by Context::WithCancel. Cancelling a scope cancels every
@@ -26,6 +27,9 @@ class Context {
   Runtime& runtime() const { return *runtime_; }
   MonoTime deadline() const { return deadline_; }
   uint64_t trace_id() const { return trace_id_; }
+  // Where this chain of calls reports its waits, or null. Detached() drops it.
+  Activity* activity() const { return activity_.get(); }
+  void set_activity(std::shared_ptr<Activity> activity) { activity_ = std::move(activity); }
   bool cancelled() const;
   // OK, or why a wait must end now: Cancelled, DeadlineExceeded.
   Status Check() const;
@@ -53,6 +57,7 @@ class Context {
   std::shared_ptr<CancelScope> scope_;  // null: never cancelled
   MonoTime deadline_ = MonoTime::Infinite();
   uint64_t trace_id_ = 0;
+  std::shared_ptr<Activity> activity_;
 };
 
 class Context::CancelCallback {

@@ -39,11 +39,14 @@ enum class Feature : uint32_t {
   kHashSharding = 17,         // keys and indexes WITH (buckets = n) (sql/catalog/buckets.h)
   kOnlineChanges = 18,        // table lock modes, two versions of a descriptor, and backfills (schema_changes.md)
   kValuesApart = 18,          // large values under keys of their own (TableDescriptor::values_apart)
+  kZones = 19,                // placement rules, closed timestamps and node roles
+  kPartitions = 19,           // partitioned tables, and the types and indexes that were added with them
+  kMonitoring = 19,           // nodes exchange statistics and traces
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 18;
+inline constexpr uint32_t kNewestClusterVersion = 19;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }
