@@ -16,6 +16,7 @@ include(OrreryPrecompiled)
 
 enable_testing()
 add_subdirectory(proto)
+add_subdirectory(console)
 add_subdirectory(src)
 add_subdirectory(tests)
 add_subdirectory(tools)

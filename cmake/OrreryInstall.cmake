@@ -15,3 +15,4 @@ install(RUNTIME_DEPENDENCY_SET orrery_libraries
   LIBRARY DESTINATION lib/orrery)
 install(FILES README.md LICENSE DESTINATION share/doc/orrery)
 install(DIRECTORY docs/guide DESTINATION share/doc/orrery FILES_MATCHING PATTERN "*.md" PATTERN "*.png")
+install(FILES docker/alerts.yml docker/grafana.json DESTINATION share/doc/orrery/docker)

@@ -23,6 +23,9 @@ struct StartSettings {
   bool resp_cluster = false;
   std::string advertise_address;  // server::NodeOptions
   std::string password_file;     // the first password of `postgres`
+  bool no_console = false;
+  std::vector<std::string> console_hosts;
+  std::string alert_webhook;
   std::string audit_log;         // a file, or "log"
   std::string audit_classes = "login,schema,role,setting,read,write";
   bool insecure_listen = false;  // addresses may be other than loopback though nothing asks clients who they are

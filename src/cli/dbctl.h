@@ -54,6 +54,7 @@ void AddCertCommands(CLI::App& app);
 void AddTokenCommands(CLI::App& app);
 void AddImportCommand(CLI::App& app);
 void AddCacheCommands(CLI::App& app);
+void AddMonitoringCommands(CLI::App& app);
 void AddSqlCommand(CLI::App& app);
 void AddUserCommands(CLI::App& app);
 void AddSettingsCommands(CLI::App& app);

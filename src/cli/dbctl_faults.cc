@@ -10,6 +10,7 @@
 #include "cli/commands.h"
 #include "cli/dbctl.h"
 #include "cli/faults/fault_types.h"
+#include "cli/faults/game_day.h"
 #include "cli/faults/interruptible.h"
 #include "cli/faults/reports.h"
 #include "cli/faults/suite.h"
@@ -147,6 +148,40 @@ void AddFaultsRunOptions(CLI::App& run, FaultsSettings& s) {
   run.add_option("--dbserver", suite.cluster.program, "Server program (default: the one next to dbctl)")->excludes(url);
 }
 
+void AddGameDayCommand(CLI::App& parent) {
+  struct Arguments {
+    GameDayOptions options;
+    uint32_t baseline_seconds = 120;
+    std::string format = "table";
+  };
+  const auto given = std::make_shared<Arguments>();
+  CLI::App* const command =
+      parent.add_subcommand("gameday", "Inject one fault into a practice cluster, and tell when you have repaired it");
+  command
+      ->add_option("--fault", given->options.fault,
+                   "One of " + absl::StrJoin(GameDayFaults(), ", ") + " (default: random)")
+      ->check(CLI::IsMember(GameDayFaults()).description(""));
+  AddSecondsOption(*command, "--baseline", given->baseline_seconds, "Time before the fault (default: 2m)");
+  command->add_option("--output", given->options.cluster.directory, "New directory for the nodes (default: faults-N)");
+  AddFormatOption(*command, given->format);
+  const auto play = [given](const runtime::Context& context) -> Status {
+    GameDayOptions& options = given->options;
+    options.baseline = given->baseline_seconds * 1s;
+    options.prints_json = given->format == "json";
+    options.cluster.nodes = 3;
+    std::error_code ignored;
+    options.cluster.program = std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("dbserver");
+    ASSIGN_OR_RETURN(options.cluster.directory, CreateOutputDirectory(options.cluster.directory));
+    return RunGameDay(context, options);
+  };
+  command->callback([play] {
+    SetExitCode(RunInterruptibly([&](const runtime::Context& context) {
+      const Status status = play(context);
+      return status.ok() ? 0 : Fail(status);
+    }));
+  });
+}
+
 }  // namespace
 
 void AddFaultsCommands(CLI::App& app) {
@@ -164,6 +199,7 @@ void AddFaultsCommands(CLI::App& app) {
   check->add_option("file", s->history_file, "The run's history.jsonl")->required();
   check->add_option("--report", s->report_file, "Write the HTML report to this file");
   check->callback([s] { SetExitCode(ExitStatusOf(CheckHistoryFile(*s))); });
+  AddGameDayCommand(*parent);
   for (CLI::App* const command : {run, check}) {
     command->add_option("--expect", s->expected, "Judge by this isolation level instead of the one that was used")
         ->check(CLI::IsMember(checker::IsolationNames()));

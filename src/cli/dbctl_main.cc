@@ -258,6 +258,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddTokenCommands(app);
   orrery::cli::AddImportCommand(app);
   orrery::cli::AddCacheCommands(app);
+  orrery::cli::AddMonitoringCommands(app);
   orrery::cli::AddSqlCommand(app);
   orrery::cli::AddUserCommands(app);
   orrery::cli::AddSettingsCommands(app);

@@ -1,4 +1,8 @@
 // dbserver start: opens the store, puts the node together, serves until a signal.
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <climits>
 #include <csignal>
@@ -7,12 +11,9 @@
 #include <filesystem>
 #include <fstream>
 #include <optional>
-#include <sys/resource.h>
-#include <unistd.h>
 #include <utility>
 
-#include <CLI/CLI.hpp>
-
+#include "cli/alert_poster.h"
 #include "cli/allocator.h"
 #include "cli/commands.h"
 #include "cli/configuration.h"
@@ -151,6 +152,8 @@ server::NodeOptions MakeNodeOptions(const StartSettings& settings, JoinMode mode
   options.query_workers = runtime::ProcessorCount();
   options.trusts_others = settings.insecure_listen;
   options.requires_login = settings.require_login;
+  options.serves_console = !settings.no_console;
+  options.console_hosts = settings.console_hosts;
   options.audit_log = settings.audit_log;
   options.audit_classes = settings.audit_classes;
   options.holds_upgrade = settings.hold_upgrade;
@@ -261,13 +264,19 @@ void TendMemory(const runtime::Context& context, const MemoryShares& memory) {
 }
 
 // `settings` outlive the node.
-server::NodeHooks MakeHooks(const StartSettings& settings) {
+server::NodeHooks MakeHooks(const StartSettings& settings, storage::Engine& engine) {
   server::NodeHooks hooks;
   hooks.on_ready = [&](const server::NodeReadyInfo& info) {
     PrintReady(info, settings);
     TellManager("READY=1\nSTATUS=Serving SQL at " + info.sql_address);
   };
-  hooks.usage = [&] { return ReadUsage(settings.store); };
+  hooks.usage = [&, faults = storage::MapDiskFaults(settings.test_disk)] {
+    server::NodeUsage usage = ReadUsage(settings.store);
+    if (faults.ok() && (*faults)->free_bytes != 0) usage.disk_free_bytes = (*faults)->free_bytes;
+    return usage;
+  };
+  hooks.lsm = [&] { return storage::ReadLsmStatistics(engine); };
+  hooks.post_alert = NewAlertPoster(settings.alert_webhook, Environment());
   hooks.on_waiting = [&] {
     if (settings.auto_init) {
       std::printf("Waiting for the other nodes of --join: the cluster is created once all of them are up.\n");
@@ -379,7 +388,7 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
   options.rpc = rpc;
   options.certificate_folder = settings.certs;
   options.first_password = *first_password;
-  auto node = server::Node::Create(*runtime, cached, log, std::move(options), MakeHooks(settings));
+  auto node = server::Node::Create(*runtime, cached, log, std::move(options), MakeHooks(settings, **engine));
   const auto scope = root.WithCancel();
   Status result;
   auto task = runtime->scheduler().Spawn(scope.context, {.name = "node"}, [&](const runtime::Context& context) {
@@ -488,7 +497,13 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
   app.add_option("--store", s.store, "Data directory")->capture_default_str();
   app.add_option("--sql-addr", s.sql_address, "PostgreSQL clients connect here")->capture_default_str();
   app.add_option("--rpc-addr", s.rpc_address, "Other nodes and dbctl connect here")->capture_default_str();
-  app.add_option("--http-addr", s.http_address, "Status, health and metrics")->capture_default_str();
+  app.add_option("--http-addr", s.http_address, "The console, health and metrics")->capture_default_str();
+  app.add_flag("--no-console", s.no_console, "Serve only health and metrics there");
+  app.add_option("--console-host", s.console_hosts, "Further host names of the console")->delimiter(',');
+  app.add_option("--alert-webhook", s.alert_webhook, "URL that receives alerts")->check([](const std::string& url) {
+    return url.empty() || url.starts_with("http://") || url.starts_with("https://") ? ""
+                                                                                    : "must be an HTTP or HTTPS URL";
+  });
   app.add_option("--resp-addr", s.resp_address, "Redis clients connect here (default: nowhere)");
   app.add_option("--resp-namespace", s.resp_namespace,
                  "Table (schema.table) that stores plain Redis keys; see dbctl cache namespace (default: redis.keys, "

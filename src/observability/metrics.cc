@@ -140,7 +140,7 @@ void AppendFamily(std::string& out, const ShownFamily& shown) {
   for (const ShownMetric& metric : shown.metrics) AppendMetric(out, shown, metric);
   if (!shown.samples) return;
   for (const Sample& sample : shown.samples()) {
-    const bool counts = shown.family.kind == Kind::kCallbackCounter;
+    const bool counts = shown.family.kind == Kind::kCallbackCounter && sample.value == std::floor(sample.value);
     AppendLine(out, shown.name, "", LabelText(sample.labels), "",
                counts ? std::to_string(uint64_t(sample.value)) : Number(sample.value));
   }
@@ -151,6 +151,17 @@ void AppendFamily(std::string& out, const ShownFamily& shown) {
 struct Registry::State {
   mutable runtime::Mutex mutex{"metrics_registry"};
   std::map<std::string, Family, std::less<>> families ABSL_GUARDED_BY(mutex);
+
+  // Callbacks run without the mutex, because they may need a mutex whose holder is creating a metric.
+  std::vector<ShownFamily> List() const {
+    std::vector<ShownFamily> all;
+    runtime::MutexLock lock(mutex);
+    for (const auto& [name, family] : families) {
+      ShownFamily& shown = all.emplace_back(ShownFamily{name, family, family.samples, {}});
+      for (const auto& metric : family.metrics) shown.metrics.push_back({*metric, metric->count, metric->read});
+    }
+    return all;
+  }
 
   Metric& Get(std::string_view name, std::string_view help, Kind kind, HistogramUnit unit, const Labels& labels) {
     runtime::MutexLock lock(mutex);
@@ -214,17 +225,30 @@ void Registry::AddCallbackFamily(std::string_view name, std::string_view help, F
 }
 
 std::string Registry::PrometheusText() const {
-  // Functions run without the mutex: what they ask may be held by somebody who wants a metric.
-  std::vector<ShownFamily> families;
-  {
-    runtime::MutexLock lock(state_->mutex);
-    for (const auto& [name, family] : state_->families) {
-      ShownFamily& shown = families.emplace_back(ShownFamily{name, family, family.samples, {}});
-      for (const auto& metric : family.metrics) shown.metrics.push_back({*metric, metric->count, metric->read});
-    }
-  }
   std::string out;
-  for (const ShownFamily& family : families) AppendFamily(out, family);
+  for (const ShownFamily& family : state_->List()) AppendFamily(out, family);
+  return out;
+}
+
+std::vector<Reading> Registry::Read() const {
+  std::vector<Reading> out;
+  for (const ShownFamily& shown : state_->List()) {
+    const std::string name(shown.name);
+    const bool is_counter = TypeName(shown.family.kind) == "counter";
+    for (const ShownMetric& each : shown.metrics) {
+      const Metric& metric = each.metric;
+      Reading& reading = out.emplace_back(Reading{name, metric.labels, is_counter});
+      if (metric.histogram) reading.histogram = std::make_shared<Histogram::Snapshot>(metric.histogram->TakeSnapshot());
+      reading.value = metric.histogram ? ShownOf(shown.family.unit).scale
+                      : each.count     ? double(each.count())
+                      : each.read      ? each.read()
+                      : is_counter     ? double(metric.counter.value())
+                                       : double(metric.gauge.value());
+    }
+    if (!shown.samples) continue;
+    for (const Sample& sample : shown.samples())
+      out.push_back({name, LabelText(sample.labels), is_counter, sample.value});
+  }
   return out;
 }
 

@@ -13,11 +13,14 @@
 
 namespace orrery::server {
 
+inline constexpr auto kHealthReportMethod = runtime::Method(81);  // nothing → the JSON of /api/health
+
 inline std::vector<runtime::Method> AdministrativeMethods() {
   using runtime::Method;
-  return {Method::kBootstrap, Method::kStoreStatus, kRangeSplitMethod, kRetireNodeMethod, kEventListMethod,
-          kStartJobMethod,    kJobMethod,           kJobListMethod,    kBackupListMethod, kArchiveMethod,
-          kUpgradeMethod,     kv::kRangeAdminMethod};
+  return {Method::kBootstrap, Method::kStoreStatus, kRangeSplitMethod, kRetireNodeMethod,
+          kEventListMethod,   kStartJobMethod,      kJobMethod,        kJobListMethod,
+          kBackupListMethod,  kArchiveMethod,       kUpgradeMethod,    kv::kRangeAdminMethod,
+          kHealthReportMethod};
 }
 
 inline constexpr std::string_view kDbctlService = "/orrery.Dbctl/";

@@ -5,9 +5,9 @@
 
 #include "orrery/base/hash.h"
 #include "orrery/runtime/transport.h"
+#include "server/console/console.h"
 #include "server/health/quorum_watch.h"
 #include "server/health/shortage_news.h"
-#include "server/statement_logging.h"
 #include "server/told_address.h"
 
 namespace orrery::server {
@@ -175,6 +175,7 @@ Status NodeImpl::StartListening(runtime::TaskGroup& group) {
                                                           .sql_memory = sql_memory_});
   RegisterHandlers();
   RegisterRangeHandlers();
+  StartMonitor(group);
   // The identity, if there is one, must be known to the transport before the first peer is met.
   if (const auto id = identity_->identity()) runtime_.transport().SetIdentity(id->node, id->cluster_id);
   ASSIGN_OR_RETURN(const std::string listening, runtime_.transport().Start(group.context(), options_.rpc_address));
@@ -530,11 +531,11 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
   services.on_deadlock = [this](const Status& deadlock, std::string_view statement) {
     log_.Info("deadlock detected", {{"detail", deadlock.fields().detail}, {"statement", statement}});
   };
-  services.log_statement = [this](const sql::LoggedStatement& logged) { LogStatement(log_, logged); };
   services.node_count = [this] { return membership_->Nodes().size(); };
   services.query_engine = BuildQueryEngine();
   services.offers_tls = options_.certificates != nullptr;
   StartBackups(context, services);
+  ConnectMonitor(services);
   RETURN_IF_ERROR(OpenAudit());
   services.audit = audit_.get();
   services.statistics = (statistics_ = sql::NewStatisticsBook(client_->database())).get();
@@ -559,6 +560,7 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
 
 Status NodeImpl::Serve(const runtime::Context& context, runtime::TaskGroup&) {
   const auto id = identity_->identity();
+  if (console_) console_->Open(context, *caller_login_);
   phase_ = Phase::kReady;
   ready_ = true;
   const NodeReadyInfo info{.node = self_.node, .cluster_id = id->cluster_id, .new_cluster = new_cluster_,
@@ -609,6 +611,7 @@ void NodeImpl::StopAll(kv::StopMode mode) {
   ready_ = false;
   if (mode == kv::StopMode::kDrain) log_.Event(kDrainingEvent);
   if (api_) options_.rpc->Close(runtime::Context(runtime_));
+  if (console_) console_->Close();
   if (sql_) sql_->Stop();
   if (backups_) backups_->Stop();
   if (resp_) resp_->Stop();

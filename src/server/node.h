@@ -43,6 +43,9 @@
 
 namespace orrery::server {
 
+class Console;
+class Monitor;
+
 constexpr Duration kTimeFarAhead = 5s;  // of a clock: more than a crash explains
 
 class NodeImpl final : public Node {
@@ -144,6 +147,9 @@ class NodeImpl final : public Node {
   void LogRepair(RangeId range, const kv::PlacementAction& action);
   StatusOr<kv::RangeAdminResponse> AdministerRanges(const runtime::Context& context,
                                                     const kv::RangeAdminRequest& request);
+  // node_monitor.cc
+  void StartMonitor(runtime::TaskGroup& group);
+  void ConnectMonitor(sql::SqlServices& services);
   // node_http.cc
   void RegisterHttp();
   HttpResponse Readiness();
@@ -177,6 +183,8 @@ class NodeImpl final : public Node {
   std::unique_ptr<CertificateNews> certificate_news_;  // null: no TLS
   std::unique_ptr<CertificateDesk> certificate_desk_;  // as that
   HttpServer http_;
+  std::shared_ptr<Monitor> monitor_;
+  std::shared_ptr<Console> console_;  // null: none is wanted
   std::unique_ptr<IdentityKeeper> identity_;
   std::unique_ptr<IncarnationKeeper> incarnations_;
   const uint64_t recovered_sequence_;  // of the engine as it was opened

@@ -1,6 +1,7 @@
 // What orrery.events and `dbctl events` show: the events of this node, and of all others that live.
 #include <algorithm>
 
+#include "server/monitoring/monitor_views.h"
 #include "server/node.h"
 
 namespace orrery::server {
@@ -56,7 +57,8 @@ sql::ServerViews NodeImpl::MakeViews() {
           .cache = [this](const Context& c) { return CacheRows(c); },
           .cache_keys = [this](const Context& c) { return CachedKeyRows(c); },
           .ranges = [this](const Context& c, const auto& request) { return AdministerRanges(c, request); },
-          .built_in_rules = ChooseBuiltInRules()};
+          .built_in_rules = ChooseBuiltInRules(),
+          .monitoring = BuildMonitorViews(*monitor_)};
 }
 
 }  // namespace orrery::server

@@ -27,13 +27,16 @@ HttpResponse NodeImpl::Readiness() {
 }
 
 HttpResponse NodeImpl::ShowRanges(const runtime::Context& context, const HttpRequest& request) {
-  const bool logs_in = request.authorization.starts_with("Basic ");
+  const std::string authorization = HeaderOf(request, "authorization");
+  const bool logs_in = authorization.starts_with("Basic ");
   if (logs_in) {
-    const CallerCredentials caller{.peer = request.peer, .tls = request.tls, .authorization = request.authorization};
+    const CallerCredentials caller{.peer = request.peer, .tls = request.tls, .authorization = authorization};
     const Status login = ready_ ? caller_login_->CheckSuperuser(context, caller) : Unready();
     if (!login.ok()) {
       const int code = login.sqlstate().starts_with("28") ? 401 : login.sqlstate() == "42501" ? 403 : 503;
-      return {code, "text/plain; charset=utf-8", std::string(login.message()) + "\n"};
+      HttpResponse refusal{code, "text/plain; charset=utf-8", std::string(login.message()) + "\n"};
+      if (code == 401) refusal.headers.emplace_back("WWW-Authenticate", "Basic realm=\"OrreryDB\"");
+      return refusal;
     }
   }
   StatusResponse status = status_->Collect(context, {StatusScope::kCluster, 1});

@@ -14,6 +14,18 @@ from harness.wire import ServerError, Session
 
 COMMAND = "tests/cluster/references.py --write"
 PURPOSES = {
+    "advice": "[Advice](monitoring.md#advice) for the current database.",
+    "advice_results": "The advice that was applied, with the mean time of its statements before and after.",
+    "alerts": "The firing and the recently resolved [alerts](alerts.md).",
+    "capacity": "Each node's use of resources, with peaks and trends of up to seven days.",
+    "metric_history": "The [stored metrics](monitoring.md#metric-history). Restrict `name`; 250,000 rows are read at most.",
+    "metrics": "The current [metrics](metrics.md) of all nodes.",
+    "range_load_history": "The 64 busiest ranges: every ten seconds for half an hour, and every ten minutes for a day.",
+    "slow_statements": "Recent [slow executions](monitoring.md#slow-statements-and-traces).",
+    "statement_plans": "The plans that each statement has used, with the rows of a sampled execution.",
+    "statements": "[Statement statistics](monitoring.md#statements) of all nodes.",
+    "traces": "The steps of [traced statements](monitoring.md#slow-statements-and-traces).",
+    "transaction_records": "The stored transaction records; short transactions have none. `key` is for superusers.",
     "backup_schedules": "The [backup schedules](backup.md#schedules) and their latest results.",
     "cache": "[Cache statistics](cache.md#cache-statistics-and-hot-keys) of each node.",
     "cache_keys": "The keys that Redis clients [read most](cache.md#cache-statistics-and-hot-keys).",
@@ -39,7 +51,7 @@ PURPOSES = {
 }
 CATEGORIES = {"Numbers": "N", "Strings": "S", "Dates and times": "DT", "Ranges": "R", "Network addresses": "I"}
 KINDS = {"Aggregate functions": "a", "Window functions": "w", "Other functions": "f"}
-SUPPORT_FUNCTION = re.compile(r".*(cmp|larger|smaller|handler|send|typmodin)")
+SUPPORT_FUNCTION = re.compile(r"pg_current_wal_lsn|.*(cmp|larger|smaller|handler|send|typmodin)")
 # Functions that implement an operator and are also called by name.
 ALSO_OPERATORS = re.compile(r"array_(append|prepend|cat)|starts_with|jsonb?_extract_path(_text)?|jsonb_exists.*|"
                             r"delete|exist|slice")

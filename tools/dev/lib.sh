@@ -28,6 +28,8 @@ ensure_packages() {
   for p in "${PACKAGES[@]}" "$@"; do
     grep -qxF -- "$p" <<<"$have" || missing+=("$p")
   done
+  # For the console. A Node.js that is not from Debian brings its own npm.
+  command -v npm >/dev/null || missing+=(npm)
   [ ${#missing[@]} -eq 0 ] && return 0
   local as_root=()
   if [ "$(id -u)" -ne 0 ]; then
@@ -42,7 +44,7 @@ ensure_packages() {
   # Likewise etcd, a benchmark's peer, and the tests' Redis and pgbouncer: masked, their services neither start now nor
   # at the next boot.
   local service
-  for service in etcd redis-server pgbouncer; do
+  for service in etcd redis-server pgbouncer prometheus prometheus-postgres-exporter; do
     [[ " ${missing[*]} " =~ " ${service%-server}"(-server)?" " && ! -e /etc/systemd/system/$service.service ]] || continue
     "${as_root[@]}" mkdir -p /etc/systemd/system
     "${as_root[@]}" ln -s /dev/null "/etc/systemd/system/$service.service"

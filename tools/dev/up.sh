@@ -191,5 +191,6 @@ done
 for ((k = 1; k <= NODES; k++)); do
   echo "node $k sql postgresql://postgres@127.0.0.1:$((PORT + k - 1))/postgres http http://127.0.0.1:$((PORT + 199 + k)) pid $(<"$dir/node$k/pid")"
 done
+say "Console: http://127.0.0.1:$((PORT + 200))"
 [ "$(command -v dbctl)" = "$bin/dbctl" ] ||
   say "To use dbctl and dbserver: export PATH=\"$bin:\$PATH\" ORRERY_HOST=127.0.0.1:$((PORT + 100))"

@@ -49,6 +49,15 @@ struct Sample {
 };
 enum class FamilyKind { kCounter, kGauge };
 
+// The current value of one series.
+struct Reading {
+  std::string name;
+  std::string labels;  // as in the text format, without the braces
+  bool is_counter = false;
+  double value = 0;
+  std::shared_ptr<const Histogram::Snapshot> histogram = {};  // then `value` converts its numbers to the base unit
+};
+
 class Registry {
  public:
   Registry();
@@ -75,6 +84,7 @@ class Registry {
   // All metrics, sorted by name, then by labels in order of creation. Content type
   // "text/plain; version=0.0.4; charset=utf-8".
   std::string PrometheusText() const;
+  std::vector<Reading> Read() const;  // in the same order
 
  private:
   struct State;

@@ -19,6 +19,7 @@
 #include "orrery/sql/exec/memory_pool.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/storage/engine/engine.h"
+#include "orrery/storage/engine/lsm_statistics.h"
 
 namespace orrery::server {
 
@@ -48,6 +49,8 @@ struct NodeOptions {
   bool trusts_others = false;           // of other machines, without TLS and password, until somebody sets rules
   bool requires_login = false;          // no client is trusted, on any port (docs/guide/security.md)
   std::string first_password;           // of `postgres`, at the cluster's first start: a verifier; empty: none
+  bool serves_console = true;
+  std::vector<std::string> console_hosts;  // in addition to the node's own names
   std::string audit_log;                // a file, or "log" for the node's own; empty: none
   std::string audit_classes;            // "login,role"
   kv::TableRanges table_ranges = kv::TableRanges::kShared;
@@ -74,6 +77,8 @@ struct NodeUsage {
   uint64_t memory_bytes = 0;     // of the process
   uint64_t disk_free_bytes = 0;  // of the store's disk
   uint64_t disk_used_bytes = 0;  // by whomever
+  double cpu_seconds = 0;
+  double cpus = 1;
 };
 
 struct NodeHooks {
@@ -81,6 +86,8 @@ struct NodeHooks {
   std::function<void(const NodeReadyInfo&)> on_ready;
   std::function<NodeUsage()> usage = {};
   std::function<void()> return_freed_memory;              // to the system: statements need it (sql::MemoryPool)
+  std::function<storage::LsmStatistics()> lsm = {};
+  std::function<Status(const runtime::Context&, const std::string& json)> post_alert = {};  // AlertWebhook::Post
 };
 
 class Node {

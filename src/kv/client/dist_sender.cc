@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "kv/client/batch_summary.h"
 #include "kv/client/dist_sender_internal.h"
 #include "kv/client/lent_rows.h"
 #include "kv/client/remote_calls.h"
 #include "kv/client/routing.h"
 #include "orrery/base/hash.h"
+#include "orrery/runtime/activity.h"
 
 namespace orrery::kv {
 namespace {
@@ -109,6 +111,7 @@ BatchResponse DistSender::CommitTogether(const runtime::Context& context, BatchR
   const NodeId leader = LeaseholderOfAll(request);
   const bool is_on = options_.joint_entries && (!version_ || version_->IsActive(Feature::kJointEntries));
   if (is_on && local_) local_->NoteCommit(request);
+  const runtime::ScopedSpan span(context, "commit", [] { return "several ranges, attempted in one phase"; });
   const bool goes_there = is_on && leader && leader != options_.node;
   if (!goes_there) return local_ ? local_->CommitTogether(context, request) : refused;
   request.header.range = RangeId();
@@ -167,6 +170,7 @@ StatusOr<RangeLocation> DistSender::Locate(const runtime::Context& context, std:
     return UnavailableError("the first range does not hold key " + Printable(key));
   }
   if (key >= kMaxKey) return InvalidArgumentError("key " + Printable(key) + " lies above the key space");
+  const runtime::ScopedSpan span(context, "range lookup", [] { return "not in the range cache"; });
   BatchRequest look_up;
   look_up.header.max_keys = options_.meta_prefetch;
   // A split under way has locked the records. Asking what became of it would need the place of its transaction
@@ -291,6 +295,9 @@ bool DistSender::NextTarget(const BatchResponse& response, Target& target, Effor
 }
 
 BatchResponse DistSender::Ask(const runtime::Context& context, NodeId node, const BatchRequest& request) {
+  if (context.activity() != nullptr) context.activity()->CountRequest();
+  const runtime::ScopedSpan span(context, "request",
+                                 [&] { return "node " + ToString(node) + ", " + SummarizeBatch(request); });
   if (node == options_.node && local_) return local_->Send(context, request);
   if (silence_ && silence_(node) > kSilenceMax) {
     return ErrorResponse(UnavailableError("node " + ToString(node) + " has not been heard of lately"));
@@ -319,6 +326,7 @@ Status DistSender::BackOff(const runtime::Context& context, Effort& effort, cons
   if (!effort.in_vain_since) effort.in_vain_since = now;
   RETURN_IF_ERROR(WhyNoLeaseholder(effort, range, now));
   effort.backoff = std::clamp(effort.backoff * 2, options_.backoff_min, options_.backoff_max);
+  const runtime::ScopedWait wait(context, runtime::WaitEvent::kLease);
   if (!range) return context.runtime().scheduler().SleepFor(context, effort.backoff);
   return calls_->AwaitLease(context, range->range, effort.backoff);
 }

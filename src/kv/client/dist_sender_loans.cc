@@ -1,7 +1,9 @@
 // Reads of ranges that other nodes lead and lend (docs/design/read_loans.md).
 #include <utility>
 
+#include "kv/client/batch_summary.h"
 #include "kv/client/dist_sender_internal.h"
+#include "orrery/runtime/activity.h"
 
 namespace orrery::kv {
 
@@ -16,6 +18,7 @@ bool DistSender::ReadLent(const runtime::Context& context, BatchRequest& request
   const bool is_answered = borrower == Borrower::kReplica ? local_->ReadLent(request, response)
                                                           : ReadKept(context, request, response, fetch);
   if (!is_answered) return false;
+  const runtime::ScopedSpan span(context, "follower read", [&] { return SummarizeBatch(request); });
   reads_lent_.fetch_add(1, std::memory_order_relaxed);
   const bool is_next_due = std::exchange(response.loan, std::nullopt).has_value();
   if (is_next_due && on_loan_due_) {

@@ -2,6 +2,7 @@
 
 #include "kv/client/routing.h"
 #include "orrery/kv/client/dist_sender.h"
+#include "orrery/runtime/activity.h"
 
 namespace orrery::kv {
 namespace {
@@ -41,8 +42,60 @@ std::string Encoded(const Message& message) {
 struct StampedRequest {
   BatchHeader header;
   const std::vector<Request>& requests;
-  template <class V> void Visit(V& v) { v(1, header); v(2, requests); }
+  bool is_traced = false;
+  template <class V>
+  void Visit(V& v) {
+    v(1, header);
+    v(2, requests);
+    v(15, is_traced);
+  }
 };
+struct ReceivedRequest {
+  BatchRequest batch;
+  bool is_traced = false;
+  template <class V>
+  void Visit(V& v) {
+    batch.Visit(v);
+    v(15, is_traced);
+  }
+};
+// Adds what the request waited for. Spans start relative to its arrival.
+struct ObservedResponse {
+  BatchResponse response;
+  int64_t lock_wait_ns = 0;
+  std::vector<runtime::TraceSpan> spans = {};
+  template <class V>
+  void Visit(V& v) {
+    response.Visit(v);
+    v(14, lock_wait_ns);
+    v(15, spans);
+  }
+};
+
+// The nodes' clocks differ, so the remote steps are placed in the middle of the call. The last one encloses the others.
+void AddRemoteSpans(const runtime::Context& context, NodeId node, MonoTime sent,
+                    std::vector<runtime::TraceSpan> spans) {
+  if (spans.empty()) return;
+  const int64_t arrival = (sent.ns + context.runtime().clock().MonoNow().ns - spans.back().duration_ns) / 2;
+  for (runtime::TraceSpan& span : spans) {
+    if (span.node == 0) span.node = node.value();
+    span.start_ns += arrival;
+    context.activity()->AddSpan(std::move(span));
+  }
+}
+
+void SendObserved(Sender& local, runtime::Context context, const ReceivedRequest& request, ObservedResponse& out) {
+  context.set_activity(std::make_shared<runtime::Activity>());
+  runtime::Activity& activity = *context.activity();
+  if (request.is_traced) activity.StartTrace();
+  {
+    const runtime::ScopedSpan span(context, "serve", [] { return ""; });
+    out.response = local.Send(context, request.batch);
+  }
+  out.lock_wait_ns = activity.waited(runtime::WaitEvent::kLock).count();
+  out.spans = activity.FinishTrace();
+  for (runtime::TraceSpan& span : out.spans) span.start_ns -= out.spans.back().start_ns;
+}
 static_assert(sizeof(BatchRequest) == sizeof(BatchHeader) + sizeof(std::vector<Request>),
               "a new field of BatchRequest belongs in StampedRequest, too, or other nodes never see it");
 
@@ -53,17 +106,23 @@ class TransportNodeSender : public NodeSender {
   BatchResponse SendTo(const runtime::Context& context, NodeId node, const BatchRequest& request) override {
     StampedRequest stamped{request.header, request.requests};
     stamped.header.now = clock_.Peek();
-    BatchResponse response;
+    ObservedResponse observed;
+    BatchResponse& response = observed.response;
+    stamped.is_traced = context.activity() != nullptr && context.activity()->is_traced();
+    const MonoTime sent = stamped.is_traced ? context.runtime().clock().MonoNow() : MonoTime();
+    runtime::ScopedWait wait(context, runtime::WaitEvent::kRemote);
     auto bytes = context.runtime().transport().Call(context, node, runtime::Method::kKvBatch, Encoded(stamped));
     if (!bytes.ok()) return ErrorResponse(bytes.status());
-    if (Status s = wire::Decode(*bytes, response); !s.ok()) {
+    if (Status s = wire::Decode(*bytes, observed); !s.ok()) {
       // It was executed, only we do not understand with what result.
       return ErrorResponse(IsReadOnly(request) ? s : AmbiguousError("malformed answer of node " + ToString(node)));
     }
+    wait.CountAsLockWait(Duration(observed.lock_wait_ns));
+    if (stamped.is_traced) AddRemoteSpans(context, node, sent, std::move(observed.spans));
     // T3: what happens next here is later than what the other has seen. A clock too far off is not followed
     // (T2); the answer itself does not depend on it.
     (void)Follow(context, clock_, response.now, Patience::kForOffsets).ok();
-    return response;
+    return std::move(response);
   }
 
  private:
@@ -78,22 +137,24 @@ std::unique_ptr<NodeSender> NewTransportNodeSender(HybridClock& clock) {
 
 StatusOr<std::string> ServeKvBatch(Sender& local, HybridClock& clock, const runtime::Context& context,
                                    std::string_view request) {
-  BatchRequest batch;
-  RETURN_IF_ERROR(wire::Decode(request, batch));
+  ReceivedRequest received;
+  RETURN_IF_ERROR(wire::Decode(request, received));
+  const BatchRequest& batch = received.batch;
   Timestamp highest = batch.header.now;
   highest.Forward(batch.header.ts);
   if (batch.header.txn) {
     highest.Forward(batch.header.txn->read_ts);
     highest.Forward(batch.header.txn->meta.write_ts);
   }
-  BatchResponse response;
+  ObservedResponse observed;
+  BatchResponse& response = observed.response;
   if (Status s = Follow(context, clock, highest, Patience::kForGossip); !s.ok()) {
     response = ErrorResponse(s);
   } else {
-    response = local.Send(context, batch);
+    SendObserved(local, context, received, observed);
   }
   if (response.now.IsZero()) response.now = clock.Peek();
-  return Encoded(response);
+  return Encoded(observed);
 }
 
 }  // namespace orrery::kv

@@ -88,6 +88,7 @@ int64_t Membership::MeasureOffsetLocked(Peer& peer, const GossipMessage& message
   if (message.echo_mono_ns == 0) return 0;
   const Duration round_trip(now.ns - message.echo_mono_ns - message.held_ns);
   if (round_trip < Duration(0) || round_trip > kRoundTripMax) return 0;
+  peer.round_trip = round_trip;
   const int64_t theirs_now = message.wall_ns + round_trip.count() / 2;
   peer.clock_offset = Duration(theirs_now - runtime_.clock().WallNowNs());
   return AreFit(*peer.clock_offset, options_.max_clock_offset) ? message.time_ns : 0;
@@ -278,7 +279,8 @@ std::vector<NodeState> Membership::Nodes() const {
                       .live = LiveLocked(peer, now),
                       .retired = retired_.contains(id),
                       .silent_for = peer.heard ? now - *peer.heard : Duration::max(),
-                      .clock_offset = peer.clock_offset});
+                      .clock_offset = peer.clock_offset,
+                      .round_trip = peer.round_trip});
   }
   std::sort(states.begin(), states.end(),
             [](const NodeState& a, const NodeState& b) { return a.descriptor.node < b.descriptor.node; });

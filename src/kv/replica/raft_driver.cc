@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "orrery/base/assert.h"
+#include "orrery/runtime/activity.h"
 
 namespace orrery::kv {
 
@@ -60,6 +61,7 @@ void RaftDriver::Nudge() {
 }
 
 Status RaftDriver::Wait(const runtime::Context& context, Waiter& waiter) {
+  const runtime::ScopedWait waiting(context, runtime::WaitEvent::kReplication);
   Nudge();
   MutexLock lock(mutex_);
   const Status status = WaitUntil(context, mutex_, waiter.cv, [&] { return waiter.done; });

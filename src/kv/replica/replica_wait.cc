@@ -6,6 +6,7 @@
 #include "kv/replica/replica.h"
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/txn_owner.h"
+#include "orrery/runtime/activity.h"
 #include "orrery/runtime/runtime.h"
 
 namespace orrery::kv {
@@ -161,9 +162,11 @@ Status Replica::Admit(const runtime::Context& context, PendingRequest& request,
     }
     switch (outcome.kind) {
       case Outcome::Kind::kProceed: return OkStatus();
-      case Outcome::Kind::kWaitLatch:
+      case Outcome::Kind::kWaitLatch: {
+        const runtime::ScopedWait waiting(context, runtime::WaitEvent::kLatch);
         RETURN_IF_ERROR(WaitWoken(context, request, MonoTime::Infinite()));
         break;
+      }
       case Outcome::Kind::kWaitLock:
         if (!SeesWhatItLocks(context, *this, request)) return CancelledError("there is nothing to lock");
         host_.counters().lock_waits.fetch_add(1, std::memory_order_relaxed);
@@ -185,6 +188,7 @@ Status Replica::Admit(const runtime::Context& context, PendingRequest& request,
 // Until the request may look again. Its patience is for one lock: how many it needs, or how much it does, does not
 // count.
 Status Replica::WaitForLock(const runtime::Context& context, PendingRequest& request, const LockWait& wait) {
+  const runtime::ScopedWait waiting(context, runtime::WaitEvent::kLock);
   const MonoTime now = host_.mono_clock().MonoNow();
   if (request.lock_awaited != wait.key) {
     request.lock_awaited = wait.key;

@@ -61,7 +61,7 @@ StatusOr<std::unique_ptr<sql::ClientSession>> CallerLogin::OpenSession(const run
       .database = credentials.database,
       .password = caller.password,
       .tls = credentials.tls,
-      .client_name = {},
+      .client_name = credentials.application,
       .certificate_is_enough = own_certificate_ == OwnCertificate::kReplacesPassword};
   ASSIGN_OR_RETURN(auto login, sql::pgwire::LogInPlainly(context, sessions_, *visit, plain, &proven_));
   return std::move(login.session);

@@ -20,6 +20,7 @@ struct CallerCredentials {
   std::optional<runtime::TlsPeer> tls;
   std::optional<std::string> authorization;  // the value of that header
   std::string database = "postgres";
+  std::string application = {};
 };
 CallerCredentials CredentialsOf(const runtime::RpcCall& call);
 

@@ -3,11 +3,15 @@
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
+#include <map>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "orrery/base/status_or.h"
+#include "orrery/kv/api/txn_owner.h"
+#include "orrery/sql/catalog/advisory_keys.h"
+#include "orrery/sql/catalog/table_locks.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/session/client_session.h"
 #include "sql/session/deadlock_watch.h"
@@ -20,6 +24,24 @@ std::vector<ActivityRow> ClusterActivity(SessionState& state) {
   if (!state.shared.services.activity_elsewhere) return rows;
   std::vector<ActivityRow> others = state.shared.services.activity_elsewhere(state.context);
   std::ranges::move(others, std::back_inserter(rows));
+  return rows;
+}
+
+std::vector<ActivityRow> ClusterActivityWithLockWaits(SessionState& state) {
+  std::vector<ActivityRow> rows = ClusterActivity(state);
+  std::map<uint32_t, ActivityRow*> waiting;
+  for (ActivityRow& row : rows) {
+    if (row.wait_type == "Lock" || row.wait_event == "RemoteRequest") waiting[uint32_t(row.pid)] = &row;
+  }
+  if (waiting.empty() || !state.shared.services.list_locks) return rows;
+  for (const kv::LockReport& lock : state.shared.services.list_locks(state.context)) {
+    const auto found = waiting.find(kv::OwnerOf(lock.txn.id));
+    if (lock.granted != 0 || found == waiting.end()) continue;
+    found->second->wait_type = "Lock";
+    found->second->wait_event = ReadAdvisoryLockKey(lock.key)    ? "advisory"
+                                : TableLockKey::Decode(lock.key) ? "relation"
+                                                                 : "transactionid";
+  }
   return rows;
 }
 

@@ -16,6 +16,8 @@ namespace orrery::sql {
 struct SessionState;
 
 std::vector<ActivityRow> ClusterActivity(SessionState& state);
+// Also asks the leaseholders which of the waiting sessions wait for which kind of lock.
+std::vector<ActivityRow> ClusterActivityWithLockWaits(SessionState& state);
 // False if no session has that process ID.
 StatusOr<bool> SignalSession(SessionState& state, int32_t pid, SessionSignal::Kind kind);
 // The number of sessions in the database. Waits a few seconds for them to end; `ends` terminates them.

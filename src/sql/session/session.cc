@@ -159,8 +159,10 @@ void Session::WarnOfLongIdentifiers(std::string_view text, ResultSink& sink) con
 }
 
 StatusOr<Progress> Session::Timed(StatementKind kind, StatusOr<Progress> progress) {
-  if (!progress.ok() || *progress != Progress::kDone) return progress;
+  if (progress.ok() && *progress == Progress::kCopyIn) return progress;
   const Duration duration = state_.runtime.clock().MonoNow() - statement_begun_;
+  state_.recorder.End(duration, progress.status());
+  if (!progress.ok() || *progress != Progress::kDone) return progress;
   state_.shared.metrics.Answered(kind, duration);
   if (statement_log_.is_pending()) statement_log_.End(duration);
   return progress;
@@ -269,6 +271,7 @@ StatusOr<Progress> Session::RunQueue(ResultSink& sink) {
     portal_set_.portals().erase("");
     in_portal = parsed;
     started = compiled;
+    state_.recorder.Begin(compiled, statement_begun_);
     mark = sink.Mark();
     const FormatCodes formats = portal_set_.SimpleFormats(parsed->node);
     if (compiled->returns_rows()) {
@@ -443,6 +446,7 @@ StatusOr<Progress> Session::Execute(const runtime::Context&, std::string_view na
   if (state_.settings.hot().logging.is_on) statement_log_.Begin(*compiled.parsed, compiled.text, &portal);
   sink.StartRows(compiled.result, portal.formats, state_.eval.format);
   const CompiledStatementPtr told = portal.position == 0 ? portal.compiled : nullptr;  // once, not with each portion
+  if (told) state_.recorder.Begin(told, statement_begun_);
   if (portal.is_open) return audit_.Tell(told, scope.Finish(Timed(kind, cursors_.RunPortal(portal, row_limit, sink))));
   const bool alone = after == AfterExecute::kSync && transaction_.state() == SessionTransaction::State::kNone;
   const Commit commit = alone ? Commit::kWithStatement : Commit::kLater;
@@ -497,6 +501,8 @@ StatusOr<bool> Session::ReadRows(Prepared& prepared, const BindParameters& param
   RETURN_IF_ERROR(privileges_.Check(*compiled));
   NoteStatement(compiled->text);
   const MonoTime begun = state_.runtime.clock().MonoNow();
+  state_.recorder.Begin(compiled, begun);
+  state_.recorder.NotePlan(*compiled, compiled->plan);
   const SessionLocks::Statement locking(locks_);
   const uint64_t mark = sink.Mark();
   for (int attempt = 0;; ++attempt) {
@@ -507,7 +513,7 @@ StatusOr<bool> Session::ReadRows(Prepared& prepared, const BindParameters& param
     if (status.ok()) break;
     const bool again = IsRetryable(status) && attempt < state_.shared.limits.retries_max && state_.context.Check().ok();
     if (!again || !sink.Rewind(mark)) return status;
-    state_.shared.metrics.Restarted();
+    state_.recorder.NoteRetry();
     locks_.OnRerun();
   }
   if (const Status held = CheckStillHeld(transaction_.catalog.get(), state_.shared.services.database); !held.ok()) {
@@ -516,6 +522,8 @@ StatusOr<bool> Session::ReadRows(Prepared& prepared, const BindParameters& param
   }
   state_.SendNotes(sink);
   const Duration took = state_.runtime.clock().MonoNow() - begun;
+  state_.recorder.NoteRows(uint64_t(std::count(found.begin(), found.end(), true)));
+  state_.recorder.End(took, OkStatus(), count);
   for (size_t i = 0; i < count; ++i) {  // statements for the client all the same, each in a transaction
     state_.shared.metrics.Answered(StatementKind::kSelect, took);
     state_.shared.metrics.Ended(/*committed=*/true);
@@ -566,7 +574,7 @@ Status Session::CopyData(const runtime::Context&, std::string_view bytes) {
 Status Session::FailCopy(Scope& scope, const Status& status) {
   const CompiledStatementPtr compiled = copy_.is_receiving() && state_.in_query ? copy_.statement() : nullptr;
   state_.in_query = false;
-  const Status translated = scope.Finish(status);
+  const Status translated = scope.Finish(Timed(StatementKind::kCopy, status).status());
   if (compiled) portal_set_.LeaveFailedPortal(compiled->parsed, compiled.get());
   return translated;
 }
@@ -584,6 +592,7 @@ StatusOr<Progress> Session::CopyDone(const runtime::Context&, ResultSink& sink) 
     if (!status.ok()) return scope.Finish(std::move(status));
   }
   sink.CommandComplete(tag);
+  state_.recorder.NoteRows(*rows);
   (void)Timed(StatementKind::kCopy, Progress::kDone).ok();
   if (!state_.in_query) return Progress::kDone;
   return RunQueue(sink);

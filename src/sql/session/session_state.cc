@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "orrery/runtime/activity.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/eval_context.h"
@@ -35,7 +36,8 @@ SessionState::SessionState(SharedSessions& node, std::shared_ptr<CancelSlot> can
       memory(MemoryPool::kUnlimited, node.services.memory),
       settings(node.services.time_zones),
       workspace{.engine = node.services.query_engine, .settings = settings.hot().execution},
-      frames(settings, memory, node.limits.statement_memory_bytes) {
+      frames(settings, memory, node.limits.statement_memory_bytes),
+      recorder(*this, start) {
   eval.cache = &eval_cache;
   // A value is built before it can be accounted for. Limit it to an eighth of the memory, but allow the largest row.
   constexpr uint64_t kTextBytesMin = uint64_t{64} << 20;
@@ -46,7 +48,10 @@ SessionState::SessionState(SharedSessions& node, std::shared_ptr<CancelSlot> can
 
 TimestampUs SessionState::WallNow() const { return FromUnixUs(runtime.clock().WallNowNs() / 1000); }
 
-Status SessionState::Sleep(Duration duration) const { return runtime.scheduler().SleepFor(context, duration); }
+Status SessionState::Sleep(Duration duration) const {
+  const orrery::runtime::ScopedWait wait(context, orrery::runtime::WaitEvent::kSleep);
+  return runtime.scheduler().SleepFor(context, duration);
+}
 
 void SessionState::AdoptFormat() {
   const TimestampUs transaction_time = eval.format.transaction_time;

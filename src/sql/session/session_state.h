@@ -15,6 +15,7 @@
 #include "sql/session/runner/statement_frame.h"
 #include "sql/session/settings/settings.h"
 #include "sql/session/shared_sessions.h"
+#include "sql/session/stats/statement_recorder.h"
 
 namespace orrery::sql {
 
@@ -56,6 +57,7 @@ struct SessionState {
   EvalCache eval_cache;
   EvalContext eval;
   StatementFrames frames;
+  StatementRecorder recorder;
   RoutineHost* routines = nullptr;
   int routine_depth = 0;
   uint64_t routines_run = 0;

@@ -24,6 +24,7 @@ void CancelSlot::Cancel() {
 }
 
 const runtime::Context& CancelSlot::Start() {
+  if (scope_.context.activity() == nullptr) activity_.Observe(scope_.context);
   state_.store(State::kRunning);
   if (ends_) Cancel();
   return scope_.context;

@@ -21,6 +21,7 @@
 #include "storage/engine/key_index.h"
 #include "storage/engine/lock_runs.h"
 #include "storage/engine/log_files.h"
+#include "storage/engine/lsm_counters.h"
 #include "storage/engine/memtable.h"
 #include "storage/engine/rocksdb_options.h"
 #include "storage/engine/rocksdb_store.h"
@@ -311,6 +312,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
 
   Status Open(const StoreOptions& options) {
     rocksdb::DBOptions db_options = MakeDbOptions(*env_, options);
+    db_options.statistics = NewLsmCounters();
     disk_room_.emplace(*env_, path_, options, db_options);
     db_options.listeners.push_back(std::make_shared<StoreListener>(health_, seekers_));
     const auto cache = rocksdb::NewLRUCache(options.block_cache_bytes, kCacheShardBits);
@@ -359,7 +361,12 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
 
   Status Write(const WriteBatch& batch, SyncMode sync) override {
     if (health_->refuses_writes()) return health_->error();
+    const uint64_t start_ns = sync == SyncMode::kSync ? env_->NowNanos() : 0;
     const rocksdb::Status written = WriteIndexed(batch, sync);
+    if (sync == SyncMode::kSync) {
+      sync_ns_ += env_->NowNanos() - start_ns;
+      ++syncs_;
+    }
     LookAtRuns();
     return AfterWrite(written, "writing to the store");
   }
@@ -486,6 +493,8 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
   }
 
   rocksdb::DB& db() override { return *db_; }
+  uint64_t syncs() const override { return syncs_; }
+  uint64_t sync_ns() const override { return sync_ns_; }
 
   StatusOr<bool> GetAt(const rocksdb::Snapshot* snapshot, ColumnFamily cf, std::string_view key,
                        std::string& value) const {
@@ -694,6 +703,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
   std::atomic<uint64_t> next_load_{1};
   KeyIndex locks_;
   KeyIndex records_;  // of kState: transaction records, mostly, which nearly every commit looks for in vain
+  std::atomic<uint64_t> syncs_{0}, sync_ns_{0};
   std::unique_ptr<rocksdb::DB> db_;
   FamilyHandle default_family_;
   FamilyHandle families_[kColumnFamilyCount];

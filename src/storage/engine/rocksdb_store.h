@@ -13,6 +13,9 @@ namespace orrery::storage {
 class RocksDbEngine : public Engine {
  public:
   virtual rocksdb::DB& db() = 0;
+  // The number and total duration of synced writes.
+  virtual uint64_t syncs() const = 0;
+  virtual uint64_t sync_ns() const = 0;
 };
 
 // As OpenStore, over the files of `env`, which must outlive the store.

@@ -5,8 +5,34 @@
 namespace orrery::server {
 namespace {
 
+StatusOr<HttpRequest> ParseInPieces(std::string_view bytes, size_t piece = 7) {
+  return ParseHttpRequest([&]() -> StatusOr<std::string> {
+    const std::string next(bytes.substr(0, piece));
+    bytes.remove_prefix(next.size());
+    return next;
+  });
+}
+
+TEST(Http, ReadsBodiesHoweverTheyArrive) {
+  for (const char* rest :
+       {"Content-Length: 5\r\n\r\nhello", "Transfer-Encoding: chunked\r\n\r\n2\r\nhe\r\n3\r\nllo\r\n0\r\n\r\n"}) {
+    for (size_t piece = 1; piece < 100; ++piece) {
+      const auto request = ParseInPieces(std::string("POST /a?b=c HTTP/1.1\r\nHOST: x\r\n") + rest, piece);
+      ASSERT_TRUE(request.ok()) << piece;
+      EXPECT_EQ(request->query + HeaderOf(*request, "host") + request->body, "b=cxhello");
+    }
+  }
+}
+
+TEST(Http, RefusesLargeRequests) {
+  const std::string start = "POST / HTTP/1.1\r\n", filler(3 << 20, 'x');
+  for (const std::string& rest : {"A: " + filler, std::string("Content-Length: 2000000\r\n\r\n"),
+                                  "Transfer-Encoding: chunked\r\n\r\n1;" + filler})
+    EXPECT_EQ(ParseInPieces(start + rest, 4096).status().code(), Code::kResourceExhausted);
+}
+
 TEST(Http, ParsesRequestLines) {
-  const auto request = ParseHttpHead("GET /readyz?x=1 HTTP/1.1\r\nHost: a\r\n\r\n");
+  const auto request = ParseInPieces("GET /readyz?x=1 HTTP/1.1\r\nHost: a\r\n\r\n");
   ASSERT_TRUE(request.ok());
   EXPECT_EQ(request->method, "GET");
   EXPECT_EQ(request->path, "/readyz");
@@ -14,7 +40,7 @@ TEST(Http, ParsesRequestLines) {
 
 TEST(Http, RefusesWhatIsNoRequest) {
   for (const char* head : {"", "GET", "GET /", "GET / FTP/1.0\r\n", "GET nothing HTTP/1.1\r\n", " / HTTP/1.1", "\x16\x03\x01"}) {
-    EXPECT_FALSE(ParseHttpHead(head).ok()) << head;
+    EXPECT_FALSE(ParseInPieces(std::string(head) + "\r\n\r\n").ok()) << head;
   }
 }
 

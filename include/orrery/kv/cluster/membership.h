@@ -80,6 +80,7 @@ struct NodeState {
   bool retired = false;                  // it is to leave the cluster
   Duration silent_for{0};                // since it was last heard from; zero for this node
   std::optional<Duration> clock_offset;  // its wall clock minus ours
+  Duration round_trip{0};                // measured with the offset
 };
 
 struct MembershipOptions {
@@ -144,6 +145,7 @@ class Membership final : public NodeLiveness {
     std::optional<MonoTime> sound;  // anything
     int64_t echo_mono_ns = 0;  // of its last message
     std::optional<Duration> clock_offset;
+    Duration round_trip{0};
     uint64_t learned_at = 0;      // the value of changes_ when its descriptor arrived
     uint64_t agreed_at = 0;       // and when this incarnation of it last had our directory
     uint64_t directory_hash = 0;  // of its last message

@@ -105,6 +105,8 @@ struct ServerViews {
   kv::RangeAdmin ranges = {};
   // What pg_hba_file_rules shows until somebody sets rules.
   BuiltInRules built_in_rules = {};
+  // Views that the server defines entirely.
+  std::vector<TablePtr> monitoring = {};
 };
 
 // NewCatalog with these views.

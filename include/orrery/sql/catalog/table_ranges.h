@@ -15,6 +15,10 @@ namespace orrery::sql {
 // Without `admin` they are empty. Key values are shown only to a role that may read every row of their table.
 std::vector<TablePtr> BuildRangeViews(const kv::RangeAdmin& admin);
 
+// Renders keys as those views do. `tables` and `access` must outlive the result.
+std::function<Datum(const std::string& key)> NewKeyPrinter(const std::vector<TablePtr>& tables, const Access& access,
+                                                           RoleId role);
+
 struct RangeFunctionCall {
   std::string_view name;
   Oid relation = 0;         // a table or an index

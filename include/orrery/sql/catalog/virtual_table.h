@@ -103,10 +103,30 @@ struct ActivityRow {
   std::string query;
   std::optional<ActivityTls> tls;
   std::optional<IndexProgressRow> index_progress;  // stays on its node
+  std::string wait_type;                           // of an active session; empty: it is running
+  std::string wait_event;
+  uint64_t query_id = 0;
   template <class V> void Visit(V& v) {
     v(1, pid); v(2, state); v(3, role); v(4, application_name); v(5, client_address); v(6, client_port); v(7, started);
     v(8, transaction_started); v(9, query_started); v(10, state_changed); v(11, query);
-    v(12, database); v(13, tls);
+    v(12, database);
+    v(13, tls);
+    v(14, wait_type);
+    v(15, wait_event);
+    v(16, query_id);
+  }
+};
+
+// How often plans that read a table or an index have run.
+struct ScanCount {
+  uint64_t table = 0;
+  uint64_t index = 0;  // 0: sequential scans
+  uint64_t count = 0;
+  template <class V>
+  void Visit(V& v) {
+    v(1, table);
+    v(2, index);
+    v(3, count);
   }
 };
 
@@ -132,6 +152,7 @@ struct VirtualContext {
   std::function<StatusOr<std::vector<PreparedTransactionRow>>()> prepared_transactions;  // the same
   uint32_t role = 10;  // RoleId of CURRENT_USER
   StatisticsBook* statistics = nullptr;  // null: none are known
+  std::function<std::vector<ScanCount>(const runtime::Context&)> scans = {};  // one for each node and index
 };
 
 class VirtualTable {

@@ -32,6 +32,7 @@ class Registry;
 namespace orrery::sql {
 
 class QueryEngine;
+class StatementStatistics;
 
 // What log_statement, log_duration and their kin ask for. Valid during the call.
 struct LoggedStatement {
@@ -83,6 +84,10 @@ struct SqlServices {
   AuditLog* audit = nullptr;
   // What ANALYZE finds, and plans are made by. Null: nothing is known of any table.
   StatisticsBook* statistics = nullptr;
+  // Null: statements are not recorded.
+  StatementStatistics* statements = nullptr;
+  // Of all nodes. May be empty.
+  std::function<std::vector<ScanCount>(const runtime::Context&)> scans = {};
   // Null: schema changes are never made online.
   jobs::Registry* jobs = nullptr;
   // Writes a line of the log. May be empty.

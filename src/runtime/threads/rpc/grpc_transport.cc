@@ -33,7 +33,7 @@ namespace {
 enum class Lane : uint8_t { kMessages, kCalls, kBulk, kRaft };
 Lane LaneOf(Method method) { return method == Method::kRaftSnapshot ? Lane::kBulk : Lane::kCalls; }
 
-constexpr size_t kMethodMax = 64;
+constexpr size_t kMethodMax = 128;
 constexpr size_t kLanesMax = 512;             // of calls to one node; those beyond go through gRPC
 constexpr size_t kPeerTasksMax = 1024;        // lanes of peers, and connections that have not said anything yet
 constexpr Duration kFirstByteTimeout = 5s;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/kv/api/txn_owner.h"
+#include "orrery/runtime/activity.h"
 
 namespace orrery::sql {
 
@@ -120,6 +121,7 @@ kv::LockReport TableUser::ReportOf(const TableLockKey& key, kv::LockStrength str
 Status TableUser::Wait(const runtime::Context& context, const TableLockKey& key, kv::LockStrength strength,
                        LockOwner::Wait wait) const {
   const auto shown = all_.Report(ReportOf(key, strength));
+  const runtime::ScopedWait waiting(context, runtime::WaitEvent::kLock);
   return owner_ != nullptr ? owner_->WatchForDeadlock(context, wait) : wait(context);
 }
 

@@ -234,6 +234,7 @@ std::vector<TablePtr> BuildVirtualTables(const ServerViews& views) {
     rules->virtual_table = std::make_shared<AuthenticationRulesView>(views.built_in_rules);
     table = std::move(rules);
   }
+  tables.insert(tables.end(), views.monitoring.begin(), views.monitoring.end());
   auto events = MakeVirtualTable({"orrery", kOrrerySchemaId}, kEvents);
   events->virtual_table = std::make_shared<EventsView>(views);
   tables.push_back(std::move(events));

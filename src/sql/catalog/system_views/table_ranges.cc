@@ -212,6 +212,11 @@ std::vector<TablePtr> BuildRangeViews(const kv::RangeAdmin& admin) {
   return views;
 }
 
+std::function<Datum(const std::string& key)> NewKeyPrinter(const std::vector<TablePtr>& tables, const Access& access,
+                                                           RoleId role) {
+  return [indexes = IndexDirectory(tables, access, role)](const std::string& key) { return indexes.Show(key); };
+}
+
 StatusOr<std::string> CallRangeFunction(const runtime::Context& context, const kv::RangeAdmin& admin,
                                         CatalogReader& catalog, const FormatContext& format,
                                         const RangeFunctionCall& call) {

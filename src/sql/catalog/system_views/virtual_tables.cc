@@ -187,6 +187,7 @@ class ComputedTable final : public FindingTable {
     if (source.prepared_transactions && maker_.relation.ends_with("pg_prepared_xacts")) {
       ASSIGN_OR_RETURN(view.prepared_transactions, source.prepared_transactions());
     }
+    SetScans(context, source, view);
     view.statistics = source.statistics;
     view.statistics_of = [&](const Table& table) {
       return source.statistics == nullptr ? nullptr : source.statistics->Find(context, table.id());
@@ -195,6 +196,16 @@ class ComputedTable final : public FindingTable {
     maker_.make(view, rows);
     RETURN_IF_ERROR(status);
     return rows;
+  }
+
+  void SetScans(const runtime::Context& context, const VirtualContext& source, CatalogView& view) const {
+    const std::string_view name = maker_.relation;
+    const bool is_shown = name.starts_with("pg_catalog.pg_stat_all_") || name.starts_with("pg_catalog.pg_stat_user_");
+    if (!source.scans || !is_shown) return;
+    for (const ScanCount& scan : source.scans(context)) {
+      (scan.index == 0 ? view.sequential_scans : view.index_scans)[scan.table] += scan.count;
+      if (scan.index != 0) view.index_scans[scan.index] += scan.count;
+    }
   }
 
   // The standard's views are about what concerns the reader.

@@ -2,6 +2,7 @@
 // change (written from PostgreSQL's own catalogs), and one function a relation whose rows are computed.
 #pragma once
 
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -91,7 +92,12 @@ struct CatalogView {
   std::function<TableStatisticsPtr(const Table&)> statistics_of = {};  // as that knows them
   StatisticsBook::Summaries summaries = {};                        // for makers that show them
   std::vector<PreparedTransactionRow> prepared_transactions = {};  // the same
+  std::map<uint64_t, uint64_t> sequential_scans = {}, index_scans = {};  // the same; by the ID of a table or an index
 };
+inline Datum ScansOf(const std::map<uint64_t, uint64_t>& scans, DescriptorId relation) {
+  const auto found = scans.find(relation.value());
+  return Datum::Int(found == scans.end() ? 0 : int64_t(found->second));
+}
 // Calls visit(schema) for each of the present database, by id.
 template <class Visit>
 void ForSchemas(const CatalogView& view, const Visit& visit) {

@@ -491,6 +491,7 @@ void IndexStatistics(const CatalogView& view, std::vector<Row>& rows) {
       row[2] = Text(table->schema_name);
       row[3] = Text(table->name());
       row[4] = Text(index.descriptor.name);
+      if (kColumns == 8) row[5] = ScansOf(view.index_scans, index.descriptor.id);  // idx_scan
     }
   }
 }

@@ -83,7 +83,9 @@ void Activity(const CatalogView& view, std::vector<Row>& rows) {
   const Datum null{};
   const auto time = [](TimestampUs at) { return at == 0 ? Datum() : Datum::Int(at); };
   for (const ActivityRow& a : view.activity()) {
-    const bool waits_for_client = a.state != ActivityRow::State::kActive;
+    const auto wait = [&](std::string_view idle, std::string_view active) {
+      return a.state != ActivityRow::State::kActive ? Text(idle) : active.empty() ? null : Text(active);
+    };
     Row& row =
         rows.emplace_back(Row{Datum::Int(int64_t(a.database.value())), Text(DatabaseOf(view, a)), Datum::Int(a.pid),
                               null, Datum::Int(a.role), Text(view.access->NameOf(a.role)), Text(a.application_name)});
@@ -94,10 +96,11 @@ void Activity(const CatalogView& view, std::vector<Row>& rows) {
       continue;
     }
     const auto address = ParseText({oid::kInet, -1}, a.client_address, FormatContext());
-    for (Datum& value : Row{address.ok() ? *address : null, null, Datum::Int(a.client_port), time(a.started),
-                            time(a.transaction_started), time(a.query_started), time(a.state_changed),
-                            waits_for_client ? Text("Client") : null, waits_for_client ? Text("ClientRead") : null,
-                            Text(StateName(a)), null, null, null, Text(a.query), Text("client backend")})
+    for (Datum& value :
+         Row{address.ok() ? *address : null, null, Datum::Int(a.client_port), time(a.started),
+             time(a.transaction_started), time(a.query_started), time(a.state_changed), wait("Client", a.wait_type),
+             wait("ClientRead", a.wait_event), Text(StateName(a)), null, null,
+             a.query_id == 0 ? null : Datum::Int(int64_t(a.query_id)), Text(a.query), Text("client backend")})
       row.push_back(std::move(value));
   }
 }

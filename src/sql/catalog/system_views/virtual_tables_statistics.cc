@@ -15,8 +15,7 @@ namespace {
 
 Datum TimeOrNull(TimestampUs time) { return time == 0 ? Datum() : Datum::Int(time); }
 
-// relid, schemaname and relname; scans and reads, which nobody counts; then rows that this node has changed since its
-// start.
+// Scans are those of all nodes, and changed rows those of this node. Rows read are not counted.
 void StatTables(const CatalogView& view, std::vector<Row>& rows) {
   for (const TablePtr& table : view.tables) {
     if (table->is_view()) continue;
@@ -25,12 +24,13 @@ void StatTables(const CatalogView& view, std::vector<Row>& rows) {
     const TableSummary* const known = SummaryOf(view, table->id());
     const TableSummary summary = known == nullptr ? TableSummary() : *known;
     const auto zero = Datum::Int(0);
+    const bool has_index = table->has_primary_key() || table->indexes.size() > 1;
     rows.push_back({Datum::Int(TableOid(*table)),
                     Text(table->schema_name),
                     Text(table->name()),
+                    ScansOf(view.sequential_scans, table->id()),
                     Datum(),
-                    Datum(),
-                    Datum(),
+                    has_index ? ScansOf(view.index_scans, table->id()) : Datum(),
                     Datum(),
                     Datum::Int(int64_t(changes.inserted)),
                     Datum::Int(int64_t(changes.updated)),
@@ -116,12 +116,19 @@ void StatisticsObjects(const CatalogView& view, std::vector<Row>& rows) {
   }
 }
 
+// There is no background writer, but postgres_exporter requires its row.
+void BackgroundWriter(const CatalogView&, std::vector<Row>& rows) {
+  Row& row = rows.emplace_back(11, Datum::Int(0));
+  row[2] = row[3] = Datum::Float(0);
+}
+
 constexpr FindingColumn kByTableOfObject[] = {{"stxrelid"}};
 constexpr FindingColumn kByAnalyzedTable[] = {{"relid"}, {"relname", FindingColumn::By::kName}};
 constexpr FindingColumn kByDescribedTable[] = {{"tablename", FindingColumn::By::kName}};
 
 constexpr RowMaker kStatisticsMakers[] = {
     {"pg_catalog.pg_stat_all_tables", kTables, &StatTables, kByAnalyzedTable},
+    {"pg_catalog.pg_stat_bgwriter", kNoTables, &BackgroundWriter},
     {"pg_catalog.pg_stat_user_tables", kTables, &StatTables, kByAnalyzedTable},
     {"pg_catalog.pg_statistic_ext", kTables, &StatisticsObjects, kByTableOfObject},
     {"pg_catalog.pg_stats", kTables, &Stats, kByDescribedTable},

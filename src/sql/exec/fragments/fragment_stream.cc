@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "orrery/runtime/activity.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/exec/fragments/engine_parts.h"
 #include "sql/exec/fragments/fragment_wire.h"
@@ -175,6 +176,8 @@ class Rounds {
   }
 
   StatusOr<Outcome> CallNode(const runtime::Context& context, NodeId node, const Assignment& assignment) const {
+    const runtime::ScopedSpan span(context, "fragment", [&] { return "node " + ToString(node); });
+    const runtime::ScopedWait waiting(context, runtime::WaitEvent::kRemote);
     ASSIGN_OR_RETURN(const std::string response,
                      node_.runtime.transport().Call(context.WithTimeout(kCallTimeout), node, runtime::Method::kFragment,
                                                     EncodeRequest(program_, assignment)));

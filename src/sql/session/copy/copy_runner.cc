@@ -183,6 +183,7 @@ Status CopyRunner::RunCopyOut(const CompiledStatement& compiled, const BoundCopy
         env.virtual_context = virtual_context.get();
         if (!NamesObjects(copy.column_types) && !virtual_context) env.read_ahead = ReadAhead::kAllowed;
         return runner_.RunWithTriggers(compiled, env, [&] {
+          state_.recorder.NotePlan(compiled, compiled.plan);
           Execution execution(compiled.plan, env);
           Status status = execution.Run(state_.context, 0, lines);
           rows = execution.row_count();

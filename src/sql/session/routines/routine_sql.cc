@@ -196,7 +196,7 @@ StatusOr<uint64_t> RoutineSql::RunPlan(const RoutineQuery& query, TakeRow take) 
         !txn.RestartStatement(context, status).ok())
       break;
     transaction.deferred.RollBackTo(deferred);
-    parts_.state.shared.metrics.Restarted();
+    parts_.state.recorder.NoteRetry();
   }
   if (may_retry) txn.ReleaseSavepoint(savepoint);
   RETURN_IF_ERROR(status);

@@ -27,6 +27,7 @@ class CustomPlans;
 struct CompiledStatement {
   std::shared_ptr<const ParsedStatement> parsed;  // null: an empty query
   std::string text;
+  uint64_t query_id = 0;                          // of pg_stat_statements
   std::shared_ptr<const BoundStatement> bound;    // COPY, EXPLAIN, DDL
   ExecutablePlanPtr plan;                         // of the statement itself, or of the one inside COPY, EXPLAIN
   std::vector<Type> parameter_types;

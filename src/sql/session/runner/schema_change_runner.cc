@@ -413,6 +413,7 @@ Status SchemaChangeRunner::FillBeside(const CompiledStatement& compiled, std::sp
   };
   env.loaded_rows = &loaded;
   env.on_loaded = [&] { return loaded.bytes() >= kFilledBlockBytes ? write() : OkStatus(); };
+  state_.recorder.NotePlan(compiled, compiled.plan);
   Execution execution(compiled.plan, env);
   NoResult nothing;
   RETURN_IF_ERROR(execution.Run(state_.context, 0, nothing));

@@ -17,6 +17,7 @@
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/exec/query_engine.h"
 #include "orrery/sql/optimizer/optimizer.h"
+#include "orrery/sql/parser/fingerprint.h"
 #include "orrery/sql/parser/hidden_passwords.h"
 #include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parsed_statement.h"
@@ -72,8 +73,21 @@ std::vector<ResultColumn> Declared(std::vector<ResultColumn> columns) {
   return columns;
 }
 
+std::shared_ptr<CompiledStatement> NewCompiledStatement(const std::shared_ptr<const ParsedStatement>& parsed,
+                                                        std::string_view text) {
+  auto compiled = std::make_shared<CompiledStatement>();
+  compiled->parsed = parsed;
+  compiled->text = text;
+  compiled->query_id = Fingerprint(text);
+  compiled->command = CommandName(parsed->node);
+  return compiled;
+}
+
 void CopyProperties(const BoundStatement& bound, CompiledStatement& out) {
   out.uses = bound.uses;
+  for (const TableUse& use : bound.uses) {  // the same text may name the tables of another schema
+    if (use.table) out.query_id += use.table->id().value() * 0x9e3779b97f4a7c15;
+  }
   out.privileges = bound.privileges;
   out.functions = bound.functions;
   out.made_for = bound.made_for;
@@ -138,10 +152,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileParsed(std::shared_ptr<
 StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<const ParsedStatement> parsed,
                                                               std::string_view text, std::span<const Oid> declared,
                                                               const ResolvedNames* resolved) {
-  auto compiled = std::make_shared<CompiledStatement>();
-  compiled->parsed = parsed;
-  compiled->text = text;
-  compiled->command = CommandName(parsed->node);
+  auto compiled = NewCompiledStatement(parsed, text);
   if (const auto* unsupported = std::get_if<ParsedUnsupported>(&parsed->node)) return unsupported->status;
   if (state_.routine_depth > 0 && compiled->command == "CREATE TABLE AS")  // EXECUTE with USING
     for (const Oid type : declared) compiled->parameter_types.push_back({type});

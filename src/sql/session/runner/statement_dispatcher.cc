@@ -93,6 +93,7 @@ StatusOr<Progress> StatementDispatcher::RunCompiled(const CompiledStatementPtr& 
       parameters = with_key;
     }
     RETURN_IF_ERROR(RunPlan(*compiled, parameters, commit, sink, result));
+    if (state_.routine_depth == 0) state_.recorder.NoteRows(result.row_count);
     if (!PlanOf(*compiled->plan).read_only) runner_.NoteChanges(PlanOf(*compiled->plan), result.row_count);
     state_.SendNotes(sink);
     sink.CommandComplete(CommandTag(*compiled, result.row_count));
@@ -193,7 +194,7 @@ Status StatementDispatcher::RunWithoutTransaction(const CompiledStatement& compi
     if (status.ok()) return CheckStillHeld(transaction_.catalog.get(), state_.shared.services.database);
     const bool again = IsRetryable(status) && attempt < state_.shared.limits.retries_max && state_.context.Check().ok();
     if (!again || !sink.Rewind(mark)) return status;
-    state_.shared.metrics.Restarted();
+    state_.recorder.NoteRetry();
     locks_.OnRerun();
     sequences_.OnRerun();
   }
@@ -281,6 +282,7 @@ StatusOr<Progress> StatementDispatcher::RunExecute(const ParsedExecute& node, co
                                                    ResultSink& sink) {
   ASSIGN_OR_RETURN(const PreparedCall call, compiler_.BindCall(node));
   RETURN_IF_ERROR(compiler_.CheckStart(*call.compiled(), call.parameters()));
+  state_.recorder.Substitute(call.compiled());
   return RunCompiled(call.compiled(), call.parameters(), formats, commit, sink);
 }
 

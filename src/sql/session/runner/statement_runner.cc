@@ -75,6 +75,7 @@ Status StatementRunner::RunPlanOnce(const CompiledStatement& compiled, std::span
   result = RunResult();
   return RunWithTriggers(compiled, env, [&] {
     if (PlanOf(*compiled.plan).direct) {
+      state_.recorder.NotePlan(compiled, compiled.plan);
       const LastWrite last =
           commit == Commit::kWithStatement && txn != nullptr && is_plain ? LastWrite::kCommit : LastWrite::kLeaveOpen;
       return RunDirect(state_.context, *compiled.plan, env, last, sink, result);
@@ -86,8 +87,11 @@ Status StatementRunner::RunPlanOnce(const CompiledStatement& compiled, std::span
       if (rows.ok()) result.row_count = *rows;
       return rows.status();
     }
-    Execution execution(PlanFor(compiled, parameters), env);
+    ExecutablePlanPtr plan = compiler_.PlanFor(compiled, parameters);
+    const bool is_measured = state_.recorder.NotePlan(compiled, plan);
+    Execution execution(std::move(plan), env, is_measured ? Execution::Analyze::kOn : Execution::Analyze::kOff);
     Status status = execution.Run(state_.context, limits.rows, sink);
+    if (is_measured) state_.recorder.NoteMeasurement(execution.statistics());
     result.row_count = execution.row_count();
     return status;
   });
@@ -109,6 +113,7 @@ Status StatementRunner::RunNested(const NestedStatement& statement, const FrameO
   kv::Txn& txn = *transaction_.txn;
   txn.BeginStatement();
   transaction_.NoteWrites(PlanOf(*compiled->plan));
+  state_.recorder.NotePlan(*compiled, compiled->plan);
   ExecEnv env = MakeFrameEnv(statement.parameters, &txn);
   StatementHooks hooks(state_, transaction_, *compiled, env.memory, state_.hooks);
   // The action of a foreign key runs its table's routines as that table's owner.
@@ -135,7 +140,9 @@ Status StatementRunner::RunNested(const NestedStatement& statement, const FrameO
 }
 
 ExecutablePlanPtr StatementRunner::PlanFor(const CompiledStatement& compiled, std::span<const Datum> parameters) {
-  return compiler_.PlanFor(compiled, parameters);
+  ExecutablePlanPtr plan = compiler_.PlanFor(compiled, parameters);
+  state_.recorder.NotePlan(compiled, plan);
+  return plan;
 }
 
 ExecEnv StatementRunner::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn, MemoryAccount& memory) {
@@ -159,7 +166,8 @@ std::unique_ptr<VirtualContext> StatementRunner::NewVirtualContext(const std::ve
   auto context = std::make_unique<VirtualContext>(
       VirtualContext{catalog_.Get(), catalog_.Functions(), {}, {}, {}, {}, {}, {}, {}, roles_.acting()});
   context->statistics = state_.shared.services.statistics;
-  context->activity = [this] { return ClusterActivity(state_); };
+  context->activity = [this] { return ClusterActivityWithLockWaits(state_); };
+  context->scans = state_.shared.services.scans;
   if (state_.shared.services.list_locks) {
     context->locks = [this] { return state_.shared.services.list_locks(state_.context); };
   }

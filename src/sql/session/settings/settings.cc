@@ -524,8 +524,8 @@ void Settings::RefreshLogging() {
     return found != nullptr && *found == value;
   };
   const auto threshold = [this](std::string_view key) -> std::optional<Duration> {
-    const std::string* const value = Find(key);
-    if (value == nullptr || value->starts_with('-')) return std::nullopt;
+    const std::optional<std::string> value = Get(key);
+    if (!value || value->starts_with('-')) return std::nullopt;
     return Duration(int64_t(MillisecondsOf(*value) * 1e6));
   };
   Logging& logging = hot_.logging;
@@ -535,6 +535,8 @@ void Settings::RefreshLogging() {
                                                     : LoggedStatements::kNone;
   logging.durations = is("log_duration", "on");
   logging.min_duration = threshold("log_min_duration_statement");
+  logging.slow_duration = threshold("orrery.slow_statement_threshold");
+  logging.traces = is("orrery.trace", "on");
   logging.min_sample_duration = threshold("log_min_duration_sample");
   logging.is_on = logging.statements != LoggedStatements::kNone || logging.durations || logging.min_duration ||
                   logging.min_sample_duration;

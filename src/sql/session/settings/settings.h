@@ -121,6 +121,8 @@ class Settings {
     std::optional<Duration> min_duration;         // log_min_duration_statement
     std::optional<Duration> min_sample_duration;  // log_min_duration_sample
     bool is_on = false;                           // any of these
+    std::optional<Duration> slow_duration;        // orrery.slow_statement_threshold
+    bool traces = false;
   };
   struct Hot {
     Duration statement_timeout{0};

@@ -66,8 +66,19 @@ void SessionActivity::SetIndexProgress(const std::optional<IndexProgressRow>& pr
 }
 
 ActivityRow SessionActivity::Row() const {
+  static constexpr std::pair<const char*, const char*> kWaits[runtime::kWaitEventCount + 1] = {
+      {"Lock", "transactionid"},
+      {"Timeout", "PgSleep"},
+      {"IPC", "RangeLease"},
+      {"LWLock", "Latch"},
+      {"IPC", "SyncRep"},
+      {"IPC", "RemoteRequest"},
+      {"", ""}};
   runtime::MutexLock lock(mutex_);
-  return row_;
+  ActivityRow row = row_;
+  std::tie(row.wait_type, row.wait_event) = kWaits[size_t(waits_->current())];
+  row.query_id = query_id_;
+  return row;
 }
 
 }  // namespace orrery::sql

@@ -2,10 +2,13 @@
 // Self-synchronised.
 #pragma once
 
+#include <atomic>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "orrery/runtime/activity.h"
 #include "orrery/runtime/sync.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/session/client_session.h"
@@ -27,9 +30,16 @@ class SessionActivity {
   // The client has its answer and may send the next.
   void Rest(TransactionStatus status, TimestampUs now);
   void SetIndexProgress(const std::optional<IndexProgressRow>& progress);
+  void SetQueryId(uint64_t id) { query_id_.store(id, std::memory_order_relaxed); }
   ActivityRow Row() const;
 
+  runtime::Activity& waits() { return *waits_; }
+  // Makes the context report its waits here.
+  void Observe(runtime::Context& context) const { context.set_activity(waits_); }
+
  private:
+  const std::shared_ptr<runtime::Activity> waits_ = std::make_shared<runtime::Activity>();
+  std::atomic<uint64_t> query_id_{0};
   mutable runtime::Mutex mutex_{"session_activity"};
   ActivityRow row_ ABSL_GUARDED_BY(mutex_);
 };

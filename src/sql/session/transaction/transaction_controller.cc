@@ -212,7 +212,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
     transaction_.deferred.RollBackTo(deferred);
     if (transaction_.key_moves) transaction_.key_moves->RollBackTo(key_moves);
     notifications_.RollBackTo(notifications);
-    state_.shared.metrics.Restarted();
+    state_.recorder.NoteRetry();
     locks_.OnRerun();
     sequences_.OnRerun();
     if (transaction_.leaves_locks && !retry->aborted()) {  // the snapshot is still valid

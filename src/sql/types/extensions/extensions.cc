@@ -14,6 +14,7 @@ std::span<const BuiltinExtension> BuiltinExtensions() {
       {"citext", "1.6", "data type for case-insensitive character strings", kCitextExtension},
       {"fuzzystrmatch", "1.1", "determine similarities and distance between strings", kFuzzyStringsExtension},
       {"hstore", "1.8", "data type for storing sets of (key, value) pairs", kHstoreExtension},
+      {"pg_stat_statements", "1.10", "statistics of the statements that the cluster has run"},
       {"pg_trgm", "1.6", "text similarity measurement and index searching based on trigrams", kTrigramsExtension},
       {"pgcrypto", "1.3", "cryptographic functions", kCryptoExtension},
       {"plpgsql", "1.0", "PL/pgSQL procedural language"},

@@ -151,6 +151,7 @@ constexpr AdministrativeFunction kRehearseRestore = {"rehearse_restore",
                                                      {"url", "database", "checks", "passphrase_file"}};
 constexpr AdministrativeFunction kScheduleRehearsal = {
     "schedule_rehearsal", {"name", "url", "every", "database", "checks", "passphrase_file"}};
+constexpr AdministrativeFunction kResetStatements = {"reset_statements", {"role", "database", "query"}};
 constexpr AdministrativeFunction kDropRehearsal = {"drop_rehearsal", {"name"}};
 constexpr AdministrativeFunction kCancelJob = {"cancel_job", {"job"}};
 constexpr AdministrativeFunction kPauseJob = {"pause_job", {"job"}};
@@ -198,6 +199,8 @@ Status ChangeRanges(EvalContext& c, Args a, Datum* out) {
 std::span<const FunctionRow> OwnFunctionRows() {
   static constexpr FunctionRow kRows[] = {
       {15950, kAuthenticationRules, kAuthenticationRules, "25", 2278, 'f', 'v', true, false, 0},
+      {15990, "pg_stat_statements_reset", "reset_statements", "", 2278, 'f', 'v', true, false, 0},
+      {15991, "pg_stat_statements_reset", "reset_statements", "26 26 20", 2278, 'f', 'v', true, false, 0},
       // Of schema `orrery` (administrative_functions.h).
       {15951, "create_backup", "orrery_create_backup", "25 16 25", 20, 'f', 'v', false, false, 2},
       {15952, "schedule_backup", "orrery_schedule_backup", "25 25 1186 1186 1186 25", 2278, 'f', 'v', false, false, 2},
@@ -251,6 +254,9 @@ static void RegisterActingFunctions(EvaluatorTable& table) {
     return OkStatus();
   });
   table.Add("pg_terminate_backend", &TerminateBackend);
+  // Monitoring tools call it for each standby, of which there are none, so it fails only when it is evaluated.
+  table.Add("pg_current_wal_lsn",
+            [](EvalContext&, Args, Datum*) { return UnsupportedError("function pg_current_wal_lsn()"); });
   table.Add("pg_notify", [](EvalContext& c, Args a, Datum* out) -> Status {
     if (c.volatile_source == nullptr) return InternalError("pg_notify: no session");
     const auto text = [](const Datum& value) { return value.is_null() ? std::string_view() : value.as_bytes(); };
@@ -317,6 +323,7 @@ void RegisterSessionFunctions(EvaluatorTable& table) {
   table.Add("orrery_cancel_job", &Administer<kCancelJob>);
   table.Add("orrery_pause_job", &Administer<kPauseJob>);
   table.Add("orrery_resume_job", &Administer<kResumeJob>);
+  table.Add("reset_statements", &Administer<kResetStatements>);
   table.Add("orrery_rehearse_restore", &Administer<kRehearseRestore>);
   table.Add("orrery_schedule_rehearsal", &Administer<kScheduleRehearsal>);
   table.Add("orrery_drop_rehearsal", &Administer<kDropRehearsal>);

@@ -1,0 +1,58 @@
+import { type Row, integer, query, useRows } from "../api";
+import { DataTable, column, number } from "../DataTable";
+import { seconds, time } from "../format";
+import { Action, Card, badge, code } from "../widgets";
+
+// pg_blocking_pids() asks every node, so it is called only for the longest waits.
+const ACTIVITY = `
+  SELECT pid, pid >> 20 AS node, usename, application_name, state, query,
+    CASE WHEN state = 'active' THEN wait_event_type || ': ' || wait_event END AS wait,
+    extract(epoch FROM clock_timestamp() - state_change) AS age,
+    CASE WHEN wait_event_type = 'Lock' AND rank <= 30 THEN array_to_string(pg_blocking_pids(pid), ', ') END AS blockers
+  FROM (SELECT *, row_number() OVER (PARTITION BY wait_event_type ORDER BY query_start) AS rank
+        FROM pg_stat_activity WHERE pid <> pg_backend_pid()) a
+  ORDER BY xact_start, pid`;
+const OPEN_RECORDS = "SELECT * FROM orrery.transaction_records WHERE state IN ('pending', 'staging') ORDER BY started";
+
+function actions(_: string, { pid, state }: Row) {
+  return state && (
+    <div className="actions">
+      {state === "active" && <Action label="Cancel" question={`Cancel the statement of process ${pid}?`}
+        run={() => query(`SELECT pg_cancel_backend(${integer(pid)})`)} />}
+      <Action label="Terminate" question={`Close connection ${pid} and roll back its transaction?`}
+        run={() => query(`SELECT pg_terminate_backend(${integer(pid)})`)} />
+    </div>
+  );
+}
+
+const columnsWith = (key: string, title: string) => [
+  column("pid", "Process"), number("node", "Node"),
+  column("usename", "Client", (role, row) => <>{role}<div className="muted">{row.application_name}</div></>),
+  column("state", "State", (state) => state && badge(state)), number("age", "For", seconds), column(key, title),
+  column("query", "Latest statement", code), column("application_name", "", actions),
+];
+
+export function Connections() {
+  const activity = useRows(ACTIVITY, 3);
+  const blockers = new Set(activity.data?.flatMap((row) => row.blockers.split(", ")));
+  const involved = activity.data?.filter((row) => row.blockers || blockers.has(row.pid))
+    .sort((a, b) => a.blockers.length - b.blockers.length)
+    .map((row) => ({ ...row, part: row.blockers ? `waits for ${row.blockers}` : "blocks others" }));
+  const clients = activity.data?.filter((row) => row.application_name !== "orrery console" || Number(row.age) > 1);
+  return <>
+    <Card title="Lock waits">
+      <DataTable source={{ ...activity, data: involved }} identity="pid" columns={columnsWith("part", "Locks")}
+        empty="No statement is waiting for a lock." />
+    </Card>
+    <Card title="All connections">
+      <DataTable source={{ ...activity, data: clients }} identity="pid" columns={columnsWith("wait", "Wait event")}
+        empty="No client is connected." />
+    </Card>
+    <Card title="Transaction records" note="Short transactions commit without one.">
+      <DataTable source={useRows(OPEN_RECORDS)} empty="None are open."
+        columns={[column("pid", "Process"), column("state", "State", badge), number("node", "Node"),
+          column("key", "First key", code), column("started", "Started", time),
+          column("heartbeat", "Heartbeat", time)]} />
+    </Card>
+  </>;
+}

@@ -1,0 +1,25 @@
+import { type ChartSpec, Charts } from "../Charts";
+import { bytes, count, seconds } from "../format";
+import type { PageProps } from "../widgets";
+import { FiringAlerts } from "./Alerts";
+import { NodeMap } from "./Nodes";
+
+const CHARTS: ChartSpec[] = [
+  { title: "Statements per second", metric: "sql_statement_seconds_count", format: count },
+  { title: "Latency, 99th percentile", metric: "sql_statement_seconds_p99", format: seconds },
+  { title: "Waiting statements", metric: "sql_wait_seconds_total", format: count, byLabel: true },
+  { title: "Transactions per second", metric: "sql_transactions_total", format: count, byLabel: true },
+  { title: "CPUs in use", metric: "node_cpu_seconds_total", format: count },
+  { title: "Memory", metric: "node_memory_bytes", format: bytes },
+];
+
+export function Overview({ health }: PageProps) {
+  return <>
+    <section className={`verdict ${health.status}`}>
+      <p role="status">{health.summary}</p>
+      <FiringAlerts alerts={health.alerts} />
+    </section>
+    <NodeMap nodes={health.nodes} />
+    <Charts specs={CHARTS} />
+  </>;
+}

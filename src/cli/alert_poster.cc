@@ -1,0 +1,25 @@
+#include "cli/alert_poster.h"
+
+#include <utility>
+
+#include "absl/strings/str_replace.h"
+#include "runtime/threads/objects/http_client.h"
+#include "runtime/threads/objects/s3_credential_choice.h"
+
+namespace orrery::cli {
+
+server::AlertWebhook::Post NewAlertPoster(const std::string& url, std::vector<std::string> environment) {
+  if (url.empty()) return {};
+  return [url, environment = std::move(environment)](const runtime::Context& context, const std::string& json) {
+    runtime::HttpClient client(runtime::FindHttpSettings({environment}, context.runtime().file_system()));
+    const auto response = client.Call(context, {"POST", url, {"Content-Type: application/json"}, json, 1 << 20});
+    if (!response.ok())
+      return UnavailableError(absl::StrReplaceAll(std::string(response.status().message()), {{url, "the webhook"}}));
+    if (response->status < 300) return OkStatus();
+    const bool may_pass = response->status >= 500 || response->status == 408 || response->status == 429;
+    return Status(may_pass ? Code::kUnavailable : Code::kInvalidArgument,
+                  "HTTP status " + std::to_string(response->status));
+  };
+}
+
+}  // namespace orrery::cli

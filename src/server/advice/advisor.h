@@ -1,0 +1,12 @@
+// Advice for the reader's database, based on the statements and tables that the reader may see.
+#pragma once
+
+#include <vector>
+
+#include "server/monitoring/monitor_views.h"
+
+namespace orrery::server {
+
+StatusOr<std::vector<Advice>> Advise(const ViewRead& read);
+
+}  // namespace orrery::server

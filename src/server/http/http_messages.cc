@@ -1,0 +1,62 @@
+#include "server/http/http_messages.h"
+
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
+
+#include "absl/strings/ascii.h"
+
+namespace orrery::server {
+
+std::string HeaderOf(const HttpRequest& request, const std::string& name) {
+  const auto found = request.headers.find(name);
+  return found == request.headers.end() ? "" : found->second;
+}
+
+StatusOr<HttpRequest> ParseHttpRequest(const std::function<StatusOr<std::string>()>& read) {
+  namespace http = boost::beast::http;
+  constexpr uint32_t kHeadBytesMax = 16 << 10, kBodyBytesMax = 1 << 20;
+  http::request_parser<http::string_body> parser;
+  parser.header_limit(kHeadBytesMax);
+  parser.body_limit(kBodyBytesMax);
+  std::string pending;
+  size_t received = 0;
+  for (boost::beast::error_code error; !parser.is_done();) {
+    if (pending.empty() || error == http::error::need_more) {
+      ASSIGN_OR_RETURN(const std::string bytes, read());
+      if (bytes.empty()) return InvalidArgumentError("connection closed before the end of the request");
+      pending += bytes;
+      received += bytes.size();
+    }
+    pending.erase(0, parser.put(boost::asio::buffer(pending), error));
+    // Beast's own limits do not cover chunk extensions, or headers that arrive piecemeal.
+    if (error == http::error::header_limit || error == http::error::body_limit ||
+        received > (parser.is_header_done() ? 2 * kBodyBytesMax : kHeadBytesMax))
+      return Status(Code::kResourceExhausted, "the request is too large");
+    if (error && error != http::error::need_more) return InvalidArgumentError("malformed request: " + error.message());
+  }
+  HttpRequest request;
+  const std::string target(parser.get().target());
+  if (!target.starts_with('/')) return InvalidArgumentError("malformed request: bad target");
+  request.method = std::string(parser.get().method_string());
+  request.path = target.substr(0, target.find('?'));
+  if (request.path.size() < target.size()) request.query = target.substr(request.path.size() + 1);
+  for (const auto& field : parser.get()) {
+    std::string& value = request.headers[absl::AsciiStrToLower(std::string(field.name_string()))];
+    value += (value.empty() ? "" : ", ") + std::string(field.value());
+  }
+  request.body = std::move(parser.get().body());
+  return request;
+}
+
+std::string FormatHttpResponse(const HttpResponse& response, bool with_body) {
+  std::string out = "HTTP/1.1 " + std::to_string(response.status) + " " +
+                    std::string(obsolete_reason(boost::beast::http::int_to_status(unsigned(response.status))));
+  out += "\r\nContent-Type: " + response.content_type;
+  out += "\r\nContent-Length: " + std::to_string(response.body.size());
+  for (const auto& [name, value] : response.headers) out += "\r\n" + name + ": " + value;
+  out += "\r\nConnection: close\r\n\r\n";
+  if (with_body) out += response.body;
+  return out;
+}
+
+}  // namespace orrery::server

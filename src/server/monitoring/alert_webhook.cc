@@ -1,0 +1,36 @@
+#include "server/monitoring/alert_webhook.h"
+
+#include <algorithm>
+
+namespace orrery::server {
+
+void AlertWebhook::Enqueue(std::string json) {
+  constexpr size_t kWaitingMax = 200;
+  if (!post_) return;
+  const runtime::MutexLock lock(mutex_);
+  if (queue_.size() == kWaitingMax) queue_.pop_front();
+  queue_.push_back(std::move(json));
+  filled_.NotifyAll();
+}
+
+Status AlertWebhook::Run(const runtime::Context& context) {
+  while (post_) {
+    std::string json;
+    {
+      const runtime::MutexLock lock(mutex_);
+      if (!runtime::WaitUntil(context, mutex_, filled_, [&] { return !queue_.empty(); }).ok()) break;
+      json = std::move(queue_.front());
+      queue_.pop_front();
+    }
+    for (Duration pause = 1s;; pause = std::min<Duration>(2 * pause, 30s)) {
+      const Status status = post_(context.WithTimeout(10s), json);
+      if (status.ok()) break;
+      if (pause == 1s && !context.cancelled()) log_.Warning("the alert webhook failed", {{"cause", status}});
+      if (status.code() == Code::kInvalidArgument) break;
+      if (!context.runtime().scheduler().SleepFor(context, pause).ok()) return OkStatus();
+    }
+  }
+  return OkStatus();
+}
+
+}  // namespace orrery::server

@@ -1,0 +1,144 @@
+#include "server/monitoring/health_report.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <tuple>
+
+#include "absl/strings/str_cat.h"
+#include "server/json_text.h"
+#include "server/monitoring/monitor.h"
+
+namespace orrery::server {
+namespace {
+
+nlohmann::json AlertJson(const MonitorSources& sources, const Alert& alert) {
+  const std::string origin =
+      (sources.options.certificates ? "https://" : "http://") + sources.parts().self.http_address;
+  return {{"id", alert.id},
+          {"alert", alert.name},
+          {"subject", alert.subject},
+          {"node", alert.node},
+          {"severity", alert.is_critical ? "critical" : "warning"},
+          {"status", alert.resolved == 0 ? "firing" : "resolved"},
+          {"summary", alert.summary},
+          {"raised", alert.raised},
+          {"resolved", alert.resolved == 0 ? nlohmann::json() : nlohmann::json(alert.resolved)},
+          {"runbook", origin + RunbookOf(alert.name)}};
+}
+
+nlohmann::json NodeHealthJson(const kv::NodeState& node, const MonitorResponse* response) {
+  const auto or_null = [](std::optional<double> value) { return value ? nlohmann::json(*value) : nlohmann::json(); };
+  const char* const state = response != nullptr && !response->vitals.ready ? "not ready"
+                            : node.retired                                 ? "decommissioning"
+                            : node.live                                    ? "live"
+                            : node.load.draining != 0                      ? "stopped"
+                                                                           : "unreachable";
+  nlohmann::json json = {{"node", node.descriptor.node.value()}, {"state", state},
+                         {"locality", node.descriptor.locality}, {"version", node.descriptor.version},
+                         {"sql", node.descriptor.sql_address},   {"http", node.descriptor.http_address}};
+  if (!node.live && node.silent_for != Duration::max()) json["silent_seconds"] = node.silent_for / 1s;
+  if (response == nullptr) return json;
+  const NodeVitals& vitals = response->vitals;
+  json.update({{"uptime_seconds", response->uptime_seconds},
+               {"cpu", vitals.cpu},
+               {"cpu_peak", vitals.cpu_peak},
+               {"memory_bytes", vitals.memory_bytes},
+               {"disk_free_bytes", vitals.disk_free_bytes},
+               {"store_bytes", vitals.store_bytes},
+               {"disk_bytes_per_day", or_null(vitals.disk_bytes_per_day)},
+               {"days_until_full", or_null(DaysUntilFull(vitals))},
+               {"trend_seconds", vitals.trend_seconds},
+               {"ranges", vitals.ranges},
+               {"leases", vitals.leases},
+               {"connections", vitals.connections}});
+  return json;
+}
+
+}  // namespace
+
+std::vector<Alert> MergeAlerts(const std::vector<MonitorResponse>& responses) {
+  constexpr int64_t kSameIncidentSeconds = 30;
+  std::vector<Alert> merged;
+  for (const MonitorResponse& response : responses) {
+    for (const Alert& alert : response.alerts) {
+      const auto known = std::ranges::find_if(merged, [&](const Alert& other) {
+        return std::abs(other.resolved - alert.resolved) <= kSameIncidentSeconds && other.id == alert.id;
+      });
+      if (known == merged.end()) merged.push_back(alert);
+      else known->raised = std::min(known->raised, alert.raised);
+    }
+  }
+  const auto rules = AlertRules();
+  std::ranges::stable_sort(merged, {}, [&](const Alert& alert) {
+    return std::tuple(alert.resolved != 0, -alert.resolved,
+                      std::ranges::find(rules, std::string_view(alert.name), &AlertRule::name) - rules.begin());
+  });
+  return merged;
+}
+
+std::optional<double> DaysUntilFull(const NodeVitals& vitals) {
+  const double growth = vitals.disk_bytes_per_day.value_or(0);
+  if (growth * 3650 <= double(vitals.disk_free_bytes)) return std::nullopt;
+  return double(vitals.disk_free_bytes) / growth;
+}
+
+std::string HealthReport(const runtime::Context& context, Monitor& monitor) {
+  const std::vector<MonitorResponse> responses = monitor.Gather(context, {});
+  const StatusParts parts = monitor.sources().parts();
+  std::vector<kv::NodeState> members(1);
+  members[0].descriptor = parts.self;
+  if (parts.membership != nullptr) members = parts.membership->Nodes();
+  auto nodes = nlohmann::json::array(), alerts = nlohmann::json::array();
+  size_t live = 0;
+  for (const kv::NodeState& node : members) {
+    const auto is_successor = [&](const kv::NodeState& other) {  // after the loss of a store
+      return other.descriptor.node > node.descriptor.node &&
+             other.descriptor.rpc_address == node.descriptor.rpc_address;
+    };
+    if (!node.live && (node.retired || std::ranges::any_of(members, is_successor))) continue;
+    const auto response = std::ranges::find(responses, node.descriptor.node, &MonitorResponse::node);
+    nodes.push_back(NodeHealthJson(node, response == responses.end() ? nullptr : &*response));
+    live += node.live && nodes.back()["state"] != "not ready";
+  }
+  const std::vector<Alert> merged = MergeAlerts(responses);
+  for (const Alert& alert : merged) alerts.push_back(AlertJson(monitor.sources(), alert));
+  const auto firing = std::ranges::count(merged, 0, &Alert::resolved);
+  const bool is_critical = 2 * live <= nodes.size() || (firing > 0 && merged[0].is_critical);
+  std::string summary = absl::StrCat(live, " of ", nodes.size(), nodes.size() == 1 ? " node" : " nodes", " serving");
+  const bool is_healthy = firing == 0 && live == nodes.size();
+  if (is_healthy) summary = "The cluster is healthy: " + summary + ", no alerts";
+  if (firing > 0) summary = merged[0].summary;
+  if (firing > 1) absl::StrAppend(&summary, " (and ", firing - 1, firing == 2 ? " more alert)" : " more alerts)");
+  return JsonText({{"cluster", parts.cluster_id},
+                   {"node", parts.self.node.value()},
+                   {"time", Duration(context.runtime().clock().WallNowNs()) / 1s},
+                   {"status", is_healthy    ? "healthy"
+                              : is_critical ? "critical"
+                                            : "warning"},
+                   {"summary", summary},
+                   {"nodes", nodes},
+                   {"alerts", alerts}});
+}
+
+std::string HistoryReport(const runtime::Context& context, Monitor& monitor, const HistoryQuery& query) {
+  auto all = nlohmann::json::array();
+  for (const MonitorResponse& response : monitor.Gather(context, {Monitor::Topic::kHistory, query})) {
+    for (const TimeSeries& series : response.series) {
+      all.push_back({{"node", response.node.value()},
+                     {"name", series.name},
+                     {"labels", series.labels},
+                     {"times", series.times},
+                     {"values", series.values}});
+    }
+  }
+  return JsonText(all);
+}
+
+std::string AlertNotification(const MonitorSources& sources, const Alert& alert) {
+  nlohmann::json json = AlertJson(sources, alert);
+  json["cluster"] = sources.parts().cluster_id;
+  json["text"] = (alert.resolved == 0 ? "OrreryDB: " : "OrreryDB, resolved: ") + alert.summary;  // for chat services
+  return JsonText(json);
+}
+
+}  // namespace orrery::server

@@ -1,0 +1,64 @@
+// Monitor holds what a node knows about its own operation: statement statistics, metric history and alerts. Nothing of
+// it is replicated, so it works without a quorum; a reader gathers it from all nodes. Thread-safe.
+#pragma once
+
+#include <deque>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "orrery/sql/session/statement_statistics.h"
+#include "server/monitoring/alert_webhook.h"
+#include "server/monitoring/monitor_messages.h"
+#include "server/monitoring/monitor_sources.h"
+#include "server/monitoring/signals.h"
+
+namespace orrery::server {
+
+class Monitor {
+ public:
+  using Topic = MonitorRequest::Topic;
+
+  // Registers its metrics and its handler with the transport.
+  explicit Monitor(MonitorSources sources);
+  void Start(runtime::TaskGroup& group);
+
+  // Asks all nodes in parallel. Omits those that do not respond in time or run an older release.
+  std::vector<MonitorResponse> Gather(const runtime::Context& context, const MonitorRequest& request);
+  // The same for statements, with the records of all nodes merged.
+  std::vector<sql::StatementRecord> GatherStatements(const runtime::Context& context, const MonitorRequest& request);
+  // For orrery.advice_results. Only the latest advice is kept.
+  void Remember(const std::vector<Advice>& advice);
+
+  const MonitorSources& sources() const { return sources_; }
+  sql::StatementStatistics& statements() { return statements_; }
+
+ private:
+  void RegisterMetrics();
+  void Tick(const runtime::Context& context);
+  std::vector<kv::RangeSummary> SampleRangeLoad(const runtime::Context& context, int64_t now);
+  void Announce(const Alert& alert);
+  MonitorResponse Respond(const MonitorRequest& request);
+  NodeVitals Vitals();
+  void AddScans(MonitorResponse& response) const;
+
+  const MonitorSources sources_;
+  const MonoTime started_;
+  sql::StatementStatistics statements_;
+  MetricHistory history_;
+  Signals signals_;
+  AlertWebhook webhook_;
+
+  // Of the task that ticks.
+  AlertEvaluator evaluator_;
+  std::vector<observability::Reading> readings_;
+  MonoTime read_at_;
+
+  runtime::Mutex mutex_{"monitor"};
+  MetricValues values_;  // that task may read it without the mutex
+  std::vector<Alert> alerts_ ABSL_GUARDED_BY(mutex_);
+  std::deque<RangeLoadSample> load_ ABSL_GUARDED_BY(mutex_);
+  std::deque<Advice> advice_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace orrery::server

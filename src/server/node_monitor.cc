@@ -1,0 +1,99 @@
+// Connects the monitor and the console to the rest of the node.
+#include <charconv>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_split.h"
+#include "server/administration.h"
+#include "server/console/console.h"
+#include "server/monitoring/health_report.h"
+#include "server/monitoring/monitor.h"
+#include "server/node.h"
+#include "server/statement_logging.h"
+
+namespace orrery::server {
+namespace {
+
+// "name=a&name=b&seconds=600". The resolution is the one that has all of the period.
+HttpResponse ShowHistory(const runtime::Context& context, Monitor& monitor, const HttpRequest& request) {
+  constexpr size_t kNamesMax = 20;
+  HistoryQuery query;
+  uint32_t seconds = 3600;
+  bool is_valid = true;
+  const std::vector<std::string> parameters = absl::StrSplit(request.query, '&');
+  for (const std::string_view parameter : parameters) {
+    const std::string_view value = parameter.substr(parameter.find('=') + 1);
+    if (parameter.starts_with("name=")) query.names.emplace_back(value);
+    else
+      is_valid &=
+          parameter.starts_with("seconds=") && std::from_chars(value.begin(), value.end(), seconds).ec == std::errc();
+  }
+  if (!is_valid || query.names.empty() || query.names.size() > kNamesMax)
+    return {400, "text/plain; charset=utf-8", "specify name=METRIC up to 20 times, and optionally seconds=N\n"};
+  query.since = Duration(context.runtime().clock().WallNowNs()) / 1s - seconds;
+  for (const MetricHistory::Retention& retention : MetricHistory::kRetentions) {
+    query.resolution = retention.resolution;
+    if (seconds <= retention.seconds) break;
+  }
+  return {.body = HistoryReport(context, monitor, query)};
+}
+
+}  // namespace
+
+void NodeImpl::StartMonitor(runtime::TaskGroup& group) {
+  using runtime::Context;
+  monitor_ = std::make_shared<Monitor>(
+      MonitorSources{.runtime = runtime_,
+                     .log = log_,
+                     .metrics = metrics_,
+                     .health = health_,
+                     .engine = engine_,
+                     .options = options_,
+                     .hooks = hooks_,
+                     .parts = [this] { return Parts(); },
+                     .sql =
+                         [this] {
+                           return ready_ ? SqlParts{sessions_.get(), catalog_.get(), statistics_.get()} : SqlParts();
+                         },
+                     .is_silent = [this](NodeId node) { return silence_news_.IsSilent(node); },
+                     .locks = [this](const Context& c) { return ListLocks(c); },
+                     .ranges = [this](const Context& c, const auto& request) { return AdministerRanges(c, request); }});
+  monitor_->Start(group);
+  ServeAdministration(kHealthReportMethod, [this](const Context& c, NodeId, std::string_view) -> StatusOr<std::string> {
+    return HealthReport(c, *monitor_);
+  });
+  http_.Handle("/api/health", [this](const Context& c, const HttpRequest&) {
+    return HttpResponse{.body = HealthReport(c, *monitor_)};
+  });
+  http_.Handle("/api/history",
+               [this](const Context& c, const HttpRequest& request) { return ShowHistory(c, *monitor_, request); });
+  if (!options_.serves_console) return;
+  std::vector<std::string> names = options_.console_hosts;
+  names.insert(names.end(), {options_.http_address, self_.http_address});
+  console_ = std::make_shared<Console>(http_, std::move(names));
+}
+
+void NodeImpl::ConnectMonitor(sql::SqlServices& services) {
+  services.log_statement = [this](const sql::LoggedStatement& logged) { LogStatement(log_, logged); };
+  services.statements = &monitor_->statements();
+  services.scans = [this](const runtime::Context& context) {
+    std::vector<sql::ScanCount> scans;
+    for (const MonitorResponse& response : monitor_->Gather(context, {Monitor::Topic::kScans}))
+      scans.insert(scans.end(), response.scans.begin(), response.scans.end());
+    return scans;
+  };
+  services.administer = [this, others = std::move(services.administer)](
+                            const runtime::Context& context, std::string_view command,
+                            std::string_view arguments) -> StatusOr<std::string> {
+    if (command != "reset_statements") return others(context, command, arguments);
+    const auto filter = nlohmann::json::parse(arguments);
+    const auto field = [&](const char* name) { return uint64_t(filter.value(name, int64_t{0})); };
+    monitor_->Gather(
+        context, {Monitor::Topic::kResetStatements, {}, {field("query"), field("database"), uint32_t(field("role"))}});
+    return std::string("null");
+  };
+}
+
+}  // namespace orrery::server
