@@ -96,6 +96,21 @@ def advice(sessions):
     expect(first, "SELECT kind FROM orrery.advice_results", ("stale statistics",))
 
 
+def unusual_statements(session):
+    """The advisor binds them outside their connection."""
+    session.query("""CREATE TYPE mood AS ENUM ('a'); CREATE SEQUENCE s; CREATE VIEW w AS TABLE t; CREATE SCHEMA other;
+        CREATE FUNCTION f(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1; END';
+        CREATE TEMP TABLE scratch AS SELECT 1 AS v; CREATE TABLE other.t (v int); CREATE TABLE gone (v int)""")
+    for statement in ("SELECT nextval('s'), 't'::regclass, 'a'::mood, 'now'::date, current_user FROM w WHERE v = f(1)",
+                      "SELECT t, 'f'::regproc, 'mood'::regtype FROM t, pg_class WHERE v = relnatts LIMIT 1",
+                      "WITH d AS (DELETE FROM w WHERE v = -1 RETURNING v) TABLE d UNION TABLE scratch", "TABLE gone",
+                      "MERGE INTO t USING other.t o ON o.v = t.v WHEN MATCHED THEN DELETE", "DROP TABLE gone",
+                      "SELECT FROM t WHERE v = 1 FOR UPDATE", "SET LOCAL search_path = other; TABLE t",
+                      "SELECT v FROM t WHERE v = 2 GROUP BY ROLLUP (v, w)", "SELECT FROM t TABLESAMPLE SYSTEM (1)"):
+        session.query(statement)
+    expect(session, "SELECT cardinality(queryids) > 2 FROM orrery.advice WHERE statement ~ 'public.t .v'", ("t",))
+
+
 def privileges(cluster, admin):
     admin.query("SET LOCAL orrery.slow_statement_threshold = 0; CREATE ROLE ann LOGIN PASSWORD 'hunter2'")
     ann = cluster.session(2)
@@ -187,6 +202,7 @@ def test(run):
     statistics(sessions)
     waits(run, cluster, sessions)
     advice(sessions)
+    unusual_statements(sessions[0])
     privileges(cluster, sessions[0])
     guards(cluster, sessions[0])
     other_tools(run, cluster)
