@@ -38,9 +38,32 @@ int RunSql(const ApiSettings& settings, const std::string& statement, const std:
   return asked.ok() ? 0 : Fail(asked);
 }
 
+void AddJobControl(CLI::App& parent, const char* verb, const char* help) {
+  auto job = std::make_shared<uint64_t>();
+  auto* command = AddApiCommand(parent, verb, help, [verb, job](const ApiSettings& settings) {
+    return RunSql(settings, std::string("SELECT orrery.") + verb + "_job($1) AS accepted", {std::to_string(*job)});
+  });
+  command->add_option("job", *job, "Number of the job")->required();
+}
+
+void AddJobCommands(CLI::App& app) {
+  auto* job = app.add_subcommand("job", "List and control schema changes, backups and restores");
+  job->require_subcommand(1);
+  AddApiCommand(*job, "list", "List running and recent jobs", [](const ApiSettings& settings) {
+    return RunSql(settings,
+                  "SELECT job, node, kind, state, phase, rows_done, bytes_done, started, "
+                  "coalesce(nullif(description, ''), url) AS description, error FROM orrery.jobs ORDER BY job",
+                  {});
+  });
+  AddJobControl(*job, "pause", "Pause a job");
+  AddJobControl(*job, "resume", "Resume a paused job");
+  AddJobControl(*job, "cancel", "Cancel a job");
+}
+
 }  // namespace
 
 void AddSqlCommand(CLI::App& app) {
+  AddJobCommands(app);
   auto statement = std::make_shared<std::string>();
   auto parameters = std::make_shared<std::vector<std::string>>();
   auto* command = AddApiCommand(

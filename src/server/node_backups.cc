@@ -136,8 +136,10 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
       return condition.effect == observability::Health::Effect::kBlocks || condition.name.ends_with("memory");
     });
   };
-  jobs_ = std::make_unique<jobs::Registry>(context, client_->database(),
-                                           jobs::RegistryOptions{self_.node, is_strained, options_.store.planted});
+  const auto may_downgrade = [this] { return !version_.IsActive(kv::Feature::kOnlineChanges); };
+  jobs_ = std::make_unique<jobs::Registry>(
+      context, client_->database(),
+      jobs::RegistryOptions{self_.node, is_strained, options_.store.planted, may_downgrade});
   services.jobs = jobs_.get();
   const auto older_nodes = [this] {
     return version_.IsActive(kv::Feature::kOnlineChanges) ? std::vector<NodeId>() : OtherLiveNodes();

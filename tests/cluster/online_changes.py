@@ -84,13 +84,14 @@ def await_end(run, observer, state):
 
 def cancel(run, cluster, observer):
     session = start_and_pause(run, cluster, observer, "CREATE INDEX CONCURRENTLY unwanted ON t (note)")
-    observer.query(f"SELECT orrery.cancel_job(({LAST_JOB.format('job')}))")
+    cluster.dbctl("job", "cancel", observer.value(LAST_JOB.format("job")))
     try:
         session.results()
         check(False, "a cancelled statement succeeded")
     except ServerError as error:
         check(error.sqlstate == "57014", str(error))
     await_end(run, observer, "cancelled")
+    check("unwanted" in str(cluster.dbctl("job", "list")), "dbctl does not list the job")
     check(not observer.rows("SELECT FROM pg_class WHERE relname = 'unwanted'"), "the index is left behind")
 
 
@@ -100,7 +101,8 @@ def kill(run, cluster, observer):
     cluster.kill(3)
     session.close()
     run.wait_until(lambda: observer.value(LAST_JOB.format("node")) != "3", 90, "another node adopts the job")
-    observer.query(f"SELECT orrery.resume_job(({LAST_JOB.format('job')}))")
+    for verb in "pause", "resume":
+        cluster.dbctl("job", verb, observer.value(LAST_JOB.format("job")))
 
     def has_ended():
         state, rows = observer.rows(LAST_JOB.format("state, rows_done"))[0]

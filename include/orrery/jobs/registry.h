@@ -23,6 +23,8 @@ struct RegistryOptions {
   // Whether this node is short of resources, so that jobs should leave most of the time to clients. May be empty.
   std::function<bool()> is_strained = {};
   kv::PlantedBug planted = kv::PlantedBug::kNone;
+  // Whether nodes may still run, or return to, a release that knows no job records. May be empty.
+  std::function<bool()> may_downgrade = {};
 };
 
 class Registry {

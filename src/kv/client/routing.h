@@ -1,8 +1,11 @@
 // What routing asks of a request: where it goes, whether it may be sent twice, how it is cut at a range's border.
-// Pure.
+// Without state.
 #pragma once
 
+#include <functional>
+
 #include "orrery/kv/api/key_span.h"
+#include "orrery/runtime/runtime.h"
 
 namespace orrery::kv {
 
@@ -15,6 +18,13 @@ bool IsReadOnly(const BatchRequest& request);
 bool ReadsOnly(const Request& request);
 // The request with its span replaced by a part of it. Precondition: it has a span.
 Request WithSpan(const Request& request, Span span);
+
+// Whether the batch is a transaction's many index entries, by ascending key. Their rows are locked already, so they may
+// be written in any order.
+bool IsManyEntries(const BatchRequest& request);
+// Sends the halves of such a batch side by side, as if they were for two ranges, so that two cores work on them.
+using SendHalf = std::function<BatchResponse(const runtime::Context&, BatchRequest&)>;
+BatchResponse RouteInHalves(const runtime::Context& context, BatchRequest& request, const SendHalf& send);
 
 // The more telling of two errors of parts of one batch.
 const KvError& WorseOf(const KvError& a, const KvError& b);

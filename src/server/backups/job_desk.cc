@@ -61,6 +61,9 @@ StatusOr<uint64_t> JobDesk::Begin(const Context& context, const JobReport& about
     return ResourceExhaustedError("this node is already running " + std::to_string(running) + " jobs")
         .WithHint("orrery.jobs shows them; orrery.cancel_job(number) ends one.");
   jobs::Record record{.kind = std::string(kBackupJobs), .payload = request, .checkpoint = wire::Encode(about)};
+  // An older release would leave the record behind, and a later upgrade must not then repeat a restore or a deletion.
+  if (const auto& may_downgrade = registry_.options().may_downgrade; may_downgrade && may_downgrade())
+    record.payload.clear();
   RETURN_IF_ERROR(registry_.database().RunTxn(context, "create job",
                                               [&](kv::Txn& txn) { return registry_.Create(context, txn, record); }));
   registry_.Launch(record, [this, body = std::move(body)](const Context& c, jobs::Job& job) { Run(c, job, body); });

@@ -14,6 +14,7 @@
 #include "rocksdb/convenience.h"
 #include "rocksdb/listener.h"
 #include "rocksdb/sst_file_writer.h"
+#include "rocksdb/table.h"
 #include "rocksdb/write_batch.h"
 #include "storage/engine/compaction_priority.h"
 #include "storage/engine/disk_room.h"
@@ -403,6 +404,28 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
 
   StatusOr<std::unique_ptr<PreparedLoad>> PrepareLoad(const WriteBatch& rows) override {
     if (health_->refuses_writes()) return health_->error();
+    PaceLoad();
+    return WriteLoadFiles(rows);
+  }
+
+  // Delays the task that proposes a load, and not the Raft loop, in proportion to the backlog of compactions.
+  void PaceLoad() {
+    constexpr int kFilesFree = 48;
+    constexpr int kMicrosPerFile = 4'000;
+    constexpr int kMicrosMax = 1'000'000;
+    int files = 0;
+    for (const ColumnFamily cf : {ColumnFamily::kMvcc, ColumnFamily::kLock}) {
+      std::string count;
+      if (db_->GetProperty(Family(cf), "rocksdb.num-files-at-level0", &count))
+        files = std::max(files, std::stoi(count));
+    }
+    if (files <= kFilesFree) return;
+    const runtime::KernelWait wait;
+    env_->SleepForMicroseconds(std::min((files - kFilesFree) * kMicrosPerFile, kMicrosMax));
+  }
+
+  StatusOr<std::unique_ptr<PreparedLoad>> WriteLoadFiles(const WriteBatch& rows) {
+    if (health_->refuses_writes()) return health_->error();
     ORRERY_ASSERT(!rows.empty(), "a load has rows");  // in their order: RocksDB refuses others
     auto files = std::make_unique<LoadFiles>(*env_);
     const runtime::KernelWait wait;
@@ -420,7 +443,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
   Status Ingest(const WriteBatch& rows, std::unique_ptr<PreparedLoad> prepared) override {
     if (health_->refuses_writes()) return health_->error();
     if (!prepared) {
-      auto made = PrepareLoad(rows);
+      auto made = WriteLoadFiles(rows);
       if (!made.ok()) {
         health_->Fail(made.status());
         return made.status();
@@ -518,8 +541,16 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
   // What the batch puts into this family, if anything, as a table file; adds how much that is to `written`.
   rocksdb::Status WriteTable(const WriteBatch& rows, ColumnFamily cf, LoadFiles& files, size_t& written) {
     auto* const family = Family(cf);
+    rocksdb::Options options = db_->GetOptions(family);
+    if (cf == ColumnFamily::kLock) {
+      // Intents are dense and short-lived: a filter would cost more to build than it saves.
+      auto table = *options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+      table.filter_policy = nullptr;
+      table.partition_filters = false;
+      options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+    }
     // What was just loaded is read next: it stays in the page cache.
-    rocksdb::SstFileWriter writer(rocksdb::EnvOptions(db_->GetDBOptions()), db_->GetOptions(family), family,
+    rocksdb::SstFileWriter writer(rocksdb::EnvOptions(db_->GetDBOptions()), options, family,
                                   /*invalidate_page_cache=*/false);
     rocksdb::Status status;
     bool open = false;

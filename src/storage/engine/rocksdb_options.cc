@@ -100,6 +100,13 @@ rocksdb::ColumnFamilyOptions MakeColumnFamilyOptions(ColumnFamily cf,
   // filters, so a few more of them cost a read little.
   if (cf == ColumnFamily::kMvcc) family.level0_file_num_compaction_trigger = 8;
 
+  // A stall of RocksDB delays every write, including the heartbeats of transactions. A large transaction adds many
+  // small files to level 0, which do not overlap, so it is paced by itself long before these limits.
+  if (cf == ColumnFamily::kMvcc || cf == ColumnFamily::kLock) {
+    family.level0_slowdown_writes_trigger = 400;
+    family.level0_stop_writes_trigger = 600;
+  }
+
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;
   table.block_size = 8 * 1024;

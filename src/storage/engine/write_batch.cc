@@ -182,6 +182,8 @@ std::string WriteBatch::TakeBytes() && {
 
 bool WriteBatch::ReadOp(std::string_view& rest, Op& op) {
   if (rest.empty()) return false;
+  constexpr size_t kBytesAhead = 1024;  // each length depends on the one before, which hides the stream from the CPU
+  if (rest.size() > kBytesAhead) __builtin_prefetch(rest.data() + kBytesAhead);
   const uint8_t head = uint8_t(rest[0]);
   rest.remove_prefix(1);
   if ((head >> kKindShift) > uint8_t(OpKind::kDeleteRange)) return false;
