@@ -25,17 +25,17 @@ services:
 
   node1:
     <<: *node
-    environment: {<<: *settings, ORRERY_ADVERTISE_ADDR: node1, ORRERY_CERTS: /secrets/node1}
+    environment: {<<: *settings, ORRERY_ADVERTISE_ADDR: node1, ORRERY_CERTS: /secrets/node1, ORRERY_LOCALITY: zone=a}
     ports: ["${NODE1_PORT:-5432}:5432"]
     volumes: ["data1:/var/lib/orrery", "secrets:/secrets:ro", "./initdb.d:/docker-entrypoint-initdb.d:ro"]
   node2:
     <<: *node
-    environment: {<<: *settings, ORRERY_ADVERTISE_ADDR: node2, ORRERY_CERTS: /secrets/node2}
+    environment: {<<: *settings, ORRERY_ADVERTISE_ADDR: node2, ORRERY_CERTS: /secrets/node2, ORRERY_LOCALITY: zone=b}
     ports: ["${NODE2_PORT:-5433}:5432"]
     volumes: ["data2:/var/lib/orrery", "secrets:/secrets:ro"]
   node3:
     <<: *node
-    environment: {<<: *settings, ORRERY_ADVERTISE_ADDR: node3, ORRERY_CERTS: /secrets/node3}
+    environment: {<<: *settings, ORRERY_ADVERTISE_ADDR: node3, ORRERY_CERTS: /secrets/node3, ORRERY_LOCALITY: zone=c}
     ports: ["${NODE3_PORT:-5434}:5432"]
     volumes: ["data3:/var/lib/orrery", "secrets:/secrets:ro"]
 

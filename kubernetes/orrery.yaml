@@ -62,6 +62,12 @@ spec:
         fsGroup: 999
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: orrery}
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -82,6 +88,11 @@ spec:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - {name: ORRERY_ADVERTISE_ADDR, value: $(POD_NAME).orrery-nodes}
+            - name: POD_ZONE  # empty unless the cluster copies its machines' topology labels to pods
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            - name: POD_HOST
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+            - {name: ORRERY_LOCALITY, value: "zone=$(POD_ZONE),host=$(POD_HOST)"}
             - {name: ORRERY_CLUSTER, value: orrery}
             - name: ORRERY_JOIN  # the first three, also when there are more
               value: orrery-0.orrery-nodes:15532,orrery-1.orrery-nodes:15532,orrery-2.orrery-nodes:15532

@@ -76,6 +76,7 @@ void CheckSets(Examination& examination);
 void CheckLongForks(Examination& examination);
 void CheckCounters(Examination& examination);
 void CheckMutualExclusion(Examination& examination);
+void CheckStaleReads(Examination& examination);
 void CheckKeys(Examination& examination);
 void CheckBalances(Examination& examination);
 void CheckReportedOutcomes(Examination& examination);

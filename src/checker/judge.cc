@@ -14,7 +14,7 @@ namespace {
 
 bool HasWriteStep(const Operation& operation) {
   constexpr Verb kWrites[] = {Verb::kAppend,    Verb::kWrite, Verb::kCompareAndSet, Verb::kAdd,
-                              Verb::kIncrement, Verb::kClaim, Verb::kReference};
+                              Verb::kIncrement, Verb::kClaim, Verb::kReference,     Verb::kStamp};
   return std::ranges::find_first_of(operation.steps, kWrites, {}, &Step::verb) != operation.steps.end();
 }
 
@@ -59,7 +59,7 @@ WorkloadJudgement JudgeWorkload(const History& history, uint32_t workload) {
   Examination examination(history, workload, result);
   CheckOperations(examination, result);
   for (const auto check : {CheckLists, CheckRegisters, CheckSets, CheckLongForks, CheckCounters, CheckMutualExclusion,
-                           CheckKeys, CheckBalances, CheckReportedOutcomes, CheckIsolatedNodes}) {
+                           CheckKeys, CheckBalances, CheckReportedOutcomes, CheckStaleReads, CheckIsolatedNodes}) {
     check(examination);
   }
   result.verdict = !result.anomalies.empty() ? Verdict::kFailed

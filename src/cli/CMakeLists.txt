@@ -14,13 +14,14 @@ add_subdirectory(table_file)
 orrery_library(cli_version SOURCES version.cc)
 target_compile_definitions(orrery_cli_version PRIVATE
   ORRERY_VERSION="${PROJECT_VERSION}" ORRERY_COMMIT="${ORRERY_COMMIT}")
-orrery_library(cli SOURCES start.cc first_password.cc join_certificate.cc demo.cc recover.cc usage.cc
+orrery_library(cli SOURCES start.cc first_password.cc join_certificate.cc demo.cc recover.cc dr/recovery_mode.cc usage.cc
   DEPS cli_version cli_memory cli_allocator cli_program_pages cli_configuration server runtime runtime_threads
     observability storage_engine
   LIBS CLI11::CLI11)
 
 set(dbserver_sources dbserver_main.cc)
-set(dbctl_sources dbctl_main.cc dbctl_account.cc dbctl_ask.cc dbctl_backup.cc dbctl_cache.cc dbctl_cert.cc
+set(dbctl_sources dr/assess.cc dr/commands.cc dr/plan.cc
+  dbctl_main.cc dbctl_account.cc dbctl_ask.cc dbctl_backup.cc dbctl_cache.cc dbctl_cert.cc
   dbctl_events.cc dbctl_import.cc dbctl_job.cc api_client.cc table_printer.cc dbctl_settings.cc dbctl_sql.cc
   dbctl_user.cc dbctl_s3.cc dbctl_examples.cc dbctl_faults.cc dbctl_workload.cc dbctl_ranges.cc)
 orrery_merge_sources(dbctl dbctl_sources)

@@ -35,6 +35,9 @@ struct StartSettings {
   bool auto_init = false;
   std::string cluster;
   std::string locality;
+  std::string role = "all";
+  bool minority_logins = false;
+  bool recovery = false;
   std::string log_format = "text";
   std::string log_level = "info";
   std::string s3_access_key;     // ThreadsRuntimeOptions

@@ -50,6 +50,7 @@ void AddEventsCommand(CLI::App& app);
 void AddPlacementCommands(CLI::App& range);
 void AddUpgradeCommands(CLI::App& app);
 void AddBackupCommands(CLI::App& app);
+void AddDrCommands(CLI::App& app);
 void AddCertCommands(CLI::App& app);
 void AddTokenCommands(CLI::App& app);
 void AddImportCommand(CLI::App& app);

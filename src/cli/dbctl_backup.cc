@@ -19,6 +19,7 @@
 #include "cli/dbctl.h"
 #include "cli/dbctl_job.h"
 #include "cli/dbctl_s3.h"
+#include "cli/local_backups.h"
 
 namespace orrery::cli {
 namespace {
@@ -50,6 +51,7 @@ struct BackupWords {
   bool verify = true;
   bool yes = false;
   bool allow_mixed = false;
+  mutable bool offline = false;  // also set once the cluster turns out to be unavailable
 };
 using Run = int (*)(const Settings&, const BackupWords&);
 
@@ -168,14 +170,28 @@ int Create(const Settings& settings, const BackupWords& words) {
   return 0;
 }
 
+bool IsOffline(const Settings& settings, const BackupWords& words) {
+  if (words.offline) return true;
+  const Status serving = CheckServing(settings);
+  words.offline = serving.code() == Code::kUnavailable;
+  if (words.offline)
+    std::fprintf(stderr, "notice: %s; reading the location directly\n", std::string(serving.message()).c_str());
+  return words.offline;
+}
+
 StatusOr<std::vector<BackupReport>> GetBackups(const Settings& settings, const BackupWords& words,
                                                const std::string& id) {
   server::BackupListRequest request;
   ASSIGN_OR_RETURN(request.place, PlaceOf(words));
   request.id = id;
   server::BackupListResponse response;
-  S3Access access(settings, request.place);
-  const Status asked = access.Run([&] { return Ask(settings, server::kBackupListMethod, request, response); });
+  const auto read = [&](const runtime::Context& context, backup::Repository& repository) -> Status {
+    ASSIGN_OR_RETURN(response, server::ListBackups(context, repository, id));
+    return OkStatus();
+  };
+  const auto ask = [&] { return Ask(settings, server::kBackupListMethod, request, response); };
+  const Status asked =
+      IsOffline(settings, words) ? WithLocalBackups(request.place, read) : S3Access(settings, request.place).Run(ask);
   if (asked.code() == Code::kDataLoss)
     return asked.WithHint("dbctl backup verify " + words.url +
                           " checks all backups; dbctl backup delete removes unreadable ones.");
@@ -226,8 +242,13 @@ int Show(const Settings& settings, const BackupWords& words) {
 int Verify(const Settings& settings, const BackupWords& words) {
   auto place = PlaceOf(words);
   if (!place.ok()) return Fail(place.status());
-  const auto done = RunAtPlace(settings, {.kind = JobKind::kVerify, .place = std::move(*place), .id = words.id});
-  if (!done.ok()) return Fail(done.status());
+  const auto read = [&](const runtime::Context& context, backup::Repository& repository) {
+    return backup::VerifyBackup(context, repository, words.id, {});
+  };
+  const Status done = IsOffline(settings, words)
+                          ? WithLocalBackups(*place, read)
+                          : RunAtPlace(settings, {.kind = JobKind::kVerify, .place = *place, .id = words.id}).status();
+  if (!done.ok()) return Fail(done);
   const std::string all =
       words.allow_mixed ? "everything that is unencrypted or uses this passphrase" : "all backups and the archive";
   const std::string what = words.id.empty() ? all : "backup " + words.id + " and the backups that it depends on";
@@ -485,6 +506,25 @@ void AddRestore(CLI::App& app) {
 
 }  // namespace
 
+StatusOr<backup::Place> BackupPlace(const std::string& url, const std::string& passphrase_file) {
+  return PlaceOf({.url = url, .passphrase_file = passphrase_file});
+}
+
+StatusOr<server::JobReport> RunRestore(const Settings& settings, backup::RestoreOptions options) {
+  return RunAtPlace(settings, {.kind = JobKind::kRestore, .restore = std::move(options)});
+}
+
+Status CheckServing(const Settings& settings) {
+  server::StatusResponse status;
+  const Status asked =
+      Ask(settings, runtime::Method::kStoreStatus, server::StatusRequest{server::StatusScope::kNode}, status);
+  if (!asked.ok() && asked.code() != Code::kUnimplemented) return asked;  // that is recovery mode
+  const auto blocks = [](const server::ConditionReport& condition) { return condition.blocks != 0; };
+  if (!status.nodes.empty() && status.nodes[0].ready != 0 && std::ranges::none_of(status.nodes[0].conditions, blocks))
+    return OkStatus();
+  return UnavailableError("the node at " + settings.host + " is not ready");
+}
+
 void AddBackupCommands(CLI::App& app) {
   auto* const backup = app.add_subcommand("backup", "Manage backups in an S3-compatible store or a directory");
   backup->require_subcommand(1);
@@ -518,6 +558,10 @@ void AddBackupCommands(CLI::App& app) {
       ->expected(1, 1000)
       ->allow_extra_args(false);
   for (const Command& command : {list, show, verify, remove, rehearse}) AddAllowMixed(command);
+  for (const Command& command : {list, show, verify}) {
+    command.app->add_flag("--offline", command.words->offline,
+                          "Read the location directly (default: if no cluster is available)");
+  }
   AddRestore(app);
   auto* const archive = app.add_subcommand("archive", "Manage continuous archiving for point-in-time recovery");
   archive->require_subcommand(1);

@@ -22,6 +22,8 @@ void AddExamples(CLI::App& app) {
                       "--certs /etc/orrery/certs --format json"});
   add("node decommission", {"4"});
   add("range move", {"17 --to 4", "17 --to 4,5,6"});
+  add("dr assess", {"--host db1:15532 --archive file:///var/backups/orrery"});
+  add("dr plan", {"--host db1:15532", "--from archive --archive file:///var/backups/orrery"});
   add("events", {"--since 2h"});
   add("backup create", {"file:///var/backups/orrery",
                         "file:///var/backups/orrery --incremental",

@@ -50,18 +50,6 @@ StatusOr<checker::Verdict> JudgeAndReport(const checker::History& history, const
   return judgement.verdict;
 }
 
-// The directory must be new, because the suite deletes and corrupts files in it.
-StatusOr<std::string> CreateOutputDirectory(const std::string& wanted) {
-  for (int number = 1;; ++number) {
-    std::string path = wanted.empty() ? "faults-" + std::to_string(number) : wanted;
-    std::error_code error;
-    if (std::filesystem::create_directory(path, error)) return path;
-    if (!error && wanted.empty()) continue;
-    return InvalidArgumentError("cannot create " + path + ": " + (error ? error.message() : "it already exists"))
-        .WithHint("Specify a new directory with --output.");
-  }
-}
-
 std::vector<checker::WorkloadRecord> SelectedWorkloads(const FaultsSettings& s) {
   std::vector<checker::WorkloadRecord> selected;
   for (const workload::WorkloadType& type : workload::WorkloadTypes()) {
@@ -85,7 +73,7 @@ StatusOr<checker::Verdict> RunFaults(const runtime::Context& context, FaultsSett
   std::erase(suite.schedule.faults, "none");
   suite.workloads = SelectedWorkloads(s);
   if (suite.workloads.empty()) return InvalidArgumentError("no workload is selected");
-  ASSIGN_OR_RETURN(suite.cluster.directory, CreateOutputDirectory(suite.cluster.directory));
+  ASSIGN_OR_RETURN(suite.cluster.directory, CreateOutputDirectory(suite.cluster.directory, "faults-"));
   const StatusOr<checker::History> history = RunSuite(context, suite);
   if (!history.ok()) {
     std::filesystem::remove(suite.cluster.directory, ignored);  // only if it is empty

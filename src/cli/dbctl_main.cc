@@ -254,6 +254,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddUpgradeCommands(app);
   orrery::cli::AddEventsCommand(app);
   orrery::cli::AddBackupCommands(app);
+  orrery::cli::AddDrCommands(app);
   orrery::cli::AddCertCommands(app);
   orrery::cli::AddTokenCommands(app);
   orrery::cli::AddImportCommand(app);

@@ -17,6 +17,7 @@
 #include "cli/commands.h"
 #include "cli/configuration.h"
 #include "cli/descriptors.h"
+#include "cli/dr/recovery_mode.h"
 #include "cli/first_password.h"
 #include "cli/join_certificate.h"
 #include "cli/memory.h"
@@ -76,6 +77,10 @@ Status CheckJoining(const StartSettings& s) {
                                 "nodes of --join none to which they could connect")
         .WithHint("Add --advertise-addr and the name or address by which the others reach this machine.");
   }
+  if (s.role == "sql" && s.join.empty())
+    return InvalidArgumentError("--role=sql needs --join: the node stores no data");
+  if (s.role == "storage" && !s.resp_address.empty())
+    return InvalidArgumentError("--role=storage serves no clients, so it cannot have --resp-addr");
   if (s.auto_init && s.join.size() < 2) {
     return InvalidArgumentError("--auto-init creates a cluster of the nodes of --join, which names fewer than two")
         .WithHint("Name each of the first nodes there, this one too. A single node needs neither option.");
@@ -100,6 +105,10 @@ Status PrepareFolder(runtime::FileSystem& files, const std::string& folder) {
   if (!exists) return files.CreateFolder(folder);
   auto names = files.List(folder);
   if (!names.ok()) return names.status().Annotate("opening the store " + folder);
+  if (std::ranges::count(*names, kUnfinishedRecovery) > 0) {
+    return FailedPreconditionError("the recovery of the store in " + folder + " is unfinished")
+        .WithHint("Start the node with --recovery, and repeat dbctl dr run.");
+  }
   for (const auto& name : *names) {
     if (name == "engine" || name == "lock") return OkStatus();
   }
@@ -113,12 +122,13 @@ Status PrepareFolder(runtime::FileSystem& files, const std::string& folder) {
 void PrintReady(const server::NodeReadyInfo& info, const StartSettings& settings) {
   std::printf("OrreryDB %s, node %s: %s\n", VersionText().c_str(), ToString(info.node).c_str(),
               info.new_cluster ? "initialised new cluster or joined one" : "restarted");
-  std::printf("  sql    postgresql://postgres@%s/postgres\n", info.sql_address.c_str());
+  if (!info.sql_address.empty()) std::printf("  sql    postgresql://postgres@%s/postgres\n", info.sql_address.c_str());
   const char* const http = settings.certs.empty() ? "http" : "https";
   if (!info.http_address.empty()) std::printf("  http   %s://%s\n", http, info.http_address.c_str());
   if (!info.resp_address.empty()) std::printf("  redis  redis://%s\n", info.resp_address.c_str());
-  std::printf("  rpc    %s\n  store  %s\n  connect with: psql postgresql://postgres@%s/postgres\n",
-              info.rpc_address.c_str(), settings.store.c_str(), info.sql_address.c_str());
+  std::printf("  rpc    %s\n  store  %s\n", info.rpc_address.c_str(), settings.store.c_str());
+  if (!info.sql_address.empty())
+    std::printf("  connect with: psql postgresql://postgres@%s/postgres\n", info.sql_address.c_str());
   std::fflush(stdout);
 }
 
@@ -137,6 +147,9 @@ server::NodeOptions MakeNodeOptions(const StartSettings& settings, JoinMode mode
   options.auto_init = settings.auto_init;
   options.cluster = settings.cluster;
   options.locality = settings.locality;
+  options.certificate_folder = settings.certs;
+  if (settings.role != "all") options.role = settings.role == "sql" ? kv::NodeRole::kSql : kv::NodeRole::kStorage;
+  options.minority_logins = settings.minority_logins;
   options.version = VersionText();
   options.init_alone = mode == JoinMode::kAlone;
   options.store.max_clock_offset = std::chrono::milliseconds(settings.max_clock_offset_ms);
@@ -302,7 +315,8 @@ runtime::ThreadsRuntimeOptions MakeRuntimeOptions(const StartSettings& settings,
           .s3_session_token = settings.s3_session_token,
           .s3_environment = Environment(),
           .s3_instance_metadata = settings.s3_instance_metadata,
-          .wall_offset_file = settings.test_clock};
+          .wall_offset_file = settings.test_clock,
+          .compression = std::make_shared<runtime::WireCompression>()};
 }
 
 storage::StoreOptions MakeStoreOptions(const StartSettings& settings, const DescriptorShares& descriptors,
@@ -346,8 +360,8 @@ enum class Next : uint8_t { kEnd, kStartAnew };
 int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& signals, Next& next) {
   const auto certificates = TakeCertificates(settings);
   if (!certificates.ok()) return Fail(certificates.status());
-  const auto rpc = std::make_shared<runtime::RpcPort>();
-  auto runtime = runtime::ThreadsRuntime::Create(MakeRuntimeOptions(settings, *certificates, rpc));
+  const auto runtime_options = MakeRuntimeOptions(settings, *certificates, std::make_shared<runtime::RpcPort>());
+  auto runtime = runtime::ThreadsRuntime::Create(runtime_options);
   const auto format = observability::ParseLogFormat(settings.log_format);
   const auto level = observability::ParseLogLevel(settings.log_level);
   if (!format.ok() || !level.ok()) return Fail(format.ok() ? level.status() : format.status());
@@ -376,8 +390,8 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
   server::NodeOptions options = MakeNodeOptions(settings, mode, descriptors, *memory);
   options.unreadable_store = unreadable;
   options.certificates = *certificates;
-  options.rpc = rpc;
-  options.certificate_folder = settings.certs;
+  options.rpc = runtime_options.rpc;
+  options.compression = runtime_options.compression;
   options.first_password = *first_password;
   auto node = server::Node::Create(*runtime, cached, log, std::move(options), MakeHooks(settings));
   const auto scope = root.WithCancel();
@@ -419,7 +433,7 @@ Status CheckObjectCredentials(const StartSettings& s) {
   return InvalidArgumentError("--s3-access-key and --s3-secret-key belong together, and one of them is missing");
 }
 
-int Run(const StartSettings& settings, JoinMode mode) {
+int Run(StartSettings settings, JoinMode mode) {
   if (const Status told = server::CheckTold(settings.cluster); !told.ok()) {
     Fail(told);
     return 2;
@@ -442,6 +456,14 @@ int Run(const StartSettings& settings, JoinMode mode) {
   for (const int s : {SIGTERM, SIGINT, SIGHUP, SIGUSR2}) sigaddset(&signals, s);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   std::signal(SIGPIPE, SIG_IGN);
+  if (settings.recovery) {
+    const auto certificates = TakeCertificates(settings);
+    if (!certificates.ok()) return Fail(certificates.status());
+    const auto runtime = runtime::ThreadsRuntime::Create(MakeRuntimeOptions(settings, *certificates, nullptr));
+    const StatusOr<bool> starts = ServeRecovery(*runtime, settings, signals);
+    if (!starts.ok() || !*starts) return starts.ok() ? 0 : Fail(starts.status());
+    settings.cluster.clear();  // it may be the former ID
+  }
 
   for (;;) {
     Next next = Next::kEnd;
@@ -472,6 +494,12 @@ static void AddMemoryOptions(CLI::App& app, StartSettings& s) {
 }
 
 static void AddClusterOptions(CLI::App& app, StartSettings& s) {
+  app.add_option("--role", s.role, "sql: serve clients and hold no replicas; storage: the reverse; all: both")
+      ->check(CLI::IsMember({"all", "sql", "storage"}))
+      ->capture_default_str();
+  app.add_flag("--recovery", s.recovery, "Serve only dbctl dr, without a login, until it starts the node");
+  app.add_flag("--minority-logins", s.minority_logins,
+               "Accept logins while this node reaches no majority. A password that was revoked meanwhile still works");
   app.add_flag("--hold-upgrade", s.hold_upgrade, "Keep an older cluster's version until dbctl upgrade finalize");
   app.add_option("--table-ranges", s.table_ranges, "shared: small tables share a range; own: a range for each")
       ->check(CLI::IsMember({"shared", "own"}))->capture_default_str();
@@ -516,7 +544,8 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
   app.add_flag("--auto-init", s.auto_init,
                "Initialize a cluster automatically when all nodes of --join are up. All nodes need the same --join");
   app.add_option("--cluster", s.cluster, "Name or ID of the only cluster that this node may create or join");
-  app.add_option("--locality", s.locality, "Location of this node, such as region=eu,az=a");
+  app.add_option("--locality", s.locality,
+                 "Location of this node, such as region=eu,az=a. Replicas are spread over locations");
   app.add_option("--log-format", s.log_format, "text or json")->capture_default_str();
   app.add_option("--log-level", s.log_level, "debug, info, warning, error or off")->capture_default_str();
   app.add_option("--s3-access-key", s.s3_access_key, "S3 access key for backups (default: AWS_ACCESS_KEY_ID)");

@@ -10,14 +10,16 @@
 #include "orrery/server/admin_messages.h"
 #include "orrery/server/backup_messages.h"
 #include "orrery/server/event_messages.h"
+#include "orrery/server/recovery_messages.h"
 
 namespace orrery::server {
 
 inline std::vector<runtime::Method> AdministrativeMethods() {
   using runtime::Method;
-  return {Method::kBootstrap, Method::kStoreStatus, kRangeSplitMethod, kRetireNodeMethod, kEventListMethod,
-          kStartJobMethod,    kJobMethod,           kJobListMethod,    kBackupListMethod, kArchiveMethod,
-          kUpgradeMethod,     kv::kRangeAdminMethod};
+  return {Method::kBootstrap, Method::kStoreStatus, kRangeSplitMethod, kRetireNodeMethod,
+          kEventListMethod,   kStartJobMethod,      kJobMethod,        kJobListMethod,
+          kBackupListMethod,  kArchiveMethod,       kUpgradeMethod,    kv::kRangeAdminMethod,
+          kRecoveryMethod};
 }
 
 inline constexpr std::string_view kDbctlService = "/orrery.Dbctl/";

@@ -296,6 +296,11 @@ StatusOr<BootstrapResponse> IdentityKeeper::Init(const runtime::Context& context
 
 StatusOr<BootstrapResponse> IdentityKeeper::MakeCluster(const runtime::Context& context,
                                                         std::vector<kv::NodeDescriptor> founders) {
+  if (options_.self.role == kv::NodeRole::kSql) {
+    return FailedPreconditionError("a node with --role=sql cannot create a cluster")
+        .WithHint("Send dbctl init to a storage node, and name one first in --join.");
+  }
+  std::erase_if(founders, [](const auto& node) { return node.role == kv::NodeRole::kSql; });  // they join later
   for (size_t i = 0; i < founders.size(); ++i) {
     founders[i].node = NodeId(i + 1);
     founders[i].store = StoreId(i + 1);

@@ -102,6 +102,7 @@ kv::NodeLoad NodeImpl::Load() {
     load.resp_address = ToldClientAddress(options_.advertise_address, resp_->address());
   if (ready_) load.client_count = sql_->active_clients().Count(runtime_.clock().MonoNow());
   if (!store_) return load;
+  load.rules_changed = rule_keeper_->changed();
   const auto metrics = store_->GetMetrics();
   load.range_count = metrics.range_count;
   load.lease_count = metrics.lease_count;
@@ -140,7 +141,8 @@ Status NodeImpl::Run(const runtime::Context& context) {
 
 void NodeImpl::TellAddresses(kv::NodeDescriptor& self) const {
   self.rpc_address = ToldRpcAddress(options_.advertise_address, options_.rpc_address);
-  self.sql_address = ToldClientAddress(options_.advertise_address, options_.sql_address);
+  if (options_.role != kv::NodeRole::kStorage)
+    self.sql_address = ToldClientAddress(options_.advertise_address, options_.sql_address);
   self.http_address = ToldClientAddress(options_.advertise_address, options_.http_address);
 }
 
@@ -153,6 +155,7 @@ Status NodeImpl::StartListening(runtime::TaskGroup& group) {
   }
   TellAddresses(self_);
   self_.locality = options_.locality;
+  self_.role = options_.role;
   self_.version = options_.version;
   self_.understands = options_.understands;
   self_.started_at_ns = runtime_.clock().WallNowNs();
@@ -263,6 +266,7 @@ Status NodeImpl::CheckVersion() {
     return kv::TooOldFor(remembered, version_.understood()).Annotate("the store in " + options_.store_folder);
   }
   version_.Raise(remembered);
+  if (options_.role == kv::NodeRole::kSql && !version_.IsActive(kv::Feature::kZones)) return SqlNodeNeedsUpgrade();
   return OkStatus();
 }
 
@@ -292,9 +296,10 @@ Status NodeImpl::AgreeOnTime(const runtime::Context& context) {
 
 namespace {
 
-kv::KvClientOptions ClientOptions(const NodeOptions& options, NodeId node) {
+kv::KvClientOptions ClientOptions(const NodeOptions& options, const kv::Membership& membership) {
   kv::KvClientOptions client;
-  client.routing.node = node;
+  client.routing.node = membership.self();
+  client.routing.closeness = [&membership](NodeId node) { return membership.Closeness(membership.self(), node); };
   client.routing.planted = options.store.planted;
   client.routing.joint_entries = options.store.joint_entries;
   client.table_ranges = options.table_ranges;
@@ -331,15 +336,15 @@ Status NodeImpl::BuildKv(const runtime::Context&) {
                           .on_too_old = [this](const auto& node) { TellTooOld(node); },
                           .on_gone = [this] { Fail(HasLeftCluster()); }});
   placement_ = std::make_unique<kv::MembershipPlacement>(*membership_, runtime_.clock(),
-                                                        kv::PlacementOptions{.dead_timeout = options_.repair_delay});
+                                                         kv::PlacementOptions{.dead_timeout = options_.repair_delay});
 
-  client_ = kv::KvClient::Create(
-      ClientOptions(options_, self_.node),
-      {.runtime = runtime_, .clock = *clock_,
-       .first_range = [this] { return membership_->FirstRange(); },
-       .silence = [this](NodeId node) { return membership_->SilenceOf(node); },
-       .version = &version_,
-       .quorum_silence = [this](const auto& r) { return membership_->QuorumSilence(r); }});
+  client_ = kv::KvClient::Create(ClientOptions(options_, *membership_),
+                                 {.runtime = runtime_,
+                                  .clock = *clock_,
+                                  .first_range = [this] { return membership_->FirstRange(); },
+                                  .silence = [this](NodeId node) { return membership_->SilenceOf(node); },
+                                  .version = &version_,
+                                  .quorum_silence = [this](const auto& r) { return membership_->QuorumSilence(r); }});
   history_ = std::make_unique<HistoryKeeper>(client_->database(), options_.store.gc_ttl);
   kv::StoreOptions store = options_.store;
   store.node = self_.node;
@@ -427,6 +432,7 @@ Status NodeImpl::StartKv(const runtime::Context& context, runtime::TaskGroup& gr
   membership_->Start(group);
   version_keeper_->Start(context);
   balancer_->Start(context);
+  StartZones(group);
   group.Spawn(Named("clock"), [this](const runtime::Context& c) {
     KeepTime(c);
     return OkStatus();
@@ -516,7 +522,7 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
     }
   };
   services.list_locks = [this](const runtime::Context& c) { return ListLocks(c); };
-  services.ranges = [this](const runtime::Context& c, const auto& request) { return AdministerRanges(c, request); };
+  ShareZones(services);
   services.range_sizes = [this](const runtime::Context& c) { return ListRangeSizes(c); };
   services.statement_elsewhere = [this](const runtime::Context& c, NodeId node, int32_t pid) {
     RunningStatementResponse answer;
@@ -550,7 +556,7 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
   });
   RETURN_IF_ERROR(BuildGate(context, group));
   sql_ = std::make_unique<SqlServer>(*sessions_, *gate_, options_.sql_streams_max);
-  RETURN_IF_ERROR(sql_->Start(group, options_.sql_address));
+  if (options_.role != kv::NodeRole::kStorage) RETURN_IF_ERROR(sql_->Start(group, options_.sql_address));
   StartApi();
   RETURN_IF_ERROR(StartResp(group));
   RegisterMetrics();
@@ -561,11 +567,15 @@ Status NodeImpl::Serve(const runtime::Context& context, runtime::TaskGroup&) {
   const auto id = identity_->identity();
   phase_ = Phase::kReady;
   ready_ = true;
-  const NodeReadyInfo info{.node = self_.node, .cluster_id = id->cluster_id, .new_cluster = new_cluster_,
-                           .sql_address = ToldClientAddress(options_.advertise_address, sql_->address()),
-                           .rpc_address = self_.rpc_address,
-                           .http_address = self_.http_address,
-                           .resp_address = resp_ ? ToldClientAddress(options_.advertise_address, resp_->address()) : ""};
+  const NodeReadyInfo info{
+      .node = self_.node,
+      .cluster_id = id->cluster_id,
+      .new_cluster = new_cluster_,
+      .sql_address =
+          options_.role == kv::NodeRole::kStorage ? "" : ToldClientAddress(options_.advertise_address, sql_->address()),
+      .rpc_address = self_.rpc_address,
+      .http_address = self_.http_address,
+      .resp_address = resp_ ? ToldClientAddress(options_.advertise_address, resp_->address()) : ""};
   log_.Event(kReadyEvent, {{"cluster", id->cluster_id}, {"sql", info.sql_address}, {"rpc", info.rpc_address}});
   if (hooks_.on_ready) hooks_.on_ready(info);
   return WaitForStop(context);

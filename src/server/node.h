@@ -36,6 +36,7 @@
 #include "server/identity.h"
 #include "server/incarnations.h"
 #include "server/node_retirement.h"
+#include "server/rule_keeper.h"
 #include "server/security/certificate_desk.h"
 #include "server/security/certificate_news.h"
 #include "server/security/login_setup.h"
@@ -44,6 +45,8 @@
 namespace orrery::server {
 
 constexpr Duration kTimeFarAhead = 5s;  // of a clock: more than a crash explains
+
+Status SqlNodeNeedsUpgrade();
 
 class NodeImpl final : public Node {
  public:
@@ -138,6 +141,10 @@ class NodeImpl final : public Node {
   std::vector<sql::JobRow> JobRows(const runtime::Context& context);
   StatusOr<std::vector<sql::BackupScheduleRow>> BackupScheduleRows(const runtime::Context& context);
   StatusOr<std::vector<sql::RehearsalRow>> RehearsalRows(const runtime::Context& context);
+  // node_zones.cc
+  void StartZones(runtime::TaskGroup& group);
+  void ShareZones(sql::SqlServices& services);
+  StatusOr<sql::AccessPtr> FindLoginAccess(const runtime::Context& context);
   // node_ranges.cc
   void BuildBalancer();
   void RegisterRangeHandlers();
@@ -190,6 +197,7 @@ class NodeImpl final : public Node {
   std::unique_ptr<kv::MembershipPlacement> placement_;
   std::unique_ptr<kv::KvClient> client_;
   std::unique_ptr<HistoryKeeper> history_;
+  std::unique_ptr<RuleKeeper> rule_keeper_;
   cache::KeyTracker tracked_keys_;  // of Redis clients
   kv::ChangedKeys changed_keys_{tracked_keys_};
   std::unique_ptr<kv::Store> store_;

@@ -56,6 +56,7 @@ sql::ServerViews NodeImpl::MakeViews() {
           .cache = [this](const Context& c) { return CacheRows(c); },
           .cache_keys = [this](const Context& c) { return CachedKeyRows(c); },
           .ranges = [this](const Context& c, const auto& request) { return AdministerRanges(c, request); },
+          .on_schema_change = [this](bool has_placement) { rule_keeper_->OnSchemaChange(has_placement); },
           .built_in_rules = ChooseBuiltInRules()};
 }
 

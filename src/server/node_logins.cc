@@ -44,11 +44,10 @@ Status NodeImpl::BuildGate(const runtime::Context& context, runtime::TaskGroup& 
   }));
   gate_ = std::make_unique<sql::pgwire::Gatekeeper>(
       runtime_.clock(),
-      sql::pgwire::GatekeeperOptions{
-          .built_in_rules = ChooseBuiltInRules(),
-          .secret = std::move(secret),
-          .visits_max = std::min(kVisitsMax, options_.sql_streams_max / 2)},
-      [this](const runtime::Context& c) { return catalog_->FindAccess(c); },
+      sql::pgwire::GatekeeperOptions{.built_in_rules = ChooseBuiltInRules(),
+                                     .secret = std::move(secret),
+                                     .visits_max = std::min(kVisitsMax, options_.sql_streams_max / 2)},
+      [this](const runtime::Context& c) { return FindLoginAccess(c); },
       [this](const sql::pgwire::LoginReport& report) { TellLogin(report); });
   CheckLoginSettings(context);
   group.Spawn({.name = "resets"}, [this](const runtime::Context& c) {

@@ -5,6 +5,7 @@
 #include "orrery/server/admin_messages.h"
 #include "server/node.h"
 #include "server/range_admin.h"
+#include "server/survivor.h"
 
 namespace orrery::server {
 namespace {
@@ -33,6 +34,7 @@ void LogMove(observability::Logger& log, const kv::RangeMove& move, const Status
 }  // namespace
 
 void NodeImpl::BuildBalancer() {
+  rule_keeper_ = std::make_unique<RuleKeeper>(*membership_, version_, client_->database(), *placement_);
   balancer_ = kv::Balancer::Create(
       {options_.store.queue_interval, options_.store.cool_down, int64_t(options_.store.range_bytes_max)},
       {.membership = *membership_,
@@ -44,14 +46,16 @@ void NodeImpl::BuildBalancer() {
            [this](const kv::RangeMove& move, const Status& status) {
              if (status.ok()) ++range_moves_;
              LogMove(log_, move, status);
-           }});
+           },
+       .placement = placement_.get()});
 }
 
 void NodeImpl::LogRepair(RangeId range, const kv::PlacementAction& action) {
   const kv::ReplicaDescriptor none;
   log_.Event("range repaired", {{"range", range},
-                                {"cause", action.remove ? "a replica was lost, corrupt, surplus or on a leaving node"
-                                                        : "it had too few replicas"},
+                                {"cause", action.is_for_rule ? "to meet its placement rule or span more failure domains"
+                                          : action.remove ? "a replica was lost, corrupt, surplus or on a leaving node"
+                                                          : "it had too few replicas"},
                                 {"added", action.add.value_or(none).node},
                                 {"removed", action.remove.value_or(none).node}});
 }
@@ -59,6 +63,22 @@ void NodeImpl::LogRepair(RangeId range, const kv::PlacementAction& action) {
 StatusOr<kv::RangeAdminResponse> NodeImpl::AdministerRanges(const runtime::Context& context,
                                                             const kv::RangeAdminRequest& request) {
   if (!kv_built_) return Unready();
+  if (request.kind == kv::RangeAdminRequest::Kind::kCheck) {
+    ASSIGN_OR_RETURN(const kv::RuleMap rules, rule_keeper_->Read(context));
+    ASSIGN_OR_RETURN(kv::RangeAdminResponse all, balancer_->Administer(context, {}));
+    const std::vector<kv::PlacementNode> nodes = placement_->Nodes();
+    for (kv::RangeSummary& range : all.ranges) {
+      range.violations = kv::FindViolations(rules, nodes, range.descriptor, range.leaseholder);
+      for (kv::PlacementViolation& violation : range.violations) {
+        if (!violation.obstacle.empty()) continue;
+        if (!version_.IsActive(kv::Feature::kZones)) violation.obstacle = "the cluster's upgrade is not finalized";
+        if (nodes.size() == 1) violation.obstacle = "the cluster has only one node";
+        if (membership_->QuorumSilence(range.descriptor) > kv::kSilenceMax)
+          violation.obstacle = "the range has no majority";
+      }
+    }
+    return all;
+  }
   if (request.kind != kv::RangeAdminRequest::Kind::kSplit) return balancer_->Administer(context, request);
   RETURN_IF_ERROR(SplitRangesAt(context, client_->sender(), {request.span.start}));
   return kv::RangeAdminResponse();
@@ -78,6 +98,14 @@ void NodeImpl::RegisterRangeHandlers() {
                         ASSIGN_OR_RETURN(const kv::RangeAdminResponse response, AdministerRanges(c, request));
                         return wire::Encode(response);
                       });
+  ServeAdministration(kRecoveryMethod, [this](const runtime::Context&, NodeId, std::string_view bytes) -> Answer {
+    RecoveryRequest request;
+    RETURN_IF_ERROR(wire::Decode(bytes, request));
+    if (request.step != RecoveryRequest::Step::kSurvey)
+      return FailedPreconditionError("the node was not started with --recovery");
+    ASSIGN_OR_RETURN(const SurvivorReport report, ReportSurvivor(engine_, *identity_));
+    return wire::Encode(report);
+  });
   ServeAdministration(kUpgradeMethod, [this](const runtime::Context& c, NodeId, std::string_view bytes) -> Answer {
     UpgradeRequest request;
     RETURN_IF_ERROR(wire::Decode(bytes, request));

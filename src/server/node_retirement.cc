@@ -15,6 +15,10 @@ Status HasLeftCluster() {
 
 namespace {
 
+bool CanTakeReplicas(const kv::NodeState& node) {
+  return node.live && !node.retired && node.descriptor.role != kv::NodeRole::kSql;
+}
+
 StatusOr<kv::RetiredNodes> Parse(const kv::Batch& batch) {
   kv::RetiredNodes record;
   const auto* got = batch.responses.empty() ? nullptr : std::get_if<kv::GetResponse>(&batch.responses[0]);
@@ -70,9 +74,8 @@ StatusOr<std::string> NodeRetirement::Handle(const runtime::Context& context, st
   const std::vector<kv::NodeState> nodes = membership_.Nodes();
   const auto state = std::ranges::find_if(nodes, [&](const auto& n) { return n.descriptor.node == request.node; });
   if (state == nodes.end()) return NotFoundError("the cluster has no node " + ToString(request.node));
-  const bool others = std::ranges::any_of(nodes, [&](const auto& n) {
-    return n.live && !n.retired && n.descriptor.node != request.node;
-  });
+  const bool others = std::ranges::any_of(
+      nodes, [&](const auto& n) { return CanTakeReplicas(n) && n.descriptor.node != request.node; });
   if (!others) return FailedPreconditionError("no other live node would remain in the cluster");
   if (!state->retired) RETURN_IF_ERROR(Record(context, {request.node, 0}));
   response.live = state->live;
@@ -81,9 +84,10 @@ StatusOr<std::string> NodeRetirement::Handle(const runtime::Context& context, st
   for (const kv::RangeDescriptor& range : ranges) {
     if (!range.FindNode(request.node)) continue;
     ++response.replicas_left;
-    response.stuck += state->live && std::ranges::none_of(nodes, [&](const kv::NodeState& n) {
-      return n.live && !n.retired && n.descriptor.node != request.node && !range.FindNode(n.descriptor.node);
-    });
+    response.stuck +=
+        state->live && std::ranges::none_of(nodes, [&](const kv::NodeState& n) {
+          return CanTakeReplicas(n) && n.descriptor.node != request.node && !range.FindNode(n.descriptor.node);
+        });
   }
   // What is removed from a range is still on its disk for a moment.
   if (state->live) response.replicas_left = std::max(response.replicas_left, state->load.range_count);

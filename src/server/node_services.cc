@@ -234,6 +234,7 @@ StatusOr<std::string> NodeImpl::HandleJoin(const Context& context, std::string_v
     log_.Warning("a node asks to join that was not told to: refused", {{"rpc", request.self.rpc_address}, {"told", request.told}});
     return NotMeant(id->cluster_id);
   }
+  if (request.self.role == kv::NodeRole::kSql && !version_.IsActive(kv::Feature::kZones)) return SqlNodeNeedsUpgrade();
   JoinResponse response;
   response.cluster_id = id->cluster_id;
   response.cluster_version = version_.active();
@@ -261,6 +262,7 @@ StatusParts NodeImpl::Parts() {
   if (id) parts.self.node = id->node;
   TellAddresses(parts.self);
   parts.self.locality = options_.locality;
+  parts.self.role = options_.role;
   parts.self.version = options_.version;
   parts.self.understands = options_.understands;
   return parts;

@@ -186,6 +186,7 @@ void SimCluster::Main(const Context& context, NodeId id) {
   HostOptions host{id, known, options_.stack, options_.store};
   host.parallel_commits = options_.parallel_commits;
   host.serves_redis = options_.serves_redis;
+  host.has_zone = options_.has_zones;
   host.without_witness = std::exchange(node.without_witness, false);
   const Status ended = HostNode(context, cached, host, hooks);
   if (outdated && !life->fenced) {

@@ -28,10 +28,11 @@ struct SimClusterOptions {
   uint64_t clients_per_node = 3;
   NodeStack stack = NodeStack::kServer;
   std::optional<bool> parallel_commits;  // HostOptions
-  bool serves_redis = false;     // NodeStack::kServer: nodes have a port for Redis clients
-  bool has_twins = false;        // nodes may find that they run elsewhere, and end
-  bool disks_lie = false;        // crashes lose what RememberDisks has not seen, synced or not
-  bool clocks_may_fail = false;  // a node may stop itself, its clock being beyond the bound
+  bool serves_redis = false;             // NodeStack::kServer: nodes have a port for Redis clients
+  bool has_zones = false;                // HostOptions
+  bool has_twins = false;                // nodes may find that they run elsewhere, and end
+  bool disks_lie = false;                // crashes lose what RememberDisks has not seen, synced or not
+  bool clocks_may_fail = false;          // a node may stop itself, its clock being beyond the bound
   bool print_logs = false;
   uint64_t version_cache_bytes = 512 << 10;  // little, so that keys leave it, too
   runtime::SimulatorOptions simulator;

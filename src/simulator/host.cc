@@ -227,6 +227,8 @@ Status HostServer(const Context& context, storage::Engine& engine, const HostOpt
   node.trusts_others = options.serves_redis;
   for (uint64_t n = 1; n <= options.nodes; ++n) node.join.push_back(runtime::Simulator::RpcAddress(NodeId(n)));
   node.version = "simulated";
+  if (options.has_zone) node.locality = ZoneOf(options.node);
+  node.minority_logins = options.has_zone;
   node.store = options.store;
   node.understands = options.understands;
   node.parallel_commits = CommitsInParallel(runtime, options);

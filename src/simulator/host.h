@@ -25,6 +25,7 @@ struct HostOptions {
   std::optional<bool> parallel_commits = {};         // none: of most lives
   bool without_witness = false;                      // NodeStack::kServer: that file is gone
   bool serves_redis = false;                         // NodeStack::kServer: at RespAddress
+  bool has_zone = false;                             // NodeStack::kServer: ZoneOf is its locality
 };
 struct HostHooks {
   std::function<void(kv::Database&, kv::Store&)> on_ready;
@@ -38,6 +39,7 @@ struct HostHooks {
   std::function<void(std::string_view)> log;
 };
 
+inline std::string ZoneOf(NodeId node) { return "zone=z" + std::to_string(node.value() % 3); }
 // Where Redis clients reach the node.
 std::string RespAddress(NodeId node);
 

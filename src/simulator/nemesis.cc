@@ -50,11 +50,17 @@ constexpr FaultName kFaultNames[] = {
     {"weather", &FaultPlan::weather},          {"slow-link", &FaultPlan::slow_links},
     {"clock", &FaultPlan::clocks},             {"clock-broken", &FaultPlan::clocks_broken},
     {"clock-leap", &FaultPlan::clock_leaps},
-    {"split", &FaultPlan::splits},             {"lease-transfer", &FaultPlan::lease_transfers},
-    {"merge", &FaultPlan::merges},             {"move", &FaultPlan::moves},
-    {"stop", &FaultPlan::stops},               {"pause", &FaultPlan::pauses},
-    {"replicas", &FaultPlan::replica_changes}, {kLyingDisk, &FaultPlan::lying_disk},
-    {kOldCopy, &FaultPlan::old_copy},          {kTwin, &FaultPlan::twin},
+    {"zone", &FaultPlan::zones},
+    {"split", &FaultPlan::splits},
+    {"lease-transfer", &FaultPlan::lease_transfers},
+    {"merge", &FaultPlan::merges},
+    {"move", &FaultPlan::moves},
+    {"stop", &FaultPlan::stops},
+    {"pause", &FaultPlan::pauses},
+    {"replicas", &FaultPlan::replica_changes},
+    {kLyingDisk, &FaultPlan::lying_disk},
+    {kOldCopy, &FaultPlan::old_copy},
+    {kTwin, &FaultPlan::twin},
     {kBadBlocks, &FaultPlan::bad_blocks},
 };
 
@@ -115,6 +121,7 @@ class Nemesis {
     add(plan.crash_many, &Nemesis::CrashMany);
     const bool wires = cluster.options().nodes > 1;
     add(wires && plan.partitions, &Nemesis::Partition);
+    add(wires && plan.zones, &Nemesis::LoseZone);
     add(wires && plan.one_way, &Nemesis::OneWay);
     add(wires && plan.slow_links, &Nemesis::SlowLink);
     add(plan.clocks || plan.clocks_broken, &Nemesis::Clock);
@@ -296,6 +303,21 @@ class Nemesis {
     }
     MendAfter(rng_.Between(100ms, 4s));
   }
+  void LoseZone() {
+    const std::string zone = ZoneOf(Victim());
+    const bool crashes = rng_.Percent(40);
+    cluster_.report().Count(crashes ? "zones crashed" : "zones cut off");
+    for (const NodeId node : cluster_.nodes()) {
+      if (ZoneOf(node) != zone) continue;
+      if (crashes) cluster_.Crash(node);
+      for (const NodeId other : cluster_.nodes()) {
+        if (!crashes && ZoneOf(other) != zone) sim_.Partition(node, other);
+      }
+    }
+    MendAfter(rng_.Between(500ms, 5s));
+    for (const NodeId node : cluster_.nodes()) Bring(node);
+  }
+
   void OneWay() {
     if (Alone()) return;
     cluster_.report().Count("one-way cuts");
@@ -392,8 +414,7 @@ void AdministerOnce(ClientEnv& env, SimCluster& cluster, const Workload& workloa
     return ChangeReplicasOnce(env, cluster, context);
   }
   if (plan.splits && env.rng.Percent(plan.lease_transfers ? 30 : 100)) {
-    const Status split = env.database.Split(context, workload.SplitKey(env.rng));
-    cluster.report().Count(split.ok() ? "splits asked for and done" : "splits refused");
+    SplitRangeOnce(context, env, cluster, workload.SplitKey(env.rng));
   } else if (plan.lease_transfers) {
     // A lease is given away by its holder: a request for it has no key to be routed by.
     std::vector<kv::RangeDescriptor> held;

@@ -14,10 +14,11 @@ namespace orrery::cli {
 
 struct FaultPlan {
   bool crash_one = false;
-  bool crash_many = false;     // a majority, or all
-  bool partitions = false;     // halves, isolation, bridges
-  bool one_way = false;        // cuts in one direction
-  bool weather = false;        // loss, duplication, reordering, delay everywhere
+  bool crash_many = false;  // a majority, or all
+  bool partitions = false;  // halves, isolation, bridges
+  bool zones = false;       // nodes are in three zones, and one crashes or is cut off; never chosen by a seed
+  bool one_way = false;     // cuts in one direction
+  bool weather = false;     // loss, duplication, reordering, delay everywhere
   bool slow_links = false;
   bool clocks = false;         // jumps and drift within the bound
   bool clocks_broken = false;  // beyond the bound: isolation must hold, real time need not (I13)

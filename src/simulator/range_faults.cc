@@ -23,6 +23,20 @@ bool AdministerRange(const runtime::Context& context, const ClientEnv& env, cons
 
 }  // namespace
 
+// On a whole node tables share ranges, so Database::Split does nothing. Only a new boundary counts as a split (H4).
+void SplitRangeOnce(const runtime::Context& context, ClientEnv& env, SimCluster& cluster, const std::string& key) {
+  const kv::Span span{key, key + '\0'};
+  const auto is_boundary = [&] {
+    const auto ranges = env.database.ListRanges(context.WithTimeout(5s), span);
+    return ranges.ok() && !ranges->empty() && ranges->front().start == key;
+  };
+  if (is_boundary()) return;
+  const bool done = cluster.options().stack == NodeStack::kServer
+                        ? AdministerRange(context, env, {kv::RangeAdminRequest::Kind::kSplit, span})
+                        : env.database.Split(context, key).ok();
+  cluster.report().Count(done && is_boundary() ? "splits asked for and done" : "splits refused");
+}
+
 void MergeRangeOnce(const runtime::Context& context, ClientEnv& env, SimCluster& cluster) {
   std::vector<kv::RangeStatus> ranges = env.life->store->ListRanges();
   std::erase_if(ranges, [](const kv::RangeStatus& range) { return range.descriptor.start <= kv::kTableDataStart; });

@@ -5,6 +5,7 @@
 
 namespace orrery::cli {
 
+void SplitRangeOnce(const runtime::Context& context, ClientEnv& env, SimCluster& cluster, const std::string& key);
 void MergeRangeOnce(const runtime::Context& context, ClientEnv& env, SimCluster& cluster);
 void MoveRangeOnce(const runtime::Context& context, ClientEnv& env, SimCluster& cluster);
 

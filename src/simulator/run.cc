@@ -77,6 +77,7 @@ class Run {
     // Delay makes offsets look larger than they are, so that clocks well within the bound may seem beyond it.
     cluster.disks_lie = faults.lying_disk;
     cluster.has_twins = faults.twin;
+    cluster.has_zones = faults.zones && options.stack == NodeStack::kServer;
     if (faults.bad_blocks) {
       cluster.version_cache_bytes = 4 << 10;  // nearly all is read from the store
       cluster.store.audit_interval = Rng(options.seed, "audits").Between(200ms, 5s);
@@ -146,7 +147,9 @@ class Run {
     WaitForClients(context);
     FinishWork(context);
     CheckLiveness(context, cluster_, kLivenessLimit);
-    if (options_.grow || result_.faults.old_copy || result_.faults.twin) CheckGrown(context, cluster_, kLivenessLimit);
+    if (options_.grow || result_.faults.old_copy || result_.faults.twin ||
+        (cluster_.options().has_zones && options_.nodes >= kGrownNodesMin))
+      CheckGrown(context, cluster_, kLivenessLimit);
     VersionModel model;
     Audit(context, cluster_, model);
     if (result_.faults.bad_blocks) {

@@ -3,11 +3,13 @@
 
 import itertools
 import json
+import re
 
 from harness import run as run_module, suite
 from harness.run import check, check_time
 
 OUTAGE_SECONDS_MAX = 6  # G16, G17
+ZONE_OUTAGE_SECONDS_MAX = 5
 
 
 def longest_outage(lines, fault):
@@ -18,7 +20,9 @@ def longest_outage(lines, fault):
 
 def test(run):
     faults = ["--faults", run.options.faults] if run.options.faults else []
-    report = suite.dbctl(run, suite.PASSED, "faults", "run", "--seed", run.seed, "--nodes", run.options.nodes, *faults)
+    workloads = ["--workloads", run.options.workloads] if run.options.workloads else []
+    report = suite.dbctl(run, suite.PASSED, "faults", "run", "--seed", run.seed, "--nodes", run.options.nodes, *faults,
+                         *workloads)
     verified = {fault["name"] for fault in report["faults"] if fault["verified"]}
     check(not faults or verified == set(run.options.faults.split(",")), f"only {verified} took effect")
     for workload in report["workloads"]:
@@ -32,10 +36,17 @@ def test(run):
     for fault in lines:
         if fault["type"] == "fault" and fault["name"] in ("kill", "pause", "isolate"):
             check_time(longest_outage(lines, fault) <= OUTAGE_SECONDS_MAX, f"a long outage during {fault}")
+        if fault["type"] == "fault" and fault["name"].endswith("-zone") and workloads:
+            zone = int(re.search(r"\d+", fault["target"])[0]) % 3
+            outage = max(longest_outage([line for line in lines if line.get("node") == node], fault)
+                         for node in range(1, run.options.nodes + 1) if node % 3 != zone)
+            run.say(f"{fault['name']} for {(fault['end'] - fault['start']) / 1e9:.1f} s: a pause of {outage:.1f} s")
+            check_time(outage <= ZONE_OUTAGE_SECONDS_MAX, f"a long outage during {fault}")
 
 
 def add_options(parser):
     parser.add_argument("--faults", default="", help="separated by commas (default: all)")
+    parser.add_argument("--workloads", default="", help="separated by commas (default: all)")
     parser.add_argument("--nodes", type=int, default=5)
 
 

@@ -36,6 +36,11 @@ foreach(workload append register redis set long-fork monotonic mutex keys trigge
   add_test(NAME sim_sql_${workload} COMMAND ${run_sim} --seeds=1..3 --workload=sql-${workload} --duration=4)
   set_tests_properties(sim_sql_${workload} PROPERTIES TIMEOUT 600 LABELS sim)
 endforeach()
+set(run_zones ${run_sim} --workload=sql-stale --nodes=6 --nemesis=zone,split,merge,move,crash,clock --duration=4)
+add_test(NAME sim_zones COMMAND ${run_zones} --seeds=1..5)
+set_tests_properties(sim_zones PROPERTIES TIMEOUT 600 LABELS sim)
+add_test(NAME sim_zones_long COMMAND ${run_zones} --seeds=6..1000)
+set_tests_properties(sim_zones_long PROPERTIES TIMEOUT 3600 COST 150 LABELS "sim;full")
 add_test(NAME sim_own_sql COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_own_sql.py $<TARGET_FILE:dbserver>)
 set_tests_properties(sim_own_sql PROPERTIES TIMEOUT 600 LABELS sim)
 

@@ -14,6 +14,7 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "cluster": "both on three nodes beside PostgreSQL with two synchronous standbys",
          "tpcc": "a TPC-C-like load and orders, on one node and on three, beside PostgreSQL",
          "scale": "projected capacity of 3, 6 and 9 nodes",
+         "zones": "reads in distant regions, and the capacity that SQL nodes add",
          "apps": "an ORM's INSERT, jsonb by its index, a job queue, on one node beside PostgreSQL",
          "catalog": "what psql, an ORM and pg_dump ask about 10,000 tables, beside PostgreSQL",
          "copy": "COPY in and out beside PostgreSQL", "index": "CREATE INDEX beside PostgreSQL",
@@ -28,7 +29,7 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "failover": "how long clients wait when a leading node dies, sleeps or is cut off",
          "idle": "CPU and memory of many ranges and of many connections without work"}
 
-UNPROFILED = ("scale", "bulk", "failover", "queries", "reports")
+UNPROFILED = ("scale", "zones", "bulk", "failover", "queries", "reports")
 
 
 def usage(program):

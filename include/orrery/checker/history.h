@@ -41,6 +41,8 @@ enum class Verb : uint8_t {
   kBalances,       // all balances, which must add up to the key
   kTakeId,         // none: the key is the transaction's ID, which it also adds to a set
   kStatus,         // the ReportedStatus of the transaction whose ID is the key
+  kStamp,          // a cell's new count, and the wall time of the commit's timestamp
+  kSnapshot,       // its count, the read's timestamp, its least and greatest age in ms, and its token or 0
 };
 enum ReportedStatus : int64_t { kReportedAborted, kReportedCommitted, kReportedInProgress, kReportedNull };
 

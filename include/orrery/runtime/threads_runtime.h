@@ -15,6 +15,7 @@
 #include "orrery/runtime/certificates.h"
 #include "orrery/runtime/rpc.h"
 #include "orrery/runtime/runtime.h"
+#include "orrery/runtime/wire_compression.h"
 
 namespace orrery::runtime {
 
@@ -42,8 +43,9 @@ struct ThreadsRuntimeOptions {
   std::string s3_session_token;
   // Without those: "NAME=value" each, where the variables of AWS name other sources of credentials.
   std::vector<std::string> s3_environment;
-  bool s3_instance_metadata = false;      // the last of these sources is the machine's metadata service
-  std::string wall_offset_file;           // tests: 8 bytes, the nanoseconds by which the wall clock is wrong at present
+  bool s3_instance_metadata = false;  // the last of these sources is the machine's metadata service
+  std::string wall_offset_file;       // tests: 8 bytes, the nanoseconds by which the wall clock is wrong at present
+  std::shared_ptr<WireCompression> compression = {};  // null: none, in either direction
 };
 
 class ThreadsRuntime : public Runtime {

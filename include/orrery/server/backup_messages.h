@@ -198,6 +198,9 @@ struct BackupListResponse {
   }
 };
 
+StatusOr<BackupListResponse> ListBackups(const runtime::Context& context, backup::Repository& repository,
+                                         const std::string& id);
+
 enum class ArchiveStep : uint8_t { kStatus = 0, kStart = 1, kStop = 2 };
 struct ArchiveRequest {
   ArchiveStep step = ArchiveStep::kStatus;

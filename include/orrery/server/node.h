@@ -16,6 +16,7 @@
 #include "orrery/runtime/certificates.h"
 #include "orrery/runtime/rpc.h"
 #include "orrery/runtime/runtime.h"
+#include "orrery/runtime/wire_compression.h"
 #include "orrery/sql/exec/memory_pool.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/storage/engine/engine.h"
@@ -35,6 +36,9 @@ struct NodeOptions {
   std::vector<std::string> join;        // rpc addresses of other nodes
   std::string cluster;                  // name or id of the only cluster that it may be part of; empty: one without a name
   std::string locality;
+  kv::NodeRole role = kv::NodeRole::kAll;
+  bool minority_logins = false;  // without a majority, logins are checked against the last known roles
+  std::shared_ptr<runtime::WireCompression> compression;  // the runtime's; null: none
   std::string version;
   bool init_alone = false;              // a store without identity becomes a cluster of one
   bool auto_init = false;           // or all nodes of `join` make one, once they are up (server/identity.h)

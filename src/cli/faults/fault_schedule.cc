@@ -96,8 +96,8 @@ class FaultInjector {
       if (std::string evidence = fault.evidence(); !evidence.empty()) record.evidence = std::move(evidence);
       RETURN_IF_ERROR(Pause(cluster_.context(), 250ms));
     } while (traffic_.Elapsed() < (record.evidence.empty() ? until + kEvidencePatience : until));
-    if (type.kind == FaultClass::kOneNode) {
-      RETURN_IF_ERROR(cluster_.Await("the majority to commit", [&] { return cluster_.Probe(site.nodes[1]); }));
+    if (const int node = type.kind == FaultClass::kOneNode ? site.nodes[1] : fault.unaffected_node; node != 0) {
+      RETURN_IF_ERROR(cluster_.Await("the majority to commit", [&] { return cluster_.Probe(node); }));
     }
     if (inner != nullptr) RETURN_IF_ERROR(Play(*inner, nullptr));
     record.end = traffic_.Elapsed().count();

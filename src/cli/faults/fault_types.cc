@@ -111,6 +111,31 @@ Injected Partition(const FaultSite& site) {
   return CutLinks(site, Victims(site, 0, (size - 1) / 2), Victims(site, (size - 1) / 2, size), Directions::kBoth);
 }
 
+// Moves the first victim's zone to the front, and returns its size.
+int GatherZone(FaultSite& site) {
+  const int zone = site.nodes[0] % LocalClusterOptions::kZones;
+  const auto is_inside = [zone](int node) { return node % LocalClusterOptions::kZones == zone; };
+  return int(std::stable_partition(site.nodes.begin(), site.nodes.end(), is_inside) - site.nodes.begin());
+}
+
+Injected KillZone(const FaultSite& any) {
+  FaultSite site = any;
+  const int size = GatherZone(site);
+  ASSIGN_OR_RETURN(ActiveFault fault, StopNodes(site, size, SIGKILL));
+  fault.unaffected_node = site.nodes[size];
+  return fault;
+}
+
+Injected IsolateZone(const FaultSite& any) {
+  FaultSite site = any;
+  const int size = GatherZone(site);
+  ActiveFault fault =
+      CutLinks(site, Victims(site, 0, size), Victims(site, size, site.cluster.size()), Directions::kBoth);
+  fault.isolated_node = site.nodes[0];
+  fault.unaffected_node = site.nodes[size];
+  return fault;
+}
+
 Injected Bridge(const FaultSite& site) {
   const int size = site.cluster.size();
   return CutLinks(site, Victims(site, 0, size / 2), Victims(site, size / 2 + 1, size), Directions::kBoth);
@@ -410,6 +435,8 @@ std::span<const FaultType> FaultTypes() {
       {"pause", PauseNode, FaultClass::kOneNode},
       {"isolate", Isolate, FaultClass::kOneNode},
       {"partition", Partition},
+      {"kill-zone", KillZone},
+      {"isolate-zone", IsolateZone},
       {"bridge", Bridge},
       {"one-way", OneWay},
       {"delay", DelayLinks, FaultClass::kMild},

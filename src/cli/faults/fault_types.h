@@ -26,6 +26,7 @@ struct ActiveFault {
   std::function<Status()> heal = [] { return OkStatus(); };
   int isolated_node = 0;
   bool breaks_clock_bound = false;
+  int unaffected_node = 0;  // must continue to commit
 };
 
 enum class FaultClass : uint8_t {

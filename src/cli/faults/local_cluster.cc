@@ -50,6 +50,26 @@ StatusOr<pid_t> SpawnChild(std::vector<std::string> command, const std::string& 
 
 }  // namespace
 
+StatusOr<std::string> CreateOutputDirectory(const std::string& wanted, const std::string& prefix) {
+  for (int number = 1;; ++number) {
+    std::string path = wanted.empty() ? prefix + std::to_string(number) : wanted;
+    std::error_code error;
+    if (std::filesystem::create_directory(path, error)) return path;
+    if (!error && wanted.empty()) continue;
+    return InvalidArgumentError("cannot create " + path + ": " + (error ? error.message() : "it already exists"))
+        .WithHint("Specify a new directory with --output.");
+  }
+}
+
+Status RunProgram(const runtime::Context& context, std::vector<std::string> command, const std::string& log) {
+  ASSIGN_OR_RETURN(const pid_t child, SpawnChild(std::move(command), log));
+  int status = 0;
+  while (waitpid(child, &status, WNOHANG) == 0) {
+    if (!Pause(context, 10ms).ok()) kill(child, SIGKILL);
+  }
+  return status == 0 ? OkStatus() : InternalError("the command failed; see " + log);
+}
+
 void RemoveStores(const LocalClusterOptions& options) {
   std::error_code ignored;
   for (int node = 1; node <= options.nodes + 1; ++node) {
@@ -101,7 +121,15 @@ Endpoint LocalCluster::EndpointOf(int node) const {
           .redis_address = slot.redis};
 }
 
-Status LocalCluster::Start(int node) {
+Status LocalCluster::AwaitRefusal(int node, std::string_view reason) {
+  const runtime::Context limited = context_.WithTimeout(kClusterPatience);
+  int status = 0;
+  while (!Reap(node, WNOHANG, status)) RETURN_IF_ERROR(Pause(limited, 10ms).Annotate("a lost node was not refused"));
+  ASSIGN_OR_RETURN(const std::string log, context_.runtime().file_system().ReadFile(DirectoryOf(node) + "/log"));
+  return WIFEXITED(status) && log.find(reason) != std::string::npos ? OkStatus() : UnexpectedEnd(node, status);
+}
+
+Status LocalCluster::Start(int node, const std::vector<std::string>& more_options) {
   Node& slot = nodes_.at(node);
   ORRERY_ASSERT(slot.pid == 0, "a node has one process");
   const std::string directory = DirectoryOf(node);
@@ -118,6 +146,8 @@ Status LocalCluster::Start(int node) {
                                       "--max-memory=768",
                                       "--disk-reserve=64"};
   for (int other = 1; other <= size(); ++other) command.push_back("--join=" + nodes_.at(other).advertised);
+  command.push_back(absl::StrCat("--locality=zone=z", node % LocalClusterOptions::kZones));
+  command.insert(command.end(), more_options.begin(), more_options.end());
   if (node != spare()) command.emplace_back("--auto-init");
   ASSIGN_OR_RETURN(slot.pid, SpawnChild(std::move(command), directory + "/log"));
   network_.SetProcess(node, slot.pid);
@@ -216,12 +246,14 @@ Status LocalCluster::Await(const std::string& what, const std::function<Status()
 Status LocalCluster::CheckReplication() {
   std::map<std::string, kv::RangeDescriptor> ranges;  // the newest descriptor for each start key
   std::set<std::pair<RangeId, NodeId>> present;
+  std::map<NodeId, int> zones;
   for (int node = 1; node <= size(); ++node) {
     ASSIGN_OR_RETURN(const server::NodeReport report, ReportOf(node));
     if (report.ready == 0 || report.damaged_replicas > 0) {
       const std::string why = report.conditions.empty() ? "" : ": " + report.conditions[0].reason;
       return UnavailableError(absl::StrCat("node ", node, " is not ready", why));
     }
+    zones[report.node.node] = node % LocalClusterOptions::kZones;
     for (const server::RangeReport& replica : report.ranges) {
       if (replica.descriptor.end.empty()) continue;  // awaits its first snapshot
       present.emplace(replica.descriptor.range, report.node.node);
@@ -233,13 +265,16 @@ Status LocalCluster::CheckReplication() {
     const kv::RangeDescriptor& range = ranges[key];
     size_t voters = 0;
     size_t running = 0;
+    std::array<size_t, LocalClusterOptions::kZones> by_zone{};
     for (const kv::ReplicaDescriptor& replica : range.replicas) {
-      if (replica.type == kv::ReplicaType::kLearner) continue;
+      if (!replica.votes()) continue;
       ++voters;
+      ++by_zone[zones[replica.node]];
       running += present.contains({range.range, replica.node});
     }
-    if (running >= kReplicasPerRange && running == voters) continue;
-    return UnavailableError(absl::StrCat("range ", range.range.value(), " has ", running, " of ", voters, " replicas"));
+    if (running >= kReplicasPerRange && running == voters && std::ranges::max(by_zone) * 2 < voters) continue;
+    return UnavailableError(absl::StrCat("range ", range.range.value(), " has ", running, " of ", voters, " replicas, ",
+                                         std::ranges::max(by_zone), " in one zone"));
   }
   return OkStatus();
 }

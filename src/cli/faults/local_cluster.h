@@ -23,7 +23,14 @@ struct LocalClusterOptions {
   std::string program;
   std::string directory;
   int nodes = 5;
+  static constexpr int kZones = 3;  // node n is in zone z(n % 3)
 };
+
+// The directory must be new, because files in it are deleted and corrupted. If `wanted` is empty, it is numbered.
+StatusOr<std::string> CreateOutputDirectory(const std::string& wanted, const std::string& prefix);
+
+// Runs the command to its end, with its output appended to `log`. Fails unless it exits with status 0.
+Status RunProgram(const runtime::Context& context, std::vector<std::string> command, const std::string& log);
 
 // Deletes the stores of a cluster that has stopped. The logs remain.
 void RemoveStores(const LocalClusterOptions& options);
@@ -43,7 +50,10 @@ class LocalCluster {
   NetworkProxy& network() { return network_; }
   storage::DiskFaults& disk(int node) { return *nodes_.at(node).disk; }
 
-  Status Start(int node);
+  const std::string& RpcAddressOf(int node) const { return nodes_.at(node).rpc; }
+  Status Start(int node, const std::vector<std::string>& more_options = {});
+  // Waits for the node to exit with an error that contains `reason`.
+  Status AwaitRefusal(int node, std::string_view reason);
   void Signal(int node, int signal);
   bool IsPaused(int node) const;
   // Sends SIGKILL or SIGTERM to the nodes and waits for their end. An error if one ends in any other way.
@@ -61,7 +71,7 @@ class LocalCluster {
   // Repeats `attempt` until it succeeds. Fails when its error has not changed for two minutes, after ten minutes in
   // total, or as soon as a node ends by itself.
   Status Await(const std::string& what, const std::function<Status()>& attempt);
-  // Until every range has three replicas on running nodes, and every node commits a write.
+  // Until every range has its replicas on running nodes and survives any zone, and every node commits a write.
   Status AwaitRecovery();
 
  private:

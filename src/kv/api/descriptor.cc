@@ -1,5 +1,7 @@
 #include "orrery/kv/api/descriptor.h"
 
+#include <algorithm>
+
 namespace orrery::kv {
 
 const ReplicaDescriptor* RangeDescriptor::FindNode(NodeId node) const {
@@ -15,5 +17,11 @@ const ReplicaDescriptor* RangeDescriptor::FindReplica(ReplicaId replica) const {
   }
   return nullptr;
 }
+
+size_t RangeDescriptor::VoterCount() const {
+  return size_t(std::ranges::count_if(replicas, &ReplicaDescriptor::votes));
+}
+
+bool RangeDescriptor::IsSettled() const { return std::ranges::all_of(replicas, &ReplicaDescriptor::is_settled); }
 
 }  // namespace orrery::kv

@@ -18,4 +18,6 @@ std::string TablePrefix(DescriptorId table) {
   return key;
 }
 
+std::string UserDataStart() { return TablePrefix(DescriptorId(100)); }
+
 }  // namespace orrery::kv

@@ -58,6 +58,8 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kServesWhileFrozen, "serves-while-frozen"},
     {PlantedBug::kMergesUnconfirmed, "merges-unconfirmed"},
     {PlantedBug::kMergeForgetsReads, "merge-forgets-reads"},
+    {PlantedBug::kWritesBelowClosed, "writes-below-closed"},
+    {PlantedBug::kFollowerBehind, "follower-behind"},
     {PlantedBug::kSequenceAtProposal, "sequence-at-proposal"},
     {PlantedBug::kServesPastLease, "serves-past-lease"},
     {PlantedBug::kNoSync, "no-sync"},

@@ -172,9 +172,8 @@ StatusOr<RangeLocation> DistSender::Locate(const runtime::Context& context, std:
   // A split under way has locked the records. Asking what became of it would need the place of its transaction
   // record, which is such a look-up again; a range that has split meanwhile tells its new borders itself.
   look_up.header.wait = WaitPolicy::kReadCommitted;
-  look_up.requests.emplace_back(
-      ScanRequest{.span = {MetaKey(key).append(1, '\0'), ordered::PrefixEnd(kMetaPrefix)}});
-  BatchResponse response = Route(context, look_up, Pieces::kOne);
+  look_up.requests.emplace_back(ScanRequest{.span = {MetaKey(key).append(1, '\0'), ordered::PrefixEnd(kMetaPrefix)}});
+  BatchResponse response = ReadMetaRecords(context, look_up);
   if (response.error) return ToStatus(*response.error).Annotate("looking up the range of key " + Printable(key));
   const auto* scan = response.responses.empty() ? nullptr : std::get_if<ScanResponse>(&response.responses[0]);
   if (!scan) return DataLossError("malformed answer of the meta range");
@@ -209,6 +208,9 @@ BatchResponse DistSender::SendToRange(const runtime::Context& context, BatchRequ
   request.header.generation = range.generation;
   request.header.gateway = options_.node;
   request.header.may_borrow = uint8_t(Borrower::kNobody);
+  if (request.header.read_from != ReadFrom::kLeaseholder) {
+    if (auto response = ReadFromNearest(context, request, location)) return std::move(*response);
+  }
   Fetch fetch;
   if (local_ && location.leaseholder != options_.node && IsPlainRead(request)) {
     BatchResponse response;

@@ -12,7 +12,11 @@ namespace {
 class PastTxn final : public Txn {
  public:
   PastTxn(DistSender& sender, HybridClock& clock, const TxnOptions& options)
-      : sender_(sender), clock_(clock), isolation_(options.isolation), read_at_(options.read_at) {}
+      : sender_(sender),
+        clock_(clock),
+        isolation_(options.isolation),
+        read_at_(options.read_at),
+        read_from_(options.read_from) {}
 
   Status Run(const runtime::Context& context, Batch& batch) override {
     batch.responses.clear();
@@ -24,6 +28,7 @@ class PastTxn final : public Txn {
     RETURN_IF_ERROR(CheckPast());
     BatchRequest request;
     request.header.ts = read_at_;
+    request.header.read_from = read_from_;
     request.header.max_keys = batch.max_keys;
     request.header.max_bytes = batch.max_bytes;
     request.header.lock_timeout_ns = uint64_t(batch.lock_timeout.count());
@@ -93,6 +98,7 @@ class PastTxn final : public Txn {
   HybridClock& clock_;
   const IsolationLevel isolation_;
   const Timestamp read_at_;
+  const ReadFrom read_from_;
   Timestamp deadline_ = Timestamp::Max();
   bool finished_ = false;
 };

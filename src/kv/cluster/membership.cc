@@ -1,8 +1,10 @@
-#include "orrery/base/hash.h"
 #include "orrery/kv/cluster/membership.h"
 
 #include <algorithm>
 #include <cstdlib>
+
+#include "orrery/base/hash.h"
+#include "orrery/kv/api/locality.h"
 
 namespace orrery::kv {
 namespace {
@@ -13,6 +15,7 @@ constexpr double kOffsetShareMax = 0.8;
 // Clocks that are all set at once seem to differ as long as messages are under way; so do those that are set one after
 // the other. Nothing hurries: timestamps do not leap with the wall clock.
 constexpr Duration kClockFaultPatience = 2s;
+constexpr Duration kSqlNodeForgottenAfter = 30s;
 
 bool AreFit(Duration offset, Duration offset_max) {
   return double(std::abs(offset.count())) <= kOffsetShareMax * double(offset_max.count());
@@ -51,6 +54,12 @@ void Membership::ForgetDrainedLocked(MonoTime now) {
       gone.push_back({id, 1});
   }
   RetireLocked(gone);
+  // A SQL node leaves nothing behind. If it returns, it announces itself.
+  std::erase_if(peers_, [&](const auto& entry) {
+    const Peer& peer = entry.second;
+    return peer.descriptor.role == NodeRole::kSql && peer.load.range_count == 0 &&
+           now - std::max(peer.heard.value_or(peer.known_since), peer.known_since) > kSqlNodeForgottenAfter;
+  });
 }
 
 void Membership::Retire(const std::vector<RetiredNode>& nodes) {
@@ -78,6 +87,8 @@ bool Membership::LearnLocked(const NodeDescriptor& descriptor) {
   if (peer.descriptor.node && peer.descriptor.started_at_ns >= descriptor.started_at_ns) return false;
   const bool moved = peer.descriptor.rpc_address != descriptor.rpc_address;
   peer.descriptor = descriptor;
+  peer.locality = Locality(descriptor.locality);
+  peer.known_since = runtime_.clock().MonoNow();
   peer.learned_at = ++changes_;
   peer.agreed_at = peer.directory_hash = 0;
   if (moved) runtime_.transport().SetAddress(descriptor.node, descriptor.rpc_address);
@@ -117,6 +128,7 @@ void Membership::Absorb(const GossipMessage& message) {
       Peer& peer = it->second;
       // A message of an earlier incarnation, late on the wire, proves nothing about this one.
       if (peer.descriptor.started_at_ns == message.self.started_at_ns) {
+        if (!IsInDirectoryLocked(peer)) peer.learned_at = ++changes_;
         peer.load = message.load;
         peer.directory_hash = message.directory_hash;
         if (peer.directory_hash == DirectoryHashLocked()) peer.agreed_at = changes_;
@@ -180,10 +192,15 @@ void Membership::Receive(std::string_view bytes) {
   if (wire::Decode(bytes, message).ok()) Absorb(message);
 }
 
+// Nodes would otherwise remind each other of a departed SQL node for ever.
+bool Membership::IsInDirectoryLocked(const Peer& peer) const {
+  return peer.descriptor.role != NodeRole::kSql || LiveLocked(peer, runtime_.clock().MonoNow());
+}
+
 uint64_t Membership::DirectoryHashLocked() const {
   const auto hash = [](NodeId node, int64_t state) { return Hash64(std::to_string(node.value()), uint64_t(state)); };
   uint64_t sum = hash(id_, self_.started_at_ns);
-  for (const auto& [id, peer] : peers_) sum += hash(id, peer.descriptor.started_at_ns);
+  for (const auto& [id, peer] : peers_) sum += IsInDirectoryLocked(peer) ? hash(id, peer.descriptor.started_at_ns) : 0;
   for (const auto& [id, gone] : retired_) sum += hash(id, gone ? -1 : -2);
   if (first_range_) sum += hash(NodeId(), int64_t(first_range_->generation.value()));
   return sum | 1;
@@ -198,7 +215,7 @@ GossipMessage Membership::MessageForLocked(const Peer* peer, MonoTime now) const
     // An incarnation forgets nothing, but a silent node may have restarted.
     const uint64_t known = peer && LiveLocked(*peer, now) ? peer->agreed_at : 0;
     for (const auto& [id, other] : peers_) {
-      if (other.learned_at > known) message.nodes.push_back(other.descriptor);
+      if (other.learned_at > known && IsInDirectoryLocked(other)) message.nodes.push_back(other.descriptor);
     }
     message.first_range = first_range_;
     for (const auto& [node, gone] : retired_) message.retired.push_back({node, gone});
@@ -319,7 +336,7 @@ Duration Membership::QuorumSilence(const RangeDescriptor& range) const {
   runtime::MutexLock lock(mutex_);
   const MonoTime now = runtime_.clock().MonoNow();
   for (const ReplicaDescriptor& replica : range.replicas) {
-    if (replica.type == ReplicaType::kLearner) continue;
+    if (!replica.votes()) continue;
     const auto it = peers_.find(replica.node);
     const bool is_heard = it != peers_.end() && it->second.sound;
     silences.push_back(replica.node == id_ ? Duration(0) : now - (is_heard ? *it->second.sound : started_));
@@ -338,6 +355,15 @@ std::optional<RangeDescriptor> Membership::FirstRange() const {
 void Membership::SetFirstRange(const RangeDescriptor& descriptor) {
   runtime::MutexLock lock(mutex_);
   if (!first_range_ || first_range_->generation < descriptor.generation) first_range_ = descriptor;
+}
+
+int64_t Membership::Closeness(NodeId a, NodeId b) const {
+  runtime::MutexLock lock(mutex_);
+  const auto find = [this](NodeId node) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    const auto it = peers_.find(node);
+    return node == id_ ? &locality_ : it == peers_.end() ? nullptr : &it->second.locality;
+  };
+  return find(a) && find(b) ? find(a)->Closeness(*find(b)) : 0;
 }
 
 }  // namespace orrery::kv

@@ -112,6 +112,16 @@ bool LatchManager::IsWritten(absl::FunctionRef<bool(const SpanRef&)> is_wanted) 
          std::any_of(points_.begin(), points_.end(), [&](const auto& point) { return writes(point.second); });
 }
 
+Timestamp LatchManager::OldestWrite(std::string_view start) const {
+  Timestamp oldest = Timestamp::Max();
+  const auto note = [&](const Admission::Latch* latch) {
+    if (latch->span->MayChangeValues()) oldest = std::min(oldest, latch->span->ts);
+  };
+  for (auto it = points_.lower_bound(LatchKey(start)); it != points_.end(); ++it) note(it->second);
+  std::for_each(spans_.begin(), spans_.end(), note);
+  return oldest;
+}
+
 void LatchManager::RaiseReads(Admission& request, Timestamp limit) const {
   const auto stay_below = [&](const Admission::Latch& other) {
     const LatchSpan& write = *other.span;

@@ -19,7 +19,9 @@ inline bool IsSamePlacement(const Voters& a, const Voters& b) {
 class Allocation {
  public:
   explicit Allocation(const ClusterState& state)
-      : state_(state), copies_left_(state.copies_max), transfers_left_(state.transfers_max) {}
+      : state_(state), copies_left_(state.copies_max), transfers_left_(state.transfers_max) {
+    for (const auto& [id, node] : state.nodes) localities_.emplace(id, node.domain);
+  }
 
   const ClusterState& state() const { return state_; }
   bool IsFree(const AllocatorRange& range) const { return !range.held && !taken_.contains(range.range); }
@@ -27,6 +29,8 @@ class Allocation {
   size_t CountDomains(const Voters& voters) const;
   // Whether the range's replicas may change. A range with an unhealthy or departing voter is left to repair.
   bool MayCopy(const AllocatorRange& range) const;
+  // Whether `to` meets the range's rule at least as well as its current placement.
+  bool KeepsRule(const AllocatorRange& range, const Voters& to) const;
   bool MayPlace(const AllocatorRange& range, const Voters& to) const;
 
   // Whether the ranges that are moving have much of the load. Copies for mere balance would soon be outdated then.
@@ -37,6 +41,7 @@ class Allocation {
 
  private:
   const ClusterState& state_;
+  std::map<NodeId, Locality> localities_;
   int64_t copies_left_;
   int64_t transfers_left_;
   std::set<RangeId> taken_;

@@ -24,14 +24,18 @@ void MergeDormantRanges(Allocation& allocation) {
     const AllocatorRange& right = state.ranges[i];
     if (!right.mergeable || left.end != right.start || left.start < kTableDataStart) continue;
     if (!is_dormant(left) || !is_dormant(right) || left.bytes + right.bytes > state.range_bytes_max / 4) continue;
+    if (state.rules.FindBorder(left.start, right.end) ||
+        !std::ranges::is_permutation(left.non_voters, right.non_voters))
+      continue;
     if (!allocation.MayPlace(right, left.voters)) continue;
     allocation.Add({right.range, MoveReason::kSmallAndCold, right.voters, left.voters, {}, left.range});
   }
 }
 
 // The node for position `slot` that adds a failure domain if possible, and has the least weight. Zero if there is none.
-NodeId ChooseReplacement(const Allocation& allocation, const std::map<NodeId, double>& weights, const Voters& voters,
-                         size_t slot) {
+NodeId ChooseReplacement(const Allocation& allocation, const std::map<NodeId, double>& weights,
+                         const AllocatorRange& range, const Voters& voters, size_t slot) {
+  const PlacementRule& rule = allocation.state().rules.Find(range.start);
   const auto& nodes = allocation.state().nodes;
   std::vector<std::string_view> domains;
   for (size_t i = 0; i < voters.size(); ++i) {
@@ -39,7 +43,8 @@ NodeId ChooseReplacement(const Allocation& allocation, const std::map<NodeId, do
   }
   std::tuple<bool, double, NodeId> best;
   for (const auto& [id, node] : nodes) {
-    if (!node.accepts || HasVoter(voters, id)) continue;
+    if (!node.accepts || HasVoter(voters, id) || HasVoter(range.non_voters, id)) continue;
+    if (!rule.regions.empty() && !rule.Allows(Locality(node.domain))) continue;
     const std::tuple<bool, double, NodeId> rank{std::ranges::count(domains, node.domain) > 0, weights.at(id), id};
     if (!std::get<NodeId>(best) || rank < best) best = rank;
   }
@@ -73,7 +78,7 @@ void BalanceDisks(Allocation& allocation) {
       if (is_diverse && weights[source] - lightest <= gap_min) break;
       const size_t slot = std::ranges::find(range.voters, source) - range.voters.begin();
       Voters to = range.voters;
-      to[slot] = ChooseReplacement(allocation, weights, range.voters, slot);
+      to[slot] = ChooseReplacement(allocation, weights, range, range.voters, slot);
       if (!to[slot] || !allocation.MayPlace(range, to)) continue;
       const bool diversifies = allocation.CountDomains(to) > domains;
       if (!diversifies && weights[source] - weights[to[slot]] <= gap_min) continue;
@@ -154,10 +159,28 @@ bool Allocation::MayCopy(const AllocatorRange& range) const {
          std::ranges::all_of(range.voters, [&](NodeId node) { return state_.nodes.contains(node); });
 }
 
+bool Allocation::KeepsRule(const AllocatorRange& range, const Voters& to) const {
+  const PlacementRule& rule = state_.rules.Find(range.start);
+  const auto locate = [&](const Voters& voters) {
+    std::vector<const Locality*> found;
+    for (const NodeId node : voters) {
+      if (const auto it = localities_.find(node); it != localities_.end()) found.push_back(&it->second);
+    }
+    return found;
+  };
+  const auto before = locate(range.voters);
+  const auto after = locate(to);
+  if (before.empty() || after.empty()) return true;
+  const auto is_preferred = [&](const Locality* node) { return rule.Prefers(*node); };
+  if (!is_preferred(after[0]) && std::ranges::any_of(after, is_preferred)) return false;
+  return before.size() < after.size() || MisplacementOf(rule, after) <= MisplacementOf(rule, before);
+}
+
 bool Allocation::MayPlace(const AllocatorRange& range, const Voters& to) const {
+  if (!KeepsRule(range, to) || std::ranges::find_first_of(to, range.non_voters) != to.end()) return false;
   if (to[0] != range.voters[0] && (!Accepts(to[0]) || HasVoter(range.unfit, to[0]))) return false;
   if (std::ranges::is_permutation(range.voters, to)) return transfers_left_ > 0;
-  return to.size() == range.voters.size() && MayCopy(range) && CountDomains(to) >= CountDomains(range.voters) &&
+  return to.size() == range.voters.size() && MayCopy(range) &&
          std::ranges::all_of(to, [&](NodeId node) { return HasVoter(range.voters, node) || Accepts(node); });
 }
 
@@ -202,7 +225,7 @@ std::vector<RangeMove> Scatter(const ClusterState& state) {
     const AllocatorRange& range = state.ranges[i];
     Voters to{leaders[(state.ranges[0].range.value() + i) % leaders.size()]};
     while (to.size() < std::min(range.voters.size(), leaders.size())) {
-      to.push_back(ChooseReplacement(allocation, replicas, to, to.size()));
+      to.push_back(ChooseReplacement(allocation, replicas, range, to, to.size()));
       ++replicas[to.back()];
     }
     if (!allocation.MayPlace(range, to)) {  // then at least its lease

@@ -84,15 +84,18 @@ class BalancerImpl final : public Balancer {
   };
 
   NodeId FindLeader(const std::vector<NodeState>& nodes) const {
-    const auto first = std::ranges::find_if(
-        nodes, [&](const NodeState& node) { return mover_.IsReachable(node) && node.load.draining == 0; });
+    const auto first = std::ranges::find_if(nodes, [&](const NodeState& node) {
+      return mover_.IsReachable(node) && node.load.draining == 0 && node.descriptor.role != NodeRole::kSql;
+    });
     return first == nodes.end() ? NodeId() : first->descriptor.node;
   }
 
   ClusterState DescribeNodes(const std::map<NodeId, RangeCommandResult>& reports) const {
     ClusterState state{.range_bytes_max = options_.range_bytes_max};
     state.may_reshape = !deps_.version || deps_.version->IsActive(Feature::kRangeMerges);
+    if (const auto rules = deps_.placement ? deps_.placement->rules() : nullptr) state.rules = *rules;
     for (const NodeState& node : deps_.membership.Nodes()) {
+      if (node.descriptor.role == NodeRole::kSql) continue;
       const auto report = reports.find(node.descriptor.node);
       if (report == reports.end() || node.retired || node.load.draining != 0) continue;
       state.nodes[report->first] = {node.descriptor.locality, !report->second.has_bad_disk};
@@ -263,6 +266,8 @@ class BalancerImpl final : public Balancer {
     if (range == state.ranges.begin() || range->start <= kTableDataStart) {
       return InvalidArgumentError("range " + ToString(request.range) + " has no left neighbour with table data");
     }
+    if (state.rules.FindBorder(range[-1].start, range->end))
+      return FailedPreconditionError("the ranges have different placement rules");
     RETURN_IF_ERROR(Unpin(context, *range));
     return Execute(context,
                    {range->range, MoveReason::kOperator, range->voters, range[-1].voters, {}, range[-1].range});
@@ -280,12 +285,21 @@ class BalancerImpl final : public Balancer {
     for (const NodeId node : to) {
       if (Allocation(state).Accepts(node)) continue;
       return FailedPreconditionError("node " + ToString(node) + " cannot take ranges")
-          .WithHint("It must be live, run this release, have disk space, and not be leaving.");
+          .WithHint("It must be a live storage node, run this release, have disk space, and not be leaving.");
     }
     Voters kept = range.voters;
-    std::stable_partition(kept.begin(), kept.end(), [&](NodeId node) { return state.nodes.contains(node); });
-    for (const NodeId node : kept) {
-      if (to.size() < kept.size() && !HasVoter(to, node)) to.push_back(node);
+    std::erase_if(kept, [&](NodeId node) { return HasVoter(to, node); });
+    while (to.size() < range.voters.size()) {
+      const auto farthest = std::ranges::min_element(kept, {}, [&](NodeId node) {
+        int64_t closeness = 0;
+        for (const NodeId other : to) closeness += deps_.membership.Closeness(node, other);
+        return std::pair(!state.nodes.contains(node), closeness);
+      });
+      to.push_back(*farthest);
+      kept.erase(farthest);
+    }
+    if (!Allocation(state).KeepsRule(range, to)) {
+      return FailedPreconditionError("the move would violate the range's placement rule, or crowd a failure domain");
     }
     return Execute(context, {range.range, MoveReason::kOperator, range.voters, to});
   }

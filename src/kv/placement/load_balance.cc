@@ -73,6 +73,7 @@ std::vector<RangeGroup> FindGroups(const ClusterState& state) {
     auto& into = groups[group_of[one]].ranges;
     auto& from = groups[group_of[other]].ranges;
     if (into.size() + from.size() > kGroupRangesMax) continue;
+    if (state.rules.Find(into[0]->start) != state.rules.Find(from[0]->start)) continue;
     for (const AllocatorRange* range : std::exchange(from, {}))
       group_of[into.emplace_back(range)->range] = group_of[one];
   }

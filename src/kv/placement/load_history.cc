@@ -40,7 +40,8 @@ AllocatorRange ToAllocatorRange(const RangeActivity& activity, NodeId leaseholde
   AllocatorRange range{descriptor.range, descriptor.start, descriptor.end,    {leaseholder},
                        activity.unfit,   activity.bytes,   activity.mergeable};
   for (const ReplicaDescriptor& replica : descriptor.replicas) {
-    if (replica.type != ReplicaType::kVoter) range.held = true;
+    if (!replica.is_settled()) range.held = true;
+    else if (!replica.votes()) range.non_voters.push_back(replica.node);
     else if (replica.node != leaseholder) range.voters.push_back(replica.node);
   }
   return range;

@@ -3,105 +3,104 @@
 #include <algorithm>
 #include <tuple>
 
+#include "kv/placement/range_layout.h"
+
 namespace orrery::kv {
 namespace {
 
-const PlacementNode* FindNode(const std::vector<PlacementNode>& nodes, NodeId id) {
-  for (const auto& n : nodes) {
-    if (n.node == id) return &n;
+constexpr size_t kSystemVoters = 5;
+
+// B58. Another node's replica takes the place of one that is lost or corrupt. Where no node is free, a corrupt one makes
+// room first (R11), and a retired, dead one goes without, if the others are a majority.
+PlacementAction ReplaceLost(const RangeLayout& layout, NodeId self, const PlacementQuestion& question) {
+  const RangeDescriptor& range = question.descriptor;
+  const bool may_shrink = question.active_voters.size() * 2 > range.VoterCount() - 1;
+  for (const ReplicaDescriptor& replica : range.replicas) {
+    const PlacementNode& node = layout.NodeOf(replica.node);
+    if (node.stays()) continue;
+    if (!replica.votes()) return {.remove = replica};
+    if (const PlacementNode* target = layout.FindTarget(replica.node)) return layout.Add(*target, replica);
+    if (node.retired && !node.live && may_shrink) return {.remove = replica};
   }
-  return nullptr;
-}
-
-// The live node outside the range with the fewest replicas, a doubtful one only where there is no other; null if there
-// is none. A failure domain without a remaining replica comes first.
-const PlacementNode* BestTarget(const std::vector<PlacementNode>& nodes, const RangeDescriptor& descriptor) {
-  std::vector<std::string_view> domains;
-  for (const auto& n : nodes) {
-    if (!n.gone && !n.retired && descriptor.FindNode(n.node)) domains.push_back(n.domain);
-  }
-  const auto order = [&](const PlacementNode& node) {
-    return std::tuple(node.is_doubtful, std::ranges::count(domains, node.domain), node.range_count);
-  };
-  const PlacementNode* best = nullptr;
-  for (const auto& n : nodes) {
-    if (!n.live || n.gone || n.draining || n.retired || descriptor.FindNode(n.node)) continue;
-    if (!best || order(n) < order(*best)) best = &n;
-  }
-  return best;
-}
-
-ReplicaDescriptor OnNode(const PlacementNode& node) { return {.node = node.node, .store = node.store}; }
-
-bool Replaceable(const std::vector<PlacementNode>& nodes, const ReplicaDescriptor& replica) {
-  const PlacementNode* node = FindNode(nodes, replica.node);
-  return node && (node->gone || node->retired);
-}
-
-// Where no node can take its place, a dead node that is retired goes without: it helps nobody.
-bool MayGoWithout(const std::vector<PlacementNode>& nodes, const RangeDescriptor& descriptor,
-                  const ReplicaDescriptor& replica, const std::vector<NodeId>& active_voters) {
-  const PlacementNode* node = FindNode(nodes, replica.node);
-  return node && node->retired && !node->live && active_voters.size() * 2 > descriptor.replicas.size() - 1;
-}
-
-// B58. Another node's replica takes its place. Where no node is free for one, the damaged one makes room first (R11),
-// if those that are left are a majority without it: until then it votes and keeps the log.
-std::optional<PlacementAction> ReplaceDamaged(const PlacementNode* target, NodeId self,
-                                              const RangeDescriptor& descriptor,
-                                              const std::vector<NodeId>& active_voters,
-                                              const std::vector<NodeId>& damaged) {
-  for (const NodeId node : damaged) {
-    const ReplicaDescriptor* replica = descriptor.FindNode(node);
+  for (const NodeId node : question.damaged) {
+    const ReplicaDescriptor* replica = range.FindNode(node);
     if (!replica || node == self) continue;
-    if (target) return PlacementAction{.add = OnNode(*target), .remove = *replica};
-    if (active_voters.size() * 2 > descriptor.replicas.size() - 1) return PlacementAction{.remove = *replica};
-  }
-  return std::nullopt;
-}
-
-}  // namespace
-
-PlacementAction DecidePlacement(const PlacementOptions& options, const std::vector<PlacementNode>& nodes, NodeId self,
-                                const RangeDescriptor& descriptor, const std::vector<NodeId>& active_voters,
-                                const std::vector<NodeId>& damaged) {
-  for (const auto& replica : descriptor.replicas) {
-    if (replica.type != ReplicaType::kVoter) return {};  // a change is under way (R9)
-  }
-  const PlacementNode* target = BestTarget(nodes, descriptor);
-  for (const auto& replica : descriptor.replicas) {
-    if (target && Replaceable(nodes, replica)) return {.add = OnNode(*target), .remove = replica};
-    if (!target && MayGoWithout(nodes, descriptor, replica, active_voters)) return {.remove = replica};
-  }
-  if (auto action = ReplaceDamaged(target, self, descriptor, active_voters, damaged)) return *action;
-  const size_t voters = descriptor.replicas.size();
-  const size_t live =
-      std::count_if(nodes.begin(), nodes.end(), [](const auto& n) { return n.live && !n.draining && !n.retired; });
-  if (voters < options.replication_factor) {
-    // R10: two voters survive less than one, so the way to three begins when there are three nodes for it.
-    const bool worth_it = voters % 2 == 0 || live >= voters + 2;
-    if (target && worth_it) return {.add = OnNode(*target)};
-  } else if (voters > options.replication_factor) {
-    const auto spare = std::find_if(descriptor.replicas.rbegin(), descriptor.replicas.rend(),
-                                    [&](const auto& r) { return r.node != self; });
-    if (spare != descriptor.replicas.rend()) return {.remove = *spare};
+    if (!replica->votes()) return {.remove = *replica};
+    if (const PlacementNode* target = layout.FindTarget(node)) return layout.Add(*target, *replica);
+    if (may_shrink) return {.remove = *replica};
   }
   return {};
 }
 
-bool IsNeededForRepair(const std::vector<PlacementNode>& nodes, NodeId self, const RangeDescriptor& descriptor) {
-  const bool has_target = BestTarget(nodes, descriptor) != nullptr;
-  size_t voters = 0;
-  size_t others = 0;  // those that go on
-  bool under_repair = false;
-  for (const auto& replica : descriptor.replicas) {
-    under_repair |= replica.type != ReplicaType::kVoter || (has_target && Replaceable(nodes, replica));
-    if (replica.type == ReplicaType::kLearner) continue;
-    ++voters;
-    const PlacementNode* node = FindNode(nodes, replica.node);
-    others += replica.node != self && node && node->live && !node->draining;
+// Whether so many voters can be placed so that they survive the loss of any failure domain.
+bool CanSurviveDomain(std::vector<PlacementNode> nodes, size_t voters) {
+  for (PlacementNode& node : nodes) {  // an outage must not change the answer
+    node.live = true;
+    node.draining = false;
   }
-  return under_repair && others * 2 <= voters;
+  const PlacementRule rule;
+  RangeDescriptor range;
+  while (range.replicas.size() < voters) range.replicas.push_back({RangeLayout(rule, nodes, range).FindTarget()->node});
+  return RangeLayout(rule, nodes, range).FindCriticalDomain().empty();
+}
+
+}  // namespace
+
+size_t SystemVoters(const std::vector<PlacementNode>& nodes) {
+  const size_t usual = PlacementRule().voters;
+  if (size_t(std::ranges::count_if(nodes, &PlacementNode::stays)) < kSystemVoters) return usual;
+  return CanSurviveDomain(nodes, kSystemVoters) || !CanSurviveDomain(nodes, usual) ? kSystemVoters : usual;
+}
+
+PlacementAction DecidePlacement(const std::optional<PlacementRule>& rule, const std::vector<PlacementNode>& nodes,
+                                NodeId self, const PlacementQuestion& question) {
+  const RangeDescriptor& range = question.descriptor;
+  if (!range.IsSettled()) return {};  // a change is under way (R9)
+  const PlacementRule assumed = rule.value_or(PlacementRule());
+  const RangeLayout layout(assumed, nodes, range);
+  PlacementAction action = ReplaceLost(layout, self, question);
+  if (!action.empty()) return action;
+  const size_t voters = range.VoterCount();
+  if (voters < layout.VotersWanted()) {
+    // R10: two voters survive less than one, so the way to three begins when there are three nodes for it.
+    const bool worth_it =
+        voters % 2 == 0 || size_t(std::ranges::count_if(nodes, &PlacementNode::accepts)) >= voters + 2;
+    if (const PlacementNode* target = layout.FindTarget(); target && worth_it) return layout.Add(*target);
+  }
+  if (!rule) return {};
+  if (voters > layout.VotersWanted()) {
+    const ReplicaDescriptor& surplus = layout.FindSurplusVoter(self);
+    const size_t remaining = question.active_voters.size() - std::ranges::count(question.active_voters, surplus.node);
+    if (remaining * 2 > voters - 1) return {.remove = surplus};
+  }
+  // Both of these wait until all voters respond: the first would risk the majority, and the second could take its node.
+  if (question.active_voters.size() == voters) {
+    action = layout.ImproveVoters(self);
+    if (action.empty()) action = layout.ImproveNonVoters();
+  }
+  if (action.empty()) action = layout.ImproveLease(self, question.active_voters);
+  action.is_for_rule = true;
+  return action;
+}
+
+std::vector<PlacementViolation> FindViolations(const RuleMap& rules, const std::vector<PlacementNode>& nodes,
+                                               const RangeDescriptor& descriptor, NodeId leaseholder) {
+  if (rules.FindBorder(descriptor.start, descriptor.end)) return {{"it has data with different rules", ""}};
+  return RangeLayout(rules.Find(descriptor.start), nodes, descriptor).FindViolations(leaseholder);
+}
+
+bool IsNeededForRepair(const std::vector<PlacementNode>& nodes, NodeId self, const RangeDescriptor& descriptor) {
+  const PlacementRule rule;
+  const RangeLayout layout(rule, nodes, descriptor);
+  size_t others = 0;  // those that go on
+  bool under_repair = !descriptor.IsSettled();
+  for (const auto& replica : descriptor.replicas) {
+    if (!replica.votes()) continue;
+    const PlacementNode& node = layout.NodeOf(replica.node);
+    under_repair |= !node.stays() && layout.FindTarget() != nullptr;
+    others += replica.node != self && node.live && !node.draining;
+  }
+  return under_repair && others * 2 <= descriptor.VoterCount();
 }
 
 std::vector<PlacementNode> PlacementNodes(const std::vector<NodeState>& states, Duration dead_timeout) {
@@ -121,19 +120,19 @@ std::vector<PlacementNode> PlacementNodes(const std::vector<NodeState>& states, 
                      .live = state.live && !superseded,
                      .gone = superseded || dead || (state.retired && !state.live),
                      .draining = state.load.draining != 0,
-                     .retired = state.retired,
+                     .retired = state.retired || state.descriptor.role == NodeRole::kSql,
                      .range_count = state.load.range_count,
-                     .domain = state.descriptor.locality});
+                     .locality = Locality(state.descriptor.locality)});
   }
   return nodes;
 }
 
 // R10: an odd number.
 size_t MembershipPlacement::VotersWanted() const {
-  const auto nodes = PlacementNodes(membership_.Nodes(), options_.dead_timeout);
+  const auto nodes = Nodes();
   const size_t usable =
       size_t(std::ranges::count_if(nodes, [](const auto& n) { return n.live && !n.draining && !n.retired; }));
-  const size_t wanted = std::min(options_.replication_factor, usable);
+  const size_t wanted = std::min(PlacementRule().voters, usable);
   return wanted == 0 ? 1 : wanted - (wanted % 2 == 0);
 }
 
@@ -148,7 +147,7 @@ void MembershipPlacement::LearnFrom(const PlacementQuestion& question) {
 }
 
 PlacementAction MembershipPlacement::Decide(const PlacementQuestion& question) {
-  auto nodes = PlacementNodes(membership_.Nodes(), options_.dead_timeout);
+  auto nodes = Nodes();
   {
     runtime::MutexLock lock(mutex_);
     LearnFrom(question);
@@ -156,11 +155,30 @@ PlacementAction MembershipPlacement::Decide(const PlacementQuestion& question) {
     std::erase_if(doubted_until_, [&](const auto& doubted) { return doubted.second <= now; });
     for (PlacementNode& node : nodes) node.is_doubtful = doubted_until_.contains(node.node);
   }
-  PlacementAction action = DecidePlacement(options_, nodes, membership_.self(), question.descriptor,
-                                           question.active_voters, question.damaged);
+  const RangeDescriptor& range = question.descriptor;
+  std::optional<PlacementRule> rule;
+  if (const auto map = rules(); map && !map->FindBorder(range.start, range.end)) rule = map->Find(range.start);
+  PlacementAction action = DecidePlacement(rule, nodes, membership_.self(), question);
+  if (action.remove && action.remove->node == membership_.self()) return action;  // only the lease moves
   runtime::MutexLock lock(mutex_);
   if (action.add) added_[question.descriptor.range] = action.add->node;
   return action;
+}
+
+void MembershipPlacement::SetRules(std::shared_ptr<const SpanRules> rules) {
+  auto map = std::make_shared<const RuleMap>(std::move(rules), SystemVoters(Nodes()));
+  const runtime::MutexLock lock(mutex_);
+  rules_ = std::move(map);
+}
+
+std::shared_ptr<const RuleMap> MembershipPlacement::rules() const {
+  const runtime::MutexLock lock(mutex_);
+  return rules_;
+}
+
+std::optional<std::string> MembershipPlacement::FindBorder(const RangeDescriptor& range) const {
+  const auto map = rules();
+  return map ? map->FindBorder(range.start, range.end) : std::nullopt;
 }
 
 }  // namespace orrery::kv

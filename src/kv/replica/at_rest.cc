@@ -6,18 +6,41 @@ using runtime::MutexLock;
 
 // A request counts itself before it looks at the timestamp cache (ActiveRequest). So whoever is not counted here finds
 // this read there, and writes above it.
-std::optional<RaftTerm> Replica::AtRest::EndWrites(Timestamp from, Timestamp to, CycleOutput& out) {
+std::optional<Closing> Replica::AtRest::EndWrites(Timestamp from, Timestamp to, CycleOutput& out) {
   Replica& range = replica_;
-  const bool leads = range.soft_state_.role == raft::Role::kLeader && range.owns_lease_.load();
-  if (!leads || range.state_.freeze || range.dead_ || range.quarantined_) return std::nullopt;
-  if (range.state_.write_ts_max > from || range.state_.stats.lock_count != 0) return std::nullopt;
+  const bool leads = range.soft_state_.role == raft::Role::kLeader && range.own_lease_.is_owned();
+  if (!leads || range.applier_.state().freeze || range.dead_ || range.quarantined_) return std::nullopt;
+  if (range.applier_.state().write_ts_max > from || range.applier_.state().stats.lock_count != 0) return std::nullopt;
   if (!BindLaterLeaders(range.soft_state_.term, to, out)) return std::nullopt;
   const RangeDescriptor& descriptor = *range.current_descriptor_;
   MutexLock lock(range.mutex_);
   if (!range.Planted(PlantedBug::kForgetsExports))
     range.reads_.AddRead(SpanRef(descriptor.start, descriptor.end), to, {});
   if (range.requests_active_.load() > 0) return std::nullopt;
-  return range.soft_state_.term;
+  return Closing{{range.range_, range.applied_.index, to}, range.soft_state_.term};
+}
+
+// A write chooses its timestamp under the mutex, at or above its latches, and holds them until it is applied.
+std::optional<Closing> Replica::AtRest::Close(Timestamp to, CycleOutput& out) {
+  Replica& range = replica_;
+  if (!range.own_lease_.is_owned() || range.applier_.state().freeze || range.dead_ || range.quarantined_)
+    return std::nullopt;
+  Closing closing;
+  if (BindLaterLeaders(range.soft_state_.term, to, out)) {
+    closing.quiet_term = range.soft_state_.term;
+  } else {
+    if (!range.own_lease_.IsValidAt(out.now)) return std::nullopt;
+    const Timestamp promise{range.host_.clock().PhysicalNowNs(), 0};  // for the next round
+    range.raft_->SetReadPromise(promise);
+    out.read_promise.Forward(promise);
+    to = std::min(to, Timestamp{range.own_lease_.promised_ns() - 1, 0});
+  }
+  MutexLock lock(range.mutex_);
+  const Timestamp writing = range.concurrency_.OldestWrite(kMetaPrefix);
+  if (writing.IsZero() || to.wall_ns <= 0) return std::nullopt;
+  if (!range.Planted(PlantedBug::kWritesBelowClosed)) range.reads_.Close(to);
+  closing.closed = {range.range_, range.applied_.index, std::min(to, writing.Prev())};
+  return closing;
 }
 
 bool Replica::AtRest::BindLaterLeaders(RaftTerm term, Timestamp to, CycleOutput& out) {

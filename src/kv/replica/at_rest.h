@@ -14,7 +14,9 @@ class Replica::AtRest {
 
   // Of the leader, if nothing was written since `from`: its term. As long as nobody else leads, nothing will be written
   // up to `to`; whoever reads (from, to] has to know that a majority is quiet in this term, too.
-  std::optional<RaftTerm> EndWrites(Timestamp from, Timestamp to, CycleOutput& out);
+  std::optional<Closing> EndWrites(Timestamp from, Timestamp to, CycleOutput& out);
+  // Of the leaseholder, quiet or not: closes `to`, or as much as its promise and the writes in progress allow (T26).
+  std::optional<Closing> Close(Timestamp to, CycleOutput& out);
   // Of any member, if it is quiet in that term: whoever gets its vote from now on writes above `to` (B29).
   bool BindLaterLeaders(RaftTerm term, Timestamp to, CycleOutput& out);
 

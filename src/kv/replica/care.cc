@@ -81,7 +81,7 @@ StatusOr<std::map<ReplicaId, uint64_t>> Replica::Care::CompareData(const runtime
     const auto now = replica_.descriptor();
     const auto heard = digests.heard();
     const auto has_answered = [&](const ReplicaDescriptor& r) {
-      return r.type != ReplicaType::kVoter || !now->FindReplica(r.replica) || heard.contains(r.replica);
+      return !r.is_settled() || !now->FindReplica(r.replica) || heard.contains(r.replica);
     };
     if (std::ranges::all_of(asked->replicas, has_answered)) break;
     status = context.runtime().scheduler().SleepFor(context, kDigestPoll);
@@ -115,10 +115,12 @@ void Replica::Care::ApplyAudit(const AuditCommand& audit, CycleOutput& out) {
     Condemn(ReplicaHealth::kDiffers, DataLossError("its data are not those of the other replicas"));
   }
   if (audit.id == 0) return;
-  if (!out.effects.empty()) replica_.StageAppliedState(out.effects);
-  ReplicaHost::AuditJob job{replica_.shared_from_this(), audit.id, replica_.current_descriptor_, replica_.state_.stats,
-                            nullptr};
-  out.loads.push_back({.before = std::move(out.effects), .rows = {}, .prepared = nullptr,
+  if (!out.effects.empty()) replica_.applier_.Stage(out.effects);
+  ReplicaHost::AuditJob job{replica_.shared_from_this(), audit.id, replica_.current_descriptor_,
+                            replica_.applier_.state().stats, nullptr};
+  out.loads.push_back({.before = std::move(out.effects),
+                       .rows = {},
+                       .prepared = nullptr,
                        .then = [&host = replica_.host_, job = std::move(job)]() mutable {
                          job.data = host.engine().NewSnapshot();
                          host.MakeDigest(std::move(job));

@@ -57,8 +57,8 @@ Fate Replica::Joint::FateOf(raft::EntryId entry) const {
   if (replica_.dead_ || replica_.quarantined_ || replica_.installing_ || !replica_.raft_) return Fate::kOpen;
   const RaftIndex known = std::min(entry.index, replica_.raft_->CommitIndex());
   if (replica_.Planted(PlantedBug::kTrustsIndexes) && known == entry.index) return Fate::kCommitted;
-  if (known == replica_.state_.index) return kv::FateOf(entry, {replica_.state_.term, known});
-  if (known < replica_.state_.index) {
+  if (known == replica_.applier_.state().index) return kv::FateOf(entry, {replica_.applier_.state().term, known});
+  if (known < replica_.applier_.state().index) {
     const auto term = replica_.joint_.terms.TermAt(known);
     return term ? kv::FateOf(entry, {*term, known}) : Fate::kOpen;
   }
@@ -71,7 +71,7 @@ CommittedTerms Replica::Joint::Tell() const {
   told.range = replica_.range_;
   if (replica_.dead_ || replica_.quarantined_ || replica_.installing_ || !replica_.raft_) return told;
   told.terms = replica_.joint_.terms;
-  told.last = {replica_.state_.index, replica_.state_.term};
+  told.last = {replica_.applier_.state().index, replica_.applier_.state().term};
   for (RaftIndex i = told.last.index.Next(); i <= replica_.raft_->CommitIndex(); i = i.Next()) {
     const auto term = replica_.log_.Term(i);
     if (!term.ok()) break;

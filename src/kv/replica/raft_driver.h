@@ -52,11 +52,22 @@ struct RaftMessageBatch {
   std::vector<CommittedTerms> told;
   std::vector<RestQuestion> rest_questions;
   std::vector<RestAnswer> rest_answers;
+  std::vector<ClosedRange> closed;
+  bool has_stale_readers = false;  // the sender wants recent closed timestamps
   bool empty() const {
-    return messages.empty() && asked.empty() && told.empty() && rest_questions.empty() && rest_answers.empty();
+    return messages.empty() && asked.empty() && told.empty() && rest_questions.empty() && rest_answers.empty() &&
+           closed.empty() && !has_stale_readers;
   }
-  template <class V> void Visit(V& v) {
-    v(1, messages); v(2, incarnation_mark); v(3, asked); v(4, told); v(5, rest_questions); v(6, rest_answers);
+  template <class V>
+  void Visit(V& v) {
+    v(1, messages);
+    v(2, incarnation_mark);
+    v(3, asked);
+    v(4, told);
+    v(5, rest_questions);
+    v(6, rest_answers);
+    v(7, closed);
+    v(8, has_stale_readers);
   }
 };
 

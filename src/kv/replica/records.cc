@@ -40,7 +40,7 @@ StatusOr<std::string_view> OpenRecord(std::string_view key, std::string_view byt
 raft::ConfState ConfStateOf(const RangeDescriptor& descriptor) {
   raft::ConfState conf;
   for (const auto& replica : descriptor.replicas) {
-    (replica.type == ReplicaType::kLearner ? conf.learners : conf.voters).push_back(replica.replica);
+    (replica.votes() ? conf.voters : conf.learners).push_back(replica.replica);
   }
   std::sort(conf.voters.begin(), conf.voters.end());
   std::sort(conf.learners.begin(), conf.learners.end());
@@ -52,8 +52,7 @@ raft::ConfChange ConfChangeBetween(const RangeDescriptor& from, const RangeDescr
   for (const auto& replica : to.replicas) {
     const ReplicaDescriptor* before = from.FindReplica(replica.replica);
     if (before && before->type == replica.type) continue;
-    const auto kind = replica.type == ReplicaType::kLearner ? raft::ConfChangeKind::kAddLearner
-                                                            : raft::ConfChangeKind::kAddVoter;
+    const auto kind = replica.votes() ? raft::ConfChangeKind::kAddVoter : raft::ConfChangeKind::kAddLearner;
     change.steps.push_back({kind, replica.replica});
   }
   for (const auto& replica : from.replicas) {

@@ -42,14 +42,23 @@ struct AppliedStateRecord {
   uint64_t lease_applied_index = 0;  // T20
   storage::MvccStats stats;
   Timestamp gc_threshold;
-  Timestamp closed_ts;
-  Timestamp write_ts_max;            // of all commands: who gets the state by a RaftSnapshot is no further behind
-  RaftIndex estimated_at;            // since this command `stats` are an estimate; none: they are exact (I19)
-  bool mergeable = false;            // no user asked for the boundary at its start
+  Timestamp erased_at;     // of the last ClearRange: earlier snapshots may be incomplete
+  Timestamp write_ts_max;  // of all commands: who gets the state by a RaftSnapshot is no further behind
+  RaftIndex estimated_at;  // since this command `stats` are an estimate; none: they are exact (I19)
+  bool mergeable = false;  // no user asked for the boundary at its start
   std::optional<FreezeRecord> freeze;
-  template <class V> void Visit(V& v) {
-    v(1, index); v(2, term); v(3, lease_applied_index); v(4, stats); v(5, gc_threshold); v(6, closed_ts);
-    v(7, write_ts_max); v(8, estimated_at); v(9, mergeable); v(10, freeze);
+  template <class V>
+  void Visit(V& v) {
+    v(1, index);
+    v(2, term);
+    v(3, lease_applied_index);
+    v(4, stats);
+    v(5, gc_threshold);
+    v(7, write_ts_max);
+    v(8, estimated_at);
+    v(9, mergeable);
+    v(10, freeze);
+    v(11, erased_at);
   }
 };
 
@@ -130,13 +139,35 @@ struct Command {
   std::optional<FreezeRecord> freeze;
   uint64_t thaw = 0;                  // ends the freeze with this id
   Boundary boundary = Boundary::kUnchanged;
-  template <class V> void Visit(V& v) {
-    v(3, lease_sequence); v(4, lease_applied_index); v(5, effects); v(6, stats_delta);
-    v(7, write_ts); v(8, closed_ts); v(9, gc_threshold); v(10, lease); v(11, split); v(12, right_stats);
-    v(13, right_read_bound); v(14, change_replicas); v(15, truncate);
-    v(16, lock_handover); v(17, new_rows); v(18, estimated); v(19, recount_of);
-    v(20, audit); v(21, siblings); v(22, tells_commits); v(23, commits);
-    v(24, merge); v(25, freeze); v(26, thaw); v(27, boundary);
+  bool erases = false;  // with ClearRange; from Feature::kZones on
+  template <class V>
+  void Visit(V& v) {
+    v(3, lease_sequence);
+    v(4, lease_applied_index);
+    v(5, effects);
+    v(6, stats_delta);
+    v(7, write_ts);
+    v(8, closed_ts);
+    v(9, gc_threshold);
+    v(10, lease);
+    v(11, split);
+    v(12, right_stats);
+    v(13, right_read_bound);
+    v(14, change_replicas);
+    v(15, truncate);
+    v(16, lock_handover);
+    v(17, new_rows);
+    v(18, estimated);
+    v(19, recount_of);
+    v(20, audit);
+    v(21, siblings);
+    v(22, tells_commits);
+    v(23, commits);
+    v(24, merge);
+    v(25, freeze);
+    v(26, thaw);
+    v(27, boundary);
+    v(28, erases);
   }
 };
 

@@ -24,12 +24,7 @@ constexpr int kAttemptsMax = 1000;
 // How long a push waits here before its sender hears how things stand.
 constexpr Duration kPushWaitMax = 1s;
 
-// Rows of users. Records of the system are few and small, and without them not even a table could be dropped.
-constexpr DescriptorId kFirstUserTable{100};
-
-bool HasWrites(const BatchRequest& batch) {
-  return std::any_of(batch.requests.begin(), batch.requests.end(), IsWrite);
-}
+bool HasWrites(const BatchRequest& batch) { return std::any_of(batch.requests.begin(), batch.requests.end(), IsWrite); }
 
 // Who asks about staged writes reads at their timestamp, or later.
 Timestamp LatestStaging(const BatchRequest& batch) {
@@ -156,9 +151,7 @@ Replica::Replica(ReplicaHost& host, RangeId range, ReplicaId id)
 
 Replica::~Replica() = default;
 
-bool Replica::IsLeaseholder() const {
-  return host_.mono_clock().MonoNow().ns < serving_until_ns_.load(std::memory_order_acquire);
-}
+bool Replica::IsLeaseholder() const { return own_lease_.IsValidAt(host_.mono_clock().MonoNow()); }
 
 BatchResponse Replica::Send(const runtime::Context& context, const BatchRequest& batch) {
   if (batch.requests.size() == 1 && std::holds_alternative<RecallLoanRequest>(batch.requests[0])) return GiveBackLoan();
@@ -185,13 +178,13 @@ BatchResponse Replica::Fail(const Status& status, const BatchRequest&) const {
 
 // T27, B12: by the monotonic clock; a leader that lost its quorum's support has no lease soon after.
 Status Replica::CheckLease(MonoTime now) const {
-  if (HasLeaseAt(now)) return OkStatus();
+  if (own_lease_.IsValidAt(now)) return OkStatus();
   return NotLeaseholder();
 }
 
 // B29: a quorum has promised that nothing will be written at or below it any more.
 bool Replica::IsPromised(int64_t wall_ns) const {
-  return promised_wall_ns_.load(std::memory_order_acquire) > wall_ns || Planted(PlantedBug::kServesPastLease);
+  return own_lease_.promised_ns() > wall_ns || Planted(PlantedBug::kServesPastLease);
 }
 
 // A read above what a quorum has promised on our behalf must not be answered yet.
@@ -208,8 +201,8 @@ Status Replica::WaitForPromise(const runtime::Context& context, Timestamp ts) {
   host_.driver().Nudge();
   const runtime::Context limited = context.WithTimeout(host_.limits().proposal_timeout);
   MutexLock lock(mutex_);
-  while (promised_wall_ns_.load(std::memory_order_acquire) < wanted) {
-    if (serving_until_ns_.load(std::memory_order_acquire) == 0) break;
+  while (own_lease_.promised_ns() < wanted) {
+    if (!own_lease_.is_serving()) break;
     RETURN_IF_ERROR(promise_cv_.Wait(limited, mutex_));
   }
   return OkStatus();  // the lease is checked by the caller
@@ -304,7 +297,7 @@ Status Replica::HoldPart(const runtime::Context& context, CommitPart& part) {
 Status Replica::CheckMayLock(const BatchRequest& batch) const {
   if (!batch.header.txn) return OkStatus();
   const TxnMeta& txn = batch.header.txn->meta;
-  if (txn.min_ts.wall_ns > lease_start_wall_ns_.load(std::memory_order_relaxed)) return OkStatus();  // nearly always
+  if (txn.min_ts.wall_ns > own_lease_.start_ns()) return OkStatus();  // nearly always
   const bool locks = std::any_of(batch.requests.begin(), batch.requests.end(), [](const Request& request) {
     const auto* get = std::get_if<GetRequest>(&request);
     const auto* scan = std::get_if<ScanRequest>(&request);
@@ -682,6 +675,7 @@ Status Replica::FinishWrite(const runtime::Context& context, const BatchRequest&
   command.stats_delta = e.stats;
   command.write_ts = std::max(e.txn ? e.txn->write_ts : e.write_ts, e.resolved_ts);
   command.gc_threshold = e.gc_threshold;
+  command.erases = std::holds_alternative<ClearRangeRequest>(batch.requests[0]) && host_.HasFeature(Feature::kZones);
   command.split = std::move(e.split);
   if (e.merge) command.merge = *e.merge;
   command.right_stats = e.right_stats;
@@ -724,7 +718,7 @@ Status Replica::CheckSpaceFor(const BatchRequest& batch) const {
   const ProposalSpace space = space_.load(std::memory_order_relaxed);
   if (space.level == SpaceLevel::kEnough) return OkStatus();
   const bool exhausted = space.level == SpaceLevel::kExhausted;
-  const std::string user_data = TablePrefix(kFirstUserTable);
+  const std::string user_data = UserDataStart();  // without system records, not even a table could be dropped
   const bool is_refused = std::any_of(batch.requests.begin(), batch.requests.end(), [&](const Request& request) {
     const auto key = WrittenKey(request);
     return key && *key >= user_data && (exhausted || !IsDeletion(request));

@@ -22,12 +22,14 @@
 #include "kv/replica/host.h"
 #include "kv/replica/inbox.h"
 #include "kv/replica/joint_state.h"
+#include "kv/replica/lease_state.h"
 #include "kv/replica/leaving.h"
 #include "kv/replica/load_sampler.h"
 #include "kv/replica/proposal.h"
 #include "kv/replica/raft_log.h"
 #include "kv/replica/read_loans.h"
 #include "kv/replica/recent_commits.h"
+#include "kv/replica/replica_applier.h"
 #include "kv/replica/rest.h"
 #include "orrery/kv/concurrency/concurrency_manager.h"
 #include "orrery/kv/concurrency/timestamp_cache.h"
@@ -113,7 +115,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   // replica.cc: the request path. replica_read.cc: its short cut. replica_take.cc: a queue's next job.
   BatchResponse Fail(const Status& status, const BatchRequest& batch) const;
   bool Planted(PlantedBug bug) const { return host_.limits().planted == bug; }
-  bool HasLeaseAt(MonoTime now) const { return now.ns < serving_until_ns_.load(std::memory_order_acquire); }
   bool IsPromised(int64_t wall_ns) const;
   Status CheckLease(MonoTime now) const;
   Status NotLeaseholder() const;
@@ -216,7 +217,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void ApplyLease(const Lease& lease, CycleOutput& out);
   void ApplySplit(const Command& command, CycleOutput& out);
   void ApplyChangeReplicas(const ChangeReplicasTrigger& change, CycleOutput& out);
-  void StageAppliedState(storage::WriteBatch& batch);
   void PublishState() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void StageLoad(const Command& command, storage::WriteBatch& effects, Proposal* own, CycleOutput& out);
 
@@ -225,18 +225,14 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   const ReplicaId id_;
   Fitness fitness_;
   // Read on every request without a mutex; written inside cycles.
-  std::atomic<int64_t> serving_until_ns_{0};   // monotonic; 0: no lease
-  std::atomic<int64_t> promised_wall_ns_{0};   // reads up to here may be served
-  std::atomic<bool> initialised_{false};       // written with descriptor_
+  LeaseState own_lease_;
+  std::atomic<bool> initialised_{false};  // written with descriptor_
   std::atomic<int64_t> requests_since_tick_{0};
   RequestSampler load_;
-  std::atomic<int64_t> lease_start_wall_ns_{0};  // of our latest lease
-  std::atomic<bool> closed_{false};            // the lease is leaving: nothing is admitted; written under mutex_
+  std::atomic<bool> closed_{false};  // the lease is leaving: nothing is admitted; written under mutex_
   // Quiescence: the order of writing and reading these two between requests and the cycle counts (ActiveRequest).
   std::atomic<int32_t> requests_active_{0};
   std::atomic<bool> quiet_{false};
-  std::atomic<bool> owns_lease_{false};        // leader, under its own lease; what is valid, serving_until_ns_ says
-  std::atomic<bool> renewing_{false};          // owned, and a quorum is being asked after a time of quiet
   std::atomic<ProposalSpace> space_{ProposalSpace{}};
   std::atomic<int64_t> borrowed_until_ns_{0};  // monotonic: without a look at borrowed_, whether there is any use in it
   std::atomic<bool> lends_{true};              // the lease is not about to leave; false is written under mutex_
@@ -266,7 +262,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   std::unique_ptr<raft::RawNode> raft_;
   RaftLog log_;
   raft::ConfState membership_;
-  AppliedStateRecord state_;
+  ReplicaApplier applier_{range_};
   Lease current_lease_;
   std::shared_ptr<const RangeDescriptor> current_descriptor_;
   std::deque<std::shared_ptr<Proposal>> waiting_;  // to be proposed

@@ -23,21 +23,7 @@ std::string RefusedConfChange() {
   return wire::Encode(change);
 }
 
-// A recount that comes after the next estimate corrects nothing: what it was counted for is gone.
-void ApplyStats(const Command& command, RaftIndex index, AppliedStateRecord& state) {
-  if (command.recount_of) {
-    if (command.recount_of != state.estimated_at) return;
-    state.estimated_at = RaftIndex();
-  }
-  state.stats += command.stats_delta;
-  if (command.estimated || (command.split && state.estimated_at)) state.estimated_at = index;
-}
-
 }  // namespace
-
-void Replica::StageAppliedState(storage::WriteBatch& batch) {
-  PutRecord(batch, ColumnFamily::kState, local_keys::AppliedState(range_), state_);
-}
 
 // Every replica must do the same: what skipped a field that others carry out would be another range from then on.
 Status Replica::DecodeCommand(std::string_view bytes, const raft::Entry& entry, Command& command) {
@@ -53,7 +39,7 @@ Status Replica::DecodeCommand(std::string_view bytes, const raft::Entry& entry, 
 // An entry of this term and index is what was proposed here as such, whoever committed it: its command is still at hand, and its
 // bytes are for others and for restarts.
 bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
-  ORRERY_ASSERT(entry.index == state_.index.Next(), "A3: entries are applied in order, once");
+  ORRERY_ASSERT(entry.index == applier_.state().index.Next(), "A3: entries are applied in order, once");
   const auto in_flight = in_flight_.find(raft::EntryId{entry.term, entry.index});
   const std::shared_ptr<Proposal> own = in_flight == in_flight_.end() ? nullptr : in_flight->second;
   Command decoded;
@@ -96,8 +82,7 @@ bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
     PutRecord(out.effects, ColumnFamily::kState, local_keys::Membership(range_), membership_);
   }
   Joint(*this).NoteApplied(entry, out.effects);
-  state_.index = entry.index;
-  state_.term = entry.term;
+  applier_.Advance({entry.term, entry.index});
   host_.counters().commands_applied.fetch_add(1, std::memory_order_relaxed);
   if (command.truncate.index) truncation_proposed_ = false;
   if (own && in_flight_.erase(own->entry) != 0) Complete(own, accepted ? OkStatus() : NotLeaseholder(), out);
@@ -111,7 +96,7 @@ void Replica::StageLoad(const Command& command, storage::WriteBatch& effects, Pr
   auto load = storage::TakeLoad(effects);
   if (!load) return;
   if (command.new_rows == LoadedVersions::kHot) load->rows.PromiseNewestVersions();
-  if (!out.effects.empty()) StageAppliedState(out.effects);
+  if (!out.effects.empty()) applier_.Stage(out.effects);
   host_.counters().loads_ingested.fetch_add(1, std::memory_order_relaxed);
   out.loads.push_back({std::move(out.effects), std::move(load->rows), own ? std::move(own->load) : nullptr});
   out.effects.Clear();
@@ -119,15 +104,11 @@ void Replica::StageLoad(const Command& command, storage::WriteBatch& effects, Pr
 
 // Whether the command took effect. T4: only under the lease it was evaluated under. T20: at most once.
 bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal* own, CycleOutput& out) {
+  if (!applier_.Admits(command, current_lease_)) return false;
   if (command.lease) {
-    const bool follows = command.lease->sequence == current_lease_.sequence.Next() &&
-                         command.lease->start >= current_lease_.start;
-    if (!follows) return false;
     ApplyLease(*command.lease, out);
     return true;
   }
-  if (command.lease_sequence != current_lease_.sequence) return false;
-  if (command.lease_applied_index <= state_.lease_applied_index) return false;
   if (!ReplicaMerge(*this).Admits(command)) return false;
   auto effects = storage::WriteBatch::FromBytes(std::move(command.effects));
   if (!effects.ok()) {
@@ -141,23 +122,19 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
   StageLoad(command, *effects, own, out);
   if (command.audit) Care(*this).ApplyAudit(*command.audit, out);
   out.effects.Append(*effects);
-  state_.lease_applied_index = command.lease_applied_index;
-  ApplyStats(command, entry.index, state_);
-  state_.gc_threshold.Forward(command.gc_threshold);
-  state_.closed_ts.Forward(command.closed_ts);
-  state_.write_ts_max.Forward(command.write_ts);
-  HearCommits(command, state_.write_ts_max, told_commits_);
+  applier_.Apply(command, entry.index);
+  HearCommits(command, applier_.state().write_ts_max, told_commits_);
   if (command.truncate.index) log_.StageTruncation(out.effects, command.truncate);
   if (command.split) ApplySplit(command, out);
   if (command.lock_handover) inherited_ = Inherited{command.lease_sequence, std::move(*command.lock_handover)};
   if (command.change_replicas) ApplyChangeReplicas(*command.change_replicas, out);
-  ReplicaMerge(*this).Apply(command, entry.index, out);
+  if (command.merge) ReplicaMerge(*this).Absorb(command, entry.index, out);
   return true;
 }
 
 void Replica::ApplyLease(const Lease& lease, CycleOutput& out) {
   ORRERY_ASSERT(lease.start >= current_lease_.start, "T5: lease starts never go back");
-  state_.lease_applied_index = 0;
+  applier_.BeginLease();
   PutRecord(out.effects, ColumnFamily::kState, local_keys::LeaseRecord(range_), lease);
   host_.clock().Forward(lease.start);
   const bool ours = lease.holder.replica == id_ && lease.term == soft_state_.term;
@@ -170,7 +147,7 @@ void Replica::ApplyLease(const Lease& lease, CycleOutput& out) {
   // What was evaluated under an earlier lease can no longer take effect (T4): certainly not executed.
   // A merge begins a lease while its own entry is being applied.
   const auto is_void = [&](const Proposal& p) {
-    const bool is_this_merge = p.command.merge && p.entry == raft::EntryId{lease.term, state_.index.Next()};
+    const bool is_this_merge = p.command.merge && p.entry == raft::EntryId{lease.term, applier_.state().index.Next()};
     return p.command.lease_sequence < lease.sequence && !p.command.lease && !is_this_merge;
   };
   FailInFlight(is_void, NotLeaseholder(), out);
@@ -182,8 +159,7 @@ void Replica::ApplyLease(const Lease& lease, CycleOutput& out) {
 // A4, R3. The right half's state goes into the same batch; its replica is made when that is written.
 void Replica::ApplySplit(const Command& command, CycleOutput& out) {
   const SplitTrigger& split = *command.split;
-  host_.StageRightHalf(command, current_lease_, state_, out.effects);
-  state_.stats -= command.right_stats;
+  host_.StageRightHalf(command, current_lease_, applier_.state(), out.effects);
   const bool ours = soft_state_.role == raft::Role::kLeader && current_lease_.holder.replica == id_;
   LockHandover right_locks;
   current_descriptor_ = std::make_shared<const RangeDescriptor>(split.left);

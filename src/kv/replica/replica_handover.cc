@@ -13,8 +13,6 @@ namespace {
 
 // What one command carries. More locks than this are a bulk change's.
 constexpr size_t kHandOverBytesMax = 1 << 20;
-// The end of a lease that is held and not valid: `UpdateServing` renews it, or stops serving.
-constexpr int64_t kRunOutNs = 1;
 
 }  // namespace
 
@@ -34,7 +32,7 @@ Status Replica::BeginHandOver(ReplicaId target, LeaseMove move, MonoTime now) {
   if (leaving_) {
     return leaving_->target == target ? OkStatus() : FailedPreconditionError("the lease is moving elsewhere");
   }
-  const bool serving = serving_until_ns_.load(std::memory_order_relaxed) != 0;
+  const bool serving = own_lease_.is_serving();
   {
     MutexLock lock(mutex_);
     lends_.store(false, std::memory_order_relaxed);  // until the lease turns out to stay
@@ -45,7 +43,7 @@ Status Replica::BeginHandOver(ReplicaId target, LeaseMove move, MonoTime now) {
       closed_.store(true, std::memory_order_release);
     } else if (serving) {
       // Nothing carries a lock that is taken from now on, so its request must find the lease run out (T27).
-      serving_until_ns_.store(kRunOutNs, std::memory_order_release);
+      own_lease_.Expire();
     }
   }
   return leaving_ ? OkStatus() : TransferNow(target, now);
@@ -128,7 +126,7 @@ void Replica::TakeOver(const Lease& lease, Holder holder) {
     host_.counters().locks_lost.fetch_add(CountLocks(inherited->locks), std::memory_order_relaxed);
   }
   if (holder == Holder::kAnother) return;
-  lease_start_wall_ns_.store(lease.start.wall_ns, std::memory_order_relaxed);
+  own_lease_.Begin(lease.start);
   MutexLock lock(mutex_);
   Woken woken;
   concurrency_.OnLeaseLost(woken);  // what late requests of an earlier lease of ours have left
@@ -171,7 +169,7 @@ void Replica::OpenAdmission() {
 // At the end of a cycle: who waits to be admitted hears who the next leaseholder is, as soon as that is known.
 void Replica::MaybeOpenAdmission(MonoTime now) {
   if (leaving_ || !closed_.load(std::memory_order_relaxed)) return;
-  const bool serves = serving_until_ns_.load(std::memory_order_relaxed) != 0;
+  const bool serves = own_lease_.is_serving();
   const bool elsewhere = soft_state_.leader && soft_state_.leader != id_;
   bool late = false;
   {

@@ -30,9 +30,9 @@ std::optional<ReadLoan> Replica::Lend(const BatchRequest& read, MonoTime now) {
   if (is_written) return std::nullopt;
   // B12: within the lease. B29: at or below what later leaseholders start at, and not far from the present: if this lease
   // moves on purpose, the next one starts above what was lent.
-  const MonoTime until = std::min(now + kLoanMax, MonoTime{serving_until_ns_.load(std::memory_order_acquire)});
-  const int64_t read_max_ns = std::min(promised_wall_ns_.load(std::memory_order_acquire) - 1,
-                                       host_.clock().PhysicalNowNs() + 2 * kLoanMax.count());
+  const MonoTime until = std::min(now + kLoanMax, own_lease_.valid_until());
+  const int64_t read_max_ns =
+      std::min(own_lease_.promised_ns() - 1, host_.clock().PhysicalNowNs() + 2 * kLoanMax.count());
   if (until - now < kLoanMin || read_max_ns <= 0) return std::nullopt;
   const Timestamp read_max{read_max_ns, 0};
   loans_.lent.Add(part, node, until, read_max);

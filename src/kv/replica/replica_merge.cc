@@ -55,7 +55,7 @@ bool ReplicaMerge::HasLocks() const {
 }
 
 bool ReplicaMerge::Admits(const Command& command) const {
-  const AppliedStateRecord& state = replica_.state_;
+  const AppliedStateRecord& state = replica_.applier_.state();
   if (!state.freeze) return !command.freeze || state.mergeable;
   if (replica_.Planted(PlantedBug::kServesWhileFrozen)) return true;
   return command.thaw == state.freeze->id || command.lock_handover || command.truncate.index || command.audit;
@@ -64,7 +64,7 @@ bool ReplicaMerge::Admits(const Command& command) const {
 bool ReplicaMerge::CheckRightRange(const Command& command, CycleOutput& out) {
   if (!command.merge || command.lease_sequence != replica_.current_lease_.sequence) return true;
   if (const std::shared_ptr<Replica> right = replica_.host_.Find(command.merge->right)) {
-    const auto& freeze = right->state_.freeze;
+    const auto& freeze = right->applier_.state().freeze;
     if (freeze && freeze->id == command.merge->freeze) return true;
     if (replica_.Planted(PlantedBug::kMergesUnconfirmed)) return true;
   }
@@ -72,24 +72,13 @@ bool ReplicaMerge::CheckRightRange(const Command& command, CycleOutput& out) {
   return false;
 }
 
-void ReplicaMerge::Apply(const Command& command, RaftIndex index, CycleOutput& out) {
-  AppliedStateRecord& state = replica_.state_;
-  if (command.boundary != Boundary::kUnchanged) state.mergeable = command.boundary == Boundary::kMergeable;
-  if (command.freeze) state.freeze = command.freeze;
-  if (command.thaw != 0) state.freeze.reset();
-  if (command.merge) Absorb(command, index, out);
-}
-
 // The right range's rows, locks and transaction records are already in place. Its frozen state is equal on all stores.
 void ReplicaMerge::Absorb(const Command& command, RaftIndex index, CycleOutput& out) {
   ORRERY_ASSERT(command.merge.has_value(), "R4: only a merge trigger absorbs a range");
   const MergeTrigger merge = command.merge.value_or(MergeTrigger());
   const std::shared_ptr<Replica> right = replica_.host_.Find(merge.right);
-  AppliedStateRecord& state = replica_.state_;
-  state.stats += right->state_.stats;
-  if (state.estimated_at || right->state_.estimated_at) state.estimated_at = index;
-  state.gc_threshold.Forward(right->state_.gc_threshold);
-  state.write_ts_max.Forward(right->state_.write_ts_max);
+  replica_.applier_.Absorb(right->applier_.state(), index);
+  const AppliedStateRecord& state = replica_.applier_.state();
   replica_.told_commits_.push_back({"", state.write_ts_max});  // the right range's recent commits are unknown here
   replica_.current_descriptor_ = std::make_shared<const RangeDescriptor>(merge.merged);
   PutRecord(out.effects, storage::ColumnFamily::kState, local_keys::Descriptor(replica_.range_), merge.merged);

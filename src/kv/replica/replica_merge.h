@@ -29,12 +29,10 @@ class ReplicaMerge {
   bool Admits(const Command& command) const;
   // False if the command merges a range whose frozen replica this store has lost. This replica is then quarantined.
   bool CheckRightRange(const Command& command, CycleOutput& out);
-  void Apply(const Command& command, RaftIndex index, CycleOutput& out);
+  void Absorb(const Command& command, RaftIndex index, CycleOutput& out);
 
  private:
   Status Propose(const runtime::Context& context, Command command);
-  void Absorb(const Command& command, RaftIndex index, CycleOutput& out);
-
   Replica& replica_;
 };
 

@@ -20,7 +20,7 @@ Replica::ActiveRequest::ActiveRequest(Replica& replica) : replica_(replica) {
 Replica::ActiveRequest::ActiveRequest(Replica& replica, const BatchRequest& batch) : ActiveRequest(replica) {
   if (IsLook(batch)) return;
   replica.requests_since_tick_.fetch_add(1, std::memory_order_relaxed);
-  if (!batch.header.gateway || batch.requests.empty() || !replica.owns_lease_.load(std::memory_order_relaxed)) return;
+  if (!batch.header.gateway || batch.requests.empty() || !replica.own_lease_.is_owned()) return;
   // Cleanup comes from any node, and would hide where the clients are.
   const Request& first = batch.requests[0];
   if (std::holds_alternative<ResolveIntentRequest>(first) || std::holds_alternative<PushTxnRequest>(first) ||
@@ -38,7 +38,7 @@ bool Replica::ActiveRequest::IsLook(const BatchRequest& batch) {
 
 void Replica::WakeForRequest() {
   if (!quiet_.exchange(false)) return;  // somebody else does
-  if (owns_lease_.load()) renewing_.store(true);
+  own_lease_.BeginRenewal();
   Post([](Replica& self, CycleOutput& out) {
     if (!self.LivesAreUnchanged() || !self.LeaderLives()) self.CampaignAsFollower(out.now);
   });
@@ -49,11 +49,11 @@ void Replica::WakeForRequest() {
 // A lease that lapsed because the range was quiet is good again as soon as a quorum answers.
 Status Replica::AwaitLease(const runtime::Context& context) {
   const Status status = CheckLease(host_.mono_clock().MonoNow());
-  if (status.ok() || !renewing_.load()) return status;
+  if (status.ok() || !own_lease_.is_renewing()) return status;
   const runtime::Context limited = context.WithTimeout(host_.limits().election_timeout);
   {
     MutexLock lock(mutex_);
-    while (renewing_.load() && !IsLeaseholder() && promise_cv_.Wait(limited, mutex_).ok()) {
+    while (own_lease_.is_renewing() && !IsLeaseholder() && promise_cv_.Wait(limited, mutex_).ok()) {
     }
   }
   return CheckLease(host_.mono_clock().MonoNow());
@@ -66,7 +66,7 @@ Status Replica::EnsureLease(const runtime::Context& context) {
   return AwaitLease(context);
 }
 
-bool Replica::OwnsLease() const { return IsLeaseholder() || (quiet_.load() && owns_lease_.load()); }
+bool Replica::OwnsLease() const { return IsLeaseholder() || (quiet_.load() && own_lease_.is_owned()); }
 
 Rest Replica::rest() const {
   MutexLock lock(mutex_);
@@ -118,11 +118,9 @@ bool Replica::LeaderLives() const {
 // leader has to say once more what is committed.
 bool Replica::MayStartQuiet() const {
   if (host_.limits().quiesce_after <= Duration(0) || !current_descriptor_) return false;
-  if (state_.index != log_.LastIndex() || state_.freeze || MustBeReplaced(fitness_.own())) return false;
-  const auto& replicas = current_descriptor_->replicas;
-  const bool settled = replicas.size() > 1 && std::all_of(replicas.begin(), replicas.end(), [](const auto& r) {
-                         return r.type == ReplicaType::kVoter;
-                       });
+  if (applier_.state().index != log_.LastIndex() || applier_.state().freeze || MustBeReplaced(fitness_.own()))
+    return false;
+  const bool settled = current_descriptor_->VoterCount() > 1 && current_descriptor_->IsSettled();
   return settled && current_descriptor_->FindReplica(id_) && current_lease_.term == log_.hard_state().term &&
          current_descriptor_->FindReplica(current_lease_.holder.replica);
 }
@@ -178,14 +176,15 @@ bool Replica::AdmitWhileQuiet(RaftEnvelope& envelope, CycleOutput& out) {
 void Replica::MaybeQuiesce(MonoTime now) {
   const Duration patience = host_.limits().quiesce_after;
   if (patience <= Duration(0) || soft_state_.role != raft::Role::kLeader) return;
-  const bool moves = leaving_ || state_.freeze || !owns_lease_.load();
-  if (moves || requests_active_.load() > 0 || !in_flight_.empty() || !waiting_.empty() || !completed_.empty()) last_work_ = now;
+  const bool moves = leaving_ || applier_.state().freeze || !own_lease_.is_owned();
+  if (moves || requests_active_.load() > 0 || !in_flight_.empty() || !waiting_.empty() || !completed_.empty())
+    last_work_ = now;
   if (now - last_work_ < patience) return;
   if (host_.disk_space() != storage::SpaceLevel::kEnough || !full_peers_.empty()) return;
   std::vector<ReplicaId> absent;
   std::vector<std::pair<NodeId, NodeLife>> lives;
   for (const auto& r : current_descriptor_->replicas) {
-    if (r.type != ReplicaType::kVoter) return;  // a change of replicas is under way
+    if (!r.is_settled()) return;  // a change of replicas is under way
     if (MustBeReplaced(r.replica == id_ ? fitness_.own() : fitness_.Of(r.replica))) return;
     if (r.replica == id_) continue;
     lives.emplace_back(r.node, host_.LifeOf(r.node));
@@ -208,7 +207,7 @@ bool Replica::NoteQuiet(CycleOutput& out) {
       log_.ForgetCache();
       {
         MutexLock lock(mutex_);
-        recent_commits_.Forget(state_.write_ts_max);  // nobody waits to hear of them
+        recent_commits_.Forget(applier_.state().write_ts_max);  // nobody waits to hear of them
       }
       host_.counters().times_quiet.fetch_add(1, std::memory_order_relaxed);
       host_.OnQuietChanged(*this, ReplicaHost::Quiet::kYes);
@@ -221,7 +220,7 @@ bool Replica::NoteQuiet(CycleOutput& out) {
   // Who is not counted only looks: when he has gone, the next tick finds the range at rest again.
   const bool is_looked_at = requests_active_.load() > 0 && requests_since_tick_.load(std::memory_order_relaxed) == 0;
   last_work_ = is_looked_at ? out.now - host_.limits().quiesce_after : out.now;
-  if (soft_state_.role == raft::Role::kLeader && owns_lease_.load()) renewing_.store(true);
+  if (soft_state_.role == raft::Role::kLeader) own_lease_.BeginRenewal();
   quiet_.store(false);
   {
     MutexLock lock(mutex_);

@@ -33,7 +33,7 @@ Status Replica::Load(raft::StartMode mode, Timestamp read_promise, LoadAs as) {
     current_descriptor_ = std::make_shared<const RangeDescriptor>(std::move(descriptor));
     auto lease = ReadRecord(engine, ColumnFamily::kState, local_keys::LeaseRecord(range_), current_lease_);
     if (!lease.ok()) return lease.status();
-    auto state = ReadRecord(engine, ColumnFamily::kState, local_keys::AppliedState(range_), state_);
+    auto state = applier_.Load(engine);
     if (!state.ok()) return state.status();
     auto conf = ReadRecord(engine, ColumnFamily::kState, local_keys::Membership(range_), membership_);
     if (!conf.ok()) return conf.status();
@@ -41,10 +41,10 @@ Status Replica::Load(raft::StartMode mode, Timestamp read_promise, LoadAs as) {
   }
   RETURN_IF_ERROR(Joint(*this).Load());
   RETURN_IF_ERROR(log_.Load(membership_));
-  log_.SetApplied({state_.index, state_.term}, membership_);
+  log_.SetApplied({applier_.state().index, applier_.state().term}, membership_);
   raft::Config config;
   config.id = id_;
-  config.applied = state_.index;
+  config.applied = applier_.state().index;
   config.start_time = host_.mono_clock().MonoNow();
   config.seed = host_.limits().seed * 1000003 + range_.value() * 131 + id_.value();
   config.group = range_.value();
@@ -63,10 +63,10 @@ Status Replica::Load(raft::StartMode mode, Timestamp read_promise, LoadAs as) {
   }
   ASSIGN_OR_RETURN(raft_, raft::RawNode::Create(config, log_));
   host_.clock().Forward(current_lease_.start);
-  host_.clock().Forward(state_.write_ts_max);
+  host_.clock().Forward(applier_.state().write_ts_max);
   MutexLock lock(mutex_);
   PublishState();
-  recent_commits_.Forget(state_.write_ts_max);
+  recent_commits_.Forget(applier_.state().write_ts_max);
   raft_status_ = raft_->GetStatus();
   leader_contact_ = config.start_time;
   last_work_ = config.start_time;
@@ -84,21 +84,21 @@ Status Replica::ReloadAfterInstall() {
   current_descriptor_ = std::make_shared<const RangeDescriptor>(std::move(descriptor));
   found = ReadRecord(engine, ColumnFamily::kState, local_keys::LeaseRecord(range_), current_lease_);
   if (!found.ok()) return found.status();
-  found = ReadRecord(engine, ColumnFamily::kState, local_keys::AppliedState(range_), state_);
+  found = applier_.Load(engine);
   if (!found.ok()) return found.status();
   found = ReadRecord(engine, ColumnFamily::kState, local_keys::Membership(range_), membership_);
   if (!found.ok()) return found.status();
   RETURN_IF_ERROR(Joint(*this).Load());
-  log_.SetApplied({state_.index, state_.term}, membership_);
+  log_.SetApplied({applier_.state().index, applier_.state().term}, membership_);
   host_.clock().Forward(current_lease_.start);
-  host_.clock().Forward(state_.write_ts_max);
+  host_.clock().Forward(applier_.state().write_ts_max);
   if (fitness_.own() != ReplicaHealth::kSound) {
     fitness_.OnRowsReplaced();
     host_.OnFitnessChanged(*this, OkStatus());
   }
   MutexLock lock(mutex_);
   PublishState();
-  recent_commits_.Forget(state_.write_ts_max);
+  recent_commits_.Forget(applier_.state().write_ts_max);
   rows_in_flux_ = false;
   inherited_.reset();
   return OkStatus();
@@ -282,15 +282,15 @@ void Replica::ApplyCommitted(CycleOutput& out) {
   if (dead_ || quarantined_) return;
   Joint(*this).Hold(committed_, applied);
   if (committed_.empty()) return;
-  StageAppliedState(out.effects);
-  log_.SetApplied({state_.index, state_.term}, membership_);
+  applier_.Stage(out.effects);
+  log_.SetApplied({applier_.state().index, applier_.state().term}, membership_);
 }
 
 void Replica::PublishState() {
   ORRERY_ASSERT(current_descriptor_ || !descriptor_, "a replica that has its data keeps it until it goes");
   descriptor_ = current_descriptor_;
   lease_ = current_lease_;
-  applied_ = state_;
+  applied_ = applier_.state();
   initialised_.store(descriptor_ != nullptr, std::memory_order_release);
 }
 
@@ -495,7 +495,7 @@ void Replica::MaybeProposeLease(CycleOutput& out) {
   lease.start = host_.clock().Now();
   lease.start.Forward(current_lease_.start);       // T5
   lease.start.Forward(raft_->PriorReadPromise());  // B29: and the bound is on disk from now on
-  max_lease_applied_index_ = state_.lease_applied_index;
+  max_lease_applied_index_ = applier_.state().lease_applied_index;
   auto proposal = std::make_shared<Proposal>();
   proposal->command.lease = lease;
   proposal->command.lease_sequence = current_lease_.sequence;
@@ -510,23 +510,25 @@ void Replica::MaybeProposeLease(CycleOutput& out) {
 void Replica::MaybeTruncate() {
   if (soft_state_.role != raft::Role::kLeader || truncation_proposed_ || current_lease_.term != soft_state_.term) return;
   const auto& limits = host_.limits();
-  const uint64_t held = state_.index.value() - log_.FirstIndex().Prev().value();
+  const uint64_t held = applier_.state().index.value() - log_.FirstIndex().Prev().value();
   const bool over_limit = log_.bytes() > limits.raft_log_bytes_max;
   const bool many = held >= 2 * limits.raft_log_entries_min;
   const bool large = log_.large_bytes() > 0;
   if (!many && !over_limit && !large) return;
   const raft::GroupStatus status = raft_->GetStatus();
-  RaftIndex keep_from = state_.index;
+  RaftIndex keep_from = applier_.state().index;
   for (const auto& peer : status.peers) {
     if (!over_limit || peer.recently_active) keep_from = std::min(keep_from, peer.match);
   }
   // A few large entries behind is not yet hopelessly behind; and a RaftSnapshot costs as much as the range holds.
   const uint64_t patience = (many ? 4 : 16) * limits.raft_log_bytes_max;
-  const auto held_bytes = uint64_t(std::max<int64_t>(0, state_.stats.key_bytes + state_.stats.version_bytes));
-  if (log_.bytes() > std::max(patience, held_bytes)) keep_from = state_.index;
+  const auto held_bytes =
+      uint64_t(std::max<int64_t>(0, applier_.state().stats.key_bytes + applier_.state().stats.version_bytes));
+  if (log_.bytes() > std::max(patience, held_bytes)) keep_from = applier_.state().index;
   if (keep_from < log_.FirstIndex()) return;
   const uint64_t behind = many && !large ? limits.raft_log_entries_min : 1;
-  const uint64_t target = std::min(keep_from.value(), state_.index.value() > behind ? state_.index.value() - behind : 0);
+  const uint64_t target = std::min(
+      keep_from.value(), applier_.state().index.value() > behind ? applier_.state().index.value() - behind : 0);
   const uint64_t first = log_.FirstIndex().value();
   if (large ? target < first : target <= first + behind) return;
   const auto term = log_.Term(RaftIndex(target));
@@ -604,36 +606,31 @@ void Replica::UpdateServing(MonoTime now) {
                     fitness_.own() < ReplicaHealth::kDiffers;
   raft::LeaseStatus status = ours ? raft_->LeaseAt(now) : raft::LeaseStatus{};
   if (Planted(PlantedBug::kServesPastLease)) {
-    if (!status.held && HasLeaseAt(now)) return;
+    if (!status.held && own_lease_.IsValidAt(now)) return;
     status.valid_until = status.valid_until + kServedPastLease;
   }
   NoteOwnership(status.held);
   if (!status.held) {
-    if (serving_until_ns_.load(std::memory_order_relaxed) != 0) StopServing();
+    if (own_lease_.is_serving()) StopServing();
     return;
   }
   if (!leaving_) lends_.store(true, std::memory_order_relaxed);
-  const bool more = status.promised_read_ts.wall_ns > promised_wall_ns_.load(std::memory_order_relaxed);
-  promised_wall_ns_.store(status.promised_read_ts.wall_ns, std::memory_order_release);
-  serving_until_ns_.store(status.valid_until.ns, std::memory_order_release);
-  const bool renewed = now < status.valid_until && renewing_.exchange(false);
-  if (more || renewed) {
+  if (own_lease_.Extend(now, status.valid_until, status.promised_read_ts)) {
     MutexLock lock(mutex_);
     promise_cv_.NotifyAll();
   }
 }
 
 void Replica::NoteOwnership(bool owns) {
-  if (owns_lease_.exchange(owns) != owns) host_.counters().leases.fetch_add(owns ? 1 : -1, std::memory_order_relaxed);
-  if (owns || !renewing_.exchange(false)) return;
+  if (own_lease_.SetOwned(owns)) host_.counters().leases.fetch_add(owns ? 1 : -1, std::memory_order_relaxed);
+  if (owns || !own_lease_.EndRenewal()) return;
   MutexLock lock(mutex_);
   promise_cv_.NotifyAll();  // the lease that was waited for is lost
 }
 
 void Replica::StopServing() {
   NoteOwnership(false);
-  serving_until_ns_.store(0, std::memory_order_release);
-  promised_wall_ns_.store(0, std::memory_order_release);
+  own_lease_.Stop();
   MutexLock lock(mutex_);
   const size_t held = CountLocks(concurrency_.ExportLocks("", SIZE_MAX).locks);
   const size_t carried = leaving_ ? std::min(leaving_->locks_carried, held) : 0;

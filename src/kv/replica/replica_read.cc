@@ -38,7 +38,7 @@ bool Replica::GetAll(const BatchRequest& batch, Timestamp ts, Timestamp local_li
 bool Replica::ReadAtOnce(const BatchRequest& batch, BatchResponse& response) {
   const BatchHeader& header = batch.header;
   if (!IsPlainRead(batch)) return false;
-  if (!HasLeaseAt(host_.mono_clock().MonoNow()) || !host_.clock().Update(header.now).ok()) return false;
+  if (!own_lease_.IsValidAt(host_.mono_clock().MonoNow()) || !host_.clock().Update(header.now).ok()) return false;
   const Timestamp ts = host_.clock().Now();
   if (!IsPromised(ts.wall_ns)) return false;  // B29
   RangeGeneration generation;
@@ -56,7 +56,7 @@ bool Replica::ReadAtOnce(const BatchRequest& batch, BatchResponse& response) {
   }
   if (!GetAll(batch, ts, ts, response)) return false;
   const MonoTime now = host_.mono_clock().MonoNow();
-  bool stands = HasLeaseAt(now);  // T27
+  bool stands = own_lease_.IsValidAt(now);  // T27
   {
     // No latch has kept a split from giving keys away, nor the collector (B52) from its work.
     MutexLock lock(mutex_);

@@ -61,8 +61,8 @@ void Replica::ApplyAlone(CycleOutput& out) {
     Quarantine(committed.status(), out);
   }
   // Very many at once are applied in several cycles.
-  if (!quarantined_ && state_.index == entries.back().index) {
-    log_.StageReset(out.log, {state_.index, state_.term});
+  if (!quarantined_ && applier_.state().index == entries.back().index) {
+    log_.StageReset(out.log, {applier_.state().index, applier_.state().term});
   } else {
     log_.StageEntries(out.log, std::move(entries));
   }

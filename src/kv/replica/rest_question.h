@@ -9,6 +9,24 @@
 
 namespace orrery::kv {
 
+// T26: no entry of the range's log after `index` writes at or below `ts`, except to resolve an intent.
+struct ClosedRange {
+  RangeId range;
+  RaftIndex index;
+  Timestamp ts;
+  template <class V>
+  void Visit(V& v) {
+    v(1, range);
+    v(2, index);
+    v(3, ts);
+  }
+};
+
+struct Closing {
+  ClosedRange closed;
+  RaftTerm quiet_term;  // not zero: it holds only if a majority confirms that it is quiet in this term
+};
+
 struct RestQuestion {
   struct Member {
     RangeId range;

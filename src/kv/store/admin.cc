@@ -221,9 +221,7 @@ Status RangeChanger::AdminSplit(const runtime::Context& context, const ReplicaPt
   }
   if (!descriptor->ContainsKey(key)) return ToStatus(KvError{RangeKeyMismatchError{{*descriptor}}, std::nullopt});
   if (std::string_view(key) < kTableDataStart) return InvalidArgumentError("the first range is never split");
-  for (const auto& r : descriptor->replicas) {
-    if (r.type != ReplicaType::kVoter) return AbortedError("the range is changing its replicas");
-  }
+  if (!descriptor->IsSettled()) return AbortedError("the range is changing its replicas");
   ASSIGN_OR_RETURN(const RangeId id, AllocateRangeId(context));
   SplitTrigger split{*descriptor, *descriptor};
   split.left.end = key;
@@ -345,11 +343,14 @@ Status RangeChanger::AdminChangeReplicas(const runtime::Context& context, const 
     if (now.FindNode(request.add->node)) return InvalidArgumentError("R11: the node has a replica of the range");
     RangeDescriptor next = Successor(now);
     learner = next.next_replica;
-    next.replicas.push_back({request.add->node, request.add->store, learner, ReplicaType::kLearner});
+    const ReplicaType type =
+        request.add->type == ReplicaType::kNonVoter ? ReplicaType::kNonVoter : ReplicaType::kLearner;
+    next.replicas.push_back({request.add->node, request.add->store, learner, type});
     next.next_replica = learner.Next();
     RETURN_IF_ERROR(ChangeDescriptor(context, replica, now, next));
     now = next;
     Status status = WaitForCaughtUp(context, replica, learner);
+    if (type == ReplicaType::kNonVoter) return status;
     if (status.ok()) {
       next = Successor(now);
       FindMutable(next, learner)->type = ReplicaType::kVoter;

@@ -47,7 +47,7 @@ void StageInitialRange(storage::WriteBatch& batch, const InitialRange& range) {
   applied.stats = range.stats;
   if (range.estimated) applied.estimated_at = kInitialIndex;
   applied.gc_threshold = range.gc_threshold;
-  applied.closed_ts = range.closed_ts;
+  applied.erased_at = range.erased_at;
   applied.write_ts_max = range.write_ts_max;
   applied.mergeable = range.mergeable;
   PutRecord(batch, ColumnFamily::kState, local_keys::Descriptor(id), range.descriptor);

@@ -17,9 +17,7 @@ constexpr Duration kThawTimeout = 10s;
 Status CheckMergeable(const RangeDescriptor& left, const RangeDescriptor& right) {
   if (left.start < kTableDataStart) return InvalidArgumentError("the first range is never merged");
   if (left.end != right.start) return FailedPreconditionError("the ranges are not adjacent");
-  const auto is_voter = [](const ReplicaDescriptor& replica) { return replica.type == ReplicaType::kVoter; };
-  const bool are_settled =
-      std::ranges::all_of(left.replicas, is_voter) && std::ranges::all_of(right.replicas, is_voter);
+  const bool are_settled = left.IsSettled() && right.IsSettled();
   return are_settled && AreOnSameStores(left, right) ? OkStatus() : AbortedError("the ranges have different replicas");
 }
 
@@ -30,7 +28,7 @@ std::string MergedRangeKey(RangeId range) { return ClusterKey("merged/" + ToStri
 bool AreOnSameStores(const RangeDescriptor& a, const RangeDescriptor& b) {
   return a.replicas.size() == b.replicas.size() && std::ranges::all_of(a.replicas, [&](const auto& replica) {
            const ReplicaDescriptor* other = b.FindNode(replica.node);
-           return other && other->store == replica.store;
+           return other && other->store == replica.store && other->type == replica.type;
          });
 }
 

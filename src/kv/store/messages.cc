@@ -54,7 +54,8 @@ void StoreImpl::HandleRaftMessages(const runtime::Context&, NodeId from, std::st
   if (deps_.is_current && !deps_.is_current(from, batch.incarnation_mark)) return;
   spare_appends_.Hear(from, batch.messages, mono_clock().MonoNow());
   HearOfLogs(from, batch);
-  HearOfRest(from, batch);
+  rest_survey_.Hear(from, batch);
+  closed_.Hear(batch);
   for (auto& envelope : batch.messages) {
     if (envelope.to.store != options_.store || envelope.from.node != from) continue;
     if (envelope.message.to != envelope.to.replica || envelope.message.from != envelope.from.replica) continue;

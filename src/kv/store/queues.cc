@@ -94,6 +94,10 @@ void StoreImpl::LookAfterFollower(const runtime::Context& context, const Replica
 Status SplitQueue::MaybeSplit(const runtime::Context& context, const ReplicaPtr& replica) {
   const auto descriptor = replica->descriptor();
   if (std::string_view(descriptor->start) < kTableDataStart) return OkStatus();
+  if (const auto border = deps().placement ? deps().placement->FindBorder(*descriptor) : std::nullopt) {
+    store().HurryLooks();
+    return store().changer().AdminSplit(context, replica, *border, Boundary::kMergeable);
+  }
   const auto is_small = [&] {
     return replica->applied_state().stats.TotalBytes() <= int64_t(options().range_bytes_max);
   };
@@ -115,7 +119,7 @@ PlacementQuestion ReplicateQueue::Describe(const Replica& replica, const RangeDe
     const auto* r = descriptor.FindReplica(peer.id);
     const ReplicaHealth health = peer.id == replica.id() ? ReplicaHealth::kSound : replica.fitness().Of(peer.id);
     if (r && MustBeReplaced(health)) question.damaged.push_back(r->node);
-    if (r && health == ReplicaHealth::kSound && store().IsActive(peer, *r, status.quiet))
+    if (r && r->votes() && health == ReplicaHealth::kSound && store().IsActive(peer, *r, status.quiet))
       question.active_voters.push_back(r->node);
   }
   return question;
@@ -125,25 +129,25 @@ void ReplicateQueue::MaybeRepair(const ReplicaPtr& replica, runtime::TaskGroup& 
   const auto descriptor = replica->descriptor();
   PlacementAction action;
   for (const auto& r : descriptor->replicas) {
-    if (r.type != ReplicaType::kVoter) action.remove = r;  // left over from a change that did not end
+    if (!r.is_settled()) action.remove = r;  // left over from a change that did not end
   }
   if (action.empty() && deps().placement) action = deps().placement->Decide(Describe(*replica, *descriptor));
   if (action.empty() || !slots_.Send(tasks.context(), true).ok()) return store().changer().EndChange(replica->range());
   store().HurryLooks();
-  const AdminChangeReplicasRequest change{action.add, action.remove, descriptor->generation};
-  tasks.Spawn({}, [this, replica, change](const runtime::Context& context) {
-    (void)Repair(context.WithTimeout(180s), replica, change).ok();
+  tasks.Spawn({}, [this, replica, action, descriptor](const runtime::Context& context) {
+    (void)Repair(context.WithTimeout(180s), replica, action, descriptor->generation).ok();
     store().changer().EndChange(replica->range());
     return slots_.Receive(context).status();
   });
 }
 
-Status ReplicateQueue::Repair(const runtime::Context& context, const ReplicaPtr& replica,
-                              const AdminChangeReplicasRequest& change) {
+Status ReplicateQueue::Repair(const runtime::Context& context, const ReplicaPtr& replica, const PlacementAction& change,
+                              RangeGeneration generation) {
   RangeChanger& changer = store().changer();
+  if (change.lease_to) return changer.AdminTransferLease(context, replica, change.lease_to, LeaseMove::kPutOff);
   if (!change.remove || change.remove->node != options().node) {
-    RETURN_IF_ERROR(changer.AdminChangeReplicas(context, replica, change));
-    if (deps().on_repair) deps().on_repair(replica->range(), {change.add, change.remove});
+    RETURN_IF_ERROR(changer.AdminChangeReplicas(context, replica, {change.add, change.remove, generation}));
+    if (deps().on_repair) deps().on_repair(replica->range(), change);
     return OkStatus();
   }
   const auto descriptor = replica->descriptor();
@@ -366,6 +370,7 @@ void StoreImpl::Retire(const ReplicaPtr& replica, ReplicaId next_replica, storag
   PutRecord(batch, ColumnFamily::kState, local_keys::Tombstone(range), TombstoneRecord{next_replica});
   replica->Retire(out);
   cleanup_.Forget(range);
+  closed_.Forget(range);
   consistency_.Forget(range);
   bool was_damaged = false;
   {

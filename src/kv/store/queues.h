@@ -13,7 +13,7 @@
 
 namespace orrery::kv {
 
-// Splits a range that is too large. The caller has begun a change of the range.
+// Splits a range that is too large or has several placement rules. The caller has begun a change of the range.
 class SplitQueue : public StorePart {
  public:
   using StorePart::StorePart;
@@ -30,7 +30,8 @@ class ReplicateQueue : public StorePart {
   PlacementQuestion Describe(const Replica& replica, const RangeDescriptor& descriptor) const;
 
  private:
-  Status Repair(const runtime::Context& context, const ReplicaPtr& replica, const AdminChangeReplicasRequest& change);
+  Status Repair(const runtime::Context& context, const ReplicaPtr& replica, const PlacementAction& change,
+                RangeGeneration generation);
 
   static constexpr size_t kRepairsMax = 4;
   runtime::Channel<bool> slots_{kRepairsMax};  // an item for each repair in progress

@@ -76,17 +76,29 @@ Status RangeCommands::Relocate(const runtime::Context& context, const ReplicaPtr
                                NodeId& continue_at) {
   const auto range = replica->descriptor();
   const std::vector<ReplicaDescriptor>& voters = command.voters;
-  if (voters.size() != range->replicas.size()) return AbortedError("the range has a different number of replicas");
+  if (voters.size() != range->VoterCount() || !range->IsSettled())
+    return AbortedError("the range has a different number of replicas");
   const auto is_present = [&](const ReplicaDescriptor& voter) { return range->FindNode(voter.node) != nullptr; };
-  const auto added = std::ranges::find_if_not(voters, is_present);
-  const auto removed = std::ranges::find_if(range->replicas, [&](const ReplicaDescriptor& old) {
-    return old.node != options().node && std::ranges::count(voters, old.node, &ReplicaDescriptor::node) == 0;
-  });
-  if (added == voters.end() && voters[0].node == options().node) return OkStatus();
-  continue_at = options().node;
-  if (added != voters.end() && removed != range->replicas.end()) {
-    return store().changer().AdminChangeReplicas(context, replica, {*added, *removed, range->generation});
+  // A replica is replaced by the closest new one, so that the range spans as many zones between the steps.
+  AdminChangeReplicasRequest change{.expected_generation = range->generation};
+  std::pair<int64_t, bool> best(-1, false);
+  for (const ReplicaDescriptor& old : range->replicas) {
+    const bool stays = std::ranges::count(voters, old.node, &ReplicaDescriptor::node) > 0;
+    if (stays && !old.votes())
+      return FailedPreconditionError("node " + ToString(old.node) + " has a non-voting replica");
+    const bool is_own = old.node == options().node;
+    if (stays || !old.votes() || (is_own && std::ranges::none_of(voters, is_present))) continue;
+    for (const ReplicaDescriptor& added : voters) {
+      const std::pair rank(deps().placement ? deps().placement->Closeness(old.node, added.node) : 0, !is_own);
+      if (is_present(added) || rank <= best) continue;
+      best = rank;
+      change.add = added;
+      change.remove = old;
+    }
   }
+  if (!change.add && voters[0].node == options().node) return OkStatus();
+  continue_at = options().node;
+  if (best.second) return store().changer().AdminChangeReplicas(context, replica, change);
   const auto successor = std::ranges::find_if(voters, is_present);
   if (successor == voters.end()) return FailedPreconditionError("the only replica of a range cannot move");
   // It is refused while the last replica change is still being applied; the caller repeats the command.
@@ -100,7 +112,7 @@ RangeActivity RangeCommands::Describe(const Replica& replica) const {
   const PlacementQuestion state = store().replicate_queue().Describe(replica, range.descriptor);
   for (const ReplicaDescriptor& member : range.descriptor.replicas) {
     const bool is_active = std::ranges::count(state.active_voters, member.node) > 0;
-    if (!is_active || member.type != ReplicaType::kVoter) range.unfit.push_back(member.node);
+    if (!is_active && member.type != ReplicaType::kNonVoter) range.unfit.push_back(member.node);
   }
   return range;
 }

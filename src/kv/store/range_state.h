@@ -13,7 +13,7 @@ struct InitialRange {
   storage::MvccStats stats;
   uint8_t estimated = 0;       // 1: the statistics are an estimate
   Timestamp gc_threshold;
-  Timestamp closed_ts;
+  Timestamp erased_at;
   Timestamp write_ts_max;
   bool mergeable = false;
   raft::HardState hard_state;  // of an uninitialised replica that voted already (B20); default: none

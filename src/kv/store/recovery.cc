@@ -6,6 +6,7 @@
 
 #include "kv/replica/local_keys.h"
 #include "kv/replica/records.h"
+#include "kv/store/offline_meta.h"
 #include "orrery/base/hash.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/store_records.h"
@@ -50,6 +51,8 @@ Status CheckCover(const std::map<std::string, RangeDescriptor>& ranges) {
       .WithHint("Other nodes' stores have the rest. Try one that was in use for longer.");
 }
 
+}  // namespace
+
 // Locks on the index are of changes that were under way; their outcome is what the stores have applied.
 Status Unlock(storage::OverlayBatch& batch, const Span& index, storage::MvccStats& stats) {
   ASSIGN_OR_RETURN(const auto locks, storage::MvccScanLocks(batch, index.start, index.end));
@@ -86,8 +89,6 @@ Status RewriteIndex(storage::OverlayBatch& batch, const std::map<std::string, Ra
   }
   return OkStatus();
 }
-
-}  // namespace
 
 StatusOr<StoreAlone> LeaveOtherStores(storage::Engine& engine, NodeId node, StoreId store) {
   ASSIGN_OR_RETURN(const auto ranges, ReadRanges(engine, node, store));

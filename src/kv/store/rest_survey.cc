@@ -1,31 +1,83 @@
 #include "kv/store/rest_survey.h"
 
+#include <algorithm>
+
+#include "kv/replica/at_rest.h"
+#include "kv/store/store_impl.h"
+
 namespace orrery::kv {
 
 using runtime::MutexLock;
 
-uint64_t RestSurvey::Begin() {
-  MutexLock lock(mutex_);
-  under_way_[++last_];
-  return last_;
+std::vector<LedAtRest> RestSurvey::EndWrites(const runtime::Context& context, std::vector<ReplicaPtr> candidates,
+                                             EndOne end) {
+  using Found = std::vector<LedAtRest>;
+  const auto found = std::make_shared<runtime::Channel<Found>>(1);
+  store().RunInCycle([candidates = std::move(candidates), end = std::move(end), found](CycleOutput& out) {
+    auto at_rest = std::make_shared<Found>();
+    for (const ReplicaPtr& replica : candidates) {
+      if (const auto closing = end(*replica, out)) at_rest->push_back({replica, replica->descriptor(), *closing});
+    }
+    out.after.push_back([found, at_rest, &out] { (void)found->TrySend(out.failed ? Found() : std::move(*at_rest)); });
+  });
+  store().driver().Nudge();
+  auto received = found->Receive(context);
+  return received.ok() && *received ? std::move(**received) : Found();
 }
 
-void RestSurvey::Hear(NodeId from, const RestAnswer& answer) {
-  MutexLock lock(mutex_);
-  const auto survey = under_way_.find(answer.survey);
-  if (survey == under_way_.end()) return;  // late
-  survey->second.try_emplace(from, answer.awake.begin(), answer.awake.end());
-  answered_.NotifyAll();
-}
-
-RestSurvey::Answers RestSurvey::End(const runtime::Context& context, uint64_t survey, size_t nodes) {
-  MutexLock lock(mutex_);
-  (void)WaitUntil(context, mutex_, answered_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    return under_way_[survey].size() >= nodes;
-  }).ok();  // what is not answered is not known to be at rest
-  Answers answers = std::move(under_way_[survey]);
+void RestSurvey::KeepConfirmed(const runtime::Context& context, Timestamp to, std::vector<LedAtRest>& ranges) {
+  if (ranges.empty()) return;
+  const uint64_t survey = context.runtime().random().Next();  // an answer to an earlier incarnation must not count
+  std::map<NodeId, RestQuestion> questions;
+  for (const LedAtRest& led : ranges) {
+    for (const ReplicaDescriptor& member : led.range->replicas) {
+      if (member.node == options().node || !member.votes()) continue;
+      questions[member.node].members.push_back({led.range->range, member.replica, led.closing.quiet_term});
+    }
+  }
+  {
+    const MutexLock lock(mutex_);
+    under_way_[survey][options().node];
+  }
+  for (auto& [node, question] : questions)
+    store().Transmit(node, {.rest_questions = {{survey, to, std::move(question.members)}}});
+  const MutexLock lock(mutex_);
+  const Answers& answers = under_way_[survey];
+  const auto lacks_majority = [&](const LedAtRest& led) {
+    const auto agrees = [&](const ReplicaDescriptor& member) {
+      const auto answer = answers.find(member.node);
+      return member.votes() && answer != answers.end() && !answer->second.contains(led.range->range);
+    };
+    return size_t(std::ranges::count_if(led.range->replicas, agrees)) * 2 <= led.range->VoterCount();
+  };
+  const auto is_over = [&] {
+    return answers.size() > questions.size() || std::ranges::none_of(ranges, lacks_majority);
+  };
+  (void)WaitUntil(context, mutex_, answered_, is_over).ok();
+  std::erase_if(ranges, lacks_majority);
   under_way_.erase(survey);
-  return answers;
+}
+
+void RestSurvey::Hear(NodeId from, const RaftMessageBatch& batch) {
+  for (const RestAnswer& answer : batch.rest_answers) {
+    const MutexLock lock(mutex_);
+    const auto survey = under_way_.find(answer.survey);
+    if (survey == under_way_.end()) continue;  // late
+    survey->second.try_emplace(from, answer.awake.begin(), answer.awake.end());
+    answered_.NotifyAll();
+  }
+  for (const RestQuestion& question : batch.rest_questions) {
+    store().RunInCycle([this, from, question](CycleOutput& out) {
+      RestAnswer answer{question.survey, {}};
+      for (const RestQuestion::Member& member : question.members) {
+        const ReplicaPtr replica = store().Find(member.range);
+        const bool is_at_rest = replica && replica->id() == member.replica &&
+                                Replica::AtRest(*replica).BindLaterLeaders(member.term, question.to, out);
+        if (!is_at_rest) answer.awake.push_back(member.range);
+      }
+      out.messages[from].rest_answers.push_back(std::move(answer));
+    });
+  }
 }
 
 }  // namespace orrery::kv

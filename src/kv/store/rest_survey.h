@@ -1,29 +1,36 @@
-// RestSurvey: one store's questions to others about quiet ranges, and what they answer. Thread-safe.
+// RestSurvey ends the writes of quiesced ranges up to a timestamp without waking them: the leader ends its own, and a
+// majority of the voters binds later leaders. Thread-safe.
 #pragma once
 
 #include <map>
 #include <set>
-#include <vector>
 
-#include "kv/replica/rest_question.h"
-#include "orrery/runtime/sync.h"
+#include "kv/store/store_part.h"
 
 namespace orrery::kv {
 
-class RestSurvey {
- public:
-  using Answers = std::map<NodeId, std::set<RangeId>>;  // which ranges are awake there; silent nodes are missing
+struct LedAtRest {
+  ReplicaPtr replica;
+  std::shared_ptr<const RangeDescriptor> range;
+  Closing closing;
+};
 
-  // Before the questions are sent.
-  uint64_t Begin();
-  void Hear(NodeId from, const RestAnswer& answer);
-  // Waits until so many nodes have answered, or the context ends.
-  Answers End(const runtime::Context& context, uint64_t survey, size_t nodes);
+class RestSurvey : public StorePart {
+ public:
+  using StorePart::StorePart;
+
+  // Calls `end` for each candidate inside a cycle, and returns when the store's promises are durable.
+  using EndOne = std::function<std::optional<Closing>(Replica&, CycleOutput&)>;
+  std::vector<LedAtRest> EndWrites(const runtime::Context& context, std::vector<ReplicaPtr> candidates, EndOne end);
+  // Removes the ranges of which no majority has confirmed `to` when the context ends.
+  void KeepConfirmed(const runtime::Context& context, Timestamp to, std::vector<LedAtRest>& ranges);
+  void Hear(NodeId from, const RaftMessageBatch& batch);
 
  private:
+  using Answers = std::map<NodeId, std::set<RangeId>>;  // which ranges are awake there; silent nodes are missing
+
   runtime::Mutex mutex_{"rest_survey"};
   runtime::CondVar answered_;
-  uint64_t last_ ABSL_GUARDED_BY(mutex_) = 0;
   std::map<uint64_t, Answers> under_way_ ABSL_GUARDED_BY(mutex_);
 };
 

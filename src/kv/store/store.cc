@@ -127,6 +127,7 @@ Status StoreImpl::Start(const runtime::Context& context) {
   spawn("raft ticks", this, &StoreImpl::RunTicks);
   spawn("range queues", this, &StoreImpl::RunQueues);
   spawn("merge recovery", this, &StoreImpl::RunMergeRecovery);
+  if (deps_.liveness) spawn("closed timestamps", &closed_, &ClosedTimestamps::Run);
   spawn("removals", &replica_gc_, &ReplicaGcQueue::Run);
   spawn("sibling questions", this, &StoreImpl::RunSiblingQuestions);
   spawn("garbage collection", &mvcc_gc_, &MvccGcQueue::Run);
@@ -262,6 +263,18 @@ BatchResponse StoreImpl::Send(const runtime::Context& context, const BatchReques
       AddDescriptorOf(SpanOf(request.requests[0], request.header).start, response.descriptors);
     response.now = deps_.clock.Peek();
     return response;
+  }
+  if (const ReadFrom from = request.header.read_from; from != ReadFrom::kLeaseholder) {
+    BatchResponse response;
+    // A follower's answer to kNearest would make the sender take it for the leaseholder.
+    if ((from == ReadFrom::kClosedOnly || replica->OwnsLease()) && closed_.Read(*replica, request, response))
+      return response;
+    if (from == ReadFrom::kClosedOnly) {
+      response.error = KvError{NotLeaseholderError{replica->range(), {}}, std::nullopt};
+      if (const auto range = replica->descriptor(); range->generation > request.header.generation)
+        response.error->detail = RangeKeyMismatchError{{*range}};
+      return response;
+    }
   }
   if (RangeChanger::IsAdmin(request)) return changer_.SendAdmin(context, std::move(replica), request);
   return SendTo(*replica, context, request);
@@ -448,8 +461,10 @@ void StoreImpl::StageRightHalf(const Command& command, const Lease& left_lease, 
   }
   InitialRange initial{.descriptor = right, .self = self->replica, .lease = left_lease, .stats = command.right_stats,
                        .estimated = command.estimated,
-                       .gc_threshold = left_state.gc_threshold, .closed_ts = left_state.closed_ts,
-                       .write_ts_max = left_state.write_ts_max, .mergeable = command.split->mergeable};  // R3
+                       .gc_threshold = left_state.gc_threshold,
+                       .erased_at = left_state.erased_at,
+                       .write_ts_max = left_state.write_ts_max,
+                       .mergeable = command.split->mergeable};  // R3
   initial.lease.term = kInitialTerm;
   const auto* holder = right.FindNode(left_lease.holder.node);
   initial.lease.holder = holder ? *holder : ReplicaDescriptor();

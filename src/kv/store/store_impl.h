@@ -14,6 +14,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "kv/replica/care.h"
 #include "kv/replica/local_keys.h"
+#include "kv/store/closed_timestamps.h"
 #include "kv/store/queues.h"
 #include "kv/store/range_changer.h"
 #include "kv/store/range_commands.h"
@@ -51,6 +52,7 @@ class StoreImpl final : public Store, public ReplicaHost {
   // unchanged.cc
   std::vector<Span> FindUnchanged(const runtime::Context& context, Timestamp from, Timestamp to) override;
   std::vector<RangeStatus> ListRanges() const override;
+  StaleReads& stale_reads() override { return closed_; }
   bool Follows(std::string_view key) const override;
   StoreMetrics GetMetrics() const override;
   RangeTrouble CountTrouble() const override;
@@ -107,6 +109,8 @@ class StoreImpl final : public Store, public ReplicaHost {
   ReplicateQueue& replicate_queue() { return replicate_queue_; }
   ReplicaGcQueue& replica_gc() { return replica_gc_; }
   MvccGcQueue& mvcc_gc() { return mvcc_gc_; }
+  RestSurvey& rest_survey() { return rest_survey_; }
+  void Transmit(NodeId to, RaftMessageBatch batch);  // immediately
   void RunInCycle(std::function<void(CycleOutput&)> action);
   std::vector<ReplicaPtr> AllReplicas() const;  // in order of range id, as the next
   std::vector<ReplicaPtr> AwakeReplicas() const;
@@ -139,7 +143,6 @@ class StoreImpl final : public Store, public ReplicaHost {
   void AddDescriptorOf(std::string_view key, std::vector<RangeDescriptor>& descriptors) const;
   bool CoverPromise(Timestamp promise, CycleOutput& out);
   void SendMessages(NodeId to, RaftMessageBatch batch);
-  void Transmit(NodeId to, RaftMessageBatch batch);
   void LoseOneRange(RaftMessageBatch& batch);
 
   BatchResponse SendTo(Replica& replica, const runtime::Context& context, const BatchRequest& request);
@@ -154,15 +157,6 @@ class StoreImpl final : public Store, public ReplicaHost {
   void HearOfLogs(NodeId from, RaftMessageBatch& batch);
   void RunSiblingQuestions(const runtime::Context& context);
   Status AskOtherStores(const runtime::Context& context, const Sibling& sibling);
-
-  // unchanged.cc
-  struct LedAtRest;
-  void NameAtRest(const runtime::Context& context, Timestamp from, Timestamp to, std::vector<ReplicaPtr>& candidates,
-                  std::vector<Span>& unchanged);
-  std::vector<LedAtRest> EndWrites(const runtime::Context& context, Timestamp from, Timestamp to,
-                                   const std::vector<ReplicaPtr>& candidates);
-  RestSurvey::Answers AskMembers(const runtime::Context& context, Timestamp to, const std::vector<LedAtRest>& ranges);
-  void HearOfRest(NodeId from, const RaftMessageBatch& batch);
 
   // quiet.cc
   void WatchNodes();
@@ -213,7 +207,8 @@ class StoreImpl final : public Store, public ReplicaHost {
   ReplicaGcQueue replica_gc_{*this};
   MvccGcQueue mvcc_gc_{*this};
   ConsistencyQueue consistency_{*this};
-  RestSurvey rest_survey_;
+  RestSurvey rest_survey_{*this};
+  ClosedTimestamps closed_{*this};
   Timestamp initial_read_promise_;
   std::atomic<bool> draining_{false};  // no range is changed any more
   std::atomic<storage::SpaceLevel> disk_space_{storage::SpaceLevel::kEnough};  // written by the task of the ticks

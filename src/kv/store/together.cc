@@ -61,7 +61,7 @@ bool StoreImpl::MayBeJoint(const RangeDescriptor& range) const {
   if (range.replicas.size() == 1) return range.replicas.front().type == ReplicaType::kVoter;
   if (!options_.joint_entries || !HasFeature(Feature::kJointEntries)) return false;
   if (std::string_view(range.start) < kTableDataStart) return false;
-  return std::ranges::all_of(range.replicas, [](const auto& r) { return r.type == ReplicaType::kVoter; });
+  return range.IsSettled();
 }
 
 // Nothing if the batch is not such a transaction, or not all of it is led from here with the same voters' stores. In the

@@ -84,7 +84,9 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
                     file_system_, http_client_),
         s3_credentials_([this](const Context& context) { return s3_sources_.Fetch(context); }),
         scheduler_(options.stack_bytes, options.idle_threads_max),
+        compression_(options.compression),
         transport_(NewGrpcTransport(*this, options)) {
+    if (compression_) transport_ = compression_->Wrap(std::move(transport_));
     ORRERY_ASSERT(ProcessMode() == Mode::kThreads, "ThreadsRuntime: not in a simulation's process");
   }
   ~ThreadsRuntimeImpl() override { transport_->Stop(); }
@@ -122,6 +124,7 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
   const S3CredentialSources s3_sources_;
   S3CredentialCache s3_credentials_;
   ThreadsScheduler scheduler_;
+  const std::shared_ptr<WireCompression> compression_;
   std::unique_ptr<Transport> transport_;  // last: its tasks end before the scheduler
 };
 

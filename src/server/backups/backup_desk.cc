@@ -159,17 +159,7 @@ StatusOr<std::string> BackupDesk::HandleBackupList(const Context& context, std::
   BackupListRequest request;
   RETURN_IF_ERROR(wire::Decode(bytes, request));
   ASSIGN_OR_RETURN(const auto repository, work_.open(context, request.place));
-  BackupListResponse response;
-  if (!request.id.empty()) {
-    ASSIGN_OR_RETURN(backup::Manifest manifest, repository->FindBackup(context, request.id));
-    response.backups.push_back(ReportOf(std::move(manifest)));
-    return wire::Encode(response);
-  }
-  ASSIGN_OR_RETURN(std::vector<backup::Manifest> all, repository->ListBackups(context));
-  for (backup::Manifest& manifest : all) {
-    manifest.tables.clear();
-    response.backups.push_back(ReportOf(std::move(manifest)));
-  }
+  ASSIGN_OR_RETURN(const BackupListResponse response, ListBackups(context, *repository, request.id));
   return wire::Encode(response);
 }
 

@@ -33,4 +33,20 @@ BackupReport ReportOf(backup::Manifest manifest) {
   return report;
 }
 
+StatusOr<BackupListResponse> ListBackups(const runtime::Context& context, backup::Repository& repository,
+                                         const std::string& id) {
+  BackupListResponse response;
+  if (!id.empty()) {
+    ASSIGN_OR_RETURN(backup::Manifest manifest, repository.FindBackup(context, id));
+    response.backups.push_back(ReportOf(std::move(manifest)));
+    return response;
+  }
+  ASSIGN_OR_RETURN(std::vector<backup::Manifest> all, repository.ListBackups(context));
+  for (backup::Manifest& manifest : all) {
+    manifest.tables.clear();
+    response.backups.push_back(ReportOf(std::move(manifest)));
+  }
+  return response;
+}
+
 }  // namespace orrery::server

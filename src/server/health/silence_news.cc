@@ -10,7 +10,7 @@ namespace {
 constexpr uint64_t kFirstLooks = 5;
 
 bool ShouldBeHeard(const kv::NodeState& node, const std::vector<kv::NodeState>& all) {
-  if (node.retired) return false;
+  if (node.retired || node.descriptor.role == kv::NodeRole::kSql) return false;
   if (node.load.draining != 0 && node.silent_for < SilenceNews::kRestartMax) return false;
   // One that lost its store comes back under another number.
   return std::ranges::none_of(all, [&](const kv::NodeState& other) {

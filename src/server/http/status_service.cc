@@ -28,8 +28,11 @@ RangeReport ReportOf(const kv::RangeStatus& status) {
 Json RangeJson(const RangeReport& range) {
   Json replicas = Json::array();
   for (const auto& replica : range.descriptor.replicas) {
-    replicas.push_back({{"node", replica.node.value()}, {"replica", replica.replica.value()},
-                        {"type", replica.type == kv::ReplicaType::kVoter ? "voter" : "changing"}});
+    replicas.push_back({{"node", replica.node.value()},
+                        {"replica", replica.replica.value()},
+                        {"type", replica.type == kv::ReplicaType::kVoter ? "voter"
+                                 : replica.is_settled()                  ? "non-voter"
+                                                                         : "changing"}});
   }
   return {{"range", range.descriptor.range.value()},
           {"start", Printable(range.descriptor.start)},
@@ -126,6 +129,7 @@ std::string StatusToJson(const StatusResponse& status) {
                   {"rpc", node.node.rpc_address},
                   {"http", node.node.http_address},
                   {"locality", node.node.locality},
+                  {"role", kv::RoleName(node.node.role)},
                   {"version", node.node.version},
                   {"understands", kv::UnderstoodBy(node.node)},
                   {"uptime_seconds", node.uptime_ns / 1'000'000'000},

@@ -187,17 +187,28 @@ void CheckLiveness(const Context& context, SimCluster& cluster, Duration limit) 
 
 namespace {
 
-// Empty once every range has three voters on three nodes and nothing else.
+// Empty once every range has its voters, spread over the zones, and no learner.
 std::string NotGrown(SimCluster& cluster) {
   std::string trouble;
   const Status read = cluster.RunOn(cluster.nodes().front(), "growth", [&](ClientEnv& env) -> Status {
     ASSIGN_OR_RETURN(const auto index, env.database.ListRanges(env.context.WithTimeout(10s), Everything()));
+    std::map<NodeId, std::string> zones;
+    for (const NodeId node : cluster.nodes()) {
+      if (const auto life = cluster.Life(node)) zones[life->identity] = ZoneOf(node);
+    }
     for (const auto& range : index) {
       std::set<NodeId> voters;
+      std::map<std::string, size_t> by_zone;
       for (const auto& replica : range.replicas) {
         if (replica.type == kv::ReplicaType::kVoter) voters.insert(replica.node);
       }
-      if (voters.size() == kGrownVoters && range.replicas.size() == kGrownVoters) continue;
+      for (const NodeId voter : voters) {
+        if (cluster.options().has_zones && ++by_zone[zones[voter]] * 2 > voters.size())
+          trouble += "range " + ToString(range.range) + " has its majority in " + zones[voter] + "; ";
+      }
+      const bool has_five =
+          cluster.options().stack == NodeStack::kServer && cluster.size() >= 5 && range.start < kv::UserDataStart();
+      if (voters.size() == (has_five ? 5 : kGrownVoters) && range.IsSettled()) continue;
       trouble += "range " + ToString(range.range) + " has " + std::to_string(voters.size()) + " voters among " +
                  std::to_string(range.replicas.size()) + " replicas; ";
     }

@@ -25,6 +25,7 @@ CatalogImpl::CatalogImpl(const runtime::Context& context, kv::Database& db, Cata
                          const ServerViews& views)
     : runtime_(context.runtime()),
       db_(db),
+      on_schema_change_(views.on_schema_change),
       version_(options.version),
       leases_(runtime_, db, options),
       sequences_(runtime_, db),

@@ -48,6 +48,9 @@ class CatalogImpl final : public Catalog {
     relations_.Forget();  // they have the names of their schemas
     access_.Announce(scope_.context);
   }
+  void AnnouncePlacement(bool has_placement) const {
+    if (on_schema_change_) on_schema_change_(has_placement);
+  }
   // The same after one that changed relations; `others`: which other nodes may show, too.
   enum class SeenBy : uint8_t { kThisNode, kAllNodes };
   void AnnounceRelations(SeenBy who) {
@@ -117,6 +120,7 @@ class CatalogImpl final : public Catalog {
 
   runtime::Runtime& runtime_;
   kv::Database& db_;
+  const std::function<void(bool)> on_schema_change_;
   const kv::ClusterVersion* const version_;  // null: as in CatalogOptions
   LeaseManager leases_;
   SequenceCounters sequences_;

@@ -7,6 +7,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/catalog/stored_definitions.h"
+#include "sql/catalog/access/access_cache.h"
 #include "sql/catalog/kept_storage.h"
 #include "sql/catalog/past_types.h"
 #include "sql/catalog/records.h"
@@ -57,8 +58,12 @@ void AdoptPresent(const TableDescriptor& now, TableDescriptor& then) {
 
 class PastCatalog final : public CatalogTxn {
  public:
-  PastCatalog(std::unique_ptr<CatalogTxn> present, std::unique_ptr<kv::Txn> then, kv::Database& database)
-      : present_(std::move(present)), then_(std::move(then)), database_(database) {}
+  PastCatalog(std::unique_ptr<CatalogTxn> present, std::unique_ptr<kv::Txn> then, kv::Database& database,
+              Timestamp last_known)
+      : present_(std::move(present)), then_(std::move(then)), database_(database) {
+    if (!last_known.IsZero())
+      last_known_ = database.Begin({.read_at = last_known, .read_from = kv::ReadFrom::kClosedOnly});
+  }
 
   StatusOr<TableUse> FindTable(const runtime::Context& context, std::string_view schema,
                                std::string_view name) override {
@@ -88,11 +93,11 @@ class PastCatalog final : public CatalogTxn {
     if (!bytes) return TableUse{};
     ASSIGN_OR_RETURN(TableDescriptor then, DecodeDescriptor(*bytes));
     if (then.state == DescriptorState::kDropped) return TableUse{};
-    ASSIGN_OR_RETURN(const TableUse now, present_->FindTableById(context, id));
+    ASSIGN_OR_RETURN(const TableUse now, FindPresentTable(context, id));
     RETURN_IF_ERROR(CheckMayBeRead(then, now.table.get()));
     const bool is_given_up =
         then.kind != RelationKind::kView && (!now.table || now.table->descriptor.storage != then.storage);
-    if (is_given_up) RETURN_IF_ERROR(HoldStorage(context, then, now.table != nullptr));
+    if (is_given_up && !last_known_) RETURN_IF_ERROR(HoldStorage(context, then, now.table != nullptr));
     now.table ? AdoptPresent(now.table->descriptor, then) : LeaveToOwner(then);
     if (is_given_up) then.indexes.clear();  // one that was dropped before has been erased by itself
     ASSIGN_OR_RETURN(std::string schema, NameOfSchema(context, then.schema));
@@ -123,14 +128,14 @@ class PastCatalog final : public CatalogTxn {
   const TemporarySchema* temporary() const override { return present_->temporary(); }
   std::vector<std::string> SearchPath() const override { return present_->SearchPath(); }
   StatusOr<AccessPtr> FindAccess(const runtime::Context& context) override {
-    ASSIGN_OR_RETURN(AccessPtr present, present_->FindAccess(context));
+    ASSIGN_OR_RETURN(AccessPtr present, FindPresentAccess(context));
     return types_.Find(context, std::move(present));
   }
 
   void SetTxn(kv::Txn*) override {}  // it has its own
   void SetSearchPath(const std::vector<std::string>& schemas) override { present_->SetSearchPath(schemas); }
   void SetDatabase(DescriptorId id) override { present_->SetDatabase(id); }
-  void SetAccess(const AccessPtr& access) override { present_->SetAccess(access); }
+  void SetAccess(const AccessPtr& access) override { present_->SetAccess(access_ = access); }
   void SetTemporary(TemporarySchema* schema) override { present_->SetTemporary(schema); }
   void SetRole(RoleId role) override {
     role_ = role;
@@ -156,6 +161,22 @@ class PastCatalog final : public CatalogTxn {
   void RollBackChanges(size_t) override {}
 
  private:
+  StatusOr<AccessPtr> FindPresentAccess(const runtime::Context& c) {
+    return last_known_ ? StatusOr<AccessPtr>(access_) : present_->FindAccess(c);
+  }
+
+  // Without a lease rows may be erased meanwhile, but replicas then refuse the read (AppliedStateRecord::erased_at).
+  StatusOr<TableUse> FindPresentTable(const runtime::Context& context, DescriptorId id) {
+    if (!last_known_) return present_->FindTableById(context, id);
+    kv::Batch read;
+    read.Get(DescriptorKey(id));
+    RETURN_IF_ERROR(last_known_->Run(context, read));
+    const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value;
+    if (!bytes) return TableUse{};
+    ASSIGN_OR_RETURN(TableDescriptor table, DecodeDescriptor(*bytes));
+    return TableUse{.table = table.state == DescriptorState::kDropped ? nullptr : MakeTable(std::move(table), "")};
+  }
+
   // Values are printed without a look at the catalog, unless FindAccess has marked their type.
   Status LoadTypes(const runtime::Context& context, const TableDescriptor& table) {
     const auto has_user_type = [](const ColumnDescriptor& column) { return column.type >= kFirstUserOid; };
@@ -173,18 +194,24 @@ class PastCatalog final : public CatalogTxn {
   StatusOr<bool> MayUse(const runtime::Context& context, std::string_view schema) {
     const DescriptorId id = present_->FindSchema(schema);
     if (role_ == kRoleOid || !id || IsTemporary(id)) return true;
-    ASSIGN_OR_RETURN(const AccessPtr access, present_->FindAccess(context));
+    ASSIGN_OR_RETURN(const AccessPtr access, FindPresentAccess(context));
     return access->descriptor().schemas.empty() || (SchemaPrivileges(*access, role_, id).held & privilege::kUsage) != 0;
   }
   bool IsTemporary(DescriptorId schema) const { return temporary() != nullptr && schema && schema == temporary()->id; }
   StatusOr<std::string> NameOfSchema(const runtime::Context& context, DescriptorId id) {
-    ASSIGN_OR_RETURN(const AccessPtr access, present_->FindAccess(context));
+    ASSIGN_OR_RETURN(const AccessPtr access, FindPresentAccess(context));
     const SchemaDescriptor* const schema = access->FindSchema(id);
     return schema != nullptr ? schema->name : std::string();
   }
 
   StatusOr<TableUse> FindIn(const runtime::Context& context, std::string_view schema, std::string_view name) {
     const DescriptorId id = present_->FindSchema(schema);
+    if (last_known_ && (!id || IsSystemSchema(id))) {
+      for (const TablePtr& table : VirtualTables()) {
+        if (table->name() == name && table->schema_name == schema) return TableUse{.table = table};
+      }
+      return TableUse{};
+    }
     if (!id || IsSystemSchema(id)) return present_->FindTable(context, schema, name);
     if (IsTemporary(id)) {
       ASSIGN_OR_RETURN(TableUse use, present_->FindTable(context, schema, name));
@@ -207,6 +234,8 @@ class PastCatalog final : public CatalogTxn {
   PastTypes types_{*then_};
   kv::Database& database_;
   std::vector<std::unique_ptr<KeptStorageReader>> held_;
+  std::unique_ptr<kv::Txn> last_known_;
+  AccessPtr access_;
   RoleId role_ = kRoleOid;
   std::vector<TablePtr> found_;
 };
@@ -214,8 +243,21 @@ class PastCatalog final : public CatalogTxn {
 }  // namespace
 
 std::unique_ptr<CatalogTxn> NewPastCatalog(std::unique_ptr<CatalogTxn> present, std::unique_ptr<kv::Txn> then,
-                                           kv::Database& database) {
-  return std::make_unique<PastCatalog>(std::move(present), std::move(then), database);
+                                           kv::Database& database, Timestamp last_known) {
+  return std::make_unique<PastCatalog>(std::move(present), std::move(then), database, last_known);
+}
+
+StatusOr<AccessPtr> ReadLastKnownAccess(const runtime::Context& context, kv::Database& database, Timestamp at,
+                                        const AccessPtr& known) {
+  const auto txn = database.Begin({.read_at = at, .read_from = kv::ReadFrom::kClosedOnly});
+  kv::Batch read;
+  read.Get(AccessKey());
+  RETURN_IF_ERROR(txn->Run(context, read));
+  AccessDescriptor stored;
+  if (const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value)
+    RETURN_IF_ERROR(wire::Decode(*bytes, stored));
+  if (known && known->version() >= stored.version) return known;
+  return ReadAccess(known, kv::LockStrength::kNone, [&](kv::Batch& batch) { return txn->Run(context, batch); });
 }
 
 }  // namespace orrery::sql

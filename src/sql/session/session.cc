@@ -35,6 +35,7 @@
 #include "sql/session/stats/statement_metrics.h"
 #include "sql/session/transaction.h"
 #include "sql/session/transaction/commit.h"
+#include "sql/session/transaction/stale_reads.h"
 
 namespace orrery::sql {
 
@@ -159,6 +160,7 @@ void Session::WarnOfLongIdentifiers(std::string_view text, ResultSink& sink) con
 }
 
 StatusOr<Progress> Session::Timed(StatementKind kind, StatusOr<Progress> progress) {
+  if (state_.stale_reads.needs_label && progress.ok() && transaction_.txn) LabelStaleRead(state_);
   if (!progress.ok() || *progress != Progress::kDone) return progress;
   const Duration duration = state_.runtime.clock().MonoNow() - statement_begun_;
   state_.shared.metrics.Answered(kind, duration);
@@ -201,8 +203,13 @@ StatusOr<Progress> Session::Query(const runtime::Context&, std::string_view text
   queue_next_ = 0;
   state_.in_query = true;
   queue_literals_.clear();
-  queue_compiled_ = compiler_.FindPlan(compiler_.KeyOf(text, {}));
-  if (queue_compiled_ == nullptr) queue_compiled_ = literal_plans_.Find(text, queue_literals_);
+  AdoptStaleness(state_, transaction_, controller_);
+  // Cached plans are for the present. Without a majority, a lookup would also delay a SET that allows stale reads.
+  const SqlServices& services = state_.shared.services;
+  const bool is_cached = !transaction_.staleness.is_on() && (services.catalog.IsCurrent(*roles_.known()) ||
+                                                             !services.is_cut_off || !services.is_cut_off());
+  queue_compiled_ = is_cached ? compiler_.FindPlan(compiler_.KeyOf(text, {})) : nullptr;
+  if (queue_compiled_ == nullptr && is_cached) queue_compiled_ = literal_plans_.Find(text, queue_literals_);
   if (queue_compiled_ != nullptr) {
     queue_.push_back(queue_compiled_->parsed);
   } else {
@@ -219,6 +226,7 @@ StatusOr<Progress> Session::Query(const runtime::Context&, std::string_view text
   }
   state_.query_size = queue_.size();
   if (queue_.empty()) {
+    if (transaction_.staleness.is_on() && !transaction_.in_block()) controller_.Rollback();
     state_.in_query = false;
     sink.EmptyQuery();
     return Progress::kDone;
@@ -284,6 +292,7 @@ StatusOr<Progress> Session::RunQueue(ResultSink& sink) {
     started = nullptr;
     statement_begun_ = state_.runtime.clock().MonoNow();
     if (queue_next_ > 0) StartTimeouts();
+    if (queue_next_ > 0) AdoptStaleness(state_, transaction_, controller_);
     NoteQueued(*queue_[queue_next_]);
     auto progress = run_next(queue_[queue_next_++]);
     if (progress.ok() && started) audit_.Tell(*started, OkStatus());
@@ -313,6 +322,7 @@ Status Session::Parse(const runtime::Context&, std::string_view name, std::strin
                       std::span<const Oid> parameter_types, ResultSink& sink) {
   Scope scope(*this, &sink);
   WarnOfLongIdentifiers(text, sink);
+  AdoptStaleness(state_, transaction_, controller_);
   auto parse = [&]() -> Status {
     if (name.empty()) portal_set_.statements().erase("");  // whatever becomes of the new one
     RETURN_IF_ERROR(CheckText(text));
@@ -332,6 +342,7 @@ Status Session::Parse(const runtime::Context&, std::string_view name, std::strin
 Status Session::Bind(const runtime::Context&, std::string_view portal, std::string_view statement,
                      const BindParameters& parameters, FormatCodes result_formats, ResultSink&) {
   Scope scope(*this);
+  AdoptStaleness(state_, transaction_, controller_);
   auto bind = [&]() -> Status {
     const auto it = portal_set_.statements().find(statement);
     if (it == portal_set_.statements().end()) return NoStatement(statement);
@@ -394,6 +405,7 @@ StatusOr<StatementDescription> Session::DescribeStatement(const runtime::Context
   Scope scope(*this);
   auto it = portal_set_.statements().find(name);
   if (it == portal_set_.statements().end()) return scope.Finish(NoStatement(name));
+  AdoptStaleness(state_, transaction_, controller_);
   if (transaction_.state() != SessionTransaction::State::kFailed) {
     RETURN_IF_ERROR(scope.Finish(compiler_.Revalidate(it->second.compiled)));
   } else if (it->second.compiled->returns_rows()) {

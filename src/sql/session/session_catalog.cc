@@ -16,6 +16,7 @@
 #include "sql/session/session_roles.h"
 #include "sql/session/session_state.h"
 #include "sql/session/transaction/current_transaction.h"
+#include "sql/session/transaction/stale_reads.h"
 
 namespace orrery::sql {
 
@@ -25,9 +26,9 @@ CatalogTxn& SessionCatalog::Get() {
     transaction_.catalog = state_.shared.services.catalog.BeginTxn();
     transaction_.catalog->SetLockOwner(this);
     if (const Timestamp at = transaction_.read_at; !at.IsZero()) {
-      auto then = state_.shared.services.database.Begin({.read_at = at});
-      transaction_.catalog =
-          NewPastCatalog(std::move(transaction_.catalog), std::move(then), state_.shared.services.database);
+      auto then = state_.shared.services.database.Begin(PastTxnOptions(transaction_, at));
+      transaction_.catalog = NewPastCatalog(std::move(transaction_.catalog), std::move(then),
+                                            state_.shared.services.database, transaction_.last_known);
     }
     transaction_.catalog->SetDatabase(names_.database());
     transaction_.catalog->SetTemporary(&names_.temporary());

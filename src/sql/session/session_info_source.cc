@@ -28,6 +28,7 @@
 #include "sql/session/transaction.h"
 #include "sql/session/transaction/as_of.h"
 #include "sql/session/transaction/current_transaction.h"
+#include "sql/session/transaction/stale_reads.h"
 
 namespace orrery::sql {
 
@@ -133,12 +134,13 @@ StatusOr<std::string> SessionInfoSource::ShowValue(std::string_view name) const 
     return state_.settings.Get("default_transaction_isolation").value_or("read committed");
   }
   if (lower == "transaction_read_only") {
-    return std::string((open ? transaction_.read_only : state_.settings.hot().default_read_only) ? "on" : "off");
+    return std::string(transaction_.IsReadOnly() ? "on" : "off");
   }
   if (lower == "transaction_deferrable") {
     return std::string((open ? transaction_.deferrable : state_.settings.hot().default_deferrable) ? "on" : "off");
   }
-  auto value = state_.settings.Get(lower);
+  auto value = ShowStaleReadState(state_, lower);
+  if (!value) value = state_.settings.Get(lower);
   if (!value) {
     return Status(Code::kNotFound, "42704", "unrecognized configuration parameter \"" + std::string(name) + "\"");
   }

@@ -34,7 +34,8 @@ class SessionManager final : public SessionFactory {
   }
 
   StatusOr<std::unique_ptr<ClientSession>> Open(const runtime::Context& context, const SessionStart& start) override {
-    auto found = shared_.services.catalog.FindAccess(context);
+    const SqlServices& services = shared_.services;
+    auto found = services.login_access ? services.login_access(context) : services.catalog.FindAccess(context);
     if (!found.ok()) return ToSqlError(found.status());
     AccessPtr access = std::move(*found);
     const RoleDescriptor* const role = start.is_node ? access->Find(kRoleOid) : access->Find(start.user);

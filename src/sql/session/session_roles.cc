@@ -9,6 +9,8 @@
 
 #include "orrery/base/status_or.h"
 #include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/past_catalog.h"
+#include "orrery/sql/catalog/placement_options.h"
 #include "orrery/sql/catalog/superuser_settings.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/session/client_session.h"
@@ -62,6 +64,11 @@ StatusOr<const Access*> SessionRoles::Find() {
   const auto& own = transaction_.catalog;
   if (own && own->has_changes()) {
     ASSIGN_OR_RETURN(known_, own->FindAccess(state_.context));
+  } else if (transaction_.is_cut_off()) {
+    // If this fails, so does every lookup of a table, but SET must still work.
+    const auto last =
+        ReadLastKnownAccess(state_.context, state_.shared.services.database, transaction_.last_known, known_);
+    if (last.ok()) known_ = *last;
   } else if (!known_ || !state_.shared.services.catalog.IsCurrent(*known_)) {
     ASSIGN_OR_RETURN(known_, state_.shared.services.catalog.FindAccess(state_.context));
   }
@@ -132,7 +139,11 @@ StatusOr<RoleStatementPtr> SessionRoles::Complete(const RoleStatementPtr& statem
   out.session_role = session_role();
   if (auto* const setting = std::get_if<AlterRoleSetting>(&out.action); setting && !setting->name.empty()) {
     RETURN_IF_ERROR(CheckMaySet(setting->name));
-    if (setting->value) RETURN_IF_ERROR(state_.settings.CheckStored(setting->name, *setting->value));
+    if (setting->value && !setting->role && !setting->database.empty() && IsPlacementSetting(ToLower(setting->name))) {
+      RETURN_IF_ERROR(CheckPlacementValue(ToLower(setting->name), *setting->value));
+    } else if (setting->value) {
+      RETURN_IF_ERROR(state_.settings.CheckStored(setting->name, *setting->value));
+    }
     if (setting->value) state_.NoteIfIgnored(setting->name, *setting->value);
     setting->name = Settings::DisplayName(setting->name);
   }

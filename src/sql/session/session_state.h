@@ -56,6 +56,7 @@ struct SessionState {
   EvalCache eval_cache;
   EvalContext eval;
   StatementFrames frames;
+  StaleReadState stale_reads;
   RoutineHost* routines = nullptr;
   int routine_depth = 0;
   uint64_t routines_run = 0;

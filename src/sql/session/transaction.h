@@ -15,6 +15,7 @@
 #include "sql/session/runner/deferred_keys.h"
 #include "sql/session/session_notifications.h"
 #include "sql/session/settings/settings.h"
+#include "sql/session/settings/staleness.h"
 #include "sql/session/transaction/outcome_log.h"
 
 namespace orrery::sql {
@@ -64,7 +65,7 @@ class SessionTransaction {
     read_only = modes.read_only;
     deferrable = modes.deferrable;
     start_time = now;
-    read_at = {};
+    ReadPresent();
     statements_run = 0;
     savepoint_count = 0;
   }
@@ -82,7 +83,7 @@ class SessionTransaction {
     key_moves.reset();
     commit_tried = false;
     deadline = MonoTime::Infinite();
-    read_at = {};
+    ReadPresent();
     txn.reset();
     catalog.reset();
     id.reset();
@@ -104,7 +105,11 @@ class SessionTransaction {
   bool read_only = false;
   bool deferrable = false;  // shown, and no more: every SERIALIZABLE READ ONLY transaction is safe at once here
   TimestampUs start_time = 0;
-  Timestamp read_at;  // AS OF SYSTEM TIME; zero: the present
+  Timestamp read_at;               // AS OF SYSTEM TIME; zero: the present
+  bool has_explicit_time = false;  // a transaction mode has set read_at
+  Staleness staleness;             // the settings that it obeys
+  Timestamp last_known;            // not zero: the node has no majority, and this stands for the present
+  bool is_cut_off() const { return !last_known.IsZero(); }
   MonoTime deadline = MonoTime::Infinite();  // transaction_timeout
   uint64_t statements_run = 0;
   uint64_t savepoint_count = 0;
@@ -123,6 +128,12 @@ class SessionTransaction {
   std::unique_ptr<AssignedId> id;       // null until pg_current_xact_id() is called
 
  private:
+  void ReadPresent() {
+    read_at = last_known = {};
+    has_explicit_time = false;
+    staleness = {};
+  }
+
   State state_ = State::kNone;
 };
 

@@ -71,6 +71,19 @@ TEST(ListAppend, JudgesByIsolationLevel) {
   EXPECT_EQ(ByLevel({Txn({R(1, {}), A(2, 1)}), Txn({R(2, {}), A(1, 1)})}), "||G2");
 }
 
+TEST(StaleReads, AreSnapshotsWithinTheirBounds) {
+  const auto kinds = [](std::vector<int64_t> read) {  // five seconds after a commit with the timestamp 100
+    return Kinds({At(1, Do(Verb::kStamp, {1, 100})), At(500'000'000, Do(Verb::kSnapshot, std::move(read)))});
+  };
+  EXPECT_EQ(kinds({0, 99, 0, 9000, 0}), "");
+  EXPECT_EQ(kinds({1, 101, 2000, 2000, 101}), "");
+  EXPECT_EQ(kinds({0, 101, 0, 9000, 0}), "inconsistent snapshot");
+  EXPECT_EQ(kinds({1, 99, 0, 9000, 0}), "inconsistent snapshot");
+  EXPECT_EQ(kinds({0, 99, 0, 2000, 0}), "too stale");
+  EXPECT_EQ(kinds({1, 101, 9000, 9000, 0}), "too fresh");
+  EXPECT_EQ(kinds({0, 99, 0, 9000, 101}), "token ignored");
+}
+
 TEST(ListAppend, RejectsImpossibleLists) {
   EXPECT_EQ(Kinds({Txn({R(1, {4})})}), "garbage read");
   EXPECT_EQ(Kinds({Txn({A(1, 1)}), Txn({R(1, {1, 1})})}), "duplicate write");

@@ -24,7 +24,7 @@ RangeDescriptor RangeOn(std::vector<uint64_t> nodes) {
 PlacementAction Decide(const std::vector<PlacementNode>& nodes, const RangeDescriptor& d, uint64_t self = 1) {
   std::vector<NodeId> active;
   for (const auto& r : d.replicas) active.push_back(r.node);
-  return DecidePlacement({}, nodes, NodeId(self), d, active);
+  return DecidePlacement(PlacementRule(), nodes, NodeId(self), {d, active});
 }
 
 TEST(Placement, NothingToDoOnASettledCluster) {
@@ -96,14 +96,14 @@ TEST(Placement, ARetiredNodeIsReplacedWhereThatIsPossible) {
   EXPECT_TRUE(Decide(nodes, RangeOn({1, 2, 3})).empty());
   nodes[2].live = false;
   nodes[2].gone = true;
-  const auto without = DecidePlacement({}, nodes, NodeId(1), RangeOn({1, 2, 3}), {NodeId(1), NodeId(2)});
+  const auto without = DecidePlacement({}, nodes, NodeId(1), {RangeOn({1, 2, 3}), {NodeId(1), NodeId(2)}});
   EXPECT_EQ(without.remove->node, NodeId(3));
   EXPECT_FALSE(without.add);
 }
 
 TEST(Placement, AReplacementPrefersAnUnusedFailureDomain) {
   auto nodes = Live(5);
-  nodes[2].domain = nodes[4].domain = "far";
+  nodes[2].locality = nodes[4].locality = Locality("far");
   nodes[2].gone = true;
   nodes[4].range_count = 9;
   EXPECT_EQ(Decide(nodes, RangeOn({1, 2, 3})).add->node, NodeId(5));
@@ -169,7 +169,7 @@ TEST(Placement, AdviceConverges) {
         uint64_t self = 0;
         for (const auto& r : range.replicas) if (nodes[r.node.value() - 1].live) self = r.node.value();
         if (self == 0) continue;
-        auto action = DecidePlacement({}, nodes, NodeId(self), range, {});
+        auto action = Decide(nodes, range, self);
         if (action.remove) std::erase(range.replicas, *action.remove);
         if (action.add) range.replicas.push_back(*action.add);
         moved |= action.add || action.remove;

@@ -212,6 +212,13 @@ using RequestVariant =
                  RecallLoanRequest, ExportRequest, QueryIntentRequest, RecoverTxnRequest>;
 using Request = OutOfLine<RequestVariant>;
 
+// Which replicas may serve a plain read at a given timestamp outside a transaction (docs/design/zones.md).
+enum class ReadFrom : uint8_t {
+  kLeaseholder = 0,
+  kNearest = 1,     // a nearer one whose closed timestamp allows it, or else the leaseholder
+  kClosedOnly = 2,  // any whose closed timestamp allows it; it never waits for a leaseholder
+};
+
 struct BatchHeader {
   RangeId range;                   // filled in by the sender
   RangeGeneration generation;      // R1: of the descriptor it was routed by
@@ -222,13 +229,26 @@ struct BatchHeader {
   uint64_t max_bytes = 0;          // 0: the server's own limit
   Timestamp now;                   // sender's HLC reading, to carry causality (T3)
   NodeId gateway;
-  uint8_t can_forward_read = 0;    // 1: the transaction has read nothing yet, so the leaseholder may move its
-                                   // read timestamp up and go on where it would answer TxnRetryError
-  uint8_t may_borrow = 0;          // 1: the gateway has a replica of the range and would answer such reads itself
-  uint64_t lock_timeout_ns = 0;    // how long to wait for any one lock before LockConflictError; 0: no limit
-  template <class V> void Visit(V& v) {
-    v(1, range); v(2, generation); v(3, ts); v(4, txn); v(5, wait); v(6, max_keys); v(7, max_bytes);
-    v(8, now); v(9, gateway); v(10, can_forward_read); v(11, may_borrow); v(12, lock_timeout_ns);
+  uint8_t can_forward_read = 0;  // 1: the transaction has read nothing yet, so the leaseholder may move its
+                                 // read timestamp up and go on where it would answer TxnRetryError
+  uint8_t may_borrow = 0;        // 1: the gateway has a replica of the range and would answer such reads itself
+  uint64_t lock_timeout_ns = 0;  // how long to wait for any one lock before LockConflictError; 0: no limit
+  ReadFrom read_from = ReadFrom::kLeaseholder;
+  template <class V>
+  void Visit(V& v) {
+    v(1, range);
+    v(2, generation);
+    v(3, ts);
+    v(4, txn);
+    v(5, wait);
+    v(6, max_keys);
+    v(7, max_bytes);
+    v(8, now);
+    v(9, gateway);
+    v(10, can_forward_read);
+    v(11, may_borrow);
+    v(12, lock_timeout_ns);
+    v(13, read_from);
   }
 };
 struct BatchRequest {

@@ -12,13 +12,22 @@
 
 namespace orrery::kv {
 
-enum class ReplicaType : uint8_t { kVoter = 0, kLearner = 1, kVoterIncoming = 2, kVoterOutgoing = 3 };
+// A learner is about to be promoted or removed. A non-voter stays, and exists only from Feature::kZones on.
+enum class ReplicaType : uint8_t { kVoter = 0, kLearner = 1, kVoterIncoming = 2, kVoterOutgoing = 3, kNonVoter = 4 };
+
+// A SQL node holds no replicas, and a storage node serves no clients.
+enum class NodeRole : uint8_t { kAll = 0, kSql = 1, kStorage = 2 };
+constexpr const char* RoleName(NodeRole role) {
+  return role == NodeRole::kSql ? "sql" : role == NodeRole::kStorage ? "storage" : "all";
+}
 
 struct ReplicaDescriptor {
   NodeId node;
   StoreId store;
   ReplicaId replica;
   ReplicaType type = ReplicaType::kVoter;
+  bool votes() const { return type != ReplicaType::kLearner && type != ReplicaType::kNonVoter; }
+  bool is_settled() const { return type == ReplicaType::kVoter || type == ReplicaType::kNonVoter; }
   friend bool operator==(const ReplicaDescriptor&, const ReplicaDescriptor&) = default;
   template <class V>
   void Visit(V& v) {
@@ -46,6 +55,8 @@ struct RangeDescriptor {
   }
   const ReplicaDescriptor* FindNode(NodeId node) const;
   const ReplicaDescriptor* FindReplica(ReplicaId replica) const;
+  size_t VoterCount() const;
+  bool IsSettled() const;  // no change of replicas is under way
   template <class V>
   void Visit(V& v) {
     v(1, range);
@@ -85,6 +96,7 @@ struct NodeDescriptor {
   std::string version;
   int64_t started_at_ns = 0;  // the incarnation's number: wall clock, or just above the former one's if that was ahead
   uint32_t understands = 0;   // the newest cluster version it can take part in (cluster_version.h); 0: the first
+  NodeRole role = NodeRole::kAll;
   friend bool operator==(const NodeDescriptor&, const NodeDescriptor&) = default;
   template <class V>
   void Visit(V& v) {
@@ -97,6 +109,7 @@ struct NodeDescriptor {
     v(7, version);
     v(8, started_at_ns);
     v(9, understands);
+    v(10, role);
   }
 };
 

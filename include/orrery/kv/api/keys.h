@@ -54,5 +54,7 @@ inline constexpr std::string_view kClusterVersion = "cluster_version";  // clust
 
 // First key of a table's data: every key of the table lies in [TablePrefix(t), TablePrefix(t + 1)).
 std::string TablePrefix(DescriptorId table);
+// The first key after the system tables.
+std::string UserDataStart();
 
 }  // namespace orrery::kv

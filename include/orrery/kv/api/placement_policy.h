@@ -21,7 +21,9 @@ struct PlacementQuestion {
 struct PlacementAction {
   std::optional<ReplicaDescriptor> add;     // node and store
   std::optional<ReplicaDescriptor> remove;  // as in the descriptor
-  bool empty() const { return !add && !remove; }
+  NodeId lease_to = {};
+  bool is_for_rule = false;  // the range is sound, but violates its placement rule
+  bool empty() const { return !add && !remove && !lease_to; }
 };
 
 // Thread-safe. Must not block.
@@ -31,6 +33,9 @@ class PlacementPolicy {
   virtual PlacementAction Decide(const PlacementQuestion& question) = 0;
   // How many voters a range is to have with the nodes that there are; 0: that is not known.
   virtual size_t VotersWanted() const { return 0; }
+  // A key at which the range must split, because another placement rule begins there.
+  virtual std::optional<std::string> FindBorder(const RangeDescriptor&) const { return std::nullopt; }
+  virtual int64_t Closeness(NodeId, NodeId) const { return 0; }  // Locality::Closeness
 };
 
 }  // namespace orrery::kv

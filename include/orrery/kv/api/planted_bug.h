@@ -71,9 +71,12 @@ enum class PlantedBug : uint8_t {
   kExportsPastIntents,    // I20: an export does not wait for transactions that may commit within its interval
   kSkipsChangedFiles,     // I20: an export of changes takes files for older than they are
   // Merges.
-  kServesWhileFrozen,     // R4: the right range goes on serving after its freeze
-  kMergesUnconfirmed,     // R4: a merge commits before every store has applied the freeze
-  kMergeForgetsReads,     // R5: the merged range accepts writes below the reads of the right range
+  kServesWhileFrozen,  // R4: the right range goes on serving after its freeze
+  kMergesUnconfirmed,  // R4: a merge commits before every store has applied the freeze
+  kMergeForgetsReads,  // R5: the merged range accepts writes below the reads of the right range
+  // Follower reads.
+  kWritesBelowClosed,  // T26: a leaseholder accepts writes below a timestamp that it has closed
+  kFollowerBehind,     // R14: a follower uses a closed timestamp before it has applied the writes below it
   // The log.
   kSequenceAtProposal,    // T4: a command counts as evaluated under the lease that is current when it is proposed
   kServesPastLease,       // B12, B29: a leader goes on serving for seconds after its quorum's promises have run out

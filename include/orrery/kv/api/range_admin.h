@@ -8,6 +8,7 @@
 
 #include "orrery/base/status_or.h"
 #include "orrery/kv/api/descriptor.h"
+#include "orrery/kv/api/placement_rule.h"
 #include "orrery/runtime/transport.h"
 
 namespace orrery::kv {
@@ -22,8 +23,9 @@ struct RangeSummary {
   bool mergeable = false;
   double requests_per_second = 0;
   double writes_per_second = 0;
-  std::string hot_key;       // the most frequent one, if any stands out
-  double hot_key_share = 0;  // of the requests
+  std::string hot_key;                         // the most frequent one, if any stands out
+  double hot_key_share = 0;                    // of the requests
+  std::vector<PlacementViolation> violations;  // kCheck; not sent
   template <class V>
   void Visit(V& v) {
     v(1, descriptor);
@@ -45,6 +47,7 @@ struct RangeAdminRequest {
     kUnsplit = 3,  // unpins the boundaries in `span`
     kMove = 4,     // `range` gets replicas on all of `nodes`, and the first of them its lease
     kMerge = 5,    // merges `range` into its left neighbour now, even if its boundary is pinned
+    kCheck = 6,    // as kList, and compares each range with its placement rule
   };
   Kind kind = Kind::kList;
   Span span{std::string(kMinKey), std::string(kMaxKey)};

@@ -66,6 +66,7 @@ struct TxnOptions {
   uint32_t owner = 0;           // what others are told who has to wait for it: a backend pid
   // AS OF SYSTEM TIME: all that it reads is as of then, and it writes and locks nothing. Zero: the present.
   Timestamp read_at = {};
+  ReadFrom read_from = ReadFrom::kLeaseholder;  // with read_at
 };
 
 // Who may want to go back to a savepoint.
@@ -200,9 +201,8 @@ class Database {
   virtual Status RunTxn(const runtime::Context& context, std::string_view name,
                         const std::function<Status(Txn&)>& body) = 0;
   // A new unique id from a counter of the cluster span (keys.h), starting at 1; `count` of them from the result.
-  virtual StatusOr<uint64_t> AllocateIds(const runtime::Context& context, std::string_view counter,
-                                         uint64_t count) = 0;
-  // Makes `key` the start of a range.
+  virtual StatusOr<uint64_t> AllocateIds(const runtime::Context& context, std::string_view counter, uint64_t count) = 0;
+  // A table begins at `key`. Makes it the start of a range, unless tables share ranges (TableRanges).
   virtual Status Split(const runtime::Context& context, std::string_view key) = 0;
   // Erases the data of spans nobody can address any more.
   virtual Status ClearSpan(const runtime::Context& context, const Span& span) = 0;

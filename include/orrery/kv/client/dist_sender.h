@@ -53,10 +53,11 @@ struct DistSenderOptions {
   // could lead it. More than a node needs that was killed and started again at once.
   Duration without_majority_max = 5s;
   Duration give_up_without_majority_after = 1s;
-  uint64_t meta_prefetch = 16;          // descriptors read in one look-up
-  size_t lent_rows_bytes_max = 32 << 20;  // of rows of ranges that this node has no replica of (read_loans.md)
-  bool joint_entries = false;           // StoreOptions': commits go whole to the node that leads their ranges
-  PlantedBug planted = PlantedBug::kNone;  // of the whole client (planted_bug.h)
+  uint64_t meta_prefetch = 16;                    // descriptors read in one look-up
+  size_t lent_rows_bytes_max = 32 << 20;          // of rows of ranges that this node has no replica of (read_loans.md)
+  bool joint_entries = false;                     // StoreOptions': commits go whole to the node that leads their ranges
+  PlantedBug planted = PlantedBug::kNone;         // of the whole client (planted_bug.h)
+  std::function<int64_t(NodeId)> closeness = {};  // Locality::Closeness to this node; null: all are alike
 };
 
 // Plain reads by key of ranges that other nodes lead, in batches (docs/design/read_loans.md).
@@ -129,6 +130,10 @@ class DistSender : public Sender {
                 BatchResponse& response, Fetch& fetch);
   bool ReadKept(const runtime::Context& context, const BatchRequest& request, BatchResponse& response, Fetch& fetch);
   Borrower BorrowerOf(const RangeDescriptor& range) const;
+  // dist_sender_followers.cc. Nothing if the leaseholder must be asked.
+  std::optional<BatchResponse> ReadFromNearest(const runtime::Context& context, BatchRequest& request,
+                                               const RangeLocation& location);
+  BatchResponse ReadMetaRecords(const runtime::Context& context, BatchRequest& request);
   bool NextTarget(const BatchResponse& response, Target& target, Effort& effort, bool retry_safe);
   BatchResponse Ask(const runtime::Context& context, NodeId node, const BatchRequest& request);
   // `range`: the one without a leaseholder, if that is why.

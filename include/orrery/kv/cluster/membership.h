@@ -20,6 +20,7 @@
 #include "orrery/base/time.h"
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/kv/api/descriptor.h"
+#include "orrery/kv/api/locality.h"
 #include "orrery/kv/api/node_liveness.h"
 #include "orrery/kv/hlc/hybrid_clock.h"
 #include "orrery/runtime/runtime.h"
@@ -33,8 +34,15 @@ struct NodeLoad {
   uint8_t draining = 0;
   std::string resp_address;  // where Redis clients that know of all nodes reach it; empty: they do not
   uint64_t client_count = 0;  // SQL connections that have said something within a second or two
-  template <class V> void Visit(V& v) {
-    v(1, range_count); v(2, lease_count); v(3, draining); v(4, resp_address); v(5, client_count);
+  Timestamp rules_changed;    // of its last schema change that may affect placement
+  template <class V>
+  void Visit(V& v) {
+    v(1, range_count);
+    v(2, lease_count);
+    v(3, draining);
+    v(4, resp_address);
+    v(5, client_count);
+    v(12, rules_changed);
   }
 };
 
@@ -120,6 +128,7 @@ class Membership final : public NodeLiveness {
   bool IsLive(NodeId node) const;
   NodeLife LifeOf(NodeId node) const override;
   NodeId self() const { return id_; }
+  int64_t Closeness(NodeId a, NodeId b) const;  // Locality::Closeness
   // A message of the node came in, whichever.
   void NoteHeard(NodeId node);
   // Since when nothing at all was heard of it; zero for this node, and for one that was never heard.
@@ -140,6 +149,8 @@ class Membership final : public NodeLiveness {
   struct Peer {
     NodeDescriptor descriptor;
     NodeLoad load;
+    Locality locality{};
+    MonoTime known_since;
     std::optional<MonoTime> heard;  // gossip of its present incarnation
     std::optional<MonoTime> sound;  // anything
     int64_t echo_mono_ns = 0;  // of its last message
@@ -161,12 +172,14 @@ class Membership final : public NodeLiveness {
   GossipMessage MessageForLocked(const Peer* peer, MonoTime now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   uint64_t DirectoryHashLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool LiveLocked(const Peer& peer, MonoTime now) const;
+  bool IsInDirectoryLocked(const Peer& peer) const;
   Status ClockFaultLocked(MonoTime now) const;
   bool HasLastedLocked(const Status& fault, MonoTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   runtime::Runtime& runtime_;
   const MembershipOptions options_;
   const NodeId id_;  // this node's
+  const Locality locality_{options_.self.locality};
   const MembershipHooks hooks_;
   mutable runtime::Mutex mutex_{"membership"};
   NodeDescriptor self_ ABSL_GUARDED_BY(mutex_);

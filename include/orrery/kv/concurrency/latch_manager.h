@@ -33,6 +33,8 @@ class LatchManager {
   // Moves a request that was granted latches, all of them to read, up to the latest timestamp at which it has to wait
   // for nobody: below all that others here may write in its spans, and at most to `limit`.
   void RaiseReads(Admission& request, Timestamp limit) const;
+  // The lowest timestamp at which a request here may change a value at or after `start`; Max if none may.
+  Timestamp OldestWrite(std::string_view start) const;
   bool empty() const { return points_.empty() && spans_.empty(); }
 
  private:

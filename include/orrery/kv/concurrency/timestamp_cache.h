@@ -79,6 +79,8 @@ class TimestampCache {
   void RaiseLowWater(const ReadSummary& summary);
   // R6: the largest timestamps read or marked so far. R3: both halves of a split start from it.
   ReadSummary Summarize() const;
+  // As if all keys had been read at `ts`.
+  void Close(Timestamp ts) { keys_low_water_.Forward(ts); }
 
  private:
   struct Mark {

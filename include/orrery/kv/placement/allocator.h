@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "orrery/base/ids.h"
+#include "orrery/kv/placement/rule_map.h"
 
 namespace orrery::kv {
 
@@ -17,7 +18,7 @@ using Voters = std::vector<NodeId>;
 
 // A live node that stays in the cluster.
 struct AllocatorNode {
-  std::string domain;   // nodes with the same failure domain may fail together
+  std::string domain;   // its locality; nodes with the same one may fail together
   bool accepts = true;  // it may receive leases and replicas
 };
 
@@ -52,6 +53,7 @@ struct AllocatorRange {
   RangeRates rates;
   std::vector<std::string> gateway_boundaries;  // between parts that different gateways use
   std::string middle;                           // halves the load without dividing transactions; empty: no key does
+  std::vector<NodeId> non_voters;
 };
 
 struct ClusterState {
@@ -63,6 +65,7 @@ struct ClusterState {
   // How many more moves may begin that copy data, and that do not. The last group of ranges may exceed these.
   int64_t copies_max = 32;
   int64_t transfers_max = 500;
+  RuleMap rules;
 };
 
 enum class MoveReason : uint8_t {
@@ -88,7 +91,7 @@ struct RangeMove {
   bool CopiesData() const;
 };
 
-// At most one move for each range. No move lowers the number of failure domains of a range.
+// At most one move for each range. No move increases its Misplacement or takes its lease from the preferred region.
 std::vector<RangeMove> Allocate(const ClusterState& state);
 // Spreads all ranges of the state evenly over its nodes, whatever their load.
 std::vector<RangeMove> Scatter(const ClusterState& state);

@@ -12,6 +12,7 @@
 #include "orrery/kv/api/range_control.h"
 #include "orrery/kv/cluster/membership.h"
 #include "orrery/kv/placement/allocator.h"
+#include "orrery/kv/placement/placement.h"
 
 namespace orrery::kv {
 
@@ -27,6 +28,7 @@ struct BalancerDeps {
   std::function<StatusOr<RangeCommandResult>(const runtime::Context&, const RangeCommand&)> local_store;
   std::function<StatusOr<std::vector<RangeDescriptor>>(const runtime::Context&, const Span&)> list_ranges;
   std::function<void(const RangeMove&, const Status&)> on_move = {};  // when it has ended
+  const MembershipPlacement* placement = nullptr;                     // null: there are no rules
 };
 
 class Balancer {

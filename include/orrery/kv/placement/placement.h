@@ -10,6 +10,7 @@
 #include "orrery/kv/api/descriptor.h"
 #include "orrery/kv/api/placement_policy.h"
 #include "orrery/kv/cluster/membership.h"
+#include "orrery/kv/placement/rule_map.h"
 
 namespace orrery::kv {
 
@@ -19,23 +20,31 @@ struct PlacementNode {
   bool live = false;
   bool gone = false;      // silent past the dead timeout, or another node has taken its address: replace it
   bool draining = false;
-  bool retired = false;   // leaves the cluster for good: its replicas go to others
+  bool retired = false;  // leaves the cluster for good, or is a SQL node: its replicas go to others
   uint64_t range_count = 0;
   bool is_doubtful = false;  // a replica that was made there lately came to nothing, or was damaged: others first
-  std::string domain = {};   // as in AllocatorNode
+  Locality locality{};
+
+  bool stays() const { return !gone && !retired; }
+  bool accepts() const { return live && !draining && stays(); }
 };
 
 struct PlacementOptions {
-  size_t replication_factor = 3;
   Duration dead_timeout = std::chrono::minutes(5);
   Duration doubt = std::chrono::minutes(10);
 };
 
 // `self` holds the lease and asks. One step at a time, in this order: replace what is gone or damaged, add what is
-// missing, remove what is too much. Deterministic.
-PlacementAction DecidePlacement(const PlacementOptions& options, const std::vector<PlacementNode>& nodes, NodeId self,
-                                const RangeDescriptor& descriptor, const std::vector<NodeId>& active_voters,
-                                const std::vector<NodeId>& damaged = {});
+// missing, remove what is too much, then improve voters, non-voters and the lease. While the rule is not known, it takes
+// only the first two steps. Deterministic.
+PlacementAction DecidePlacement(const std::optional<PlacementRule>& rule, const std::vector<PlacementNode>& nodes,
+                                NodeId self, const PlacementQuestion& question);
+
+std::vector<PlacementViolation> FindViolations(const RuleMap& rules, const std::vector<PlacementNode>& nodes,
+                                               const RangeDescriptor& descriptor, NodeId leaseholder);
+
+// Five from five nodes on, unless only three can be placed so that they survive the loss of a zone.
+size_t SystemVoters(const std::vector<PlacementNode>& nodes);
 
 // Nodes as DecidePlacement wants them. A node is gone at once if a live node with another id that is younger, or
 // speaks while it is silent, uses its address: its store was replaced.
@@ -52,6 +61,13 @@ class MembershipPlacement : public PlacementPolicy {
       : membership_(membership), clock_(clock), options_(options) {}
   PlacementAction Decide(const PlacementQuestion& question) override;
   size_t VotersWanted() const override;
+  std::optional<std::string> FindBorder(const RangeDescriptor& range) const override;
+  int64_t Closeness(NodeId a, NodeId b) const override { return membership_.Closeness(a, b); }
+
+  // Call it regularly, because the rule of the system ranges depends on the nodes. Needs Feature::kZones.
+  void SetRules(std::shared_ptr<const SpanRules> rules);
+  std::shared_ptr<const RuleMap> rules() const;  // null before SetRules
+  std::vector<PlacementNode> Nodes() const { return PlacementNodes(membership_.Nodes(), options_.dead_timeout); }
 
  private:
   void LearnFrom(const PlacementQuestion& question) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -59,7 +75,8 @@ class MembershipPlacement : public PlacementPolicy {
   const Membership& membership_;
   const runtime::Clock& clock_;
   const PlacementOptions options_;
-  runtime::Mutex mutex_{"placement"};
+  mutable runtime::Mutex mutex_{"placement"};
+  std::shared_ptr<const RuleMap> rules_ ABSL_GUARDED_BY(mutex_);
   std::map<RangeId, NodeId> added_ ABSL_GUARDED_BY(mutex_);  // where its last new replica was to be, until it is
   std::map<NodeId, MonoTime> doubted_until_ ABSL_GUARDED_BY(mutex_);
 };

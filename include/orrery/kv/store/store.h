@@ -22,6 +22,7 @@
 #include "orrery/kv/api/planted_bug.h"
 #include "orrery/kv/api/range_control.h"
 #include "orrery/kv/api/sender.h"
+#include "orrery/kv/api/stale_reads.h"
 #include "orrery/kv/changes/command_sink.h"
 #include "orrery/kv/store/damage.h"
 #include "orrery/raft/raw_node.h"
@@ -211,6 +212,8 @@ class Store : public Sender {
   // be: their export (ExportRequest) would be empty. It may leave out some. `to` lies in the past by more than clocks
   // differ.
   virtual std::vector<Span> FindUnchanged(const runtime::Context& context, Timestamp from, Timestamp to) = 0;
+
+  virtual StaleReads& stale_reads() = 0;
 
   // In order of range id.
   virtual std::vector<RangeStatus> ListRanges() const = 0;

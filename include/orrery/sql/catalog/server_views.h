@@ -103,6 +103,8 @@ struct ServerViews {
   std::function<std::vector<CacheRow>(const runtime::Context&)> cache = {};           // by node; likewise
   std::function<std::vector<CachedKeyRow>(const runtime::Context&)> cache_keys = {};  // of each node the hottest first
   kv::RangeAdmin ranges = {};
+  // Called after each commit of a schema change; `has_placement` if it touched a placement rule.
+  std::function<void(bool has_placement)> on_schema_change = {};
   // What pg_hba_file_rules shows until somebody sets rules.
   BuiltInRules built_in_rules = {};
 };

@@ -13,6 +13,7 @@
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/kv/api/lock_report.h"
 #include "orrery/kv/api/range_admin.h"
+#include "orrery/kv/api/stale_reads.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/observability/metrics.h"
 #include "orrery/runtime/context.h"
@@ -64,6 +65,12 @@ struct SqlServices {
   std::function<std::vector<RangeSize>(const runtime::Context&)> range_sizes = {};
   // For SPLIT AT and SCATTER. May be empty: they are not supported.
   kv::RangeAdmin ranges = {};
+  // Null: bounded staleness reads the present.
+  kv::StaleReads* stale_reads = nullptr;
+  // Whether the node reaches no majority. May be empty; otherwise it needs `stale_reads`.
+  std::function<bool()> is_cut_off = {};
+  // The roles that a new session is checked against. May be empty: the catalog's.
+  std::function<StatusOr<AccessPtr>(const runtime::Context&)> login_access = {};
   // The sessions of all other nodes, for pg_stat_activity. May be empty: there are none.
   std::function<std::vector<ActivityRow>(const runtime::Context&)> activity_elsewhere = {};
   // What a session of another node runs: StatementOf there. May be empty: it is not known.

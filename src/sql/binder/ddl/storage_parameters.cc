@@ -6,10 +6,12 @@
 #include <cstdlib>
 #include <limits>
 
+#include "orrery/sql/catalog/placement_options.h"
+
 namespace orrery::sql {
 namespace {
 
-enum class Kind : uint8_t { kInt, kReal, kBool, kAuto, kName };
+enum class Kind : uint8_t { kInt, kReal, kBool, kAuto, kName, kPlacement };
 enum class Of : uint8_t { kTable, kBoth };  // the TOAST table has it too
 
 struct Parameter {
@@ -28,6 +30,10 @@ constexpr Parameter kParameters[] = {
     {"parallel_workers", Kind::kInt, Of::kTable, 0, 1024},
     {"redis_expiry", Kind::kName, Of::kTable},  // of our own: the column that says when a row ends for Redis clients
     {"redis_writes", Kind::kBool, Of::kTable},  // of our own: whether they may write
+    {"replicas", Kind::kPlacement, Of::kTable},
+    {"regions", Kind::kPlacement, Of::kTable},
+    {"lease_region", Kind::kPlacement, Of::kTable},
+    {"non_voters", Kind::kPlacement, Of::kTable},
     {"toast_tuple_target", Kind::kInt, Of::kTable, 128, 8160},
     {"user_catalog_table", Kind::kBool, Of::kTable},
     {"vacuum_index_cleanup", Kind::kAuto, Of::kBoth},
@@ -104,6 +110,7 @@ Status CheckValue(const Parameter& parameter, const std::string& name, const std
     case Kind::kName:
       if (!value.empty() && value != "true") return OkStatus();
       return Invalid("option \"" + name + "\" wants the name of a column");
+    case Kind::kPlacement: return CheckPlacementValue(name, value);
     case Kind::kAuto: break;
   }
   if (value == "auto" || IsBoolean(value)) return OkStatus();

@@ -22,11 +22,15 @@ namespace {
 
 constexpr RelationSpec kRanges = {15908, 'v', "ranges",
                                   "range int8, start_key text, end_key text, leaseholder int8, replicas _int8, "
-                                  "bytes int8, pinned bool, relations _oid"};
+                                  "bytes int8, pinned bool, relations _oid, non_voters _int8"};
 constexpr RelationSpec kHotRanges = {15909, 'v', "hot_ranges",
                                      "range int8, start_key text, end_key text, leaseholder int8, "
                                      "requests_per_second float8, writes_per_second float8, hot_key text, "
                                      "hot_key_share float8"};
+
+constexpr RelationSpec kViolations = {15949, 'v', "placement_violations",
+                                      "range int8, start_key text, end_key text, relations _oid, problem text, "
+                                      "obstacle text"};
 
 bool StoresRows(const Table& table) { return !table.virtual_table && !table.is_view(); }
 
@@ -138,9 +142,12 @@ class RangesView final : public VirtualTable {
         continue;
       }
       std::set<uint64_t> nodes;
-      for (const kv::ReplicaDescriptor& replica : descriptor.replicas) nodes.insert(replica.node.value());
+      std::set<uint64_t> non_voters;
+      for (const kv::ReplicaDescriptor& replica : descriptor.replicas)
+        (replica.type == kv::ReplicaType::kNonVoter ? non_voters : nodes).insert(replica.node.value());
       row.insert(row.end(), {IndexDirectory::ListOf(oid::kInt8, nodes), if_led(Datum::Int(range.bytes)),
-                             if_led(Datum::Bool(!range.mergeable)), indexes.RelationsIn(descriptor)});
+                             if_led(Datum::Bool(!range.mergeable)), indexes.RelationsIn(descriptor),
+                             IndexDirectory::ListOf(oid::kInt8, non_voters)});
     }
     return rows;
   }
@@ -148,6 +155,32 @@ class RangesView final : public VirtualTable {
  private:
   const kv::RangeAdmin admin_;
   const bool shows_load_;
+};
+
+class ViolationsView final : public VirtualTable {
+ public:
+  explicit ViolationsView(kv::RangeAdmin admin) : admin_(std::move(admin)) {}
+
+  StatusOr<std::vector<Row>> Rows(const runtime::Context& context, VirtualContext& source) const override {
+    std::vector<Row> rows;
+    if (!admin_) return rows;
+    ASSIGN_OR_RETURN(const kv::RangeAdminResponse all, admin_(context, {kv::RangeAdminRequest::Kind::kCheck}));
+    ASSIGN_OR_RETURN(const AccessPtr access, source.catalog.FindAccess(context));
+    ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, source.catalog.ListTables(context));
+    const IndexDirectory indexes(tables, *access, source.role);
+    for (const kv::RangeSummary& summary : all.ranges) {
+      const kv::RangeDescriptor& range = summary.descriptor;
+      for (const kv::PlacementViolation& violation : summary.violations) {
+        rows.push_back({Datum::Int(int64_t(range.range.value())), indexes.Show(range.start), indexes.Show(range.end),
+                        indexes.RelationsIn(range), Text(violation.problem),
+                        violation.obstacle.empty() ? Datum() : Text(violation.obstacle)});
+      }
+    }
+    return rows;
+  }
+
+ private:
+  const kv::RangeAdmin admin_;
 };
 
 // The fields of "(1,"a b",)"; none for NULL.
@@ -209,6 +242,9 @@ std::vector<TablePtr> BuildRangeViews(const kv::RangeAdmin& admin) {
     view->virtual_table = std::make_shared<RangesView>(admin, spec == &kHotRanges);
     views.push_back(std::move(view));
   }
+  auto violations = MakeVirtualTable({"orrery", kOrrerySchemaId}, kViolations);
+  violations->virtual_table = std::make_shared<ViolationsView>(admin);
+  views.push_back(std::move(violations));
   return views;
 }
 

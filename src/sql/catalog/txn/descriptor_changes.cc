@@ -14,6 +14,7 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/history.h"
+#include "orrery/sql/catalog/placement_options.h"
 #include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "sql/catalog/catalog_impl.h"
@@ -91,6 +92,8 @@ void DescriptorChanges::GiveUp(const Table& table) {
 void DescriptorChanges::OnCommitted() {
   AdoptTemporary();
   for (const Change& change : changes_) {
+    if (const TablePtr& table = change.after ? change.after : change.before; !table || !table->descriptor.temporary)
+      scope_.catalog().AnnouncePlacement(HasPlacement(table.get(), change.access ? *change.access : Names()));
     if (change.access) continue;
     const DescriptorId before = change.before ? change.before->descriptor.storage : DescriptorId();
     const DescriptorId after = change.after ? change.after->descriptor.storage : DescriptorId();

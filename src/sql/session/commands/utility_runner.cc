@@ -164,7 +164,8 @@ Status UtilityRunner::RunDiscard(const ParsedDiscard& node, ResultSink& sink) {
   }
   if (transaction_.in_block() || state_.IsAmongOthers())
     return {Code::kFailedPrecondition, "25001", "DISCARD ALL cannot run inside a transaction block"};
-  if (transaction_.state() != SessionTransaction::State::kNone)
+  const bool is_own = transaction_.staleness.is_on() && !transaction_.in_block() && !state_.IsAmongOthers();
+  if (transaction_.state() != SessionTransaction::State::kNone && !is_own)
     return {Code::kFailedPrecondition, "25001", "DISCARD ALL cannot be executed within a pipeline"};
   RETURN_IF_ERROR(state_.settings.Reset("session_authorization"));
   state_.settings.ResetAll();

@@ -254,8 +254,10 @@ StatusOr<PhysicalPlanPtr> StatementCompiler::Plan(const BoundStatement& bound, s
   const auto& count_nodes = state_.shared.services.node_count;
   const size_t nodes = count_nodes ? std::max<size_t>(1, count_nodes()) : 1;
   const QueryEngine* const engine = state_.workspace.engine;
+  PlannerControls controls = state_.settings.hot().planner;
+  if (transaction_.is_cut_off()) controls.columnar = PlannerControls::Columnar::kNever;  // fragments need leaseholders
   return Optimize(bound, {.functions = catalog_.Functions(),
-                          .controls = state_.settings.hot().planner,
+                          .controls = controls,
                           .text = text,
                           .parameters = parameters,
                           .format = &format,
@@ -357,7 +359,9 @@ BinderOptions StatementCompiler::OptionsFor(BindAs as) {
           .role = is_user ? privileges_.planning_role() : 0,
           .row_security = !is_user || privileges_.HasRowSecurityOn(),
           .collation = names_.collation(),
-          .statistics = as == BindAs::kUserWithStatistics ? state_.shared.services.statistics : nullptr};
+          .statistics = as == BindAs::kUserWithStatistics && !transaction_.is_cut_off()
+                            ? state_.shared.services.statistics
+                            : nullptr};
 }
 
 Binder StatementCompiler::NewBinder(BindAs as) { return Binder(OptionsFor(as)); }

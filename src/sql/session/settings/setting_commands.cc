@@ -74,6 +74,12 @@ Status SettingCommands::SetParameter(const std::string& name, const std::string&
   }
   if (SessionRoles::IsIdentity(name)) return roles_.Set(name, value, scope);
   RETURN_IF_ERROR(roles_.CheckMaySet(name));
+  Timestamp token = state_.stale_reads.last_commit;
+  if (name == kReadAfterSetting && transaction_.staleness.is_on() && transaction_.in_block() &&
+      transaction_.statements_run + transaction_.savepoints.size() > 0 &&
+      (value == kOwnCommits || ReadClock(value, token)) && token > transaction_.read_at) {
+    return {Code::kFailedPrecondition, "25001", "orrery.read_after must be set before any query"};
+  }
   RETURN_IF_ERROR(state_.settings.Set(name, value, scope));
   state_.NoteIfIgnored(name, value);
   if (name == "transaction_timeout") controller_.AdoptTransactionTimeout();

@@ -145,9 +145,21 @@ std::vector<SettingDefinition> OwnDefinitions() {
 
 std::vector<SettingDefinition> ExecutionDefinitions() {
   using K = SettingDefinition::Kind;
+  constexpr auto kShown = SettingDefinition::Access::kReadOnly;
   constexpr auto kAnyone = SettingDefinition::Access::kUser;
   return {
       {"orrery.statement_memory", K::kBytes, "512MB", "Limits the memory of one statement.", kAnyone, false, "", 16384},
+      {"orrery.max_staleness", K::kDuration, "0", "Reads from nearby replicas, at most this far in the past.", kAnyone,
+       false, "", 0},
+      {"orrery.exact_staleness", K::kDuration, "0", "Reads exactly this far in the past.", kAnyone, false, "", 0},
+      {"orrery.read_after", K::kString, "", "Makes stale reads include the commits before this token."},
+      {"orrery.read_token", K::kString, "", "Shows a token for the session's commits and stale reads.", kShown},
+      {"orrery.read_timestamp", K::kString, "", "Shows the timestamp of the last stale read.", kShown},
+      {"orrery.read_age", K::kString, "", "Shows the age of the last stale read.", kShown},
+      {"orrery.replicas", K::kString, "3", "Shows the database's number of voting replicas.", kShown},
+      {"orrery.regions", K::kString, "", "Shows where the database's voting replicas may be.", kShown},
+      {"orrery.lease_region", K::kString, "", "Shows where the database's leaseholders should be.", kShown},
+      {"orrery.non_voters", K::kString, "", "Shows where the database has non-voting replicas.", kShown},
       {"orrery.columnar", K::kBool, "on", "Lets large scans run in column batches at the leaseholders."},
       {"orrery.column_cache", K::kBool, "on", "Lets large scans use and fill the column cache."},
       {"orrery.result_cache", K::kBool, "off", "Reuses the results of queries whose tables have not changed."},

@@ -215,6 +215,9 @@ StatusOr<std::string> Settings::ValidateString(const SettingDefinition& d, std::
     if (!zone.ok()) return InvalidSettingValue(d.name, value);
     return (*zone)->name();
   }
+  if (Timestamp token;
+      d.name == kReadAfterSetting && !value.empty() && value != kOwnCommits && !ReadClock(value, token))
+    return InvalidSettingValue(d.name, value).WithHint("Use the value of orrery.read_token, or \"session\".");
   if (d.name == "client_encoding") return CanonicalEncoding(value);
   if (d.name == "default_tablespace" && !value.empty() && value != "pg_default") {
     return InvalidSettingValue(d.name, value).WithDetail("Tablespace \"" + std::string(value) + "\" does not exist.");
@@ -483,6 +486,9 @@ void Settings::Changed() {
   hot_.statement_timeout = duration("statement_timeout");
   hot_.transaction_timeout = duration("transaction_timeout");
   hot_.lock_timeout = duration("lock_timeout");
+  hot_.staleness = {.max = duration("orrery.max_staleness"), .exact = duration("orrery.exact_staleness")};
+  if (const std::string* const token = Find(kReadAfterSetting); token && !ReadClock(*token, hot_.staleness.after))
+    hot_.staleness.after_own_commits = *token == kOwnCommits;
   hot_.idle_in_transaction_timeout = duration("idle_in_transaction_session_timeout");
   hot_.idle_session_timeout = duration("idle_session_timeout");
   const auto number = [this](std::string_view name) { return std::atoi(Get(name).value_or("0").c_str()); };

@@ -20,6 +20,7 @@
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/encoding.h"
 #include "orrery/sql/types/eval_context.h"
+#include "sql/session/settings/staleness.h"
 
 namespace orrery::sql {
 
@@ -131,6 +132,7 @@ class Settings {
     kv::IsolationLevel default_isolation = kv::IsolationLevel::kReadCommitted;
     bool default_read_only = false;
     bool default_deferrable = false;
+    Staleness staleness;
     Severity client_min_messages = Severity::kNotice;
     SharedPlans shared_plans = SharedPlans::kWhereTheyAreAsGood;
     PlannerControls planner;

@@ -17,6 +17,7 @@
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/session_state.h"
 #include "sql/session/transaction.h"
+#include "sql/session/transaction/stale_reads.h"
 
 namespace orrery::sql {
 
@@ -25,21 +26,6 @@ namespace {
 constexpr int64_t kNsPerUs = 1000;
 constexpr int kSnapshotWallDigits = 16;  // of an exported snapshot: 18F2A1B3C4D5E6F7-00000000-1
 constexpr int64_t kUsPerDay = 86'400'000'000;
-
-// Nanoseconds, and after a point ten digits of the logical part, as CockroachDB prints its clock.
-bool ReadClock(std::string_view text, Timestamp& out) {
-  constexpr size_t kLogicalDigits = 10;
-  const auto* const end = text.data() + text.size();
-  const auto wall = std::from_chars(text.data(), end, out.wall_ns);
-  if (wall.ec != std::errc() || text.starts_with('-')) return false;
-  out.logical = 0;
-  if (wall.ptr == end) return true;
-  std::string fraction(wall.ptr + 1, end);
-  if (*wall.ptr != '.' || fraction.empty() || fraction.size() > kLogicalDigits) return false;
-  fraction.resize(kLogicalDigits, '0');
-  const auto logical = std::from_chars(fraction.data(), fraction.data() + fraction.size(), out.logical);
-  return logical.ec == std::errc() && logical.ptr == fraction.data() + fraction.size();
-}
 
 // False if it does not fit.
 bool FromUs(TimestampUs us, Timestamp& out) {
@@ -65,6 +51,20 @@ Status Invalid(std::string_view time, std::string_view why) {
 
 }  // namespace
 
+bool ReadClock(std::string_view text, Timestamp& out) {
+  constexpr size_t kLogicalDigits = 10;
+  const auto* const end = text.data() + text.size();
+  const auto wall = std::from_chars(text.data(), end, out.wall_ns);
+  if (wall.ec != std::errc() || text.starts_with('-')) return false;
+  out.logical = 0;
+  if (wall.ptr == end) return true;
+  std::string fraction(wall.ptr + 1, end);
+  if (*wall.ptr != '.' || fraction.empty() || fraction.size() > kLogicalDigits) return false;
+  fraction.resize(kLogicalDigits, '0');
+  const auto logical = std::from_chars(fraction.data(), fraction.data() + fraction.size(), out.logical);
+  return logical.ec == std::errc() && logical.ptr == fraction.data() + fraction.size();
+}
+
 AsOfScope::AsOfScope(SessionState& state, SessionTransaction& transaction, Timestamp at)
     : state_(state),
       transaction_(transaction),
@@ -72,7 +72,7 @@ AsOfScope::AsOfScope(SessionState& state, SessionTransaction& transaction, Times
       outer_txn_(std::move(transaction.txn)),
       outer_read_at_(std::exchange(transaction.read_at, at)) {
   state_.frames.DropCatalogInfo();
-  transaction_.txn = state_.shared.services.database.Begin({.read_at = at});
+  transaction_.txn = BeginPastTxn(state_, transaction_);
 }
 
 AsOfScope::~AsOfScope() {
@@ -107,6 +107,12 @@ StatusOr<Timestamp> ResolveAsOfTime(SessionState& state, const SessionTransactio
   }
   const FormatContext& format = state.eval.format;
   Timestamp at;
+  if (constexpr std::string_view kBounded = "max "; time.starts_with(kBounded)) {
+    const auto bound = ParseText({oid::kInterval, -1}, time.substr(kBounded.size()), format);
+    if (!bound.ok() || !AddTo(-kPostgresEpochUnixUs, bound->as_interval(), at) || at.wall_ns <= 0)
+      return Invalid(time, "needs a positive interval");
+    return ChooseStaleTimestamp(state, Duration(at.wall_ns));
+  }
   bool fits = true;
   if (const auto moment = ParseText({oid::kTimestamptz, -1}, time, format); moment.ok()) {
     fits = FromUs(moment->as_int(), at);

@@ -36,7 +36,7 @@ class AsOfScope {
 // The argument of the statement's AS OF SYSTEM TIME clause; empty if it has none. 0A000 unless it is a query.
 StatusOr<std::string> AsOfClauseTime(const ParsedStatement& statement);
 // Accepts '2026-12-20 10:00:00+00', nanoseconds since 1970 with an optional logical part after a point, or an interval
-// such as '-10s', relative to the statement's start. 22023 for a future time.
+// such as '-10s', relative to the statement's start, or a bound such as 'max 10s'. 22023 for a future time.
 StatusOr<Timestamp> ResolveAsOfTime(SessionState& state, const SessionTransaction& transaction, std::string_view time);
 // pg_export_snapshot().
 StatusOr<std::string> ExportSnapshot(SessionState& state, const SessionTransaction& transaction);

@@ -10,6 +10,7 @@
 #include "sql/session/session_state.h"
 #include "sql/session/settings/settings.h"
 #include "sql/session/transaction.h"
+#include "sql/session/transaction/stale_reads.h"
 #include "sql/session/transaction/temporary_writes.h"
 
 namespace orrery::sql {
@@ -38,14 +39,17 @@ void CurrentTransaction::NeedTransaction() {
 kv::Txn& CurrentTransaction::OpenTxn() {
   if (state() == SessionTransaction::State::kNone) BeginTransaction(SessionTransaction::State::kImplicit);
   if (!txn) {
-    txn = session_state_.shared.services.database.Begin(
-        {.isolation = isolation, .name = "sql", .owner = uint32_t(session_state_.slot->pid()), .read_at = read_at});
+    txn = !read_at.IsZero()
+              ? BeginPastTxn(session_state_, *this)
+              : session_state_.shared.services.database.Begin(
+                    {.isolation = isolation, .name = "sql", .owner = uint32_t(session_state_.slot->pid())});
     if (catalog) catalog->SetTxn(txn.get());
   }
   return *txn;
 }
 
 bool CurrentTransaction::IsReadOnly() const {
+  if (staleness.is_on()) return true;
   return state() == SessionTransaction::State::kNone ? session_state_.settings.hot().default_read_only : read_only;
 }
 

@@ -144,7 +144,7 @@ Status TransactionController::ApplyModes(const std::vector<ParsedOption>& modes)
       ASSIGN_OR_RETURN(const Timestamp at, ImportSnapshot(state_, mode.value));
       LeaveTransaction();
       transaction_.read_at = at;
-      transaction_.read_only = true;
+      transaction_.read_only = transaction_.has_explicit_time = true;
     } else if (mode.name == kAsOfMode) {
       if (in_savepoint || transaction_.statements_run > 0) {
         return TooLate("SET TRANSACTION AS OF SYSTEM TIME must be called before any query");
@@ -152,7 +152,7 @@ Status TransactionController::ApplyModes(const std::vector<ParsedOption>& modes)
       ASSIGN_OR_RETURN(const Timestamp at, ResolveAsOfTime(state_, transaction_, mode.value));
       LeaveTransaction();  // discards an unused transaction
       transaction_.read_at = at;
-      transaction_.read_only = true;
+      transaction_.read_only = transaction_.has_explicit_time = true;
     }
   }
   return OkStatus();
@@ -325,6 +325,7 @@ void TransactionController::LeaveTransaction() {
 void TransactionController::EndTransaction(bool committed) {
   std::optional<Timestamp> committed_at;
   if (committed) committed_at = transaction_.txn ? transaction_.txn->commit_timestamp() : Timestamp();
+  if (committed_at && transaction_.read_at.IsZero()) state_.stale_reads.last_commit.Forward(*committed_at);
   state_.shared.metrics.Ended(committed);
   state_.settings.EndTransaction(committed);
   portal_set_.EndPortals(committed);  // their executions use the transaction

@@ -1,0 +1,28 @@
+// Placement rules in the catalog (docs/guide/zones.md). A table has them as storage parameters, and a database as
+// settings with the prefix "orrery.", so dumps and backups carry them. A table's parameter overrides its database's.
+#pragma once
+
+#include <string_view>
+
+#include "orrery/kv/api/placement_rule.h"
+#include "orrery/kv/client/database.h"
+#include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/descriptor.h"
+
+namespace orrery::sql {
+
+// Both take a name, or an assignment "name=value".
+bool IsPlacementOption(std::string_view option);
+bool IsPlacementSetting(std::string_view setting);
+
+// Whether the table, which may be null, or any database has a rule.
+bool HasPlacement(const Table* table, const Access& names);
+
+// Of an option or a setting; 22023.
+Status CheckPlacementValue(std::string_view name, std::string_view value);
+
+// The spans of all tables whose rule is not the default. With kBlock, it waits a second for schema changes, then fails.
+StatusOr<kv::SpanRules> ListPlacementRules(const runtime::Context& context, kv::Database& database,
+                                           kv::WaitPolicy wait);
+
+}  // namespace orrery::sql

@@ -1,0 +1,145 @@
+#include <algorithm>
+#include <ctime>
+#include <set>
+
+#include "cli/backup_words.h"
+#include "cli/dr/dr.h"
+#include "cli/local_backups.h"
+
+namespace orrery::cli {
+namespace {
+
+Status FindSurvivors(const Settings& settings, const DrOptions& options, Assessment& out) {
+  std::map<NodeId, kv::NodeDescriptor> known;
+  std::set<NodeId> asked;
+  std::set<NodeId> found;
+  const auto add = [&](const std::string& address) -> Status {
+    ASSIGN_OR_RETURN(server::SurvivorReport report, AskSurvivor(settings, address));
+    if (!out.survivors.empty() && report.cluster_id != out.survivors[0].report.cluster_id)
+      return FailedPreconditionError("the node at " + address + " belongs to another cluster");
+    for (const kv::NodeDescriptor& node : report.known_nodes) {
+      if (node.role != kv::NodeRole::kSql && node.started_at_ns >= known[node.node].started_at_ns)
+        known[node.node] = node;
+    }
+    const bool is_storage = known.contains(report.store.node) || !report.store.replicas.empty();
+    if (is_storage && found.insert(report.store.node).second) out.survivors.push_back({address, std::move(report)});
+    return OkStatus();
+  };
+  const Status first = add(settings.host);
+  if (!first.ok() && (options.archive.empty() || first.code() == Code::kPermissionDenied)) return first;
+  for (const std::string& address : options.survivors) RETURN_IF_ERROR(add(address));
+  for (auto node = known.begin(); node != known.end();) {
+    if (found.contains(node->first) || !asked.insert(node->first).second) {
+      ++node;
+      continue;
+    }
+    const Status status = add(std::string(node->second.rpc_address));
+    if (status.code() == Code::kPermissionDenied || status.code() == Code::kUnimplemented ||
+        status.code() == Code::kAborted)
+      return status;  // it is alive
+    node = known.begin();
+  }
+  for (const auto& [id, node] : known) (found.contains(id) ? out.members : out.lost).push_back(node);
+  return OkStatus();
+}
+
+void DescribeLosses(Assessment& out) {
+  std::vector<server::StoredTable> tables = {{"the system catalog", {std::string(kv::kMinKey), kv::UserDataStart()}}};
+  std::set<std::string> seen;
+  for (const DrSurvivor& survivor : out.survivors) {
+    for (const server::StoredTable& table : survivor.report.tables) {
+      if (seen.insert(table.span.start).second) tables.push_back(table);
+    }
+  }
+  std::map<std::string, Timestamp> intact_until;  // zero: rows are lost
+  for (const auto& [range, source, loss] : out.ranges) {
+    if (loss == kv::RangeLoss::kNone) continue;
+    std::vector<std::string> names;
+    for (const server::StoredTable& table : tables) {
+      if (!table.span.Overlaps({range.start, range.end})) continue;
+      Timestamp& until = intact_until.try_emplace(names.emplace_back(table.name), Timestamp::Max()).first->second;
+      until = std::min(until, source.newest_write);
+    }
+    out.json["ranges"].push_back({{"range", source.descriptor.range.value()},
+                                  {"state", loss == kv::RangeLoss::kEverything ? "lost" : "unavailable"},
+                                  {"newest_write", MomentText(source.newest_write.wall_ns)},
+                                  {"tables", names}});
+  }
+  for (const auto& [name, until] : intact_until) {
+    out.losses.push_back(name + (until.IsZero() ? ": SOME OR ALL ROWS ARE LOST, because no replica survived"
+                                                : ": writes after " + MomentText(until.wall_ns) + " may be lost"));
+  }
+}
+
+}  // namespace
+
+StatusOr<server::SurvivorReport> AskSurvivor(Settings settings, const std::string& address,
+                                             const server::RecoveryRequest& request) {
+  constexpr uint64_t kChangeSecondsMax = 86'400;  // a rewrite reads the whole store
+  using Step = server::RecoveryRequest::Step;
+  settings.host = address;
+  if (request.step != Step::kSurvey && request.step != Step::kStart) settings.timeout_s = kChangeSecondsMax;
+  server::SurvivorReport report;
+  RETURN_IF_ERROR(Ask(settings, server::kRecoveryMethod, request, report));
+  return report;
+}
+
+StatusOr<Timestamp> AssessArchive(const DrOptions& options) {
+  ASSIGN_OR_RETURN(const backup::Place place, BackupPlace(options.archive, options.passphrase_file));
+  Timestamp to;
+  if (!options.to.empty()) {
+    ASSIGN_OR_RETURN(to, ReadMoment(options.to, Duration(std::time(nullptr) * 1s).count()));
+  }
+  RETURN_IF_ERROR(
+      WithLocalBackups(place, [&](const runtime::Context& context, backup::Repository& repository) -> Status {
+        ASSIGN_OR_RETURN(const std::vector<backup::Manifest> chain, repository.FindChain(context, to));
+        if (to.IsZero()) to = chain.back().to;
+        return OkStatus();
+      }));
+  return to;
+}
+
+StatusOr<Assessment> Assess(const Settings& settings, const DrOptions& options) {
+  Assessment out;
+  RETURN_IF_ERROR(FindSurvivors(settings, options, out));
+  for (const char* list : {"survivors", "lost_nodes", "ranges"}) out.json[list] = nlohmann::json::array();
+  std::vector<kv::StoreSurvey> stores;
+  for (const auto& [address, report] : out.survivors) {
+    stores.push_back(report.store);
+    out.json["survivors"].push_back(
+        {{"node", report.store.node.value()}, {"address", address}, {"recovery_mode", report.in_recovery_mode}});
+  }
+  for (const kv::NodeDescriptor& node : out.lost) out.json["lost_nodes"].push_back(node.node.value());
+  if (!stores.empty()) out.ranges = kv::PlanSalvage(stores);
+  DescribeLosses(out);
+  out.json["losses"] = out.losses;
+  out.json["survivors_suffice"] = kv::CheckSalvageable(out.ranges).ok();
+  if (options.archive.empty()) return out;
+  ASSIGN_OR_RETURN(out.archive_time, AssessArchive(options));
+  out.json["archive_time"] = MomentText(out.archive_time.wall_ns);
+  return out;
+}
+
+void PrintAssessment(const Assessment& assessment) {
+  for (const auto& [address, report] : assessment.survivors) {
+    std::printf("node %s at %s: %s, %s\n", ToString(report.store.node).c_str(), address.c_str(),
+                report.in_recovery_mode ? "in recovery mode" : "running",
+                CountText(report.store.replicas.size(), "replica").c_str());
+  }
+  for (const kv::NodeDescriptor& node : assessment.lost)
+    std::printf("node %s at %s: lost or unreachable\n", ToString(node.node).c_str(), node.rpc_address.c_str());
+  const size_t affected = assessment.json["ranges"].size();
+  if (assessment.survivors.empty()) std::puts("No node responds.");
+  else if (affected == 0) std::puts("Every range has a majority. No recovery is needed.");
+  else
+    std::printf("%zu of %zu ranges have no majority. After a recovery from the survivors:\n", affected,
+                assessment.ranges.size());
+  for (const std::string& loss : assessment.losses) std::printf("  %s\n", loss.c_str());
+  if (!kv::CheckSalvageable(assessment.ranges).ok())
+    std::puts("Unless nodes return, only a backup can restore this cluster.");
+  if (!assessment.archive_time.IsZero())
+    std::printf("The archive restores a consistent state as of %s.\n",
+                MomentText(assessment.archive_time.wall_ns).c_str());
+}
+
+}  // namespace orrery::cli

@@ -1,0 +1,95 @@
+// dbctl dr: recovery from the loss of a majority or of the whole cluster.
+#include <CLI/CLI.hpp>
+#include <filesystem>
+
+#include "cli/commands.h"
+#include "cli/dr/dr.h"
+#include "cli/faults/drill.h"
+#include "cli/faults/interruptible.h"
+
+namespace orrery::cli {
+namespace {
+
+Status ShowAssessment(const Settings& settings, const DrOptions& options) {
+  ASSIGN_OR_RETURN(const Assessment assessment, Assess(settings, options));
+  if (settings.format != "json") PrintAssessment(assessment);
+  else std::puts(assessment.json.dump(2, ' ', false, nlohmann::json::error_handler_t::replace).c_str());
+  return OkStatus();
+}
+
+Status ShowDrill(const runtime::Context& context, LocalClusterOptions cluster, const std::string& format) {
+  std::error_code error;
+  const std::filesystem::path dbctl = std::filesystem::read_symlink("/proc/self/exe", error);
+  if (cluster.program.empty()) cluster.program = dbctl.parent_path() / "dbserver";
+  ASSIGN_OR_RETURN(cluster.directory, CreateOutputDirectory(cluster.directory, "drill-"));
+  cluster.directory = std::filesystem::absolute(cluster.directory, error);
+  ASSIGN_OR_RETURN(const std::vector<DrillResult> results, RunDrill(context, cluster, dbctl));
+  RemoveStores(cluster);
+  nlohmann::ordered_json json;
+  for (const DrillResult& result : results) {
+    const double lost = double(result.time_lost.count()) / 1e9;
+    const double outage = double(result.outage.count()) / 1e9;
+    json["disasters"].push_back({{"disaster", result.disaster},
+                                 {"orders", result.orders},
+                                 {"orders_lost", result.orders_lost},
+                                 {"seconds_lost", lost},
+                                 {"outage_seconds", outage}});
+    if (format == "json") continue;
+    std::printf("Loss of %s: %zu of %zu acknowledged orders lost, from the last %.2f s; serving again after %.1f s.\n",
+                result.disaster.c_str(), result.orders_lost, result.orders, lost, outage);
+  }
+  std::puts(format == "json" ? json.dump(2).c_str() : "All invariants held, and a lost node could not rejoin.");
+  return OkStatus();
+}
+
+void AddDrillCommand(CLI::App& parent) {
+  const auto cluster = std::make_shared<LocalClusterOptions>(LocalClusterOptions{.nodes = 3});
+  const auto format = std::make_shared<std::string>("table");
+  CLI::App* const drill =
+      parent.add_subcommand("drill", "Destroy and recover a temporary cluster, and report the losses");
+  drill->add_option("--output", cluster->directory, "New directory for the nodes and logs (default: drill-N)");
+  drill->add_option("--dbserver", cluster->program, "Server program (default: the one next to dbctl)");
+  drill->add_option("--format", *format, "table or json")->check(CLI::IsMember({"table", "json"}));
+  drill->callback([=] {
+    SetExitCode(RunInterruptibly([&](const runtime::Context& context) {
+      const Status status = ShowDrill(context, *cluster, *format);
+      return status.ok() ? 0 : Fail(status);
+    }));
+  });
+}
+
+}  // namespace
+
+void AddDrCommands(CLI::App& app) {
+  CLI::App* const parent = app.add_subcommand("dr", "Recover from the loss of a majority or of all nodes");
+  parent->require_subcommand(1);
+  const auto options = std::make_shared<DrOptions>();
+  const auto add = [&](const char* name, const char* help, Status (*run)(const Settings&, const DrOptions&)) {
+    CLI::App* const command = AddCommand(*parent, name, help, [=](const Settings& settings) {
+      const Status status = run(settings, *options);
+      return status.ok() ? 0 : Fail(status);
+    });
+    command->add_option("--passphrase-file", options->passphrase_file, "File that contains the archive's passphrase");
+    return command;
+  };
+  CLI::App* const assess =
+      add("assess", "Show lost nodes, affected tables and the newest recoverable time", ShowAssessment);
+  CLI::App* const plan = add("plan", "Write a recovery plan, and change nothing", WriteDrPlan);
+  CLI::App* const run = add("run", "Execute or resume a recovery plan", RunDrPlan);
+  for (CLI::App* const command : {assess, plan}) {
+    command->add_option("--survivors", options->survivors, "Addresses (rpc) of survivors that --host does not know")
+        ->delimiter(',');
+    command->add_option("--archive", options->archive, "Location of the archive or of backups");
+  }
+  for (CLI::App* const command : {plan, run})
+    command->add_option("--plan", options->plan_file, "The plan's file")->capture_default_str();
+  plan->add_option("--from", options->from, "survivors or archive")
+      ->check(CLI::IsMember({"survivors", "archive"}))
+      ->capture_default_str();
+  plan->add_option("--to", options->to, "Time to restore the archive to (default: the latest)");
+  run->add_flag("--yes", options->yes, "Accept the loss of data without a prompt");
+  run->add_flag("--undo", options->undo, "Return the survivors' stores to their state before the recovery");
+  AddDrillCommand(*parent);
+}
+
+}  // namespace orrery::cli

@@ -1,0 +1,17 @@
+// `dbserver start --recovery`: the node takes no part in its cluster, and serves only `dbctl dr`.
+#pragma once
+
+#include <csignal>
+
+#include "cli/commands.h"
+#include "orrery/runtime/runtime.h"
+
+namespace orrery::cli {
+
+// While this file exists in a store, the store is half rewritten, and starts only in recovery mode.
+inline constexpr std::string_view kUnfinishedRecovery = "recovery_unfinished";
+
+// True when dbctl asks for a normal start, false after a signal to stop. `signals` are blocked and include SIGUSR2.
+StatusOr<bool> ServeRecovery(runtime::Runtime& runtime, const StartSettings& settings, const sigset_t& signals);
+
+}  // namespace orrery::cli

@@ -1,0 +1,184 @@
+#include "orrery/kv/store/salvage.h"
+
+#include <algorithm>
+#include <set>
+
+#include "kv/replica/local_keys.h"
+#include "kv/replica/raft_log.h"
+#include "kv/replica/replica_applier.h"
+#include "kv/store/offline_meta.h"
+#include "kv/store/range_state.h"
+#include "orrery/base/ordered_encoding.h"
+#include "orrery/kv/api/counter.h"
+#include "orrery/storage/store_records.h"
+
+namespace orrery::kv {
+namespace {
+
+using storage::ColumnFamily;
+
+// Visits the entries after `applied`. A merge ends them, because later entries need the absorbed range.
+Status VisitLogTail(const storage::Engine& engine, RangeId range, RaftIndex applied,
+                    const std::function<Status(const raft::Entry&, Command&)>& visit) {
+  RaftLog log(engine, range);
+  RETURN_IF_ERROR(log.Load({}));
+  for (RaftIndex index = applied.Next(); index <= log.LastIndex(); index = index.Next()) {
+    ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries, log.Entries(index, index.Next(), 0));
+    Command command;
+    if (entries[0].kind == raft::EntryKind::kNormal) RETURN_IF_ERROR(wire::DecodeStrict(entries[0].payload, command));
+    if (command.merge) break;
+    RETURN_IF_ERROR(visit(entries[0], command));
+  }
+  return OkStatus();
+}
+
+StatusOr<SurvivingReplica> SurveyReplica(const storage::Engine& engine, RangeId range) {
+  SurvivingReplica replica;
+  ASSIGN_OR_RETURN(const bool found,
+                   ReadRecord(engine, ColumnFamily::kState, local_keys::Descriptor(range), replica.descriptor));
+  ASSIGN_OR_RETURN(const auto installing, engine.Get(ColumnFamily::kState, local_keys::InstallMarker(range)));
+  if (!found || installing) return NotFoundError("the replica has no complete data");
+  LocalReplicaRecord local;
+  RETURN_IF_ERROR(ReadRecord(engine, ColumnFamily::kState, local_keys::LocalReplica(range), local).status());
+  ReplicaApplier applier(range);
+  RETURN_IF_ERROR(applier.Load(engine).status());
+  CommittedTerms log{range, {applier.state().index, applier.state().term}};
+  RETURN_IF_ERROR(ReadRecord(engine, ColumnFamily::kState, local_keys::TermStarts(range), log.terms).status());
+  replica.newest_write = applier.state().write_ts_max;
+  const Status read =
+      VisitLogTail(engine, range, log.last.index, [&](const raft::Entry& entry, const Command& command) {
+        log.last = {entry.index, entry.term};
+        (void)log.terms.Note({entry.term, entry.index});
+        replica.newest_write.Forward(command.write_ts);
+        return OkStatus();
+      });
+  if (read.code() == Code::kUnimplemented) return read;
+  replica.is_corrupt = MustBeReplaced(local.health) || read.code() == Code::kDataLoss;
+  replica.last_term = log.last.term;
+  replica.last_index = log.last.index;
+  replica.log_terms = wire::Encode(log);
+  return replica;
+}
+
+StatusOr<uint64_t> ReadStoredCounter(const storage::Reader& reader, std::string_view name) {
+  storage::MvccReadOptions options;
+  options.lock_policy = storage::LockPolicy::kInconsistent;
+  ASSIGN_OR_RETURN(const auto found, storage::MvccGet(reader, ClusterKey(name), Timestamp::Max(), options));
+  return DecodeCounter(found ? std::optional(found->value) : std::nullopt);
+}
+
+// Commits the whole log, as a new leader would. T31: a joint entry takes effect unless a chosen log lacks its sibling.
+StatusOr<AppliedStateRecord> ReplayLog(storage::Engine& engine, const SurvivingReplica& source,
+                                       const std::map<RangeId, CommittedTerms>& logs) {
+  const RangeId range = source.descriptor.range;
+  ReplicaApplier applier(range);
+  Lease lease;
+  RETURN_IF_ERROR(applier.Load(engine).status());
+  RETURN_IF_ERROR(ReadRecord(engine, ColumnFamily::kState, local_keys::LeaseRecord(range), lease).status());
+  const auto is_lost = [&](const Sibling& sibling) {
+    return logs.contains(sibling.range) && logs.at(sibling.range).FateOf(sibling.entry()) != Fate::kCommitted;
+  };
+  const auto apply = [&](const raft::Entry& entry, Command& command) -> Status {
+    if (!applier.Admits(command, lease) || std::ranges::any_of(command.siblings, is_lost)) return OkStatus();
+    if (command.lease) {
+      lease = *command.lease;
+      applier.BeginLease();
+      return OkStatus();
+    }
+    applier.Apply(command, entry.index);
+    ASSIGN_OR_RETURN(const storage::WriteBatch effects, storage::WriteBatch::FromBytes(std::move(command.effects)));
+    return effects.empty() ? OkStatus() : engine.Write(effects, storage::SyncMode::kNoSync);
+  };
+  const Status replayed = VisitLogTail(engine, range, applier.state().index, apply);
+  if (!replayed.ok() && !(source.is_corrupt && replayed.code() == Code::kDataLoss)) return replayed;
+  return applier.state();
+}
+
+void StageRemovalOfReplicas(storage::WriteBatch& batch) {
+  const RangeId last(~uint64_t{0} - 1);
+  for (const auto key_of :
+       {local_keys::Tombstone, local_keys::LocalReplica, local_keys::InstallMarker, local_keys::RangePrefix})
+    batch.DeleteRange(ColumnFamily::kState, key_of(RangeId()), key_of(last));
+  batch.DeleteRange(ColumnFamily::kRaft, local_keys::RaftPrefix(RangeId()), local_keys::RaftPrefix(last));
+}
+
+Status RewriteFirstRange(storage::Engine& engine, const std::vector<SalvagedRange>& plan, SalvagedRecords records,
+                         Timestamp ts) {
+  storage::OverlayBatch batch(engine);
+  storage::MvccStats unused;
+  std::map<std::string, RangeDescriptor> ranges;
+  for (const SalvagedRange& range : plan) ranges[range.descriptor.start] = range.descriptor;
+  RETURN_IF_ERROR(RewriteIndex(batch, ranges, ts, unused));
+  records.skipped_ids[std::string(kNextRangeId)] = plan.back().descriptor.range.value();
+  for (const auto& [name, skipped] : records.skipped_ids) {
+    RETURN_IF_ERROR(Unlock(batch, {ClusterKey(name), ClusterKey(name) + '\0'}, unused));
+    ASSIGN_OR_RETURN(const uint64_t last, ReadStoredCounter(batch, name));
+    RETURN_IF_ERROR(storage::MvccPut(batch, ClusterKey(name), ts, EncodeCounter(last + skipped), {}).status());
+  }
+  for (const std::string& name : records.deleted) {
+    RETURN_IF_ERROR(Unlock(batch, {ClusterKey(name), ClusterKey(name) + '\0'}, unused));
+    RETURN_IF_ERROR(storage::MvccDelete(batch, ClusterKey(name), ts, {}).status());
+  }
+  return engine.Write(batch.TakeBatch(), storage::SyncMode::kNoSync);
+}
+
+}  // namespace
+
+StatusOr<StoreSurvey> SurveyStore(const storage::Engine& engine, NodeId node, StoreId store) {
+  StoreSurvey survey{node, store};
+  ASSIGN_OR_RETURN(survey.last_range_id, ReadStoredCounter(engine, kNextRangeId));
+  const std::string prefix(local_keys::kLocalReplicaPrefix);
+  const auto it = engine.NewIterator(ColumnFamily::kState, {prefix, ordered::PrefixEnd(prefix)});
+  for (it->SeekToFirst(); it->Valid(); it->Next()) {
+    RangeId range;
+    if (!local_keys::ParseRangeSuffix(it->key(), prefix.size(), range))
+      return DataLossError("malformed key of a replica");
+    StatusOr<SurvivingReplica> replica = SurveyReplica(engine, range);
+    if (replica.status().code() == Code::kNotFound || replica.status().code() == Code::kDataLoss) continue;
+    RETURN_IF_ERROR(replica.status());
+    survey.replicas.push_back(std::move(*replica));
+    survey.last_range_id = std::max(survey.last_range_id, range.value());
+  }
+  RETURN_IF_ERROR(it->status());
+  return survey;
+}
+
+Status ApplySalvage(storage::Engine& engine, NodeId node, const std::vector<SalvagedRange>& plan,
+                    const SalvagedRecords& records) {
+  RETURN_IF_ERROR(CheckSalvageable(plan));
+  ASSIGN_OR_RETURN(const auto bound, storage::ReadBound(engine, storage::kHlcUpperBoundName));
+  Timestamp ts = bound.value_or(Timestamp());
+  std::map<RangeId, CommittedTerms> logs;
+  for (const SalvagedRange& range : plan) {
+    CommittedTerms log;
+    RETURN_IF_ERROR(wire::Decode(range.source.log_terms, log));
+    logs.try_emplace(log.range, log);  // the best replica provides the range's first key
+    ts.Forward(range.source.newest_write.Next());
+  }
+  std::map<RangeId, AppliedStateRecord> states;
+  storage::WriteBatch batch;
+  StageRemovalOfReplicas(batch);
+  for (const auto& [range, source, loss] : plan) {
+    InitialRange initial{
+        .descriptor = range, .self = ReplicaId(1), .lease = {.term = kInitialTerm, .start = ts}, .write_ts_max = ts};
+    if (range.FindNode(node) && loss != RangeLoss::kEverything) {
+      const RangeId old = source.descriptor.range;
+      if (!states.contains(old)) {
+        ASSIGN_OR_RETURN(states[old], ReplayLog(engine, source, logs));
+      }
+      if (range.start.empty()) RETURN_IF_ERROR(RewriteFirstRange(engine, plan, records, ts));
+      ASSIGN_OR_RETURN(initial.stats, storage::MvccComputeStats(engine, range.start, range.end));
+      initial.gc_threshold = states[old].gc_threshold;
+      initial.erased_at = states[old].erased_at;
+      initial.mergeable = states[old].mergeable;
+    } else {
+      storage::MvccClearRange(batch, range.start, range.end);
+      batch.DeleteRange(ColumnFamily::kState, local_keys::TxnRecordsStart(range.start),
+                        local_keys::TxnRecordsStart(range.end));
+    }
+    if (range.FindNode(node)) StageInitialRange(batch, initial);
+  }
+  return engine.Write(batch, storage::SyncMode::kSync);
+}
+
+}  // namespace orrery::kv

@@ -1,0 +1,52 @@
+// Connects placement rules, compression between zones and the state of a minority to a node.
+#include "orrery/runtime/wire_compression.h"
+#include "orrery/sql/catalog/past_catalog.h"
+#include "server/health/recovery_news.h"
+#include "server/node.h"
+
+namespace orrery::server {
+
+Status SqlNodeNeedsUpgrade() {
+  return FailedPreconditionError("--role=sql needs cluster version 19, because older nodes would give it replicas")
+      .WithHint("Finish the cluster's upgrade, then start this node with an empty store.");
+}
+
+void NodeImpl::StartZones(runtime::TaskGroup& group) {
+  metrics_.AddCallbackCounter("orrery_follower_reads_total", "Batches of reads served below a closed timestamp",
+                              [this] { return store_->stale_reads().reads_served(); });
+  metrics_.AddCallbackCounter("orrery_compression_saved_bytes_total",
+                              "Bytes saved by compressing traffic to other zones",
+                              [this] { return options_.compression ? options_.compression->bytes_saved() : 0; });
+  group.Spawn({.name = "placement rules"}, [this](const runtime::Context& context) {
+    rule_keeper_->Run(context);
+    return OkStatus();
+  });
+  group.Spawn({.name = "zones"}, [this](const runtime::Context& context) {
+    RecoveryNews news(*membership_, *store_, log_, options_.repair_delay);
+    if (!new_cluster_) news.OnRestart(started_);
+    while (runtime_.scheduler().SleepFor(context, 1s).ok()) {
+      news.Look(runtime_.clock().MonoNow());
+      if (!options_.compression || !version_.IsActive(kv::Feature::kZones)) continue;
+      std::set<NodeId> distant;
+      for (const kv::NodeState& node : membership_->Nodes()) {
+        if (node.descriptor.locality != options_.locality) distant.insert(node.descriptor.node);
+      }
+      options_.compression->SetPeers(std::move(distant));
+    }
+    return OkStatus();
+  });
+}
+
+void NodeImpl::ShareZones(sql::SqlServices& services) {
+  services.ranges = [this](const runtime::Context& c, const auto& request) { return AdministerRanges(c, request); };
+  services.stale_reads = &store_->stale_reads();
+  services.is_cut_off = [this] { return IsCutOff(); };
+  services.login_access = [this](const runtime::Context& context) { return FindLoginAccess(context); };
+}
+
+StatusOr<sql::AccessPtr> NodeImpl::FindLoginAccess(const runtime::Context& context) {
+  if (!options_.minority_logins || !IsCutOff()) return catalog_->FindAccess(context);
+  return sql::ReadLastKnownAccess(context, client_->database(), store_->stale_reads().Choose(context, {1, 0}), nullptr);
+}
+
+}  // namespace orrery::server

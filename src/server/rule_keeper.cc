@@ -1,0 +1,54 @@
+#include "server/rule_keeper.h"
+
+#include "orrery/sql/catalog/placement_options.h"
+
+namespace orrery::server {
+namespace {
+
+constexpr Duration kRuleInterval = 1s;
+constexpr Duration kRuleReadTimeout = 30s;
+
+}  // namespace
+
+void RuleKeeper::OnSchemaChange(bool has_placement) {
+  if (!has_placement && !has_rules_) return;
+  changed_ns_ = database_.Now().wall_ns;
+}
+
+// A schema change that stays open must not hide the committed rules.
+StatusOr<std::shared_ptr<const kv::SpanRules>> RuleKeeper::Load(const runtime::Context& context) {
+  auto rules = sql::ListPlacementRules(context, database_, kv::WaitPolicy::kBlock);
+  if (!rules.ok()) is_outdated_ = true;
+  if (kv::GetError<kv::LockConflictError>(rules.status()))
+    rules = sql::ListPlacementRules(context, database_, kv::WaitPolicy::kReadCommitted);
+  RETURN_IF_ERROR(rules.status());
+  return std::make_shared<const kv::SpanRules>(std::move(*rules));
+}
+
+StatusOr<kv::RuleMap> RuleKeeper::Read(const runtime::Context& context) {
+  ASSIGN_OR_RETURN(auto rules, Load(context));
+  return kv::RuleMap(std::move(rules), kv::SystemVoters(placement_.Nodes()));
+}
+
+void RuleKeeper::Run(const runtime::Context& context) {
+  using Signs = std::vector<std::tuple<bool, int64_t, Timestamp>>;
+  Signs seen;
+  std::shared_ptr<const kv::SpanRules> rules;
+  while (context.runtime().scheduler().SleepFor(context, kRuleInterval).ok()) {
+    Signs signs;
+    for (const kv::NodeState& node : membership_.Nodes())
+      signs.emplace_back(node.live, node.descriptor.started_at_ns, node.load.rules_changed);
+    if (signs.size() == 1 || !version_.IsActive(kv::Feature::kZones)) continue;
+    if (is_outdated_.exchange(false) || signs != seen) {
+      seen = std::move(signs);
+      if (const auto loaded = Load(context.WithTimeout(kRuleReadTimeout)); loaded.ok()) {
+        // OnSchemaChange may have ignored a change while the first rule was on its way here.
+        if (!has_rules_.exchange(!(*loaded)->empty()) && has_rules_) OnSchemaChange(true);
+        rules = *loaded;
+      }
+    }
+    if (rules) placement_.SetRules(rules);
+  }
+}
+
+}  // namespace orrery::server

@@ -1,0 +1,59 @@
+#include "server/survivor.h"
+
+#include "orrery/backup/archive.h"
+#include "orrery/sql/catalog/access.h"
+#include "orrery/storage/mvcc.h"
+#include "sql/catalog/records.h"
+
+namespace orrery::server {
+namespace {
+
+StatusOr<std::vector<StoredTable>> ReadStoredTables(const storage::Engine& engine) {
+  storage::MvccScanOptions options;
+  options.lock_policy = storage::LockPolicy::kInconsistent;
+  ASSIGN_OR_RETURN(const auto bytes, storage::MvccGet(engine, sql::AccessKey(), Timestamp::Max(), options));
+  sql::AccessDescriptor stored;
+  if (bytes) RETURN_IF_ERROR(wire::Decode(bytes->value, stored));
+  const sql::Access names(std::move(stored), {}, {});
+  const kv::Span all = sql::AllDescriptors();
+  ASSIGN_OR_RETURN(const auto found, storage::MvccScan(engine, all.start, all.end, Timestamp::Max(), options));
+  std::vector<StoredTable> tables;
+  for (auto row = found.rows.Begin(); row.Next();) {
+    ASSIGN_OR_RETURN(const sql::TableDescriptor table, sql::DecodeDescriptor(row.value()));
+    const sql::SchemaDescriptor* const schema = names.FindSchema(table.schema);
+    const sql::DatabaseDescriptor* const database = schema ? names.FindDatabase(schema->database) : nullptr;
+    if (!database || table.state == sql::DescriptorState::kDropped || table.kind == sql::RelationKind::kView) continue;
+    tables.push_back({database->name + "." + schema->name + "." + table.name,
+                      {kv::TablePrefix(table.storage), kv::TablePrefix(table.storage.Next())}});
+  }
+  return tables;
+}
+
+Status NeverInCluster() { return FailedPreconditionError("the store was never part of a cluster"); }
+
+}  // namespace
+
+StatusOr<SurvivorReport> ReportSurvivor(const storage::Engine& engine, const IdentityKeeper& identity) {
+  const auto id = identity.identity();
+  if (!id) return NeverInCluster();
+  SurvivorReport report{.cluster_id = id->cluster_id, .known_nodes = identity.known_nodes()};
+  ASSIGN_OR_RETURN(report.store, kv::SurveyStore(engine, id->node, id->store));
+  if (auto tables = ReadStoredTables(engine); tables.ok()) report.tables = std::move(*tables);
+  return report;
+}
+
+Status RewriteSurvivor(storage::Engine& engine, IdentityKeeper& identity, const RecoveryRequest& request) {
+  const auto id = identity.identity();
+  if (!id) return NeverInCluster();
+  // The archive may have commits that the survivors lack, so it must begin again with a full backup.
+  const kv::SalvagedRecords records{
+      {{std::string(kv::kNextNodeId), 10}, {std::string(kv::kNextDescriptorId), 10'000}, {"next_job_id", 100}},
+      {std::string(backup::kArchiveStatus)}};
+  RETURN_IF_ERROR(kv::ApplySalvage(engine, id->node, request.ranges, records));
+  RETURN_IF_ERROR(storage::ChangeClusterId(engine, request.new_cluster_id));
+  RETURN_IF_ERROR(identity.Load());
+  identity.RememberNodes(request.survivors);
+  return OkStatus();
+}
+
+}  // namespace orrery::server

@@ -1,0 +1,14 @@
+// A node's part in disaster recovery. Nothing here needs other nodes.
+#pragma once
+
+#include "orrery/server/recovery_messages.h"
+#include "server/identity.h"
+
+namespace orrery::server {
+
+StatusOr<SurvivorReport> ReportSurvivor(const storage::Engine& engine, const IdentityKeeper& identity);
+
+// RecoveryRequest::Step::kRewrite, while no node runs on the store. The new cluster ID keeps the lost nodes out.
+Status RewriteSurvivor(storage::Engine& engine, IdentityKeeper& identity, const RecoveryRequest& request);
+
+}  // namespace orrery::server

@@ -1,0 +1,118 @@
+#include "orrery/sql/catalog/placement_options.h"
+
+#include <algorithm>
+#include <map>
+
+#include "orrery/sql/catalog/access.h"
+#include "sql/catalog/records.h"
+
+namespace orrery::sql {
+namespace {
+
+constexpr std::string_view kPlacementPrefix = "orrery.";
+constexpr size_t kLocationsMax = 16;
+constexpr size_t kLocationsBytesMax = 1024;
+
+Status SetPlacementValue(std::string_view name, std::string_view value, kv::PlacementRule& rule) {
+  const auto invalid = [&](const std::string& detail) {
+    return Status(Code::kInvalidArgument, "22023",
+                  "invalid value for parameter \"" + std::string(name) + "\": \"" + std::string(value) + "\"")
+        .WithDetail(detail);
+  };
+  if (name.ends_with("replicas")) {
+    if (value != "3" && value != "5" && value != "7") return invalid("Valid values are 3, 5, and 7.");
+    rule.voters = size_t(value[0] - '0');
+    return OkStatus();
+  }
+  std::vector<std::string> locations = kv::SplitLocations(value.substr(0, kLocationsBytesMax));
+  if (locations.size() > kLocationsMax || value.size() > kLocationsBytesMax)
+    return invalid("The limits are 16 locations and 1024 bytes.");
+  if (name.ends_with("regions")) rule.regions = std::move(locations);
+  else if (name.ends_with("non_voters")) rule.non_voters = std::move(locations);
+  else if (locations.size() > 1) return invalid("Name one location.");
+  else rule.lease_region = locations.empty() ? "" : locations[0];
+  return OkStatus();
+}
+
+void ApplyPlacement(const std::vector<std::string>& assignments, kv::PlacementRule& rule) {
+  for (const std::string_view assignment : assignments) {
+    if (!IsPlacementOption(assignment) && !IsPlacementSetting(assignment)) continue;
+    const size_t equals = assignment.find('=');
+    // Older releases stored any value for a setting with a dot.
+    (void)SetPlacementValue(assignment.substr(0, equals), assignment.substr(equals + 1), rule).ok();
+  }
+}
+
+// Neighbours with the same rule share a span, so that small tables still share a range.
+kv::SpanRules JoinNeighbours(const std::map<DescriptorId, kv::PlacementRule>& by_storage) {
+  kv::SpanRules rules;
+  for (const auto& [storage, rule] : by_storage) {
+    if (rules.empty() || rules.back().rule != rule) rules.push_back({{kv::TablePrefix(storage), ""}, rule});
+    rules.back().span.end = kv::TablePrefix(storage.Next());
+  }
+  std::erase_if(rules, [](const kv::SpanRule& span) { return span.rule == kv::PlacementRule(); });
+  return rules;
+}
+
+}  // namespace
+
+bool IsPlacementOption(std::string_view option) {
+  const std::string_view name = option.substr(0, option.find('='));
+  return name == "replicas" || name == "regions" || name == "lease_region" || name == "non_voters";
+}
+
+bool IsPlacementSetting(std::string_view setting) {
+  return setting.starts_with(kPlacementPrefix) && IsPlacementOption(setting.substr(kPlacementPrefix.size()));
+}
+
+bool HasPlacement(const Table* table, const Access& names) {
+  if (table != nullptr && std::ranges::any_of(table->descriptor.options, IsPlacementOption)) return true;
+  return std::ranges::any_of(names.databases(), [](const DatabaseDescriptor& database) {
+    return std::ranges::any_of(database.settings, IsPlacementSetting);
+  });
+}
+
+Status CheckPlacementValue(std::string_view name, std::string_view value) {
+  kv::PlacementRule unused;
+  return SetPlacementValue(name, value, unused);
+}
+
+StatusOr<kv::SpanRules> ListPlacementRules(const runtime::Context& context, kv::Database& database,
+                                           kv::WaitPolicy wait) {
+  kv::Batch read;
+  const auto run = [&] {
+    read.wait = wait;
+    read.lock_timeout = 1s;
+    return database.Read(context, read);
+  };
+  read.Get(AccessKey());
+  RETURN_IF_ERROR(run());
+  AccessDescriptor stored;
+  if (const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value)
+    RETURN_IF_ERROR(wire::Decode(*bytes, stored));
+  const Access names(std::move(stored), {}, {});
+  std::map<DescriptorId, kv::PlacementRule> by_storage;
+  for (std::optional<kv::Span> rest = AllDescriptors(); rest;) {
+    read.Clear();
+    read.Scan(*rest);
+    read.max_bytes = uint64_t{4} << 20;
+    RETURN_IF_ERROR(run());
+    const auto& page = std::get<kv::ScanResponse>(read.responses[0]);
+    for (auto row = page.rows.Begin(); row.Next();) {
+      ASSIGN_OR_RETURN(const TableDescriptor table, DecodeDescriptor(row.value()));
+      if (table.state == DescriptorState::kDropped || table.kind == RelationKind::kView || table.temporary) continue;
+      kv::PlacementRule& rule = by_storage[table.storage];
+      const SchemaDescriptor* const schema = names.FindSchema(table.schema);
+      if (const auto* owner = schema ? names.FindDatabase(schema->database) : nullptr)
+        ApplyPlacement(owner->settings, rule);
+      ApplyPlacement(table.options, rule);
+      if (!table.change || table.change->target.empty()) continue;
+      ASSIGN_OR_RETURN(const TableDescriptor copy, DecodeDescriptor(table.change->target));
+      by_storage.emplace(copy.storage, rule);
+    }
+    rest = page.resume;
+  }
+  return JoinNeighbours(by_storage);
+}
+
+}  // namespace orrery::sql
