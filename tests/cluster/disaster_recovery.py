@@ -37,6 +37,9 @@ def test(run):
             session.query(f"CREATE TABLE {table} (id serial PRIMARY KEY, n int UNIQUE) WITH (regions = '{zones}');"
                           f"INSERT INTO {table} (n) SELECT generate_series(1, 100)")
         cluster.await_placement(session)
+        replicas = int(session.value("SELECT sum(cardinality(replicas)) FROM orrery.ranges"))
+        run.wait_until(lambda: sum(cluster.metric(n, "orrery_kv_ranges") for n in cluster.nodes) == replicas, 90,
+                       "removed replicas, which a recovery would use, are deleted")
         dbctl(0, "backup", "create", backups)
         check("no recovery is needed" in dbctl(1, "dr", "plan"), "a plan for a sound cluster")
         session.query("INSERT INTO kept (n) VALUES (0)")
@@ -44,6 +47,7 @@ def test(run):
     found = dbctl(0, "dr", "assess", "--archive", backups)
     states = {table.split(".")[-1]: r["state"] for r in found["ranges"] for table in r["tables"]}
     check([states.get(table) for table in TABLES] == [None, "unavailable", "unavailable", "lost"], f"{found}")
+    check(states["gone_id_seq"] == "lost", "a sequence does not follow its table")
     check(found["lost_nodes"] == [3, 4, 5] and found["archive_time"], f"{found}")
     check("not in recovery mode" in dbctl(1, "dr", "plan"), "a plan for running nodes")
     enter_recovery(run, cluster)

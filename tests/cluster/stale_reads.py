@@ -35,7 +35,7 @@ def reads_as_ann(ann):
 
 def settings(run, writer, reader):
     for statement in ("UPDATE t SET n = 0", "CREATE TABLE u ()", READ + " FOR UPDATE", "CREATE ROLE r",
-                      "SELECT nextval('secret_id_seq')", "COPY t FROM STDIN"):
+                      "TRUNCATE t", "COPY t FROM STDIN"):
         expect(reader, statement, "25006")
     for statement in ("SET orrery.read_after = 'x'", "SET orrery.max_staleness = -1",
                       "SELECT n FROM t AS OF SYSTEM TIME 'max -1s'"):
@@ -56,7 +56,7 @@ def settings(run, writer, reader):
 
 def minority(run, cluster, writer, ann):
     run.wait_until(lambda: ann.value(READ) == "1", 30, "the last write is closed")
-    cluster.signal(signal.SIGSTOP, 2, 3)
+    cluster.send(signal.SIGSTOP, 2, 3)
     run.wait_until(lambda: not cluster.http(1, "/readyz"), 30, "node 1 misses its majority")
     check(outcome(writer, "UPDATE t SET n = 2 WHERE id = 2") in ("57P03", "40003"), "a minority accepts a write")
     expect(writer, READ, "57P03")
@@ -70,7 +70,7 @@ def minority(run, cluster, writer, ann):
         expect(late, READ, "1")
     check_time(time.monotonic() - begin < 1, "stale reads wait for the majority")
     check(not cluster.accepts(4), "a login without --minority-logins")
-    cluster.signal(signal.SIGCONT, 2, 3)
+    cluster.send(signal.SIGCONT, 2, 3)
     writer.query("RESET ALL")
     events = "SELECT count(DISTINCT event) FROM orrery.events WHERE event IN ('partition healed', 'node state changed')"
     run.wait_until(lambda: outcome(writer, events + " AND node = 1") == "2", 30, "the events are recorded")

@@ -43,6 +43,47 @@ void ApplyPlacement(const std::vector<std::string>& assignments, kv::PlacementRu
   }
 }
 
+// Derives each relation's rule from its database, the relations that it belongs to, and its own options.
+class RuleInheritance {
+ public:
+  Status Add(const TableDescriptor& table, const Access& names) {
+    Relation& relation = relations_[table.id];
+    relation.options = table.options;
+    relation.storages = {table.storage};
+    const SchemaDescriptor* const schema = names.FindSchema(table.schema);
+    relation.database = schema ? names.FindDatabase(schema->database) : nullptr;
+    for (const ColumnDescriptor& column : table.columns) {
+      for (const DescriptorId sequence : column.sequences) relations_[sequence].parent = &relation;
+    }
+    if (!table.change || table.change->target.empty()) return OkStatus();
+    ASSIGN_OR_RETURN(const TableDescriptor copy, DecodeDescriptor(table.change->target));
+    relation.storages.push_back(copy.storage);
+    return OkStatus();
+  }
+
+  std::map<DescriptorId, kv::PlacementRule> ByStorage() const {
+    std::map<DescriptorId, kv::PlacementRule> rules;
+    for (const auto& [id, relation] : relations_) {
+      kv::PlacementRule rule;
+      if (relation.database) ApplyPlacement(relation.database->settings, rule);
+      std::vector<const Relation*> chain;  // bounded, because the descriptors are not from one snapshot
+      for (const Relation* at = &relation; at && chain.size() < relations_.size(); at = at->parent) chain.push_back(at);
+      for (; !chain.empty(); chain.pop_back()) ApplyPlacement(chain.back()->options, rule);
+      for (const DescriptorId storage : relation.storages) rules[storage] = rule;
+    }
+    return rules;
+  }
+
+ private:
+  struct Relation {
+    const DatabaseDescriptor* database = nullptr;
+    const Relation* parent = nullptr;
+    std::vector<std::string> options;
+    std::vector<DescriptorId> storages;
+  };
+  std::map<DescriptorId, Relation> relations_;
+};
+
 // Neighbours with the same rule share a span, so that small tables still share a range.
 kv::SpanRules JoinNeighbours(const std::map<DescriptorId, kv::PlacementRule>& by_storage) {
   kv::SpanRules rules;
@@ -91,7 +132,7 @@ StatusOr<kv::SpanRules> ListPlacementRules(const runtime::Context& context, kv::
   if (const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value)
     RETURN_IF_ERROR(wire::Decode(*bytes, stored));
   const Access names(std::move(stored), {}, {});
-  std::map<DescriptorId, kv::PlacementRule> by_storage;
+  RuleInheritance relations;
   for (std::optional<kv::Span> rest = AllDescriptors(); rest;) {
     read.Clear();
     read.Scan(*rest);
@@ -101,18 +142,11 @@ StatusOr<kv::SpanRules> ListPlacementRules(const runtime::Context& context, kv::
     for (auto row = page.rows.Begin(); row.Next();) {
       ASSIGN_OR_RETURN(const TableDescriptor table, DecodeDescriptor(row.value()));
       if (table.state == DescriptorState::kDropped || table.kind == RelationKind::kView || table.temporary) continue;
-      kv::PlacementRule& rule = by_storage[table.storage];
-      const SchemaDescriptor* const schema = names.FindSchema(table.schema);
-      if (const auto* owner = schema ? names.FindDatabase(schema->database) : nullptr)
-        ApplyPlacement(owner->settings, rule);
-      ApplyPlacement(table.options, rule);
-      if (!table.change || table.change->target.empty()) continue;
-      ASSIGN_OR_RETURN(const TableDescriptor copy, DecodeDescriptor(table.change->target));
-      by_storage.emplace(copy.storage, rule);
+      RETURN_IF_ERROR(relations.Add(table, names));
     }
     rest = page.resume;
   }
-  return JoinNeighbours(by_storage);
+  return JoinNeighbours(relations.ByStorage());
 }
 
 }  // namespace orrery::sql

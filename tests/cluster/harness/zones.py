@@ -71,12 +71,12 @@ class ZonedCluster:
     def running(self):
         return [number for number, node in self.nodes.items() if node.process.poll() is None]
 
-    def signal(self, kind, *numbers):
+    def send(self, kind, *numbers):
         for number in numbers:
             self.nodes[number].process.send_signal(kind)
 
     def stop(self, *numbers, by=signal.SIGKILL):
-        self.signal(by, *numbers)
+        self.send(by, *numbers)
         for number in numbers:
             self.nodes[number].process.wait()
 
