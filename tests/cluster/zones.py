@@ -19,7 +19,8 @@ def regions(session, table, column="replicas"):
 
 
 def upgrade(run, cluster):
-    cluster.programs = pathlib.Path(run.command([ROOT / "tools" / "dev" / "released.sh", RELEASE], 3600).strip())
+    released = run.options.released or run.command([ROOT / "tools" / "dev" / "released.sh", RELEASE], 3600)
+    cluster.programs = pathlib.Path(released.strip())
     for number, region in REGIONS.items():
         cluster.add(f"--locality=region={region},zone={region}{number}")
     with cluster.session(1) as session:
@@ -83,4 +84,5 @@ def test(run):
     cluster.stop(*REGIONS)
 
 
-run_module.main(test, "zones", deadline=300)
+run_module.main(test, "zones", deadline=300, add_options=lambda parser: parser.add_argument(
+    "--released", help=f"directory with the older dbserver (default: release {RELEASE})"))

@@ -82,7 +82,9 @@ if [ -z "$only" ]; then
 fi
 # shellcheck disable=SC2086
 [ -z "$targets" ] || build "$PRESET" $targets
-if [ -n "$full" ] && [[ cluster_rolling_upgrade =~ $only ]]; then "$ROOT/tools/dev/released.sh" 111b397e >/dev/null; fi
+if [ -n "$full" ] && [[ cluster_rolling_upgrade =~ $only || cluster_zones =~ $only ]]; then
+  "$ROOT/tools/dev/released.sh" 111b397e >/dev/null
+fi
 wait "$node_packages" || die "installing the tests' Node.js packages failed"
 say "Programs are built after $(($(date +%s) - started)) s. Testing:"
 [ -z "$full" ] || export ORRERY_TEST_TIMED=1
