@@ -1,4 +1,8 @@
 // dbserver start: opens the store, puts the node together, serves until a signal.
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <climits>
 #include <csignal>
@@ -7,11 +11,7 @@
 #include <filesystem>
 #include <fstream>
 #include <optional>
-#include <sys/resource.h>
-#include <unistd.h>
 #include <utility>
-
-#include <CLI/CLI.hpp>
 
 #include "cli/allocator.h"
 #include "cli/commands.h"

@@ -25,6 +25,7 @@ struct SimSettings : WorkloadChoice {
   uint64_t nodes = 3;
   bool grow = false;
   bool spread = false;
+  int pace_ms = 0;
   std::string backend = "fiber";
   std::string stack = "server";
   std::string format = "text";
@@ -54,6 +55,7 @@ std::string ReplayCommand(const SimSettings& s, uint64_t seed) {
                         " --nodes=" + std::to_string(s.nodes) + ReplayOptions(s);
   if (s.grow) command += " --grow";
   if (s.spread) command += " --spread";
+  if (s.pace_ms > 0) command += " --pace=" + std::to_string(s.pace_ms);
   if (s.duration_s != SimSettings().duration_s)
     command += " --duration=" + nlohmann::json(s.duration_s).dump();
   if (s.nemesis != SimSettings().nemesis) command += " --nemesis=" + s.nemesis;
@@ -88,6 +90,7 @@ RunResult RunSeed(const SimSettings& s, RunOptions options, uint64_t seed) {
   options.nodes = s.nodes;
   options.grow = s.grow;
   options.spread = s.spread;
+  if (s.pace_ms > 0) options.pace = s.pace_ms * 1ms;
   options.backend = s.backend == "baton" ? runtime::SimBackend::kBaton : runtime::SimBackend::kFiber;
   options.fault_time = Duration(int64_t(s.duration_s * 1e9));
   if (s.nemesis != SimSettings().nemesis) options.faults = FaultsOf(s, seed);
@@ -251,6 +254,8 @@ void AddSimCommand(CLI::App& app, void (*set_exit_code)(int)) {
   sim->add_option("--seeds", s->seeds, "Run these seeds")->capture_default_str();
   sim->add_option("--nodes", s->nodes, "Nodes of a cluster")->check(CLI::Range(1, 9))->capture_default_str();
   sim->add_flag("--grow", s->grow, "Begin with node 1 alone: the others join while the workload and the faults go on");
+  sim->add_option("--pace", s->pace_ms, "Longest pause of a client between operations, in ms (default: 8 or 60)")
+      ->check(CLI::Range(2, 1000));
   sim->add_flag("--spread", s->spread,
                 "Put rows into ranges of their own, led by different nodes: nearly all commits are parallel ones");
   sim->add_option("--workload", s->workload,

@@ -45,10 +45,14 @@ constexpr std::string_view kOldCopy = "old-copy";
 constexpr std::string_view kTwin = "twin";
 constexpr std::string_view kBadBlocks = "bad-blocks";
 constexpr FaultName kFaultNames[] = {
-    {"crash", &FaultPlan::crash_one},          {"crash-many", &FaultPlan::crash_many},
-    {"partition", &FaultPlan::partitions},     {"one-way", &FaultPlan::one_way},
-    {"weather", &FaultPlan::weather},          {"slow-link", &FaultPlan::slow_links},
-    {"clock", &FaultPlan::clocks},             {"clock-broken", &FaultPlan::clocks_broken},
+    {"crash", &FaultPlan::crash_one},
+    {"crash-many", &FaultPlan::crash_many},
+    {"partition", &FaultPlan::partitions},
+    {"one-way", &FaultPlan::one_way},
+    {"weather", &FaultPlan::weather},
+    {"slow-link", &FaultPlan::slow_links},
+    {"clock", &FaultPlan::clocks},
+    {"clock-broken", &FaultPlan::clocks_broken},
     {"clock-leap", &FaultPlan::clock_leaps},
     {"zone", &FaultPlan::zones},
     {"split", &FaultPlan::splits},

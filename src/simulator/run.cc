@@ -26,8 +26,10 @@ constexpr int kSpreadLeases = 8;  // of each node
 class Run {
  public:
   Run(const RunOptions& options, RunResult& result)
-      : options_(options), result_(result), cluster_(ClusterOptions(options, result.faults), result.report),
-        pace_(Rng(options.seed, "pace").Percent(30) ? 8ms : 60ms) {
+      : options_(options),
+        result_(result),
+        cluster_(ClusterOptions(options, result.faults), result.report),
+        pace_(options.pace.value_or(Rng(options.seed, "pace").Percent(30) ? 8ms : 60ms)) {
     workload_ = MakeWorkload();
   }
 

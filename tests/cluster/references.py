@@ -19,6 +19,7 @@ PURPOSES = {
     "cache_keys": "The keys that Redis clients [read most](cache.md#cache-statistics-and-hot-keys).",
     "events": "The recent [events](operating.md#events-and-logs) of all live nodes.",
     "hot_ranges": "The [ranges with load](scaling.md#inspect-ranges), busiest first.",
+    "placement_violations": "Ranges that do not meet their [placement rule](zones.md#placement-rules), and why.",
     "ranges": "All [ranges](scaling.md#inspect-ranges), with the OIDs of their tables and indexes.",
     "index_faults": "Index entries that disagree with their table; `REINDEX` repairs them. Reads all indexed tables.",
     "jobs": "The running and finished [jobs](migrations.md#jobs) of the cluster.",

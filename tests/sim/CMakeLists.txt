@@ -36,7 +36,8 @@ foreach(workload append register redis set long-fork monotonic mutex keys trigge
   add_test(NAME sim_sql_${workload} COMMAND ${run_sim} --seeds=1..3 --workload=sql-${workload} --duration=4)
   set_tests_properties(sim_sql_${workload} PROPERTIES TIMEOUT 600 LABELS sim)
 endforeach()
-set(run_zones ${run_sim} --workload=sql-stale --nodes=6 --nemesis=zone,split,merge,move,crash,clock --duration=4)
+set(run_zones ${run_sim} --workload=sql-stale --nodes=6 --nemesis=zone,split,merge,move,crash,clock --duration=4
+  --pace=200)
 add_test(NAME sim_zones COMMAND ${run_zones} --seeds=1..5)
 set_tests_properties(sim_zones PROPERTIES TIMEOUT 600 LABELS sim)
 add_test(NAME sim_zones_long COMMAND ${run_zones} --seeds=6..1000)

@@ -1,8 +1,9 @@
 // dbctl dr: recovery from the loss of a majority or of the whole cluster.
+#include "cli/commands.h"
+
 #include <CLI/CLI.hpp>
 #include <filesystem>
 
-#include "cli/commands.h"
 #include "cli/dr/dr.h"
 #include "cli/faults/drill.h"
 #include "cli/faults/interruptible.h"

@@ -22,7 +22,7 @@ namespace {
 // Evaluations of one batch before it is given back: each repeats only after something changed.
 constexpr int kAttemptsMax = 1000;
 // How long a push waits here before its sender hears how things stand.
-constexpr Duration kPushWaitMax = 1s;
+constexpr Duration kPushWaitMax = 500ms;
 
 bool HasWrites(const BatchRequest& batch) { return std::any_of(batch.requests.begin(), batch.requests.end(), IsWrite); }
 
@@ -438,6 +438,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
       MutexLock lock(mutex_);
       return concurrency_.WouldWaitAt(*request, key, strength);
     };
+    view.has_older_coordinators = !host_.HasFeature(Feature::kZones);
     view.records_departures = attempt.writes && host_.HasFeature(Feature::kDepartures);
     view.lease_start = attempt.lease_start;
     view.was_lost_to_another = [this, &attempt](std::string_view key, LockStrength strength, Timestamp locked_at) {

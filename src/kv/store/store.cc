@@ -459,7 +459,10 @@ void StoreImpl::StageRightHalf(const Command& command, const Lease& left_lease, 
                         local_keys::TxnRecordsStart(right.end));
     return;
   }
-  InitialRange initial{.descriptor = right, .self = self->replica, .lease = left_lease, .stats = command.right_stats,
+  InitialRange initial{.descriptor = right,
+                       .self = self->replica,
+                       .lease = left_lease,
+                       .stats = command.right_stats,
                        .estimated = command.estimated,
                        .gc_threshold = left_state.gc_threshold,
                        .erased_at = left_state.erased_at,

@@ -75,7 +75,8 @@ class SystemRandom final : public Random {
 class ThreadsRuntimeImpl final : public ThreadsRuntime {
  public:
   explicit ThreadsRuntimeImpl(const ThreadsRuntimeOptions& options)
-      : clock_(options.wall_offset_file), random_(options.random_seed),
+      : clock_(options.wall_offset_file),
+        random_(options.random_seed),
         network_(std::static_pointer_cast<CertificateFolder>(options.certificates)),
         http_client_(FindHttpSettings({.variables = options.s3_environment}, file_system_)),
         s3_variables_(options.s3_environment),

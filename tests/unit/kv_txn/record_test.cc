@@ -88,12 +88,12 @@ TEST(RecordTest, SerializableResistsItsEquals) {
 TEST(RecordTest, T22AbandonedByTheLeaseholdersClock) {
   Range range;
   range.Heartbeat(Writer());
-  range.now = 106;  // five seconds: not yet more
+  range.now = 105;  // four seconds: not yet more
   EXPECT_TRUE(range.Push(Writer(), PushType::kAbort).must_wait);
   range.Heartbeat(Writer());
-  range.now = 111;
+  range.now = 109;
   EXPECT_TRUE(range.Push(Writer(), PushType::kAbort).must_wait);
-  range.now = 112;
+  range.now = 110;
   EXPECT_EQ(range.Push(Writer(), PushType::kQuery).pushee.status, TxnStatus::kAborted);
   EXPECT_EQ(ReasonOf(range.Heartbeat(Writer()).error), RetryReason::kAbortedByPusher);
 }

@@ -13,32 +13,32 @@ namespace orrery::kv {
 enum class PlantedBug : uint8_t {
   kNone,
   // Timestamps.
-  kWritesUnderReads,      // T7: a write does not ask what was read above it
-  kNoLowWater,            // T8, B26: a new leaseholder knows nothing of what its predecessor let be read
-  kReadsPastLatches,      // T6: the short cut of reads by key does not wait for writes under way
-  kForgetsLoans,          // T6: a write does not ask what was read at the replicas that reads were lent to
-  kKeepsLoans,            // a replica goes on with the reads that it was lent after they were recalled
-  kKeepsRows,             // a node without a replica does the same with the rows that it keeps
-  kMixesStates,           // it takes rows that were read before a write for those of the state after it
-  kForgetsAbsence,        // a row that it finds deleted stays among them
-  kNoUncertainty,         // T11: clocks are taken to agree
-  kIgnoresOrigins,        // B35: a version that was moved up is judged by where it stands now
-  kObservesAcrossLeases,  // B35: an observed clock is believed although the range had another leaseholder since
+  kWritesUnderReads,        // T7: a write does not ask what was read above it
+  kNoLowWater,              // T8, B26: a new leaseholder knows nothing of what its predecessor let be read
+  kReadsPastLatches,        // T6: the short cut of reads by key does not wait for writes under way
+  kForgetsLoans,            // T6: a write does not ask what was read at the replicas that reads were lent to
+  kKeepsLoans,              // a replica goes on with the reads that it was lent after they were recalled
+  kKeepsRows,               // a node without a replica does the same with the rows that it keeps
+  kMixesStates,             // it takes rows that were read before a write for those of the state after it
+  kForgetsAbsence,          // a row that it finds deleted stays among them
+  kNoUncertainty,           // T11: clocks are taken to agree
+  kIgnoresOrigins,          // B35: a version that was moved up is judged by where it stands now
+  kObservesAcrossLeases,    // B35: an observed clock is believed although the range had another leaseholder since
   kTakesIntentsForPending,  // T11: an uncertain intent is passed by without asking whether it is committed
-  kObeysWallClock,        // T2, B51: timestamps leap with the wall clock; after it was ahead, all wait until it has caught up
+  kObeysWallClock,  // T2, B51: timestamps leap with the wall clock; after it was ahead, all wait until it has caught up
   // Transactions.
-  kSkipsRefresh,          // T12: reads move up unproven
-  kCommitsAboveReads,     // T12: SERIALIZABLE commits at a later timestamp than it read
-  kCommitIgnoresPush,     // B36: a commit acts on its record as it was before somebody pushed it
-  kRestartsInSameEpoch,   // B36: writes of an attempt that was given up are taken for the next one's
-  kForgetsForwardedWrite, // B38: a commit below the timestamp where its writes stand
-  kCommitsTwice,          // B37, T19: a commit that may have been executed is sent again
-  kUnknownAsAborted,      // B37, T18: the outcome of a commit is not known, and "not committed" is said
-  kUnknownAsCommitted,    // B39: the same, and "committed" is said
-  kAcknowledgesProposals, // B39, T15: a write is acknowledged when it is proposed
-  kPlainBufferedPuts,     // B44: a write that waited for the commit trusts in a lock that may be lost
-  kComparesValues,        // T33: such a write checks that the value is the same, and not the version
-  kIgnoresLostLocks,      // T35: a commit does not depend on the session's advisory locks
+  kSkipsRefresh,           // T12: reads move up unproven
+  kCommitsAboveReads,      // T12: SERIALIZABLE commits at a later timestamp than it read
+  kCommitIgnoresPush,      // B36: a commit acts on its record as it was before somebody pushed it
+  kRestartsInSameEpoch,    // B36: writes of an attempt that was given up are taken for the next one's
+  kForgetsForwardedWrite,  // B38: a commit below the timestamp where its writes stand
+  kCommitsTwice,           // B37, T19: a commit that may have been executed is sent again
+  kUnknownAsAborted,       // B37, T18: the outcome of a commit is not known, and "not committed" is said
+  kUnknownAsCommitted,     // B39: the same, and "committed" is said
+  kAcknowledgesProposals,  // B39, T15: a write is acknowledged when it is proposed
+  kPlainBufferedPuts,      // B44: a write that waited for the commit trusts in a lock that may be lost
+  kComparesValues,         // T33: such a write checks that the value is the same, and not the version
+  kIgnoresLostLocks,       // T35: a commit does not depend on the session's advisory locks
   kOverwritesNewer,       // T24: a write under a lock that was lost does not ask for a version newer than what was seen
   kKeyShareLocksNothing,  // T23: what FOR KEY SHARE has read may be deleted
   kForgetsConfirmation,   // T23: a commit trusts in what was locked in memory for a foreign key
@@ -50,13 +50,13 @@ enum class PlantedBug : uint8_t {
   kInsertsUnchecked,      // a block of rows is inserted whether its keys have values or not
   kMixesBlocks,           // T19: blocks of one transaction are on their way together although they have keys in common
   // Two-phase commit.
-  kPreparedMoves,         // T12: a prepared SERIALIZABLE transaction commits at the time of its end
+  kPreparedMoves,  // T12: a prepared SERIALIZABLE transaction commits at the time of its end
   // Parallel commits.
-  kRecoversUnprevented,   // T14: whoever recovers takes a write for missing that may still come
-  kPushEndsStaged,        // T13: a push ends a STAGING record as it would a pending one
-  kActsOnOldStaging,      // B36: what was proved of one staging ends the next one
-  kCountsHigherIntents,   // B38: a write above the staged timestamp counts for the commit
-  kAnswersBeforeAll,      // B39, T15: the client is told "committed" when the record is staged
+  kRecoversUnprevented,  // T14: whoever recovers takes a write for missing that may still come
+  kPushEndsStaged,       // T13: a push ends a STAGING record as it would a pending one
+  kActsOnOldStaging,     // B36: what was proved of one staging ends the next one
+  kCountsHigherIntents,  // B38: a write above the staged timestamp counts for the commit
+  kAnswersBeforeAll,     // B39, T15: the client is told "committed" when the record is staged
   // Fragments and the caches of queries.
   kStaleChunks,           // cached columns are used without the rows that have changed since
   kCountsFragmentsTwice,  // after a node has failed, a piece of the result is taken twice
@@ -67,9 +67,9 @@ enum class PlantedBug : uint8_t {
   kSkipsIndexState,     // T37: a backfill begins while writers may still be in the delete-only state
   kTwoJobOwners,        // T39: a node that has lost a job continues to commit its steps
   // Exports.
-  kForgetsExports,        // I20, T6: what was exported is not remembered as read: later writes get below its end
-  kExportsPastIntents,    // I20: an export does not wait for transactions that may commit within its interval
-  kSkipsChangedFiles,     // I20: an export of changes takes files for older than they are
+  kForgetsExports,      // I20, T6: what was exported is not remembered as read: later writes get below its end
+  kExportsPastIntents,  // I20: an export does not wait for transactions that may commit within its interval
+  kSkipsChangedFiles,   // I20: an export of changes takes files for older than they are
   // Merges.
   kServesWhileFrozen,  // R4: the right range goes on serving after its freeze
   kMergesUnconfirmed,  // R4: a merge commits before every store has applied the freeze
@@ -78,16 +78,16 @@ enum class PlantedBug : uint8_t {
   kWritesBelowClosed,  // T26: a leaseholder accepts writes below a timestamp that it has closed
   kFollowerBehind,     // R14: a follower uses a closed timestamp before it has applied the writes below it
   // The log.
-  kSequenceAtProposal,    // T4: a command counts as evaluated under the lease that is current when it is proposed
-  kServesPastLease,       // B12, B29: a leader goes on serving for seconds after its quorum's promises have run out
-  kNoSync,                // B2: what was promised to be durable is not
-  kTearsSnapshots,        // A7: a RaftSnapshot has the rows of one moment and the applied index of a later one
-  kTrustsOldCopies,       // A11: a store that comes back older than it was takes part as if nothing had happened
-  kKeepsDamagedLease,     // B58: a leaseholder with unreadable data goes on serving although others could
-  kAppliesPartsAlone,     // T31: a part of a joint entry is applied without a look at its siblings
-  kTrustsIndexes,         // T31: a sibling counts as committed because its index is, under whatever term
-  kEffectsAfterCommit,    // A3: a lone voter does without log entries, and writes what they did unsynced
-  kReadsBehindAnswers,    // T32: a read with a slower clock passes by a commit that is answered and not yet applied
+  kSequenceAtProposal,  // T4: a command counts as evaluated under the lease that is current when it is proposed
+  kServesPastLease,     // B12, B29: a leader goes on serving for seconds after its quorum's promises have run out
+  kNoSync,              // B2: what was promised to be durable is not
+  kTearsSnapshots,      // A7: a RaftSnapshot has the rows of one moment and the applied index of a later one
+  kTrustsOldCopies,     // A11: a store that comes back older than it was takes part as if nothing had happened
+  kKeepsDamagedLease,   // B58: a leaseholder with unreadable data goes on serving although others could
+  kAppliesPartsAlone,   // T31: a part of a joint entry is applied without a look at its siblings
+  kTrustsIndexes,       // T31: a sibling counts as committed because its index is, under whatever term
+  kEffectsAfterCommit,  // A3: a lone voter does without log entries, and writes what they did unsynced
+  kReadsBehindAnswers,  // T32: a read with a slower clock passes by a commit that is answered and not yet applied
 };
 
 struct PlantedBugName {

@@ -15,7 +15,9 @@
 namespace orrery::kv {
 
 // T22: other transactions may abort one whose record has had no heartbeat for this long.
-inline constexpr Duration kAbandonedAfter = 5s;
+inline constexpr Duration kAbandonedAfter = 4s;
+// Before Feature::kZones, coordinators of older releases may rely on this much more.
+inline constexpr Duration kAbandonedGraceOfOlderReleases = 1s;
 
 using storage::TxnMeta;  // id, epoch, sequence, write timestamp, anchor key, isolation, priority
 using storage::SequenceRange;

@@ -71,6 +71,7 @@ struct RangeView {
   std::function<storage::MvccStats()> stats;
   uint64_t versions_counted_max = 0;  // see Count
   bool records_departures = false;    // Feature::kDepartures
+  bool has_older_coordinators = true;  // before Feature::kZones
   Timestamp lease_start;
   // ConcurrencyManager::WasLostToAnother, of the evaluating transaction. Null: never.
   std::function<bool(std::string_view key, LockStrength strength, Timestamp locked_at)> was_lost_to_another;

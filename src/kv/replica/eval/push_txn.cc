@@ -1,6 +1,14 @@
 #include "kv/replica/eval/eval.h"
 
 namespace orrery::kv::eval {
+namespace {
+
+// The time by which heartbeats are judged (T22).
+Timestamp HeartbeatClock(const RangeView& view) {
+  return {view.now.wall_ns - (view.has_older_coordinators ? kAbandonedGraceOfOlderReleases.count() : 0), 0};
+}
+
+}  // namespace
 
 // The caller adds the waiters' edges, and waits when e.push_must_wait is set.
 StatusOr<Response> Evaluate(Evaluation& e, const PushTxnRequest& request) {
@@ -8,7 +16,7 @@ StatusOr<Response> Evaluate(Evaluation& e, const PushTxnRequest& request) {
   if (e.view.planted == PlantedBug::kPushEndsStaged && record && record->status == TxnStatus::kStaging) {
     record->status = TxnStatus::kPending;
   }
-  const auto result = PushTxn(record, e.view.record_mark(request.pushee.id), request, e.view.now);
+  const auto result = PushTxn(record, e.view.record_mark(request.pushee.id), request, HeartbeatClock(e.view));
   e.push_must_wait = result.must_wait;
   if (result.must_recover) e.left_staged = result.pushee;
   PushTxnResponse response;
@@ -27,7 +35,7 @@ StatusOr<bool> IsAtWork(const storage::Reader& reader, const RangeView& view, co
   if (!view.range->ContainsKey(txn.anchor_key)) return false;
   const PushTxnRequest query{.pushee = txn, .type = PushType::kQuery};
   ASSIGN_OR_RETURN(const auto record, ReadTxnRecord(reader, txn.anchor_key, txn.id));
-  const PushResult result = PushTxn(record, view.record_mark(txn.id), query, view.now);
+  const PushResult result = PushTxn(record, view.record_mark(txn.id), query, HeartbeatClock(view));
   return result.pushee.status == TxnStatus::kPending;
 }
 
