@@ -58,7 +58,7 @@ def test(run):
         with cluster.session(2) as session:
             for table, rows in zip(TABLES, ("101", "100", "100", "0")):
                 expect(session, f"SELECT count(*) FROM {table}", rows)
-            session.query("INSERT INTO first VALUES (0, 0); CREATE TABLE later (); ALTER TABLE kept SPLIT AT VALUES (5)")
+            session.query("INSERT INTO first VALUES (0, 0); CREATE TABLE late (); ALTER TABLE kept SPLIT AT VALUES (5)")
         if not again:
             enter_recovery(run, cluster)
             dbctl(0, "dr", "run", "--undo", "--yes")
