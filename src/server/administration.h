@@ -10,6 +10,7 @@
 #include "orrery/server/admin_messages.h"
 #include "orrery/server/backup_messages.h"
 #include "orrery/server/event_messages.h"
+#include "orrery/server/recovery_messages.h"
 
 namespace orrery::server {
 
@@ -20,7 +21,8 @@ inline std::vector<runtime::Method> AdministrativeMethods() {
   return {Method::kBootstrap, Method::kStoreStatus, kRangeSplitMethod, kRetireNodeMethod,
           kEventListMethod,   kStartJobMethod,      kJobMethod,        kJobListMethod,
           kBackupListMethod,  kArchiveMethod,       kUpgradeMethod,    kv::kRangeAdminMethod,
-          kHealthReportMethod};
+          kHealthReportMethod,
+          kRecoveryMethod};
 }
 
 inline constexpr std::string_view kDbctlService = "/orrery.Dbctl/";

@@ -75,7 +75,8 @@ class SystemRandom final : public Random {
 class ThreadsRuntimeImpl final : public ThreadsRuntime {
  public:
   explicit ThreadsRuntimeImpl(const ThreadsRuntimeOptions& options)
-      : clock_(options.wall_offset_file), random_(options.random_seed),
+      : clock_(options.wall_offset_file),
+        random_(options.random_seed),
         network_(std::static_pointer_cast<CertificateFolder>(options.certificates)),
         http_client_(FindHttpSettings({.variables = options.s3_environment}, file_system_)),
         s3_variables_(options.s3_environment),
@@ -84,7 +85,9 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
                     file_system_, http_client_),
         s3_credentials_([this](const Context& context) { return s3_sources_.Fetch(context); }),
         scheduler_(options.stack_bytes, options.idle_threads_max),
+        compression_(options.compression),
         transport_(NewGrpcTransport(*this, options)) {
+    if (compression_) transport_ = compression_->Wrap(std::move(transport_));
     ORRERY_ASSERT(ProcessMode() == Mode::kThreads, "ThreadsRuntime: not in a simulation's process");
   }
   ~ThreadsRuntimeImpl() override { transport_->Stop(); }
@@ -122,6 +125,7 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
   const S3CredentialSources s3_sources_;
   S3CredentialCache s3_credentials_;
   ThreadsScheduler scheduler_;
+  const std::shared_ptr<WireCompression> compression_;
   std::unique_ptr<Transport> transport_;  // last: its tasks end before the scheduler
 };
 

@@ -58,6 +58,7 @@ struct SessionState {
   EvalContext eval;
   StatementFrames frames;
   StatementRecorder recorder;
+  StaleReadState stale_reads;
   RoutineHost* routines = nullptr;
   int routine_depth = 0;
   uint64_t routines_run = 0;
