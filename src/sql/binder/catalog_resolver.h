@@ -20,6 +20,8 @@ class CatalogResolver {
   // Returns 42P01 if there is no such relation.
   StatusOr<TablePtr> FindTable(const ParsedTableName& name, TableLockMode mode = TableLockMode::kAccessShare);
   StatusOr<TablePtr> UseTable(DescriptorId id);
+  // The family table (table_family.h), or `table` itself if it has no descendants and is not partitioned.
+  StatusOr<TablePtr> WithDescendants(const TablePtr& table, TableLockMode mode);
   // Whether a relation has this name. Returns 3F000 if the schema does not exist.
   StatusOr<bool> IsTaken(const ParsedTableName& name);
   // Whether the text is the name of a sequence, on which the statement then depends.
@@ -45,6 +47,7 @@ class CatalogResolver {
   Status NoRelation(const ParsedTableName& name) const;
 
   BindContext& context_;
+  std::map<std::pair<DescriptorId, TableLockMode>, TablePtr> families_;
 };
 
 }  // namespace orrery::sql

@@ -16,6 +16,7 @@
 #include "sql/catalog/deparse/definitions.h"
 #include "sql/catalog/foreign_key_rows.h"
 #include "sql/catalog/object_oids.h"
+#include "sql/catalog/partitions/partition_rows.h"
 #include "sql/catalog/relations.h"
 #include "sql/catalog/statistics/statistics_objects.h"
 #include "sql/catalog/system_views/described_objects.h"
@@ -67,6 +68,8 @@ class CatalogInfoImpl final : public CatalogInfo {
 
   Text ConstraintDefinition(Oid constraint, Style style) override {
     ASSIGN_OR_RETURN(const RelationEntry* const key, Find(constraint));
+    if (key != nullptr && key->index && key->index->is_exclusion())
+      return std::optional(ExclusionDefinition(*key->table, *key->index, Of(style), *names_));
     if (key != nullptr && key->index && key->index->constraint != IndexConstraint::kNone)
       return std::optional(KeyDefinition(*key->table, *key->index));
     if (const auto [child, foreign_key] = relations_->FindForeignKey(constraint); child != nullptr) {
@@ -89,6 +92,21 @@ class CatalogInfoImpl final : public CatalogInfo {
       }
     }
     return std::optional<std::string>();
+  }
+
+  Text PartitionKeyDefinition(Oid table) override {
+    ASSIGN_OR_RETURN(const RelationEntry* const relation, Find(table));
+    return relation == nullptr || relation->index ? std::nullopt : PartitionKeyText(*relation->table, *names_);
+  }
+
+  Text PartitionCondition(Oid table) override {
+    ASSIGN_OR_RETURN(const RelationEntry* const relation, Find(table));
+    return relation == nullptr || relation->index ? std::nullopt : PartitionConditionText(*relation->table, *names_);
+  }
+
+  StatusOr<PartitionLinks> LinksOf(Oid oid) override {
+    ASSIGN_OR_RETURN(const RelationEntry* const relation, Find(oid));
+    return relation == nullptr ? PartitionLinks() : PartitionLinksOf(*relations_, *relation);
   }
 
   Text ViewDefinition(Oid view, Style style, int64_t line_size) override {

@@ -66,6 +66,7 @@ IndexDescriptor PrimaryIndex(const TableDescriptor& d) {
   out.unique = true;
   out.constraint = IndexConstraint::kPrimaryKey;
   out.marks = d.primary_key_marks;
+  out.included = d.primary_key_included;
   if (d.primary_key_buckets > 0) out.options = {"buckets=" + std::to_string(d.primary_key_buckets)};
   for (const KeyColumn& part : d.primary_key) {
     out.parts.push_back({.column_id = part.column_id, .expression_sql = {}, .direction = part.direction});

@@ -141,16 +141,32 @@ void AddForeignKeyConstraints(const CatalogView& view, std::vector<Row>& rows) {
       of_child.push_back(EqualityOf(from, from));
     }
     const auto zero = Datum::Int(0);
-    const auto yes = Datum::Bool(true);
-    rows.push_back({Datum::Int(int64_t(key.id.value())), Text(key.name),
-                    Datum::Int(int64_t(child.descriptor.schema.value())), Char('f'), Datum::Bool(key.deferrable),
-                    Datum::Bool(key.initially_deferred), Datum::Bool(!key.not_valid), Datum::Int(TableOid(child)), zero,
-                    Datum::Int(ParentIndexOid(parent, key)), zero, Datum::Int(TableOid(parent)),
-                    Char(LetterOfAction(key.on_update)), Char(LetterOfAction(key.on_delete)),
-                    Char(key.match_full ? 'f' : 's'), yes, zero, yes, OidsOf(oid::kInt2, key.columns),
-                    OidsOf(oid::kInt2, key.parent_columns), OidsOf(oid::kOid, of_both), OidsOf(oid::kOid, of_parent),
+    rows.push_back({Datum::Int(int64_t(key.id.value())),
+                    Text(key.name),
+                    Datum::Int(int64_t(child.descriptor.schema.value())),
+                    Char('f'),
+                    Datum::Bool(key.deferrable),
+                    Datum::Bool(key.initially_deferred),
+                    Datum::Bool(!key.not_valid),
+                    Datum::Int(TableOid(child)),
+                    zero,
+                    Datum::Int(ParentIndexOid(parent, key)),
+                    Datum::Int(int64_t(key.copy_of.value())),
+                    Datum::Int(TableOid(parent)),
+                    Char(LetterOfAction(key.on_update)),
+                    Char(LetterOfAction(key.on_delete)),
+                    Char(key.match_full ? 'f' : 's'),
+                    Datum::Bool(!key.copy_of),
+                    Datum::Int(key.copy_of ? 1 : 0),
+                    Datum::Bool(!key.copy_of && !child.descriptor.is_partitioned()),
+                    OidsOf(oid::kInt2, key.columns),
+                    OidsOf(oid::kInt2, key.parent_columns),
+                    OidsOf(oid::kOid, of_both),
+                    OidsOf(oid::kOid, of_parent),
                     OidsOf(oid::kOid, of_child),
-                    key.set_columns.empty() ? Datum() : OidsOf(oid::kInt2, key.set_columns), Datum(), Datum()});
+                    key.set_columns.empty() ? Datum() : OidsOf(oid::kInt2, key.set_columns),
+                    Datum(),
+                    Datum()});
   });
 }
 

@@ -263,7 +263,7 @@ StatusOr<Timestamp> LeaseManager::Release(const runtime::Context& context, const
     Held& held = by_id_[request.table.value()];
     ++held.events;
     held.state->closed |= request.version != 0 ? kVersionGate : GateOf(mode);
-    if (request.version != 0) generation_.fetch_add(1, std::memory_order_release);
+    generation_.fetch_add(1, std::memory_order_release);
     if (request.version == 0 && mode == TableLockMode::kAccessExclusive && held.current) {
       held.released = held.current->table;
       RetireLocked(held);

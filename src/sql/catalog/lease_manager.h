@@ -41,6 +41,9 @@ class LeaseManager {
   StatusOr<TableLeasePtr> AcquireById(const runtime::Context& context, TableUser& user, DescriptorId id,
                                       Duration margin);
   // Pins a lease got earlier; false if it has to be acquired again.
+  bool PinGroup(TableUser& user, const TableUse& first) {
+    return is_live() && user.TryPinGroup(first.group, first.mode, generation_);
+  }
   bool Pin(TableUser& user, const TableLeasePtr& lease, TableLockMode mode) {
     return (user.Has(lease) || is_live()) && user.TryPin(lease, mode);
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/sql/catalog/exclusions.h"
 #include "orrery/sql/parser/parser.h"
 
 namespace orrery::sql {
@@ -120,11 +121,15 @@ std::string IndexNameFor(const TableDescriptor& table, const IndexDescriptor& in
   if (index.constraint == IndexConstraint::kPrimaryKey) return MakeObjectName(table.name, "", "pkey" + number);
   constexpr size_t kEnough = 64;
   std::string columns;
-  for (const std::string& name : IndexColumnNames(table, index)) {
+  for (const std::string& name : IndexColumnNames(table, AsDeclared(index))) {
     if (columns.size() >= kEnough) break;
     columns += (columns.empty() ? "" : "_") + name;
   }
-  return MakeObjectName(table.name, columns, (index.constraint == IndexConstraint::kNone ? "idx" : "key") + number);
+  return MakeObjectName(table.name, columns,
+                        (index.constraint == IndexConstraint::kNone ? "idx"
+                         : index.is_exclusion()                     ? "excl"
+                                                                    : "key") +
+                            number);
 }
 
 }  // namespace orrery::sql

@@ -49,7 +49,15 @@ class WantedRelations {
   // Of a sequence: the tables that ask it for defaults.
   bool AddWithChildren(const RelationEntry* relation) {
     if (relation == nullptr) return true;
-    for (const ReferenceDescriptor& reference : relation->table->descriptor.referenced_by) AddOne(reference.child);
+    std::vector<DescriptorId> users;
+    for (const ReferenceDescriptor& reference : relation->table->descriptor.referenced_by)
+      users.push_back(reference.child);
+    for (size_t i = 0; i < users.size(); ++i) {
+      AddOne(users[i]);
+      const Table* const user = relations_.FindTable(users[i]);
+      if (user == nullptr || !user->descriptor.is_partitioned()) continue;
+      for (const ChildTable& partition : user->descriptor.children) users.push_back(partition.id);
+    }
     return AddOne(relation);
   }
 
@@ -83,6 +91,7 @@ class WantedRelations {
     const Table& table = *relation->table;
     for (const ColumnDescriptor& column : table.columns())
       for (const DescriptorId sequence : column.sequences) AddOne(sequence);
+    for (const ChildTable& child : table.descriptor.children) AddOne(child.id);
     if (table.is_sequence()) AddOne(table.descriptor.sequence.owner_table);
     for (const CatalogReader::Dependency& dependency : view_.dependencies)
       if (dependency.needed == table.id()) AddOne(dependency.dependent);

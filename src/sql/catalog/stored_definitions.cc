@@ -181,6 +181,7 @@ std::vector<std::string*> DefinitionsOf(TableDescriptor& relation) {
     out.push_back(&index.predicate_sql);
     for (IndexPart& part : index.parts) out.push_back(&part.expression_sql);
   }
+  for (IndexPart& part : relation.partition_key) out.push_back(&part.expression_sql);
   for (PolicyDescriptor& policy : relation.policies) out.insert(out.end(), {&policy.using_sql, &policy.with_check_sql});
   for (TriggerDescriptor& trigger : relation.triggers) out.push_back(&trigger.when_sql);
   for (StatisticsObject& object : relation.statistics)

@@ -238,6 +238,8 @@ OperatorPtr OperatorBuilder::BuildPlain(const PhysicalNode& node) {
     case PhysicalKind::kHashJoin:
     case PhysicalKind::kNestedLoopJoin:
     case PhysicalKind::kSetOperation: {
+      if (node.kind == PhysicalKind::kSetOperation && node.As<PhysicalSetOperation>().pruning)
+        return MakePrunedAppend(node.As<PhysicalSetOperation>(), *this);
       std::vector<OperatorPtr> inputs;
       for (size_t i = 0; i < node.inputs.size(); ++i) inputs.push_back(input(i));
       return Combine(node, std::move(inputs));

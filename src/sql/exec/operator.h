@@ -130,6 +130,7 @@ class OperatorBuilder {
   OperatorPtr BuildPlain(const PhysicalNode& node);
   NodeCounters* AddCounters(const PhysicalNode& node);  // null if the run is not analysed
   const PhysicalPlan& plan() const;
+  bool is_counted() const { return counters_ != nullptr; }
   // For parts of a plan that EXPLAIN does not show.
   OperatorBuilder Uncounted() const { return {plan_, nullptr}; }
 
@@ -157,6 +158,7 @@ OperatorPtr MakeProjectSet(const PhysicalProjectSet& node, OperatorPtr input);  
 // first_rows.cc
 OperatorPtr MakeFirstRows(const PhysicalFirstRows& node, OperatorPtr in_order, OperatorPtr sorted);
 OperatorPtr MakeAppend(std::vector<OperatorPtr> inputs);
+OperatorPtr MakePrunedAppend(const PhysicalSetOperation& node, const OperatorBuilder& builder);  // pruned_append.cc
 OperatorPtr MakeWindow(const PhysicalWindow& node, OperatorPtr input);  // window.cc
 OperatorPtr MakeSort(const PhysicalSort& node, OperatorPtr input);     // sort.cc
 std::unique_ptr<HashJoin> MakeHashJoin(const PhysicalHashJoin& node, OperatorPtr left, OperatorPtr right);  // join.cc

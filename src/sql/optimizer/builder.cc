@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/optimizer/partition_pruning.h"
 #include "sql/optimizer/alternatives.h"
 #include "sql/optimizer/virtual_keys.h"
 
@@ -427,6 +428,11 @@ StatusOr<Built> Builder::BuildSetOperation(const Path& path, double demand) {
   auto node = std::make_unique<PhysicalSetOperation>();
   node->operation = r.set_operation;
   node->all = r.set_all;
+  if (path.pruning) {
+    const auto pruning = std::make_shared<PartitionPruning>(*path.pruning);
+    ASSIGN_OR_RETURN(pruning->values, TranslateAll(pruning->values, {}));
+    node->pruning = pruning;
+  }
   ASSIGN_OR_RETURN(node->order, TranslateKeys(path.keys, IdsOf(r.columns)));
   for (size_t i = 0; i < r.inputs.size(); ++i) {
     ASSIGN_OR_RETURN(Built side, BuildArranged(*path.inputs[i], node->IsAppend() ? demand : 0, r.inputs[i]->columns));

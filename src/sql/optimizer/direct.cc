@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/sql/catalog/table_family.h"
 #include "sql/optimizer/keys.h"
 #include "sql/optimizer/rewrite/normalize.h"
 
@@ -48,7 +49,7 @@ std::optional<PointAccess> AsPointAccess(const Relation& r) {
     conjuncts.insert(conjuncts.begin(), inner.begin(), inner.end());
     scan = scan->inputs[0].get();
   }
-  if (scan->kind != Relation::Kind::kScan || scan->table->virtual_table) return std::nullopt;
+  if (scan->kind != Relation::Kind::kScan || scan->table->virtual_table || scan->members) return std::nullopt;
   KeyMatch match = MatchKey(*scan, conjuncts);
   if (!match.is_one_row() || AnySubquery(match.rest) || AnySubquery(match.keys[0])) return std::nullopt;
   PointAccess access{.scan = scan, .key = std::move(match.keys[0]), .filter = std::move(match.rest)};
@@ -95,6 +96,50 @@ std::optional<std::vector<std::vector<ExprPtr>>> PlainRows(const Relation& input
   return rows;
 }
 
+Substitution TableOidOf(const TableFamily& family, const TableFamily::Member& member,
+                        const std::vector<ColumnId>& row) {
+  return {{row[family.tableoid], MakeConstant({oid::kOid}, Datum::Int(int64_t(member.table->id().value())))}};
+}
+
+StatusOr<PhysicalRowRules> TranslateFamilyRules(Builder& builder, const BoundRowRules& rules,
+                                                const std::vector<ColumnId>& row) {
+  PhysicalRowRules out;
+  for (const TableFamily::Member& member : rules.family->members) {
+    BoundRowRules own = rules.members[out.members.size()];
+    for (const BoundCheck& check : rules.checks)
+      own.checks.push_back({Substitute(check.expr, TableOidOf(*rules.family, member, row)), check.name, check.kind});
+    ASSIGN_OR_RETURN(out.members.emplace_back(), TranslateRules(builder, own, member.Own(row)));
+    out.members.back().named_table = rules.family->members[0].table->name();
+  }
+  return out;
+}
+
+// The arbiters of a partition are the indexes that are attached to its parent's.
+StatusOr<std::vector<PhysicalOnConflict>> TranslateFamilyConflict(Builder& builder, const Table& table,
+                                                                  const BoundOnConflict& clause) {
+  std::set<DescriptorId> arbiters;
+  for (const uint32_t index : clause.arbiters) arbiters.insert(table.indexes[index].descriptor.id);
+  std::vector<PhysicalOnConflict> out;
+  for (const TableFamily::Member& member : table.family->members) {
+    const Substitution oid = TableOidOf(*table.family, member, clause.existing);
+    BoundOnConflict own{
+        .action = clause.action, .existing = member.Own(clause.existing), .excluded = member.Own(clause.excluded)};
+    if (clause.where) own.where = Substitute(clause.where, oid);
+    for (const BoundAssignment& a : clause.set)
+      own.set.push_back({uint32_t(member.table->FindColumn(table.columns()[a.ordinal].name)), Substitute(a.expr, oid)});
+    for (uint32_t i = member.table->has_primary_key() ? 0 : 1; i < member.table->indexes.size(); ++i) {
+      const IndexDescriptor& index = member.table->indexes[i].descriptor;
+      const bool may_conflict = (index.unique || index.is_exclusion()) && !index.is_pending();
+      if (!may_conflict || (clause.has_target && !arbiters.contains(index.marks.parent))) continue;
+      arbiters.insert(index.id);
+      own.arbiters.push_back(i);
+    }
+    ASSIGN_OR_RETURN(auto translated, TranslateOnConflict(builder, *member.table, own));
+    out.push_back(std::move(*translated));
+  }
+  return out;
+}
+
 }  // namespace
 
 void SetResult(PhysicalNode& node, const std::vector<ResultColumn>& result) {
@@ -115,6 +160,7 @@ StatusOr<std::vector<PhysicalAssignment>> TranslateAssignments(Builder& builder,
 
 StatusOr<PhysicalRowRules> TranslateRules(Builder& builder, const BoundRowRules& rules,
                                           const std::vector<ColumnId>& row) {
+  if (rules.family) return TranslateFamilyRules(builder, rules, row);
   PhysicalRowRules out{
       .references = rules.references, .referenced_by = rules.referenced_by, .unique_keys = rules.unique_keys};
   for (const auto& check : rules.checks) {
@@ -127,6 +173,16 @@ StatusOr<PhysicalRowRules> TranslateRules(Builder& builder, const BoundRowRules&
     translated.index = index.index;
     ASSIGN_OR_RETURN(translated.parts, builder.TranslateAll(index.parts, row));
     ASSIGN_OR_RETURN(translated.predicate, builder.Translate(index.predicate, row));
+    for (ForeignKeyUse& use : out.unique_keys) {
+      if (use.exclusion && use.foreign_key == index.index)
+        use.exclusion = std::make_shared<ExclusionRule>(
+            ExclusionRule{use.exclusion->conflict, use.exclusion->routines, translated});
+    }
+  }
+  ASSIGN_OR_RETURN(out.partition_key, builder.TranslateAll(rules.partition_key, row));
+  out.partition_checks = rules.partition_checks;
+  for (PartitionCheck& check : out.partition_checks) {
+    ASSIGN_OR_RETURN(check.key, builder.TranslateAll(check.key, row));
   }
   if (rules.target) {
     ASSIGN_OR_RETURN(out.target_values, builder.TranslateAll(rules.target->values, row));
@@ -169,6 +225,9 @@ StatusOr<std::optional<PhysicalOnConflict>> TranslateOnConflict(Builder& builder
   ASSIGN_OR_RETURN(out.set, TranslateAssignments(builder, on_conflict->set, rows));
   ASSIGN_OR_RETURN(out.where, builder.Translate(on_conflict->where, rows));
   out.replaces_row = ReplacesRow(table, out);
+  if (table.family) {
+    ASSIGN_OR_RETURN(out.members, TranslateFamilyConflict(builder, table, *on_conflict));
+  }
   return std::optional<PhysicalOnConflict>(std::move(out));
 }
 
@@ -194,12 +253,13 @@ StatusOr<PhysicalNodePtr> TryPointGet(Builder& builder, const Relation& query, P
 }
 
 StatusOr<PhysicalNodePtr> TryPointInsert(Builder& builder, const BoundInsert& insert) {
-  if (FiresTriggers(*insert.table, TriggerEvent::kInsert) ||
+  if (insert.table->family || FiresTriggers(*insert.table, TriggerEvent::kInsert) ||
       (insert.on_conflict && FiresTriggers(*insert.table, TriggerEvent::kUpdate)))
     return PhysicalNodePtr();
   const auto rows = PlainRows(*insert.input);
   if (!rows || AnySubquery(insert.returning) || AnySubquery(insert.rules)) return PhysicalNodePtr();
   if (insert.on_conflict) {
+    if (std::ranges::any_of(insert.table->descriptor.indexes, &IndexDescriptor::is_exclusion)) return PhysicalNodePtr();
     if (insert.on_conflict->where && HasSubquery(*insert.on_conflict->where)) return PhysicalNodePtr();
     for (const auto& a : insert.on_conflict->set) {
       if (HasSubquery(*a.expr)) return PhysicalNodePtr();

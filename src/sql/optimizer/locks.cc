@@ -2,10 +2,12 @@
 // may have changed by the time it is locked: its newest version alone is looked at again then. For that a second, small
 // plan makes the row anew out of what it came from: the locked tables' newest versions, and all else as it was seen
 // (PostgreSQL's EvalPlanQual).
+#include "sql/optimizer/locks.h"
+
 #include <algorithm>
 
+#include "orrery/sql/catalog/table_family.h"
 #include "sql/optimizer/builder.h"
-#include "sql/optimizer/locks.h"
 
 namespace orrery::sql::optimizer {
 namespace {
@@ -107,8 +109,9 @@ class LockSplitter {
   Part TakeTable(const RelationPtr& scan) {
     tables_.push_back(scan);
     Part part{.relation = scan, .carried = {}, .again = OneRow(*scan)};
+    const std::vector<uint32_t> identity = IdentityOf(*scan->table);
     for (size_t i = 0; i < scan->columns.size(); ++i) {
-      if (scan->table->KeyPosition(scan->ordinals[i]) >= 0) part.carried.push_back(scan->columns[i]);
+      if (std::ranges::count(identity, scan->ordinals[i]) > 0) part.carried.push_back(scan->columns[i]);
     }
     return part;
   }
@@ -182,10 +185,11 @@ StatusOr<Built> Builder::BuildLockRows(const Path& path, double demand) {
     PhysicalLockRows::Target& target = node->targets.emplace_back();
     target.table = scan->table;
     target.lock = scan->lock;
-    target.key.resize(scan->table->key().size());
+    const std::vector<uint32_t> identity = IdentityOf(*scan->table);
+    target.key.resize(identity.size());
     for (size_t i = 0; i < scan->columns.size(); ++i) {
-      const int position = scan->table->KeyPosition(scan->ordinals[i]);
-      if (position >= 0) target.key[size_t(position)] = slot_of(scan->columns[i].id);
+      const auto position = size_t(std::ranges::find(identity, scan->ordinals[i]) - identity.begin());
+      if (position < identity.size()) target.key[position] = slot_of(scan->columns[i].id);
       if (!needed_.contains(scan->columns[i].id)) continue;
       target.ordinals.push_back(scan->ordinals[i]);
       seen.push_back(scan->columns[i].id);

@@ -18,10 +18,11 @@ void AddFixedColumns(const Conjuncts& conjuncts, const Relation& relation, Colum
 }
 
 bool HasUniqueIndexOn(const Relation& scan, const ColumnSet& columns) {
-  if (scan.table->virtual_table) return false;
+  if (scan.table->virtual_table || (scan.members && !scan.table->descriptor.is_partitioned())) return false;
   for (uint32_t i = 0; i < scan.table->indexes.size(); ++i) {
     const Table::Index& index = scan.table->indexes[i];
-    bool is_covered = index.descriptor.unique && index.is_plain() && IsUsable(scan, {}, i);
+    bool is_covered =
+        index.descriptor.unique && !index.descriptor.marks.incomplete && index.is_plain() && IsUsable(scan, {}, i);
     for (size_t part = 0; part < index.parts.size() && is_covered; ++part) {
       const ExprPtr column = PartExpr(scan, i, part);
       is_covered = column && columns.contains(column->column);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/sql/catalog/entry_columns.h"
+#include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/optimizer/lock_rows.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/ordered_set.h"
@@ -653,7 +654,7 @@ Status Verifier::LockRows(const PhysicalLockRows& lock, const Row& row) {
   Row seen;  // the newest versions' columns, then the row as it came
   for (const PhysicalLockRows::Target& target : lock.targets) {
     RETURN_IF_ERROR(Ordinals(target.table.get(), target.ordinals));
-    RETURN_IF_ERROR(Require(target.key.size() == target.table->key().size(), "a locked row has its key"));
+    RETURN_IF_ERROR(Require(target.key.size() == IdentityOf(*target.table).size(), "a locked row has its key"));
     for (const uint32_t slot : target.key) RETURN_IF_ERROR(Require(slot < row.size(), "no slot", slot));
     for (const uint32_t ordinal : target.ordinals) seen.push_back(target.table->columns()[ordinal].type);
   }

@@ -17,6 +17,20 @@ void PostgresTree::KeyConstraint(const ::Constraint* node, ParsedConstraint& out
     state_.Unsupported("USING INDEX TABLESPACE", node->location);
 }
 
+void PostgresTree::Exclusion(const ::Constraint* node, ParsedConstraint& out) {
+  KeyConstraint(node, out);
+  out.kind = ParsedConstraint::Kind::kExclusion;
+  ParsedCreateIndex index{
+      .name = out.name, .method = Text(node->access_method), .included = out.included, .options = out.options};
+  for (int i = 0; i < list_length(node->exclusions); ++i) {
+    const auto* const pair = Element<::List>(node->exclusions, i);
+    index.elements.push_back(IndexElement(Element<::IndexElem>(pair, 0)));
+    index.elements.back().exclusion_operator = Strings(Element<::List>(pair, 1)).back();
+  }
+  index.where = queries_.Expression(node->where_clause);
+  out.index = std::make_shared<const ParsedCreateIndex>(std::move(index));
+}
+
 ParsedIndexElement PostgresTree::IndexElement(const ::IndexElem* node) {
   ParsedIndexElement out;
   out.column = Text(node->name);
@@ -60,6 +74,10 @@ ParsedNode PostgresTree::AlterIndex(const ::AlterTableStmt* node) {
   out.if_exists = node->missing_ok;
   for (int i = 0; i < list_length(node->cmds); ++i) {
     const auto* command = Element<::AlterTableCmd>(node->cmds, i);
+    if (command->subtype == AT_AttachPartition) {
+      out.attached = queries_.TableName(As<::PartitionCmd>(command->def)->name);
+      continue;
+    }
     if (command->subtype == AT_SetStatistics) {
       out.changes.push_back({.column = Text(command->name),
                              .column_number = command->num,

@@ -15,7 +15,8 @@ ParsedTableName PostgresQueryTree::TableName(const ::RangeVar* node) {
   return {.catalog = Text(node->catalogname),
           .schema = Text(node->schemaname),
           .name = Text(node->relname),
-          .position = node->location};
+          .position = node->location,
+          .only = !node->inh};
 }
 
 ParsedAlias PostgresQueryTree::AliasOf(const ::Alias* node) {

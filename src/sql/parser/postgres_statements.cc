@@ -154,7 +154,7 @@ std::optional<ParsedConstraint> PostgresTree::TableConstraint(const ::Constraint
   switch (node->contype) {
     case CONSTR_CHECK:
       out.check = queries_.Expression(node->raw_expr);
-      if (node->is_no_inherit) state_.Unsupported("CHECK … NO INHERIT", node->location);
+      out.no_inherit = node->is_no_inherit;
       out.not_valid = node->skip_validation;
       return out;
     case CONSTR_PRIMARY:
@@ -163,7 +163,7 @@ std::optional<ParsedConstraint> PostgresTree::TableConstraint(const ::Constraint
       out.kind = ParsedConstraint::Kind::kForeignKey;
       out.foreign_key = ForeignKey(node);
       return out;
-    case CONSTR_EXCLUSION: state_.Unsupported("EXCLUDE constraints", node->location); break;
+    case CONSTR_EXCLUSION: Exclusion(node, out); return out;
     default: state_.Unsupported("DEFERRABLE constraints", node->location); break;
   }
   return std::nullopt;
@@ -207,7 +207,7 @@ ParsedColumnDefinition PostgresTree::Column(const ::ColumnDef* node, std::string
   ParsedColumnDefinition out;
   out.name = Text(node->colname);
   out.position = node->location;
-  out.type = queries_.TypeName(node->typeName);
+  if (node->typeName) out.type = queries_.TypeName(node->typeName);
   out.compression = Text(node->compression);
   if (node->collClause) {
     out.collation = Strings(node->collClause->collname);
@@ -243,9 +243,8 @@ ParsedNode PostgresTree::CreateTable(const ::CreateStmt* node) {
   out.table = queries_.TableName(node->relation);
   out.if_not_exists = node->if_not_exists;
   out.on_commit = PlaceTemporary(node->relation, node->oncommit, out.table);
-  if (node->relation->relpersistence == 'u') state_.Unsupported("UNLOGGED tables", out.table.position);
-  if (node->inhRelations) state_.Unsupported(node->partbound ? "PARTITION OF" : "INHERITS", out.table.position);
-  if (node->partspec) state_.Unsupported("PARTITION BY", out.table.position);
+  out.unlogged = node->relation->relpersistence == 'u';
+  Hierarchy(node, out);
   if (node->ofTypename) state_.Unsupported("CREATE TABLE … OF", out.table.position);
   if (node->tablespacename && Text(node->tablespacename) != "pg_default")
     state_.Unsupported("TABLESPACE", out.table.position);
@@ -397,7 +396,7 @@ ParsedAlterTable::Command PostgresTree::AlterCommand(const ::AlterTableCmd* node
     case AT_SetOptions:
     case AT_ResetOptions: out.options = Options(As<::List>(node->def)); [[fallthrough]];
     default:
-      if (!TuningCommand(node, out)) state_.Unsupported(AlterationName(node->subtype));
+      if (!TuningCommand(node, out) && !LinkCommand(node, out)) state_.Unsupported(AlterationName(node->subtype));
       break;
   }
   return out;
@@ -421,6 +420,8 @@ bool PostgresTree::TuningCommand(const ::AlterTableCmd* node, ParsedAlterTable::
     case AT_ResetOptions:
       out.kind = node->subtype == AT_SetOptions ? Kind::kSetColumnOptions : Kind::kResetColumnOptions;
       return true;
+    case AT_SetLogged: out.kind = Kind::kSetLogged; return true;
+    case AT_SetUnLogged: out.kind = Kind::kSetUnlogged; return true;
     case AT_ClusterOn:
     case AT_DropCluster: out.kind = Kind::kClusterOn; return true;
     case AT_ReplicaIdentity: {

@@ -67,7 +67,12 @@ class PostgresTree {
   ParsedNode AlterIndex(const ::AlterTableStmt* node);
   ParsedNode DropIndex(const ::DropStmt* node);
   ParsedNode Reindex(const ::ReindexStmt* node);
+  void Exclusion(const ::Constraint* node, ParsedConstraint& out);
   void KeyConstraint(const ::Constraint* node, ParsedConstraint& out);
+  // postgres_partitions.cc
+  void Hierarchy(const ::CreateStmt* node, ParsedCreateTable& out);
+  ParsedPartitionBound BoundSpec(const ::PartitionBoundSpec* node);
+  bool LinkCommand(const ::AlterTableCmd* node, ParsedAlterTable::Command& out);  // false: it is none
   // postgres_statistics.cc
   StatisticsStatementPtr Statistics(const ::Node* node);  // null for other statements
 

@@ -27,7 +27,7 @@ ParsedNode PostgresTree::MakeTableAs(const ::IntoClause* into, struct CreateTabl
   out.with_data = !into->skipData;
   out.options = Options(into->options);
   out.on_commit = PlaceTemporary(into->rel, into->onCommit, out.table);
-  if (into->rel->relpersistence == 'u') state_.Unsupported("UNLOGGED tables", out.table.position);
+  out.unlogged = into->rel->relpersistence == 'u';
   if (into->tableSpaceName && Text(into->tableSpaceName) != "pg_default")
     state_.Unsupported("TABLESPACE", out.table.position);
   if (into->accessMethod && Text(into->accessMethod) != "heap") state_.Unsupported("USING", out.table.position);

@@ -139,6 +139,7 @@ void RegisterJsonPathFunctions(EvaluatorTable& table);
 void RegisterArrayFunctions(EvaluatorTable& table);
 void RegisterLiteralFunctions(EvaluatorTable& table);
 void RegisterHashFunctions(EvaluatorTable& table);
+void RegisterPartitionFunctions(EvaluatorTable& table);
 void RegisterEnumFunctions(EvaluatorTable& table);
 void RegisterSequenceFunctions(EvaluatorTable& table);
 void RegisterBitFunctions(EvaluatorTable& table);

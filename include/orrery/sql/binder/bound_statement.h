@@ -48,12 +48,28 @@ struct BoundCheck {
   CheckKind kind = CheckKind::kConstraint;
 };
 
-// A foreign key between two tables, either of which is written. Of a deferrable UNIQUE both are the table that has it,
+struct ExclusionRule {
+  ExprPtr conflict;  // over slots: the index parts of one row, then of another. Null if all operators are =
+  std::shared_ptr<const RoutineSet> routines;  // a deferred check outlives its plan
+  IndexExprs exprs = {};                       // in a physical plan
+};
+
+// A foreign key between two tables, either of which is written. Of a deferrable UNIQUE or EXCLUDE both are its table,
 // and `foreign_key` is its index in Table::indexes.
 struct ForeignKeyUse {
   TablePtr child;
   TablePtr parent;
   uint32_t foreign_key = 0;  // in child->descriptor.foreign_keys
+  TablePtr partition = nullptr;  // of `parent`, if that is the table whose rows change
+  std::shared_ptr<const ExclusionRule> exclusion = nullptr;
+};
+
+// A partition's rows must have keys that each of its ancestors routes towards it.
+class PartitionMap;
+struct PartitionCheck {
+  std::shared_ptr<const PartitionMap> partitions;
+  uint32_t position = 0;
+  std::vector<ExprPtr> key;
 };
 
 // One assignment per column; expressions over the columns of `input`.
@@ -70,8 +86,13 @@ struct BoundRowRules {
   std::vector<IndexExprs> indexes;         // of those that have any
   std::vector<ForeignKeyUse> references;   // from this table
   std::vector<ForeignKeyUse> referenced_by;
-  std::vector<ForeignKeyUse> unique_keys;  // deferrable ones
+  std::vector<ForeignKeyUse> unique_keys;  // deferrable ones, and exclusion constraints
   std::shared_ptr<const BoundTargetRow> target = nullptr;
+  std::vector<PartitionCheck> partition_checks = {};
+  std::vector<ExprPtr> partition_key = {};  // of a partitioned table
+  // A family table has only checks of policies and views. The other rules are those of its members.
+  std::shared_ptr<const TableFamily> family = nullptr;
+  std::vector<BoundRowRules> members = {};
 };
 // What a row becomes in Table::target, while an online schema change is in progress.
 struct BoundTargetRow {
@@ -83,6 +104,7 @@ struct BoundTargetRow {
 struct BoundOnConflict {
   ParsedOnConflict::Action action = ParsedOnConflict::Action::kNothing;
   std::vector<uint32_t> arbiters;  // unique indexes (in Table::indexes) whose keys are looked at; others are 23505
+  bool has_target = false;
   // ColumnIds of the existing row and of `excluded`, by ordinal: what `set` and `where` are over.
   std::vector<ColumnId> existing;
   std::vector<ColumnId> excluded;
@@ -187,10 +209,7 @@ struct BoundDdl {
   DdlCommand command;
   // Queries to parse, bind and run after the command, in the same transaction; a row in the answer is that
   // error: existing rows against a new CHECK or NOT NULL.
-  struct Validation {
-    std::string sql;
-    Status error;
-  };
+  using Validation = DdlValidation;
   std::vector<Validation> validations;
   // In place of the command: an INSERT of the rows of a table that the step before has made.
   std::shared_ptr<const BoundStatement> rows = nullptr;

@@ -130,6 +130,8 @@ struct Relation {
   LockClause lock;
   std::vector<IndexExprs> index_exprs;  // of those that have any
   std::vector<std::pair<std::string, ExprPtr>> analyzed_exprs;  // that have statistics, with their stored texts
+  // Of a family table: a scan of each member, with the same column ids. `exprs` of such a scan is its partition key.
+  std::shared_ptr<const std::vector<std::shared_ptr<Relation>>> members;
   // kValues
   std::vector<std::vector<ExprPtr>> rows;
   // kProjectSet: the input's columns, then those of the sets, then perhaps an int8 that counts

@@ -52,6 +52,8 @@ struct TriggeredChange {
   TablePtr table;
   TriggerEvent event = TriggerEvent::kInsert;
   std::vector<uint32_t> columns = {};  // that an UPDATE assigns, by id
+  bool is_named = true;                // false for a descendant of the statement's table, which fires only row triggers
+  std::shared_ptr<const TableFamily> family = nullptr;  // the tables whose rows its transition tables contain
 };
 
 struct RoutineUses {

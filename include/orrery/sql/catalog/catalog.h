@@ -7,6 +7,7 @@
 // Thread safety: Catalog is thread-safe; a CatalogTxn belongs to one task at a time.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <set>
@@ -37,6 +38,13 @@ class TableLease;
 class LockOwner;  // table_locks.h
 class OnlineDdl;  // online_ddl.h
 
+// The leases on all descendants of a table, which a transaction can pin in one step.
+struct LeaseGroup {
+  std::vector<std::shared_ptr<TableLease>> leases;
+  TablePtr last_loaded;                       // the table with the latest `rows_since`
+  std::atomic<uint64_t> open_at{UINT64_MAX};  // the Catalog::generation() at which all could be pinned
+};
+
 // A version of a table that a plan was made for.
 struct TableUse {
   TablePtr table;
@@ -44,6 +52,7 @@ struct TableUse {
   bool is_named = false;              // by a constant alone, nextval('s'): the plan does not read it
   bool may_be_hidden = false;         // by a relation of that name made later, in a schema earlier on the search path
   TableLockMode mode = TableLockMode::kAccessShare;  // at most kRowExclusive
+  std::shared_ptr<LeaseGroup> group = nullptr;       // of this use and those that follow it
 };
 
 // What a session has made for itself alone: its schema pg_temp. Its CatalogTxns keep this up to date.

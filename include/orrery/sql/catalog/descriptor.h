@@ -12,6 +12,7 @@
 #include "orrery/base/ids.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/base/timestamp.h"
+#include "orrery/sql/catalog/partition_descriptor.h"
 #include "orrery/sql/catalog/privileges.h"
 #include "orrery/sql/catalog/schema_objects.h"
 #include "orrery/sql/catalog/statistics_object.h"
@@ -44,6 +45,7 @@ struct ColumnDescriptor {
   std::optional<Grants> grants;         // from cluster version 5 on
   uint32_t collation = 0;               // pg_collation.oid; 0: the database's. From cluster version 6 on
   std::optional<ColumnTuning> tuning;   // absent: nobody has changed any of it
+  bool only_inherited = false;          // it is dropped with the parents' column. From cluster version 19 on
   Type full_type() const { return {type, typmod, collation}; }
   bool is_identity() const {
     return generated == Generated::kIdentityAlways || generated == Generated::kIdentityByDefault;
@@ -53,7 +55,7 @@ struct ColumnDescriptor {
     int32_t shifted = typmod + 1;
     v(1, id); v(2, name); v(3, type); v(4, shifted); v(5, not_null); v(6, hidden); v(7, default_sql);
     v(8, missing); v(9, generated); v(10, sequences); v(11, grants); v(12, collation);
-    v(13, tuning);
+    v(13, tuning); v(14, only_inherited);
     if (shifted != typmod + 1) typmod = shifted - 1;
   }
 };
@@ -69,7 +71,11 @@ struct CheckDescriptor {
   std::string sql;  // the expression, over the table's columns
   bool not_valid = false;  // rows from before it are not checked yet
   std::string comment;     // from cluster version 6 on
-  template <class V> void Visit(V& v) { v(1, name); v(2, sql); v(3, not_valid); v(4, comment); }
+  bool only_inherited = false;  // as of a column
+  bool no_inherit = false;
+  template <class V> void Visit(V& v) {
+    v(1, name); v(2, sql); v(3, not_valid); v(4, comment); v(5, only_inherited); v(6, no_inherit);
+  }
 };
 
 enum class DescriptorState : uint8_t { kPublic = 0, kDropped = 1 };
@@ -122,6 +128,15 @@ struct TableDescriptor {
   // These only from cluster version 18 on.
   std::optional<PendingChange> change;
   bool values_apart = false;  // large values have keys of their own; fixed for the life of a storage ID
+  // These only from cluster version 19 on.
+  PartitionStrategy strategy = PartitionStrategy::kNone;  // a partitioned table stores no rows
+  std::vector<IndexPart> partition_key;
+  std::vector<ChildTable> children;  // partitions are in the order of their bounds
+  std::vector<DescriptorId> parents;
+  bool is_partition = false;
+  bool unlogged = false;                       // only shown
+  std::vector<uint32_t> primary_key_included;  // likewise: the primary key has all columns
+  bool is_partitioned() const { return strategy != PartitionStrategy::kNone; }
   template <class V> void Visit(V& v) {
     v(1, id); v(2, schema); v(3, name); v(4, version); v(5, state); v(6, columns); v(7, next_column_id);
     v(8, primary_key_name); v(9, primary_key); v(10, primary_index); v(11, storage); v(12, checks);
@@ -134,11 +149,14 @@ struct TableDescriptor {
     v(35, ignores_foreign_keys);
     v(36, statistics);
     v(40, change); v(41, values_apart);
+    v(50, strategy); v(51, partition_key); v(52, children); v(53, parents); v(54, is_partition); v(55, unlogged);
+    v(56, primary_key_included); v(57, primary_key_marks.parent); v(58, primary_key_marks.incomplete);
   }
 };
 
 // Rows of a virtual table are computed by the catalog: see virtual_table.h.
 class VirtualTable;
+struct TableFamily;  // table_family.h
 
 // A table as the planner and executor use it. "Ordinal" is the index of a column in descriptor.columns,
 // and the slot of that column in a full row.
@@ -167,6 +185,7 @@ struct Table {
   std::vector<uint32_t> value_ordinals;     // their ordinals, at the same positions
   std::shared_ptr<const VirtualTable> virtual_table;  // null: an ordinary table. A sequence has one, for its row
   std::shared_ptr<const Table> target;                // PendingChange::target; usually null
+  std::shared_ptr<const TableFamily> family;          // null unless it stands for its descendants too
 
   DescriptorId id() const { return descriptor.id; }
   const std::string& name() const { return descriptor.name; }

@@ -52,9 +52,11 @@ struct IndexPart {
   uint32_t collation = 0;      // pg_collation.oid, as asked for; 0: the column's. From cluster version 6 on
   uint32_t own_collation = 0;  // that an expression has, if nobody asks for another
   std::optional<uint32_t> statistics;  // ALTER COLUMN … SET STATISTICS, of an expression: only shown
+  std::string exclusion_operator;      // of an exclusion constraint. From cluster version 19 on
+  uint32_t declared_position = 0;      // likewise: the parts with = are stored first
   template <class V> void Visit(V& v) {
     v(1, column_id); v(2, expression_sql); v(3, type); v(4, direction); v(5, nulls_moved); v(6, operator_class);
-    v(7, collation); v(8, own_collation); v(9, statistics);
+    v(7, collation); v(8, own_collation); v(9, statistics); v(10, exclusion_operator); v(11, declared_position);
   }
 };
 
@@ -70,9 +72,12 @@ enum class IndexState : uint8_t {
 struct IndexMarks {
   bool clustered = false;
   bool replica_identity = false;
+  // From cluster version 19 on.
+  DescriptorId parent;      // the index of the partitioned table to which this one is attached
+  bool incomplete = false;  // of a partitioned table: some partition lacks the index
 };
 // The constraint an index was made for. Its name and OID are the index's.
-enum class IndexConstraint : uint8_t { kNone = 0, kPrimaryKey = 1, kUnique = 2 };
+enum class IndexConstraint : uint8_t { kNone = 0, kPrimaryKey = 1, kUnique = 2, kExclusion = 3 };
 
 struct IndexDescriptor {
   DescriptorId id;          // pg_class.oid
@@ -89,15 +94,20 @@ struct IndexDescriptor {
   bool asked_for_hash = false;     // USING hash: only shown, the index is an ordered one like all others
   bool initially_deferred = false;  // of a deferrable constraint
   IndexMarks marks;
+  // From cluster version 19 on.
+  std::string declared_method;  // "gist", "spgist" or "brin": only shown, like `asked_for_hash`
+  bool exclusion_deferrable = false;
+  bool is_exclusion() const { return constraint == IndexConstraint::kExclusion; }
   // UNIQUE … DEFERRABLE, PRIMARY KEY … DEFERRABLE: `unique` is false, as there may be duplicates until somebody looks
   // for them (from cluster versions 6 and 9 on).
-  bool is_deferrable() const { return constraint != IndexConstraint::kNone && !unique; }
+  bool is_deferrable() const { return constraint != IndexConstraint::kNone && !unique && !is_exclusion(); }
   // A job is building or dropping it.
   bool is_pending() const { return state >= IndexState::kDeleteOnly; }
   template <class V> void Visit(V& v) {
     v(1, id); v(2, number); v(3, name); v(4, parts); v(5, included); v(6, unique); v(7, nulls_not_distinct);
     v(8, constraint); v(9, predicate_sql); v(10, state); v(11, options); v(12, asked_for_hash);
     v(13, initially_deferred); v(14, marks.clustered); v(15, marks.replica_identity);
+    v(16, marks.parent); v(17, marks.incomplete); v(18, declared_method); v(19, exclusion_deferrable);
   }
 };
 
@@ -117,10 +127,12 @@ struct ForeignKeyDescriptor {
   bool deferrable = false;
   bool initially_deferred = false;
   bool not_valid = false;         // rows from before it are not checked yet
+  // The key of the partitioned table that this one is a copy of. The referenced table knows only the original.
+  DescriptorId copy_of;
   template <class V> void Visit(V& v) {
     v(1, id); v(2, name); v(3, columns); v(4, parent); v(5, parent_columns); v(6, parent_index); v(7, on_update);
     v(8, on_delete); v(9, set_columns); v(10, match_full); v(11, deferrable); v(12, initially_deferred);
-    v(13, not_valid);
+    v(13, not_valid); v(14, copy_of);
   }
 };
 // On the parent: who refers to it.

@@ -25,6 +25,7 @@ struct TriggerDescriptor {
   bool initially_deferred = false;
   TriggerFiring firing = TriggerFiring::kOrigin;
   std::string comment;
+  uint32_t copy_of = 0;  // a trigger of the partitioned table
 
   bool IsFor(TriggerEvent event) const { return (events & uint32_t(event)) != 0; }
   template <class V>
@@ -45,6 +46,7 @@ struct TriggerDescriptor {
     v(14, initially_deferred);
     v(15, firing);
     v(16, comment);
+    v(17, copy_of);
   }
 };
 

@@ -47,7 +47,7 @@ struct ForeignKeyWork {
   }
   // Whether it may wait for the transaction's end.
   bool is_deferrable() const {
-    if (kind == Kind::kKeyWritten) return true;
+    if (kind == Kind::kKeyWritten) return !use.exclusion || unique_key().exclusion_deferrable;
     return key().deferrable && (kind == Kind::kChildWritten || action() == ForeignKeyAction::kNoAction);
   }
 };
@@ -59,6 +59,8 @@ class ForeignKeyChanges {
 
   // A row of the table that has the rules. `before` is empty for a new row, `after` for one that is deleted.
   Status Note(const PhysicalRowRules& rules, std::span<const Datum> before, std::span<const Datum> after);
+  // The row has left the partition for another one. Both rows have the columns of the former.
+  Status NoteMove(const PhysicalRowRules& rules, std::span<const Datum> before, std::span<const Datum> after);
   bool empty() const { return work_.empty(); }
   const std::vector<ForeignKeyWork>& work() const { return work_; }
   // What was noted first comes first.
@@ -109,6 +111,12 @@ Status LockKeys(const runtime::Context& context, ExecEnv& env, const ForeignKeyU
                 std::span<const ForeignKeyChange> changes);
 std::vector<uint32_t> ColumnsOfKey(const ForeignKeyUse& use);  // ids
 Status DuplicateKey(const ForeignKeyUse& use, std::span<const Datum> key, const FormatContext& format);  // 23505
+
+// 23P01 if a row that has been written conflicts with another one.
+Status CheckExclusion(const runtime::Context& context, ExecEnv& env, const ForeignKeyWork& work);
+// The same test for a row that is not yet written. Its result holds until the transaction ends.
+StatusOr<bool> WouldBeExcluded(const runtime::Context& context, ExecEnv& env, const ForeignKeyUse& use,
+                               std::span<const Datum> row);
 
 // 23503: no parent has the key, or children still refer to it.
 Status MissingParent(const ForeignKeyUse& use, std::span<const Datum> key, const FormatContext& format);

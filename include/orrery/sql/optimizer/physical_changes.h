@@ -30,6 +30,10 @@ struct PhysicalRowRules {
   std::vector<ForeignKeyUse> unique_keys;
   std::vector<ExprPtr> target_values = {};  // BoundTargetRow
   std::shared_ptr<const PhysicalRowRules> target = nullptr;
+  std::vector<PartitionCheck> partition_checks = {};
+  std::vector<ExprPtr> partition_key = {};
+  std::vector<PhysicalRowRules> members = {};  // each over its member's row, with the family's checks
+  std::string named_table = {};                // of a member: the table whose policies apply
 };
 struct PhysicalOnConflict {
   ParsedOnConflict::Action action = ParsedOnConflict::Action::kNothing;
@@ -39,6 +43,7 @@ struct PhysicalOnConflict {
   ExprPtr where;
   // DO UPDATE makes the excluded row of whatever exists: putting that one does the same, unseen.
   bool replaces_row = false;
+  std::vector<PhysicalOnConflict> members = {};  // of a family table
 };
 // inputs[0] gives full rows. RETURNING is over the new full row. NOT NULL (23502) and the rules are the
 // executor's to test before writing; `output` is RETURNING's, empty if none.

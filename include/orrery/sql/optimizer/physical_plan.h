@@ -189,6 +189,8 @@ struct PhysicalLimit : PhysicalNode {
   ExprPtr limit, offset;  // int8, no slots; NULL: none. Negative: 2201W, 2201X
   std::vector<SortKey> ties;  // the input's order: rows equal to the last one in it come too; empty: they do not
 };
+struct PartitionPruning;  // partition_pruning.h
+
 // Rows equal in all slots are one (NotDistinct); `all` keeps counts as SQL says. UNION ALL is an append. A UNION has
 // two inputs or more, the others two.
 struct PhysicalSetOperation : PhysicalNode {
@@ -197,6 +199,7 @@ struct PhysicalSetOperation : PhysicalNode {
   bool all = false;
   bool of_keys = false;  // of rows that an index each has found
   std::vector<SortKey> order;  // merge append: all inputs are in this order, which the output keeps
+  std::shared_ptr<const PartitionPruning> pruning;  // of an append: chooses the inputs whenever it is opened
   bool IsAppend() const { return operation == SetOperation::kUnion && all; }
 };
 

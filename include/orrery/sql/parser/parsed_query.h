@@ -16,6 +16,7 @@ struct ParsedTableName {
   std::string schema;  // empty: search_path decides
   std::string name;
   int position = -1;
+  bool only = false;  // without its descendants
 };
 
 struct ParsedStatement;

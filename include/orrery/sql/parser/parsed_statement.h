@@ -13,6 +13,7 @@
 #include "orrery/base/status.h"
 #include "orrery/sql/parser/on_commit.h"
 #include "orrery/sql/parser/parsed_foreign_key.h"
+#include "orrery/sql/parser/parsed_partitions.h"
 #include "orrery/sql/parser/parsed_query.h"
 #include "orrery/sql/parser/parsed_sequence.h"
 #include "orrery/sql/parser/statement_pointers.h"
@@ -20,7 +21,7 @@
 namespace orrery::sql {
 
 struct ParsedStatement;
-
+struct ParsedCreateIndex;
 
 struct ParsedOption {
   std::string name;
@@ -30,12 +31,14 @@ struct ParsedOption {
 };
 
 struct ParsedConstraint {
-  enum class Kind : uint8_t { kPrimaryKey, kCheck, kUnique, kForeignKey };
+  enum class Kind : uint8_t { kPrimaryKey, kCheck, kUnique, kForeignKey, kExclusion };
   Kind kind = Kind::kCheck;
   std::string name;                  // empty: to be chosen
   std::vector<std::string> columns;  // kPrimaryKey, kUnique
   ParsedExprPtr check;
   bool not_valid = false;            // kCheck
+  bool no_inherit = false;           // likewise
+  std::shared_ptr<const ParsedCreateIndex> index;  // kExclusion
   // kPrimaryKey, kUnique
   std::vector<std::string> included;
   bool nulls_not_distinct = false;
@@ -68,6 +71,15 @@ struct ParsedLike {
   bool storage = false, compression = false;
   bool statistics = false;
 };
+struct ParsedIndexElement {
+  std::string column;  // empty: an expression
+  ParsedExprPtr expr;
+  std::vector<std::string> collation;  // empty: the column's
+  std::string operator_class;  // likewise
+  ParsedDirection direction = ParsedDirection::kDefault;
+  ParsedNulls nulls = ParsedNulls::kDefault;
+  std::string exclusion_operator;
+};
 struct ParsedCreateTable {
   ParsedTableName table;
   bool if_not_exists = false;
@@ -76,6 +88,11 @@ struct ParsedCreateTable {
   std::vector<ParsedLike> likes;
   std::vector<ParsedOption> options;  // WITH (…)
   OnCommit on_commit = OnCommit::kPreserveRows;  // of a temporary one, which is in schema pg_temp
+  bool unlogged = false;
+  std::vector<ParsedTableName> parents;
+  std::optional<ParsedPartitionBound> bound;  // PARTITION OF; its columns have no types
+  std::string strategy;                       // PARTITION BY
+  std::vector<ParsedIndexElement> partition_key;
 };
 struct ParsedDropTable {
   std::vector<ParsedTableName> tables;
@@ -93,6 +110,7 @@ struct ParsedAlterTable {
     kDropNotNull, kSetOptions, kResetOptions, kOwner, kAlterType, kValidateConstraint, kDropExpression,
     kAlterConstraint, kAddIdentity, kSetIdentity, kDropIdentity, kRowSecurity, kSetStatistics, kSetStorage,
     kSetCompression, kSetColumnOptions, kResetColumnOptions, kClusterOn, kReplicaIdentity,
+    kAttach, kDetach, kDetachConcurrently, kInherit, kDisinherit, kSetLogged, kSetUnlogged,
   };
   struct Command {
     Kind kind = Kind::kAddColumn;
@@ -106,6 +124,8 @@ struct ParsedAlterTable {
     ParsedConstraint constraint;
     std::vector<ParsedOption> options;
     ParsedExprPtr expr;  // kSetDefault; kAlterType: USING
+    ParsedTableName other;  // the partition or the parent
+    ParsedPartitionBound bound;
     int position = -1;
   };
   ParsedTableName table;
@@ -120,14 +140,6 @@ struct ParsedRename {
   bool if_exists = false;
   std::string old_name;   // of the column or constraint
   std::string new_name;
-};
-struct ParsedIndexElement {
-  std::string column;  // empty: an expression
-  ParsedExprPtr expr;
-  std::vector<std::string> collation;  // empty: the column's
-  std::string operator_class;  // likewise
-  ParsedDirection direction = ParsedDirection::kDefault;
-  ParsedNulls nulls = ParsedNulls::kDefault;
 };
 struct ParsedCreateIndex {
   std::string name;  // empty: to be chosen
@@ -160,6 +172,7 @@ struct ParsedAlterIndex {
   ParsedTableName index;
   bool if_exists = false;
   std::vector<Change> changes;
+  ParsedTableName attached;  // ATTACH PARTITION, in place of changes
 };
 struct ParsedReindex {
   enum class Kind : uint8_t { kIndex, kTable, kSchema, kDatabase };

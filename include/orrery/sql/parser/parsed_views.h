@@ -16,6 +16,7 @@ struct CreateTableAs {
   ParsedTableName table;
   bool materialized_view = false;
   OnCommit on_commit = OnCommit::kPreserveRows;  // of a temporary one, which is in schema pg_temp
+  bool unlogged = false;
   bool if_not_exists = false;
   std::vector<std::string> columns;  // fewer than the query has: the others keep their names
   std::vector<ParsedOption> options;

@@ -80,6 +80,17 @@ class CatalogInfo {
   enum class StatisticsPart : uint8_t { kDefinition, kColumns };
   virtual Text PartOfStatistics(StatisticsPart, Oid /*object*/) { return std::optional<std::string>(); }
 
+  // "RANGE (a)", and the condition that the rows of a partition satisfy.
+  virtual Text PartitionKeyDefinition(Oid /*table*/) { return std::optional<std::string>(); }
+  virtual Text PartitionCondition(Oid /*table*/) { return std::optional<std::string>(); }
+  // The place of a table or index in a partition tree. It is in none if it has no parent and is not partitioned.
+  struct PartitionLinks {
+    Oid parent = 0;
+    bool is_partitioned = false;
+    std::vector<Oid> children;
+  };
+  virtual StatusOr<PartitionLinks> LinksOf(Oid /*relation*/) { return PartitionLinks(); }
+
   // Bytes (catalog/relation_sizes.h). kItself: of an index or of a table's rows. nullopt: there is no such object.
   enum class SizeOf : uint8_t { kWhole, kRows, kIndexes, kItself };
   using Size = StatusOr<std::optional<int64_t>>;

@@ -53,7 +53,7 @@ std::set<std::string_view> ColumnsOfUsing(const ParsedAlterTable& alter) {
 }
 
 // A new step begins at a second action on one column or constraint, and at a generated column, which may read the
-// columns that were added before it.
+// columns that were added before it. An action that links tables is a step by itself.
 void AppendDivided(const AlterStepItems& pass, std::vector<AlterStepItems>& steps) {
   std::set<std::string_view> touched;
   for (const AlterItem& item : pass) {
@@ -62,7 +62,9 @@ void AppendDivided(const AlterStepItems& pass, std::vector<AlterStepItems>& step
     const bool adds_column = is_action && command.kind == ParsedAlterTable::Kind::kAddColumn;
     const std::string_view name = adds_column ? command.column.name : command.name;
     const bool is_repeated = is_action && !name.empty() && touched.contains(name);
-    if (&item == pass.data() || is_repeated || (adds_column && command.column.generated)) {
+    const bool is_apart =
+        &item == pass.data() || !command.other.name.empty() || !(&item - 1)->command->other.name.empty();
+    if (is_apart || is_repeated || (adds_column && command.column.generated)) {
       steps.emplace_back();
       touched.clear();
     }

@@ -5,6 +5,7 @@
 #include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/record.h"
@@ -28,8 +29,8 @@ namespace {
 
 using Kind = ParsedAlterTable::Kind;
 
-std::string TableSql(const Table& table) {
-  return QuoteIdentifier(table.schema_name) + "." + QuoteIdentifier(table.name());
+std::string TableSql(const Table& table, bool only = false) {
+  return (only ? "ONLY " : "") + QuoteIdentifier(table.schema_name) + "." + QuoteIdentifier(table.name());
 }
 
 Status FieldsOf(const Status& status, const Table& table, const std::string& column, const std::string& constraint) {
@@ -42,8 +43,8 @@ Status FieldsOf(const Status& status, const Table& table, const std::string& col
 }
 
 // Fails if a row has NULL in the column.
-BoundDdl::Validation NoNulls(const Table& table, const std::string& column) {
-  return {"SELECT NULL FROM " + TableSql(table) + " WHERE " + QuoteIdentifier(column) + " IS NULL LIMIT 1",
+BoundDdl::Validation NoNulls(const Table& table, const std::string& column, bool only = false) {
+  return {"SELECT NULL FROM " + TableSql(table, only) + " WHERE " + QuoteIdentifier(column) + " IS NULL LIMIT 1",
           FieldsOf(Status(Code::kFailedPrecondition, "23502",
                           "column \"" + column + "\" of relation \"" + table.name() + "\" contains null values"),
                    table, column, "")};
@@ -64,18 +65,19 @@ BoundDdl::Validation NoDuplicates(const Table& table, const ParsedConstraint& ke
   if (key.name.empty()) name = key.kind == ParsedConstraint::Kind::kPrimaryKey ? table.name() + "_pkey" : name + "_key";
   const std::string names = ExprToSql(*MakeConstant({oid::kText}, Datum::Borrowed(columns)));
   const std::string detail = "format('Key (%s)=(" + values + ") is duplicated.', " + names + ", " + columns + ")";
-  return {"SELECT pg_catalog." + detail + " FROM " + TableSql(table) + " WHERE " + set + " GROUP BY " + columns +
-              " HAVING count(*) > 1 LIMIT 1",
+  return {"SELECT pg_catalog." + detail + " FROM " + TableSql(table, !table.descriptor.is_partitioned()) + " WHERE " +
+              set + " GROUP BY " + columns + " HAVING count(*) > 1 LIMIT 1",
           FieldsOf(Status(Code::kFailedPrecondition, "23505", "could not create unique index \"" + name + "\""), table,
                    "", name)};
 }
 
-BoundDdl::Validation Holds(const Table& table, const std::string& check_sql, const std::string& name) {
-  return {"SELECT NULL FROM " + TableSql(table) + " WHERE NOT (" + check_sql + ") LIMIT 1",
-          FieldsOf(Status(Code::kFailedPrecondition, "23514",
-                          "check constraint \"" + name + "\" of relation \"" + table.name() +
-                              "\" is violated by some row"),
-                   table, "", name)};
+BoundDdl::Validation Holds(const Table& table, const CheckDescriptor& check) {
+  const std::string& name = check.name;
+  return {
+      "SELECT NULL FROM " + TableSql(table, check.no_inherit) + " WHERE NOT (" + check.sql + ") LIMIT 1",
+      FieldsOf(Status(Code::kFailedPrecondition, "23514",
+                      "check constraint \"" + name + "\" of relation \"" + table.name() + "\" is violated by some row"),
+               table, "", name)};
 }
 
 // Whether the expression goes with a column that this step drops; a step does so after USING has read it.
@@ -126,8 +128,9 @@ StatusOr<std::optional<BoundDdl>> DdlBinder::NextStep(const ParsedStatement& sta
   const std::vector<AlterStepItems> plan = PlanAlterSteps(*alter);
   while (size_t(steps.next) < plan.size()) {
     ASSIGN_OR_RETURN(BoundDdl step, AlterStep(*alter, plan[size_t(steps.next++)], steps));
-    const auto& command = std::get<AlterTableCommand>(step.command);
-    if (!command.actions.empty() || !step.validations.empty()) return std::optional(std::move(step));
+    const auto* const command = std::get_if<AlterTableCommand>(&step.command);
+    if (command == nullptr || !command->actions.empty() || !step.validations.empty())
+      return std::optional(std::move(step));
     if (steps.next == 1 && alter->if_exists) return std::optional(std::move(step));  // the catalog may have a notice
   }
   return std::optional<BoundDdl>();
@@ -140,6 +143,7 @@ StatusOr<BoundNode> DdlBinder::AlterTable(const ParsedAlterTable& alter) {
   const std::vector<AlterStepItems> plan = PlanAlterSteps(alter);
   for (size_t i = 0; i < plan.size(); ++i) {
     ASSIGN_OR_RETURN(BoundDdl step, AlterStep(alter, plan[i], steps));
+    if (!std::holds_alternative<AlterTableCommand>(step.command)) return BoundNode(std::move(step));
     auto& command = std::get<AlterTableCommand>(step.command);
     if (i == 0) {
       all = std::move(step);
@@ -157,7 +161,8 @@ StatusOr<BoundDdl> DdlBinder::AlterStep(const ParsedAlterTable& alter, const std
                                         SchemaSteps& steps) {
   context_.mode().folds = false;
   definitions_.BeginAlterTable();
-  AlterTableCommand command{.table = {alter.table.schema, alter.table.name}, .if_exists = alter.if_exists};
+  AlterTableCommand command{.table = {alter.table.schema, alter.table.name, alter.table.only},
+                            .if_exists = alter.if_exists};
   ASSIGN_OR_RETURN(const TableUse use, context_.options().catalog.FindTableForChange(
                                            context_.runtime_context(), alter.table.schema, alter.table.name));
   if (!use.table) {
@@ -171,6 +176,7 @@ StatusOr<BoundDdl> DdlBinder::AlterStep(const ParsedAlterTable& alter, const std
                           "\"" + use.table->name() + "\" is not a " + (of_view ? "view" : "materialized view"));
   }
   RETURN_IF_ERROR(sequences_.CheckAlteration(alter, *use.table));
+  if (!items.empty() && !items[0].command->other.name.empty()) return LinkTables(*items[0].command, *use.table);
   AlterState state{.table = *use.table, .command = std::move(command), .steps = steps};
   for (const AlterItem& item : items) {
     if (item.column_constraint == nullptr) RETURN_IF_ERROR(AlterAction(*item.command, state));
@@ -254,7 +260,9 @@ Status DdlBinder::AddConstraint(const ParsedConstraint& constraint, AlterState& 
                        indexes_.KeyColumns(constraint, table.descriptor, IndexBinder::KeyOf::kTable));
       if (!constraint.foreign_key.deferrable) {
         ASSIGN_OR_RETURN(const std::vector<std::string> options, ReadIndexParameters(constraint.options));
-        state.command.actions.push_back(AddPrimaryKeyCommand{constraint.columns, constraint.name, BucketsOf(options)});
+        ASSIGN_OR_RETURN(const std::vector<uint32_t> included, indexes_.IncludedInKey(constraint, table.descriptor));
+        state.command.actions.push_back(
+            AddPrimaryKeyCommand{constraint.columns, constraint.name, BucketsOf(options), included});
         return OkStatus();
       }
       for (const uint32_t id : columns) {
@@ -278,6 +286,11 @@ Status DdlBinder::AddConstraint(const ParsedConstraint& constraint, AlterState& 
       state.command.actions.push_back(std::move(key));
       return OkStatus();
     }
+    case ConstraintKind::kExclusion: {
+      ASSIGN_OR_RETURN(IndexDescriptor index, indexes_.ExclusionIndex(constraint, table.descriptor));
+      state.command.actions.push_back(AddIndexCommand{.index = std::move(index)});
+      return OkStatus();
+    }
     case ConstraintKind::kCheck: break;
   }
   ASSIGN_OR_RETURN(const std::string sql,
@@ -289,8 +302,10 @@ Status DdlBinder::AddConstraint(const ParsedConstraint& constraint, AlterState& 
     name = ChooseCheckName(named, sql);
   }
   state.check_names.push_back(name);
-  state.command.actions.push_back(AddCheckCommand{{name, sql, constraint.not_valid}});
-  if (!constraint.not_valid) state.validations.push_back(Holds(table, sql, name));
+  const CheckDescriptor check{
+      .name = name, .sql = sql, .not_valid = constraint.not_valid, .no_inherit = constraint.no_inherit};
+  state.command.actions.push_back(AddCheckCommand{check});
+  if (!constraint.not_valid) state.validations.push_back(Holds(table, check));
   return OkStatus();
 }
 
@@ -418,6 +433,25 @@ Status DdlBinder::AlterType(const ParsedAlterTable::Command& parsed, AlterState&
   return OkStatus();
 }
 
+// Each descendant has its own default, indexes and constraints to convert.
+Status DdlBinder::AlterTypeOfFamily(const ParsedAlterTable::Command& parsed, AlterState& state) {
+  RETURN_IF_ERROR(AlterType(parsed, state));
+  if (state.table.descriptor.children.empty()) return OkStatus();
+  ASSIGN_OR_RETURN(const TablePtr all,
+                   catalog_.WithDescendants(std::make_shared<Table>(state.table), TableLockMode::kAccessShare));
+  for (size_t i = 1; i < all->family->members.size(); ++i) {
+    AlterState own{.table = *all->family->members[i].table, .steps = state.steps};
+    for (const sql::AlterAction& action : std::span(state.command.actions).first(state.command.actions.size() - 1)) {
+      const auto* const earlier = std::get_if<AlterTypeCommand>(&action);
+      own.command.actions.push_back(earlier != nullptr ? sql::AlterAction(earlier->descendants[i - 1]) : action);
+    }
+    RETURN_IF_ERROR(AlterType(parsed, own));
+    auto& descendants = std::get<AlterTypeCommand>(state.command.actions.back()).descendants;
+    descendants.emplace_back(std::get<AlterTypeCommand>(own.command.actions.back())).table = own.table.id();
+  }
+  return OkStatus();
+}
+
 Status DdlBinder::AlterColumn(const ParsedAlterTable::Command& parsed, AlterState& state) {
   using Change = AlterColumnCommand::Kind;
   const Table& table = state.table;
@@ -430,7 +464,7 @@ Status DdlBinder::AlterColumn(const ParsedAlterTable::Command& parsed, AlterStat
   if (ordinal < 0)
     return context_.Error("42703",
                           "column \"" + parsed.name + "\" of relation \"" + table.name() + "\" does not exist");
-  if (parsed.kind == Kind::kAlterType) return AlterType(parsed, state);
+  if (parsed.kind == Kind::kAlterType) return AlterTypeOfFamily(parsed, state);
   const ColumnDescriptor& column = table.columns()[size_t(ordinal)];
   if (parsed.column.identity || parsed.kind == Kind::kDropIdentity) {
     ASSIGN_OR_RETURN(IdentityCommand command, sequences_.ChangeIdentity(parsed, table, column));
@@ -456,7 +490,7 @@ Status DdlBinder::AlterColumn(const ParsedAlterTable::Command& parsed, AlterStat
     case Kind::kDropDefault: command.kind = Change::kDropDefault; break;
     case Kind::kSetNotNull:
       command.kind = Change::kSetNotNull;
-      if (!column.not_null) state.validations.push_back(NoNulls(table, parsed.name));
+      if (!column.not_null) state.validations.push_back(NoNulls(table, parsed.name, state.command.table.only));
       break;
     case Kind::kDropNotNull: command.kind = Change::kDropNotNull; break;
     default: command.kind = Change::kDropExpression; break;
@@ -491,7 +525,7 @@ Status DdlBinder::Validate(const std::string& name, AlterState& state) {
   for (const CheckDescriptor& check : state.table.descriptor.checks) {
     if (check.name != name) continue;
     if (!check.not_valid) return OkStatus();
-    state.validations.push_back(Holds(state.table, check.sql, name));
+    state.validations.push_back(Holds(state.table, check));
   }
   state.command.actions.push_back(ValidateConstraintCommand{name});
   return OkStatus();
@@ -536,7 +570,8 @@ Status DdlBinder::AlterAction(const ParsedAlterTable::Command& parsed, AlterStat
     case Kind::kResetOptions: {
       std::vector<std::string> present = state.table.descriptor.options;
       for (const auto& action : actions)
-        if (const auto* const earlier = std::get_if<SetOptionsCommand>(&action)) present = earlier->options;
+        if (const auto* const earlier = std::get_if<SetOptionsCommand>(&action); earlier && !earlier->unlogged)
+          present = earlier->options;
       const auto change = parsed.kind == Kind::kSetOptions ? &SetStorageParameters : &ResetStorageParameters;
       ASSIGN_OR_RETURN(std::vector<std::string> options, change(present, parsed.options));
       actions.push_back(SetOptionsCommand{std::move(options)});
@@ -563,8 +598,12 @@ Status DdlBinder::AlterAction(const ParsedAlterTable::Command& parsed, AlterStat
                                                      : parsed.word == "i" ? ReplicaIdentity::kIndex
                                                                           : ReplicaIdentity::kDefault});
       return OkStatus();
+    case Kind::kSetLogged:
+    case Kind::kSetUnlogged:
+      actions.push_back(SetOptionsCommand{.unlogged = parsed.kind == Kind::kSetUnlogged});
+      return OkStatus();
+    default: return InternalError("unknown kind of ALTER TABLE");
   }
-  return InternalError("unknown kind of ALTER TABLE");
 }
 
 }  // namespace orrery::sql

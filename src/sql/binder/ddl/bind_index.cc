@@ -2,7 +2,10 @@
 #include <algorithm>
 
 #include "orrery/sql/catalog/buckets.h"
+#include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/catalog/partitions.h"
+#include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/citext.h"
 #include "orrery/sql/types/inverted_keys.h"
 #include "orrery/sql/types/system_types.h"
@@ -87,6 +90,22 @@ constexpr OperatorClass kOperatorClasses[] = {
     {"varchar_pattern_ops", oid::kText, false},
     {"xid8_ops", oid::kXid8}};
 
+// These are served by ordered or inverted indexes.
+bool IsDeclaredMethod(std::string_view method) { return method == "gist" || method == "spgist" || method == "brin"; }
+
+// The operator class of such a method as it is shown: empty if it is a default.
+StatusOr<std::string> DeclaredClass(const std::string& name, std::string_view method) {
+  const bool is_brin = method == "brin";
+  if (is_brin ? name.ends_with("_bloom_ops") || name.ends_with("_minmax_multi_ops") : name == "inet_ops")
+    return QuoteIdentifier(name);
+  const bool is_default =
+      is_brin ? name.ends_with("_minmax_ops") || name.ends_with("_inclusion_ops")
+              : name.starts_with("gist_") || name == "range_ops" || name == "multirange_ops" || name == "text_ops";
+  if (name.empty() || is_default) return std::string();
+  return Status(Code::kNotFound, "42704",
+                "operator class \"" + name + "\" does not exist for access method \"" + std::string(method) + "\"");
+}
+
 // Whose classes serve another type as well.
 Oid ClassTypeOf(Oid type) {
   return type == oid::kVarchar ? oid::kText : type == oid::kCidr ? oid::kInet : type;
@@ -108,6 +127,7 @@ Status IndexBinder::AddKey(const ParsedConstraint& constraint, TableDescriptor& 
   ASSIGN_OR_RETURN(const std::vector<uint32_t> columns, KeyColumns(constraint, table, KeyOf::kNewTable));
   ASSIGN_OR_RETURN(const std::vector<std::string> options, ReadIndexParameters(constraint.options));
   table.primary_key_buckets = BucketsOf(options);
+  ASSIGN_OR_RETURN(table.primary_key_included, IncludedInKey(constraint, table));
   table.primary_key_name = constraint.name.empty() ? table.name + "_pkey" : constraint.name;
   for (const uint32_t id : columns) {
     for (ColumnDescriptor& column : table.columns)
@@ -135,8 +155,6 @@ Status IndexBinder::NoKeyColumn(const ParsedConstraint& constraint, const std::s
 StatusOr<std::vector<uint32_t>> IndexBinder::KeyColumns(const ParsedConstraint& constraint,
                                                         const TableDescriptor& table, KeyOf of) {
   const bool primary = constraint.kind == ParsedConstraint::Kind::kPrimaryKey;
-  if (primary && !constraint.included.empty())
-    return context_.At(UnsupportedError("PRIMARY KEY … INCLUDE"), constraint.position);
   std::vector<uint32_t> out;
   const std::vector<std::string>& names = constraint.columns;
   for (auto name = names.begin(); name != names.end(); ++name) {
@@ -169,6 +187,42 @@ Status IndexBinder::IncludeColumns(std::span<const std::string> names, const Tab
   }
   if (index.parts.size() + index.included.size() <= kIndexColumnsMax) return OkStatus();
   return context_.Error("54011", "cannot use more than 32 columns in an index");
+}
+
+StatusOr<std::vector<uint32_t>> IndexBinder::IncludedInKey(const ParsedConstraint& constraint,
+                                                           const TableDescriptor& table) const {
+  IndexDescriptor index;
+  RETURN_IF_ERROR(IncludeColumns(constraint.included, table, index));
+  return index.included;
+}
+
+// The parts that are compared for equality come first, so that rows which may conflict are adjacent.
+StatusOr<IndexDescriptor> IndexBinder::ExclusionIndex(const ParsedConstraint& constraint,
+                                                      const TableDescriptor& table) {
+  const ParsedCreateIndex& create = *constraint.index;
+  if (create.method == "gin" || create.method == "brin")
+    return context_.Error("0A000", "access method \"" + create.method + "\" does not support exclusion constraints");
+  ASSIGN_OR_RETURN(IndexDescriptor index, IndexOf(create, table));
+  if (IsInverted(index) || BucketsOf(index.options) > 0)
+    return UnsupportedError("an exclusion constraint with such an index");
+  index.constraint = IndexConstraint::kExclusion;
+  index.exclusion_deferrable = constraint.foreign_key.deferrable;
+  index.initially_deferred = constraint.foreign_key.initially_deferred;
+  for (uint32_t i = 0; i < index.parts.size(); ++i) {
+    const std::string& name = index.parts[i].exclusion_operator = create.elements[i].exclusion_operator;
+    index.parts[i].declared_position = i;
+    const Oid type = TypeOfPart(table, index.parts[i]).oid;
+    ASSIGN_OR_RETURN(const ResolvedOperator found, ResolveOperator(context_.options().functions, name, type, type));
+    const std::string shown = "operator " + name + "(" + std::string(TypeName(found.op->left)) + "," +
+                              std::string(TypeName(found.op->right)) + ")";
+    if (name != "=" && name != "<>" && name != "&&" && name != "-|-")
+      return context_.Error("42809", shown + " is not commutative");
+    if (name != "=" && index.declared_method.empty())
+      return context_.Error("42809", shown + " is not a member of the index's operator family");
+  }
+  std::stable_partition(index.parts.begin(), index.parts.end(),
+                        [](const IndexPart& part) { return part.exclusion_operator == "="; });
+  return index;
 }
 
 StatusOr<IndexDescriptor> IndexBinder::UniqueIndex(const ParsedConstraint& constraint, const TableDescriptor& table,
@@ -309,7 +363,20 @@ StatusOr<IndexPart> IndexBinder::IndexPartOf(const ParsedIndexElement& element, 
     RETURN_IF_ERROR(ClassOfInverted(element, type, part));
     return part;
   }
+  const std::string& named = element.operator_class;
+  const bool is_searched = named == "gist_trgm_ops" || DefaultInvertedClass(type) == "gin_hstore_ops" ||
+                           DefaultInvertedClass(type) == "tsvector_ops";
+  if (method == "gist" && is_searched) {
+    RETURN_IF_ERROR(
+        ClassOfInverted({.operator_class = named.starts_with("gist_") ? "gin_" + named.substr(5) : named}, type, part));
+    return part;
+  }
   if (!IsKeyType(type)) return NoKeyOf(type, "an index on type");
+  if (IsDeclaredMethod(method)) {
+    RETURN_IF_ERROR(OrderOfPart({.collation = element.collation}, type, part));
+    ASSIGN_OR_RETURN(part.operator_class, DeclaredClass(named, method));
+    return part;
+  }
   RETURN_IF_ERROR(OrderOfPart(element, type, part));
   if (part.own_collation == kUnclearCollation && part.collation == 0) return UnclearCollation("index expression");
   const bool descending = element.direction == ParsedDirection::kDescending;
@@ -322,21 +389,21 @@ StatusOr<IndexPart> IndexBinder::IndexPartOf(const ParsedIndexElement& element, 
 Status IndexBinder::IndexMethod(const ParsedCreateIndex& create, IndexDescriptor& index) const {
   const std::string& method = create.method;
   if (method.empty() || method == "btree") return OkStatus();
-  if (method != "hash" && method != "gin") {
-    for (const std::string_view known : {"gist", "spgist", "brin"})
-      if (method == known) return UnsupportedError("access method \"" + method + "\"");
+  if (IsDeclaredMethod(method)) index.declared_method = method;
+  else if (method != "hash" && method != "gin")
     return context_.Error("42704", "access method \"" + method + "\" does not exist");
-  }
   const auto cannot = [&](const std::string& what) {
     return context_.Error("0A000", "access method \"" + method + "\" does not support " + what);
   };
   if (create.unique) return cannot("unique indexes");
-  if (!create.included.empty()) return cannot("included columns");
-  if (create.elements.size() > 1) {
+  if (!create.included.empty() && !method.ends_with("gist")) return cannot("included columns");
+  if (create.elements.size() > 1 && method != "gist" && method != "brin") {
     return method == "gin" ? UnsupportedError("a gin index of several columns") : cannot("multicolumn indexes");
   }
-  if (create.elements[0].direction != ParsedDirection::kDefault) return cannot("ASC/DESC options");
-  if (create.elements[0].nulls != ParsedNulls::kDefault) return cannot("NULLS FIRST/LAST options");
+  for (const ParsedIndexElement& element : create.elements) {
+    if (element.direction != ParsedDirection::kDefault) return cannot("ASC/DESC options");
+    if (element.nulls != ParsedNulls::kDefault) return cannot("NULLS FIRST/LAST options");
+  }
   index.asked_for_hash = method == "hash";
   return OkStatus();
 }
@@ -351,9 +418,17 @@ StatusOr<BoundNode> IndexBinder::CreateIndex(const ParsedCreateIndex& create) {
     return context_.Error("42809", "cannot create index on relation \"" + use.table->name() + "\"")
         .WithDetail("This operation is not supported for views.");
   const TableDescriptor& table = use.table->descriptor;
+  if (create.concurrently && table.is_partitioned())
+    return context_.Error("0A000", "cannot create index on partitioned table \"" + table.name + "\" concurrently");
   context_.mode().folds = false;
-  AddIndexCommand command{.if_not_exists = create.if_not_exists};
-  IndexDescriptor& index = command.index;
+  ASSIGN_OR_RETURN(IndexDescriptor index, IndexOf(create, table));
+  return BoundNode(BoundDdl{AlterTableCommand{.table = {use.table->schema_name, table.name, create.table.only},
+                                              .actions = {AddIndexCommand{std::move(index), create.if_not_exists}}},
+                            {}});
+}
+
+StatusOr<IndexDescriptor> IndexBinder::IndexOf(const ParsedCreateIndex& create, const TableDescriptor& table) {
+  IndexDescriptor index;
   index.name = create.name;
   index.unique = create.unique;
   index.nulls_not_distinct = create.nulls_not_distinct;
@@ -377,11 +452,21 @@ StatusOr<BoundNode> IndexBinder::CreateIndex(const ParsedCreateIndex& create) {
     }
   }
   RETURN_IF_ERROR(IncludeColumns(create.included, table, index));
-  return BoundNode(BoundDdl{AlterTableCommand{.table = {use.table->schema_name, table.name},
-                                              .actions = {std::move(command)}}, {}});
+  const auto is_inverted = [](const IndexPart& part) {
+    return InvertedClassNamed(part.operator_class) != InvertedClass::kNone;
+  };
+  if (index.parts.size() > 1 && std::ranges::any_of(index.parts, is_inverted))
+    return UnsupportedError("a " + create.method + " index of several columns of such types");
+  return index;
 }
 
 StatusOr<BoundNode> IndexBinder::AlterIndex(const ParsedAlterIndex& alter) {
+  if (!alter.attached.name.empty()) {
+    return BoundNode(BoundDdl{LinkTablesCommand{LinkTablesCommand::Kind::kAttachIndex,
+                                                {alter.index.schema, alter.index.name},
+                                                {alter.attached.schema, alter.attached.name}},
+                              {}});
+  }
   AlterIndexCommand command{.index = {alter.index.schema, alter.index.name}, .if_exists = alter.if_exists};
   for (const ParsedAlterIndex::Change& change : alter.changes) {
     command.column = change.column;

@@ -64,14 +64,9 @@ StatusOr<TablePtr> DdlBinder::LikeTable(const ParsedLike& like) {
 Status DdlBinder::LikeColumns(const ParsedLike& like, CreateTableCommand& command) {
   ASSIGN_OR_RETURN(const TablePtr from, LikeTable(like));
   TableDescriptor& table = command.descriptor;
-  const size_t first = table.columns.size();
   for (const ColumnDescriptor& column : from->columns()) {
     if (column.hidden) continue;
-    for (const ColumnDescriptor& other : table.columns)
-      if (other.name == column.name)
-        return context_.Error("42701", "column \"" + column.name + "\" specified more than once");
-    ColumnDescriptor& copy = table.columns.emplace_back();
-    copy.id = table.next_column_id++;
+    ColumnDescriptor copy;
     copy.name = column.name;
     copy.type = column.type;
     copy.typmod = column.typmod;
@@ -86,8 +81,9 @@ Status DdlBinder::LikeColumns(const ParsedLike& like, CreateTableCommand& comman
       copy.default_sql = column.default_sql;
       copy.generated = column.generated;
     }
-    if (!column.is_identity() || !like.identity) continue;
-    copy.generated = column.generated;
+    if (column.is_identity() && like.identity) copy.generated = column.generated;
+    RETURN_IF_ERROR(AddOwnColumn(copy, command));
+    if (!copy.is_identity()) continue;
     ColumnSequence& sequence = command.sequences.emplace_back();
     sequence.column_id = copy.id;
     for (const DescriptorId id : column.sequences) {
@@ -97,13 +93,14 @@ Status DdlBinder::LikeColumns(const ParsedLike& like, CreateTableCommand& comman
     }
   }
   const size_t first_index = table.indexes.size();
-  RETURN_IF_ERROR(LikeConstraints(like, *from, first, table));
+  RETURN_IF_ERROR(LikeConstraints(like, *from, table));
   if (like.comments) {
     CopiedComments& copied = command.comments.emplace_back();
     copied.from = from->id();
-    size_t next = first;
     for (const ColumnDescriptor& column : from->columns())
-      if (!column.hidden) copied.columns.emplace_back(column.id, table.columns[next++].id);
+      if (!column.hidden)
+        copied.columns.emplace_back(column.id,
+                                    std::ranges::find(table.columns, column.name, &ColumnDescriptor::name)->id);
     for (size_t i = first_index; i < table.indexes.size(); ++i)
       copied.indexes.emplace_back(from->descriptor.indexes[i - first_index].id, i);
   }
@@ -112,17 +109,19 @@ Status DdlBinder::LikeColumns(const ParsedLike& like, CreateTableCommand& comman
 }
 
 // Expressions use unqualified column names, which are unchanged. Indexes get new names.
-Status DdlBinder::LikeConstraints(const ParsedLike& like, const Table& from, size_t first,
-                                  TableDescriptor& table) const {
+Status DdlBinder::LikeConstraints(const ParsedLike& like, const Table& from, TableDescriptor& table) const {
   if (like.constraints) {
     for (const CheckDescriptor& check : from.descriptor.checks) {
       CheckDescriptor& copy = table.checks.emplace_back(CheckDescriptor{check.name, check.sql});
+      copy.no_inherit = check.no_inherit;
       if (like.comments) copy.comment = check.comment;
     }
   }
   const auto id_of = [&](uint32_t column) -> uint32_t {
     const int ordinal = from.OrdinalOfId(column);
-    return ordinal < 0 ? 0 : table.columns[first + size_t(ordinal)].id;
+    return ordinal < 0
+               ? 0
+               : std::ranges::find(table.columns, from.columns()[size_t(ordinal)].name, &ColumnDescriptor::name)->id;
   };
   for (StatisticsObject object : like.statistics ? from.descriptor.statistics : std::vector<StatisticsObject>()) {
     for (uint32_t& column : object.columns) column = id_of(column);
@@ -134,6 +133,7 @@ Status DdlBinder::LikeConstraints(const ParsedLike& like, const Table& from, siz
     return context_.Error("42P16", "multiple primary keys for table \"" + table.name + "\" are not allowed");
   if (from.has_primary_key()) {
     table.primary_key_name = table.name + "_pkey";
+    for (const uint32_t id : from.descriptor.primary_key_included) table.primary_key_included.push_back(id_of(id));
     table.primary_key_buckets = from.descriptor.primary_key_buckets;
     for (const KeyColumn& part : from.descriptor.primary_key)
       table.primary_key.push_back({.column_id = id_of(part.column_id), .direction = part.direction});

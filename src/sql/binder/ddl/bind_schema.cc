@@ -18,7 +18,7 @@ namespace {
 
 std::vector<TableName> Names(const std::vector<ParsedTableName>& names) {
   std::vector<TableName> out;
-  for (const ParsedTableName& name : names) out.push_back({name.schema, name.name});
+  for (const ParsedTableName& name : names) out.push_back({name.schema, name.name, name.only});
   return out;
 }
 
@@ -70,6 +70,8 @@ Status DdlBinder::Define(const ParsedCreateTable& create, CreateTableCommand& co
   table.name = create.table.name;
   table.on_commit = create.on_commit;
   ASSIGN_OR_RETURN(table.options, ReadStorageParameters(create.options));
+  table.unlogged = create.unlogged;
+  RETURN_IF_ERROR(InheritColumns(create, command));
   auto like = create.likes.begin();
   const auto add_likes = [&](size_t column) -> Status {
     for (; like != create.likes.end() && like->column <= column; ++like) RETURN_IF_ERROR(LikeColumns(*like, command));
@@ -77,17 +79,17 @@ Status DdlBinder::Define(const ParsedCreateTable& create, CreateTableCommand& co
   };
   for (const ParsedColumnDefinition& parsed : create.columns) {
     RETURN_IF_ERROR(add_likes(size_t(&parsed - create.columns.data())));
-    for (const ColumnDescriptor& other : table.columns)
-      if (other.name == parsed.name)
-        return context_.Error("42701", "column \"" + parsed.name + "\" specified more than once");
+    if (create.bound) {
+      RETURN_IF_ERROR(PartitionColumnOptions(parsed, table));
+      continue;
+    }
     ASSIGN_OR_RETURN(ColumnDescriptor column, definitions_.ColumnOf(parsed, table.name));
-    column.id = table.next_column_id++;
     ASSIGN_OR_RETURN(std::optional<ColumnSequence> sequence, sequences_.OfColumn(parsed, table.name, column));
+    RETURN_IF_ERROR(AddOwnColumn(column, command));
     if (sequence) {
       sequence->column_id = column.id;
       command.sequences.push_back(std::move(*sequence));
     }
-    table.columns.push_back(std::move(column));
   }
   RETURN_IF_ERROR(add_likes(create.columns.size()));
   for (const ParsedColumnDefinition& parsed : create.columns) {
@@ -111,6 +113,9 @@ Status DdlBinder::Define(const ParsedCreateTable& create, CreateTableCommand& co
       ASSIGN_OR_RETURN(IndexDescriptor index, indexes_.UniqueIndex(*constraint, table, IndexBinder::KeyOf::kNewTable));
       if (!IndexBinder::IsRepeated(index, table)) table.indexes.push_back(std::move(index));
     }
+    if (constraint->kind == Kind::kExclusion) {
+      ASSIGN_OR_RETURN(table.indexes.emplace_back(), indexes_.ExclusionIndex(*constraint, table));
+    }
     if (constraint->kind == Kind::kForeignKey) {
       ASSIGN_OR_RETURN(command.foreign_keys.emplace_back(), ForeignKeyOf(*constraint));
       command.foreign_keys.back().options.not_valid = false;  // there are no rows that it might not hold for
@@ -121,15 +126,16 @@ Status DdlBinder::Define(const ParsedCreateTable& create, CreateTableCommand& co
     for (const CheckDescriptor& other : table.checks)
       if (other.name == name)
         return context_.Error("42710", "check constraint \"" + name + "\" already exists", constraint->position);
-    table.checks.push_back({std::move(name), std::move(sql)});
+    table.checks.push_back({.name = std::move(name), .sql = std::move(sql), .no_inherit = constraint->no_inherit});
   }
+  RETURN_IF_ERROR(PartitionBy(create, table));
   if (table.primary_key.empty()) AddRowId(table);
   return OkStatus();
 }
 
 StatusOr<BoundNode> DdlBinder::Rename(const ParsedRename& rename) {
   using Kind = ParsedRename::Kind;
-  const TableName name{rename.table.schema, rename.table.name};
+  const TableName name{rename.table.schema, rename.table.name, rename.table.only};
   if (rename.kind == Kind::kIndex) {
     AlterIndexCommand command{.index = name, .if_exists = rename.if_exists, .new_name = rename.new_name};
     return BoundNode(BoundDdl{std::move(command), {}});

@@ -55,6 +55,7 @@ StatusOr<BoundDdl> ViewDdlBinder::TableAs(const CreateTableAs& create) {
   command.if_not_exists = create.if_not_exists;
   command.descriptor.name = create.table.name;
   command.descriptor.on_commit = create.on_commit;
+  command.descriptor.unlogged = create.unlogged;
   ASSIGN_OR_RETURN(command.descriptor.options, ReadStorageParameters(create.options));
   const Status fault = AddResultColumns(output.result, create.columns, command.descriptor);
   if (!fault.ok()) {

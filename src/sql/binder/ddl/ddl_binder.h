@@ -56,10 +56,22 @@ class DdlBinder {
   Status Define(const ParsedCreateTable& create, CreateTableCommand& command);
   StatusOr<BoundNode> Rename(const ParsedRename& rename);
 
+  // bind_partitions.cc
+  Status InheritColumns(const ParsedCreateTable& create, CreateTableCommand& command);
+  // Gives the column its id, and adds it or merges it with an inherited one.
+  Status AddOwnColumn(ColumnDescriptor& column, CreateTableCommand& command) const;
+  Status PartitionColumnOptions(const ParsedColumnDefinition& parsed, TableDescriptor& table);
+  Status PartitionBy(const ParsedCreateTable& create, TableDescriptor& table);
+  StatusOr<PartitionBound> BoundOf(const ParsedPartitionBound& parsed, const TableDescriptor& parent);
+  StatusOr<std::vector<PartitionValue>> RangeLimit(const std::vector<ParsedExprPtr>& parsed,
+                                                   const TableDescriptor& parent, const std::string& word);
+  StatusOr<PartitionValue> BoundValue(const ParsedExpr& parsed, const TableDescriptor& parent, size_t part);
+  StatusOr<BoundDdl> LinkTables(const ParsedAlterTable::Command& parsed, const Table& table);
+
   // bind_like.cc
   StatusOr<TablePtr> LikeTable(const ParsedLike& like);
   Status LikeColumns(const ParsedLike& like, CreateTableCommand& command);
-  Status LikeConstraints(const ParsedLike& like, const Table& from, size_t first, TableDescriptor& table) const;
+  Status LikeConstraints(const ParsedLike& like, const Table& from, TableDescriptor& table) const;
 
   // bind_foreign_key.cc
   StatusOr<AddForeignKeyCommand> ForeignKeyOf(const ParsedConstraint& constraint) const;
@@ -72,6 +84,7 @@ class DdlBinder {
   Status AddConstraint(const ParsedConstraint& constraint, AlterState& state);
   Status AlterColumn(const ParsedAlterTable::Command& command, AlterState& state);
   Status AlterType(const ParsedAlterTable::Command& command, AlterState& state);
+  Status AlterTypeOfFamily(const ParsedAlterTable::Command& command, AlterState& state);
   Status ExpressionsOfType(const AlterState& state, AlterTypeCommand& command);
   Status TuneColumn(const ParsedAlterTable::Command& parsed, AlterState& state);
   Status Validate(const std::string& constraint, AlterState& state);

@@ -36,6 +36,10 @@ class IndexBinder {
   StatusOr<std::vector<uint32_t>> KeyColumns(const ParsedConstraint& constraint, const TableDescriptor& table,
                                              KeyOf of);
   StatusOr<IndexDescriptor> UniqueIndex(const ParsedConstraint& constraint, const TableDescriptor& table, KeyOf of);
+  StatusOr<IndexDescriptor> ExclusionIndex(const ParsedConstraint& constraint, const TableDescriptor& table);
+  StatusOr<std::vector<uint32_t>> IncludedInKey(const ParsedConstraint& constraint, const TableDescriptor& table) const;
+  StatusOr<IndexPart> IndexPartOf(const ParsedIndexElement& element, std::string_view method,
+                                  const TableDescriptor& table);
   static bool IsRepeated(const IndexDescriptor& index, const TableDescriptor& table);
   Status CheckKeyIndex(const ParsedConstraint& constraint, const Table& table);
   Status ClassOfInverted(const ParsedIndexElement& element, Oid type, IndexPart& part) const;
@@ -44,8 +48,7 @@ class IndexBinder {
   Status NoKeyColumn(const ParsedConstraint& constraint, const std::string& name, const TableDescriptor& table,
                      KeyOf of) const;
   Status OrderOfPart(const ParsedIndexElement& element, Oid type, IndexPart& part);
-  StatusOr<IndexPart> IndexPartOf(const ParsedIndexElement& element, std::string_view method,
-                                  const TableDescriptor& table);
+  StatusOr<IndexDescriptor> IndexOf(const ParsedCreateIndex& create, const TableDescriptor& table);
   Status IncludeColumns(std::span<const std::string> names, const TableDescriptor& table, IndexDescriptor& index) const;
   Status IndexMethod(const ParsedCreateIndex& create, IndexDescriptor& index) const;
 

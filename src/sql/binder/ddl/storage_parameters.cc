@@ -59,6 +59,10 @@ constexpr Parameter kColumnParameters[] = {
     {"n_distinct", Kind::kReal, Of::kTable, -1, std::numeric_limits<double>::max()},
     {"n_distinct_inherited", Kind::kReal, Of::kTable, -1, std::numeric_limits<double>::max()},
 };
+constexpr Parameter kBrinParameters[] = {
+    {"pages_per_range", Kind::kInt, Of::kTable, 1, 131072},
+    {"autosummarize", Kind::kBool, Of::kTable},
+};
 constexpr Parameter kInvertedParameters[] = {
     {"fastupdate", Kind::kBool, Of::kTable},
     {"gin_pending_list_limit", Kind::kInt, Of::kTable, 64, kIntMax},
@@ -164,6 +168,7 @@ static StatusOr<std::vector<std::string>> ReadKnown(std::span<const Parameter> k
 
 StatusOr<std::vector<std::string>> ReadIndexParameters(std::span<const ParsedOption> options,
                                                        std::string_view method) {
+  if (method == "brin") return ReadKnown(kBrinParameters, options);
   return method == "gin" ? ReadKnown(kInvertedParameters, options) : ReadKnown(kIndexParameters, options);
 }
 

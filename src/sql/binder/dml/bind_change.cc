@@ -205,6 +205,7 @@ StatusOr<BoundOnConflict> DmlBinder::OnConflict(const ParsedOnConflict& conflict
                                                 const std::string& alias) {
   BoundOnConflict out;
   out.action = conflict.action;
+  out.has_target = conflict.has_target;
   const bool update = conflict.action == ParsedOnConflict::Action::kUpdate;
   if (update && !conflict.has_target)
     return context_
@@ -318,6 +319,7 @@ StatusOr<BoundNode> DmlBinder::Update(const ParsedUpdate& update) {
   for (size_t i = 0; i < table->columns().size(); ++i) out.new_row.push_back(context_.NewColumn());
   ASSIGN_OR_RETURN(out.rules, rows_.RowRules(table, out.new_row, RowBinder::RowChange::kWrite));
   ASSIGN_OR_RETURN(Scope after, target_.TargetRow(table, alias, out.new_row));
+  if (table->family) scope.tables[0].present = after.tables[0].present;  // the row may change partitions
   after.tables = scope.tables;
   after.columns.insert(after.columns.end(), scope.columns.begin() + ptrdiff_t(own_columns), scope.columns.end());
   RETURN_IF_ERROR(queries_.Returning(update.returning, after, out.returning, out.result));

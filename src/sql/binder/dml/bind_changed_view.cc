@@ -101,7 +101,7 @@ StatusOr<TablePtr> TargetResolver::TargetOfView(const TablePtr& view, Privileges
   if (at->virtual_table)
     return context_.Error("42501", "permission denied: \"" + at->name() + "\" is a system catalog");
   through_ = through;
-  return at;
+  return ChangedTables(at, through->levels.back().query->from[0]->table, needed);
 }
 
 // Each view's columns are bound over those of its base relation, from the table outwards.
@@ -250,7 +250,15 @@ StatusOr<TablePtr> TargetResolver::FindTarget(const ParsedTableName& name, Privi
   if (table->descriptor.kind == RelationKind::kMaterializedView)
     return context_.Error("42809", "cannot change materialized view \"" + table->name() + "\"");
   context_.required().MentionTarget(*table, needed);
-  return table;
+  return ChangedTables(table, name, needed);
+}
+
+// New rows are routed to partitions, but never to inheritance children.
+StatusOr<TablePtr> TargetResolver::ChangedTables(const TablePtr& table, const ParsedTableName& name,
+                                                 Privileges needed) {
+  const bool is_routed = (needed & privilege::kInsert) != 0 && table->descriptor.is_partitioned();
+  if (!is_routed && (name.only || needed == privilege::kInsert)) return table;
+  return catalog_.WithDescendants(table, TableLockMode::kRowExclusive);
 }
 
 StatusOr<std::vector<uint32_t>> TargetResolver::InsertColumns(std::span<const ParsedInsert::Column> names,

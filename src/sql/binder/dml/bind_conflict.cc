@@ -84,11 +84,13 @@ StatusOr<std::vector<uint32_t>> DmlBinder::Arbiters(const ParsedOnConflict& conf
     SplitConjuncts(condition, target.conjuncts);
   }
   for (uint32_t i = table.has_primary_key() ? 0 : 1; i < table.indexes.size(); ++i) {
-    if (table.indexes[i].descriptor.is_pending()) continue;
+    if (table.indexes[i].descriptor.is_pending() || table.indexes[i].descriptor.marks.incomplete) continue;
     const bool wanted = conflict.has_target
                             ? Matches(table.indexes[i], ExprsOf(insert.rules, i), target)
-                            : table.indexes[i].descriptor.unique || table.indexes[i].descriptor.is_deferrable();
-    if (wanted && table.indexes[i].descriptor.is_deferrable()) return IsNoArbiter();
+                            : table.indexes[i].descriptor.unique || table.indexes[i].descriptor.is_exclusion() ||
+                                  table.indexes[i].descriptor.is_deferrable();
+    if (wanted && (table.indexes[i].descriptor.is_deferrable() || table.indexes[i].descriptor.exclusion_deferrable))
+      return IsNoArbiter();
     if (wanted) out.push_back(i);
   }
   if (out.empty() && conflict.has_target)
@@ -100,7 +102,9 @@ StatusOr<std::vector<uint32_t>> DmlBinder::ArbiterOfConstraint(const ParsedOnCon
   for (uint32_t i = 0; i < table.indexes.size(); ++i) {
     const IndexDescriptor& index = table.indexes[i].descriptor;
     if (index.constraint == IndexConstraint::kNone || index.name != conflict.constraint) continue;
-    if (index.is_deferrable()) return IsNoArbiter();
+    if (index.is_exclusion() && conflict.action == ParsedOnConflict::Action::kUpdate)
+      return context_.Error("42809", "ON CONFLICT DO UPDATE not supported with exclusion constraints");
+    if (index.is_deferrable() || index.exclusion_deferrable) return IsNoArbiter();
     for (const IndexPart& part : index.parts)
       context_.required().Need(context_.required().target(), privilege::kSelect, part.column_id);
     return std::vector<uint32_t>{i};

@@ -321,6 +321,9 @@ StatusOr<BoundNode> DmlBinder::Copy(const ParsedCopy& copy) {
     if (table->descriptor.kind == RelationKind::kView || table->descriptor.kind == RelationKind::kMaterializedView)
       return context_.Error("42809", "cannot copy from " + kind + " \"" + name + "\"")
           .WithHint("Try the COPY (SELECT ...) TO variant.");
+    if (!copy.from && table->descriptor.is_partitioned())
+      return context_.Error("42809", "cannot copy from partitioned table \"" + name + "\"")
+          .WithHint("Try the COPY (SELECT ...) TO variant.");
     RETURN_IF_ERROR(CopyTable(copy, table, out, *inner));
   }
   CopyOptionReader options(copy, table.get(), out.column_names);

@@ -20,6 +20,7 @@ StatusOr<ExprPtr> DmlBinder::ConditionOfChange(const ParsedExpr& where, const Sc
   }
   if (target_.through() || table.is_view())
     return context_.Error("0A000", "WHERE CURRENT OF on a view is not implemented");
+  if (table.family) return UnsupportedError("WHERE CURRENT OF on a table with partitions or children");
   std::vector<ExprPtr> parts;
   for (const Table::KeyPart& part : table.key()) {
     const ColumnDescriptor& column = table.columns()[part.ordinal];

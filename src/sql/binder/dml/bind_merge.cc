@@ -173,7 +173,10 @@ StatusOr<BoundNode> DmlBinder::Merge(const MergeStatement& merge) {
   if (is_view || (named.ok() && (*named)->descriptor.kind == RelationKind::kMaterializedView))
     return context_.Error("0A000", "cannot execute MERGE on relation \"" + (*named)->name() + "\"")
         .WithDetail(std::string("This operation is not supported for ") + (is_view ? "views." : "materialized views."));
-  ASSIGN_OR_RETURN(const TablePtr table, target_.FindTarget(merge.table, NeededBy(merge)));
+  ASSIGN_OR_RETURN(const TablePtr found, target_.FindTarget(merge.table, NeededBy(merge)));
+  if (merge.table.only && found->family) return UnsupportedError("MERGE INTO ONLY a partitioned table");
+  ASSIGN_OR_RETURN(const TablePtr table,
+                   merge.table.only ? found : catalog_.WithDescendants(found, TableLockMode::kRowExclusive));
   const std::string alias = merge.alias.empty() ? table->name() : merge.alias;
   BoundMerge out;
   out.table = table;

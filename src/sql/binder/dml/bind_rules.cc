@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/sequence_source.h"
 #include "sql/binder/bind_context.h"
@@ -38,17 +39,59 @@ Status RowBinder::ForeignKeys(const TablePtr& table, BoundRowRules& out) {
     ASSIGN_OR_RETURN(TablePtr parent, own[i].parent == table->id() ? table : catalog_.UseTable(own[i].parent));
     out.references.push_back({table, std::move(parent), i});
   }
+  return AddReferencesTo(table, nullptr, out);
+}
+
+StatusOr<std::shared_ptr<const ExclusionRule>> RowBinder::Exclusion(const Table& table, const IndexDescriptor& index) {
+  std::vector<ExprPtr> tests;
+  const auto count = uint32_t(index.parts.size());
+  for (uint32_t i = 0; i < count; ++i) {
+    const IndexPart& part = index.parts[i];
+    if (part.exclusion_operator == "=") continue;
+    const Type type = TypeOfPart(table.descriptor, part);
+    ASSIGN_OR_RETURN(tests.emplace_back(),
+                     expressions_.functions().ApplyOperator(part.exclusion_operator, MakeSlot(i, type),
+                                                            MakeSlot(count + i, type), -1));
+  }
+  return std::make_shared<const ExclusionRule>(
+      ExclusionRule{MakeAnd(std::move(tests)), context_.options().functions.additions().routines});
+}
+
+Status RowBinder::AddAncestors(const TablePtr& table, std::span<const ColumnId> row, BoundRowRules& out) {
+  ASSIGN_OR_RETURN(out.partition_key, tables_.PartitionKey(*table, *table, row));
+  for (TablePtr below = table; below->descriptor.is_partition;) {
+    ASSIGN_OR_RETURN(const TablePtr parent, catalog_.UseTable(below->descriptor.parents[0]));
+    const ChildTable* const child = FindChild(parent->descriptor, below->id());
+    if (child == nullptr) return {Code::kAborted, "40001", "table \"" + below->name() + "\" was detached concurrently"};
+    std::shared_ptr<const PartitionMap>& map = partition_maps_[parent->id()];
+    if (!map) map = std::make_shared<PartitionMap>(parent->descriptor);
+    ASSIGN_OR_RETURN(std::vector<ExprPtr> key, tables_.PartitionKey(*parent, *table, row));
+    out.partition_checks.push_back({map, uint32_t(child - parent->descriptor.children.data()), std::move(key)});
+    RETURN_IF_ERROR(AddReferencesTo(parent, table, out));
+    below = parent;
+  }
+  return OkStatus();
+}
+
+Status RowBinder::AddReferencesTo(const TablePtr& table, const TablePtr& partition, BoundRowRules& out) {
   for (const ReferenceDescriptor& reference : table->descriptor.referenced_by) {
     ASSIGN_OR_RETURN(const TablePtr child, reference.child == table->id() ? table : catalog_.UseTable(reference.child));
     const auto& keys = child->descriptor.foreign_keys;
     for (uint32_t i = 0; i < keys.size(); ++i)
-      if (keys[i].id == reference.foreign_key) out.referenced_by.push_back({child, table, i});
+      if (keys[i].id == reference.foreign_key) out.referenced_by.push_back({child, table, i, partition});
   }
   return OkStatus();
 }
 
 StatusOr<BoundRowRules> RowBinder::RowRules(const TablePtr& table, std::span<const ColumnId> row, RowChange change) {
   BoundRowRules out;
+  if (table->family) {
+    out.family = table->family;
+    for (const TableFamily::Member& member : table->family->members) {
+      ASSIGN_OR_RETURN(out.members.emplace_back(), RowRules(member.table, member.Own(row), change));
+    }
+    return out;
+  }
   if (table->target) {
     ASSIGN_OR_RETURN(out.target, TargetRow(table, row));
   }
@@ -56,6 +99,7 @@ StatusOr<BoundRowRules> RowBinder::RowRules(const TablePtr& table, std::span<con
   if (change == RowChange::kDelete) uncalled.emplace(context_.required());  // PostgreSQL leaves the entries to VACUUM
   ASSIGN_OR_RETURN(out.indexes, tables_.IndexExpressions(*table, row));
   if (change != RowChange::kMove) RETURN_IF_ERROR(ForeignKeys(table, out));
+  if (change != RowChange::kMove) RETURN_IF_ERROR(AddAncestors(table, row, out));
   if (change == RowChange::kDelete) return out;
   for (uint32_t i = 1; i < table->indexes.size() && change != RowChange::kMove; ++i) {
     const Table::Index& index = table->indexes[i];
@@ -63,6 +107,9 @@ StatusOr<BoundRowRules> RowBinder::RowRules(const TablePtr& table, std::span<con
     const bool has_key = std::all_of(table->key().begin(), table->key().end(),
                                      [&](const Table::KeyPart& part) { return index.PositionOf(part.ordinal) >= 0; });
     if (index.descriptor.is_deferrable() && !has_key) out.unique_keys.push_back({table, table, i});
+    if (!index.descriptor.is_exclusion()) continue;
+    ASSIGN_OR_RETURN(auto rule, Exclusion(*table, index.descriptor));
+    out.unique_keys.push_back({.child = table, .parent = table, .foreign_key = i, .exclusion = std::move(rule)});
   }
   ASSIGN_OR_RETURN(out.checks, Checks(*table, row));
   for (uint32_t i = 0; i < table->columns().size(); ++i) {

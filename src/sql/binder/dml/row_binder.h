@@ -52,6 +52,10 @@ class RowBinder {
 
   StatusOr<std::vector<BoundCheck>> Checks(const Table& table, std::span<const ColumnId> row);
   Status ForeignKeys(const TablePtr& table, BoundRowRules& out);
+  StatusOr<std::shared_ptr<const ExclusionRule>> Exclusion(const Table& table, const IndexDescriptor& index);
+  Status AddReferencesTo(const TablePtr& table, const TablePtr& partition, BoundRowRules& out);
+  // What the ancestors of a partition require of its rows.
+  Status AddAncestors(const TablePtr& table, std::span<const ColumnId> row, BoundRowRules& out);
   // The columns of `job.to`, over a row of `job.from`.
   StatusOr<std::vector<ExprPtr>> ConvertedRow(const TableJob& job, std::span<const ColumnId> old_row);
   StatusOr<std::shared_ptr<const BoundTargetRow>> TargetRow(const TablePtr& table, std::span<const ColumnId> row);
@@ -61,6 +65,7 @@ class RowBinder {
   TypeCoercer& coercer_;
   ExpressionBinder& expressions_;
   TableBinder& tables_;
+  std::map<DescriptorId, std::shared_ptr<const PartitionMap>> partition_maps_;
 };
 
 }  // namespace orrery::sql

@@ -66,6 +66,7 @@ class TargetResolver {
   }
 
  private:
+  StatusOr<TablePtr> ChangedTables(const TablePtr& table, const ParsedTableName& name, Privileges needed);
   Status NotChangeable(const Table& view, Privileges needed, std::string_view detail) const;
   StatusOr<TablePtr> TargetOfView(const TablePtr& view, Privileges needed);
   StatusOr<ViewedRow> RowThroughView(const TablePtr& table, const std::string& alias, std::span<const ColumnId> row);

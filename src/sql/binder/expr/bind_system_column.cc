@@ -41,7 +41,9 @@ StatusOr<ExprPtr> ColumnResolver::SystemColumn(const ScopeTable& of, const Scope
   }
   const std::string full = of.alias + "." + name;
   ExprPtr value;
-  if (name == "tableoid") {
+  if (name == "tableoid" && of.table->family) {
+    value = MakeColumn(of.present.id, of.present.type, full);
+  } else if (name == "tableoid") {
     value = MakeConstant({oid::kOid}, Datum::Int(int64_t(of.table->id().value())));
   } else if (name == "xmax" && of.writer != 0) {
     reads_writer_ = true;

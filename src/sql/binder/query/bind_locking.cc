@@ -119,7 +119,7 @@ void QueryBinder::AddRowKeys(Block& block) const {
   std::vector<Target> keys;
   const std::vector<RelationColumn>& given = block.relation->columns;
   for (const Relation* scan : scans.found) {
-    if (locks && scan->lock.strength == RowLock::kNone) continue;
+    if (scan->table->family || (locks && scan->lock.strength == RowLock::kNone)) continue;
     for (const Table::KeyPart& part : scan->table->key()) {
       const RelationColumn& column = scan->columns[part.ordinal];
       if (std::ranges::find(given, column.id, &RelationColumn::id) == given.end()) return;

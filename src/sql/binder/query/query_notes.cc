@@ -323,7 +323,9 @@ Status QueryNotes::FromItem(ParsedFrom& item) const {
   if (item.subquery) RETURN_IF_ERROR(Query(*item.subquery, false));
   const auto note = tables_.find(&item);
   if (note == tables_.end()) return OkStatus();
+  const bool only = item.table.only;
   if (!note->second.name.name.empty()) item.table = note->second.name;
+  item.table.only = only;
   item.alias.name = note->second.alias;
   if (!note->second.columns.empty()) item.alias.columns = note->second.columns;
   return OkStatus();

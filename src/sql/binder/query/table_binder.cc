@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/binder/bind_context.h"
@@ -41,6 +42,7 @@ StatusOr<RelationPtr> TableBinder::ScanOf(const TablePtr& table, const std::stri
   for (const RelationColumn& column : scan->columns) row.push_back(column.id);
   const Requirements::Uncalled uncalled(context_.required());
   ASSIGN_OR_RETURN(scan->index_exprs, IndexExpressions(*table, row));
+  if (table->family) RETURN_IF_ERROR(AddMembers(*scan, row));
   for (const StatisticsObject& object : table->descriptor.statistics) {
     for (const std::string& sql : object.expressions) {
       ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(sql));
@@ -50,7 +52,7 @@ StatusOr<RelationPtr> TableBinder::ScanOf(const TablePtr& table, const std::stri
     }
   }
   const bool is_named = !scope.tables.empty() && scope.tables.back().table == table;
-  if (is_named && !table->key().empty()) scope.tables.back().present = scan->columns[table->key()[0].ordinal];
+  if (is_named && !table->key().empty()) scope.tables.back().present = scan->columns[IdentityOf(*table)[0]];
   return scan;
 }
 
@@ -79,7 +81,7 @@ Scope TableBinder::RowScope(const TablePtr& table, const std::string& alias, std
   Scope scope;
   scope.tables.push_back({alias, table->schema_name, table->name(), table});
   if (!table->key().empty()) {
-    const uint32_t ordinal = table->key()[0].ordinal;
+    const uint32_t ordinal = IdentityOf(*table)[0];
     const ColumnDescriptor& first = table->columns()[ordinal];
     scope.tables.back().present = {row[ordinal], first.name, first.full_type()};
   }

@@ -26,12 +26,18 @@ class TableBinder {
   // Also adds the columns to `scope`. `mention` identifies the table reference in Requirements.
   StatusOr<RelationPtr> ScanOf(const TablePtr& table, const std::string& alias, uint32_t mention, Scope& scope);
   StatusOr<std::vector<IndexExprs>> IndexExpressions(const Table& table, std::span<const ColumnId> row);
+  // The key of `partitioned`, over a row of that table or of a descendant.
+  StatusOr<std::vector<ExprPtr>> PartitionKey(const Table& partitioned, const Table& table,
+                                              std::span<const ColumnId> row);
+
   // The scope of a row of the statement's target table.
   Scope RowScope(const TablePtr& table, const std::string& alias, std::span<const ColumnId> row);
   // The scope for expressions stored in the catalog, which use unqualified column names.
   static Scope StoredScope(const Table& table, std::span<const ColumnId> row, std::string_view clause);
 
  private:
+  Status AddMembers(Relation& scan, std::span<const ColumnId> row);
+
   BindContext& context_;
   TypeCoercer& coercer_;
   ExpressionBinder& expressions_;

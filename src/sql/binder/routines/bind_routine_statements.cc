@@ -11,6 +11,7 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/catalog/row_types.h"
+#include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/stored_names.h"
 #include "sql/binder/ddl/definition_binder.h"
@@ -201,22 +202,37 @@ StatusOr<BoundNode> BindPartAssignment(BindContext& context, ExpressionBinder& e
 void NoteTriggers(const BindContext& context, const BoundNode& change) {
   if (context.options().routine_uses == nullptr) return;
   std::vector<TriggeredChange>& changes = context.options().routine_uses->changes;
-  const auto note = [&](const TablePtr& table, TriggerEvent event, std::span<const BoundAssignment> set = {}) {
+  const auto note_member = [&](const Table& named, const TablePtr& table, TriggerEvent event,
+                               std::span<const BoundAssignment> set) {
     if (std::ranges::none_of(table->descriptor.triggers,
                              [&](const TriggerDescriptor& trigger) { return trigger.IsFor(event); }))
       return;
     auto at = std::ranges::find_if(changes, [&](const TriggeredChange& other) {
       return other.table->id() == table->id() && other.event == event;
     });
-    if (at == changes.end()) at = changes.insert(at, {table, event});
+    if (at == changes.end()) at = changes.insert(at, {.table = table, .event = event, .is_named = false});
+    at->is_named |= table->id() == named.id();
     for (const BoundAssignment& assignment : set) {
-      const ColumnDescriptor& assigned = table->columns()[assignment.ordinal];
+      if (named.columns()[assignment.ordinal].hidden) continue;
+      const ColumnDescriptor& assigned =
+          table->columns()[size_t(table->FindColumn(named.columns()[assignment.ordinal].name))];
       at->columns.push_back(assigned.id);
       for (const ColumnDescriptor& column : table->columns()) {
         if (column.generated == Generated::kStored && UsesColumn(column.default_sql.value_or(""), assigned.name))
           at->columns.push_back(column.id);
       }
     }
+  };
+  const auto note = [&](const TablePtr& table, TriggerEvent event, std::span<const BoundAssignment> set = {}) {
+    if (!table->family) return note_member(*table, table, event, set);
+    for (const TableFamily::Member& member : table->family->members) {
+      note_member(*table, member.table, event, set);
+      if (event != TriggerEvent::kUpdate || member.partitions || !member.table->descriptor.is_partition) continue;
+      for (const TriggerEvent of_move : {TriggerEvent::kDelete, TriggerEvent::kInsert})
+        note_member(*table, member.table, of_move, {});
+    }
+    for (TriggeredChange& noted : changes)
+      if (noted.table->id() == table->id() && noted.event == event) noted.family = table->family;
   };
   if (const auto* const copy = std::get_if<BoundCopy>(&change)) NoteTriggers(context, copy->statement->node);
   if (const auto* const insert = std::get_if<BoundInsert>(&change)) {

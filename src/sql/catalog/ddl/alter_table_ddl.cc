@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "orrery/sql/catalog/exclusions.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_roles.h"
@@ -19,6 +20,8 @@
 #include "sql/catalog/ddl/tuning_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/deparse/definition_forms.h"
+#include "sql/catalog/partitions/inherited_columns.h"
+#include "sql/catalog/partitions/inherited_parts.h"
 #include "sql/catalog/sequences/sequences.h"
 #include "sql/catalog/writers/dependency_graph.h"
 
@@ -40,24 +43,49 @@ Status AlterTableDdl::Run(const AlterTableCommand& command) {
   if (table->is_view() && !of_owner && !of_default && !command.actions.empty()) return SystemCatalog(*table);
   if (command.actions.empty()) return OkStatus();
   RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *table));
-  Alteration a{table, table->descriptor};
-  ++a.descriptor.version;
+  RETURN_IF_ERROR(CheckAlterInHierarchy(ddl_, table, command));
+  Alteration a{.table = table, .descriptor = table->descriptor, .reads_rows = command.reads_rows};
   const auto changes_columns = [](const AlterAction& action) {
     return std::holds_alternative<AddColumnCommand>(action) || std::holds_alternative<DropColumnCommand>(action);
   };
   if (ddl_.scope.catalog().has_definition_ids() && std::ranges::any_of(command.actions, changes_columns))
     RETURN_IF_ERROR(DefinitionForms(ddl_).KeepMeanings(*table, a.descriptor));
-  for (const AlterAction& action : command.actions)
-    RETURN_IF_ERROR(std::visit([&](const auto& one) { return Apply(a, one); }, action));
+  for (const AlterAction& action : command.actions) RETURN_IF_ERROR(ApplyAction(a, action));
+  if (command.table.only && a.descriptor.is_partitioned() && !a.descriptor.children.empty()) {
+    for (const DescriptorId index : a.new_indexes) MarksOfIndex(a.descriptor, index).incomplete = true;
+    a.descriptor.primary_key_marks.incomplete |= !table->has_primary_key() && !a.descriptor.primary_key_name.empty();
+  }
+  RETURN_IF_ERROR(Finish(a));
+  return AlterDescendants(ddl_, table, command);
+}
+
+Status AlterTableDdl::ApplyAction(Alteration& a, const AlterAction& action) {
+  return std::visit([&](const auto& one) { return Apply(a, one); }, action);
+}
+
+Status AlterTableDdl::Finish(Alteration& a) {
+  const TablePtr& table = a.table;
+  ++a.descriptor.version;
+  // CASCADE may have dropped a generated column that a parent still has.
+  if (a.descriptor.columns.size() < table->columns().size()) {
+    ASSIGN_OR_RETURN(const std::vector<TablePtr> parents, LoadParents(ddl_, a.descriptor));
+    for (const ColumnDescriptor& column : table->columns())
+      if (!column.hidden && a.FindColumn(column.name) < 0 && CountInheritedColumn(parents, column.name) > 0)
+        return {Code::kInvalidArgument, "42P16", "cannot drop inherited column \"" + column.name + "\""};
+  }
   if (a.rewrites) {
     ASSIGN_OR_RETURN(a.descriptor.storage, ddl_.scope.NewId(ddl_.context));
     a.descriptor.rows_since = {};
     for (ColumnDescriptor& column : a.descriptor.columns)  // rows have all of them, once new ones are filled
       if (table->OrdinalOfId(column.id) >= 0) column.missing.reset();
   }
-  const bool reads_rows = command.reads_rows || a.rewrites || !a.new_indexes.empty();
+  const bool reads_rows = a.reads_rows || a.rewrites || !a.new_indexes.empty();
   if (reads_rows) RETURN_IF_ERROR(ddl_.scope.CheckFresh(ddl_.changes.DrainedAt(table->id())));
   ASSIGN_OR_RETURN(TablePtr to, writer_.Publish(table, std::move(a.descriptor)));
+  for (const IndexDescriptor& index : to->descriptor.indexes) {
+    if (index.is_exclusion() && (!a.computed.empty() || table->FindIndex(index.id) == nullptr))
+      ddl_.result.validations.push_back(ExclusionValidation(*to, index));
+  }
   if (a.rewrites) ddl_.result.jobs.push_back({.from = table, .to = std::move(to), .computed = std::move(a.computed)});
   else if (!a.new_indexes.empty()) ddl_.result.jobs.push_back({table, std::move(to), std::move(a.new_indexes), {}});
   return OkStatus();
@@ -67,6 +95,7 @@ Status AlterTableDdl::Apply(Alteration& a, const AddPrimaryKeyCommand& action) {
   IndexDescriptor index{.name = action.name, .constraint = IndexConstraint::kPrimaryKey};
   RETURN_IF_ERROR(IndexDdl(ddl_).NameIndex(a.table->schema_name, a.descriptor, index));
   a.descriptor.primary_key_buckets = action.buckets;
+  a.descriptor.primary_key_included = action.included;
   return MakePrimaryKey(a, action.columns, index.name);
 }
 
@@ -107,6 +136,7 @@ Status AlterTableDdl::Apply(Alteration& a, const AddCheckCommand& action) {
 static void DropPrimaryKey(TableDescriptor& d) {
   d.primary_key_marks = {};
   d.primary_key_buckets = 0;
+  d.primary_key_included.clear();
   d.primary_key_name.clear();
   d.primary_key.clear();
   AddRowId(d);
@@ -248,7 +278,12 @@ Status AlterTableDdl::Apply(Alteration& a, const DropColumnCommand& action) {
            std::ranges::any_of(object.expressions,
                                [&](const std::string& sql) { return UsesColumn(sql, column.name); });
   });
-  if (a.InKey(column.id)) {
+  const bool is_included = std::ranges::count(d.primary_key_included, column.id) > 0;
+  if (is_included) {
+    const std::string object = "column " + column.name + of_table;
+    RETURN_IF_ERROR(ForeignKeyDdl(ddl_).DropReferencesToIndex(d, {}, {object, object, action.cascade}));
+  }
+  if (a.InKey(column.id) || is_included) {
     DropPrimaryKey(d);
     a.rewrites = true;
   }
@@ -334,7 +369,8 @@ Status AlterTableDdl::Apply(Alteration& a, const AlterTypeCommand& action) {
 }
 
 Status AlterTableDdl::Apply(Alteration& a, const SetOptionsCommand& action) {
-  a.descriptor.options = action.options;
+  if (action.unlogged) a.descriptor.unlogged = *action.unlogged;
+  else a.descriptor.options = action.options;
   return OkStatus();
 }
 

@@ -20,6 +20,9 @@ class AlterTableDdl {
   explicit AlterTableDdl(const DdlContext& ddl) : ddl_(ddl) {}
 
   Status Run(const AlterTableCommand& command);
+  Status ApplyAction(Alteration& a, const AlterAction& action);
+  // Publishes the next version of the table, which is locked, and requests its jobs.
+  Status Finish(Alteration& a);
   Status MakePrimaryKey(Alteration& a, const std::vector<std::string>& columns, const std::string& name);
 
  private:

@@ -21,6 +21,7 @@ struct Alteration {
   bool rewrites = false;  // all rows go to a new storage
   std::vector<TableJob::Computed> computed = {};
   std::vector<DescriptorId> new_indexes = {};  // still without entries
+  bool reads_rows = false;                     // as in AlterTableCommand
 
   Status NoSuchColumn(const std::string& name) const {
     return {Code::kNotFound, "42703", "column \"" + name + "\" of relation \"" + table->name() + "\" does not exist"};

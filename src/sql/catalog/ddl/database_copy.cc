@@ -112,10 +112,17 @@ TableDescriptor DatabaseCopy::Describe(const TableDescriptor& old) const {
   for (ColumnDescriptor& column : d.columns) Renumber(column.type);
   for (TriggerDescriptor& trigger : d.triggers) {
     Renumber(trigger.oid);
+    Renumber(trigger.copy_of);
     Renumber(trigger.function);
   }
   for (StatisticsObject& object : d.statistics) object.id = New(object.id);
-  for (IndexDescriptor& index : d.indexes) index.id = New(index.id);
+  for (IndexDescriptor& index : d.indexes) {
+    index.id = New(index.id);
+    index.marks.parent = New(index.marks.parent);
+  }
+  d.primary_key_marks.parent = New(d.primary_key_marks.parent);
+  for (DescriptorId& parent : d.parents) parent = New(parent);
+  for (ChildTable& child : d.children) child.id = New(child.id);
   for (CheckDescriptor& check : d.checks) RenameSequences(check.sql);
   for (PolicyDescriptor& policy : d.policies) {
     policy.id = New(policy.id);
@@ -124,6 +131,7 @@ TableDescriptor DatabaseCopy::Describe(const TableDescriptor& old) const {
   }
   for (ForeignKeyDescriptor& key : d.foreign_keys) {
     key.id = New(key.id);
+    key.copy_of = New(key.copy_of);
     key.parent = New(key.parent);
     key.parent_index = New(key.parent_index);
   }

@@ -19,6 +19,8 @@
 #include "sql/catalog/ddl/table_ddl.h"
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl/view_ddl.h"
+#include "sql/catalog/partitions/hierarchy_ddl.h"
+#include "sql/catalog/partitions/inherited_parts.h"
 #include "sql/catalog/routines/routine_ddl.h"
 #include "sql/catalog/statistics/statistics_objects.h"
 #include "sql/catalog/writers/access_writer.h"
@@ -57,6 +59,7 @@ Status Dispatch(const DdlContext& ddl, const DropTablesCommand& command) { retur
 Status Dispatch(const DdlContext& ddl, const TruncateTablesCommand& command) { return TableDdl(ddl).Run(command); }
 Status Dispatch(const DdlContext& ddl, const RenameCommand& command) { return TableDdl(ddl).Run(command); }
 Status Dispatch(const DdlContext& ddl, const AlterTableCommand& command) { return AlterTableDdl(ddl).Run(command); }
+Status Dispatch(const DdlContext& ddl, const LinkTablesCommand& command) { return HierarchyDdl(ddl).Run(command); }
 Status Dispatch(const DdlContext& ddl, const DropIndexesCommand& command) { return IndexDdl(ddl).Run(command); }
 Status Dispatch(const DdlContext& ddl, const AlterIndexCommand& command) { return IndexDdl(ddl).Run(command); }
 Status Dispatch(const DdlContext& ddl, const ReindexCommand& command) { return IndexDdl(ddl).Run(command); }
@@ -83,7 +86,9 @@ Status Dispatch(const DdlContext& ddl, const GrantStatementPtr& statement) {
 }  // namespace
 
 Status DispatchDdl(const DdlContext& ddl, const DdlCommand& command) {
-  return std::visit([&](const auto& one) { return Dispatch(ddl, one); }, command);
+  const size_t change_count = ddl.changes.size();
+  RETURN_IF_ERROR(std::visit([&](const auto& one) { return Dispatch(ddl, one); }, command));
+  return PropagateToChildren(ddl, change_count);
 }
 
 }  // namespace orrery::sql

@@ -14,6 +14,7 @@
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/parser/parsed_types.h"
 #include "sql/catalog/ddl/alter_table_ddl.h"
+#include "sql/catalog/ddl/table_ddl.h"
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/writers/dependency_graph.h"
@@ -126,12 +127,20 @@ void Dependents::GatherExpressions(const Table& table, const Needs& needs, const
       });
       continue;
     }
+    if (column.only_inherited) continue;  // it goes with the parent's
     const AlterTableCommand command{
         .table = {table.schema_name, table.name()},
         .actions = {DropColumnCommand{.name = column.name, .if_exists = true, .cascade = true}}};
     Insert(entries_, {.told = {object, on}, .age = table.id(), .drop = [this, command](DdlResult& result) {
                         return AlterTableDdl(ddl_.WithResult(result)).Run(command);
                       }});
+  }
+  if (std::ranges::any_of(table.descriptor.partition_key, needs, &IndexPart::expression_sql)) {
+    const DropTablesCommand command{.tables = {{table.schema_name, table.name()}}, .if_exists = true, .cascade = true};
+    Insert(entries_, {.told = {described(), on}, .age = table.id(), .drop = [this, command](DdlResult& result) {
+                        return TableDdl(ddl_.WithResult(result)).Run(command);
+                      }});
+    return;
   }
   for (const CheckDescriptor& check : table.descriptor.checks) {
     if (!needs(check.sql)) continue;

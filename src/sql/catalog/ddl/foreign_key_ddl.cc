@@ -14,6 +14,8 @@
 #include "sql/catalog/ddl/dependents.h"
 #include "sql/catalog/ddl/sequence_ddl.h"
 #include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/partitions/hierarchy_ddl.h"
+#include "sql/catalog/partitions/inherited_parts.h"
 
 namespace orrery::sql {
 
@@ -173,6 +175,10 @@ Status Resolve(const AddForeignKeyCommand& command, const TableDescriptor& child
     ASSIGN_OR_RETURN(key.parent_index, FindUnique(parent, key.parent_columns));
   }
   RETURN_IF_ERROR(CheckActions(child, key));
+  const auto index = std::ranges::find(parent.indexes, key.parent_index, &IndexDescriptor::id);
+  if ((key.parent_index ? index->marks : parent.primary_key_marks).incomplete)
+    return KeyError("42830",
+                    "there is no unique constraint matching given keys for referenced table \"" + parent.name + "\"");
   if (key.columns.size() != key.parent_columns.size())
     return KeyError("42830", "number of referencing and referenced columns for foreign key disagree");
   key.name = command.name.empty() ? ChooseName(child, key.columns) : command.name;
@@ -228,6 +234,11 @@ Status ForeignKeyDdl::AddForeignKey(const AddForeignKeyCommand& command, const s
     return OkStatus();
   }
   RETURN_IF_ERROR(ddl_.changes.Lock(ddl_.context, *parent, TableLockMode::kShareRowExclusive));
+  if (parent->descriptor.is_partitioned()) {
+    ASSIGN_OR_RETURN(const std::vector<TablePtr> partitions, LoadDescendants(ddl_, parent));
+    for (const TablePtr& partition : partitions)
+      RETURN_IF_ERROR(ddl_.changes.Lock(ddl_.context, *partition, TableLockMode::kShareRowExclusive));
+  }
   TableDescriptor referenced = parent->descriptor;
   ++referenced.version;
   referenced.referenced_by.push_back(reference);
@@ -404,6 +415,7 @@ Status ForeignKeyDdl::DropKeysOfTables(const DropTablesCommand& command) {
 }
 
 Status ForeignKeyDdl::DetachTables(const std::vector<TablePtr>& tables) {
+  RETURN_IF_ERROR(HierarchyDdl(ddl_).UnlinkDropped(tables));
   const auto goes = [&](DescriptorId id) { return std::ranges::count(tables, id, &Table::id) > 0; };
   for (const TablePtr& table : tables) {
     for (const ReferenceDescriptor& reference : table->descriptor.referenced_by) {
@@ -413,7 +425,7 @@ Status ForeignKeyDdl::DetachTables(const std::vector<TablePtr>& tables) {
       }));
     }
     for (const ForeignKeyDescriptor& key : table->descriptor.foreign_keys) {
-      if (goes(key.parent)) continue;
+      if (goes(key.parent) || key.copy_of) continue;
       RETURN_IF_ERROR(
           writer_.ChangeOther(key.parent, [&](TableDescriptor& d) { EraseReference(d, table->id(), key.id); }));
     }
@@ -431,9 +443,25 @@ StatusOr<std::vector<TableName>> ForeignKeyDdl::TablesToTruncate(const TruncateT
     RETURN_IF_ERROR(ddl_.privileges.CheckTable(ddl_.context, *table, privilege::kTruncate));
     tables.push_back(std::move(table));
   }
+  const auto add_descendants = [&](size_t i) -> Status {
+    const bool is_partitioned = tables[i]->descriptor.is_partitioned();
+    if (out[i].only && is_partitioned) return KeyError("42809", "cannot truncate only a partitioned table");
+    if (out[i].only) return OkStatus();
+    ASSIGN_OR_RETURN(const std::vector<TablePtr> below, LoadDescendants(ddl_, tables[i]));
+    for (const TablePtr& child : below) {
+      out.push_back({child->schema_name, child->name()});
+      tables.push_back(child);
+    }
+    return OkStatus();
+  };
+  for (size_t i = 0; i < command.tables.size(); ++i) RETURN_IF_ERROR(add_descendants(i));
   for (size_t i = 0; i < tables.size(); ++i) {
     const TablePtr table = tables[i];
-    for (const ReferenceDescriptor& reference : table->descriptor.referenced_by) {
+    std::vector<ReferenceDescriptor> references = table->descriptor.referenced_by;
+    ASSIGN_OR_RETURN(const std::vector<TablePtr> ancestors, LoadAncestors(ddl_, table->descriptor));
+    for (const TablePtr& ancestor : ancestors)
+      std::ranges::copy(ancestor->descriptor.referenced_by, std::back_inserter(references));
+    for (const ReferenceDescriptor& reference : references) {
       const auto is_child = [&](const TablePtr& other) { return other->id() == reference.child; };
       if (std::any_of(tables.begin(), tables.end(), is_child)) continue;
       ASSIGN_OR_RETURN(TablePtr child, ddl_.lookup.LoadById(ddl_.context, reference.child));
@@ -447,8 +475,9 @@ StatusOr<std::vector<TableName>> ForeignKeyDdl::TablesToTruncate(const TruncateT
                                      .sqlstate = "00000",
                                      .message = "truncate cascades to table \"" + child->name() + "\""});
       RETURN_IF_ERROR(ddl_.privileges.CheckTable(ddl_.context, *child, privilege::kTruncate));
-      out.push_back({child->schema_name, child->name()});
+      out.push_back({child->schema_name, child->name(), !child->descriptor.is_partitioned()});
       tables.push_back(std::move(child));
+      RETURN_IF_ERROR(add_descendants(tables.size() - 1));
     }
   }
   return out;

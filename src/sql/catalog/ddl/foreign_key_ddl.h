@@ -43,16 +43,16 @@ class ForeignKeyDdl {
   Status DropReferencesToIndex(TableDescriptor& parent, DescriptorId index, const Going& going);
   Status MoveReferences(TableDescriptor& parent, DescriptorId from_index);
   Status DropKeysOfTables(const DropTablesCommand& command);
-  // Removes the foreign keys between the tables, which are about to be dropped, and all others.
+  // Removes the foreign keys and the links between the tables, which are about to be dropped, and all others.
   Status DetachTables(const std::vector<TablePtr>& tables);
   StatusOr<std::vector<TableName>> TablesToTruncate(const TruncateTablesCommand& command);
 
- private:
   using ChooseKeys = std::function<bool(const ForeignKeyDescriptor&)>;
-
-  Status RemoveForeignKey(TableDescriptor& child, size_t position);
   // Drops the chosen foreign keys that refer to `parent`, or fails with 2BP01 without CASCADE.
   Status DropReferences(TableDescriptor& parent, const Going& going, const ChooseKeys& choose);
+
+ private:
+  Status RemoveForeignKey(TableDescriptor& child, size_t position);
 
   const DdlContext ddl_;
   const DescriptorWriter writer_{ddl_};

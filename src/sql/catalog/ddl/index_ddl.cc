@@ -15,6 +15,7 @@
 #include "sql/catalog/ddl/table_ddl.h"
 #include "sql/catalog/ddl/tuning_ddl.h"
 #include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/partitions/inherited_parts.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/txn/descriptor_lookup.h"
 
@@ -150,6 +151,13 @@ Status IndexDdl::Run(const DropIndexesCommand& command) {
     RETURN_IF_ERROR(ddl_.privileges.CheckMayDrop(ddl_.context, *found.table, "index", name.name));
     TableDescriptor descriptor = found.table->descriptor;
     const IndexDescriptor* const index = IndexOf(descriptor, found.id);
+    if (index && index->marks.parent) {
+      ASSIGN_OR_RETURN(const TablePtr parent, LoadRelative(ddl_, descriptor.parents[0]));
+      const Table::Index* const original = parent->FindIndex(index->marks.parent);
+      if (original != nullptr)
+        return {Code::kFailedPrecondition, "2BP01",
+                "cannot drop index " + name.name + " because index " + original->descriptor.name + " requires it"};
+    }
     if (!index || index->constraint != IndexConstraint::kNone) {
       const std::string constraint = "constraint " + name.name + " on table " + descriptor.name;
       return Status(Code::kFailedPrecondition, "2BP01",
@@ -230,6 +238,9 @@ Status IndexDdl::Run(const ReindexCommand& command) {
     if (database == nullptr || !IsOwner(*access, ddl_.scope.role(), database->owner))
       return NotOwner("database", database != nullptr ? database->name : "");
     ASSIGN_OR_RETURN(tables, ddl_.lookup.ListTables(ddl_.context));
+  }
+  if (!(command.index.name + command.table.name).empty() && tables[0]->descriptor.is_partitioned()) {
+    ASSIGN_OR_RETURN(tables, LoadDescendants(ddl_, tables[0]));
   }
   for (const TablePtr& table : tables) {
     if (table->descriptor.kind != RelationKind::kTable) continue;

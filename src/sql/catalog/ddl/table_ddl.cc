@@ -9,6 +9,8 @@
 #include "sql/catalog/ddl/sequence_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/deparse/definition_forms.h"
+#include "sql/catalog/partitions/hierarchy_ddl.h"
+#include "sql/catalog/partitions/inherited_columns.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/statistics/statistics_objects.h"
 #include "sql/catalog/txn/descriptor_lookup.h"
@@ -62,6 +64,7 @@ Status TableDdl::Run(const CreateTableCommand& command) {
   ddl_.changes.NoteCreated(descriptor.id);
   for (const AddForeignKeyCommand& key : command.foreign_keys)
     RETURN_IF_ERROR(ForeignKeyDdl(ddl_).AddForeignKey(key, schema, descriptor, nullptr));
+  RETURN_IF_ERROR(HierarchyDdl(ddl_).LinkNew(command, schema, descriptor));
   descriptor.values_apart = ddl_.scope.catalog().has_values_apart();
   ASSIGN_OR_RETURN(ddl_.result.made, writer_.Publish(nullptr, std::move(descriptor), RowStorage::kEmpty));
   for (const CopiedComments& copied : command.comments)
@@ -69,7 +72,8 @@ Status TableDdl::Run(const CreateTableCommand& command) {
   return OkStatus();
 }
 
-Status TableDdl::Run(const DropTablesCommand& command) {
+Status TableDdl::Run(const DropTablesCommand& named) {
+  ASSIGN_OR_RETURN(const DropTablesCommand command, HierarchyDdl(ddl_).WithDescendants(named));
   RETURN_IF_ERROR(ForeignKeyDdl(ddl_).DropKeysOfTables(command));
   std::vector<TablePtr> dropped;
   for (const TableName& name : command.tables) {
@@ -190,7 +194,14 @@ Status TableDdl::Run(const RenameCommand& command) {
   RETURN_IF_ERROR(ddl_.changes.Lock(ddl_.context, *table, TableLockMode::kAccessExclusive));
   if (command.constraint.empty() && !table->is_sequence())
     RETURN_IF_ERROR(DefinitionForms(ddl_).KeepMeanings(*table, descriptor));
-  return writer_.Publish(table, std::move(descriptor)).status();
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> children, RenamedDescendants(ddl_, table, command));
+  RETURN_IF_ERROR(writer_.Publish(table, std::move(descriptor)).status());
+  for (const TablePtr& child : children) {
+    TableDescriptor after = child->descriptor;
+    RETURN_IF_ERROR(RenameColumn(*child, command, after));
+    RETURN_IF_ERROR(writer_.Replace(child, std::move(after)).status());
+  }
+  return OkStatus();
 }
 
 }  // namespace orrery::sql

@@ -116,6 +116,9 @@ Status TypeDdl::CollectUsers(const TypeDescriptor& type, const std::vector<Table
         TakeExpressions(without, type, name, out.dependents, out.stays);
         if (out.dependents.size() > told) out.expressions.emplace_back(table->id(), type);
       }
+      std::erase_if(going, [&](const std::string& name) {
+        return table->columns()[size_t(table->FindColumn(name))].only_inherited;
+      });
       if (going.empty()) continue;
       const auto known = std::find_if(out.alterations.begin(), out.alterations.end(), [&](const AlterTableCommand& a) {
         return a.table.name == table->name() && a.table.schema == table->schema_name;

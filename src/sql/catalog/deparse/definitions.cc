@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/sql/catalog/exclusions.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/query_text.h"
@@ -33,17 +34,24 @@ bool HasCollation(const Table& table, const IndexPart& part) {
   return part.collation == (ordinal < 0 ? part.own_collation : table.columns()[size_t(ordinal)].collation);
 }
 
-std::string PartWithOrder(const Table& table, const IndexPart& part, Parentheses parentheses,
-                          const DefinitionNames& names) {
+std::string MethodText(const IndexDescriptor& index) {
+  if (!index.declared_method.empty()) return index.declared_method;
+  return index.asked_for_hash ? "hash" : IsInverted(index) ? "gin" : "btree";
+}
+
+std::string PartWithOrder(const Table& table, const IndexDescriptor& index, const IndexPart& part,
+                          Parentheses parentheses, const DefinitionNames& names) {
   std::string text = PartText(table, part, parentheses, names);
   if (part.collation != 0 && !HasCollation(table, part)) text += " COLLATE " + names.Collation(part.collation);
-  static constexpr std::string_view kDefaults[] = {"array_ops", "jsonb_ops", "gin_hstore_ops"};  // of "gin"
+  static constexpr std::string_view kDefaults[] = {"array_ops", "jsonb_ops", "gin_hstore_ops",
+                                                   "tsvector_ops"};  // of "gin"
   const bool is_default = std::ranges::find(kDefaults, part.operator_class) != std::end(kDefaults);
   const std::string_view extension = part.operator_class == "gin_trgm_ops"        ? "pg_trgm"
                                      : part.operator_class.starts_with("citext_") ? "citext"
                                                                                   : "";
   if (!part.operator_class.empty() && !is_default)
-    text += " " + names.ExtensionQualifier(extension) + part.operator_class;
+    text += " " + names.ExtensionQualifier(extension) +
+            (extension == "pg_trgm" ? MethodText(index) + "_trgm_ops" : part.operator_class);
   const bool descending = part.direction == ordered::Direction::kDescending;
   if (descending) text += " DESC";
   if (part.nulls_moved) text += descending ? " NULLS LAST" : " NULLS FIRST";
@@ -91,17 +99,32 @@ char RelationKindLetter(const Table& table) {
 std::string IndexDefinition(const Table& table, const IndexDescriptor& index, TableNaming naming,
                             Parentheses parentheses, const DefinitionNames& names) {
   std::string text = index.unique || index.is_deferrable() ? "CREATE UNIQUE INDEX " : "CREATE INDEX ";
-  text += QuoteIdentifier(index.name) + " ON ";
+  text += QuoteIdentifier(index.name) + (table.descriptor.is_partitioned() ? " ON ONLY " : " ON ");
   if (naming == TableNaming::kQualified) text += QuoteIdentifier(table.schema_name) + ".";
   text += QuoteIdentifier(table.name()) + " USING ";
-  text += index.asked_for_hash ? "hash (" : IsInverted(index) ? "gin (" : "btree (";
+  text += MethodText(index) + " (";
+  const std::vector<IndexPart> parts = AsDeclared(index).parts;
   for (size_t i = 0; i < index.parts.size(); ++i)
-    text += (i > 0 ? ", " : "") + PartWithOrder(table, index.parts[i], parentheses, names);
+    text += (i > 0 ? ", " : "") + PartWithOrder(table, index, parts[i], parentheses, names);
   text += ")" + IncludedText(table, index);
   if (index.nulls_not_distinct) text += " NULLS NOT DISTINCT";
   text += OptionsText(index.options);
   if (!index.predicate_sql.empty()) text += " WHERE " + ShowExpression(names.Apply(index.predicate_sql), parentheses);
   return text;
+}
+
+std::string ExclusionDefinition(const Table& table, const IndexDescriptor& index, Parentheses parentheses,
+                                const DefinitionNames& names) {
+  std::string list;
+  for (const IndexPart& part : AsDeclared(index).parts)
+    list += (list.empty() ? "" : ", ") + PartWithOrder(table, index, part, parentheses, names) + " WITH " +
+            part.exclusion_operator;
+  std::string text = "EXCLUDE USING " + MethodText(index) + " (" + list + ")" + IncludedText(table, index) +
+                     OptionsText(index.options);
+  if (!index.predicate_sql.empty())
+    text += " WHERE (" + ShowExpression(names.Apply(index.predicate_sql), parentheses) + ")";
+  return text + (index.exclusion_deferrable ? " DEFERRABLE" : "") +
+         (index.initially_deferred ? " INITIALLY DEFERRED" : "");
 }
 
 std::string IndexColumn(const Table& table, const IndexDescriptor& index, size_t position, Parentheses parentheses,
@@ -122,7 +145,8 @@ std::string KeyDefinition(const Table& table, const IndexDescriptor& index) {
 }
 
 std::string CheckDefinition(const CheckDescriptor& check, Parentheses parentheses) {
-  return "CHECK (" + ShowExpression(check.sql, parentheses) + ")" + (check.not_valid ? " NOT VALID" : "");
+  return "CHECK (" + ShowExpression(check.sql, parentheses) + ")" + (check.no_inherit ? " NO INHERIT" : "") +
+         (check.not_valid ? " NOT VALID" : "");
 }
 
 namespace {

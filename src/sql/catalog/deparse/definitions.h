@@ -30,6 +30,9 @@ enum class IndexColumns : uint8_t { kKey, kAll };
 std::vector<uint32_t> ColumnsOfIndex(const IndexDescriptor& index, IndexColumns which);
 // The relkind of pg_class.
 char RelationKindLetter(const Table& table);
+// "EXCLUDE USING gist (room WITH =, during WITH &&)".
+std::string ExclusionDefinition(const Table& table, const IndexDescriptor& index, Parentheses parentheses,
+                                const DefinitionNames& names);
 // Functions of FROM that need no argument are virtual tables as well, "pg_get_keywords()", which no catalog lists.
 inline bool IsFunctionTable(const Table& table) { return table.name().ends_with("()"); }
 // "CREATE UNIQUE INDEX t_pkey ON public.t USING btree (a, b)". `qualified`: with the schema of the table.

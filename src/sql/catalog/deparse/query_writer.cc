@@ -435,6 +435,7 @@ void QueryWriter::FromItem(const ParsedFrom& item) {
 }
 
 void QueryWriter::FromTable(const ParsedFrom& item) {
+  if (item.table.only) out_ += "ONLY ";
   ParsedTableName table = item.table;
   const std::optional<DescriptorId> id = IdOf(table);
   if (id && style_.relation) {

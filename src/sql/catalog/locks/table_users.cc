@@ -36,8 +36,10 @@ std::vector<kv::LockReport> TableUsers::Reports() const {
     runtime::MutexLock shard_lock(shard.mutex);
     for (const TableUser* user : shard.users) {
       for (const TableUser::Pin& pin : user->pins()) {
-        const TableLockKey key{pin.lease->table->id(), TableLockKey::Kind::kUsers};
-        reports.emplace_back(user->ReportOf(key, ReportedStrength(pin.mode))).granted = 1;
+        for (const TableLeasePtr& lease : pin.leases()) {
+          const TableLockKey key{lease->table->id(), TableLockKey::Kind::kUsers};
+          reports.emplace_back(user->ReportOf(key, ReportedStrength(pin.mode))).granted = 1;
+        }
       }
     }
   }
@@ -49,12 +51,15 @@ void TableUser::SetOwner(LockOwner* owner) {
   pid_ = owner != nullptr ? owner->pid() : 0;
 }
 
-bool TableUser::Has(const TableLeasePtr& lease) const { return std::ranges::count(pins_, lease, &Pin::lease) > 0; }
+bool TableUser::Has(const TableLeasePtr& lease) const {
+  return std::ranges::any_of(pins_, [&](const Pin& pin) { return std::ranges::count(pin.leases(), lease) > 0; });
+}
 
 Gates TableUser::GatesTo(DescriptorId table, TableLockMode mode) const {
   Gates gates = GatesBefore(mode) | kVersionGate;
   for (const Pin& pin : pins_)
-    if (pin.lease->table->id() == table) gates &= ~GatesBefore(pin.mode);
+    for (const TableLeasePtr& lease : pin.leases())
+      if (lease->table->id() == table) gates &= ~GatesBefore(pin.mode);
   return gates;
 }
 
@@ -64,7 +69,7 @@ bool TableUser::TryPin(const TableLeasePtr& lease, TableLockMode mode, Gates pas
   const auto is_open = [&](Gates gates) {
     return (state.closed.load() & gates & ~passed) == 0 && state.fingerprint.load() == lease->fingerprint;
   };
-  const auto known = std::ranges::find(pins_, lease, &Pin::lease);
+  const auto known = std::ranges::find_if(pins_, [&](const Pin& pin) { return pin.lease == lease && !pin.group; });
   if (known != pins_.end() && known->mode >= mode) return is_open(kVersionGate);
   const Gates gates = GatesTo(lease->table->id(), mode);
   TableUsers::Shard& shard = all_.ShardOf(pid_);
@@ -74,13 +79,32 @@ bool TableUser::TryPin(const TableLeasePtr& lease, TableLockMode mode, Gates pas
     known->mode = mode;
     return true;
   }
-  if (lease->ended.load()) return false;
+  if (lease->ended.load() && !Has(lease)) return false;
+  AddPinLocked(shard, {lease, mode});
+  return true;
+}
+
+bool TableUser::TryPinGroup(const std::shared_ptr<LeaseGroup>& group, TableLockMode mode,
+                            const std::atomic<uint64_t>& generation) {
+  const auto is_open = [gates = GatesBefore(mode) | kVersionGate](const TableLeasePtr& lease) {
+    return (lease->state->closed & gates) == 0 && lease->state->fingerprint == lease->fingerprint && !lease->ended;
+  };
+  TableUsers::Shard& shard = all_.ShardOf(pid_);
+  runtime::MutexLock lock(shard.mutex);
+  if (const uint64_t now = generation.load(); group->open_at != now) {
+    if (!std::ranges::all_of(group->leases, is_open)) return false;
+    group->open_at = now;
+  }
+  if (std::ranges::count(pins_, group, &Pin::group) == 0) AddPinLocked(shard, {group->leases[0], mode, group});
+  return true;
+}
+
+void TableUser::AddPinLocked(TableUsers::Shard& shard, Pin pin) {
   if (pins_.empty()) {
     position_ = shard.users.size();
     shard.users.push_back(this);
   }
-  pins_.push_back({lease, mode});
-  return true;
+  pins_.push_back(std::move(pin));
 }
 
 void TableUser::UnpinFrom(size_t count) {
@@ -101,11 +125,13 @@ void TableUser::UnpinFrom(size_t count) {
 }
 
 bool TableUser::IsAwaited(const TableUsers::Selection& selection) {
-  const bool conflicts = this != selection.except && std::ranges::any_of(pins_, [&](const Pin& pin) {
-                           const TableDescriptor& table = pin.lease->table->descriptor;
-                           return table.id == selection.table && table.version < selection.version &&
-                                  ModesConflict(pin.mode, selection.mode);
-                         });
+  const auto is_selected = [&](const TableLeasePtr& lease) {
+    return lease->table->id() == selection.table && lease->table->descriptor.version < selection.version;
+  };
+  const auto is_in_way = [&](const Pin& pin) {
+    return ModesConflict(pin.mode, selection.mode) && std::ranges::any_of(pin.leases(), is_selected);
+  };
+  const bool conflicts = this != selection.except && std::ranges::any_of(pins_, is_in_way);
   is_awaited_ = is_awaited_ || conflicts;
   return conflicts;
 }

@@ -11,6 +11,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "orrery/runtime/sync.h"
+#include "orrery/sql/catalog/catalog.h"
 #include "sql/catalog/locks/gates.h"
 
 namespace orrery::sql {
@@ -73,6 +74,10 @@ class TableUser {
   struct Pin {
     TableLeasePtr lease;
     TableLockMode mode;
+    std::shared_ptr<LeaseGroup> group = nullptr;  // all of its leases are pinned; `lease` is the first
+    std::span<const TableLeasePtr> leases() const {
+      return group ? std::span<const TableLeasePtr>(group->leases) : std::span(&lease, 1);
+    }
   };
   explicit TableUser(TableUsers& all, LockOwner* owner = nullptr) : all_(all) { SetOwner(owner); }
   ~TableUser() { UnpinFrom(0); }
@@ -91,6 +96,9 @@ class TableUser {
 
   // False if the version may be outdated, or a gate is closed. `passed` are gates that the caller has just checked.
   bool TryPin(const TableLeasePtr& lease, TableLockMode mode, Gates passed = 0);
+  // False if any gate is closed or any version outdated. `generation` advances after either happens to any table.
+  bool TryPinGroup(const std::shared_ptr<LeaseGroup>& group, TableLockMode mode,
+                   const std::atomic<uint64_t>& generation);
   // Releases all pins but the first `count`.
   void UnpinFrom(size_t count);
   // Precondition: the shard's mutex is held. If true, the next release of a pin wakes the waiters.
@@ -103,6 +111,8 @@ class TableUser {
               LockOwner::Wait wait) const;
 
  private:
+  void AddPinLocked(TableUsers::Shard& shard, Pin pin) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shard.mutex);
+
   TableUsers& all_;
   LockOwner* owner_ = nullptr;
   uint32_t pid_ = 0;

@@ -21,6 +21,7 @@
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl/index_ddl.h"
 #include "sql/catalog/deparse/definition_forms.h"
+#include "sql/catalog/partitions/inherited_parts.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/restore/cluster_restore.h"
 #include "sql/catalog/sequences/sequences.h"
@@ -208,6 +209,11 @@ Status TableRestore::ChooseSequenceName(const std::string& schema, const TableDe
 
 std::vector<TableDescriptor> TableRestore::FamilyOf(const TableDescriptor& table) {
   std::vector<TableDescriptor> out{table};
+  if (!table.parents.empty() || !table.children.empty())
+    Note("links to parents and children: the table is restored by itself");
+  out.front().parents.clear();
+  out.front().children.clear();
+  AdoptInheritedParts(out.front(), {});
   out.front().sequence.owner_table = {};  // a sequence is restored alone when its table is not there
   out.front().sequence.owner_column = 0;
   out.front().sequence.identity = false;
@@ -298,6 +304,10 @@ TableDescriptor WithoutOthers(const TableDescriptor& source, const TableDescript
 Status TableRestore::Make() {
   ASSIGN_OR_RETURN(access_, ddl_.schemas.FindAccess(ddl_.context));
   ASSIGN_OR_RETURN(const TableDescriptor* const source, FindSource());
+  if (source->is_partitioned()) {
+    return UnsupportedError("restoring a partitioned table by itself")
+        .WithHint("Restore its partitions one by one, or the whole database under a new name.");
+  }
   rights_.emplace(backup_, access_, ddl_.scope.role(), result_);
   rights_->AddOwner(OwnerOf(*source));
   RETURN_IF_ERROR(rights_->CheckTypes(*source));

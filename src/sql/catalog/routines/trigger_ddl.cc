@@ -28,7 +28,7 @@ class TriggerDdl {
     if (FunctionPrivileges(access_, ddl_.scope.role(), ddl_.scope.database(), trigger.function).held == 0)
       return PermissionDenied("function", create.function.back());
     if (TriggerDescriptor* const old = Find(trigger.name)) {
-      if (!create.replace || old->is_constraint) return Duplicate(trigger.name);
+      if (!create.replace || old->is_constraint || old->copy_of != 0) return Duplicate(trigger.name);
       trigger.oid = old->oid;
       trigger.comment = old->comment;
       *old = std::move(trigger);
@@ -45,6 +45,9 @@ class TriggerDdl {
     TriggerDescriptor* const trigger = Find(alter.target.names[0]);
     if (trigger == nullptr) return Missing(alter.target.names[0]);
     if (alter.new_name != trigger->name && Find(alter.new_name) != nullptr) return Duplicate(alter.new_name);
+    if (!alter.new_name.empty() && trigger->copy_of != 0)
+      return {Code::kUnimplemented, "0A000",
+              "cannot rename trigger \"" + trigger->name + "\" on table \"" + after_.name + "\""};
     if (!alter.new_name.empty()) trigger->name = alter.new_name;
     trigger->comment = alter.comment.value_or(trigger->comment);
     return Publish();
@@ -52,6 +55,10 @@ class TriggerDdl {
 
   Status Drop(const DropRoutines& drop) {
     const std::string& name = drop.targets[0].names[0];
+    if (Find(name) != nullptr && Find(name)->copy_of != 0)
+      return {Code::kFailedPrecondition, "2BP01",
+              "cannot drop trigger " + name + " on table " + after_.name +
+                  " because the trigger of the partitioned table requires it"};
     if (std::erase_if(after_.triggers, [&](const TriggerDescriptor& trigger) { return trigger.name == name; }) == 0) {
       if (!drop.if_exists) return Missing(name);
       const std::string& schema = drop.targets[0].table.schema;

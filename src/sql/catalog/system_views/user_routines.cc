@@ -99,12 +99,13 @@ void PgTrigger(const CatalogView& view, std::vector<Row>& rows) {
                                                                      : 0);
       std::string arguments;
       for (const std::string& argument : t.arguments) arguments += argument + '\0';
-      rows.push_back(MakeRow(
-          Datum::Int(t.oid), IdOrZero(table->id()), zero, Text(t.name), Datum::Int(t.function), Datum::Int(type),
-          FiringLetter(t.firing), Datum::Bool(false), zero, zero, Datum::Int(t.is_constraint ? t.oid : 0),
-          Datum::Bool(t.deferrable), Datum::Bool(t.initially_deferred), Datum::Int(int64_t(t.arguments.size())),
-          MakeVector(oid::kInt2, std::vector<int64_t>(t.columns.begin(), t.columns.end())), Text(arguments),
-          NameOrNull(TriggerCondition(t, table->descriptor)), NameOrNull(t.old_table), NameOrNull(t.new_table)));
+      rows.push_back(MakeRow(Datum::Int(t.oid), IdOrZero(table->id()), Datum::Int(t.copy_of), Text(t.name),
+                             Datum::Int(t.function), Datum::Int(type), FiringLetter(t.firing), Datum::Bool(false), zero,
+                             zero, Datum::Int(t.is_constraint ? t.oid : 0), Datum::Bool(t.deferrable),
+                             Datum::Bool(t.initially_deferred), Datum::Int(int64_t(t.arguments.size())),
+                             MakeVector(oid::kInt2, std::vector<int64_t>(t.columns.begin(), t.columns.end())),
+                             Text(arguments), NameOrNull(TriggerCondition(t, table->descriptor)),
+                             NameOrNull(t.old_table), NameOrNull(t.new_table)));
     }
   }
 }

@@ -13,6 +13,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/catalog/deparse/definitions.h"
+#include "sql/catalog/partitions/partition_rows.h"
 #include "sql/catalog/system_views/shown_privileges.h"
 #include "sql/catalog/system_views/user_routines.h"
 
@@ -225,10 +226,11 @@ class ComputedTable final : public FindingTable {
 class Builder {
  public:
   Builder() {
-    for (const auto makers : {RelationRowMakers(), ViewRowMakers(), FunctionRowMakers(), ServerRowMakers(),
-                              CollationRowMakers(), InformationRowMakers(), SequenceRowMakers(), CommentRowMakers(),
-                              RoleRowMakers(), StatisticsRowMakers(), PrivilegeRowMakers(), TypeRowMakers(),
-                              ExtensionRowMakers(), RoutineRowMakers(), UsageRowMakers(), TriggerRowMakers()})
+    for (const auto makers :
+         {RelationRowMakers(), PartitionRowMakers(), ViewRowMakers(), FunctionRowMakers(), ServerRowMakers(),
+          CollationRowMakers(), InformationRowMakers(), SequenceRowMakers(), CommentRowMakers(), RoleRowMakers(),
+          StatisticsRowMakers(), PrivilegeRowMakers(), TypeRowMakers(), ExtensionRowMakers(), RoutineRowMakers(),
+          UsageRowMakers(), TriggerRowMakers()})
       for (const RowMaker& maker : makers) makers_.emplace(maker.relation, &maker);
     for (const ConstantRows& rows : ConstantCatalogRows()) constants_.emplace(rows.relation, rows.rows);
   }

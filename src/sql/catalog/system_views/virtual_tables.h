@@ -160,6 +160,7 @@ void AddTypeRelations(const CatalogView& view, std::vector<Row>& rows);
 void AddTypeAttributes(const CatalogView& view, std::vector<Row>& rows);
 void AddDomainConstraints(const CatalogView& view, std::vector<Row>& rows);
 void AddTypeDependencies(const CatalogView& view, std::vector<Row>& rows);  // of pg_depend
+Oid DefaultOperatorClass(Oid type);                                         // pg_opclass.oid, for btree
 Row MakeAttributeRow(Oid relation, std::string_view name, Type type, int64_t number);  // of pg_attribute
 
 // plpgsql, as initdb numbers it. Schema `orrery` counts as a part of it: so dumps know that it is not the user's. One of

@@ -170,7 +170,8 @@ void ForNotNulls(const Table& table, const Visit& visit) {
 template <class Visit>
 void ForKeys(const Table& table, const Visit& visit) {
   for (const Table::Index& index : ShownIndexes(table))
-    if (index.descriptor.constraint != IndexConstraint::kNone) visit(index.descriptor);
+    if (index.descriptor.constraint != IndexConstraint::kNone && !index.descriptor.is_exclusion())
+      visit(index.descriptor);
 }
 
 void TableConstraints(const CatalogView& view, std::vector<Row>& rows) {

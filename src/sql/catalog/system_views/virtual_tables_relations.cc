@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "orrery/sql/catalog/column_tuning.h"
+#include "orrery/sql/catalog/exclusions.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/row_types.h"
@@ -16,6 +17,8 @@
 #include "sql/catalog/deparse/definitions.h"
 #include "sql/catalog/foreign_key_rows.h"
 #include "sql/catalog/object_oids.h"
+#include "sql/catalog/partitions/inherited_parts.h"
+#include "sql/catalog/partitions/partition_rows.h"
 #include "sql/catalog/sequences/sequences.h"
 #include "sql/catalog/system_views/shown_privileges.h"
 #include "sql/catalog/system_views/user_routines.h"
@@ -67,7 +70,9 @@ struct ClassRow {
 };
 
 Oid MethodOf(const IndexDescriptor& index) {
-  constexpr Oid kGinOid = 2742;
+  constexpr Oid kGinOid = 2742, kGistOid = 783, kSpGistOid = 4000, kBrinOid = 3580;
+  if (const std::string& method = index.declared_method; !method.empty())
+    return method == "gist" ? kGistOid : method == "brin" ? kBrinOid : kSpGistOid;
   return index.asked_for_hash ? kHashOid : IsInverted(index) ? kGinOid : kBtreeOid;
 }
 
@@ -102,7 +107,10 @@ Row MakeClassRow(const ClassRow& c) {
   const Oid method = index ? MethodOf(*c.index) : view || sequence ? 0 : kHeapOid;
   return MakeRow(Datum::Int(c.oid), Text(c.name), Datum::Int(int64_t(d.schema.value())), row_type, zero,
                  Datum::Int(OwnerOf(d)), Datum::Int(method), storage, zero, zero, Datum::Float(index ? 0 : c.rows),
-                 zero, zero, Datum::Bool(!index && !ShownIndexes(c.table).empty()), no, Char(d.temporary ? 't' : 'p'),
+                 zero, zero, Datum::Bool(!index && !ShownIndexes(c.table).empty()), no,
+                 Char(d.temporary  ? 't'
+                      : d.unlogged ? 'u'
+                                   : 'p'),
                  Char(c.kind), Datum::Int(c.columns), Datum::Int(index ? 0 : int64_t(d.checks.size())),
                  Datum::Bool(has_rules), Datum::Bool(!index && has_triggers), no, Datum::Bool(!index && d.row_security),
                  Datum::Bool(!index && d.force_row_security), Datum::Bool(is_populated),
@@ -116,11 +124,13 @@ void Class(const CatalogView& view, std::vector<Row>& rows) {
     const TableSummary* const known = SummaryOf(view, table.id());
     rows.push_back(MakeClassRow({TableOid(table), table.name(), table, RelationKindLetter(table), VisibleColumns(table),
                                  *view.access, nullptr, known == nullptr ? -1 : known->rows}));
+    ShowHierarchy(view.relations(), table, nullptr, rows.back());
     for (const Table::Index& index : ShownIndexes(table)) {
       const IndexDescriptor& d = index.descriptor;
       rows.push_back(
           MakeClassRow({IndexOid(index), d.name, table, 'i', int64_t(d.parts.size() + d.included.size()),
                         *view.access, &d}));
+      ShowHierarchy(view.relations(), table, &d, rows.back());
     }
   });
   for (const TablePtr& sequence : view.sequences) {
@@ -158,6 +168,8 @@ constexpr size_t kAttHasDef = 14;
 constexpr size_t kAttHasMissing = 15;
 constexpr size_t kAttIdentity = 16;
 constexpr size_t kAttGenerated = 17;
+constexpr size_t kAttIsLocal = 19;
+constexpr size_t kAttInheritCount = 20;
 constexpr size_t kAttAcl = 22;
 constexpr size_t kAttOptions = 23;
 
@@ -213,6 +225,8 @@ void Attribute(const CatalogView& view, std::vector<Row>& rows) {
       row[kAttHasMissing] = Datum::Bool(column.missing.has_value());
       if (column.missing) row.back() = MissingValueText(column);
       if (column.generated == Generated::kStored) row[kAttGenerated] = Char('s');
+      row[kAttIsLocal] = Datum::Bool(!column.only_inherited);
+      row[kAttInheritCount] = Datum::Int(CountInheritedColumn(ParentsAmong(view.relations(), table), column.name));
       row[kAttAcl] = GrantItems(column.grants);
       if (column.tuning) ShowTuning(*column.tuning, row);
     }
@@ -323,16 +337,12 @@ Row MakeIndexRow(const Table& table, const Table::Index& index) {
   return MakeRow(Datum::Int(IndexOid(index)), Datum::Int(TableOid(table)), Datum::Int(int64_t(columns.size())),
                  Datum::Int(int64_t(d.parts.size())), Datum::Bool(d.unique || d.is_deferrable()),
                  Datum::Bool(d.nulls_not_distinct), Datum::Bool(d.constraint == IndexConstraint::kPrimaryKey),
-                 no,  // exclusion
-                 Datum::Bool(!d.is_deferrable()),
-                 Datum::Bool(d.marks.clustered),
-                 Datum::Bool(d.state == IndexState::kPublic),
+                 Datum::Bool(d.is_exclusion()), Datum::Bool(!d.is_deferrable() && !d.exclusion_deferrable),
+                 Datum::Bool(d.marks.clustered), Datum::Bool(d.state == IndexState::kPublic && !d.marks.incomplete),
                  no,  // check_xmin
-                 yes, yes,
-                 Datum::Bool(d.marks.replica_identity),
-                 Vector(oid::kInt2, columns), Vector(oid::kOid, collations), Vector(oid::kOid, classes),
-                 Vector(oid::kInt2, options), ExpressionsOf(d),
-                 d.predicate_sql.empty() ? Datum() : Text(d.predicate_sql));
+                 yes, yes, Datum::Bool(d.marks.replica_identity), Vector(oid::kInt2, columns),
+                 Vector(oid::kOid, collations), Vector(oid::kOid, classes), Vector(oid::kInt2, options),
+                 ExpressionsOf(d), d.predicate_sql.empty() ? Datum() : Text(d.predicate_sql));
 }
 
 void Index(const CatalogView& view, std::vector<Row>& rows) {
@@ -343,7 +353,7 @@ void Index(const CatalogView& view, std::vector<Row>& rows) {
 Row MakeConstraintRow(Oid oid, std::string_view name, const Table& table, char kind) {
   const auto no = Datum::Bool(false);
   const auto zero = Datum::Int(0);
-  const bool is_key = kind == 'p' || kind == 'u';
+  const bool is_key = kind == 'p' || kind == 'u' || kind == 'x';
   return MakeRow(Datum::Int(oid), Text(name), Datum::Int(int64_t(table.descriptor.schema.value())), Char(kind), no, no,
                  Datum::Bool(true), Datum::Int(TableOid(table)), zero, Datum::Int(is_key ? oid : 0), zero, zero,
                  Char(' '), Char(' '), Char(' '), Datum::Bool(true), zero, Datum::Bool(is_key), Datum(), Datum(),
@@ -351,6 +361,10 @@ Row MakeConstraintRow(Oid oid, std::string_view name, const Table& table, char k
 }
 constexpr size_t kConDeferrable = 4;
 constexpr size_t kConValidated = 6;
+constexpr size_t kConParent = 10;
+constexpr size_t kConIsLocal = 15;
+constexpr size_t kConInheritCount = 16;
+constexpr size_t kConNoInherit = 17;
 constexpr size_t kConKey = 18;
 constexpr size_t kConBin = 25;
 
@@ -359,17 +373,23 @@ void Constraint(const CatalogView& view, std::vector<Row>& rows) {
     for (const Table::Index& index : ShownIndexes(*table)) {
       const IndexDescriptor& d = index.descriptor;
       if (d.constraint == IndexConstraint::kNone) continue;
-      const char kind = d.constraint == IndexConstraint::kPrimaryKey ? 'p' : 'u';
+      const char kind = d.constraint == IndexConstraint::kPrimaryKey ? 'p' : d.is_exclusion() ? 'x' : 'u';
       Row& row = rows.emplace_back(MakeConstraintRow(IndexOid(index), d.name, *table, kind));
-      row[kConDeferrable] = Datum::Bool(d.is_deferrable());
+      row[kConDeferrable] = Datum::Bool(d.is_deferrable() || d.exclusion_deferrable);
+      row[kConParent] = Datum::Int(int64_t(d.marks.parent.value()));
+      row[kConIsLocal] = row[kConNoInherit] = Datum::Bool(!d.marks.parent);
+      row[kConInheritCount] = Datum::Int(d.marks.parent ? 1 : 0);
       row[kConDeferrable + 1] = Datum::Bool(d.initially_deferred);
-      row[kConKey] = Int2Array(ColumnsOfIndex(d, IndexColumns::kKey));
+      row[kConKey] = Int2Array(ColumnsOfIndex(AsDeclared(d), IndexColumns::kKey));
     }
     for (const CheckDescriptor& check : table->descriptor.checks) {
       const Oid oid = view.relations().OidOf(HashedObject::kCheck, *table, check.name);
       Row& row = rows.emplace_back(MakeConstraintRow(oid, check.name, *table, 'c'));
       row[kConValidated] = Datum::Bool(!check.not_valid);
       row[kConKey] = Int2Array(ColumnsOfExpression(*table, check.sql));
+      row[kConIsLocal] = Datum::Bool(!check.only_inherited);
+      row[kConInheritCount] = Datum::Int(CountInheritedCheck(ParentsAmong(view.relations(), *table), check.name));
+      row[kConNoInherit] = Datum::Bool(check.no_inherit);
       row[kConBin] = Text(check.sql);
     }
     for (const TriggerDescriptor& trigger : table->descriptor.triggers) {
@@ -406,6 +426,8 @@ void Depend(const CatalogView& view, std::vector<Row>& rows) {
                     Datum::Int(on_column), Char(kind)});
   };
   for (const TablePtr& table : view.tables) {
+    for (const DescriptorId parent : table->descriptor.parents)
+      add(kClassOid, TableOid(*table), kClassOid, Oid(parent.value()), 0, table->descriptor.is_partition ? 'a' : 'n');
     for (const Table::Index& index : ShownIndexes(*table)) {
       const bool alone = index.descriptor.constraint == IndexConstraint::kNone;
       for (const uint32_t column : NeededColumns(*table, index.descriptor))
@@ -530,6 +552,7 @@ constexpr RowMaker kRelationMakers[] = {
 
 }  // namespace
 
+Oid DefaultOperatorClass(Oid type) { return OperatorClassOf(type); }
 std::span<const RowMaker> RelationRowMakers() { return kRelationMakers; }
 
 }  // namespace orrery::sql

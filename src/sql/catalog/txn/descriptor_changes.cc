@@ -143,7 +143,9 @@ bool DescriptorChanges::IsNewStorage(const Table& table, size_t change_count) co
 Status DescriptorChanges::NoteRowsBeside(const runtime::Context& context, const Table& table) {
   TablePtr own;
   const bool known = OwnChange(table.descriptor.schema, table.name(), own) != nullptr && own != nullptr;
-  ORRERY_ASSERT(known && own->descriptor.storage == table.descriptor.storage, "NoteRowsBeside: not a new storage");
+  ORRERY_ASSERT(known, "NoteRowsBeside: the transaction has changed the table");
+  if (own->descriptor.storage != table.descriptor.storage)
+    return OkStatus();  // a later job of the command moves the rows again
   TableDescriptor descriptor = own->descriptor;
   ++descriptor.version;
   descriptor.rows_since = scope_.txn()->read_timestamp();

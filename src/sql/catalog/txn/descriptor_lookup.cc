@@ -60,9 +60,10 @@ StatusOr<TableUse> DescriptorLookup::UseOwn(const runtime::Context& context, Tab
 StatusOr<TableLeasePtr> DescriptorLookup::Lease(const runtime::Context& context, const LeaseManager::Wanted& wanted) {
   TableUser& user = pins_.user();
   for (const TableUser::Pin& pin : user.pins()) {
-    const Table& table = *pin.lease->table;
-    if (table.descriptor.schema == wanted.schema && table.name() == wanted.name && user.TryPin(pin.lease, wanted.mode))
-      return pin.lease;
+    for (const TableLeasePtr& pinned : pin.leases()) {
+      if (pinned->table->descriptor.schema != wanted.schema || pinned->table->name() != wanted.name) continue;
+      if (TableLeasePtr lease = pinned; user.TryPin(lease, wanted.mode)) return lease;
+    }
   }
   TableLeasePtr lease;
   RETURN_IF_ERROR(scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
@@ -142,7 +143,7 @@ StatusOr<TableUse> DescriptorLookup::FindTableById(const runtime::Context& conte
                                                    TableLockMode mode) {
   if (std::optional<TablePtr> own = changes_.FindOwn(id)) return UseOwn(context, std::move(*own), mode);
   for (const auto& pin : pins_.user().pins()) {
-    if (pin.lease->table->id() == id && pins_.user().TryPin(pin.lease, mode))
+    if (!pin.group && pin.lease->table->id() == id && pins_.user().TryPin(pin.lease, mode))
       return AsOfSnapshot(context, {.table = pin.lease->table, .lease = pin.lease, .mode = mode});
   }
   // Leases are taken by name, and the name may change meanwhile.
@@ -202,7 +203,13 @@ StatusOr<RelationsPtr> DescriptorLookup::FindRelations(const runtime::Context& c
 }
 
 bool DescriptorLookup::Use(const std::vector<TableUse>& uses) {
-  for (const TableUse& use : uses) {
+  for (size_t i = 0; i < uses.size(); ++i) {
+    const TableUse& use = uses[i];
+    if (use.group && changes_.empty() && !MayBeOlder(*use.group) &&
+        scope_.catalog().leases().PinGroup(pins_.user(), use)) {
+      i += use.group->leases.size() - 1;
+      continue;
+    }
     const bool may_be_hidden = !changes_.empty() && use.table && !use.table->descriptor.temporary;
     if (may_be_hidden && changes_.HasTemporary(use.table->name())) return false;
     if (!use.lease) {

@@ -79,6 +79,7 @@ class DescriptorLookup {
   StatusOr<TableLeasePtr> Lease(const runtime::Context& context, const LeaseManager::Wanted& wanted);
   // Whether the transaction's snapshot predates rows that were bulk loaded into the table.
   bool SnapshotIsOlder(const Table& table) const;
+  bool MayBeOlder(const LeaseGroup& group) const;
   // The table as such a snapshot may use it.
   StatusOr<TableUse> AsOfSnapshot(const runtime::Context& context, TableUse use);
 

@@ -17,9 +17,15 @@ bool DescriptorLookup::SnapshotIsOlder(const Table& table) const {
   if (scope_.txn() == nullptr || scope_.txn()->read_timestamp() >= table.descriptor.rows_since) return false;
   if (scope_.txn()->isolation() != kv::IsolationLevel::kReadCommitted) return true;
   return std::ranges::any_of(pins_.user().pins(), [&](const TableUser::Pin& pin) {
-    const TableDescriptor& used = pin.lease->table->descriptor;
-    return used.id == table.id() && used.rows_since <= scope_.txn()->read_timestamp();
+    return std::ranges::any_of(pin.leases(), [&](const TableLeasePtr& lease) {
+      const TableDescriptor& used = lease->table->descriptor;
+      return used.id == table.id() && used.rows_since <= scope_.txn()->read_timestamp();
+    });
   });
+}
+
+bool DescriptorLookup::MayBeOlder(const LeaseGroup& group) const {
+  return scope_.txn() != nullptr && scope_.txn()->read_timestamp() < group.last_loaded->descriptor.rows_since;
 }
 
 // An index that is newer than the snapshot lacks what was deleted meanwhile, and its entries cannot be seen: the

@@ -73,7 +73,7 @@ Status TablePins::HoldTablesForGood(const runtime::Context& context) {
   kv::Batch hold;
   for (const auto& pin : user_.pins()) {
     const DescriptorId id = pin.lease->table->id();
-    HoldGate({.table = id, .mode = pin.mode}, hold);
+    for (const TableLeasePtr& lease : pin.leases()) HoldGate({.table = lease->table->id(), .mode = pin.mode}, hold);
     if (!scope_.catalog().leases().has_lock_modes())
       hold.Get(DescriptorKey(id), kv::LockStrength::kShared, kv::LockDurability::kReplicated);
   }

@@ -18,6 +18,7 @@
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/deparse/definition_forms.h"
 #include "sql/catalog/object_oids.h"
+#include "sql/catalog/partitions/hierarchy_ddl.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/sequences/sequences.h"
 #include "sql/catalog/writers/access_writer.h"
@@ -130,8 +131,9 @@ Status DescriptorWriter::WriteNames(const TableDescriptor* before, const TableDe
   return OkStatus();
 }
 
-StatusOr<TablePtr> DescriptorWriter::Publish(const TablePtr& before, TableDescriptor after, RowStorage storage) const {
-  RETURN_IF_ERROR(SettleKeyCollations(before ? &before->descriptor : nullptr, after));
+Status DescriptorWriter::CheckClusterVersion(const TableDescriptor& after) const {
+  if (!ddl_.scope.catalog().has_partitions() && NeedsPartitionsVersion(after))
+    return {Code::kFailedPrecondition, "55000", "this table definition has to wait until the upgrade is finalized"};
   if (!ddl_.scope.catalog().has_schema_objects() && NeedsSchemaObjects(after)) {
     return Status(Code::kFailedPrecondition, "55000",
                   "indexes, foreign keys, sequences, generated columns and NOT VALID constraints have to wait until "
@@ -174,6 +176,13 @@ StatusOr<TablePtr> DescriptorWriter::Publish(const TablePtr& before, TableDescri
         .WithHint(
             "A node of an older release would take them for tables, btree indexes and strings sorted by their bytes.");
   }
+  return OkStatus();
+}
+
+StatusOr<TablePtr> DescriptorWriter::Publish(const TablePtr& before, TableDescriptor after, RowStorage storage) const {
+  RETURN_IF_ERROR(SettleKeyCollations(before ? &before->descriptor : nullptr, after));
+  RETURN_IF_ERROR(CheckClusterVersion(after));
+  RETURN_IF_ERROR(CheckPartitionedTable(after));
   RETURN_IF_ERROR(ddl_.privileges.CheckMayUseTypes(ddl_.context, before ? &before->descriptor : nullptr, after));
   RETURN_IF_ERROR(DependencyLocks(ddl_).Hold(before ? &before->descriptor : nullptr, after));
   if (ddl_.scope.temporary() != nullptr && ddl_.scope.temporary()->id && after.schema == ddl_.scope.temporary()->id)

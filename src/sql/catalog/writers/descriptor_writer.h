@@ -35,6 +35,7 @@ class DescriptorWriter {
   Status ChangeOther(DescriptorId id, const std::function<void(TableDescriptor&)>& change) const;
 
  private:
+  Status CheckClusterVersion(const TableDescriptor& after) const;
   // Records in sequences (`referenced_by`) which tables use them in defaults without owning them.
   Status NoteDefaults(const TableDescriptor* before, const TableDescriptor* after) const;
 

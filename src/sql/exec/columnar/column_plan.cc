@@ -20,7 +20,7 @@ std::vector<ExprPtr> ConditionsOf(const ExprPtr& condition) {
 
 bool IsAppend(const PhysicalNode& node) {
   return node.kind == PhysicalKind::kSetOperation && node.As<PhysicalSetOperation>().IsAppend() &&
-         node.As<PhysicalSetOperation>().order.empty();
+         !node.As<PhysicalSetOperation>().pruning && node.As<PhysicalSetOperation>().order.empty();
 }
 
 // Whether the node's rows stem from a columnar scan, so that there are probably many.

@@ -34,6 +34,7 @@ void ChangedRows::Count(const PhysicalNode& node) {
 }
 
 bool ChangedRows::IsShared(const Table& table) const {
+  if (parts_.size() > 1 && (table.family || !table.descriptor.parents.empty())) return true;  // another may be related
   return std::any_of(parts_.begin(), parts_.end(),
                      [&](const auto& part) { return part.first == table.id() && part.second > 1; });
 }

@@ -9,6 +9,7 @@
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/exec/dml/changed_rows.h"
+#include "sql/exec/dml/family_writer.h"
 
 namespace orrery::sql {
 namespace {
@@ -261,6 +262,11 @@ Status ConflictResolver::Update(ExecEnv& env, ExprEnv& expr, const Look& look, s
   if (!goes_on) {
     unwritten_.push_back(look.row_key);
     return OkStatus();
+  }
+  ASSIGN_OR_RETURN(const bool stays, FitsPartition(writer_.rules(), expr, row));
+  if (!stays) {
+    return Status(Code::kUnimplemented, "0A000", "invalid ON UPDATE specification")
+        .WithDetail("The result tuple would appear in a different partition than the original tuple.");
   }
   RETURN_IF_ERROR(writer_.Complete(env, expr, row, CheckKind::kUpdated));
   RETURN_IF_ERROR(writer_.Update(expr, look.row_key, existing, row, batch));

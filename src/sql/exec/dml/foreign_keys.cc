@@ -112,8 +112,24 @@ Status ForeignKeyChanges::Note(const PhysicalRowRules& rules, std::span<const Da
   return OkStatus();
 }
 
+Status ForeignKeyChanges::NoteMove(const PhysicalRowRules& rules, std::span<const Datum> before,
+                                   std::span<const Datum> after) {
+  ++rows_;
+  for (const ForeignKeyUse& use : rules.referenced_by)
+    RETURN_IF_ERROR(NoteParent(use, before, use.partition ? after : std::span<const Datum>()));
+  return OkStatus();
+}
+
 Status ForeignKeyChanges::NoteUnique(const ForeignKeyUse& use, std::span<const Datum> before,
                                      std::span<const Datum> after) {
+  if (use.exclusion) {
+    const IndexExprs* const exprs = use.exclusion->exprs.parts.empty() ? nullptr : &use.exclusion->exprs;
+    if (!before.empty() && !IndexEntries(*use.child, use.foreign_key, exprs).MayDiffer(before, after))
+      return OkStatus();
+    std::string row;
+    AppendKeyOfRow(*use.child, after, row);
+    return Add(use, WorkKind::kKeyWritten, {.row = row}, row);
+  }
   const std::vector<uint32_t> columns = ColumnsOfKey(use);
   KeyOfRow now = ReadKey(*use.child, columns, after);
   if (now.null_count > 0 && !use.child->indexes[use.foreign_key].descriptor.nulls_not_distinct) return OkStatus();
@@ -149,13 +165,19 @@ Status ForeignKeyChanges::NoteChild(const ForeignKeyUse& use, std::span<const Da
 Status ForeignKeyChanges::NoteParent(const ForeignKeyUse& use, std::span<const Datum> before,
                                      std::span<const Datum> after) {
   const ForeignKeyDescriptor& key = use.child->descriptor.foreign_keys[use.foreign_key];
-  if (!after.empty() && HasSameValues(*use.parent, key.parent_columns, before, after)) return OkStatus();
-  KeyOfRow old = ReadKey(*use.parent, key.parent_columns, before);
+  const Table& table = use.partition ? *use.partition : *use.parent;
+  std::vector<uint32_t> of_partition;
+  for (size_t i = 0; use.partition && i < key.parent_columns.size(); ++i)
+    of_partition.push_back(
+        table.columns()[size_t(table.FindColumn(ColumnOf(*use.parent, key.parent_columns[i]).name))].id);
+  const std::vector<uint32_t>& columns = use.partition ? of_partition : key.parent_columns;
+  if (!after.empty() && HasSameValues(table, columns, before, after)) return OkStatus();
+  KeyOfRow old = ReadKey(table, columns, before);
   if (old.null_count > 0) return OkStatus();
   ForeignKeyChange change;
   if (!after.empty()) {
     // As in PostgreSQL, an equal key with another representation ('A' for 'a' as citext) is a change.
-    const KeyOfRow now = ReadKey(*use.parent, key.parent_columns, after);
+    const KeyOfRow now = ReadKey(table, columns, after);
     change.new_key = OwnedValues(now.values);
   }
   change.key = std::move(old.values);
@@ -188,6 +210,7 @@ std::vector<ForeignKeyWork> ForeignKeyChanges::Take() {
 }
 
 bool ParentsHaveKeys(const ForeignKeyUse& use) {
+  if (use.parent->descriptor.is_partitioned()) return false;
   const ForeignKeyDescriptor& key = use.child->descriptor.foreign_keys[use.foreign_key];
   for (size_t i = 0; i < key.columns.size(); ++i) {
     if (!HaveLikeKeys(ColumnOf(*use.child, key.columns[i]).type, ColumnOf(*use.parent, key.parent_columns[i]).type))

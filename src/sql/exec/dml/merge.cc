@@ -5,6 +5,7 @@
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/exec/row_hooks.h"
 #include "sql/exec/dml/changed_rows.h"
+#include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/moved_rows.h"
 #include "sql/exec/dml/pending_writes.h"
 #include "sql/exec/dml/update_lock.h"
@@ -23,10 +24,14 @@ Status MergedTwice() {
 class MergeOperator final : public RowOperator {
  public:
   MergeOperator(const PhysicalMerge& node, OperatorPtr input)
-      : node_(node), input_(std::move(input)), inserter_(*node.table, node.inserted),
-        updater_(*node.table, node.updated), deleter_(*node.table, node.deleted),
-        reader_(RowReader::Full(*node.table)), width_(node.table->columns().size()),
-        key_column_(node.table->key()[0].ordinal) {
+      : node_(node),
+        input_(std::move(input)),
+        inserter_(*node.table, node.inserted),
+        updater_(*node.table, node.updated),
+        deleter_(*node.table, node.deleted),
+        reader_(RowReader::Full(*node.table)),
+        width_(node.table->columns().size()),
+        key_column_(IdentityOf(*node.table)[0]) {
     for (const Action& action : node.actions) update_locks_.emplace_back(*node.table, action.set);
   }
 
@@ -124,7 +129,8 @@ class MergeOperator final : public RowOperator {
     bool matches = found.value.has_value();
     if (matches) {
       std::vector<Datum> now(width_);
-      RETURN_IF_ERROR(reader_.Read(chosen.key, *found.value, now));
+      RETURN_IF_ERROR(node_.table->family ? ReadFamilyRow(*node_.table, chosen.key, *found.value, now)
+                                          : reader_.Read(chosen.key, *found.value, now));
       for (size_t i = 0; i < width_; ++i) row[i] = now[i].Owned();
       ASSIGN_OR_RETURN(matches, IsTrue(*node_.on, state.expr, row));
     }
@@ -145,8 +151,9 @@ class MergeOperator final : public RowOperator {
     const bool inserts = chosen.action->kind == Action::Kind::kInsert;
     const bool deletes = chosen.action->kind == Action::Kind::kDelete;
     if (!inserts) RETURN_IF_ERROR((deletes ? deleter_ : updater_).CheckPolicies(state.expr, old, CheckKind::kMatched));
-    ASSIGN_OR_RETURN(const bool goes_on, updater_.Admit(state.expr, old.first(inserts ? 0 : width_),
-                                                        std::span(after).first(deletes ? 0 : width_)));
+    ASSIGN_OR_RETURN(const bool goes_on, (inserts ? inserter_ : updater_)
+                                             .Admit(state.expr, old.first(inserts ? 0 : width_),
+                                                    std::span(after).first(deletes ? 0 : width_)));
     if (!goes_on) return OkStatus();
     switch (chosen.action->kind) {
       case Action::Kind::kNothing: return OkStatus();

@@ -2,11 +2,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/loaded_blocks.h"
 #include "orrery/sql/exec/row_hooks.h"
 #include "orrery/sql/exec/row_store.h"
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/conflict_resolver.h"
+#include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/pending_writes.h"
 
 namespace orrery::sql {
@@ -15,10 +17,13 @@ namespace {
 // A scan of this table below a node that writes it would meet the node's own writes (the Halloween
 // problem): such an input is read to its end before the first write.
 bool Reads(const PhysicalNode& node, const Table& table) {
+  const auto is_written = [&](const Table& read) {
+    return table.family ? table.family->by_id.contains(read.id()) : read.id() == table.id();
+  };
   if (node.kind == PhysicalKind::kScan || node.kind == PhysicalKind::kKeyLookup) {
-    if (node.As<PhysicalTableLeaf>().table->id() == table.id()) return true;
+    if (is_written(*node.As<PhysicalTableLeaf>().table)) return true;
   }
-  if (node.kind == PhysicalKind::kLookupJoin && node.As<PhysicalLookupJoin>().table->id() == table.id()) return true;
+  if (node.kind == PhysicalKind::kLookupJoin && is_written(*node.As<PhysicalLookupJoin>().table)) return true;
   for (const PhysicalNodePtr& input : node.inputs) {
     if (Reads(*input, table)) return true;
   }
@@ -42,6 +47,11 @@ bool MovesRows(const PhysicalUpdate& update, uint32_t index_number) {
     return std::any_of(set.begin(), set.end(), is_part);
   };
   return !index.is_plain() || any_part(update.set) || any_part(update.rules.generated);
+}
+
+bool HasExclusions(const PhysicalRowRules& rules) {
+  return std::ranges::any_of(rules.unique_keys, [](const ForeignKeyUse& use) { return use.exclusion != nullptr; }) ||
+         std::ranges::any_of(rules.members, HasExclusions);
 }
 
 enum class Buffering : uint8_t { kNone, kWhole };
@@ -210,19 +220,26 @@ class ModifyOperator : public RowOperator {
 class InsertOperator final : public ModifyOperator {
  public:
   InsertOperator(const PhysicalInsert& node, OperatorPtr input)
-      : ModifyOperator(node, *node.table, node.rules, node.returning, std::move(input),
-                       Reads(*node.inputs[0], *node.table) ? Buffering::kWhole : Buffering::kNone,
-                       node.on_conflict ? std::span<const uint32_t>(node.on_conflict->arbiters)
-                                        : std::span<const uint32_t>()) {
-    if (node.on_conflict) resolver_.emplace(writer_, *node.on_conflict);
+      : ModifyOperator(
+            node, *node.table, node.rules, node.returning, std::move(input),
+            Reads(*node.inputs[0], *node.table) ? Buffering::kWhole : Buffering::kNone,
+            node.on_conflict ? std::span<const uint32_t>(node.on_conflict->arbiters) : std::span<const uint32_t>()),
+        clause_(node.on_conflict) {
+    if (clause_ && writer_.family() != nullptr) writer_.family()->SetConflictClause(*clause_);
   }
 
  protected:
   Status ModifyBatch(ExecState& state, RowBatch& in, RowBatch& out) override {
-    if (resolver_ && state.expr.hooks != nullptr &&
-        (state.expr.hooks->calls_volatile() || !writer_.table().descriptor.triggers.empty()))
+    if (clause_ && state.expr.hooks != nullptr &&
+        (state.expr.hooks->calls_volatile() || writer_.family() != nullptr ||
+         !writer_.table().descriptor.triggers.empty()))
       return UpsertOneByOne(state, in, out);
-    if (resolver_) return Upsert(state, in, 0, in.count(), out);
+    if (clause_) {
+      // An exclusion constraint is tested against stored rows, so each row is written before the next.
+      const size_t step = HasExclusions(writer_.rules()) ? 1 : in.count();
+      for (size_t i = 0; i < in.count(); i += step) RETURN_IF_ERROR(Upsert(state, in, i, i + step, out));
+      return OkStatus();
+    }
     if (state.env.loaded_rows != nullptr) return Load(state, in, *state.env.loaded_rows);
     for (size_t i = 0; i < in.count(); ++i) {
       ASSIGN_OR_RETURN(const bool writes, Admit(state, {}, in.row(i), in.row(i), out));
@@ -266,10 +283,8 @@ class InsertOperator final : public ModifyOperator {
       if (fault.ok()) rows.push_back(CopyOwned(in.row(i)));
     }
     std::vector<std::vector<Datum>> affected;
-    // What other parts of the statement have written is in the way, too.
-    auto send = [&](kv::Batch& batch) { return SendKv(*state.context, state.env, batch, &writer_.table()); };
-    RETURN_IF_ERROR(resolver_->Resolve(state.env, state.expr, rows, send, writes_.batch(), affected));
-    RETURN_IF_ERROR(resolver_->KeepUnwrittenLocks(send));
+    RETURN_IF_ERROR(writer_.family() != nullptr ? ResolveInPartitions(state, rows, affected)
+                                                : Resolve(state, writer_, *clause_, rows, affected));
     writes_.Count();
     for (const std::vector<Datum>& row : affected) {
       if (notes_changes()) RETURN_IF_ERROR(NoteChanged(state, writer_.Key(row)));
@@ -279,7 +294,40 @@ class InsertOperator final : public ModifyOperator {
     return SendWrites(state);
   }
 
-  std::optional<ConflictResolver> resolver_;
+  Status Resolve(ExecState& state, const TableWriter& writer, const PhysicalOnConflict& clause,
+                 const std::vector<OwnedRow>& rows, std::vector<OwnedRow>& affected) {
+    for (const ForeignKeyUse& use : writer.rules().unique_keys) {
+      if (!use.exclusion || rows.empty() || std::ranges::count(clause.arbiters, use.foreign_key) == 0) continue;
+      ASSIGN_OR_RETURN(const bool is_excluded, WouldBeExcluded(*state.context, state.env, use, rows[0]));
+      if (is_excluded) return OkStatus();
+    }
+    ConflictResolver& resolver = resolvers_.try_emplace(writer.table().id(), writer, clause).first->second;
+    // What other parts of the statement have written is in the way, too.
+    auto send = [&](kv::Batch& batch) { return SendKv(*state.context, state.env, batch, &writer.table()); };
+    RETURN_IF_ERROR(resolver.Resolve(state.env, state.expr, rows, send, writes_.batch(), affected));
+    return resolver.KeepUnwrittenLocks(send);
+  }
+
+  // Consecutive rows of one partition are resolved together.
+  Status ResolveInPartitions(ExecState& state, const std::vector<OwnedRow>& rows, std::vector<OwnedRow>& affected) {
+    const TableFamily& family = *writer_.table().family;
+    for (size_t next = 0; next < rows.size();) {
+      const uint32_t number = family.MemberOfRow(rows[next]);
+      std::vector<OwnedRow> own;
+      while (next < rows.size() && family.MemberOfRow(rows[next]) == number)
+        own.push_back(family.members[number].Own(rows[next++]));
+      std::vector<OwnedRow> stored;
+      RETURN_IF_ERROR(Resolve(state, writer_.family()->WriterOf(number), clause_->members[number], own, stored));
+      for (const OwnedRow& row : stored) {
+        family.Widen(family.members[number], row, affected.emplace_back(rows[0].size()));
+        affected.back().push_back(row.back());  // xmax
+      }
+    }
+    return OkStatus();
+  }
+
+  const std::optional<PhysicalOnConflict>& clause_;
+  std::map<DescriptorId, ConflictResolver> resolvers_;
   TableWriter::LoadBuffer buffer_;
 };
 
@@ -301,7 +349,8 @@ class UpdateOperator final : public ModifyOperator {
  private:
   static Buffering BufferingOf(const PhysicalUpdate& node) {
     const PhysicalTableLeaf* scan = SimpleScanOf(*node.inputs[0]);
-    if (scan == nullptr || MovesRows(node, 0) || MovesRows(node, scan->index)) return Buffering::kWhole;
+    if (scan == nullptr || node.table->family || MovesRows(node, 0) || MovesRows(node, scan->index))
+      return Buffering::kWhole;
     return Buffering::kNone;
   }
 
@@ -365,6 +414,7 @@ bool MakesRowsAlone(const ExecutablePlan& executable) {
   const PhysicalPlan& plan = PlanOf(executable);
   if (plan.root->kind != PhysicalKind::kInsert || !plan.subplans.empty()) return false;
   const PhysicalRowRules& rules = plan.root->As<PhysicalInsert>().rules;
+  if (!rules.partition_checks.empty() || !rules.members.empty()) return false;
   if (!rules.checks.empty() || !rules.generated.empty() || !rules.indexes.empty() || rules.target) return false;
   const PhysicalNode* input = plan.root->inputs[0].get();
   if (input->kind == PhysicalKind::kProject) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "orrery/kv/api/seen_rows.h"
+#include "orrery/sql/catalog/table_family.h"
 #include "sql/exec/operator.h"
 
 namespace orrery::sql {
@@ -24,6 +25,10 @@ StatusOr<bool> FollowMovedRows(const runtime::Context& context, ExecEnv& env, co
     for (size_t i = 0; i < batch.responses.size(); ++i) {
       const auto* found = std::get_if<kv::GetResponse>(&batch.responses[i]);
       if (found == nullptr || !found->left || found->left->to.empty()) continue;
+      if (table.family ? table.family->MemberOfKey(found->left->to) == nullptr
+                       : !found->left->to.starts_with(table.key_prefix()))
+        return Status(Code::kAborted, "40001",
+                      "tuple to be locked was already moved to another partition due to concurrent update");
       auto& get = std::get<kv::GetRequest>(batch.requests[i]);
       get.key = found->left->to;
       get.must_exist = kv::kReadRowOnly;

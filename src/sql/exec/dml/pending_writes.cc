@@ -39,7 +39,7 @@ std::optional<NewPair> NewPairOf(const kv::Request& request, std::string_view ro
 
 // An INSERT's many rows as a block, if nothing but the rows' own keys can be taken.
 std::optional<KvBlock> BlockOf(const kv::Batch& batch, const Table& table) {
-  if (batch.requests.size() < kManyRows) return std::nullopt;
+  if (batch.requests.size() < kManyRows || table.family) return std::nullopt;
   std::vector<NewPair> pairs;
   pairs.reserve(batch.requests.size());
   for (const kv::Request& request : batch.requests) {
@@ -123,7 +123,8 @@ Status PendingWrites::Flush(const runtime::Context& context, ExecEnv& env, const
 
 Status PendingWrites::FlushRows(ExecState& state, const TableWriter& writer, DeferredEntries::Which which) {
   const bool is_large = !deferred_.empty() || batch_.requests.size() >= kSortedMin;
-  if (!is_large || state.env.hooks != nullptr || writer.table().descriptor.change) return Flush(state, writer);
+  if (!is_large || state.env.hooks != nullptr || writer.table().descriptor.change || writer.family() != nullptr)
+    return Flush(state, writer);
   bytes_ = counted_ = 0;
   defers_ = which;
   deferred_.Take(writer.table(), which, batch_);

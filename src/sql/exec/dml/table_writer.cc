@@ -7,6 +7,7 @@
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/row_hooks.h"
+#include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/pending_pairs.h"
 
 namespace orrery::sql {
@@ -24,6 +25,10 @@ TableWriter::TableWriter(const Table& table, const PhysicalRowRules& rules, std:
     : table_(table), rules_(rules), rows_(table), arbiters_(arbiters) {
   for (uint32_t i = 0; i < table.columns().size(); ++i) {
     if (table.MayBeReferenced(i)) referenced_.push_back(i);
+  }
+  if (table.family) {
+    family_ = std::make_shared<FamilyWriter>(table, rules);
+    return;
   }
   entries_.reserve(table.indexes.size() - 1);
   for (uint32_t i = 1; i < table.indexes.size(); ++i) {
@@ -90,6 +95,7 @@ Status TableWriter::CheckConflicting(ExprEnv& expr, std::span<const Datum> row) 
 }
 
 Status TableWriter::CheckPolicies(ExprEnv& expr, std::span<const Datum> row, CheckKind kind) const {
+  if (family_) return family_->CheckPolicies(expr, row, kind);
   for (const PhysicalCheck& check : rules_.checks) {
     if (check.kind != kind) continue;
     ASSIGN_OR_RETURN(const bool passes, IsTrue(*check.expr, expr, row));
@@ -98,13 +104,14 @@ Status TableWriter::CheckPolicies(ExprEnv& expr, std::span<const Datum> row, Che
     return {Code::kPermissionDenied, "42501",
             std::string(kind == CheckKind::kMatched ? "target" : "new") + " row violates row-level security policy" +
                 (check.name.empty() ? "" : " \"" + check.name + "\"") + (is_old ? " (USING expression)" : "") +
-                " for table \"" + table_.name() + "\""};
+                " for table \"" + (rules_.named_table.empty() ? table_.name() : rules_.named_table) + "\""};
   }
   return OkStatus();
 }
 
 StatusOr<bool> TableWriter::Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after) const {
   if (expr.hooks == nullptr) return true;
+  if (family_) return family_->Admit(expr, before, after);
   ASSIGN_OR_RETURN(const bool goes_on, expr.hooks->BeforeChange(table_, before, after));
   if (goes_on && table_.is_view() && !after.empty())
     RETURN_IF_ERROR(CheckViewOptions(expr, after, before.empty() ? RowOrigin::kInserted : RowOrigin::kUpdated));
@@ -112,6 +119,7 @@ StatusOr<bool> TableWriter::Admit(ExprEnv& expr, std::span<const Datum> before, 
 }
 
 Status TableWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made) const {
+  if (family_) return family_->Complete(env, expr, row, made);
   for (const Table::KeyPart& part : table_.key()) {
     if (row[part.ordinal].is_null() && table_.columns()[part.ordinal].hidden)
       row[part.ordinal] = Datum::Int(env.next_row_id());
@@ -141,7 +149,7 @@ Status TableWriter::CompleteExisting(ExprEnv& expr, std::span<Datum> row, CheckK
     if (!result.is_null() && !result.as_bool())
       return WithFailingRow(CheckViolation(table_, check), table_, row, origin, expr.eval.format);
   }
-  return OkStatus();
+  return rules_.partition_checks.empty() ? OkStatus() : CheckPartition(table_, rules_, expr, row);
 }
 
 Status TableWriter::NoteChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
@@ -153,6 +161,7 @@ Status TableWriter::NoteChange(ExprEnv& expr, std::string_view key, std::span<co
 }
 
 Status TableWriter::Insert(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const {
+  if (family_) return family_->Write(expr, "", {}, row, batch);
   RETURN_IF_ERROR(NoteChange(expr, "", {}, row));
   // A hidden row id is nobody else's.
   batch.Insert(Key(row), Value(row), table_.has_primary_key() ? kv::InsertedKey::kAnyones : kv::InsertedKey::kFresh);
@@ -180,6 +189,7 @@ Status TableWriter::Insert(ExprEnv& expr, std::span<const Datum> row, kv::Batch&
 
 Status TableWriter::Update(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
                            std::span<const Datum> after, kv::Batch& batch) const {
+  if (family_) return family_->Write(expr, key, before, after, batch);
   RETURN_IF_ERROR(NoteChange(expr, key, before, after));
   const bool keeps_keys = std::all_of(referenced_.begin(), referenced_.end(),
                                       [&](uint32_t ordinal) { return IsSameDatum(before[ordinal], after[ordinal]); });
@@ -264,9 +274,14 @@ Status TableWriter::UpdateEntry(const IndexEntries& entries, ExprEnv& expr, std:
 }
 
 Status TableWriter::Delete(ExprEnv& expr, std::string_view key, std::span<const Datum> row, kv::Batch& batch) const {
+  if (family_) return family_->Write(expr, key, row, {}, batch);
   RETURN_IF_ERROR(NoteChange(expr, key, row, {}));
   if (expr.key_moves != nullptr) RETURN_IF_ERROR(expr.key_moves->Note(table_, key, {}));
   batch.Delete(key);
+  return DeleteEntries(expr, row, batch);
+}
+
+Status TableWriter::DeleteEntries(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const {
   for (const IndexEntries& entries : entries_) {
     if (entries.index().descriptor.is_pending()) continue;
     if (entries.is_inverted()) {
@@ -330,6 +345,7 @@ void TableWriter::WriteChunks(std::span<const Datum> before, std::span<const Dat
 }
 
 std::string TableWriter::Key(std::span<const Datum> row) const {
+  if (family_) return KeyOfFamilyRow(*table_.family, row);
   std::string key;
   rows_.AppendKey(row, key);
   return key;
@@ -343,6 +359,10 @@ std::string TableWriter::Value(std::span<const Datum> row) const {
 Status TableWriter::ConvertError(const Status& status, const kv::Batch& batch, const ExecEnv& env) const {
   const auto* failed = kv::GetError<kv::ConditionFailedError>(status);
   if (failed == nullptr) return InsertError(status, table_, env.eval.format);
+  if (const auto* const member = family_ ? table_.family->MemberOfKey(failed->key) : nullptr) {
+    if (rules_.members.empty()) return InsertError(status, *member->table, env.eval.format);  // MERGE without UPDATE
+    return family_->WriterOf(uint32_t(member - table_.family->members.data())).ConvertError(status, batch, env);
+  }
   const auto* const first = batch.requests.empty() ? nullptr : std::get_if<kv::PutRequest>(&batch.requests[0]);
   if (first != nullptr && first->unless_marked != 0)
     return {Code::kAborted, kRowHasValuesApart, "the row has values apart"};

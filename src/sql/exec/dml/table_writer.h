@@ -1,5 +1,6 @@
 // TableWriter: checks new rows and turns the change of a row into writes of its key and of its index entries. All that
-// changes data goes through it: the operators, the direct path, COPY, table jobs. Immutable after construction.
+// changes data goes through it: the operators, the direct path, COPY, table jobs. Immutable after construction,
+// except for a family table.
 #pragma once
 
 #include <memory>
@@ -19,6 +20,7 @@
 
 namespace orrery::sql {
 
+class FamilyWriter;
 class PendingPairs;
 
 // Of TableWriter::Replace; never reaches a client.
@@ -39,6 +41,8 @@ class TableWriter {
   TableWriter(const Table& table, const PhysicalRowRules& rules, std::span<const uint32_t> arbiters = {});
 
   const Table& table() const { return table_; }
+  FamilyWriter* family() const { return family_.get(); }  // null unless it is a family table
+  const PhysicalRowRules& rules() const { return rules_; }
   // Fires BEFORE or INSTEAD OF row triggers, as RowHooks::BeforeChange.
   StatusOr<bool> Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after) const;
   // Fills in the hidden row id and generated columns, and tests row security (42501), NOT NULL (23502) and CHECK
@@ -58,6 +62,8 @@ class TableWriter {
   Status Update(ExprEnv& expr, std::string_view key, std::span<const Datum> before, std::span<const Datum> after,
                 kv::Batch& batch) const;
   Status Delete(ExprEnv& expr, std::string_view key, std::span<const Datum> row, kv::Batch& batch) const;
+  // All that Delete writes except the row's own key.
+  Status DeleteEntries(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const;
   // As Insert, for many rows that go together.
   struct LoadBuffer {  // what a row need not allocate again
     std::string key;
@@ -98,6 +104,7 @@ class TableWriter {
   const PhysicalRowRules& rules_;
   const RowWriter rows_;
   const ApartWriter apart_{table_};
+  std::shared_ptr<FamilyWriter> family_;
   std::shared_ptr<const PendingPairs> pending_;  // null unless a job is changing the table
   std::vector<IndexEntries> entries_;  // of Table::indexes[1] and so on
   std::span<const uint32_t> arbiters_;

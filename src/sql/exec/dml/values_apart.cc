@@ -3,10 +3,12 @@
 #include <openssl/rand.h>
 
 #include <algorithm>
+#include <set>
 
 #include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/exec/kv_errors.h"
 
 namespace orrery::sql {
@@ -289,6 +291,16 @@ Status FetchValuesApart(const Table& table, const ValueSource& source, kv::Batch
 }
 
 Status FetchValuesApart(const runtime::Context& context, ExecEnv& env, const Table& table, kv::Batch& batch) {
+  if (table.family) {  // its scans are those of its members, but rows of several are locked together
+    std::set<ptrdiff_t> members;
+    for (const kv::Request& request : batch.requests) {
+      const auto* const get = std::get_if<kv::GetRequest>(&request);
+      const auto* const member = get != nullptr ? table.family->MemberOfKey(get->key) : nullptr;
+      if (member != nullptr && members.insert(member - table.family->members.data()).second)
+        RETURN_IF_ERROR(FetchValuesApart(context, env, *member->table, batch));
+    }
+    return OkStatus();
+  }
   if (!table.descriptor.values_apart || !HasMarkedRows(table, batch)) return OkStatus();
   const auto fetch = [&](kv::Txn& txn) {
     // Without a transaction the rows are read again, in one snapshot with their values.

@@ -8,6 +8,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "orrery/kv/api/errors.h"
 #include "sql/exec/dml/changed_rows.h"
+#include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/moved_rows.h"
 #include "sql/exec/dml/update_lock.h"
 #include "sql/exec/operator.h"
@@ -23,6 +24,7 @@ constexpr size_t kLockedFirst = 1024;
 constexpr size_t kAskedForOne = 64;
 
 bool HasJoin(const PhysicalNode& node) {
+  if (node.kind == PhysicalKind::kSetOperation) return false;  // partitions, or rows that are not locked
   return node.kind == PhysicalKind::kHashJoin || node.kind == PhysicalKind::kLookupJoin ||
          node.kind == PhysicalKind::kNestedLoopJoin ||
          std::any_of(node.inputs.begin(), node.inputs.end(), [](const auto& input) { return HasJoin(*input); });
@@ -131,6 +133,12 @@ class LockRowsOperator final : public RowOperator {
   }
 
   Status AppendKey(const PhysicalLockRows::Target& target, size_t row, std::string& key) {
+    if (const TableFamily* const family = target.table->family.get()) {
+      key_values_.resize(target.table->columns().size());
+      for (size_t i = 0; i < target.key.size(); ++i) key_values_[family->identity[i]] = in_.row(row)[target.key[i]];
+      key += KeyOfFamilyRow(*family, key_values_);
+      return OkStatus();
+    }
     key_values_.resize(target.key.size());
     for (size_t i = 0; i < key_values_.size(); ++i) key_values_[i] = in_.row(row)[target.key[i]];
     return AppendRowKey(*target.table, key_values_, key) ? OkStatus() : InternalError("a row to lock has no key");
@@ -332,6 +340,12 @@ class LockRowsOperator final : public RowOperator {
       const std::string& key = std::get<kv::GetRequest>(from.requests[request]).key;
       const auto* get = std::get_if<kv::GetResponse>(&from.responses[request]);
       if (get == nullptr || !get->value) return InternalError("a row that is locked has gone");
+      if (target.table->family) {
+        std::vector<Datum> full(target.table->columns().size());
+        RETURN_IF_ERROR(ReadFamilyRow(*target.table, key, *get->value, full));
+        for (const uint32_t ordinal : target.ordinals) seen.push_back(full[ordinal]);
+        continue;
+      }
       std::vector<Datum> columns(target.ordinals.size());
       RETURN_IF_ERROR(RowReader(*target.table, target.ordinals).Read(key, *get->value, columns));
       seen.insert(seen.end(), columns.begin(), columns.end());

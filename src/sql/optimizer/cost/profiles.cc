@@ -61,7 +61,27 @@ ValueProfile ProfileOfColumn(const Relation& scan, uint32_t ordinal) {
   return out;
 }
 
+void Profiles::AddFamily(const Relation& scan, const std::vector<uint32_t>& members) {
+  constexpr double kMostlyDistinct = 0.1;  // such values probably differ between members too
+  const auto rows_of = [&](uint32_t member) { return TableRows(*(*scan.members)[member]); };
+  const Relation& largest = *(*scan.members)[std::ranges::max(members, {}, rows_of)];
+  double rows = 0;
+  for (const uint32_t member : members) rows += rows_of(member);
+  ColumnSet key;
+  for (const ExprPtr& part : (*scan.members)[0]->exprs) AddReads(part, key);
+  for (uint32_t i = 0; i < largest.columns.size(); ++i) {
+    ValueProfile& profile = columns_[largest.columns[i].id] = ProfileOfColumn(largest, i);
+    if (key.contains(largest.columns[i].id) || profile.distinct > kMostlyDistinct * TableRows(largest)) {
+      profile.distinct *= rows / TableRows(largest);
+      profile.statistics = nullptr;
+    }
+    profile.source_rows = rows;
+  }
+}
+
 void Profiles::AddScan(const RelationPtr& scan) {
+  for (size_t i = 0; !scan->table->descriptor.parents.empty() && i < scan->columns.size(); ++i)
+    columns_[scan->columns[i].id] = ProfileOfColumn(*scan, scan->ordinals[i]);
   if (!scans_.emplace(scan.get(), scan).second) return;
   for (size_t i = 0; i < scan->columns.size(); ++i) Add(scan->columns[i].id, ProfileOfColumn(*scan, scan->ordinals[i]));
   if (!scan->statistics || scan->statistics->rows == 0) return;

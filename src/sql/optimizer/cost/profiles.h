@@ -30,6 +30,8 @@ class Profiles {
   };
 
   void AddScan(const RelationPtr& scan);
+  // The members of a family have the same column ids. This replaces the profiles of the last one with those of all.
+  void AddFamily(const Relation& scan, const std::vector<uint32_t>& members);
   // Does nothing if the column is known.
   void Add(ColumnId column, const ValueProfile& profile) { columns_.emplace(column, profile); }
   void SetRows(const Relation& subquery, double rows) { subquery_rows_[&subquery] = rows; }

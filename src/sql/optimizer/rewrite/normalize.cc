@@ -296,6 +296,11 @@ RelationPtr Normalizer::WithCanonicalConditions(const RelationPtr& r) {
     const ExprPtr predicate = Canonical(functions_, r->index_exprs[i].predicate);
     if (predicate != r->index_exprs[i].predicate) changed().index_exprs[i].predicate = predicate;
   }
+  if (r->members) {
+    std::vector<RelationPtr> members = *r->members;
+    for (RelationPtr& member : members) member = WithCanonicalConditions(member);
+    changed().members = std::make_shared<const std::vector<RelationPtr>>(std::move(members));
+  }
   for (size_t i = 0; i < r->inputs.size(); ++i) {
     const RelationPtr input = WithCanonicalConditions(r->inputs[i]);
     if (input != r->inputs[i]) changed().inputs[i] = input;

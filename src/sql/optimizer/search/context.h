@@ -50,6 +50,8 @@ class PlanningContext {
   // Record that the values of parameters in these conjuncts, or in a row count, may call for a custom plan.
   void ProbeSelectivity(const RelationPtr& scan, Conjuncts conjuncts);
   void ProbeCount(const ExprPtr& count);
+  size_t probe_count() const { return plan_.probes.size(); }
+  void KeepProbes(size_t count) { plan_.probes.resize(std::min(count, probe_count())); }
 
   // Counts planning work, in about microseconds, and checks for cancellation.
   void Spend(uint64_t effort);

@@ -56,6 +56,7 @@ Candidates Planner::PlanCatalogScan(const RelationPtr& scan, const Conjuncts& co
 }
 
 Candidates Planner::PlanScan(const RelationPtr& scan, const Conjuncts& conjuncts, const Goal& goal) {
+  if (scan->members) return PlanFamilyScan(scan, conjuncts, goal);
   context_.profiles().AddScan(scan);
   if (scan->table->virtual_table) return PlanCatalogScan(scan, conjuncts, goal);
   const double all = TableRows(*scan);

@@ -24,7 +24,7 @@ RelationPtr PlainScan(RelationPtr r, Conjuncts& conjuncts) {
     SplitConjuncts(r->condition, conjuncts);
     r = r->inputs[0];
   }
-  return r->kind == Relation::Kind::kScan ? r : nullptr;
+  return r->kind == Relation::Kind::kScan && !r->members ? r : nullptr;
 }
 
 // Whether a condition that is pushed into the relation may reach an index.

@@ -48,6 +48,7 @@ struct Path {
   double demand = 0;                  // of a limit: the input rows that it probably reads; 0: all
   std::optional<uint64_t> lookahead;  // as in PhysicalWindow
   std::shared_ptr<const LockedInput> lock;
+  std::shared_ptr<const PartitionPruning> pruning;  // of an append
 };
 
 // What the node above wants of a relation.

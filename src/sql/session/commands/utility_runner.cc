@@ -250,7 +250,11 @@ Status UtilityRunner::LockRelationsOf(const TablePtr& view, TableLockMode mode) 
     const RoleId role = next->descriptor.view.security_invoker ? roles_.acting() : OwnerOf(next->descriptor);
     for (const DescriptorId id : RelationsNamedBy(next->descriptor.view.query_sql)) {
       ASSIGN_OR_RETURN(TablePtr relation, lock(id, role));
-      if (relation && relation->is_view() && seen.insert(id).second) pending.push_back(std::move(relation));
+      if (relation && seen.insert(id).second) pending.push_back(std::move(relation));
+    }
+    for (const ChildTable& child : next->descriptor.children) {
+      ASSIGN_OR_RETURN(TablePtr relation, lock(child.id, kRoleOid));  // the parent's privileges suffice
+      if (relation && seen.insert(child.id).second) pending.push_back(std::move(relation));
     }
   }
   return OkStatus();
@@ -276,7 +280,7 @@ Status UtilityRunner::RunLockTables(const LockTables& node, ResultSink& sink) {
     const ScopedLocking locking(catalog_.Get(), {.mode = std::max(node.mode, TableLockMode::kShareUpdateExclusive)});
     for (const ParsedTableName& name : node.tables) {
       StatusOr<TablePtr> table = lock(name);
-      if (table.ok() && *table && (*table)->is_view()) {
+      if (table.ok() && *table && ((*table)->is_view() || !name.only)) {
         if (Status locked = LockRelationsOf(*table, node.mode); !locked.ok()) table = std::move(locked);
       }
       if (!table.ok() && node.nowait && table.status().sqlstate() == "55P03") {
@@ -319,7 +323,8 @@ Status UtilityRunner::SetConstraints(const ParsedSetConstraints& node, ResultSin
       for (const ForeignKeyDescriptor& key : table->descriptor.foreign_keys)
         if (key.name == name.name && key.deferrable) modes.push_back({key.id, node.deferred});
       for (const IndexDescriptor& index : table->descriptor.indexes)
-        if (index.name == name.name && index.is_deferrable()) modes.push_back({index.id, node.deferred});
+        if (index.name == name.name && (index.is_deferrable() || index.exclusion_deferrable))
+          modes.push_back({index.id, node.deferred});
     }
     if (!is_found) return {Code::kNotFound, "42704", "constraint \"" + name.name + "\" does not exist"};
     if (node.deferred && modes.size() == before)

@@ -135,8 +135,7 @@ StatusOr<Progress> CopyRunner::StartCopy(const CompiledStatementPtr& compiled, C
       return OkStatus();
     }));
   }
-  copy_in_->beside =
-      !copy_in_->hooks && transaction_.MayCopyBeside(*PlanOf(*compiled->plan).root->As<PhysicalInsert>().table);
+  copy_in_->beside = !copy_in_->hooks && !CopyTable().family && transaction_.MayCopyBeside(CopyTable());
   copy_in_->pipelined = copy_in_->beside || (MakesRowsAlone(*compiled->plan) && !NamesObjects(copy.column_types));
   if (!copy_in_->beside) transaction_.NoteWrites(PlanOf(*compiled->plan));
   sink.StartCopyIn(copy.column_names.size(), binary ? 1 : 0);
@@ -262,7 +261,7 @@ Status CopyRunner::RunCopyRows(bool& more) {
            heap_bytes >= kBlockBytes;
     return true;
   };
-  if (!copy_in_->hooks) env.loaded_rows = &copy_in_->rows;
+  if (!copy_in_->hooks && !CopyTable().family) env.loaded_rows = &copy_in_->rows;
   env.foreign_keys = &copy_in_->keys;
 
   class NoRows final : public RowSink {
@@ -279,7 +278,9 @@ Status CopyRunner::RunCopyRows(bool& more) {
   };
   const Status status = privileges_.WithoutHiddenValues(copy_in_->hooks ? copy_in_->hooks->Run(&env, run) : run(),
                                                         copy_in_->compiled->privileges);
-  copy_in_->lines.EndRun(copy_in_->hooks ? 0 : encoded);
+  copy_in_->lines.EndRun(env.loaded_rows == nullptr ? 0 : encoded);
+  // Routed rows are written in batches, so the line of a duplicate is not known.
+  if (CopyTable().family && !copy_in_->hooks && status.sqlstate() == "23505") return CopyErrorAt(status, "");
   if (!status.ok()) return CopyErrorAt(status, copy_in_->lines.Where(encoded));
   RETURN_IF_ERROR(unread);
   copy_in_->row_count += encoded;

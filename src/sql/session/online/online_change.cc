@@ -74,7 +74,9 @@ class OnlineStatement {
     if (const auto* const alter = std::get_if<ParsedAlterTable>(&node_)) {
       ASSIGN_OR_RETURN(altered_, ddl.PeekOwned(context_, {alter->table.schema, alter->table.name}));
       ASSIGN_OR_RETURN(const bool is_small, altered_ ? IsSmallTable(parts_, *altered_) : true);
-      if (is_small) return false;
+      if (is_small || std::ranges::any_of(altered_->descriptor.indexes, &IndexDescriptor::is_exclusion) ||
+          !altered_->descriptor.parents.empty() || !altered_->descriptor.children.empty())
+        return false;
     }
     if (const auto* const drop = std::get_if<ParsedDropIndex>(&node_);
         drop && (drop->cascade || drop->indexes.size() > 1)) {
@@ -86,6 +88,12 @@ class OnlineStatement {
     if (altered_) {
       ASSIGN_OR_RETURN(plan_, PlanAlter(parts_, node_, altered_, trial_));
       return plan_.change.has_value();
+    }
+    if (std::holds_alternative<ParsedDropIndex>(node_) && !trial_.changes.empty() &&
+        trial_.changes[0].before->descriptor.is_partitioned()) {
+      return Status(
+          Code::kUnimplemented, "0A000",
+          "cannot drop partitioned index \"" + std::get<ParsedDropIndex>(node_).indexes[0].name + "\" concurrently");
     }
     if (trial_.changes.size() == 1 && trial_.changes[0].before->descriptor.temporary) return false;
     if (std::holds_alternative<ParsedCreateIndex>(node_) && trial_.result.jobs.empty())

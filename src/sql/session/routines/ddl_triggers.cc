@@ -171,7 +171,15 @@ Status DdlTriggers::RunTruncate(const TruncateTablesCommand& command, StatementH
   };
   for (const TableName& name : command.tables)
     RETURN_IF_ERROR(add(catalog_.Get().FindTable(state_.context, name.schema, name.name)));
-  for (size_t i = 0; command.cascade && i < changes.size(); ++i) {
+  for (size_t i = 0; i < changes.size(); ++i) {
+    const TablePtr table = changes[i].table;
+    const auto is_only = [&](const TableName& name) { return name.only && name.name == table->name(); };
+    for (const ChildTable& child : table->descriptor.children) {
+      if (std::ranges::any_of(command.tables, is_only)) break;
+      ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTableById(state_.context, child.id));
+      if (use.table) changes.push_back({use.table, TriggerEvent::kTruncate});
+    }
+    if (!command.cascade) continue;
     for (const ReferenceDescriptor& reference : changes[i].table->descriptor.referenced_by)
       RETURN_IF_ERROR(add(catalog_.Get().FindTableById(state_.context, reference.child)));
   }

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/catalog/table_family.h"
 #include "sql/session/routines/routine_host.h"
 #include "sql/session/shared_sessions.h"
 
@@ -18,6 +19,19 @@ std::vector<Datum> OwnedValues(std::span<const Datum> row) {
   std::vector<Datum> out;
   out.reserve(row.size());
   for (const Datum& value : row) out.push_back(value.Owned());
+  return out;
+}
+
+TriggerEvent EventOf(std::span<const Datum> before, std::span<const Datum> after) {
+  return before.empty() ? TriggerEvent::kInsert : after.empty() ? TriggerEvent::kDelete : TriggerEvent::kUpdate;
+}
+
+// A row of `table` with the columns of `ancestor`, which may be the same table.
+std::vector<Datum> AsRowOf(const Table& ancestor, const Table& table, std::span<const Datum> row) {
+  if (row.empty() || ancestor.id() == table.id()) return OwnedValues(row);
+  std::vector<Datum> out;
+  for (const ColumnDescriptor& column : ancestor.columns())
+    out.push_back(column.hidden ? Datum() : row[size_t(table.FindColumn(column.name))].Owned());
   return out;
 }
 
@@ -73,7 +87,7 @@ Status StatementHooks::Run(ExecEnv* env, Step plan) {
 
 Status StatementHooks::Begin() {
   for (const TriggeredChange& change : compiled_.routines.changes) {
-    if (!owner_.begun_.try_emplace({change.table->id(), change.event}).second) continue;
+    if (!change.is_named || !owner_.begun_.try_emplace({change.table->id(), change.event}).second) continue;
     for (const TriggerDescriptor& trigger : change.table->descriptor.triggers) {
       if (trigger.for_each_row || !Fires(trigger, change, TriggerTiming::kBefore)) continue;
       TriggerCall call{change.table, &trigger, change.event};
@@ -100,6 +114,7 @@ Status StatementHooks::Finish(Step settle) {
 
 bool StatementHooks::Fires(const TriggerDescriptor& trigger, const TriggeredChange& change,
                            TriggerTiming timing) const {
+  if (trigger.for_each_row ? change.table->descriptor.is_partitioned() : !change.is_named) return false;
   if (trigger.timing != timing || !trigger.IsFor(change.event) || !IsEnabled(trigger.firing, state_.settings))
     return false;
   return change.event != TriggerEvent::kUpdate || trigger.columns.empty() ||
@@ -108,9 +123,7 @@ bool StatementHooks::Fires(const TriggerDescriptor& trigger, const TriggeredChan
 
 const TriggeredChange* StatementHooks::FindChange(const Table& table, std::span<const Datum> before,
                                                   std::span<const Datum> after) const {
-  const TriggerEvent event = before.empty()  ? TriggerEvent::kInsert
-                             : after.empty() ? TriggerEvent::kDelete
-                                             : TriggerEvent::kUpdate;
+  const TriggerEvent event = EventOf(before, after);
   for (const TriggeredChange& change : compiled_.routines.changes)
     if (change.table->id() == table.id() && change.event == event) return &change;
   return nullptr;
@@ -155,23 +168,30 @@ Status StatementHooks::AfterChange(const Table& table, std::string_view key, std
     if (outer->nested_changes_.emplace(key).second)
       RETURN_IF_ERROR(outer->memory_.Charge(sizeof(std::string) + key.size()));
   }
-  const TriggeredChange* const change = FindChange(table, before, after);
-  if (change == nullptr) return OkStatus();
-  const auto call_of = [&](const TriggerDescriptor* trigger) {
-    return TriggerCall{change->table, trigger, change->event, OwnedValues(before), OwnedValues(after)};
-  };
-  bool keeps_rows = false;
-  for (const TriggerDescriptor& trigger : change->table->descriptor.triggers) {
-    if (!Fires(trigger, *change, TriggerTiming::kAfter)) continue;
-    keeps_rows = keeps_rows || !trigger.old_table.empty() || !trigger.new_table.empty();
-    if (trigger.for_each_row) RETURN_IF_ERROR(owner_.Queue(call_of(&trigger)));
+  for (const TriggeredChange& change : compiled_.routines.changes) {
+    const bool is_own = change.table->id() == table.id();
+    if (change.event != EventOf(before, after) ||
+        !(is_own || (change.family && change.family->by_id.contains(table.id()))))
+      continue;
+    bool keeps_rows = false;
+    for (const TriggerDescriptor& trigger : change.table->descriptor.triggers) {
+      if (!Fires(trigger, change, TriggerTiming::kAfter)) continue;
+      keeps_rows = keeps_rows || !trigger.old_table.empty() || !trigger.new_table.empty();
+      if (trigger.for_each_row && is_own)
+        RETURN_IF_ERROR(owner_.Queue({change.table, &trigger, change.event, OwnedValues(before), OwnedValues(after)}));
+    }
+    if (!keeps_rows) continue;
+    RETURN_IF_ERROR(KeepTransition({change.table, nullptr, change.event, AsRowOf(*change.table, table, before),
+                                    AsRowOf(*change.table, table, after)}));
   }
-  if (!keeps_rows) return OkStatus();
-  TriggerCall rows = call_of(nullptr);
+  return OkStatus();
+}
+
+Status StatementHooks::KeepTransition(TriggerCall rows) {
   RETURN_IF_ERROR(owner_.memory_.Charge(BytesOfCall(rows)));
-  TransitionRows& transition = owner_.begun_[{table.id(), change->event}];
-  if (!before.empty()) transition.before.push_back(std::move(rows.before));
-  if (!after.empty()) transition.after.push_back(std::move(rows.after));
+  TransitionRows& transition = owner_.begun_[{rows.table->id(), rows.event}];
+  if (!rows.before.empty()) transition.before.push_back(std::move(rows.before));
+  if (!rows.after.empty()) transition.after.push_back(std::move(rows.after));
   return OkStatus();
 }
 
@@ -205,7 +225,8 @@ Status StatementHooks::FireQueued() {
 Status StatementHooks::FlushFor(const CompiledStatement* nested) {
   for (const auto& [table, flush] : writers_) {
     const auto is_it = [id = table](const TableUse& use) {
-      return use.table && (use.table->id() == id || !use.table->descriptor.referenced_by.empty());
+      return use.table && (use.table->id() == id || !use.table->descriptor.parents.empty() ||
+                           !use.table->descriptor.referenced_by.empty());
     };
     const bool may_miss =
         nested == nullptr || nested->routines.runs_routines() || std::ranges::any_of(nested->uses, is_it);

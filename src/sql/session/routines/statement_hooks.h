@@ -63,6 +63,7 @@ class StatementHooks final : public RowHooks {
                                     std::span<const Datum> after) const;
   bool Fires(const TriggerDescriptor& trigger, const TriggeredChange& change, TriggerTiming timing) const;
   Status Begin();
+  Status KeepTransition(TriggerCall rows);
   Status Queue(TriggerCall call);
   Status FireQueued();
 

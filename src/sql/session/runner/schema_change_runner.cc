@@ -180,6 +180,9 @@ Status SchemaChangeRunner::CheckMayRun(const ParsedNode& schema_change) const {
     command = "CREATE INDEX CONCURRENTLY";
   } else if (const auto* drop = std::get_if<ParsedDropIndex>(&schema_change); drop && drop->concurrently) {
     command = "DROP INDEX CONCURRENTLY";
+  } else if (const auto* alter = std::get_if<ParsedAlterTable>(&schema_change)) {
+    if (!alter->commands.empty() && alter->commands[0].kind == ParsedAlterTable::Kind::kDetachConcurrently)
+      command = "ALTER TABLE ... DETACH CONCURRENTLY";
   } else if (const auto* reindex = std::get_if<ParsedReindex>(&schema_change)) {
     if (reindex->concurrently) command = "REINDEX CONCURRENTLY";
     else if (reindex->kind == ParsedReindex::Kind::kSchema) command = "REINDEX SCHEMA";
@@ -300,6 +303,7 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
   const bool rebuilds = std::holds_alternative<ReindexCommand>(ddl.command);
   for (const TableJob& job : ddl_result.jobs) RETURN_IF_ERROR(RunJob(job, rebuilds ? "REINDEX" : "CREATE INDEX"));
   for (const BoundDdl::Validation& validation : ddl.validations) RETURN_IF_ERROR(Validate(validation));
+  for (const DdlValidation& validation : ddl_result.validations) RETURN_IF_ERROR(Validate(validation));
   return runner_.foreign_keys().CheckExisting(ddl_result.unchecked);
 }
 

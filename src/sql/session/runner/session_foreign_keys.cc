@@ -37,8 +37,10 @@ using Changes = std::span<const ForeignKeyChange>;
 constexpr size_t kAtOnceMax = 1000;  // keys of one statement
 constexpr size_t kActedOnMax = 65536;  // of one that changes children, whose writes are sorted together
 
+// Constraints cover partitions, but not inheritance children.
 std::string QualifiedName(const Table& table) {
-  return QuoteIdentifier(table.schema_name) + "." + QuoteIdentifier(table.name());
+  return (table.descriptor.is_partitioned() ? "" : "ONLY ") + QuoteIdentifier(table.schema_name) + "." +
+         QuoteIdentifier(table.name());
 }
 
 const ColumnDescriptor& ColumnById(const Table& table, uint32_t id) {
@@ -153,6 +155,11 @@ class ForeignKeyEnforcer::Round {
  private:
   Status SettleAll(const ForeignKeyWork& work) {
     if (work.kind == WorkKind::kChildWritten) return CheckParents(work);
+    if (work.use.exclusion) {
+      MemoryAccount memory = state_.NewStatementMemory();
+      ExecEnv env = runner_.MakeEnv({}, &txn_, memory);
+      return CheckExclusion(state_.context, env, work);
+    }
     if (work.kind == WorkKind::kKeyWritten) return CheckUnique(work);
     // The parents' intents have to stand before anybody looks for children: who comes later waits for them.
     RETURN_IF_ERROR(ToSqlError(txn_.OpenView(state_.context).status()));
@@ -186,13 +193,15 @@ class ForeignKeyEnforcer::Round {
   // The keys are of the child, or of a parent that was.
   StatusOr<std::vector<bool>> HaveParents(const ForeignKeyWork& work, Changes changes) {
     const ForeignKeyUse& use = work.use;
-    if (work.kind != WorkKind::kChildWritten || ParentsHaveKeys(use)) {
+    const bool of_child = work.kind == WorkKind::kChildWritten;
+    if (of_child ? ParentsHaveKeys(use) : !use.parent->descriptor.is_partitioned()) {
       MemoryAccount memory = state_.NewStatementMemory();
       ExecEnv env = runner_.MakeEnv({}, &txn_, memory);
       return FindParents(state_.context, env, use, changes);
     }
     const ForeignKeyDescriptor& key = work.key();
-    const std::vector<Oid> types = TypesOf(*use.child, key.columns);
+    const std::vector<Oid> types =
+        of_child ? TypesOf(*use.child, key.columns) : TypesOf(*use.parent, key.parent_columns);
     std::vector<bool> out;
     for (const ForeignKeyChange& change : changes) {
       const KeyQuery query = QueryOf(*use.parent, key.parent_columns, types, {&change, 1}, false);

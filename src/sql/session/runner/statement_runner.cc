@@ -53,10 +53,11 @@ bool ReadsVirtualTables(const std::vector<TableUse>& uses) {
   return false;
 }
 
-// Views and policies read columns for which the statement needs no privilege.
+// Views, policies and scans of descendants read columns for which the statement needs no privilege.
 bool NamesAllColumns(const std::vector<TableUse>& uses) {
   return std::ranges::none_of(uses, [](const TableUse& use) {
-    return use.table && (use.table->is_view() || use.table->descriptor.row_security);
+    return use.table &&
+           (use.table->is_view() || !use.table->descriptor.children.empty() || use.table->descriptor.row_security);
   });
 }
 

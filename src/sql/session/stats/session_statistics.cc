@@ -39,7 +39,7 @@ namespace {
 constexpr uint64_t kSampleBytes = uint64_t{64} << 20;
 
 std::string ScanQuery(const Table& table, const std::string& targets) {
-  return "/*+ SeqScan(t) */ SELECT " + targets + " FROM " + QuoteIdentifier(table.schema_name) + "." +
+  return "/*+ SeqScan(t) */ SELECT " + targets + " FROM ONLY " + QuoteIdentifier(table.schema_name) + "." +
          QuoteIdentifier(table.name()) + " AS t";
 }
 
@@ -136,7 +136,7 @@ StatusOr<std::string> TableAnalyzer::Run(const ParsedVacuum& statement, ResultSi
     for (const TablePtr& table : all) {
       const bool is_ours =
           !table->is_view() && !table->is_sequence() && IsOwner(*known, roles_.acting(), OwnerOf(table->descriptor));
-      if (is_ours) tables.push_back(table);
+      if (is_ours && !table->descriptor.is_partition) tables.push_back(table);
     }
   }
   for (size_t i = 0; i < tables.size(); ++i) {
@@ -180,9 +180,28 @@ void TableAnalyzer::AddExpressions(const Table& table, std::vector<StatisticsCol
   }
 }
 
+// Plans use the statistics of the partitions. The parent's row count decides when they are analysed again.
+Status TableAnalyzer::LookAtPartitions(const Table& table) {
+  StatisticsBook& book = *state_.shared.services.statistics;
+  TableStatistics all;
+  for (std::vector<ChildTable> pending = table.descriptor.children; !pending.empty();) {
+    ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTableById(state_.context, pending.back().id));
+    pending.pop_back();
+    if (!use.table) continue;
+    std::ranges::copy(use.table->descriptor.children, std::back_inserter(pending));
+    if (use.table->descriptor.is_partitioned()) continue;
+    RETURN_IF_ERROR(LookAt(*use.table));
+    if (const auto known = book.Estimate(state_.context, use.table->id())) all.rows += known->rows;
+  }
+  all.analyzed = state_.WallNow();
+  all.by_itself = state_.is_node ? 1 : 0;
+  return book.Store(state_.context, table.id(), all);
+}
+
 Status TableAnalyzer::LookAt(const Table& table) {
   StatisticsBook* const book = state_.shared.services.statistics;
   if (book == nullptr) return OkStatus();
+  if (table.descriptor.is_partitioned()) return LookAtPartitions(table);
   const auto default_target = size_t(std::stoul(state_.settings.Get("default_statistics_target").value_or("100")));
   std::vector<StatisticsCollector::Column> columns;
   std::string names;

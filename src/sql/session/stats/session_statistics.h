@@ -38,6 +38,7 @@ class TableAnalyzer {
  private:
   StatusOr<bool> MayLookAt(const ParsedVacuum& statement, const Table& table, ResultSink& sink);
   Status LookAt(const Table& table);
+  Status LookAtPartitions(const Table& table);
   // Adds the expressions that get statistics to `columns` and `targets`.
   void AddExpressions(const Table& table, std::vector<StatisticsCollector::Column>& columns, std::string& targets);
   StatusOr<TableStatistics> Read(const Table& table, const CompiledStatement& compiled,

@@ -130,6 +130,7 @@ Status WrappedViewDef(EvalContext& c, Args a, Datum* out) {
 // Expressions are kept as SQL text, the relations in it by their OIDs.
 Status GetExpr(EvalContext& c, Args a, Datum* out) {
   std::string sql(a[0].as_bytes());
+  if (sql == "DEFAULT" || sql.starts_with("FOR VALUES ")) return SetText(sql, out);  // pg_class.relpartbound
   if (CatalogInfo* const catalog = SessionOf(c).catalog_info()) {
     ASSIGN_OR_RETURN(sql, catalog->WithNames(sql));
   }
@@ -276,10 +277,7 @@ void RegisterDefinitions(EvaluatorTable& table) {
   table.Add("pg_get_statisticsobjdef_columns", &PartOfStatistics<CatalogInfo::StatisticsPart::kColumns>);
   table.Add("pg_get_statisticsobjdef_expressions",
             [](EvalContext&, Args, Datum*) { return UnsupportedError("pg_get_statisticsobjdef_expressions"); });
-  // Partitions and compressed values do not exist here.
-  for (const char* symbol :
-       {"pg_partition_root", "pg_column_compression", "pg_get_partkeydef", "pg_get_partition_constraintdef"})
-    table.Add(symbol, &Null);
+  table.Add("pg_column_compression", &Null);  // values are not compressed individually
 }
 
 }  // namespace

@@ -1,7 +1,11 @@
 // hashtext and its kin, whose values applications keep and compare: those of PostgreSQL, which hashes with Bob
 // Jenkins' lookup3.
 #include <bit>
+#include <optional>
 
+#include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/partition_hash.h"
+#include "orrery/sql/types/text_io.h"
 #include "sql/types/evaluators.h"
 
 namespace orrery::sql {
@@ -74,7 +78,72 @@ int32_t HashWord(uint32_t word) {
   return JenkinsHash({bytes, sizeof bytes}, 0).Short();
 }
 
+constexpr uint64_t kPartitionSeed = 0x7A5B22367996DCFD;
+
+uint64_t SeededHash(std::string_view bytes) { return uint64_t(JenkinsHash(bytes, kPartitionSeed).Long()); }
+
+uint64_t HashKeyInteger(const Datum& datum) {
+  const int64_t value = datum.as_int();
+  const auto high = uint32_t(uint64_t(value) >> 32);
+  const uint32_t word = uint32_t(value) ^ (value >= 0 ? high : ~high);
+  const char bytes[] = {char(word), char(word >> 8), char(word >> 16), char(word >> 24)};
+  return SeededHash({bytes, sizeof bytes});
+}
+
+// The digits to base 10,000 and the weight of the first, which are both in the binary form.
+uint64_t HashKeyNumeric(const Datum& value) {
+  constexpr size_t kHeaderBytes = 8;
+  constexpr uint8_t kNotFinite = 0xC0;
+  std::string form;
+  AppendBinary(oid::kNumeric, value, form);
+  if (form.size() == kHeaderBytes) return kPartitionSeed - (uint8_t(form[4]) >= kNotFinite ? 0 : 1);
+  for (size_t i = kHeaderBytes; i < form.size(); i += 2) std::swap(form[i], form[i + 1]);
+  return SeededHash(std::string_view(form).substr(kHeaderBytes)) ^
+         uint64_t(int16_t(uint8_t(form[2]) << 8 | uint8_t(form[3])));
+}
+
+using KeyHasher = uint64_t (*)(const Datum&);
+KeyHasher KeyHasherOf(Oid type) {
+  switch (RepresentedAs(PlainType(type))) {
+    case oid::kInt2:
+    case oid::kInt4:
+    case oid::kInt8:
+    case oid::kOid:
+    case oid::kDate:
+    case oid::kTime:
+    case oid::kTimestamp:
+    case oid::kTimestamptz: return &HashKeyInteger;
+    case oid::kBool: return [](const Datum& value) { return HashKeyInteger(Datum::Int(value.as_bool() ? 1 : 0)); };
+    case oid::kNumeric: return &HashKeyNumeric;
+    case oid::kText:
+    case oid::kVarchar:
+    case oid::kName:
+    case oid::kBytea: return [](const Datum& value) { return SeededHash(value.as_bytes()); };
+    case oid::kBpchar:
+      return [](const Datum& value) {
+        return SeededHash(value.as_bytes().substr(0, value.as_bytes().find_last_not_of(' ') + 1));
+      };
+    case oid::kUuid:
+      return [](const Datum& value) {
+        std::string bytes;
+        AppendBinary(oid::kUuid, value, bytes);
+        return SeededHash(bytes);
+      };
+    default: return nullptr;
+  }
+}
+
 }  // namespace
+
+bool HasPartitionHash(Oid type) { return KeyHasherOf(type) != nullptr; }
+
+uint64_t PartitionHash(std::span<const Oid> types, std::span<const Datum> values) {
+  constexpr uint64_t kIncrement = 0x49A0F4DD15E5A8E3;
+  uint64_t hash = 0;
+  for (size_t i = 0; i < values.size(); ++i)
+    if (!values[i].is_null()) hash ^= KeyHasherOf(types[i])(values[i]) + kIncrement + (hash << 54) + (hash >> 7);
+  return hash;
+}
 
 void RegisterHashFunctions(EvaluatorTable& table) {
   for (const char* symbol : {"hashtext", "hashname"}) {

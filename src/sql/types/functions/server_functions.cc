@@ -173,8 +173,6 @@ Status ZoneNameRows(EvalContext& c, Args, const EmitRow& emit) {
   return OkStatus();
 }
 
-Status NoRows(EvalContext&, Args, const EmitRow&) { return OkStatus(); }
-
 }  // namespace
 
 void RegisterServerFunctions(EvaluatorTable& table) {
@@ -199,7 +197,7 @@ void RegisterServerFunctions(EvaluatorTable& table) {
   table.Add("timeofday", &TimeOfDayText);
   table.AddRows("pg_timezone_names", &ZoneNameRows);
   table.AddRows("pg_timezone_abbrevs", &ZoneAbbreviationRows);
-  for (const char* name : {"pg_partition_tree", "pg_partition_ancestors"}) table.AddRows(name, &NoRows);
+  RegisterPartitionFunctions(table);
 }
 
 }  // namespace orrery::sql

@@ -32,6 +32,9 @@ struct CreateTableCommand {
   std::vector<AddForeignKeyCommand> foreign_keys;
   std::vector<ColumnSequence> sequences;  // to be made with it
   std::vector<CopiedComments> comments = {};
+  std::vector<DescriptorId> parents = {};
+  std::optional<PartitionBound> bound = {};  // PARTITION OF
+  std::vector<std::string> notices = {};
 };
 struct DropTablesCommand {
   std::vector<TableName> tables;
@@ -47,6 +50,7 @@ struct AddPrimaryKeyCommand {
   std::vector<std::string> columns;
   std::string name;  // empty: <table>_pkey
   uint32_t buckets = 0;
+  std::vector<uint32_t> included = {};
 };
 // CREATE INDEX and UNIQUE.
 struct AddIndexCommand {
@@ -90,6 +94,9 @@ struct AlterTypeCommand {
   // With expressions over the column: as they are from then on.
   std::vector<IndexDescriptor> indexes = {};
   std::vector<CheckDescriptor> checks = {};
+  // The same change for each descendant, which is identified by `table`.
+  DescriptorId table = {};
+  std::vector<AlterTypeCommand> descendants = {};
 };
 struct AlterColumnCommand {
   enum class Kind : uint8_t { kSetDefault, kDropDefault, kSetNotNull, kDropNotNull, kDropExpression };
@@ -122,6 +129,7 @@ struct IdentityCommand {
 };
 struct SetOptionsCommand {
   std::vector<std::string> options;
+  std::optional<bool> unlogged = {};  // in place of `options`
 };
 struct SetOwnerCommand {
   std::string role;  // empty: the acting one
@@ -143,6 +151,14 @@ struct AlterTableCommand {
   bool if_exists = false;
   std::vector<AlterAction> actions;
   bool reads_rows = false;  // queries follow that must see all that others have committed to the table
+};
+// ATTACH PARTITION, DETACH PARTITION, INHERIT and NO INHERIT.
+struct LinkTablesCommand {
+  enum class Kind : uint8_t { kAttach, kDetach, kInherit, kDisinherit, kAttachIndex };
+  Kind kind = Kind::kAttach;
+  TableName parent;
+  TableName child;
+  PartitionBound bound = {};
 };
 struct RenameCommand {
   TableName table;
@@ -185,7 +201,7 @@ using DdlCommandVariant =
     std::variant<CreateTableCommand, DropTablesCommand, TruncateTablesCommand, AlterTableCommand, RenameCommand,
                  DropIndexesCommand, AlterIndexCommand, ReindexCommand, CreateSequenceCommand, AlterSequenceCommand,
                  DropSequencesCommand, RoleStatementPtr, GrantStatementPtr, NameStatementPtr, ViewCommandPtr,
-                 TypeCommandPtr, RoutineCommandPtr, StatisticsCommand>;
+                 TypeCommandPtr, RoutineCommandPtr, StatisticsCommand, LinkTablesCommand>;
 using DdlCommand = OutOfLine<DdlCommandVariant>;
 
 // Work on a table's rows that a schema change needs before its transaction may go on. The catalog keeps descriptors; whoever
@@ -210,12 +226,18 @@ struct DdlNotice {
   std::string message;
   std::string detail = {};
 };
+// A query to run after a schema change, in its transaction. If it returns a row, the change fails with the error.
+struct DdlValidation {
+  std::string sql;
+  Status error;
+};
 struct DdlResult {
   std::vector<DdlNotice> notices;
   bool skipped = false;  // IF [NOT] EXISTS had nothing to do
   std::vector<TableJob> jobs;  // in this order
   TablePtr made;  // a table that the next step fills
   std::vector<ReferenceDescriptor> unchecked;  // foreign keys that rows of before have to fit, once the jobs are done
+  std::vector<DdlValidation> validations;
 };
 
 }  // namespace orrery::sql

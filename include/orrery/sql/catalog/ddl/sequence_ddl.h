@@ -11,6 +11,7 @@ namespace orrery::sql {
 struct TableName {
   std::string schema;  // as written: empty, the search path decides
   std::string name;
+  bool only = false;  // without its descendants
 };
 
 // OWNED BY; without a table: NONE.

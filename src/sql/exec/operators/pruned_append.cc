@@ -1,0 +1,77 @@
+// An append of partitions that opens only those which the present parameters and outer values select.
+#include <algorithm>
+#include <map>
+
+#include "orrery/sql/optimizer/partition_pruning.h"
+#include "sql/exec/operator.h"
+#include "sql/exec/operators/sorted_inputs.h"
+
+namespace orrery::sql {
+namespace {
+
+class BorrowedOperator final : public RowOperator {
+ public:
+  explicit BorrowedOperator(RowOperator& inner) : inner_(inner) {}
+  Status Open(ExecState& state) override { return inner_.Open(state); }
+  Status Next(ExecState& state, RowBatch& out) override { return inner_.Next(state, out); }
+
+ private:
+  RowOperator& inner_;
+};
+
+class PrunedAppend final : public RowOperator {
+ public:
+  PrunedAppend(const PhysicalSetOperation& node, const OperatorBuilder& builder) : node_(node), builder_(builder) {
+    for (size_t i = 0; builder.is_counted() && i < node.inputs.size(); ++i) Input(i);
+  }
+
+  Status Open(ExecState& state) override {
+    const std::vector<uint32_t>& planned = node_.pruning->planned;
+    Status fault;
+    const auto evaluate = [&](const Expr& expr) -> std::optional<Datum> {
+      Datum value;
+      const Status status = Evaluate(expr, state.expr, {}, &value);
+      if (status.ok()) return value.Owned();
+      // A scan reports an error in the data if a row gets that far.
+      if (!status.sqlstate().starts_with("22")) fault = status;
+      return std::nullopt;
+    };
+    std::vector<OperatorPtr> chosen;
+    for (const uint32_t member : node_.pruning->Select(evaluate)) {
+      const auto found = std::ranges::lower_bound(planned, member);
+      if (found != planned.end() && *found == member)
+        chosen.push_back(std::make_unique<BorrowedOperator>(Input(size_t(found - planned.begin()))));
+    }
+    rows_.reset();
+    if (chosen.empty() || !fault.ok()) return fault;
+    const bool merges = !node_.order.empty() && chosen.size() > 1;
+    rows_ = merges ? MakeMergeAppend(node_, std::move(chosen)) : MakeAppend(std::move(chosen));
+    return rows_->Open(state);
+  }
+
+  Status Next(ExecState& state, RowBatch& out) override {
+    if (rows_) return rows_->Next(state, out);
+    out.Reset(node_.output.size());
+    return OkStatus();
+  }
+
+ private:
+  RowOperator& Input(size_t number) {
+    OperatorPtr& input = inputs_[number];
+    if (!input) input = builder_.Build(*node_.inputs[number]);
+    return *input;
+  }
+
+  const PhysicalSetOperation& node_;
+  OperatorBuilder builder_;
+  std::map<size_t, OperatorPtr> inputs_;
+  OperatorPtr rows_;
+};
+
+}  // namespace
+
+OperatorPtr MakePrunedAppend(const PhysicalSetOperation& node, const OperatorBuilder& builder) {
+  return std::make_unique<PrunedAppend>(node, builder);
+}
+
+}  // namespace orrery::sql
