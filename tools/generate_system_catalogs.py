@@ -12,23 +12,25 @@ import re
 import subprocess
 
 from generate_sql_catalogue import (ANY_RANGE, ARRAYS, JSON, JSON_ARRAYS, PSEUDO_TYPES, RANGE_ARRAYS, RANGES, SCALAR_ARRAYS,
-                                    SCALARS)
+                                    SCALARS, DOCUMENTS)
 
 SOURCES = pathlib.Path(__file__).resolve().parent.parent / "src" / "sql" / "catalog" / "system_views"
 TYPES = (16, 17, 18, 19, 20, 21, 23, 24, 25, 26, 700, 701, 1042, 1043, 1082, 1083, 1114, 1184, 1186, 1700, 2205, 2206) + SCALARS
 PROVIDED_TYPES = TYPES + JSON + JSON_ARRAYS + SCALAR_ARRAYS + (705, 2202, 2203, 2204, 2249, 2275, 2276, 2278, 2776, 2950, 4089, 4096) + ARRAYS + (
-    RANGES + RANGE_ARRAYS + ANY_RANGE + PSEUDO_TYPES)
+    RANGES + RANGE_ARRAYS + ANY_RANGE + PSEUDO_TYPES + DOCUMENTS)
 # Relations about replication, statistics and large objects of a single server that mean nothing here.
 LEFT_OUT = ("^(pg_backend_memory|pg_shmem|pg_stat_progress_(analyze|basebackup|cluster|copy|vacuum)|pg_stat_(wal|slru|recovery|gssapi|xact)|_pg_)")
 CLASSES = (f"(opcmethod in (403, 405) and opcintype in {TYPES + JSON + ANY_RANGE} "
-           "or opcmethod = 2742 and opcname in ('array_ops', 'jsonb_ops', 'jsonb_path_ops'))")
+           "or opcmethod = 2742 and opcname in ('array_ops', 'jsonb_ops', 'jsonb_path_ops', 'tsvector_ops'))")
 # Of extensions, which number their rows anew in each database.
-MORE = {"pg_opfamily": ["14471|2742|gin_trgm_ops|11|10"], "pg_opclass": ["14470|2742|gin_trgm_ops|11|10|14471|25|false|23"]}
+MORE = {"pg_opfamily": ["14471|2742|gin_trgm_ops|11|10"], "pg_opclass": ["14470|2742|gin_trgm_ops|11|10|14471|25|false|23"],
+        "pg_am": ["14890|hnsw|333|i", "14891|ivfflat|333|i"]}
 CONSTANT = {  # relation: condition
     "pg_am": "true", "pg_language": "lanname <> 'plpgsql'", "pg_tablespace": "true",
     "pg_type": f"oid in {PROVIDED_TYPES}",
     "pg_opfamily": f"oid in (select opcfamily from pg_opclass where {CLASSES})",
     "pg_opclass": CLASSES,
+    "pg_ts_config": "true", "pg_ts_dict": "true",
     "information_schema.character_sets": "true",
     "information_schema.sql_implementation_info": "implementation_info_name not like 'DBMS%'",
     "information_schema.sql_sizing": "true",

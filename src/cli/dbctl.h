@@ -53,6 +53,7 @@ void AddBackupCommands(CLI::App& app);
 void AddCertCommands(CLI::App& app);
 void AddTokenCommands(CLI::App& app);
 void AddImportCommand(CLI::App& app);
+void AddCheckSchemaCommand(CLI::App& app);
 void AddCacheCommands(CLI::App& app);
 void AddSqlCommand(CLI::App& app);
 void AddUserCommands(CLI::App& app);

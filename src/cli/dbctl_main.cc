@@ -257,6 +257,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddCertCommands(app);
   orrery::cli::AddTokenCommands(app);
   orrery::cli::AddImportCommand(app);
+  orrery::cli::AddCheckSchemaCommand(app);
   orrery::cli::AddCacheCommands(app);
   orrery::cli::AddSqlCommand(app);
   orrery::cli::AddUserCommands(app);

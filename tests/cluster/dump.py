@@ -76,7 +76,28 @@ def round_trip(run, source, target, what, *options):
     run.say(f"{what}: {os.path.getsize(path)} bytes, the same again")
 
 
+def check_schema(run):
+    path = run.folder / "checked.sql"
+    path.write_text("""\\restrict x
+CREATE TABLE t (a text DEFAULT E'\\';', "b;" int); /* ; /* ; */ ; */
+ALTER TABLE t OWNER TO "some one";
+COPY t FROM stdin;
+it's;\t1
+\\.
+CREATE FUNCTION f() RETURNS int BEGIN ATOMIC SELECT CASE WHEN true THEN 1 END; END;
+DO $x$ BEGIN PERFORM $$;$$; END $x$; -- ;
+CREATE RULE r AS ON INSERT TO t
+  DO (SELECT 1; SELECT 2);""", encoding="utf-8")
+    try:
+        said = run.command([run.bin / "dbctl", "check-schema", path])
+    except Failure as failure:
+        said = str(failure)
+    for wanted in "exit 3", "checked.sql:9: CREATE RULE", "Use a trigger", "5 statements tried, 1 refused":
+        check(wanted in said, f"check-schema does not say {wanted}: {said}")
+
+
 def test(run):
+    check_schema(run)
     cluster = servers.Cluster(run, 1)
     postgres = servers.PostgresServer(run, 1)
     cluster.up()

@@ -145,7 +145,7 @@ def features_page(session: Session) -> Iterator[str]:
         yield wrap(names(functions(session, f"prokind = '{kind}' AND pronamespace <> 'orrery'::regnamespace")))
     yield "## Extensions"
     yield wrap("Enable an extension with `CREATE EXTENSION`. `btree_gist` is accepted so that dumps "
-               "load; GiST indexes are not supported.")
+               "load; exclusion constraints work without it.")
     new_type, new_function = ("oid <> ALL ('" + session.value(f"SELECT array_agg(oid) FROM {catalog}") + "')"
                               for catalog in ("pg_type", "pg_proc"))
     for name, version in session.rows("SELECT name, default_version FROM pg_available_extensions "

@@ -22,6 +22,7 @@ if(TARGET dbserver AND TARGET dbctl)
   random_test(random_rivals random_rivals --seeds 1..10 --statements 50)
   random_test(random_locks random_locks --seeds 1..10 --nodes 3)
   random_test(random_definitions random_definitions --seeds 1..12 --statements 8)
+  random_test(random_schemas random_schemas --seeds 1..8 --statements 40)
   random_test(random_privileges random_privileges --seeds 1..15 --statements 60)
   random_test(random_routines random_routines --seeds 1..10 --nodes 3)
   # Rows and entries on several leaseholders.

@@ -21,6 +21,7 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "raft": "puts of single keys, three nodes beside three of etcd",
          "backup": "what the archive costs, what is lost when everything burns, how long a restore takes",
          "bulk": "statements that change many rows, beside PostgreSQL",
+         "schemas": "partitions, text search and vectors, beside PostgreSQL",
          "queries": "everyday queries that need the right plan, beside PostgreSQL",
          "reports": "analytical queries beside PostgreSQL and DuckDB",
          "redis": "GET by Redis clients beside redis-server",
@@ -28,7 +29,7 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "failover": "how long clients wait when a leading node dies, sleeps or is cut off",
          "idle": "CPU and memory of many ranges and of many connections without work"}
 
-UNPROFILED = ("scale", "bulk", "failover", "queries", "reports")
+UNPROFILED = ("scale", "bulk", "schemas", "failover", "queries", "reports")
 
 
 def usage(program):

@@ -19,7 +19,7 @@ case ${1:-} in
   sysbench) extra+=(sysbench) ;;
   cluster) extra+=(sysbench) targets+=(bench_relay) ;;
   raft) extra+=(etcd-server) targets+=(bench_puts) ;;
-  bulk | queries) ;;
+  bulk | queries | schemas) ;;
   reports)
     PATH=$PATH:$ROOT/build/duckdb/bin
     if ! command -v duckdb >/dev/null && command -v micromamba >/dev/null; then

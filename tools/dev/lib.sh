@@ -12,10 +12,10 @@ PACKAGES=(clang-19 libstdc++-12-dev binutils cmake ninja-build ccache mold pkg-c
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc libabsl-dev librocksdb-dev libgflags-dev
   libsnappy-dev zlib1g-dev libbz2-dev liblz4-dev libzstd-dev libxxhash-dev libzip-dev
   libpg-query-dev postgresql-server-dev-15 libpq-dev libexpat1-dev libicu-dev libssl-dev libcurl4-openssl-dev libspdlog-dev
-  libfmt-dev libcli11-dev nlohmann-json3-dev libboost-dev libboost-context-dev libjemalloc-dev
-  postgresql-client-15 python3 procps tzdata util-linux)
+  libfmt-dev libcli11-dev nlohmann-json3-dev libboost-dev libboost-context-dev libjemalloc-dev libstemmer-dev
+  postgresql-15 postgresql-client-15 python3 procps tzdata util-linux)
 # What tests/cluster/harness needs, which the benchmarks also use. tests/needs.txt lists the packages of each test.
-HARNESS_PACKAGES=(postgresql-15 iproute2)
+HARNESS_PACKAGES=(iproute2)
 LINTERS=(clang-14 clang-tidy-14 flake8 mypy)
 # For the presets other than the default: the linker, the runtimes of sanitizers and profiles, and their tools.
 LLVM_PACKAGES=(lld-19 libclang-rt-19-dev llvm-19)

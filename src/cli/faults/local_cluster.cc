@@ -62,7 +62,7 @@ void RemoveStores(const LocalClusterOptions& options) {
 LocalCluster::LocalCluster(const runtime::Context& context, LocalClusterOptions options)
     : context_(context), options_(std::move(options)), network_(context) {}
 
-Status LocalCluster::Create() {
+Status LocalCluster::Launch() {
   if (access(options_.program.c_str(), X_OK) != 0) {
     return NotFoundError("cannot run " + options_.program).WithHint("Specify the path of dbserver with --dbserver.");
   }
@@ -71,6 +71,12 @@ Status LocalCluster::Create() {
   const std::string subnet = absl::StrCat("127.", 1 + random.Below(254), ".", random.Below(256), ".");
   for (int node = 1; node <= spare(); ++node) RETURN_IF_ERROR(Provision(node, absl::StrCat(subnet, node)));
   for (int node = 1; node <= size(); ++node) RETURN_IF_ERROR(Start(node));
+  return Await("the first node",
+               [&] { return QueryOnce(context_.WithTimeout(10s), EndpointOf(1), "SELECT 1").status(); });
+}
+
+Status LocalCluster::Create() {
+  RETURN_IF_ERROR(Launch());
   RETURN_IF_ERROR(Await("the new cluster", [&] {
     return QueryOnce(context_.WithTimeout(10s), EndpointOf(1), "CREATE TABLE IF NOT EXISTS probes (node int)").status();
   }));

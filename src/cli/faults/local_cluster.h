@@ -35,6 +35,8 @@ class LocalCluster {
 
   // Starts all nodes but the spare, and waits until they serve.
   Status Create();
+  // Like Create, but waits only for the first node and leaves the database empty.
+  Status Launch();
   int size() const { return options_.nodes; }
   int spare() const { return options_.nodes + 1; }
   const runtime::Context& context() const { return context_; }

@@ -141,9 +141,7 @@ StatusOr<Type> CatalogResolver::ResolveType(const ParsedTypeName& name) {
   }
   if (!info) {
     // PostgreSQL types that are not supported.
-    static constexpr std::string_view kLater[] = {"xml",       "point",      "line",        "box",      "circle",
-                                                  "polygon",   "path",       "lseg",        "tsvector", "tsquery",
-                                                  "oidvector", "int2vector", "regcollation"};
+    static constexpr std::string_view kLater[] = {"halfvec", "sparsevec", "oidvector", "int2vector", "regcollation"};
     for (const std::string_view later : kLater)
       if (later == last) return context_.At(UnsupportedError("type " + last), name.position);
 

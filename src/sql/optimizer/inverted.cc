@@ -43,7 +43,7 @@ std::optional<Question> AsQuestion(const Expr& e, const Expr& part, const Column
     const std::string_view op = e.op->name;
     if (!swapped) return op == "<@" ? std::nullopt : std::optional(Question{op, value});
     if (op == "<@") return Question{"@>", value};
-    if (op == "&&" || op == "=") return Question{op, value};
+    if (op == "&&" || op == "=" || op == "@@") return Question{op, value};
   }
   return std::nullopt;
 }

@@ -103,6 +103,19 @@ ParsedNode PostgresTree::DropIndex(const ::DropStmt* node) {
                          .concurrently = node->concurrent};
 }
 
+// Rows always lie in the order of the primary key, so CLUSTER only marks the index.
+ParsedNode PostgresTree::Cluster(const ::ClusterStmt* node) {
+  if (node->relation == nullptr) return ParsedUnsupported{UnsupportedError("CLUSTER without a table")};
+  ParsedAlterTable out;
+  out.command = "CLUSTER";
+  out.table = queries_.TableName(node->relation);
+  if (node->indexname != nullptr) {
+    out.commands.emplace_back().kind = ParsedAlterTable::Kind::kClusterOn;
+    out.commands.back().name = node->indexname;
+  }
+  return out;
+}
+
 ParsedNode PostgresTree::Reindex(const ::ReindexStmt* node) {
   using Kind = ParsedReindex::Kind;
   ParsedReindex out;

@@ -29,7 +29,6 @@ constexpr StatementName kStatementNames[] = {
     {T_AlterTableMoveAllStmt, "ALTER … ALL IN TABLESPACE"},
     {T_AlterTableSpaceOptionsStmt, "ALTER TABLESPACE"},
     {T_AlterUserMappingStmt, "ALTER USER MAPPING"},
-    {T_ClusterStmt, "CLUSTER"},
     {T_CreateAmStmt, "CREATE ACCESS METHOD"},
     {T_CreateConversionStmt, "CREATE CONVERSION"},
     {T_CreateFdwStmt, "CREATE FOREIGN DATA WRAPPER"},

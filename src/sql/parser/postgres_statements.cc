@@ -106,6 +106,7 @@ ParsedNode PostgresTree::StatementOfKind(const ::Node* node) {
     case T_AlterTableStmt: return AlterTable(As<::AlterTableStmt>(node));
     case T_RenameStmt: return Rename(As<::RenameStmt>(node));
     case T_IndexStmt: return CreateIndex(As<::IndexStmt>(node));
+    case T_ClusterStmt: return Cluster(As<::ClusterStmt>(node));
     case T_ReindexStmt: return Reindex(As<::ReindexStmt>(node));
     case T_CopyStmt: return Copy(As<::CopyStmt>(node));
     case T_ExplainStmt: return Explain(As<::ExplainStmt>(node));

@@ -66,6 +66,7 @@ class PostgresTree {
   ParsedIndexElement IndexElement(const ::IndexElem* node);
   ParsedNode AlterIndex(const ::AlterTableStmt* node);
   ParsedNode DropIndex(const ::DropStmt* node);
+  ParsedNode Cluster(const ::ClusterStmt* node);
   ParsedNode Reindex(const ::ReindexStmt* node);
   void Exclusion(const ::Constraint* node, ParsedConstraint& out);
   void KeyConstraint(const ::Constraint* node, ParsedConstraint& out);

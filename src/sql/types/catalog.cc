@@ -7,6 +7,7 @@
 #include "orrery/sql/types/citext.h"
 #include "orrery/sql/types/functions.h"
 #include "orrery/sql/types/ordered_set.h"
+#include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/acl_forms.h"
 #include "sql/types/builtins/builtin_tables.h"
@@ -16,6 +17,7 @@
 #include "sql/types/index_properties.h"
 #include "sql/types/text/collated_functions.h"
 #include "sql/types/text/normalize_functions.h"
+#include "sql/types/text_search/ts_values.h"
 #include "sql/types/variadic_forms.h"
 
 namespace orrery::sql {
@@ -50,6 +52,12 @@ std::vector<Oid> ParseOids(std::string_view text) {
 
 Volatility VolatilityOf(char c) {
   return c == 'i' ? Volatility::kImmutable : c == 's' ? Volatility::kStable : Volatility::kVolatile;
+}
+
+Status RefuseForType(EvalContext& context, Args, Datum*) {
+  std::string types;
+  for (const Oid type : context.argument_types) types.append(types.empty() ? "" : " and ").append(TypeName(type));
+  return UnsupportedError("this function or operator of " + types);
 }
 
 // The send functions of all types: the binary format of the protocol.
@@ -103,19 +111,20 @@ class FunctionCatalogBuilder {
     RegisterRangeFunctions(table_);
     RegisterNormalizeFunctions(table_);
     RegisterIndexProperties(table_);
+    RegisterSearchValueFunctions(table_);
+    RegisterSearchTextFunctions(table_);
+    RegisterSearchRanks(table_);
+    RegisterShapeFunctions(table_);
+    RegisterXmlFunctions(table_);
     for (const ExtraFunction& e : extra) {
       ORRERY_ASSERT(e.evaluate != nullptr && IsBuiltinSymbol(e.symbol),
                     "ExtraFunction: evaluates a function of pg_proc");
       e.needs_argument_types ? table_.AddTyped(e.symbol, e.evaluate)
                              : table_.Add(e.symbol, e.evaluate);
     }
-    for (const FunctionRow& row : BuiltinFunctions1()) AddFunction(row);
-    for (const FunctionRow& row : BuiltinFunctions2()) AddFunction(row);
-    for (const FunctionRow& row : BuiltinFunctions3()) AddFunction(row);
-    for (const FunctionRow& row : ScalarFunctions()) AddFunction(row);
-    for (const FunctionRow& row : RangeFunctions()) AddFunction(row);
-    for (const FunctionRow& row : CatalogFunctionRows()) AddFunction(row);
-    for (const FunctionRow& row : JsonFunctions()) AddFunction(row);
+    for (const auto rows : {BuiltinFunctions1(), BuiltinFunctions2(), BuiltinFunctions3(), ScalarFunctions(),
+                            RangeFunctions(), CatalogFunctionRows(), JsonFunctions(), DocumentFunctions()})
+      for (const FunctionRow& row : rows) AddFunction(row);
     for (const SetFunctionRow& row : JsonSetFunctions()) AddSetFunction(row);
     AddCatalogSetFunctions();
     for (const FunctionRow& row : OwnFunctionRows()) AddFunction(row);
@@ -149,6 +158,7 @@ class FunctionCatalogBuilder {
     for (const OperatorRow& row : JsonOperators()) AddOperator(row);
     for (const OperatorRow& row : ScalarOperators()) AddOperator(row);
     for (const OperatorRow& row : RangeOperators()) AddOperator(row);
+    for (const OperatorRow& row : DocumentOperators()) AddOperator(row);
     for (const ExtensionContents& of : extensions)
       for (const OperatorRow& row : of.operators) AddOperator(row);
     std::ranges::sort(rep().operators, {}, &Operator::oid);
@@ -156,6 +166,7 @@ class FunctionCatalogBuilder {
     for (const CastRowData& row : JsonCasts()) AddCast(row);
     for (const CastRowData& row : ScalarCasts()) AddCast(row);
     for (const CastRowData& row : RangeCasts()) AddCast(row);
+    for (const CastRowData& row : DocumentCasts()) AddCast(row);
     for (const ExtensionContents& of : extensions)
       for (const CastRowData& row : of.casts) AddCast(row);
     std::ranges::sort(rep().casts, {}, [](const FunctionCatalog::CastRow& c) { return std::pair(c.source, c.target); });
@@ -180,6 +191,10 @@ class FunctionCatalogBuilder {
       f->needs_argument_types = entry->needs_argument_types;
     } else if (row.name.ends_with("send")) {
       f->evaluate = &SendValue;
+      f->needs_argument_types = true;
+    } else if (std::ranges::any_of(f->arguments, IsGeometricOrXml)) {
+      // It stays an overload, or a literal would be taken for another type than in PostgreSQL.
+      f->evaluate = &RefuseForType;
       f->needs_argument_types = true;
     }
     if (f->evaluate == nullptr && f->aggregate == nullptr && !OrderedSetOf(*f)) {
@@ -226,6 +241,7 @@ class FunctionCatalogBuilder {
                     "name:25 abbrev:25 utc_offset:1186 is_dst:16"});
     AddSetFunction({3423, "pg_partition_tree", "2205", 2249, 'v', true, 0, true,
                     "relid:2205 parentrelid:2205 isleaf:16 level:23"});
+    AddSetFunction({3716, "ts_parse", "25 25", 2249, 's', true, 0, true, "tokid:23 token:25"});
     AddSetFunction({3425, "pg_partition_ancestors", "2205", 2205, 'v', true, 0, true, "relid:2205"});
   }
 

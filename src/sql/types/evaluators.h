@@ -146,6 +146,8 @@ void RegisterBitFunctions(EvaluatorTable& table);
 void RegisterTimetzFunctions(EvaluatorTable& table);
 void RegisterNetworkFunctions(EvaluatorTable& table);
 void RegisterMacFunctions(EvaluatorTable& table);
+void RegisterShapeFunctions(EvaluatorTable& table);
+void RegisterXmlFunctions(EvaluatorTable& table);
 void RegisterMoneyFunctions(EvaluatorTable& table);
 void RegisterSystemNumberFunctions(EvaluatorTable& table);
 void RegisterAdvisoryFunctions(EvaluatorTable& table);

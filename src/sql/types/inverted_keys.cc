@@ -10,6 +10,7 @@
 #include "orrery/sql/types/row_codec.h"
 #include "sql/types/extensions/hstore.h"
 #include "sql/types/extensions/trigrams.h"
+#include "sql/types/text_search/ts_values.h"
 
 namespace orrery::sql {
 namespace {
@@ -146,6 +147,21 @@ Status KeyOfString(EvalContext&, std::span<const Datum> args, Datum* out) {
   return OkStatus();
 }
 
+void OfferRequiredLexemes(const TsQuery& query, Rarest& rarest) {
+  if (query.kind() == TsQuery::Kind::kLexeme && !query.is_prefix())
+    rarest.Offer(std::string(query.lexeme()), query.lexeme().size());
+  if (!query.is_binary() || query.kind() == TsQuery::Kind::kOr) return;
+  OfferRequiredLexemes(query.left(), rarest);
+  OfferRequiredLexemes(query.right(), rarest);
+}
+
+Status KeyOfTsQuery(EvalContext&, std::span<const Datum> args, Datum* out) {
+  Rarest rarest;
+  OfferRequiredLexemes(TsQuery(args[0].as_bytes()), rarest);
+  *out = rarest.Take();
+  return OkStatus();
+}
+
 struct Answered {
   std::string_view op;
   bool by_paths;  // jsonb_path_ops has it too
@@ -164,8 +180,12 @@ Function KeyFunction(Oid argument, Evaluator evaluate) {
 }  // namespace
 
 InvertedClass InvertedClassNamed(std::string_view operator_class) {
+  if (operator_class.empty()) return InvertedClass::kNone;
   if (operator_class == "array_ops") return InvertedClass::kArray;
   if (operator_class == "jsonb_ops") return InvertedClass::kJsonb;
+  for (const char* declared : {"vector_l2_ops", "vector_ip_ops", "vector_cosine_ops", "vector_l1_ops", "shape_ops"})
+    if (operator_class == declared) return InvertedClass::kDeclared;
+  if (operator_class == "tsvector_ops") return InvertedClass::kLexemes;
   if (operator_class == "gin_trgm_ops") return InvertedClass::kTrigrams;
   if (operator_class == "gin_hstore_ops") return InvertedClass::kHstore;
   return operator_class == "jsonb_path_ops" ? InvertedClass::kJsonbPaths : InvertedClass::kNone;
@@ -182,6 +202,7 @@ bool TakesInvertedClass(Oid type, InvertedClass of) {
 std::string_view DefaultInvertedClass(Oid type) {
   type = BaseTypeOf(type);
   if (type == oid::kJsonb) return "jsonb_ops";
+  if (type == kTsVector) return "tsvector_ops";
   if (type == kHstore) return "gin_hstore_ops";
   const Oid element = ElementTypeOf(type);
   return element != oid::kInvalid && IsKeyType(element) ? "array_ops" : "";
@@ -189,6 +210,7 @@ std::string_view DefaultInvertedClass(Oid type) {
 
 std::vector<std::string> InvertedKeys(InvertedClass of, const Datum& value) {
   std::vector<std::string> keys(1);
+  if (of == InvertedClass::kDeclared) return keys;
   if (of == InvertedClass::kArray) {
     const Array array = Array::Unpack(value);
     for (const Datum& element : array.elements) {
@@ -199,6 +221,9 @@ std::vector<std::string> InvertedKeys(InvertedClass of, const Datum& value) {
       keys.push_back(KeyOfName(pair.key));
       keys.push_back(KeyOfPair(pair));
     }
+  } else if (of == InvertedClass::kLexemes) {
+    const TsVector document(value);
+    for (size_t i = 0; i < document.size(); ++i) keys.emplace_back(document.lexeme(i));
   } else if (of == InvertedClass::kTrigrams) {
     for (const Trigram& trigram : TrigramsOf(value.as_bytes())) keys.push_back(KeyOfTrigram(trigram));
   } else {
@@ -218,7 +243,9 @@ const Function* InvertedKeyFunction(InvertedClass of, std::string_view op) {
       Answered{"?", false, KeyFunction(oid::kText, &KeyOfText)},
       Answered{"?&", false, KeyFunction(ArrayTypeOf(oid::kText), &KeyOfNames)},
       Answered{"?|", false, KeyFunction(ArrayTypeOf(oid::kText), &KeyOfNames)}};
-  if (of == InvertedClass::kNone) return nullptr;
+  if (of == InvertedClass::kNone || of == InvertedClass::kDeclared) return nullptr;
+  static const Function kOfTsQuery = KeyFunction(kTsQuery, &KeyOfTsQuery);
+  if (of == InvertedClass::kLexemes) return op == "@@" ? &kOfTsQuery : nullptr;
   static const Function kOfHstore = KeyFunction(kHstore, &KeyOfHstore);
   if (of == InvertedClass::kHstore && op == "@>") return &kOfHstore;
   static const Function kOfPattern = KeyFunction(oid::kText, &KeyOfPattern);

@@ -204,8 +204,44 @@ bool ReadCollatedKey(std::string_view& in, Oid type, Direction d, Datum& out) {
   return true;
 }
 
+// In the order of CompareArrays: the elements, each after a mark; then the dimensions.
+void AppendArrayKey(std::string& out, const Array& array, Direction d) {
+  for (const Datum& element : array.elements) {
+    ordered::AppendUint(out, 1, d);
+    AppendKeyColumn(out, array.element, element, d);
+  }
+  ordered::AppendUint(out, 0, d);
+  ordered::AppendUint(out, array.dimensions.size(), d);
+  for (const auto field : {&ArrayDimension::length, &ArrayDimension::lower})
+    for (const ArrayDimension& dimension : array.dimensions) ordered::AppendInt(out, dimension.*field, d);
+}
+
+Status ReadArrayKey(std::string_view& in, Oid element, Direction d, Datum& out) {
+  Array array = Array::OfList(element, {});
+  uint64_t number = 1;
+  while (ordered::ReadUint(in, number, d) && number == 1)
+    RETURN_IF_ERROR(ReadKeyColumn(in, element, d, array.elements.emplace_back()));
+  if (number != 0 || !ordered::ReadUint(in, number, d) || number > Array::kDimensionsMax) return BadKey();
+  array.dimensions.resize(number);
+  for (const auto field : {&ArrayDimension::length, &ArrayDimension::lower}) {
+    for (ArrayDimension& dimension : array.dimensions) {
+      int64_t value = 0;
+      if (!ordered::ReadInt(in, value, d)) return BadKey();
+      dimension.*field = int32_t(value);
+    }
+  }
+  out = array.Pack();
+  return IsWellFormedArray(element, out.as_bytes()) ? OkStatus() : BadKey();
+}
+
+bool IsKeyedArray(Oid type) {
+  return type != oid::kText && type != oid::kVarchar && type != oid::kBytea && type != oid::kUuid &&
+         ElementTypeOf(type) != oid::kInvalid && IsKeyType(ElementTypeOf(type));
+}
+
 Status ReadKeyBytes(std::string_view& in, Oid type, Direction d, Datum& out) {
   if (IsCollated(type)) return ReadCollatedKey(in, type, d, out) ? OkStatus() : BadKey();
+  if (IsKeyedArray(type)) return ReadArrayKey(in, ElementTypeOf(type), d, out);
   if (type == oid::kJsonb) return ReadJsonbKey(in, Mask(d), out) ? OkStatus() : BadKey();
   std::string bytes;
   const TypeForms* const forms = FindForms(type);
@@ -375,6 +411,8 @@ bool IsKeyType(Oid type) {
   return form != oid::kRecord && KindOf(form) != Datum::Kind::kNull && ElementTypeOf(form) == oid::kInvalid;
 }
 
+bool IsIndexedType(Oid type) { return IsKeyType(type) || IsKeyedArray(RepresentedAs(type)); }
+
 void AppendKeyColumn(std::string& out, Oid type, const Datum& value, Direction d) {
   if (value.is_null()) {
     ordered::AppendNull(out, d);
@@ -407,6 +445,8 @@ void AppendKeyColumn(std::string& out, Oid type, const Datum& value, Direction d
         AppendCollatedKey(out, type, value.as_bytes(), d);
       } else if (const TypeForms* const forms = FindForms(type); forms != nullptr && forms->append_key != nullptr) {
         forms->append_key(value, d, out);
+      } else if (IsKeyedArray(type)) {
+        AppendArrayKey(out, Array::Unpack(value), d);
       } else {
         const std::string_view bytes = value.as_bytes();
         ordered::AppendBytes(out, type == oid::kBpchar ? WithoutTrailingBlanks(bytes) : bytes, d);
@@ -482,6 +522,7 @@ bool KeyIsExact(Oid type, const Datum& value) {
     case Datum::Kind::kBytes:
       if (RepresentedAs(type) == oid::kJsonb) return JsonbKeyIsExact(Jsonb::Of(value));
       if (IsRangeOrMultirange(RepresentedAs(type))) return false;  // its bounds may be inexact
+      if (IsKeyedArray(RepresentedAs(type))) return false;         // so may its elements
       if (RepresentedAs(type) == kCitext) return ToLowerText(value.as_bytes()) == value.as_bytes();
       return RepresentedAs(type) != oid::kBpchar || value.as_bytes().empty() || value.as_bytes().back() != ' ';
     case Datum::Kind::kInterval: {

@@ -5,6 +5,7 @@
 
 #include "orrery/sql/types/citext.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/user_types.h"
 
 namespace orrery::sql {
@@ -171,6 +172,7 @@ std::string FormatType(Type type) {
       return name + "(" + std::to_string(PrecisionOfTypmod(type.typmod)) + "," +
              std::to_string(ScaleOfTypmod(type.typmod)) + ")";
     case oid::kBit:
+    case kVector:
     case oid::kVarbit:
       return name + modifier;
     case oid::kTime:
@@ -205,6 +207,9 @@ StatusOr<int32_t> MakeTypmod(Oid oid, std::span<const int32_t> arguments) {
       return BitsTypmod("bit", arguments);
     case oid::kVarbit:
       return BitsTypmod("varbit", arguments);
+    case kVector:
+      if (arguments.size() == 1 && arguments[0] >= 1 && arguments[0] <= kVectorDimensionsMax) return arguments[0];
+      return Status(Code::kInvalidArgument, "22023", "dimensions for type vector must be between 1 and 16000");
     case oid::kTime:
       return TimeTypmod("TIME", "", arguments);
     case oid::kTimetz:

@@ -3,10 +3,12 @@
 #include "orrery/sql/types/acl_item.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extension_types.h"
+#include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/acl_forms.h"
 #include "sql/types/containers/range_forms.h"
+#include "sql/types/text_search/ts_values.h"
 
 namespace orrery::sql {
 
@@ -23,7 +25,7 @@ const TypeForms kRefcursorForms = {
 }  // namespace
 
 const TypeForms* FindForms(Oid type) {
-  switch (RepresentedAs(type)) {
+  switch (const Oid form = RepresentedAs(type)) {
     case oid::kBit: return &kBitForms;
     case oid::kVarbit: return &kVarbitForms;
     case oid::kTimetz: return &kTimetzForms;
@@ -39,9 +41,17 @@ const TypeForms* FindForms(Oid type) {
     case oid::kLsn: return &kLsnForms;
     case oid::kRefcursor: return &kRefcursorForms;
     case oid::kAclitem: return &kAclItemForms;
+    case kTsVector: return &kTsVectorForms;
+    case kTsQuery: return &kTsQueryForms;
+    case kRegconfig: return &kRegconfigForms;
+    case kRegdictionary: return &kRegdictionaryForms;
     case kCitext: return &kCitextForms;
     case kHstore: return &kHstoreForms;
-    default: return IsCollated(type) ? &kCollatedForms : FindRangeForms(RepresentedAs(type));
+    case kVector: return &kVectorForms;
+    case kXmlType: return &kXmlForms;
+    default:
+      if (IsCollated(type)) return &kCollatedForms;
+      return IsGeometricOrXml(form) ? FindShapeForms(form) : FindRangeForms(form);
   }
 }
 

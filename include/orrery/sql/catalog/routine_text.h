@@ -48,8 +48,11 @@ std::string TriggerCondition(const TriggerDescriptor& trigger, const TableDescri
 bool TriggerUsesColumn(const TriggerDescriptor& trigger, uint32_t column_id);
 std::string_view TriggerEventName(TriggerEvent event);
 std::string_view TriggerTimingName(TriggerTiming timing);
-// The one built-in trigger function.
+// The built-in trigger functions.
 inline constexpr Oid kSuppressRedundantUpdates = 1291;
-inline constexpr std::string_view kSuppressRedundantUpdatesName = "suppress_redundant_updates_trigger";
+inline constexpr Oid kTsVectorUpdate = 3752;
+inline constexpr Oid kTsVectorUpdateByColumn = 3753;
+inline constexpr Oid kBuiltinTriggers[] = {kSuppressRedundantUpdates, kTsVectorUpdate, kTsVectorUpdateByColumn};
+std::string_view BuiltinTriggerName(Oid function);  // empty for another function
 
 }  // namespace orrery::sql

@@ -12,6 +12,9 @@ namespace orrery::sql {
 
 inline constexpr Oid kHstore = 14700;
 inline constexpr Oid kHstoreArray = 14701;
+inline constexpr Oid kVector = 14800;
+inline constexpr Oid kVectorArray = 14801;
+inline constexpr int32_t kVectorDimensionsMax = 16000;
 
 struct ExtensionType {
   std::string_view name;  // of the type and of the extension

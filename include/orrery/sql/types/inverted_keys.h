@@ -1,5 +1,5 @@
 // Keys of inverted indexes (GIN): several of each value, one for each part that a query may ask for
-// (docs/design/indexes.md, "Inverted indexes"). They are hashes: who finds a row by one tests the condition itself.
+// (docs/design/indexes.md, "Inverted indexes"). Most are hashes: who finds a row by one tests the condition itself.
 // Pure functions.
 #pragma once
 
@@ -13,8 +13,9 @@
 
 namespace orrery::sql {
 
-// PostgreSQL's operator classes for "gin". The names are stored in descriptors.
-enum class InvertedClass : uint8_t { kNone, kArray, kJsonb, kJsonbPaths, kTrigrams, kHstore };
+// PostgreSQL's operator classes for "gin". The names are stored in descriptors. kDeclared stands for those of
+// vectors and shapes: such an index lists the rows and answers no operator.
+enum class InvertedClass : uint8_t { kNone, kArray, kJsonb, kJsonbPaths, kTrigrams, kHstore, kLexemes, kDeclared };
 InvertedClass InvertedClassNamed(std::string_view operator_class);
 // Its class for a type, "" if there is none: array_ops, jsonb_ops.
 std::string_view DefaultInvertedClass(Oid type);

@@ -6,5 +6,6 @@
 namespace orrery::sql {
 
 const Function& NameByte();
+const Function& PointCoordinate();  // likewise point[0] and point[1]
 
 }  // namespace orrery::sql

@@ -24,6 +24,8 @@ Status ReadIndexPrefix(std::string_view& in, uint64_t& table_id, uint64_t& index
 
 // Can a column of this type be part of a key?
 bool IsKeyType(Oid type);
+// Those, and arrays of them, which only secondary indexes may have.
+bool IsIndexedType(Oid type);
 // Appends one column, NULL included. Equal values (compare.h) give equal bytes. Precondition:
 // IsKeyType.
 void AppendKeyColumn(std::string& out, Oid type, const Datum& value,

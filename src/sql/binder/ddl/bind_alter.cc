@@ -171,7 +171,7 @@ StatusOr<BoundDdl> DdlBinder::AlterStep(const ParsedAlterTable& alter, const std
   }
   const bool of_view = alter.command == "ALTER VIEW";
   const sql::RelationKind wanted = of_view ? RelationKind::kView : RelationKind::kMaterializedView;
-  if (alter.command != "ALTER TABLE" && use.table->descriptor.kind != wanted) {
+  if (alter.command != "ALTER TABLE" && alter.command != "CLUSTER" && use.table->descriptor.kind != wanted) {
     return context_.Error("42809",
                           "\"" + use.table->name() + "\" is not a " + (of_view ? "view" : "materialized view"));
   }

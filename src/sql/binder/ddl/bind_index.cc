@@ -7,7 +7,9 @@
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/citext.h"
+#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/inverted_keys.h"
+#include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/system_types.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
@@ -39,7 +41,7 @@ Status NoDefaultClass(Oid type, std::string_view method) {
 
 // Of a type that IsKeyType says no to.
 Status NoKeyOf(Oid type, std::string_view what) {
-  if (type == oid::kJson || type == oid::kJsonpath) return NoDefaultClass(type, "btree");
+  if (type == oid::kJson || type == oid::kJsonpath || IsGeometricOrXml(type)) return NoDefaultClass(type, "btree");
   return UnsupportedError(std::string(what) + " " + std::string(TypeName(type)));
 }
 
@@ -102,6 +104,16 @@ StatusOr<std::string> DeclaredClass(const std::string& name, std::string_view me
       is_brin ? name.ends_with("_minmax_ops") || name.ends_with("_inclusion_ops")
               : name.starts_with("gist_") || name == "range_ops" || name == "multirange_ops" || name == "text_ops";
   if (name.empty() || is_default) return std::string();
+  return Status(Code::kNotFound, "42704",
+                "operator class \"" + name + "\" does not exist for access method \"" + std::string(method) + "\"");
+}
+
+bool IsVectorMethod(std::string_view method) { return method == "hnsw" || method == "ivfflat"; }
+
+StatusOr<std::string> VectorClass(const std::string& name, std::string_view method, Oid type) {
+  if (BaseTypeOf(type) != kVector || (name.empty() && method == "hnsw")) return NoDefaultClass(type, method);
+  if (name.empty()) return std::string("vector_l2_ops");
+  if (name.starts_with("vector_") && InvertedClassNamed(name) == InvertedClass::kDeclared) return name;
   return Status(Code::kNotFound, "42704",
                 "operator class \"" + name + "\" does not exist for access method \"" + std::string(method) + "\"");
 }
@@ -171,7 +183,8 @@ StatusOr<std::vector<uint32_t>> IndexBinder::KeyColumns(const ParsedConstraint& 
     return context_.Error("42P16", "multiple primary keys for table \"" + table.name + "\" are not allowed");
   for (const std::string& name : names) {
     const ColumnDescriptor* const column = ColumnNamed(table, name);
-    if (!IsKeyType(column->type))
+    if (constraint.kind == ParsedConstraint::Kind::kPrimaryKey ? !IsKeyType(column->type)
+                                                               : !IsIndexedType(column->type))
       return NoKeyOf(column->type, "a key of type");
     out.push_back(column->id);
   }
@@ -371,7 +384,12 @@ StatusOr<IndexPart> IndexBinder::IndexPartOf(const ParsedIndexElement& element, 
         ClassOfInverted({.operator_class = named.starts_with("gist_") ? "gin_" + named.substr(5) : named}, type, part));
     return part;
   }
-  if (!IsKeyType(type)) return NoKeyOf(type, "an index on type");
+  if (IsVectorMethod(method) || (IsDeclaredMethod(method) && IsGeometricOrXml(type) && type != kXmlType)) {
+    ASSIGN_OR_RETURN(part.operator_class,
+                     IsVectorMethod(method) ? VectorClass(named, method, type) : std::string("shape_ops"));
+    return part;
+  }
+  if (!IsIndexedType(type)) return NoKeyOf(type, "an index on type");
   if (IsDeclaredMethod(method)) {
     RETURN_IF_ERROR(OrderOfPart({.collation = element.collation}, type, part));
     ASSIGN_OR_RETURN(part.operator_class, DeclaredClass(named, method));
@@ -389,7 +407,7 @@ StatusOr<IndexPart> IndexBinder::IndexPartOf(const ParsedIndexElement& element, 
 Status IndexBinder::IndexMethod(const ParsedCreateIndex& create, IndexDescriptor& index) const {
   const std::string& method = create.method;
   if (method.empty() || method == "btree") return OkStatus();
-  if (IsDeclaredMethod(method)) index.declared_method = method;
+  if (IsDeclaredMethod(method) || IsVectorMethod(method)) index.declared_method = method;
   else if (method != "hash" && method != "gin")
     return context_.Error("42704", "access method \"" + method + "\" does not exist");
   const auto cannot = [&](const std::string& what) {

@@ -125,7 +125,8 @@ Status SequenceBinder::CheckAlteration(const ParsedAlterTable& alter, const Tabl
   const RelationKind kind = table.descriptor.kind;
   if (kind == RelationKind::kTable) return OkStatus();
   for (const ParsedAlterTable::Command& command : alter.commands) {
-    if (kind == RelationKind::kMaterializedView && command.kind >= Kind::kSetStatistics) continue;
+    if (kind == RelationKind::kMaterializedView && command.kind >= Kind::kSetStatistics && command.kind < Kind::kAttach)
+      continue;
     if (table.is_view() && (command.kind == Kind::kSetDefault || command.kind == Kind::kDropDefault)) continue;
     std::string_view action;
     switch (command.kind) {
@@ -154,6 +155,13 @@ Status SequenceBinder::CheckAlteration(const ParsedAlterTable& alter, const Tabl
       case Kind::kResetColumnOptions: action = "ALTER COLUMN ... RESET"; break;
       case Kind::kClusterOn: action = command.name.empty() ? "SET WITHOUT CLUSTER" : "CLUSTER ON"; break;
       case Kind::kReplicaIdentity: action = "REPLICA IDENTITY"; break;
+      case Kind::kAttach: action = "ATTACH PARTITION"; break;
+      case Kind::kDetach:
+      case Kind::kDetachConcurrently: action = "DETACH PARTITION"; break;
+      case Kind::kInherit: action = "INHERIT"; break;
+      case Kind::kDisinherit: action = "NO INHERIT"; break;
+      case Kind::kSetLogged: action = "SET LOGGED"; break;
+      case Kind::kSetUnlogged: action = "SET UNLOGGED"; break;
       case Kind::kOwner: continue;
     }
     return context_

@@ -63,6 +63,11 @@ constexpr Parameter kBrinParameters[] = {
     {"pages_per_range", Kind::kInt, Of::kTable, 1, 131072},
     {"autosummarize", Kind::kBool, Of::kTable},
 };
+constexpr Parameter kHnswParameters[] = {
+    {"m", Kind::kInt, Of::kTable, 2, 100},
+    {"ef_construction", Kind::kInt, Of::kTable, 4, 1000},
+};
+constexpr Parameter kIvfflatParameters[] = {{"lists", Kind::kInt, Of::kTable, 1, 32768}};
 constexpr Parameter kInvertedParameters[] = {
     {"fastupdate", Kind::kBool, Of::kTable},
     {"gin_pending_list_limit", Kind::kInt, Of::kTable, 64, kIntMax},
@@ -168,6 +173,8 @@ static StatusOr<std::vector<std::string>> ReadKnown(std::span<const Parameter> k
 
 StatusOr<std::vector<std::string>> ReadIndexParameters(std::span<const ParsedOption> options,
                                                        std::string_view method) {
+  if (method == "hnsw") return ReadKnown(kHnswParameters, options);
+  if (method == "ivfflat") return ReadKnown(kIvfflatParameters, options);
   if (method == "brin") return ReadKnown(kBrinParameters, options);
   return method == "gin" ? ReadKnown(kInvertedParameters, options) : ReadKnown(kIndexParameters, options);
 }

@@ -69,13 +69,14 @@ StatusOr<ExprPtr> ExpressionBinder::ArrayIndex(const ParsedExpr& subscript, cons
 StatusOr<ExprPtr> ExpressionBinder::SubscriptExpr(const ParsedExpr& expr, const Scope& scope) {
   ASSIGN_OR_RETURN(const ExprPtr array, Bind(*expr.args[0], scope));
   if (array->type.oid == oid::kJsonb) return JsonSubscriptExpr(expr, array, scope);
-  if (array->type.oid == oid::kName && expr.args.size() == 2 && !expr.slice) {
-    auto byte = New(Expr::Kind::kFunction, {oid::kChar}, expr.position);
-    byte->function = &NameByte();
+  for (const auto* const function : {&NameByte(), &PointCoordinate()}) {
+    if (array->type.oid != function->arguments[0] || expr.args.size() != 2 || expr.slice) continue;
+    auto part = New(Expr::Kind::kFunction, {function->result}, expr.position);
+    part->function = function;
     ASSIGN_OR_RETURN(const ExprPtr at, Bind(*expr.args[1], scope));
     ASSIGN_OR_RETURN(ExprPtr position, coercer_.Coerce(at, {oid::kInt4}, CastContext::kAssignment));
-    byte->args = {array, std::move(position)};
-    return coercer_.Fold(std::move(byte));
+    part->args = {array, std::move(position)};
+    return coercer_.Fold(std::move(part));
   }
   const Oid element = ElementTypeOf(array->type.oid);
   if (element == oid::kInvalid)

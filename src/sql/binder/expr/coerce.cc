@@ -9,6 +9,7 @@
 
 #include "orrery/sql/types/acl_item.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/binder/bind_context.h"
@@ -157,7 +158,7 @@ StatusOr<ExprPtr> TypeCoercer::KnownType(const ExprPtr& expr) {
 Status TypeCoercer::CheckCompares(Oid type, Needs needs, int position) const {
   const Oid element = ElementTypeOf(type);
   const Oid scalar = element == oid::kInvalid ? type : element;
-  if (scalar != oid::kJson && scalar != oid::kJsonpath) return OkStatus();
+  if (scalar != oid::kJson && scalar != oid::kJsonpath && !IsGeometricOrXml(scalar)) return OkStatus();
   const std::string name(TypeName(type));
   if (needs == Needs::kEquality)
     return context_.Error("42883", "could not identify an equality operator for type " + name, position);

@@ -7,49 +7,19 @@ namespace orrery::sql {
 
 bool IsMissingFunction(std::string_view name) {
   static constexpr std::string_view kBeginnings[] = {
-      "lo_",        "pg_logical_", "pg_ls_", "pg_replication_", "pg_stat_get_", "pg_stat_reset", "pg_wal_replay",
-      "to_tsquery", "to_tsvector", "ts_",    "tsquery_",        "tsvector_",    "txid_snapshot", "xml",
-      "xpath",
+      "lo_",      "pg_logical_", "pg_ls_",        "pg_replication_", "pg_stat_get_", "pg_stat_reset", "pg_wal_replay",
+      "ts_debug", "ts_stat",     "ts_token_type", "txid_snapshot",   "xml",          "xpath",
   };
-  static constexpr std::string_view kEnds[] = {"_to_tsquery", "_to_tsvector", "_to_xml", "_to_xml_and_xmlschema",
-                                               "_to_xmlschema"};
+  static constexpr std::string_view kEnds[] = {"_to_xml", "_to_xml_and_xmlschema", "_to_xmlschema"};
   static constexpr std::string_view kNames[] = {
-      "area",
-      "bound_box",
-      "box",
-      "center",
-      "circle",
-      "diagonal",
-      "diameter",
-      "get_current_ts_config",
-      "isclosed",
-      "ishorizontal",
-      "isopen",
-      "isparallel",
-      "isperp",
-      "isvertical",
-      "line",
       "loread",
       "lowrite",
-      "lseg",
-      "npoints",
-      "numnode",
-      "path",
-      "pclose",
       "pg_backup_start",
       "pg_backup_stop",
       "pg_current_snapshot",
       "pg_read_binary_file",
       "pg_read_file",
       "pg_stat_file",
-      "point",
-      "polygon",
-      "popen",
-      "querytree",
-      "radius",
-      "setweight",
-      "slope",
-      "strip",
       "txid_current_snapshot",
   };
   return std::ranges::any_of(kBeginnings, [&](std::string_view begin) { return name.starts_with(begin); }) ||

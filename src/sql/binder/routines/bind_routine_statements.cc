@@ -161,10 +161,10 @@ StatusOr<TriggerDescriptor> BindTrigger(BindContext& context, ExpressionBinder& 
   if (create.when) {
     ASSIGN_OR_RETURN(out.when_sql, WhenSql(context, expressions, *create.when, out, table));
   }
-  out.function = kSuppressRedundantUpdates;
-  if (create.function.back() == kSuppressRedundantUpdatesName) return out;
-  if (create.function.back().starts_with("tsvector_update_trigger"))
-    return UnsupportedError("function " + create.function.back());
+  for (const Oid builtin : kBuiltinTriggers) {
+    out.function = builtin;
+    if (create.function.back() == BuiltinTriggerName(builtin)) return out;
+  }
   ASSIGN_OR_RETURN(const RoutinePtr function, FindNamedRoutine(context, {RoutineKind::kFunction, create.function,
                                                                          std::vector<ParsedRoutineType>()}));
   if (function->result != oid::kTrigger)

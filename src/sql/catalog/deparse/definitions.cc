@@ -43,8 +43,8 @@ std::string PartWithOrder(const Table& table, const IndexDescriptor& index, cons
                           Parentheses parentheses, const DefinitionNames& names) {
   std::string text = PartText(table, part, parentheses, names);
   if (part.collation != 0 && !HasCollation(table, part)) text += " COLLATE " + names.Collation(part.collation);
-  static constexpr std::string_view kDefaults[] = {"array_ops", "jsonb_ops", "gin_hstore_ops",
-                                                   "tsvector_ops"};  // of "gin"
+  static constexpr std::string_view kDefaults[] = {"array_ops", "jsonb_ops", "gin_hstore_ops", "tsvector_ops",
+                                                   "shape_ops"};  // of "gin"
   const bool is_default = std::ranges::find(kDefaults, part.operator_class) != std::end(kDefaults);
   const std::string_view extension = part.operator_class == "gin_trgm_ops"        ? "pg_trgm"
                                      : part.operator_class.starts_with("citext_") ? "citext"

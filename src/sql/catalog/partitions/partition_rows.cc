@@ -5,6 +5,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "sql/catalog/deparse/definitions.h"
+#include "sql/catalog/object_oids.h"
 
 namespace orrery::sql {
 namespace {

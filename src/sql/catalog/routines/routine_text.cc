@@ -174,10 +174,19 @@ std::string RoutineText::Definition(const TriggerDescriptor& trigger, const Tabl
 std::string RoutineText::Action(const TriggerDescriptor& trigger) const {
   const RoutinePtr function = FindRoutine(access_, trigger.function);
   std::string out =
-      "EXECUTE FUNCTION " + (function ? Name(*function) : std::string(kSuppressRedundantUpdatesName)) + "(";
+      "EXECUTE FUNCTION " + (function ? Name(*function) : std::string(BuiltinTriggerName(trigger.function))) + "(";
   for (size_t i = 0; i < trigger.arguments.size(); ++i)
     out += (i > 0 ? ", " : "") + RoutineLiteral(trigger.arguments[i]);
   return out + ")";
+}
+
+std::string_view BuiltinTriggerName(Oid function) {
+  switch (function) {
+    case kSuppressRedundantUpdates: return "suppress_redundant_updates_trigger";
+    case kTsVectorUpdate: return "tsvector_update_trigger";
+    case kTsVectorUpdateByColumn: return "tsvector_update_trigger_column";
+    default: return "";
+  }
 }
 
 std::string TriggerCondition(const TriggerDescriptor& trigger, const TableDescriptor& table) {

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "absl/strings/str_join.h"
+#include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/exclusions.h"
 #include "orrery/sql/catalog/partitions.h"

@@ -7,6 +7,7 @@
 #include "sql/exec/key_spans.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/bucket_merge.h"
+#include "sql/exec/operators/lexeme_search.h"
 
 namespace orrery::sql {
 namespace {
@@ -22,7 +23,11 @@ class IndexScanOperator final : public RowOperator {
   IndexScanOperator(const PhysicalScan& node, const IndexAccess& access)
       : node_(node),
         access_(access),
-        filter_may_fail_(node.filter && MayFail(*node.filter)) {}
+        filter_may_fail_(node.filter && MayFail(*node.filter)),
+        text_query_(LexemeSearch::QueryOf(node)) {
+    if (text_query_ != nullptr && access.row_filter() != nullptr)
+      filter_of_matches_ = LexemeSearch::WithoutMatch(*access.row_filter(), *text_query_);
+  }
   bool CellsLiveWithPins() const override { return true; }
 
   Status Open(ExecState& state) override {
@@ -33,6 +38,11 @@ class IndexScanOperator final : public RowOperator {
       unskipped_ = kv::Span{index().key_prefix, ordered::PrefixEnd(index().key_prefix)};
     } else {
       ASSIGN_OR_RETURN(spans_, SpansOf(node_, state, index().key_prefix));
+    }
+    if (text_query_ != nullptr) {
+      Datum query;
+      RETURN_IF_ERROR(Evaluate(*text_query_, state.expr, {}, &query));
+      search_ = std::make_unique<LexemeSearch>(node_, TsQuery(query.is_null() ? "" : query.as_bytes()));
     }
     buckets_.reset();
     if (ReadsAllBuckets(node_)) {
@@ -58,7 +68,8 @@ class IndexScanOperator final : public RowOperator {
       if (!page_ && next_span_ >= spans_.size()) return OkStatus();
       RETURN_IF_ERROR(state.context->Check());
       RETURN_IF_ERROR(access_.fetches() ? FetchRows(state, out) : TakeEntries(state, RowsToTake(out), out));
-      if (access_.row_filter()) RETURN_IF_ERROR(state.Filter(*access_.row_filter(), out));
+      const Expr* const filter = search_ && search_->is_exact() ? filter_of_matches_.get() : access_.row_filter();
+      if (filter != nullptr) RETURN_IF_ERROR(state.Filter(*filter, out));
     } while (out.empty());
     return OkStatus();
   }
@@ -172,7 +183,8 @@ class IndexScanOperator final : public RowOperator {
   }
 
   Status ReadMergedPage(ExecState& state) {
-    ASSIGN_OR_RETURN(KvBlock entries, buckets_->NextPage(state, page_entries_));
+    ASSIGN_OR_RETURN(KvBlock entries, buckets_ ? buckets_->NextPage(state, page_entries_)
+                                               : search_->NextPage(state, page_entries_, search_bytes_));
     page_entries_ = std::min(page_entries_ * 4, kEntriesMax);
     if (entries.empty()) next_span_ = spans_.size();
     state.allowance.Use(entries.count());
@@ -181,11 +193,11 @@ class IndexScanOperator final : public RowOperator {
     response_ = 0;
     page_ = batch;
     cursor_.emplace(std::get<kv::ScanResponse>(page_->responses[0]).rows.Begin());
-    return state.env.memory.Resize(page_bytes_, BytesOfPage(*batch) + buckets_->buffered_bytes());
+    return state.env.memory.Resize(page_bytes_, BytesOfPage(*batch) + (buckets_ ? buckets_->buffered_bytes() : 0));
   }
 
   Status ReadPage(ExecState& state) {
-    if (buckets_) return ReadMergedPage(state);
+    if (buckets_ || search_) return ReadMergedPage(state);
     const auto batch = std::make_shared<kv::Batch>();
     batch->max_keys = node_.distinct_parts > 0 ? 1 : page_entries_;
     batch->max_bytes = kEntryBytesMax;
@@ -221,6 +233,10 @@ class IndexScanOperator final : public RowOperator {
   const PhysicalScan& node_;
   const IndexAccess& access_;
   const bool filter_may_fail_;
+  const Expr* const text_query_;
+  ExprPtr filter_of_matches_;  // what is left to test after an exact search
+  std::unique_ptr<LexemeSearch> search_;
+  uint64_t search_bytes_ = 0;          // charged
   std::optional<kv::Span> unskipped_;  // of a skip scan: where further values of the first column may be
   std::optional<BucketMerge> buckets_;
   std::vector<kv::Span> spans_;  // in the order of reading

@@ -17,6 +17,7 @@
 #include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
+#include "sql/session/routines/builtin_triggers.h"
 #include "sql/session/routines/pl_interpreter.h"
 
 namespace orrery::sql {
@@ -99,7 +100,7 @@ class RoutineRunner final : public RoutineHost {
 
   StatusOr<bool> Fire(TriggerCall& call) override {
     const TriggerDescriptor& trigger = *call.trigger;
-    if (trigger.function == kSuppressRedundantUpdates) return ChangesRow(call);
+    if (!BuiltinTriggerName(trigger.function).empty()) return FireBuiltinTrigger(call);
     ASSIGN_OR_RETURN(const EntryPtr entry, TriggerEntry(call));
     if (!entry->code) return true;  // a deferred trigger was dropped with its function
     PlFrame frame(sql_, values_, memory_, *entry->code, &call);
@@ -265,19 +266,6 @@ class RoutineRunner final : public RoutineHost {
     frame.variable(next++) = TriggerRow(entry, call.before);
     for (const PlValue& constant : entry.constants) frame.variable(next++) = constant;
     frame.variable(kOperation).scalar = Datum::Bytes(TriggerEventName(call.event));
-  }
-
-  static StatusOr<bool> ChangesRow(const TriggerCall& call) {
-    if (call.event != TriggerEvent::kUpdate || call.trigger->timing != TriggerTiming::kBefore ||
-        !call.trigger->for_each_row)
-      return Status(Code::kFailedPrecondition, "39P01",
-                    std::string(kSuppressRedundantUpdatesName) + ": must be called before update, for each row");
-    std::vector<RowField> before, after;
-    for (size_t i = 0; i < call.after.size(); ++i) {
-      before.push_back({call.table->columns()[i].type, call.before[i]});
-      after.push_back({call.table->columns()[i].type, call.after[i]});
-    }
-    return PackFields(before).as_bytes() != PackFields(after).as_bytes();
   }
 
   Status Invoke(const RoutineCall& call, std::span<const Datum> args, PlCaller& caller) {

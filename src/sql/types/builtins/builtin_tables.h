@@ -70,5 +70,9 @@ std::span<const CastRowData> ScalarCasts();
 std::span<const FunctionRow> RangeFunctions();
 std::span<const OperatorRow> RangeOperators();
 std::span<const CastRowData> RangeCasts();
+// Of text search, geometric types and xml.
+std::span<const FunctionRow> DocumentFunctions();
+std::span<const OperatorRow> DocumentOperators();
+std::span<const CastRowData> DocumentCasts();
 
 }  // namespace orrery::sql

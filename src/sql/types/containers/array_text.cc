@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/text/string_helpers.h"
 
@@ -21,10 +22,12 @@ bool IsNullWord(std::string_view text) {
   return true;
 }
 
-bool NeedsQuotes(std::string_view text) {
+char DelimiterOf(Oid element) { return element == kBoxType ? ';' : ','; }
+
+bool NeedsQuotes(std::string_view text, char delimiter) {
   if (text.empty() || IsNullWord(text)) return true;
   for (const char c : text) {
-    if (c == '"' || c == '\\' || c == '{' || c == '}' || c == ',' || IsSpace(c)) return true;
+    if (c == '"' || c == '\\' || c == '{' || c == '}' || c == delimiter || IsSpace(c)) return true;
   }
   return false;
 }
@@ -118,10 +121,10 @@ class Parser {
       switch (c) {
         case '{': RETURN_IF_ERROR(Open()); break;
         case '}': RETURN_IF_ERROR(Close()); break;
-        case ',': RETURN_IF_ERROR(Comma()); break;
         case '"': RETURN_IF_ERROR(Quotes()); break;
         default:
-          if (!IsSpace(c) || IsInElement()) RETURN_IF_ERROR(Plain(c));
+          if (c == DelimiterOf(element_.oid)) RETURN_IF_ERROR(Comma());
+          else if (!IsSpace(c) || IsInElement()) RETURN_IF_ERROR(Plain(c));
       }
     } while (depth_ > 0);
     SkipSpace();
@@ -241,7 +244,7 @@ class Parser {
 void AppendLevel(const Array& array, size_t depth, size_t& next, const FormatContext& context, std::string& out) {
   out += '{';
   for (int32_t i = 0; i < array.dimensions[depth].length; ++i) {
-    if (i > 0) out += ',';
+    if (i > 0) out += DelimiterOf(array.element);
     if (depth + 1 < array.dimensions.size()) {
       AppendLevel(array, depth + 1, next, context, out);
       continue;
@@ -252,7 +255,7 @@ void AppendLevel(const Array& array, size_t depth, size_t& next, const FormatCon
       continue;
     }
     const std::string text = FormatText(array.element, element, context);
-    if (!NeedsQuotes(text)) {
+    if (!NeedsQuotes(text, DelimiterOf(array.element))) {
       out += text;
       continue;
     }

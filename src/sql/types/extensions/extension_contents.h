@@ -18,6 +18,7 @@ enum ExtensionBit : uint32_t {
   kUuidExtension = 16,
   kCitextExtension = 32,
   kHstoreExtension = 64,
+  kVectorExtension = 128,
 };
 
 struct ExtensionContents {
@@ -36,9 +37,10 @@ ExtensionContents UnaccentContents();
 ExtensionContents UuidContents();
 ExtensionContents CitextContents();
 ExtensionContents HstoreContents();
+ExtensionContents VectorContents();
 inline std::vector<ExtensionContents> AllExtensionContents() {
   return {FuzzyStringsContents(), TrigramsContents(), CryptoContents(), UnaccentContents(),
-          UuidContents(),         CitextContents(),   HstoreContents()};
+          UuidContents(),         CitextContents(),   HstoreContents(), VectorContents()};
 }
 
 // Of pgcrypto, in a file of their own: crypt() and gen_salt().

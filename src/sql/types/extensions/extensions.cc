@@ -19,6 +19,7 @@ std::span<const BuiltinExtension> BuiltinExtensions() {
       {"plpgsql", "1.0", "PL/pgSQL procedural language"},
       {"unaccent", "1.1", "text search dictionary that removes accents", kUnaccentExtension},
       {"uuid-ossp", "1.1", "generate universally unique identifiers (UUIDs)", kUuidExtension},
+      {"vector", "0.8.0", "vector data type and ivfflat and hnsw access methods", kVectorExtension},
   };
   return kAll;
 }
@@ -31,7 +32,8 @@ const BuiltinExtension* FindBuiltinExtension(std::string_view name) {
 
 std::span<const ExtensionType> ExtensionTypes() {
   static constexpr ExtensionType kAll[] = {{kCitextName, kCitext, kCitextArray, 14510},
-                                           {"hstore", kHstore, kHstoreArray, 14710}};
+                                           {"hstore", kHstore, kHstoreArray, 14710},
+                                           {"vector", kVector, kVectorArray, 14810}};
   return kAll;
 }
 

@@ -89,9 +89,13 @@ Status FormatTypeOf(EvalContext& c, Args a, Datum* out) {
   }
   const auto type = Oid(a[0].as_int());
   if (type == 0) return SetText("-", out);
-  for (const ExtensionType& brought : ExtensionTypes())
-    if (brought.has(type))
-      return SetText(SessionOf(c).RegName(oid::kRegtype, type).value_or(std::string(TypeName(type))), out);
+  for (const ExtensionType& brought : ExtensionTypes()) {
+    if (!brought.has(type)) continue;
+    std::string name = SessionOf(c).RegName(oid::kRegtype, type).value_or(std::string(TypeName(type)));
+    if (!a[1].is_null() && a[1].as_int() >= 0)
+      name.insert(name.size() - (name.ends_with("[]") ? 2 : 0), "(" + std::to_string(a[1].as_int()) + ")");
+    return SetText(name, out);
+  }
   if (type >= kFirstUserOid && FindType(type) != nullptr)
     return SetText(TypeNameOnPath(type, SessionOf(c).SearchPath()), out);
   if (a[1].is_null()) return SetText(TypeName(type), out);

@@ -1,0 +1,13 @@
+// The built-in trigger functions (kBuiltinTriggers). Pure functions.
+#pragma once
+
+#include "orrery/base/status_or.h"
+
+namespace orrery::sql {
+
+struct TriggerCall;
+
+// Whether the row is to be written.
+StatusOr<bool> FireBuiltinTrigger(TriggerCall& call);
+
+}  // namespace orrery::sql

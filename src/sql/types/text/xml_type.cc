@@ -1,0 +1,73 @@
+// The type xml: well-formed content, stored as it was written.
+#include <expat.h>
+
+#include <memory>
+
+#include "orrery/sql/types/text_io.h"
+#include "sql/types/evaluators.h"
+#include "sql/types/type_forms.h"
+
+namespace orrery::sql {
+namespace {
+
+// Declarations of entities are refused, so that nothing is ever expanded or fetched.
+bool IsXmlDocument(std::initializer_list<std::string_view> parts) {
+  const std::unique_ptr<XML_ParserStruct, decltype(&XML_ParserFree)> parser(XML_ParserCreate("UTF-8"), &XML_ParserFree);
+  XML_UseParserAsHandlerArg(parser.get());
+  XML_SetEntityDeclHandler(parser.get(), [](void* self, auto...) { XML_StopParser(XML_Parser(self), XML_FALSE); });
+  for (const std::string_view part : parts)
+    if (XML_Parse(parser.get(), part.data(), int(part.size()), XML_FALSE) != XML_STATUS_OK) return false;
+  return XML_Parse(parser.get(), "", 0, XML_TRUE) == XML_STATUS_OK;
+}
+
+std::string_view XmlDeclarationOf(std::string_view text) {
+  const size_t end = text.starts_with("<?xml ") ? text.find("?>") : std::string_view::npos;
+  return end == std::string_view::npos ? "" : text.substr(0, end + 2);
+}
+
+bool IsXmlContent(std::string_view text) {
+  const std::string_view declaration = XmlDeclarationOf(text);
+  return IsXmlDocument({declaration, "<x>", text.substr(declaration.size()), "</x>"}) || IsXmlDocument({text});
+}
+
+StatusOr<Datum> XmlOfText(std::string_view text) {
+  if (!IsXmlContent(text)) return Status(Code::kInvalidArgument, "2200N", "invalid XML content");
+  return Datum::Bytes(text);
+}
+
+// A declaration that states only defaults is left out.
+void AppendXmlValue(const Datum& value, std::string& out) {
+  std::string_view text = value.as_bytes();
+  const std::string_view declaration = XmlDeclarationOf(text);
+  if (declaration.find("1.0") != std::string_view::npos && declaration.find("standalone") == std::string_view::npos) {
+    text.remove_prefix(declaration.size());
+    if (text.starts_with('\n')) text.remove_prefix(1);
+  }
+  out += text;
+}
+
+StatusOr<Datum> ReceiveXml(BinaryReader& in) {
+  ASSIGN_OR_RETURN(const Datum text, ReceiveBinary({oid::kText}, in.TakeAll()));
+  return XmlOfText(text.as_bytes());
+}
+
+}  // namespace
+
+const TypeForms kXmlForms = {
+    .parse = [](std::string_view text, const FormatContext&) { return XmlOfText(text); },
+    .append_text = &AppendXmlValue,
+    .receive = &ReceiveXml,
+    .append_binary = &AppendXmlValue,
+    .is_valid = [](const Datum&) { return true; },
+    .is_ordered = false,
+};
+
+void RegisterXmlFunctions(EvaluatorTable& table) {
+  table.Add("xmltotext", [](EvalContext&, Args a, Datum* out) { return SetText(a[0].as_bytes(), out); });
+  table.Add("texttoxml", [](EvalContext&, Args a, Datum* out) -> Status {
+    ASSIGN_OR_RETURN(*out, XmlOfText(a[0].as_bytes()));
+    return OkStatus();
+  });
+}
+
+}  // namespace orrery::sql

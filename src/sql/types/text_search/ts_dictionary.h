@@ -1,0 +1,39 @@
+// TsDictionary turns tokens into lexemes, as one of the built-in configurations does: it folds case, drops stop words
+// and stems with Snowball. Not thread-safe.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <unordered_set>
+#include <vector>
+
+#include "sql/types/text_search/ts_tokenizer.h"
+#include "sql/types/text_search/ts_values.h"
+
+struct sb_stemmer;
+
+namespace orrery::sql {
+
+class TsDictionary {
+ public:
+  static StatusOr<TsDictionary> Open(Oid configuration_or_dictionary);  // 42704
+
+  // Empty for a stop word.
+  std::string Stem(std::string_view word);
+  std::string LexemeOf(const TsToken& token);
+  // Appends the lexemes of a text. `position` counts its words, including stop words.
+  Status Read(std::string_view text, int& position, std::vector<TsEntry>& out);
+
+ private:
+  explicit TsDictionary(std::string_view language);
+
+  std::shared_ptr<sb_stemmer> stemmer_;  // null for "simple"
+  const std::unordered_set<std::string_view>* stop_words_ = nullptr;
+  std::unique_ptr<TsDictionary> for_ascii_;  // English, in some languages with another script
+};
+
+// ts_headline(): the part of a text that answers a query best, with the query's words marked.
+StatusOr<std::string> MakeHeadline(TsDictionary& dictionary, std::string_view text, const TsQuery& query,
+                                   std::string_view options);
+
+}  // namespace orrery::sql
