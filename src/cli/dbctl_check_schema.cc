@@ -8,6 +8,7 @@
 #include <fstream>
 #include <set>
 
+#include "cli/commands.h"
 #include "cli/dbctl.h"
 #include "cli/dump_reader.h"
 #include "cli/faults/interruptible.h"

@@ -77,7 +77,8 @@ std::string FunctionSql(const Expr& expr) {
   if (expr.op)
     return "(" + ExprToSql(*expr.args[0]) + " " + std::string(expr.op->name) + " " + ExprToSql(*expr.args[1]) + ")";
   if (expr.function == &ArrayConstructor()) return "ARRAY[" + List(expr.args) + "]";
-  if (expr.function == &ArraySubscript() || expr.function == &ArraySlice() || expr.function == &NameByte() || expr.function == &PointCoordinate())
+  if (expr.function == &ArraySubscript() || expr.function == &ArraySlice() || expr.function == &NameByte() ||
+      expr.function == &PointCoordinate())
     return BracketSql(expr);
   if (std::string field = FieldSql(expr); !field.empty()) return field;
   const std::vector<Oid>& declared = expr.function->arguments;
