@@ -4,6 +4,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "orrery/sql/catalog/entry_columns.h"
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/citext.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/range_types.h"
@@ -20,6 +21,11 @@ Datum MissingValue(const ColumnDescriptor& column) {
   return value.Owned();
 }
 
+bool KeyOfElementMayBeInexact(Oid type) {
+  const Oid element = ElementTypeOf(type);
+  return element != oid::kInvalid && KeyMayBeInexact(element);
+}
+
 }  // namespace
 
 bool KeyMayBeInexact(Oid type) {
@@ -33,8 +39,7 @@ bool KeyMayBeInexact(Oid type) {
     case oid::kJsonb:
     case kCitext:
       return true;
-    default:
-      return IsRangeOrMultirange(represented);
+    default: return IsRangeOrMultirange(represented) || KeyOfElementMayBeInexact(represented);
   }
 }
 

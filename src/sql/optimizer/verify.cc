@@ -180,7 +180,8 @@ class Verifier {
     Row both = RowOf(table);
     both.insert(both.end(), both.begin(), both.begin() + ptrdiff_t(table.columns().size()));
     for (const uint32_t index : clause->arbiters)
-      RETURN_IF_ERROR(Require(index < table.indexes.size() && table.indexes[index].descriptor.unique,
+      RETURN_IF_ERROR(Require(index < table.indexes.size() && (table.indexes[index].descriptor.unique ||
+                                                               table.indexes[index].descriptor.is_exclusion()),
                               "an arbiter is a unique index", index));
     RETURN_IF_ERROR(Assignments(table, clause->set, both));
     return clause->where ? Value(clause->where, both, oid::kBool) : OkStatus();

@@ -143,7 +143,7 @@ void Sessions::DropAll(const std::string& kind, const char* names) {
     throw std::runtime_error(std::string("listing what there is: ") + PQerrorMessage(connection));
   }
   for (int r = 0; r < PQntuples(tables.get()); ++r) {
-    const std::string drop = "DROP " + kind + " \"" + PQgetvalue(tables.get(), r, 0) + "\" CASCADE";
+    const std::string drop = "DROP " + kind + " IF EXISTS \"" + PQgetvalue(tables.get(), r, 0) + "\" CASCADE";
     Result dropped(PQexec(connection, drop.c_str()));
     if (PQresultStatus(dropped.get()) != PGRES_COMMAND_OK) {
       throw std::runtime_error(drop + ": " + PQerrorMessage(connection));

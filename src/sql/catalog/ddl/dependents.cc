@@ -17,6 +17,7 @@
 #include "sql/catalog/ddl/table_ddl.h"
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/partitions/inherited_parts.h"
 #include "sql/catalog/writers/dependency_graph.h"
 #include "sql/catalog/writers/descriptor_writer.h"
 #include "sql/catalog/writers/routine_writer.h"
@@ -227,7 +228,13 @@ Status Dependents::GatherDefaults(const std::vector<TablePtr>& sequences, uint32
   });
   if (altered_ != nullptr) {
     ASSIGN_OR_RETURN(const TablePtr table, Present(altered_->id));
+    ASSIGN_OR_RETURN(const std::vector<TablePtr> below, LoadDescendants(ddl_, table));
     for (const ColumnDescriptor& column : table->columns()) {
+      // Partitions lose the column too.
+      std::erase_if(defaults, [&](const SequenceDefault& use) {
+        return column.id == going_column && use.column == column.name && use.table->descriptor.is_partition &&
+               std::ranges::count(below, use.table->id(), &Table::id) > 0;
+      });
       if (column.id == going_column || !column.default_sql) continue;
       for (const TablePtr& sequence : sequences)
         if (NamesRelation(*column.default_sql, *sequence))

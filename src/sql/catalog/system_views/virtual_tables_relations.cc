@@ -435,6 +435,9 @@ void Depend(const CatalogView& view, std::vector<Row>& rows) {
       for (const uint32_t column : NeededColumns(*table, index.descriptor))
         add(alone ? kClassOid : kConstraintCatalogOid, IndexOid(index), kClassOid, TableOid(*table), column, 'a');
       if (!alone) add(kClassOid, IndexOid(index), kConstraintCatalogOid, IndexOid(index), 0, 'i');
+      const auto parent = Oid(index.descriptor.marks.parent.value());
+      if (parent != 0) add(kClassOid, IndexOid(index), kClassOid, parent, 0, 'P');
+      if (parent != 0 && !alone) add(kConstraintCatalogOid, IndexOid(index), kConstraintCatalogOid, parent, 0, 'P');
     }
   }
   ForAllDefaults(view, [&](const Table& table, const ColumnDescriptor& column, Oid oid) {
