@@ -250,7 +250,7 @@ def ranges(args):
 
 def documents(args):
     known = TYPES + ARRAYS + JSON + DOCUMENTS
-    what = "of text search, geometric types and xml"
+    what = "of text search, shapes and xml"
     over = f"""
         exists (select 1 from unnest(p.proargtypes::oid[] || p.prorettype) t where t in {DOCUMENTS})
         and not exists (select 1 from unnest(p.proargtypes::oid[] || p.prorettype) t where t not in {known} or t = 2275)

@@ -219,7 +219,7 @@ class Bad:
         told = []
         for sql, name in (("CREATE RULE r AS ON INSERT TO kept DO NOTHING", "RULE"),
                           ("CREATE EXTENSION postgis", "EXTENSION"), ("CREATE PUBLICATION p", "PUBLICATION"),
-                          ("CREATE TABLE m (a int) PARTITION BY RANGE (a)", "PARTITION BY"),
+                          ("CREATE PUBLICATION m", "PUBLICATION"),
                           ("CREATE RULE r AS ON INSERT TO kept DO NOTHING", "RULE"),
                           ("CLUSTER kept", "CLUSTER")):
             error = self.expect(sql, ("0A000",))

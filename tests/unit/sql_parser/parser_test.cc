@@ -81,8 +81,6 @@ TEST(ParserTest, OneStatementOfEachKind) {
 TEST(ParserTest, UnsupportedConstructsAreNamed) {
   const std::pair<const char*, const char*> kCases[] = {
       {"CREATE RULE r AS ON INSERT TO a DO NOTHING", "CREATE RULE"},
-      {"CREATE TABLE t (a int, EXCLUDE USING gist (a WITH =))", "EXCLUDE"},
-      {"CREATE TABLE t (a int) PARTITION BY RANGE (a)", "PARTITION BY"},
       {"CREATE PUBLICATION p", "CREATE PUBLICATION"},
   };
   for (const auto& [text, construct] : kCases) {

@@ -531,6 +531,11 @@ Status DdlBinder::Validate(const std::string& name, AlterState& state) {
   return OkStatus();
 }
 
+static ReplicaIdentity ReplicaIdentityOf(std::string_view letter) {
+  using enum ReplicaIdentity;
+  return letter == "f" ? kFull : letter == "n" ? kNothing : letter == "i" ? kIndex : kDefault;
+}
+
 Status DdlBinder::AlterAction(const ParsedAlterTable::Command& parsed, AlterState& state) {
   std::vector<sql::AlterAction>& actions = state.command.actions;
   const bool of_column = parsed.kind != Kind::kAddColumn && parsed.kind != Kind::kDropConstraint &&
@@ -592,11 +597,7 @@ Status DdlBinder::AlterAction(const ParsedAlterTable::Command& parsed, AlterStat
     case Kind::kResetColumnOptions: return TuneColumn(parsed, state);
     case Kind::kClusterOn: actions.push_back(MarkIndexCommand{.index = parsed.name, .identity = {}}); return OkStatus();
     case Kind::kReplicaIdentity:
-      actions.push_back(MarkIndexCommand{.index = parsed.name,
-                                         .identity = parsed.word == "f"   ? ReplicaIdentity::kFull
-                                                     : parsed.word == "n" ? ReplicaIdentity::kNothing
-                                                     : parsed.word == "i" ? ReplicaIdentity::kIndex
-                                                                          : ReplicaIdentity::kDefault});
+      actions.push_back(MarkIndexCommand{.index = parsed.name, .identity = ReplicaIdentityOf(parsed.word)});
       return OkStatus();
     case Kind::kSetLogged:
     case Kind::kSetUnlogged:
