@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Random work on partitions, inheritance, exclusion constraints and text search, on two servers. A seed takes one of the
+"""Random work on partitions, inheritance, exclusion constraints and text search, on two servers. A seed takes one of
 four subjects, and ends with a dump in both directions and a backup.
 
 Manual: docs/guide/random_sql.md.

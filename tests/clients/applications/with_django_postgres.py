@@ -37,7 +37,8 @@ for title, summary, hour in (("Moons", "Orbits of the outer planets", 9), ("Plan
         print(error)
 Talk.objects.update(words=search.SearchVector("title", weight="A") + search.SearchVector("summary", config="english"))
 print(Talk.objects.filter(summary__search="orbiting").count())
-for text, kind in ("planet", "plain"), ("outer planet", "phrase"), ("orb:* & !moon", "raw"), ("tea or gear", "websearch"):
+SEARCHES = {"planet": "plain", "outer planet": "phrase", "orb:* & !moon": "raw", "tea or gear": "websearch"}
+for text, kind in SEARCHES.items():
     query = search.SearchQuery(text, search_type=kind, config="english")
     found = Talk.objects.filter(words=query).annotate(
         rank=search.SearchRank(models.F("words"), query, weights=[0.2, 0.4, 0.6, 0.8]),
