@@ -125,6 +125,10 @@ Status AlterTableDdl::MakePrimaryKey(Alteration& a, const std::vector<std::strin
 Status AlterTableDdl::Apply(Alteration& a, const AddCheckCommand& action) {
   CheckDescriptor check = action.check;
   if (check.name.empty()) check.name = ChooseCheckName(a.descriptor, check.sql);
+  for (CheckDescriptor& inherited : a.descriptor.checks) {
+    const bool is_same = inherited.name == check.name && inherited.sql == check.sql && !check.no_inherit;
+    if (is_same && !a.descriptor.is_partition && std::exchange(inherited.only_inherited, false)) return OkStatus();
+  }
   if (HasConstraint(a.descriptor, check.name)) {
     return {Code::kAlreadyExists, "42710",
             "constraint \"" + check.name + "\" for relation \"" + a.table->name() + "\" already exists"};
