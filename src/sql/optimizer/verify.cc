@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/sql/catalog/entry_columns.h"
+#include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/optimizer/lock_rows.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/ordered_set.h"
@@ -179,7 +180,8 @@ class Verifier {
     Row both = RowOf(table);
     both.insert(both.end(), both.begin(), both.begin() + ptrdiff_t(table.columns().size()));
     for (const uint32_t index : clause->arbiters)
-      RETURN_IF_ERROR(Require(index < table.indexes.size() && table.indexes[index].descriptor.unique,
+      RETURN_IF_ERROR(Require(index < table.indexes.size() && (table.indexes[index].descriptor.unique ||
+                                                               table.indexes[index].descriptor.is_exclusion()),
                               "an arbiter is a unique index", index));
     RETURN_IF_ERROR(Assignments(table, clause->set, both));
     return clause->where ? Value(clause->where, both, oid::kBool) : OkStatus();
@@ -653,7 +655,7 @@ Status Verifier::LockRows(const PhysicalLockRows& lock, const Row& row) {
   Row seen;  // the newest versions' columns, then the row as it came
   for (const PhysicalLockRows::Target& target : lock.targets) {
     RETURN_IF_ERROR(Ordinals(target.table.get(), target.ordinals));
-    RETURN_IF_ERROR(Require(target.key.size() == target.table->key().size(), "a locked row has its key"));
+    RETURN_IF_ERROR(Require(target.key.size() == IdentityOf(*target.table).size(), "a locked row has its key"));
     for (const uint32_t slot : target.key) RETURN_IF_ERROR(Require(slot < row.size(), "no slot", slot));
     for (const uint32_t ordinal : target.ordinals) seen.push_back(target.table->columns()[ordinal].type);
   }

@@ -14,8 +14,10 @@
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/parser/parsed_types.h"
 #include "sql/catalog/ddl/alter_table_ddl.h"
+#include "sql/catalog/ddl/table_ddl.h"
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/partitions/inherited_parts.h"
 #include "sql/catalog/writers/dependency_graph.h"
 #include "sql/catalog/writers/descriptor_writer.h"
 #include "sql/catalog/writers/routine_writer.h"
@@ -126,12 +128,20 @@ void Dependents::GatherExpressions(const Table& table, const Needs& needs, const
       });
       continue;
     }
+    if (column.only_inherited) continue;  // it goes with the parent's
     const AlterTableCommand command{
         .table = {table.schema_name, table.name()},
         .actions = {DropColumnCommand{.name = column.name, .if_exists = true, .cascade = true}}};
     Insert(entries_, {.told = {object, on}, .age = table.id(), .drop = [this, command](DdlResult& result) {
                         return AlterTableDdl(ddl_.WithResult(result)).Run(command);
                       }});
+  }
+  if (std::ranges::any_of(table.descriptor.partition_key, needs, &IndexPart::expression_sql)) {
+    const DropTablesCommand command{.tables = {{table.schema_name, table.name()}}, .if_exists = true, .cascade = true};
+    Insert(entries_, {.told = {described(), on}, .age = table.id(), .drop = [this, command](DdlResult& result) {
+                        return TableDdl(ddl_.WithResult(result)).Run(command);
+                      }});
+    return;
   }
   for (const CheckDescriptor& check : table.descriptor.checks) {
     if (!needs(check.sql)) continue;
@@ -218,7 +228,13 @@ Status Dependents::GatherDefaults(const std::vector<TablePtr>& sequences, uint32
   });
   if (altered_ != nullptr) {
     ASSIGN_OR_RETURN(const TablePtr table, Present(altered_->id));
+    ASSIGN_OR_RETURN(const std::vector<TablePtr> below, LoadDescendants(ddl_, table));
     for (const ColumnDescriptor& column : table->columns()) {
+      // Partitions lose the column too.
+      std::erase_if(defaults, [&](const SequenceDefault& use) {
+        return column.id == going_column && use.column == column.name && use.table->descriptor.is_partition &&
+               std::ranges::count(below, use.table->id(), &Table::id) > 0;
+      });
       if (column.id == going_column || !column.default_sql) continue;
       for (const TablePtr& sequence : sequences)
         if (NamesRelation(*column.default_sql, *sequence))
