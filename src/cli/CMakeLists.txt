@@ -23,7 +23,7 @@ orrery_library(cli SOURCES start.cc first_password.cc join_certificate.cc demo.c
 set(dbserver_sources dbserver_main.cc)
 set(dbctl_sources dr/assess.cc dr/commands.cc dr/plan.cc dbctl_doctor.cc
   dbctl_main.cc dbctl_account.cc dbctl_ask.cc dbctl_backup.cc dbctl_cache.cc dbctl_cert.cc
-  dbctl_check_schema.cc dump_reader.cc
+  schema_check/dbctl_check_schema.cc schema_check/dump_reader.cc
   dbctl_events.cc dbctl_import.cc dbctl_job.cc api_client.cc table_printer.cc dbctl_settings.cc dbctl_sql.cc
   dbctl_user.cc dbctl_s3.cc dbctl_examples.cc dbctl_faults.cc dbctl_workload.cc dbctl_ranges.cc)
 orrery_merge_sources(dbctl dbctl_sources)

@@ -117,7 +117,6 @@ class NodeImpl final : public Node {
   std::vector<sql::CachedKeyRow> CachedKeyRows(const runtime::Context& context);
   Status Serve(const runtime::Context& context, runtime::TaskGroup& group);
   Status WaitForStop(const runtime::Context& context);
-  void Drain();
   void StayForRepairs(const runtime::Context& context);
   void StopAll(kv::StopMode mode);
 
@@ -128,7 +127,6 @@ class NodeImpl final : public Node {
   std::vector<kv::LockReport> ListOwnLocks(size_t row_locks_max) const;
   std::vector<sql::RangeSize> ListRangeSizes(const runtime::Context& context);
   uint64_t CountSessionsElsewhere(const runtime::Context& context, uint64_t database);
-  void HandleCancel(const runtime::Context& context, std::string_view bytes);
   std::vector<sql::ActivityRow> ActivityElsewhere(const runtime::Context& context);
   StatusOr<bool> SignalSession(const runtime::Context& context, NodeId node, const sql::SessionSignal& signal);
   // node_events.cc

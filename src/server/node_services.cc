@@ -97,7 +97,8 @@ void NodeImpl::RegisterHandlers() {
     return HandleStatus(c, from, bytes);
   });
   transport.Serve(Method::kSqlCancel, [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
-    HandleCancel(c, bytes);
+    CancelMessage message;
+    if (ready_ && wire::Decode(bytes, message).ok()) sessions_->Cancel(c, message.pid, message.secret);
     return std::string();
   });
   ServeAdministration(kRangeSplitMethod, [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
@@ -214,11 +215,6 @@ ClockAnswer NodeImpl::TellTime() {
     answer.time_ns = clock_bound_.wall_ns;  // where it will go on from: the clocks were ahead
   }
   return answer;
-}
-
-void NodeImpl::HandleCancel(const Context& context, std::string_view bytes) {
-  CancelMessage message;
-  if (ready_ && wire::Decode(bytes, message).ok()) sessions_->Cancel(context, message.pid, message.secret);
 }
 
 StatusOr<std::string> NodeImpl::HandleJoin(const Context& context, std::string_view bytes) {

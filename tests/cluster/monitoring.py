@@ -100,7 +100,13 @@ def unusual_statements(session):
     """The advisor binds them outside their connection."""
     session.query("""CREATE TYPE mood AS ENUM ('a'); CREATE SEQUENCE s; CREATE VIEW w AS TABLE t; CREATE SCHEMA other;
         CREATE FUNCTION f(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1; END';
-        CREATE TEMP TABLE scratch AS SELECT 1 AS v; CREATE TABLE other.t (v int); CREATE TABLE gone (v int)""")
+        CREATE TEMP TABLE scratch AS SELECT 1 AS v; CREATE TABLE other.t (v int); CREATE TABLE gone (v int);
+        CREATE TABLE p (v int) PARTITION BY LIST ((v % 2)); CREATE TABLE p0 PARTITION OF p DEFAULT;
+        CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1); INSERT INTO p SELECT v FROM t""")
+    for statement in "ANALYZE p, p0, p1", "SELECT FROM p WHERE v = 4":
+        session.query(statement)
+    expect(session, "SELECT count(*) > 0 FROM orrery.advice WHERE statement ~ 'public.p0 .v'", ("t",))
+    expect(session, "SELECT count(*) FROM p WHERE v = 6", ("1",))
     for statement in ("SELECT nextval('s'), 't'::regclass, 'a'::mood, 'now'::date, current_user FROM w WHERE v = f(1)",
                       "SELECT t, 'f'::regproc, 'mood'::regtype FROM t, pg_class WHERE v = relnatts LIMIT 1",
                       "WITH d AS (DELETE FROM w WHERE v = -1 RETURNING v) TABLE d UNION TABLE scratch", "TABLE gone",

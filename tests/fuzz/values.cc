@@ -1,7 +1,7 @@
 // Gives arbitrary bytes to the parsers of values. What they accept must survive its binary form.
 #include <sstream>
 
-#include "cli/dump_reader.h"
+#include "cli/schema_check/dump_reader.h"
 #include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/text_search/ts_dictionary.h"

@@ -36,7 +36,7 @@ bool IsOrdinaryIndex(const Table::Index& index) {
 }
 
 bool IsDroppable(const sql::IndexDescriptor& index) {
-  return !index.unique && index.constraint == sql::IndexConstraint::kNone && !index.is_pending();
+  return !index.unique && index.constraint == sql::IndexConstraint::kNone && !index.is_pending() && !index.marks.parent;
 }
 
 // Of two equal indexes, the older one stays.
@@ -197,7 +197,7 @@ class Advisor {
 
   void AdviseOnIndex(const Table& table, const Table::Index& index) {
     constexpr uint64_t kEvidenceScans = 1000;
-    if (!IsDroppable(index.descriptor)) return;
+    if (!IsDroppable(index.descriptor) || table.descriptor.is_partitioned()) return;
     const std::string name = sql::QuoteIdentifier(index.descriptor.name);
     const auto covering = std::ranges::find_if(table.indexes, [&](const auto& i) { return MakesRedundant(i, index); });
     // An index that replaces a duplicate will inherit its scans.

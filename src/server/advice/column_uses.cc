@@ -32,6 +32,12 @@ class ColumnUseFinder {
 
   void VisitScan(const Relation& scan) {
     constexpr double kWidthMax = 200;
+    constexpr size_t kMembersMax = 32;  // each candidate costs a plan of all partitions
+    if (scan.members) {
+      for (size_t i = 0; scan.members->size() <= kMembersMax && i < scan.members->size(); ++i)
+        VisitScan(*(*scan.members)[i]);
+      return;
+    }
     uses_.try_emplace(scan.table->id());
     for (size_t i = 0; scan.statistics && i < scan.ordinals.size(); ++i) {
       if (scan.ordinals[i] >= scan.table->columns().size()) continue;

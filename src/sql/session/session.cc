@@ -313,8 +313,7 @@ StatusOr<Progress> Session::RunQueue(ResultSink& sink) {
   }
   state_.in_query = false;
   if (transaction_.state() == SessionTransaction::State::kImplicit) {
-    Status status = TranslateError(controller_.CommitTransaction());
-    if (!status.ok()) return status;
+    RETURN_IF_ERROR(TranslateError(controller_.CommitTransaction()));
   } else if (transaction_.state() == SessionTransaction::State::kNone) {
     catalog_.ReleaseCatalog();
   }

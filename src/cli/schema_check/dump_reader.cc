@@ -1,4 +1,4 @@
-#include "cli/dump_reader.h"
+#include "cli/schema_check/dump_reader.h"
 
 #include <absl/strings/ascii.h>
 

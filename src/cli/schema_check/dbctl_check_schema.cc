@@ -10,9 +10,9 @@
 
 #include "cli/commands.h"
 #include "cli/dbctl.h"
-#include "cli/dump_reader.h"
 #include "cli/faults/interruptible.h"
 #include "cli/faults/local_cluster.h"
+#include "cli/schema_check/dump_reader.h"
 #include "cli/table_file/late_libpq.h"
 
 namespace orrery::cli {
