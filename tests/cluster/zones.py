@@ -78,9 +78,20 @@ def rules(run, cluster, session):
     check(found == ["ap eu us", "ap eu us", ""], f"{found}")
 
 
+def partitions(cluster, session):
+    session.query("CREATE TABLE p (id int) PARTITION BY LIST (id) WITH (replicas = 5, lease_region = 'us');"
+                  "CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1);"
+                  "CREATE TABLE p2 PARTITION OF p FOR VALUES IN (2) WITH (lease_region = 'ap')")
+    cluster.await_placement(session)
+    found = [regions(session, table, column) for table in ("p1", "p2") for column in ("replicas", "ARRAY[leaseholder]")]
+    check(found == ["ap eu eu us us", "us", "ap eu eu us us", "ap"], f"{found}")
+
+
 def test(run):
     cluster = ZonedCluster(run)
-    rules(run, cluster, upgrade(run, cluster))
+    session = upgrade(run, cluster)
+    rules(run, cluster, session)
+    partitions(cluster, session)
     cluster.stop(*REGIONS)
 
 

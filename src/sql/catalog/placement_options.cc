@@ -52,6 +52,7 @@ class RuleInheritance {
     relation.storages = {table.storage};
     const SchemaDescriptor* const schema = names.FindSchema(table.schema);
     relation.database = schema ? names.FindDatabase(schema->database) : nullptr;
+    if (table.is_partition && !table.parents.empty()) relation.parent = &relations_[table.parents[0]];
     for (const ColumnDescriptor& column : table.columns) {
       for (const DescriptorId sequence : column.sequences) relations_[sequence].parent = &relation;
     }
