@@ -7,8 +7,8 @@ cd "$(dirname "$0")/../.."
 out=build/fuzz
 mkdir -p $out/literals
 printf '#include "%s"\n' src/sql/types/text_search/ts_{vector,query,match,tokenizer,dictionary,headline}.cc \
-  src/sql/types/{geometry,text/xml_type,extensions/extension_vector}.cc src/cli/schema_check/dump_reader.cc tests/fuzz/values.cc \
-  >$out/values.cc
+  src/sql/types/{geometry,text/xml_type,extensions/extension_vector}.cc src/cli/schema_check/dump_reader.cc \
+  tests/fuzz/values.cc >$out/values.cc
 read -ra libraries <<<"$(pkg-config --libs icu-i18n libcrypto expat absl_strings absl_flat_hash_map absl_str_format)"
 clang++-19 -std=c++20 -O1 -gline-tables-only -fsanitize=address,fuzzer -fclang-abi-compat=17 -D_GLIBCXX_ASSERTIONS \
   -I. -Iinclude -Isrc -Ibuild/dev/src/sql/types/stop_words $out/values.cc -Wl,--allow-multiple-definition \

@@ -151,10 +151,11 @@ Status LocalCluster::Start(int node, const std::vector<std::string>& more_option
                                       "--test-disk=" + directory + "/disk",
                                       "--max-memory=768",
                                       "--disk-reserve=64"};
-  for (int other = 1; other <= size(); ++other) command.push_back("--join=" + nodes_.at(other).advertised);
+  const bool is_alone = size() == 1 && node == 1;
+  for (int other = 1; other <= size() && !is_alone; ++other) command.push_back("--join=" + nodes_.at(other).advertised);
   command.push_back(absl::StrCat("--locality=zone=z", node % LocalClusterOptions::kZones));
   command.insert(command.end(), more_options.begin(), more_options.end());
-  if (node != spare()) command.emplace_back("--auto-init");
+  if (node != spare() && !is_alone) command.emplace_back("--auto-init");
   ASSIGN_OR_RETURN(slot.pid, SpawnChild(std::move(command), directory + "/log"));
   network_.SetProcess(node, slot.pid);
   return OkStatus();

@@ -68,7 +68,6 @@ bool CreatesMissingRole(PGconn* connection, const Refusal& refusal) {
 }
 
 int CheckStatements(LocalCluster& node, std::istream& in, const std::string& file) {
-  if (const Status started = node.Launch(); !started.ok()) return Fail(started);
   const PqConnection connection(PQconnectdb(node.EndpointOf(1).url.c_str()));
   PQsetNoticeProcessor(
       connection.get(), [](void*, const char*) {}, nullptr);
@@ -105,6 +104,7 @@ int CheckSchema(const runtime::Context& context, const std::string& file, std::s
   std::string directory = std::filesystem::temp_directory_path(ignored) / "orrery-check-XXXXXX";
   if (mkdtemp(directory.data()) == nullptr) return Fail(UnavailableError("cannot create " + directory));
   LocalCluster node(context, {.program = program, .directory = directory, .nodes = 1});
+  if (const Status started = node.Launch(); !started.ok()) return Fail(started);  // which refers to the log
   const int status = CheckStatements(node, in, file);
   node.KillAll();
   std::filesystem::remove_all(directory, ignored);

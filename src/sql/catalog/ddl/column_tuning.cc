@@ -2,6 +2,8 @@
 
 #include <cstdlib>
 
+#include "orrery/sql/types/text_search.h"
+
 namespace orrery::sql {
 namespace {
 
@@ -15,7 +17,7 @@ std::string LowerCase(std::string_view text) {
 
 char StorageOfType(const TypeInfo& type) {
   if (type.oid == oid::kNumeric || type.oid == oid::kInet || type.oid == oid::kCidr) return 'm';
-  return type.length == -1 ? 'x' : 'p';
+  return type.length == -1 && type.oid != kTsQuery ? 'x' : 'p';
 }
 
 StatusOr<char> StorageNamed(std::string_view word) {

@@ -1,5 +1,7 @@
 // Exclusion constraints (docs/design/indexes.md). A writer locks the values that the constraint compares for equality,
 // and then searches the latest committed entries with those values.
+#include "sql/exec/dml/exclusion_check.h"
+
 #include <set>
 
 #include "absl/strings/str_join.h"
@@ -192,6 +194,27 @@ class ExclusionCheck {
 };
 
 }  // namespace
+
+Status LockBeforeExclusionEntries(const runtime::Context& context, ExecEnv& env, const Table& table,
+                                  const kv::Batch& batch) {
+  std::set<std::string_view> prefixes;
+  for (const Table::Index& index : table.indexes) {
+    if (!index.descriptor.is_exclusion()) continue;
+    for (const kv::Request& request : batch.requests) {
+      const auto* const put = std::get_if<kv::PutRequest>(&request);
+      if (put == nullptr || !put->key.starts_with(index.key_prefix)) continue;
+      std::string_view rest = std::string_view(put->key).substr(index.key_prefix.size());
+      for (size_t i = 0; i < index.parts.size() && index.descriptor.parts[i].exclusion_operator == "="; ++i)
+        RETURN_IF_ERROR(SkipKeyColumn(rest, index.parts[i].type, index.parts[i].direction));
+      prefixes.emplace(put->key.data(), put->key.size() - rest.size());
+    }
+  }
+  if (prefixes.empty()) return OkStatus();
+  kv::Batch locks;
+  for (const std::string_view prefix : prefixes)
+    locks.Get(prefix, kv::LockStrength::kExclusive, kv::LockDurability::kReplicated);
+  return SendKv(context, env, locks, &table);
+}
 
 Status CheckExclusion(const runtime::Context& context, ExecEnv& env, const ForeignKeyWork& work) {
   constexpr size_t kRowsMax = 1024;

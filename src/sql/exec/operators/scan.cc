@@ -9,6 +9,7 @@
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/types/array.h"
 #include "sql/exec/dml/changed_rows.h"
+#include "sql/exec/dml/exclusion_check.h"
 #include "sql/exec/dml/values_apart.h"
 #include "sql/exec/index_access.h"
 #include "sql/exec/key_spans.h"
@@ -38,6 +39,9 @@ kv::WaitPolicy KvWait(RowWait wait) {
 
 Status SendKv(const runtime::Context& context, ExecEnv& env, kv::Batch& batch, const Table* table) {
   if (batch.own_writes_up_to == 0) batch.own_writes_up_to = env.own_writes_up_to;
+  if (env.foreign_keys != nullptr && table != nullptr && env.txn != nullptr &&
+      env.txn->isolation() == kv::IsolationLevel::kSerializable)
+    RETURN_IF_ERROR(LockBeforeExclusionEntries(context, env, *table, batch));
   if (env.traffic != nullptr) CountWrites(batch, *env.traffic);
   const Status status = env.txn == nullptr ? ToSqlError(env.database.Read(context, batch), table)
                                            : SendInTxn(context, *env.txn, env.lock_timeout, batch, table);
