@@ -117,7 +117,8 @@ CREATE VIEW login_tables AS SELECT relname FROM pg_class
   WHERE relnamespace = 'extras'::regnamespace OR oid = ANY ('{logins}'::regclass[]) OR reltype = 'address'::regtype;
 CREATE VIEW a_parsed AS SELECT r.id FROM json_populate_record(NULL::writers, '{}') r;
 -- Partitions, inheritance, exclusion constraints, text search and stored types.
-CREATE TABLE visits (id int, day date, note text CHECK (note <> ''), PRIMARY KEY (id, day)) PARTITION BY RANGE (day);
+CREATE TABLE visits (id int, day date, note text CHECK (note <> '')) PARTITION BY RANGE (day);
+CREATE UNIQUE INDEX ON visits (id, day);
 CREATE TABLE visits_old PARTITION OF visits FOR VALUES FROM (MINVALUE) TO ('2020-01-01');
 CREATE TABLE visits_new PARTITION OF visits DEFAULT PARTITION BY HASH (id);
 CREATE TABLE visits_0 PARTITION OF visits_new FOR VALUES WITH (MODULUS 2, REMAINDER 0);
@@ -127,7 +128,7 @@ ALTER TABLE visits ADD writer int REFERENCES writers;
 CREATE TRIGGER quiet BEFORE UPDATE ON visits FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger();
 INSERT INTO visits SELECT g, date '2019-12-28' + g, 'seen' FROM generate_series(1, 12) g;
 CREATE UNLOGGED TABLE visit_notes (id int, day date, tags text[] UNIQUE, PRIMARY KEY (id) INCLUDE (day),
-  FOREIGN KEY (id, day) REFERENCES visits);
+  FOREIGN KEY (id, day) REFERENCES visits (id, day));
 INSERT INTO visit_notes VALUES (1, '2019-12-29', '{a,b}');
 CREATE TABLE sites (name text NOT NULL DEFAULT 'here', spot point, CHECK (name <> '') NO INHERIT);
 CREATE TABLE halls (plan xml, rooms box[], open daterange, EXCLUDE USING gist (open WITH &&) WHERE (name <> 'x'))

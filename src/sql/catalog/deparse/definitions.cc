@@ -48,6 +48,7 @@ std::string PartWithOrder(const Table& table, const IndexDescriptor& index, cons
   const bool is_default = std::ranges::find(kDefaults, part.operator_class) != std::end(kDefaults);
   const std::string_view extension = part.operator_class == "gin_trgm_ops"        ? "pg_trgm"
                                      : part.operator_class.starts_with("citext_") ? "citext"
+                                     : part.operator_class.starts_with("vector_") ? "vector"
                                                                                   : "";
   if (!part.operator_class.empty() && !is_default)
     text += " " + names.ExtensionQualifier(extension) +

@@ -148,6 +148,7 @@ std::string QueryWriter::TypeText(const ParsedTypeName& type) {
   if (!info) {
     std::string out;
     for (const std::string& name : type.names) out += (out.empty() ? "" : ".") + QuoteIdentifier(name);
+    if (!type.modifiers.empty()) out += "(" + std::to_string(type.modifiers[0]) + ")";  // of a vector
     return out + (is_array ? "[]" : "");
   }
   const auto typmod = type.modifiers.empty() ? StatusOr<int32_t>(-1) : MakeTypmod(info->oid, type.modifiers);
