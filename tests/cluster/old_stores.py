@@ -4,6 +4,7 @@ and finds the same after a restart.
 
 `stores/COMMIT.tar.xz` is the store of a single node of that release, stopped in order; `stores/COMMIT.rows` has
 queries, each followed by its rows and an empty line. `version18` has large values and a paused schema change.
+`partitions` was upgraded from it, and has partitions, an exclusion constraint and the types of version 19.
 `placement` has the rules of version 19.
 """
 
