@@ -159,7 +159,7 @@ void AddGameDayCommand(CLI::App& parent) {
     options.cluster.nodes = 3;
     std::error_code ignored;
     options.cluster.program = std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("dbserver");
-    ASSIGN_OR_RETURN(options.cluster.directory, CreateOutputDirectory(options.cluster.directory));
+    ASSIGN_OR_RETURN(options.cluster.directory, CreateOutputDirectory(options.cluster.directory, "faults-"));
     return RunGameDay(context, options);
   };
   command->callback([play] {
