@@ -39,10 +39,7 @@ bool HasOneInput(const PhysicalNode& node) {
 
 // Whether the plan would be the same for all values. Nothing is better than a look-up by a unique key. What a condition
 // on jsonb lets pass is guessed alike for all of them; other values could speak for another index.
-bool IsSameForAll(const CompiledStatement& compiled) {
-  const PhysicalPlan& plan = PlanOf(*compiled.plan);
-  if (!plan.subplans.empty()) return false;
-  const PhysicalNode* at = plan.root.get();
+bool IsSameForAll(const CompiledStatement& compiled, const PhysicalNode* at) {
   while (HasOneInput(*at)) at = at->inputs[0].get();
   switch (at->kind) {
     case PhysicalKind::kKeyLookup:
@@ -53,6 +50,9 @@ bool IsSameForAll(const CompiledStatement& compiled) {
       return true;
     case PhysicalKind::kInsert:
       return at->inputs.size() == 1 && at->inputs[0]->kind == PhysicalKind::kValues;
+    case PhysicalKind::kSetOperation:  // of partitions
+      return at->As<PhysicalSetOperation>().pruning != nullptr &&
+             std::ranges::all_of(at->inputs, [&](const auto& input) { return IsSameForAll(compiled, input.get()); });
     case PhysicalKind::kScan: {
       const auto& scan = at->As<PhysicalScan>();
       return scan.index != 0 && IsInverted(scan.table->indexes[scan.index].descriptor) &&
@@ -61,6 +61,11 @@ bool IsSameForAll(const CompiledStatement& compiled) {
     default:
       return false;
   }
+}
+
+bool IsSameForAll(const CompiledStatement& compiled) {
+  const PhysicalPlan& plan = PlanOf(*compiled.plan);
+  return plan.subplans.empty() && IsSameForAll(compiled, plan.root.get());
 }
 
 // Types that say the same of a parameter as of the literal. A number beside a text is an error, or a cast, as a
