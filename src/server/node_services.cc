@@ -96,12 +96,11 @@ void NodeImpl::RegisterHandlers() {
   transport.Serve(Method::kStoreStatus, [this](const Context& c, NodeId from, std::string_view bytes) {
     return HandleStatus(c, from, bytes);
   });
-  transport.Serve(Method::kSqlCancel,
-                  [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
-                    CancelMessage message;
-                    if (ready_ && wire::Decode(bytes, message).ok()) sessions_->Cancel(c, message.pid, message.secret);
-                    return std::string();
-                  });
+  transport.Serve(Method::kSqlCancel, [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
+    CancelMessage message;
+    if (ready_ && wire::Decode(bytes, message).ok()) sessions_->Cancel(c, message.pid, message.secret);
+    return std::string();
+  });
   ServeAdministration(kRangeSplitMethod, [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
     RangeSplitRequest request;
     RETURN_IF_ERROR(wire::Decode(bytes, request));

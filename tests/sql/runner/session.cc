@@ -126,11 +126,11 @@ Answer Sessions::Await(const std::string& name) {
 }
 
 void Sessions::DropTables() {
-  DropAll("MATERIALIZED VIEW IF EXISTS", "SELECT matviewname FROM pg_catalog.pg_matviews WHERE schemaname = 'public'");
-  DropAll("VIEW IF EXISTS", "SELECT viewname FROM pg_catalog.pg_views WHERE schemaname = 'public'");
+  DropAll("MATERIALIZED VIEW", "SELECT matviewname FROM pg_catalog.pg_matviews WHERE schemaname = 'public'");
+  DropAll("VIEW", "SELECT viewname FROM pg_catalog.pg_views WHERE schemaname = 'public'");
   DropAll("TABLE", "SELECT tablename FROM pg_catalog.pg_tables WHERE schemaname = 'public'");
   DropAll("SEQUENCE", "SELECT sequencename FROM pg_catalog.pg_sequences WHERE schemaname = 'public'");
-  DropAll("TYPE IF EXISTS",
+  DropAll("TYPE",
           "SELECT typname FROM pg_catalog.pg_type t LEFT JOIN pg_catalog.pg_class c ON c.oid = t.typrelid "
           "WHERE t.typnamespace = 'public'::regnamespace AND (t.typtype IN ('e', 'd') OR c.relkind = 'c')");
 }
