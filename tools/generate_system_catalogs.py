@@ -23,8 +23,7 @@ LEFT_OUT = ("^(pg_backend_memory|pg_shmem|pg_stat_progress_(analyze|basebackup|c
 CLASSES = (f"(opcmethod in (403, 405) and opcintype in {TYPES + JSON + ANY_RANGE} "
            "or opcmethod = 2742 and opcname in ('array_ops', 'jsonb_ops', 'jsonb_path_ops', 'tsvector_ops'))")
 # Of extensions, which number their rows anew in each database.
-MORE = {"pg_opfamily": ["14471|2742|gin_trgm_ops|11|10"], "pg_opclass": ["14470|2742|gin_trgm_ops|11|10|14471|25|false|23"],
-        "pg_am": ["14890|hnsw|333|i", "14891|ivfflat|333|i"]}
+MORE = {"pg_opfamily": ["14471|2742|gin_trgm_ops|11|10"], "pg_opclass": ["14470|2742|gin_trgm_ops|11|10|14471|25|false|23"]}
 CONSTANT = {  # relation: condition
     "pg_am": "true", "pg_language": "lanname <> 'plpgsql'", "pg_tablespace": "true",
     "pg_type": f"oid in {PROVIDED_TYPES}",

@@ -12,9 +12,7 @@ constexpr ConstantRows kConstantCatalogRows[] = {
      "783|gist|332|i\n"
      "2742|gin|333|i\n"
      "3580|brin|335|i\n"
-     "4000|spgist|334|i\n"
-     "14890|hnsw|333|i\n"
-     "14891|ivfflat|333|i"},
+     "4000|spgist|334|i"},
     {"pg_catalog.pg_language",
      "12|internal|10|false|false|0|0|2246|~\n"
      "13|c|10|false|false|0|0|2247|~\n"
