@@ -18,7 +18,7 @@ PURPOSES = {
     "advice_results": "The advice that was applied, with the mean time of its statements before and after.",
     "alerts": "The firing and the recently resolved [alerts](alerts.md).",
     "capacity": "Each node's use of resources, with peaks and trends of up to seven days.",
-    "metric_history": "The [stored metrics](monitoring.md#metric-history). Restrict `name`; 250,000 rows are read at most.",
+    "metric_history": "The [stored metrics](monitoring.md#metric-history). Restrict `name`: at most 250,000 rows.",
     "metrics": "The current [metrics](metrics.md) of all nodes.",
     "range_load_history": "The 64 busiest ranges: every ten seconds for half an hour, and every ten minutes for a day.",
     "slow_statements": "Recent [slow executions](monitoring.md#slow-statements-and-traces).",

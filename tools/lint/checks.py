@@ -47,6 +47,7 @@ def compiler_flags(directory: pathlib.Path) -> list[str]:
     """Generates the headers of proto/ in `directory`, and returns flags with which any source compiles."""
     directory.mkdir(exist_ok=True)
     subprocess.run(["protoc", "-Iproto", f"--cpp_out={directory}", *glob.glob("proto/orrery/v1/*.proto")], check=True)
+    (directory / "orrery_stop_words.inc").write_text('{"english", "a"},\n')  # the build generates the real lists
     postgres = subprocess.check_output(["pg_config", "--includedir", "--includedir-server"], text=True).splitlines()
     return ["-std=c++20", "-Wno-everything", "-Iinclude", "-Isrc", "-Itests", '-DORRERY_VERSION=""',
             '-DORRERY_COMMIT=""', *(f"-isystem{path}" for path in [str(directory), *postgres])]

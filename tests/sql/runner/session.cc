@@ -128,7 +128,7 @@ Answer Sessions::Await(const std::string& name) {
 void Sessions::DropTables() {
   DropAll("MATERIALIZED VIEW", "SELECT matviewname FROM pg_catalog.pg_matviews WHERE schemaname = 'public'");
   DropAll("VIEW", "SELECT viewname FROM pg_catalog.pg_views WHERE schemaname = 'public'");
-  DropAll("TABLE IF EXISTS", "SELECT tablename FROM pg_catalog.pg_tables WHERE schemaname = 'public'");
+  DropAll("TABLE", "SELECT tablename FROM pg_catalog.pg_tables WHERE schemaname = 'public'");
   DropAll("SEQUENCE", "SELECT sequencename FROM pg_catalog.pg_sequences WHERE schemaname = 'public'");
   DropAll("TYPE",
           "SELECT typname FROM pg_catalog.pg_type t LEFT JOIN pg_catalog.pg_class c ON c.oid = t.typrelid "
@@ -143,7 +143,7 @@ void Sessions::DropAll(const std::string& kind, const char* names) {
     throw std::runtime_error(std::string("listing what there is: ") + PQerrorMessage(connection));
   }
   for (int r = 0; r < PQntuples(tables.get()); ++r) {
-    const std::string drop = "DROP " + kind + " \"" + PQgetvalue(tables.get(), r, 0) + "\" CASCADE";
+    const std::string drop = "DROP " + kind + " IF EXISTS \"" + PQgetvalue(tables.get(), r, 0) + "\" CASCADE";
     Result dropped(PQexec(connection, drop.c_str()));
     if (PQresultStatus(dropped.get()) != PGRES_COMMAND_OK) {
       throw std::runtime_error(drop + ": " + PQerrorMessage(connection));
