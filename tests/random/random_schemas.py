@@ -173,6 +173,8 @@ def run_seed(pair: Pair, seed: int, steps: int) -> bool:
     else:
         fault = round_trips.dump_difference(*pair.urls)
         if not fault and pair.cluster:
+            with pair.cluster.session(1) as session:  # or a restored sequence continues after its reserved block
+                session.query("SELECT setval(format('%I.%I', schemaname, sequencename), last_value) FROM pg_sequences")
             fault = round_trips.backup_difference(pair.cluster, f"backup{seed}")
     if fault:
         print(f"-- seed {seed}", *history, f"-- differs: {fault}", sep="\n", flush=True)

@@ -1,5 +1,6 @@
 // Locks go with the lease (B44): what is buffered under one is still protected when the range is led by another
 // node, or by another range. docs/design/transactions.md tells the protocol.
+#include <algorithm>
 #include <gtest/gtest.h>
 
 #include "unit/kv_store/cluster.h"
@@ -130,8 +131,11 @@ void HoldsAcross(std::function<Status(Cluster&, const Context&)> change) {
         });
       }
       RETURN_IF_ERROR(scheduler.SleepFor(context, 100ms));
+      // The holder sends no heartbeats, so it has to commit within kAbandonedAfter.
+      const MonoTime latest = context.runtime().clock().MonoNow() + kAbandonedAfter - 400ms;
       Status held = change(cluster, context);
-      RETURN_IF_ERROR(scheduler.SleepFor(context, 1500ms));
+      const Duration left = latest - context.runtime().clock().MonoNow();
+      RETURN_IF_ERROR(scheduler.SleepFor(context, std::clamp<Duration>(left, 100ms, 1500ms)));
       order += "holder ";
       if (held.ok()) held = holder.Commit(cluster, context, "1");
       const Status joined = group.Join();

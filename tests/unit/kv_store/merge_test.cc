@@ -29,7 +29,10 @@ Status PrepareTwoRanges(const Context& context, Cluster& cluster) {
   CLUSTER_CHECK(cluster.Eventually(
       context, 60s, [&] { return cluster.OnThreeVoters(kKey) && cluster.OnThreeVoters(MetaKey(kKey)); }));
   const RangeId range = RangeOf(cluster, kLeader, kKey);
-  RETURN_IF_ERROR(RunCommand(context, {.kind = RangeCommand::Kind::kSplit, .range = range, .keys = {kKey}}));
+  CLUSTER_CHECK(cluster.Eventually(context, 5s, [&] {  // a split is skipped while the last replica change is ending
+    (void)RunCommand(context, {.kind = RangeCommand::Kind::kSplit, .range = range, .keys = {kKey}}).ok();
+    return RangeOf(cluster, kLeader, kKey) != range;
+  }));
   return context.runtime().scheduler().SleepFor(context, 3s);
 }
 
