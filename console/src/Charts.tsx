@@ -46,7 +46,10 @@ function Chart({ spec, series }: { spec: ChartSpec; series: Series[] }) {
       legend: { show: false },
       cursor: { y: false, sync: { key: "time" } },
       hooks: { setCursor: [(self) => setCursor(self.cursor.idx ?? null)] },
-      scales: { y: { range: (_, min, max) => [Math.min(0, min * 1.1), max > 0 ? max * 1.1 : min < 0 ? 0 : 1] } },
+      scales: {
+        x: data[0].length === 1 ? { range: [data[0][0] - 60, data[0][0]] } : {},
+        y: { range: (_, min, max) => [Math.min(0, min * 1.1), max > 0 ? max * 1.1 : min < 0 ? 0 : 1] },
+      },
       axes: [
         { ...axis, size: 24, space: 75, grid: { show: false },
           values: (_, ticks, _axis, _space, step) => ticks.map((at) => label(at, step)) },

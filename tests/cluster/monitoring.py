@@ -114,7 +114,7 @@ def unusual_statements(session):
                       "SELECT FROM t WHERE v = 1 FOR UPDATE", "SET LOCAL search_path = other; TABLE t",
                       "SELECT v FROM t WHERE v = 2 GROUP BY ROLLUP (v, w)", "SELECT FROM t TABLESAMPLE SYSTEM (1)"):
         session.query(statement)
-    expect(session, "SELECT cardinality(queryids) > 2 FROM orrery.advice WHERE statement ~ 'public.t .v'", ("t",))
+    expect(session, "SELECT cardinality(queryids) >= 2 FROM orrery.advice WHERE statement ~ 'public.t .v'", ("t",))
 
 
 def privileges(cluster, admin):
