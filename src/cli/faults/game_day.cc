@@ -112,9 +112,9 @@ class GameDay {
     ASSIGN_OR_RETURN(const server::NodeReport victim, cluster_.ReportOf(victim_));
     const std::string console = "http://" + gateway.node.http_address, url = cluster_.EndpointOf(1).url;
     Say("ready",
-        absl::StrCat("Console: ", console, "\nSQL:     ", url, "\ndbctl:   --host ", gateway.node.rpc_address,
+        absl::StrCat("Console: ", console, "\nSQL:     ", url, "\ndbctl:   --host ", cluster_.RpcAddressOf(1),
                      "\nThe shop runs undisturbed for ", options_.baseline / 1s, " s."),
-        {{"console", console}, {"url", url}, {"host", gateway.node.rpc_address}});
+        {{"console", console}, {"url", url}, {"host", cluster_.RpcAddressOf(1)}});
     RETURN_IF_ERROR(Pause(context_, options_.baseline));
     RETURN_IF_ERROR(SetFault(true));
     const MonoTime start = NowOf(context_);
