@@ -221,7 +221,7 @@ class Bad:
                           ("CREATE EXTENSION postgis", "EXTENSION"), ("CREATE PUBLICATION p", "PUBLICATION"),
                           ("CREATE PUBLICATION m", "PUBLICATION"),
                           ("CREATE RULE r AS ON INSERT TO kept DO NOTHING", "RULE"),
-                          ("CLUSTER kept", "CLUSTER")):
+                          ("ALTER SYSTEM RESET ALL", "ALTER SYSTEM")):
             error = self.expect(sql, ("0A000",))
             check(name in error.message.upper(), f"{sql}: the message does not name {name}: {error.message}")
             told.append(error.message)
