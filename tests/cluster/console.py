@@ -90,12 +90,14 @@ def act(run, browser, session):
 
 def grow(run, browser, session):
     count = run.options.tables
-    for first in range(0, count, 200):
-        session.query(";".join(f"CREATE TABLE many{n} (id int PRIMARY KEY)" for n in range(first, first + 200)))
-    run.say(f"created {count} tables")
+    session.query("CREATE TABLE many0 (id int PRIMARY KEY)")
     keys = run.random.sample(range(count), count)
     for first in range(0, count, 500):
         session.query("ALTER TABLE many0 SPLIT AT VALUES " + ",".join(f"({n})" for n in keys[first:first + 500]))
+    run.say(f"created {count} ranges")
+    for first in range(1, count, 200):
+        session.query(";".join(f"CREATE TABLE many{n} (id int PRIMARY KEY)" for n in range(first, first + 200)))
+    run.say(f"created {count} tables")
     for page in PAGES:
         start = time.monotonic()
         browser.open(page)
