@@ -90,8 +90,11 @@ def each_kind_of_change(cluster, ports):
         check(changed("s", "SET", lambda: redis("SET s 1")) == (None, b"1"), "SET")
         left = changed("s", "a string's end", lambda: redis("PEXPIRE s 500"))[1]
         check(left in (b"1", None), "PEXPIRE")
-        if left is not None:  # on a busy machine the read may come after the end
-            keeper.wait_for("s", "the end of a string")
+        # A replica that applies a write after the client has read it invalidates the key once more, before it expires.
+        for _ in range(5):
+            if keeper.get("s") is not None:
+                keeper.news.clear()
+                keeper.wait_for("s", "the end of a string")
         check(keeper.get("s") is None, "the string is there still")
         # A row by another index is told at once: the client keeps nothing of it.
         keeper.news.clear()
