@@ -16,7 +16,8 @@ class PastTxn final : public Txn {
         clock_(clock),
         isolation_(options.isolation),
         read_at_(options.read_at),
-        read_from_(options.read_from) {}
+        read_from_(options.read_from),
+        wait_(options.priority < 0 ? WaitPolicy::kReadCommitted : WaitPolicy::kBlock) {}
 
   Status Run(const runtime::Context& context, Batch& batch) override {
     batch.responses.clear();
@@ -29,6 +30,7 @@ class PastTxn final : public Txn {
     BatchRequest request;
     request.header.ts = read_at_;
     request.header.read_from = read_from_;
+    request.header.wait = wait_;
     request.header.max_keys = batch.max_keys;
     request.header.max_bytes = batch.max_bytes;
     request.header.lock_timeout_ns = uint64_t(batch.lock_timeout.count());
@@ -99,6 +101,7 @@ class PastTxn final : public Txn {
   const IsolationLevel isolation_;
   const Timestamp read_at_;
   const ReadFrom read_from_;
+  const WaitPolicy wait_;  // with a negative priority it pushes no writer, and may miss unresolved commits
   Timestamp deadline_ = Timestamp::Max();
   bool finished_ = false;
 };

@@ -99,6 +99,8 @@ rocksdb::ColumnFamilyOptions MakeColumnFamilyOptions(ColumnFamily cf,
   // Rows that change lie all over a table: each merge of level 0 writes most of what is below it. Tables there have
   // filters, so a few more of them cost a read little.
   if (cf == ColumnFamily::kMvcc) family.level0_file_num_compaction_trigger = 8;
+  // The intents of a large transaction are deleted soon, so merging their files meanwhile is mostly wasted.
+  if (cf == ColumnFamily::kLock) family.level0_file_num_compaction_trigger = 12;
 
   // A stall of RocksDB delays every write, including the heartbeats of transactions. A large transaction adds many
   // small files to level 0, which do not overlap, so it is paced by itself long before these limits.

@@ -43,6 +43,8 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--mib", type=int, default=200, help="size of the table of 'update' (default 200)")
     parser.add_argument("--quiet", type=int, default=30, help="seconds without a move that mean settled (default 30)")
     parser.add_argument("--seconds", type=int, default=30, help="of each measurement (default 30)")
+    parser.add_argument("--watch", type=int, default=0, metavar="SECONDS",
+                        help="measure the largest cluster this long, to count its later moves")
     parser.add_argument("--quota", type=int, metavar="PERCENT", help="also measure with this share of a core per node")
 
 
@@ -138,9 +140,10 @@ class Experiment:
         pids = [node.pid for node in self.cluster.nodes.values()]
         moves, syncs = self.moves(), self.total("orrery_raft_synced_batches_total")
         before = [processes.cpu_seconds([pid]) for pid in pids]
-        done = self.drive(self.options.seconds)
+        seconds = max(self.options.seconds, self.options.watch if count == max(self.options.nodes) else 0)
+        done = self.drive(seconds)
         used = [processes.cpu_seconds([pid]) - earlier for pid, earlier in zip(pids, before)]
-        result = {"workload": self.name, "nodes": count, "tps": done // self.options.seconds,
+        result = {"workload": self.name, "nodes": count, "tps": done // seconds,
                   "busiest µs": round(1e6 * max(used) / done), "all µs": round(1e6 * sum(used) / done),
                   "busiest %": 100 * max(used) / sum(used), "ranges": len(self.cluster.ranges()),
                   "syncs": (self.total("orrery_raft_synced_batches_total") - syncs) / done,

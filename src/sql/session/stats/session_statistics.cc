@@ -220,7 +220,10 @@ Status TableAnalyzer::LookAt(const Table& table) {
   constexpr Duration kAgo = 5s;
   kv::Database& database = state_.shared.services.database;
   kv::TxnOptions options{.name = "analyze"};
-  if (state_.is_node) options.read_at = Timestamp{database.Now().wall_ns - kAgo.count()};
+  if (state_.is_node) {
+    options.read_at = Timestamp{database.Now().wall_ns - kAgo.count()};
+    options.priority = -1;  // pushing a long transaction would rewrite all of its intents
+  }
   const std::unique_ptr<kv::Txn> own = transaction_.txn ? nullptr : database.Begin(options);
   kv::Txn* const txn = own ? own.get() : transaction_.txn.get();
   txn->BeginStatement();
