@@ -105,6 +105,12 @@ TableLeasePtr LeaseManager::FindPinned(TableUser& user, const Wanted& wanted) {
   return nullptr;
 }
 
+TablePtr LeaseManager::Peek(DescriptorId id) {
+  runtime::MutexLock lock(mutex_);
+  const auto it = by_id_.find(id.value());
+  return is_live() && it != by_id_.end() && it->second.current ? it->second.current->table : nullptr;
+}
+
 StatusOr<DescriptorId> LeaseManager::Resolve(const runtime::Context& context, const Wanted& wanted) {
   {
     runtime::MutexLock lock(mutex_);

@@ -37,6 +37,8 @@ class LeaseManager {
   StatusOr<TableLeasePtr> Acquire(const runtime::Context& context, TableUser& user, const Wanted& wanted);
   // The same if that needs no KV request; otherwise null.
   TableLeasePtr FindPinned(TableUser& user, const Wanted& wanted);
+  // The version that this node holds, without a pin, or null.
+  TablePtr Peek(DescriptorId id);
   // As Acquire by id, for the work of a moment: the node's lease lasts at least `margin` longer.
   StatusOr<TableLeasePtr> AcquireById(const runtime::Context& context, TableUser& user, DescriptorId id,
                                       Duration margin);

@@ -63,7 +63,6 @@ def distant_reads(run: Any) -> dict[str, float]:
     for number, region in enumerate(REGIONS, 1):
         stale = cluster.session(number, max_staleness="10s")
         run.wait_until(lambda: outcome(stale, "SELECT count(*) FROM carts") == "1000", 30, "a stale read")
-        time_reads(writer, stale)  # warms up: a node leases a table only after it has used it for a while
         results[f"stale read in {region}, ms"], results[f"its greatest age in {region}, ms"] = time_reads(writer, stale)
         results[f"current read in {region}, ms"] = time_reads(writer, cluster.session(number))[0]
     cluster.stop(*cluster.nodes)

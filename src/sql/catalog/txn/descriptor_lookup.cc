@@ -147,6 +147,10 @@ StatusOr<TableUse> DescriptorLookup::FindTableById(const runtime::Context& conte
       return AsOfSnapshot(context, {.table = pin.lease->table, .lease = pin.lease, .mode = mode});
   }
   // Leases are taken by name, and the name may change meanwhile.
+  if (const TablePtr held = scope_.catalog().leases().Peek(id); held && schemas_.IsOfDatabase(held->descriptor)) {
+    ASSIGN_OR_RETURN(TableUse use, FindIn(context, schemas_.SchemaNameOf(held->descriptor.schema), held->name(), mode));
+    if (use.table && use.table->id() == id) return use;
+  }
   constexpr int kAttemptsMax = 8;
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
     ASSIGN_OR_RETURN(const CommittedValue stored, ReadCommitted(context, scope_.catalog().db(), DescriptorKey(id)));
