@@ -13,8 +13,15 @@ class App;
 
 namespace orrery::cli {
 
+// Both empty: the store is not encrypted.
+struct StoreKeySource {
+  std::string file;
+  std::string command;
+};
+
 struct StartSettings {
   std::string store = "orrery-data";
+  StoreKeySource store_key;
   std::string sql_address = "127.0.0.1:15432";
   std::string rpc_address = "127.0.0.1:15532";
   std::string http_address = "127.0.0.1:15632";

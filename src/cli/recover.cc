@@ -3,6 +3,7 @@
 #include <cstdio>
 
 #include "cli/commands.h"
+#include "cli/encryption/store_encryption.h"
 #include "orrery/kv/store/recovery.h"
 #include "orrery/runtime/threads_runtime.h"
 #include "orrery/storage/engine/rocksdb_engine.h"
@@ -12,12 +13,14 @@
 namespace orrery::cli {
 namespace {
 
-Status Recover(runtime::Runtime& runtime, const std::string& store) {
+Status Recover(runtime::Runtime& runtime, const std::string& store, const StoreKeySource& key) {
   runtime::FileSystem& files = runtime.file_system();
   ASSIGN_OR_RETURN(const bool exists, files.Exists(store + "/engine"));
   if (!exists) return FailedPreconditionError("there is no store in " + store);
   ASSIGN_OR_RETURN(const auto lock, files.Lock(store + "/lock"));
-  ASSIGN_OR_RETURN(const auto engine, storage::OpenStore(store + "/engine", {}));
+  StoreEncryption encryption(store, key);
+  RETURN_IF_ERROR(encryption.Unlock());
+  ASSIGN_OR_RETURN(const auto engine, storage::OpenStore(store + "/engine", {.keys = encryption.keys()}));
   ASSIGN_OR_RETURN(const auto identity, storage::ReadStoreIdentity(*engine));
   if (!identity) return FailedPreconditionError("the store in " + store + " was never part of a cluster");
   ASSIGN_OR_RETURN(const auto alone, kv::LeaveOtherStores(*engine, identity->node, identity->store));
@@ -42,9 +45,11 @@ void AddRecoverCommand(CLI::App& app) {
                                      "Turn a store into a single-node cluster after all other nodes are permanently "
                                      "lost. Writes that only they had are lost");
   recover->add_option("--store", *store, "Data directory of the node, which must be stopped")->required();
-  recover->callback([store] {
+  auto key = std::make_shared<StoreKeySource>();
+  AddEncryptionOptions(*recover, *key);
+  recover->callback([store, key] {
     const auto runtime = runtime::ThreadsRuntime::Create({});
-    const Status done = Recover(*runtime, *store);
+    const Status done = Recover(*runtime, *store, *key);
     if (!done.ok()) {
       std::fprintf(stderr, "dbserver: %s\n", std::string(done.message()).c_str());
       if (!done.fields().hint.empty()) std::fprintf(stderr, "hint: %s\n", done.fields().hint.c_str());

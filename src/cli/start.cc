@@ -19,6 +19,7 @@
 #include "cli/configuration.h"
 #include "cli/descriptors.h"
 #include "cli/dr/recovery_mode.h"
+#include "cli/encryption/store_encryption.h"
 #include "cli/first_password.h"
 #include "cli/join_certificate.h"
 #include "cli/memory.h"
@@ -230,11 +231,14 @@ auto OpenPatiently(const runtime::Context& context, observability::Logger& log, 
 enum class Ended : uint8_t { kBySignal, kByItself };
 
 // Waits for SIGTERM or SIGINT (drain), or for the node to end by itself (SIGUSR2 from its task).
-Ended ServeUntilSignal(server::Node& node, const sigset_t& signals) {
+Ended ServeUntilSignal(server::Node& node, const sigset_t& signals, const std::function<void()>& reload) {
   for (;;) {
     int signal = 0;
     if (sigwait(&signals, &signal) != 0) continue;
-    if (signal == SIGHUP) continue;  // a closed terminal is no reason to stop
+    if (signal == SIGHUP) {  // a closed terminal is no reason to stop
+      reload();
+      continue;
+    }
     if (signal == SIGUSR2) return Ended::kByItself;
     TellManager("STOPPING=1");
     node.RequestStop();
@@ -314,7 +318,8 @@ StatusOr<std::shared_ptr<runtime::Certificates>> TakeCertificates(const StartSet
 
 runtime::ThreadsRuntimeOptions MakeRuntimeOptions(const StartSettings& settings,
                                                   std::shared_ptr<runtime::Certificates> certificates,
-                                                  std::shared_ptr<runtime::RpcPort> rpc) {
+                                                  std::shared_ptr<runtime::RpcPort> rpc,
+                                                  std::shared_ptr<const runtime::StoreKeys> store_keys = nullptr) {
   return {.certificates = std::move(certificates),
           .administrators_may_call = server::AdministrativeMethods(),
           .strangers_may_call = server::MethodsForStrangers(),
@@ -325,7 +330,8 @@ runtime::ThreadsRuntimeOptions MakeRuntimeOptions(const StartSettings& settings,
           .s3_environment = Environment(),
           .s3_instance_metadata = settings.s3_instance_metadata,
           .wall_offset_file = settings.test_clock,
-          .compression = std::make_shared<runtime::WireCompression>()};
+          .compression = std::make_shared<runtime::WireCompression>(),
+          .store_keys = std::move(store_keys)};
 }
 
 storage::StoreOptions MakeStoreOptions(const StartSettings& settings, const DescriptorShares& descriptors,
@@ -341,7 +347,9 @@ storage::StoreOptions MakeStoreOptions(const StartSettings& settings, const Desc
 // An engine in memory if the store is damaged, and why: the node asks the others for another place, or ends.
 StatusOr<std::unique_ptr<storage::Engine>> OpenEngine(const runtime::Context& context, observability::Logger& log,
                                                       const StartSettings& settings, storage::StoreOptions options,
-                                                      Status& unreadable) {
+                                                      StoreEncryption& encryption, Status& unreadable) {
+  RETURN_IF_ERROR(encryption.Unlock());
+  options.keys = encryption.keys();
   // Nodes with the same ranges get the same writes, and with the same memtables would compact at the same moment.
   options.memtable_bytes -= context.runtime().random().Below(options.memtable_bytes / 4 + 1);
   const std::string& folder = settings.store;
@@ -357,7 +365,12 @@ StatusOr<std::unique_ptr<storage::Engine>> OpenEngine(const runtime::Context& co
   return std::unique_ptr<storage::Engine>(std::make_unique<storage::MemEngine>());
 }
 
-void WarnOfBackupPassphrase(observability::Logger& log) {
+void WarnOfSettings(observability::Logger& log, const StartSettings& settings) {
+  if (settings.insecure_listen && !settings.require_login) {
+    log.Warning(
+        "--insecure-listen: whoever reaches the node without TLS is superuser, unless rules of authentication say "
+        "otherwise");
+  }
   if (const char* const passphrase = std::getenv("ORRERY_BACKUP_PASSPHRASE"); passphrase && *passphrase != '\0') {
     log.Warning("only dbctl reads ORRERY_BACKUP_PASSPHRASE: in SQL, backups are encrypted only by passphrase_file");
   }
@@ -369,14 +382,16 @@ enum class Next : uint8_t { kEnd, kStartAnew };
 int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& signals, Next& next) {
   const auto certificates = TakeCertificates(settings);
   if (!certificates.ok()) return Fail(certificates.status());
-  const auto runtime_options = MakeRuntimeOptions(settings, *certificates, std::make_shared<runtime::RpcPort>());
+  StoreEncryption encryption(settings.store, settings.store_key);
+  const auto runtime_options =
+      MakeRuntimeOptions(settings, *certificates, std::make_shared<runtime::RpcPort>(), encryption.keys());
   auto runtime = runtime::ThreadsRuntime::Create(runtime_options);
   const auto format = observability::ParseLogFormat(settings.log_format);
   const auto level = observability::ParseLogLevel(settings.log_level);
   if (!format.ok() || !level.ok()) return Fail(format.ok() ? level.status() : format.status());
   auto sink = observability::NewStderrSink();
   observability::Logger log(runtime->clock(), *sink, *format, *level);
-  WarnOfBackupPassphrase(log);
+  WarnOfSettings(log, settings);
   const DescriptorShares descriptors = TakeDescriptors(settings.max_connections);
   const auto memory = TakeMemory(settings);
   if (!memory.ok()) return Fail(memory.status());
@@ -388,14 +403,12 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
   auto lock = OpenPatiently(root, log, [&] { return runtime->file_system().Lock(settings.store + "/lock"); });
   if (!lock.ok()) return Fail(lock.status().Annotate("the store " + settings.store + " is in use"));
   Status unreadable;
-  auto engine = OpenEngine(root, log, settings, MakeStoreOptions(settings, descriptors, *memory), unreadable);
+  auto engine =
+      OpenEngine(root, log, settings, MakeStoreOptions(settings, descriptors, *memory), encryption, unreadable);
   if (!engine.ok()) return Fail(engine.status());
   // A quarter of the rows' memory is for those that are scanned.
   const uint64_t row_bytes = memory->version_cache;
   storage::CachedEngine cached(**engine, row_bytes / 4 * 3, row_bytes / 4);
-  if (settings.insecure_listen && !settings.require_login) {
-    log.Warning("--insecure-listen: whoever reaches the node without TLS is superuser, unless rules of authentication say otherwise");
-  }
   server::NodeOptions options = MakeNodeOptions(settings, mode, descriptors, *memory);
   options.unreadable_store = unreadable;
   options.certificates = *certificates;
@@ -413,7 +426,7 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
   auto watcher = runtime->scheduler().Spawn(watch.context, {.name = "memory"}, [&](const runtime::Context& context) {
     TendMemory(context, *memory);
   });
-  const Ended ended = ServeUntilSignal(*node, signals);
+  const Ended ended = ServeUntilSignal(*node, signals, [&] { encryption.Reload(log); });
   task->Join();
   watch.Cancel();
   watcher->Join();
@@ -570,6 +583,7 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
   app.add_option("--s3-session-token", s.s3_session_token, "S3 session token, for temporary credentials");
   app.add_flag("--s3-instance-metadata", s.s3_instance_metadata,
                "Use the EC2 instance metadata service if there is no other source of S3 credentials");
+  AddEncryptionOptions(app, s.store_key);
   AddMemoryOptions(app, s);
   app.add_option("--disk-reserve", s.disk_reserve_mib,
                  "Disk space in MiB that new data may not use (default: a twentieth of the disk, 64 to 1024)");

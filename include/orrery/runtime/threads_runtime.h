@@ -19,6 +19,8 @@
 
 namespace orrery::runtime {
 
+class StoreKeys;
+
 struct ThreadsRuntimeOptions {
   // Of a task that asks for less. Any task may evaluate or free an expression that a table stores.
   size_t stack_bytes = StackLimit::kStackBytes;
@@ -46,6 +48,7 @@ struct ThreadsRuntimeOptions {
   bool s3_instance_metadata = false;  // the last of these sources is the machine's metadata service
   std::string wall_offset_file;       // tests: 8 bytes, the nanoseconds by which the wall clock is wrong at present
   std::shared_ptr<WireCompression> compression = {};  // null: none, in either direction
+  std::shared_ptr<const StoreKeys> store_keys = {};   // null: the node's files are not encrypted
 };
 
 class ThreadsRuntime : public Runtime {

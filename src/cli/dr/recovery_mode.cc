@@ -5,6 +5,7 @@
 
 #include <filesystem>
 
+#include "cli/encryption/store_encryption.h"
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/storage/engine/rocksdb_engine.h"
 #include "server/cluster_id.h"
@@ -57,7 +58,8 @@ void SaveStore(const fs::path& store, const fs::path& copy) {
 
 class RecoveryServer {
  public:
-  RecoveryServer(runtime::Runtime& runtime, const std::string& store) : runtime_(runtime), store_(store) {}
+  RecoveryServer(runtime::Runtime& runtime, const std::string& store, const StoreEncryption& encryption)
+      : runtime_(runtime), store_(store), encryption_(encryption) {}
 
   StatusOr<std::string> Handle(std::string_view bytes) {
     RecoveryRequest request;
@@ -77,7 +79,7 @@ class RecoveryServer {
 
  private:
   Status WithStore(const std::function<Status(storage::Engine&, server::IdentityKeeper&)>& body) {
-    ASSIGN_OR_RETURN(const auto engine, storage::OpenStore(store_ / "engine", {}));
+    ASSIGN_OR_RETURN(const auto engine, storage::OpenStore(store_ / "engine", {.keys = encryption_.keys()}));
     ASSIGN_OR_RETURN(const uint32_t version, storage::ReadClusterVersion(*engine));
     if (version > kv::kNewestClusterVersion) return FailedPreconditionError("the store is of a later release");
     server::IdentityKeeper identity(runtime_, *engine, log_, {.folder = store_});
@@ -135,6 +137,7 @@ class RecoveryServer {
 
   runtime::Runtime& runtime_;
   const fs::path store_;
+  const StoreEncryption& encryption_;
   const std::unique_ptr<observability::LogSink> sink_ = observability::NewStderrSink();
   observability::Logger log_{runtime_.clock(), *sink_, observability::LogFormat::kText, observability::LogLevel::kInfo};
   std::atomic<bool> is_busy_{false};
@@ -147,7 +150,9 @@ StatusOr<bool> ServeRecovery(runtime::Runtime& runtime, const StartSettings& set
   ASSIGN_OR_RETURN(const bool exists, runtime.file_system().Exists(settings.store + "/lock"));
   if (!exists) return FailedPreconditionError("there is no store in " + settings.store);
   ASSIGN_OR_RETURN(const auto lock, runtime.file_system().Lock(settings.store + "/lock"));
-  RecoveryServer recovery(runtime, settings.store);
+  StoreEncryption encryption(settings.store, settings.store_key);
+  RETURN_IF_ERROR(encryption.Unlock());
+  RecoveryServer recovery(runtime, settings.store, encryption);
   runtime.transport().Serve(server::kRecoveryMethod, [&](const runtime::Context&, NodeId, std::string_view bytes) {
     return recovery.Handle(bytes);
   });

@@ -1,6 +1,5 @@
 #include "orrery/runtime/threads_runtime.h"
 
-#include <algorithm>
 #include <fcntl.h>
 #include <sched.h>
 #include <sys/mman.h>
@@ -8,10 +7,12 @@
 #include <time.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <utility>
 
 #include "orrery/base/assert.h"
+#include "orrery/runtime/store_keys.h"
 #include "runtime/object_location.h"
 #include "runtime/seeded_random.h"
 #include "runtime/threads/objects/folder_store.h"
@@ -77,6 +78,7 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
   explicit ThreadsRuntimeImpl(const ThreadsRuntimeOptions& options)
       : clock_(options.wall_offset_file),
         random_(options.random_seed),
+        encrypting_(options.store_keys ? NewEncryptingFiles(file_system_, options.store_keys) : nullptr),
         network_(std::static_pointer_cast<CertificateFolder>(options.certificates)),
         http_client_(FindHttpSettings({.variables = options.s3_environment}, file_system_)),
         s3_variables_(options.s3_environment),
@@ -95,7 +97,7 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
   Clock& clock() override { return clock_; }
   Random& random() override { return random_; }
   Scheduler& scheduler() override { return scheduler_; }
-  FileSystem& file_system() override { return file_system_; }
+  FileSystem& file_system() override { return encrypting_ ? *encrypting_ : file_system_; }
   Transport& transport() override { return *transport_; }
   Network& network() override { return network_; }
   ProbeRegistry& probes() override { return probes_; }
@@ -118,6 +120,7 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
   SystemRandom random_;
   ProbeRegistry probes_;
   PosixFileSystem file_system_;
+  const std::unique_ptr<FileSystem> encrypting_;
   SocketNetwork network_;
   HttpClient http_client_;  // one for all stores, so that connections are used again
   const std::vector<std::string> s3_variables_;

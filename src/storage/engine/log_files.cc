@@ -247,6 +247,20 @@ class RecordWalk {
  public:
   explicit RecordWalk(FSSequentialFile& file) : file_(file), block_(kBlockBytes, '\0') {}
 
+  // FindZeros for an encrypted log. A crash before the first sync may have lost its header.
+  IOStatus FindZeros(const runtime::StoreKeys& keys, std::optional<uint64_t>& found) {
+    Slice header;
+    IOStatus status = file_.Read(runtime::FileCipher::kHeaderBytes, IOOptions(), &header, block_.data(), nullptr);
+    if (!status.ok()) return status;
+    if (IsZeros(header.ToStringView())) found = 0;
+    auto cipher = keys.CipherFor(header.ToStringView());
+    if (!cipher.ok()) return status;
+    cipher_ = std::move(*cipher);
+    status = FindZeros(found);
+    if (found) *found += runtime::FileCipher::kHeaderBytes;
+    return status;
+  }
+
   // Where zeros stand in the place of a record; nullopt if the log ends, or cannot be followed, before: the rest is
   // for RocksDB to judge.
   IOStatus FindZeros(std::optional<uint64_t>& found) {
@@ -255,7 +269,9 @@ class RecordWalk {
       const IOStatus status = file_.Read(kBlockBytes, IOOptions(), &block, block_.data(), nullptr);
       if (!status.ok()) return status;
       bool follows = true;
-      if (const auto offset = ZerosIn(block, follows)) {
+      std::string records = block.ToString();
+      if (cipher_) cipher_->Apply(begin, records, records.data());
+      if (const auto offset = ZerosIn(block.ToStringView(), records, follows)) {
         found = begin + *offset;
         return status;
       }
@@ -264,13 +280,16 @@ class RecordWalk {
   }
 
  private:
-  static std::optional<uint64_t> ZerosIn(const Slice& block, bool& follows) {
+  static bool IsZeros(std::string_view bytes) { return bytes.find_first_not_of('\0') == std::string_view::npos; }
+
+  // `stored`: the block before decryption, in which the zeros behind the records are still zeros.
+  static std::optional<uint64_t> ZerosIn(std::string_view stored, const Slice& block, bool& follows) {
     uint64_t offset = 0;
     while (offset + kHeaderBytes <= block.size()) {
       const auto byte = [&](uint64_t i) { return uint64_t(uint8_t(block[offset + i])); };
       const uint64_t length = byte(4) | byte(5) << 8;
       const uint64_t type = byte(6);
-      if (type == 0 && length == 0) return offset;
+      if ((type == 0 && length == 0) || IsZeros(stored.substr(offset, kHeaderBytes))) return offset;
       offset += kHeaderBytes + length;
       follows = type != 0 && offset <= kBlockBytes;
       if (!follows) return std::nullopt;
@@ -280,13 +299,14 @@ class RecordWalk {
 
   FSSequentialFile& file_;
   std::string block_;
+  std::optional<runtime::FileCipher> cipher_;
 };
 
-IOStatus TrimLog(rocksdb::FileSystem& files, const std::string& name) {
+IOStatus TrimLog(rocksdb::FileSystem& files, const std::string& name, const runtime::StoreKeys* keys) {
   std::unique_ptr<FSSequentialFile> file;
   IOStatus status = files.NewSequentialFile(name, rocksdb::FileOptions(), &file, nullptr);
   std::optional<uint64_t> end;
-  if (status.ok()) status = RecordWalk(*file).FindZeros(end);
+  if (status.ok()) status = keys ? RecordWalk(*file).FindZeros(*keys, end) : RecordWalk(*file).FindZeros(end);
   file.reset();
   if (status.ok() && end) status = CutFile(files, name, *end);
   return status;
@@ -298,7 +318,7 @@ std::shared_ptr<rocksdb::FileSystem> MakeLogFileSystem(std::shared_ptr<rocksdb::
   return std::make_shared<LogFileSystem>(std::move(base));
 }
 
-IOStatus TrimLogs(rocksdb::FileSystem& files, const std::string& path) {
+IOStatus TrimLogs(rocksdb::FileSystem& files, const std::string& path, const runtime::StoreKeys* keys) {
   std::vector<std::string> names;
   IOStatus status = files.GetChildren(path, IOOptions(), &names, nullptr);
   if (status.IsNotFound() || status.IsPathNotFound()) return IOStatus::OK();
@@ -310,7 +330,7 @@ IOStatus TrimLogs(rocksdb::FileSystem& files, const std::string& path) {
   status = files.LockFile(path + "/LOCK", IOOptions(), &lock, nullptr);
   if (!status.ok()) return status;
   for (const std::string& name : names) {
-    if (status.ok()) status = TrimLog(files, path + "/" + name);
+    if (status.ok()) status = TrimLog(files, path + "/" + name, keys);
   }
   const IOStatus unlocked = files.UnlockFile(lock, IOOptions(), nullptr);
   return status.ok() ? unlocked : status;

@@ -18,6 +18,7 @@
 #include <string>
 
 #include "orrery/base/status.h"
+#include "orrery/runtime/store_keys.h"
 #include "rocksdb/file_system.h"
 
 namespace orrery::storage {
@@ -34,6 +35,8 @@ std::shared_ptr<rocksdb::FileSystem> MakeLogFileSystem(std::shared_ptr<rocksdb::
 
 // Cuts each log of the store in folder `path` where its records end; a folder that is not there has none. Call before
 // RocksDB opens the store. Fails, and touches nothing, while somebody has the store open.
-rocksdb::IOStatus TrimLogs(rocksdb::FileSystem& files, const std::string& path);
+// `files` do not decrypt; an encrypted store needs `keys`.
+rocksdb::IOStatus TrimLogs(rocksdb::FileSystem& files, const std::string& path,
+                           const runtime::StoreKeys* keys = nullptr);
 
 }  // namespace orrery::storage

@@ -19,6 +19,7 @@
 #include "storage/engine/compaction_priority.h"
 #include "storage/engine/disk_room.h"
 #include "storage/engine/durable_call.h"
+#include "storage/engine/encrypted_files.h"
 #include "storage/engine/key_index.h"
 #include "storage/engine/lock_runs.h"
 #include "storage/engine/log_files.h"
@@ -305,10 +306,11 @@ class RocksSnapshot final : public EngineSnapshot {
 
 class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
  public:
-  RocksDbEngineImpl(rocksdb::Env& env, std::string path, std::shared_ptr<Health> health)
+  RocksDbEngineImpl(rocksdb::Env& env, std::string path, const StoreOptions& options)
       : path_(std::move(path)),
-        env_(rocksdb::NewCompositeEnv(MakeLogFileSystem(env.GetFileSystem()))),
-        health_(std::move(health)) {}
+        disk_(env.GetFileSystem()),
+        env_(rocksdb::NewCompositeEnv(MakeEncryptedFileSystem(MakeLogFileSystem(disk_), options.keys))),
+        health_(std::make_shared<Health>(options.on_fatal)) {}
   ~RocksDbEngineImpl() override { (void)Close(); }
 
   Status Open(const StoreOptions& options) {
@@ -326,7 +328,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
     }
     std::vector<rocksdb::ColumnFamilyHandle*> handles;
     rocksdb::DB* db = nullptr;
-    rocksdb::Status opened = TrimLogs(*env_->GetFileSystem(), path_);
+    rocksdb::Status opened = TrimLogs(*disk_, path_, options.keys.get());
     if (opened.ok()) opened = rocksdb::DB::Open(db_options, path_, families, &handles, &db);
     if (!opened.ok()) return OpenError(opened, options);
     db_.reset(db);
@@ -726,6 +728,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
   }
 
   const std::string path_;
+  const std::shared_ptr<rocksdb::FileSystem> disk_;
   const std::unique_ptr<rocksdb::Env> env_;  // of the store's files
   std::optional<DiskRoom> disk_room_;  // since Open
   const std::shared_ptr<Health> health_;
@@ -762,15 +765,14 @@ struct MemoryFiles {
 // A store with its own files in memory.
 class InMemoryStore final : private MemoryFiles, public RocksDbEngineImpl {
  public:
-  explicit InMemoryStore(const StoreOptions& options)
-      : RocksDbEngineImpl(*env, "/store", std::make_shared<Health>(options.on_fatal)) {}
+  explicit InMemoryStore(const StoreOptions& options) : RocksDbEngineImpl(*env, "/store", options) {}
 };
 
 }  // namespace
 
 StatusOr<std::unique_ptr<RocksDbEngine>> OpenStoreIn(rocksdb::Env& env, const std::string& path,
                                                      const StoreOptions& options) {
-  auto engine = std::make_unique<RocksDbEngineImpl>(env, path, std::make_shared<Health>(options.on_fatal));
+  auto engine = std::make_unique<RocksDbEngineImpl>(env, path, options);
   RETURN_IF_ERROR(engine->Open(options));
   return std::unique_ptr<RocksDbEngine>(std::move(engine));
 }

@@ -1,14 +1,17 @@
 // The RocksDB store: its settings (correctness.md 7b), its behaviour on failing disks (B53–B56), and what it
 // recovers after crashes and damage (I25).
+#include "storage/engine/rocksdb_store.h"
+
 #include <algorithm>
 #include <functional>
 #include <random>
 #include <thread>
 
-#include "storage/engine/log_files.h"
-#include "storage/engine/rocksdb_store.h"
+#include "orrery/runtime/store_keys.h"
 #include "rocksdb/db.h"
 #include "rocksdb/table.h"
+#include "runtime/threads/posix_file_system.h"
+#include "storage/engine/log_files.h"
 #include "unit/storage_engine/faulty_env.h"
 #include "unit/storage_engine/folder.h"
 #include "unit/storage_engine/random_ops.h"
@@ -315,6 +318,33 @@ std::string NewestLog(const std::map<std::string, std::string>& files) {
   return newest;
 }
 
+StoreOptions EncryptedStore() {
+  const Folder folder;
+  runtime::PosixFileSystem files;
+  const auto keys = std::make_shared<runtime::StoreKeys>(folder.path());
+  EXPECT_TRUE(keys->Use(files, {std::string(32, 'k')}).ok());
+  StoreOptions options = SmallStore();
+  options.keys = keys;
+  return options;
+}
+
+// Encrypted zeros would be the key stream of the records that overwrite them.
+TEST(RocksDbCrashTest, ZerosBehindAnEncryptedLogStayZerosAndAreCutOff) {
+  FaultyEnv env;
+  const StoreOptions options = EncryptedStore();
+  const auto store = MustOpen(env.get(), options);
+  ASSERT_TRUE(store->Write(OnePut("a", "a secret"), SyncMode::kSync).ok());
+  const auto files = FilesOf(env.get(), *store);
+  const std::string& log = files.at(NewestLog(files));
+  EXPECT_GE(log.size(), kLogZerosBytes);
+  EXPECT_LT(log.find_last_not_of('\0'), 200u);
+  EXPECT_EQ(log.find("a secret"), std::string::npos);
+  const auto crashed_env = EnvWith(files);
+  EXPECT_TRUE(TrimLogs(*crashed_env->GetFileSystem(), "/store", options.keys.get()).ok());
+  EXPECT_LT(FilesOf(crashed_env.get()).at(NewestLog(files)).size(), 200u);
+  EXPECT_EQ(*MustOpen(crashed_env.get(), options)->Get(ColumnFamily::kState, "a"), "a secret");
+}
+
 constexpr size_t kSectorBytes = 512;
 
 // A crash loses what it likes of the unsynced: each sector of the log is as it was at the last sync, or as it is now.
@@ -333,12 +363,14 @@ std::string CrashedLog(const std::string& synced, const std::string& now, std::m
 // every synced one (I25, B55, expected-state method).
 TEST(RocksDbCrashTest, RecoversAPrefixNoShorterThanTheLastSync) {
   size_t shortened = 0;
-  for (uint64_t seed = 1; seed <= 100; ++seed) {
+  const StoreOptions encrypted = EncryptedStore();
+  for (uint64_t seed = 1; seed <= 160; ++seed) {
+    const StoreOptions options = seed <= 100 ? SmallStore() : encrypted;
     SCOPED_TRACE("seed " + std::to_string(seed));
     std::mt19937_64 random(seed);
     FaultyEnv env;
     env.faults.direct = seed % 3 == 0 ? Faults::Direct::kNo : Faults::Direct::kYes;
-    const auto store = MustOpen(env.get(), SmallStore());
+    const auto store = MustOpen(env.get(), options);
     MemEngine model;
     std::map<uint64_t, MemEngineImage> expected;  // by sequence
     expected[store->LastSequence()] = ImageOf(model);
@@ -368,7 +400,7 @@ TEST(RocksDbCrashTest, RecoversAPrefixNoShorterThanTheLastSync) {
     log = CrashedLog(synced, log, random);
     if (random() % 2 == 0) log.resize(synced.size() + random() % (log.size() - synced.size() + 1));
     const auto crashed_env = EnvWith(files);
-    const auto recovered = MustOpen(crashed_env.get(), SmallStore());
+    const auto recovered = MustOpen(crashed_env.get(), options);
     ASSERT_TRUE(recovered != nullptr);
     EXPECT_GE(recovered->LastSequence(), synced_sequence);
     // Recovery may use up sequence numbers of its own, but never fewer than what it holds.

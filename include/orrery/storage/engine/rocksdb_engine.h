@@ -16,6 +16,10 @@
 
 #include "orrery/storage/engine/engine.h"
 
+namespace orrery::runtime {
+class StoreKeys;
+}
+
 namespace orrery::storage {
 
 struct StoreOptions {
@@ -27,6 +31,7 @@ struct StoreOptions {
   OpenMode open_mode = OpenMode::kCreateIfMissing;
   // Called once with the first fatal error, from any thread. Empty: prints it and aborts the process.
   std::function<void(const Status&)> on_fatal;
+  std::shared_ptr<const runtime::StoreKeys> keys = {};  // with which all files are encrypted; null: none is
 };
 
 // Opens (or creates) the store in folder `path`. DataLoss if RocksDB finds its files damaged or inconsistent;
@@ -34,5 +39,10 @@ struct StoreOptions {
 StatusOr<std::unique_ptr<Engine>> OpenStore(const std::string& path, const StoreOptions& options);
 // The same over files in memory that end with the store: real RocksDB for tests.
 StatusOr<std::unique_ptr<Engine>> OpenStoreInMemory(const StoreOptions& options);
+
+// Encrypts the unencrypted files of a closed store, each atomically, so that it can be repeated after a crash.
+using EncryptionProgress = std::function<void(size_t files_done, size_t files)>;
+Status EncryptFiles(const std::string& path, std::shared_ptr<const runtime::StoreKeys> keys,
+                    const EncryptionProgress& progress);
 
 }  // namespace orrery::storage

@@ -1,0 +1,114 @@
+#!/usr/bin/python3
+"""A cluster is encrypted node by node, survives kills, rotates its key and refuses wrong ones."""
+
+import base64
+import os
+import pathlib
+import signal
+
+from harness import run as run_module
+from harness.run import check
+from harness.zones import ZonedCluster, expect, outcome
+
+MARKER = "qzmarkerxj"
+INSERT = f"INSERT INTO {MARKER} SELECT '{MARKER}' || g, '{MARKER}' || md5(g::text) FROM generate_series(%d, %d) g"
+COUNT = f"SELECT count(*) FROM {MARKER}"
+
+
+def revealing(paths):
+    found = []
+    for path in paths:
+        try:
+            data = path.read_bytes()
+        except (FileNotFoundError, IsADirectoryError):
+            continue
+        if MARKER.encode() in data or MARKER.encode().hex().upper().encode() in data or b"node ready" in data:
+            found.append(path)
+    return found
+
+
+def spills_reveal(cluster):
+    with cluster.session(1) as session:
+        session.query(f"BEGIN; SET work_mem = '64kB'; DECLARE c CURSOR FOR SELECT * FROM {MARKER} ORDER BY v; FETCH c")
+        node = cluster.nodes[1]
+        spills = [path for path in pathlib.Path(f"/proc/{node.process.pid}/fd").iterdir()
+                  if target_of(path).startswith((f"{node.store}/#", f"{node.store}/temporary"))]
+        check(spills, "the sort has not spilled")
+        found = revealing(spills)
+        values = [value for _, value in session.rows("FETCH ALL c")]
+        check(values == sorted(values) and len(values) == int(session.value(COUNT)) - 1, "the spilled rows differ")
+        return bool(found)
+
+
+def target_of(link):
+    try:
+        return os.readlink(link)
+    except FileNotFoundError:
+        return ""
+
+
+def refuses(cluster, message, *options):
+    node = cluster.nodes[3]
+    before = sorted(node.store.rglob("*"))
+    node.log.write_text("")
+    cluster.start(3, *options)
+    check(node.process.wait(60) == 1 and message in node.log.read_text(), f"{options}: {node.log.read_text()}")
+    check(sorted(node.store.rglob("*")) == before, "a refused start changed the store")
+
+
+def test(run):
+    cluster = ZonedCluster(run)
+    for _ in range(3):
+        cluster.add()
+    cluster.session(1).query(f"CREATE TABLE {MARKER} (k text PRIMARY KEY, v text); " + INSERT % (1, 20000))
+    check(revealing(cluster.folder.glob("n?/engine/*")) and spills_reveal(cluster), "the search finds no plain text")
+
+    first, second, third = (run.random.randbytes(32) for _ in range(3))
+    key = run.folder / "store key"
+    key.write_text(f"\ufeff{first.hex()}\r\n")
+    by_file = f"--encryption-key-file={key}"
+    for number in cluster.nodes:
+        cluster.stop(number)
+        cluster.start(number, by_file if number > 1 else f"--encryption-key-command=cat '{key}'")
+        cluster.await_ready(number)
+        cluster.session(number).query(INSERT % (-number, -number))
+    check(not spills_reveal(cluster), "a spill file is readable")
+
+    session = cluster.session(1)
+    for text, event in (("nonsense", "the encryption key was not rotated"),
+                        (base64.b64encode(second).decode(), "encryption key rotated")):
+        key.write_text(text)
+        cluster.send(signal.SIGHUP, *cluster.nodes)
+        query = f"SELECT count(*) FROM orrery.events WHERE event = '{event}'"
+        run.wait_until(lambda: outcome(session, query) == "3", 30, event)
+    session.query(INSERT % (20001, 40000))
+    cluster.stop(*cluster.nodes)
+    found = revealing(cluster.folder.glob("n?/**/*"))
+    check(not found, f"plain text in {found}")
+
+    refuses(cluster, "is encrypted, and no key was given")
+    refuses(cluster, "wrong encryption key", f"--encryption-key-command=echo {first.hex()}")
+    refuses(cluster, "the command failed", "--encryption-key-command=false")
+    data_keys = cluster.nodes[3].store / "data_keys"
+    saved = data_keys.read_bytes()
+    data_keys.write_bytes(saved[:-1] + bytes([saved[-1] ^ 1]))
+    refuses(cluster, "is corrupt", by_file)
+    data_keys.write_bytes((cluster.nodes[2].store / "data_keys").read_bytes())
+    refuses(cluster, "belongs to another store", by_file)
+    data_keys.unlink()
+    refuses(cluster, "is missing", by_file)
+    data_keys.write_bytes(saved)
+
+    key.write_text(f"{third.hex()}\n{second.hex()}\n")
+    for number in cluster.nodes:
+        cluster.start(number, by_file)
+    cluster.await_ready(*cluster.nodes)
+    expect(cluster.session(3), COUNT, "40003")
+    expect(cluster.session(1), "SELECT count(*) > 1 FROM orrery.events WHERE event = 'node ready' AND node = 1", "t")
+    check(not list(cluster.folder.glob("n?/former-*")), "a store was replaced")
+    cluster.stop(*cluster.nodes)
+    key.write_text(third.hex())
+    run.command([run.bin / "dbserver", "recover", "--store", cluster.nodes[1].store, by_file])
+
+
+run_module.main(test, "encryption", deadline=120)
