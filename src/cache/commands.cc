@@ -72,7 +72,7 @@ constexpr Command kCommands[] = {
     {"expire", -3, Expire, C::kWrites, 1, 1, 1, "generic", "Set a key's time to live in seconds"},
     {"expireat", -3, ExpireAt, C::kWrites, 1, 1, 1, "generic", "Set a key's expiration as a UNIX timestamp"},
     {"expiretime", 2, ExpireTime, C::kReads, 1, 1, 1, "generic", "Get the expiration Unix timestamp for a key"},
-    {"flushall", -1, FlushDb, C::kWrites, 0, 0, 0, "server", "Remove all keys from all databases"},
+    {"flushall", -1, FlushAll, C::kWrites, 0, 0, 0, "server", "Remove all keys from all databases"},
     {"flushdb", -1, FlushDb, C::kWrites, 0, 0, 0, "server", "Remove all keys from the current database"},
     {"get", 2, Get, C::kReads, 1, 1, 1, "string", "Get the value of a key"},
     {"getdel", 2, GetDel, C::kWrites, 1, 1, 1, "string", "Get the value of a key and delete the key"},
@@ -116,6 +116,7 @@ constexpr Command kCommands[] = {
     {"memory|help", 2, Help, 0, 0, 0, 0, "server", "Print this help"},
     {"memory|usage", -3, MemoryUsage, C::kReads, 2, 2, 1, "server", "Estimate the memory usage of a key"},
     {"mget", -2, MGet, C::kReads, 1, -1, 1, "string", "Get the values of all the given keys"},
+    {"move", 3, Move, C::kWrites, 1, 1, 1, "generic", "Move a key to another database"},
     {"mset", -3, MSet, C::kWrites, 1, -1, 2, "string", "Set multiple keys to multiple values"},
     {"msetnx", -3, MSetNx, C::kWrites, 1, -1, 2, "string", "Set multiple keys, only if none of them exist"},
     {"multi", 1, Multi, C::kNeverQueued, 0, 0, 0, "transactions", "Mark the start of a transaction block"},
@@ -130,7 +131,15 @@ constexpr Command kCommands[] = {
     {"pexpiretime", 2, PExpireTime, C::kReads, 1, 1, 1, "generic", "Get the expiration Unix timestamp in milliseconds"},
     {"ping", -1, Ping, 0, 0, 0, 0, "connection", "Ping the server"},
     {"psetex", 4, PSetEx, C::kWrites, 1, 1, 1, "string", "Set the value and expiration in milliseconds of a key"},
+    {"psubscribe", -2, PSubscribe, C::kNotInMulti, 0, 0, 0, "pubsub", "Subscribe to the channels that match patterns"},
     {"pttl", 2, PTtl, C::kReads, 1, 1, 1, "generic", "Get the time to live for a key in milliseconds"},
+    {"publish", 3, Publish, 0, 0, 0, 0, "pubsub", "Send a message to a channel's subscribers on all nodes"},
+    {"pubsub", -2, nullptr, C::kHasParts, 0, 0, 0, "pubsub", "Inspect the subscriptions of all nodes"},
+    {"pubsub|channels", -2, PubSubChannels, 0, 0, 0, 0, "pubsub", "List the channels that have subscribers"},
+    {"pubsub|help", 2, Help, 0, 0, 0, 0, "pubsub", "Print this help"},
+    {"pubsub|numpat", 2, PubSubNumPat, 0, 0, 0, 0, "pubsub", "Count the patterns that have subscribers"},
+    {"pubsub|numsub", -2, PubSubNumSub, 0, 0, 0, 0, "pubsub", "Count the subscribers of channels"},
+    {"punsubscribe", -1, PUnsubscribe, C::kNotInMulti, 0, 0, 0, "pubsub", "End subscriptions to patterns"},
     {"quit", -1, Quit, C::kForAnybody | C::kNeverQueued, 0, 0, 0, "connection", "Close the connection"},
     {"randomkey", 1, RandomKey, C::kReads, 0, 0, 0, "generic", "Return a random key from the keyspace"},
     {"readonly", 1, ClusterMode, 0, 0, 0, 0, "cluster", "Enable read-only queries to a replica"},
@@ -169,6 +178,7 @@ constexpr Command kCommands[] = {
     {"srem", -3, SRem, C::kWrites, 1, 1, 1, "set", "Remove members from a set"},
     {"sscan", -3, SScan, C::kReads, 1, 1, 1, "set", "Incrementally iterate the members of a set"},
     {"strlen", 2, Strlen, C::kReads, 1, 1, 1, "string", "Get the length of the value stored in a key"},
+    {"subscribe", -2, Subscribe, C::kNotInMulti, 0, 0, 0, "pubsub", "Subscribe to channels"},
     {"substr", 4, GetRange, C::kReads, 1, 1, 1, "string", "Get a substring of the string stored at a key"},
     {"sunion", -2, SUnion, C::kReads, 1, -1, 1, "set", "Add sets"},
     {"sunionstore", -3, SUnionStore, C::kWrites, 1, -1, 1, "set", "Add sets and store the result"},
@@ -177,6 +187,7 @@ constexpr Command kCommands[] = {
     {"ttl", 2, Ttl, C::kReads, 1, 1, 1, "generic", "Get the time to live for a key in seconds"},
     {"type", 2, TypeOf, C::kReads, 1, 1, 1, "generic", "Determine the type stored at key"},
     {"unlink", -2, Del, C::kWrites, 1, -1, 1, "generic", "Delete a key"},
+    {"unsubscribe", -1, Unsubscribe, C::kNotInMulti, 0, 0, 0, "pubsub", "End subscriptions to channels"},
     {"unwatch", 1, Unwatch, 0, 0, 0, 0, "transactions", "Forget about all watched keys"},
     {"watch", -2, Watch, C::kNeverQueued | C::kReads, 1, -1, 1, "transactions",
      "Watch keys to determine execution of MULTI/EXEC"},
@@ -278,12 +289,13 @@ StatusOr<int64_t> CountIn(std::string_view word) {
   return *count;
 }
 
-Status CheckDatabaseIndex(std::string_view word) {
+StatusOr<int> DatabaseIndexIn(std::string_view word) {
   const auto index = ParseInteger(word);
   if (!index) return NotAnInteger();
   if (*index != int64_t(int32_t(*index)))
     return Refusal("ERR value is out of range, value must between -2147483648 and 2147483647");
-  return *index == 0 ? OkStatus() : Refusal("ERR DB index is out of range");
+  if (*index < 0 || *index >= kNumberedDatabases) return Refusal("ERR DB index is out of range");
+  return int(*index);
 }
 
 bool HasLostColumn(const Status& status) { return status.sqlstate() == "42703"; }

@@ -65,8 +65,9 @@ inline Status WrongType() { return Refusal("WRONGTYPE Operation against a key ho
 inline bool IsWrongType(const Status& status) { return status.message().starts_with("WRONGTYPE "); }
 // How many, not less than none.
 StatusOr<int64_t> CountIn(std::string_view word);
-// SELECT and COPY: there is one database, 0, as Redis counts them.
-Status CheckDatabaseIndex(std::string_view word);
+// Each of Redis's numbered databases is a namespace.
+inline constexpr int kNumberedDatabases = 16;
+StatusOr<int> DatabaseIndexIn(std::string_view word);
 // Clients know this text.
 inline Status ReadOnly() { return Refusal("READONLY You can't write against a read only replica."); }
 // What the client is told of any error.

@@ -111,6 +111,8 @@ StatusOr<SqlLink*> Connection::LinkTo(const runtime::Context& context, const std
 
 void Connection::Reset() {
   tracking_.Stop();
+  channels_.Stop();
+  Select(0);
   transaction_ = {};
   heads_ = {};
   links_.clear();
@@ -133,7 +135,7 @@ StatusOr<TableShapePtr> Connection::FindTable(const runtime::Context& context, c
 }
 
 StatusOr<TableShapePtr> Connection::FindNamespace(const runtime::Context& context) {
-  return cache::FindNamespace(context, state_, directory_);
+  return cache::FindNamespace(context, state_, directory_, selected());
 }
 
 StatusOr<bool> Connection::HasSchema(const runtime::Context& context, const std::string& database,
@@ -165,6 +167,7 @@ StatusOr<Target> Connection::FindAny(const runtime::Context& context, std::strin
   if (heads_.version != version) heads_ = {.version = version, .last = {}, .plain = {}};
   if (std::optional<Target> known = FindLikeLast(key)) return *std::move(known);
   ASSIGN_OR_RETURN(KeyPlace place, PlaceOf(context, state_, directory_, key));
+  place.number = selected();
   const bool names_table = place.row.has_value();
   if (!names_table && MayUse(heads_.plain))
     return Target{.table = heads_.plain.table, .link = heads_.plain.link, .parts = {std::string(key)}};
@@ -255,7 +258,11 @@ void Connection::NoteHotKey(const Command& command, std::span<const std::string_
   const size_t last = command.last_key < 0 ? words.size() - size_t(-command.last_key) : size_t(command.last_key);
   const size_t count = 1 + (last - size_t(command.first_key)) / size_t(command.key_step);
   const size_t chosen = size_t(command.first_key) + reads_noted_++ % count * size_t(command.key_step);
-  state_.hot_keys.Note(words[chosen], count, MonoTime{entry_->last_ns});
+  const std::string_view key = words[chosen];
+  const MonoTime now{entry_->last_ns};
+  if (selected() == 0 || ParseRowKey(key)) return state_.hot_keys.Note(key, count, now);
+  const std::string prefix = TablePrefix("", state_.namespace_schema, NamespaceName(state_, selected()));
+  state_.hot_keys.Note(prefix + std::string(key), count, now);
 }
 
 void Connection::Note(const Command& command, std::span<const std::string_view> words, Duration took, bool is_ok) {
@@ -281,7 +288,10 @@ void Connection::Note(const Command& command, std::span<const std::string_view> 
 
 void Connection::Handle(const runtime::Context& context, std::span<const std::string_view> words) {
   if (IsHttp(words[0])) return Finish();
-  const StatusOr<const Command*> command = FindCommand(words);
+  StatusOr<const Command*> command = FindCommand(words);
+  if (command.ok() && channels_.count() > 0) {
+    if (Status allowed = channels_.CheckAllowed(**command); !allowed.ok()) command = std::move(allowed);
+  }
   if (command.ok() && !transaction_.is_open) tracking_.NoteKeys(context, **command, words);
   if (command.ok() && reads_->Add(context, **command, words)) return tracking_.ForgetChoice();
   reads_->Answer(context);
@@ -403,7 +413,7 @@ void Connection::Shrink() {
 }
 
 Duration Connection::IdleTimeout() const {
-  if (wait_.is_on()) return Duration(0);
+  if (wait_.is_on() || channels_.count() > 0) return Duration(0);
   if (!is_known()) return std::max(Duration(1), visit_->deadline() - visit_->gate().Now());
   return links_.begin()->second->session().IdleTimeout(Duration::zero());  // as in Redis, a push ends a silence, too
 }

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "cache/client_channels.h"
 #include "cache/client_memory.h"
 #include "cache/client_tracking.h"
 #include "cache/client_wait.h"
@@ -67,6 +68,20 @@ class Connection {
   ClientEntry& entry() { return *entry_; }
   const ClientEntryPtr& shared_entry() const { return entry_; }
   ClientTracking& tracking() { return tracking_; }
+  ClientChannels& channels() { return channels_; }
+  int selected() const { return entry_->selected; }
+  void Select(int number) {
+    if (entry_->selected.exchange(number) != number) heads_.plain = {};
+  }
+  // Runs `body` with another numbered database selected.
+  template <class Body>
+  auto InDatabase(int number, const Body& body) {
+    const int before = selected();
+    Select(number);
+    auto result = body();
+    Select(before);
+    return result;
+  }
   ClientWait& wait() { return wait_; }
   bool is_in_transaction() const { return only_link_ != nullptr; }
   const std::string& user() const { return user_; }
@@ -101,7 +116,12 @@ class Connection {
     bool has_failed = false;
     std::vector<std::vector<std::string>> requests;
     size_t bytes = 0;
-    std::vector<std::pair<std::string, std::string>> watched;  // keys, and what was there
+    struct Watched {
+      int database = 0;
+      std::string key;
+      std::string seen;
+    };
+    std::vector<Watched> watched;
     size_t watched_bytes = 0;
   };
   Transaction& transaction() { return transaction_; }
@@ -163,6 +183,7 @@ class Connection {
   const std::unique_ptr<PointReads> reads_;
   std::shared_ptr<runtime::StreamWaker> waker_;
   ClientTracking tracking_{*this};
+  ClientChannels channels_{*this};
   ClientWait wait_{*this};
   bool is_writing_ = false;  // the command under way
   size_t reads_noted_ = 0;

@@ -16,9 +16,13 @@ constexpr std::string_view kHasExpired = "expires_at < now() - interval '5 secon
 }  // namespace
 
 void ExpirySweeper::Run(const runtime::Context& context) {
+  while (context.runtime().scheduler().SleepFor(context, kWalkInterval).ok()) Sweep(context);
+}
+
+void ExpirySweeper::Sweep(const runtime::Context& context) {
   runtime::Scheduler& scheduler = context.runtime().scheduler();
-  while (scheduler.SleepFor(context, kWalkInterval).ok()) {
-    const auto table = FindNamespace(context, state_, directory_);
+  for (number_ = 0; number_ < kNumberedDatabases; ++number_) {
+    const auto table = FindNamespace(context, state_, directory_, number_);
     if (!table.ok() || (*table)->is_absent) continue;
     auto session = state_.services.sessions.Open(context, {.user = "postgres",
                                                            .database = state_.options.database,
@@ -35,7 +39,7 @@ void ExpirySweeper::Run(const runtime::Context& context) {
 }
 
 StatusOr<bool> ExpirySweeper::Step(const runtime::Context& context, SqlLink& link) {
-  ASSIGN_OR_RETURN(const TableShapePtr shape, FindNamespace(context, state_, directory_));
+  ASSIGN_OR_RETURN(const TableShapePtr shape, FindNamespace(context, state_, directory_, number_));
   const std::string& table = shape->from;
   const Parameter parameters[] = {{last_ ? std::string_view(*last_) : "", true}, {kSweptRows}};
   const std::string page = "SELECT max(key), count(*), count(*) FILTER (WHERE " + std::string(kHasExpired) +

@@ -19,6 +19,7 @@ class ExpirySweeper {
   void Run(const runtime::Context& context);
 
  private:
+  void Sweep(const runtime::Context& context);
   // The next page; true: the walk is at its end.
   StatusOr<bool> Step(const runtime::Context& context, SqlLink& link);
 
@@ -27,6 +28,7 @@ class ExpirySweeper {
 
   ServerState& state_;
   TableDirectory directory_;
+  int number_ = 0;                   // of the database that is being swept
   std::optional<std::string> last_;  // key that was looked at
 };
 

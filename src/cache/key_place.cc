@@ -16,14 +16,19 @@ StatusOr<KeyPlace> PlaceOf(const runtime::Context& context, const ServerState& s
   return place;
 }
 
+std::string NamespaceName(const ServerState& state, int number) {
+  return number == 0 ? state.namespace_table : state.namespace_table + "_db" + std::to_string(number);
+}
+
 StatusOr<TableShapePtr> FindNamespace(const runtime::Context& context, const ServerState& state,
-                                      TableDirectory& directory) {
+                                      TableDirectory& directory, int number) {
+  const std::string name = NamespaceName(state, number);
   const std::string& database = state.options.database;
-  auto table = directory.Find(context, database, state.namespace_schema, state.namespace_table, "");
-  if (!table.ok() && table.status().sqlstate() == "42P01" && state.makes_namespace)
-    return AbsentNamespace(database, state.namespace_schema, state.namespace_table);
+  auto table = directory.Find(context, database, state.namespace_schema, name, "");
+  if (!table.ok() && table.status().sqlstate() == "42P01" && (state.makes_namespace || number > 0))
+    return AbsentNamespace(database, state.namespace_schema, name);
   if (table.ok() && (*table)->kind != TableShape::Kind::kStrings) {
-    return Refusal("ERR table \"" + state.namespace_schema + "." + state.namespace_table +
+    return Refusal("ERR table \"" + state.namespace_schema + "." + name +
                    "\", the default for keys that name no table, is not a namespace (dbctl cache namespace)");
   }
   return table;
@@ -33,7 +38,7 @@ StatusOr<KeyInTable> FindInTable(const runtime::Context& context, const ServerSt
                                  KeyPlace place, std::string_view key) {
   KeyInTable found;
   if (!place.row) {
-    ASSIGN_OR_RETURN(found.table, FindNamespace(context, state, directory));
+    ASSIGN_OR_RETURN(found.table, FindNamespace(context, state, directory, place.number));
     found.parts.emplace_back(key);
     return found;
   }

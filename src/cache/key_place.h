@@ -16,14 +16,16 @@ namespace orrery::cache {
 struct KeyPlace {
   std::string database;
   std::optional<RowKey> row;  // nothing: a string of the default namespace
+  int number = 0;             // of that namespace's database, as in SELECT
 };
 
 StatusOr<KeyPlace> PlaceOf(const runtime::Context& context, const ServerState& state, TableDirectory& directory,
                            std::string_view key);
 
+std::string NamespaceName(const ServerState& state, int number);
 // The default namespace; an empty one stands for that which the first key will make.
 StatusOr<TableShapePtr> FindNamespace(const runtime::Context& context, const ServerState& state,
-                                      TableDirectory& directory);
+                                      TableDirectory& directory, int number);
 
 struct KeyInTable {
   TableShapePtr table;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cache/key_name.h"
+#include "cache/key_place.h"
 #include "cache/row_keys.h"
 #include "cache/table_directory.h"
 #include "orrery/cache/namespace_sql.h"
@@ -95,8 +96,9 @@ Status KeyWatch::ReadTables(const runtime::Context& context) {
     const bool is_own = database.name == state_.options.database;
     for (sql::TablePtr& table : *tables) {
       if (!table->has_primary_key() || tables_.contains(table->descriptor.storage.value())) continue;
-      const bool is_default =
-          is_own && table->schema_name == state_.namespace_schema && table->name() == state_.namespace_table;
+      bool is_default = false;
+      for (int n = 0; is_own && table->schema_name == state_.namespace_schema && n < kNumberedDatabases; ++n)
+        is_default |= table->name() == NamespaceName(state_, n);
       const uint64_t storage = table->descriptor.storage.value();
       Named named{.table = table,
                   .prefix = TablePrefix(is_own ? "" : database.name, table->schema_name, table->name()),

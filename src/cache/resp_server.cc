@@ -26,7 +26,10 @@ class ClientHandler final : public runtime::StreamHandler {
  public:
   ClientHandler(ServerState& state, std::unique_ptr<sql::pgwire::Visit> visit) : connection_(state, std::move(visit)) {}
 
-  void SetWaker(std::shared_ptr<runtime::StreamWaker> waker) override { connection_.SetWaker(waker); }
+  void SetWaker(std::shared_ptr<runtime::StreamWaker> waker) override {
+    waker_ = std::move(waker);
+    connection_.SetWaker(waker_);
+  }
 
   StreamNext Handle(const Context& context, ByteStream& stream, StreamEvent event) override {
     if (event == StreamEvent::kIdleTimeout || event == StreamEvent::kStopping) return {StreamNext::Action::kClose};
@@ -53,7 +56,8 @@ class ClientHandler final : public runtime::StreamHandler {
       if (connection_.finished()) return {StreamNext::Action::kClose};
     }
     connection_.tracking().AppendNews();
-    if (!connection_.Flush(context, stream).ok()) return {StreamNext::Action::kClose};
+    if (connection_.channels().count() > 0 && connection_.channels().AppendMessages()) waker_->Wake();
+    if (!connection_.Flush(context, stream).ok() || connection_.finished()) return {StreamNext::Action::kClose};
     connection_.Shrink();
     connection_.memory().OnIdle();
     StreamNext next{.idle_timeout = connection_.IdleTimeout()};
@@ -63,6 +67,7 @@ class ClientHandler final : public runtime::StreamHandler {
   }
 
   Connection connection_;
+  std::shared_ptr<runtime::StreamWaker> waker_;
   std::optional<runtime::Keepalive> keepalive_;  // the stream's
 };
 
@@ -115,6 +120,8 @@ class RespServerImpl final : public RespServer {
 
   std::string address() const override { return state_.address; }
   size_t connection_count() const override { return streams_ ? streams_->stream_count() : 0; }
+
+  StatusOr<std::string> ServeChannels(std::string_view request) override { return state_.channels.Serve(request); }
 
   RespCounts counts() const override {
     return {.clients = state_.clients.count(), .hits = state_.hits.value(), .misses = state_.misses.value()};

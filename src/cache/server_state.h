@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "cache/channels.h"
 #include "cache/commands.h"
 #include "cache/hot_keys.h"
 #include "cache/shared_writes.h"
@@ -38,6 +39,9 @@ struct ClientEntry {
   std::atomic<const std::string_view*> last_command{nullptr};  // its name, in the table of commands
   std::atomic<int> queued{-1};                                 // requests since MULTI; −1: none is open
   std::atomic<int> protocol{2};
+  std::atomic<int> selected{0};            // the numbered database
+  std::atomic<size_t> subscriptions[2]{};  // by Channels::Match
+  bool is_subscriber() const { return subscriptions[0] + subscriptions[1] > 0; }
   std::atomic<bool> is_killed{false};
   std::atomic<bool> is_tracking{false};
   runtime::Mutex mutex{"resp client"};
@@ -175,6 +179,7 @@ struct ServerState {
   bool makes_namespace = false;               // with the first key that goes there
   std::atomic<bool> is_making_tables{false};  // some connection
   ClientRegistry clients;
+  Channels channels{services};
   Broadcasts broadcasts;
   WaitingClients waiting_clients;
   CursorTable cursors;

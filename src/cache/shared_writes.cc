@@ -40,7 +40,7 @@ struct SharedWrites::Request {
 
 bool SharedWrites::Takes(const Command& command, std::span<const std::string_view> words) {
   const bool has_one_key = command.first_key == 1 && (command.last_key == 1 || words.size() == 2);
-  if (!command.Has(Command::kWrites) || !has_one_key) return false;
+  if (!command.Has(Command::kWrites) || !has_one_key || command.name == "move") return false;
   size_t bytes = 0;
   for (const std::string_view word : words) bytes += word.size() + sizeof(std::string);
   return bytes <= kBytesMax;
@@ -121,7 +121,7 @@ void SharedWrites::Lead(const runtime::Context& context, Connection& connection,
 
 Status SharedWrites::Run(const runtime::Context& context, Connection& connection, const Command& command,
                          std::span<const std::string_view> words) {
-  const std::string key = connection.user() + '\0' + std::string(words[1]);
+  const std::string key = connection.user() + '\0' + char(connection.selected()) + std::string(words[1]);
   RequestPtr request;
   {
     runtime::MutexLock lock(mutex_);

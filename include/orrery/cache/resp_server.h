@@ -20,6 +20,8 @@
 
 namespace orrery::cache {
 
+inline constexpr auto kChannelsMethod = runtime::Method(82);  // served by ServeChannels
+
 struct RespOptions {
   std::string database = "postgres";  // of keys that name none
   // "schema.table": where keys go that name no table. Empty: to redis.keys, which the first of them makes.
@@ -50,6 +52,7 @@ struct RespServices {
   std::function<std::vector<RespNode>()> nodes = {};    // all that live; needed for a cluster
   std::function<bool()> is_cut_off = {};                // from most of the others: they may do without this node
   std::function<uint64_t()> memory_bytes = {};          // that the node has; for INFO
+  std::function<std::vector<NodeId>()> peers = {};      // other nodes that respond; they receive published messages
 };
 
 // A key that clients read often.
@@ -77,6 +80,7 @@ class RespServer {
   virtual std::string address() const = 0;  // as bound
   virtual size_t connection_count() const = 0;
   virtual RespCounts counts() const = 0;
+  virtual StatusOr<std::string> ServeChannels(std::string_view request) = 0;
   // The hottest first. Looks their tables up, which may wait for the catalog.
   virtual std::vector<HotKey> HottestKeys(const runtime::Context& context, size_t count) = 0;
 };

@@ -8,7 +8,8 @@ namespace orrery::cache {
 namespace {
 
 std::string FlagsOf(const ClientEntry& entry) {
-  const std::string flags = std::string(entry.is_tracking ? "t" : "") + (entry.queued >= 0 ? "x" : "");
+  const std::string flags =
+      std::string(entry.is_subscriber() ? "P" : "") + (entry.is_tracking ? "t" : "") + (entry.queued >= 0 ? "x" : "");
   return flags.empty() ? "N" : flags;
 }
 
@@ -18,10 +19,12 @@ std::string Described(Connection& connection, ClientEntry& entry) {
   const std::string_view* const command = entry.last_command;
   const int queued = entry.queued;
   runtime::MutexLock lock(entry.mutex);
-  std::string out = "id=" + std::to_string(entry.id) + " addr=" + entry.peer + " laddr=" + connection.state().address +
-                    " fd=0 name=" + entry.name + " age=" + std::to_string((now - entry.since) / 1s) +
-                    " idle=" + std::to_string((now - MonoTime{entry.last_ns}) / 1s) +
-                    " flags=" + FlagsOf(entry) + " db=0 sub=0 psub=0 ssub=0 multi=" + std::to_string(queued);
+  std::string out =
+      "id=" + std::to_string(entry.id) + " addr=" + entry.peer + " laddr=" + connection.state().address +
+      " fd=0 name=" + entry.name + " age=" + std::to_string((now - entry.since) / 1s) +
+      " idle=" + std::to_string((now - MonoTime{entry.last_ns}) / 1s) + " flags=" + FlagsOf(entry) +
+      " db=" + std::to_string(entry.selected) + " sub=" + std::to_string(entry.subscriptions[Channels::kExact]) +
+      " psub=" + std::to_string(entry.subscriptions[Channels::kPattern]) + " ssub=0 multi=" + std::to_string(queued);
   out += " qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd=";
   out += command ? *command : std::string_view("NULL");
   out += " user=" + entry.user + (entry.is_tracking ? " redir=0 resp=" : " redir=-1 resp=");
@@ -51,6 +54,7 @@ struct KillFilter {
   std::string user;
   bool by_address_alone = false;  // the old form, which answers otherwise
   bool skips_self = true;
+  std::optional<bool> is_subscriber;
 };
 
 StatusOr<KillFilter> ReadKill(const Call& call) {
@@ -74,7 +78,9 @@ StatusOr<KillFilter> ReadKill(const Call& call) {
       filter.user = value;
     } else if (call.Is(i, "skipme") && (call.Is(i + 1, "yes") || call.Is(i + 1, "no"))) {
       filter.skips_self = call.Is(i + 1, "yes");
-    } else if (!call.Is(i, "type") || !call.Is(i + 1, "normal")) {  // there are no others
+    } else if (call.Is(i, "type") && (call.Is(i + 1, "normal") || call.Is(i + 1, "pubsub"))) {
+      filter.is_subscriber = call.Is(i + 1, "pubsub");
+    } else {
       return SyntaxError();
     }
   }
@@ -139,11 +145,11 @@ Status ClientInfo(Call& call) {
 
 Status ClientList(Call& call) {
   std::vector<uint64_t> ids;  // empty: all
-  bool is_of_others = false;  // replicas and subscribers: there are none
+  bool is_of_others = false;  // replicas: there are none
   if (call.words.size() == 4 && call.Is(2, "type")) {
-    constexpr std::string_view kNone[] = {"master", "replica", "slave", "pubsub"};
+    constexpr std::string_view kNone[] = {"master", "replica", "slave"};
     is_of_others = std::ranges::any_of(kNone, [&](std::string_view type) { return call.Is(3, type); });
-    if (!is_of_others && !call.Is(3, "normal"))
+    if (!is_of_others && !call.Is(3, "normal") && !call.Is(3, "pubsub"))
       return Refusal("ERR Unknown client type '" + std::string(call.word(3)) + "'");
   } else if (call.words.size() > 3 && call.Is(2, "id")) {
     for (size_t i = 3; i < call.words.size(); ++i) {
@@ -158,6 +164,7 @@ Status ClientList(Call& call) {
   std::string lines;
   for (const ClientEntryPtr& entry : call.connection.state().clients.List()) {
     if (is_of_others || (!ids.empty() && std::ranges::find(ids, entry->id) == ids.end())) continue;
+    if (call.Is(2, "type") && call.Is(3, "pubsub") != entry->is_subscriber()) continue;
     if (sees_all || UserOf(*entry) == call.connection.user()) lines += Described(call.connection, *entry) + "\n";
   }
   call.reply.Verbatim(lines);
@@ -179,6 +186,7 @@ Status ClientKill(Call& call) {
     const bool is_self = entry->id == call.connection.entry().id;
     const std::string user = UserOf(*entry);
     if ((is_self && filter.skips_self) || (filter.id && *filter.id != entry->id)) continue;
+    if (filter.is_subscriber && *filter.is_subscriber != entry->is_subscriber()) continue;
     if (!filter.address.empty() && filter.address != entry->peer) continue;
     if ((!filter.user.empty() && filter.user != user) || (!sees_all && user != call.connection.user())) continue;
     ++count;

@@ -76,6 +76,8 @@ Status GetRange(Call& call);
 Status Rename(Call& call);
 Status RenameNx(Call& call);
 Status Copy(Call& call);
+Status Move(Call& call);
+Status FlushAll(Call& call);
 Status FlushDb(Call& call);
 
 // object_commands.cc
@@ -219,5 +221,15 @@ Status Ttl(Call& call);
 Status PTtl(Call& call);
 Status ExpireTime(Call& call);
 Status PExpireTime(Call& call);
+
+// channel_commands.cc
+Status Publish(Call& call);
+Status Subscribe(Call& call);
+Status PSubscribe(Call& call);
+Status Unsubscribe(Call& call);
+Status PUnsubscribe(Call& call);
+Status PubSubChannels(Call& call);
+Status PubSubNumPat(Call& call);
+Status PubSubNumSub(Call& call);
 
 }  // namespace orrery::cache

@@ -111,10 +111,13 @@ Section AboutCluster(Call& call) {
 // Exactly for a few keys, else as the planner's statistics have it: this is asked every few seconds.
 Section AboutKeyspace(Call& call) {
   Section section("Keyspace");
-  const auto keys = EstimateKeys(call);
-  if (!keys.ok() || keys->all == 0) return section;
-  return section.Add("db0",
-                     "keys=" + std::to_string(keys->all) + ",expires=" + std::to_string(keys->that_end) + ",avg_ttl=0");
+  for (int number = 0; number < kNumberedDatabases; ++number) {
+    const auto keys = call.connection.InDatabase(number, [&] { return EstimateKeys(call); });
+    if (!keys.ok() || keys->all == 0) continue;
+    section.Add("db" + std::to_string(number),
+                "keys=" + std::to_string(keys->all) + ",expires=" + std::to_string(keys->that_end) + ",avg_ttl=0");
+  }
+  return section;
 }
 
 struct SectionMaker {

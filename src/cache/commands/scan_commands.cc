@@ -226,6 +226,7 @@ StatusOr<KeyCounts> EstimateKeys(Call& call) {
   const ServerState& state = call.connection.state();
   ASSIGN_OR_RETURN(SqlLink* const link, call.connection.LinkTo(call.context, state.options.database));
   ASSIGN_OR_RETURN(const TableShapePtr table, call.connection.FindNamespace(call.context));
+  if (table->is_absent) return KeyCounts();
   const std::string text = "SELECT count(*), count(expires_at) FROM (SELECT expires_at FROM " + table->from +
                            " AS t WHERE expires_at IS NULL OR expires_at > now() LIMIT " + std::to_string(kCountedMax) +
                            ") AS counted";

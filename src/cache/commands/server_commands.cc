@@ -11,7 +11,7 @@ namespace {
 std::vector<std::pair<std::string, std::string>> Settings(const ServerState& state) {
   return {{"appendonly", "no"},
           {"cluster-enabled", state.options.is_cluster ? "yes" : "no"},
-          {"databases", "1"},
+          {"databases", std::to_string(kNumberedDatabases)},
           {"maxclients", std::to_string(state.options.clients_max)},
           {"maxmemory", "0"},
           {"maxmemory-policy", "noeviction"},

@@ -148,6 +148,12 @@ Status Hello(Call& call) {
 
 Status Ping(Call& call) {
   if (call.words.size() > 2) return Refusal("ERR wrong number of arguments for 'ping' command");
+  if (call.connection.channels().is_restricted()) {
+    call.reply.Array(2);
+    call.reply.Bulk("pong");
+    call.reply.Bulk(call.words.size() == 2 ? call.word(1) : "");
+    return OkStatus();
+  }
   if (call.words.size() == 2) call.reply.Bulk(call.word(1));
   else call.reply.Simple("PONG");
   return OkStatus();
@@ -171,7 +177,8 @@ Status ResetAll(Call& call) {
 }
 
 Status Select(Call& call) {
-  RETURN_IF_ERROR(CheckDatabaseIndex(call.word(1)));
+  ASSIGN_OR_RETURN(const int number, DatabaseIndexIn(call.word(1)));
+  call.connection.Select(number);
   call.reply.Ok();
   return OkStatus();
 }
@@ -205,7 +212,7 @@ Status Watch(Call& call) {
   for (const std::string_view key : call.words.subspan(1)) {
     ASSIGN_OR_RETURN(std::string seen, Seen(call.context, call.connection, key));
     transaction.watched_bytes += key.size() + seen.size();
-    transaction.watched.emplace_back(key, std::move(seen));
+    transaction.watched.push_back({call.connection.selected(), std::string(key), std::move(seen)});
   }
   call.reply.Ok();
   return OkStatus();
@@ -226,12 +233,17 @@ Status Exec(Call& call) {
   const Connection::Transaction transaction = std::exchange(connection.transaction(), {});
   connection.entry().queued = -1;
   if (transaction.has_failed) return Refusal("EXECABORT Transaction discarded because of previous errors.");
+  const int selected = connection.selected();
   // Before the snapshot: of what changes behind it the client hears.
   for (const auto& request : transaction.requests) {
     const std::vector<std::string_view> words(request.begin(), request.end());
-    if (const auto command = FindCommand(words); command.ok())
-      connection.tracking().NoteKeys(call.context, **command, words);
+    const auto command = FindCommand(words);
+    if (!command.ok()) continue;
+    connection.tracking().NoteKeys(call.context, **command, words);
+    if ((*command)->run != Select) continue;
+    if (const auto number = DatabaseIndexIn(words[1]); number.ok()) connection.Select(*number);
   }
+  connection.Select(selected);
   bool writes = false;
   ASSIGN_OR_RETURN(SqlLink * link, LinkOf(call, transaction.requests, writes));
   if (link == nullptr && !transaction.watched.empty()) {
@@ -250,9 +262,12 @@ Status Exec(Call& call) {
   };
   const auto body = [&]() -> Status {
     call.reply.Rewind(mark);
-    for (const auto& [key, before] : transaction.watched) {
-      ASSIGN_OR_RETURN(const std::string now, Seen(call.context, connection, key));
-      if (now == before) continue;
+    connection.Select(selected);
+    connection.channels().DiscardDeferred();
+    for (const auto& watched : transaction.watched) {
+      const auto read = [&] { return Seen(call.context, connection, watched.key); };
+      ASSIGN_OR_RETURN(const std::string now, connection.InDatabase(watched.database, read));
+      if (now == watched.seen) continue;
       call.reply.NullArray();
       return OkStatus();
     }
@@ -264,9 +279,12 @@ Status Exec(Call& call) {
   const SqlLink::Mode mode = writes ? SqlLink::Mode::kWrite : SqlLink::Mode::kSnapshot;
   Status status = connection.InTransaction(call.context, *link, mode, body);
   while (IsNeedOfTables(status)) {
-    RETURN_IF_ERROR(MakeTables(call.context, connection, connection.wanted()));
-    status = connection.InTransaction(call.context, *link, mode, body);
+    status = MakeTables(call.context, connection, connection.wanted());
+    if (status.ok()) status = connection.InTransaction(call.context, *link, mode, body);
   }
+  if (status.ok()) connection.channels().PublishDeferred(call.context);
+  else connection.Select(selected);
+  connection.channels().DiscardDeferred();
   return status;
 }
 

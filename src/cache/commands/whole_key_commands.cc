@@ -8,7 +8,7 @@ namespace {
 enum class IfThere : uint8_t { kReplace, kLeave };
 
 bool IsSameKey(const Target& a, const Target& b) {
-  return a.link == b.link && a.table->from == b.table->from && a.parts == b.parts;
+  return a.link == b.link && a.table->schema == b.table->schema && a.table->name == b.table->name && a.parts == b.parts;
 }
 
 // Its time to live goes along, and what elements it has. False: there is something of that name already.
@@ -30,6 +30,46 @@ StatusOr<bool> PutAs(Call& call, const Target& from, const Target& to, const Ent
   return true;
 }
 
+StatusOr<Target> FindInDatabase(Call& call, int number, std::string_view key) {
+  return call.connection.InDatabase(number, [&] { return FindString(call, key); });
+}
+
+enum class Source : uint8_t { kStays, kIsRemoved };
+
+Status CopyKey(Call& call, const Target& to, IfThere if_there, Source source) {
+  ASSIGN_OR_RETURN(const Target from, FindString(call, call.word(1)));
+  if (IsSameKey(from, to)) return Refusal("ERR source and destination objects are the same");
+  bool is_copied = false;
+  RETURN_IF_ERROR(call.connection.InTransaction(call.context, *from.link, SqlLink::Mode::kWrite, [&]() -> Status {
+    ASSIGN_OR_RETURN(const auto entry, ReadEntry(call, from, EntryLock::kForUpdate));
+    is_copied = false;
+    if (!entry) return OkStatus();
+    ASSIGN_OR_RETURN(is_copied, PutAs(call, from, to, *entry, if_there));
+    return is_copied && source == Source::kIsRemoved ? RemoveEntry(call, from).status() : OkStatus();
+  }));
+  call.reply.Integer(is_copied);
+  return OkStatus();
+}
+
+// Only namespaces: tables are for SQL to empty.
+Status FlushDatabases(Call& call, int first, int last) {
+  const bool is_known_word =
+      call.words.size() == 1 || (call.words.size() == 2 && (call.Is(1, "sync") || call.Is(1, "async")));
+  if (!is_known_word) return SyntaxError();
+  Connection& connection = call.connection;
+  ASSIGN_OR_RETURN(SqlLink* const link, connection.LinkTo(call.context, connection.state().options.database));
+  std::string tables;
+  for (int number = first; number <= last; ++number) {
+    const auto find = [&] { return connection.FindNamespace(call.context); };
+    ASSIGN_OR_RETURN(const TableShapePtr table, connection.InDatabase(number, find));
+    if (!table->takes_writes) return ReadOnly();
+    if (!table->is_absent) tables += ", " + table->from + (table->has_types ? ", " + table->items : "");
+  }
+  if (!tables.empty()) RETURN_IF_ERROR(link->Run(call.context, "TRUNCATE" + tables.substr(1), {}).status());
+  call.reply.Ok();
+  return OkStatus();
+}
+
 StatusOr<bool> RenameKey(Call& call, IfThere if_there) {
   ASSIGN_OR_RETURN(const Target from, FindString(call, call.word(1)));
   ASSIGN_OR_RETURN(const Target to, FindString(call, call.word(2)));
@@ -46,13 +86,13 @@ StatusOr<bool> RenameKey(Call& call, IfThere if_there) {
   return is_renamed;
 }
 
-StatusOr<IfThere> ReadCopyOptions(const Call& call) {
+StatusOr<IfThere> ReadCopyOptions(const Call& call, int& database) {
   IfThere if_there = IfThere::kLeave;
   for (size_t i = 3; i < call.words.size(); ++i) {
     if (call.Is(i, "replace")) {
       if_there = IfThere::kReplace;
     } else if (call.Is(i, "db") && i + 1 < call.words.size()) {
-      RETURN_IF_ERROR(CheckDatabaseIndex(call.word(++i)));
+      ASSIGN_OR_RETURN(database, DatabaseIndexIn(call.word(++i)));
     } else {
       return SyntaxError();
     }
@@ -75,35 +115,19 @@ Status RenameNx(Call& call) {
 }
 
 Status Copy(Call& call) {
-  ASSIGN_OR_RETURN(const IfThere if_there, ReadCopyOptions(call));
-  ASSIGN_OR_RETURN(const Target from, FindString(call, call.word(1)));
-  ASSIGN_OR_RETURN(const Target to, FindString(call, call.word(2)));
-  if (IsSameKey(from, to)) return Refusal("ERR source and destination objects are the same");
-  bool is_copied = false;
-  RETURN_IF_ERROR(call.connection.InTransaction(call.context, *from.link, SqlLink::Mode::kWrite, [&]() -> Status {
-    ASSIGN_OR_RETURN(const auto entry, ReadEntry(call, from, EntryLock::kForUpdate));
-    is_copied = false;
-    if (!entry) return OkStatus();
-    ASSIGN_OR_RETURN(is_copied, PutAs(call, from, to, *entry, if_there));
-    return OkStatus();
-  }));
-  call.reply.Integer(is_copied);
-  return OkStatus();
+  int database = call.connection.selected();
+  ASSIGN_OR_RETURN(const IfThere if_there, ReadCopyOptions(call, database));
+  ASSIGN_OR_RETURN(const Target to, FindInDatabase(call, database, call.word(2)));
+  return CopyKey(call, to, if_there, Source::kStays);
 }
 
-// The default namespace: tables are for SQL to empty.
-Status FlushDb(Call& call) {
-  const bool is_known_word =
-      call.words.size() == 1 || (call.words.size() == 2 && (call.Is(1, "sync") || call.Is(1, "async")));
-  if (!is_known_word) return SyntaxError();
-  const ServerState& state = call.connection.state();
-  ASSIGN_OR_RETURN(SqlLink* const link, call.connection.LinkTo(call.context, state.options.database));
-  ASSIGN_OR_RETURN(const TableShapePtr table, call.connection.FindNamespace(call.context));
-  if (!table->takes_writes) return ReadOnly();
-  const std::string tables = table->from + (table->has_types ? ", " + table->items : "");
-  if (!table->is_absent) RETURN_IF_ERROR(link->Run(call.context, "TRUNCATE " + tables, {}).status());
-  call.reply.Ok();
-  return OkStatus();
+Status Move(Call& call) {
+  ASSIGN_OR_RETURN(const int database, DatabaseIndexIn(call.word(2)));
+  ASSIGN_OR_RETURN(const Target to, FindInDatabase(call, database, call.word(1)));
+  return CopyKey(call, to, IfThere::kLeave, Source::kIsRemoved);
 }
+
+Status FlushDb(Call& call) { return FlushDatabases(call, call.connection.selected(), call.connection.selected()); }
+Status FlushAll(Call& call) { return FlushDatabases(call, 0, kNumberedDatabases - 1); }
 
 }  // namespace orrery::cache
