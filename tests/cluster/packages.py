@@ -148,7 +148,14 @@ def three_nodes(run, program):
 def package(run):
     """Its parts, and that the service's file is right."""
     deb = run.folder / "orrery.deb"
-    run.command([ROOT / "dev", "package", "--preset", "dev", "--output", deb], 120, env={"ORRERY_BIN": str(run.bin)})
+    key = run.folder / "release.key"
+    run.command(["openssl", "ecparam", "-genkey", "-name", "prime256v1", "-out", key])
+    run.command([ROOT / "dev", "package", "--preset", "dev", "--output", deb, "--sign-key", key], 120,
+                env={"ORRERY_BIN": str(run.bin)})
+    run.command(["openssl", "dgst", "-sha256", "-prverify", key, "-signature", f"{deb}.sha256.sig", f"{deb}.sha256"])
+    check(run.command(["sha256sum", "-c", f"{deb}.sha256"], cwd=run.folder).count(": OK") == 2, "the checksums")
+    materials = (run.folder / "orrery.deb.cdx.json").read_text(encoding="utf-8")
+    check("/librocksdb-dev@" in materials and "/react@" in materials and "/vite@" not in materials, "the SBOM")
     tree = run.folder / "tree"
     run.command(["dpkg-deb", "--raw-extract", deb, tree], 60)
     check(not (tree / "etc" / "orrery" / "dbserver.conf").exists(), "an upgrade would replace the settings")

@@ -2,20 +2,24 @@
 # A Debian package of what `cmake --install` installs, with the service around it (packaging/).
 set -euo pipefail
 . "$ROOT/tools/dev/lib.sh"
-PRESET=${ORRERY_PRESET:-release} output=""
+PRESET=${ORRERY_PRESET:-release} output="" key=""
 while [ $# -gt 0 ]; do
   case $1 in
     -h | --help) cat <<TXT
-usage: ./dev package [--preset PRESET] [--output FILE]
+usage: ./dev package [--preset PRESET] [--output FILE] [--sign-key FILE]
 Builds a Debian package, for Debian 12 and 13, and prints its name: build/PRESET/orrery_VERSION_ARCHITECTURE.deb.
+Also writes its bill of materials (.cdx.json) and the checksums of both (.sha256). With an EC or RSA private key in PEM
+format, signs the checksums (.sha256.sig).
 The default preset is release. The dev preset compiles faster but produces slower programs.
 TXT
       exit 0 ;;
     --preset) need_value "$@"; PRESET=$2; shift 2 ;;
+    --sign-key) need_value "$@"; key=$2; shift 2 ;;
     --output) need_value "$@"; output=$2; shift 2 ;;
     *) die "unknown option '$1' (try ./dev package --help)" ;;
   esac
 done
+[ -z "$key" ] || openssl dgst -sha256 -sign "$key" </dev/null >/dev/null || die "cannot sign with $key"
 if [ -z "${ORRERY_BIN:-}" ]; then
   ensure_packages dpkg binutils
   build "$PRESET" dbserver dbctl
@@ -42,10 +46,13 @@ install -D -m 644 "$packaging/systemd/orrery.sysusers" "$tree/usr/lib/sysusers.d
 documents=$tree/usr/share/doc/orrery
 install -d "$documents/libraries"
 owners=$(cd "$tree/usr/lib/orrery" && printf "/usr/lib/$(gcc -print-multiarch)/%s\n" *.so* | xargs dpkg-query -S 2>/dev/null | cut -d: -f1 | sort -u)
-for owner in $owners libgrpc++-dev libgrpc-dev libprotobuf-dev libabsl-dev librocksdb-dev libpg-query-dev libjemalloc-dev libcli11-dev nlohmann-json3-dev; do
+owners+=" libgrpc++-dev libgrpc-dev libprotobuf-dev libabsl-dev librocksdb-dev libpg-query-dev libjemalloc-dev"
+owners+=" libcli11-dev nlohmann-json3-dev libboost-context-dev libxxhash-dev"
+for owner in $owners; do
   gzip -9nc "/usr/share/doc/$owner/copyright" >"$documents/libraries/$owner.gz"
 done
 install -m 644 "$packaging/debian/copyright" "$documents/copyright"
+"$ROOT/tools/dev/sbom.py" "$version" $owners >"$documents/sbom.cdx.json"
 rm -f "$documents/LICENSE"
 printf 'orrery (%s) unstable; urgency=medium\n\n  * Built from the source; git has the changes.\n\n -- %s  %s\n' "$version" \
   "$(sed -n 's/^Maintainer: //p' "$packaging/debian/control")" "$(date -R)" | gzip -9n >"$documents/changelog.gz"
@@ -64,4 +71,8 @@ output=${output:-$built/orrery_${version}_$architecture.deb}
 compression=(-Zxz -z6)
 [ "$PRESET" = release ] || compression=(-Zgzip -z1)
 dpkg-deb --root-owner-group "${compression[@]}" --build "$tree" "$output" >&2
+cp "$documents/sbom.cdx.json" "$output.cdx.json"
+(cd "$(dirname "$output")" && sha256sum -- "${output##*/}" "${output##*/}.cdx.json") >"$output.sha256"
+rm -f "$output.sha256.sig"
+[ -z "$key" ] || openssl dgst -sha256 -sign "$key" -out "$output.sha256.sig" "$output.sha256"
 echo "$output"

@@ -1,0 +1,44 @@
+#!/usr/bin/python3
+"""Prints a CycloneDX bill of materials: the given Debian packages, and the npm packages that the console contains."""
+
+import argparse
+import json
+import pathlib
+import subprocess
+import urllib.parse
+from collections.abc import Iterator
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+Component = dict[str, object]
+
+
+def debian_components(packages: list[str]) -> Iterator[Component]:
+    fields = "${Package} ${Version} ${Architecture} ${source:Package}\n"
+    for line in subprocess.check_output(["dpkg-query", "-W", "-f", fields, *set(packages)], text=True).splitlines():
+        name, version, architecture, source = line.split()
+        qualifiers = urllib.parse.urlencode({"arch": architecture, "distro": "debian-12", "upstream": source})
+        yield {"type": "library", "name": name, "version": version,
+               "purl": f"pkg:deb/debian/{urllib.parse.quote(name)}@{urllib.parse.quote(version)}?{qualifiers}"}
+
+
+def npm_components() -> Iterator[Component]:
+    lock = json.loads((ROOT / "console/package-lock.json").read_text(encoding="utf-8"))
+    for path, package in lock["packages"].items():
+        if path and not package.get("dev"):
+            name = path.rpartition("node_modules/")[2]
+            yield {"type": "library", "name": name, "version": package["version"],
+                   "purl": f"pkg:npm/{urllib.parse.quote(name)}@{package['version']}"}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("version", help="of OrreryDB")
+    parser.add_argument("packages", nargs="+", help="installed Debian packages")
+    options = parser.parse_args()
+    print(json.dumps({"bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1,
+                      "metadata": {"component": {"type": "application", "name": "orrery", "version": options.version}},
+                      "components": [*debian_components(options.packages), *npm_components()]}, indent=2))
+
+
+if __name__ == "__main__":
+    main()
