@@ -121,6 +121,14 @@ groups:
           summary: >-
             Ranges that lack a replica, as seen by node {{ $labels.instance }}: {{ humanize $value }}
           runbook_url: "http://{{ $labels.instance }}/#/runbook/ranges_under_replicated"
+      - alert: OrreryFeedStalled
+        expr: orrery_feed_lag_seconds > 90
+        for: 20s
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The change feed of job {{ $labels.feed }} is {{ humanize $value }} seconds behind
+          runbook_url: "http://{{ $labels.instance }}/#/runbook/feed_stalled"
       - alert: OrreryServerErrors
         expr: rate(orrery_sql_errors_total{class=~"53|57|58|XX"}[5m]) > 0
         for: 300s

@@ -169,7 +169,8 @@ StatusOr<Target> Connection::FindAny(const runtime::Context& context, std::strin
   ASSIGN_OR_RETURN(KeyPlace place, PlaceOf(context, state_, directory_, key));
   place.number = selected();
   const bool names_table = place.row.has_value();
-  if (!names_table && MayUse(heads_.plain))
+  // Creating a table does not change the directory's version.
+  if (!names_table && MayUse(heads_.plain) && !heads_.plain.table->is_absent)
     return Target{.table = heads_.plain.table, .link = heads_.plain.link, .parts = {std::string(key)}};
   // First: who may not come in learns of no table there.
   ASSIGN_OR_RETURN(SqlLink* const link, LinkTo(context, place.database));

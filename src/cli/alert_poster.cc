@@ -10,9 +10,16 @@ namespace orrery::cli {
 
 server::AlertWebhook::Post NewAlertPoster(const std::string& url, std::vector<std::string> environment) {
   if (url.empty()) return {};
-  return [url, environment = std::move(environment)](const runtime::Context& context, const std::string& json) {
+  return [url, post = NewPoster(std::move(environment))](const runtime::Context& context, const std::string& json) {
+    return post(context, url, {"Content-Type: application/json"}, json);
+  };
+}
+
+decltype(server::NodeHooks::post) NewPoster(std::vector<std::string> environment) {
+  return [environment = std::move(environment)](const runtime::Context& context, const std::string& url,
+                                                std::vector<std::string> headers, std::string_view body) {
     runtime::HttpClient client(runtime::FindHttpSettings({environment}, context.runtime().file_system()));
-    const auto response = client.Call(context, {"POST", url, {"Content-Type: application/json"}, json, 1 << 20});
+    const auto response = client.Call(context, {"POST", url, std::move(headers), body, 1 << 20});
     if (!response.ok())
       return UnavailableError(absl::StrReplaceAll(std::string(response.status().message()), {{url, "the webhook"}}));
     if (response->status < 300) return OkStatus();

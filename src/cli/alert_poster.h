@@ -1,14 +1,17 @@
-// Sends alert notifications to the URL of --alert-webhook.
+// Posts to webhooks: those of change feeds, and that of --alert-webhook.
 #pragma once
 
 #include <string>
 #include <vector>
 
+#include "orrery/server/node.h"
 #include "server/monitoring/alert_webhook.h"
 
 namespace orrery::cli {
 
-// Empty for an empty URL. `environment` may name proxies. Errors omit the URL, which often contains a secret.
+// `environment` may name proxies. Errors omit the URL, which often contains a secret.
+decltype(server::NodeHooks::post) NewPoster(std::vector<std::string> environment);
+// Empty for an empty URL.
 server::AlertWebhook::Post NewAlertPoster(const std::string& url, std::vector<std::string> environment);
 
 }  // namespace orrery::cli

@@ -293,6 +293,7 @@ server::NodeHooks MakeHooks(const StartSettings& settings, storage::Engine& engi
     return usage;
   };
   hooks.lsm = [&] { return storage::ReadLsmStatistics(engine); };
+  hooks.post = NewPoster(Environment());
   hooks.post_alert = NewAlertPoster(settings.alert_webhook, Environment());
   hooks.on_waiting = [&] {
     if (settings.auto_init) {

@@ -541,7 +541,7 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
   services.query_engine = BuildQueryEngine();
   services.offers_tls = options_.certificates != nullptr;
   StartBackups(context, services);
-  ConnectMonitor(services);
+  ConnectMonitorAndFeeds(group, services);
   RETURN_IF_ERROR(OpenAudit());
   services.audit = audit_.get();
   services.statistics = (statistics_ = sql::NewStatisticsBook(client_->database())).get();

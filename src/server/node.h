@@ -45,6 +45,7 @@
 namespace orrery::server {
 
 class Console;
+class ChangeFeeds;
 class Monitor;
 
 constexpr Duration kTimeFarAhead = 5s;  // of a clock: more than a crash explains
@@ -154,7 +155,7 @@ class NodeImpl final : public Node {
                                                     const kv::RangeAdminRequest& request);
   // node_monitor.cc
   void StartMonitor(runtime::TaskGroup& group);
-  void ConnectMonitor(sql::SqlServices& services);
+  void ConnectMonitorAndFeeds(runtime::TaskGroup& group, sql::SqlServices& services);
   // node_http.cc
   void RegisterHttp();
   HttpResponse Readiness();
@@ -227,6 +228,7 @@ class NodeImpl final : public Node {
   std::unique_ptr<cache::RespServer> resp_;  // null: none is wanted
   std::unique_ptr<StatusService> status_;
   std::unique_ptr<NodeRetirement> retirement_;
+  std::shared_ptr<ChangeFeeds> feeds_;  // outlives the tasks of jobs_
   std::unique_ptr<jobs::Registry> jobs_;
   std::unique_ptr<Backups> backups_;
   bool new_cluster_ = false;

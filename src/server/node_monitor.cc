@@ -1,4 +1,4 @@
-// Connects the monitor and the console to the rest of the node.
+// Connects the monitor, the console and change feeds to the rest of the node.
 #include <charconv>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -8,6 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "server/administration.h"
 #include "server/console/console.h"
+#include "server/feeds/change_feeds.h"
 #include "server/monitoring/health_report.h"
 #include "server/monitoring/monitor.h"
 #include "server/node.h"
@@ -75,7 +76,19 @@ void NodeImpl::StartMonitor(runtime::TaskGroup& group) {
   console_ = std::make_shared<Console>(http_, std::move(names));
 }
 
-void NodeImpl::ConnectMonitor(sql::SqlServices& services) {
+void NodeImpl::ConnectMonitorAndFeeds(runtime::TaskGroup& group, sql::SqlServices& services) {
+  feeds_ = std::make_shared<ChangeFeeds>(FeedSources{client_->database(), *catalog_, options_.store.max_clock_offset},
+                                         *jobs_, log_, metrics_, hooks_.post);
+  if (hooks_.usage) {
+    group.Spawn({.name = "feed guard"}, [this](const runtime::Context& context) {
+      feeds_->GuardDisk(context, [this] {
+        const NodeUsage usage = hooks_.usage();
+        return usage.disk_free_bytes < usage.disk_used_bytes / 10 ||
+               engine_.CheckSpace().level != storage::SpaceLevel::kEnough;
+      });
+      return OkStatus();
+    });
+  }
   services.log_statement = [this](const sql::LoggedStatement& logged) { LogStatement(log_, logged); };
   services.statements = &monitor_->statements();
   services.scans = [this](const runtime::Context& context) {
@@ -87,6 +100,11 @@ void NodeImpl::ConnectMonitor(sql::SqlServices& services) {
   services.administer = [this, others = std::move(services.administer)](
                             const runtime::Context& context, std::string_view command,
                             std::string_view arguments) -> StatusOr<std::string> {
+    if (command == "create_change_feed") {
+      if (!version_.IsActive(kv::Feature::kMonitoring))
+        return UnsupportedError("a change feed before the upgrade is finalized");
+      return feeds_->Create(context, arguments);
+    }
     if (command != "reset_statements") return others(context, command, arguments);
     const auto filter = nlohmann::json::parse(arguments);
     const auto field = [&](const char* name) { return uint64_t(filter.value(name, int64_t{0})); };

@@ -6,13 +6,6 @@ namespace orrery::server {
 // Each connection has a SQL session: there cannot be more of them than of those.
 Status NodeImpl::StartResp(runtime::TaskGroup& group) {
   if (options_.resp_address.empty()) return OkStatus();
-  const auto peers = [this] {
-    std::vector<NodeId> nodes;
-    for (const kv::NodeState& node : membership_->Nodes()) {
-      if (node.live && node.descriptor.node != self_.node) nodes.push_back(node.descriptor.node);
-    }
-    return nodes;
-  };
   ASSIGN_OR_RETURN(resp_, cache::RespServer::Create({.runtime = runtime_,
                                                      .sessions = *sessions_,
                                                      .gate = *gate_,
@@ -25,7 +18,7 @@ Status NodeImpl::StartResp(runtime::TaskGroup& group) {
                                                      .nodes = [this] { return RespNodes(); },
                                                      .is_cut_off = [this] { return IsCutOff(); },
                                                      .memory_bytes = [this] { return MemoryBytes(); },
-                                                     .peers = peers},
+                                                     .peers = [this] { return OtherLiveNodes(); }},
                                                     {.default_namespace = options_.resp_namespace,
                                                      .clients_max = options_.sql_connections_max,
                                                      .version = options_.version,

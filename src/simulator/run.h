@@ -24,6 +24,7 @@ enum class WorkloadKind : uint8_t {
   kLedger,
   kReports,
   kMigration,
+  kFeed,
   kSql
 };
 

@@ -29,7 +29,8 @@ def revealing(paths):
 
 def spills_reveal(cluster):
     with cluster.session(1) as session:
-        session.query(f"BEGIN; SET work_mem = '64kB'; DECLARE c CURSOR FOR SELECT * FROM {MARKER} ORDER BY v; FETCH c")
+        session.query("BEGIN; SET orrery.execution_seed = 1")
+        session.query(f"DECLARE c CURSOR FOR SELECT * FROM {MARKER} ORDER BY v; FETCH c")
         node = cluster.nodes[1]
         spills = [path for path in pathlib.Path(f"/proc/{node.process.pid}/fd").iterdir()
                   if target_of(path).startswith((f"{node.store}/#", f"{node.store}/temporary"))]

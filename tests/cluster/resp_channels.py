@@ -37,11 +37,24 @@ def channels(ports):
     check("longer than" in publisher.request("SUBSCRIBE", "x" * 5000), "a long channel name")
 
 
+def created_elsewhere(ports):
+    writer, reader, waiter = map(resp.Client, ports)
+    for client in (writer, reader, waiter):
+        client("SELECT 3")
+    expect(reader("GET new"), None)
+    waiter.send(resp.encode(["BLPOP", "jobs", 0]))
+    writer("SET new 1")
+    writer("RPUSH jobs first")
+    expect((reader("GET new"), waiter.read()), (b"1", [b"jobs", b"first"]))
+
+
 def databases(port):
     def count(number):
         with resp.Client(port) as client:
             client.request("SELECT", number)
-            return max(client("INCR counter") for _ in range(40))
+            replies = [client("INCR counter") for _ in range(40)]
+            expect([reply for reply in replies if isinstance(reply, resp.Error)], [])
+            return max(replies)
 
     with concurrent.futures.ThreadPoolExecutor(6) as pool:
         counts = list(pool.map(count, (1, 1, 1, 1, 2, 2)))
@@ -54,6 +67,7 @@ def test(run):
     cluster.up()
     ports = [node.port + 300 for node in cluster.nodes.values()]
     channels(ports)
+    created_elsewhere(ports)
     databases(ports[0])
     cluster.down()
 

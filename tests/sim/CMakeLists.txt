@@ -28,6 +28,11 @@ set_tests_properties(sim_ledger sim_reports PROPERTIES TIMEOUT 600 COST 100 LABE
 # Online schema changes under writes.
 add_test(NAME sim_migration COMMAND ${run_sim} --seeds=1..30 --workload=migration --duration=4)
 set_tests_properties(sim_migration PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
+set(run_feed ${run_sim} --workload=feed --nodes=4 --nemesis=split,merge,move,crash,partition --duration=4)
+add_test(NAME sim_feed COMMAND ${run_feed} --seeds=1..6)
+set_tests_properties(sim_feed PROPERTIES TIMEOUT 600 LABELS sim)
+add_test(NAME sim_feed_long COMMAND ${run_feed} --seeds=7..300)
+set_tests_properties(sim_feed_long PROPERTIES TIMEOUT 3600 LABELS "sim;full")
 add_test(NAME sim_migration_long COMMAND ${run_sim} --seeds=31..1000 --workload=migration --duration=4)
 set_tests_properties(sim_migration_long PROPERTIES TIMEOUT 3600 COST 150 LABELS "sim;full")
 

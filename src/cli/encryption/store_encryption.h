@@ -20,7 +20,7 @@ class StoreEncryption {
   // Null if no key is configured. It can be used after Unlock.
   std::shared_ptr<const runtime::StoreKeys> keys() const { return keys_; }
 
-  // Reads the data keys and encrypts the files that are not encrypted yet. Fails without changing anything if the key is
+  // Reads the data keys and encrypts the files that are not encrypted yet. Changes nothing if the key is
   // wrong or missing. The caller holds the store's lock, and the engine is closed.
   Status Unlock();
   // Obtains the key again, changes to it if it is another one, and logs the outcome.

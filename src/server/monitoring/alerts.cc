@@ -58,6 +58,8 @@ std::span<const AlertRule> AlertRules() {
        "A replica on node {subject} is {value} log entries behind"},
       {"ranges_under_replicated", "orrery_kv_under_replicated_ranges", "", '>', 0, 600, false,
        "Ranges that lack a replica, as seen by node {node}: {value}"},
+      {"feed_stalled", "orrery_feed_lag_seconds", "feed", '>', 90, 20, false,
+       "The change feed of job {subject} is {value} seconds behind"},
       {"server_errors", "orrery_sql_errors_total", "class", '>', 0, 300, false,
        "Node {node} keeps returning errors of class {subject}", "53|57|58|XX"},
       {"unusual_level", "orrery_node_deviation_ratio", "signal", '>', 1, 60, false,

@@ -58,7 +58,9 @@ class MigrationWorkload final : public Workload {
 
   bool Finish(ClientEnv& env) override {
     SqlAnswer running;
-    return SqlClient(env).Run("SELECT state FROM orrery.jobs WHERE state = 'running'", running).ok() &&
+    return SqlClient(env)
+               .Run("SELECT state FROM orrery.jobs WHERE state = 'running' AND kind <> 'change feed'", running)
+               .ok() &&
            running.rows.empty();
   }
 
@@ -81,7 +83,7 @@ class MigrationWorkload final : public Workload {
 
  private:
   static constexpr std::string_view kCancelJobs =
-      "SELECT orrery.cancel_job(job)::text FROM orrery.jobs WHERE state = 'running'";
+      "SELECT orrery.cancel_job(job)::text FROM orrery.jobs WHERE state = 'running' AND kind <> 'change feed'";
 
   static std::string OnBoth(const std::string& statement) {
     return absl::StrReplaceAll(statement, {{"@", "stock"}}) + ";" + absl::StrReplaceAll(statement, {{"@", "twin"}});

@@ -136,11 +136,21 @@ void AppendArgument(const Datum& value, std::string& out) {
     case Datum::Kind::kBytes: AppendJsonString(value.as_bytes(), out); break;
     case Datum::Kind::kInterval: {
       const Interval interval = value.as_interval();
-      out += std::to_string(interval.micros + (interval.days + int64_t{30} * interval.months) * kDayUs);
+      const __int128_t micros = interval.micros + (interval.days + __int128_t{30} * interval.months) * kDayUs;
+      out += std::to_string(int64_t(std::clamp<__int128_t>(micros, INT64_MIN, INT64_MAX)));
       break;
     }
     default: out += "null";
   }
+}
+
+void AppendArrayArgument(const Datum& array, std::string& out) {
+  out += '[';
+  for (const Datum& element : Array::Unpack(array).elements) {
+    if (out.back() != '[') out += ',';
+    AppendArgument(element, out);
+  }
+  out += ']';
 }
 
 struct AdministrativeFunction {
@@ -157,6 +167,8 @@ constexpr AdministrativeFunction kScheduleRehearsal = {
     "schedule_rehearsal", {"name", "url", "every", "database", "checks", "passphrase_file"}};
 constexpr AdministrativeFunction kResetStatements = {"reset_statements", {"role", "database", "query"}};
 constexpr AdministrativeFunction kDropRehearsal = {"drop_rehearsal", {"name"}};
+constexpr AdministrativeFunction kCreateChangeFeed = {
+    "create_change_feed", {"tables", "sink", "initial_scan", "every", "max_lag", "secret_file"}};
 constexpr AdministrativeFunction kCancelJob = {"cancel_job", {"job"}};
 constexpr AdministrativeFunction kPauseJob = {"pause_job", {"job"}};
 constexpr AdministrativeFunction kResumeJob = {"resume_job", {"job"}};
@@ -170,7 +182,8 @@ Status Administer(EvalContext& c, Args a, Datum* out) {
     if (i > 0) arguments += ',';
     AppendJsonString(kFunction.arguments[i], arguments);
     arguments += ':';
-    AppendArgument(a[i], arguments);
+    if (kFunction.arguments[i] == "tables" && !a[i].is_null()) AppendArrayArgument(a[i], arguments);
+    else AppendArgument(a[i], arguments);
   }
   arguments += '}';
   ASSIGN_OR_RETURN(const std::string answer, c.volatile_source->Administer(kFunction.name, arguments));
@@ -218,6 +231,8 @@ std::span<const FunctionRow> OwnFunctionRows() {
       {15959, "unsplit_at", "orrery_unsplit_at", "2205 25", 25, 'f', 'v', true, false, 0},
       {15960, "unsplit_all", "orrery_unsplit_all", "2205", 20, 'f', 'v', true, false, 0},
       {15961, "scatter", "orrery_scatter", "2205", 20, 'f', 'v', true, false, 0},
+      {15967, "create_change_feed", "orrery_create_change_feed", "2210 25 16 1186 1186 25", 20, 'f', 'v', false, false,
+       4},
       {15968, "pause_job", "orrery_pause_job", "20", 16, 'f', 'v', false, false, 0},
       {15969, "resume_job", "orrery_resume_job", "20", 16, 'f', 'v', false, false, 0},
   };
@@ -324,6 +339,7 @@ void RegisterSessionFunctions(EvaluatorTable& table) {
   table.Add("orrery_create_backup", &Administer<kCreateBackup>);
   table.Add("orrery_schedule_backup", &Administer<kScheduleBackup>);
   table.Add("orrery_drop_backup_schedule", &Administer<kDropBackupSchedule>);
+  table.Add("orrery_create_change_feed", &Administer<kCreateChangeFeed>);
   table.Add("orrery_cancel_job", &Administer<kCancelJob>);
   table.Add("orrery_pause_job", &Administer<kPauseJob>);
   table.Add("orrery_resume_job", &Administer<kResumeJob>);

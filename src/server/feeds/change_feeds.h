@@ -1,0 +1,45 @@
+// ChangeFeeds creates change feeds, runs those that this node owns, and reports their lag. Thread-safe.
+#pragma once
+
+#include <list>
+#include <memory>
+#include <string>
+
+#include "orrery/observability/log.h"
+#include "orrery/observability/metrics.h"
+#include "server/feeds/feed_job.h"
+
+namespace orrery::server {
+
+class ChangeFeeds {
+ public:
+  // Before the registry starts. Stop the registry before destroying this.
+  ChangeFeeds(const FeedSources& sources, jobs::Registry& registry, observability::Logger& log,
+              observability::Registry& metrics, WebhookPost post);
+
+  // orrery.create_change_feed, with its arguments as a JSON object. Returns the job's number.
+  StatusOr<std::string> Create(const runtime::Context& context, std::string_view arguments);
+  // Until the context ends: cancels stalled feeds whenever this node is short of disk space.
+  void GuardDisk(const runtime::Context& context, const std::function<bool()>& is_short);
+
+ private:
+  struct Owned {
+    uint64_t job = 0;
+    std::atomic<int64_t> needed_ns{0};
+  };
+
+  StatusOr<std::string> Describe(const runtime::Context& context, const FeedSpec& spec, Timestamp start);
+  Status Run(jobs::Job& job);
+  void Resume(const runtime::Context& context, jobs::Job& job);
+  Status CancelStalled(const runtime::Context& context);
+
+  const FeedSources sources_;
+  jobs::Registry& registry_;
+  observability::Logger& log_;
+  const WebhookPost post_;
+
+  runtime::Mutex mutex_{"change feeds"};
+  std::list<Owned> owned_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace orrery::server

@@ -1,0 +1,89 @@
+// FeedJob runs a change feed on the node that owns its job (docs/design/change_feeds.md). Not thread-safe.
+#pragma once
+
+#include <atomic>
+#include <string>
+#include <vector>
+
+#include "orrery/jobs/job.h"
+#include "server/feeds/feed_sink.h"
+
+namespace orrery::server {
+
+inline constexpr std::string_view kFeedJobs = "change feed";  // jobs::Record::kind
+
+// The job's payload.
+struct FeedSpec {
+  std::vector<DescriptorId> tables;
+  SinkAddress sink;
+  int64_t every_ns = 0;
+  int64_t lag_ns_max = 0;
+  template <class V>
+  void Visit(V& v) {
+    v(1, tables);
+    v(2, sink.url);
+    v(3, sink.secret_file);
+    v(4, every_ns);
+    v(5, lag_ns_max);
+  }
+};
+
+struct FeedCheckpoint {
+  Timestamp resolved;  // all changes up to here are delivered; zero until the initial scan is
+  Timestamp target;    // the end of the interval in progress
+  uint64_t parts = 0;  // of that interval, that are delivered
+  Timestamp needed() const { return resolved.IsZero() ? target : resolved; }
+  template <class V>
+  void Visit(V& v) {
+    v(1, resolved);
+    v(2, target);
+    v(3, parts);
+  }
+};
+
+struct FeedSources {
+  kv::Database& database;
+  sql::Catalog& catalog;
+  Duration clock_offset_max;
+};
+
+// Keeps the history that the feed needs until it would exceed its lag. False: it has not been protected throughout.
+StatusOr<bool> ProtectFeed(const runtime::Context& context, kv::Database& database, uint64_t job, const FeedSpec& spec,
+                           Timestamp needed);
+Status EndFeedProtection(const runtime::Context& context, kv::Database& database, uint64_t job);
+
+class FeedJob {
+ public:
+  // All must outlive it. It keeps `needed_ns` at the wall time of its checkpoint.
+  FeedJob(const FeedSources& sources, jobs::Job& job, const FeedSpec& spec, FeedSink& sink,
+          std::atomic<int64_t>& needed_ns);
+
+  // Returns when the job's context ends, when the feed fails for good, or with OK when all its tables are dropped.
+  Status Run();
+
+ private:
+  Status Follow();
+  Status Advance();
+  Status Deliver();
+  Status SendPart(uint64_t part);
+  Status Save();
+  Status CheckLag();
+  Status PauseAfter(const Status& error);
+  void Report(const std::string& phase);
+  MonoTime Now() const { return context_.runtime().clock().MonoNow(); }
+
+  const FeedSources& sources_;
+  jobs::Job& job_;
+  const runtime::Context& context_;
+  const FeedSpec& spec_;
+  FeedSink& sink_;
+  std::atomic<int64_t>& needed_ns_;
+  ChangeReader reader_;
+  FeedCheckpoint checkpoint_;
+  jobs::Progress progress_;
+  Status fatal_;
+  int failures_ = 0;  // in a row
+  MonoTime protect_at_{}, save_at_{}, resolve_at_{};
+};
+
+}  // namespace orrery::server
