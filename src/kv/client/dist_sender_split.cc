@@ -121,6 +121,7 @@ BatchResponse RouteInHalves(const runtime::Context& context, BatchRequest& reque
     if (other.error->request_index) *other.error->request_index += half;
     out.error = KvError(out.error ? WorseOf(*out.error, *other.error) : *other.error);
   }
+  out.responses.clear();  // all are empty, and would be moved one by one
   out.responses.resize(out.error ? 0 : requests.size(), EmptyResponse{});
   return out;
 }

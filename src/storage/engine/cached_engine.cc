@@ -501,6 +501,12 @@ class CachedEngine::LoadMarks {
         MutexLock lock(shard.mutex);
         Room room{kin_};
         for (const MvccOp& op : of_shard) {
+          constexpr ptrdiff_t kAhead = 6;
+          if (&of_shard.back() - &op >= kAhead) {
+            const MvccOp& ahead = (&op)[kAhead];
+            shard.table.prefetch(Probe{ahead.prefix, ahead.known_hash});
+            __builtin_prefetch(ahead.prefix.data());
+          }
           shard.EndWriteOf(op, {op.prefix, op.known_hash}, written, ops_.batch().has_newest_versions(), room);
         }
         if (!all_marked) shard.EndWriter();

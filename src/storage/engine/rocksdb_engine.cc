@@ -13,7 +13,6 @@
 #include "rocksdb/cache.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/listener.h"
-#include "rocksdb/sst_file_writer.h"
 #include "rocksdb/table.h"
 #include "rocksdb/write_batch.h"
 #include "storage/engine/compaction_priority.h"
@@ -21,6 +20,7 @@
 #include "storage/engine/durable_call.h"
 #include "storage/engine/encrypted_files.h"
 #include "storage/engine/key_index.h"
+#include "storage/engine/load_tables.h"
 #include "storage/engine/lock_runs.h"
 #include "storage/engine/log_files.h"
 #include "storage/engine/lsm_counters.h"
@@ -439,9 +439,13 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
     auto files = std::make_unique<LoadFiles>(*env_);
     const runtime::KernelWait wait;
     rocksdb::Status status = env_->CreateDirIfMissing(LoadPath());
-    size_t written = 0;
-    for (const ColumnFamily cf : {ColumnFamily::kMvcc, ColumnFamily::kLock}) {
-      if (status.ok() && written < rows.op_count()) status = WriteTable(rows, cf, *files, written);
+    const auto table_of = [&](ColumnFamily cf) {
+      return LoadTable{cf, Family(cf), LoadPath() + "/" + std::to_string(next_load_++) + ".sst"};
+    };
+    LoadTable tables[] = {table_of(ColumnFamily::kMvcc), table_of(ColumnFamily::kLock)};
+    if (status.ok()) status = WriteLoadTables(*db_, rows, tables[0], tables[1]);
+    for (const LoadTable& table : tables) {
+      if (table.exists) files->Add(table.cf, table.path);
     }
     // A disk without room for it is no reason to stop: nothing has happened to the store yet.
     if (status.IsNoSpace()) return FromRocks(status, "writing a load's file");
@@ -549,34 +553,6 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
 
  private:
   std::string LoadPath() const { return path_ + "/load"; }
-  // What the batch puts into this family, if anything, as a table file; adds how much that is to `written`.
-  rocksdb::Status WriteTable(const WriteBatch& rows, ColumnFamily cf, LoadFiles& files, size_t& written) {
-    auto* const family = Family(cf);
-    rocksdb::Options options = db_->GetOptions(family);
-    if (cf == ColumnFamily::kLock) {
-      // Intents are dense and short-lived: a filter would cost more to build than it saves.
-      auto table = *options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
-      table.filter_policy = nullptr;
-      table.partition_filters = false;
-      options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-    }
-    // What was just loaded is read next: it stays in the page cache.
-    rocksdb::SstFileWriter writer(rocksdb::EnvOptions(db_->GetDBOptions()), options, family,
-                                  /*invalidate_page_cache=*/false);
-    rocksdb::Status status;
-    bool open = false;
-    rows.ForEach([&](const WriteBatch::Op& op) {
-      if (op.cf != cf || !status.ok()) return;
-      if (!std::exchange(open, true)) {
-        files.Add(cf, LoadPath() + "/" + std::to_string(next_load_.fetch_add(1, std::memory_order_relaxed)) + ".sst");
-        status = writer.Open(files.files().back().path);
-        if (!status.ok()) return;
-      }
-      status = writer.Put(ToSlice(op.key), ToSlice(op.value));
-      ++written;
-    });
-    return open && status.ok() ? writer.Finish() : status;
-  }
   // Of entries that stand in one memtable with the deletion of their range, RocksDB's iterators step over each,
   // whatever their bounds are: a scan backward over a neighbour too. What stands in an older one they pass at once. So
   // many entries stay behind in a memtable of their own, which is flushed without them.
