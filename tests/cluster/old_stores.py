@@ -5,7 +5,7 @@ and finds the same after a restart.
 `stores/COMMIT.tar.xz` is the store of a single node of that release, stopped in order; `stores/COMMIT.rows` has
 queries, each followed by its rows and an empty line. `version18` has large values and a paused schema change.
 `partitions` was upgraded from it, and has partitions, an exclusion constraint and the types of version 19.
-`placement` has the rules of version 19.
+`placement` has the rules of version 19, and `encrypted` is the same store after its conversion.
 """
 
 import tarfile
@@ -59,6 +59,8 @@ def lone_node(run, name):
     node = servers.Node(1, f"postgresql://postgres@{sql}/postgres", f"http://{http}", 0)
     node.command = [str(run.bin / "dbserver"), "start", "--store", str(cluster.store(1)), "--sql-addr", sql,
                     "--rpc-addr", rpc, "--http-addr", http]
+    if name == "encrypted":
+        node.command.append("--encryption-key-command=printf %064d 2")
     cluster.nodes = {1: node}
     return cluster
 
