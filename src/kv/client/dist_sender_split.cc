@@ -128,11 +128,11 @@ BatchResponse RouteInHalves(const runtime::Context& context, BatchRequest& reque
 
 Status DistSender::SplitByRange(const runtime::Context& context, const BatchRequest& request,
                                 std::vector<Piece>& pieces) {
-  const auto piece_for = [&](RangeLocation location) -> Piece& {
+  const auto piece_for = [&](RangeLocation location, std::string_view key) -> Piece& {
     for (Piece& piece : pieces) {
-      // An old record may name the same range for keys that lie behind those it holds now: another piece.
+      // A range may be located with different bounds, before and after a merge or split: these are different pieces.
       const RangeDescriptor& known = *piece.location.descriptor;
-      if (known.range == location.descriptor->range && known.start == location.descriptor->start) return piece;
+      if (known.range == location.descriptor->range && known.ContainsKey(key)) return piece;
     }
     Piece& piece = pieces.emplace_back();
     piece.location = std::move(location);
@@ -145,8 +145,8 @@ Status DistSender::SplitByRange(const runtime::Context& context, const BatchRequ
     std::string at(span.start);
     do {
       ASSIGN_OR_RETURN(RangeLocation location, Locate(context, at));
-      const std::string end = location.descriptor->end;
-      Piece& piece = piece_for(std::move(location));
+      Piece& piece = piece_for(std::move(location), at);
+      const std::string& end = piece.location.descriptor->end;
       piece.from.push_back(i);
       if (span.is_point()) {
         piece.batch.requests.push_back(request.requests[i]);
@@ -157,9 +157,9 @@ Status DistSender::SplitByRange(const runtime::Context& context, const BatchRequ
       at = end;
     } while (at < span.end);
   }
-  std::sort(pieces.begin(), pieces.end(), [](const Piece& a, const Piece& b) {
-    return a.location.descriptor->start < b.location.descriptor->start;
-  });
+  // Descriptors may overlap, but those of one span's parts have ascending ends.
+  std::sort(pieces.begin(), pieces.end(),
+            [](const Piece& a, const Piece& b) { return a.location.descriptor->end < b.location.descriptor->end; });
   return OkStatus();
 }
 
