@@ -32,7 +32,9 @@ std::vector<char*> NullTerminated(std::vector<std::string>& words) {
 StatusOr<pid_t> SpawnChild(std::vector<std::string> command, const std::string& log) {
   // The settings of the user's own nodes must not reach these.
   std::vector<std::string> variables = Environment();
-  std::erase_if(variables, [](const std::string& v) { return v.starts_with("ORRERY_") || v.starts_with("NOTIFY_"); });
+  std::erase_if(variables, [](const std::string& v) {
+    return (v.starts_with("ORRERY_") && !v.starts_with("ORRERY_ENCRYPTION_KEY_")) || v.starts_with("NOTIFY_");
+  });
   const std::vector<char*> arguments = NullTerminated(command);
   const std::vector<char*> environment = NullTerminated(variables);
   const pid_t parent = getpid();

@@ -206,6 +206,13 @@ class PastCatalog final : public CatalogTxn {
 
   StatusOr<TableUse> FindIn(const runtime::Context& context, std::string_view schema, std::string_view name) {
     const DescriptorId id = present_->FindSchema(schema);
+    if (last_known_ && !id) {  // the session may have been unable to read the schemas
+      ASSIGN_OR_RETURN(const AccessPtr last,
+                       ReadLastKnownAccess(context, database_, last_known_->read_timestamp(), access_));
+      if (last->FindSchema(database(), schema) != nullptr)
+        return Status(Code::kAborted, "40001",
+                      "this node has only now learned of schema \"" + std::string(schema) + "\"");
+    }
     if (last_known_ && (!id || IsSystemSchema(id))) {
       for (const TablePtr& table : VirtualTables()) {
         if (table->name() == name && table->schema_name == schema) return TableUse{.table = table};
