@@ -33,6 +33,14 @@ PROGRAMS = {
     "pgbouncer": ("/usr/bin/python3", "with_pgbouncer.py"),
     "pgcli": ("/usr/bin/python3", "with_pgcli.py"),
 }
+# These run only if they are named.
+LARGE_PROGRAMS = {
+    "mediawiki": ("bash", "with_mediawiki.sh"),
+    "hibernate": ("java", "WithHibernate.java"),
+    "prisma": ("node", "with_prisma.js"),
+}
+JARS = ("hibernate3 hibernate-commons-annotations geronimo-jpa-2.0-spec geronimo-jta-1.2-spec antlr dom4j "
+        "commons-collections3 javassist slf4j-api slf4j-nop postgresql").split()
 # Times of the run, and numbers that servers choose as they like.
 VARYING = ((re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d[.\d]*(Z|\+00(:00)?)?"), "<time>"),
            (re.compile(r"\b[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b"), "<uuid>"))
@@ -41,16 +49,17 @@ LINES_MAX = 60  # of a difference that are shown
 
 def add_options(parser):
     parser.add_argument("--against", choices=("1", "3"), default="1")
-    parser.add_argument("--only", choices=PROGRAMS, action="append", help="one of the programs; may be repeated")
+    parser.add_argument("--only", choices=PROGRAMS | LARGE_PROGRAMS, action="append", help="may be repeated")
 
 
 def play(server, names, output):
     """One after the other: each has the schema for itself, and leaves it empty."""
     port = str(next(iter(server.nodes.values())).port)
     # tools/dev/test.sh installs what package.json names.
-    env = {**os.environ, "NODE_PATH": str(ROOT / "build" / "applications" / "node_modules")}
+    env = {**os.environ, "NODE_PATH": f"{ROOT}/build/applications/node_modules:{ROOT}/build/prisma/node_modules",
+           "CLASSPATH": ":".join(f"/usr/share/java/{jar}.jar" for jar in JARS)}
     for name in names:
-        interpreter, program = PROGRAMS[name]
+        interpreter, program = (PROGRAMS | LARGE_PROGRAMS)[name]
         done = subprocess.run([interpreter, FOLDER / program, port], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, env=env, timeout=150, check=False)
         text = f"{done.stdout}exit {done.returncode}\n"

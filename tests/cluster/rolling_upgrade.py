@@ -30,6 +30,9 @@ CHANGES = """
     ALTER TABLE lease{n} ADD note text;
     UPDATE stall{n} SET id = id + 100"""
 SHARDED = "CREATE TABLE sharded (id int PRIMARY KEY WITH (buckets = 4))"
+OF_VERSION_19 = ["CREATE VIEW stems AS SELECT to_tsvector('a')::text", "CREATE DOMAIN spot AS point",
+                 "CREATE EXTENSION ltree", "CREATE TYPE hours AS RANGE (subtype = time)", "SELECT lo_create(0)",
+                 "CREATE COLLATION loose (provider = icu, locale = 'und', deterministic = false)"]
 ROW = ["102", "20", "40", "high", "4", "7"]
 
 
@@ -112,7 +115,8 @@ def test(run):
         cluster.wait_whole(60)
         run.say(f"node {node} is upgraded; {committed} transactions so far")
     with cluster.session(1, 120) as session:
-        check(not succeeds(lambda: session.query(SHARDED)), "a new format is written before the upgrade is finalized")
+        for statement in SHARDED, *OF_VERSION_19:
+            check(not succeeds(lambda: session.query(statement)), f"runs before the upgrade is finalized: {statement}")
         session.query("ALTER TABLE pgbench_accounts SPLIT AT VALUES (50000); ALTER TABLE pgbench_accounts SCATTER")
     for programs in (released, current):
         for node in sorted(cluster.nodes, reverse=True):
@@ -125,7 +129,8 @@ def test(run):
         run.wait_until(lambda: all(cluster_version(cluster, n) > old_version for n in cluster.nodes), 60,
                        "the cluster version rises")
         run.wait_until(lambda: session.value(BY_NAMES) == "0", 60, "all views are stored by ids")
-        session.query(SHARDED)
+        for statement in SHARDED, *OF_VERSION_19:
+            session.query(statement)
         run.wait_until(lambda: session.value(r"SELECT pinned FROM orrery.ranges WHERE start_key = '\x09'") == "t", 60,
                        "the boundary from the older release is pinned")
         rows = int(session.value("SELECT count(*) FROM pgbench_history"))

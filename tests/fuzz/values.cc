@@ -4,6 +4,7 @@
 #include "cli/schema_check/dump_reader.h"
 #include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/text_io.h"
+#include "sql/types/extensions/ltree.h"
 #include "sql/types/text_search/ts_dictionary.h"
 
 namespace orrery::sql {
@@ -42,10 +43,14 @@ void FuzzSearch(std::string_view text) {
 
 extern "C" int LLVMFuzzerTestOneInput(const char* data, size_t size) {
   const std::string_view input(data, size);
-  for (const TypeForms* forms : {&kTsVectorForms, &kTsQueryForms, &kXmlForms, &kVectorForms}) FuzzForms(*forms, input);
+  for (const TypeForms* forms : {&kTsVectorForms, &kTsQueryForms, &kXmlForms, &kVectorForms, &kLtreeForms, &kLqueryForms, &kLtxtqueryForms, &kIntegerQueryForms}) FuzzForms(*forms, input);
   for (const Oid type : {kPointType, kSegmentType, kPathType, kBoxType, kPolygonType, kLineType, kCircleType})
     FuzzForms(*FindShapeForms(type), input);
-  if (IsValidText(input)) FuzzSearch(input);
+  if (IsValidText(input)) {
+    FuzzSearch(input);
+    (void)MatchesLquery("Sky.a_b.é.a", input);
+    (void)MatchesLtxtquery("Sky.a_b.é.a", input);
+  }
   std::istringstream dump{std::string(input)};
   for (cli::DumpReader reader(dump); reader.Next();) continue;
   return 0;

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Random work on partitions, inheritance, exclusion constraints and text search, on two servers. A seed takes one of
-four subjects, and ends with a dump in both directions and a backup.
+"""Random work on partitions, inheritance, exclusion constraints, text search and schema_extras.py, on two servers.
+A seed takes one subject, and ends with a dump in both directions and a backup.
 
 Manual: docs/guide/random_sql.md.
 """
@@ -14,8 +14,10 @@ import options as option
 import round_trips
 from compare import difference
 from pair import Pair
+from schema_extras import collations, extensions, ranges_and_objects
 
-CLEAN = ["ROLLBACK", "RESET ALL", "DROP SCHEMA IF EXISTS home1 CASCADE"]
+CLEAN = ["ROLLBACK", "RESET ALL", "DROP SCHEMA IF EXISTS home1 CASCADE",
+         "SELECT lo_unlink(oid) FROM pg_largeobject_metadata WHERE oid < 4"]
 SETUP = ["CREATE SCHEMA home1", "SET search_path = home1"]
 OURS = "'home1'::regnamespace"
 SHOWN = [
@@ -157,7 +159,7 @@ def text_search(rng: Random, steps: int) -> Iterator[str]:
 
 def run_seed(pair: Pair, seed: int, steps: int) -> bool:
     """False after the first difference, which is printed. Errors are compared by their SQLSTATE."""
-    subject = [partitions, inheritance, exclusions, text_search][seed % 4]
+    subject = [partitions, inheritance, exclusions, text_search, collations, extensions, ranges_and_objects][seed % 7]
     statements = [*SETUP, *subject(Random(seed), steps)]
     pair.run(CLEAN)
     history = []
@@ -172,6 +174,8 @@ def run_seed(pair: Pair, seed: int, steps: int) -> bool:
             history.append(f"{statement};")
     else:
         fault = round_trips.dump_difference(*pair.urls)
+        if not fault and subject in (collations, extensions, ranges_and_objects):
+            fault = round_trips.data_difference(*pair.urls)
         if not fault and pair.cluster:
             with pair.cluster.session(1) as session:  # or a restored sequence continues after its reserved block
                 session.query("SELECT setval(format('%I.%I', schemaname, sequencename), last_value) FROM pg_sequences")

@@ -51,14 +51,23 @@ def backup_difference(source: servers.Cluster, name: str) -> str:
         shutil.rmtree(target.folder)
 
 
-def _reload(url: str, dump: str) -> str:
+def _reload(url: str, dump: str, section: str = "--schema-only") -> str:
     copy = url.rsplit("/", 1)[0] + "/reloaded"
     _run("psql", "-X", url, "-c", "DROP DATABASE IF EXISTS reloaded", "-c", "CREATE DATABASE reloaded")
     try:
         _run("psql", "-Xq", "-v", "ON_ERROR_STOP=1", copy, text=dump)
-        return _dump(copy, "--schema-only")
+        return _dump(copy, section)
     finally:
         _run("psql", "-X", url, "-c", "DROP DATABASE reloaded WITH (FORCE)")
+
+
+def data_difference(ours: str, theirs: str) -> str:
+    """Loads each server's whole dump into the other. Returns how the data then differs, in any order."""
+    try:
+        dumps = [_reload(to, _dump(source), "--data-only") for source, to in ((ours, theirs), (theirs, ours))]
+        return _difference(*("\n".join(sorted(dump.splitlines())) for dump in dumps))
+    except Failure as failure:
+        return str(failure)
 
 
 def dump_difference(ours: str, theirs: str) -> str:

@@ -20,7 +20,12 @@ case ${1:-} in
   cluster) extra+=(sysbench) targets+=(bench_relay) ;;
   zones) targets+=(bench_relay) ;;
   raft) extra+=(etcd-server) targets+=(bench_puts) ;;
-  bulk | queries | schemas) ;;
+  bulk | queries) ;;
+  schemas)
+    if [ ! -d "$ROOT/build/pgvector" ] && command -v micromamba >/dev/null; then
+      micromamba create -q -y -p "$ROOT/build/pgvector" -c conda-forge pgvector postgresql >&2
+    fi
+    [ ! -d "$ROOT/build/pgvector" ] || export PGVECTOR_BIN=$ROOT/build/pgvector/bin ;;
   reports)
     PATH=$PATH:$ROOT/build/duckdb/bin
     if ! command -v duckdb >/dev/null && command -v micromamba >/dev/null; then

@@ -44,7 +44,7 @@ ensure_packages() {
   # Likewise etcd, a benchmark's peer, and the tests' Redis and pgbouncer: masked, their services neither start now nor
   # at the next boot.
   local service
-  for service in etcd redis-server pgbouncer prometheus prometheus-postgres-exporter; do
+  for service in apache2 etcd redis-server pgbouncer prometheus prometheus-postgres-exporter; do
     [[ " ${missing[*]} " =~ " ${service%-server}"(-server)?" " && ! -e /etc/systemd/system/$service.service ]] || continue
     "${as_root[@]}" mkdir -p /etc/systemd/system
     "${as_root[@]}" ln -s /dev/null "/etc/systemd/system/$service.service"

@@ -3,7 +3,7 @@
 # The first start makes a folder that the next ones copy, since initdb costs more than most of what tests ask it: build/postgres.
 # Listens on 127.0.0.1 only, trusts it, superuser postgres; data in DIR. Never touches a server of the machine.
 set -euo pipefail
-bindir=/usr/lib/postgresql/15/bin
+bindir=${ORRERY_POSTGRES_BIN:-/usr/lib/postgresql/15/bin}
 as_user() {
   # PostgreSQL refuses to run as root.
   if [ "$(id -u)" -eq 0 ]; then runuser -u postgres -- "$@"; else "$@"; fi

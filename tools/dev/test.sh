@@ -59,6 +59,8 @@ selection=()
 packages=$("$ROOT/tools/dev/test_needs.py" packages "$tests" "${selection[@]}")
 targets=$("$ROOT/tools/dev/test_needs.py" targets "$tests" "${selection[@]}")
 needs_npm=$(grep -x npm <<<"$packages" || true)
+needs_prisma=$(grep -x prisma <<<"$packages" || true)
+packages=$(grep -vx prisma <<<"$packages" || true)
 # Node.js that is not from Debian brings its own npm.
 ! command -v npm >/dev/null || packages=$(grep -vx npm <<<"$packages" || true)
 # shellcheck disable=SC2086  # one word for each package
@@ -73,7 +75,10 @@ install_node_packages() {
   (cd "$to" && npm ci --no-audit --no-fund --loglevel error) >"$to/log" 2>&1 || { cat "$to/log" >&2; return 1; }
   cp "$from/package-lock.json" "$to/installed.json"
 }
-{ [ -z "$needs_npm" ] || install_node_packages; } &
+{
+  [ -z "$needs_npm" ] || install_node_packages
+  [ -z "$needs_prisma" ] || "$ROOT/tests/clients/applications/prisma/install.sh" >/dev/null
+} &
 node_packages=$!
 if [ -z "$only" ]; then
   # Tests begin with the programs that most of them start; the first test builds the rest meanwhile.

@@ -34,13 +34,8 @@ std::string WayRound(const Refusal& refusal) {
       {"PUBLICATION", "Dump with --no-publications."},
       {"SUBSCRIPTION", "Dump with --no-subscriptions."},
       {"ablespace", "Dump with --no-tablespaces."},
-      {"AS RANGE", "Use a built-in range type, or a column for each bound."},
-      {"nondeterministic", "Use the type citext, or an index on lower()."},
       {"several columns", "Create an index for each column."},
       {"language", "Rewrite the routine in SQL or PL/pgSQL."},
-      {"ltree", "Store paths as text, and find descendants with LIKE 'path.%'."},
-      {"intarray", "The built-in operators @>, <@ and && work on arrays, with a gin index."},
-      {"function lo", "Store the objects in a column of type bytea."},
       {"extension", "Remove the extension and what uses it. pg_available_extensions lists those that exist."},
   };
   for (const auto& way : kWays)

@@ -7,6 +7,8 @@
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/binder/routine_binding.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/large_objects.h"
+#include "orrery/sql/types/version_19.h"
 
 namespace orrery::sql {
 
@@ -42,7 +44,9 @@ Status BindContext::FinishParameters(BoundStatement& out) const {
 
 void BindContext::NoteCall(const Function& function) {
   required_.Call(function);
-  if (function.oid < kFirstUserOid || options_.routine_uses == nullptr) return;
+  if (options_.routine_uses == nullptr) return;
+  if (auto& needs = options_.routine_uses->needs_version_19; needs == false) needs = IsFunctionOfVersion19(function);
+  if (function.oid < kFirstUserOid && !IsLargeObjectFunction(function)) return;
   options_.routine_uses->calls = true;
   options_.routine_uses->calls_volatile |= function.volatility == Volatility::kVolatile;
   options_.routine_uses->calls_stable |= function.volatility == Volatility::kStable;

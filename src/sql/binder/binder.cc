@@ -50,7 +50,8 @@ bool IsUtility(const ParsedNode& node) {
 
 bool IsSchemaChange(const ParsedNode& node) {
   if (std::holds_alternative<RoutineStatementPtr>(node))
-    return !RoutineActionOf<DoBlock>(node) && !RoutineActionOf<CallProcedure>(node);
+    return !RoutineActionOf<DoBlock>(node) && !RoutineActionOf<CallProcedure>(node) &&
+           !RoutineActionOf<AlterLargeObjects>(node);
   return std::holds_alternative<ParsedCreateTable>(node) || std::holds_alternative<ParsedDropTable>(node) ||
          std::holds_alternative<ParsedTruncate>(node) || std::holds_alternative<ParsedAlterTable>(node) ||
          std::holds_alternative<ParsedRename>(node) || std::holds_alternative<ParsedCreateIndex>(node) ||

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/binder/routine_binding.h"
 #include "orrery/sql/catalog/object_names.h"
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/row_types.h"
@@ -16,7 +17,9 @@
 #include "orrery/sql/catalog/unlocked_lookup.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extension_types.h"
+#include "orrery/sql/types/large_objects.h"
 #include "orrery/sql/types/stored_objects.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/binder/bind_context.h"
 
 namespace orrery::sql {
@@ -52,6 +55,12 @@ StatusOr<TablePtr> CatalogResolver::FindTable(const ParsedTableName& name, Table
   const std::string_view schema = is_in_policy && name.schema.empty() ? std::string_view("public") : name.schema;
   ASSIGN_OR_RETURN(TableUse use,
                    context_.options().catalog.OpenTable(context_.runtime_context(), schema, name.name, mode));
+  // These catalogs are empty until the database has large objects.
+  if (use.table && use.table->schema_name == "pg_catalog" && name.name.starts_with("pg_largeobject") &&
+      !context_.mode().notes && context_.options().catalog.FindSchema(kLargeObjectSchema)) {
+    ASSIGN_OR_RETURN(
+        use, context_.options().catalog.OpenTable(context_.runtime_context(), kLargeObjectSchema, name.name, mode));
+  }
   return UseFound(std::move(use), name);
 }
 
@@ -120,6 +129,8 @@ StatusOr<Type> CatalogResolver::ResolveType(const ParsedTypeName& name) {
   const TypeInfo* info = is_built_in || brought ? FindTypeByName(last) : nullptr;
   if (brought && !context_.options().functions.FindFunction(brought->function))
     info = nullptr;  // extension not installed
+  if (RoutineUses* const uses = context_.options().routine_uses; info && uses && uses->needs_version_19 == false)
+    uses->needs_version_19 = IsTypeOfVersion19(info->oid);
   if (!info) {
     ASSIGN_OR_RETURN(const Oid made, MadeType(name));
     info = FindType(made);

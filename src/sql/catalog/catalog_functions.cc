@@ -145,8 +145,7 @@ class CatalogInfoImpl final : public CatalogInfo {
     ASSIGN_OR_RETURN(const AccessPtr access, catalog_.FindAccess(context_));
     const std::vector<std::string> path = catalog_.SearchPath();
     for (const ExtensionDescriptor& extension : access->descriptor().extensions) {
-      const ExtensionType* const brought = FindExtensionType(extension.name);
-      if (brought == nullptr || !brought->has(type) || extension.database != catalog_.database()) continue;
+      if (ExtensionOfType(type) != extension.name || extension.database != catalog_.database()) continue;
       const SchemaDescriptor* const schema = access->FindSchema(extension.schema);
       return std::optional(schema != nullptr && std::ranges::find(path, schema->name) != path.end());
     }

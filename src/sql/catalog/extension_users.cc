@@ -37,7 +37,6 @@ std::vector<std::string> UsersOfExtension(const ExtensionDescriptor& extension, 
   std::vector<std::string> users;
   const BuiltinExtension* const builtin = FindBuiltinExtension(extension.name);
   if (builtin == nullptr || builtin->bit == 0) return users;
-  const ExtensionType* const brought = FindExtensionType(extension.name);
   std::vector<std::string_view> functions;
   const auto catalog = BuildFunctionCatalog({}, builtin->bit);
   for (const Function* function : catalog->functions())
@@ -56,7 +55,7 @@ std::vector<std::string> UsersOfExtension(const ExtensionDescriptor& extension, 
     };
     for (const ColumnDescriptor& column : table->columns()) {
       const Oid type = BaseTypeOf(column.type);
-      if (brought != nullptr && brought->has(type))
+      if (ExtensionOfType(type) == extension.name)
         users.push_back("column " + column.name + " of table " + table->name() + " depends on type " + extension.name);
       if (column.default_sql) look(*column.default_sql, "default value for column " + column.name);
     }
@@ -68,6 +67,8 @@ std::vector<std::string> UsersOfExtension(const ExtensionDescriptor& extension, 
       look(index.descriptor.predicate_sql, "index " + index.descriptor.name);
       for (const IndexPart& part : index.descriptor.parts) {
         look(part.expression_sql, "index " + index.descriptor.name);
+        if (extension.name == "intarray" && part.operator_class.find("__int") != std::string::npos)
+          users.push_back("index " + index.descriptor.name + " depends on operator class " + part.operator_class);
         if (extension.name == "pg_trgm" && part.operator_class == "gin_trgm_ops")
           users.push_back("index " + index.descriptor.name +
                           " depends on operator class gin_trgm_ops for access method gin");

@@ -106,7 +106,7 @@ StatusOr<Oid> ObjectNames::FindTypeOid(std::string_view text) const {
   if (const ExtensionType* const brought = FindExtensionType(parts->back())) {
     const AccessPtr access = FindAccess();
     for (const ExtensionDescriptor& extension : access->descriptor().extensions) {
-      if (extension.name == brought->name && extension.schema == catalog_->FindSchema(schema))
+      if (extension.name == brought->extension && extension.schema == catalog_->FindSchema(schema))
         return is_array ? brought->array : brought->type;
     }
   }
@@ -294,8 +294,7 @@ StatusOr<Oid> ObjectNames::Find(Oid reg_type, std::string_view text) const {
 // "public." of a type that an extension has brought, where the search path does not find it.
 static std::string SchemaBefore(Oid type, const Access& access, const CatalogReader& catalog) {
   for (const ExtensionDescriptor& extension : access.descriptor().extensions) {
-    const ExtensionType* const brought = FindExtensionType(extension.name);
-    if (brought == nullptr || !brought->has(type) || extension.database != catalog.database()) continue;
+    if (ExtensionOfType(type) != extension.name || extension.database != catalog.database()) continue;
     const SchemaDescriptor* const schema = access.FindSchema(extension.schema);
     const std::vector<std::string> path = catalog.SearchPath();
     const bool is_found = schema == nullptr || std::ranges::find(path, schema->name) != path.end();

@@ -119,6 +119,16 @@ void SetDomain(const TypeDescriptor& descriptor, UserType& out) {
   out.form = RepresentedAs(descriptor.base);
 }
 
+void SetRange(const TypeDescriptor& descriptor, UserType& out) {
+  const bool is_range = descriptor.kind == UserTypeKind::kRange;
+  const Oid own = out.form = out.info.oid;
+  const Oid other = Oid(descriptor.counterpart.value());
+  out.info = *FindType(is_range ? RangeTypes()[0].range : RangeTypes()[0].multirange);
+  out.info.oid = own;
+  out.info.array_oid = Oid(descriptor.array.value());
+  out.range = {.range = is_range ? own : other, .multirange = is_range ? other : own, .element = descriptor.base};
+}
+
 void SetComposite(const TypeDescriptor& descriptor, UserType& out) {
   out.info.length = -1;
   out.info.alignment = 'd';
@@ -151,6 +161,7 @@ std::shared_ptr<UserType> MakeUserType(const TypeDescriptor& descriptor, std::st
   if (descriptor.kind == UserTypeKind::kEnum) SetEnum(descriptor, *out);
   if (descriptor.kind == UserTypeKind::kDomain) SetDomain(descriptor, *out);
   if (descriptor.kind == UserTypeKind::kComposite) SetComposite(descriptor, *out);
+  if (descriptor.counterpart) SetRange(descriptor, *out);
   out->info.name = out->name;
   out->info.sql_name = out->sql_name;
   out->array = {};

@@ -72,11 +72,11 @@ Status EvaluateFunction(const Expr& e, ExprEnv& env, std::span<const Datum> row,
 }
 
 // Equality by `function` with SQL's NULL rule: nullopt for unknown.
-StatusOr<std::optional<bool>> Equal(const Function& function, ExprEnv& env, const Datum& a, const Datum& b) {
+StatusOr<std::optional<bool>> Equal(const Expr& e, ExprEnv& env, const Datum& a, const Datum& b) {
   if (a.is_null() || b.is_null()) return std::optional<bool>();
   Datum args[2] = {a, b};
   Datum result;
-  RETURN_IF_ERROR(function.evaluate(env.eval, std::span<const Datum>(args, 2), &result));
+  RETURN_IF_ERROR(CallEquality(*e.function, e.args[0]->type.oid, env.eval, args, &result));
   if (result.is_null()) return std::optional<bool>();
   return std::optional<bool>(result.as_bool());
 }
@@ -118,7 +118,7 @@ Status EvaluateIn(const Expr& e, ExprEnv& env, std::span<const Datum> row, Datum
   for (size_t i = 1; i < e.args.size() && !needle.is_null(); ++i) {
     Datum candidate;
     RETURN_IF_ERROR(Evaluate(*e.args[i], env, row, &candidate));
-    ASSIGN_OR_RETURN(std::optional<bool> equal, Equal(*e.function, env, needle, candidate));
+    ASSIGN_OR_RETURN(std::optional<bool> equal, Equal(e, env, needle, candidate));
     if (equal.value_or(false)) {
       *out = Datum::Bool(!e.negated);
       return OkStatus();
@@ -213,7 +213,7 @@ Status EvaluateDistinct(const Expr& e, ExprEnv& env, std::span<const Datum> row,
   RETURN_IF_ERROR(Evaluate(*e.args[1], env, row, &b));
   bool distinct = a.is_null() != b.is_null();
   if (!a.is_null() && !b.is_null()) {
-    ASSIGN_OR_RETURN(std::optional<bool> equal, Equal(*e.function, env, a, b));
+    ASSIGN_OR_RETURN(std::optional<bool> equal, Equal(e, env, a, b));
     distinct = !equal.value_or(false);
   }
   *out = Datum::Bool(distinct != e.negated);
@@ -250,7 +250,7 @@ Status EvaluateForm(const Expr& e, ExprEnv& env, std::span<const Datum> row, Dat
       Datum a, b;
       RETURN_IF_ERROR(Evaluate(*e.args[0], env, row, &a));
       RETURN_IF_ERROR(Evaluate(*e.args[1], env, row, &b));
-      ASSIGN_OR_RETURN(std::optional<bool> equal, Equal(*e.function, env, a, b));
+      ASSIGN_OR_RETURN(std::optional<bool> equal, Equal(e, env, a, b));
       if (equal.value_or(false)) {
         *out = Datum::Null();
         return OkStatus();

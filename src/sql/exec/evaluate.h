@@ -58,6 +58,18 @@ class ArgumentTypes {
   std::vector<Oid> types_;
 };
 
+// `type` is that of the first of the two arguments, which may carry a collation.
+inline Status CallEquality(const Function& equal, Oid type, EvalContext& context, std::span<const Datum> args,
+                           Datum* out) {
+  if (!equal.needs_argument_types) [[likely]]
+    return equal.evaluate(context, args, out);
+  const Oid types[] = {type, type};
+  context.argument_types = types;
+  Status status = equal.evaluate(context, args, out);
+  context.argument_types = {};
+  return status;
+}
+
 Status Evaluate(const Expr& expr, ExprEnv& env, std::span<const Datum> row, Datum* out);
 
 // Marks the slots that the expression reads; `reads` has one flag a slot, those behind it are of no interest.

@@ -5,6 +5,7 @@
 
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/exec/workspace.h"
+#include "orrery/sql/types/collation.h"
 #include "sql/exec/columnar/column_plan.h"
 #include "sql/exec/executable_plan.h"
 #include "sql/exec/operator.h"
@@ -187,7 +188,7 @@ CommonQuery OperatorBuilder::BuildCommon(const PhysicalNode& node, uint32_t numb
   query.input = first.size() == 1 ? std::move(first[0]) : MakeAppend(std::move(first));
   query.step = Build(*node.inputs.back());
   if (!node.As<PhysicalSetOperation>().all)
-    for (const auto& column : node.output) query.distinct.push_back(column.type.oid);
+    for (const auto& column : node.output) query.distinct.push_back(EqualityType(column.type));
   return query;
 }
 

@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "absl/container/inlined_vector.h"
+#include "orrery/sql/types/collation.h"
 
 namespace orrery::sql {
 
@@ -38,7 +39,7 @@ IndexEntries::IndexEntries(const Table& table, uint32_t index, const IndexExprs*
   for (const Table::KeyPart& part : index_.parts) {
     if (part.ordinal == Table::KeyPart::kExpression) continue;
     reads[part.ordinal] = true;
-    if (KeyMayBeInexact(part.type)) Store(part.ordinal, false);
+    if (KeyMayBeInexact(part.type)) Store(part.ordinal, IsNondeterministic(part.type));
   }
   for (const uint32_t id : index_.descriptor.included) {
     const auto ordinal = uint32_t(table.OrdinalOfId(id));
@@ -50,7 +51,7 @@ IndexEntries::IndexEntries(const Table& table, uint32_t index, const IndexExprs*
     if (index_.PositionOf(part.ordinal) >= 0) continue;
     row_parts_.push_back(part);
     const bool unique = index_.descriptor.unique;
-    if (unique || KeyMayBeInexact(part.type)) Store(part.ordinal, unique);
+    if (unique || KeyMayBeInexact(part.type)) Store(part.ordinal, unique || IsNondeterministic(part.type));
   }
   std::sort(stored_.begin(), stored_.end(), [](const Stored& a, const Stored& b) { return a.column.id < b.column.id; });
   if (exprs_ != nullptr) {
@@ -80,24 +81,43 @@ StatusOr<bool> IndexEntries::Has(ExprEnv& env, std::span<const Datum> row) const
   return IsTrue(*exprs_->predicate, env, row);
 }
 
-StatusOr<std::vector<std::string>> IndexEntries::KeysOf(ExprEnv& env, std::span<const Datum> row) const {
+StatusOr<std::optional<Datum>> IndexEntries::InvertedValue(ExprEnv& env, std::span<const Datum> row) const {
+  ASSIGN_OR_RETURN(const bool is_in, Has(env, row));
+  if (!is_in) return std::optional<Datum>();
+  if (inverted_ordinal_ != Table::KeyPart::kExpression) return std::optional(row[inverted_ordinal_]);
+  Datum computed;
+  RETURN_IF_ERROR(Evaluate(*exprs_->parts[0], env, row, &computed));
+  return std::optional(std::move(computed));
+}
+
+StatusOr<std::vector<std::string>> IndexEntries::KeysOf(ExprEnv& env, std::span<const Datum> row,
+                                                        std::string& value) const {
   std::vector<std::string> keys;
+  value.clear();
   if (!is_inverted()) {
+    AppendValue(row, value);
     std::string key;
     ASSIGN_OR_RETURN(const Form form, AppendKey(env, row, key));
     if (form != Form::kNone) keys.push_back(std::move(key));
     return keys;
   }
-  ASSIGN_OR_RETURN(const bool is_in, Has(env, row));
-  if (!is_in) return keys;
-  Datum computed;
-  const bool is_column = inverted_ordinal_ != Table::KeyPart::kExpression;
-  if (!is_column) RETURN_IF_ERROR(Evaluate(*exprs_->parts[0], env, row, &computed));
-  const Datum& value = is_column ? row[inverted_ordinal_] : computed;
-  if (value.is_null()) return keys;
+  ASSIGN_OR_RETURN(const std::optional<Datum> indexed, InvertedValue(env, row));
+  if (!indexed) return keys;
+  std::vector<std::string> parts;
+  std::string code;
+  if (const std::optional<VectorMetric> metric = MetricOf(index_.descriptor); !metric) {
+    if (!indexed->is_null()) parts = InvertedKeys(inverted_, *indexed);
+  } else if (indexed->is_null()) {
+    parts = {KeyOfVectorList(kListOfNulls)};
+  } else {
+    const IndexedVector vector(*metric, *indexed);
+    parts = {KeyOfVectorList(VectorLists(index_.descriptor.centroids).ListOf(vector))};
+    code = vector.Code();
+  }
+  AppendValue(row, value, code);
   std::string end;
   for (const Table::KeyPart& part : row_parts_) AppendKeyColumn(end, part.type, row[part.ordinal], part.direction);
-  for (const std::string& part : InvertedKeys(inverted_, value)) {
+  for (const std::string& part : parts) {
     std::string& key = keys.emplace_back(index_.key_prefix);
     AppendKeyPart(index_.parts[0], Datum::Borrowed(part), key);
     key += end;
@@ -129,7 +149,7 @@ StatusOr<IndexEntries::Form> IndexEntries::AppendKey(ExprEnv& env, std::span<con
   return Form::kShared;
 }
 
-void IndexEntries::AppendValue(std::span<const Datum> row, std::string& value) const {
+void IndexEntries::AppendValue(std::span<const Datum> row, std::string& value, std::string_view vector_code) const {
   absl::InlinedVector<TupleColumn, 8> columns;
   absl::InlinedVector<Datum, 8> values;
   for (const Stored& stored : stored_) {
@@ -137,6 +157,10 @@ void IndexEntries::AppendValue(std::span<const Datum> row, std::string& value) c
     if (!stored.always && KeyIsExact(stored.column.type, datum)) continue;
     columns.push_back(stored.column);
     values.push_back(datum);
+  }
+  if (!vector_code.empty()) {
+    columns.push_back({kVectorCodeColumn, oid::kBytea});
+    values.push_back(Datum::Borrowed(vector_code));
   }
   AppendTuple(value, std::span<const TupleColumn>(columns.data(), columns.size()),
               std::span<const Datum>(values.data(), values.size()));

@@ -29,9 +29,12 @@ class IndexEntries {
   // Not of an inverted index.
   StatusOr<Form> AppendKey(ExprEnv& env, std::span<const Datum> row, std::string& key) const;
   // All keys of a row, ascending: one, or several in an inverted index.
-  StatusOr<std::vector<std::string>> KeysOf(ExprEnv& env, std::span<const Datum> row) const;
+  // Sets `value` to the value that they share.
+  StatusOr<std::vector<std::string>> KeysOf(ExprEnv& env, std::span<const Datum> row, std::string& value) const;
+  // What an inverted index has entries of; nullopt if its predicate excludes the row.
+  StatusOr<std::optional<Datum>> InvertedValue(ExprEnv& env, std::span<const Datum> row) const;
   bool is_inverted() const { return inverted_ != InvertedClass::kNone; }
-  void AppendValue(std::span<const Datum> row, std::string& value) const;
+  void AppendValue(std::span<const Datum> row, std::string& value, std::string_view vector_code = {}) const;
   // Whether the entry may be another one when a row changes so.
   bool MayDiffer(std::span<const Datum> before, std::span<const Datum> after) const;
   // Marks the columns that AppendKey and AppendValue look at.

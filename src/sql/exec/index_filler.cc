@@ -75,9 +75,7 @@ Status IndexFiller::Maker::Add(const KvBlock& page) {
     for (size_t i = 0; i < runs.size(); ++i) {
       const IndexEntries& entries = filler.writer_.entries(filler.indexes_[i]);
       if (entries.is_inverted()) {
-        value.clear();
-        entries.AppendValue(row, value);
-        ASSIGN_OR_RETURN(const std::vector<std::string> keys, entries.KeysOf(expr, row));
+        ASSIGN_OR_RETURN(const std::vector<std::string> keys, entries.KeysOf(expr, row, value));
         for (const std::string& one : keys) runs[i].Append(one, value);
         continue;
       }

@@ -76,9 +76,8 @@ class TableAudit {
       RETURN_IF_ERROR(reader_.Read(at.key(), at.value(), row));
       for (uint32_t i = 1; i < table_.indexes.size(); ++i) {
         if (table_.indexes[i].descriptor.is_pending()) continue;
-        ASSIGN_OR_RETURN(const std::vector<std::string> keys, writer_.entries(i).KeysOf(expr_, row));
         std::string value;
-        if (!keys.empty()) writer_.entries(i).AppendValue(row, value);
+        ASSIGN_OR_RETURN(const std::vector<std::string> keys, writer_.entries(i).KeysOf(expr_, row, value));
         for (const std::string& key : keys) entries.push_back({i, std::string(at.key()), key, value});
       }
     }
@@ -121,7 +120,8 @@ class TableAudit {
       }
       const std::string& row_key = std::get<kv::GetRequest>(look.requests[i]).key;
       RETURN_IF_ERROR(reader_.Read(row_key, *stored, row));
-      ASSIGN_OR_RETURN(const std::vector<std::string> keys, entries.KeysOf(expr_, row));
+      std::string unused;
+      ASSIGN_OR_RETURN(const std::vector<std::string> keys, entries.KeysOf(expr_, row, unused));
       if (std::find(keys.begin(), keys.end(), at.key()) != keys.end()) continue;
       RETURN_IF_ERROR(Note(index, at.key(), "entry is not of its row's values"));
     }

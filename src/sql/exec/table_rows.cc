@@ -29,6 +29,7 @@ bool KeyOfElementMayBeInexact(Oid type) {
 }  // namespace
 
 bool KeyMayBeInexact(Oid type) {
+  if (IsNondeterministic(type)) return true;
   const Oid represented = RepresentedAs(PlainType(type));
   switch (represented) {
     case oid::kNumeric:
@@ -78,7 +79,7 @@ RowReader::RowReader(const Table& table, uint32_t index, const std::vector<Wante
       values.push_back(std::move(tuple));
     } else {
       key_slots_[size_t(part - key.begin())].slot = int(slot);
-      if (KeyMayBeInexact(column.type)) inexact.push_back(std::move(tuple));
+      if (KeyMayBeInexact(part->type)) inexact.push_back(std::move(tuple));
     }
   }
   while (!key_slots_.empty() && key_slots_.back().slot < 0) key_slots_.pop_back();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/compare.h"
 
 namespace orrery::sql {
@@ -45,6 +46,7 @@ Status ValueLists::Read(const Expr& e, ExprEnv& env, List& list) {
     list.is_null = array.is_null();
     if (!list.is_null) values = Array::Unpack(array).elements;
   }
+  if (IsNondeterministic(e.args[0]->type.oid)) list.type = e.args[0]->type.oid;
   for (const Datum& value : values) {
     if (value.is_null()) {
       list.has_null = true;

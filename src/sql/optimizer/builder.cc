@@ -224,6 +224,13 @@ StatusOr<Built> Builder::BuildAccess(const Relation& scan, const Access& access,
   if (!access.match.rest.empty()) {
     ASSIGN_OR_RETURN(leaf->filter, Translate(MakeAnd(access.match.rest), built.slots));
   }
+  if (access.nearest.distance) {
+    NearestSearch& nearest = static_cast<PhysicalScan&>(*leaf).nearest;
+    ASSIGN_OR_RETURN(nearest.distance, Translate(access.nearest.distance, built.slots));
+    ASSIGN_OR_RETURN(nearest.target, Translate(access.nearest.target, {}));
+    ASSIGN_OR_RETURN(nearest.count, Translate(access.nearest.count, {}));
+    plan_.is_immutable = false;  // settings decide how far it searches
+  }
   built.node = std::move(leaf);
   return built;
 }

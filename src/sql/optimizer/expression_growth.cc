@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "sql/optimizer/inverted.h"
+
 namespace orrery::sql::optimizer {
 namespace {
 
@@ -54,7 +56,7 @@ std::vector<SortKey> OrderBelow(const Relation& project, std::vector<SortKey> or
   size_t kept = 0;
   for (; kept < order.size() && !WouldOutgrow(*order[kept].expr, with); ++kept) {
     order[kept].expr = Substitute(order[kept].expr, with);
-    if (!CanSubstitute(order[kept].expr)) break;
+    if (!CanSubstitute(order[kept].expr) && !IsVectorDistance(order[kept].expr)) break;
   }
   order.resize(kept);
   return order;

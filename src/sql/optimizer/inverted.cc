@@ -5,6 +5,8 @@
 #include "orrery/sql/binder/implication.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/extension_types.h"
 #include "sql/optimizer/columns.h"
 
 namespace orrery::sql::optimizer {
@@ -36,6 +38,7 @@ struct Question {
 };
 std::optional<Question> AsQuestion(const Expr& e, const Expr& part, const ColumnSet& columns) {
   if (e.kind != Expr::Kind::kFunction || !e.op || e.args.size() != 2) return std::nullopt;
+  if (IsNondeterministic(e.args[0]->type.oid)) return std::nullopt;
   for (const bool swapped : {false, true}) {
     const ExprPtr& value = e.args[swapped ? 0 : 1];
     if (!SameExpr(*Plain(e.args[swapped ? 1 : 0]), part)) continue;
@@ -96,6 +99,28 @@ std::optional<KeyMatch> MatchInverted(const Relation& scan, const std::vector<Ex
     found->bounds.equal = {std::move(key)};
   }
   return found;
+}
+
+bool IsVectorDistance(const ExprPtr& e) {
+  return e->op && e->op->left == kVector && e->op->result == oid::kFloat8 && IsSteady(e) && SubqueryReads(e).empty();
+}
+
+ExprPtr MatchNearest(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index,
+                     const Expr& distance) {
+  const IndexDescriptor& descriptor = scan.table->indexes[index].descriptor;
+  const std::optional<VectorMetric> metric = MetricOf(descriptor);
+  if (!metric || descriptor.state != IndexState::kPublic) return nullptr;
+  if (distance.kind != Expr::Kind::kFunction || !distance.op || distance.op->name != OperatorOfMetric(*metric))
+    return nullptr;
+  const ExprPtr predicate = PredicateOf(scan, index);
+  const ExprPtr part = InvertedPart(scan, index);
+  if (!part || (predicate && !Implies(conjuncts, predicate))) return nullptr;
+  for (size_t side = 0; side < 2; ++side) {
+    const ExprPtr& target = distance.args[1 - side];
+    if (SameExpr(*distance.args[side], *part) && !Intersects(Reads(target), Outputs(scan)) && IsSteady(target))
+      return target;
+  }
+  return nullptr;
 }
 
 ExprPtr AsAlternatives(const ExprPtr& conjunct) {

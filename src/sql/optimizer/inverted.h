@@ -12,6 +12,11 @@ namespace orrery::sql::optimizer {
 // not an inverted one, or answers nothing here.
 std::optional<KeyMatch> MatchInverted(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index);
 
+// Whether it is a distance of vectors that may be evaluated below a projection, even if it has a subquery.
+bool IsVectorDistance(const ExprPtr& e);
+// The vector from which `distance` is measured, if the index can search by that distance; otherwise null.
+ExprPtr MatchNearest(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index, const Expr& distance);
+
 // `a && '{1,2}'` as `a && '{1}' OR a && '{2}'`, and the same of `?|`. Null: it is something else.
 ExprPtr AsAlternatives(const ExprPtr& conjunct);
 

@@ -146,6 +146,7 @@ class PartMatcher {
   };
 
   bool IsPart(const ExprPtr& e) const {
+    if (NondeterministicCollation(CollationOfType(e->type.oid)) != NondeterministicCollation(collation_)) return false;
     const ExprPtr& plain = Plain(e);
     if (part_->kind != Expr::Kind::kColumn) return SameExpr(*plain, *Plain(part_));
     return plain->kind == Expr::Kind::kColumn && plain->column == part_->column;
@@ -436,6 +437,8 @@ const ExprPtr& Plain(const ExprPtr& expr) {
     const Oid from = e.args[0]->type.oid;
     if (IsIntegral(from) && IsIntegral(e.type.oid)) return IntegerWidth(from) <= IntegerWidth(e.type.oid);
     if (e.cast->method != CastPath::Method::kRelabel) return false;
+    const auto equality = [](Type type) { return NondeterministicCollation(CollationOfType(EqualityType(type))); };
+    if (equality(e.type) != equality(e.args[0]->type)) return false;
     if (e.type.oid == oid::kTid) return IntegerWidth(from) != 0;
     return IsText(e.type.oid) && IsText(from) && e.type.typmod < 0 && CollationOfType(e.type.oid) != kUnclearCollation;
   };

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "orrery/sql/types/alike.h"
+#include "orrery/sql/types/collation.h"
 #include "sql/optimizer/keys.h"
 
 namespace orrery::sql::optimizer {
@@ -44,6 +45,7 @@ bool SelectsRows(const Relation& r) {
 
 bool IsEquivalence(const Expr& condition) {
   if (!IsOperator(condition, "=") || !condition.op->merges || LacksCollation(condition)) return false;
+  if (IsNondeterministic(condition.args[0]->type.oid)) return false;
   const Operator& op = *condition.op;
   if (MayBeUnlike(condition.args[0]->type.oid) || MayBeUnlike(condition.args[1]->type.oid)) return false;
   return op.left == op.right || (IsIntegral(op.left) && IsIntegral(op.right));

@@ -38,7 +38,6 @@ constexpr StatementName kStatementNames[] = {
     {T_CreateOpFamilyStmt, "CREATE OPERATOR FAMILY"},
     {T_CreatePLangStmt, "CREATE LANGUAGE"},
     {T_CreatePublicationStmt, "CREATE PUBLICATION"},
-    {T_CreateRangeStmt, "CREATE TYPE … AS RANGE"},
     {T_CreateSubscriptionStmt, "CREATE SUBSCRIPTION"},
     {T_CreateTableSpaceStmt, "CREATE TABLESPACE"},
     {T_CreateTransformStmt, "CREATE TRANSFORM"},

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/sql/parser/parsed_routines.h"
+#include "orrery/sql/types/text_io.h"
 #include "sql/parser/postgres_tree.h"
 
 namespace orrery::sql {
@@ -43,6 +44,13 @@ class RoutineConverter {
       case T_DropStmt: return Drop(As<::DropStmt>(node));
       case T_DoStmt: return Do(As<::DoStmt>(node));
       case T_CallStmt: return Make("CALL", CallProcedure{queries_.Expression(AsNode(As<::CallStmt>(node)->funccall))});
+      case T_GrantStmt: return GrantOnLargeObjects(As<::GrantStmt>(node));
+      case T_AlterOwnerStmt: {
+        const auto* const alter = As<::AlterOwnerStmt>(node);
+        if (alter->objectType != OBJECT_LARGEOBJECT) return Alter(node);
+        return Make("ALTER LARGE OBJECT",
+                    AlterLargeObjects{.objects = {LargeObjectOf(alter->object)}, .roles = {RoleOf(alter->newowner)}});
+      }
       default: return Alter(node);
     }
   }
@@ -230,6 +238,32 @@ class RoutineConverter {
     for (int i = 0; i < list_length(node->objects); ++i)
       out.targets.push_back(NameOf(*kind, Element<::Node>(node->objects, i)));
     return Make(WithKind("DROP", node->removeType), std::move(out));
+  }
+
+  uint32_t LargeObjectOf(const ::Node* number) {
+    const auto value = ParseText({oid::kOid}, ValueText(number), {});
+    if (!value.ok()) state_.Fail(value.status());
+    return value.ok() ? uint32_t(value->as_int()) : 0;
+  }
+
+  Result GrantOnLargeObjects(const ::GrantStmt* node) {
+    if (node->objtype != OBJECT_LARGEOBJECT) return std::nullopt;
+    if (node->grant_option || node->grantor != nullptr)
+      state_.Unsupported("GRANT OPTION or GRANTED BY for a large object");
+    AlterLargeObjects out{node->is_grant ? AlterLargeObjects::Kind::kGrant : AlterLargeObjects::Kind::kRevoke};
+    out.select = out.update = node->privileges == nullptr;
+    for (int i = 0; i < list_length(node->privileges); ++i) {
+      const auto* const privilege = Element<::AccessPriv>(node->privileges, i);
+      const std::string name = Text(privilege->priv_name);
+      if ((name != "select" && name != "update") || privilege->cols != nullptr)
+        state_.Fail(Status(Code::kInvalidArgument, "0LP01", "invalid privilege type " + name + " for large object"));
+      (name == "select" ? out.select : out.update) = true;
+    }
+    for (int i = 0; i < list_length(node->objects); ++i)
+      out.objects.push_back(LargeObjectOf(Element<::Node>(node->objects, i)));
+    for (int i = 0; i < list_length(node->grantees); ++i)
+      out.roles.push_back(RoleOf(Element<::RoleSpec>(node->grantees, i)));
+    return Make(node->is_grant ? "GRANT" : "REVOKE", std::move(out));
   }
 
   Result Do(const ::DoStmt* node) {

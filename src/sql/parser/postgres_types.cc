@@ -34,6 +34,26 @@ ParsedRoleName OwnerOf(const ::RoleSpec* node) {
   return {node->roletype == ROLESPEC_SESSION_USER ? Kind::kSessionUser : Kind::kCurrentUser, ""};
 }
 
+ParsedNode CreateRangeOf(const ::CreateRangeStmt* node, ConversionState& state, PostgresQueryTree& queries) {
+  CreateRange out;
+  for (int i = 0; i < list_length(node->params); ++i) {
+    const auto* const option = Element<::DefElem>(node->params, i);
+    const std::string name = option->defname;
+    ParsedTypeName value;
+    value.names = {ValueText(option->arg)};
+    if (option->arg != nullptr && IsA(option->arg, TypeName)) value = queries.TypeName(As<::TypeName>(option->arg));
+    if (name == "subtype") out.subtype = value;
+    else if (name == "multirange_type_name") out.multirange = value;
+    else if (name == "subtype_diff") out.difference = value.names;
+    else if (name == "canonical" || name == "collation" || name == "subtype_opclass")
+      state.Unsupported("a range type with " + name);
+    else state.Fail(Status(Code::kInvalidArgument, "42601", "type attribute \"" + name + "\" not recognized"));
+  }
+  if (out.subtype.names.empty())
+    state.Fail(Status(Code::kInvalidArgument, "42601", "type attribute \"subtype\" is required"));
+  return NewTypeStatement("CREATE TYPE", Named(node->typeName), std::move(out));
+}
+
 ParsedNode AlterEnum(const ::AlterEnumStmt* node) {
   ParsedTypeName type = Named(node->typeName);
   if (node->oldVal)
@@ -113,6 +133,7 @@ ParsedNode PostgresTree::AlterDomainOf(const ::AlterDomainStmt* node) {
 
 ParsedNode PostgresTree::Type(const ::Node* node) {
   switch (nodeTag(node)) {
+    case T_CreateRangeStmt: return CreateRangeOf(As<::CreateRangeStmt>(node), state_, queries_);
     case T_CreateEnumStmt:
       return NewTypeStatement("CREATE TYPE", Named(As<::CreateEnumStmt>(node)->typeName),
                               CreateEnum{Strings(As<::CreateEnumStmt>(node)->vals)});
@@ -168,6 +189,7 @@ ParsedNode PostgresTree::RenameType(const ::RenameStmt* node) {
 bool PostgresTree::IsAboutTypes(const ::Node* node) {
   const auto is_type = [](::ObjectType type) { return type == OBJECT_TYPE || type == OBJECT_DOMAIN; };
   switch (nodeTag(node)) {
+    case T_CreateRangeStmt:
     case T_CreateEnumStmt:
     case T_AlterEnumStmt:
     case T_CreateDomainStmt:

@@ -7,6 +7,7 @@
 #include "orrery/sql/types/encoding.h"
 #include "sql/pgwire/codec.h"
 #include "sql/pgwire/errors.h"
+#include "sql/pgwire/function_call.h"
 #include "sql/pgwire/login.h"
 #include "sql/pgwire/message_sink.h"
 
@@ -300,10 +301,12 @@ void Connection::Impl::HandleMessage(const runtime::Context& context, const Mess
     case 'c':
     case 'f':
       return;  // what a client still sends after a failed COPY: ignored, as PostgreSQL does
-    case 'F':
+    case 'F': {
+      const Status status = RunFunctionCall(context, *session_, message.body, output_);
+      if (status.ok()) return ReadyForQuery();
       session_->FailTransaction(context);
-      ReportError(UnsupportedError("function call protocol message"), Phase::kReady);
-      return ReadyForQuery();
+      return FinishSimple(status);
+    }
     case 'p':
       return Fatal(ProtocolViolation("unexpected password message"));
     default: {

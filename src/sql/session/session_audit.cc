@@ -9,6 +9,7 @@
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/parser/hidden_passwords.h"
+#include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parsed_sessions.h"
 #include "orrery/sql/parser/parsed_statement.h"
 #include "sql/session/portals/portal_set.h"
@@ -45,7 +46,8 @@ bool IsAboutExtensions(const ParsedNode& node) {
 
 std::optional<AuditClass> ClassOf(const ParsedNode& node) {
   if (std::holds_alternative<ParsedSet>(node)) return AuditClass::kSetting;
-  if (std::holds_alternative<RoleStatementPtr>(node) || std::holds_alternative<GrantStatementPtr>(node)) {
+  if (std::holds_alternative<RoleStatementPtr>(node) || std::holds_alternative<GrantStatementPtr>(node) ||
+      RoutineActionOf<AlterLargeObjects>(node) != nullptr) {
     return AuditClass::kRole;
   }
   if (IsSchemaChange(node) || IsAboutExtensions(node)) return AuditClass::kSchema;

@@ -33,6 +33,13 @@ struct SessionSavepoint {
   size_t key_moves = 0;
 };
 
+struct OpenLargeObject {
+  Oid object = 0;  // 0: the descriptor is free
+  bool writes = false;
+  int64_t position = 0;
+  uint64_t savepoint_count = 0;  // of the transaction, when it was opened
+};
+
 class SessionTransaction {
  public:
   enum class State : uint8_t {
@@ -80,6 +87,7 @@ class SessionTransaction {
     replaced_functions.clear();
     written_storages.clear();
     deferred = {};
+    large_objects.clear();
     key_moves.reset();
     commit_tried = false;
     deadline = MonoTime::Infinite();
@@ -119,6 +127,7 @@ class SessionTransaction {
   // Storages whose rows the transaction itself has written, noted once it has changed a schema.
   std::vector<DescriptorId> written_storages;
   DeferredKeys deferred;
+  std::vector<OpenLargeObject> large_objects;  // by descriptor
   std::unique_ptr<KeyMoves> key_moves;  // null until a cursor is declared
   bool commit_tried = false;
   bool is_first_run = false;  // of a statement that would run again after a retry error

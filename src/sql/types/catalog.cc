@@ -116,14 +116,16 @@ class FunctionCatalogBuilder {
     RegisterSearchRanks(table_);
     RegisterShapeFunctions(table_);
     RegisterXmlFunctions(table_);
+    RegisterLargeObjectFunctions(table_);
     for (const ExtraFunction& e : extra) {
       ORRERY_ASSERT(e.evaluate != nullptr && IsBuiltinSymbol(e.symbol),
                     "ExtraFunction: evaluates a function of pg_proc");
       e.needs_argument_types ? table_.AddTyped(e.symbol, e.evaluate)
                              : table_.Add(e.symbol, e.evaluate);
     }
-    for (const auto rows : {BuiltinFunctions1(), BuiltinFunctions2(), BuiltinFunctions3(), ScalarFunctions(),
-                            RangeFunctions(), CatalogFunctionRows(), JsonFunctions(), DocumentFunctions()})
+    for (const auto rows :
+         {BuiltinFunctions1(), BuiltinFunctions2(), BuiltinFunctions3(), ScalarFunctions(), RangeFunctions(),
+          CatalogFunctionRows(), JsonFunctions(), DocumentFunctions(), LargeObjectFunctions()})
       for (const FunctionRow& row : rows) AddFunction(row);
     for (const SetFunctionRow& row : JsonSetFunctions()) AddSetFunction(row);
     AddCatalogSetFunctions();

@@ -6,6 +6,7 @@
 #include "orrery/base/hash.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/citext.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/jsonb.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/record.h"
@@ -32,6 +33,17 @@ uint64_t HashFloat(double value, uint64_t seed) {
   if (std::isnan(value)) return Mix(0x7FF8000000000000, seed);
   if (value == 0) value = 0;  // −0 = 0
   return Mix(std::bit_cast<uint64_t>(value), seed);
+}
+
+uint64_t HashBySortKey(Oid type, const Datum& value, uint64_t seed) {
+  if (const Oid element = ElementTypeOf(PlainType(type)); element != oid::kInvalid) {
+    for (const Datum& one : Array::Unpack(value).elements)
+      seed = HashDatum(CollatedType(element, CollationOfType(type)), one, seed);
+    return seed;
+  }
+  std::string key;
+  AppendSortKey(CollationOfType(type), ComparedText(PlainType(type), value.as_bytes()), key);
+  return Hash64(key, seed);
 }
 
 uint64_t HashNumeric(std::string_view packed, uint64_t seed) {
@@ -155,6 +167,7 @@ uint64_t HashDatum(Oid type, const Datum& value, uint64_t seed) {
       return Mix(uint64_t(span), Mix(uint64_t(span >> 64), seed));
     }
     case Datum::Kind::kBytes: {
+      if (IsNondeterministic(type)) return HashBySortKey(type, value, seed);
       const Oid form = RepresentedAs(IsCollated(type) ? PlainType(type) : type);
       if (form == oid::kRecord) return HashRecord(type, value, seed);
       if (form == oid::kJsonb) return HashJsonb(Jsonb::Of(value), seed);

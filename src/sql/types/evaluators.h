@@ -147,6 +147,7 @@ void RegisterTimetzFunctions(EvaluatorTable& table);
 void RegisterNetworkFunctions(EvaluatorTable& table);
 void RegisterMacFunctions(EvaluatorTable& table);
 void RegisterShapeFunctions(EvaluatorTable& table);
+void RegisterLargeObjectFunctions(EvaluatorTable& table);
 void RegisterXmlFunctions(EvaluatorTable& table);
 void RegisterMoneyFunctions(EvaluatorTable& table);
 void RegisterSystemNumberFunctions(EvaluatorTable& table);

@@ -181,7 +181,7 @@ Function KeyFunction(Oid argument, Evaluator evaluate) {
 
 InvertedClass InvertedClassNamed(std::string_view operator_class) {
   if (operator_class.empty()) return InvertedClass::kNone;
-  if (operator_class == "array_ops") return InvertedClass::kArray;
+  if (operator_class == "array_ops" || operator_class == "gin__int_ops") return InvertedClass::kArray;
   if (operator_class == "jsonb_ops") return InvertedClass::kJsonb;
   for (const char* declared : {"vector_l2_ops", "vector_ip_ops", "vector_cosine_ops", "vector_l1_ops", "shape_ops"})
     if (operator_class == declared) return InvertedClass::kDeclared;

@@ -65,7 +65,7 @@ bool Unify(const FunctionCatalog& catalog, std::span<const Oid> declared, std::s
       case kAnyrange:
       case kAnymultirange: {
         const RangeType* const range = declared[i] == kAnyrange ? FindRange(BaseTypeOf(type)) : FindMultirange(BaseTypeOf(type));
-        if (range == nullptr || (out.range != nullptr && out.range != range)) return false;
+        if (range == nullptr || (out.range != nullptr && out.range->range != range->range)) return false;
         out.range = range;
         type = range->element;
         if (out.element != oid::kInvalid && out.element != type) return false;

@@ -6,10 +6,13 @@
 #include "orrery/base/hash.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/citext.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/jsonb.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/type.h"
+#include "sql/types/containers/range.h"
+#include "sql/types/containers/range_forms.h"
 #include "sql/types/containers/record_fields.h"
 #include "sql/types/numeric/numeric_packed.h"
 #include "sql/types/text/collator.h"
@@ -193,7 +196,7 @@ void AppendCollatedKey(std::string& out, Oid type, std::string_view text, Direct
     AppendSortKey(CollationOfType(type), compared, sort_key);
     ordered::AppendBytes(out, sort_key, d);
   }
-  ordered::AppendBytes(out, compared, d);
+  ordered::AppendBytes(out, IsNondeterministic(type) ? std::string_view() : compared, d);
 }
 
 bool ReadCollatedKey(std::string_view& in, Oid type, Direction d, Datum& out) {
@@ -245,6 +248,7 @@ Status ReadKeyBytes(std::string_view& in, Oid type, Direction d, Datum& out) {
   if (type == oid::kJsonb) return ReadJsonbKey(in, Mask(d), out) ? OkStatus() : BadKey();
   std::string bytes;
   const TypeForms* const forms = FindForms(type);
+  if (IsRangeOrMultirange(type)) return ReadRangeKey(type, in, d, out) ? OkStatus() : BadKey();
   if (forms != nullptr && forms->read_key != nullptr) return forms->read_key(in, d, out) ? OkStatus() : BadKey();
   if (type == oid::kUuid) {
     if (in.size() < kUuidBytes) return BadKey();
@@ -262,6 +266,7 @@ Status ReadKeyBytes(std::string_view& in, Oid type, Direction d, Datum& out) {
 bool IsWellFormed(Oid type, std::string_view bytes) {
   if (IsStringType(type) || type == oid::kBytea || IsJsonType(type)) return true;  // jsonb copes with any bytes
   if (type == oid::kUuid) return bytes.size() == kUuidBytes;
+  if (IsRangeOrMultirange(type)) return IsWellFormedRange(type, bytes);
   if (const TypeForms* const forms = FindForms(type))
     return forms->kind == Datum::Kind::kBytes && forms->is_valid(Datum::Borrowed(bytes));
   return type == oid::kRecord ? IsWellFormedRecord(bytes) : IsWellFormedArray(ElementTypeOf(type), bytes);
@@ -510,6 +515,7 @@ Status SkipKeyColumn(std::string_view& in, Oid type, Direction d) {
 }
 
 bool KeyIsExact(Oid type, const Datum& value) {
+  if (IsNondeterministic(type)) return false;
   if (IsCollated(type)) type = PlainType(type);
   switch (value.kind()) {
     case Datum::Kind::kFloat:

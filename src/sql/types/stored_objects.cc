@@ -115,7 +115,7 @@ class ObjectScanner {
   Name ReadType() {
     const std::string name(TakeToken());
     if (FindExtensionType(name) == nullptr || rest_.starts_with('.') || !naming_.extension) return std::nullopt;
-    const Name schema = naming_.extension(name);
+    const Name schema = naming_.extension(FindExtensionType(name)->extension);
     return schema ? Name("::" + *schema + name) : std::nullopt;
   }
 

@@ -14,6 +14,7 @@
 #include "sql/types/binary_reader.h"
 #include "sql/types/coerce.h"
 #include "sql/types/containers/range.h"
+#include "sql/types/containers/range_forms.h"
 #include "sql/types/datetime/datetime.h"
 #include "sql/types/errors.h"
 #include "sql/types/json/json_path.h"
@@ -130,6 +131,7 @@ StatusOr<Datum> ParseValue(Type type, std::string_view text, const FormatContext
       return Datum::Bytes(path->ToString());
     }
     default:
+      if (IsRangeOrMultirange(type.oid)) return ParseRangeValue(type.oid, text, context);
       if (const TypeInfo* const made = type.oid < kFirstUserOid ? nullptr : FindType(type.oid);
           made != nullptr && made->kind != 'b') {
         return ParseUserType(type.oid, text, context);
@@ -286,6 +288,7 @@ StatusOr<Datum> ReceiveValue(Type type, BinaryReader& in) {
     case oid::kJsonb:
     case oid::kJsonpath: return ReceiveVersioned(type.oid, in, {});
     default:
+      if (IsRangeOrMultirange(type.oid)) return ReceiveRangeValue(type.oid, in);
       if (const TypeInfo* const made = type.oid < kFirstUserOid ? nullptr : FindType(type.oid);
           made != nullptr && made->kind != 'b') {
         return ReceiveUserType(type.oid, in.TakeAll());

@@ -48,6 +48,10 @@ const TypeForms* FindForms(Oid type) {
     case kCitext: return &kCitextForms;
     case kHstore: return &kHstoreForms;
     case kVector: return &kVectorForms;
+    case kLtree: return &kLtreeForms;
+    case kLquery: return &kLqueryForms;
+    case kLtxtquery: return &kLtxtqueryForms;
+    case kIntegerQuery: return &kIntegerQueryForms;
     case kXmlType: return &kXmlForms;
     default:
       if (IsCollated(type)) return &kCollatedForms;

@@ -48,6 +48,8 @@ extern const TypeForms kMoneyForms;                                   // money.c
 extern const TypeForms kCitextForms;                                  // extension_citext.cc
 extern const TypeForms kHstoreForms;                                  // hstore.cc
 extern const TypeForms kVectorForms;                                  // extension_vector.cc
+extern const TypeForms kLtreeForms, kLqueryForms, kLtxtqueryForms;    // ltree.cc
+extern const TypeForms kIntegerQueryForms;                            // extension_intarray.cc
 extern const TypeForms kXmlForms;                                     // xml_type.cc
 extern const TypeForms kCollatedForms;                                // row_codec.cc
 extern const TypeForms kXidForms, kXid8Forms, kTidForms, kLsnForms;  // system_numbers.cc

@@ -40,6 +40,12 @@ def main():
     diag = error_of(connection, "INSERT INTO with_psycopg2 (id) VALUES (1)").diag
     assert (diag.sqlstate, diag.schema_name, diag.table_name, diag.constraint_name) == (
         "23505", "public", "with_psycopg2", "with_psycopg2_pkey")
+    large = connection.lobject(mode="rwb")
+    assert large.write(bytes(range(256)) * 40) == 10240
+    assert large.seek(-3, 2) == 10237 and large.read() == b"\xfd\xfe\xff"
+    large.truncate(2)
+    assert connection.lobject(large.oid, "rb").read() == b"\0\1"
+    connection.rollback()
     connection.set_session(isolation_level="SERIALIZABLE", readonly=True)
     assert error_of(connection, "DELETE FROM with_psycopg2").pgcode == "25006"
     connection.set_session(isolation_level="READ COMMITTED", readonly=False, autocommit=True)

@@ -1,17 +1,19 @@
 """Partitions, text search and vectors, with one client.
 
-Statements by key run on a plain table and on one with many partitions. Vectors are measured on OrreryDB alone, because
-Debian's PostgreSQL has no pgvector.
+Statements by key run on a plain table and on one with many partitions. Debian's PostgreSQL has no pgvector, so
+vectors are compared with conda-forge's, if micromamba is installed.
 """
 
 # mypy: allow-untyped-calls
 
+import os
 import statistics
 import time
 from argparse import ArgumentParser
 from typing import Any, Iterable, Iterator
 
-from driver import pairs, suites
+from driver import pairs
+from driver.sides import Postgres
 
 Figures = Iterator[tuple[str, float]]
 BY_KEY = {"INSERT": "INSERT INTO {} VALUES ($1, 0)", "SELECT": "SELECT v FROM {} WHERE id = $1",
@@ -25,7 +27,7 @@ SEARCHES = {"a rare word": "w9000", "a common word": "w100", "a rare and a commo
 
 
 def add_options(parser: ArgumentParser) -> None:
-    parser.add_argument("--parts", default="partitions,text,vectors")
+    parser.add_argument("--parts", default="partitions,text,vectors,pgvector")
     parser.add_argument("--rows", type=int, default=100_000, help="documents and vectors (default 100000)")
     parser.add_argument("--partitions", type=int, default=1000)
     parser.set_defaults(pairs=0, noise=False)
@@ -66,19 +68,45 @@ def text(session: Any, options: Any) -> Figures:
         yield f"search {title}", median_ms(session, (f"{ranked}{n}" for n in range(5, 26)))
 
 
-def vectors(session: Any, options: Any) -> float:
-    session.query("CREATE EXTENSION vector")
-    session.query("CREATE TABLE items (id int PRIMARY KEY, v vector(384));"
-                  "CREATE TABLE centres AS SELECT c, array_agg(random())::vector AS v "
-                  "FROM generate_series(0, 999) c, generate_series(1, 384) GROUP BY c")
-    session.query(f"INSERT INTO items SELECT g, a.v + l2_normalize(b.v) FROM generate_series(1, {options.rows}) g "
-                  "JOIN centres a ON a.c = g % 1000 JOIN centres b ON b.c = g / 1000 % 1000")
-    targets = session.rows("SELECT v FROM centres LIMIT 7")
-    return median_ms(session, (f"SELECT id FROM items ORDER BY v <-> '{row[0]}' LIMIT 10" for row in targets))
+def vectors(session: Any, options: Any) -> Iterator[str]:
+    """1,000 clusters, whose points vary as much as their centres. The targets are further points."""
+    session.query("CREATE EXTENSION vector; SET maintenance_work_mem = '1GB'")
+    session.query("CREATE TABLE items (id int PRIMARY KEY, kind int, v vector(384)); CREATE TABLE bases AS SELECT c, "
+                  "array_agg(hashint4(c * 384 + i) / CASE WHEN c < 1000 THEN 2.1e9 ELSE 3.6e9::float8 END ORDER BY i)"
+                  "::vector AS v FROM generate_series(0, 5095) c, generate_series(1, 384) i GROUP BY c; ANALYZE bases")
+    points = ("SELECT g, hashint4(-g) & 15, c.v + n0.v + n1.v + n2.v FROM generate_series({}, {}) g "
+              "JOIN bases c ON c.c = g % 1000 " +
+              " ".join(f"JOIN bases n{i} ON n{i}.c = 1000 + (hashint4(3 * g + {i}) & 4095)" for i in range(3)))
+    for first in range(0, options.rows, 10_000):
+        session.query("INSERT INTO items " + points.format(first, min(first + 10_000, options.rows) - 1))
+    session.query("VACUUM ANALYZE items")
+    targets = [row[2] for row in session.rows(points.format(options.rows, options.rows + 29))]
+    searches = {title: [f"SELECT id FROM items {where} ORDER BY v <-> '{target}' LIMIT 10" for target in targets]
+                for title, where in (("all rows", ""), ("half of the rows", "WHERE kind < 8"),
+                                     ("one row in 16", "WHERE kind = 3"))}
+    exact = {query: session.rows(query) for queries in searches.values() for query in queries}
+    for title, queries in searches.items():
+        yield f"exact, {title}: {median_ms(session, queries[:9]):.1f} ms"
+    yield f"create hnsw: {median_ms(session, ['CREATE INDEX ON items USING hnsw (v vector_l2_ops)']):.0f} ms"
+    for title, queries in searches.items():
+        found = sum(row in exact[query] for query in queries for row in session.rows(query))
+        yield f"indexed, {title}: {median_ms(session, queries):.2f} ms, recall {found / len(queries) / 10:.1%}"
+
+
+def pgvector(run: Any) -> Iterator[str]:
+    if "PGVECTOR_BIN" not in os.environ:
+        return
+    os.environ["ORRERY_POSTGRES_BIN"] = os.environ["PGVECTOR_BIN"]
+    side = Postgres(run, 1, "pgvector")
+    side.start()
+    with side.session() as session:
+        yield from vectors(session, run.options)
+        yield session.value("SELECT extversion || ' on ' || version() FROM pg_extension WHERE extname = 'vector'")
+    side.stop()
 
 
 def bench(run: Any) -> Any:
-    results = []
+    results, notes = [], ["Medians at the client. ratio: postgresql ms / ours ms."]
     with pairs.beside_postgres(run, 1, reads_only=True) as (sides, _):
         with sides[0].session() as ours, sides[1].session() as theirs:
             for part in (part for part in (text, partitions) if part.__name__ in run.options.parts):
@@ -86,5 +114,7 @@ def bench(run: Any) -> Any:
                     results.append({"query": title, "ours ms": here, "postgresql ms": peer, "ratio": peer / here})
                     run.say(f"{title}: {here:.3f} / {peer:.3f} ms")
             if "vectors" in run.options.parts:
-                run.say(f"the ten nearest vectors: {vectors(ours, run.options):.1f} ms")
-    return suites.document(run, results)
+                notes += [f"OrreryDB, {line}" for line in vectors(ours, run.options)]
+    if "pgvector" in run.options.parts:
+        notes += [f"pgvector, {line}" for line in pgvector(run)]
+    return {"columns": ["query", "ours ms", "postgresql ms", "ratio"], "results": results, "notes": notes}

@@ -61,6 +61,8 @@ struct RoutineUses {
   bool calls = false;                          // a routine that was not inlined
   bool calls_volatile = false;
   bool calls_stable = false;
+  // If the caller sets it to false, the binder sets it to true for a type or function of version_19.h.
+  std::optional<bool> needs_version_19;
   std::vector<TriggeredChange> changes;
   std::vector<VariableUse> variables;
   // CALL: it is bound as a query of the input arguments.

@@ -139,8 +139,15 @@ struct CollationDescriptor {
   RoleId owner = 0;
   std::string locale;   // ICU's; empty: the collation is C
   std::string version;  // of ICU's rules, when it was made
+  bool nondeterministic = false;  // from cluster version 19 on
   template <class V> void Visit(V& v) {
-    v(1, id); v(2, schema); v(3, name); v(4, owner); v(5, locale); v(6, version);
+    v(1, id);
+    v(2, schema);
+    v(3, name);
+    v(4, owner);
+    v(5, locale);
+    v(6, version);
+    v(7, nondeterministic);
   }
 };
 

@@ -43,6 +43,7 @@ struct LeaseGroup {
   std::vector<std::shared_ptr<TableLease>> leases;
   TablePtr last_loaded;                       // the table with the latest `rows_since`
   std::atomic<uint64_t> open_at{UINT64_MAX};  // the Catalog::generation() at which all could be pinned
+  std::atomic<uint64_t> statistics_valid_at{0};  // a StatisticsBook::version() that has none newer than the plan's
 };
 
 // A version of a table that a plan was made for.
@@ -53,6 +54,7 @@ struct TableUse {
   bool may_be_hidden = false;         // by a relation of that name made later, in a schema earlier on the search path
   TableLockMode mode = TableLockMode::kAccessShare;  // at most kRowExclusive
   std::shared_ptr<LeaseGroup> group = nullptr;       // of this use and those that follow it
+  size_t group_size() const { return group ? group->leases.size() : 1; }
 };
 
 // What a session has made for itself alone: its schema pg_temp. Its CatalogTxns keep this up to date.

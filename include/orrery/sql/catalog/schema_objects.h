@@ -39,7 +39,15 @@ struct KeyCollation {
   std::string name;
   std::string locale;
   std::string version;
-  template <class V> void Visit(V& v) { v(1, oid); v(2, name); v(3, locale); v(4, version); }
+  bool nondeterministic = false;  // from cluster version 19 on
+  template <class V>
+  void Visit(V& v) {
+    v(1, oid);
+    v(2, name);
+    v(3, locale);
+    v(4, version);
+    v(5, nondeterministic);
+  }
 };
 
 struct IndexPart {
@@ -97,6 +105,7 @@ struct IndexDescriptor {
   // From cluster version 19 on.
   std::string declared_method;  // "gist", "spgist" or "brin": only shown, like `asked_for_hash`
   bool exclusion_deferrable = false;
+  std::string centroids;  // of a vector index (vector_lists.h); fixed while it has entries
   bool is_exclusion() const { return constraint == IndexConstraint::kExclusion; }
   // UNIQUE … DEFERRABLE, PRIMARY KEY … DEFERRABLE: `unique` is false, as there may be duplicates until somebody looks
   // for them (from cluster versions 6 and 9 on).
@@ -108,6 +117,7 @@ struct IndexDescriptor {
     v(8, constraint); v(9, predicate_sql); v(10, state); v(11, options); v(12, asked_for_hash);
     v(13, initially_deferred); v(14, marks.clustered); v(15, marks.replica_identity);
     v(16, marks.parent); v(17, marks.incomplete); v(18, declared_method); v(19, exclusion_deferrable);
+    v(20, centroids);
   }
 };
 

@@ -12,7 +12,7 @@
 
 namespace orrery::sql {
 
-enum class UserTypeKind : uint8_t { kEnum = 0, kDomain = 1, kComposite = 2 };
+enum class UserTypeKind : uint8_t { kEnum = 0, kDomain = 1, kComposite = 2, kRange = 3, kMultirange = 4 };
 
 // A value of an enum is an integer, `order`, in rows and keys: so it sorts and compares without a look at the type.
 struct EnumLabel {
@@ -52,7 +52,7 @@ struct TypeDescriptor {
   RoleId owner = 0;  // 0: the first role
   std::optional<Grants> grants;
   std::vector<EnumLabel> labels;          // kEnum, in their order
-  uint32_t base = 0;                      // kDomain: Oid, which may be a domain's
+  uint32_t base = 0;                      // kDomain: Oid, which may be a domain's; ranges: the subtype
   int32_t base_typmod = -1;
   bool not_null = false;
   std::optional<std::string> default_sql;
@@ -61,11 +61,17 @@ struct TypeDescriptor {
   std::string array_name;                 // "_mood", unless that was taken
   uint64_t version = 1;                   // +1 with every change
   DescriptorId relation;                  // kComposite: pg_class.oid of its attributes
+  // From cluster version 19 on.
+  DescriptorId counterpart;  // the multirange type of a range type, and vice versa
+  uint32_t difference = 0;   // the function subtype_diff, which is only shown
   template <class V> void Visit(V& v) {
     int32_t shifted = base_typmod + 1;
     v(1, id); v(2, array); v(3, schema); v(4, name); v(5, kind); v(6, owner); v(7, grants); v(8, labels); v(9, base);
     v(10, shifted); v(11, not_null); v(12, default_sql); v(13, checks); v(14, attributes); v(15, array_name);
-    v(16, version); v(17, relation);
+    v(16, version);
+    v(17, relation);
+    v(18, counterpart);
+    v(19, difference);
     if (shifted != base_typmod + 1) base_typmod = shifted - 1;
   }
 };

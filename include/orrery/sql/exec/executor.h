@@ -82,6 +82,8 @@ struct ExecEnv {
   // Not 0: plain reads do not see the transaction's later writes, which are those of routines that the statement calls.
   uint32_t own_writes_up_to = 0;
   Workspace* workspace = nullptr;  // null: there are neither fragments nor temporary files
+  // Called once for each input of an append that pruning chooses. May be null.
+  std::function<void(const PhysicalNode&)> on_partition = nullptr;
 };
 
 // What becomes of the transaction with the last write.

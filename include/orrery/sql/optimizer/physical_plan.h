@@ -30,6 +30,13 @@ struct PhysicalTableLeaf : PhysicalNode {
   uint32_t index = 0;
   bool index_only = false;
 };
+// A search in a vector index. It returns, in no order, rows among which the `count` nearest probably are.
+struct NearestSearch {
+  ExprPtr distance;  // over the scan's row; null: it is another kind of scan
+  ExprPtr target;    // this and `count` read no columns of the scan
+  ExprPtr count;
+};
+
 struct PhysicalScan : PhysicalTableLeaf {
   PhysicalScan() : PhysicalTableLeaf(PhysicalKind::kScan) {}
   // More spans than one: the key begins with the values of any of these, which are equally many (a null pointer: IS
@@ -44,6 +51,7 @@ struct PhysicalScan : PhysicalTableLeaf {
   bool skips_first = false;
   // If not 0, only the first entry for each value of this many leading columns is read. There is no filter.
   uint32_t distinct_parts = 0;
+  NearestSearch nearest;
   bool reverse = false;
   std::optional<uint64_t> row_hint;  // how many rows are probably needed, after the filter
   bool columnar = false;  // it runs as a fragment, together with what can be computed from it in column batches

@@ -119,9 +119,21 @@ struct CallProcedure {
   ParsedExprPtr call;
 };
 
+// ALTER LARGE OBJECT, GRANT and REVOKE. They change rows, through the same code as the functions on large objects.
+struct AlterLargeObjects {
+  enum class Kind : uint8_t { kOwner, kGrant, kRevoke };
+  Kind kind = Kind::kOwner;
+  std::vector<uint32_t> objects;
+  std::vector<ParsedRoleName> roles;
+  bool select = false;
+  bool update = false;
+};
+
 struct RoutineStatement {
   std::string command;  // its tag
-  std::variant<CreateRoutine, CreateTrigger, AlterRoutine, DropRoutines, SwitchTriggers, DoBlock, CallProcedure> action;
+  std::variant<CreateRoutine, CreateTrigger, AlterRoutine, DropRoutines, SwitchTriggers, DoBlock, CallProcedure,
+               AlterLargeObjects>
+      action;
 };
 
 // Null if the statement is of another kind.

@@ -17,6 +17,11 @@ struct CreateEnum {
 struct CreateComposite {
   std::vector<ParsedColumnDefinition> attributes;
 };
+struct CreateRange {
+  ParsedTypeName subtype;
+  ParsedTypeName multirange;  // without names: the default
+  std::vector<std::string> difference;
+};
 struct CreateDomain {
   ParsedTypeName base;
   ParsedExprPtr default_value;
@@ -72,7 +77,7 @@ struct TypeStatement {
   bool is_about_domain = false;  // it says DOMAIN, where TYPE would do for both
   ParsedTypeName type;       // but for DropTypes
   std::variant<CreateEnum, CreateComposite, CreateDomain, AddEnumLabel, RenameEnumLabel, RenameInType, ChangeTypeOwner,
-               ChangeTypeSchema, AlterDomain, AlterAttributes, DropTypes>
+               ChangeTypeSchema, AlterDomain, AlterAttributes, DropTypes, CreateRange>
       action;
 };
 

@@ -1,5 +1,5 @@
 // Collations: in which order strings come, and what the other case of a letter is. Three kinds: the database's own by
-// default, C's (bytes, ASCII's letters) and ICU's. All of them are deterministic: only equal bytes are equal strings.
+// default, C's (bytes, ASCII's letters) and ICU's. Only a nondeterministic one takes different bytes for equal strings.
 //
 // How expressions carry them: Type::collation says what is known of a value, as PostgreSQL derives it; only the binder
 // looks at it. Where an order or a case depends on one, the value gets a *collated type*: the OID of its type and the
@@ -14,7 +14,7 @@
 #include <string_view>
 
 #include "orrery/base/status.h"
-#include "orrery/sql/types/oid.h"
+#include "orrery/sql/types/type.h"
 
 namespace orrery::sql {
 
@@ -36,6 +36,7 @@ struct Collation {
   Oid oid = 0;
   std::string name;    // "de-x-icu"
   std::string locale;  // ICU's; empty: none of ICU's
+  bool nondeterministic = false;
   bool is_icu() const { return !locale.empty(); }
 };
 
@@ -64,5 +65,20 @@ Oid CollatedType(Oid type, Oid collation);
 Oid PlainType(Oid type);
 // 0: of a plain type.
 Oid CollationOfType(Oid type);
+
+// The OID in a Type::collation if that collation is nondeterministic; otherwise 0.
+inline Oid NondeterministicCollation(uint32_t collation) {
+  collation &= ~kExplicitCollation;
+  const Collation* const found = collation < kFirstUserOid ? nullptr : FindCollation(collation);
+  return found != nullptr && found->nondeterministic ? collation : 0;
+}
+inline bool IsNondeterministic(Oid type) {
+  return IsCollated(type) && NondeterministicCollation(CollationOfType(type)) != 0;
+}
+// The type by which values are grouped and made distinct.
+inline Oid EqualityType(Type type) {
+  const Oid collation = NondeterministicCollation(type.collation);
+  return collation == 0 || IsCollated(type.oid) ? type.oid : CollatedType(type.oid, collation);
+}
 
 }  // namespace orrery::sql

@@ -23,6 +23,8 @@ inline constexpr std::string_view kFirstExtension = "plpgsql";
 
 // Functions of extensions have OIDs from here on, below those of users' objects.
 inline constexpr uint32_t kExtensionFunctionOids = 14400;
-inline constexpr uint32_t kExtensionFunctionOidsEnd = 14900;
+inline constexpr uint32_t kExtensionFunctionOidsEnd = 15200;
+// Of tsm_system_rows: returns its argument if that is a valid sample size.
+inline constexpr uint32_t kSystemRowsFunction = 15190;
 
 }  // namespace orrery::sql

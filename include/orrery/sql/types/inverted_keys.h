@@ -14,7 +14,7 @@
 namespace orrery::sql {
 
 // PostgreSQL's operator classes for "gin". The names are stored in descriptors. kDeclared stands for those of
-// vectors and shapes: such an index lists the rows and answers no operator.
+// vectors and shapes, which answer no condition. Vector indexes have keys of their own (vector_lists.h).
 enum class InvertedClass : uint8_t { kNone, kArray, kJsonb, kJsonbPaths, kTrigrams, kHstore, kLexemes, kDeclared };
 InvertedClass InvertedClassNamed(std::string_view operator_class);
 // Its class for a type, "" if there is none: array_ops, jsonb_ops.

@@ -1,4 +1,4 @@
-// The built-in range types and their multiranges: what belongs together. Constant data: any thread.
+// Range types and their multiranges. Thread-safe. Pointers to user-defined ones are as short-lived as FindType's.
 #pragma once
 
 #include <span>
@@ -21,13 +21,14 @@ struct RangeType {
   Oid canonical;  // functions, 0 if there is none
   Oid difference;
 };
-std::span<const RangeType> RangeTypes();  // by `range`
+std::span<const RangeType> RangeTypes();  // the built-in ones, by `range`
 // By either of its types; null for others.
 const RangeType* FindRange(Oid range);
 const RangeType* FindMultirange(Oid multirange);
 inline bool IsRangeOrMultirange(Oid type) {
   constexpr Oid kFirst = 3904, kLast = 4536;
-  return type >= kFirst && type <= kLast && (FindRange(type) != nullptr || FindMultirange(type) != nullptr);
+  return ((type >= kFirst && type <= kLast) || type >= kFirstUserOid) &&
+         (FindRange(type) != nullptr || FindMultirange(type) != nullptr);
 }
 
 // The ranges of a multirange, as an array: for unnest(). 0 for another type.

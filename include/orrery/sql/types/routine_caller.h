@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "orrery/sql/types/functions.h"
+#include "orrery/sql/types/large_objects.h"
 
 namespace orrery::sql {
 
@@ -15,6 +16,7 @@ class RoutineCaller {
   virtual Status Call(const RoutineCall& call, std::span<const Datum> args, Datum* out) = 0;
   // A function that does not return a set emits one row.
   virtual Status CallForRows(const RoutineCall& call, std::span<const Datum> args, const EmitRow& emit) = 0;
+  virtual StatusOr<Datum> CallLargeObject(LargeObjectCall call, std::span<const Datum> args) = 0;
   // The rows that the running trigger can read.
   enum class TriggerRows : uint8_t { kOldTable, kNewTable, kDdlCommands, kDroppedObjects };
   virtual Status EmitTriggerRows(TriggerRows which, const EmitRow& emit) = 0;

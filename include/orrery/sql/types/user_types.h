@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/type.h"
 
 namespace orrery::sql {
@@ -48,6 +49,7 @@ struct UserType {
   std::vector<Label> labels;      // of an enum, in their order
   std::vector<uint32_t> by_name;  // their positions, for FindLabel
   std::vector<Field> fields;      // of a composite type
+  RangeType range = {};           // of a range or multirange type
 
   void SetLabels(std::vector<Label> in_order);
   const Label* FindLabel(std::string_view label) const;  // null if there is none

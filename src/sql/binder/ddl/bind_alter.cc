@@ -8,6 +8,7 @@
 #include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/routine_caller.h"
 #include "sql/binder/bind_context.h"
@@ -345,7 +346,8 @@ Status DdlBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand& c
     }
     for (IndexPart& part : index.parts) {
       if (column != table.columns.end() && part.column_id == column->id && IsInverted(index)) {
-        RETURN_IF_ERROR(class_again(command.type.oid, part));
+        if (!MetricOf(index) || BaseTypeOf(command.type.oid) != kVector)
+          RETURN_IF_ERROR(class_again(command.type.oid, part));
         changes = true;
       }
       if (part.column_id != 0 || !UsesColumn(part.expression_sql, command.name)) continue;

@@ -98,7 +98,8 @@ bool IsDeclaredMethod(std::string_view method) { return method == "gist" || meth
 // The operator class of such a method as it is shown: empty if it is a default.
 StatusOr<std::string> DeclaredClass(const std::string& name, std::string_view method) {
   const bool is_brin = method == "brin";
-  if (is_brin ? name.ends_with("_bloom_ops") || name.ends_with("_minmax_multi_ops") : name == "inet_ops")
+  if (is_brin ? name.ends_with("_bloom_ops") || name.ends_with("_minmax_multi_ops")
+              : name == "inet_ops" || name == "gist__intbig_ops")
     return QuoteIdentifier(name);
   const bool is_default =
       is_brin ? name.ends_with("_minmax_ops") || name.ends_with("_inclusion_ops")
@@ -340,7 +341,10 @@ Status IndexBinder::ClassOfInverted(const ParsedIndexElement& element, Oid type,
   if (name.empty()) return usual.empty() ? NoDefaultClass(type, "gin") : OkStatus();
   const InvertedClass of = InvertedClassNamed(name);
   constexpr Oid kShowTrigrams = 14442;  // a function of the extension that has the class
-  const bool is_missing = of == InvertedClass::kTrigrams && !context_.options().functions.FindFunction(kShowTrigrams);
+  const FunctionCatalog& functions = context_.options().functions;
+  const bool is_missing = name == "gin__int_ops"
+                              ? functions.Overloads("icount").empty()
+                              : of == InvertedClass::kTrigrams && !functions.FindFunction(kShowTrigrams);
   if (of == InvertedClass::kNone || is_missing)
     return context_.Error("42704", quoted + " does not exist for access method \"gin\"");
   if (TakesInvertedClass(type, of)) return OkStatus();

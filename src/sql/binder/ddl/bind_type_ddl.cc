@@ -4,11 +4,15 @@
 #include "orrery/sql/catalog/ddl/type_commands.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/array.h"
+#include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/extensions.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
 #include "sql/binder/ddl/definition_binder.h"
 #include "sql/binder/ddl/type_ddl_binder.h"
 #include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/routines/routine_resolver.h"
 
 namespace orrery::sql {
 
@@ -30,6 +34,34 @@ Status TypeDdlBinder::Define(const CreateComposite& create, TypeDescriptor& out)
     out.attributes.push_back(std::move(attribute));
   }
   return OkStatus();
+}
+
+Status TypeDdlBinder::Define(const CreateRange& create, TypeDescriptor& out) {
+  out.kind = UserTypeKind::kRange;
+  ASSIGN_OR_RETURN(const Type subtype, catalog_.ResolveType(create.subtype));
+  out.base = subtype.oid;
+  const std::string name(TypeName(out.base));
+  if (FindType(out.base)->kind == 'p') return context_.Error("42804", "range subtype cannot be " + name);
+  // Bounds are stored in their binary form, and compared without a collation.
+  if (out.base >= kExtensionFunctionOids || ElementTypeOf(out.base) != oid::kInvalid ||
+      (IsStringType(out.base) && SortsByRules(context_.options().collation)))
+    return UnsupportedError("a range over type " + name);
+  if (!IsKeyType(out.base))
+    return context_.Error("42704", "data type " + name + " has no default operator class for access method \"btree\"");
+  if (create.difference.empty()) return OkStatus();
+  const std::vector<Oid> arguments(2, out.base);
+  const auto take = [&](Oid function, Oid result, Volatility volatility) {
+    out.difference = function;
+    if (result == oid::kFloat8 && volatility == Volatility::kImmutable) return OkStatus();
+    return context_.Error("42P17", "range subtype diff function must be immutable and return type double precision");
+  };
+  for (const Function* const function : context_.options().functions.Overloads(create.difference.back()))
+    if (function->arguments == arguments) return take(function->oid, function->result, function->volatility);
+  ASSIGN_OR_RETURN(const std::vector<RoutinePtr> visible, RoutineResolver(context_).Visible(create.difference));
+  for (const RoutinePtr& routine : visible)
+    if (routine->InputTypes() == arguments) return take(routine->id, routine->result, routine->volatility);
+  return context_.Error("42883",
+                        "function " + create.difference.back() + "(" + name + ", " + name + ") does not exist");
 }
 
 Status TypeDdlBinder::Define(const CreateDomain& create, const std::string& name, TypeDescriptor& out) {
@@ -155,6 +187,7 @@ StatusOr<BoundNode> TypeDdlBinder::Types(const TypeStatementPtr& statement) {
     for (const std::string& label : create->labels) command.made.labels.push_back({.name = label});
   if (const auto* create = std::get_if<CreateComposite>(&statement->action))
     RETURN_IF_ERROR(Define(*create, command.made));
+  if (const auto* create = std::get_if<CreateRange>(&statement->action)) RETURN_IF_ERROR(Define(*create, command.made));
   if (const auto* create = std::get_if<CreateDomain>(&statement->action))
     RETURN_IF_ERROR(Define(*create, statement->type.names.back(), command.made));
   if (const auto* alter = std::get_if<AlterDomain>(&statement->action))

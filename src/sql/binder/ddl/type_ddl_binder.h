@@ -25,6 +25,7 @@ class TypeDdlBinder {
  private:
   Status Define(const CreateComposite& create, TypeDescriptor& out);
   Status Define(const CreateDomain& create, const std::string& name, TypeDescriptor& out);
+  Status Define(const CreateRange& create, TypeDescriptor& out);
   Status Alter(const AlterDomain& action, const ParsedTypeName& name, TypeDescriptor& made, BoundDdl& out);
   StatusOr<TypeAttribute> AttributeOf(const ParsedColumnDefinition& parsed);
   StatusOr<std::optional<std::string>> DomainDefaultSql(const ParsedExprPtr& expr, const std::string& name, Type base);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/collation.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/collation_resolver.h"
 #include "sql/binder/expr/collations.h"
@@ -74,6 +75,26 @@ ExprPtr AsCollated(const ExprPtr& expr, Oid collation) {
 }
 
 }  // namespace
+
+// These functions would compare bytes.
+Status CheckNondeterministicCall(const Function& function) {
+  const std::string_view name = function.name;
+  const auto is_any = [&](std::initializer_list<std::string_view> names) {
+    return std::ranges::count(names, name) > 0;
+  };
+  std::string what;
+  if (name.ends_with("like")) what = name.ends_with("iclike") || name.ends_with("icnlike") ? "ILIKE" : "LIKE";
+  if (name.find("regex") != name.npos || (name == "substring" && function.arguments[1] == oid::kText))
+    what = "regular expressions";
+  if (is_any({"strpos", "position", "replace", "split_part", "starts_with", "string_to_array"}))
+    what = "substring searches";
+  if (is_any({"arraycontains", "arraycontained", "arrayoverlap", "array_position", "array_positions", "array_remove",
+              "array_replace"}))
+    what = "searches in arrays";
+  if (function.result == oid::kBool && std::ranges::count(function.arguments, Oid{oid::kName}) > 0) what = "type name";
+  if (what.empty() || function.oid >= kFirstUserOid) return OkStatus();
+  return {Code::kUnimplemented, "0A000", "nondeterministic collations are not supported for " + what};
+}
 
 std::string NameOfCollation(uint32_t collation) {
   const Collation* const found = FindCollation(collation == 0 ? kDefaultCollation : collation & ~kExplicitCollation);
@@ -155,7 +176,7 @@ bool CollationResolver::AsksForCollation(const sql::Function& function, uint32_t
   const CollatedFunction* const form = context_.options().functions.FindCollated(function);
   if (form == nullptr) return false;
   if (effective == kUnclearCollation || form->use == Use::kCase) return true;
-  return form->use == Use::kOrder && SortsByRules(effective);
+  return form->use == Use::kOrder ? SortsByRules(effective) : NondeterministicCollation(effective) != 0;
 }
 
 // What has just been made gets its collation, and its function the form that goes by it.
@@ -168,13 +189,17 @@ ExprPtr CollationResolver::Collated(ExprPtr expr) {
   const uint32_t effective = Effective(merged);
   const bool is_collatable = IsCollatable(expr->type.oid);
   const bool asks = expr->function && AsksForCollation(*expr->function, effective);
+  const bool is_nondeterministic = expr->function && NondeterministicCollation(effective) != 0;
+  if (is_nondeterministic && collation_fault_.ok()) collation_fault_ = CheckNondeterministicCall(*expr->function);
   const bool is_extreme = expr->kind == Expr::Kind::kGreatest || expr->kind == Expr::Kind::kLeast;
   if (!asks && !is_extreme && (!is_collatable || merged == expr->type.collation)) return expr;
   auto out = std::make_shared<Expr>(*expr);
   if (is_collatable) out->type.collation = merged;
   if (asks) {
     out->function = &context_.options().functions.FindCollated(*expr->function)->function;
-    out->args[0] = AsCollated(out->args[0], effective);
+    // Hash tables and indexes may take the type of either side.
+    const size_t count = is_nondeterministic && out->kind != Expr::Kind::kAnyArray ? out->args.size() : 1;
+    for (size_t i = 0; i < count; ++i) out->args[i] = AsCollated(out->args[i], effective);
   }
   if (!is_extreme || !is_collatable || IsCollated(expr->type.oid)) return out;
   if (effective == kUnclearCollation && collation_fault_.ok()) collation_fault_ = UnclearCollation("string comparison");

@@ -512,7 +512,8 @@ StatusOr<ExprPtr> ExpressionBinder::QuantifiedSubquery(const ParsedExpr& expr, c
   bool by_rules = name != "=" && name != "<>" && SortsByRules(collations_.Effective(collations_.MergedCollation(pair)));
   for (size_t i = 0; i < left.size(); ++i) {  // without a collation the comparison fails, so it cannot be hashed
     const ExprPtr sides[] = {left[i], MakeColumn(0, output.result[i].type, "")};
-    by_rules = by_rules || collations_.MergedCollation(sides) == kUnclearCollation;
+    const uint32_t merged = collations_.MergedCollation(sides);
+    by_rules = by_rules || merged == kUnclearCollation || NondeterministicCollation(merged) != 0;
   }
   if ((left.size() > 1 && name != "=" && !turned) || by_rules) {
     // Each row is compared inside the subquery; ANY and ALL are then over what came out.

@@ -2,6 +2,7 @@
 #include <array>
 
 #include "orrery/sql/types/compare.h"
+#include "orrery/sql/types/extensions.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/expr/type_coercer.h"
@@ -45,6 +46,25 @@ Status SampleByKey(EvalContext& context, std::span<const Datum> args, Datum* out
   return OkStatus();
 }
 
+// ORDER BY random() LIMIT count.
+RelationPtr RandomRows(const FunctionCatalog& functions, RelationPtr rows, const ExprPtr& count) {
+  const auto call = [](const Function* function, std::vector<ExprPtr> args) {
+    auto out = New(Expr::Kind::kFunction, {function->result}, -1);
+    out->function = function;
+    out->args = std::move(args);
+    return out;
+  };
+  for (const Relation::Kind kind : {Relation::Kind::kSort, Relation::Kind::kLimit}) {
+    auto above = std::make_shared<Relation>();
+    above->kind = kind;
+    above->columns = rows->columns;
+    above->inputs = {std::exchange(rows, above)};
+  }
+  rows->inputs[0]->sort_keys = {{call(functions.Overloads("random")[0], {})}};
+  rows->limit = call(functions.FindFunction(kSystemRowsFunction), {count});
+  return rows;
+}
+
 Function SampleFunction(Evaluator evaluate, Volatility volatility) {
   Function f;
   f.name = "tablesample";
@@ -63,7 +83,9 @@ StatusOr<RelationPtr> QueryBinder::Sampled(RelationPtr scan, const ParsedFrom& i
   static const sql::Function kByChance = SampleFunction(&SampleByChance, Volatility::kVolatile);
   static const sql::Function kByKey = SampleFunction(&SampleByKey, Volatility::kStable);
   const std::string& method = item.sample_method;
-  if (method != "bernoulli" && method != "system")
+  const FunctionCatalog& functions = context_.options().functions;
+  const bool counts = method == "system_rows" && functions.FindFunction(kSystemRowsFunction) != nullptr;
+  if (method != "bernoulli" && method != "system" && !counts)
     return context_.Error("42704", "tablesample method " + method + " does not exist", item.sample_position);
   if (item.sample_arguments.size() != 1)
     return context_.Error(
@@ -77,6 +99,13 @@ StatusOr<RelationPtr> QueryBinder::Sampled(RelationPtr scan, const ParsedFrom& i
   auto test = New(Expr::Kind::kFunction, {oid::kBool}, -1);
   test->function = item.sample_seed ? &kByKey : &kByChance;
   ASSIGN_OR_RETURN(const ExprPtr percentage, expressions_.Bind(*item.sample_arguments[0], outer));
+  if (counts) {
+    if (item.sample_seed)
+      return context_.Error("0A000", "tablesample method system_rows does not support REPEATABLE",
+                            item.sample_position);
+    ASSIGN_OR_RETURN(const ExprPtr count, coercer_.Coerce(percentage, {oid::kInt8}, CastContext::kAssignment));
+    return RandomRows(functions, std::move(scan), count);
+  }
   ASSIGN_OR_RETURN(ExprPtr share, coercer_.Coerce(percentage, {oid::kFloat4}, CastContext::kAssignment));
   // A table without rows does not come to the function.
   if (IsConstant(*share)) RETURN_IF_ERROR(ShareOf(share->value).status());

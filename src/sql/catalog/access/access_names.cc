@@ -47,7 +47,7 @@ uint32_t Access::CollationOf(DescriptorId database) const {
 
 void Access::ReadDatabases() {
   for (const CollationDescriptor& made : descriptor_.collations)
-    RegisterCollation({Oid(made.id.value()), made.name, made.locale});
+    RegisterCollation({Oid(made.id.value()), made.name, made.locale, made.nondeterministic});
   databases_ = {Template(kTemplate1Id, "template1", false), Template(kTemplate0Id, "template0", true),
                 {.id = kDatabaseId, .name = "postgres"}};
   for (const DatabaseDescriptor& stored : descriptor_.databases) {

@@ -6,12 +6,14 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/stored_objects.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/catalog/access/role_resolver.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/writers/access_writer.h"
@@ -33,7 +35,7 @@ std::string FullName(const ParsedTableName& name) { return (name.schema.empty() 
 bool IsOfC(std::string_view locale) { return locale == "C" || locale == "POSIX"; }
 
 // ICU's locale; empty: C.
-StatusOr<std::string> LocaleOf(const std::vector<ParsedOption>& options) {
+StatusOr<std::string> LocaleOf(const std::vector<ParsedOption>& options, bool& nondeterministic) {
   std::string provider = "libc", locale;
   for (const ParsedOption& option : options) {
     if (option.name == "provider") {
@@ -41,14 +43,18 @@ StatusOr<std::string> LocaleOf(const std::vector<ParsedOption>& options) {
     } else if (option.name == "locale" || option.name == "lc_collate" || option.name == "lc_ctype") {
       locale = option.value;
     } else if (option.name == "deterministic") {
-      if (option.value == "false" || option.value == "off" || option.value == "0")
-        return UnsupportedError("a collation that is not deterministic");
+      const std::string value = absl::AsciiStrToLower(option.value);
+      nondeterministic = value == "false" || value == "off" || value == "0";
+      if (!nondeterministic && !value.empty() && value != "true" && value != "on" && value != "1")
+        return Status(Code::kInvalidArgument, "42601", "deterministic requires a Boolean value");
     } else if (option.name != "version") {
       return Status(Code::kInvalidArgument, "42601", "collation attribute \"" + option.name + "\" not recognized");
     }
   }
   if (provider != "icu" && provider != "libc") return BadCollation("unrecognized collation provider: " + provider);
   if (locale.empty()) return BadCollation("parameter \"locale\" must be specified");
+  if (provider == "libc" && nondeterministic)
+    return Status(Code::kUnimplemented, "0A000", "nondeterministic collations not supported with this provider");
   if (provider == "libc" && IsOfC(locale)) return std::string();
   if (provider == "libc") return UnsupportedError("a collation of libc's locale " + locale);
   RETURN_IF_ERROR(CheckIcuLocale(locale));
@@ -78,7 +84,9 @@ Status CollationDdl::Run(const CreateCollation& command) {
   CollationDescriptor made{
       .id = {}, .schema = ddl_.schemas.FindSchema(schema), .name = command.name.name, .owner = ddl_.scope.role()};
   if (command.from.empty()) {
-    ASSIGN_OR_RETURN(made.locale, LocaleOf(command.options));
+    ASSIGN_OR_RETURN(made.locale, LocaleOf(command.options, made.nondeterministic));
+    if (made.nondeterministic && !ddl_.scope.catalog().has_partitions())
+      return AwaitsUpgrade("a nondeterministic collation");
   } else {
     const ParsedTableName from{.schema = command.from.size() > 1 ? command.from[0] : "", .name = command.from.back()};
     const auto other = FindMade(*access, from);
@@ -87,6 +95,7 @@ Status CollationDdl::Run(const CreateCollation& command) {
     if (known != nullptr && known->oid == kDefaultCollation)
       return BadCollation("collation \"default\" cannot be copied");
     made.locale = known != nullptr ? known->locale : other->locale;
+    made.nondeterministic = known == nullptr && other->nondeterministic;
   }
   const auto is_taken = [&](const CollationDescriptor& c) { return c.schema == made.schema && c.name == made.name; };
   const auto& all = access->descriptor().collations;
@@ -99,7 +108,7 @@ Status CollationDdl::Run(const CreateCollation& command) {
   }
   ASSIGN_OR_RETURN(made.id, ddl_.scope.NewId(ddl_.context));
   const Oid oid = Oid(made.id.value());
-  RegisterCollation({oid, made.name, made.locale});
+  RegisterCollation({oid, made.name, made.locale, made.nondeterministic});
   made.version = CollationVersion(oid);
   return AccessWriter(ddl_).ChangeAccess([&](AccessDescriptor& after) { after.collations.push_back(std::move(made)); });
 }

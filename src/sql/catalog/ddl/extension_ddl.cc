@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "orrery/sql/catalog/extension_users.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/writers/access_writer.h"
 #include "sql/catalog/writers/comment_store.h"
@@ -21,6 +22,9 @@ Status ExtensionDdl::SetExtensions(const CatalogTxn::ChangeExtensions& change) {
   ASSIGN_OR_RETURN(const DescriptorId id, ddl_.scope.NewId(ddl_.context));
   AccessDescriptor after = before->descriptor();
   RETURN_IF_ERROR(change(after.extensions, uint32_t(id.value())));
+  for (const ExtensionDescriptor& extension : after.extensions)
+    if (IsExtensionOfVersion19(extension.name) && !ddl_.scope.catalog().has_partitions())
+      return AwaitsUpgrade("extension " + extension.name);
   for (const ExtensionDescriptor& extension : before->descriptor().extensions) {
     if (std::ranges::find(after.extensions, extension.id, &ExtensionDescriptor::id) != after.extensions.end()) continue;
     // The caller has found no dependents, but another transaction may be creating one.

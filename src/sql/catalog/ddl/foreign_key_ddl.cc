@@ -10,6 +10,7 @@
 
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/types/collation.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl/dependents.h"
 #include "sql/catalog/ddl/sequence_ddl.h"
@@ -133,6 +134,8 @@ Status CheckTypes(const TableDescriptor& child, const TableDescriptor& parent, c
   for (size_t i = 0; i < key.columns.size(); ++i) {
     const ColumnDescriptor& from = ColumnOf(child, key.columns[i]);
     const ColumnDescriptor& to = ColumnOf(parent, key.parent_columns[i]);
+    if (NondeterministicCollation(from.collation) != NondeterministicCollation(to.collation))
+      return UnsupportedError("a foreign key between a nondeterministic collation and another one");
     if (KeyTypesFit(from.type, to.type)) continue;
     return KeyError("42804", "foreign key constraint \"" + key.name + "\" cannot be implemented")
         .WithDetail("Key columns \"" + from.name + "\" and \"" + to.name + "\" are of incompatible types: " +

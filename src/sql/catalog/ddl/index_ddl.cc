@@ -90,12 +90,6 @@ Status IndexDdl::Apply(Alteration& a, const AddIndexCommand& action) {
             "multiple primary keys for table \"" + a.descriptor.name + "\" are not allowed"};
   }
   RETURN_IF_ERROR(NameIndex(a.table->schema_name, a.descriptor, index));
-  if (index.declared_method == "hnsw" || index.declared_method == "ivfflat") {
-    ddl_.result.notices.push_back({.severity = "WARNING",
-                                   .sqlstate = "01000",
-                                   .message = "access method \"" + index.declared_method +
-                                              "\" is only recorded: vector searches will scan the table"});
-  }
   ASSIGN_OR_RETURN(index.id, ddl_.scope.NewId(ddl_.context, 1));
   // What another index of that number had left, in a transaction that was rolled back, would be found by this one.
   index.number = index.id.value();

@@ -19,6 +19,7 @@
 #include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/extension_types.h"
+#include "orrery/sql/types/large_objects.h"
 #include "sql/catalog/access/role_resolver.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl/dependents.h"
@@ -67,7 +68,7 @@ Status SchemaDdl::Run(const CreateSchema& command) {
   const std::string name = command.name.empty() ? access->NameOf(owner) : command.name;
   RETURN_IF_ERROR(CheckMayCreate(*access));
   RETURN_IF_ERROR(roles.CheckMember(owner));
-  RETURN_IF_ERROR(CheckNotReserved(name));
+  if (name != kLargeObjectSchema || owner != kRoleOid) RETURN_IF_ERROR(CheckNotReserved(name));
   if (access->FindSchema(ddl_.scope.database(), name) != nullptr) {
     const Status exists = SchemaExists(name);
     if (!command.if_not_exists) return exists;
@@ -218,8 +219,7 @@ static bool LosesType(const AccessDescriptor& access, const ColumnDescriptor& co
                       const std::function<bool(DescriptorId)>& goes) {
   const Oid type = BaseTypeOf(column.type);
   return std::any_of(access.extensions.begin(), access.extensions.end(), [&](const ExtensionDescriptor& extension) {
-    const ExtensionType* const brought = FindExtensionType(extension.name);
-    return brought != nullptr && brought->has(type) && goes(extension.schema);
+    return ExtensionOfType(type) == extension.name && goes(extension.schema);
   });
 }
 
@@ -232,7 +232,7 @@ static Status GatherRoutines(const DdlContext& ddl, const Access& access,
   for (const RoutinePtr& routine : RoutinesOf(access)) {
     if (std::ranges::count(schemas, routine->schema, &SchemaDescriptor::schema) == 0) continue;
     routines.push_back(routine);
-    if (routine->kind != RoutineKind::kRowType)
+    if (routine->kind != RoutineKind::kRowType && !routine->Attribute("constructor"))
       told.push_back({text.Described(*routine), "schema " + text.SchemaOf(*routine)});
   }
   RETURN_IF_ERROR(going.AddOfRoutines(routines));

@@ -53,6 +53,8 @@ std::string_view KindInWords(UserTypeKind kind) {
     case UserTypeKind::kEnum: return "an enum";
     case UserTypeKind::kDomain: return "a domain";
     case UserTypeKind::kComposite: return "a composite type";
+    case UserTypeKind::kRange:
+    case UserTypeKind::kMultirange: return "a range type";
   }
   return "";
 }
@@ -164,8 +166,7 @@ Status TypeDdl::CheckOwner(const TypeDescriptor& type) const {
 
 // ---- all kinds
 
-Status TypeDdl::Create() {
-  const ParsedTypeName& name = command_.statement->type;
+Status TypeDdl::Create(const ParsedTypeName& name) {
   const std::string schema = name.names.size() > 1 ? name.names[name.names.size() - 2] : "";
   ASSIGN_OR_RETURN(const std::string chosen, SchemaLocks(ddl_).SchemaForCreation(schema));
   if (ddl_.scope.IsTemporary(chosen)) return UnsupportedError("types in temporary schemas");
@@ -265,7 +266,7 @@ Status TypeDdl::Apply(const ChangeTypeSchema& action) {
 Status TypeDdl::Apply(const CreateEnum& action) {
   for (const std::string& label : action.labels)
     if (label.size() > kNameBytesMax) return InvalidLabel(label);
-  RETURN_IF_ERROR(Create());
+  RETURN_IF_ERROR(Create(command_.statement->type));
   TypeDescriptor& type = types_.back();
   for (size_t i = 0; i < type.labels.size(); ++i) {
     const std::optional<int64_t> number = NumberForLabel(std::span(type.labels).first(i), i);

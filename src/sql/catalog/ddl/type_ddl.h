@@ -25,15 +25,16 @@ class TypeDdl {
       : ddl_(ddl), access_(std::move(access)), types_(access_->types()), command_(command) {}
 
   Status Run();
-  Status Create();
+  Status Create(const ParsedTypeName& name);
   Status Apply(const CreateEnum& action);
-  Status Apply(const CreateComposite&) { return Create(); }
-  Status Apply(const CreateDomain&) { return Create(); }
+  Status Apply(const CreateComposite&) { return Create(command_.statement->type); }
+  Status Apply(const CreateDomain&) { return Create(command_.statement->type); }
   Status Apply(const AddEnumLabel& action);
   Status Apply(const RenameEnumLabel& action);
   Status Apply(const RenameInType& action);
   Status Apply(const ChangeTypeOwner& action);
   Status Apply(const ChangeTypeSchema& action);
+  Status Apply(const CreateRange& action);      // type_ddl_range.cc
   Status Apply(const AlterDomain& action);      // type_ddl_domain.cc
   Status Apply(const AlterAttributes& action);  // type_ddl_composite.cc
   Status Apply(const DropTypes& action);        // type_ddl_drop.cc

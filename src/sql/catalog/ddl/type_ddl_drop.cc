@@ -81,6 +81,8 @@ Status TypeDdl::CollectUsers(const TypeDescriptor& type, const std::vector<Table
   const std::string name = NameOf(type);
   const Oid own = Oid(type.id.value());
   out.types.push_back(own);
+  if (type.kind == UserTypeKind::kRange)
+    RETURN_IF_ERROR(CollectUsers(*FindById(Oid(type.counterpart.value())), tables, out));
   for (const Oid oid : {Oid(type.array.value()), own}) {
     const std::string shown = "type " + name + (oid == own ? "" : "[]");
     for (const TypeDescriptor& other : types_) {
@@ -165,6 +167,10 @@ Status TypeDdl::DropOne(const ParsedTypeName& name, const DropTypes& action, std
   }
   if (command_.statement->is_about_domain && type->kind != UserTypeKind::kDomain)
     return {Code::kInvalidArgument, "42809", "\"" + last + "\" is not a domain"};
+  if (type->kind == UserTypeKind::kMultirange) {
+    const std::string range(TypeName(Oid(type->counterpart.value())));
+    return needed(NameOf(*type), "type " + range + " requires it", "You can drop type " + range + " instead.");
+  }
   if (!IsSchemaOwner(*access_, ddl_.scope.role(), type->schema)) RETURN_IF_ERROR(CheckOwner(*type));
   RETURN_IF_ERROR(DependencyLocks(ddl_).Exclude(type->id));
   ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));

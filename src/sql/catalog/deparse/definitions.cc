@@ -46,10 +46,11 @@ std::string PartWithOrder(const Table& table, const IndexDescriptor& index, cons
   static constexpr std::string_view kDefaults[] = {"array_ops", "jsonb_ops", "gin_hstore_ops", "tsvector_ops",
                                                    "shape_ops"};  // of "gin"
   const bool is_default = std::ranges::find(kDefaults, part.operator_class) != std::end(kDefaults);
-  const std::string_view extension = part.operator_class == "gin_trgm_ops"        ? "pg_trgm"
-                                     : part.operator_class.starts_with("citext_") ? "citext"
-                                     : part.operator_class.starts_with("vector_") ? "vector"
-                                                                                  : "";
+  const std::string_view extension = part.operator_class == "gin_trgm_ops"                    ? "pg_trgm"
+                                     : part.operator_class.starts_with("citext_")             ? "citext"
+                                     : part.operator_class.starts_with("vector_")             ? "vector"
+                                     : part.operator_class.find("__int") != std::string::npos ? "intarray"
+                                                                                              : "";
   if (!part.operator_class.empty() && !is_default)
     text += " " + names.ExtensionQualifier(extension) +
             (extension == "pg_trgm" ? MethodText(index) + "_trgm_ops" : part.operator_class);

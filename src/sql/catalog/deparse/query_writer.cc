@@ -5,6 +5,8 @@
 #include <charconv>
 
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/extensions.h"
+#include "orrery/sql/types/stored_objects.h"
 
 namespace orrery::sql {
 
@@ -448,7 +450,9 @@ void QueryWriter::FromTable(const ParsedFrom& item) {
   if (has_alias) out_ += " " + QuoteIdentifier(item.alias.name);
   ColumnNames(item.alias.columns);
   if (item.sample_method.empty()) return;
-  out_ += " TABLESAMPLE " + item.sample_method + " (";
+  const std::string mark =
+      item.sample_method == "system_rows" ? QuoteIdentifier(ExtensionMarkOf(kSystemRowsFunction)) + "." : "";
+  out_ += " TABLESAMPLE " + mark + item.sample_method + " (";
   List(item.sample_arguments);
   out_ += ")";
   if (!item.sample_seed) return;

@@ -9,6 +9,7 @@
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/text_search.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl/alter_table_ddl.h"
 #include "sql/catalog/ddl/foreign_key_ddl.h"
 #include "sql/catalog/deparse/definitions.h"
@@ -82,21 +83,16 @@ Status CheckUniqueKey(const TableDescriptor& table, const IndexDescriptor& index
 }  // namespace
 
 bool NeedsPartitionsVersion(const TableDescriptor& table) {
-  const auto is_new_type = [](Oid type) {
-    type = BaseTypeOf(type);
-    if (ElementTypeOf(type) != oid::kInvalid) type = BaseTypeOf(ElementTypeOf(type));
-    return IsGeometricOrXml(type) || type == kTsVector || type == kTsQuery || type == kRegconfig ||
-           type == kRegdictionary || type == kVector;
-  };
   const auto is_new = [&](const IndexDescriptor& index) {
     for (const IndexPart& part : index.parts) {
       const auto column = std::ranges::find(table.columns, part.column_id, &ColumnDescriptor::id);
       const Oid type = column == table.columns.end() ? part.type : column->type;
-      if (is_new_type(type) || (ElementTypeOf(BaseTypeOf(type)) != oid::kInvalid && !IsInverted(index))) return true;
+      if (IsTypeOfVersion19(type) || (ElementTypeOf(BaseTypeOf(type)) != oid::kInvalid && !IsInverted(index)))
+        return true;
     }
     return index.is_exclusion() || !index.declared_method.empty();
   };
-  if (std::ranges::any_of(table.columns, is_new_type, &ColumnDescriptor::type)) return true;
+  if (std::ranges::any_of(table.columns, IsTypeOfVersion19, &ColumnDescriptor::type)) return true;
   return table.is_partitioned() || !table.parents.empty() || !table.children.empty() || table.unlogged ||
          !table.primary_key_included.empty() || std::ranges::any_of(table.checks, &CheckDescriptor::no_inherit) ||
          std::ranges::any_of(table.indexes, is_new);

@@ -98,6 +98,10 @@ class RoutineDdl {
       const bool owns_schema =
           access_.FindSchema(routine->schema) != nullptr && IsSchemaOwner(access_, role_, routine->schema);
       if (!owns_schema) RETURN_IF_ERROR(CheckOwner(*routine));
+      if (routine->Attribute("constructor"))
+        return {Code::kFailedPrecondition, "2BP01",
+                "cannot drop " + text_.Described(*routine) + " because type " + FormatType({routine->result}) +
+                    " requires it"};
       routines.push_back(routine);
     }
     Dependents dependents(ddl_, drop.cascade);

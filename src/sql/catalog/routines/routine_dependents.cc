@@ -37,7 +37,8 @@ Status Dependents::AddRoutinesUsing(Oid object, const std::string& on) {
     if (routine->database != ddl_.scope.database() || std::ranges::count(going_routines_, routine->id) > 0) continue;
     if (std::ranges::count(routine->Dependencies(), object) == 0) continue;
     going_routines_.push_back(routine->id);
-    Add({RoutineText(*access, ddl_.schemas.SearchPath()).Described(*routine), on}, DescriptorId(routine->id));
+    if (!routine->Attribute("constructor"))
+      Add({RoutineText(*access, ddl_.schemas.SearchPath()).Described(*routine), on}, DescriptorId(routine->id));
     RETURN_IF_ERROR(GatherOfRoutine(*routine));
   }
   return OkStatus();
@@ -129,7 +130,8 @@ void Dependents::GatherTypes(const Access& access, Oid object, const Needs& need
       add("column " + type.attributes[i].name + " of composite type " + type.name,
           [i](TypeDescriptor& composite) { composite.attributes[i].dropped = true; });
     }
-    if (!is_it(type.base) && !needs(type.default_sql.value_or(""))) continue;
+    const bool subtracts = type.kind == UserTypeKind::kRange && type.difference == object;
+    if (!subtracts && !is_it(type.base) && !needs(type.default_sql.value_or(""))) continue;
     DropTypes types{.types = {}, .if_exists = true, .cascade = true};
     types.types.emplace_back().names = {std::string(ddl_.schemas.SchemaNameOf(type.schema)), type.name};
     const auto statement = std::make_shared<const TypeStatement>(

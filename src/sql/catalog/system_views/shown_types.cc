@@ -2,6 +2,7 @@
 
 #include <cctype>
 
+#include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/user_types.h"
 
 namespace orrery::sql {
@@ -83,6 +84,43 @@ Datum IntervalFieldsOf(Type type) {
   if (!name.starts_with(kPrefix)) return {};
   for (char& c : name) c = char(std::toupper(c));
   return Datum::Bytes(name.substr(kPrefix.size()));
+}
+
+Oid OperatorClassOf(Oid type) {
+  switch (type) {
+    case oid::kInt2: return 1979;
+    case oid::kInt4: return 1978;
+    case oid::kInt8: return 3124;
+    case oid::kOid: return 1981;
+    case oid::kText:
+    case oid::kVarchar: return 3126;
+    case oid::kDate: return 3122;
+    case oid::kNumeric: return 3125;
+    case oid::kFloat8: return 3123;
+    case oid::kTimestamptz: return 3127;
+    case oid::kTimestamp: return 3128;
+    case oid::kBool: return 10003;
+    case oid::kBpchar: return 10004;
+    case oid::kBytea: return 10006;
+    case oid::kChar: return 10007;
+    case oid::kFloat4: return 10012;
+    case oid::kInterval: return 10022;
+    case oid::kName: return 10028;
+    case oid::kTime: return 10038;
+    case oid::kUuid: return 10065;
+    case oid::kBit: return 10002;
+    case oid::kCidr:
+    case oid::kInet: return 10015;
+    case oid::kMacaddr: return 10024;
+    case oid::kMacaddr8: return 10026;
+    case oid::kTimetz: return 10041;
+    case oid::kVarbit: return 10043;
+    case oid::kMoney: return 10047;
+    case oid::kTid: return 10050;
+    case oid::kXid8: return 10053;
+    case oid::kLsn: return 10067;
+    default: return FindEnum(type) != nullptr ? 10069 : IsRangeOrMultirange(type) ? 10076 : 0;
+  }
 }
 
 }  // namespace orrery::sql

@@ -23,4 +23,7 @@ struct ShownType {
 };
 ShownType ShowType(Type type);
 
+// The btree operator class (pg_opclass.oid) that PostgreSQL uses by default for a type.
+Oid OperatorClassOf(Oid type);
+
 }  // namespace orrery::sql

@@ -289,10 +289,17 @@ void AddRoutineDependencies(const CatalogView& view, std::vector<Row>& rows) {
   for (const RoutinePtr& routine : RoutinesOf(*view.access)) {
     if (routine->database != view.database || routine->kind == RoutineKind::kRowType) continue;
     if (routine->schema) out.Add(CatalogOfRoutine(*routine), routine->id, kSchemaClass, routine->schema.value(), 'n');
+    if (routine->Attribute("constructor")) {
+      out.Add(kPgProcClass, routine->id, kTypeClass, routine->result, 'i');
+      continue;
+    }
     for (const Oid needed : routine->Dependencies()) out.Add(CatalogOfRoutine(*routine), routine->id, needed);
   }
   for (const TablePtr& table : view.relations().tables()) out.AddOfTable(*table);
   for (const TypeDescriptor& type : view.access->types()) {
+    if (type.kind == UserTypeKind::kMultirange)
+      out.Add(kTypeClass, type.id.value(), kTypeClass, type.counterpart.value(), 'i');
+    else if (type.difference >= kFirstUserOid) out.Add(kTypeClass, type.id.value(), kPgProcClass, type.difference, 'n');
     out.AddOfText(kTypeClass, type.id.value(), type.default_sql.value_or(""));
     for (const DomainCheck& check : type.checks) out.AddOfText(kConstraintClass, check.oid, check.sql);
   }

@@ -21,7 +21,7 @@ Row CollationRow(const Collation& collation, DescriptorId schema, RoleId owner) 
           Char(is_default ? 'd'
                : is_libc  ? 'c'
                           : 'i'),
-          Datum::Bool(true),
+          Datum::Bool(!collation.nondeterministic),
           Datum::Int(for_utf8_alone ? kUtf8 : -1),
           is_libc ? Text(libc) : Datum(),
           is_libc ? Text(libc) : Datum(),
@@ -35,7 +35,8 @@ void Collations(const CatalogView& view, std::vector<Row>& rows) {
   for (const CollationDescriptor& made : view.access->descriptor().collations) {
     const SchemaDescriptor* const schema = view.access->FindSchema(made.schema);
     if (schema == nullptr || (schema->database && schema->database != view.database)) continue;
-    Row& row = rows.emplace_back(CollationRow({Oid(made.id.value()), made.name, made.locale}, made.schema, made.owner));
+    Row& row = rows.emplace_back(
+        CollationRow({Oid(made.id.value()), made.name, made.locale, made.nondeterministic}, made.schema, made.owner));
     if (!made.locale.empty()) row.back() = Text(made.version);
   }
 }

@@ -81,9 +81,8 @@ Datum DefaultText(const CatalogView& view, const ColumnDescriptor& column) {
 ShownType ShowTypeOf(const CatalogView& view, const ColumnDescriptor& column) {
   ShownType out = ShowType(column.full_type());
   for (const ExtensionDescriptor& extension : view.access->descriptor().extensions) {
-    const ExtensionType* const brought = FindExtensionType(extension.name);
-    if (brought == nullptr || !brought->has(column.type) || extension.database != view.database) continue;
-    if (column.type == brought->type) out.name = Text("USER-DEFINED");
+    if (ExtensionOfType(column.type) != extension.name || extension.database != view.database) continue;
+    if (FindType(column.type)->element == 0) out.name = Text("USER-DEFINED");
     if (const SchemaDescriptor* const schema = view.access->FindSchema(extension.schema))
       out.udt_schema = Text(schema->name);
   }

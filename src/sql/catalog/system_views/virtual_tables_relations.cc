@@ -21,6 +21,7 @@
 #include "sql/catalog/partitions/partition_rows.h"
 #include "sql/catalog/sequences/sequences.h"
 #include "sql/catalog/system_views/shown_privileges.h"
+#include "sql/catalog/system_views/shown_types.h"
 #include "sql/catalog/system_views/user_routines.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 
@@ -259,44 +260,6 @@ void Attrdef(const CatalogView& view, std::vector<Row>& rows) {
   });
 }
 
-// The btree operator class (pg_opclass.oid) that PostgreSQL uses by default for a type.
-Oid OperatorClassOf(Oid type) {
-  switch (type) {
-    case oid::kInt2: return 1979;
-    case oid::kInt4: return 1978;
-    case oid::kInt8: return 3124;
-    case oid::kOid: return 1981;
-    case oid::kText:
-    case oid::kVarchar: return 3126;
-    case oid::kDate: return 3122;
-    case oid::kNumeric: return 3125;
-    case oid::kFloat8: return 3123;
-    case oid::kTimestamptz: return 3127;
-    case oid::kTimestamp: return 3128;
-    case oid::kBool: return 10003;
-    case oid::kBpchar: return 10004;
-    case oid::kBytea: return 10006;
-    case oid::kChar: return 10007;
-    case oid::kFloat4: return 10012;
-    case oid::kInterval: return 10022;
-    case oid::kName: return 10028;
-    case oid::kTime: return 10038;
-    case oid::kUuid: return 10065;
-    case oid::kBit: return 10002;
-    case oid::kCidr:
-    case oid::kInet: return 10015;
-    case oid::kMacaddr: return 10024;
-    case oid::kMacaddr8: return 10026;
-    case oid::kTimetz: return 10041;
-    case oid::kVarbit: return 10043;
-    case oid::kMoney: return 10047;
-    case oid::kTid: return 10050;
-    case oid::kXid8: return 10053;
-    case oid::kLsn: return 10067;
-    default: return FindEnum(type) != nullptr ? 10069 : IsRangeOrMultirange(type) ? 10076 : 0;
-  }
-}
-
 Oid OperatorClassOf(const IndexPart& part, Oid type) {
   if (part.operator_class == "text_pattern_ops") return 4217;
   if (part.operator_class == "varchar_pattern_ops") return 4218;
@@ -305,7 +268,7 @@ Oid OperatorClassOf(const IndexPart& part, Oid type) {
   if (part.operator_class == "jsonb_ops") return 10090;
   if (part.operator_class == "jsonb_path_ops") return 10091;
   if (part.operator_class == "gin_trgm_ops") return 14470;
-  return OperatorClassOf(type);
+  return sql::OperatorClassOf(type);
 }
 
 // The expressions among the parts, as pg_get_expr shows them: with commas.

@@ -2,8 +2,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/shown_expression.h"
@@ -78,16 +80,18 @@ constexpr size_t kTypRelid = 11, kTypSubscript = 12, kTypElem = 13, kTypAnalyze 
 // Those that extensions have brought.
 void ExtensionTypes(const CatalogView& view, std::vector<Row>& rows) {
   for (const ExtensionDescriptor& extension : view.access->descriptor().extensions) {
-    const ExtensionType* const brought = FindExtensionType(extension.name);
-    if (brought == nullptr || extension.database != view.database) continue;
+    if (extension.database != view.database) continue;
     TypeDescriptor type;
     type.schema = extension.schema;
     type.owner = extension.owner;
-    rows.push_back(MakeTypeRow(type, *FindType(brought->type)));
-    Row& array = rows.emplace_back(MakeTypeRow(type, *FindType(brought->array)));
-    array[kTypElem] = Number(brought->type);
-    array[kTypSubscript] = Number(kArraySubscriptHandler);
-    array[kTypAnalyze] = Number(kArrayTypanalyze);
+    for (const ExtensionType& brought : sql::ExtensionTypes()) {
+      if (brought.extension != extension.name) continue;
+      rows.push_back(MakeTypeRow(type, *FindType(brought.type)));
+      Row& array = rows.emplace_back(MakeTypeRow(type, *FindType(brought.array)));
+      array[kTypElem] = Number(brought.type);
+      array[kTypSubscript] = Number(kArraySubscriptHandler);
+      array[kTypAnalyze] = Number(kArrayTypanalyze);
+    }
   }
 }
 
@@ -214,10 +218,19 @@ void Attributes(const CatalogView& view, std::vector<Row>& rows) {
   }
 }
 
-void Ranges(const CatalogView&, std::vector<Row>& rows) {
+void Ranges(const CatalogView& view, std::vector<Row>& rows) {
   for (const RangeType& type : RangeTypes())
     rows.push_back({Datum::Int(type.range), Datum::Int(type.element), Datum::Int(type.multirange), Datum::Int(0),
                     Datum::Int(type.operator_class), Datum::Int(type.canonical), Datum::Int(type.difference)});
+  for (const TypeDescriptor& type : TypesOf(view)) {
+    if (type.kind != UserTypeKind::kRange) continue;
+    // A restored database has new OIDs for its routines.
+    const RoutinePtr routine = FindRoutine(*view.access, type.difference);
+    const bool has_difference = type.difference < kFirstUserOid || (routine && routine->database == view.database);
+    rows.push_back({Number(type.id.value()), Number(type.base), Number(type.counterpart.value()),
+                    Number(FindType(type.base)->has_collation ? kDefaultCollation : 0),
+                    Number(OperatorClassOf(type.base)), Number(0), Number(has_difference ? type.difference : 0)});
+  }
 }
 
 constexpr FindingColumn kByType[] = {{"oid", FindingColumn::By::kBuiltIn}, {"typname", FindingColumn::By::kBuiltIn}};
@@ -313,11 +326,12 @@ void AddTypeDependencies(const CatalogView& view, std::vector<Row>& rows) {
   // What an extension has brought is dumped with it.
   constexpr Oid kExtensionCatalogOid = 3079;
   for (const ExtensionDescriptor& extension : view.access->descriptor().extensions) {
-    const ExtensionType* const brought = FindExtensionType(extension.name);
-    if (brought == nullptr || extension.database != view.database) continue;
-    for (const Oid type : {brought->type, brought->array})
-      rows.push_back({Number(kTypeClass), Number(type), Number(0), Number(kExtensionCatalogOid), Number(extension.id),
-                      Datum::Int(0), Char('e')});
+    for (const ExtensionType& brought : sql::ExtensionTypes()) {
+      if (brought.extension != extension.name || extension.database != view.database) continue;
+      for (const Oid type : {brought.type, brought.array})
+        rows.push_back({Number(kTypeClass), Number(type), Number(0), Number(kExtensionCatalogOid), Number(extension.id),
+                        Datum::Int(0), Char('e')});
+    }
   }
   for (const TypeDescriptor& type : TypesOf(view)) {
     add(kTypeClass, type.array.value(), 0, type.id.value(), 'i');

@@ -33,7 +33,7 @@ std::set<PartId> ObjectsUsedBy(TableDescriptor relation, const Access& access, D
     if (const UserType* const type = FindUserType(column.type); type != nullptr && type->relation == 0)
       used.insert({type->info.oid, 0});
     for (const ExtensionType& type : ExtensionTypes()) {
-      if (type.has(column.type)) extension(type.name);
+      if (type.has(column.type)) extension(type.extension);
     }
     collation(column.collation);
   }

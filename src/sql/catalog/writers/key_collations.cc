@@ -5,6 +5,7 @@
 
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/table_collations.h"
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 
 namespace orrery::sql {
@@ -18,7 +19,8 @@ uint32_t CollationOfPart(const TableDescriptor& table, const IndexPart& part, co
 }
 
 void RegisterKeyCollations(const TableDescriptor& table) {
-  for (const KeyCollation& key : table.key_collations) RegisterCollation({key.oid, key.name, key.locale});
+  for (const KeyCollation& key : table.key_collations)
+    RegisterCollation({key.oid, key.name, key.locale, key.nondeterministic});
 }
 
 Status CheckKeyCollations(const TableDescriptor& table) {
@@ -33,7 +35,39 @@ Status CheckKeyCollations(const TableDescriptor& table) {
   return OkStatus();
 }
 
+static Status CheckNondeterministicKeys(const TableDescriptor& table) {
+  const auto column_of = [&](const IndexPart& part) {
+    const auto found = std::ranges::find(table.columns, part.column_id, &ColumnDescriptor::id);
+    return found == table.columns.end() ? nullptr : &*found;
+  };
+  const auto collation_of = [&](IndexPart part) {
+    part.operator_class.clear();
+    return NondeterministicCollation(CollationOfPart(table, part, column_of(part)));
+  };
+  const auto refuse = [](const std::string& place) {
+    return UnsupportedError("a nondeterministic collation in " + place);
+  };
+  if (std::ranges::any_of(table.partition_key, collation_of)) return refuse("a partition key");
+  for (const IndexDescriptor& index : table.indexes) {
+    for (const IndexPart& part : index.parts) {
+      if (collation_of(part) == 0 || IsInverted(index)) continue;
+      const ColumnDescriptor* const column = column_of(part);
+      if (index.is_exclusion() || index.is_deferrable()) return refuse("an exclusion or deferrable constraint");
+      if (part.operator_class.ends_with("_pattern_ops")) return refuse("operator class " + part.operator_class);
+      if (ElementTypeOf(column != nullptr ? column->type : part.type) != oid::kInvalid)
+        return refuse("an index on an array");
+      // Entries omit the key columns that the index has, and partitions are unique only by bytes.
+      const bool identifies = std::ranges::count(table.primary_key, part.column_id, &KeyColumn::column_id) > 0 ||
+                              std::ranges::count(table.partition_key, part.column_id, &IndexPart::column_id) > 0;
+      if (identifies && column != nullptr && column->collation != collation_of(part))
+        return refuse("an index on a key column with another collation");
+    }
+  }
+  return OkStatus();
+}
+
 Status SettleKeyCollations(const TableDescriptor* before, TableDescriptor& after) {
+  RETURN_IF_ERROR(CheckNondeterministicKeys(after));
   std::set<uint32_t> used;
   const auto use = [&](const IndexPart& part) {
     const auto column = std::find_if(after.columns.begin(), after.columns.end(),
@@ -49,7 +83,8 @@ Status SettleKeyCollations(const TableDescriptor* before, TableDescriptor& after
   after.key_collations.clear();
   for (const uint32_t oid : used) {
     const Collation& collation = *FindCollation(oid);
-    after.key_collations.push_back({oid, collation.name, collation.locale, CollationVersion(oid)});
+    after.key_collations.push_back(
+        {oid, collation.name, collation.locale, CollationVersion(oid), collation.nondeterministic});
   }
   return OkStatus();
 }

@@ -32,7 +32,7 @@ bool IsSameForAllRows(const Expr& e, const PhysicalPlan& plan) {
 
 // Functions of other types may consult the catalog.
 bool IsSelfContained(Oid type) {
-  if (CollationOfType(type) == kUnclearCollation) return false;
+  if (CollationOfType(type) == kUnclearCollation || IsNondeterministic(type)) return false;
   type = BaseTypeOf(PlainType(type));
   if (type < kFirstUserOid && ElementTypeOf(type) != oid::kInvalid) type = ElementTypeOf(type);
   const TypeInfo* const info = type < kFirstUserOid ? FindType(type) : nullptr;

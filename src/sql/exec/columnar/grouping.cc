@@ -179,7 +179,7 @@ ExprPtr ArgumentOf(const PhysicalAggregateCall& call) {
 
 Oid HashedType(Oid type) {
   const Oid form = RepresentedAs(PlainType(type));
-  return form < kFirstUserOid && IsKeyType(form) ? form : 0;
+  return form < kFirstUserOid && IsKeyType(form) && !IsNondeterministic(type) ? form : 0;
 }
 
 std::optional<Grouping> PlanGrouping(const PhysicalAggregate& node) {
@@ -197,7 +197,7 @@ std::optional<Grouping> PlanGrouping(const PhysicalAggregate& node) {
     arguments.resize(out.partial.measures.size(), ArgumentOf(call));
   }
   for (const ExprPtr& key : out.inputs)
-    if (out.partial.types.emplace_back(HashedType(key->type.oid)) == 0) return std::nullopt;
+    if (out.partial.types.emplace_back(HashedType(EqualityType(key->type))) == 0) return std::nullopt;
   for (const SortKey& key : node.presorted) {
     const auto found =
         std::ranges::find_if(node.groups, [&](const ExprPtr& group) { return SameExpr(*group, *key.expr); });

@@ -10,6 +10,7 @@
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/foreign_keys.h"
+#include "orrery/sql/types/collation.h"
 #include "sql/exec/dml/values_apart.h"
 #include "sql/exec/table_rows.h"
 
@@ -58,7 +59,7 @@ class ForeignKeyAudit {
       for (const uint32_t id : key_.columns) {
         const auto ordinal = size_t(use_.child->OrdinalOfId(id));
         key.key.push_back(row[ordinal].Owned());
-        AppendKeyColumn(encoded, use_.child->columns()[ordinal].type, row[ordinal]);
+        AppendKeyColumn(encoded, EqualityType(use_.child->columns()[ordinal].full_type()), row[ordinal]);
       }
       const auto nulls =
           std::ranges::count_if(key.key, [](const Datum& value) { return value.is_null(); });

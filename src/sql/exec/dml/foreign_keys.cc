@@ -6,6 +6,7 @@
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/exec/error_values.h"
 #include "orrery/sql/exec/executor.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/exec/index_entries.h"
 #include "sql/exec/operator.h"
@@ -31,7 +32,7 @@ KeyOfRow ReadKey(const Table& table, std::span<const uint32_t> columns, std::spa
     const auto ordinal = size_t(table.OrdinalOfId(id));
     out.values.push_back(row[ordinal]);
     out.null_count += row[ordinal].is_null() ? 1 : 0;
-    AppendKeyColumn(out.encoded, table.columns()[ordinal].type, row[ordinal]);
+    AppendKeyColumn(out.encoded, EqualityType(table.columns()[ordinal].full_type()), row[ordinal]);
   }
   return out;
 }
@@ -427,7 +428,8 @@ Status KeepPresentKeys(const runtime::Context& context, ExecEnv& env, ForeignKey
     RETURN_IF_ERROR(reader.Read(work.changes[i].row, *get->value, row));
     std::string was;
     for (size_t part = 0; part < work.key().columns.size(); ++part)
-      AppendKeyColumn(was, ColumnOf(table, work.key().columns[part]).type, work.changes[i].key[part]);
+      AppendKeyColumn(was, EqualityType(ColumnOf(table, work.key().columns[part]).full_type()),
+                      work.changes[i].key[part]);
     if (ReadKey(table, work.key().columns, row).encoded == was) kept.push_back(std::move(work.changes[i]));
   }
   work.changes = std::move(kept);

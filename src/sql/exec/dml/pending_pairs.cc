@@ -12,13 +12,13 @@ using PendingPair = PendingPairs::Pair;
 Status AppendPendingEntries(const IndexEntries& entries, bool may_collide, ExprEnv& expr, std::span<const Datum> row,
                             std::vector<PendingPair>& pairs) {
   PendingPair pair;
-  entries.AppendValue(row, pair.value);
   if (entries.is_inverted()) {
-    ASSIGN_OR_RETURN(std::vector<std::string> keys, entries.KeysOf(expr, row));
+    ASSIGN_OR_RETURN(std::vector<std::string> keys, entries.KeysOf(expr, row, pair.value));
     for (std::string& key : keys) pairs.push_back({std::move(key), pair.value});
     return OkStatus();
   }
   ASSIGN_OR_RETURN(const IndexEntries::Form form, entries.AppendKey(expr, row, pair.key));
+  entries.AppendValue(row, pair.value);
   pair.is_unique = may_collide && form == IndexEntries::Form::kUnique;
   if (form != IndexEntries::Form::kNone) pairs.push_back(std::move(pair));
   return OkStatus();

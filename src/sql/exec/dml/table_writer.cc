@@ -228,12 +228,10 @@ Status TableWriter::UpdateInverted(const IndexEntries& entries, ExprEnv& expr, s
   std::string old_value;
   std::string new_value;
   if (!before.empty()) {
-    ASSIGN_OR_RETURN(old_keys, entries.KeysOf(expr, before));
-    entries.AppendValue(before, old_value);
+    ASSIGN_OR_RETURN(old_keys, entries.KeysOf(expr, before, old_value));
   }
   if (!after.empty()) {
-    ASSIGN_OR_RETURN(new_keys, entries.KeysOf(expr, after));
-    entries.AppendValue(after, new_value);
+    ASSIGN_OR_RETURN(new_keys, entries.KeysOf(expr, after, new_value));
   }
   for (const std::string& key : old_keys) {
     if (!std::binary_search(new_keys.begin(), new_keys.end(), key)) batch.DeleteEntry(key);
@@ -314,9 +312,7 @@ Status TableWriter::Load(ExprEnv& expr, std::span<const Datum> row, LoadedKeys k
   for (const IndexEntries& entries : entries_) {
     if (entries.index().descriptor.is_pending()) continue;
     if (entries.is_inverted()) {
-      value.clear();
-      entries.AppendValue(row, value);
-      ASSIGN_OR_RETURN(const std::vector<std::string> keys, entries.KeysOf(expr, row));
+      ASSIGN_OR_RETURN(const std::vector<std::string> keys, entries.KeysOf(expr, row, value));
       for (const std::string& one : keys) rows.AppendEntry(one, value);
       continue;
     }

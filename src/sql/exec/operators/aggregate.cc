@@ -6,6 +6,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "orrery/sql/types/aggregates.h"
 #include "orrery/sql/types/alike.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/ordered_set.h"
 #include "sql/exec/operator.h"
@@ -83,7 +84,7 @@ class RowSet {
 
 std::vector<Oid> TypesOf(const std::vector<ExprPtr>& exprs) {
   std::vector<Oid> types;
-  for (const ExprPtr& e : exprs) types.push_back(e->type.oid);
+  for (const ExprPtr& e : exprs) types.push_back(EqualityType(e->type));
   return types;
 }
 
@@ -179,7 +180,7 @@ class AggregateState {
     if (seen_->Find(args, RowSet::Mode::kFind) >= 0) return OkStatus();
     if (!space_->unseen) {
       std::vector<RowSorter::Key> keys(1);
-      for (const ExprPtr& arg : call_->args) keys.push_back({keys.size(), arg->type.oid});
+      for (const ExprPtr& arg : call_->args) keys.push_back({keys.size(), EqualityType(arg->type)});
       space_->unseen = std::make_unique<RowSorter>(state, std::move(keys));
     }
     return space_->unseen->Add(group_, args);
@@ -455,7 +456,7 @@ class SetOperationOperator final : public RowOperator {
  private:
   static std::vector<Oid> Types(const PhysicalSetOperation& node) {
     std::vector<Oid> types;
-    for (const OutputColumn& column : node.output) types.push_back(column.type.oid);
+    for (const OutputColumn& column : node.output) types.push_back(EqualityType(column.type));
     return types;
   }
   void ClearRows() {

@@ -227,7 +227,7 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
       const Datum args[2] = {keys_[i], KeyAt(candidate, i)};
       if (args[1].is_null()) return false;
       Datum equal;
-      RETURN_IF_ERROR(node_.equals[i]->evaluate(state.env.eval, std::span<const Datum>(args, 2), &equal));
+      RETURN_IF_ERROR(CallEquality(*node_.equals[i], node_.left_keys[i]->type.oid, state.env.eval, args, &equal));
       if (equal.is_null() || !equal.as_bool()) return false;
     }
     if (keys_only_) return true;

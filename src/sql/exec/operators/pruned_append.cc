@@ -1,6 +1,7 @@
 // An append of partitions that opens only those which the present parameters and outer values select.
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "orrery/sql/optimizer/partition_pruning.h"
 #include "sql/exec/operator.h"
@@ -39,8 +40,10 @@ class PrunedAppend final : public RowOperator {
     std::vector<OperatorPtr> chosen;
     for (const uint32_t member : node_.pruning->Select(evaluate)) {
       const auto found = std::ranges::lower_bound(planned, member);
-      if (found != planned.end() && *found == member)
-        chosen.push_back(std::make_unique<BorrowedOperator>(Input(size_t(found - planned.begin()))));
+      if (found == planned.end() || *found != member) continue;
+      const auto number = size_t(found - planned.begin());
+      if (state.env.on_partition && reported_.insert(number).second) state.env.on_partition(*node_.inputs[number]);
+      chosen.push_back(std::make_unique<BorrowedOperator>(Input(number)));
     }
     rows_.reset();
     if (chosen.empty() || !fault.ok()) return fault;
@@ -65,6 +68,7 @@ class PrunedAppend final : public RowOperator {
   const PhysicalSetOperation& node_;
   OperatorBuilder builder_;
   std::map<size_t, OperatorPtr> inputs_;
+  std::set<size_t> reported_;
   OperatorPtr rows_;
 };
 

@@ -1,6 +1,7 @@
 // Operators that look at one row after another: filter, project, limit, DISTINCT ON.
 #include <algorithm>
 
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/compare.h"
 #include "sql/exec/narrowing.h"
 #include "sql/exec/operator.h"
@@ -187,13 +188,13 @@ class DistinctOnOperator final : public RowOperator {
  private:
   bool Same(std::span<const Datum> a, std::span<const Datum> b) const {
     return std::all_of(node_.on.begin(), node_.on.end(), [&](uint32_t slot) {
-      return NotDistinct(node_.output[slot].type.oid, a[slot], b[slot]);
+      return NotDistinct(EqualityType(node_.output[slot].type), a[slot], b[slot]);
     });
   }
   bool SameAsLast(std::span<const Datum> row) const {
     if (!started_ || last_.size() != node_.on.size()) return false;
     for (size_t i = 0; i < node_.on.size(); ++i) {
-      if (!NotDistinct(node_.output[node_.on[i]].type.oid, last_[i], row[node_.on[i]])) return false;
+      if (!NotDistinct(EqualityType(node_.output[node_.on[i]].type), last_[i], row[node_.on[i]])) return false;
     }
     return true;
   }

@@ -14,6 +14,7 @@
 #include "sql/exec/index_access.h"
 #include "sql/exec/key_spans.h"
 #include "sql/exec/operator.h"
+#include "sql/exec/operators/nearest_scan.h"
 #include "sql/exec/traffic.h"
 
 namespace orrery::sql {
@@ -303,7 +304,7 @@ class KeyLookupOperator final : public RowOperator {
 OperatorPtr MakeScan(const PhysicalScan& node, const IndexAccess& access) {
   if (node.index == 0 && node.is_one_span() && !node.skips_first && node.distinct_parts == 0 && !ReadsAllBuckets(node))
     return std::make_unique<ScanOperator>(node, access.entries());
-  return MakeIndexScan(node, access);
+  return node.nearest.distance ? MakeNearestScan(node, access) : MakeIndexScan(node, access);
 }
 OperatorPtr MakeKeyLookup(const PhysicalKeyLookup& node, const IndexAccess& access) {
   return std::make_unique<KeyLookupOperator>(node, access);

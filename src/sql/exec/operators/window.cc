@@ -7,6 +7,7 @@
 
 #include "orrery/sql/types/aggregates.h"
 #include "orrery/sql/types/alike.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/compare.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/sorted_inputs.h"
@@ -74,7 +75,7 @@ class WindowOperator final : public RowOperator {
  private:
   Status Sort(ExecState& state) {
     std::vector<RowSorter::Key> keys;
-    for (const ExprPtr& e : node_.partition_by) keys.push_back({keys.size(), e->type.oid});
+    for (const ExprPtr& e : node_.partition_by) keys.push_back({keys.size(), EqualityType(e->type)});
     for (const SortKey& key : node_.order_by)
       keys.push_back({keys.size(), key.expr->type.oid, key.direction, key.nulls});
     sorter_.emplace(state, std::move(keys));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/numeric.h"
 
@@ -35,7 +36,8 @@ bool HaveSameKeys(const PhysicalWindow& node, std::span<const Datum> a, std::spa
   const size_t partitions = node.partition_by.size();
   for (size_t i = 0; i < keys; ++i) {
     const ExprPtr& key = i < partitions ? node.partition_by[i] : node.order_by[i - partitions].expr;
-    if (CompareForSort(key->type.oid, a[i], b[i], SortDirection::kAscending, NullsOrder::kLast) != 0) return false;
+    if (CompareForSort(EqualityType(key->type), a[i], b[i], SortDirection::kAscending, NullsOrder::kLast) != 0)
+      return false;
   }
   return true;
 }

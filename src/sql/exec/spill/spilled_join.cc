@@ -104,7 +104,7 @@ StatusOr<bool> SpilledJoin::Matches(std::span<const Datum> right) {
   for (size_t i = 0; i < keys_; ++i) {
     const Datum args[2] = {left_.row()[1 + i], right[i]};
     Datum equal;
-    RETURN_IF_ERROR(node_.equals[i]->evaluate(state_.env.eval, args, &equal));
+    RETURN_IF_ERROR(CallEquality(*node_.equals[i], node_.left_keys[i]->type.oid, state_.env.eval, args, &equal));
     if (equal.is_null() || !equal.as_bool()) return false;
   }
   const std::span<const Datum> pair = core_.Pair(right.subspan(keys_));

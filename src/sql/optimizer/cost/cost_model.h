@@ -33,6 +33,7 @@ inline constexpr double kGet = 1.8;    // a row by its key
 inline constexpr double kSeek = 3;     // the start of a span
 inline constexpr double kRequest = 3;  // a batch, on the local node
 inline constexpr double kWrite = 5;
+inline constexpr double kVectorRow = 1;  // reading a vector and computing its distance
 
 // Column batches
 inline constexpr double kColumnarRowsMin = 10'000;  // a smaller scan does not repay a fragment

@@ -122,6 +122,7 @@ std::vector<Property> Properties(const PhysicalNode& node) {
       const auto& scan = node.As<PhysicalScan>();
       std::string condition = optimizer::IndexCondition(scan);
       if (!condition.empty()) out.emplace_back("Index Cond", std::move(condition));
+      if (scan.nearest.distance) out.emplace_back("Order By", ExprToSql(*scan.nearest.distance));
       if (const size_t parts = scan.skips_first ? 1 : scan.distinct_parts; parts > 0)
         out.emplace_back("Skip Key", optimizer::LeadingColumns(*scan.table, scan.index, parts));
       AddLeafProperties(scan, out);

@@ -69,7 +69,7 @@ ExprPtr Factored(const ExprPtr& e) {
 
 ExprPtr ListAsAlternatives(const ExprPtr& e) {
   const auto has_columns = [](const ExprPtr& value) { return HasSubquery(*value) || !Reads(value).empty(); };
-  if (e->negated || !e->op || LacksCollation(*e) || !CanSubstitute(e->args[0]) ||
+  if (e->negated || !e->op || e->function != e->op->function || !CanSubstitute(e->args[0]) ||
       std::none_of(e->args.begin() + 1, e->args.end(), has_columns))
     return e;
   std::vector<ExprPtr> arms;

@@ -1,6 +1,7 @@
 #include "sql/optimizer/search/access.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -12,6 +13,7 @@
 #include "orrery/sql/catalog/entry_columns.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/vector_lists.h"
 #include "sql/optimizer/guards.h"
 #include "sql/optimizer/inverted.h"
 #include "sql/optimizer/properties.h"
@@ -277,6 +279,24 @@ std::optional<Access> AccessPaths::SkippingDuplicates(Access access, const std::
   const double per_value = (context_.request_cost() + cost::kSeek) * (access.fetches ? 2 : 1);
   access.cost.total = access.cost.startup + access.entries * per_value;
   return access;
+}
+
+std::optional<Access> AccessPaths::Nearest(const Conjuncts& conjuncts, const SortKey& key, const ExprPtr& count,
+                                           double fetched) const {
+  if (key.direction != SortDirection::kAscending || key.nulls != NullsOrder::kLast) return std::nullopt;
+  for (uint32_t i = 1; i < scan_.table->indexes.size(); ++i) {
+    const ExprPtr target = MatchNearest(scan_, conjuncts, i, *key.expr);
+    if (!target) continue;
+    Access access{.match = {.index = i, .rest = conjuncts}, .fetches = true, .nearest = {key.expr, target, count}};
+    if (Penalty(access) > 0) continue;
+    const auto lists = double(VectorLists(scan_.table->indexes[i].descriptor.centroids).size());
+    access.passed = std::min(rows_, fetched);
+    access.entries = std::min(rows_, std::max(rows_ / std::sqrt(lists), fetched * kVectorEntriesPerRow));
+    access.cost = Cost().PlusStartup(2 * context_.request_cost() + access.entries * cost::kIndexEntry +
+                                     access.passed * (cost::kGet + cost::kVectorRow));
+    return access;
+  }
+  return std::nullopt;
 }
 
 std::optional<AccessPaths::Union> AccessPaths::UnionOf(const Expr& alternatives, const Conjuncts& others) const {

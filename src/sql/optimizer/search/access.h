@@ -25,6 +25,7 @@ struct Access {
   double passed = 0;            // entries that pass the conditions that need no row
   Cost cost;
   bool merges_buckets = false;  // for its order
+  NearestSearch nearest;
   bool may_be_columnar() const {
     if (merges_buckets) return false;
     return !reverse && !fetches && distinct_parts == 0 && !match.full_key && !match.skips_first && match.is_one_span();
@@ -42,6 +43,9 @@ class AccessPaths {
   // A variant of `access` that reads one entry for each value of `keys`, which start the order that it provides.
   std::optional<Access> SkippingDuplicates(Access access, const std::vector<SortKey>& keys) const;
 
+  // A search in a vector index for the first `count` rows by `key`, for which about `fetched` rows must be tested.
+  std::optional<Access> Nearest(const Conjuncts& conjuncts, const SortKey& key, const ExprPtr& count,
+                                double fetched) const;
   // One access for each arm of an OR, which finds the keys of its rows. These are then fetched and tested.
   struct Union {
     std::vector<Access> arms;

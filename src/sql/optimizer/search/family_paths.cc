@@ -44,7 +44,7 @@ class PartitionTestFinder {
 
   bool IsPart(const ExprPtr& e, uint32_t part) const {
     const bool is_relabeled = e->cast && e->cast->method == CastPath::Method::kRelabel && e->type.typmod < 0;
-    if (KeyClassOf(e->type.oid) != KeyClassOf(types_[part])) return false;
+    if (KeyClassOf(e->type.oid) != KeyClassOf(types_[part]) || IsNondeterministic(e->type.oid)) return false;
     return SameExpr(*Plain(e), *Plain(key_[part])) || (is_relabeled && IsPart(e->args[0], part));
   }
 

@@ -70,7 +70,21 @@ Candidates Planner::PlanScan(const RelationPtr& scan, const Conjuncts& conjuncts
     context_.ProbeSelectivity(scan, conjuncts);
 
   Candidates out;
+  std::optional<Access> nearest;
+  if (goal.bound && !goal.order.empty() && goal.distinct_keys == 0 && !is_settled)
+    nearest =
+        paths.Nearest(conjuncts, goal.order[0], goal.bound, CountOf(goal.bound).value_or(all) * all / cost::Rows(rows));
+  if (nearest) {
+    context_.ProbeSelectivity(scan, conjuncts);
+    const auto found = std::make_shared<const Path>(Path{.step = Path::Step::kScan,
+                                                         .relation = scan,
+                                                         .rows = cost::Rows(nearest->passed * filter.part),
+                                                         .cost = nearest->cost,
+                                                         .accesses = {*nearest}});
+    Offer(out, Sorted({found}, goal), goal.order.size(), goal);
+  }
   const auto offer = [&](Access access, double returned) {
+    if (nearest) access.cost = access.cost.PlusRun(access.passed * cost::kVectorRow);
     Path path{.step = Path::Step::kScan,
               .relation = scan,
               .rows = returned,
@@ -98,7 +112,7 @@ Candidates Planner::PlanScan(const RelationPtr& scan, const Conjuncts& conjuncts
     path.accesses = std::move(alternatives->arms);
     Offer(out, std::move(path), 0, goal);
   }
-  if (std::ranges::all_of(conjuncts, CanSubstitute)) HedgeFirstRows(goal, out);
+  if (!nearest && std::ranges::all_of(conjuncts, CanSubstitute)) HedgeFirstRows(goal, out);
   return out;
 }
 

@@ -7,7 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/row_codec.h"
+#include "sql/optimizer/inverted.h"
 #include "sql/optimizer/properties.h"
 #include "sql/optimizer/rewrite/constant_keys.h"
 #include "sql/optimizer/rewrite/extremes.h"
@@ -18,6 +20,15 @@ namespace {
 
 constexpr double kStreamedRows = 16;  // that a streaming operator reads at least
 constexpr double kWindowRowCost = 0.4;
+
+// An order in which equal values are adjacent.
+SortKey GroupingOrder(const ExprPtr& value) {
+  const Type type{EqualityType(value->type), -1, value->type.collation};
+  if (type.oid == value->type.oid) return {value};
+  const auto cast = std::make_shared<Expr>(*MakeExpr(Expr::Kind::kCast, type, {value}));
+  cast->cast = std::make_shared<const CastPath>(CastPath{.source = value->type.oid, .target = {type.oid}});
+  return {cast};
+}
 
 // An order by the groups that starts with as much of `wanted` as possible. Returns how much that is.
 size_t OrderOfGroups(const Relation& r, const std::vector<ExprPtr>& groups, const std::vector<SortKey>& wanted,
@@ -35,7 +46,7 @@ size_t OrderOfGroups(const Relation& r, const std::vector<ExprPtr>& groups, cons
   }
   const size_t provided = order.size();
   for (size_t i = 0; i < groups.size(); ++i)
-    if (!is_taken[i] && can_sort(i)) order.push_back({groups[i]});
+    if (!is_taken[i] && can_sort(i)) order.push_back(GroupingOrder(groups[i]));
   return provided;
 }
 
@@ -141,7 +152,7 @@ Candidates Planner::PlanDistinct(const RelationPtr& r, const Goal& goal) {
     return fewer ? Plan(fewer, goal) : PlanGroups(r, groups, goal);
   }
   Goal below = goal.ForAllRows({});
-  for (const ExprPtr& group : groups) below.order.push_back({group});
+  for (const ExprPtr& group : groups) below.order.push_back(GroupingOrder(group));
   if (input->kind == Relation::Kind::kSort) below.order = input->sort_keys;
   ColumnSet missing(r->on.begin(), r->on.end());
   while (below.distinct_keys < below.order.size() && !missing.empty())
@@ -158,7 +169,7 @@ Candidates Planner::PlanDistinct(const RelationPtr& r, const Goal& goal) {
 
 Candidates Planner::PlanWindow(const RelationPtr& r, const Goal& goal) {
   std::vector<SortKey> order;
-  for (const ExprPtr& e : r->exprs) order.push_back({e});
+  for (const ExprPtr& e : r->exprs) order.push_back(GroupingOrder(e));
   order.insert(order.end(), r->sort_keys.begin(), r->sort_keys.end());
   const size_t keys = order.size();
   order.erase(std::ranges::find_if(order, [](const SortKey& key) { return !CanSubstitute(key.expr); }), order.end());
@@ -224,7 +235,9 @@ Candidates Planner::PlanSetOperation(const RelationPtr& r, const Goal& goal) {
   if (r->set_operation == SetOperation::kUnion && r->set_all) {
     AddAppends(r, {}, goal, out);
     // A computed key might fail for rows that a filter above removes.
-    const auto end = std::ranges::find_if(goal.order, [](const SortKey& key) { return !IsPlainKey(key); });
+    const auto end = std::ranges::find_if(goal.order, [&](const SortKey& key) {
+      return !IsPlainKey(key) && !(goal.bound && IsVectorDistance(key.expr));
+    });
     if (end != goal.order.begin()) AddAppends(r, {goal.order.begin(), end}, goal, out);
   } else {
     Path path{.relation = r, .rows = 0};

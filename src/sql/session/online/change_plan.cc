@@ -54,8 +54,7 @@ Status TrySteps(const OnlineParts& parts, const ParsedStatement& statement, Chan
     RoutineUses uses;
     BinderOptions options = parts.compiler.OptionsFor(BindAs::kServer);
     options.routine_uses = &uses;
-    ASSIGN_OR_RETURN(const std::optional<BoundDdl> step,
-                     Binder(options).BindNextStep(parts.state.context, statement, steps));
+    ASSIGN_OR_RETURN(const std::optional<BoundDdl> step, parts.BindStep(options, statement, steps));
     if (!step) break;
     RETURN_IF_ERROR(parts.catalog.Get().RunDdl(parts.state.context, step->command, trial.result));
     trial.validates = trial.validates || !step->validations.empty();

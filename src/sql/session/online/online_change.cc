@@ -4,6 +4,7 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/table_collations.h"
+#include "sql/session/online/centroids.h"
 #include "sql/session/online/change_job.h"
 #include "sql/session/online/change_plan.h"
 #include "sql/session/routines/ddl_triggers.h"
@@ -127,6 +128,7 @@ class OnlineStatement {
       added.push_back(index);
     }
     for (IndexDescriptor& index : added) {
+      RETURN_IF_ERROR(ChooseCentroids(parts_, *MakeTable(table, tried.schema_name), index));
       ASSIGN_OR_RETURN(index.id, ddl.NewId(context_));
       if (reindex != nullptr) index.name = "ccnew_" + ToString(index.id);
       index.number = index.id.value();

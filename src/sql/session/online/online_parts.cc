@@ -2,6 +2,8 @@
 
 #include <charconv>
 
+#include "orrery/sql/types/version_19.h"
+
 namespace orrery::sql {
 
 Status OnlineParts::InTransaction(absl::FunctionRef<Status(OnlineDdl&, kv::Txn&)> body) const {
@@ -16,6 +18,17 @@ Status OnlineParts::InTransaction(absl::FunctionRef<Status(OnlineDdl&, kv::Txn&)
   });
   if (!status.ok()) controller.Rollback();
   return status;
+}
+
+StatusOr<std::optional<BoundDdl>> OnlineParts::BindStep(const BinderOptions& options, const ParsedStatement& statement,
+                                                        SchemaSteps& steps) const {
+  const kv::ClusterVersion* const version = state.shared.services.version;
+  if (version != nullptr && !version->IsActive(kv::Feature::kPartitions))
+    options.routine_uses->needs_version_19 = false;
+  auto step = Binder(options).BindNextStep(state.context, statement, steps);
+  if (step.ok() && options.routine_uses->needs_version_19 == true)
+    return AwaitsUpgrade("a definition with a new type or function");
+  return step;
 }
 
 uint64_t OnlineParts::CheckpointRows() const {

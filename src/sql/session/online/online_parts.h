@@ -26,6 +26,9 @@ struct OnlineParts {
 
   // Runs `body` in a READ COMMITTED transaction, with retries, and ends it. Precondition: the session is in none.
   Status InTransaction(absl::FunctionRef<Status(OnlineDdl&, kv::Txn&)> body) const;
+  // Binder::BindNextStep, but 55000 for a definition that older nodes could not read. `options` has routine_uses.
+  StatusOr<std::optional<BoundDdl>> BindStep(const BinderOptions& options, const ParsedStatement& statement,
+                                             SchemaSteps& steps) const;
   // How many rows a backfill processes between two checkpoints.
   uint64_t CheckpointRows() const;
 };

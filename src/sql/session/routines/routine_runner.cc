@@ -18,6 +18,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
 #include "sql/session/routines/builtin_triggers.h"
+#include "sql/session/routines/large_object_calls.h"
 #include "sql/session/routines/pl_interpreter.h"
 
 namespace orrery::sql {
@@ -65,6 +66,10 @@ class RoutineRunner final : public RoutineHost {
     if (has_row || call.routine->returns_set) return OkStatus();
     const bool is_void = caller.result == oid::kVoid && call.routine->language == RoutineLanguage::kPlpgsql;
     return emit(std::vector<Datum>(std::max<size_t>(width, 1), is_void ? Datum::Bytes("") : Datum()));
+  }
+
+  StatusOr<Datum> CallLargeObject(LargeObjectCall call, std::span<const Datum> args) override {
+    return AsRoutine([&] { return large_objects_.Call(call, args); });
   }
 
   Status RunStatement(CompiledStatementPtr compiled, std::span<const Datum> parameters, Commit commit,
@@ -178,6 +183,24 @@ class RoutineRunner final : public RoutineHost {
     std::vector<PlValue> constants;  // TG_NAME and so on
   };
   using EntryPtr = std::shared_ptr<const Entry>;
+
+  // Lets built-in code run statements.
+  template <class Body>
+  std::invoke_result_t<Body> AsRoutine(const Body& body) {
+    if (state_.routine_depth == 0) {
+      stack_ = StackLimit();
+      RETURN_IF_ERROR(sql_.Enter());
+    }
+    const StatementFrame nested(state_.frames, {.in_routine = true});
+    const std::span<const Oid> argument_types = std::exchange(state_.eval.argument_types, {});
+    ++state_.routine_depth;
+    ++state_.routines_run;
+    auto result = body();
+    --state_.routine_depth;
+    state_.eval.argument_types = argument_types;
+    AdoptSettings();
+    return result;
+  }
 
   // Null if there is none.
   EntryPtr FindEntry(const void* key) {
@@ -298,6 +321,8 @@ class RoutineRunner final : public RoutineHost {
 
   Status RunCallOrDo(const RoutineQuery& query, bool may_commit, RoutineSql::TakeRow take) {
     const CompiledStatement& compiled = *query.compiled;
+    if (const auto* const change = RoutineActionOf<AlterLargeObjects>(compiled.parsed->node))
+      return AsRoutine([&] { return large_objects_.Alter(*change); });
     const RoutineCall* const call = compiled.routines.procedure;
     PlCaller caller;
     if (may_commit && (call == nullptr || (!call->routine->security_definer && call->routine->settings.empty()))) {
@@ -400,6 +425,7 @@ class RoutineRunner final : public RoutineHost {
   SessionState& state_;
   RoutineSql sql_;
   PlValues values_{sql_};
+  LargeObjectCalls large_objects_{sql_};
   MemoryAccount memory_;                        // of all variables
   std::shared_ptr<const RoutineSet> routines_;  // for which the entries were compiled
   absl::flat_hash_map<const void*, EntryPtr> entries_;

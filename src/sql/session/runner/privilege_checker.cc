@@ -74,10 +74,12 @@ bool PrivilegeChecker::Fits(const CompiledStatement& compiled) {
     return false;
   }
   if (role == 0 || (*known)->descriptor().schemas.empty()) return true;
-  return std::all_of(compiled.uses.begin(), compiled.uses.end(), [&](const TableUse& use) {
-    return !use.table || use.table->descriptor.temporary ||
-           (SchemaPrivileges(**known, role, use.table->descriptor.schema).held & privilege::kUsage) != 0;
-  });
+  for (size_t i = 0; i < compiled.uses.size(); i += compiled.uses[i].group_size()) {
+    const TableUse& use = compiled.uses[i];
+    if (!use.table || use.group || use.table->descriptor.temporary) continue;  // descendants are not found by name
+    if ((SchemaPrivileges(**known, role, use.table->descriptor.schema).held & privilege::kUsage) == 0) return false;
+  }
+  return true;
 }
 
 bool PrivilegeChecker::KnowsTypes(const CompiledStatement& compiled) {

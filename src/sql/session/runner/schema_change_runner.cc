@@ -34,6 +34,7 @@
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "sql/session/definition_upgrader.h"
+#include "sql/session/online/centroids.h"
 #include "sql/session/online/ddl_locks.h"
 #include "sql/session/online/online_change.h"
 #include "sql/session/other_sessions.h"
@@ -222,8 +223,7 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
     BinderOptions options = compiler_.OptionsFor(has_query ? BindAs::kUser : BindAs::kServer);
     options.routine_uses = &uses;
     if (tag == "CREATE TABLE AS") options.variables = state_.frames.top().variables();
-    Binder binder(options);
-    ASSIGN_OR_RETURN(const std::optional<BoundDdl> step, binder.BindNextStep(state_.context, statement, steps));
+    ASSIGN_OR_RETURN(const std::optional<BoundDdl> step, online_parts().BindStep(options, statement, steps));
     if (!step) return RunElements(statement, sink);
     if (step->rows && IsConcurrentRefresh(statement.node)) {
       if (deletion) return RefreshTable(*deletion, *step->rows, uses, sink);
@@ -301,7 +301,12 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
   }
   if (ddl_result.skipped) return OkStatus();
   const bool rebuilds = std::holds_alternative<ReindexCommand>(ddl.command);
-  for (const TableJob& job : ddl_result.jobs) RETURN_IF_ERROR(RunJob(job, rebuilds ? "REINDEX" : "CREATE INDEX"));
+  for (TableJob& job : ddl_result.jobs) {
+    // Other rewrites keep the centroids.
+    if (rebuilds || job.from->descriptor.storage == job.to->descriptor.storage)
+      RETURN_IF_ERROR(ChooseCentroids(online_parts(), job));
+    RETURN_IF_ERROR(RunJob(job, rebuilds ? "REINDEX" : "CREATE INDEX"));
+  }
   for (const BoundDdl::Validation& validation : ddl.validations) RETURN_IF_ERROR(Validate(validation));
   for (const DdlValidation& validation : ddl_result.validations) RETURN_IF_ERROR(Validate(validation));
   return runner_.foreign_keys().CheckExisting(ddl_result.unchecked);

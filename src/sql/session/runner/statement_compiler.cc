@@ -384,10 +384,17 @@ bool StatementCompiler::IsUsable(const CompiledStatement& compiled) {
 bool StatementCompiler::IsPlannedByLatest(const CompiledStatement& compiled) const {
   if (compiled.uses.empty()) return true;
   if (compiled.controls != state_.settings.hot().planner) return false;
-  if (compiled.statistics == StatisticsVersion()) return true;
-  return std::ranges::none_of(compiled.uses, [&](const TableUse& use) {
+  const uint64_t latest = StatisticsVersion();
+  if (compiled.statistics == latest) return true;
+  const auto is_newer = [&](const TableUse& use) {
     return use.table && state_.shared.services.statistics->VersionOf(use.table->id()) > compiled.statistics;
-  });
+  };
+  for (auto use = compiled.uses.begin(); use < compiled.uses.end(); use += ptrdiff_t(use->group_size())) {
+    if (use->group && use->group->statistics_valid_at == latest) continue;
+    if (std::any_of(use, use + ptrdiff_t(use->group_size()), is_newer)) return false;
+    if (use->group) use->group->statistics_valid_at = latest;
+  }
+  return true;
 }
 
 // A function or operator was not found: another session may have created its extension.

@@ -47,8 +47,8 @@ namespace orrery::sql {
 namespace {
 
 bool ReadsVirtualTables(const std::vector<TableUse>& uses) {
-  for (const TableUse& use : uses) {
-    if (use.table && use.table->virtual_table && !use.is_named) return true;
+  for (size_t i = 0; i < uses.size(); i += uses[i].group_size()) {
+    if (uses[i].table && uses[i].table->virtual_table && !uses[i].is_named) return true;
   }
   return false;
 }
@@ -159,7 +159,8 @@ ExecEnv StatementRunner::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn
           .keeps_open = notifications_.has_messages(),
           .held_tables = transaction_.catalog.get(),
           .key_moves = transaction_.key_moves.get(),
-          .workspace = state_.WorkspaceOrNull()};
+          .workspace = state_.WorkspaceOrNull(),
+          .on_partition = [this](const PhysicalNode& input) { state_.recorder.NotePartition(input); }};
 }
 
 std::unique_ptr<VirtualContext> StatementRunner::NewVirtualContext(const std::vector<TableUse>& uses) {

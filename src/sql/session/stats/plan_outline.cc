@@ -9,18 +9,27 @@
 namespace orrery::sql {
 namespace {
 
-// In preorder, without recursion, and without the projections that EXPLAIN omits too.
-template <class Visit>
-void WalkPlan(const PhysicalPlan& plan, const Visit& visit) {
-  absl::InlinedVector<std::pair<const PhysicalNode*, uint32_t>, 8> pending;
+using PendingNodes = absl::InlinedVector<std::pair<const PhysicalNode*, uint32_t>, 8>;  // with their depths
+
+PendingNodes RootsOf(const PhysicalPlan& plan) {
+  PendingNodes pending;
   for (auto sub = plan.subplans.rbegin(); sub != plan.subplans.rend(); ++sub) {
     if (sub->root && !sub->of_lock) pending.emplace_back(sub->root.get(), 1);
   }
   if (plan.root) pending.emplace_back(plan.root.get(), 0);
+  return pending;
+}
+
+// In preorder, without recursion, and without the projections that EXPLAIN omits too.
+template <class Visit>
+void WalkPlan(PendingNodes pending, PrunablePartitions partitions, const Visit& visit) {
   while (!pending.empty()) {
     auto [node, depth] = pending.back();
     pending.pop_back();
     if (node->kind != PhysicalKind::kProject) visit(*node, depth++);
+    if (partitions == PrunablePartitions::kSkip && node->kind == PhysicalKind::kSetOperation &&
+        node->As<PhysicalSetOperation>().pruning)
+      continue;
     for (auto input = node->inputs.rbegin(); input != node->inputs.rend(); ++input)
       pending.emplace_back(input->get(), depth);
   }
@@ -56,9 +65,15 @@ ScanCount AccessOfNode(const PhysicalNode& node) {
 
 }  // namespace
 
-uint64_t OutlinePlan(const PhysicalPlan& plan, std::vector<ScanCount>& scans) {
+void OutlinePartition(const PhysicalNode& input, std::vector<ScanCount>& scans) {
+  WalkPlan({{&input, 0}}, PrunablePartitions::kSkip, [&](const PhysicalNode& node, uint32_t) {
+    if (const ScanCount access = AccessOfNode(node); access.table != 0) scans.push_back(access);
+  });
+}
+
+uint64_t OutlinePlan(const PhysicalPlan& plan, std::vector<ScanCount>& scans, PrunablePartitions partitions) {
   uint64_t id = 0;
-  WalkPlan(plan, [&](const PhysicalNode& node, uint32_t depth) {
+  WalkPlan(RootsOf(plan), partitions, [&](const PhysicalNode& node, uint32_t depth) {
     const ScanCount access = AccessOfNode(node);
     if (access.table != 0) scans.push_back(access);
     for (const uint64_t part : {uint64_t(node.kind) + 1, uint64_t{depth}, access.table, access.index})
@@ -70,7 +85,7 @@ uint64_t OutlinePlan(const PhysicalPlan& plan, std::vector<ScanCount>& scans) {
 std::vector<PlanStep> StepsOf(const PhysicalPlan& plan, std::span<const Execution::NodeStatistics> measured) {
   constexpr size_t kStepsMax = 100;
   std::vector<PlanStep> steps;
-  WalkPlan(plan, [&](const PhysicalNode& node, uint32_t depth) {
+  WalkPlan(RootsOf(plan), PrunablePartitions::kInclude, [&](const PhysicalNode& node, uint32_t depth) {
     if (steps.size() == kStepsMax) return;
     const bool is_lookup = node.kind == PhysicalKind::kLookupJoin;
     PlanStep& step = steps.emplace_back(PlanStep{

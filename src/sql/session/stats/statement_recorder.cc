@@ -52,13 +52,17 @@ bool StatementRecorder::NotePlan(const CompiledStatement& compiled, const Execut
   constexpr size_t kPendingScansMax = 256;
   if (statistics_ == nullptr) return false;
   if (scans_.size() > kPendingScansMax) FlushScans();
-  const uint64_t id = OutlinePlan(PlanOf(*plan), scans_);
+  const uint64_t id = OutlinePlan(PlanOf(*plan), scans_, PrunablePartitions::kSkip);
   if (&compiled != compiled_.get()) return false;
   plan_id_ = id;
   plan_ = plan == compiled.plan ? nullptr : plan;
   measured_.clear();
   if (PlanOf(*plan).direct) return false;
   return state_.settings.hot().logging.traces || statistics_->WantsMeasurement(compiled.query_id ^ id, start_);
+}
+
+void StatementRecorder::NotePartition(const PhysicalNode& input) {
+  if (statistics_ != nullptr) OutlinePartition(input, scans_);
 }
 
 void StatementRecorder::NoteRetry() {

@@ -30,6 +30,7 @@ class StatementRecorder {
   bool NotePlan(const CompiledStatement& compiled, const ExecutablePlanPtr& plan);
   void NoteMeasurement(std::vector<Execution::NodeStatistics> nodes) { measured_ = std::move(nodes); }
   void NoteRows(uint64_t rows) { rows_ = rows; }
+  void NotePartition(const PhysicalNode& input);
   void NoteRetry();
   void End(Duration duration, const Status& status, uint64_t calls = 1);
 

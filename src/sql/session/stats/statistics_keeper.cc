@@ -3,7 +3,9 @@
 #include <string>
 
 #include "orrery/runtime/runtime.h"
+#include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/table_statistics.h"
+#include "orrery/sql/exec/vector_training.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/session/no_answer.h"
 
@@ -16,27 +18,54 @@ constexpr uint64_t kTicksPerRound = 12;
 constexpr StatisticsBook::Threshold kLoaded{.rows = 10'000, .part = 1};
 constexpr StatisticsBook::Threshold kChanged{.rows = 500, .part = 0.1};
 
-// The table may have gone, or somebody has it to himself: another time.
-Status LookAt(const runtime::Context& context, const SqlServices& services, SessionFactory& sessions,
-              DescriptorId id) {
+// Null if the database has no such table, or if it is locked.
+TablePtr PeekTable(const runtime::Context& context, const SqlServices& services, const DatabaseDescriptor& database,
+                   DescriptorId id) {
   const std::unique_ptr<CatalogTxn> catalog = services.catalog.BeginTxn();
+  catalog->SetDatabase(database.id);
+  if (const auto access = services.catalog.FindAccess(context); access.ok()) catalog->SetAccess(*access);
   const StatusOr<TableUse> use = catalog->FindTableById(context, id);
-  const TablePtr table = use.ok() ? use->table : nullptr;
   catalog->OnRolledBack(CatalogTxn::End::kRolledBack);
-  if (!table || table->descriptor.temporary) return OkStatus();
+  return use.ok() ? use->table : nullptr;
+}
+
+// A vector index that was created on an empty or small table needs more lists as the table grows.
+Status RebuildVectorIndexes(const runtime::Context& context, const SqlServices& services, const Table& table,
+                            ClientSession& session) {
+  for (const std::string_view off : {"autovacuum_enabled=false", "autovacuum_enabled=off"})
+    if (std::ranges::count(table.descriptor.options, off) > 0) return OkStatus();
+  for (const Table::Index& index : table.indexes) {
+    if (!MetricOf(index.descriptor) || table.descriptor.change) continue;
+    ASSIGN_OR_RETURN(const bool is_due, HasOutgrownCentroids(context, services.database, index));
+    const std::string name = QuoteIdentifier(table.schema_name) + "." + QuoteIdentifier(index.descriptor.name);
+    NoAnswer answer;
+    if (is_due) RETURN_IF_ERROR(session.Query(context, "REINDEX INDEX CONCURRENTLY " + name, answer).status());
+  }
+  return OkStatus();
+}
+
+Status LookAt(const runtime::Context& context, const SqlServices& services, SessionFactory& sessions, DescriptorId id) {
   ASSIGN_OR_RETURN(const AccessPtr access, services.catalog.FindAccess(context));
-  const SchemaDescriptor* const schema = access->FindSchema(table->descriptor.schema);
-  if (!schema) return OkStatus();
-  const DatabaseDescriptor* const database = access->FindDatabase(schema->database ? schema->database : kDatabaseId);
-  if (!database) return OkStatus();
+  TablePtr table;
+  const auto database = std::ranges::find_if(access->databases(), [&](const DatabaseDescriptor& candidate) {
+    return (table = PeekTable(context, services, candidate, id)) != nullptr;
+  });
+  if (!table || table->descriptor.temporary) return OkStatus();
   ASSIGN_OR_RETURN(const auto session, sessions.Open(context, {.user = "postgres", .database = database->name,
                                                                .parameters = {{"application_name", "autovacuum"}},
                                                                .peer = "unix:node",
                                                                .is_node = true}));
   NoAnswer answer;
-  return session
-      ->Query(context, "ANALYZE " + QuoteIdentifier(table->schema_name) + "." + QuoteIdentifier(table->name()), answer)
-      .status();
+  const std::string name = QuoteIdentifier(table->schema_name) + "." + QuoteIdentifier(table->name());
+  RETURN_IF_ERROR(session->Query(context, "ANALYZE " + name, answer).status());
+  for (std::vector<DescriptorId> pending{id}; !pending.empty();) {
+    table = PeekTable(context, services, *database, pending.back());
+    pending.pop_back();
+    if (!table) continue;
+    for (const ChildTable& child : table->descriptor.children) pending.push_back(child.id);
+    RETURN_IF_ERROR(RebuildVectorIndexes(context, services, *table, *session));
+  }
+  return OkStatus();
 }
 
 }  // namespace

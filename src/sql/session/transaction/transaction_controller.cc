@@ -185,6 +185,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
   const SessionNotifications::Savepoint notifications = notifications_.savepoint();
   const size_t key_moves = transaction_.key_moves ? transaction_.key_moves->position() : 0;
   const SessionSequences::Statement numbers(sequences_);
+  const std::vector<OpenLargeObject> large_objects = transaction_.large_objects;
   const uint64_t first_portal = ++transaction_.savepoint_count;
   for (int attempt = 0;; ++attempt) {
     transaction_.is_first_run = by_statement && attempt == 0 && state_.shared.limits.retries_max > 0;
@@ -212,6 +213,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
     transaction_.deferred.RollBackTo(deferred);
     if (transaction_.key_moves) transaction_.key_moves->RollBackTo(key_moves);
     notifications_.RollBackTo(notifications);
+    transaction_.large_objects = large_objects;
     state_.recorder.NoteRetry();
     locks_.OnRerun();
     sequences_.OnRerun();
@@ -370,6 +372,8 @@ Status TransactionController::RollBackTo(const runtime::Context& context, const 
   if (transaction_.catalog) transaction_.catalog->RollBackChanges(savepoint.catalog_changes);
   transaction_.deferred.RollBackTo(savepoint.deferred);
   if (transaction_.key_moves) transaction_.key_moves->RollBackTo(savepoint.key_moves);
+  for (OpenLargeObject& open : transaction_.large_objects)
+    if (open.savepoint_count >= savepoint.number) open = {};
   locks_.RollBackTo(savepoint.advisory_locks);
   notifications_.RollBackTo(savepoint.notifications);
   state_.settings.RollbackTo(*savepoint.settings);

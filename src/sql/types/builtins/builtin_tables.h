@@ -66,6 +66,7 @@ std::span<const CastRowData> JsonCasts();
 std::span<const FunctionRow> ScalarFunctions();
 std::span<const OperatorRow> ScalarOperators();
 std::span<const CastRowData> ScalarCasts();
+std::span<const FunctionRow> LargeObjectFunctions();
 // Of ranges and multiranges.
 std::span<const FunctionRow> RangeFunctions();
 std::span<const OperatorRow> RangeOperators();

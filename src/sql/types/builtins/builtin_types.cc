@@ -190,6 +190,14 @@ constexpr TypeInfo kTypes[] = {
     {14701, "_hstore", "hstore[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 14700},
     {14800, "vector", "vector", -1, false, 'i', 'b', 'U', false, 14801, 46, 47, 2414, 2415, false, 0},
     {14801, "_vector", "vector[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 14800},
+    {14900, "ltree", "ltree", -1, false, 'i', 'b', 'U', false, 14901, 46, 47, 2414, 2415, false, 0},
+    {14901, "_ltree", "ltree[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 14900},
+    {14902, "lquery", "lquery", -1, false, 'i', 'b', 'U', false, 14903, 46, 47, 2414, 2415, false, 0},
+    {14903, "_lquery", "lquery[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 14902},
+    {14904, "ltxtquery", "ltxtquery", -1, false, 'i', 'b', 'U', false, 14905, 46, 47, 2414, 2415, false, 0},
+    {14905, "_ltxtquery", "ltxtquery[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 14904},
+    {15100, "query_int", "query_int", -1, false, 'i', 'b', 'U', false, 15101, 46, 47, 2414, 2415, false, 0},
+    {15101, "_query_int", "query_int[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 15100},
 };
 
 }  // namespace

@@ -1,4 +1,4 @@
-// What type_forms.h asks of ranges and multiranges: one table a type, since readers are not told the type.
+// What type_forms.h asks of ranges and multiranges.
 #include "sql/types/containers/range_forms.h"
 
 #include <array>
@@ -62,10 +62,9 @@ StatusOr<RangeList> ReceiveMultirange(const RangeType& type, BinaryReader& in) {
   return Normalized(type, std::move(out));
 }
 
-template <Oid kRange>
-const RangeType& Of() {
-  static const RangeType& type = *FindRange(kRange);
-  return type;
+RangeValue EmptyRangeOf(Oid type) {
+  const RangeType* const range = FindRange(type);
+  return {range != nullptr ? range : FindMultirange(type), range == nullptr};
 }
 
 constexpr size_t kTypeBytes = 4;  // of the OID, which does not travel
@@ -83,7 +82,7 @@ void AppendRangeKey(const Datum& value, ordered::Direction d, std::string& out) 
   ordered::AppendUint(out, 0, d);
 }
 
-bool ReadRangeKey(const RangeType& type, std::string_view& in, ordered::Direction d, RangeList& out) {
+bool ReadRangesOfKey(const RangeType& type, std::string_view& in, ordered::Direction d, RangeList& out) {
   while (true) {
     uint64_t more = 0;
     if (!ordered::ReadUint(in, more, d) || more > 1) return false;
@@ -93,70 +92,37 @@ bool ReadRangeKey(const RangeType& type, std::string_view& in, ordered::Directio
   }
 }
 
-template <Oid kRange>
 constexpr TypeForms kRangeForms = {
-    .parse = [](std::string_view text, const FormatContext& context) -> StatusOr<Datum> {
-      ASSIGN_OR_RETURN(const RangeList range, ParseRangeText(Of<kRange>(), text, context));
-      return PackRange(Of<kRange>(), range);
-    },
     .append_text = &AppendPlainText,
-    .receive = [](BinaryReader& in) -> StatusOr<Datum> {
-      ASSIGN_OR_RETURN(const RangeList range, ReceiveRange(Of<kRange>(), in));
-      return PackRange(Of<kRange>(), range);
-    },
     .append_binary = &AppendWithoutType,
-    .is_valid = [](const Datum& value) { return IsWellFormedRange(kRange, value.as_bytes()); },
     .compare = &CompareRanges,
     .append_key = &AppendRangeKey,
-    .read_key = [](std::string_view& in, ordered::Direction d, Datum& out) {
-      RangeList range;
-      if (!ReadRangeKey(Of<kRange>(), in, d, range) || range.size() > 1) return false;
-      out = PackRange(Of<kRange>(), range);
-      return true;
-    },
 };
-
-template <Oid kRange>
-constexpr TypeForms kMultirangeForms = {
-    .parse = [](std::string_view text, const FormatContext& context) -> StatusOr<Datum> {
-      ASSIGN_OR_RETURN(const RangeList ranges, ParseMultirangeText(Of<kRange>(), text, context));
-      return PackMultirange(Of<kRange>(), ranges);
-    },
-    .append_text = &AppendPlainText,
-    .receive = [](BinaryReader& in) -> StatusOr<Datum> {
-      ASSIGN_OR_RETURN(const RangeList ranges, ReceiveMultirange(Of<kRange>(), in));
-      return PackMultirange(Of<kRange>(), ranges);
-    },
-    .append_binary = &AppendWithoutType,
-    .is_valid = [](const Datum& value) { return IsWellFormedRange(Of<kRange>().multirange, value.as_bytes()); },
-    .compare = &CompareRanges,
-    .append_key = &AppendRangeKey,
-    .read_key = [](std::string_view& in, ordered::Direction d, Datum& out) {
-      RangeList ranges;
-      if (!ReadRangeKey(Of<kRange>(), in, d, ranges)) return false;
-      out = PackMultirange(Of<kRange>(), ranges);
-      return true;
-    },
-};
-
-struct FormsOf {
-  Oid type;
-  const TypeForms* forms;
-};
-constexpr std::array<FormsOf, 12> kForms = {{
-    {3904, &kRangeForms<3904>}, {3906, &kRangeForms<3906>}, {3908, &kRangeForms<3908>},
-    {3910, &kRangeForms<3910>}, {3912, &kRangeForms<3912>}, {3926, &kRangeForms<3926>},
-    {4451, &kMultirangeForms<3904>}, {4532, &kMultirangeForms<3906>}, {4533, &kMultirangeForms<3908>},
-    {4534, &kMultirangeForms<3910>}, {4535, &kMultirangeForms<3912>}, {4536, &kMultirangeForms<3926>},
-}};
 
 }  // namespace
 
-const TypeForms* FindRangeForms(Oid type) {
-  if (type < kForms.front().type || type > kForms.back().type) return nullptr;
-  for (const FormsOf& of : kForms)
-    if (of.type == type) return of.forms;
-  return nullptr;
+const TypeForms* FindRangeForms(Oid type) { return IsRangeOrMultirange(type) ? &kRangeForms : nullptr; }
+
+StatusOr<Datum> ParseRangeValue(Oid type, std::string_view text, const FormatContext& context) {
+  RangeValue value = EmptyRangeOf(type);
+  ASSIGN_OR_RETURN(value.ranges, value.is_multirange ? ParseMultirangeText(*value.type, text, context)
+                                                     : ParseRangeText(*value.type, text, context));
+  return Pack(value);
+}
+
+StatusOr<Datum> ReceiveRangeValue(Oid type, BinaryReader& in) {
+  RangeValue value = EmptyRangeOf(type);
+  ASSIGN_OR_RETURN(value.ranges,
+                   value.is_multirange ? ReceiveMultirange(*value.type, in) : ReceiveRange(*value.type, in));
+  return Pack(value);
+}
+
+bool ReadRangeKey(Oid type, std::string_view& in, ordered::Direction direction, Datum& out) {
+  RangeValue value = EmptyRangeOf(type);
+  if (!ReadRangesOfKey(*value.type, in, direction, value.ranges) || (!value.is_multirange && value.ranges.size() > 1))
+    return false;
+  out = Pack(value);
+  return true;
 }
 
 }  // namespace orrery::sql

@@ -7,6 +7,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/compare.h"
 #include "sql/types/containers/range_sets.h"
+#include "sql/types/errors.h"
 
 namespace orrery::sql {
 namespace {
@@ -101,9 +102,7 @@ Status ReadFlags(const Datum& flags, RangeBound& lower, RangeBound& upper) {
 }
 
 // int4range(1, 5), int4range(1, 5, '[]').
-template <Oid kRange>
-Status ConstructRange(EvalContext&, Args a, Datum* out) {
-  const RangeType& type = *FindRange(kRange);
+Status ConstructRange(const RangeType& type, Args a, Datum* out) {
   RangeBound lower{.value = a[0], .inclusive = true};
   RangeBound upper{.value = a[1], .is_lower = false};
   if (a.size() > 2) RETURN_IF_ERROR(ReadFlags(a[2], lower, upper));
@@ -113,9 +112,7 @@ Status ConstructRange(EvalContext&, Args a, Datum* out) {
 }
 
 // Of no range, of some, or of an array of them.
-template <Oid kRange>
-Status ConstructMultirange(EvalContext&, Args a, Datum* out) {
-  const RangeType& type = *FindRange(kRange);
+Status ConstructMultirange(const RangeType& type, Args a, Datum* out) {
   RangeList ranges;
   const auto add = [&](const Datum& value) -> Status {
     if (value.is_null())
@@ -125,7 +122,7 @@ Status ConstructMultirange(EvalContext&, Args a, Datum* out) {
   };
   for (const Datum& value : a) {
     // An array begins with its dimensions, a range with its type.
-    const bool is_range = value.is_null() || IsWellFormedRange(kRange, value.as_bytes());
+    const bool is_range = value.is_null() || IsWellFormedRange(type.range, value.as_bytes());
     if (is_range) {
       RETURN_IF_ERROR(add(value));
       continue;
@@ -152,10 +149,12 @@ template <Oid kRange>
 void AddConstructors(std::string_view range, std::string_view multirange, EvaluatorTable& table) {
   const std::string one(range);
   const std::string many(multirange);
-  table.Add(one + "_range_constructor2", &ConstructRange<kRange>);
-  table.Add(one + "_range_constructor3", &ConstructRange<kRange>);
+  for (const std::string number : {"2", "3"})
+    table.Add(one + "_range_constructor" + number,
+              [](EvalContext&, Args a, Datum* out) { return ConstructRange(*FindRange(kRange), a, out); });
   for (const std::string number : {"0", "1", "2"})
-    table.Add(many + "_multirange_constructor" + number, &ConstructMultirange<kRange>);
+    table.Add(many + "_multirange_constructor" + number,
+              [](EvalContext&, Args a, Datum* out) { return ConstructMultirange(*FindRange(kRange), a, out); });
 }
 
 // The same test for range and range, range and multirange, and so on.
@@ -185,6 +184,17 @@ void RegisterRangeFunctions(EvaluatorTable& table) {
   AddConstructors<3910>("tstzrange", "tstzmultirange", table);
   AddConstructors<3912>("daterange", "datemultirange", table);
   AddConstructors<3926>("int8range", "int8multirange", table);
+  // For the constructors of user-defined types. The first argument only gives the type.
+  table.AddTyped("make_range", [](EvalContext& context, Args a, Datum* out) {
+    const RangeType* const type = FindRange(BaseTypeOf(context.argument_types[0]));
+    return type != nullptr ? ConstructRange(*type, a.subspan(1), out) : InvalidParameter("expected a range type");
+  });
+  table.AddTyped("make_multirange", [](EvalContext& context, Args a, Datum* out) {
+    const RangeType* const type = FindMultirange(BaseTypeOf(context.argument_types[0]));
+    if (type == nullptr || ElementTypeOf(context.argument_types[1]) != type->range)
+      return InvalidParameter("expected an array of ranges");
+    return ConstructMultirange(*type, a.subspan(1), out);
+  });
   table.Add("multirange_multirange_constructor1", &AsMultirange);
   table.Add("range_merge_from_multirange", &MergeMultirange);
 

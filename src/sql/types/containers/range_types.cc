@@ -4,6 +4,7 @@
 #include <array>
 
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/user_types.h"
 #include "sql/types/containers/range.h"
 
 namespace orrery::sql {
@@ -19,6 +20,7 @@ constexpr std::array<RangeType, 6> kRanges = {{
 }};
 
 const RangeType* FindBy(Oid type, Oid RangeType::* column) {
+  if (const UserType* const made = FindUserType(type)) return made->range.*column == type ? &made->range : nullptr;
   const auto found = std::ranges::find(kRanges, type, column);
   return found == kRanges.end() ? nullptr : &*found;
 }

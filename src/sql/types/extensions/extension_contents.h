@@ -19,6 +19,9 @@ enum ExtensionBit : uint32_t {
   kCitextExtension = 32,
   kHstoreExtension = 64,
   kVectorExtension = 128,
+  kLtreeExtension = 256,
+  kIntarrayExtension = 512,
+  kSystemRowsExtension = 1024,
 };
 
 struct ExtensionContents {
@@ -38,9 +41,13 @@ ExtensionContents UuidContents();
 ExtensionContents CitextContents();
 ExtensionContents HstoreContents();
 ExtensionContents VectorContents();
+ExtensionContents LtreeContents();
+ExtensionContents IntarrayContents();
+ExtensionContents SystemRowsContents();
 inline std::vector<ExtensionContents> AllExtensionContents() {
-  return {FuzzyStringsContents(), TrigramsContents(), CryptoContents(), UnaccentContents(),
-          UuidContents(),         CitextContents(),   HstoreContents(), VectorContents()};
+  return {FuzzyStringsContents(), TrigramsContents(), CryptoContents(),    UnaccentContents(),
+          UuidContents(),         CitextContents(),   HstoreContents(),    VectorContents(),
+          LtreeContents(),        IntarrayContents(), SystemRowsContents()};
 }
 
 // Of pgcrypto, in a file of their own: crypt() and gen_salt().

@@ -14,10 +14,13 @@ std::span<const BuiltinExtension> BuiltinExtensions() {
       {"citext", "1.6", "data type for case-insensitive character strings", kCitextExtension},
       {"fuzzystrmatch", "1.1", "determine similarities and distance between strings", kFuzzyStringsExtension},
       {"hstore", "1.8", "data type for storing sets of (key, value) pairs", kHstoreExtension},
+      {"intarray", "1.5", "functions, operators, and index support for 1-D arrays of integers", kIntarrayExtension},
+      {"ltree", "1.2", "data type for hierarchical tree-like structures", kLtreeExtension},
       {"pg_stat_statements", "1.10", "statistics of the statements that the cluster has run"},
       {"pg_trgm", "1.6", "text similarity measurement and index searching based on trigrams", kTrigramsExtension},
       {"pgcrypto", "1.3", "cryptographic functions", kCryptoExtension},
       {"plpgsql", "1.0", "PL/pgSQL procedural language"},
+      {"tsm_system_rows", "1.0", "TABLESAMPLE method which accepts number of rows as a limit", kSystemRowsExtension},
       {"unaccent", "1.1", "text search dictionary that removes accents", kUnaccentExtension},
       {"uuid-ossp", "1.1", "generate universally unique identifiers (UUIDs)", kUuidExtension},
       {"vector", "0.8.0", "vector data type and ivfflat and hnsw access methods", kVectorExtension},
@@ -34,7 +37,11 @@ const BuiltinExtension* FindBuiltinExtension(std::string_view name) {
 std::span<const ExtensionType> ExtensionTypes() {
   static constexpr ExtensionType kAll[] = {{kCitextName, kCitext, kCitextArray, 14510},
                                            {"hstore", kHstore, kHstoreArray, 14710},
-                                           {"vector", kVector, kVectorArray, 14810}};
+                                           {"vector", kVector, kVectorArray, 14810},
+                                           {"ltree", kLtree, kLtree + 1, 14910},
+                                           {"lquery", kLquery, kLquery + 1, 14910, "ltree"},
+                                           {"ltxtquery", kLtxtquery, kLtxtquery + 1, 14910, "ltree"},
+                                           {"query_int", kIntegerQuery, kIntegerQuery + 1, 15110, "intarray"}};
   return kAll;
 }
 
@@ -42,6 +49,25 @@ const ExtensionType* FindExtensionType(std::string_view name) {
   const auto all = ExtensionTypes();
   const auto found = std::ranges::find(all, name, &ExtensionType::name);
   return found == all.end() ? nullptr : &*found;
+}
+
+std::string_view ExtensionOfType(Oid type) {
+  for (const ExtensionType& brought : ExtensionTypes())
+    if (brought.has(type)) return brought.extension;
+  return {};
+}
+
+ExtensionContents SystemRowsContents() {
+  static constexpr FunctionRow kRows[] = {
+      {kSystemRowsFunction, "system_rows", "system_rows", "20", 20, 'f', 'i', false, false, 0}};
+  const auto add = [](EvaluatorTable& table) {
+    table.Add("system_rows", [](EvalContext&, Args a, Datum* out) {
+      if (!a[0].is_null() && a[0].as_int() >= 0) return SetInt(a[0].as_int(), out);
+      return Status(Code::kInvalidArgument, "2202H",
+                    a[0].is_null() ? "TABLESAMPLE parameter cannot be null" : "sample size must not be negative");
+    });
+  };
+  return {kSystemRowsExtension, kRows, {}, add};
 }
 
 }  // namespace orrery::sql

@@ -17,12 +17,20 @@ using Use = CollatedFunction::Use;
 
 bool IsUnclear(const EvalContext& context) { return CollationOfType(context.argument_types[0]) == kUnclearCollation; }
 
-// Strings are equal by their bytes, whatever the collation. This form is taken where there is none.
+// This form is taken where there is no collation.
 Status RefuseComparison(EvalContext&, Args, Datum*) { return UnclearCollation("string comparison"); }
 
 StatusOr<std::strong_ordering> Order(const EvalContext& context, Args a) {
   if (IsUnclear(context)) return UnclearCollation("string comparison");
   return CompareDatums(context.argument_types[0], a[0], a[1]);
+}
+
+template <bool kIsEqual>
+Status TestEquality(EvalContext& context, Args a, Datum* out) {
+  if (context.argument_types.empty() || !IsNondeterministic(context.argument_types[0]))
+    return RefuseComparison(context, a, out);
+  *out = Datum::Bool(NotDistinct(context.argument_types[0], a[0], a[1]) == kIsEqual);
+  return OkStatus();
 }
 
 enum class Test : uint8_t { kLess, kLessEqual, kGreater, kGreaterEqual };
@@ -70,7 +78,8 @@ using Table = std::unordered_map<std::string, CollatedEvaluator, StringHash, Str
 
 // Of one type, or of two: "name" and "text" give namelttext.
 void AddComparisons(const std::string& prefix, const std::string& suffix, Table& table) {
-  table[prefix + "eq" + suffix] = table[prefix + "ne" + suffix] = {Use::kEquality, &RefuseComparison};
+  table[prefix + "eq" + suffix] = {Use::kEquality, &TestEquality<true>};
+  table[prefix + "ne" + suffix] = {Use::kEquality, &TestEquality<false>};
   table[prefix + "lt" + suffix] = {Use::kOrder, &Compare<Test::kLess>};
   table[prefix + "le" + suffix] = {Use::kOrder, &Compare<Test::kLessEqual>};
   table[prefix + "gt" + suffix] = {Use::kOrder, &Compare<Test::kGreater>};
@@ -79,10 +88,10 @@ void AddComparisons(const std::string& prefix, const std::string& suffix, Table&
 
 Table MakeTable() {
   Table table;
-  for (const char* type : {"text_", "bpchar", "citext_", "array_", "name"}) AddComparisons(type, "", table);
+  for (const char* type : {"text", "text_", "bpchar", "citext_", "array_", "name"}) AddComparisons(type, "", table);
   AddComparisons("name", "text", table);
   AddComparisons("text", "name", table);
-  for (const char* symbol : {"texteq", "textne", "textpos", "replace_text", "split_part", "text_starts_with"})
+  for (const char* symbol : {"textpos", "replace_text", "split_part", "text_starts_with"})
     table[symbol] = {Use::kEquality, &RefuseComparison};
   for (const std::string type : {"text_", "bpchar_", "citext_", "array_"}) {
     table[type + "larger"] = {Use::kOrder, &Choose<Test::kGreater>};

@@ -44,7 +44,9 @@ class CollationRegistry {
   }
   void Add(const Collation& collation) {
     const CollationRules* const known = Find(collation.oid);
-    if (known && known->collation.locale == collation.locale && known->collation.name == collation.name) return;
+    if (known && known->collation.locale == collation.locale && known->collation.name == collation.name &&
+        known->collation.nondeterministic == collation.nondeterministic)
+      return;
     std::atomic<const Entry*>& head = heads_[collation.oid % kHeads];
     auto* const entry = new Entry(collation);
     entry->next = head.load(std::memory_order_acquire);

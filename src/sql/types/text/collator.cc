@@ -106,14 +106,14 @@ std::string CollationVersion(Oid collation) {
 namespace {
 
 // By ICU's rules, and where they see no difference by the bytes.
-std::strong_ordering CompareByRules(const UCollator* collator, std::string_view a, std::string_view b) {
+std::strong_ordering CompareByRules(const CollationRules& rules, std::string_view a, std::string_view b) {
   if (a == b) return std::strong_ordering::equal;
   UErrorCode status = U_ZERO_ERROR;
   const UCollationResult order =
-      ucol_strcollUTF8(collator, a.data(), int32_t(a.size()), b.data(), int32_t(b.size()), &status);
+      ucol_strcollUTF8(CollatorOf(rules), a.data(), int32_t(a.size()), b.data(), int32_t(b.size()), &status);
   if (U_SUCCESS(status) && order != UCOL_EQUAL)
     return order == UCOL_LESS ? std::strong_ordering::less : std::strong_ordering::greater;
-  return a.compare(b) <=> 0;
+  return rules.collation.nondeterministic ? std::strong_ordering::equal : a.compare(b) <=> 0;
 }
 
 }  // namespace
@@ -149,10 +149,9 @@ std::strong_ordering CompareCollated(Oid type, const Datum& a, const Datum& b) {
     return CompareArraysAs(CollatedType(element, collation), a, b);
   const CollationRules* const rules = FindRules(collation);
   if (rules == nullptr || !rules->collation.is_icu()) return CompareDatums(plain, a, b);
-  const UCollator* const collator = CollatorOf(*rules);
   if (plain == oid::kText || plain == oid::kVarchar) [[likely]]
-    return CompareByRules(collator, a.as_bytes(), b.as_bytes());
-  return CompareByRules(collator, ComparedText(plain, a.as_bytes()), ComparedText(plain, b.as_bytes()));
+    return CompareByRules(*rules, a.as_bytes(), b.as_bytes());
+  return CompareByRules(*rules, ComparedText(plain, a.as_bytes()), ComparedText(plain, b.as_bytes()));
 }
 
 bool KnowsAsciiAlone(Oid collation) {

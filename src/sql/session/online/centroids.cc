@@ -1,0 +1,48 @@
+#include "sql/session/online/centroids.h"
+
+#include <algorithm>
+
+#include "orrery/sql/catalog/inverted_index.h"
+#include "orrery/sql/catalog/online_ddl.h"
+#include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/exec/vector_training.h"
+#include "orrery/sql/optimizer/optimizer.h"
+#include "sql/session/runner/restricted_operation.h"
+
+namespace orrery::sql {
+
+Status ChooseCentroids(const OnlineParts& parts, const Table& table, IndexDescriptor& index) {
+  if (!MetricOf(index)) return OkStatus();
+  TableDescriptor descriptor = table.descriptor;
+  descriptor.indexes = {index};
+  const TablePtr indexed = MakeTable(std::move(descriptor), table.schema_name);
+  std::optional<RestrictedOperation> as_owner;
+  if (IndexCallsRoutine(index))
+    as_owner.emplace(parts.state, parts.transaction, *parts.roles.known(), OwnerOf(table.descriptor));
+  ASSIGN_OR_RETURN(
+      const BoundStatement bound,
+      parts.compiler.NewBinder(BindAs::kServer).BindJob(parts.state.context, {.from = indexed, .to = indexed}));
+  ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = parts.catalog.Functions()}));
+  MemoryAccount memory = parts.state.NewStatementMemory();
+  ExecEnv env = parts.runner.MakeEnv({}, parts.transaction.txn.get(), memory);
+  ASSIGN_OR_RETURN(index.centroids, TrainVectorIndex(parts.state.context, *plan, env));
+  return OkStatus();
+}
+
+Status ChooseCentroids(const OnlineParts& parts, TableJob& job) {
+  const auto is_filled = [&](const IndexDescriptor& index) {
+    return MetricOf(index) && (job.from->descriptor.storage != job.to->descriptor.storage ||
+                               std::ranges::count(job.indexes, index.id) > 0);
+  };
+  OnlineDdl* const ddl = parts.catalog.Get().online();
+  if (ddl == nullptr || std::ranges::none_of(job.to->descriptor.indexes, is_filled)) return OkStatus();
+  const auto edit = [&](const Table&, TableDescriptor& after) -> Status {
+    for (IndexDescriptor& index : after.indexes)
+      if (is_filled(index)) RETURN_IF_ERROR(ChooseCentroids(parts, *job.from, index));
+    return OkStatus();
+  };
+  ASSIGN_OR_RETURN(job.to, ddl->Change(parts.state.context, job.to->id(), TableLockMode::kShare, edit));
+  return OkStatus();
+}
+
+}  // namespace orrery::sql
