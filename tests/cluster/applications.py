@@ -39,7 +39,7 @@ LARGE_PROGRAMS = {
     "hibernate": ("java", "WithHibernate.java"),
     "prisma": ("node", "with_prisma.js"),
 }
-JARS = ("hibernate3 hibernate-commons-annotations geronimo-jpa-2.0-spec geronimo-jta-1.2-spec antlr dom4j "
+JARS = ("hibernate3 hibernate-commons-annotations geronimo-jpa_2.0_spec geronimo-jta-1.2-spec antlr dom4j "
         "commons-collections3 javassist slf4j-api slf4j-nop postgresql").split()
 # Times of the run, and numbers that servers choose as they like.
 VARYING = ((re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d[.\d]*(Z|\+00(:00)?)?"), "<time>"),

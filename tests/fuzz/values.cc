@@ -43,7 +43,9 @@ void FuzzSearch(std::string_view text) {
 
 extern "C" int LLVMFuzzerTestOneInput(const char* data, size_t size) {
   const std::string_view input(data, size);
-  for (const TypeForms* forms : {&kTsVectorForms, &kTsQueryForms, &kXmlForms, &kVectorForms, &kLtreeForms, &kLqueryForms, &kLtxtqueryForms, &kIntegerQueryForms}) FuzzForms(*forms, input);
+  for (const TypeForms* forms : {&kTsVectorForms, &kTsQueryForms, &kXmlForms, &kVectorForms, &kLtreeForms,
+                                 &kLqueryForms, &kLtxtqueryForms, &kIntegerQueryForms})
+    FuzzForms(*forms, input);
   for (const Oid type : {kPointType, kSegmentType, kPathType, kBoxType, kPolygonType, kLineType, kCircleType})
     FuzzForms(*FindShapeForms(type), input);
   if (IsValidText(input)) {

@@ -76,11 +76,12 @@ def extensions(rng: Random, steps: int) -> Iterator[str]:
         i, j = rng.randrange(-4, 5), rng.randrange(-4, 5)
         query = ".".join(level() for _ in range(rng.randrange(1, 4)))
         yield f"INSERT INTO t VALUES ({n}, {path()}, {integers()})"
-        yield f"SELECT id, x, p ~ x FROM t, CAST('{query}' AS lquery) x"
-        yield f"SELECT id, x, p @ x FROM t, CAST('{boolean_query(rng, patterns)}' AS ltxtquery) x"
-        yield f"SELECT id, x, a @@ x FROM t, CAST('{boolean_query(rng, list('012345'))}' AS query_int) x"
-        yield f"SELECT lca(p, {path()}), index(p, {path()}, {i}) FROM t WHERE p {rng.choice(['<@', '@>', '<'])} {path()}"
-        yield f"SELECT {rng.choice(['subpath', 'subltree'])}({path()}, {i}, {j}), count(*) FROM w"
+        yield f"SELECT id, x::text, p ~ x FROM t, CAST('{query}' AS lquery) x"
+        yield f"SELECT id, x::text, p @ x FROM t, CAST('{boolean_query(rng, patterns)}' AS ltxtquery) x"
+        yield f"SELECT id, x::text, a @@ x FROM t, CAST('{boolean_query(rng, list('012345'))}' AS query_int) x"
+        yield (f"SELECT lca(p, {path()})::text, index(p, {path()}, {i}) FROM t "
+               f"WHERE p {rng.choice(['<@', '@>', '<'])} {path()}")
+        yield f"SELECT {rng.choice(['subpath', 'subltree'])}({path()}, {i}, {j})::text, count(*) FROM w"
         yield (f"SELECT subarray(a, {i}, {j}), uniq(a), a {rng.choice('+-|&')} {integers()}, a {rng.choice('+-|#')} 2 "
                f"FROM t WHERE a {rng.choice(['@>', '<@', '&&'])} {integers()}")
 

@@ -98,6 +98,12 @@ bool FindMethod(const FunctionCatalog& catalog, Oid source, CastPath& path) {
   }
   const FunctionCatalog::CastRow* const row = catalog.FindCastRow(source, target);
   if (row == nullptr) {
+    if (const RangeType* const range = FindRange(source); range != nullptr && range->multirange == target) {
+      constexpr Oid kMultirangeOfRange = 4298;
+      path.method = CastPath::Method::kFunction;
+      path.function = catalog.FindFunction(kMultirangeOfRange);
+      return path.context == CastContext::kExplicit;
+    }
     path.method = CastPath::Method::kText;
     return TextCastAllowed(source, target, path.context);
   }

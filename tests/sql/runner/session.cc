@@ -19,7 +19,7 @@ std::string TypeName(Oid oid) {
       {26, "oid"}, {700, "float4"}, {701, "float8"}, {1042, "bpchar"}, {1043, "varchar"}, {1082, "date"}, {1083, "time"},
       {1114, "timestamp"}, {1184, "timestamptz"}, {1186, "interval"}, {1700, "numeric"}, {2205, "regclass"},
       {2206, "regtype"}, {2278, "void"}, {2950, "uuid"}};
-  constexpr Oid kFirstMade = 16384;  // of a type that the file has made
+  constexpr Oid kFirstMade = 14400;  // of a type that the file or an extension has made
   if (oid >= kFirstMade) return "made";
   const auto it = kNames.find(oid);
   return it == kNames.end() ? "oid" + std::to_string(oid) : it->second;

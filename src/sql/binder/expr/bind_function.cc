@@ -15,6 +15,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/ordered_set.h"
+#include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "sql/binder/bind_context.h"
@@ -159,7 +160,9 @@ namespace {
 // array_agg has one overload a built-in type: arrays of others are made of what represents their values.
 Oid FormOf(Oid type) {
   const Oid element = ElementTypeOf(type);
-  return element == oid::kInvalid ? RepresentedAs(type) : ArrayTypeOf(RepresentedAs(element));
+  Oid form = RepresentedAs(element == oid::kInvalid ? type : element);
+  if (form >= kFirstUserOid && IsRangeOrMultirange(form)) form = oid::kBytea;
+  return element == oid::kInvalid ? form : ArrayTypeOf(form);
 }
 }  // namespace
 
@@ -257,6 +260,7 @@ StatusOr<ExprPtr> ExpressionBinder::Function(const ParsedExpr& expr, const Scope
   if (context_.mode().notes != nullptr) context_.mode().notes->Called(expr, resolved->function);
   if (!expr.variadic) FunctionResolver::PackVariadic(*resolved->function, args);
   if (resolved->function->kind == FunctionKind::kAggregate) {
+    if (IsRangeOrMultirange(BaseTypeOf(collected))) args[0] = args[0]->args[0];  // DISTINCT must compare ranges
     ASSIGN_OR_RETURN(ExprPtr value, Aggregate(expr, *resolved, std::move(args), scope));
     if (collected == oid::kInvalid) return value;
     return Represented(value, ElementTypeOf(collected) != oid::kInvalid ? collected : ArrayTypeOf(collected));

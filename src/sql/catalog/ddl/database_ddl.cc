@@ -14,6 +14,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/types/encoding.h"
+#include "orrery/sql/types/large_objects.h"
 #include "sql/catalog/access/role_resolver.h"
 #include "sql/catalog/ddl/database_copy.h"
 #include "sql/catalog/ddl/database_locale.h"
@@ -168,7 +169,8 @@ Status DatabaseDdl::Run(const CreateDatabase& command) {
   };
   std::erase_if(tables, [&](const TablePtr& table) { return !is_copied(table->descriptor.schema); });
   for (const TablePtr& table : tables)
-    if (table->descriptor.kind != RelationKind::kTable && !table->is_sequence())
+    if (table->descriptor.kind != RelationKind::kTable && !table->is_sequence() &&
+        access->FindSchema(table->descriptor.schema)->name != kLargeObjectSchema)
       return UnsupportedError("CREATE DATABASE from a template that has views");
   for (const TypeDescriptor& type : access->types())
     if (is_copied(type.schema)) return UnsupportedError("CREATE DATABASE from a template that has types");

@@ -74,6 +74,11 @@ void TakeExpressions(TableDescriptor& table, const TypeDescriptor& type, const s
   });
 }
 
+Status RequiredType(const std::string& type, const std::string& by, const std::string& hint) {
+  const Status status(Code::kFailedPrecondition, "2BP01", "cannot drop type " + type + " because " + by);
+  return hint.empty() ? status : status.WithHint(hint);
+}
+
 }  // namespace
 
 // Arrays of it first, as PostgreSQL tells them.
@@ -143,19 +148,15 @@ Status TypeDdl::DropOne(const ParsedTypeName& name, const DropTypes& action, std
     ddl_.result.notices.push_back(Skipping("00000", std::string(status.message())));
     return OkStatus();
   };
-  const auto needed = [](const std::string& type, const std::string& by, const std::string& hint) {
-    const Status status(Code::kFailedPrecondition, "2BP01", "cannot drop type " + type + " because " + by);
-    return hint.empty() ? status : status.WithHint(hint);
-  };
   const auto found = ddl_.schemas.FindType(ddl_.context, schema, last);
   if (!found.ok()) return found.status().code() == Code::kNotFound ? missing(found.status()) : found.status();
   const TypeInfo* const built_in = schema.empty() || schema == "pg_catalog" ? FindTypeByName(last) : nullptr;
-  if (built_in != nullptr) return needed(std::string(built_in->sql_name), "it is required by the database system", "");
+  if (built_in != nullptr)
+    return RequiredType(std::string(built_in->sql_name), "it is required by the database system", "");
   if (*found == oid::kInvalid) {
     ASSIGN_OR_RETURN(const TableUse use, ddl_.lookup.FindTable(ddl_.context, schema, last));
-    if (use.table) {
-      return needed(last, "table " + last + " requires it", "You can drop table " + last + " instead.");
-    }
+    if (use.table)
+      return RequiredType(last, "table " + last + " requires it", "You can drop table " + last + " instead.");
     return missing(
         {Code::kNotFound, "42704", "type \"" + (schema.empty() ? "" : schema + ".") + last + "\" does not exist"});
   }
@@ -163,13 +164,13 @@ Status TypeDdl::DropOne(const ParsedTypeName& name, const DropTypes& action, std
   if (type == nullptr && access_->FindType(DescriptorId(*found)) != nullptr) return OkStatus();  // with an earlier one
   if (type == nullptr) {
     const std::string of = std::string(TypeName(ElementTypeOf(*found)));
-    return needed(of + "[]", "type " + of + " requires it", "You can drop type " + of + " instead.");
+    return RequiredType(of + "[]", "type " + of + " requires it", "You can drop type " + of + " instead.");
   }
   if (command_.statement->is_about_domain && type->kind != UserTypeKind::kDomain)
     return {Code::kInvalidArgument, "42809", "\"" + last + "\" is not a domain"};
   if (type->kind == UserTypeKind::kMultirange) {
     const std::string range(TypeName(Oid(type->counterpart.value())));
-    return needed(NameOf(*type), "type " + range + " requires it", "You can drop type " + range + " instead.");
+    return RequiredType(NameOf(*type), "type " + range + " requires it", "You can drop type " + range + " instead.");
   }
   if (!IsSchemaOwner(*access_, ddl_.scope.role(), type->schema)) RETURN_IF_ERROR(CheckOwner(*type));
   RETURN_IF_ERROR(DependencyLocks(ddl_).Exclude(type->id));

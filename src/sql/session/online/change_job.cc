@@ -206,8 +206,13 @@ void ChangeJob::PublishIndexes(TableDescriptor& table) const {
   auto replaced = payload_.replaced.begin();
   for (IndexDescriptor& index : table.indexes) {
     if (!index.is_pending()) continue;
-    if (replaced == payload_.replaced.end()) index.state = IndexState::kPublic;
-    else std::swap(index.number, std::ranges::find(table.indexes, *replaced++, &IndexDescriptor::id)->number);
+    if (replaced == payload_.replaced.end()) {
+      index.state = IndexState::kPublic;
+      continue;
+    }
+    IndexDescriptor& old = *std::ranges::find(table.indexes, *replaced++, &IndexDescriptor::id);
+    std::swap(index.number, old.number);
+    std::swap(index.centroids, old.centroids);
   }
   if (payload_.replaced.empty()) table.change.reset();
 }

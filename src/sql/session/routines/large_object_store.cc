@@ -11,7 +11,7 @@
 namespace orrery::sql {
 namespace {
 
-// Roles do not know their large objects, so the view hides those that were dropped. The REVOKEs undo default privileges.
+// Roles do not know their large objects, so the view hides dropped roles. The REVOKEs undo default privileges.
 constexpr std::string_view kCreateLargeObjectTables = R"(DO $$ DECLARE grantee text; BEGIN
   SET LOCAL client_min_messages = error;
   SET LOCAL session_replication_role = replica;
