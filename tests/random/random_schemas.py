@@ -89,7 +89,9 @@ def partitions(rng: Random, steps: int) -> Iterator[str]:
     keys = {name: rng.choice(kinds) for name in ("t", "p0")}
     unique = rng.choice(["", ", UNIQUE (a, b, id)"])
     yield f"CREATE TABLE t (id int, a int, b int{unique}) PARTITION BY {keys['t']}"
-    yield f"CREATE TABLE p0 PARTITION OF t {bound(rng, keys['t'])} PARTITION BY {keys['p0']}"
+    middle = bound(rng, keys["t"])
+    is_default = middle == "DEFAULT"
+    yield f"CREATE TABLE p0 PARTITION OF t {middle} PARTITION BY {keys['p0']}"
     for n in range(steps):
         parent, leaf = rng.choice(["t", "t", "p0"]), f"p{rng.randrange(1, 7)}"
         create = f"CREATE TABLE {leaf} PARTITION OF {parent} {bound(rng, keys[parent])}"
@@ -99,6 +101,8 @@ def partitions(rng: Random, steps: int) -> Iterator[str]:
             f"ALTER TABLE {parent} DETACH PARTITION {leaf}", alteration(rng, leaf),
             f"CREATE INDEX i{n % 2} ON {parent} ({rng.choice('ab')})", f"DROP INDEX i{n % 2}",
         ])
+        # PostgreSQL keeps stale constraints for the partitions of a default partition, until their catalog rows change.
+        yield from (f"ALTER TABLE p{i} DISABLE ROW LEVEL SECURITY" for i in range(1, 7) if is_default)
         yield from row_work(rng, rng.choice(["t", parent, leaf]), n)
         yield rng.choice(SHOWN)
 

@@ -13,7 +13,9 @@
 #include "sql/catalog/ddl/alter_table_ddl.h"
 #include "sql/catalog/ddl/foreign_key_ddl.h"
 #include "sql/catalog/deparse/definitions.h"
+#include "sql/catalog/locks/gates.h"
 #include "sql/catalog/partitions/inherited_parts.h"
+#include "sql/catalog/records.h"
 
 namespace orrery::sql {
 namespace {
@@ -310,7 +312,28 @@ Status HierarchyDdl::Run(const LinkTablesCommand& command) {
   return Attach(parent, child, command.kind == kAttach ? &command.bound : nullptr);
 }
 
+namespace {
+// Locks the descriptors of a partition's ancestors, then its own.
+Status LoadFromRoot(const DdlContext& ddl, DescriptorId id) {
+  if (ddl.changes.FindOwn(id)) return OkStatus();
+  ASSIGN_OR_RETURN(const CommittedValue stored,
+                   ReadCommitted(ddl.context, ddl.scope.catalog().db(), DescriptorKey(id)));
+  if (!stored.value) return OkStatus();
+  ASSIGN_OR_RETURN(const TableDescriptor table, DecodeDescriptor(*stored.value));
+  if (table.is_partition) RETURN_IF_ERROR(LoadFromRoot(ddl, table.parents[0]));
+  return ddl.lookup.LoadById(ddl.context, id).status();
+}
+}  // namespace
+
 Status HierarchyDdl::AttachIndex(const LinkTablesCommand& command) {
+  // CompleteIndex goes upwards, which would deadlock with another job of pg_restore that goes downwards.
+  const TableName& name = command.parent;
+  for (const std::string& schema : name.schema.empty() ? ddl_.schemas.SearchPath() : std::vector{name.schema}) {
+    if (!ddl_.schemas.FindSchema(schema)) continue;
+    ASSIGN_OR_RETURN(const NamespaceRecord record, ddl_.lookup.FindRelation(ddl_.context, schema, name.name));
+    if (record.table) RETURN_IF_ERROR(LoadFromRoot(ddl_, record.table));
+    if (record.id) break;
+  }
   ASSIGN_OR_RETURN(const FoundIndex parent, ddl_.lookup.FindIndexForChange(ddl_.context, command.parent));
   ASSIGN_OR_RETURN(const FoundIndex child, ddl_.lookup.FindIndexForChange(ddl_.context, command.child));
   if (!parent.table || !child.table) return ddl_.schemas.NoTable(parent.table ? command.child : command.parent);

@@ -32,7 +32,10 @@ class NearestScan final : public RowOperator {
     }
     while (search_.lists.size() < lists.size()) search_.lists.push_back(uint16_t(search_.lists.size()));
     ASSIGN_OR_RETURN(const size_t probes, ProbeCount(state.env.eval.format.session));
-    return ReadLists(state, probes);
+    if (probes >= lists.size() || index_.descriptor.declared_method != "hnsw") return ReadLists(state, probes);
+    // Lists near the mean are long and rank high for every target, so the effort is counted in entries.
+    search_.entries_min = probes * lists.trained_vectors() / lists.size();
+    return ReadLists(state, 1 + probes / 8);
   }
 
   Status Next(ExecState& state, RowBatch& out) override {
@@ -40,7 +43,8 @@ class NearestScan final : public RowOperator {
       RETURN_IF_ERROR(state.context->Check());
       // The more rows the filter rejects, the farther away the result is.
       while (search_.lists_read < search_.lists.size() &&
-             search_.entries < kVectorEntriesPerRow * (search_.wanted + search_.rejected))
+             search_.entries <
+                 std::max<uint64_t>(search_.entries_min, kVectorEntriesPerRow * (search_.wanted + search_.rejected)))
         RETURN_IF_ERROR(ReadLists(state, 1 + search_.lists_read / 4));
       if (search_.candidates.empty() && Horizon() == HUGE_VAL && search_.lists.back() != kListOfNulls) {
         search_.lists.push_back(kListOfNulls);
@@ -60,6 +64,7 @@ class NearestScan final : public RowOperator {
     size_t lists_read = 0;
     uint64_t wanted = 0;
     uint64_t entries = 0;
+    uint64_t entries_min = 0;
     uint64_t fetched = 0;
     uint64_t rejected = 0;
     uint64_t bytes = 0;

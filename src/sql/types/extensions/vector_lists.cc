@@ -158,8 +158,8 @@ VectorLists::VectorLists(std::string_view centroids) {
 size_t VectorLists::CountFor(uint64_t vectors, size_t dimensions, size_t wanted) {
   constexpr size_t kBytesMax = 512 << 10;  // they are part of the table's descriptor
   constexpr size_t kListsMax = 4096;
-  return std::min(
-      {wanted != 0 ? wanted : size_t(std::sqrt(vectors)), kBytesMax / (kCodeHeaderBytes + dimensions), kListsMax});
+  if (wanted == 0) wanted = size_t(3 * std::sqrt(vectors));
+  return std::min({wanted, kBytesMax / (kCodeHeaderBytes + dimensions), kListsMax});
 }
 
 StatusOr<std::string> VectorLists::Train(std::span<const IndexedVector> sample, size_t lists, uint64_t vectors,
