@@ -15,6 +15,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/ordered_set.h"
+#include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "sql/binder/bind_context.h"
@@ -164,7 +165,9 @@ namespace {
 // array_agg has one overload a built-in type: arrays of others are made of what represents their values.
 Oid FormOf(Oid type) {
   const Oid element = ElementTypeOf(type);
-  return element == oid::kInvalid ? RepresentedAs(type) : ArrayTypeOf(RepresentedAs(element));
+  Oid form = RepresentedAs(element == oid::kInvalid ? type : element);
+  if (form >= kFirstUserOid && IsRangeOrMultirange(form)) form = oid::kBytea;
+  return element == oid::kInvalid ? form : ArrayTypeOf(form);
 }
 }  // namespace
 
@@ -262,6 +265,7 @@ StatusOr<ExprPtr> ExpressionBinder::Function(const ParsedExpr& expr, const Scope
   if (context_.mode().notes != nullptr) context_.mode().notes->Called(expr, resolved->function);
   if (!expr.variadic) FunctionResolver::PackVariadic(*resolved->function, args);
   if (resolved->function->kind == FunctionKind::kAggregate) {
+    if (IsRangeOrMultirange(BaseTypeOf(collected))) args[0] = args[0]->args[0];  // DISTINCT must compare ranges
     ASSIGN_OR_RETURN(ExprPtr value, Aggregate(expr, *resolved, std::move(args), scope));
     if (collected == oid::kInvalid) return value;
     return Represented(value, ElementTypeOf(collected) != oid::kInvalid ? collected : ArrayTypeOf(collected));
@@ -517,7 +521,8 @@ StatusOr<ExprPtr> ExpressionBinder::QuantifiedSubquery(const ParsedExpr& expr, c
   bool by_rules = name != "=" && name != "<>" && SortsByRules(collations_.Effective(collations_.MergedCollation(pair)));
   for (size_t i = 0; i < left.size(); ++i) {  // without a collation the comparison fails, so it cannot be hashed
     const ExprPtr sides[] = {left[i], MakeColumn(0, output.result[i].type, "")};
-    by_rules = by_rules || collations_.MergedCollation(sides) == kUnclearCollation;
+    const uint32_t merged = collations_.MergedCollation(sides);
+    by_rules = by_rules || merged == kUnclearCollation || NondeterministicCollation(merged) != 0;
   }
   if ((left.size() > 1 && name != "=" && !turned) || by_rules) {
     // Each row is compared inside the subquery; ANY and ALL are then over what came out.
