@@ -113,8 +113,10 @@ Status LexemeSearch::SeekLexeme(Node& node, const Target& target) {
     while (node.unread) RETURN_IF_ERROR(ReadPage(node));
     std::ranges::sort(node.entries, [&](const Entry& a, const Entry& b) { return IsBefore(a.row, b.row); });
   }
+  constexpr int64_t kEntriesPerFetch = 8;
+  node.waste -= kEntriesPerFetch;
   for (++node.seeks;;) {
-    while (node.next < node.entries.size() && !Reaches(node.entries[node.next], target)) ++node.next;
+    for (; node.next < node.entries.size() && !Reaches(node.entries[node.next], target); ++node.next) ++node.waste;
     node.found = node.next < node.entries.size() ? &node.entries[node.next] : nullptr;
     if (node.found != nullptr || !node.unread) return OkStatus();
     if (!scan_.reverse) node.unread->start = std::max(node.unread->start, node.prefix + target.row);
@@ -128,6 +130,15 @@ Status LexemeSearch::SeekLexeme(Node& node, const Target& target) {
 }
 
 Status LexemeSearch::SeekBoth(Node& node, Target target) {
+  // Where the rows' stored tsvectors are tested anyway, that costs less than following a much more common word.
+  constexpr int64_t kWasteMax = 256;
+  const auto is_common = [](const Node* arm) { return arm->waste > kWasteMax && !arm->has_many_lexemes; };
+  if (!is_exact_ && index_.descriptor.parts[0].column_id != 0 && is_common(node.left) != is_common(node.right)) {
+    Node& rare = is_common(node.left) ? *node.right : *node.left;
+    RETURN_IF_ERROR(Seek(rare, target));
+    node.found = rare.found;
+    return OkStatus();
+  }
   const bool subtracts = node.kind == TsQuery::Kind::kNot;
   for (node.found = nullptr;; target.is_inclusive = !subtracts) {
     RETURN_IF_ERROR(Seek(*node.left, target));
