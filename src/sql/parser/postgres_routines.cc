@@ -1,4 +1,5 @@
 // Statements about routines and triggers in PostgreSQL's raw parse tree.
+#include <charconv>
 #include <memory>
 #include <optional>
 #include <set>
@@ -8,7 +9,6 @@
 #include <vector>
 
 #include "orrery/sql/parser/parsed_routines.h"
-#include "orrery/sql/types/text_io.h"
 #include "sql/parser/postgres_tree.h"
 
 namespace orrery::sql {
@@ -241,9 +241,12 @@ class RoutineConverter {
   }
 
   uint32_t LargeObjectOf(const ::Node* number) {
-    const auto value = ParseText({oid::kOid}, ValueText(number), {});
-    if (!value.ok()) state_.Fail(value.status());
-    return value.ok() ? uint32_t(value->as_int()) : 0;
+    const std::string text(ValueText(number));
+    uint32_t object = 0;
+    const auto read = std::from_chars(text.data(), text.data() + text.size(), object);
+    if (read.ec != std::errc() || read.ptr != text.data() + text.size())
+      state_.Fail(Status(Code::kInvalidArgument, "22P02", "invalid input syntax for type oid: \"" + text + "\""));
+    return object;
   }
 
   Result GrantOnLargeObjects(const ::GrantStmt* node) {

@@ -80,7 +80,7 @@ class NearestScan final : public RowOperator {
     const bool is_hnsw = index_.descriptor.declared_method == "hnsw";
     const std::string name = is_hnsw ? "hnsw.ef_search" : "ivfflat.probes";
     const std::string text = session != nullptr ? session->Setting(name).value_or("") : "";
-    const double usual = std::ceil(std::sqrt(search_.lists.size()));
+    const double usual = std::ceil(std::sqrt(search_.lists.size()) / 2);
     if (text.empty()) return size_t(usual);
     int value = 0;
     if (!absl::SimpleAtoi(text, &value) || value < 1)

@@ -1,8 +1,8 @@
 #include "sql/types/extensions/ltree.h"
 
 #include <algorithm>
+#include <charconv>
 
-#include "absl/strings/numbers.h"
 #include "sql/types/extensions/boolean_query.h"
 #include "sql/types/text/unicode.h"
 #include "sql/types/text/utf8.h"
@@ -90,7 +90,8 @@ Status ParseLevelCount(std::string_view text, LqueryLevel& level) {
     return BadPath("lquery");
   const LtreeLabels limits = SplitLabels(text.substr(0, text.size() - 1), ',');
   const auto read = [](std::string_view digits, size_t& out) {
-    return digits.empty() || (absl::SimpleAtoi(std::string(digits), &out) && out <= kLtreeLevelsMax);
+    return digits.empty() ||
+           (std::from_chars(digits.begin(), digits.end(), out).ec == std::errc() && out <= kLtreeLevelsMax);
   };
   if (!read(limits.front(), level.low) || !read(limits.back(), level.high)) return PathTooLong("a limit of an lquery");
   return level.low <= level.high ? OkStatus() : BadPath("lquery");
