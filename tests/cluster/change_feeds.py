@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Change feeds to files, a webhook and Redis. Replayed, they equal the tables at each resolved timestamp, through schema
+"""Change feeds to files, a webhook and Redis. Replayed, they equal the tables at resolved timestamps, through schema
 changes, an outage of the sink and the loss of their node."""
 
 import http.server

@@ -95,7 +95,7 @@ class RedisSink final : public FeedSink {
         key += cache::EncodePart(sql::FormatText(type, row[part.ordinal], change.eval.format)) + ":";
       }
       key.pop_back();
-      bytes_ += key.size() + sizeof key;
+      bytes_ += key.size() + sizeof(std::string);
       keys_.insert(std::move(key));
     }
     return OkStatus();
