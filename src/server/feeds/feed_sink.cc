@@ -2,6 +2,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "orrery/runtime/runtime.h"
 #include "orrery/sql/types/json_text.h"
 #include "orrery/sql/types/json_values.h"
 

@@ -4,6 +4,7 @@
 #include "absl/strings/str_replace.h"
 #include "cache/key_name.h"
 #include "cache/protocol/reply_writer.h"
+#include "orrery/runtime/runtime.h"
 #include "orrery/sql/types/text_io.h"
 #include "server/feeds/feed_sink.h"
 
