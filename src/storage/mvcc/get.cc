@@ -84,7 +84,9 @@ StatusOr<bool> IsUncertainIntent(const Reader& reader, std::string_view prefix, 
   const std::string key = WithSuffix(prefix, intent.txn.write_ts);
   std::string bytes;
   ASSIGN_OR_RETURN(const bool found, reader.GetInto(ColumnFamily::kMvcc, key, bytes));
-  if (!found) return DataLossError("intent without its provisional value");
+  // The reader's latch does not cover later timestamps, so the intent may just have been resolved. It then counts as a
+  // conflict, and the read is repeated. If the value is really lost, resolving the intent reports that.
+  if (!found) return true;
   VersionValue version;
   RETURN_IF_ERROR(DecodeVersionValue(key, bytes, version));
   return version.origin && *version.origin <= options.local_limit;
