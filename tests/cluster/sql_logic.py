@@ -67,7 +67,7 @@ def test(run):
                 output = run_files(run, server, words)
             except run_module.Failure as failure:
                 output = str(failure)
-                failures.append(f"{protocol} protocol, {output.split(chr(10), 1)[-1].rstrip()}")
+                failures.append(f"{protocol} protocol, {output.split(chr(10), 1)[-1].rstrip() or output}")
                 print(failures[-1], flush=True)
                 if not any(server.alive(n) for n in server.nodes):
                     raise run_module.Failure("every node has died") from failure

@@ -80,6 +80,28 @@ bool IsCountedLock(const Request& request, const BatchHeader& header) {
   return get && get->lock != LockStrength::kNone && header.wait == WaitPolicy::kSkip && header.max_keys > 0;
 }
 
+// Whether the batch waits for locks on rows of one table. Statements that take these in key order cannot deadlock with
+// each other, and applications rely on that wherever the table is split. `index` is the prefix of the keys so far.
+bool LocksInKeyOrder(const BatchRequest& batch, std::string_view& index) {
+  const auto index_of = [&](const Request& request) {
+    const std::string_view key = KeySpanOf(request, batch.header).start;
+    std::string_view rest = key.substr(std::min(key.size(), kTableDataStart.size()));
+    uint64_t id = 0;
+    const bool is_row = ordered::ReadUint(rest, id) && ordered::ReadUint(rest, id);
+    return key.substr(0, is_row ? key.size() - rest.size() : 0);
+  };
+  for (const Request& request : batch.requests) {
+    if (std::holds_alternative<HeartbeatTxnRequest>(request)) continue;  // creates the transaction record
+    const auto* get = std::get_if<GetRequest>(&request);
+    const auto* scan = std::get_if<ScanRequest>(&request);
+    const LockStrength lock = get ? get->lock : scan ? scan->lock : LockStrength::kNone;
+    if (lock == LockStrength::kNone || lock == LockStrength::kKeyShared) return false;
+    if (index.empty()) index = index_of(request);
+    if (index.empty() || index != index_of(request)) return false;
+  }
+  return batch.header.wait == WaitPolicy::kBlock;
+}
+
 }  // namespace
 
 bool IsManyEntries(const BatchRequest& request) {
@@ -172,7 +194,9 @@ Status DistSender::SendPieces(const runtime::Context& context, std::vector<Piece
   const bool quick = std::all_of(pieces.begin(), pieces.end(), [&](const Piece& piece) {
     return piece.location.leaseholder == options_.node && local_ && IsReadOnly(piece.batch);
   });
-  if (quick || pieces.size() == 1) {
+  std::string_view index;
+  const auto is_ordered = [&](const Piece& piece) { return LocksInKeyOrder(piece.batch, index); };
+  if (quick || pieces.size() == 1 || std::ranges::all_of(pieces, is_ordered)) {
     for (Piece& piece : pieces) {
       send(context, piece, effort.maybe_executed);
       if (piece.response.error) break;

@@ -82,7 +82,8 @@ class Run:
             done = subprocess.run(words, capture_output=True, text=True, timeout=timeout, stdin=subprocess.DEVNULL,
                                   env={**os.environ, **(env or {})}, check=False, **more)
         except subprocess.TimeoutExpired as error:
-            raise Failure(f"no end after {timeout} s: {' '.join(words)}\n{error.stdout}\n{error.stderr}") from error
+            printed = ((error.stdout or b"") + (error.stderr or b"")).decode(errors="replace")
+            raise Failure(f"no end after {timeout} s: {' '.join(words)}\n{printed}") from error
         if done.returncode != 0:
             raise Failure(f"exit {done.returncode}: {' '.join(words)}\n{done.stdout}{done.stderr}".rstrip())
         return done.stdout
