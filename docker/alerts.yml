@@ -129,6 +129,14 @@ groups:
           summary: >-
             The change feed of job {{ $labels.feed }} is {{ humanize $value }} seconds behind
           runbook_url: "http://{{ $labels.instance }}/#/runbook/feed_stalled"
+      - alert: OrreryLogicalReplicationBehind
+        expr: orrery_logical_lag_seconds > 300
+        for: 20s
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The {{ $labels.consumer }} is {{ humanize $value }} seconds behind
+          runbook_url: "http://{{ $labels.instance }}/#/runbook/logical_replication_behind"
       - alert: OrreryServerErrors
         expr: rate(orrery_sql_errors_total{class=~"53|57|58|XX"}[5m]) > 0
         for: 300s

@@ -15,15 +15,17 @@ orrery_library(cli_version SOURCES version.cc)
 target_compile_definitions(orrery_cli_version PRIVATE
   ORRERY_VERSION="${PROJECT_VERSION}" ORRERY_COMMIT="${ORRERY_COMMIT}")
 orrery_library(cli SOURCES start.cc first_password.cc join_certificate.cc demo.cc recover.cc usage.cc
-  alert_poster.cc dr/recovery_mode.cc encryption/store_encryption.cc
+  alert_poster.cc dr/recovery_mode.cc encryption/store_encryption.cc migrate/libpq_server.cc
   DEPS cli_version cli_memory cli_allocator cli_program_pages cli_configuration server runtime runtime_threads
     observability storage_engine
   LIBS CLI11::CLI11)
+target_include_directories(orrery_cli SYSTEM PRIVATE ${PostgreSQL_INCLUDE_DIRS})  # late_libpq.h
 
 set(dbserver_sources dbserver_main.cc)
 set(dbctl_sources dr/assess.cc dr/commands.cc dr/plan.cc dbctl_doctor.cc
   dbctl_main.cc dbctl_account.cc dbctl_ask.cc dbctl_backup.cc dbctl_cache.cc dbctl_cert.cc
   schema_check/dbctl_check_schema.cc schema_check/dump_reader.cc
+  migrate/cutover.cc migrate/migration.cc migrate/migration_setup.cc
   dbctl_events.cc dbctl_import.cc dbctl_job.cc api_client.cc table_printer.cc dbctl_settings.cc dbctl_sql.cc
   dbctl_user.cc dbctl_s3.cc dbctl_examples.cc dbctl_faults.cc dbctl_workload.cc dbctl_ranges.cc)
 orrery_merge_sources(dbctl dbctl_sources)

@@ -55,6 +55,7 @@ void AddCertCommands(CLI::App& app);
 void AddTokenCommands(CLI::App& app);
 void AddImportCommand(CLI::App& app);
 void AddCheckSchemaCommand(CLI::App& app);
+void AddMigrationCommands(CLI::App& app);
 void AddCacheCommands(CLI::App& app);
 void AddMonitoringCommands(CLI::App& app);
 void AddSqlCommand(CLI::App& app);

@@ -37,6 +37,8 @@ void AddExamples(CLI::App& app) {
   add("archive start", {"'s3://backups/shop?region=eu-central-1'"});
   add("cert create-node", {"db1.example.org 10.0.0.1 --certs ca --out db1"});
   add("check-schema", {"schema.sql"});
+  add("migrate", {"--from postgresql://postgres@old/shop --to postgresql://postgres@new/shop"});
+  add("promote", {"--to postgresql://postgres@standby/shop"});
   add("import", {"orders.csv orders --dry-run",
                  "orders.xlsx orders --url postgresql://postgres@127.0.0.1:16432/postgres"});
   add("sql", {"'SELECT * FROM orders WHERE id = $1' 42"});

@@ -259,6 +259,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddTokenCommands(app);
   orrery::cli::AddImportCommand(app);
   orrery::cli::AddCheckSchemaCommand(app);
+  orrery::cli::AddMigrationCommands(app);
   orrery::cli::AddCacheCommands(app);
   orrery::cli::AddMonitoringCommands(app);
   orrery::cli::AddSqlCommand(app);

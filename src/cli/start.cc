@@ -23,6 +23,7 @@
 #include "cli/first_password.h"
 #include "cli/join_certificate.h"
 #include "cli/memory.h"
+#include "cli/migrate/libpq_server.h"
 #include "cli/program_pages.h"
 #include "cli/usage.h"
 #include "cli/version.h"
@@ -163,6 +164,7 @@ server::NodeOptions MakeNodeOptions(const StartSettings& settings, JoinMode mode
   options.descriptor_shortage = descriptors.shortage;
   options.sql_memory_bytes = memory.statements;
   options.column_cache_bytes = memory.column_cache;
+  options.cold_cache_bytes = std::max(options.cold_cache_bytes, memory.column_cache / 4);
   options.query_workers = runtime::ProcessorCount();
   options.trusts_others = settings.insecure_listen;
   options.requires_login = settings.require_login;
@@ -294,6 +296,7 @@ server::NodeHooks MakeHooks(const StartSettings& settings, storage::Engine& engi
   };
   hooks.lsm = [&] { return storage::ReadLsmStatistics(engine); };
   hooks.post = NewPoster(Environment());
+  hooks.connect = &ConnectWithLibpq;
   hooks.post_alert = NewAlertPoster(settings.alert_webhook, Environment());
   hooks.on_waiting = [&] {
     if (settings.auto_init) {
@@ -369,7 +372,7 @@ StatusOr<std::unique_ptr<storage::Engine>> OpenEngine(const runtime::Context& co
 void WarnOfSettings(observability::Logger& log, const StartSettings& settings) {
   if (settings.insecure_listen && !settings.require_login) {
     log.Warning(
-        "--insecure-listen: whoever reaches the node without TLS is superuser, unless rules of authentication say "
+        "--insecure-listen: any client without TLS can connect as a superuser, unless authentication rules say "
         "otherwise");
   }
   if (const char* const passphrase = std::getenv("ORRERY_BACKUP_PASSPHRASE"); passphrase && *passphrase != '\0') {

@@ -5,6 +5,7 @@
 
 #include "orrery/base/hash.h"
 #include "orrery/runtime/transport.h"
+#include "server/cold/cold_objects.h"
 #include "server/console/console.h"
 #include "server/health/quorum_watch.h"
 #include "server/health/shortage_news.h"
@@ -339,13 +340,15 @@ Status NodeImpl::BuildKv(const runtime::Context&) {
   placement_ = std::make_unique<kv::MembershipPlacement>(*membership_, runtime_.clock(),
                                                          kv::PlacementOptions{.dead_timeout = options_.repair_delay});
 
-  client_ = kv::KvClient::Create(ClientOptions(options_, *membership_),
-                                 {.runtime = runtime_,
-                                  .clock = *clock_,
-                                  .first_range = [this] { return membership_->FirstRange(); },
-                                  .silence = [this](NodeId node) { return membership_->SilenceOf(node); },
-                                  .version = &version_,
-                                  .quorum_silence = [this](const auto& r) { return membership_->QuorumSilence(r); }});
+  kv::KvClientOptions client = ClientOptions(options_, *membership_);
+  client.cold = cold_ = std::make_shared<ColdObjects>(options_.cold_cache_bytes, metrics_);
+  client_ =
+      kv::KvClient::Create(client, {.runtime = runtime_,
+                                    .clock = *clock_,
+                                    .first_range = [this] { return membership_->FirstRange(); },
+                                    .silence = [this](NodeId node) { return membership_->SilenceOf(node); },
+                                    .version = &version_,
+                                    .quorum_silence = [this](const auto& r) { return membership_->QuorumSilence(r); }});
   history_ = std::make_unique<HistoryKeeper>(client_->database(), options_.store.gc_ttl);
   kv::StoreOptions store = options_.store;
   store.node = self_.node;
@@ -541,7 +544,7 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
   services.query_engine = BuildQueryEngine();
   services.offers_tls = options_.certificates != nullptr;
   StartBackups(context, services);
-  ConnectMonitorAndFeeds(group, services);
+  ConnectServices(group, services);
   RETURN_IF_ERROR(OpenAudit());
   services.audit = audit_.get();
   services.statistics = (statistics_ = sql::NewStatisticsBook(client_->database())).get();

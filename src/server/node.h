@@ -45,7 +45,8 @@
 namespace orrery::server {
 
 class Console;
-class ChangeFeeds;
+class ColdObjects;
+class DataServices;
 class Monitor;
 
 constexpr Duration kTimeFarAhead = 5s;  // of a clock: more than a crash explains
@@ -155,7 +156,7 @@ class NodeImpl final : public Node {
                                                     const kv::RangeAdminRequest& request);
   // node_monitor.cc
   void StartMonitor(runtime::TaskGroup& group);
-  void ConnectMonitorAndFeeds(runtime::TaskGroup& group, sql::SqlServices& services);
+  void ConnectServices(runtime::TaskGroup& group, sql::SqlServices& services);
   // node_http.cc
   void RegisterHttp();
   HttpResponse Readiness();
@@ -202,6 +203,7 @@ class NodeImpl final : public Node {
   kv::ClusterVersion version_;
   std::unique_ptr<kv::Membership> membership_;
   std::unique_ptr<kv::MembershipPlacement> placement_;
+  std::shared_ptr<ColdObjects> cold_;
   std::unique_ptr<kv::KvClient> client_;
   std::unique_ptr<HistoryKeeper> history_;
   std::unique_ptr<RuleKeeper> rule_keeper_;
@@ -228,7 +230,7 @@ class NodeImpl final : public Node {
   std::unique_ptr<cache::RespServer> resp_;  // null: none is wanted
   std::unique_ptr<StatusService> status_;
   std::unique_ptr<NodeRetirement> retirement_;
-  std::shared_ptr<ChangeFeeds> feeds_;  // outlives the tasks of jobs_
+  std::shared_ptr<DataServices> data_;  // outlives the tasks of jobs_
   std::unique_ptr<jobs::Registry> jobs_;
   std::unique_ptr<Backups> backups_;
   bool new_cluster_ = false;

@@ -1,6 +1,7 @@
 // What orrery.events and `dbctl events` show: the events of this node, and of all others that live.
 #include <algorithm>
 
+#include "server/data_services.h"
 #include "server/monitoring/monitor_views.h"
 #include "server/node.h"
 
@@ -50,6 +51,9 @@ std::vector<sql::EventRow> NodeImpl::EventRows(const Context& context) {
 }
 
 sql::ServerViews NodeImpl::MakeViews() {
+  std::vector<sql::TablePtr> views = BuildMonitorViews(*monitor_);
+  AddColdViews(client_->database(), views);
+  AddReplicationViews(client_->database(), views);
   return {.events = [this](const Context& c) { return EventRows(c); },
           .jobs = [this](const Context& c) { return JobRows(c); },
           .backup_schedules = [this](const Context& c) { return BackupScheduleRows(c); },
@@ -59,7 +63,7 @@ sql::ServerViews NodeImpl::MakeViews() {
           .ranges = [this](const Context& c, const auto& request) { return AdministerRanges(c, request); },
           .on_schema_change = [this](bool has_placement) { rule_keeper_->OnSchemaChange(has_placement); },
           .built_in_rules = ChooseBuiltInRules(),
-          .monitoring = BuildMonitorViews(*monitor_)};
+          .monitoring = std::move(views)};
 }
 
 }  // namespace orrery::server

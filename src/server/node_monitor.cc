@@ -1,4 +1,4 @@
-// Connects the monitor, the console and change feeds to the rest of the node.
+// Connects the monitor, the console and the data services to the rest of the node.
 #include <charconv>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -8,7 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "server/administration.h"
 #include "server/console/console.h"
-#include "server/feeds/change_feeds.h"
+#include "server/data_services.h"
 #include "server/monitoring/health_report.h"
 #include "server/monitoring/monitor.h"
 #include "server/node.h"
@@ -76,19 +76,24 @@ void NodeImpl::StartMonitor(runtime::TaskGroup& group) {
   console_ = std::make_shared<Console>(http_, std::move(names));
 }
 
-void NodeImpl::ConnectMonitorAndFeeds(runtime::TaskGroup& group, sql::SqlServices& services) {
-  feeds_ = std::make_shared<ChangeFeeds>(FeedSources{client_->database(), *catalog_, options_.store.max_clock_offset},
-                                         *jobs_, log_, metrics_, hooks_.post);
-  if (hooks_.usage) {
-    group.Spawn({.name = "feed guard"}, [this](const runtime::Context& context) {
-      feeds_->GuardDisk(context, [this] {
-        const NodeUsage usage = hooks_.usage();
-        return usage.disk_free_bytes < usage.disk_used_bytes / 10 ||
-               engine_.CheckSpace().level != storage::SpaceLevel::kEnough;
-      });
-      return OkStatus();
-    });
-  }
+void NodeImpl::ConnectServices(runtime::TaskGroup& group, sql::SqlServices& services) {
+  const auto is_first_node = [this] {
+    return ready_ && std::ranges::none_of(membership_->Nodes(), [&](const kv::NodeState& node) {
+             return node.live && node.descriptor.node < self_.node;
+           });
+  };
+  const auto is_disk_short = [this] {
+    if (!hooks_.usage) return false;
+    const NodeUsage usage = hooks_.usage();
+    return usage.disk_free_bytes < usage.disk_used_bytes / 10 ||
+           engine_.CheckSpace().level != storage::SpaceLevel::kEnough;
+  };
+  const ReplicationOptions replication{*query_engine_, metrics_, identity_->identity()->cluster_id, hooks_.connect,
+                                       [this]() -> sql::SessionFactory& { return *sessions_; }};
+  data_ = std::make_shared<DataServices>(
+      DataSources{client_->database(), *catalog_, *jobs_, log_, version_, options_.store.max_clock_offset},
+      DataServicesOptions{replication, *cold_, hooks_.post, is_first_node, is_disk_short});
+  data_->Connect(group, services);
   services.log_statement = [this](const sql::LoggedStatement& logged) { LogStatement(log_, logged); };
   services.statements = &monitor_->statements();
   services.scans = [this](const runtime::Context& context) {
@@ -100,11 +105,6 @@ void NodeImpl::ConnectMonitorAndFeeds(runtime::TaskGroup& group, sql::SqlService
   services.administer = [this, others = std::move(services.administer)](
                             const runtime::Context& context, std::string_view command,
                             std::string_view arguments) -> StatusOr<std::string> {
-    if (command == "create_change_feed") {
-      if (!version_.IsActive(kv::Feature::kMonitoring))
-        return UnsupportedError("a change feed before the upgrade is finalized");
-      return feeds_->Create(context, arguments);
-    }
     if (command != "reset_statements") return others(context, command, arguments);
     const auto filter = nlohmann::json::parse(arguments);
     const auto field = [&](const char* name) { return uint64_t(filter.value(name, int64_t{0})); };

@@ -278,7 +278,7 @@ void NodeImpl::RegisterMetrics() {
   };
   now("orrery_kv_ranges", "Replicas on this node.", &kv::StoreMetrics::range_count);
   now("orrery_kv_leases", "Ranges this node serves.", &kv::StoreMetrics::lease_count);
-  now("orrery_kv_quiet_replicas", "Replicas without timers and messages, as nobody asks for their ranges.",
+  now("orrery_kv_quiet_replicas", "Quiesced replicas, which have no timers and send no messages.",
       &kv::StoreMetrics::quiet_count);
   total("orrery_kv_commands_applied_total", "Replicated commands applied.", &kv::StoreMetrics::commands_applied);
   total("orrery_kv_commits_together_total", "Transactions over several ranges, in one phase.", &kv::StoreMetrics::commits_together);
@@ -309,7 +309,8 @@ void NodeImpl::RegisterMetrics() {
                               [this] { return client_->sender().read_counts().asked; });
   total("orrery_kv_garbage_walks_total", "Walks over ranges for old versions.", &kv::StoreMetrics::garbage_walks);
   total("orrery_kv_keys_collected_total", "Keys whose old versions were removed.", &kv::StoreMetrics::keys_collected);
-  total("orrery_kv_recounts_total", "Ranges counted anew after a split or a large deletion.", &kv::StoreMetrics::recounts);
+  total("orrery_kv_recounts_total", "Range sizes recomputed after a split or large deletion.",
+        &kv::StoreMetrics::recounts);
   total("orrery_kv_audits_total", "Ranges whose replicas were compared.", &kv::StoreMetrics::audits);
   now("orrery_kv_damaged_replicas", "Replicas on this node's disk that are quarantined until they are replaced.",
       &kv::StoreMetrics::damaged_count);

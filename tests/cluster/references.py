@@ -37,6 +37,13 @@ PURPOSES = {
     "index_faults": "Index entries that disagree with their table; `REINDEX` repairs them. Reads all indexed tables.",
     "jobs": "The running and finished [jobs](migrations.md#jobs) of the cluster.",
     "rehearsals": "The [scheduled rehearsals](backup.md#rehearsals) and their latest results.",
+    "cold_tables": "The [cold tables](cold_data.md) of the current database; `bytes` is their size in the bucket.",
+    "cold_rules": "The [rules of age](cold_data.md#move-partitions-by-age) of the current database.",
+    "subscriptions": "The state and lag of the current database's [subscriptions](replication.md#subscriptions).",
+    "move_to_cold": "Starts moving a table to [object storage](cold_data.md) and returns the job number.",
+    "move_to_local": "Starts bringing a cold table back and returns the job number.",
+    "set_cold_rule": "Moves a table's partitions to object storage [as they age](cold_data.md#move-partitions-by-age).",
+    "drop_cold_rule": "Removes that rule. Cold partitions stay cold.",
     "cancel_job": "Cancels a job of `orrery.jobs`.",
     "pause_job": "Pauses a job of `orrery.jobs`.",
     "resume_job": "Resumes a paused job.",
@@ -54,7 +61,7 @@ PURPOSES = {
 }
 CATEGORIES = {"Numbers": "N", "Strings": "S", "Dates and times": "DT", "Ranges": "R", "Network addresses": "I"}
 KINDS = {"Aggregate functions": "a", "Window functions": "w", "Other functions": "f"}
-SUPPORT_FUNCTION = re.compile(r"pg_current_wal_lsn|.*(cmp|larger|smaller|handler|send|typmodin)")
+SUPPORT_FUNCTION = re.compile(r".*(cmp|larger|smaller|handler|send|typmodin)")
 # Functions that implement an operator and are also called by name.
 ALSO_OPERATORS = re.compile(r"array_(append|prepend|cat)|starts_with|jsonb?_extract_path(_text)?|jsonb_exists.*|"
                             r"delete|exist|slice")

@@ -17,6 +17,7 @@
 #include "orrery/runtime/rpc.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/wire_compression.h"
+#include "orrery/server/remote_server.h"
 #include "orrery/sql/exec/memory_pool.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/storage/engine/engine.h"
@@ -49,6 +50,7 @@ struct NodeOptions {
   std::string descriptor_shortage;      // why there are no more; empty: nobody wants more
   uint64_t sql_memory_bytes = sql::MemoryPool::kUnlimited;  // of all statements together
   uint64_t column_cache_bytes = uint64_t{16} << 20;
+  uint64_t cold_cache_bytes = uint64_t{16} << 20;
   size_t query_workers = 2;
   bool trusts_others = false;           // of other machines, without TLS and password, until somebody sets rules
   bool requires_login = false;          // no client is trusted, on any port (docs/guide/security.md)
@@ -95,6 +97,7 @@ struct NodeHooks {
   std::function<Status(const runtime::Context&, const std::string& url, std::vector<std::string> headers,
                        std::string_view body)>
       post = {};  // of change feeds
+  ConnectToServer connect = {};  // of subscriptions
 };
 
 class Node {

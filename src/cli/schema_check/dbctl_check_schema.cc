@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 #include <set>
+#include <sstream>
 
 #include "cli/commands.h"
 #include "cli/dbctl.h"
@@ -31,8 +32,7 @@ std::string WayRound(const Refusal& refusal) {
       {"FOREIGN", "Copy the data into a table, with dbctl import or COPY."},
       {"SERVER", "Copy the data into a table, with dbctl import or COPY."},
       {"TEXT SEARCH", "Use a built-in configuration. To ignore accents, apply unaccent() to the text first."},
-      {"PUBLICATION", "Dump with --no-publications."},
-      {"SUBSCRIPTION", "Dump with --no-subscriptions."},
+      {"publication", "Dump with --no-publications."},
       {"ablespace", "Dump with --no-tablespaces."},
       {"several columns", "Create an index for each column."},
       {"language", "Rewrite the routine in SQL or PL/pgSQL."},
@@ -62,6 +62,13 @@ bool CreatesMissingRole(PGconn* connection, const Refusal& refusal) {
          !TryStatement(connection, "CREATE " + message.substr(0, message.rfind('"') + 1));
 }
 
+// A check must not create or consume a slot of a live server.
+bool MayContactPublisher(const DumpStatement& statement) {
+  std::istringstream words(statement.text);
+  std::string verb, object;
+  return (words >> verb >> object) && absl::EqualsIgnoreCase(object, "subscription");
+}
+
 int CheckStatements(LocalCluster& node, std::istream& in, const std::string& file) {
   const PqConnection connection(PQconnectdb(node.EndpointOf(1).url.c_str()));
   PQsetNoticeProcessor(
@@ -75,6 +82,7 @@ int CheckStatements(LocalCluster& node, std::istream& in, const std::string& fil
       return Fail(InvalidArgumentError(file + " is not SQL text").WithHint("Convert it with pg_restore -s -f FILE."));
     if (const Status going = node.context().Check(); !going.ok()) return Fail(going);
     if (skipped.contains(statement->verb)) continue;
+    if (MayContactPublisher(*statement)) continue;
     ++tried;
     auto refusal = TryStatement(connection.get(), statement->text);
     while (refusal && CreatesMissingRole(connection.get(), *refusal))

@@ -39,6 +39,12 @@ inline const PqFunction<decltype(&::PQsendPrepare)> PQsendPrepare{"PQsendPrepare
 inline const PqFunction<decltype(&::PQsendQuery)> PQsendQuery{"PQsendQuery"};
 inline const PqFunction<decltype(&::PQsendQueryPrepared)> PQsendQueryPrepared{"PQsendQueryPrepared"};
 inline const PqFunction<decltype(&::PQsetNoticeProcessor)> PQsetNoticeProcessor{"PQsetNoticeProcessor"};
+inline const PqFunction<decltype(&::PQconnectdbParams)> PQconnectdbParams{"PQconnectdbParams"};
+inline const PqFunction<decltype(&::PQflush)> PQflush{"PQflush"};
+inline const PqFunction<decltype(&::PQfreemem)> PQfreemem{"PQfreemem"};
+inline const PqFunction<decltype(&::PQgetCopyData)> PQgetCopyData{"PQgetCopyData"};
+inline const PqFunction<decltype(&::PQserverVersion)> PQserverVersion{"PQserverVersion"};
+inline const PqFunction<decltype(&::PQsetnonblocking)> PQsetnonblocking{"PQsetnonblocking"};
 inline const PqFunction<decltype(&::PQsocket)> PQsocket{"PQsocket"};
 inline const PqFunction<decltype(&::PQstatus)> PQstatus{"PQstatus"};
 inline const PqFunction<decltype(&::PQtransactionStatus)> PQtransactionStatus{"PQtransactionStatus"};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kv/client/cold_reads.h"
 #include "kv/client/export.h"
 #include "kv/client/past_txn.h"
 #include "kv/client/routing.h"
@@ -34,7 +35,7 @@ class KvClientImpl : public KvClient, public Database {
   DistSender& sender() override { return sender_; }
 
   std::unique_ptr<Txn> Begin(const TxnOptions& options) override {
-    if (!options.read_at.IsZero()) return NewPastTxn(sender_, clock_, options);
+    if (!options.read_at.IsZero()) return NewPastTxn(sender_, clock_, options_.cold.get(), options);
     return std::make_unique<TxnCoordinator>(CoordinatorEnv{options_, sender_, clock_, *random_, background_, version_},
                                             options);
   }
@@ -50,6 +51,7 @@ class KvClientImpl : public KvClient, public Database {
     if (!std::all_of(batch.requests.begin(), batch.requests.end(), ReadsOnly)) {
       return InvalidArgumentError("Database::Read takes Gets and Scans without locks");
     }
+    if (options_.cold && HasColdRequests(batch)) return ReadManyRanges(context, batch, read_ts);
     BatchRequest request;
     request.requests.swap(batch.requests);
     request.header.wait = batch.wait;
@@ -121,6 +123,7 @@ class KvClientImpl : public KvClient, public Database {
       return FailedPreconditionError("exports begin when no node runs an older release any more");
     }
     if (options.to >= clock_.Now()) return InvalidArgumentError("an export is of the past");
+    if (options_.cold) return ExportWithColdRows(context, *options_.cold, sender_, span, options);
     return ExportPart(context, sender_, span, options);
   }
   StatusOr<std::vector<RangeDescriptor>> ListRanges(const runtime::Context& context, const Span& span) override {

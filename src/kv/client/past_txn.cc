@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "kv/client/cold_reads.h"
 #include "kv/client/routing.h"
 
 namespace orrery::kv {
@@ -11,9 +12,10 @@ namespace {
 
 class PastTxn final : public Txn {
  public:
-  PastTxn(DistSender& sender, HybridClock& clock, const TxnOptions& options)
+  PastTxn(DistSender& sender, HybridClock& clock, ColdRows* cold, const TxnOptions& options)
       : sender_(sender),
         clock_(clock),
+        cold_(cold),
         isolation_(options.isolation),
         read_at_(options.read_at),
         read_from_(options.read_from),
@@ -27,6 +29,7 @@ class PastTxn final : public Txn {
       return {Code::kFailedPrecondition, "25006", "a transaction that reads as of the past writes and locks nothing"};
     }
     RETURN_IF_ERROR(CheckPast());
+    if (cold_ != nullptr && HasColdRequests(batch)) return RunWithColdRows(context, *cold_, *this, batch);
     BatchRequest request;
     request.header.ts = read_at_;
     request.header.read_from = read_from_;
@@ -98,6 +101,7 @@ class PastTxn final : public Txn {
 
   DistSender& sender_;
   HybridClock& clock_;
+  ColdRows* const cold_;
   const IsolationLevel isolation_;
   const Timestamp read_at_;
   const ReadFrom read_from_;
@@ -108,8 +112,8 @@ class PastTxn final : public Txn {
 
 }  // namespace
 
-std::unique_ptr<Txn> NewPastTxn(DistSender& sender, HybridClock& clock, const TxnOptions& options) {
-  return std::make_unique<PastTxn>(sender, clock, options);
+std::unique_ptr<Txn> NewPastTxn(DistSender& sender, HybridClock& clock, ColdRows* cold, const TxnOptions& options) {
+  return std::make_unique<PastTxn>(sender, clock, cold, options);
 }
 
 }  // namespace orrery::kv

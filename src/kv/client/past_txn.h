@@ -5,12 +5,13 @@
 
 #include <memory>
 
+#include "orrery/kv/client/cold_rows.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/kv/client/dist_sender.h"
 
 namespace orrery::kv {
 
 // Both must outlive it.
-std::unique_ptr<Txn> NewPastTxn(DistSender& sender, HybridClock& clock, const TxnOptions& options);
+std::unique_ptr<Txn> NewPastTxn(DistSender& sender, HybridClock& clock, ColdRows* cold, const TxnOptions& options);
 
 }  // namespace orrery::kv

@@ -8,6 +8,7 @@
 #include <iterator>
 #include <utility>
 
+#include "kv/client/cold_reads.h"
 #include "kv/client/txn_coordinator.h"
 
 namespace orrery::kv {
@@ -22,7 +23,7 @@ struct TxnCoordinator::Beside {
 
 bool TxnCoordinator::MayGoBeside(const Batch& batch) const {
   return left_locks_ && !buffer_.has_unsent() && batch.requests.size() == 1 &&
-         std::holds_alternative<InsertManyRequest>(batch.requests[0]);
+         std::holds_alternative<InsertManyRequest>(batch.requests[0]) && !HasColdRequests(batch);
 }
 
 bool TxnCoordinator::IsClearOfOthers(const Batch& batch) const {

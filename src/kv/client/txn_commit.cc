@@ -1,6 +1,7 @@
 // How a TxnCoordinator ends: one phase, two phases, rollback, and finding out what became of a commit.
 #include <algorithm>
 
+#include "kv/client/cold_reads.h"
 #include "kv/client/large_batch.h"
 #include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"
@@ -104,7 +105,7 @@ Status TxnCoordinator::RunAndCommit(const runtime::Context& context, Batch& batc
   RETURN_IF_ERROR(CheckUsable());
   // Beside locks that the commit confirms nothing may be held: such writes have conditions of their own.
   const bool in_one_phase = locks_.empty() || (!left_locks_ && !buffer_.HoldsAny());
-  if (in_one_phase && FitsOnePhase(batch)) return CommitInOnePhase(context, batch);
+  if (in_one_phase && FitsOnePhase(batch) && !HasColdRequests(batch)) return CommitInOnePhase(context, batch);
   RETURN_IF_ERROR(Run(context, batch));
   return Commit(context);
 }

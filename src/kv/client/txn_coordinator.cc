@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kv/client/cold_reads.h"
 #include "kv/client/key_runs.h"
 #include "kv/client/large_batch.h"
 #include "kv/client/routing.h"
@@ -240,6 +241,7 @@ Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
   if (!std::all_of(batch.requests.begin(), batch.requests.end(), IsReadOrWrite)) {
     return InvalidArgumentError("a transaction's batch holds reads and writes only");
   }
+  if (env_.options.cold && HasColdRequests(batch)) return RunWithColdRows(context, *env_.options.cold, *this, batch);
   if (std::any_of(batch.requests.begin(), batch.requests.end(), IsToConfirm)) return RunConfirmed(context, batch);
   if (IsTooLargeToSend(batch)) return RunInParts(context, *this, batch);
   // What waits here was written after the view was opened.

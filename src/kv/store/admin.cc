@@ -6,6 +6,7 @@
 #include "kv/replica/replica_merge.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/hash.h"
+#include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/api/counter.h"
 
 namespace orrery::kv {
@@ -221,6 +222,8 @@ Status RangeChanger::AdminSplit(const runtime::Context& context, const ReplicaPt
   }
   if (!descriptor->ContainsKey(key)) return ToStatus(KvError{RangeKeyMismatchError{{*descriptor}}, std::nullopt});
   if (std::string_view(key) < kTableDataStart) return InvalidArgumentError("the first range is never split");
+  // The range of the anchor answers for the whole index when the archive asks what has changed.
+  if (IsColdKey(key)) return InvalidArgumentError("rows in cold storage cannot be split into ranges");
   if (!descriptor->IsSettled()) return AbortedError("the range is changing its replicas");
   ASSIGN_OR_RETURN(const RangeId id, AllocateRangeId(context));
   SplitTrigger split{*descriptor, *descriptor};

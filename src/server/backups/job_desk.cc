@@ -50,14 +50,18 @@ JobReport ReportOfJob(const jobs::Record& record) {
 
 StatusOr<uint64_t> JobDesk::Begin(const Context& context, const JobReport& about, Body body,
                                   const std::string& request) {
+  ASSIGN_OR_RETURN(const std::vector<jobs::Record> all, registry_.List(context));
   if (about.kind == JobKind::kRestore && !request.empty()) {  // a client that lost its node repeats its command
-    ASSIGN_OR_RETURN(const std::vector<jobs::Record> all, registry_.List(context));
     for (const jobs::Record& other : all) {
       const bool continues = other.state == jobs::State::kRunning && other.request != jobs::Request::kCancel;
       if (continues && other.payload == request) return other.id;
     }
   }
-  if (const size_t running = registry_.background_count(); running >= kRunningMax)
+  // Feeds and subscriptions never end, and must not keep backups from starting.
+  const auto others = size_t(std::ranges::count_if(all, [&](const jobs::Record& job) {
+    return job.state == jobs::State::kRunning && job.owner == registry_.options().node && job.kind != kBackupJobs;
+  }));
+  if (const size_t running = registry_.background_count(); running >= kRunningMax + others)
     return ResourceExhaustedError("this node is already running " + std::to_string(running) + " jobs")
         .WithHint("orrery.jobs shows them; orrery.cancel_job(number) ends one.");
   jobs::Record record{.kind = std::string(kBackupJobs), .payload = request, .checkpoint = wire::Encode(about)};

@@ -9,8 +9,7 @@ namespace {
 
 using runtime::Context;
 
-constexpr ptrdiff_t kFeedsMax = 12;  // so that a node that owns them all can still start backups
-constexpr Duration kFeedStalled = 5min;
+constexpr ptrdiff_t kFeedsMax = 12;  // each polls on its own
 
 bool IsRunningFeed(const jobs::Record& record) {
   return record.kind == kFeedJobs && record.state == jobs::State::kRunning && record.request != jobs::Request::kCancel;
@@ -136,22 +135,16 @@ void ChangeFeeds::Resume(const Context& context, jobs::Job& job) {
   else log_.Event("a change feed ended", {{"job", id}});
 }
 
-Status ChangeFeeds::CancelStalled(const Context& context) {
+Status ChangeFeeds::CancelStalled(const Context& context, Duration lag_max) {
   ASSIGN_OR_RETURN(const std::vector<jobs::Record> records, registry_.List(context));
   for (const jobs::Record& record : records) {
     FeedCheckpoint checkpoint;
     if (!IsRunningFeed(record) || !wire::Decode(record.checkpoint, checkpoint).ok()) continue;
-    if (Duration(sources_.database.Now().wall_ns - checkpoint.needed().wall_ns) < kFeedStalled) continue;
+    if (Duration(sources_.database.Now().wall_ns - checkpoint.needed().wall_ns) < lag_max) continue;
     RETURN_IF_ERROR(registry_.Control(context, record.id, jobs::Request::kCancel).status());
     log_.Error("a stalled change feed was cancelled to free disk space", {{"job", record.id}});
   }
   return OkStatus();
-}
-
-void ChangeFeeds::GuardDisk(const Context& context, const std::function<bool()>& is_short) {
-  while (context.runtime().scheduler().SleepFor(context, 10s).ok()) {
-    if (is_short()) (void)CancelStalled(context.WithTimeout(10s)).ok();  // or the next time
-  }
 }
 
 }  // namespace orrery::server

@@ -19,8 +19,7 @@ class ChangeFeeds {
 
   // orrery.create_change_feed, with its arguments as a JSON object. Returns the job's number.
   StatusOr<std::string> Create(const runtime::Context& context, std::string_view arguments);
-  // Until the context ends: cancels stalled feeds whenever this node is short of disk space.
-  void GuardDisk(const runtime::Context& context, const std::function<bool()>& is_short);
+  Status CancelStalled(const runtime::Context& context, Duration lag_max);
 
  private:
   struct Owned {
@@ -31,7 +30,6 @@ class ChangeFeeds {
   StatusOr<std::string> Describe(const runtime::Context& context, const FeedSpec& spec, Timestamp start);
   Status Run(jobs::Job& job);
   void Resume(const runtime::Context& context, jobs::Job& job);
-  Status CancelStalled(const runtime::Context& context);
 
   const FeedSources sources_;
   jobs::Registry& registry_;

@@ -184,6 +184,21 @@ StatusOr<Timestamp> ChangeReader::ChooseEnd(const Context& context, Timestamp fr
   return known_to_ = std::min(limit, change.Prev());
 }
 
+Status ChangeReader::ReadTable(const Context& context, const sql::Table& table, Timestamp from, Timestamp to,
+                               const Consumer& consume) {
+  TypesOfThen types;
+  sql::EvalContext eval;
+  eval.format.session = &types;
+  bool lacks_types =
+      std::ranges::any_of(table.columns(), [](const auto& column) { return column.type >= sql::kFirstUserOid; });
+  const Consumer with_types = [&](const RowChange& change) -> Status {
+    if (std::exchange(lacks_types, false))
+      RETURN_IF_ERROR(types.Load(context, catalog_, *database_.Begin({.read_at = to})));
+    return consume(change);
+  };
+  return IntervalOfTable(database_, {RowChange::Kind::kScan, table, to, eval}, with_types).Run(context, from);
+}
+
 Status ChangeReader::Read(const Context& context, Timestamp from, Timestamp to, const Consumer& consume) {
   ASSIGN_OR_RETURN(const Tables before, from.IsZero() ? Tables() : TablesAt(context, from));
   ASSIGN_OR_RETURN(const Tables after, TablesAt(context, to));

@@ -50,6 +50,9 @@ class ChangeReader {
   StatusOr<Timestamp> ChooseEnd(const runtime::Context& context, Timestamp from, Timestamp limit);
   // The changes in such an interval (from, to], by table, key and timestamp. If `from` is zero, all tables are reset.
   Status Read(const runtime::Context& context, Timestamp from, Timestamp to, const Consumer& consume);
+  // The same for any one table that has this definition throughout. If `from` is zero, its rows are scanned.
+  Status ReadTable(const runtime::Context& context, const sql::Table& table, Timestamp from, Timestamp to,
+                   const Consumer& consume);
 
  private:
   kv::Database& database_;

@@ -33,7 +33,7 @@ struct SinkAddress {
 using WebhookPost = std::function<Status(const runtime::Context&, const std::string& url,
                                          std::vector<std::string> headers, std::string_view body)>;
 
-// Contacts nobody.
+// Does not connect to the sink yet.
 StatusOr<std::unique_ptr<FeedSink>> OpenFeedSink(runtime::Runtime& runtime, const SinkAddress& address,
                                                  WebhookPost post);
 StatusOr<std::unique_ptr<FeedSink>> OpenRedisSink(const SinkAddress& address);

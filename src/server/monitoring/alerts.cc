@@ -60,6 +60,8 @@ std::span<const AlertRule> AlertRules() {
        "Ranges that lack a replica, as seen by node {node}: {value}"},
       {"feed_stalled", "orrery_feed_lag_seconds", "feed", '>', 90, 20, false,
        "The change feed of job {subject} is {value} seconds behind"},
+      {"logical_replication_behind", "orrery_logical_lag_seconds", "consumer", '>', 300, 20, false,
+       "The {subject} is {value} seconds behind"},
       {"server_errors", "orrery_sql_errors_total", "class", '>', 0, 300, false,
        "Node {node} keeps returning errors of class {subject}", "53|57|58|XX"},
       {"unusual_level", "orrery_node_deviation_ratio", "signal", '>', 1, 60, false,

@@ -60,7 +60,8 @@ bool IsSchemaChange(const ParsedNode& node) {
          std::holds_alternative<ParsedAlterSequence>(node) || std::holds_alternative<ParsedDropSequence>(node) ||
          std::holds_alternative<RoleStatementPtr>(node) || std::holds_alternative<GrantStatementPtr>(node) ||
          std::holds_alternative<NameStatementPtr>(node) || std::holds_alternative<ViewStatementPtr>(node) ||
-         std::holds_alternative<TypeStatementPtr>(node) || std::holds_alternative<StatisticsStatementPtr>(node);
+         std::holds_alternative<TypeStatementPtr>(node) || std::holds_alternative<StatisticsStatementPtr>(node) ||
+         std::holds_alternative<ReplicationStatementPtr>(node);
 }
 
 StatementBinder::StatementBinder(const BinderOptions& options, const runtime::Context& context, std::string_view query,
@@ -85,6 +86,8 @@ StatusOr<std::optional<BoundDdl>> StatementBinder::NextStep(const ParsedStatemen
     return BindRoutineStep(context_, expressions_, statement, steps);
   if (const auto* const statistics = std::get_if<StatisticsStatementPtr>(&statement.node))
     return BindStatisticsStep(context_, expressions_, *statistics, steps);
+  if (const auto* const replication = std::get_if<ReplicationStatementPtr>(&statement.node))
+    return steps.next++ > 0 ? std::nullopt : std::optional(BoundDdl{.command = *replication});
   return DdlBinder(context_, expressions_, queries_, dml_.rows()).NextStep(statement, steps);
 }
 

@@ -7,6 +7,7 @@
 #include "orrery/sql/catalog/changeable_views.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/publications.h"
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parser.h"
@@ -107,6 +108,26 @@ class CatalogInfoImpl final : public CatalogInfo {
   StatusOr<PartitionLinks> LinksOf(Oid oid) override {
     ASSIGN_OR_RETURN(const RelationEntry* const relation, Find(oid));
     return relation == nullptr ? PartitionLinks() : PartitionLinksOf(*relations_, *relation);
+  }
+
+  StatusOr<std::vector<PublishedColumns>> TablesOfPublication(std::string_view name) override {
+    RETURN_IF_ERROR(Find(0).status());
+    ASSIGN_OR_RETURN(const Access* const access, FindAccess());
+    const auto* const publication = FindReplicationObject(access->descriptor().publications, catalog_.database(), name);
+    if (publication == nullptr) return NoSuchPublication(name);
+    std::vector<PublishedColumns> out;
+    for (const PublishedTable& one : PublishedTables(*publication, relations_->tables()))
+      out.push_back({Oid(one.table->id().value()), {one.columns.begin(), one.columns.end()}});
+    return out;
+  }
+
+  StatusOr<std::optional<ReplicationTraits>> ReplicationOf(Oid oid) override {
+    ASSIGN_OR_RETURN(const RelationEntry* const relation, Find(oid));
+    if (relation == nullptr) return std::optional<ReplicationTraits>();
+    if (relation->index) return std::optional(ReplicationTraits());
+    const Table::Index* const index = IdentityIndexOf(*relation->table);
+    return std::optional(
+        ReplicationTraits{IsPublishable(*relation->table), index ? Oid(index->descriptor.id.value()) : 0});
   }
 
   Text ViewDefinition(Oid view, Style style, int64_t line_size) override {

@@ -121,7 +121,7 @@ bool MayHavePasswords(std::string_view sql) {
   // A password behind a misspelt word.
   const auto* const begin = std::find_if_not(sql.begin(), sql.end(), IsSpaceCharacter);
   const std::string_view text = sql.substr(size_t(begin - sql.begin()));
-  constexpr std::string_view kObjects[] = {"role", "user", "group"};
+  constexpr std::string_view kObjects[] = {"role", "user", "group", "subscription"};
   for (const std::string_view verb : {"create ", "alter "}) {
     if (!EqualsLower(text.substr(0, verb.size()), verb)) continue;
     const std::string_view rest = text.substr(verb.size());

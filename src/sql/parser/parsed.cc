@@ -1,6 +1,9 @@
+#include <algorithm>
+
 #include "orrery/sql/parser/parsed_grants.h"
 #include "orrery/sql/parser/parsed_merge.h"
 #include "orrery/sql/parser/parsed_names.h"
+#include "orrery/sql/parser/parsed_replication.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parsed_sessions.h"
@@ -8,8 +11,6 @@
 #include "orrery/sql/parser/parsed_types.h"
 #include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
-
-#include <algorithm>
 
 namespace orrery::sql {
 
@@ -94,6 +95,7 @@ struct Namer {
   std::string_view operator()(const TypeStatementPtr& t) const { return t->command; }
   std::string_view operator()(const SessionStatementPtr& s) const { return s->command; }
   std::string_view operator()(const MergeStatementPtr& m) const { return m->command; }
+  std::string_view operator()(const ReplicationStatementPtr& s) const { return s->command; }
   std::string_view operator()(const StatisticsStatementPtr& s) const { return s->command; }
   std::string_view operator()(const RoutineStatementPtr& r) const { return r->command; }
   std::string_view operator()(const ParsedSetConstraints&) const { return "SET CONSTRAINTS"; }

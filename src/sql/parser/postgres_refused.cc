@@ -21,8 +21,6 @@ constexpr StatementName kStatementNames[] = {
     {T_AlterObjectDependsStmt, "ALTER … DEPENDS ON EXTENSION"},
     {T_AlterOpFamilyStmt, "ALTER OPERATOR FAMILY"},
     {T_AlterOperatorStmt, "ALTER OPERATOR"},
-    {T_AlterPublicationStmt, "ALTER PUBLICATION"},
-    {T_AlterSubscriptionStmt, "ALTER SUBSCRIPTION"},
     {T_AlterSystemStmt, "ALTER SYSTEM"},
     {T_AlterTSConfigurationStmt, "ALTER TEXT SEARCH CONFIGURATION"},
     {T_AlterTSDictionaryStmt, "ALTER TEXT SEARCH DICTIONARY"},
@@ -37,8 +35,6 @@ constexpr StatementName kStatementNames[] = {
     {T_CreateOpClassStmt, "CREATE OPERATOR CLASS"},
     {T_CreateOpFamilyStmt, "CREATE OPERATOR FAMILY"},
     {T_CreatePLangStmt, "CREATE LANGUAGE"},
-    {T_CreatePublicationStmt, "CREATE PUBLICATION"},
-    {T_CreateSubscriptionStmt, "CREATE SUBSCRIPTION"},
     {T_CreateTableSpaceStmt, "CREATE TABLESPACE"},
     {T_CreateTransformStmt, "CREATE TRANSFORM"},
     {T_CreateUserMappingStmt, "CREATE USER MAPPING"},
@@ -114,7 +110,6 @@ constexpr AbsentKind kAbsentKinds[] = {
     {OBJECT_FOREIGN_SERVER, "DROP SERVER", "server"},
     {OBJECT_FOREIGN_TABLE, "DROP FOREIGN TABLE", "foreign table"},
     {OBJECT_LANGUAGE, "DROP LANGUAGE", "language"},
-    {OBJECT_PUBLICATION, "DROP PUBLICATION", "publication"},
     {OBJECT_RULE, "DROP RULE", "rule"},
     {OBJECT_TSCONFIGURATION, "DROP TEXT SEARCH CONFIGURATION", "text search configuration"},
     {OBJECT_TSDICTIONARY, "DROP TEXT SEARCH DICTIONARY", "text search dictionary"},
@@ -186,13 +181,6 @@ ParsedNode PostgresTree::DropOther(const ::DropStmt* node) {
     out.objects.push_back({IsA(object, List) ? Strings(As<::List>(object)) : std::vector{Text(strVal(object))}});
   }
   return std::make_shared<const SessionStatement>(SessionStatement{kind->command, std::move(out)});
-}
-
-ParsedNode PostgresTree::DropSubscription(const ::DropSubscriptionStmt* node) {
-  return std::make_shared<const SessionStatement>(SessionStatement{
-      "DROP SUBSCRIPTION",
-      DropAbsent{
-          .kind = "subscription", .objects = {{.names = {Text(node->subname)}}}, .if_exists = node->missing_ok}});
 }
 
 }  // namespace orrery::sql

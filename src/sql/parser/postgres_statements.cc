@@ -92,6 +92,7 @@ ParsedNode PostgresTree::Execute(const ::ExecuteStmt* node) {
 ParsedNode PostgresTree::StatementOfKind(const ::Node* node) {
   if (auto routine = ConvertRoutineStatement(node, state_, queries_)) return std::move(*routine);
   if (StatisticsStatementPtr statistics = Statistics(node)) return statistics;
+  if (ReplicationStatementPtr replication = Replication(node)) return replication;
   if (IsAboutTypes(node)) return Type(node);
   switch (nodeTag(node)) {
     case T_SelectStmt: return Query(node);
@@ -138,7 +139,6 @@ ParsedNode PostgresTree::StatementOfKind(const ::Node* node) {
     case T_ConstraintsSetStmt: return SetConstraints(As<::ConstraintsSetStmt>(node));
     case T_ViewStmt: return CreateView(As<::ViewStmt>(node));
     case T_RefreshMatViewStmt: return RefreshView(As<::RefreshMatViewStmt>(node));
-    case T_DropSubscriptionStmt: return DropSubscription(As<::DropSubscriptionStmt>(node));
     default: break;
   }
   if (IsAboutRoles(node)) return Role(node);

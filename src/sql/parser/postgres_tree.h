@@ -76,6 +76,7 @@ class PostgresTree {
   bool LinkCommand(const ::AlterTableCmd* node, ParsedAlterTable::Command& out);  // false: it is none
   // postgres_statistics.cc
   StatisticsStatementPtr Statistics(const ::Node* node);  // null for other statements
+  ReplicationStatementPtr Replication(const ::Node* node);  // likewise
 
   // postgres_sequences.cc
   std::vector<ParsedSequenceOption> SequenceOptions(const ::List* list);
@@ -123,7 +124,6 @@ class PostgresTree {
   // postgres_refused.cc
   static ParsedNode NotYet(const ::Node* node);  // 0A000, with the statement's name
   ParsedNode DropOther(const ::DropStmt* node);
-  static ParsedNode DropSubscription(const ::DropSubscriptionStmt* node);
   // postgres_sessions.cc
   std::optional<ParsedNode> TriggerSwitch(const ::AlterTableStmt* node);
   ParsedNode AboutSessions(const ::Node* node);

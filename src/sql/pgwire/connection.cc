@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "orrery/runtime/runtime.h"
+#include "orrery/sql/session/replication_service.h"
 #include "orrery/sql/types/encoding.h"
 #include "sql/pgwire/codec.h"
 #include "sql/pgwire/errors.h"
@@ -22,6 +23,7 @@ enum class Phase : uint8_t {
   kSkipToSync,    // extended protocol after an error
   kCopyInSimple,  // COPY FROM STDIN within Query
   kCopyInExtended,
+  kReplicating,  // CopyBoth, after START_REPLICATION
   kFinished,
 };
 
@@ -101,6 +103,7 @@ class Connection::Impl {
     if (!session_) return;
     if (const Status reason = session_->end_reason(); !reason.ok()) return Fatal(reason);
     if (phase_ == Phase::kReady) AppendNotifications();
+    if (phase_ == Phase::kReplicating) AppendReplicated();
   }
 
  private:
@@ -117,6 +120,10 @@ class Connection::Impl {
   void HandleMessage(const runtime::Context& context, const MessageReader::Message& message);
   void HandleCopyMessage(const runtime::Context& context, const MessageReader::Message& message);
   Status PassCopyData(const runtime::Context& context);
+  bool RunReplicationCommand(const runtime::Context& context, std::string_view text);  // false: it is SQL
+  void HandleReplicationMessage(const MessageReader::Message& message);
+  void AppendReplicated();
+  void EndReplication(const Status& status);
   void HandleQuery(const runtime::Context& context, std::string_view body);
   Status HandleExtended(const runtime::Context& context, char type, std::string_view body);
   Status HandleParse(const runtime::Context& context, std::string_view body);
@@ -142,6 +149,8 @@ class Connection::Impl {
   std::optional<Login> login_;
   std::function<void()> wake_;
   std::unique_ptr<ClientSession> session_;
+  std::shared_ptr<ReplicationSender> sender_;  // null for an ordinary connection
+  bool wants_replication_ = false;
   Phase phase_ = Phase::kStartup;
   bool has_spoken_ = false;  // the client: a packet of its own
   bool answered_ = false;  // since the client was last silent
@@ -238,8 +247,9 @@ Status Connection::Impl::ReadParameters(StartupPacket packet) {
       ASSIGN_OR_RETURN(auto settings, DecodeOptions(value));
       for (auto& setting : settings) start_.parameters.push_back(std::move(setting));
     } else if (name == "replication") {
-      if (value != "false" && value != "off" && value != "0" && value != "no") {
-        return UnsupportedError("replication connection");
+      wants_replication_ = value == "database";
+      if (!wants_replication_ && value != "false" && value != "off" && value != "0" && value != "no") {
+        return UnsupportedError("physical replication");
       }
     } else if (name.starts_with("_pq_.")) {
       unknown_options.push_back(name);
@@ -263,6 +273,11 @@ Status Connection::Impl::ReadParameters(StartupPacket packet) {
 
 void Connection::Impl::OpenSession(const runtime::Context& context) {
   auto session = sessions_.Open(context, start_);
+  if (session.ok() && wants_replication_) {
+    auto sender = (*session)->NewReplicationSender();
+    if (!sender.ok()) return EndLogin(sender.status());
+    sender_ = std::move(*sender);
+  }
   EndLogin(session.status());
   if (!session.ok()) return;
   if (visit_) visit_->LeaveGate();
@@ -290,6 +305,7 @@ void Connection::Impl::HandleMessage(const runtime::Context& context, const Mess
   if (phase_ == Phase::kCopyInSimple || phase_ == Phase::kCopyInExtended) {
     return HandleCopyMessage(context, message);
   }
+  if (phase_ == Phase::kReplicating) return HandleReplicationMessage(message);
   if (phase_ == Phase::kSkipToSync && message.type != 'S') return;
   if (message.too_long) return RefuseTooLong(context, message);
   switch (message.type) {
@@ -381,7 +397,49 @@ void Connection::Impl::HandleQuery(const runtime::Context& context, std::string_
     return FinishSimple(status);
   }
   sink_.SendPending();  // of a pipeline: each answer leaves at once, as PostgreSQL's
+  if (sender_ && RunReplicationCommand(context, text)) return;
   FinishSimple(session_->Query(context, text, sink_));
+}
+
+bool Connection::Impl::RunReplicationCommand(const runtime::Context& context, std::string_view text) {
+  const auto outcome = sender_->Run(context, text, sink_, wake_);
+  if (!outcome.ok()) {
+    session_->FailTransaction(context);
+    FinishSimple(outcome.status());
+  } else if (*outcome == ReplicationSender::Outcome::kDone) {
+    ReadyForQuery();
+  } else if (*outcome == ReplicationSender::Outcome::kStreams) {
+    const size_t response = BeginMessage(output_, 'W');  // CopyBothResponse: text, without columns
+    output_.append(3, '\0');
+    EndMessage(output_, response);
+    phase_ = Phase::kReplicating;
+  }
+  return !outcome.ok() || *outcome != ReplicationSender::Outcome::kIsSql;
+}
+
+void Connection::Impl::HandleReplicationMessage(const MessageReader::Message& message) {
+  if (message.type == 'c') return EndReplication(OkStatus());
+  if (message.type != 'd' || message.too_long) return Fatal(ProtocolViolation("invalid standby message"));
+  if (const Status status = sender_->Receive(message.body); !status.ok()) EndReplication(status);
+}
+
+void Connection::Impl::AppendReplicated() {
+  const auto messages = sender_->TakeMessages();
+  if (!messages.ok()) return EndReplication(messages.status());
+  for (const std::string& body : *messages) {
+    const size_t message = BeginMessage(output_, 'd');
+    output_ += body;
+    EndMessage(output_, message);
+  }
+}
+
+void Connection::Impl::EndReplication(const Status& status) {
+  sender_->EndStream();
+  if (!status.ok()) return FinishSimple(status);
+  sink_.FinishCopyOut();
+  sink_.CommandComplete("COPY 0");
+  sink_.CommandComplete("START_REPLICATION");
+  FinishSimple(Progress::kDone);
 }
 
 void Connection::Impl::HandleSync(const runtime::Context& context) {

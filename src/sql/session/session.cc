@@ -21,6 +21,7 @@
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/session/client_session.h"
+#include "orrery/sql/session/replication_service.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/held_tables.h"
@@ -559,6 +560,26 @@ Status Session::ResumeJob(jobs::Job& job) {
   NoteStatement(job.record().description);
   const OnlineParts parts = schema_changes_.online_parts();
   return scope.Finish(ChangeJob(parts, job).Run(kUndoPatience));
+}
+
+StatusOr<std::shared_ptr<ReplicationSender>> Session::NewReplicationSender() {
+  const AccessPtr access = roles_.known();
+  const RoleDescriptor* const role = access->Find(info_.session_user());
+  if (role == nullptr || !(role->superuser || role->replication))
+    return Status(Code::kPermissionDenied, "42501", "must be superuser or replication role to start walsender");
+  ReplicationService* const service = state_.shared.services.replication;
+  const DatabaseDescriptor* const database = access->FindDatabase(names_.database());
+  if (service == nullptr || database == nullptr) return ClientSession::NewReplicationSender();
+  return service->NewSender(*this, *database);
+}
+
+Status Session::RunInBlock(const std::function<Status(kv::Txn&)>& body) {
+  if (transaction_.status() != TransactionStatus::kInBlock) return InternalError("there is no transaction block");
+  Scope scope(*this);
+  kv::Txn& txn = transaction_.OpenTxn();
+  ++transaction_.statements_run;  // the transaction can no longer be restarted unnoticed
+  txn.BeginStatement();
+  return scope.Finish(ToSqlError(body(txn)));
 }
 
 Status Session::Sync(const runtime::Context&) {

@@ -82,6 +82,8 @@ class Session final : public ClientSession {
   Status CopyData(const runtime::Context&, std::string_view bytes) override;
   StatusOr<Progress> CopyDone(const runtime::Context&, ResultSink& sink) override;
   Status CopyFail(const runtime::Context&, std::string_view reason) override;
+  StatusOr<std::shared_ptr<ReplicationSender>> NewReplicationSender() override;
+  Status RunInBlock(const std::function<Status(kv::Txn&)>& body) override;
   void FailTransaction(const runtime::Context&) override { Fail(); }
   TransactionStatus transaction_status() const override { return transaction_.status(); }
   std::vector<std::pair<std::string, std::string>> TakeReportedParameters() override;

@@ -11,6 +11,7 @@
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/table_ranges.h"
 #include "orrery/sql/session/client_session.h"
+#include "orrery/sql/session/replication_service.h"
 #include "orrery/sql/types/cluster_settings.h"
 #include "sql/session/other_sessions.h"
 #include "sql/session/session_audit.h"
@@ -117,6 +118,14 @@ StatusOr<std::string> SessionFunctions::Administer(std::string_view command, std
     std::from_chars(arguments.data(), arguments.data() + arguments.size(), call.relation);
     return CallRangeFunction(state_.context, state_.shared.services.ranges, *transaction_.catalog, state_.eval.format,
                              call);
+  }
+  if (command.starts_with("slots.")) {
+    if (command != "slots.current" && (role == nullptr || !(role->superuser || role->replication)))
+      return Status(Code::kPermissionDenied, "42501", "must be superuser or replication role to use replication slots");
+    ReplicationService* const service = state_.shared.services.replication;
+    const DatabaseDescriptor* const database = access->FindDatabase(info_.current_database());
+    if (service == nullptr || database == nullptr) return UnsupportedError("replication on this node");
+    return service->CallSlotFunction(state_.context, command, database->id, arguments);
   }
   if (role == nullptr || !role->superuser)
     return Status(Code::kPermissionDenied, "42501", "must be superuser to administer the cluster");

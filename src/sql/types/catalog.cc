@@ -243,6 +243,11 @@ class FunctionCatalogBuilder {
                     "name:25 abbrev:25 utc_offset:1186 is_dst:16"});
     AddSetFunction({3423, "pg_partition_tree", "2205", 2249, 'v', true, 0, true,
                     "relid:2205 parentrelid:2205 isleaf:16 level:23"});
+    AddSetFunction({6119, "pg_get_publication_tables", "25", 2249, 's', true, 0, true, "relid:26 attrs:22 qual:25"});
+    AddSetFunction(
+        {3786, "pg_create_logical_replication_slot", "19 19 16 16", 2249, 'v', true, 2, true, "slot_name:19 lsn:3220"});
+    AddSetFunction(
+        {3878, "pg_replication_slot_advance", "19 3220", 2249, 'v', true, 0, true, "slot_name:19 end_lsn:3220"});
     AddSetFunction({3716, "ts_parse", "25 25", 2249, 's', true, 0, true, "tokid:23 token:25"});
     AddSetFunction({3425, "pg_partition_ancestors", "2205", 2205, 'v', true, 0, true, "relid:2205"});
   }

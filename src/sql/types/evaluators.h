@@ -140,6 +140,7 @@ void RegisterArrayFunctions(EvaluatorTable& table);
 void RegisterLiteralFunctions(EvaluatorTable& table);
 void RegisterHashFunctions(EvaluatorTable& table);
 void RegisterPartitionFunctions(EvaluatorTable& table);
+void RegisterReplicationFunctions(EvaluatorTable& table);
 void RegisterEnumFunctions(EvaluatorTable& table);
 void RegisterSequenceFunctions(EvaluatorTable& table);
 void RegisterBitFunctions(EvaluatorTable& table);

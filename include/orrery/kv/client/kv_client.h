@@ -13,6 +13,8 @@
 
 namespace orrery::kv {
 
+class ColdRows;
+
 // What becomes of Database::Split, which says where a new table begins.
 enum class TableRanges : uint8_t {
   kOwn,     // each table begins a range of its own
@@ -28,6 +30,7 @@ struct KvClientOptions {
   TableRanges table_ranges = TableRanges::kOwn;
   bool parallel_commits = false;          // over several ranges: in one round (docs/design/commits.md)
   Duration heartbeat_interval = 1s;       // T22; only transactions older than this have a heartbeat
+  std::shared_ptr<ColdRows> cold = {};    // null: no table is cold
 };
 
 struct KvClientDeps {

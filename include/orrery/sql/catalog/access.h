@@ -16,6 +16,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "orrery/base/hash.h"
 #include "orrery/sql/catalog/privileges.h"
+#include "orrery/sql/catalog/replication_descriptors.h"
 #include "orrery/sql/catalog/type_descriptor.h"
 
 namespace orrery::sql {
@@ -168,11 +169,15 @@ struct AccessDescriptor {
   std::vector<ExtensionDescriptor> extensions;
   std::vector<CollationDescriptor> collations;
   std::vector<BuiltInGrants> built_ins;  // by database, kind and number
+  std::vector<PublicationDescriptor> publications;  // these two only from cluster version 19 on
+  std::vector<SubscriptionDescriptor> subscriptions;
   // Stored as separate records. Null: there are none.
   std::shared_ptr<const RoutineSet> routines;
   template <class V> void Visit(V& v) {
     v(1, version); v(2, authentication_rules); v(3, database); v(4, schemas); v(5, defaults); v(6, settings);
     v(7, database_settings); v(8, databases); v(9, extensions); v(10, collations); v(11, built_ins);
+    v(12, publications);
+    v(13, subscriptions);
   }
 };
 

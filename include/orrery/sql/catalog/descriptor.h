@@ -117,7 +117,7 @@ struct TableDescriptor {
   OnCommit on_commit = OnCommit::kPreserveRows;  // of a temporary one
   uint32_t collation = 0;                // of its database; 0: bytes
   std::vector<KeyCollation> key_collations;  // all that keys of its indexes are sorted by
-  // These only from cluster version 10 on: shown, and without effect.
+  // These only from cluster version 10 on.
   ReplicaIdentity replica_identity = ReplicaIdentity::kDefault;
   IndexMarks primary_key_marks;
   uint32_t primary_key_buckets = 0;  // buckets.h; only from cluster version 17 on
@@ -136,6 +136,9 @@ struct TableDescriptor {
   bool is_partition = false;
   bool unlogged = false;                       // only shown
   std::vector<uint32_t> primary_key_included;  // likewise: the primary key has all columns
+  // By these counts, logical replication tells what one transaction has done to the storage.
+  uint64_t storage_changes = 0;
+  uint64_t truncations = 0;
   bool is_partitioned() const { return strategy != PartitionStrategy::kNone; }
   template <class V> void Visit(V& v) {
     v(1, id); v(2, schema); v(3, name); v(4, version); v(5, state); v(6, columns); v(7, next_column_id);
@@ -151,6 +154,8 @@ struct TableDescriptor {
     v(40, change); v(41, values_apart);
     v(50, strategy); v(51, partition_key); v(52, children); v(53, parents); v(54, is_partition); v(55, unlogged);
     v(56, primary_key_included); v(57, primary_key_marks.parent); v(58, primary_key_marks.incomplete);
+    v(59, storage_changes);
+    v(60, truncations);
   }
 };
 

@@ -67,7 +67,7 @@ struct DropAbsent {
   struct Object {
     std::vector<std::string> names;  // of a rule: the table's, then its own
   };
-  std::string_view kind;  // "publication"
+  std::string_view kind;  // "conversion"
   std::vector<Object> objects;
   bool if_exists = false;
 };

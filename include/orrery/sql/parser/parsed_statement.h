@@ -270,8 +270,8 @@ using ParsedNodeVariant =
                  ParsedExecute, ParsedDeallocate, ParsedDeclareCursor, ParsedFetch, ParsedClose, ParsedVacuum,
                  ParsedDiscard, ParsedCheckpoint, ParsedSetConstraints, ParsedCreateSequence, ParsedAlterSequence,
                  ParsedDropSequence, RoleStatementPtr, GrantStatementPtr, NameStatementPtr, ViewStatementPtr,
-                 TypeStatementPtr, SessionStatementPtr, MergeStatementPtr, RoutineStatementPtr,
-                 StatisticsStatementPtr, ParsedUnsupported>;
+                 TypeStatementPtr, SessionStatementPtr, MergeStatementPtr, RoutineStatementPtr, StatisticsStatementPtr,
+                 ReplicationStatementPtr, ParsedUnsupported>;
 using ParsedNode = OutOfLine<ParsedNodeVariant>;
 
 struct ParsedStatement {

@@ -15,6 +15,8 @@ struct SessionStatement;  // locks on tables, notifications, extensions
 struct MergeStatement;
 struct StatisticsStatement;
 using StatisticsStatementPtr = std::shared_ptr<const StatisticsStatement>;
+struct ReplicationStatement;
+using ReplicationStatementPtr = std::shared_ptr<const ReplicationStatement>;
 struct RoutineStatement;
 using RoleStatementPtr = std::shared_ptr<const RoleStatement>;
 using GrantStatementPtr = std::shared_ptr<const GrantStatement>;

@@ -25,7 +25,13 @@
 #include "orrery/sql/types/encoding.h"
 #include "orrery/sql/types/eval_context.h"
 
+namespace orrery::kv {
+class Txn;
+}  // namespace orrery::kv
+
 namespace orrery::sql {
+
+class ReplicationSender;  // replication_service.h
 
 // ReadyForQuery's indicator.
 enum class TransactionStatus : char { kIdle = 'I', kInBlock = 'T', kFailed = 'E' };
@@ -142,6 +148,13 @@ class ClientSession {
   virtual Status CopyData(const runtime::Context& context, std::string_view bytes) = 0;
   virtual StatusOr<Progress> CopyDone(const runtime::Context& context, ResultSink& sink) = 0;
   virtual Status CopyFail(const runtime::Context& context, std::string_view reason) = 0;
+
+  // For a connection with replication=database. 42501 unless the role may replicate.
+  virtual StatusOr<std::shared_ptr<ReplicationSender>> NewReplicationSender() {
+    return UnsupportedError("replication connection");
+  }
+  // Lets the node add its own KV operations to the open transaction block. After an error, roll the block back.
+  virtual Status RunInBlock(const std::function<Status(kv::Txn&)>&) { return UnsupportedError("KV operations"); }
 
   // A request that never reached a method above was refused (malformed message): fails the block.
   virtual void FailTransaction(const runtime::Context& context) = 0;

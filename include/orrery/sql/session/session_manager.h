@@ -33,6 +33,7 @@ class Registry;
 namespace orrery::sql {
 
 class QueryEngine;
+class ReplicationService;
 class StatementStatistics;
 
 // What log_statement, log_duration and their kin ask for. Valid during the call.
@@ -104,6 +105,8 @@ struct SqlServices {
   std::function<size_t()> node_count = {};
   // Null: queries run row by row on this node, and in memory only.
   QueryEngine* query_engine = nullptr;
+  // Null: there are no slots or subscriptions.
+  ReplicationService* replication = nullptr;
 };
 
 struct SessionLimits {

@@ -91,6 +91,22 @@ class CatalogInfo {
   };
   virtual StatusOr<PartitionLinks> LinksOf(Oid /*relation*/) { return PartitionLinks(); }
 
+  struct PublishedColumns {
+    Oid table = 0;
+    std::vector<int64_t> columns;  // empty: all
+  };
+  // 42704 if there is no such publication.
+  virtual StatusOr<std::vector<PublishedColumns>> TablesOfPublication(std::string_view) {
+    return UnsupportedError("publications");
+  }
+  struct ReplicationTraits {
+    bool is_publishable = false;
+    Oid identity_index = 0;
+  };
+  virtual StatusOr<std::optional<ReplicationTraits>> ReplicationOf(Oid /*relation*/) {
+    return std::optional<ReplicationTraits>();
+  }
+
   // Bytes (catalog/relation_sizes.h). kItself: of an index or of a table's rows. nullopt: there is no such object.
   enum class SizeOf : uint8_t { kWhole, kRows, kIndexes, kItself };
   using Size = StatusOr<std::optional<int64_t>>;

@@ -71,6 +71,8 @@ constexpr NamedArguments kNamedArguments[] = {
      false,
      {},
      {"", "", "true", "1 second", "1 day"}},
+    {"move_to_cold", {"relation", "url"}},
+    {"set_cold_rule", {"relation", "url", "older_than"}},
     {"create_backup", {"url", "incremental", "passphrase_file"}, false, {}, {"", "false"}},
     {"schedule_backup",
      {"name", "url", "every", "keep", "full_every", "passphrase_file"},

@@ -45,11 +45,26 @@ Privileges DefaultOfPublic(ObjectKind kind) {
 
 // System catalogs that PostgreSQL does not let everybody read, and what this server shows of its own.
 bool IsSecret(const Table& table) {
-  static constexpr std::string_view kSecrets[] = {
-      "pg_authid", "pg_config", "pg_file_settings", "pg_hba_file_rules", "pg_ident_file_mappings", "pg_largeobject",
-      "pg_replication_origin_status", "pg_shadow", "pg_statistic", "pg_statistic_ext_data", "pg_subscription",
-      "pg_user_mapping", "events", "index_faults", "jobs", "backup_schedules",
-      "rehearsals", "cache_keys"};
+  static constexpr std::string_view kSecrets[] = {"pg_authid",
+                                                  "pg_config",
+                                                  "pg_file_settings",
+                                                  "pg_hba_file_rules",
+                                                  "pg_ident_file_mappings",
+                                                  "pg_largeobject",
+                                                  "pg_replication_origin_status",
+                                                  "pg_shadow",
+                                                  "pg_statistic",
+                                                  "pg_statistic_ext_data",
+                                                  "cold_tables",
+                                                  "cold_rules",
+                                                  "subscriptions",
+                                                  "pg_user_mapping",
+                                                  "events",
+                                                  "index_faults",
+                                                  "jobs",
+                                                  "backup_schedules",
+                                                  "rehearsals",
+                                                  "cache_keys"};
   return std::find(std::begin(kSecrets), std::end(kSecrets), table.name()) != std::end(kSecrets);
 }
 bool IsSystemCatalog(const Table& table) { return table.virtual_table != nullptr && !table.is_sequence(); }

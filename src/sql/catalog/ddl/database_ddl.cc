@@ -256,6 +256,9 @@ Status DatabaseDdl::Run(const DropDatabase& command) {
                               command.force ? NameStatement::Others::kEnd : NameStatement::Others::kLeave));
   ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
   ASSIGN_OR_RETURN(const DatabaseDescriptor* const database, FindDatabaseToDrop(*access, command.name));
+  if (std::ranges::count(access->descriptor().subscriptions, database->id, &SubscriptionDescriptor::database) > 0)
+    return {Code::kFailedPrecondition, "55006",
+            "database \"" + command.name + "\" is being used by logical replication subscription"};
   std::vector<const SchemaDescriptor*> schemas;
   for (const SchemaDescriptor& schema : access->schemas())
     if (schema.database == database->id) schemas.push_back(&schema);
@@ -284,6 +287,7 @@ Status DatabaseDdl::Run(const DropDatabase& command) {
   std::erase_if(after.defaults, [&](const DefaultGrants& d) { return is_its(d.schema); });
   std::erase_if(after.collations, [&](const CollationDescriptor& c) { return is_its(c.schema); });
   std::erase_if(after.extensions, [&](const ExtensionDescriptor& e) { return e.database == database->id; });
+  std::erase_if(after.publications, [&](const PublicationDescriptor& p) { return p.database == database->id; });
   std::erase_if(after.built_ins, [&](const BuiltInGrants& b) { return b.database == database->id; });
   std::vector<RoleDescriptor> roles = access->roles();
   for (RoleDescriptor& role : roles)

@@ -21,6 +21,7 @@
 #include "sql/catalog/ddl/view_ddl.h"
 #include "sql/catalog/partitions/hierarchy_ddl.h"
 #include "sql/catalog/partitions/inherited_parts.h"
+#include "sql/catalog/replication/replication_ddl.h"
 #include "sql/catalog/routines/routine_ddl.h"
 #include "sql/catalog/statistics/statistics_objects.h"
 #include "sql/catalog/writers/access_writer.h"
@@ -71,6 +72,9 @@ Status Dispatch(const DdlContext& ddl, const ViewCommandPtr& command) { return V
 Status Dispatch(const DdlContext& ddl, const TypeCommandPtr& command) { return TypeDdl::Execute(ddl, *command); }
 Status Dispatch(const DdlContext& ddl, const StatisticsCommand& command) { return RunStatisticsCommand(ddl, command); }
 Status Dispatch(const DdlContext& ddl, const RoutineCommandPtr& command) { return RunRoutineCommand(ddl, *command); }
+Status Dispatch(const DdlContext& ddl, const ReplicationStatementPtr& command) {
+  return RunReplicationCommand(ddl, *command);
+}
 
 Status Dispatch(const DdlContext& ddl, const NameStatementPtr& statement) {
   RETURN_IF_ERROR(ddl.scope.CheckHasNames());

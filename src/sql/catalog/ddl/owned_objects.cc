@@ -23,6 +23,7 @@
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl/view_ddl.h"
 #include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/replication/replication_ddl.h"
 #include "sql/catalog/writers/access_writer.h"
 
 namespace orrery::sql {
@@ -85,6 +86,12 @@ void OwnedObjects::AddSchemasAndTheirObjects(const Access& access) {
   for (const ExtensionDescriptor& extension : access.descriptor().extensions) {
     if (!IsOwned(extension.owner) || extension.database != ddl_.scope.database()) continue;
     pending_.emplace_back([this, extension](bool cascade, DdlResult&) { return DropExtension(extension, cascade); });
+  }
+  for (const PublicationDescriptor& publication : access.descriptor().publications) {
+    if (!IsOwned(publication.owner) || publication.database != ddl_.scope.database()) continue;
+    pending_.emplace_back([this, name = publication.name](bool, DdlResult&) {
+      return RunReplicationCommand(ddl_, {.action = ReplicationStatement::Action::kDrop, .names = {name}});
+    });
   }
   for (const SchemaDescriptor& schema : access.schemas()) {
     if (!IsOwned(schema.owner) || schema.database != ddl_.scope.database()) continue;

@@ -439,6 +439,9 @@ void RoleChanges::GiveSchemas(RoleId from, RoleId to) {
     if (IsHere(collation.schema)) give(collation.owner);
   for (ExtensionDescriptor& extension : descriptor.extensions)
     if (extension.database == actor_.database) give(extension.owner);
+  for (PublicationDescriptor& publication : descriptor.publications)
+    if (publication.database == actor_.database) give(publication.owner);
+  for (SubscriptionDescriptor& subscription : descriptor.subscriptions) give(subscription.owner);
   for (DatabaseDescriptor& database : descriptor.databases) {
     if (database.owner != from) continue;
     database.owner = to;
@@ -474,6 +477,14 @@ std::vector<std::string> RoleChanges::DependentsOf(RoleId role, const std::vecto
     if (collation.owner == role) add(collation.schema, "owner of collation " + collation.name);
   for (const ExtensionDescriptor& extension : access_->descriptor().extensions)
     if (extension.owner == role) add(extension.schema, "owner of extension " + extension.name);
+  const auto add_owned = [&](const auto& objects, const std::string& kind) {
+    for (const ReplicationObject& object : objects) {
+      if (object.owner == role && object.database != actor_.database) ++elsewhere[object.database];
+      else if (object.owner == role) add(kPgCatalogSchemaId, "owner of " + kind + " " + object.name);
+    }
+  };
+  add_owned(access_->descriptor().publications, "publication");
+  add_owned(access_->descriptor().subscriptions, "subscription");
   for (const BuiltInGrants& built_in : access_->descriptor().built_ins) {
     constexpr std::string_view kWords[] = {"function ", "type ", "language "};
     if (!HasGrantee(built_in.grants, role)) continue;

@@ -109,6 +109,7 @@ Status TableDdl::Run(const TruncateTablesCommand& command) {
     RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *table));
     TableDescriptor descriptor = table->descriptor;
     ++descriptor.version;
+    if (ddl_.scope.catalog().has_partitions()) ++descriptor.truncations;
     ASSIGN_OR_RETURN(descriptor.storage, ddl_.scope.NewId(ddl_.context));
     RETURN_IF_ERROR(writer_.Publish(table, std::move(descriptor), RowStorage::kEmpty).status());
     if (command.restart_identity) RETURN_IF_ERROR(SequenceDdl(ddl_).RestartOwned(*table));

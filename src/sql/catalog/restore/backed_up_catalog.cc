@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "orrery/base/wire.h"
+#include "orrery/kv/api/cold_keys.h"
 #include "orrery/sql/catalog/routines.h"
 #include "sql/catalog/object_oids.h"
 
@@ -35,7 +36,7 @@ DescriptorId BackedUpCatalog::LastId() const {
   for (const TableDescriptor& relation : relations) {
     constexpr uint64_t kIdsOfTable = 4;
     note(relation.id.value() + kIdsOfTable - 1);
-    note(relation.storage.value());
+    note(relation.storage.value() & ~kv::kColdStorageBit);
     note_all(relation.indexes);
     note_all(relation.foreign_keys);
     note_all(relation.policies);
@@ -53,6 +54,12 @@ DescriptorId BackedUpCatalog::LastId() const {
   for (const SchemaDescriptor& schema : access->schemas()) note(schema.schema.value());
   for (const ExtensionDescriptor& extension : access->descriptor().extensions) note(extension.id);
   note_all(access->descriptor().collations);
+  note_all(access->descriptor().subscriptions);
+  note_all(access->descriptor().publications);
+  for (const PublicationDescriptor& publication : access->descriptor().publications) {
+    note_all(publication.members);
+    for (const PublicationMember& member : publication.members) note(member.object.value());
+  }
   note_all(access->databases());
   return DescriptorId(last);
 }

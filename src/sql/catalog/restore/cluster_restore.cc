@@ -63,6 +63,8 @@ Status ClusterRestore::CheckNothingIsThere(const Access& access) {
   if (!access.types().empty()) return SomethingIsThere("type " + access.types().front().name);
   for (const RoutinePtr& routine : RoutinesOf(access))
     if (routine->database) return SomethingIsThere(RoutineKindName(routine->kind) + " " + routine->name);
+  if (!access.descriptor().publications.empty()) return SomethingIsThere("a publication");
+  if (!access.descriptor().subscriptions.empty()) return SomethingIsThere("a subscription");
   const std::vector<ExtensionDescriptor>& extensions = access.descriptor().extensions;
   return extensions.empty() ? OkStatus() : SomethingIsThere("extension " + extensions.front().name);
 }
@@ -100,6 +102,11 @@ Status ClusterRestore::WriteIfMany(kv::Batch& write) {
 Status ClusterRestore::WriteAccess(const Access& before) {
   AccessDescriptor after = backup_.access->descriptor();
   if (after.authentication_rules.empty()) after.authentication_rules = before.descriptor().authentication_rules;
+  // The slots have moved on, and may still serve the cluster that was backed up.
+  for (SubscriptionDescriptor& subscription : after.subscriptions) {
+    subscription.enabled = false;
+    subscription.slot.clear();
+  }
   std::vector<RoleDescriptor> roles = backup_.access->roles();
   for (RoleDescriptor& role : roles) {
     if (role.id != kRoleOid || !role.password.empty()) continue;

@@ -234,7 +234,11 @@ std::vector<TablePtr> BuildVirtualTables(const ServerViews& views) {
     rules->virtual_table = std::make_shared<AuthenticationRulesView>(views.built_in_rules);
     table = std::move(rules);
   }
-  tables.insert(tables.end(), views.monitoring.begin(), views.monitoring.end());
+  for (const TablePtr& view : views.monitoring) {
+    const auto empty = std::ranges::find(tables, view->id(), &Table::id);
+    if (empty == tables.end()) tables.push_back(view);
+    else *empty = view;
+  }
   auto events = MakeVirtualTable({"orrery", kOrrerySchemaId}, kEvents);
   events->virtual_table = std::make_shared<EventsView>(views);
   tables.push_back(std::move(events));

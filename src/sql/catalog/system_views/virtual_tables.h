@@ -161,6 +161,7 @@ std::span<const RowMaker> ExtensionRowMakers();    // virtual_tables_extensions.
 std::span<const RowMaker> TypeRowMakers();         // virtual_tables_types.cc
 std::span<const RowMaker> RoutineRowMakers();      // virtual_tables_routines.cc
 std::span<const RowMaker> UsageRowMakers();        // virtual_tables_usage.cc
+std::span<const RowMaker> ReplicationRowMakers();  // replication_rows.cc
 // Composite types have rows like tables', and conditions of domains rows like theirs.
 void AddTypeRelations(const CatalogView& view, std::vector<Row>& rows);
 void AddTypeAttributes(const CatalogView& view, std::vector<Row>& rows);

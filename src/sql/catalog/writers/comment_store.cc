@@ -81,6 +81,15 @@ StatusOr<std::vector<CatalogReader::Comment>> ReadComments(const runtime::Contex
   add_extension(kFirstExtensionOid, kFirstExtension);
   for (const ExtensionDescriptor& extension : access->descriptor().extensions)
     if (extension.database == scope.database()) add_extension(extension.id, extension.name);
+  const auto add_own = [&](const auto& objects, uint32_t class_oid) {
+    for (const ReplicationObject& object : objects) {
+      if (object.database == scope.database() && !object.comment.empty())
+        out.push_back({class_oid, object.id, 0, object.comment});
+    }
+  };
+  constexpr uint32_t kPublicationClass = 6104, kSubscriptionClass = 6100;
+  add_own(access->descriptor().publications, kPublicationClass);
+  add_own(access->descriptor().subscriptions, kSubscriptionClass);
   ASSIGN_OR_RETURN(const KvBlock rows, scope.ScanForView(context, AllComments()));
   for (auto cursor = rows.Begin(); cursor.Next();) {
     CommentRecord record;

@@ -187,6 +187,8 @@ StatusOr<TablePtr> DescriptorWriter::Publish(const TablePtr& before, TableDescri
   RETURN_IF_ERROR(DependencyLocks(ddl_).Hold(before ? &before->descriptor : nullptr, after));
   if (ddl_.scope.temporary() != nullptr && ddl_.scope.temporary()->id && after.schema == ddl_.scope.temporary()->id)
     after.temporary = true;
+  if (before && before->descriptor.storage != after.storage && ddl_.scope.catalog().has_partitions())
+    after.storage_changes = before->descriptor.storage_changes + 1;
   const DefinitionForms definitions(ddl_);
   RETURN_IF_ERROR(definitions.Fit(after, after));
   if (before) RETURN_IF_ERROR(ddl_.changes.AnnounceVersion(ddl_.context, *before));

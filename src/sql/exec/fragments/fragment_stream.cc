@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "orrery/kv/api/cold_keys.h"
 #include "orrery/runtime/activity.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/exec/fragments/engine_parts.h"
@@ -43,6 +44,11 @@ class Rounds {
 
   // In key order. None at the end.
   StatusOr<std::optional<Piece>> Next() {
+    // Leaseholders do not have cold rows. These never change, so they need no stamp either.
+    if (!unread_.empty() && !kv::ColdAnchorOf(span_.start).empty()) {
+      const auto span = unread_.extract(unread_.begin());
+      return std::optional(Piece{.span = {span.key(), span.mapped()}, .has_values_apart = true});
+    }
     while (!unread_.empty() && (ready_.empty() || unread_.begin()->first < ready_.begin()->first))
       RETURN_IF_ERROR(RunRound());
     if (ready_.empty()) return std::optional<Piece>();
@@ -220,7 +226,7 @@ class Rounds {
   bool repeats_by_mistake_ = false;
 };
 
-// Reads the span of a piece that needs values stored apart. The transaction's own scans fetch them.
+// Reads the span of a piece that needs values stored apart, or cold rows. The transaction's own scans fetch them.
 class PageStream final : public Stream {
  public:
   PageStream(const Fragment& fragment, const kv::Span& span, ExecState& state)

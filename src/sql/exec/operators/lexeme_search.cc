@@ -9,7 +9,7 @@ namespace orrery::sql {
 namespace {
 
 constexpr uint64_t kLexemeEntriesMin = 16;
-constexpr uint64_t kLexemeEntriesMax = 4096;
+constexpr uint64_t kLexemeEntriesMax = 1000;  // the store does not cache the keys of larger scans
 constexpr uint64_t kEntriesPerRequest = 100;  // that cost as much to read
 
 bool IsToldByLexemes(const TsQuery& query) {

@@ -18,6 +18,7 @@
 #include "orrery/sql/catalog/ddl/ddl.h"
 #include "orrery/sql/catalog/ddl/routine_commands.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/publications.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/kv_errors.h"
@@ -32,6 +33,7 @@
 #include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/session/client_session.h"
+#include "orrery/sql/session/replication_service.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "sql/session/definition_upgrader.h"
 #include "sql/session/online/centroids.h"
@@ -287,6 +289,8 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
     RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, NameStatementPtr(std::move(complete)), ddl_result));
   } else if (const auto* routine = std::get_if<RoutineCommandPtr>(&ddl.command)) {
     RETURN_IF_ERROR(RunRoutineDdl(**routine, ddl_result));
+  } else if (const auto* replication = std::get_if<ReplicationStatementPtr>(&ddl.command)) {
+    RETURN_IF_ERROR(RunReplicationDdl(*replication, ddl_result));
   } else if (const auto* truncate = std::get_if<TruncateTablesCommand>(&ddl.command)) {
     RETURN_IF_ERROR(DdlTriggers(state_, transaction_, roles_, catalog_).RunTruncate(*truncate, [&] {
       return catalog_.Get().RunDdl(state_.context, ddl.command, ddl_result);
@@ -310,6 +314,25 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
   for (const BoundDdl::Validation& validation : ddl.validations) RETURN_IF_ERROR(Validate(validation));
   for (const DdlValidation& validation : ddl_result.validations) RETURN_IF_ERROR(Validate(validation));
   return runner_.foreign_keys().CheckExisting(ddl_result.unchecked);
+}
+
+Status SchemaChangeRunner::RunReplicationDdl(const ReplicationStatementPtr& statement, DdlResult& result) {
+  CatalogTxn& catalog = catalog_.Get();
+  ASSIGN_OR_RETURN(AccessPtr access, catalog.FindAccess(state_.context));
+  RETURN_IF_ERROR(catalog.RunDdl(state_.context, statement, result));
+  if (!statement->is_subscription) return OkStatus();
+  if (statement->action != ReplicationStatement::Action::kDrop) {
+    ASSIGN_OR_RETURN(access, catalog.FindAccess(state_.context));
+  }
+  const bool renames = statement->action == ReplicationStatement::Action::kRename;
+  const auto* const subscription = FindReplicationObject(access->descriptor().subscriptions, catalog.database(),
+                                                         renames ? statement->value : statement->names[0]);
+  if (subscription == nullptr) return OkStatus();
+  ReplicationService* const service = state_.shared.services.replication;
+  if (service == nullptr) return UnsupportedError("a subscription on this node");
+  return service->ChangeSubscription(state_.context,
+                                     {*statement, *subscription, catalog, *transaction_.txn,
+                                      transaction_.in_block() || state_.IsAmongOthers(), result.notices});
 }
 
 // READ COMMITTED sees rows written outside the transaction from its next statement on, and commits after them. The

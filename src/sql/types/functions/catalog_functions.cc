@@ -296,7 +296,6 @@ void RegisterCatalogFunctions(EvaluatorTable& table) {
   for (const char* kind : {"opclass", "opfamily", "collation", "conversion", "ts_parser", "ts_dict", "ts_config",
                            "ts_template", "statistics_obj"})
     table.Add("pg_" + std::string(kind) + "_is_visible", &True);
-  table.Add("pg_relation_is_publishable", &True);
   table.Add("pg_tablespace_location", [](EvalContext&, Args, Datum* out) { return SetText("", out); });
   table.Add("text_regclass", &TextToRegclass);
   table.Add("to_regclass", &ToReg<oid::kRegclass>);

@@ -198,6 +198,7 @@ void RegisterServerFunctions(EvaluatorTable& table) {
   table.AddRows("pg_timezone_names", &ZoneNameRows);
   table.AddRows("pg_timezone_abbrevs", &ZoneAbbreviationRows);
   RegisterPartitionFunctions(table);
+  RegisterReplicationFunctions(table);
 }
 
 }  // namespace orrery::sql

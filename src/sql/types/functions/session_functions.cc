@@ -169,6 +169,10 @@ constexpr AdministrativeFunction kResetStatements = {"reset_statements", {"role"
 constexpr AdministrativeFunction kDropRehearsal = {"drop_rehearsal", {"name"}};
 constexpr AdministrativeFunction kCreateChangeFeed = {
     "create_change_feed", {"tables", "sink", "initial_scan", "every", "max_lag", "secret_file"}};
+constexpr AdministrativeFunction kMoveToCold = {"cold.move", {"relation", "url"}};
+constexpr AdministrativeFunction kMoveToLocal = {"cold.move", {"relation"}};
+constexpr AdministrativeFunction kSetColdRule = {"cold.set_rule", {"relation", "url", "older_than"}};
+constexpr AdministrativeFunction kDropColdRule = {"cold.drop_rule", {"relation"}};
 constexpr AdministrativeFunction kCancelJob = {"cancel_job", {"job"}};
 constexpr AdministrativeFunction kPauseJob = {"pause_job", {"job"}};
 constexpr AdministrativeFunction kResumeJob = {"resume_job", {"job"}};
@@ -237,6 +241,10 @@ std::span<const FunctionRow> OwnFunctionRows() {
        4},
       {15968, "pause_job", "orrery_pause_job", "20", 16, 'f', 'v', false, false, 0},
       {15969, "resume_job", "orrery_resume_job", "20", 16, 'f', 'v', false, false, 0},
+      {15970, "move_to_cold", "orrery_move_to_cold", "2205 25", 20, 'f', 'v', false, false, 0},
+      {15971, "move_to_local", "orrery_move_to_local", "2205", 20, 'f', 'v', false, false, 0},
+      {15972, "set_cold_rule", "orrery_set_cold_rule", "2205 25 1186", 2278, 'f', 'v', false, false, 0},
+      {15973, "drop_cold_rule", "orrery_drop_cold_rule", "2205", 2278, 'f', 'v', false, false, 0},
   };
   return kRows;
 }
@@ -275,9 +283,10 @@ static void RegisterActingFunctions(EvaluatorTable& table) {
     return OkStatus();
   });
   table.Add("pg_terminate_backend", &TerminateBackend);
-  // Monitoring tools call it for each standby, of which there are none, so it fails only when it is evaluated.
-  table.Add("pg_current_wal_lsn",
-            [](EvalContext&, Args, Datum*) { return UnsupportedError("function pg_current_wal_lsn()"); });
+  table.Add("orrery_move_to_cold", &Administer<kMoveToCold>);
+  table.Add("orrery_move_to_local", &Administer<kMoveToLocal>);
+  table.Add("orrery_set_cold_rule", &Administer<kSetColdRule>);
+  table.Add("orrery_drop_cold_rule", &Administer<kDropColdRule>);
   table.Add("pg_notify", [](EvalContext& c, Args a, Datum* out) -> Status {
     if (c.volatile_source == nullptr) return InternalError("pg_notify: no session");
     const auto text = [](const Datum& value) { return value.is_null() ? std::string_view() : value.as_bytes(); };

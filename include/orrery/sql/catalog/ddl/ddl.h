@@ -201,7 +201,7 @@ using DdlCommandVariant =
     std::variant<CreateTableCommand, DropTablesCommand, TruncateTablesCommand, AlterTableCommand, RenameCommand,
                  DropIndexesCommand, AlterIndexCommand, ReindexCommand, CreateSequenceCommand, AlterSequenceCommand,
                  DropSequencesCommand, RoleStatementPtr, GrantStatementPtr, NameStatementPtr, ViewCommandPtr,
-                 TypeCommandPtr, RoutineCommandPtr, StatisticsCommand, LinkTablesCommand>;
+                 TypeCommandPtr, RoutineCommandPtr, StatisticsCommand, LinkTablesCommand, ReplicationStatementPtr>;
 using DdlCommand = OutOfLine<DdlCommandVariant>;
 
 // Work on a table's rows that a schema change needs before its transaction may go on. The catalog keeps descriptors; whoever

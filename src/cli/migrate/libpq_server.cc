@@ -1,0 +1,136 @@
+#include "cli/migrate/libpq_server.h"
+
+#include <poll.h>
+
+#include "cli/table_file/late_libpq.h"
+#include "orrery/runtime/kernel_wait.h"
+#include "orrery/runtime/runtime.h"
+
+namespace orrery::cli {
+namespace {
+
+constexpr Duration kCancellationPoll = 100ms;
+
+class LibpqServer final : public server::RemoteServer {
+ public:
+  Status Connect(const runtime::Context& context, const server::RemoteAddress& address) {
+    // The connection string overrides what precedes it.
+    const char* const keys[] = {
+        "connect_timeout", "keepalives_idle", "keepalives_interval", "fallback_application_name",
+        "dbname",          "replication",     "client_encoding",     nullptr};
+    const char* const values[] = {"5",
+                                  "30",
+                                  "5",
+                                  address.application.c_str(),
+                                  address.connection.c_str(),
+                                  address.is_replication ? "database" : "false",
+                                  "UTF8",
+                                  nullptr};
+    {
+      const runtime::KernelWait waiting;  // only this blocking call moves on from a silent host to the next
+      connection_.reset(PQconnectdbParams(keys, values, 1));
+    }
+    if (PQstatus(connection()) != CONNECTION_OK || PQsetnonblocking(connection(), 1) != 0) return Broken();
+    PQsetNoticeProcessor(
+        connection(), [](void*, const char*) {}, nullptr);
+    return Run(context,
+               "SET search_path = ''; SET standard_conforming_strings = on; SET DateStyle = ISO; "
+               "SET IntervalStyle = postgres; SET extra_float_digits = 3; SET TimeZone = 'UTC'; "
+               "SET bytea_output = hex; SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0; "
+               "SET default_transaction_read_only = off");
+  }
+
+  StatusOr<Rows> Query(const runtime::Context& context, const std::string& text, size_t columns) override {
+    if (PQsendQuery(connection(), text.c_str()) == 0) return Broken();
+    RETURN_IF_ERROR(Flush(context));
+    ASSIGN_OR_RETURN(Rows rows, Results(context));
+    if (!rows.empty() && rows[0].size() < columns)
+      return Status(Code::kInvalidArgument, "08P01", "the server's result lacks columns");
+    return rows;
+  }
+
+  StatusOr<Received> Receive(const runtime::Context& context, Duration wait, std::string& data) override {
+    for (;; wait -= kCancellationPoll) {
+      char* bytes = nullptr;
+      const int size = PQgetCopyData(connection(), &bytes, 1);
+      if (size > 0) {
+        data.assign(bytes, size_t(size));
+        PQfreemem(bytes);
+        return Received::kData;
+      }
+      if (size < -1) return Broken();
+      if (size == -1) break;
+      if (wait <= Duration(0)) return Received::kNothing;
+      RETURN_IF_ERROR(Await(context, POLLIN, std::min(wait, kCancellationPoll)));
+    }
+    RETURN_IF_ERROR(Results(context).status());
+    return Received::kEnd;
+  }
+
+  Status Send(const runtime::Context& context, std::string_view data) override {
+    return PQputCopyData(connection(), data.data(), int(data.size())) == 1 ? Flush(context) : Broken();
+  }
+
+  int version() const override { return PQserverVersion(connection()); }
+
+ private:
+  PGconn* connection() const { return connection_.get(); }
+
+  Status Broken() const {
+    const std::string_view message = PQerrorMessage(connection());
+    return {Code::kUnavailable, "08006", message.substr(0, message.find('\n'))};
+  }
+
+  Status Await(const runtime::Context& context, int16_t events, Duration wait) {
+    RETURN_IF_ERROR(context.Check());
+    pollfd socket{PQsocket(connection()), events, 0};
+    const runtime::KernelWait waiting;
+    poll(&socket, 1, int(wait / 1ms));
+    return PQconsumeInput(connection()) == 1 ? OkStatus() : Broken();
+  }
+
+  Status Flush(const runtime::Context& context) {
+    for (int left = 0; (left = PQflush(connection())) != 0;)
+      RETURN_IF_ERROR(left < 0 ? Broken() : Await(context, POLLIN | POLLOUT, kCancellationPoll));
+    return OkStatus();
+  }
+
+  StatusOr<Rows> RowsOf(const PGresult* result) const {
+    if (PQresultStatus(result) == PGRES_FATAL_ERROR) {
+      const char* const state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+      const char* const message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
+      if (state == nullptr || message == nullptr || std::string_view(state).size() != 5) return Broken();
+      return Status(Code::kFailedPrecondition, state, message);
+    }
+    Rows rows(static_cast<size_t>(PQntuples(result)));
+    for (size_t row = 0; row < rows.size(); ++row) {
+      for (int column = 0; column < PQnfields(result); ++column)
+        rows[row].emplace_back(PQgetvalue(result, int(row), column));
+    }
+    return rows;
+  }
+
+  StatusOr<Rows> Results(const runtime::Context& context) {
+    for (StatusOr<Rows> rows = Rows();;) {
+      while (PQisBusy(connection()) != 0) RETURN_IF_ERROR(Await(context, POLLIN, kCancellationPoll));
+      const PqResult result(PQgetResult(connection()));
+      const ExecStatusType kind = PQresultStatus(result.get());
+      if (!result || kind == PGRES_COPY_OUT || kind == PGRES_COPY_IN || kind == PGRES_COPY_BOTH) return rows;
+      if (rows.ok()) rows = RowsOf(result.get());
+    }
+  }
+
+  PqConnection connection_;
+};
+
+}  // namespace
+
+StatusOr<std::unique_ptr<server::RemoteServer>> ConnectWithLibpq(const runtime::Context& context,
+                                                                 const server::RemoteAddress& address) {
+  if (!PQfinish.IsThere()) return FailedPreconditionError("libpq.so.5 is not installed");
+  auto server = std::make_unique<LibpqServer>();
+  RETURN_IF_ERROR(server->Connect(context, address));
+  return std::unique_ptr<server::RemoteServer>(std::move(server));
+}
+
+}  // namespace orrery::cli

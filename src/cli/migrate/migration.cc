@@ -1,0 +1,145 @@
+// The command lines of dbctl migrate and dbctl promote.
+#include "cli/migrate/migration.h"
+
+#include <CLI/CLI.hpp>
+#include <cstdio>
+#include <nlohmann/json.hpp>
+
+#include "cli/commands.h"
+#include "cli/dbctl.h"
+#include "cli/faults/interruptible.h"
+#include "cli/migrate/libpq_server.h"
+#include "orrery/sql/catalog/publications.h"
+
+namespace orrery::cli {
+namespace {
+
+Status RunMigration(Migration& migration) {
+  const MigrationOptions& options = migration.options;
+  RETURN_IF_ERROR(sql::CheckSlotName(options.name));
+  RETURN_IF_ERROR(migration.source.Connect(options.from));
+  ASSIGN_OR_RETURN(const bool is_cut_over, IsCutOver(migration));
+  if (is_cut_over && !options.cuts_over)
+    return FailedPreconditionError("a cutover was interrupted").WithHint("Repeat it.");
+  migration.report.state = options.only_checks ? "checked" : options.cuts_over ? "cut over" : "following";
+  if (!is_cut_over) {
+    RETURN_IF_ERROR(CheckSource(migration));
+    RETURN_IF_ERROR(CreateSchema(migration));
+    if (!options.only_checks) RETURN_IF_ERROR(StartFollowing(migration));
+    if (!options.cuts_over) return OkStatus();
+    RETURN_IF_ERROR(CutOver(migration));
+  }
+  return FinishCutover(migration);
+}
+
+Status RunPromotion(Migration& migration) {
+  migration.report.state = "promoted";
+  return Promote(migration);
+}
+
+void PrintMigrationReport(const MigrationReport& report, const std::string& format) {
+  const std::string tables = CountText(report.tables, "table");
+  if (format == "json") {
+    const nlohmann::ordered_json json{{"state", report.state},
+                                      {"tables", report.tables},
+                                      {"rows_compared", report.rows_compared},
+                                      {"lag_s", report.lag_s},
+                                      {"paused_s", report.paused_s}};
+    std::puts(json.dump().c_str());
+  } else if (report.state == "checked") {
+    std::puts("The source can be migrated. Nothing was changed.");
+  } else if (report.state == "following") {
+    std::printf("The target follows %s, %.1f s behind. To switch, repeat with --cutover.\n", tables.c_str(),
+                report.lag_s);
+  } else if (report.state == "promoted") {
+    std::printf("Promoted %s. Commits of the last %.1f s may be missing. If the source returns, drop its slot.\n",
+                tables.c_str(), report.lag_s);
+  } else {
+    std::printf("Done: %s compared equal. Writes were paused for %.1f s.\n",
+                CountText(report.rows_compared, "row").c_str(), report.paused_s);
+  }
+}
+
+void AddTargetOptions(CLI::App& command, const std::shared_ptr<MigrationOptions>& options, Status (*run)(Migration&)) {
+  command.add_option("--to", options->to, "URL of the OrreryDB database that receives the data, as a superuser")
+      ->required();
+  command.add_option("--name", options->name, "Name of the subscription, its publication and its slot")
+      ->capture_default_str();
+  command.add_option("--format", options->format, "Output format")->check(CLI::IsMember({"table", "json"}));
+  command.callback([options, run] {
+    if (options->from_for_target.empty()) options->from_for_target = options->from;
+    if (options->to_for_source.empty()) options->to_for_source = options->to;
+    SetExitCode(RunInterruptibly([&](const runtime::Context& context) {
+      Migration migration{*options, {context, "source"}, {context, "target"}};
+      Status status = migration.target.Connect(options->to);
+      if (status.ok()) status = run(migration);
+      if (!status.ok()) return Fail(status);
+      PrintMigrationReport(migration.report, options->format);
+      return 0;
+    }));
+  });
+}
+
+}  // namespace
+
+void ReportStep(const std::string& line) { (void)std::fprintf(stderr, "%s\n", line.c_str()); }
+
+Status MigrationSide::Connect(const std::string& url) {
+  auto server = ConnectWithLibpq(context_, {url, "dbctl migrate"});
+  if (!server.ok()) return server.status().Annotate(role_);
+  server_ = std::move(*server);
+  return Run("SET row_security = off");
+}
+
+StatusOr<server::RemoteServer::Rows> MigrationSide::Query(const std::string& text, size_t columns) {
+  auto rows = server_->Query(context_, text, columns);
+  if (!rows.ok()) return rows.status().Annotate(role_);
+  return rows;
+}
+
+StatusOr<std::string> MigrationSide::Value(const std::string& text) {
+  ASSIGN_OR_RETURN(const auto rows, Query(text, 1));
+  return rows.empty() ? "" : rows[0][0];
+}
+
+Status MigrationSide::RunUnless(const std::string& query, const std::string& statement) {
+  ASSIGN_OR_RETURN(const auto rows, Query(query, 0));
+  return rows.empty() ? Run(statement) : OkStatus();
+}
+
+Status MigrationSide::RunGenerated(MigrationSide& author, const std::string& query) {
+  ASSIGN_OR_RETURN(const auto rows, author.Query(query, 1));
+  for (const auto& row : rows) RETURN_IF_ERROR(Run(row[0]));
+  return OkStatus();
+}
+
+void AddMigrationCommands(CLI::App& app) {
+  const auto options = std::make_shared<MigrationOptions>();
+  CLI::App& command =
+      *app.add_subcommand("migrate", "Copy a live PostgreSQL or OrreryDB database, follow it, and cut over");
+  command.add_option("--from", options->from, "URL of the source database, as a superuser")->required();
+  AddTargetOptions(command, options, &RunMigration);
+  auto* const cutover = command.add_flag("--cutover", options->cuts_over,
+                                         "Make the source read-only, end its sessions, compare, and set sequences");
+  command.add_flag("--check", options->only_checks, "Only check the source and try its schema")->excludes(cutover);
+  command.add_flag("--reverse", options->reverses, "Keep the source up to date after the cutover")->needs(cutover);
+  command.add_option("--verify", options->verify, "Compare checksums before writes resume, or after")
+      ->check(CLI::IsMember({"before", "after"}))
+      ->capture_default_str();
+  command.add_option("--max-pause", options->pause_s_max, "Seconds after which a cutover is abandoned")
+      ->capture_default_str();
+  command.add_flag("--no-schema", options->has_schema, "The target already has the roles and the empty tables");
+  command.add_flag("--identity-full", options->sets_identity,
+                   "Set REPLICA IDENTITY FULL on source tables without a key");
+  command.add_flag("--skip-unreplicated", options->skips_unlogged, "Leave unlogged tables and large objects behind");
+  command.add_option("--from-for-target", options->from_for_target,
+                     "URL by which the nodes reach the source (default: --from)");
+  command.add_option("--to-for-source", options->to_for_source,
+                     "URL by which the source reaches the nodes (default: --to)");
+  command.add_option("--pg-dump", options->pg_dump, "Path of pg_dump");
+  AddTargetOptions(
+      *app.add_subcommand("promote", "End a subscription whose publisher is lost, and advance the sequences"), options,
+      &RunPromotion);
+}
+
+}  // namespace orrery::cli

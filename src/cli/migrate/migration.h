@@ -1,0 +1,90 @@
+// The steps of dbctl migrate and dbctl promote (docs/guide/replication.md). All state is in the two servers, and each
+// step checks what is done already, so an interrupted command can be repeated. Progress goes to standard error.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "orrery/server/remote_server.h"
+
+namespace orrery::cli {
+
+struct MigrationOptions {
+  std::string from, to;
+  std::string from_for_target, to_for_source;  // the same servers, as they reach each other
+  std::string name = "orrery_migration";       // of the publication, the slot and the subscription
+  std::string pg_dump = "pg_dump";
+  std::string verify = "before";
+  std::string format = "table";
+  unsigned pause_s_max = 60;
+  bool only_checks = false;
+  bool has_schema = false;
+  bool sets_identity = false;
+  bool skips_unlogged = false;
+  bool cuts_over = false;
+  bool reverses = false;
+};
+
+// One of the two servers. Not thread-safe.
+class MigrationSide {
+ public:
+  MigrationSide(runtime::Context context, std::string role) : context_(std::move(context)), role_(std::move(role)) {}
+
+  Status Connect(const std::string& url);
+  // As in RemoteServer. Errors name the side.
+  StatusOr<server::RemoteServer::Rows> Query(const std::string& text, size_t columns);
+  StatusOr<std::string> Value(const std::string& text);
+  Status Run(const std::string& text) { return Query(text, 0).status(); }
+  // Runs the statement unless the query returns a row.
+  Status RunUnless(const std::string& query, const std::string& statement);
+  // Runs the statements that a query on `author` returns.
+  Status RunGenerated(MigrationSide& author, const std::string& query);
+
+  const runtime::Context& context() const { return context_; }
+  void set_context(const runtime::Context& context) { context_ = context; }
+
+ private:
+  runtime::Context context_;
+  const std::string role_;
+  std::unique_ptr<server::RemoteServer> server_;
+};
+
+struct MigrationReport {
+  std::string state;
+  uint64_t tables = 0;
+  uint64_t rows_compared = 0;
+  double lag_s = 0;
+  double paused_s = 0;
+};
+
+struct Migration {
+  const MigrationOptions& options;
+  MigrationSide source, target;
+  MigrationReport report = {};
+};
+
+// The FROM and WHERE clauses for the user's relations, as `c`.
+inline constexpr char kUserRelations[] =
+    " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "
+    "WHERE c.oid >= 16384 AND n.nspname !~ '^(pg_|information_schema$)'";
+
+void ReportStep(const std::string& line);
+
+// migration_setup.cc
+Status CheckSource(Migration& migration);
+// Creates the roles, the schema and a disabled subscription in one transaction.
+Status CreateSchema(Migration& migration);
+// Returns when all tables are copied and the target has caught up.
+Status StartFollowing(Migration& migration);
+// Waits until the target has applied all that the source has flushed.
+Status CatchUp(Migration& migration);
+
+// cutover.cc
+StatusOr<bool> IsCutOver(Migration& migration);
+Status CutOver(Migration& migration);
+// What remains to do once applications may write to the target.
+Status FinishCutover(Migration& migration);
+// Needs only the target.
+Status Promote(Migration& migration);
+
+}  // namespace orrery::cli

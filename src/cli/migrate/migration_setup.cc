@@ -1,0 +1,196 @@
+// dbctl migrate, up to the point where the target follows the source.
+#include <cstdio>
+#include <sstream>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "cli/faults/interruptible.h"
+#include "cli/migrate/migration.h"
+#include "cli/schema_check/dump_reader.h"
+
+namespace orrery::cli {
+namespace {
+
+using server::QuotedText;
+
+// PostgreSQL refuses to update these once they are published. OrreryDB does not.
+constexpr char kWithoutIdentity[] =
+    " AND c.relkind = 'r' AND c.relpersistence = 'p' AND c.relreplident <> 'f' "
+    "AND pg_get_replica_identity_index(c.oid) IS NULL AND version() NOT LIKE '%OrreryDB%'";
+
+StatusOr<std::string> DumpSchema(const MigrationOptions& options) {
+  const auto word = [](const std::string& text) { return "'" + absl::StrReplaceAll(text, {{"'", "'\\''"}}) + "'"; };
+  const std::string command =
+      word(options.pg_dump) +
+      " --schema-only --no-publications --no-subscriptions --no-tablespaces --encoding=UTF8 --dbname=" +
+      word(options.from);
+  FILE* const pipe = popen(command.c_str(), "r");  // NOLINT(cert-env33-c): each word is quoted
+  if (pipe == nullptr) return UnavailableError("cannot run " + options.pg_dump);
+  std::string dump;
+  char buffer[1 << 14];
+  while (const size_t size = std::fread(buffer, 1, sizeof buffer, pipe)) dump.append(buffer, size);
+  if (pclose(pipe) == 0) return dump;
+  return FailedPreconditionError(options.pg_dump + " failed")
+      .WithHint("It must be at least as new as the source; see --pg-dump.");
+}
+
+// Existing roles keep their attributes, passwords and memberships.
+Status CreateRoles(Migration& migration) {
+  ASSIGN_OR_RETURN(const std::string existing, migration.target.Value("SELECT array_agg(rolname::text) FROM pg_roles"));
+  const std::string is_new = " WHERE r.rolname !~ '^pg_' AND r.rolname <> ALL (" + QuotedText(existing) + "::text[])";
+  ASSIGN_OR_RETURN(
+      const std::string catalog,
+      migration.source.Value(
+          "SELECT CASE WHEN has_table_privilege('pg_authid', 'SELECT') THEN 'pg_authid' ELSE 'pg_roles' END"));
+  const std::string roles = " FROM " + catalog + " r" + is_new;
+  ASSIGN_OR_RETURN(const std::string unknown,
+                   migration.source.Value("SELECT string_agg(rolname, ', ')" + roles +
+                                          " AND rolcanlogin AND rolpassword NOT LIKE 'SCRAM%'"));
+  if (!unknown.empty()) ReportStep("These roles need new passwords: " + unknown);
+  const std::string create =
+      "SELECT concat_ws(' ', 'CREATE ROLE', quote_ident(rolname), 'CONNECTION LIMIT', rolconnlimit, "
+      "CASE WHEN rolcanlogin THEN 'LOGIN' END, CASE WHEN rolsuper THEN 'SUPERUSER' END, "
+      "CASE WHEN NOT rolinherit THEN 'NOINHERIT' END, CASE WHEN rolcreaterole THEN 'CREATEROLE' END, "
+      "CASE WHEN rolcreatedb THEN 'CREATEDB' END, CASE WHEN rolreplication THEN 'REPLICATION' END, "
+      "CASE WHEN rolbypassrls THEN 'BYPASSRLS' END, 'VALID UNTIL ' || quote_literal(rolvaliduntil), "
+      "CASE WHEN rolpassword LIKE 'SCRAM%' THEN 'PASSWORD ' || quote_literal(rolpassword) END)";
+  RETURN_IF_ERROR(migration.target.RunGenerated(migration.source, create + roles));
+  const std::string grant =
+      "SELECT format('GRANT %s TO %I %s', roleid::regrole, rolname, "
+      "CASE WHEN admin_option THEN 'WITH ADMIN OPTION' END) FROM pg_auth_members JOIN pg_roles r ON r.oid = member";
+  return migration.target.RunGenerated(migration.source, grant + is_new);
+}
+
+Status RunDefinitions(MigrationSide& target, const std::string& dump) {
+  std::istringstream in(dump);
+  DumpReader reader(in);
+  uint64_t refused = 0;
+  while (const auto statement = reader.Next()) {
+    const Status status = target.Run("SAVEPOINT definition; " + statement->text + "\n; RELEASE definition");
+    if (status.ok()) continue;
+    RETURN_IF_ERROR(target.Run("ROLLBACK TO definition; RELEASE definition"));
+    ReportStep(
+        absl::StrCat(std::string(status.message()), "\n  ", statement->text.substr(0, statement->text.find('\n'))));
+    ++refused;
+  }
+  if (refused == 0) return OkStatus();
+  return FailedPreconditionError(absl::StrCat("the target refused ", refused, " of the definitions, and is unchanged"))
+      .WithHint("Load an adapted schema yourself (see dbctl check-schema), and then use --no-schema.");
+}
+
+// Until `condition` holds for the subscription's row `s` in orrery.subscriptions.
+Status AwaitSubscription(Migration& migration, const std::string& condition) {
+  constexpr Duration kErrorPatience = 30s;
+  const runtime::Context& context = migration.target.context();
+  const std::string query =
+      absl::StrCat("SELECT ", condition,
+                   ", s.tables, extract(epoch FROM lag), s.error, "
+                   "concat(tables_ready, ' of ', tables, ' tables ready; ', rows_done, ' rows; ', phase), s.state "
+                   "FROM orrery.subscriptions s LEFT JOIN orrery.jobs USING (job) WHERE name = ",
+                   QuotedText(migration.options.name));
+  for (MonoTime reported = NowOf(context), healthy = reported;;) {
+    ASSIGN_OR_RETURN(const auto rows, migration.target.Query(query, 6));
+    if (rows.empty() || rows[0][5] == "disabled") return AbortedError("the subscription was dropped or disabled");
+    const std::vector<std::string>& row = rows[0];
+    migration.report.tables = std::strtoull(row[1].c_str(), nullptr, 10);
+    migration.report.lag_s = std::strtod(row[2].c_str(), nullptr);
+    if (row[0] == "t") return OkStatus();
+    if (row[3].empty()) healthy = NowOf(context);
+    if (NowOf(context) - healthy > kErrorPatience)
+      return AbortedError(row[3]).WithHint("Fix the cause and repeat the command.");
+    if (NowOf(context) - reported >= 2s) {
+      ReportStep(!row[3].empty()  ? "Retrying: " + row[3]
+                 : row[2].empty() ? row[4]
+                                  : absl::StrCat(row[4], "; ", int64_t(migration.report.lag_s), " s behind"));
+      reported = NowOf(context);
+    }
+    RETURN_IF_ERROR(Pause(context, 100ms));
+  }
+}
+
+}  // namespace
+
+Status CheckSource(Migration& migration) {
+  MigrationSide& source = migration.source;
+  ASSIGN_OR_RETURN(const std::string level, source.Value("SHOW wal_level"));
+  if (level != "logical")
+    return FailedPreconditionError("the source has wal_level = " + level)
+        .WithHint("Set it to logical and restart the source.");
+  const std::string names = absl::StrCat("SELECT string_agg(c.oid::regclass::text, ', ')", kUserRelations);
+  ASSIGN_OR_RETURN(const std::string keyless, source.Value(names + kWithoutIdentity));
+  if (!keyless.empty() && !migration.options.sets_identity) {
+    return FailedPreconditionError("publishing would make UPDATE and DELETE fail on tables without a key: " + keyless)
+        .WithHint("Add primary keys, or use --identity-full.");
+  }
+  ASSIGN_OR_RETURN(const std::string unlogged,
+                   source.Value("SELECT concat_ws(', ', (" + names +
+                                " AND c.relkind = 'r' AND c.relpersistence = 'u'), "
+                                "(SELECT 'large objects' FROM pg_largeobject_metadata LIMIT 1))"));
+  if (unlogged.empty() || migration.options.skips_unlogged) return OkStatus();
+  return FailedPreconditionError("logical replication does not carry: " + unlogged)
+      .WithHint("Use --skip-unreplicated to leave these empty.");
+}
+
+Status CreateSchema(Migration& migration) {
+  const MigrationOptions& options = migration.options;
+  MigrationSide& target = migration.target;
+  ASSIGN_OR_RETURN(const std::string state,
+                   target.Value("SELECT state FROM orrery.subscriptions WHERE name = " + QuotedText(options.name)));
+  if (!state.empty()) return OkStatus();
+  ASSIGN_OR_RETURN(
+      const std::string slot,
+      migration.source.Value("SELECT 1 FROM pg_replication_slots WHERE slot_name = " + QuotedText(options.name)));
+  if (!slot.empty())
+    return AlreadyExistsError("the source already has a slot named " + options.name).WithHint("Choose another --name.");
+  RETURN_IF_ERROR(target.Run("BEGIN"));
+  if (!options.has_schema) {
+    ReportStep(options.only_checks ? "Trying the roles and the schema" : "Creating the roles and the schema");
+    ASSIGN_OR_RETURN(const std::string dump, DumpSchema(options));
+    RETURN_IF_ERROR(CreateRoles(migration));
+    RETURN_IF_ERROR(RunDefinitions(target, dump));
+  }
+  const std::string name = server::QuotedName(options.name);
+  RETURN_IF_ERROR(target.Run(
+      absl::StrCat("CREATE SUBSCRIPTION ", name, " CONNECTION '' PUBLICATION ", name, " WITH (connect = false)")));
+  return target.Run(options.only_checks ? "ROLLBACK" : "COMMIT");
+}
+
+Status CatchUp(Migration& migration) {
+  ASSIGN_OR_RETURN(const std::string lsn, migration.source.Value("SELECT pg_current_wal_flush_lsn()"));
+  return AwaitSubscription(migration, "applied_lsn >= " + QuotedText(lsn));
+}
+
+Status StartFollowing(Migration& migration) {
+  constexpr Duration kCloseEnough = 3s;
+  MigrationSide &source = migration.source, &target = migration.target;
+  const std::string name = server::QuotedName(migration.options.name), text = QuotedText(migration.options.name);
+  RETURN_IF_ERROR(
+      source.RunGenerated(source, absl::StrCat("SELECT format('ALTER TABLE %s REPLICA IDENTITY FULL', c.oid::regclass)",
+                                               kUserRelations, kWithoutIdentity)));
+  ASSIGN_OR_RETURN(const std::string tables,
+                   target.Value("SELECT tables FROM orrery.subscriptions WHERE name = " + text));
+  if (tables == "0") {  // later, a new slot would leave a gap
+    RETURN_IF_ERROR(source.RunUnless("SELECT FROM pg_publication WHERE pubname = " + text,
+                                     "CREATE PUBLICATION " + name + " FOR ALL TABLES"));
+    RETURN_IF_ERROR(source.RunUnless("SELECT FROM pg_replication_slots WHERE slot_name = " + text,
+                                     "SELECT FROM pg_create_logical_replication_slot(" + text + ", 'pgoutput')"));
+  }
+  // Each ALTER restarts the worker, and with it the copy of a table.
+  const std::string alter = "ALTER SUBSCRIPTION " + name, connection = QuotedText(migration.options.from_for_target);
+  const std::string is_working =
+      "SELECT FROM orrery.subscriptions WHERE state IN ('copying', 'following') AND tables > 0 AND name = " + text;
+  RETURN_IF_ERROR(
+      target.RunUnless(is_working, absl::StrCat(alter, " CONNECTION ", connection, "; ", alter, " ENABLE")));
+  ASSIGN_OR_RETURN(const std::string published,
+                   source.Value("SELECT count(*) FROM pg_publication_tables WHERE pubname = " + text));
+  if (published != tables) RETURN_IF_ERROR(target.Run(alter + " REFRESH PUBLICATION"));
+  RETURN_IF_ERROR(AwaitSubscription(migration, "tables_ready = tables"));
+  for (;;) {
+    const MonoTime begin = NowOf(target.context());
+    RETURN_IF_ERROR(CatchUp(migration));
+    if (NowOf(target.context()) - begin < kCloseEnough) return OkStatus();
+    ReportStep("Catching up");
+  }
+}
+
+}  // namespace orrery::cli

@@ -1,0 +1,35 @@
+// ColdTables starts moves on request and by rule, and deletes objects that are no longer needed. Thread-safe.
+#pragma once
+
+#include "server/cold/cold_objects.h"
+#include "server/cold/cold_records.h"
+#include "server/data_sources.h"
+
+namespace orrery::server {
+
+class ColdTables {
+ public:
+  // Before the registry starts. Stop the registry before destroying this.
+  ColdTables(const DataSources& sources, ColdObjects& objects);
+
+  // The functions of schema `orrery` (sql/types/administrative_functions.h) whose commands begin with "cold.".
+  StatusOr<std::string> Administer(const runtime::Context& context, std::string_view command,
+                                   std::string_view arguments);
+  // One node should call these regularly.
+  Status ApplyRules(const runtime::Context& context);
+  Status DeleteUnusedObjects(const runtime::Context& context);
+
+ private:
+  StatusOr<sql::TablePtr> Find(const runtime::Context& context, DescriptorId table) const;
+  // Adds the table, or its partitions, unless they are at the destination already.
+  Status AddLeaves(const runtime::Context& context, DescriptorId table, MoveSpec& spec) const;
+  StatusOr<std::string> StartMove(const runtime::Context& context, const sql::Table& table, const MoveSpec& spec);
+  Status ApplyRule(const runtime::Context& context, const ColdRule& rule);
+
+  const DataSources sources_;
+  ColdObjects& objects_;
+};
+
+void AddColdViews(kv::Database& database, std::vector<sql::TablePtr>& views);
+
+}  // namespace orrery::server

@@ -1,0 +1,38 @@
+// DataServices owns what moves data into and out of a node's cluster: change feeds, logical replication and cold
+// tables. Thread-safe.
+#pragma once
+
+#include "orrery/sql/session/session_manager.h"
+#include "server/cold/cold_tables.h"
+#include "server/feeds/change_feeds.h"
+#include "server/replication/replication.h"
+
+namespace orrery::server {
+
+struct DataServicesOptions {
+  ReplicationOptions replication;
+  ColdObjects& cold;
+  WebhookPost post;
+  std::function<bool()> is_first_node;  // of the live ones. It does the work that the cluster needs once
+  std::function<bool()> is_disk_short;
+};
+
+class DataServices {
+ public:
+  // Before the registry starts. Stop the registry before destroying this.
+  DataServices(const DataSources& sources, DataServicesOptions options);
+
+  // Starts the background tasks, and adds the statements and functions to `services`.
+  void Connect(runtime::TaskGroup& group, sql::SqlServices& services);
+
+ private:
+  void Maintain(const runtime::Context& context);
+
+  const kv::ClusterVersion& version_;
+  const DataServicesOptions options_;
+  ChangeFeeds feeds_;
+  Replication replication_;
+  ColdTables cold_;
+};
+
+}  // namespace orrery::server

@@ -1,0 +1,212 @@
+#include "server/replication/apply_worker.h"
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "server/cluster_records.h"
+
+namespace orrery::server {
+namespace {
+
+constexpr size_t kCopiedBytesAtOnce = size_t{256} << 10;
+constexpr uint64_t kChangesPerCommit = 1000;
+constexpr Duration kApplyBatchTime = 20ms;  // for which a local transaction waits for more changes
+constexpr Duration kApplyHeartbeat = 500ms;
+constexpr Duration kPublisherSilenceMax = 60s;
+
+}  // namespace
+
+ApplyWorker::ApplyWorker(const DataSources& sources, jobs::Job& job, sql::ClientSession& session,
+                         const sql::SubscriptionDescriptor& subscription, SubscriptionState state)
+    : sources_(sources),
+      job_(job),
+      context_(job.context()),
+      session_(session),
+      subscription_(subscription),
+      sql_(context_, session),
+      state_(std::move(state)),
+      progress_(job.record().progress) {
+  state_.pid = session.backend_pid();
+}
+
+Status ApplyWorker::Run(const ConnectToServer& connect, pgoutput::Lsn suspect) {
+  RETURN_IF_ERROR(CopyTables(connect));
+  Publisher publisher(context_, subscription_);
+  RETURN_IF_ERROR(publisher.Connect(connect));
+  RETURN_IF_ERROR(publisher.StartStream(state_.applied));
+  const Status status = Follow(publisher.server(), suspect);
+  return is_in_transaction_ || uncommitted_ > 0
+             ? status.Annotate("transaction finished at " + pgoutput::FormatLsn(transaction_))
+             : status;
+}
+
+void ApplyWorker::Report(const std::string& phase) {
+  progress_.phase = phase;
+  job_.SetProgress(progress_);
+}
+
+StatusOr<sql::TablePtr> ApplyWorker::FindTable(DescriptorId id) const {
+  ASSIGN_OR_RETURN(const sql::AccessPtr access, sources_.catalog.FindAccess(context_));
+  return ReadTable(context_, sources_.database, *access, id);
+}
+
+Status ApplyWorker::Begin() {
+  if (session_.transaction_status() != sql::TransactionStatus::kIdle) return OkStatus();
+  RETURN_IF_ERROR(sql_.Run("BEGIN ISOLATION LEVEL READ COMMITTED, READ WRITE"));
+  return session_.RunInBlock([](kv::Txn& txn) {
+    txn.ExpectManyWrites();
+    return OkStatus();
+  });
+}
+
+Status ApplyWorker::Commit() {
+  RETURN_IF_ERROR(session_.end_reason());
+  RETURN_IF_ERROR(Begin());
+  RETURN_IF_ERROR(session_.RunInBlock([&](kv::Txn& txn) -> Status {
+    ASSIGN_OR_RETURN(const SubscriptionState stored,
+                     LockClusterRecord<SubscriptionState>(context_, txn, state_.name()));
+    if (stored.job != state_.job || stored.epoch != state_.epoch)
+      return AbortedError("the subscription has another worker");
+    return WriteClusterRecord(context_, txn, state_.name(), state_);
+  }));
+  RETURN_IF_ERROR(sql_.Run("COMMIT"));
+  uncommitted_ = 0;
+  return job_.Pace();
+}
+
+// The stream is stopped meanwhile, so the snapshot is never behind it.
+Status ApplyWorker::CopyTables(const ConnectToServer& connect) {
+  if (std::ranges::none_of(state_.tables, &SubscribedTable::needs_copy)) return OkStatus();
+  Publisher publisher(context_, subscription_);
+  RETURN_IF_ERROR(publisher.Connect(connect));
+  Report("waiting for a snapshot");
+  ASSIGN_OR_RETURN(const pgoutput::Lsn snapshot, publisher.OpenSnapshot());
+  // After an interruption that was not about the data, a long copy should not appear to be failing.
+  if (!state_.error.starts_with("copying ")) state_.error.clear();
+  RETURN_IF_ERROR(Commit());
+  for (SubscribedTable& subscribed : state_.tables) {
+    if (!subscribed.needs_copy) continue;
+    ASSIGN_OR_RETURN(const sql::TablePtr table, FindTable(subscribed.id));
+    if (table) RETURN_IF_ERROR(CopyTable(publisher, *table).Annotate("copying " + QualifiedName(*table)));
+    subscribed = {subscribed.id, false, snapshot};
+    state_.error.clear();
+    RETURN_IF_ERROR(Commit());
+  }
+  return OkStatus();
+}
+
+Status ApplyWorker::CopyTable(Publisher& publisher, const sql::Table& table) {
+  using Received = RemoteServer::Received;
+  ASSIGN_OR_RETURN(const std::string columns, publisher.StartCopy(table));
+  RETURN_IF_ERROR(Begin());
+  RETURN_IF_ERROR(sql_.Run(absl::StrCat("COPY ", QualifiedName(table), " ", columns, " FROM STDIN")));
+  for (std::string line, lines;;) {
+    ASSIGN_OR_RETURN(const Received received, publisher.server().Receive(context_, kApplyHeartbeat, line));
+    if (received == Received::kData) {
+      lines += line;
+      ++progress_.rows_done;
+      if (lines.size() < kCopiedBytesAtOnce) continue;
+    }
+    progress_.bytes_done += lines.size();
+    Report("copying " + QualifiedName(table));
+    RETURN_IF_ERROR(sql_.CopyData(std::exchange(lines, {})));
+    if (received == Received::kEnd) return sql_.CopyDone();
+  }
+}
+
+Status ApplyWorker::Follow(RemoteServer& server, pgoutput::Lsn suspect) {
+  using Received = RemoteServer::Received;
+  pgoutput::Lsn flushed = state_.applied;
+  MonoTime heard = Now(), committed = heard, reported = heard;
+  for (std::string frame;;) {
+    ASSIGN_OR_RETURN(const Received received,
+                     server.Receive(context_, uncommitted_ > 0 ? kApplyBatchTime : kApplyHeartbeat, frame));
+    if (received == Received::kData) {
+      ASSIGN_OR_RETURN(const pgoutput::Message message, pgoutput::DecodeFrame(frame));
+      RETURN_IF_ERROR(Apply(message));
+      progress_.bytes_done += frame.size();
+      heard = Now();
+    } else if (received == Received::kEnd || Now() - heard > kPublisherSilenceMax) {
+      return {Code::kUnavailable, "08006", "the publisher has stopped sending"};
+    }
+    const bool is_complete =
+        received == Received::kNothing || uncommitted_ >= kChangesPerCommit || transaction_ <= suspect;
+    if (!is_in_transaction_ && ((uncommitted_ > 0 && is_complete) || Now() - committed >= kApplyHeartbeat)) {
+      if (state_.applied > suspect) state_.error.clear();
+      RETURN_IF_ERROR(Commit());
+      flushed = state_.applied;
+      committed = Now();
+    }
+    if (Now() - reported < kApplyHeartbeat) continue;
+    reported = Now();
+    Report("following");
+    RETURN_IF_ERROR(server.Send(context_, pgoutput::FeedbackFrame({flushed, true}, state_.heard_at)));
+  }
+}
+
+Status ApplyWorker::Apply(const pgoutput::Message& message) {
+  using pgoutput::Message;
+  switch (message.type) {
+    case Message::kBegin:
+      is_in_transaction_ = true;
+      transaction_ = message.lsn;
+      return OkStatus();
+    case Message::kCommit: is_in_transaction_ = false; [[fallthrough]];
+    case Message::kKeepalive:
+      state_.heard_at = pgoutput::TimeOf(pgoutput::Lsn(sources_.database.Now().wall_ns));
+      if (is_in_transaction_ || message.lsn < state_.applied) return OkStatus();
+      state_.applied = message.lsn;
+      state_.current_as_of = message.time;
+      return OkStatus();
+    case Message::kRelation:
+      relations_[message.relation.id] = message.relation;
+      targets_.erase(message.relation.id);
+      ignored_until_.erase(message.relation.id);
+      return OkStatus();
+    case Message::kTruncate: return Truncate(message);
+    case Message::kInsert:
+    case Message::kUpdate:
+    case Message::kDelete: {
+      ASSIGN_OR_RETURN(const TargetTable* const target, TargetOf(message.relation.id));
+      ++progress_.rows_done;
+      return target != nullptr ? target->Apply(sql_, message) : OkStatus();
+    }
+    default: return OkStatus();
+  }
+}
+
+Status ApplyWorker::Truncate(const pgoutput::Message& message) {
+  std::vector<std::string> names;
+  for (const uint32_t relation : message.truncated) {
+    ASSIGN_OR_RETURN(const TargetTable* const target, TargetOf(relation));
+    if (target != nullptr) names.push_back(target->Target());
+  }
+  if (names.empty()) return OkStatus();
+  return sql_.Run(
+      absl::StrCat("TRUNCATE ", absl::StrJoin(names, ", "), message.restarts_identity ? " RESTART IDENTITY" : ""));
+}
+
+StatusOr<const TargetTable*> ApplyWorker::TargetOf(uint32_t relation) {
+  if (!is_in_transaction_ || !relations_.contains(relation))
+    return Status(Code::kInvalidArgument, "08P01", "a change arrived without its transaction or relation");
+  if (transaction_ == subscription_.skip_lsn || transaction_ < ignored_until_[relation])
+    return static_cast<const TargetTable*>(nullptr);
+  RETURN_IF_ERROR(Begin());
+  ++uncommitted_;
+  if (!targets_.contains(relation)) {
+    const pgoutput::Relation& remote = relations_.at(relation);
+    const std::string name = QuotedName(remote.schema) + "." + QuotedName(remote.name);
+    ASSIGN_OR_RETURN(const sql::Datum oid, sql_.Execute("SELECT coalesce(to_regclass($1)::oid, 0)", {name}));
+    const DescriptorId id(uint64_t(oid.as_int()));
+    const auto subscribed = std::ranges::find(state_.tables, id, &SubscribedTable::id);
+    if (id && (subscribed == state_.tables.end() || transaction_ < subscribed->copied_at)) {
+      ignored_until_[relation] = subscribed == state_.tables.end() ? UINT64_MAX : subscribed->copied_at;
+      return static_cast<const TargetTable*>(nullptr);
+    }
+    ASSIGN_OR_RETURN(const sql::TablePtr table, FindTable(id));
+    if (!table) return Status(Code::kFailedPrecondition, "55000", "replicated table " + name + " does not exist");
+    ASSIGN_OR_RETURN(targets_[relation], TargetTable::Match(remote, table));
+  }
+  return &targets_.at(relation);
+}
+
+}  // namespace orrery::server

@@ -1,0 +1,59 @@
+// ChangeSorter encodes the changes of an interval and arranges them as transactions, in the order of their commits
+// (W32). It spills to temporary files. Not thread-safe.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+
+#include "orrery/sql/exec/query_engine.h"
+#include "orrery/sql/exec/workspace.h"
+#include "server/feeds/change_reader.h"
+#include "server/replication/published_catalog.h"
+#include "sql/exec/spill/row_sorter.h"
+
+namespace orrery::server {
+
+class ChangeSorter {
+ public:
+  // `format` is Value::kText or Value::kBinary. The references must outlive it.
+  ChangeSorter(const runtime::Context& context, kv::Database& database, sql::QueryEngine& engine, char format);
+
+  // The changes that follow belong to this route, which must live until the next call.
+  void SetRoute(const Route& route);
+  // An insertion, update or deletion; the rows tell which.
+  Status Add(const RowChange& change);
+  Status AddTruncation(Timestamp ts, const std::vector<const Route*>& routes);
+
+  using Send = std::function<Status(pgoutput::Lsn, std::string_view encoded)>;
+  // `described` has the latest Relation message that was sent for each relation.
+  Status Emit(std::map<uint32_t, std::string>& described, const Send& send);
+
+ private:
+  // Within a transaction. The order of its statements is not known, and this one frees unique values first.
+  enum Step : uint8_t { kTruncate, kDelete, kUpdate, kInsert, kStepCount };
+  // Several updates of unique columns may collide in any order, so they are sent as deletions and insertions.
+  enum class Only : uint8_t { kAlways, kIfAlone, kIfSeveral };
+
+  pgoutput::Tuple EncodeRow(const RowChange& change, std::span<const sql::Datum> row, Step step) const;
+  bool ChangesUniqueColumn(const RowChange& change) const;
+  Status AddMessage(const RowChange& change, Step step, Only only);
+  Status Append(Timestamp ts, Step step, Only only, std::string_view encoded);
+
+  const char format_;
+  const sql::ExecutionSettings settings_;
+  sql::Workspace workspace_;
+  sql::EvalContext eval_;
+  sql::MemoryAccount memory_;
+  sql::ExecEnv env_;
+  const sql::PhysicalPlan plan_{};
+  sql::ExecState state_;
+  std::unique_ptr<sql::RowSorter> sorter_;
+
+  const Route* route_ = nullptr;
+  bool is_described_ = false;                                      // route_, as the last of relations_
+  std::vector<std::pair<uint32_t, std::string>> relations_;        // IDs and Relation messages
+  std::map<std::pair<int64_t, size_t>, uint64_t> unique_updates_;  // by wall time and position in relations_
+};
+
+}  // namespace orrery::server

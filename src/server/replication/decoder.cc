@@ -1,0 +1,83 @@
+#include "server/replication/decoder.h"
+
+#include "orrery/kv/api/cold_keys.h"
+
+namespace orrery::server {
+
+Status Decoder::Start(Timestamp from) {
+  position_ = from;
+  ASSIGN_OR_RETURN(auto commits, PublishedCatalog::ReadCommits(context_, database_, Timestamp(), from));
+  return catalog_.Apply(commits[from]).status();
+}
+
+Status Decoder::ReadUpTo(Timestamp to, ChangeSorter& out) {
+  ASSIGN_OR_RETURN(const auto commits, PublishedCatalog::ReadCommits(context_, database_, position_, to));
+  for (const auto& [ts, commit] : commits) {
+    if (catalog_.Ignores(commit)) continue;
+    RETURN_IF_ERROR(ReadRows(ts.Prev(), out));
+    RETURN_IF_ERROR(ReadSchemaChange(ts, commit, out));
+  }
+  return ReadRows(to, out);
+}
+
+// If `from` is zero, all rows count as inserted.
+Status Decoder::ReadRoute(const Route& route, Timestamp from, Timestamp to, ChangeSorter& out) {
+  const sql::TableDescriptor& table = route.table->descriptor;
+  if (from == to || table.is_partitioned() || kv::IsColdStorage(table.storage)) return OkStatus();
+  out.SetRoute(route);
+  return reader_.ReadTable(context_, *route.table, from, to, std::bind_front(&ChangeSorter::Add, &out));
+}
+
+Status Decoder::ReadRows(Timestamp to, ChangeSorter& out) {
+  for (const auto& [id, route] : catalog_.routes()) RETURN_IF_ERROR(ReadRoute(route, position_, to, out));
+  position_ = to;
+  return OkStatus();
+}
+
+Status Decoder::ReadSchemaChange(Timestamp ts, const PublishedCatalog::Commit& commit, ChangeSorter& out) {
+  ASSIGN_OR_RETURN(const auto changed, catalog_.Apply(commit));
+  std::vector<const Route*> truncated;
+  for (const auto& [id, route] : catalog_.routes()) {
+    const sql::TablePtr& former = changed.contains(id) ? changed.at(id) : route.table;
+    const sql::TableDescriptor& now = route.table->descriptor;
+    if (!former || former->descriptor.truncations != now.truncations) {
+      // As in PostgreSQL, truncating a partition is not published through its root.
+      if (former && route.relation.id == id.value() && (route.actions & sql::PublicationDescriptor::kTruncate) != 0)
+        truncated.push_back(&route);
+      RETURN_IF_ERROR(ReadRoute(route, Timestamp(), ts, out));  // loaded rows are older than the commit
+    } else if (former->descriptor.storage == now.storage || kv::IsColdStorage(now.storage)) {
+      RETURN_IF_ERROR(ReadRoute(route, position_, ts, out));
+    } else {
+      RETURN_IF_ERROR(ReadRewrite(route, former, ts, out));
+    }
+  }
+  position_ = ts;
+  return out.AddTruncation(ts, truncated);
+}
+
+StatusOr<bool> Decoder::HasVersions(const sql::Table& table, Timestamp from, Timestamp to) {
+  for (std::optional<kv::Span> rest = kv::Span{table.key_prefix(), ordered::PrefixEnd(table.key_prefix())}; rest;) {
+    ASSIGN_OR_RETURN(const kv::ExportedPart part,
+                     database_.Export(context_, *rest, {.from = from, .to = to, .bytes_max = 1}));
+    if (!part.versions.empty()) return true;
+    rest = part.resume;
+  }
+  return false;
+}
+
+// A rewrite is not a change, but its transaction may have made some. They can be told from the copied rows if they came
+// after a single rewrite that was loaded before the commit. Otherwise all rows are replaced.
+Status Decoder::ReadRewrite(const Route& route, const sql::TablePtr& former, Timestamp ts, ChangeSorter& out) {
+  ASSIGN_OR_RETURN(const bool was_written, HasVersions(*former, position_, ts));
+  ASSIGN_OR_RETURN(const bool was_loaded, HasVersions(*route.table, Timestamp(), position_));
+  if (!was_written && was_loaded && route.table->descriptor.storage_changes == former->descriptor.storage_changes + 1)
+    return ReadRoute(route, position_, ts, out);
+  const Route old_route = RouteOfVersion(route, former);
+  out.SetRoute(old_route);
+  RETURN_IF_ERROR(reader_.ReadTable(context_, *former, Timestamp(), position_, [&](const RowChange& row) {
+    return out.Add({RowChange::Kind::kDelete, row.table, ts, row.eval, row.after});
+  }));
+  return ReadRoute(route, Timestamp(), ts, out);
+}
+
+}  // namespace orrery::server

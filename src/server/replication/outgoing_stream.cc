@@ -1,0 +1,108 @@
+#include "server/replication/outgoing_stream.h"
+
+#include "orrery/sql/exec/kv_errors.h"
+#include "server/replication/decoder.h"
+
+namespace orrery::server {
+namespace {
+
+constexpr size_t kStreamQueueBytes = size_t{1} << 20;
+constexpr Duration kStreamInterval = 250ms;
+constexpr Duration kStreamIntervalMax = 60s;
+constexpr Duration kStreamExportMargin = 100ms;  // beyond the clock offset, so that exports push few writers
+
+}  // namespace
+
+OutgoingStream::OutgoingStream(const DataSources& sources, sql::QueryEngine& engine, std::shared_ptr<SlotLease> lease,
+                               StreamOptions options)
+    : sources_(sources),
+      engine_(engine),
+      lease_(std::move(lease)),
+      options_(std::move(options)),
+      scope_(runtime::Context(engine.options().runtime).WithCancel()),
+      position_(options_.start),
+      task_(engine.options().runtime.scheduler().Spawn(scope_.context,
+                                                       {.name = "replication stream", .stack_bytes = size_t{8} << 20},
+                                                       std::bind_front(&OutgoingStream::Run, this))) {}
+
+OutgoingStream::~OutgoingStream() {
+  scope_.Cancel();
+  task_->Join();
+}
+
+void OutgoingStream::Run(const runtime::Context& context) {
+  const Status status = sql::ToSqlError(Follow(context));
+  {
+    const runtime::MutexLock lock(mutex_);
+    failure_ = status;
+  }
+  options_.wake();
+}
+
+// The slot's history is retained at least while its lease lasts.
+Status OutgoingStream::AwaitLease(const runtime::Context& context) const {
+  for (;;) {
+    RETURN_IF_ERROR(lease_->Check());
+    if (lease_->slot().IsActive(sources_.database.Now())) return OkStatus();
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kStreamInterval));
+  }
+}
+
+Status OutgoingStream::Follow(const runtime::Context& context) {
+  Decoder decoder(context, sources_, PublishedCatalog(lease_->slot().database, options_.publications));
+  std::map<uint32_t, std::string> described;
+  const auto send = [&](pgoutput::Lsn lsn, std::string_view encoded) {
+    return Push(context, lsn, pgoutput::DataFrame(lsn, encoded));
+  };
+  const Duration delay = sources_.clock_offset_max + kStreamExportMargin;
+  for (pgoutput::Lsn position = options_.start;;) {
+    const Duration available = Duration(sources_.database.Now().wall_ns - int64_t(position)) - delay;
+    if (available < kStreamInterval) {
+      RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kStreamInterval - available));
+      continue;
+    }
+    if (position == options_.start) RETURN_IF_ERROR(decoder.Start(SnapshotBefore(position)));
+    position += uint64_t(std::min(available, kStreamIntervalMax).count());
+    ChangeSorter changes(context, sources_.database, engine_, options_.format);
+    RETURN_IF_ERROR(decoder.ReadUpTo(SnapshotBefore(position), changes));
+    RETURN_IF_ERROR(AwaitLease(context));
+    RETURN_IF_ERROR(changes.Emit(described, send));
+    RETURN_IF_ERROR(Push(context, position, pgoutput::KeepaliveFrame(position)));
+    options_.wake();
+  }
+}
+
+Status OutgoingStream::Push(const runtime::Context& context, pgoutput::Lsn position, std::string frame) {
+  {
+    const runtime::MutexLock lock(mutex_);
+    while (bytes_ >= kStreamQueueBytes) RETURN_IF_ERROR(emptied_.Wait(context, mutex_));
+    position_ = position;
+    bytes_ += frames_.emplace_back(std::move(frame)).size();
+    if (bytes_ < kStreamQueueBytes) return OkStatus();
+  }
+  options_.wake();
+  return OkStatus();
+}
+
+StatusOr<std::vector<std::string>> OutgoingStream::TakeMessages() {
+  const runtime::MutexLock lock(mutex_);
+  RETURN_IF_ERROR(failure_);
+  lease_->NoteSent(position_);
+  bytes_ = 0;
+  emptied_.NotifyAll();
+  return std::exchange(frames_, {});
+}
+
+Status OutgoingStream::Receive(std::string_view message) {
+  ASSIGN_OR_RETURN(const pgoutput::Feedback feedback, pgoutput::DecodeFeedback(message));
+  lease_->Confirm(feedback.flushed);
+  if (!feedback.wants_reply) return OkStatus();
+  {
+    const runtime::MutexLock lock(mutex_);
+    if (frames_.empty()) frames_.push_back(pgoutput::KeepaliveFrame(position_));
+  }
+  options_.wake();
+  return OkStatus();
+}
+
+}  // namespace orrery::server

@@ -1,0 +1,44 @@
+// WalSender runs the commands of a replication connection. Not thread-safe.
+#pragma once
+
+#include <map>
+
+#include "orrery/sql/session/replication_service.h"
+#include "server/replication/outgoing_stream.h"
+#include "server/replication/replication_command.h"
+
+namespace orrery::server {
+
+struct SenderSources {
+  const DataSources& data;
+  const Slots& slots;
+  sql::QueryEngine& engine;
+  uint64_t system_id;
+};
+
+class WalSender final : public sql::ReplicationSender {
+ public:
+  WalSender(const SenderSources& sources, sql::ClientSession& session, sql::DatabaseDescriptor database)
+      : sources_(sources), session_(session), database_(std::move(database)) {}
+
+  StatusOr<Outcome> Run(const runtime::Context& context, std::string_view text, sql::ResultSink& sink,
+                        const std::function<void()>& wake) override;
+  StatusOr<std::vector<std::string>> TakeMessages() override { return stream_->TakeMessages(); }
+  Status Receive(std::string_view message) override { return stream_->Receive(message); }
+  void EndStream() override { stream_.reset(); }
+
+ private:
+  Status IdentifySystem(sql::ResultSink& sink) const;
+  Status CreateSlot(const runtime::Context& context, const ReplicationCommand& command, sql::ResultSink& sink);
+  Status DropSlot(const runtime::Context& context, const ReplicationCommand& command, sql::ResultSink& sink);
+  Status Start(const runtime::Context& context, const ReplicationCommand& command, const std::function<void()>& wake);
+  StatusOr<std::shared_ptr<SlotLease>> Lease(const runtime::Context& context, const std::string& name);
+
+  const SenderSources sources_;
+  sql::ClientSession& session_;
+  const sql::DatabaseDescriptor database_;
+  std::map<std::string, std::shared_ptr<SlotLease>> temporary_;
+  std::unique_ptr<OutgoingStream> stream_;
+};
+
+}  // namespace orrery::server

@@ -1,0 +1,88 @@
+// The functions that describe publications and manage replication slots.
+#include "orrery/sql/types/array.h"
+#include "orrery/sql/types/catalog_info.h"
+#include "orrery/sql/types/system_types.h"
+#include "orrery/sql/types/text_io.h"
+#include "sql/types/evaluators.h"
+
+namespace orrery::sql {
+namespace {
+
+StatusOr<CatalogInfo*> PublicationCatalog(const EvalContext& context) {
+  CatalogInfo* const catalog = context.format.session != nullptr ? context.format.session->catalog_info() : nullptr;
+  if (catalog == nullptr) return UnsupportedError("this function without a catalog");
+  return catalog;
+}
+
+Status GetPublicationTables(EvalContext& context, Args a, const EmitRow& emit) {
+  ASSIGN_OR_RETURN(CatalogInfo* const catalog, PublicationCatalog(context));
+  ASSIGN_OR_RETURN(const auto tables, catalog->TablesOfPublication(a[0].as_bytes()));
+  for (const CatalogInfo::PublishedColumns& table : tables) {
+    const Datum row[] = {Datum::Int(table.table),
+                         table.columns.empty() ? Datum() : MakeVector(oid::kInt2, table.columns), Datum()};
+    RETURN_IF_ERROR(emit(row));
+  }
+  return OkStatus();
+}
+
+Status GetIdentityIndex(EvalContext& context, Args a, Datum* out) {
+  ASSIGN_OR_RETURN(CatalogInfo* const catalog, PublicationCatalog(context));
+  ASSIGN_OR_RETURN(const auto traits, catalog->ReplicationOf(Oid(a[0].as_int())));
+  *out = traits && traits->identity_index != 0 ? Datum::Int(traits->identity_index) : Datum();
+  return OkStatus();
+}
+
+Status GetIsPublishable(EvalContext& context, Args a, Datum* out) {
+  ASSIGN_OR_RETURN(CatalogInfo* const catalog, PublicationCatalog(context));
+  ASSIGN_OR_RETURN(const auto traits, catalog->ReplicationOf(Oid(a[0].as_int())));
+  *out = traits ? Datum::Bool(traits->is_publishable) : Datum();
+  return OkStatus();
+}
+
+// ReplicationService::CallSlotFunction.
+StatusOr<Datum> CallOnSlot(EvalContext& context, std::string_view function, const Datum& slot,
+                           std::string_view argument = "") {
+  if (context.volatile_source == nullptr) return UnsupportedError("this function without a session");
+  const std::string arguments = std::string(slot.as_bytes()) + '\0' + std::string(argument);
+  ASSIGN_OR_RETURN(const std::string lsn, context.volatile_source->Administer(function, arguments));
+  return ParseText({oid::kLsn}, lsn, context.format);
+}
+
+Status CreateLogicalSlot(EvalContext& context, Args a, const EmitRow& emit) {
+  if (a.size() > 2 && a[2].as_bool()) return UnsupportedError("a temporary slot outside a replication connection");
+  if (a.size() > 3 && a[3].as_bool()) return UnsupportedError("two-phase decoding");
+  Datum row[] = {a[0], Datum()};
+  ASSIGN_OR_RETURN(row[1], CallOnSlot(context, "slots.create", a[0], a[1].as_bytes()));
+  return emit(row);
+}
+
+Status AdvanceSlot(EvalContext& context, Args a, const EmitRow& emit) {
+  Datum row[] = {a[0], Datum()};
+  ASSIGN_OR_RETURN(row[1], CallOnSlot(context, "slots.advance", a[0], FormatText(oid::kLsn, a[1], context.format)));
+  return emit(row);
+}
+
+Status DropSlot(EvalContext& context, Args a, Datum* out) {
+  *out = Datum::Bytes("");  // void
+  return CallOnSlot(context, "slots.drop", a[0]).status();
+}
+
+Status CurrentLsn(EvalContext& context, Args, Datum* out) {
+  ASSIGN_OR_RETURN(*out, CallOnSlot(context, "slots.current", Datum::Bytes("")));
+  return OkStatus();
+}
+
+}  // namespace
+
+void RegisterReplicationFunctions(EvaluatorTable& table) {
+  table.AddRows("pg_get_publication_tables", &GetPublicationTables);
+  table.Add("pg_get_replica_identity_index", &GetIdentityIndex);
+  table.Add("pg_relation_is_publishable", &GetIsPublishable);
+  table.AddRows("pg_create_logical_replication_slot", &CreateLogicalSlot);
+  table.AddRows("pg_replication_slot_advance", &AdvanceSlot);
+  table.Add("pg_drop_replication_slot", &DropSlot);
+  for (const char* name : {"pg_current_wal_lsn", "pg_current_wal_insert_lsn", "pg_current_wal_flush_lsn"})
+    table.Add(name, &CurrentLsn);
+}
+
+}  // namespace orrery::sql

@@ -1,0 +1,145 @@
+#!/usr/bin/python3
+"""Partitions in a real S3-compatible server give the same rows, are read-only, and are covered by backups. With --long:
+a node is killed at each step of a move, the bucket stops answering, and local and remote space is freed."""
+
+import os
+import signal
+
+from harness import run as run_module
+from harness.backup_node import BackupNode
+from harness.replicated import await_true, start_cluster
+from harness.run import check
+from harness.s3_server import S3Server
+from harness.zones import expect, outcome
+
+DAY = "'2001-01-01'::date"
+QUERIES = (
+    "SELECT count(*), sum(hashtext(note)) FROM e", f"SELECT id, md5(note) FROM e WHERE day = {DAY} AND id < 90",
+    "SELECT id FROM e0 ORDER BY id DESC LIMIT 3 OFFSET 1100", "SELECT sum(id), max(day) FROM e WHERE id % 7 = 0",
+    f"SELECT note FROM e0 WHERE day = {DAY} AND id = 20", f"SELECT note FROM e0 WHERE day = {DAY} AND id = 21",
+    "SELECT count(note) FROM generate_series(1, 40) g JOIN e ON id = g * 99", "SELECT id FROM e WHERE id = 9 FOR SHARE",
+    "SELECT id FROM e1 WHERE id IN (1, 11, 12, 5001) ORDER BY id DESC LIMIT 2", "SELECT * FROM u WHERE tag = 'b'",
+    "SELECT id FROM u ORDER BY id")
+
+
+def answers(session):
+    return [session.rows(query) for query in QUERIES]
+
+
+def await_job(run, session, job, condition="state <> 'running'"):
+    await_true(run, session, f"SELECT {condition} FROM orrery.jobs WHERE job = {job}")
+    expect(session, f"SELECT error FROM orrery.jobs WHERE job = {job}", None)
+
+
+def create_tables(session, rows):
+    session.query("CREATE TABLE e (id int, day date, note text, PRIMARY KEY (id, day)) PARTITION BY RANGE (day)")
+    for n in range(10):
+        session.query(f"CREATE TABLE e{n} PARTITION OF e FOR VALUES FROM ({DAY} + {n}) "
+                      f"TO ({f'{DAY} + {n + 1}' if n < 9 else 'MAXVALUE'}) WITH (history_seconds = 1)")
+        session.query(f"INSERT INTO e SELECT g, {DAY} + {n}, (SELECT string_agg(md5((g * i)::text), '') FROM "
+                      f"generate_series(1, CASE g WHEN 10 THEN 9000 ELSE {30 if n == 0 else 10} END) i) "
+                      f"FROM generate_series({n}, {rows}, 10) g")
+    session.query("""CREATE TABLE u (id int PRIMARY KEY WITH (buckets = 4), tag text UNIQUE); CREATE USER ann;
+        INSERT INTO u VALUES (1, 'a'), (2, 'b'); CREATE TABLE c (u int REFERENCES u)""")
+
+
+def write_during_move(run, cluster, url):
+    writer, session = cluster.session(2), cluster.session(1)
+    writer.query("BEGIN; INSERT INTO u VALUES (3, 'c')")
+    job = session.value(f"SELECT orrery.move_to_cold('u', '{url}')")
+    await_job(run, session, job, "phase LIKE 'waiting%'")
+    writer.query("COMMIT")
+    await_job(run, session, job)
+    expect(session, "SELECT rows FROM orrery.cold_tables", "3")
+
+
+def other_features(cluster):
+    session = cluster.session(3)
+    for statement, result in (
+            ("UPDATE e SET note = ''", "55000"), ("DELETE FROM u WHERE id = 1", "55000"),
+            ("INSERT INTO u VALUES (9)", "55000"), ("SELECT FROM u FOR UPDATE", "55000"),
+            ("INSERT INTO u SELECT generate_series(9, 9000)", "55000"),
+            ("INSERT INTO u VALUES (1, 'x') ON CONFLICT (id) DO UPDATE SET tag = excluded.tag", "55000"),
+            ("UPDATE e SET note = note WHERE id = 9 RETURNING id", "9"), ("INSERT INTO c VALUES (1)", None),
+            ("INSERT INTO c VALUES (9)", "23503"), ("CREATE INDEX CONCURRENTLY ON u (upper(tag))", None),
+            ("CREATE INDEX ON u (lower(tag)); ALTER TABLE c ADD FOREIGN KEY (u) REFERENCES u", None),
+            ("ANALYZE u; SELECT reltuples FROM pg_class WHERE relname = 'u'", "3"), ("TABLE orrery.index_faults", None),
+            ("SELECT orrery.move_to_cold('pg_class', '')", "42809"), ("SELECT orrery.drop_cold_rule('u')", "42809")):
+        expect(session, statement, result)
+    expect(cluster.session(1, "ann"), "SELECT orrery.move_to_local('u')", "42501")
+
+
+def kills(run, cluster, s3, expected):
+    session, reader = cluster.session(2), cluster.session(3)
+    to_cold, to_local = f"move_to_cold('e9', '{s3.url('cold')}')", "move_to_local('e9')"
+    for call, step in ((to_cold, "start"), (to_local, "switch"), (to_cold, "upload"), (to_local, "start"),
+                       (to_cold, "switch"), (to_local, "end")):
+        reader.query("BEGIN; LOCK e9 IN ACCESS SHARE MODE" if step != "end" else "BEGIN")
+        stored = count_objects(s3)
+        job = cluster.session(1).value(f"SELECT orrery.{call}")
+        if step == "upload":
+            run.wait_until(lambda: count_objects(s3) > stored, 60, "the first object", 0.001)
+        elif step == "switch":
+            await_job(run, session, job, "phase LIKE 'waiting%'")
+        elif step == "end":
+            run.wait_until(lambda: outcome(session, "SELECT count(*) FROM orrery.cold_tables") == "10", 60, step, 0)
+        cluster.stop(1)
+        reader.query("ROLLBACK")
+        cluster.start(1)
+        await_job(run, session, job)
+        cluster.await_ready(1)
+        expect(session, "SELECT count(*) FROM orrery.cold_tables", "11" if call == to_cold else "10")
+        check(answers(session) == expected, f"rows differ after a kill at the {step} of {call}")
+
+
+def count_objects(s3):
+    return sum(name.endswith(".data") for _, _, names in os.walk(s3.folder) for name in names)
+
+
+def stored_bytes(cluster):
+    return sum(float(line.split()[-1]) for line in cluster.http(2, "/metrics").splitlines()
+               if line.startswith("orrery_storage_level_bytes"))
+
+
+def outage(cluster, s3):
+    session = cluster.session(1)  # its cache is empty after the restart
+    s3.process.send_signal(signal.SIGSTOP)
+    expect(session, "SELECT max(note) FROM e", "58030")
+    expect(session, f"UPDATE e SET note = note WHERE id = 9 AND day > {DAY} + 8 RETURNING id", "9")
+    s3.process.send_signal(signal.SIGCONT)
+
+
+def test(run):
+    s3 = S3Server(run, ["cold"])
+    os.environ.update(s3.environment())
+    cluster = start_cluster(run)
+    session, backups = cluster.session(2), f"file://{run.folder}/backups"
+    back_up = [run.bin / "dbctl", "backup", "create", backups, "--host", cluster.rpc(1)]
+    create_tables(session, 300_000 if run.options.long else 12_000)
+    write_during_move(run, cluster, s3.url("cold"))
+    run.command(back_up)
+    expected, before = answers(session), stored_bytes(cluster)
+    session.query(f"SELECT orrery.set_cold_rule('e', '{s3.url('cold')}', older_than => '1 year')")
+    await_true(run, session, "SELECT count(*) = 10 FROM orrery.cold_tables")
+    check(answers(cluster.session(3)) == expected, "cold partitions have other rows")
+    other_features(cluster)
+    run.command([*back_up, "--incremental"])
+    if run.options.long:
+        run.wait_until(lambda: stored_bytes(cluster) < 0.3 * before, 120, "local space is freed", 1)
+        run.say(f"a node's files shrank from {before:.0f} to {stored_bytes(cluster):.0f} bytes")
+        kills(run, cluster, s3, expected)
+        outage(cluster, s3)
+    session.query("SELECT orrery.drop_cold_rule('e')")
+    await_job(run, session, session.value("SELECT orrery.move_to_local('e')"))
+    session.query("UPDATE e SET note = note WHERE id < 50")
+    check(answers(session) == expected, "partitions that were brought back have other rows")
+    if run.options.long:
+        run.wait_until(lambda: count_objects(s3) == 3, 120, "only the objects of table u remain", 1)
+    cluster.stop(1, 2, 3)
+    s3.stop()
+    with BackupNode(run, "restored") as node:
+        node.dbctl("restore", "--from", backups)
+        check(answers(node.cluster.session(1, 60)) == expected, "the restored tables have other rows")
+
+
+run_module.main(test, "cold_data", 300, lambda parser: parser.add_argument("--long", action="store_true"))
