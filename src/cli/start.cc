@@ -35,6 +35,7 @@
 #include "orrery/storage/engine/cached_engine.h"
 #include "orrery/storage/engine/faulty_disk.h"
 #include "orrery/storage/engine/mem_engine.h"
+#include "orrery/storage/engine/reclaim.h"
 #include "orrery/storage/engine/rocksdb_engine.h"
 #include "server/administration.h"
 #include "server/cluster_id.h"
@@ -282,6 +283,17 @@ void TendMemory(const runtime::Context& context, const MemoryShares& memory) {
   KeepHeapWithin(context, memory.all);
 }
 
+void StartUpkeep(runtime::TaskGroup& group, const MemoryShares& memory, storage::Engine& engine) {
+  group.Spawn({.name = "memory"}, [&](const runtime::Context& context) {
+    TendMemory(context, memory);
+    return OkStatus();
+  });
+  group.Spawn({.name = "erased spans"}, [&](const runtime::Context& context) {
+    storage::ReclaimErasedSpace(context, engine);
+    return OkStatus();
+  });
+}
+
 // `settings` outlive the node.
 server::NodeHooks MakeHooks(const StartSettings& settings, storage::Engine& engine) {
   server::NodeHooks hooks;
@@ -426,14 +438,12 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
     result = node->Run(context);
     kill(getpid(), SIGUSR2);
   });
-  const auto watch = root.WithCancel();
-  auto watcher = runtime->scheduler().Spawn(watch.context, {.name = "memory"}, [&](const runtime::Context& context) {
-    TendMemory(context, *memory);
-  });
+  runtime::TaskGroup upkeep(root, "upkeep");
+  StartUpkeep(upkeep, *memory, **engine);
   const Ended ended = ServeUntilSignal(*node, signals, [&] { encryption.Reload(log); });
   task->Join();
-  watch.Cancel();
-  watcher->Join();
+  upkeep.Cancel();
+  (void)upkeep.Join().ok();
   const bool outdated = ended == Ended::kByItself && node->store_is_outdated();
   const bool waits_for_clock = ended == Ended::kByItself && node->waits_for_clock();
   node.reset();

@@ -52,10 +52,8 @@ void IndexAccess::Split(const ExprPtr& filter, std::span<const uint32_t> ordinal
 }
 
 Status IndexAccess::AskRow(std::string_view key, std::string_view value, kv::Batch& batch) const {
-  std::string row_key;
-  RETURN_IF_ERROR(row_key_->Append(key, value, row_key));
-  batch.Get(row_key);
-  return OkStatus();
+  batch.Get({});
+  return row_key_->Append(key, value, std::get<kv::GetRequest>(batch.requests.back()).key);
 }
 
 Status IndexAccess::TakeRow(const kv::Batch& batch, size_t i, std::span<Datum> row) const {

@@ -510,6 +510,13 @@ Status ReadKeyColumn(std::string_view& in, Oid type, Direction d, Datum& out) {
 }
 
 Status SkipKeyColumn(std::string_view& in, Oid type, Direction d) {
+  if (type == oid::kBytea && d == Direction::kAscending && in.starts_with(char(ordered::kNotNullMarker))) {
+    const size_t zero = in.find('\0');  // the key of an inverted index, which is rarely escaped
+    if (zero != in.npos && in.substr(zero + 1).starts_with('\1')) {
+      in.remove_prefix(zero + 2);
+      return OkStatus();
+    }
+  }
   Datum ignored;
   return ReadKeyColumn(in, type, d, ignored);
 }

@@ -19,6 +19,7 @@
 #include "storage/engine/disk_room.h"
 #include "storage/engine/durable_call.h"
 #include "storage/engine/encrypted_files.h"
+#include "storage/engine/erased_spans.h"
 #include "storage/engine/key_index.h"
 #include "storage/engine/load_tables.h"
 #include "storage/engine/lock_runs.h"
@@ -381,6 +382,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
     const LockRuns runs(batch, locks_.limits());
     for (const LockRuns::Run& run : runs.all()) locks_.AddRun(run.first, run.last, run.count);
     rocksdb::WriteBatch rocks(batch.bytes().size() + 64);
+    std::vector<std::pair<std::string_view, std::string_view>> erased;
     bool deletes_range = false;
     bool deletes_indexed = false;
     size_t position = 0;
@@ -398,6 +400,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
           break;
         case WriteBatch::OpKind::kDeleteRange:
           if (op.cf == ColumnFamily::kMvcc) PartFromEntries(op.key, op.value);
+          if (op.cf == ColumnFamily::kMvcc) erased.emplace_back(op.key, op.value);
           rocks.DeleteRange(family, ToSlice(op.key), ToSlice(op.value));
           deletes_range = true;
           deletes_indexed = deletes_indexed || IndexOf(op.cf) != nullptr;
@@ -407,6 +410,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
     const DurableCall::Scope told(durable_, sync == SyncMode::kSync ? batch.when_durable() : nullptr);
     const rocksdb::Status written = Put(rocks, sync);
     if (deletes_range) seekers_->Clear();
+    for (const auto& [begin, end] : erased) erased_.Add(begin, end);
     if (deletes_indexed && written.ok()) NoteKeys(batch, runs);
     return written;
   }
@@ -482,6 +486,12 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
   }
 
   DiskSpace CheckSpace() const override { return disk_room_->Check(); }
+
+  void ReclaimErased() override {
+    // A flush that finds no room ends the store.
+    if (CheckSpace().level == SpaceLevel::kEnough && !health_->refuses_writes())
+      erased_.Reclaim(*db_, Family(ColumnFamily::kMvcc));
+  }
   uint64_t DamageMet() const override { return health_->damage_met; }
   void DropErased(ColumnFamily cf, std::string_view lower, std::string_view upper) override {
     const rocksdb::Slice begin = ToSlice(lower);
@@ -706,6 +716,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
   const std::string path_;
   const std::shared_ptr<rocksdb::FileSystem> disk_;
   const std::unique_ptr<rocksdb::Env> env_;  // of the store's files
+  ErasedSpans erased_;
   std::optional<DiskRoom> disk_room_;  // since Open
   const std::shared_ptr<Health> health_;
   DurableCall durable_;

@@ -13,6 +13,7 @@ namespace orrery::storage {
 class RocksDbEngine : public Engine {
  public:
   virtual rocksdb::DB& db() = 0;
+  virtual void ReclaimErased() = 0;  // ErasedSpans::Reclaim
   // The number and total duration of synced writes.
   virtual uint64_t syncs() const = 0;
   virtual uint64_t sync_ns() const = 0;

@@ -120,7 +120,8 @@ NewestEntries::Walked ScanCache::Walk(std::string_view lower, std::string_view u
     MutexLock lock(block->mutex);
     if (block->forgotten) continue;
     const EntryRun& run = block->run;
-    for (size_t i = run.LowerBound(at); i < run.count() && run.prefix(i) < upper; ++i) {
+    const bool is_inside = block->upper <= upper;
+    for (size_t i = run.LowerBound(at); i < run.count() && (is_inside || run.prefix(i) < upper); ++i) {
       if (!visitor.Visit(run.key(i), run.value(i))) return {Stop::kVisitor, std::string(run.prefix(i)), {}};
     }
     if (block->upper >= upper) return {Stop::kEnd, std::string(upper), {}};

@@ -120,6 +120,8 @@ bool HasMarkedRows(const Table& table, const kv::Batch& batch) {
     if (const auto* get = std::get_if<kv::GetResponse>(&batch.responses[i])) {
       if (get->value && IsMarked(table, std::get<kv::GetRequest>(batch.requests[i]).key, *get->value)) return true;
     } else if (const auto* scan = std::get_if<kv::ScanResponse>(&batch.responses[i])) {
+      const std::string& start = std::get<kv::ScanRequest>(batch.requests[i]).span.start;
+      if (start > table.key_prefix() && !start.starts_with(table.key_prefix())) continue;  // another index
       for (auto row = scan->rows.Begin(); row.Next();)
         if (IsMarked(table, row.key(), row.value())) return true;
     }

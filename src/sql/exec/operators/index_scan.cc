@@ -121,6 +121,7 @@ class IndexScanOperator final : public RowOperator {
     RETURN_IF_ERROR(TakeEntries(state, rows, out));
     if (entries_.empty()) return OkStatus();
     const auto batch = std::make_shared<kv::Batch>();
+    batch->requests.reserve(entries_.size());
     for (const IndexAccess::Pair& entry : entries_) RETURN_IF_ERROR(access_.AskRow(entry.key, entry.value, *batch));
     RETURN_IF_ERROR(state.RunKv(*batch, node_.table.get()));
     out.Pin(batch, BytesOfPage(*batch));

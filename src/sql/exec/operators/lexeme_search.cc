@@ -96,6 +96,7 @@ Status LexemeSearch::ReadPage(Node& node) {
   node.unread = std::move(answer.resume);
   const KvBlock& page = node.pages.emplace_back(std::move(answer.rows));
   KvBlock::Cursor cursor = page.Begin();
+  if (node.entries.empty()) node.entries.reserve(page.count());
   while (cursor.Next()) {
     std::string_view row = cursor.key().substr(node.has_many_lexemes ? index_.key_prefix.size() : node.prefix.size());
     if (node.has_many_lexemes) RETURN_IF_ERROR(SkipKeyColumn(row, oid::kBytea, ordered::Direction::kAscending));

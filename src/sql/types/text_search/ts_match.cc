@@ -67,6 +67,9 @@ bool MatchesQuery(const TsQuery& query, const TsLookup& lookup) {
     case TsQuery::Kind::kOr: return MatchesQuery(query.right(), lookup) || MatchesQuery(query.left(), lookup);
     case TsQuery::Kind::kPhrase: break;
   }
+  for (const TsQuery& operand : {query.right(), query.left()}) {  // most documents lack one of the words
+    if (operand.kind() == TsQuery::Kind::kLexeme && lookup(operand, nullptr) == TsFound::kNo) return false;
+  }
   const MatchEnds ends = EndsOf(query, lookup);
   return !ends.is_none() && !ends.is_unknown;
 }

@@ -162,14 +162,20 @@ std::vector<TsPlace> TsVector::places(size_t i) const {
 }
 
 std::pair<size_t, size_t> TsVector::Find(const TsQuery& wanted) const {
+  const std::string_view word = wanted.lexeme();
+  // An entry's lexeme ends with a zero byte, so entries sort like lexemes. Words are too short for memcmp to pay.
+  const auto is_before = [&](std::string_view entry) {
+    const auto [own, other] = std::ranges::mismatch(entry, word);
+    return other != word.end() && (own == entry.end() || uint8_t(*own) < uint8_t(*other));
+  };
   size_t first = 0;
   size_t end = count_;
   while (first < end) {
     const size_t middle = (first + end) / 2;
-    if (lexeme(middle) < wanted.lexeme()) first = middle + 1;
+    if (is_before(Entry(middle))) first = middle + 1;
     else end = middle;
   }
-  while (end < count_ && wanted.Admits(lexeme(end))) ++end;
+  while (end < count_ && (end == first || wanted.is_prefix()) && wanted.Admits(lexeme(end))) ++end;
   return {first, end};
 }
 

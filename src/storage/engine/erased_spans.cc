@@ -1,0 +1,68 @@
+#include "storage/engine/erased_spans.h"
+
+#include <iterator>
+
+#include "orrery/runtime/runtime.h"
+#include "orrery/storage/engine/reclaim.h"
+#include "rocksdb/experimental.h"
+#include "storage/engine/rocksdb_store.h"
+
+namespace orrery::storage {
+namespace {
+
+constexpr size_t kErasedSpansMax = 4096;
+constexpr uint64_t kErasedBytesMin = uint64_t{2} << 20;
+constexpr int kReclaimRounds = 8;  // a flush, and a compaction for each level
+
+// A Raft snapshot erases a span and fills it again.
+bool IsStillErased(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const rocksdb::Range& range) {
+  rocksdb::ReadOptions read;
+  read.iterate_upper_bound = &range.limit;
+  read.total_order_seek = true;
+  const std::unique_ptr<rocksdb::Iterator> entries(db.NewIterator(read, family));
+  entries->Seek(range.start);
+  return !entries->Valid();
+}
+
+}  // namespace
+
+void ReclaimErasedSpace(const runtime::Context& context, Engine& engine) {
+  auto* const store = dynamic_cast<RocksDbEngine*>(&engine);
+  while (store != nullptr && context.runtime().scheduler().SleepFor(context, 10s).ok()) store->ReclaimErased();
+}
+
+void ErasedSpans::Add(std::string_view begin, std::string_view end) {
+  const runtime::MutexLock lock(mutex_);
+  if (spans_.size() < kErasedSpansMax) spans_.push_back({std::string(begin), std::string(end)});
+}
+
+void ErasedSpans::Reclaim(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
+  std::vector<Span> spans;
+  {
+    const runtime::MutexLock lock(mutex_);
+    spans.swap(spans_);
+  }
+  uint64_t compactions = 0;
+  db.GetIntProperty(rocksdb::DB::Properties::kNumRunningCompactions, &compactions);
+  bool needs_flush = false;
+  std::vector<Span> remaining;
+  for (Span& span : spans) {
+    const rocksdb::Range range(span.begin, span.end);
+    uint64_t bytes = 0;
+    if (!db.GetApproximateSizes(family, &range, 1, &bytes).ok() || bytes < kErasedBytesMin) continue;
+    if (span.rounds == kReclaimRounds || (span.rounds == 0 && !IsStillErased(db, family, range))) continue;
+    if (compactions == 0) {
+      if (span.rounds++ == 0) needs_flush = true;
+      else (void)rocksdb::experimental::SuggestCompactRange(&db, family, &range.start, &range.limit).ok();
+    }
+    remaining.push_back(std::move(span));
+  }
+  rocksdb::FlushOptions flush;
+  flush.wait = false;
+  flush.allow_write_stall = true;
+  if (needs_flush) (void)db.Flush(flush, family).ok();  // the engine's listener is told of errors
+  const runtime::MutexLock lock(mutex_);
+  std::ranges::move(remaining, std::back_inserter(spans_));
+}
+
+}  // namespace orrery::storage
