@@ -12,6 +12,16 @@ namespace orrery::server {
 
 // An absent record reads as a default one.
 template <class Record>
+StatusOr<Record> ReadClusterRecord(const runtime::Context& context, kv::Database& database, std::string_view name) {
+  kv::Batch read;
+  read.Get(kv::ClusterKey(name));
+  RETURN_IF_ERROR(database.Read(context, read));
+  Record record;
+  RETURN_IF_ERROR(wire::Decode(std::get<kv::GetResponse>(read.responses[0]).value.value_or(""), record));
+  return record;
+}
+
+template <class Record>
 StatusOr<Record> LockClusterRecord(const runtime::Context& context, kv::Txn& txn, std::string_view name) {
   kv::Batch read;
   read.Get(kv::ClusterKey(name), kv::LockStrength::kExclusive);

@@ -9,6 +9,7 @@ from harness import pgbench, replicated
 from harness import run as run_module
 from harness.backup_node import BackupNode
 from harness.run import check, check_time
+from harness.wire import Session
 from harness.zones import expect
 
 
@@ -58,6 +59,16 @@ def from_postgres(run, postgres, cluster):
     replicated.compare(run, target, source, (*replicated.TABLES, "pgbench_history", "pgbench_tellers"))
 
 
+def planned_switch(run, cluster, node):
+    cluster.session(1).query("CREATE DATABASE shop")
+    node.sql("CREATE DATABASE shop")
+    cluster.session(3, database="shop").query(f"{replicated.SCHEMA}; {replicated.ROWS}")
+    port = node.cluster.base_port
+    run.say(dbctl(run, "migrate", "--from", replicated.any_node(cluster, "shop"), "--name=shop", "--verify=after",
+                  f"--to=postgresql://postgres@127.0.0.1:{port}/shop", "--cutover", "--reverse"))
+    replicated.compare(run, Session(port, database="shop"), cluster.session(2, database="shop"))
+
+
 def to_second_cluster(run, cluster):
     first = cluster.session(1)
     first.query("DROP TABLE pgbench_accounts")
@@ -67,6 +78,7 @@ def to_second_cluster(run, cluster):
         for change in replicated.ROUNDS[0]:
             first.query(change)
         replicated.compare(run, first, second)
+        planned_switch(run, cluster, node)
         cluster.stop(1, 2, 3)
         check(dbctl(run, "promote", "--to", url)["lag_s"] > 0, "the lag is not reported")
         expect(second, "INSERT INTO t DEFAULT VALUES RETURNING id", "302")

@@ -29,6 +29,8 @@ ApplyWorker::ApplyWorker(const DataSources& sources, jobs::Job& job, sql::Client
 }
 
 Status ApplyWorker::Run(const ConnectToServer& connect, pgoutput::Lsn suspect) {
+  ASSIGN_OR_RETURN(
+      tables_, ReadClusterRecord<SubscribedTables>(context_, sources_.database, SubscribedTables{state_.id}.name()));
   RETURN_IF_ERROR(CopyTables(connect));
   Publisher publisher(context_, subscription_);
   RETURN_IF_ERROR(publisher.Connect(connect));
@@ -66,6 +68,7 @@ Status ApplyWorker::Commit() {
                      LockClusterRecord<SubscriptionState>(context_, txn, state_.name()));
     if (stored.job != state_.job || stored.epoch != state_.epoch)
       return AbortedError("the subscription has another worker");
+    if (std::exchange(has_copied_, false)) RETURN_IF_ERROR(WriteClusterRecord(context_, txn, tables_.name(), tables_));
     return WriteClusterRecord(context_, txn, state_.name(), state_);
   }));
   RETURN_IF_ERROR(sql_.Run("COMMIT"));
@@ -75,7 +78,7 @@ Status ApplyWorker::Commit() {
 
 // The stream is stopped meanwhile, so the snapshot is never behind it.
 Status ApplyWorker::CopyTables(const ConnectToServer& connect) {
-  if (std::ranges::none_of(state_.tables, &SubscribedTable::needs_copy)) return OkStatus();
+  if (std::ranges::none_of(tables_.all, &SubscribedTable::needs_copy)) return OkStatus();
   Publisher publisher(context_, subscription_);
   RETURN_IF_ERROR(publisher.Connect(connect));
   Report("waiting for a snapshot");
@@ -83,11 +86,12 @@ Status ApplyWorker::CopyTables(const ConnectToServer& connect) {
   // After an interruption that was not about the data, a long copy should not appear to be failing.
   if (!state_.error.starts_with("copying ")) state_.error.clear();
   RETURN_IF_ERROR(Commit());
-  for (SubscribedTable& subscribed : state_.tables) {
+  for (SubscribedTable& subscribed : tables_.all) {
     if (!subscribed.needs_copy) continue;
     ASSIGN_OR_RETURN(const sql::TablePtr table, FindTable(subscribed.id));
     if (table) RETURN_IF_ERROR(CopyTable(publisher, *table).Annotate("copying " + QualifiedName(*table)));
     subscribed = {subscribed.id, false, snapshot};
+    has_copied_ = true;
     state_.error.clear();
     RETURN_IF_ERROR(Commit());
   }
@@ -197,9 +201,9 @@ StatusOr<const TargetTable*> ApplyWorker::TargetOf(uint32_t relation) {
     const std::string name = QuotedName(remote.schema) + "." + QuotedName(remote.name);
     ASSIGN_OR_RETURN(const sql::Datum oid, sql_.Execute("SELECT coalesce(to_regclass($1)::oid, 0)", {name}));
     const DescriptorId id(uint64_t(oid.as_int()));
-    const auto subscribed = std::ranges::find(state_.tables, id, &SubscribedTable::id);
-    if (id && (subscribed == state_.tables.end() || transaction_ < subscribed->copied_at)) {
-      ignored_until_[relation] = subscribed == state_.tables.end() ? UINT64_MAX : subscribed->copied_at;
+    const auto subscribed = std::ranges::find(tables_.all, id, &SubscribedTable::id);
+    if (id && (subscribed == tables_.all.end() || transaction_ < subscribed->copied_at)) {
+      ignored_until_[relation] = subscribed == tables_.all.end() ? UINT64_MAX : subscribed->copied_at;
       return static_cast<const TargetTable*>(nullptr);
     }
     ASSIGN_OR_RETURN(const sql::TablePtr table, FindTable(id));

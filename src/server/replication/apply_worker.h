@@ -44,6 +44,8 @@ class ApplyWorker {
   const sql::SubscriptionDescriptor& subscription_;
   LocalSql sql_;
   SubscriptionState state_;  // including what is not yet committed
+  SubscribedTables tables_;
+  bool has_copied_ = false;  // since the last commit
   jobs::Progress progress_;
   std::map<uint32_t, pgoutput::Relation> relations_;
   std::map<uint32_t, TargetTable> targets_;

@@ -65,20 +65,26 @@ Status FillSenders(RecordViewRead& read) {
   return OkStatus();
 }
 
-template <void (*kAdd)(RecordViewRead&, const sql::SubscriptionDescriptor&, const SubscriptionState&)>
+struct SubscriptionProgress : SubscriptionState {
+  std::vector<SubscribedTable> tables;
+};
+
+template <void (*kAdd)(RecordViewRead&, const sql::SubscriptionDescriptor&, const SubscriptionProgress&)>
 Status ForSubscriptions(RecordViewRead& read) {
   if (read.access.descriptor().subscriptions.empty()) return OkStatus();
   ASSIGN_OR_RETURN(const auto states,
                    ListClusterRecords<SubscriptionState>(read.context, read.database, kSubscriptionRecords));
   for (const sql::SubscriptionDescriptor& subscription : read.access.descriptor().subscriptions) {
     const auto state = std::ranges::find(states, subscription.id, &SubscriptionState::id);
-    kAdd(read, subscription, state != states.end() ? *state : SubscriptionState());
+    ASSIGN_OR_RETURN(const auto tables, ReadClusterRecord<SubscribedTables>(read.context, read.database,
+                                                                            SubscribedTables{subscription.id}.name()));
+    kAdd(read, subscription, {state != states.end() ? *state : SubscriptionState(), tables.all});
   }
   return OkStatus();
 }
 
 void AddSubscribedTables(RecordViewRead& read, const sql::SubscriptionDescriptor& subscription,
-                         const SubscriptionState& state) {
+                         const SubscriptionProgress& state) {
   if (subscription.database != read.source.catalog.database()) return;
   for (const SubscribedTable& table : state.tables) {
     const char code = table.needs_copy ? 'i' : state.applied < table.copied_at ? 's' : 'r';
@@ -88,7 +94,7 @@ void AddSubscribedTables(RecordViewRead& read, const sql::SubscriptionDescriptor
 }
 
 void AddSubscriptionWorker(RecordViewRead& read, const sql::SubscriptionDescriptor& subscription,
-                           const SubscriptionState& state) {
+                           const SubscriptionProgress& state) {
   read.rows.push_back({cell::Int(subscription.id.value()), cell::Text(subscription.name),
                        state.pid != 0 ? cell::Int(state.pid) : sql::Datum(), sql::Datum(), LsnCell(state.applied),
                        cell::Time(state.current_as_of), cell::Time(state.heard_at), LsnCell(state.applied),
@@ -96,7 +102,7 @@ void AddSubscriptionWorker(RecordViewRead& read, const sql::SubscriptionDescript
 }
 
 void AddSubscriptionStatus(RecordViewRead& read, const sql::SubscriptionDescriptor& subscription,
-                           const SubscriptionState& state) {
+                           const SubscriptionProgress& state) {
   if (subscription.database != read.source.catalog.database()) return;
   const auto ready = std::ranges::count_if(state.tables, [&](const SubscribedTable& table) {
     return !table.needs_copy && table.copied_at <= state.applied;

@@ -112,7 +112,9 @@ StatusOr<std::vector<Slot>> Slots::Sweep(const runtime::Context& context, Durati
       RETURN_IF_ERROR(Invalidate(context, slot.name));
     } else {
       ASSIGN_OR_RETURN(const bool has_held, Protect(context, slot));
-      if (has_held || slot.Lag(now) < kSlotProtectionMargin) valid.push_back(slot);
+      ASSIGN_OR_RETURN(const Slot latest, ReadClusterRecord<Slot>(context, sources_.database, SlotRecord(slot.name)));
+      if (latest.name.empty()) RETURN_IF_ERROR(kv::EndProtection(context, sources_.database, SlotRecord(slot.name)));
+      else if (has_held || slot.Lag(now) < kSlotProtectionMargin) valid.push_back(slot);
       else RETURN_IF_ERROR(Invalidate(context, slot.name));
     }
   }

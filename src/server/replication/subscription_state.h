@@ -24,12 +24,24 @@ struct SubscribedTable {
   }
 };
 
+// A separate record, because it is large and rarely changes. The lock on the state protects it too.
+inline constexpr std::string_view kSubscribedRecords = "subscribed/";
+struct SubscribedTables {
+  DescriptorId id;
+  std::vector<SubscribedTable> all;
+  std::string name() const { return std::string(kSubscribedRecords) + ToString(id); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, id);
+    v(2, all);
+  }
+};
+
 // With only its ID, it is also the payload of the job.
 struct SubscriptionState {
   DescriptorId id;
   uint64_t job = 0;    // the only one that may apply changes; 0: disabled
   uint64_t epoch = 0;  // increases whenever a worker starts
-  std::vector<SubscribedTable> tables;
   pgoutput::Lsn applied = 0;  // all earlier commits
   int64_t current_as_of = 0;  // a timestamptz of the publisher
   int64_t heard_at = 0;       // of this cluster
@@ -41,12 +53,11 @@ struct SubscriptionState {
     v(1, id);
     v(2, job);
     v(3, epoch);
-    v(4, tables);
-    v(5, applied);
-    v(6, current_as_of);
-    v(7, heard_at);
-    v(8, pid);
-    v(9, error);
+    v(4, applied);
+    v(5, current_as_of);
+    v(6, heard_at);
+    v(7, pid);
+    v(8, error);
   }
 };
 

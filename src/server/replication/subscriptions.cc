@@ -47,6 +47,15 @@ StatusOr<std::vector<SubscribedTable>> FindSubscribedTables(const runtime::Conte
   return tables;
 }
 
+Status ReplaceSubscribedTables(const runtime::Context& context, kv::Txn& txn, SubscribedTables tables) {
+  ASSIGN_OR_RETURN(const SubscribedTables former, LockClusterRecord<SubscribedTables>(context, txn, tables.name()));
+  for (SubscribedTable& table : tables.all) {
+    const auto known = std::ranges::find(former.all, table.id, &SubscribedTable::id);
+    if (known != former.all.end()) table = *known;
+  }
+  return WriteClusterRecord(context, txn, tables.name(), tables);
+}
+
 // Whether the same changes would fail again, unlike after a lost connection, node or conflict.
 bool IsErrorInData(const Status& status) {
   return status.sqlstate() == "55000" ||
@@ -83,11 +92,7 @@ Status Subscriptions::Change(const runtime::Context& context, const sql::Subscri
   ASSIGN_OR_RETURN(SubscriptionState state, LockClusterRecord<SubscriptionState>(
                                                 context, change.txn, SubscriptionState{subscription.id}.name()));
   state.id = subscription.id;
-  for (SubscribedTable& table : tables) {
-    const auto known = std::ranges::find(state.tables, table.id, &SubscribedTable::id);
-    if (known != state.tables.end()) table = *known;
-  }
-  if (refreshes) state.tables = std::move(tables);
+  if (refreshes) RETURN_IF_ERROR(ReplaceSubscribedTables(context, change.txn, {state.id, std::move(tables)}));
   if (creates_slot) {
     RETURN_IF_ERROR(publisher.CreateSlot());
     change.notices.push_back(
@@ -162,6 +167,8 @@ Status Subscriptions::Drop(const runtime::Context& context, const sql::Subscript
   }
   change.txn.BeginStatement();
   RETURN_IF_ERROR(LockClusterRecord<SubscriptionState>(context, change.txn, record).status());
+  RETURN_IF_ERROR(
+      WriteClusterRecord(context, change.txn, SubscribedTables{change.subscription.id}.name(), SubscribedTables()));
   return WriteClusterRecord(context, change.txn, record, SubscriptionState());
 }
 

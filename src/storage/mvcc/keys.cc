@@ -103,6 +103,15 @@ size_t KeyPrefixBytes(std::string_view engine_key) {
 bool AppendUserKey(std::string& out, std::string_view prefix) {
   if (prefix.size() < 2 || prefix[prefix.size() - 2] != kEscape || prefix.back() != kTerminator) return false;
   prefix.remove_suffix(2);
+  if (char key[32]; prefix.size() <= sizeof key) {  // too short for memchr and several appends to pay
+    size_t size = 0;
+    for (const char* at = prefix.begin(); at != prefix.end(); ++at) {
+      key[size++] = *at;
+      if (*at == kEscape && (++at == prefix.end() || *at != kEscapedZero)) return false;
+    }
+    out.append(key, size);
+    return true;
+  }
   while (true) {
     const size_t zero = prefix.find(kEscape);
     if (zero == std::string_view::npos) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "orrery/sql/exec/executor.h"
 
 namespace orrery::sql {
@@ -15,10 +16,12 @@ class DeferredEntries {
   enum class Which : uint8_t { kNonUnique, kAll };
 
   bool empty() const { return entries_.empty(); }
-  // Moves the index entries out of the batch.
-  void Take(const Table& table, Which which, kv::Batch& batch);
-  // Both require that the entries' rows have been written. Writes of one key keep their order.
-  Status Send(const runtime::Context& context, ExecEnv& env, const Table& table);
+  uint64_t bytes() const { return bytes_.size() + entries_.size() * sizeof(Entry); }
+  uint64_t uncharged_bytes() const { return bytes() - charged_; }
+  // Moves the index entries out of the batch, which has none before `first`.
+  void Take(const Table& table, Which which, kv::Batch& batch, size_t first);
+  // Both require that the entries' rows have been written, at the latest by `send_rows`. Writes of one key keep their order.
+  Status Send(const runtime::Context& context, ExecEnv& env, const Table& table, absl::FunctionRef<Status()> send_rows);
   Status SendIfFull(const runtime::Context& context, ExecEnv& env, const Table& table);
 
  private:
@@ -29,6 +32,7 @@ class DeferredEntries {
     int32_t value_bytes;  // negative for a deletion
   };
   std::string_view KeyOf(const Entry& entry) const { return {bytes_.data() + entry.offset, entry.key_bytes}; }
+  void FillBatch(std::span<const Entry>& rest, kv::Batch& batch) const;
 
   std::string bytes_;
   std::vector<Entry> entries_;

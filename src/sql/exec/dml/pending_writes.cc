@@ -115,23 +115,28 @@ Status PendingWrites::Flush(const runtime::Context& context, ExecEnv& env, const
   for (kv::Batch& batch : held_) RETURN_IF_ERROR(Send(context, env, writer, batch));
   held_.clear();
   bytes_ = counted_ = 0;
+  kept_bytes_ = kept_ = 0;
   if (deferred_.empty()) return Send(context, env, writer, batch_);
-  deferred_.Take(writer.table(), defers_, batch_);
-  RETURN_IF_ERROR(Send(context, env, writer, batch_));
-  return deferred_.Send(context, env, writer.table());
+  deferred_.Take(writer.table(), defers_, batch_, 0);
+  return deferred_.Send(context, env, writer.table(), [&] { return Send(context, env, writer, batch_); });
 }
 
 Status PendingWrites::FlushRows(ExecState& state, const TableWriter& writer, DeferredEntries::Which which) {
   const bool is_large = !deferred_.empty() || batch_.requests.size() >= kSortedMin;
   if (!is_large || state.env.hooks != nullptr || writer.table().descriptor.change || writer.family() != nullptr)
     return Flush(state, writer);
-  bytes_ = counted_ = 0;
+  bytes_ = std::exchange(kept_bytes_, 0);
+  counted_ = std::exchange(kept_, 0);
   defers_ = which;
-  deferred_.Take(writer.table(), which, batch_);
+  deferred_.Take(writer.table(), which, batch_, counted_);
   // Without their entries the deleted rows may be a small batch, and each batch becomes a file.
   Count();
-  if (which == DeferredEntries::Which::kAll && batch_.requests.size() < kRequestsMax * 3 / 2 && !full())
-    return deferred_.SendIfFull(*state.context, state.env, writer.table());
+  if (which == DeferredEntries::Which::kAll && batch_.requests.size() < kRequestsMax * 3 / 2 && !full() &&
+      deferred_.uncharged_bytes() < 2 * kBytesMax) {
+    kept_ = counted_;
+    kept_bytes_ = bytes_;
+    return OkStatus();  // entries must not be written before their rows
+  }
   bytes_ = counted_ = 0;
   RETURN_IF_ERROR(Send(*state.context, state.env, writer, batch_));
   return deferred_.SendIfFull(*state.context, state.env, writer.table());

@@ -51,6 +51,8 @@ class PendingWrites {
   DeferredEntries::Which defers_ = DeferredEntries::Which::kNonUnique;
   size_t bytes_ = 0;
   size_t counted_ = 0;  // requests of batch_ that are in bytes_
+  size_t kept_ = 0;     // leading requests of batch_ that FlushRows has left there
+  size_t kept_bytes_ = 0;
 };
 
 }  // namespace orrery::sql

@@ -130,9 +130,23 @@ Status LexemeSearch::SeekLexeme(Node& node, const Target& target) {
   }
 }
 
+// Merges the pages that two lexemes have in memory, up to a common row or the last entry of either.
+void LexemeSearch::SkipUnequal(Node& left, Node& right) const {
+  while (left.next + 1 < left.entries.size() && right.next + 1 < right.entries.size()) {
+    const std::string_view a = left.entries[left.next].row, b = right.entries[right.next].row;
+    const auto [x, y] = std::ranges::mismatch(a, b);
+    if (x == a.end() || y == b.end()) break;
+    const bool is_left_behind = (uint8_t(*x) < uint8_t(*y)) != scan_.reverse;
+    ++(is_left_behind ? left : right).next;
+    ++(is_left_behind ? right : left).seeks;
+  }
+  left.found = &left.entries[left.next];
+  right.found = &right.entries[right.next];
+}
+
 Status LexemeSearch::SeekBoth(Node& node, Target target) {
   // Where the rows' stored tsvectors are tested anyway, that costs less than following a much more common word.
-  constexpr int64_t kWasteMax = 256;
+  constexpr int64_t kWasteMax = 96;
   const auto is_common = [](const Node* arm) { return arm->waste > kWasteMax && !arm->has_many_lexemes; };
   if (!is_exact_ && index_.descriptor.parts[0].column_id != 0 && is_common(node.left) != is_common(node.right)) {
     Node& rare = is_common(node.left) ? *node.right : *node.left;
@@ -150,7 +164,10 @@ Status LexemeSearch::SeekBoth(Node& node, Target target) {
     const Entry* const other = node.right->found;
     if ((other != nullptr && other->row == target.row) != subtracts) node.found = node.left->found;
     if (node.found != nullptr || other == nullptr) return OkStatus();
-    target.row = other->row;
+    if (is_exact_ && !subtracts && node.left->kind == TsQuery::Kind::kLexeme &&
+        node.right->kind == TsQuery::Kind::kLexeme)
+      SkipUnequal(*node.left, *node.right);
+    target.row = node.right->found->row;
   }
 }
 

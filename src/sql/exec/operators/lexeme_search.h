@@ -61,6 +61,7 @@ class LexemeSearch {
   // Moves `found` forward to the target; null at the end.
   Status Seek(Node& node, const Target& target);
   Status SeekBoth(Node& node, Target target);
+  void SkipUnequal(Node& left, Node& right) const;
   Status SeekLexeme(Node& node, const Target& target);
   Status ReadPage(Node& node);
 

@@ -56,6 +56,22 @@ MatchEnds EndsOf(const TsQuery& query, const TsLookup& lookup) {
   return CombineEnds(query, out, right);
 }
 
+bool IsPlainWord(const TsQuery& query) {
+  return query.kind() == TsQuery::Kind::kLexeme && !query.is_prefix() && query.weights() == 0;
+}
+
+// The usual phrase, which needs no sets of positions.
+bool MatchesTwoWords(const TsQuery& phrase, const TsVector& document) {
+  const auto right = document.Find(phrase.right());
+  const auto left = right.first == right.second ? right : document.Find(phrase.left());
+  if (left.first == left.second) return false;
+  const std::vector<TsPlace> ends = document.places(right.first);
+  return std::ranges::any_of(document.places(left.first), [&](TsPlace start) {
+    return std::ranges::binary_search(ends, start.position + phrase.distance(), {},
+                                      [](TsPlace end) { return int(end.position); });
+  });
+}
+
 }  // namespace
 
 bool MatchesQuery(const TsQuery& query, const TsLookup& lookup) {
@@ -75,6 +91,8 @@ bool MatchesQuery(const TsQuery& query, const TsLookup& lookup) {
 }
 
 bool MatchesQuery(const TsQuery& query, const TsVector& document) {
+  if (query.kind() == TsQuery::Kind::kPhrase && IsPlainWord(query.left()) && IsPlainWord(query.right()))
+    return MatchesTwoWords(query, document);
   return MatchesQuery(query, [&](const TsQuery& lexeme, std::vector<int>* positions) {
     TsFound found = TsFound::kNo;
     for (auto [i, end] = document.Find(lexeme); i < end; ++i) {
