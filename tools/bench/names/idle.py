@@ -58,6 +58,8 @@ def ranges(run, document):
         side = Orrery(run, 3, f"ranges{wanted}")
         side.start()
         harness_ranges.make(run, side.cluster, wanted)
+        with side.session() as session:
+            session.query("ANALYZE")  # or the automatic one wakes every range during the measurement
         calm(run, side, CALM_SECONDS + wanted / 20)
         measure(run, side, {"server": side.name, "nodes": 3, "ranges": wanted, "awake": awake(side)}, document)
         side.stop()
