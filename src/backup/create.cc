@@ -335,10 +335,17 @@ StatusOr<Manifest> CreateBackup(const Context& context, const ServiceDeps& deps,
     const Status status = begun ? creation.GoOn(context, *begun, before, *protection)
                                 : creation.Run(context, before, *protection);
     if (status.ok()) {
+      // W4. A node that has taken the backup over deletes it if it fails, so only the owner may report it as made.
+      ASSIGN_OR_RETURN(const bool is_ours,
+                       GiveUp<UnfinishedBackup>(context, deps.database, creation.manifest().id, owner));
+      if (!is_ours) return AbortedError("another node has resumed the backup");
       (void)Forget<UnfinishedBackup>(context, deps.database, creation.manifest().id).ok();  // or before the next one
       return creation.manifest();
     }
-    Discard(context, deps, *repository, creation.manifest().id, owner);
+    // The first owner may have finished it meanwhile, and DiscardAbandoned then keeps it.
+    const Context cleaning = context.Detached().WithTimeout(kCleaningTimeout);
+    if (!begun || repository->FindBackup(cleaning, begun->manifest.id).status().code() == Code::kNotFound)
+      Discard(context, deps, *repository, creation.manifest().id, owner);
     begun.reset();
     const bool is_parent_too_old =
         parent && (status.code() == Code::kFailedPrecondition || status.code() == Code::kOutOfRange);
