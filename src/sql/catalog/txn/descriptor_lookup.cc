@@ -354,7 +354,10 @@ StatusOr<FoundIndex> DescriptorLookup::FindIndexForChange(const runtime::Context
     ASSIGN_OR_RETURN(TablePtr table, LoadById(context, record.table));
     ASSIGN_OR_RETURN(const NamespaceRecord after_wait, FindRelation(context, schema, name.name));
     if (after_wait.id != record.id) return FindIndexForChange(context, name);  // a job has dropped it
-    if (table) return FoundIndex{std::move(table), record.id};
+    // The locked descriptor is the latest one, and may lack an index whose name is still in the snapshot.
+    const bool exists = table && (table->FindIndex(record.id) != nullptr ||
+                                  std::ranges::count(table->descriptor.indexes, record.id, &IndexDescriptor::id) > 0);
+    if (exists) return FoundIndex{std::move(table), record.id};
   }
   return FoundIndex();
 }
