@@ -218,8 +218,8 @@ class Bad:
             return None
         told = []
         for sql, name in (("CREATE RULE r AS ON INSERT TO kept DO NOTHING", "RULE"),
-                          ("CREATE EXTENSION postgis", "EXTENSION"), ("CREATE PUBLICATION p", "PUBLICATION"),
-                          ("CREATE PUBLICATION m", "PUBLICATION"),
+                          ("CREATE EXTENSION postgis", "EXTENSION"), ("CREATE FOREIGN DATA WRAPPER w", "WRAPPER"),
+                          ("CREATE PUBLICATION m FOR TABLE kept WHERE (true)", "PUBLICATION"),
                           ("CREATE RULE r AS ON INSERT TO kept DO NOTHING", "RULE"),
                           ("ALTER SYSTEM RESET ALL", "ALTER SYSTEM")):
             error = self.expect(sql, ("0A000",))

@@ -6,8 +6,10 @@ and finds the same after a restart.
 queries, each followed by its rows and an empty line. `version18` has large values and a paused schema change.
 `partitions` was upgraded from it, and has partitions, an exclusion constraint and the types of version 19.
 `placement` has the rules of version 19, and `encrypted` is the same store after its conversion.
+`cold` has a publication, a slot, a subscription, and a cold table whose objects are below the working directory.
 """
 
+import os
 import tarfile
 
 from harness import run as run_module, servers
@@ -73,6 +75,7 @@ def test(run):
         cluster = lone_node(run, release)
         with tarfile.open(archive) as files:
             files.extractall(cluster.store(1))
+        os.chdir(cluster.store(1))
         for when in ("opened", "after a restart"):
             cluster.start(1)
             took = run.wait_until(lambda c=cluster: c.readiness(1)[0], 60, "the node is ready")

@@ -20,7 +20,8 @@ class DeferredEntries {
   uint64_t uncharged_bytes() const { return bytes() - charged_; }
   // Moves the index entries out of the batch, which has none before `first`.
   void Take(const Table& table, Which which, kv::Batch& batch, size_t first);
-  // Both require that the entries' rows have been written, at the latest by `send_rows`. Writes of one key keep their order.
+  // Both require that the entries' rows have been written, at the latest by `send_rows`.
+  // Writes of one key keep their order.
   Status Send(const runtime::Context& context, ExecEnv& env, const Table& table, absl::FunctionRef<Status()> send_rows);
   Status SendIfFull(const runtime::Context& context, ExecEnv& env, const Table& table);
 
