@@ -244,14 +244,21 @@ StatusOr<std::optional<Manifest>> FindParent(const Context& context, const Servi
   return std::optional<Manifest>();
 }
 
-// Of one that has failed nothing stays, unless another node has gone on with it. What cannot be deleted now is deleted
-// before the next backup there.
+// W4. A backup whose manifest was stored is complete, even if its node saw an error. Incremental backups may already
+// depend on it and would be deleted with it.
+Status DeleteUnlessPublished(const Context& context, Repository& repository, const std::string& id) {
+  const Status found = repository.FindBackup(context, id).status();
+  return found.code() == Code::kNotFound ? repository.Delete(context, id) : found;
+}
+
+// Cleans up after a failure, unless another node has resumed the backup. What cannot be deleted now is deleted before
+// the next backup there.
 void Discard(const Context& context, const ServiceDeps& deps, Repository& repository, const std::string& id,
              const std::string& owner) {
   const Context cleaning = context.Detached().WithTimeout(kCleaningTimeout);
   const StatusOr<bool> was_ours = GiveUp<UnfinishedBackup>(cleaning, deps.database, id, owner);
   if (!was_ours.ok() || !*was_ours) return;
-  const Status deleted = repository.Delete(cleaning, id);
+  const Status deleted = DeleteUnlessPublished(cleaning, repository, id);
   const bool is_gone = deleted.ok() || deleted.code() == Code::kNotFound;
   if (is_gone) (void)Forget<UnfinishedBackup>(cleaning, deps.database, id).ok();  // likewise
 }
@@ -266,9 +273,7 @@ Status DiscardAbandoned(const Context& context, const ServiceDeps& deps, Reposit
     ASSIGN_OR_RETURN(const bool is_abandoned, IsAbandoned(context, deps.database, backup));
     if (!is_abandoned) continue;
     const std::string& id = backup.manifest.id;
-    const Status made = repository.FindBackup(context, id).status();
-    if (!made.ok() && made.code() != Code::kNotFound) return made;
-    const Status deleted = made.ok() ? OkStatus() : repository.Delete(context, id);
+    const Status deleted = DeleteUnlessPublished(context, repository, id);
     if (deleted.code() == Code::kPermissionDenied) {
       kept = deleted;
       continue;
@@ -342,10 +347,7 @@ StatusOr<Manifest> CreateBackup(const Context& context, const ServiceDeps& deps,
       (void)Forget<UnfinishedBackup>(context, deps.database, creation.manifest().id).ok();  // or before the next one
       return creation.manifest();
     }
-    // The first owner may have finished it meanwhile, and DiscardAbandoned then keeps it.
-    const Context cleaning = context.Detached().WithTimeout(kCleaningTimeout);
-    if (!begun || repository->FindBackup(cleaning, begun->manifest.id).status().code() == Code::kNotFound)
-      Discard(context, deps, *repository, creation.manifest().id, owner);
+    Discard(context, deps, *repository, creation.manifest().id, owner);
     begun.reset();
     const bool is_parent_too_old =
         parent && (status.code() == Code::kFailedPrecondition || status.code() == Code::kOutOfRange);

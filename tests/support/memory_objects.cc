@@ -9,7 +9,14 @@ class MemoryObjects::Store final : public ObjectStore {
   Status Put(const Context&, std::string_view name, std::string_view bytes) override {
     RETURN_IF_ERROR(all_.Check(Call::kPut, name));
     all_.Write(name, bytes);
-    return OkStatus();
+    std::function<void()> meanwhile;
+    {
+      const MutexLock lock(all_.mutex_);
+      if (name.starts_with(all_.unanswered_prefix_)) meanwhile.swap(all_.meanwhile_);
+    }
+    if (!meanwhile) return OkStatus();
+    meanwhile();
+    return CancelledError("the answer was lost");
   }
   StatusOr<std::string> Get(const Context&, std::string_view name) override {
     RETURN_IF_ERROR(all_.Check(Call::kGet, name));
@@ -43,6 +50,12 @@ class MemoryObjects::Store final : public ObjectStore {
 };
 
 std::unique_ptr<ObjectStore> MemoryObjects::Open() { return std::make_unique<Store>(*this); }
+
+void MemoryObjects::LoseAnswer(std::string prefix, std::function<void()> meanwhile) {
+  const MutexLock lock(mutex_);
+  unanswered_prefix_ = std::move(prefix);
+  meanwhile_ = std::move(meanwhile);
+}
 
 Status MemoryObjects::Check(Call call, std::string_view name) const {
   Fault fault;

@@ -20,6 +20,8 @@ class MemoryObjects {
   // Asked before each call: an error is the call's.
   using Fault = std::function<Status(Call, std::string_view name)>;
   void SetFault(Fault fault);
+  // The next Put under this prefix takes effect, runs `meanwhile`, and then reports an error.
+  void LoseAnswer(std::string prefix, std::function<void()> meanwhile);
   // No listing shows what is put from now on, or this one.
   void LagFromNowOn();
   void Unlist(std::string_view name);
@@ -37,6 +39,8 @@ class MemoryObjects {
 
   mutable Mutex mutex_{"memory_objects"};
   Fault fault_ ABSL_GUARDED_BY(mutex_);
+  std::string unanswered_prefix_ ABSL_GUARDED_BY(mutex_);
+  std::function<void()> meanwhile_ ABSL_GUARDED_BY(mutex_);
   bool lags_ ABSL_GUARDED_BY(mutex_) = false;
   std::map<std::string, std::string, std::less<>> objects_ ABSL_GUARDED_BY(mutex_);
   std::set<std::string, std::less<>> unlisted_ ABSL_GUARDED_BY(mutex_);

@@ -202,6 +202,19 @@ TEST_F(CreateTest, AFailedOneLeavesNothing) {
   });
 }
 
+TEST_F(CreateTest, AnErrorAfterPublicationKeepsDependentBackups) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    RETURN_IF_ERROR(Write(context, "t", {{"a", "1"}}));
+    StatusOr<Manifest> dependent = InternalError("no manifest was stored");
+    objects_.LoseAnswer("backups/", [&] { dependent = Create(context, {.incremental = true}); });
+    EXPECT_FALSE(Create(context, {}).ok());
+    RETURN_IF_ERROR(dependent.status());
+    EXPECT_EQ(dependent->kind, Kind::kIncremental);
+    return VerifyBackup(context, *Repository::Open(context, {}).value(), dependent->id, nullptr);
+  });
+}
+
 // Its rows stay until the backup has read them.
 TEST_F(CreateTest, ATableThatIsEmptiedMeanwhileIsThereAsItWas) {
   RunWithCatalog([&](const Context& context) -> Status {
