@@ -18,6 +18,8 @@ const Error* ErrorOf(const BatchResponse& response) {
   return response.error ? std::get_if<Error>(&response.error->detail) : nullptr;
 }
 
+constexpr int kTimeoutFactorMax = 8;
+
 // The request has not reached a replica that would take it; the range has to be looked up again.
 bool NeedsNewRoute(const BatchResponse& response) {
   return ErrorOf<RangeKeyMismatchError>(response) || ErrorOf<RangeNotFoundError>(response);
@@ -123,7 +125,7 @@ BatchResponse DistSender::CommitTogether(const runtime::Context& context, BatchR
   request.header.range = RangeId();
   request.header.generation = RangeGeneration();
   request.header.may_borrow = 0;
-  BatchResponse response = Ask(context, leader, request);
+  BatchResponse response = Ask(LimitAttempt(context, options_, leader, request), leader, request);
   Learn(response);
   const auto* other = ErrorOf<OtherError>(response);
   const bool not_there = ErrorOf<RangeNotFoundError>(response) || (other && Code(other->code) == Code::kUnavailable);
@@ -232,7 +234,8 @@ BatchResponse DistSender::SendToRange(const runtime::Context& context, BatchRequ
     if (Status s = context.Check(); !s.ok()) return ErrorResponse(effort.Verdict(s));
     if (target.nodes.empty()) return ErrorResponse(UnavailableError("range " + ToString(range.range) + " has no replicas"));
     const NodeId node = target.nodes[target.next];
-    BatchResponse response = Ask(context, node, request);
+    const runtime::Context attempt = LimitAttempt(context, options_, node, request, effort.timeout_factor);
+    BatchResponse response = Ask(attempt, node, request);
     Learn(response);
     if (!response.error) {
       if (location.leaseholder != node) cache_.SetLeaseholder(range, node);
@@ -249,6 +252,11 @@ BatchResponse DistSender::SendToRange(const runtime::Context& context, BatchRequ
       return ErrorResponse(effort.Verdict(ToStatus(*response.error)));
     }
     if (!NextTarget(response, target, effort, retry_safe)) return response;
+    // A call to a silent node ends early. This one waited for a lock or had much to do, so the range is available.
+    if (attempt.Check().code() == Code::kDeadlineExceeded && silence_ && silence_(node) <= kSilenceMax) {
+      effort.in_vain_since.reset();
+      effort.timeout_factor = std::min(2 * effort.timeout_factor, kTimeoutFactorMax);
+    }
     if (IsReadOnly(request)) effort.maybe_executed = false;  // without effect, however often it was executed
     if (target.next < target.nodes.size()) continue;
     // Everyone was asked in vain.
@@ -310,7 +318,7 @@ BatchResponse DistSender::Ask(const runtime::Context& context, NodeId node, cons
   if (silence_ && silence_(node) > kSilenceMax) {
     return ErrorResponse(UnavailableError("node " + ToString(node) + " has not been heard of lately"));
   }
-  const RemoteCalls::Call call(*calls_, context.WithTimeout(options_.attempt_timeout), node, request.header.range,
+  const RemoteCalls::Call call(*calls_, context, node, request.header.range,
                                IsRetrySafe(request) ? RemoteCalls::Repeat::kSafe : RemoteCalls::Repeat::kUnsafe);
   const Borrower borrower{request.header.may_borrow};
   const auto state = borrower == Borrower::kRowKeeper ? rows_->LastState(request) : std::nullopt;

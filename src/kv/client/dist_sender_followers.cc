@@ -25,7 +25,7 @@ std::optional<BatchResponse> DistSender::ReadFromNearest(const runtime::Context&
   for (const NodeId node : target.nodes) {
     const bool may_fall_back = wanted == ReadFrom::kNearest && has_majority;
     if (may_fall_back && node == location.leaseholder) break;
-    BatchResponse response = Ask(context, node, request);
+    BatchResponse response = Ask(LimitAttempt(context, options_, node, request), node, request);
     Learn(response);
     if (!response.error || std::holds_alternative<RangeKeyMismatchError>(response.error->detail)) {
       result = std::move(response);

@@ -17,12 +17,21 @@ inline constexpr int kRedirectsMax = 4;  // between replicas that each believe a
 struct DistSender::Effort {
   std::optional<MonoTime> in_vain_since;
   Duration backoff{0};
+  int timeout_factor = 1;  // of the next remote call
   bool maybe_executed = false;
   // Why we stop: a write that may have happened is not a failure (T18).
   Status Verdict(const Status& status) const {
     return maybe_executed ? AmbiguousError("the outcome is not known: " + std::string(status.message())) : status;
   }
 };
+
+// The context for DistSender::Ask. A remote call has a deadline in case its answer is lost, which leaves the
+// leaseholder time to report a lock timeout.
+inline runtime::Context LimitAttempt(const runtime::Context& context, const DistSenderOptions& options, NodeId node,
+                                     const BatchRequest& request, int factor = 1) {
+  if (node == options.node) return context;
+  return context.WithTimeout(factor * options.attempt_timeout + Duration(int64_t(request.header.lock_timeout_ns)));
+}
 
 // The replicas of one range in the order in which they are asked.
 struct DistSender::Target {

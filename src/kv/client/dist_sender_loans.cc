@@ -53,7 +53,8 @@ void DistSender::Borrow(const runtime::Context& context, BatchRequest& read) {
   read.header.generation = location->descriptor->generation;
   read.header.gateway = options_.node;
   read.header.may_borrow = uint8_t(BorrowerOf(*location->descriptor));
-  (void)Ask(context, location->leaseholder, read);  // takes the loan, if there is one
+  const NodeId holder = location->leaseholder;
+  (void)Ask(LimitAttempt(context, options_, holder, read), holder, read);  // takes the loan, if there is one
 }
 
 size_t DistSender::lent_bytes() const { return rows_->bytes(); }
