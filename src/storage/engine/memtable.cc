@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "orrery/base/assert.h"
+#include "storage/engine/rocksdb_options.h"
 #include "storage/engine/sorted_on_demand.h"
 
 namespace orrery::storage {
@@ -19,7 +20,7 @@ using rocksdb::Slice;
 std::string_view ToView(const Slice& slice) { return {slice.data(), slice.size()}; }
 
 // Each search asks for the list anew: an iterator that RocksDB has refreshed must find later entries, too.
-class ListIterator final : public MemTableRep::Iterator {
+class ListIterator : public MemTableRep::Iterator {
  public:
   explicit ListIterator(SortedOnDemand& list) : list_(list) {}
   bool Valid() const override { return at_ != nullptr; }
@@ -41,6 +42,9 @@ class ListIterator final : public MemTableRep::Iterator {
   void SeekToFirst() override { at_ = list_.Sorted().First(); }
   void SeekToLast() override { at_ = list_.Sorted().Last(); }
 
+ protected:
+  void Invalidate() { at_ = nullptr; }
+
  private:
   static SortedList::Key Target(const Slice& internal_key, const char* packed) {
     return packed != nullptr ? SortedList::KeyOf(packed) : SortedList::KeyOfInternal(ToView(internal_key));
@@ -48,6 +52,20 @@ class ListIterator final : public MemTableRep::Iterator {
 
   SortedOnDemand& list_;
   SortedList::Entry at_ = nullptr;
+};
+
+// Ends with the prefix that it has found. RocksDB compares prefixes only after it has skipped all entries under a range
+// tombstone, so each seek would otherwise visit the resolved locks of a whole large transaction.
+class PrefixIterator final : public ListIterator {
+ public:
+  using ListIterator::ListIterator;
+  void Next() override {
+    const std::string_view previous = SortedList::KeyOf(key()).user;
+    ListIterator::Next();
+    if (Valid() && !SortedList::KeyOf(key()).user.starts_with(previous.substr(0, TerminatedBytes(previous)))) {
+      Invalidate();
+    }
+  }
 };
 
 // Some of what a memtable needs, RocksDB's public headers only name: Arena, Allocator, LookupKey. What they have to give is had
@@ -74,13 +92,16 @@ class ReadOnlyList : public MemTableRep {
     return count;
   }
   void Get(const rocksdb::LookupKey& key, void* arguments, bool (*visit)(void*, const char*)) override;
-  // An iterator in an arena is destroyed, not deleted. An Arena is an Allocator.
-  Iterator* GetIterator(Arena* arena) override {
-    if (arena == nullptr) return new ListIterator(list_);
-    return new (ReadOnlyList(reinterpret_cast<Allocator*>(arena), list_).AllocateAligned(sizeof(ListIterator))) ListIterator(list_);
-  }
+  Iterator* GetIterator(Arena* arena) override { return NewIterator<ListIterator>(arena); }
+  Iterator* GetDynamicPrefixIterator(Arena* arena) override { return NewIterator<PrefixIterator>(arena); }
 
  protected:
+  // An iterator in an arena is destroyed, not deleted. An Arena is an Allocator.
+  template <class Type>
+  Iterator* NewIterator(Arena* arena) {
+    if (arena == nullptr) return new Type(list_);
+    return new (ReadOnlyList(reinterpret_cast<Allocator*>(arena), list_).AllocateAligned(sizeof(Type))) Type(list_);
+  }
   char* AllocateAligned(size_t bytes) {
     constexpr size_t kAlign = alignof(SortedList::Link);
     static_assert(alignof(ListIterator) <= kAlign);

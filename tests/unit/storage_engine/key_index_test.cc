@@ -243,6 +243,29 @@ TEST(KeyIndexTest, DeletedLocksCostAScanNothing) {
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
 }
 
+TEST(KeyIndexTest, ASeekSkipsOnlyTheResolvedLocksOfItsOwnKey) {
+  auto opened = OpenStoreInMemory({});
+  ASSERT_TRUE(opened.ok());
+  Engine& engine = **opened;
+  WriteBatch locked, resolved;
+  for (int i = 1000; i < 1500; ++i) locked.Put(ColumnFamily::kLock, LockKey(i, '\2'), "old");
+  resolved.DeleteRange(ColumnFamily::kLock, LockKey(1000, '\1'), LockKey(1500, '\1'));
+  resolved.Put(ColumnFamily::kLock, LockKey(1000, '\3'), "new");
+  resolved.Put(ColumnFamily::kLock, LockKey(1001, '\1'), "new");
+  ASSERT_TRUE(engine.Write(locked, SyncMode::kNoSync).ok());
+  ASSERT_TRUE(engine.Write(resolved, SyncMode::kNoSync).ok());
+  const auto seek = [&](const std::string& target) -> std::string {
+    std::string key, value;
+    return *engine.SeekInPrefix(ColumnFamily::kLock, target, target.size() - 1, key, value) ? value : "none";
+  };
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount);
+  rocksdb::get_perf_context()->Reset();
+  EXPECT_EQ(seek(LockKey(1000, '\1')), "new");
+  EXPECT_EQ(seek(LockKey(1001, '\2')), "none");
+  EXPECT_LT(rocksdb::get_perf_context()->next_on_memtable_count, 10u);
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
+}
+
 // The same for locks that came in one batch as a load's do, which are noted as one run: scans step over no more than what
 // went from it while it stands, and over nothing once it has gone. Readers see all of them at all times.
 TEST(KeyIndexTest, TheEngineKeepsALoadsLocksAsARun) {
