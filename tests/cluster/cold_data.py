@@ -64,8 +64,12 @@ def other_features(cluster):
             ("INSERT INTO c VALUES (9)", "23503"), ("CREATE INDEX CONCURRENTLY ON u (upper(tag))", None),
             ("CREATE INDEX ON u (lower(tag)); ALTER TABLE c ADD FOREIGN KEY (u) REFERENCES u", None),
             ("ANALYZE u; SELECT reltuples FROM pg_class WHERE relname = 'u'", "3"), ("TABLE orrery.index_faults", None),
+            ("PREPARE by_key AS SELECT tag FROM u WHERE id = $1; EXECUTE by_key(3)", "c"),
+            ("ALTER TABLE u ENABLE ROW LEVEL SECURITY; CREATE POLICY odd ON u USING (id % 2 = 1)", None),
+            ("CREATE VIEW v WITH (security_invoker) AS TABLE u; GRANT SELECT ON u, v TO ann", None),
             ("SELECT orrery.move_to_cold('pg_class', '')", "42809"), ("SELECT orrery.drop_cold_rule('u')", "42809")):
         expect(session, statement, result)
+    expect(cluster.session(1, "ann"), "SELECT string_agg(tag, '' ORDER BY id) FROM v", "ac")
     expect(cluster.session(1, "ann"), "SELECT orrery.move_to_local('u')", "42501")
 
 

@@ -229,4 +229,5 @@ def test(run):
         full(run, node_count, full_nodes)
 
 
-run_module.main(test, "full_disk", deadline=300)
+if __name__ == "__main__":
+    run_module.main(test, "full_disk", deadline=300)

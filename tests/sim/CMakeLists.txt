@@ -15,6 +15,8 @@ foreach(part 1..50 51..100)
     set_tests_properties(sim_${workload}_${name} PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
   endforeach()
 endforeach()
+set_tests_properties(sim_bank_51_100 sim_register_51_100 sim_load_51_100 sim_schema_51_100 sim_backup_51_100
+  PROPERTIES LABELS "sim;full")
 
 # The archive, and restores of random moments.
 add_test(NAME sim_archive COMMAND ${run_sim} --seeds=1..40 --nodes=3 --workload=archive)
@@ -41,6 +43,7 @@ foreach(workload append register redis set long-fork monotonic mutex keys trigge
   add_test(NAME sim_sql_${workload} COMMAND ${run_sim} --seeds=1..3 --workload=sql-${workload} --duration=4)
   set_tests_properties(sim_sql_${workload} PROPERTIES TIMEOUT 600 LABELS sim)
 endforeach()
+set_tests_properties(sim_sql_orders PROPERTIES LABELS "sim;full")
 set(run_zones ${run_sim} --workload=sql-stale --nodes=6 --nemesis=zone,split,merge,move,crash,clock --duration=4
   --pace=200)
 add_test(NAME sim_zones COMMAND ${run_zones} --seeds=1..5)

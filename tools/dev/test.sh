@@ -92,7 +92,26 @@ if [ -n "$full" ] && [[ cluster_rolling_upgrade =~ $only || cluster_zones =~ $on
 fi
 wait "$node_packages" || die "installing the tests' Node.js packages failed"
 say "Programs are built after $(($(date +%s) - started)) s. Testing:"
-[ -z "$full" ] || export ORRERY_TEST_TIMED=1
+# Clusters that share a disk delay each other's syncs by seconds, which costs their ranges the leases.
+memory_holds_stores() {
+  local needed_kib=$((4 * 1024 * 1024 * $(nproc)))
+  [ -w /dev/shm ] && ! findmnt -n -O noexec /dev/shm >/dev/null &&
+    [ "$(df --output=avail /dev/shm | tail -1)" -ge "$needed_kib" ] &&
+    [ "$(awk '/^MemAvailable/ {print $2}' /proc/meminfo)" -ge $((2 * needed_kib)) ]
+}
+if memory_holds_stores; then export ORRERY_TEST_FOLDERS=${ORRERY_TEST_FOLDERS:-/dev/shm}; fi
+run_tests() { locked "the tests" ctest --test-dir "$tests" --output-on-failure "${selection[@]}" "$@"; }
 # More at a time than there are CPUs: many tests wait for a node to stop or to return.
-locked "the tests" ctest --test-dir "$tests" --output-on-failure --no-tests=error -j "$((3 * $(nproc)))" "${selection[@]}"
+jobs=$((3 * $(nproc)))
+if [ -z "$full" ]; then
+  run_tests --no-tests=error -j "$jobs"
+else
+  [[ $(ctest --test-dir "$tests" -N "${selection[@]}" 2>&1) != *"Total Tests: 0"* ]] || die "no test matches '$only'"
+  failed=""
+  run_tests --no-tests=ignore -LE timed -j "$jobs" || failed=1
+  say "Tests with bounds on time, one by one and on the disk:"
+  unset ORRERY_TEST_FOLDERS
+  ORRERY_TEST_TIMED=1 run_tests --no-tests=ignore -L timed || failed=1
+  [ -z "$failed" ] || die "tests have failed"
+fi
 say "Finished after $(($(date +%s) - started)) s."

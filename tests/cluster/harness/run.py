@@ -65,7 +65,8 @@ class Run:
         self.started = time.monotonic()
         self.seed = options.seed
         self.random = random.Random(self.seed)
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix=f"orrery-{name}-"))
+        parent = os.environ.get("ORRERY_TEST_FOLDERS")
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix=f"orrery-{name}-", dir=parent))
         self.folder.chmod(0o755)  # PostgreSQL runs as its own user
         self.bin = find_programs()
         self._blocks = {}  # base port → what keeps it ours
