@@ -3,6 +3,8 @@
 
 #include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/mvcc.h"
+#include "orrery/storage/mvcc/errors.h"
+#include "orrery/storage/mvcc/keys.h"
 #include "unit/storage_mvcc/some_txn.h"
 
 namespace orrery::storage {
@@ -91,6 +93,21 @@ TEST_F(Resolve, VersionsThatMoveAreWrittenAgain) {
   EXPECT_EQ(Commit(txn, 12), size_t(2 * kLockedKeys + 1));  // one deletion removes all locks
   EXPECT_FALSE(MvccGet(engine_, LockedKey(7), {11, 0}).value().has_value());
   EXPECT_EQ(MvccGet(engine_, LockedKey(7), {12, 0}).value()->value, "new");
+}
+
+// A read below an intent is not latched against its resolution, so it can find the intent and then miss its value.
+TEST_F(Resolve, AnIntentThatIsResolvedDuringAReadIsUncertain) {
+  Write(SomeTxn('t', 20), 0, 1);
+  WriteBatch removal;
+  removal.Delete(ColumnFamily::kMvcc, VersionKey(LockedKey(0), {20, 0}));
+  ASSERT_TRUE(engine_.Write(removal, SyncMode::kNoSync).ok());
+  MvccReadOptions options;
+  options.uncertainty_limit = {30, 0};
+  options.local_limit = {15, 0};
+  const Status status = MvccGet(engine_, LockedKey(0), {10, 0}, options).status();
+  const auto* error = status.payload<UncertaintyError>();
+  ASSERT_NE(error, nullptr) << status.ToString();
+  EXPECT_TRUE(error->intent.has_value());
 }
 
 }  // namespace
