@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "orrery/sql/catalog/exclusions.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
@@ -22,6 +23,7 @@
 #include "sql/catalog/deparse/definition_forms.h"
 #include "sql/catalog/partitions/inherited_columns.h"
 #include "sql/catalog/partitions/inherited_parts.h"
+#include "sql/catalog/replication/replication_ddl.h"
 #include "sql/catalog/sequences/sequences.h"
 #include "sql/catalog/writers/dependency_graph.h"
 
@@ -267,7 +269,12 @@ Status AlterTableDdl::Apply(Alteration& a, const DropColumnCommand& action) {
   }
   ASSIGN_OR_RETURN(const std::vector<TablePtr> sequences, SequenceDdl(ddl_).Owned(std::span(&column, 1)));
   RETURN_IF_ERROR(dependents.AddOfSequences(sequences, column.id));
+  ASSIGN_OR_RETURN(const std::vector<std::string> publications, PublicationsOf(ddl_, a.table->id(), column.id));
+  for (const std::string& name : publications)
+    dependents.Add(
+        {absl::StrCat("publication", of_table, " in publication ", name), "column " + action.name + of_table});
   RETURN_IF_ERROR(dependents.Drop("column " + action.name + of_table, ddl_.result));
+  if (!publications.empty()) RETURN_IF_ERROR(UnpublishColumn(ddl_, a.table->id(), column.id));
   std::erase_if(d.policies, [&](const PolicyDescriptor& policy) {
     return std::find(policies.begin(), policies.end(), "policy " + policy.name + " on table " + d.name) !=
            policies.end();
@@ -373,6 +380,13 @@ Status AlterTableDdl::Apply(Alteration& a, const AlterTypeCommand& action) {
 }
 
 Status AlterTableDdl::Apply(Alteration& a, const SetOptionsCommand& action) {
+  if (action.unlogged.value_or(false)) {
+    ASSIGN_OR_RETURN(const std::vector<std::string> publications, PublicationsOf(ddl_, a.table->id()));
+    if (!publications.empty()) {
+      return {Code::kFailedPrecondition, "55000",
+              "cannot change table \"" + a.table->name() + "\" to unlogged because it is part of a publication"};
+    }
+  }
   if (action.unlogged) a.descriptor.unlogged = *action.unlogged;
   else a.descriptor.options = action.options;
   return OkStatus();

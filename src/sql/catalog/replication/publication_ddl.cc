@@ -2,6 +2,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "sql/catalog/replication/replication_ddl.h"
+#include "sql/catalog/writers/access_writer.h"
 
 namespace orrery::sql {
 namespace {
@@ -110,21 +111,50 @@ class MemberChanges {
   std::set<DescriptorId> seen_;
 };
 
-// A parent's column list does not apply to partitions that are published under their own names.
+// A column list would contradict a schema that is published whole. A parent's list does not apply to partitions that
+// are published under their own names.
 Status CheckColumnLists(const DdlContext& ddl, const PublicationDescriptor& publication) {
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl.schemas.FindAccess(ddl.context));
+  const bool has_schema = std::ranges::any_of(publication.members, [&](const PublicationMember& member) {
+    return access->FindSchema(member.object) != nullptr;
+  });
   for (const PublicationMember& member : publication.members) {
-    if (member.columns.empty() || publication.via_root) continue;
+    if (member.columns.empty()) continue;
     ASSIGN_OR_RETURN(const TableUse use, ddl.lookup.FindTableById(ddl.context, member.object));
-    if (use.table && use.table->descriptor.is_partitioned()) {
-      return Status(Code::kInvalidArgument, "22023",
-                    "cannot use column list for relation \"" + use.table->name() + "\"")
-          .WithHint("Set publish_via_partition_root.");
-    }
+    if (!use.table) continue;
+    Status refusal(Code::kInvalidArgument, "22023",
+                   "cannot use column list for relation \"" + use.table->schema_name + "." + use.table->name() +
+                       "\" in publication \"" + publication.name + "\"");
+    if (has_schema) return std::move(refusal).WithHint("A publication cannot have both schemas and column lists.");
+    if (use.table->descriptor.is_partitioned() && !publication.via_root)
+      return std::move(refusal).WithHint("Set publish_via_partition_root.");
   }
   return OkStatus();
 }
 
+bool ListsTable(const PublicationMember& member, DescriptorId table, std::optional<uint32_t> column) {
+  return member.object == table && (!column || std::ranges::binary_search(member.columns, *column));
+}
+
 }  // namespace
+
+StatusOr<std::vector<std::string>> PublicationsOf(const DdlContext& ddl, DescriptorId table,
+                                                  std::optional<uint32_t> column) {
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl.schemas.FindAccess(ddl.context));
+  std::vector<std::string> names;
+  for (const PublicationDescriptor& publication : access->descriptor().publications) {
+    if (std::ranges::any_of(publication.members, [&](const auto& one) { return ListsTable(one, table, column); }))
+      names.push_back(publication.name);
+  }
+  return names;
+}
+
+Status UnpublishColumn(const DdlContext& ddl, DescriptorId table, uint32_t column) {
+  return AccessWriter(ddl).ChangeAccess([&](AccessDescriptor& access) {
+    for (PublicationDescriptor& publication : access.publications)
+      std::erase_if(publication.members, [&](const auto& one) { return ListsTable(one, table, column); });
+  });
+}
 
 Status DefineObject(const DdlContext& ddl, const ReplicationStatement& statement, PublicationDescriptor& publication) {
   if (statement.action == ReplicationStatement::Action::kCreate) {

@@ -1,7 +1,10 @@
 // The catalog's part of the statements about publications and subscriptions.
 #pragma once
 
+#include <optional>
 #include <span>
+#include <string>
+#include <vector>
 
 #include "orrery/sql/catalog/publications.h"
 #include "sql/catalog/ddl/ddl_context.h"
@@ -13,6 +16,12 @@ Status RunReplicationCommand(const DdlContext& ddl, const ReplicationStatement& 
 // Apply CREATE, or an ALTER that only this kind of object has. The caller has checked the owner.
 Status DefineObject(const DdlContext& ddl, const ReplicationStatement& statement, PublicationDescriptor& publication);
 Status DefineObject(const DdlContext& ddl, const ReplicationStatement& statement, SubscriptionDescriptor& subscription);
+
+// The names of the publications that have the table itself as a member. With `column`, only those that list it.
+StatusOr<std::vector<std::string>> PublicationsOf(const DdlContext& ddl, DescriptorId table,
+                                                  std::optional<uint32_t> column = std::nullopt);
+// Removes the table from the publications that list the column.
+Status UnpublishColumn(const DdlContext& ddl, DescriptorId table, uint32_t column);
 
 // 42501 unless the current role is a superuser.
 Status CheckSuperuserTo(const DdlContext& ddl, std::string_view action);
