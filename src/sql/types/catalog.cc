@@ -249,6 +249,8 @@ class FunctionCatalogBuilder {
     AddSetFunction(
         {3878, "pg_replication_slot_advance", "19 3220", 2249, 'v', true, 0, true, "slot_name:19 end_lsn:3220"});
     AddSetFunction({3716, "ts_parse", "25 25", 2249, 's', true, 0, true, "tokid:23 token:25"});
+    AddSetFunction(
+        {3322, "tsvector_unnest", "3614", 2249, 'i', true, 0, true, "lexeme:25 positions:1005 weights:1009"});
     AddSetFunction({3425, "pg_partition_ancestors", "2205", 2205, 'v', true, 0, true, "relid:2205"});
   }
 

@@ -8,6 +8,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/text_search.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/function_resolver.h"
 #include "sql/binder/expr/type_coercer.h"
@@ -55,6 +56,7 @@ StatusOr<ExprPtr> FunctionResolver::SetFunctionOf(const ParsedExpr& expr, std::v
   ExprPtr array;
   if (name == "unnest") {
     if (args.size() != 1) return NoSuchFunction(expr, args);
+    if (BaseTypeOf(args[0]->type.oid) == kTsVector) return RowsOf("tsvector_unnest", expr, std::move(args));
     array = args[0];
     if (const Oid ranges = RangeArrayOf(BaseTypeOf(array->type.oid)); ranges != oid::kInvalid) {
       auto all = std::make_shared<Expr>();

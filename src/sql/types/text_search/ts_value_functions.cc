@@ -96,6 +96,23 @@ Status ArrayOfTsVector(EvalContext&, Args a, Datum* out) {
   return OkStatus();
 }
 
+Status ListLexemes(EvalContext&, Args a, const EmitRow& emit) {
+  for (const TsEntry& entry : TsVector(a[0]).Unpack()) {
+    std::vector<Datum> positions, weights;
+    for (const TsPlace& place : entry.places) {
+      positions.push_back(Datum::Int(place.position));
+      weights.push_back(Datum::Bytes(kWeightLetters.substr(size_t(place.weight), 1)));
+    }
+    Datum row[] = {Datum::Bytes(entry.lexeme), Datum(), Datum()};
+    if (!entry.places.empty()) {
+      row[1] = Array::OfList(oid::kInt2, std::move(positions)).Pack();
+      row[2] = Array::OfList(oid::kText, std::move(weights)).Pack();
+    }
+    RETURN_IF_ERROR(emit(row));
+  }
+  return OkStatus();
+}
+
 template <size_t kDocument>
 Status DocumentMatches(EvalContext&, Args a, Datum* out) {
   *out = Datum::Bool(MatchesQuery(TsQuery(a[1 - kDocument].as_bytes()), TsVector(a[kDocument])));
@@ -157,6 +174,7 @@ void RegisterSearchValueFunctions(EvaluatorTable& table) {
   table.Add("tsvector_concat", &EditTsVector<AppendDocument>);
   table.Add("array_to_tsvector", &TsVectorOfArray);
   table.Add("tsvector_to_array", &ArrayOfTsVector);
+  table.AddRows("tsvector_unnest", &ListLexemes);
   table.Add("ts_match_vq", &DocumentMatches<0>);
   table.Add("ts_match_qv", &DocumentMatches<1>);
   table.Add("tsquery_and", &CombineQueries<TsQuery::Kind::kAnd>);
