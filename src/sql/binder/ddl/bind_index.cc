@@ -517,6 +517,7 @@ StatusOr<BoundNode> IndexBinder::Reindex(const ParsedReindex& reindex) const {
   const TableName name{reindex.relation.schema, reindex.relation.name};
   if (reindex.kind == Kind::kIndex) command.index = name;
   if (reindex.kind == Kind::kTable) command.table = name;
+  if (reindex.kind == Kind::kSchema) command.table.schema = reindex.name;
   return BoundNode(BoundDdl{std::move(command), {}});
 }
 

@@ -211,6 +211,22 @@ Status IndexDdl::Run(const AlterIndexCommand& command) {
   return writer_.Publish(found.table, std::move(descriptor)).status();
 }
 
+// The tables of a schema, or of the database if `schema_name` is empty. The current role must own it.
+static StatusOr<std::vector<TablePtr>> ListTablesToReindex(const DdlContext& ddl, const std::string& schema_name) {
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl.schemas.FindAccess(ddl.context));
+  if (schema_name.empty()) {
+    const DatabaseDescriptor* const database = access->FindDatabase(ddl.scope.database());
+    if (database == nullptr || !IsOwner(*access, ddl.scope.role(), database->owner))
+      return NotOwner("database", database != nullptr ? database->name : "");
+  } else if (!IsSchemaOwner(*access, ddl.scope.role(), ddl.schemas.FindSchema(schema_name))) {
+    return NotOwner("schema", schema_name);
+  }
+  ASSIGN_OR_RETURN(std::vector<TablePtr> tables, ddl.lookup.ListTables(ddl.context));
+  if (!schema_name.empty())
+    std::erase_if(tables, [&](const TablePtr& table) { return table->schema_name != schema_name; });
+  return tables;
+}
+
 Status IndexDdl::Run(const ReindexCommand& command) {
   std::vector<TablePtr> tables;
   if (!command.index.name.empty()) {
@@ -233,11 +249,7 @@ Status IndexDdl::Run(const ReindexCommand& command) {
     if (table->virtual_table) return SystemCatalog(*table);
     tables.push_back(std::move(table));
   } else {
-    ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
-    const DatabaseDescriptor* const database = access->FindDatabase(ddl_.scope.database());
-    if (database == nullptr || !IsOwner(*access, ddl_.scope.role(), database->owner))
-      return NotOwner("database", database != nullptr ? database->name : "");
-    ASSIGN_OR_RETURN(tables, ddl_.lookup.ListTables(ddl_.context));
+    ASSIGN_OR_RETURN(tables, ListTablesToReindex(ddl_, command.table.schema));
   }
   if (!(command.index.name + command.table.name).empty() && tables[0]->descriptor.is_partitioned()) {
     ASSIGN_OR_RETURN(tables, LoadDescendants(ddl_, tables[0]));

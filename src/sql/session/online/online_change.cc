@@ -99,9 +99,6 @@ class OnlineStatement {
     if (trial_.changes.size() == 1 && trial_.changes[0].before->descriptor.temporary) return false;
     if (std::holds_alternative<ParsedCreateIndex>(node_) && trial_.result.jobs.empty())
       trial_.changes.clear();  // IF NOT EXISTS
-    if (const auto* const reindex = std::get_if<ParsedReindex>(&node_);
-        reindex && reindex->kind == ParsedReindex::Kind::kSchema)
-      std::erase_if(trial_.changes, [&](const auto& change) { return change.before->schema_name != reindex->name; });
     // Writers cannot maintain indexes that are sorted by outdated collations.
     return std::ranges::all_of(trial_.changes,
                                [](const auto& change) { return CheckKeyCollations(change.before->descriptor).ok(); });

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "orrery/base/status_or.h"
+#include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/kv/client/loader.h"
 #include "orrery/sql/binder/binder.h"
@@ -62,6 +63,17 @@
 namespace orrery::sql {
 
 namespace {
+
+// REINDEX rewrites a table, which would move cold rows to disks that may have no space for them.
+Status CheckNoColdReindex(const DdlResult& result) {
+  for (const TableJob& job : result.jobs) {
+    if (!kv::IsColdStorage(job.from->descriptor.storage)) continue;
+    return Status(Code::kFailedPrecondition, "55000",
+                  "cannot reindex table \"" + job.from->name() + "\" in cold storage")
+        .WithHint("Use REINDEX CONCURRENTLY, or call orrery.move_to_local() first.");
+  }
+  return OkStatus();
+}
 
 constexpr uint64_t kFilledBlockBytes = uint64_t{4} << 20;
 
@@ -305,6 +317,7 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
   }
   if (ddl_result.skipped) return OkStatus();
   const bool rebuilds = std::holds_alternative<ReindexCommand>(ddl.command);
+  if (rebuilds) RETURN_IF_ERROR(CheckNoColdReindex(ddl_result));
   for (TableJob& job : ddl_result.jobs) {
     // Other rewrites keep the centroids.
     if (rebuilds || job.from->descriptor.storage == job.to->descriptor.storage)
