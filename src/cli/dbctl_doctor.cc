@@ -40,9 +40,11 @@ int RunDoctor(const Settings& settings) {
   }
   for (const nlohmann::json& alert : (*report)["alerts"]) {
     if (alert.value("status", "") != "firing") continue;
+    // Another node's clock may have given the time at which it was raised.
+    const double seconds = std::max(0.0, report->value("time", 0.0) - alert.value("raised", 0.0));
     std::printf("\n%s (%s, for %.0f s)\n  %s.\n  What to do: %s\n", alert.value("alert", "").c_str(),
-                alert.value("severity", "").c_str(), report->value("time", 0.0) - alert.value("raised", 0.0),
-                alert.value("summary", "").c_str(), alert.value("runbook", "").c_str());
+                alert.value("severity", "").c_str(), seconds, alert.value("summary", "").c_str(),
+                alert.value("runbook", "").c_str());
   }
   return exit_status;
 }
