@@ -151,6 +151,23 @@ def prepared_transactions(preparer, other):
     other.query("COMMIT PREPARED 'p'")
 
 
+def automatic_analyze_holds_one_partition(run, user, observer):
+    """While it cannot read the middle partition, it holds no lock on the others or on their parent."""
+    user.query("CREATE TABLE parts (id int) PARTITION BY LIST ((id % 3))")
+    for n in range(3):
+        user.query(f"CREATE TABLE part{n} PARTITION OF parts FOR VALUES IN ({n})")
+    user.query("INSERT INTO parts SELECT generate_series(1, 33000)")
+    user.query("BEGIN; LOCK part1")
+    analyzed = "SELECT FROM pg_stat_user_tables WHERE relname IN ('part0', 'part2') AND last_autoanalyze IS NOT NULL"
+    run.wait_until(lambda: observer.rows(analyzed), 90, "a partition is analyzed", 0.2)
+    held = "SELECT FROM pg_locks WHERE granted AND relation::regclass::text IN ('parts', 'part0', 'part2')"
+    run.wait_until(lambda: not observer.rows(held), 10, "the other partitions are unlocked", 0.2)
+    user.query("LOCK parts")
+    user.query("ROLLBACK")
+    run.wait_until(lambda: observer.value("SELECT reltuples >= 0 FROM pg_class WHERE relname = 'parts'") == "t", 90,
+                   "the parent is analyzed", 0.2)
+
+
 def test(run):
     cluster, postgres = servers.Cluster(run, 3), servers.PostgresServer(run)
     for server in cluster, postgres:
@@ -169,6 +186,7 @@ def test(run):
     deadlocks_are_found(run, *sessions)
     revoke_reaches_open_transactions(*sessions[:2])
     prepared_transactions(*sessions[:2])
+    automatic_analyze_holds_one_partition(run, cluster.session(1, 60), cluster.session(1, 60))
 
 
 if __name__ == "__main__":

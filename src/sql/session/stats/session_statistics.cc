@@ -17,6 +17,7 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/table_statistics.h"
+#include "orrery/sql/catalog/unlocked_lookup.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/memory.h"
@@ -181,16 +182,18 @@ void TableAnalyzer::AddExpressions(const Table& table, std::vector<StatisticsCol
 }
 
 // Plans use the statistics of the partitions. The parent's row count decides when they are analysed again.
+// Partitions are locked in the order of schema changes. The automatic ANALYZE has read each in a statement of its own.
 Status TableAnalyzer::LookAtPartitions(const Table& table) {
   StatisticsBook& book = *state_.shared.services.statistics;
   TableStatistics all;
-  for (std::vector<ChildTable> pending = table.descriptor.children; !pending.empty();) {
-    ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTableById(state_.context, pending.back().id));
-    pending.pop_back();
+  const TableLockMode mode = state_.is_node ? kNoTableLock : TableLockMode::kAccessShare;
+  std::vector<ChildTable> partitions = table.descriptor.children;
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().OpenTableById(state_.context, partitions[i].id, mode));
     if (!use.table) continue;
-    std::ranges::copy(use.table->descriptor.children, std::back_inserter(pending));
+    std::ranges::copy(use.table->descriptor.children, std::back_inserter(partitions));
     if (use.table->descriptor.is_partitioned()) continue;
-    RETURN_IF_ERROR(LookAt(*use.table));
+    if (!state_.is_node) RETURN_IF_ERROR(LookAt(*use.table));
     if (const auto known = book.Estimate(state_.context, use.table->id())) all.rows += known->rows;
   }
   all.analyzed = state_.WallNow();

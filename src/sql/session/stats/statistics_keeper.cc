@@ -55,17 +55,22 @@ Status LookAt(const runtime::Context& context, const SqlServices& services, Sess
                                                                .parameters = {{"application_name", "autovacuum"}},
                                                                .peer = "unix:node",
                                                                .is_node = true}));
-  NoAnswer answer;
-  const std::string name = QuoteIdentifier(table->schema_name) + "." + QuoteIdentifier(table->name());
-  RETURN_IF_ERROR(session->Query(context, "ANALYZE " + name, answer).status());
+  const auto analyze = [&](const Table& one) {
+    NoAnswer answer;
+    const std::string name = QuoteIdentifier(one.schema_name) + "." + QuoteIdentifier(one.name());
+    return session->Query(context, "ANALYZE " + name, answer).status();
+  };
+  // Each statement locks one table, so it cannot close a cycle of lock waits with a user's transaction.
   for (std::vector<DescriptorId> pending{id}; !pending.empty();) {
-    table = PeekTable(context, services, *database, pending.back());
+    const TablePtr member = PeekTable(context, services, *database, pending.back());
     pending.pop_back();
-    if (!table) continue;
-    for (const ChildTable& child : table->descriptor.children) pending.push_back(child.id);
-    RETURN_IF_ERROR(RebuildVectorIndexes(context, services, *table, *session));
+    if (!member) continue;
+    for (const ChildTable& child : member->descriptor.children) pending.push_back(child.id);
+    if (member->descriptor.is_partitioned()) continue;
+    if (member->id() == id || member->descriptor.is_partition) RETURN_IF_ERROR(analyze(*member));
+    RETURN_IF_ERROR(RebuildVectorIndexes(context, services, *member, *session));
   }
-  return OkStatus();
+  return table->descriptor.is_partitioned() ? analyze(*table) : OkStatus();
 }
 
 }  // namespace
