@@ -43,7 +43,15 @@ Status RunAloneBefore(const runtime::Context& context, Database& db, std::string
       return status;
     }
     RETURN_IF_ERROR(context.Check());
-    RETURN_IF_ERROR(txn->Restart(context, status));
+    if (GetError<TxnRetryError>(status)->reason != RetryReason::kSerializable) {
+      RETURN_IF_ERROR(txn->Restart(context, status));
+      continue;
+    }
+    // Its timestamp was pushed while the batch was under way, which can happen to a large one at every attempt. It has
+    // read nothing that it does not write, so it may commit at the later timestamp.
+    (void)txn->Rollback(context).ok();
+    txn = db.Begin({.isolation = IsolationLevel::kReadCommitted, .name = name});
+    txn->BeginStatement();
   }
 }
 

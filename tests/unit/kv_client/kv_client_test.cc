@@ -53,6 +53,24 @@ TEST_F(KvClientTest, ManyRowsAreOneRequestOfOneTransaction) {
   EXPECT_EQ(cluster_.intent_count() + cluster_.record_count(), 0u);
 }
 
+// As when a closed timestamp or the timestamp cache advances faster than a large batch travels.
+TEST_F(KvClientTest, ALoadCommitsAlthoughEveryAttemptIsPushed) {
+  cluster_.fate = [&](const BatchRequest&) {
+    runtime_.Advance(1ms);
+    cluster_.ReadAt(K("a"), clock_.Now());
+    return MiniCluster::Fate::kDeliver;
+  };
+  for (const bool is_duplicate : {false, true}) {
+    LoadedRows rows;
+    for (const char* key : {"a", "b"}) rows.Append(K(key), is_duplicate ? "second" : "first");
+    const Status status = LoadAlone(context_, *db_, "load", rows.Take().value());
+    EXPECT_EQ(status.ok(), !is_duplicate) << status.ToString();
+    EXPECT_EQ(GetError<ConditionFailedError>(status) != nullptr, is_duplicate);
+    EXPECT_EQ(Committed("a"), "first");
+  }
+  EXPECT_EQ(cluster_.intent_count(), 0u);
+}
+
 TEST_F(KvClientTest, ManyRowsAreCutAtABorder) {
   LoadedRows rows;
   for (const char* key : {"a", "b", "y", "z"}) rows.Append(K(key), key);
