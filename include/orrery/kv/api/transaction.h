@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/base/ids.h"
+#include "orrery/base/time.h"
 #include "orrery/base/timestamp.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/storage/mvcc/txn_meta.h"

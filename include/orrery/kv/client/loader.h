@@ -12,8 +12,9 @@
 
 namespace orrery::kv {
 
-// Runs the batch as a SERIALIZABLE transaction of its own, which commits with it: in one phase, without intents,
-// if one range holds all of it. Retries it on TxnRetryError. Other errors are those of Txn::RunAndCommit.
+// Runs a batch of writes as a transaction of its own, which commits with it: in one phase, without intents, if one
+// range holds all of it. Retries it on TxnRetryError, at READ COMMITTED once it has been pushed. Other errors are those
+// of Txn::RunAndCommit.
 Status RunAlone(const runtime::Context& context, Database& db, std::string_view name, Batch& batch);
 
 // Rows on their way to be inserted, in the order of their keys however they came. Not thread-safe.
