@@ -52,6 +52,8 @@ class Run {
       case WorkloadKind::kArchive: return NewArchiveWorkload(cluster_);
       case WorkloadKind::kLedger: return NewLedgerWorkload(cluster_);
       case WorkloadKind::kFeed: return NewFeedWorkload(cluster_);
+      case WorkloadKind::kPublication: return NewPublicationWorkload(cluster_);
+      case WorkloadKind::kCold: return NewColdWorkload(cluster_);
       case WorkloadKind::kMigration: return NewMigrationWorkload(cluster_);
       case WorkloadKind::kReports:
       case WorkloadKind::kCache:
@@ -295,7 +297,8 @@ RunResult RunOnce(const RunOptions& options) {
   RunResult result;
   result.faults = options.faults.value_or(PlanFaults(options.seed));
   if (options.workload == WorkloadKind::kLedger) result.faults.pause_max = 2 * kv::kAbandonedAfter;  // T35
-  if (options.workload == WorkloadKind::kMigration || options.workload == WorkloadKind::kFeed)
+  if (options.workload == WorkloadKind::kMigration || options.workload == WorkloadKind::kFeed ||
+      options.workload == WorkloadKind::kPublication || options.workload == WorkloadKind::kCold)
     result.faults.pause_max = 25s;  // outlasts the lease of a job (T39)
   if (options.grow && !options.faults) result.faults.replica_changes = Rng(options.seed, "replica changes").Percent(50);
   Run(options, result).Execute();

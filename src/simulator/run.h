@@ -25,6 +25,8 @@ enum class WorkloadKind : uint8_t {
   kReports,
   kMigration,
   kFeed,
+  kPublication,
+  kCold,
   kSql
 };
 

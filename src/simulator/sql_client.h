@@ -55,6 +55,10 @@ class SqlClient {
     SqlAnswer answer;
     return Run(text, answer);
   }
+  StatusOr<std::shared_ptr<sql::ReplicationSender>> NewReplicationSender() {
+    if (!session_) return UnavailableError("SQL workloads require --stack=server");
+    return session_->NewReplicationSender();
+  }
 
  private:
   const runtime::Context context_;

@@ -49,6 +49,8 @@ std::unique_ptr<Workload> NewLedgerWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewReportsWorkload(SimCluster& cluster, ClockPromise clocks);
 std::unique_ptr<Workload> NewMigrationWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewFeedWorkload(SimCluster& cluster);
+std::unique_ptr<Workload> NewPublicationWorkload(SimCluster& cluster);
+std::unique_ptr<Workload> NewColdWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewArchiveWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewCacheWorkload(SimCluster& cluster, ClockPromise clocks);
 
