@@ -1,5 +1,6 @@
 // The fiber back end: Boost.Context. Stacks have a guard page and are kept for the next task, since mapping
 // one costs more than running most tasks; those of one simulated world also for the next.
+#include <algorithm>
 #include <boost/context/fiber.hpp>
 #include <boost/context/protected_fixedsize_stack.hpp>
 #include <map>
@@ -8,10 +9,35 @@
 
 #include "runtime/sim/switch.h"
 
+#if __has_feature(address_sanitizer)
+#include <sanitizer/asan_interface.h>
+#endif
+
 namespace orrery::runtime::sim {
 namespace {
 
 namespace bctx = boost::context;
+
+// AddressSanitizer must be told of each switch of stacks, and makes frames large.
+struct StackBounds {
+  const void* bottom = nullptr;
+  size_t bytes = 0;
+};
+#if __has_feature(address_sanitizer)
+constexpr size_t kFiberStackBytesMin = size_t{1} << 20;
+void StartSwitch(void** saved, StackBounds to) { __sanitizer_start_switch_fiber(saved, to.bottom, to.bytes); }
+void FinishSwitch(void* saved, StackBounds& from) { __sanitizer_finish_switch_fiber(saved, &from.bottom, &from.bytes); }
+// The first frames of a fiber never return, which would have removed their red zones.
+void ClearFirstFrames(const bctx::stack_context& stack) {
+  constexpr size_t kBytes = size_t{16} << 10;
+  __asan_unpoison_memory_region(static_cast<char*>(stack.sp) - kBytes, kBytes);
+}
+#else
+constexpr size_t kFiberStackBytesMin = 0;
+void StartSwitch(void**, StackBounds) {}
+void FinishSwitch(void*, StackBounds&) {}
+void ClearFirstFrames(const bctx::stack_context&) {}
+#endif
 
 class StackPool {
  public:
@@ -24,6 +50,7 @@ class StackPool {
     if (stacks.empty()) return bctx::protected_fixedsize_stack(bytes).allocate();
     const bctx::stack_context stack = stacks.back();
     stacks.pop_back();
+    ClearFirstFrames(stack);
     return stack;
   }
   void Give(size_t bytes, const bctx::stack_context& stack) { free_[bytes].push_back(stack); }
@@ -36,25 +63,42 @@ class StackPool {
 struct PooledStack {
   std::shared_ptr<StackPool> pool;
   size_t bytes;
-  bctx::stack_context allocate() { return pool->Take(bytes); }
+  StackBounds* taken = nullptr;
+  bctx::stack_context allocate() {
+    const bctx::stack_context stack = pool->Take(bytes);
+    *taken = {static_cast<char*>(stack.sp) - stack.size, stack.size};
+    return stack;
+  }
   void deallocate(bctx::stack_context& stack) { pool->Give(bytes, stack); }
 };
 
 class FiberSwitch final : public Switch {
  public:
   FiberSwitch(PooledStack stack, absl::AnyInvocable<void()> body) : body_(std::move(body)) {
+    stack.taken = &task_stack_;
     task_ = bctx::fiber(std::allocator_arg, std::move(stack), [this](bctx::fiber&& loop) {
+      FinishSwitch(nullptr, loop_stack_);
       loop_ = std::move(loop);
       body_();
       body_ = nullptr;
+      StartSwitch(nullptr, loop_stack_);
       return std::move(loop_);
     });
   }
-  void Resume() override { task_ = std::move(task_).resume(); }
-  void Suspend() override { loop_ = std::move(loop_).resume(); }
+  void Resume() override { SwitchTo(task_, task_stack_); }
+  void Suspend() override { SwitchTo(loop_, loop_stack_); }
 
  private:
+  static void SwitchTo(bctx::fiber& other, StackBounds& stack) {
+    void* saved = nullptr;
+    StartSwitch(&saved, stack);
+    other = std::move(other).resume();
+    FinishSwitch(saved, stack);
+  }
+
   absl::AnyInvocable<void()> body_;
+  StackBounds task_stack_;
+  StackBounds loop_stack_;
   bctx::fiber task_;
   bctx::fiber loop_;
 };
@@ -62,7 +106,8 @@ class FiberSwitch final : public Switch {
 class FiberFactory final : public SwitchFactory {
  public:
   std::unique_ptr<Switch> New(size_t stack_bytes, absl::AnyInvocable<void()> body) override {
-    return std::make_unique<FiberSwitch>(PooledStack{pool_, stack_bytes}, std::move(body));
+    return std::make_unique<FiberSwitch>(PooledStack{pool_, std::max(stack_bytes, kFiberStackBytesMin)},
+                                         std::move(body));
   }
 
  private:

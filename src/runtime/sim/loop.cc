@@ -81,9 +81,9 @@ bool WaitQueue::WaitUntil(Loop& loop, MonoTime deadline, std::string reason) {
 
 // ---- Loop
 
-// Sanitizers cannot follow a switch of stacks. Both back ends produce the same run.
+// ThreadSanitizer is not told of switches of stacks. Both back ends produce the same run.
 static bool UsesFibers([[maybe_unused]] const SimulatorOptions& options) {
-#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
+#if __has_feature(thread_sanitizer)
   return false;
 #else
   return options.backend == SimBackend::kFiber;
