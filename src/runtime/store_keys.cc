@@ -1,5 +1,6 @@
 #include "orrery/runtime/store_keys.h"
 
+#include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
@@ -19,6 +20,9 @@ constexpr std::string_view kKeysMagic = "ORRYKEY1";
 constexpr size_t kAesKeyBytes = 32;
 constexpr size_t kAesBlockBytes = 16;
 constexpr size_t kKeyIdBytes = 8;
+
+// RocksDB's threads use OpenSSL and end after the handlers of exit(), so the library must not be torn down by one.
+[[maybe_unused]] const int kOpenSslOutlivesExit = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 
 const uint8_t* Unsigned(std::string_view bytes) { return reinterpret_cast<const uint8_t*>(bytes.data()); }
 uint8_t* Writable(char* bytes) { return reinterpret_cast<uint8_t*>(bytes); }

@@ -128,7 +128,7 @@ class BalancerImpl final : public Balancer {
     {
       const MutexLock lock(mutex_);
       if (FindLeader(nodes) != deps_.membership.self()) return history_.reset();
-      if (!history_) history_ = std::make_unique<LoadHistory>(clock.MonoNow() + -options_.interval, options_.cool_down);
+      if (!history_) history_ = std::make_unique<LoadHistory>(clock.MonoNow() - options_.interval, options_.cool_down);
       ask.well_sampled = history_->WellSampled();
     }
     std::map<NodeId, RangeCommandResult> reports = mover_.Broadcast(context, ask);

@@ -61,7 +61,7 @@ void RecoveryNews::Look(MonoTime now) {
   const auto first = membership_.FirstRange();
   const Duration silence = first ? membership_.QuorumSilence(*first) : Duration(0);
   if (silence > kPartitionAfter) {
-    if (!outage_) outage_ = CatchUp{.since = now + -silence, .before = store_.GetMetrics()};
+    if (!outage_) outage_ = CatchUp{.since = now - silence, .before = store_.GetMetrics()};
   } else if (const auto outage = std::exchange(outage_, std::nullopt)) {
     if (!catch_up_) catch_up_ = CatchUp{now, now - outage->since, outage->before};
   } else if (catch_up_ && silence < 1s) {
