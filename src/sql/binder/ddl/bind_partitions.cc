@@ -221,6 +221,9 @@ StatusOr<BoundDdl> DdlBinder::LinkTables(const ParsedAlterTable::Command& parsed
   if (parsed.kind == Action::kDisinherit) return BoundDdl{LinkTablesCommand{Link::kDisinherit, other, own}, {}};
   if (!table.descriptor.is_partitioned())
     return context_.Error("42P17", "table \"" + table.name() + "\" is not partitioned");
+  const auto is_default = [](const ChildTable& child) { return child.bound.is_default; };
+  if (parsed.kind == Action::kDetachConcurrently && std::ranges::any_of(table.descriptor.children, is_default))
+    return context_.Error("55000", "cannot detach partitions concurrently when a default partition exists");
   if (parsed.kind != Action::kAttach) return BoundDdl{LinkTablesCommand{Link::kDetach, own, other}, {}};
   ASSIGN_OR_RETURN(PartitionBound bound, BoundOf(parsed.bound, table.descriptor));
   return BoundDdl{LinkTablesCommand{Link::kAttach, own, other, std::move(bound)}, {}};
