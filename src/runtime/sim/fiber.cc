@@ -11,6 +11,7 @@
 
 #if __has_feature(address_sanitizer)
 #include <sanitizer/asan_interface.h>
+#include <sanitizer/lsan_interface.h>
 #endif
 
 namespace orrery::runtime::sim {
@@ -27,17 +28,25 @@ struct StackBounds {
 constexpr size_t kFiberStackBytesMin = size_t{1} << 20;
 void StartSwitch(void** saved, StackBounds to) { __sanitizer_start_switch_fiber(saved, to.bottom, to.bytes); }
 void FinishSwitch(void* saved, StackBounds& from) { __sanitizer_finish_switch_fiber(saved, &from.bottom, &from.bytes); }
+// A failed run abandons its tasks, and what their stacks refer to is not a leak.
+void BeginUse(StackBounds stack) { __lsan_register_root_region(stack.bottom, stack.bytes); }
 // The first frames of a fiber never return, which would have removed their red zones.
-void ClearFirstFrames(const bctx::stack_context& stack) {
-  constexpr size_t kBytes = size_t{16} << 10;
-  __asan_unpoison_memory_region(static_cast<char*>(stack.sp) - kBytes, kBytes);
+void EndUse(StackBounds stack) {
+  constexpr size_t kTopBytes = size_t{16} << 10;
+  __asan_unpoison_memory_region(static_cast<const char*>(stack.bottom) + stack.bytes - kTopBytes, kTopBytes);
+  __lsan_unregister_root_region(stack.bottom, stack.bytes);
 }
 #else
 constexpr size_t kFiberStackBytesMin = 0;
 void StartSwitch(void**, StackBounds) {}
 void FinishSwitch(void*, StackBounds&) {}
-void ClearFirstFrames(const bctx::stack_context&) {}
+void BeginUse(StackBounds) {}
+void EndUse(StackBounds) {}
 #endif
+
+StackBounds BoundsOf(const bctx::stack_context& stack) {
+  return {static_cast<char*>(stack.sp) - stack.size, stack.size};
+}
 
 class StackPool {
  public:
@@ -50,7 +59,6 @@ class StackPool {
     if (stacks.empty()) return bctx::protected_fixedsize_stack(bytes).allocate();
     const bctx::stack_context stack = stacks.back();
     stacks.pop_back();
-    ClearFirstFrames(stack);
     return stack;
   }
   void Give(size_t bytes, const bctx::stack_context& stack) { free_[bytes].push_back(stack); }
@@ -66,10 +74,14 @@ struct PooledStack {
   StackBounds* taken = nullptr;
   bctx::stack_context allocate() {
     const bctx::stack_context stack = pool->Take(bytes);
-    *taken = {static_cast<char*>(stack.sp) - stack.size, stack.size};
+    *taken = BoundsOf(stack);
+    BeginUse(*taken);
     return stack;
   }
-  void deallocate(bctx::stack_context& stack) { pool->Give(bytes, stack); }
+  void deallocate(bctx::stack_context& stack) {
+    EndUse(BoundsOf(stack));
+    pool->Give(bytes, stack);
+  }
 };
 
 class FiberSwitch final : public Switch {

@@ -362,6 +362,10 @@ void ServerStream::End(grpc::Status status) {
   MaybeWrite();
 }
 
-void ServerStream::OnDone() { self_reference_.reset(); }
+// gRPC calls this after all other callbacks. The lock shows that order to ThreadSanitizer.
+void ServerStream::OnDone() {
+  const std::shared_ptr<ServerStream> last = std::move(self_reference_);
+  const RawLock lock(mutex_);
+}
 
 }  // namespace orrery::runtime
