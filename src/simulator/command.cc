@@ -264,7 +264,7 @@ void AddSimCommand(CLI::App& app, void (*set_exit_code)(int)) {
   sim->add_option("--schema", s->schema, "SQL file that creates and fills the tables of a workload file");
   sim->add_option("--isolation", s->isolation, "Default: read-committed for a file, by the seed for sql- workloads")
       ->check(CLI::IsMember(checker::IsolationNames()));
-  sim->add_option("--backend", s->backend, "fiber is fast; baton runs under debuggers and sanitizers")
+  sim->add_option("--backend", s->backend, "fiber is fast; baton runs under debuggers and ThreadSanitizer")
       ->check(CLI::IsMember({"fiber", "baton"}))
       ->capture_default_str();
   sim->add_option("--stack", s->stack, "server: whole nodes; kv: only what is below SQL")

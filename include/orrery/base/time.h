@@ -16,7 +16,7 @@ struct MonoTime {
   int64_t ns = 0;
   friend constexpr auto operator<=>(MonoTime, MonoTime) = default;
   friend constexpr MonoTime operator+(MonoTime t, Duration d) {
-    return t.ns > std::numeric_limits<int64_t>::max() - d.count() && d.count() > 0
+    return d.count() > 0 && t.ns > std::numeric_limits<int64_t>::max() - d.count()
                ? MonoTime{std::numeric_limits<int64_t>::max()}
                : MonoTime{t.ns + d.count()};
   }

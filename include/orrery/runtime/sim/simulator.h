@@ -24,7 +24,7 @@ namespace orrery::runtime {
 
 enum class SimBackend {
   kFiber,  // Boost.Context: fast; stacks with a guard page
-  kBaton,  // OS threads of which exactly one runs: for debuggers and sanitizers
+  kBaton,  // OS threads of which exactly one runs: for debuggers and ThreadSanitizer
 };
 
 // The wires between two nodes (or the driver and a node), each direction by itself. Probabilities in permille.

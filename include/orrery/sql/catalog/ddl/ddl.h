@@ -184,7 +184,7 @@ struct AlterIndexCommand {
 // Writes all rows and entries of the tables anew.
 struct ReindexCommand {
   TableName index;  // with its table; or
-  TableName table;  // both empty: all tables
+  TableName table;  // a schema alone: its tables; both empty: all tables
 };
 // Few files need to know what is in these: view_commands.h, type_commands.h.
 struct ViewCommand;
