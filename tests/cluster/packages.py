@@ -205,11 +205,13 @@ def test(run):
     for root in run.options.root:
         in_root(run, deb, root)
     if not run.options.root:
-        run.say("not tried on a bare Debian: `debootstrap --variant=minbase bookworm DIR`, then --root DIR")
+        run.say("not tried on a bare Debian: `debootstrap --variant=minbase bookworm DIR`, then "
+                "--root DIR --base-port 21000")
 
 
 def add_options(parser):
-    parser.add_argument("--root", action="append", default=[], help="a bare Debian; may be given several times")
+    parser.add_argument("--root", action="append", default=[],
+                        help="a bare Debian; may be given several times. Needs --base-port, which keeps the network")
 
 
 run_module.main(test, "packages", 180, add_options)
