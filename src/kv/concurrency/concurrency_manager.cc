@@ -126,8 +126,8 @@ void ConcurrencyManager::OnTxnRecord(const TxnRecord& record, Woken& woken) { lo
 void ConcurrencyManager::ImportLocks(const LockHandover& handed_over) {
   for (const TxnLocks& of : handed_over.txns) {
     TxnMeta txn = of.txn;
-    txn.sequence = 0;  // nobody here knows since when it has which: no savepoint gives them back
     for (const HeldLock& lock : of.locks) {
+      txn.sequence = lock.since;
       locks_.OnAcquired(txn, lock.key, lock.strength, LockDurability::kUnreplicated);
     }
   }

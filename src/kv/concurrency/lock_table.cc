@@ -454,7 +454,7 @@ void LockTable::DropHolders(SpanRef span, Woken& woken, const Predicate& goes) {
 }
 
 LockTable::Exported LockTable::Export(std::string_view start, size_t bytes_max) const {
-  constexpr size_t kBytesOfLock = 16;  // beside its key
+  constexpr size_t kBytesOfLock = 20;  // beside its key
   constexpr size_t kBytesOfTxn = 128;
   Exported out;
   absl::flat_hash_map<std::string, size_t> places;  // by transaction
@@ -473,7 +473,7 @@ LockTable::Exported LockTable::Export(std::string_view start, size_t bytes_max) 
       if (first) out.locks.txns.emplace_back();
       TxnLocks& of = out.locks.txns[place];
       if (first || holder.txn.sequence > of.txn.sequence) of.txn = holder.txn;
-      of.locks.push_back({it->first, holder.strength});
+      of.locks.push_back({it->first, holder.strength, holder.since});
     }
   }
   return out;

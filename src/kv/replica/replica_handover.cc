@@ -14,6 +14,15 @@ namespace {
 // What one command carries. More locks than this are a bulk change's.
 constexpr size_t kHandOverBytesMax = 1 << 20;
 
+// HeldLock::since is a field of commands from the version on that brought this feature.
+constexpr Feature kLockSequences = Feature::kZones;
+
+void ForgetSequences(LockHandover& handed_over) {
+  for (TxnLocks& of : handed_over.txns) {
+    for (HeldLock& lock : of.locks) lock.since = 0;
+  }
+}
+
 }  // namespace
 
 // B11, R6. Inside a cycle. A lease with nothing to hand over goes at once.
@@ -94,6 +103,7 @@ void Replica::ContinueHandOver(MonoTime now) {
   auto proposal = std::make_shared<Proposal>();
   proposal->command.lease_sequence = current_lease_.sequence;
   const size_t carried = CountLocks(locks.locks);
+  if (!host_.HasFeature(kLockSequences)) ForgetSequences(locks.locks);
   proposal->command.lock_handover = std::move(locks.locks);
   if (!ProposeOne(*proposal).ok()) {
     if (required) return (void)TransferNow(target, now).ok();

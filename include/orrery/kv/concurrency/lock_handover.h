@@ -17,8 +17,14 @@ namespace orrery::kv {
 struct HeldLock {
   std::string key;
   storage::LockStrength strength = storage::LockStrength::kNone;
+  uint32_t since = 0;  // sequence number of the first request that locked; 0: unknown, and no savepoint releases it
   friend bool operator==(const HeldLock&, const HeldLock&) = default;
-  template <class V> void Visit(V& v) { v(1, key); v(2, strength); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, key);
+    v(2, strength);
+    v(3, since);
+  }
 };
 
 // Of a transaction anchored on the range and not known to be finished there: the marks a record would have to honour.
