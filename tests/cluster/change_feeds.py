@@ -32,10 +32,14 @@ CHANGES = (
 
 
 class Webhook(http.server.BaseHTTPRequestHandler):
-    parts, is_up = [], True
+    parts, expectations, is_up = [], set(), True
 
     def do_POST(self):
-        body = self.rfile.read(int(self.headers["Content-Length"]))
+        length = int(self.headers["Content-Length"])
+        body = self.rfile.read(length)
+        if len(body) < length:  # the sender was killed
+            return
+        self.expectations.add(self.headers["Expect"])
         accepts = self.is_up and self.headers["Authorization"] == "Bearer secret"
         if accepts:
             self.parts.append((self.headers["Idempotency-Key"], body))
@@ -123,6 +127,7 @@ def test(run):
     for parts in (lambda: Webhook.parts[:], files):
         run.wait_until(lambda: any(b"the end" in body for _, body in parts()), 90, "the feed catches up", 0.3)
         replay(session, parts())
+    check(Webhook.expectations == {None}, f"the sender waits for an interim response: {Webhook.expectations}")
     run.wait_until(lambda: redis("KEYS *") == [b"other"], 30, "a schema change invalidates the table")
     await_job(hopeless, "state = 'failed' AND error ~ 'max_lag'")
     await_job(brief, "state = 'done'")

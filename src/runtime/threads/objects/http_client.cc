@@ -79,6 +79,8 @@ class HttpClient::Connection {
   StatusOr<HttpAnswer> Call(const Context& context, const HttpRequest& request) {
     HeaderList headers;
     for (const std::string& header : request.headers) headers.Add(header);
+    // Above 1 MiB, libcurl would wait a second for "100 Continue", which many webhook receivers never send.
+    if (request.method == "POST") headers.Add("Expect:");
     AnswerBuffer answer{.bytes_max = request.answer_bytes_max};
     std::array<char, CURL_ERROR_SIZE> details{};
     Prepare(request, headers, answer, details.data());
