@@ -48,6 +48,23 @@ def choices(session):
     plans(session, "SELECT * FROM c WHERE id NOT IN (SELECT b FROM a)", "Anti Join")
 
 
+def queue_heads(session):
+    """Statistics may say that all or most jobs are ready, but the finished ones collect at the head of the table."""
+    for index in ("(id) WHERE state = 'ready'", "(state, id)"):
+        for rows, done in ((1000, 0), (20_000, 0), (20_000, 10_000)):
+            session.query("CREATE TABLE jobs (id int PRIMARY KEY, state text, arguments text)")
+            session.query(f"INSERT INTO jobs SELECT i, CASE WHEN i <= {done} THEN 'done' ELSE 'ready' END, 'x'"
+                          f" FROM generate_series(1, {rows}) i")
+            session.query(f"CREATE INDEX jobs_ready ON jobs {index}")
+            session.query("ANALYZE jobs")
+            ready = "SELECT * FROM jobs WHERE state = 'ready'"
+            for ending in ("ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED", "ORDER BY id LIMIT 20", "LIMIT 1"):
+                plans(session, f"{ready} {ending}", "jobs_ready")
+            plans(session, f"{ready} ORDER BY id LIMIT 9000", "!jobs_ready")
+            plans(session, ready, "!jobs_ready")
+            session.query("DROP TABLE jobs")
+
+
 def controls(session):
     plans(session, JOIN, "Lookup Join")
     for off, *parts in ((["nestloop", "mergejoin"], "Hash Join", "!First Rows"),
@@ -143,6 +160,7 @@ def test(run):
         plans(session, "SELECT * FROM a JOIN b ON b.id = a.b WHERE b.name = 'b7'", "using a_b")
         session.query("ANALYZE")
         choices(session)
+        queue_heads(session)
         controls(session)
         parameters(session)
         sampling(cluster, session)

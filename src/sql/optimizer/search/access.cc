@@ -128,7 +128,26 @@ class OrderMatcher {
   int direction_ = 0;
 };
 
+// Whether `better` finds the rows of `access` in the same order, and needs only some of its filter.
+bool FiltersLess(const Access& better, const Access& access) {
+  if (better.cost.startup >= cost::kDisabled || better.match.skips_first || better.sorted < access.sorted) return false;
+  const Conjuncts& filter = access.match.rest;
+  const auto is_in_filter = [&](const ExprPtr& e) { return std::ranges::count(filter, e) > 0; };
+  return better.match.rest.size() < filter.size() && std::ranges::all_of(better.match.rest, is_in_filter);
+}
+
 }  // namespace
+
+void ChargeRejectedRowsFirst(std::span<Access> accesses) {
+  for (Access& access : accesses) {
+    double rejected = 0;
+    for (const Access& other : accesses) {
+      if (!FiltersLess(other, access)) continue;
+      rejected = std::max({rejected, access.entries - other.entries, access.is_bounded() ? 0 : kFullScanRowsMin});
+    }
+    access.cost = cost::InBatches(access.cost, access.entries, rejected);
+  }
+}
 
 bool IsIndexOnly(const Relation& scan, uint32_t index, const ColumnSet& columns) {
   for (size_t i = 0; i < scan.columns.size(); ++i) {

@@ -73,6 +73,10 @@ class AccessPaths {
   std::span<const std::string> hinted_;  // names of indexes
 };
 
+// For a reader that may stop early. An access that tests conditions which another one answers, in the same order, is
+// charged for the rows that it rejects as if they all came first, as the finished jobs of a queue do.
+void ChargeRejectedRowsFirst(std::span<Access> accesses);
+
 // Whether the entries of the index have all these columns of the scan.
 bool IsIndexOnly(const Relation& scan, uint32_t index, const ColumnSet& columns);
 

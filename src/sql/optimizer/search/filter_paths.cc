@@ -63,6 +63,7 @@ Candidates Planner::PlanScan(const RelationPtr& scan, const Conjuncts& conjuncts
   const Filtering filter = EstimateFilter(conjuncts, Outputs(*scan), goal.runs * all);
   const AccessPaths paths(context_, *scan, context_.needed());
   std::vector<Access> accesses = paths.All(conjuncts, goal.order);
+  if (goal.wants_startup) ChargeRejectedRowsFirst(accesses);
   const double rows = std::min(all * filter.part, std::ranges::min_element(accesses, {}, &Access::entries)->entries);
   const bool is_settled = accesses.size() == 1 && accesses[0].match.is_one_row();
   auto alternatives = is_settled ? std::nullopt : paths.BestUnion(conjuncts);
