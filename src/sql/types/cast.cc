@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/range_types.h"

@@ -4,6 +4,7 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/time_zone.h"
 
 namespace orrery::sql {
