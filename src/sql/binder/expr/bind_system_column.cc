@@ -56,10 +56,9 @@ StatusOr<ExprPtr> ColumnResolver::SystemColumn(const ScopeTable& of, const Scope
     ASSIGN_OR_RETURN(value, functions_.CallFunction("xid", {WithoutAssigningId(*number)}, position));
   } else if ((name == "cmin" || name == "cmax") && of.table->virtual_table) {
     value = MakeConstant({oid::kCid}, Datum::Int(0));
-  } else if (name == "ctid" && of.table->key().size() == 1 && IsInteger(of.present.type.oid)) {
+  } else if (name == "ctid" && of.only_key.id != 0 && IsInteger(of.only_key.type.oid)) {
     // A number that is the row's key says which row it is; other keys do not fit into one.
-    auto address = std::make_shared<Expr>(
-        *Represented(MakeColumn(of.present.id, of.present.type, full), oid::kTid));
+    auto address = std::make_shared<Expr>(*Represented(MakeColumn(of.only_key.id, of.only_key.type, full), oid::kTid));
     address->name = full;
     value = std::move(address);
   }

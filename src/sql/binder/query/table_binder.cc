@@ -14,6 +14,17 @@
 #include "sql/binder/expr/type_coercer.h"
 
 namespace orrery::sql {
+namespace {
+
+template <class ColumnAt>
+void SetIdentityColumns(ScopeTable& named, const ColumnAt& column_at) {
+  if (named.table->key().empty()) return;
+  const std::vector<uint32_t> identity = IdentityOf(*named.table);
+  named.present = column_at(identity[0]);
+  if (identity.size() == (named.table->family ? 2 : 1)) named.only_key = column_at(identity.back());
+}
+
+}  // namespace
 
 StatusOr<RelationPtr> TableBinder::ScanOf(const TablePtr& table, const std::string& alias, uint32_t mention,
                                           Scope& scope) {
@@ -52,7 +63,7 @@ StatusOr<RelationPtr> TableBinder::ScanOf(const TablePtr& table, const std::stri
     }
   }
   const bool is_named = !scope.tables.empty() && scope.tables.back().table == table;
-  if (is_named && !table->key().empty()) scope.tables.back().present = scan->columns[IdentityOf(*table)[0]];
+  if (is_named) SetIdentityColumns(scope.tables.back(), [&](uint32_t ordinal) { return scan->columns[ordinal]; });
   return scan;
 }
 
@@ -80,11 +91,10 @@ StatusOr<std::vector<IndexExprs>> TableBinder::IndexExpressions(const Table& tab
 Scope TableBinder::RowScope(const TablePtr& table, const std::string& alias, std::span<const ColumnId> row) {
   Scope scope;
   scope.tables.push_back({alias, table->schema_name, table->name(), table});
-  if (!table->key().empty()) {
-    const uint32_t ordinal = IdentityOf(*table)[0];
-    const ColumnDescriptor& first = table->columns()[ordinal];
-    scope.tables.back().present = {row[ordinal], first.name, first.full_type()};
-  }
+  SetIdentityColumns(scope.tables.back(), [&](uint32_t ordinal) {
+    const ColumnDescriptor& column = table->columns()[ordinal];
+    return RelationColumn{row[ordinal], column.name, column.full_type()};
+  });
   for (size_t i = 0; i < row.size(); ++i) {
     const ColumnDescriptor& column = table->columns()[i];
     if (column.hidden) continue;
