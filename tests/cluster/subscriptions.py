@@ -32,6 +32,26 @@ def row_filter(run, publisher, subscriber):
     expect(subscriber, "SELECT sum(id * own) FROM few", "6")
 
 
+def rows_without_keys(run, publisher, subscriber):
+    """Under REPLICA IDENTITY FULL, one of several equal rows changes, however the subscriber stores the table."""
+    for session in publisher, subscriber:
+        session.query("CREATE TABLE bare (); CREATE TABLE places (id int PRIMARY KEY DEFERRABLE, v int)")
+    publisher.query("CREATE TABLE parted (a int); CREATE TABLE keyed (a int)")
+    subscriber.query("CREATE TABLE parted (a int) PARTITION BY LIST (a); CREATE TABLE rest PARTITION OF parted DEFAULT;"
+                     "CREATE TABLE ones PARTITION OF parted FOR VALUES IN (1);"
+                     "CREATE TABLE keyed (a int, own uuid PRIMARY KEY DEFAULT gen_random_uuid())")
+    for table in "bare", "places", "parted", "keyed":
+        publisher.query(f"ALTER TABLE {table} REPLICA IDENTITY FULL")
+    subscriber.query("ALTER SUBSCRIPTION everything REFRESH PUBLICATION")
+    replicated.await_copy(run, subscriber)
+    publisher.query("INSERT INTO bare SELECT FROM generate_series(1, 3); DELETE FROM bare WHERE ctid = '(0,1)';"
+                    "INSERT INTO places VALUES (1, 1), (2, 2); UPDATE places SET id = 3 - id")
+    for table in "parted", "keyed":
+        publisher.query(f"INSERT INTO {table} VALUES (1), (1), (1), (2); DELETE FROM {table} WHERE ctid = '(0,1)';"
+                        f"UPDATE {table} SET a = 3 WHERE ctid = '(0,2)'")
+    replicated.compare(run, publisher, subscriber, ("bare", "places", "parted", "(SELECT a FROM keyed)"))
+
+
 def test(run):
     postgres, cluster = replicated.start_postgres(run), replicated.start_cluster(run)
     publisher, subscriber = postgres.session(1, 60), cluster.session(1)
@@ -39,6 +59,7 @@ def test(run):
     for session in subscriber, publisher:  # a type without equality, and equal values that differ
         session.query("ALTER TABLE heap ALTER doc TYPE json")
     publisher.query("INSERT INTO heap VALUES (1.00, '{}'); DELETE FROM heap WHERE scale(n) = 2")
+    rows_without_keys(run, publisher, subscriber)
     conflict(run, publisher, subscriber)
     subscriber = cluster.session(2)
 

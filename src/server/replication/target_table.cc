@@ -27,6 +27,17 @@ const sql::Table::Index* FindLocalKey(const pgoutput::Relation& relation, const 
   return nullptr;
 }
 
+// The columns that tell apart local rows whose replicated values are equal.
+std::string RowIdentifier(const sql::Table& table) {
+  std::vector<std::string> names;
+  if (table.descriptor.is_partitioned()) names.emplace_back("tableoid");
+  for (const sql::Table::KeyPart& part : table.key()) {
+    const sql::ColumnDescriptor& column = table.columns()[part.ordinal];
+    names.push_back(column.hidden ? "ctid" : QuotedName(column.name));
+  }
+  return absl::StrJoin(names, ", ");
+}
+
 }  // namespace
 
 StatusOr<TargetTable> TargetTable::Match(const pgoutput::Relation& relation, const sql::TablePtr& table) {
@@ -70,12 +81,13 @@ StatusOr<std::string> TargetTable::Condition(const pgoutput::Tuple& row, LocalSq
     // Equal values can differ, like 1.0 and 1.00. COALESCE gives the parameter the column's type.
     if (!is_key_unique_) terms.push_back(absl::StrCat(name, "::text = coalesce(", value, ", ", name, ")::text"));
   }
-  if (terms.empty())
+  if (terms.empty() && (is_key_unique_ || !columns_.empty()))
     return Status(Code::kFailedPrecondition, "55000",
                   "the publisher did not send a replica identity for table " + name_);
-  const std::string condition = " WHERE " + absl::StrJoin(terms, " AND ");
-  return is_key_unique_ ? condition
-                        : absl::StrCat(" WHERE ctid IN (SELECT ctid FROM ", Target(), condition, " LIMIT 1)");
+  const std::string condition = " WHERE " + (terms.empty() ? "true" : absl::StrJoin(terms, " AND "));
+  if (is_key_unique_) return condition;
+  const std::string identifier = RowIdentifier(*table_);
+  return absl::StrCat(" WHERE (", identifier, ") IN (SELECT ", identifier, " FROM ", Target(), condition, " LIMIT 1)");
 }
 
 Status TargetTable::Update(LocalSql& sql, const pgoutput::Message& change) const {

@@ -59,15 +59,16 @@ Status TriggerCommands::SwitchForSession(const ParsedTableName& name, const Swit
   return state_.settings.Set(kTables, tables, SettingScope::kSession);
 }
 
+// As in PostgreSQL, a replica skips deferrable unique and exclusion constraints too: it applies a statement row by row.
 void RemoveDisabledChecks(const Settings& settings, std::vector<ForeignKeyWork>& work) {
   const bool none = settings.hot().is_replica;
   const std::string tables = "," + settings.Get(kTables).value_or("");
   std::erase_if(work, [&](const ForeignKeyWork& each) {
+    if (each.kind == ForeignKeyWork::Kind::kKeyWritten) return none && each.is_deferrable();
     const bool of_child = each.kind == ForeignKeyWork::Kind::kChildWritten;
     const Table& changed = of_child ? *each.use.child : *each.use.parent;
-    const bool is_foreign = each.kind != ForeignKeyWork::Kind::kKeyWritten;
-    return is_foreign && (none || changed.descriptor.ignores_foreign_keys ||
-                          (tables.size() > 1 && tables.find("," + EntryOf(changed)) != std::string::npos));
+    return none || changed.descriptor.ignores_foreign_keys ||
+           (tables.size() > 1 && tables.find("," + EntryOf(changed)) != std::string::npos);
   });
 }
 
