@@ -171,8 +171,8 @@ Status ArchiverTask::Step(const Context& context, const ArchiveSettings& setting
 Status ArchiverTask::Begin(const Context& context, const Place& place, const Status& cause) {
   const bool is_broken = !cause.ok();
   // Until the backup is there, the archive may still go on where it was, and keeps its own protection.
-  ASSIGN_OR_RETURN(const auto protection, HeldProtection::Begin(context, deps_.database, "new archive",
-                                                                deps_.database.Now(), kProtectedFor));
+  ASSIGN_OR_RETURN(const auto protection,
+                   HeldProtection::Begin(context, deps_.database, "new archive", deps_.database.Now(), kProtectedFor));
   ASSIGN_OR_RETURN(const Manifest backup, CreateBackup(context, deps_, {.place = place}, nullptr));
   RETURN_IF_ERROR(protection->Check(context));
   if (is_broken) {
@@ -214,13 +214,12 @@ Status ArchiverTask::GoOn(const Context& context) {
   const Timestamp from = status_.watermark;
   if (deps_.planted == PlantedBug::kReachesUnstored)
     RETURN_IF_ERROR(Change(context, [&](ArchiveStatus& status) { status.watermark = to; }));
-  ASSIGN_OR_RETURN(const std::optional<Manifest> segment,
-                   ArchiveSegment(context, deps_, *repository_,
-                                  {.parent = status_.last,
-                                   .from = from,
-                                   .quiet_until = status_.quiet_until,
-                                   .to = to,
-                                   .is_due = since_last >= quiet_pause_}));
+  ASSIGN_OR_RETURN(const std::optional<Manifest> segment, ArchiveSegment(context, deps_, *repository_,
+                                                                         {.parent = status_.last,
+                                                                          .from = from,
+                                                                          .quiet_until = status_.quiet_until,
+                                                                          .to = to,
+                                                                          .is_due = since_last >= quiet_pause_}));
   const bool was_failing = !status_.error.empty();
   RETURN_IF_ERROR(Change(context, [&](ArchiveStatus& status) {
     if (segment) {

@@ -14,7 +14,7 @@ namespace {
 using runtime::Context;
 
 constexpr uint64_t kHeldBytesMax = 256ull << 20;
-constexpr uint64_t kBlockBytes = 4ull << 20;    // of an answer
+constexpr uint64_t kBlockBytes = 4ull << 20;  // of an answer
 // The objects of one manifest, as far as they are of the span.
 class Run {
  public:

@@ -196,8 +196,7 @@ Status Creation::Run(const Context& context, const Manifest* parent, HeldProtect
 
 // What the lost node has written counts as if this one had.
 Status Creation::TakeFinished(const Context& context) {
-  ASSIGN_OR_RETURN(const std::vector<FinishedPortion> portions,
-                   ReadPortions(context, deps_.database, manifest_.id));
+  ASSIGN_OR_RETURN(const std::vector<FinishedPortion> portions, ReadPortions(context, deps_.database, manifest_.id));
   std::vector<kv::Span> finished;
   for (const FinishedPortion& portion : portions) {
     std::ranges::copy(portion.spans, std::back_inserter(finished));
@@ -337,8 +336,8 @@ StatusOr<Manifest> CreateBackup(const Context& context, const ServiceDeps& deps,
                      HeldProtection::Begin(context, deps.database, owner, since, kProtectedFor, deps.lost_after / 3));
     Creation creation(deps, options, observer, *repository, owner);
     if (begun) deps.log.Info("a backup goes on that a lost node has begun", {{"backup", begun->manifest.id}});
-    const Status status = begun ? creation.GoOn(context, *begun, before, *protection)
-                                : creation.Run(context, before, *protection);
+    const Status status =
+        begun ? creation.GoOn(context, *begun, before, *protection) : creation.Run(context, before, *protection);
     if (status.ok()) {
       // W4. A node that has taken the backup over deletes it if it fails, so only the owner may report it as made.
       ASSIGN_OR_RETURN(const bool is_ours,

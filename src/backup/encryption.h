@@ -59,7 +59,7 @@ class Keyring {
   const Unencrypted unencrypted_;
   runtime::Mutex mutex_{"backup_keys"};
   std::string salt_ ABSL_GUARDED_BY(mutex_);
-  bool has_settled_ ABSL_GUARDED_BY(mutex_) = false;  // on that salt
+  bool has_settled_ ABSL_GUARDED_BY(mutex_) = false;                       // on that salt
   std::map<std::string, Keys, std::less<>> keys_ ABSL_GUARDED_BY(mutex_);  // by salt; never erased
 };
 

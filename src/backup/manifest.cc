@@ -13,8 +13,7 @@ uint64_t RowChecksum(std::string_view key_in_table, std::string_view value) {
 
 std::string ExtentName(const Manifest& manifest) {
   if (IsOfWholeCluster(manifest)) return "cluster";
-  return manifest.table.empty() ? manifest.database
-                                : manifest.database + "." + manifest.schema + "." + manifest.table;
+  return manifest.table.empty() ? manifest.database : manifest.database + "." + manifest.schema + "." + manifest.table;
 }
 
 }  // namespace orrery::backup

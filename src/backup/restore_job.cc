@@ -261,8 +261,8 @@ Status RestoreJob::BeginProgress() {
   const Manifest& last = chain_.back();
   const std::string history = " of " + last.cluster_id + " " + std::to_string(last.timeline);
   const auto wait = [this] { Tell("waiting for a node that restores the same"); };
-  ASSIGN_OR_RETURN(progress_, RestoreProgress::Begin(context_, deps_, what.place.address.url,
-                                                     wire::Encode(what) + history, wait));
+  ASSIGN_OR_RETURN(progress_,
+                   RestoreProgress::Begin(context_, deps_, what.place.address.url, wire::Encode(what) + history, wait));
   for (const UnfinishedRestore::Storage& storage : progress_->restore().storages)
     command_.storages[storage.from] = storage.to;
   return OkStatus();
@@ -278,9 +278,8 @@ Status RestoreJob::NoteStorages() {
 
 Status RestoreJob::TakeFormerTotals() {
   for (const TableTotals& sum : progress_->sums()) {
-    const auto copy = std::find_if(copies_.begin(), copies_.end(), [&](const Copy& each) {
-      return each.storage.from_storage == DescriptorId(sum.id);
-    });
+    const auto copy = std::find_if(copies_.begin(), copies_.end(),
+                                   [&](const Copy& each) { return each.storage.from_storage == DescriptorId(sum.id); });
     const bool is_known = copy != copies_.end() && copy->totals.AddCounted(sum.name, sum.rows, sum.checksum) &&
                           copy->noted.AddCounted(sum.name, sum.rows, sum.checksum);
     if (!is_known) return DataLossError("an unfinished restore has rows of an unknown table");

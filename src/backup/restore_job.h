@@ -89,8 +89,8 @@ class RestoreJob {
   std::unique_ptr<RestoreProgress> progress_;  // null: a dry run
   MonoTime next_note_;
   sql::RestoreResult made_;
-  std::vector<std::string> made_notices_;  // about the new database or schema
-  std::vector<Copy> copies_;  // by `from_prefix`
+  std::vector<std::string> made_notices_;                  // about the new database or schema
+  std::vector<Copy> copies_;                               // by `from_prefix`
   std::vector<std::pair<std::string, uint64_t>> objects_;  // to read: the ends of their spans, and their bytes
   size_t objects_read_ = 0;
   Progress shown_;

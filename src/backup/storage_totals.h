@@ -23,7 +23,7 @@ class StorageTotals {
   bool AddCounted(std::string_view prefix, uint64_t count, uint64_t checksum);
 
   struct OfIndex {
-    std::string prefix;    // of its keys, without the table's
+    std::string prefix;  // of its keys, without the table's
     uint64_t count = 0;
     uint64_t checksum = 0;  // the sum of RowChecksum: in whatever order they come
     friend bool operator==(const OfIndex&, const OfIndex&) = default;

@@ -17,9 +17,7 @@ template <class Work>
 std::string HeaderKey(std::string_view id) {
   return kv::ClusterKey(Work::kRecords) + std::string(id);
 }
-std::string PortionsPrefix(std::string_view id) {
-  return kv::ClusterKey(kFinishedPortions) + std::string(id) + "/";
-}
+std::string PortionsPrefix(std::string_view id) { return kv::ClusterKey(kFinishedPortions) + std::string(id) + "/"; }
 
 template <class Record>
 StatusOr<std::optional<Record>> Parsed(const kv::Batch& read, size_t position) {
@@ -96,8 +94,8 @@ StatusOr<std::vector<Work>> ListUnfinished(const Context& context, kv::Database&
 }
 
 template <class Work>
-StatusOr<bool> TakeOver(const Context& context, kv::Database& database, const Work& work,
-                        std::string_view new_owner, Duration silence) {
+StatusOr<bool> TakeOver(const Context& context, kv::Database& database, const Work& work, std::string_view new_owner,
+                        Duration silence) {
   bool is_ours = false;
   RETURN_IF_ERROR(database.RunTxn(context, "work goes on", [&](kv::Txn& txn) -> Status {
     is_ours = false;
@@ -192,15 +190,15 @@ Status ForgetWith(const Context& context, kv::Txn& txn, const Work& work) {
 }
 
 // NOLINTBEGIN(bugprone-macro-parentheses): a type takes none
-#define ORRERY_UNFINISHED(Work)                                                                                      \
-  template Status NoteBegun(const Context&, kv::Database&, const Work&);                                             \
-  template StatusOr<std::vector<Work>> ListUnfinished(const Context&, kv::Database&);                                \
-  template StatusOr<bool> TakeOver(const Context&, kv::Database&, const Work&, std::string_view, Duration);          \
-  template StatusOr<bool> GiveUp<Work>(const Context&, kv::Database&, std::string_view, std::string_view);           \
-  template StatusOr<bool> IsSilent(const Context&, kv::Database&, const Work&, Duration);                            \
-  template StatusOr<bool> IsAbandoned(const Context&, kv::Database&, const Work&);                                   \
-  template Status Forget<Work>(const Context&, kv::Database&, std::string_view);                                     \
-  template Status RewriteWith(const Context&, kv::Txn&, const Work&);                                                \
+#define ORRERY_UNFINISHED(Work)                                                                             \
+  template Status NoteBegun(const Context&, kv::Database&, const Work&);                                    \
+  template StatusOr<std::vector<Work>> ListUnfinished(const Context&, kv::Database&);                       \
+  template StatusOr<bool> TakeOver(const Context&, kv::Database&, const Work&, std::string_view, Duration); \
+  template StatusOr<bool> GiveUp<Work>(const Context&, kv::Database&, std::string_view, std::string_view);  \
+  template StatusOr<bool> IsSilent(const Context&, kv::Database&, const Work&, Duration);                   \
+  template StatusOr<bool> IsAbandoned(const Context&, kv::Database&, const Work&);                          \
+  template Status Forget<Work>(const Context&, kv::Database&, std::string_view);                            \
+  template Status RewriteWith(const Context&, kv::Txn&, const Work&);                                       \
   template Status ForgetWith(const Context&, kv::Txn&, const Work&)
 // NOLINTEND(bugprone-macro-parentheses)
 

@@ -25,7 +25,12 @@ struct UnfinishedBackup {
   std::string url;
   std::string owner;  // of its protection; empty: nobody goes on with it
   const std::string& id() const { return manifest.id; }
-  template <class V> void Visit(V& v) { v(1, manifest); v(2, url); v(3, owner); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, manifest);
+    v(2, url);
+    v(3, owner);
+  }
 };
 
 struct UnfinishedRestore {
@@ -36,20 +41,31 @@ struct UnfinishedRestore {
   struct Storage {
     DescriptorId from;
     DescriptorId to;
-    template <class V> void Visit(V& v) { v(1, from); v(2, to); }
+    template <class V>
+    void Visit(V& v) {
+      v(1, from);
+      v(2, to);
+    }
   };
 
-  std::string name;         // unique
+  std::string name;  // unique
   std::string url;
-  std::string owner;        // as above
-  std::string what;         // comes back, and as of when: who wants the same goes on with it
-  std::string database;     // that was made for it; empty: none was
+  std::string owner;     // as above
+  std::string what;      // comes back, and as of when: who wants the same goes on with it
+  std::string database;  // that was made for it; empty: none was
   DescriptorId database_id;
   std::vector<Storage> storages;  // none: they are not made yet
   DescriptorId schema_id;         // of the schema that was created for a table; none: it existed
   const std::string& id() const { return name; }
-  template <class V> void Visit(V& v) {
-    v(1, name); v(2, url); v(3, owner); v(4, what); v(5, database); v(6, database_id); v(7, storages);
+  template <class V>
+  void Visit(V& v) {
+    v(1, name);
+    v(2, url);
+    v(3, owner);
+    v(4, what);
+    v(5, database);
+    v(6, database_id);
+    v(7, storages);
     v(8, schema_id);
   }
 };
@@ -60,7 +76,12 @@ struct FinishedPortion {
   std::vector<DataObject> objects;  // of a backup
   // Of ids: what the rows in these spans add to the totals. Of a restore for each index, whose prefix is the name.
   std::vector<TableTotals> sums;
-  template <class V> void Visit(V& v) { v(1, spans); v(2, objects); v(3, sums); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, spans);
+    v(2, objects);
+    v(3, sums);
+  }
 };
 Status NotePortion(const runtime::Context& context, kv::Database& database, std::string_view id,
                    const FinishedPortion& portion);

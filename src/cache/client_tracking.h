@@ -27,8 +27,8 @@ class ClientTracking {
   };
   struct Mode {
     Choice choice = Choice::kAll;
-    bool is_broadcast = false;  // of all rows, whoever reads them
-    bool has_no_loop = false;   // the client may do without its own changes; it hears of them all the same
+    bool is_broadcast = false;          // of all rows, whoever reads them
+    bool has_no_loop = false;           // the client may do without its own changes; it hears of them all the same
     std::vector<std::string> prefixes;  // of is_broadcast; none: all keys
   };
 

@@ -176,7 +176,7 @@ class Connection {
   bool has_spoken_ = false;
   std::map<std::string, std::unique_ptr<SqlLink>, std::less<>> links_;  // by database; empty: nobody knows who this is
   Heads heads_;
-  std::optional<EntryInHand> in_hand_;                                  // during a transaction
+  std::optional<EntryInHand> in_hand_;  // during a transaction
   TableShapePtr wanted_;
   SqlLink* only_link_ = nullptr;  // during a transaction
   Transaction transaction_;

@@ -25,9 +25,9 @@ namespace orrery::cli {
 namespace {
 
 using Json = nlohmann::ordered_json;
+using backup::ExtentName;
 using server::BackupReport;
 using server::JobKind;
-using backup::ExtentName;
 
 constexpr const char* kUrlHelp =
     "Backup location: s3://bucket/prefix?endpoint=https://host&region=name, or file:///path";
@@ -108,9 +108,11 @@ std::string ChecksumText(uint64_t number) {
 Json TablesToJson(const std::vector<backup::TableTotals>& tables) {
   Json out = Json::array();
   for (const backup::TableTotals& table : tables)
-    out.push_back(
-        {{"database", table.database}, {"schema", table.schema}, {"table", table.name}, {"rows", table.rows},
-         {"checksum", ChecksumText(table.checksum)}});
+    out.push_back({{"database", table.database},
+                   {"schema", table.schema},
+                   {"table", table.name},
+                   {"rows", table.rows},
+                   {"checksum", ChecksumText(table.checksum)}});
   return out;
 }
 
@@ -149,8 +151,7 @@ int Create(const Settings& settings, const BackupWords& words) {
   server::StartJobRequest request;
   request.create = {
       .place = std::move(*place), .incremental = words.incremental, .database = words.database, .resume = words.resume};
-  if (!words.table.empty() && !words.database.empty())
-    return Fail(TwoThings());
+  if (!words.table.empty() && !words.database.empty()) return Fail(TwoThings());
   if (!words.table.empty()) {
     const auto table = ReadTableName(words.table);
     if (!table.ok()) return Fail(table.status());
@@ -316,8 +317,7 @@ StatusOr<backup::RestoreOptions> RestoreOptionsOf(const BackupWords& words) {
     options.to_database = words.as_database;
     return options;
   }
-  if (!words.database.empty() || !words.as_database.empty())
-    return TwoThings();
+  if (!words.database.empty() || !words.as_database.empty()) return TwoThings();
   ASSIGN_OR_RETURN(const TableName table, ReadTableName(words.table));
   options.database = table.database;
   options.schema = table.schema;
@@ -386,8 +386,7 @@ int Rehearse(const Settings& settings, const BackupWords& words) {
                   {"restore_seconds", double(report.restored.duration_ns) / double(kSecondNs)},
                   {"seconds", seconds}});
   }
-  for (const std::string& notice : report.restored.notices)
-    (void)std::fprintf(stderr, "notice: %s\n", notice.c_str());
+  for (const std::string& notice : report.restored.notices) (void)std::fprintf(stderr, "notice: %s\n", notice.c_str());
   std::printf("%s can be restored as of %s in %.1f s: %s verified, %s passed.\n", words.database.c_str(),
               MomentText(report.restored.to.wall_ns).c_str(), seconds,
               CountText(report.restored.tables.size(), "table").c_str(), CountText(report.checks, "check").c_str());
@@ -476,10 +475,9 @@ Command AddWithPlace(CLI::App& parent, const char* name, const char* help, Run r
 }
 
 void AddAllowMixed(const Command& command) {
-  command.app->add_flag(
-      "--allow-mixed", command.words->allow_mixed,
-      "For a location with mixed passphrases: accept unencrypted backups despite the "
-      "passphrase, and skip those that it cannot decrypt");
+  command.app->add_flag("--allow-mixed", command.words->allow_mixed,
+                        "For a location with mixed passphrases: accept unencrypted backups despite the "
+                        "passphrase, and skip those that it cannot decrypt");
 }
 
 void AddRestore(CLI::App& app) {

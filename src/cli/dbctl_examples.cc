@@ -18,15 +18,13 @@ void AddExamples(CLI::App& app) {
     command->footer(text);
   };
   add("init", {"--host db1:15532 --certs certs"});
-  add("node status", {"--host 127.0.0.1:16532",
-                      "--certs /etc/orrery/certs --format json"});
+  add("node status", {"--host 127.0.0.1:16532", "--certs /etc/orrery/certs --format json"});
   add("node decommission", {"4"});
   add("range move", {"17 --to 4", "17 --to 4,5,6"});
   add("dr assess", {"--host db1:15532 --archive file:///var/backups/orrery"});
   add("dr plan", {"--host db1:15532", "--from archive --archive file:///var/backups/orrery"});
   add("events", {"--since 2h"});
-  add("backup create", {"file:///var/backups/orrery",
-                        "file:///var/backups/orrery --incremental",
+  add("backup create", {"file:///var/backups/orrery", "file:///var/backups/orrery --incremental",
                         "'s3://backups/shop?region=eu-central-1' --database shop"});
   add("backup list", {"file:///var/backups/orrery"});
   add("backup verify", {"file:///var/backups/orrery"});
@@ -39,8 +37,8 @@ void AddExamples(CLI::App& app) {
   add("check-schema", {"schema.sql"});
   add("migrate", {"--from postgresql://postgres@old/shop --to postgresql://postgres@new/shop"});
   add("promote", {"--to postgresql://postgres@standby/shop"});
-  add("import", {"orders.csv orders --dry-run",
-                 "orders.xlsx orders --url postgresql://postgres@127.0.0.1:16432/postgres"});
+  add("import",
+      {"orders.csv orders --dry-run", "orders.xlsx orders --url postgresql://postgres@127.0.0.1:16432/postgres"});
   add("sql", {"'SELECT * FROM orders WHERE id = $1' 42"});
   add("user create", {"ann --password --in staff"});
   add("workload init", {"tpcc --scale 4"});

@@ -15,7 +15,9 @@ class TablePrinter {
  public:
   enum class Form { kTable, kCsv, kJson };  // kJson: an array of objects
   explicit TablePrinter(std::string_view format)
-      : form_(format == "json" ? Form::kJson : format == "csv" ? Form::kCsv : Form::kTable) {}
+      : form_(format == "json"  ? Form::kJson
+              : format == "csv" ? Form::kCsv
+                                : Form::kTable) {}
 
   void Begin(std::vector<std::string> names);
   void Add(const v1::Row& row);

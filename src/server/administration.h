@@ -18,11 +18,10 @@ inline constexpr auto kHealthReportMethod = runtime::Method(81);  // nothing →
 
 inline std::vector<runtime::Method> AdministrativeMethods() {
   using runtime::Method;
-  return {Method::kBootstrap, Method::kStoreStatus, kRangeSplitMethod, kRetireNodeMethod,
-          kEventListMethod,   kStartJobMethod,      kJobMethod,        kJobListMethod,
-          kBackupListMethod,  kArchiveMethod,       kUpgradeMethod,    kv::kRangeAdminMethod,
-          kHealthReportMethod,
-          kRecoveryMethod};
+  return {Method::kBootstrap,  Method::kStoreStatus, kRangeSplitMethod, kRetireNodeMethod,
+          kEventListMethod,    kStartJobMethod,      kJobMethod,        kJobListMethod,
+          kBackupListMethod,   kArchiveMethod,       kUpgradeMethod,    kv::kRangeAdminMethod,
+          kHealthReportMethod, kRecoveryMethod};
 }
 
 inline constexpr std::string_view kDbctlService = "/orrery.Dbctl/";

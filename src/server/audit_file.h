@@ -30,7 +30,8 @@ class AuditFile final : public sql::AuditLog {
   static StatusOr<Classes> ParseClasses(std::string_view text);
   AuditFile(Classes wanted, observability::Logger& log) : wanted_(wanted), log_(&log) {}
   AuditFile(Classes wanted, runtime::Clock& clock, std::unique_ptr<observability::LogSink> sink)
-      : wanted_(wanted), sink_(std::move(sink)),
+      : wanted_(wanted),
+        sink_(std::move(sink)),
         own_log_(std::make_unique<observability::Logger>(clock, *sink_, observability::LogFormat::kJson,
                                                          observability::LogLevel::kInfo)),
         log_(own_log_.get()) {}

@@ -59,15 +59,14 @@ void NodeImpl::RegisterBackupHandlers() {
     if (!ready_) return Unready();
     return backups_->HandleArchive(c, b);
   });
-  runtime_.transport().Serve(kUnchangedMethod,
-                             [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
-                               if (!ready_) return Unready();
-                               UnchangedRequest request;
-                               RETURN_IF_ERROR(wire::Decode(b, request));
-                               const Context limited = c.WithTimeout(kLookForUnchanged);
-                               return wire::Encode(
-                                   UnchangedResponse{store_->FindUnchanged(limited, request.from, request.to)});
-                             });
+  runtime_.transport().Serve(
+      kUnchangedMethod, [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
+        if (!ready_) return Unready();
+        UnchangedRequest request;
+        RETURN_IF_ERROR(wire::Decode(b, request));
+        const Context limited = c.WithTimeout(kLookForUnchanged);
+        return wire::Encode(UnchangedResponse{store_->FindUnchanged(limited, request.from, request.to)});
+      });
 }
 
 std::vector<NodeId> NodeImpl::OtherLiveNodes() const {
@@ -99,23 +98,21 @@ std::vector<kv::Span> NodeImpl::FindUnchanged(const Context& context, Timestamp 
 
 void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) {
   const auto deps = [this] {
-    return backup::ServiceDeps{.runtime = runtime_,
-                               .database = client_->database(),
-                               .catalog = *catalog_,
-                               .log = log_,
-                               .cluster_id = identity_->identity()->cluster_id,
-                               .node = self_.node,
-                               .clock_offset_max = options_.store.max_clock_offset,
-                               .find_unchanged = [this](const Context& c, Timestamp from,
-                                                        Timestamp to) { return FindUnchanged(c, from, to); },
-                               .is_stopping = [this] { return phase_ == Phase::kDraining; },
-                               .check_table = [this](const Context& c, sql::CatalogTxn& catalog,
-                                                     const sql::TablePtr& table) -> Status {
-                                 kv::Database& database = client_->database();
-                                 RETURN_IF_ERROR(
-                                     sql::CheckIndexes(c, database, *functions_, time_zones_.get(), catalog, table));
-                                 return sql::CheckForeignKeys(c, database, catalog, table);
-                               }};
+    return backup::ServiceDeps{
+        .runtime = runtime_,
+        .database = client_->database(),
+        .catalog = *catalog_,
+        .log = log_,
+        .cluster_id = identity_->identity()->cluster_id,
+        .node = self_.node,
+        .clock_offset_max = options_.store.max_clock_offset,
+        .find_unchanged = [this](const Context& c, Timestamp from, Timestamp to) { return FindUnchanged(c, from, to); },
+        .is_stopping = [this] { return phase_ == Phase::kDraining; },
+        .check_table = [this](const Context& c, sql::CatalogTxn& catalog, const sql::TablePtr& table) -> Status {
+          kv::Database& database = client_->database();
+          RETURN_IF_ERROR(sql::CheckIndexes(c, database, *functions_, time_zones_.get(), catalog, table));
+          return sql::CheckForeignKeys(c, database, catalog, table);
+        }};
   };
   BackupWork work;
   work.open = [](const Context& c, const backup::Place& place) { return backup::Repository::Open(c, place); };

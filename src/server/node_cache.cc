@@ -114,12 +114,21 @@ std::vector<sql::CachedKeyRow> NodeImpl::CachedKeyRows(const Context& context) {
 }
 
 sql::QueryEngine* NodeImpl::BuildQueryEngine() {
-  query_engine_ = std::make_shared<sql::QueryEngine>(sql::QueryEngineOptions{
-      .node = self_.node, .runtime = runtime_, .sender = client_->sender(), .version = version_,
-      .functions = *functions_, .time_zones = *time_zones_, .memory = sql_memory_, .metrics = metrics_,
-      .images = kv::NewImageSource(engine_), .cache_bytes = options_.column_cache_bytes,
-      .workers = options_.query_workers, .temp_directory = options_.store_folder,
-      .check_disk_space = [this] { return engine_.CheckSpace().status; }, .planted = options_.store.planted});
+  query_engine_ = std::make_shared<sql::QueryEngine>(
+      sql::QueryEngineOptions{.node = self_.node,
+                              .runtime = runtime_,
+                              .sender = client_->sender(),
+                              .version = version_,
+                              .functions = *functions_,
+                              .time_zones = *time_zones_,
+                              .memory = sql_memory_,
+                              .metrics = metrics_,
+                              .images = kv::NewImageSource(engine_),
+                              .cache_bytes = options_.column_cache_bytes,
+                              .workers = options_.query_workers,
+                              .temp_directory = options_.store_folder,
+                              .check_disk_space = [this] { return engine_.CheckSpace().status; },
+                              .planted = options_.store.planted});
   return query_engine_.get();
 }
 

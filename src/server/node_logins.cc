@@ -30,8 +30,8 @@ std::string MakeApiSecret(runtime::Random& random) {
 
 Status NodeImpl::OpenAudit() {
   if (options_.audit_log.empty()) return OkStatus();
-  ASSIGN_OR_RETURN(audit_, AuditFile::Open(runtime_.clock(), log_, options_.audit_log, options_.audit_classes,
-                                           self_.node));
+  ASSIGN_OR_RETURN(audit_,
+                   AuditFile::Open(runtime_.clock(), log_, options_.audit_log, options_.audit_classes, self_.node));
   return OkStatus();
 }
 
@@ -64,9 +64,10 @@ sql::BuiltInRules NodeImpl::ChooseBuiltInRules() const {
 // Warns where the settings protect less, or lock out more, than the administrator is likely to expect.
 void NodeImpl::CheckLoginSettings(const runtime::Context& context) {
   if (options_.requires_login && (!options_.certificates || options_.certificates->plaintext_too())) {
-    log_.Warning("without TLS (--certs) a program that reaches the node-to-node address can act as a node, and read "
-                 "and change all data without a login",
-                 {{"rpc", options_.rpc_address}});
+    log_.Warning(
+        "without TLS (--certs) a program that reaches the node-to-node address can act as a node, and read "
+        "and change all data without a login",
+        {{"rpc", options_.rpc_address}});
   }
   const auto access = catalog_->FindAccess(context.WithTimeout(sql::pgwire::kAccessTimeout));
   if (!access.ok()) return;  // other conditions report that the cluster does not answer
@@ -81,9 +82,10 @@ void NodeImpl::CheckLoginSettings(const runtime::Context& context) {
 
 void NodeImpl::WarnOfOptionalLogins() {
   if (options_.requires_login || warned_of_logins_.exchange(true)) return;
-  log_.Warning("passwords do not protect this node: start it with --require-login. Without that option the built-in "
-               "rules trust every client on this machine, dbctl backs up and restores without a login, and gRPC "
-               "accepts a certificate in place of a password");
+  log_.Warning(
+      "passwords do not protect this node: start it with --require-login. Without that option the built-in "
+      "rules trust every client on this machine, dbctl backs up and restores without a login, and gRPC "
+      "accepts a certificate in place of a password");
 }
 
 void NodeImpl::ServeAdministration(runtime::Method method, runtime::CallHandler handler) {
@@ -128,23 +130,32 @@ void NodeImpl::StartApi() {
                        .hides_row_data = options_.requires_login};
   api_ = std::make_unique<ApiServer>(ApiServices{
       .sessions = *sessions_, .login = *caller_login_, .dbctl = dbctl_calls_.get(), .admin = std::move(sources)});
-  options_.rpc->Open([this](const runtime::Context& context, runtime::RpcCall& call) {
-    return api_->Serve(context, call);
-  });
+  options_.rpc->Open(
+      [this](const runtime::Context& context, runtime::RpcCall& call) { return api_->Serve(context, call); });
 }
 
 void NodeImpl::TellLogin(const sql::pgwire::LoginReport& report) {
   if (!report.method.empty() && report.method != "trust") WarnOfOptionalLogins();
   if (!report.outcome.ok()) {
     if (report.outcome.message() == kNodeIsFull) crowd_refusals_.fetch_add(1, std::memory_order_relaxed);
-    log_.Info("a client was refused", {{"peer", report.peer}, {"user", report.user}, {"database", report.database},
-                                       {"method", report.method}, {"cause", report.outcome},
+    log_.Info("a client was refused", {{"peer", report.peer},
+                                       {"user", report.user},
+                                       {"database", report.database},
+                                       {"method", report.method},
+                                       {"cause", report.outcome},
                                        {"reason", report.reason}});
   }
   if (!audit_ || !audit_->Wants(sql::AuditClass::kLogin)) return;
-  audit_->Write({.what = sql::AuditClass::kLogin, .user = report.user, .database = report.database,
-                 .application = report.application, .address = report.peer, .command = report.method, .tables = {},
-                 .statement = {}, .reason = report.reason, .outcome = report.outcome});
+  audit_->Write({.what = sql::AuditClass::kLogin,
+                 .user = report.user,
+                 .database = report.database,
+                 .application = report.application,
+                 .address = report.peer,
+                 .command = report.method,
+                 .tables = {},
+                 .statement = {},
+                 .reason = report.reason,
+                 .outcome = report.outcome});
 }
 
 }  // namespace orrery::server

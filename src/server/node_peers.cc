@@ -55,8 +55,9 @@ Status NodeImpl::Exclude(const PeersWord& word) {
 Status NodeImpl::GiveUpIfDamaged(const Status& started) {
   if (started.code() != Code::kDataLoss) return started;
   if (identity_->Members().empty()) {  // a lone node, or its list of the others is damaged as well
-    return Status(started).WithHint("If other nodes have these data, start this one with an empty --store and --join; "
-                                    "if not, check the disk and restore a backup.");
+    return Status(started).WithHint(
+        "If other nodes have these data, start this one with an empty --store and --join; "
+        "if not, check the disk and restore a backup.");
   }
   runtime::MutexLock lock(mutex_);
   outdated_ = "damaged: " + std::string(started.message());

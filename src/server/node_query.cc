@@ -55,11 +55,10 @@ class TextAnswer final : public sql::ResultSink {
 
 StatusOr<std::string> QueryAsNode(const runtime::Context& context, sql::SessionFactory& sessions,
                                   const std::string& database, const std::string& text) {
-  ASSIGN_OR_RETURN(const auto session, sessions.Open(context, {.user = "postgres",
-                                                               .database = database,
-                                                               .parameters = {},
-                                                               .peer = "unix:node",
-                                                               .is_node = true}));
+  ASSIGN_OR_RETURN(
+      const auto session,
+      sessions.Open(
+          context, {.user = "postgres", .database = database, .parameters = {}, .peer = "unix:node", .is_node = true}));
   TextAnswer answer;
   ASSIGN_OR_RETURN(const sql::Progress progress, session->Query(context, text, answer));
   if (progress == sql::Progress::kCopyIn) return UnsupportedError("COPY FROM STDIN here");

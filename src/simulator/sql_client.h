@@ -43,8 +43,8 @@ class SqlClient {
  public:
   explicit SqlClient(ClientEnv& env) : context_(env.context.WithTimeout(20s)) {
     if (env.life->sessions == nullptr) return;
-    auto opened = env.life->sessions->Open(context_, {.user = "postgres", .database = "postgres", .parameters = {},
-                                                      .peer = "simulation"});
+    auto opened = env.life->sessions->Open(
+        context_, {.user = "postgres", .database = "postgres", .parameters = {}, .peer = "simulation"});
     if (opened.ok()) session_ = std::move(*opened);
   }
   Status Run(const std::string& text, SqlAnswer& answer) {

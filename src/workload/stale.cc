@@ -1,7 +1,8 @@
 // Increments counters, and reads them with each kind of staleness. Commits and reads record their timestamps.
+#include <atomic>
+
 #include "absl/strings/str_cat.h"
 #include "workload/builtin.h"
-#include <atomic>
 
 namespace orrery::workload {
 namespace {

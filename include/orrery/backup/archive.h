@@ -21,7 +21,13 @@ struct ArchiveSettings {
   std::string passphrase_file;  // on each node; empty: it is not encrypted
   int64_t started_wall_ns = 0;
   int64_t interval_ns = 3'000'000'000;  // between segments, at least: most of what may be lost with the whole cluster
-  template <class V> void Visit(V& v) { v(1, url); v(2, passphrase_file); v(3, started_wall_ns); v(4, interval_ns); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, url);
+    v(2, passphrase_file);
+    v(3, started_wall_ns);
+    v(4, interval_ns);
+  }
 };
 // It begins with a full backup. AlreadyExists: there is one, somewhere else.
 Status StartArchive(const runtime::Context& context, kv::Database& database, const ArchiveSettings& settings);
@@ -34,25 +40,40 @@ struct ArchiveGap {
   Timestamp from;
   Timestamp to;
   std::string cause;
-  template <class V> void Visit(V& v) { v(1, from); v(2, to); v(3, cause); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, from);
+    v(2, to);
+    v(3, cause);
+  }
 };
 
 inline constexpr std::string_view kArchiveStatus = "archive_status";
 struct ArchiveStatus {
-  NodeId node;           // that works at it
-  uint64_t sequence = 0; // one more with each change of node
-  Timestamp expiration;  // of the node's right to; it renews that while it works
-  std::string url;       // of the place that the rest is about
-  std::string last;      // the newest manifest, which the next one follows
-  Timestamp since;       // from here
-  Timestamp watermark;   // to here the archive has everything, but for the gaps. Zero: it has not begun yet
-  std::vector<ArchiveGap> gaps;   // the last ones, the oldest first
-  std::string error;              // what keeps it from going on; empty: nothing
-  int64_t failing_since_ns = 0;   // wall time
+  NodeId node;                   // that works at it
+  uint64_t sequence = 0;         // one more with each change of node
+  Timestamp expiration;          // of the node's right to; it renews that while it works
+  std::string url;               // of the place that the rest is about
+  std::string last;              // the newest manifest, which the next one follows
+  Timestamp since;               // from here
+  Timestamp watermark;           // to here the archive has everything, but for the gaps. Zero: it has not begun yet
+  std::vector<ArchiveGap> gaps;  // the last ones, the oldest first
+  std::string error;             // what keeps it from going on; empty: nothing
+  int64_t failing_since_ns = 0;  // wall time
   Timestamp quiet_until;  // above the watermark: from there to here nothing was written, which no segment says yet
-  template <class V> void Visit(V& v) {
-    v(1, node); v(2, sequence); v(3, expiration); v(4, url); v(5, last); v(6, since); v(7, watermark); v(8, gaps);
-    v(9, error); v(10, failing_since_ns); v(11, quiet_until);
+  template <class V>
+  void Visit(V& v) {
+    v(1, node);
+    v(2, sequence);
+    v(3, expiration);
+    v(4, url);
+    v(5, last);
+    v(6, since);
+    v(7, watermark);
+    v(8, gaps);
+    v(9, error);
+    v(10, failing_since_ns);
+    v(11, quiet_until);
   }
   // What was committed up to here survives the whole cluster.
   Timestamp SafeUntil() const { return std::max(watermark, quiet_until); }

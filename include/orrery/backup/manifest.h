@@ -20,24 +20,37 @@ enum class Kind : uint8_t {
 
 // One object with the versions of a span, by key (kv::ExportedVersion).
 struct DataObject {
-  std::string name;      // below the place's prefix; ends with the SHA-256 of its bytes
+  std::string name;  // below the place's prefix; ends with the SHA-256 of its bytes
   kv::Span span;
-  uint64_t bytes = 0;    // as stored
+  uint64_t bytes = 0;  // as stored
   uint64_t versions = 0;
   uint64_t read_bytes = 0;  // once read: what it takes of memory
-  template <class V> void Visit(V& v) { v(1, name); v(2, span); v(3, bytes); v(4, versions); v(5, read_bytes); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, name);
+    v(2, span);
+    v(3, bytes);
+    v(4, versions);
+    v(5, read_bytes);
+  }
 };
 
 // What a table holds as of `to`, to compare a restored one with. Not of segments.
 struct TableTotals {
-  uint64_t id = 0;          // its descriptor's
+  uint64_t id = 0;  // its descriptor's
   std::string database;
   std::string schema;
   std::string name;
   uint64_t rows = 0;
-  uint64_t checksum = 0;    // of its rows (RowChecksum), whatever their order
-  template <class V> void Visit(V& v) {
-    v(1, id); v(2, database); v(3, schema); v(4, name); v(5, rows); v(6, checksum);
+  uint64_t checksum = 0;  // of its rows (RowChecksum), whatever their order
+  template <class V>
+  void Visit(V& v) {
+    v(1, id);
+    v(2, database);
+    v(3, schema);
+    v(4, name);
+    v(5, rows);
+    v(6, checksum);
   }
 };
 
@@ -46,27 +59,43 @@ inline constexpr uint32_t kFormatWithBuckets = 2;
 
 struct Manifest {
   uint32_t format = 1;
-  std::string id;            // "20261220T101500Z-3f2a": its place among others by time, and who wrote it
+  std::string id;  // "20261220T101500Z-3f2a": its place among others by time, and who wrote it
   Kind kind = Kind::kFull;
-  std::string parent;        // id of the manifest before it in the chain; empty: none
-  std::string parent_hash;   // SHA-256 of that manifest's bytes
+  std::string parent;       // id of the manifest before it in the chain; empty: none
+  std::string parent_hash;  // SHA-256 of that manifest's bytes
   std::string cluster_id;
-  uint64_t timeline = 1;     // one more with each restore (W8)
-  std::string database;      // of the backup of a part, one database or one table: else empty
+  uint64_t timeline = 1;  // one more with each restore (W8)
+  std::string database;   // of the backup of a part, one database or one table: else empty
   std::string schema;
   std::string table;
-  Timestamp from;            // exclusive
+  Timestamp from;  // exclusive
   Timestamp to;
   int64_t started_wall_ns = 0;
   int64_t finished_wall_ns = 0;
   std::vector<kv::Span> spans;      // what it covers, whole
   std::vector<DataObject> objects;  // by span, without overlap
   std::vector<TableTotals> tables;
-  std::string key_check;     // of an encrypted one: tells a wrong passphrase from damage
-  template <class V> void Visit(V& v) {
-    v(1, format); v(2, id); v(3, kind); v(4, parent); v(5, parent_hash); v(6, cluster_id); v(7, timeline);
-    v(8, database); v(9, schema); v(10, table); v(11, from); v(12, to); v(13, started_wall_ns);
-    v(14, finished_wall_ns); v(15, spans); v(16, objects); v(17, tables); v(18, key_check);
+  std::string key_check;  // of an encrypted one: tells a wrong passphrase from damage
+  template <class V>
+  void Visit(V& v) {
+    v(1, format);
+    v(2, id);
+    v(3, kind);
+    v(4, parent);
+    v(5, parent_hash);
+    v(6, cluster_id);
+    v(7, timeline);
+    v(8, database);
+    v(9, schema);
+    v(10, table);
+    v(11, from);
+    v(12, to);
+    v(13, started_wall_ns);
+    v(14, finished_wall_ns);
+    v(15, spans);
+    v(16, objects);
+    v(17, tables);
+    v(18, key_check);
   }
 };
 

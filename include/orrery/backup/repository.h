@@ -22,7 +22,12 @@ struct Place {
   // For reading a place that an older release has mixed: unencrypted objects are accepted in spite of the passphrase,
   // and manifests that it does not open are skipped.
   bool allow_mixed = false;
-  template <class V> void Visit(V& v) { v(1, address); v(2, passphrase); v(3, allow_mixed); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, address);
+    v(2, passphrase);
+    v(3, allow_mixed);
+  }
 };
 // With the node's own keys of the store. `passphrase_file`: of this node; empty: nothing is encrypted.
 StatusOr<Place> ReadPlace(const runtime::Context& context, const std::string& url, const std::string& passphrase_file);

@@ -25,34 +25,54 @@ struct CreateOptions {
   std::string database;      // all of it, or that of a table; empty: the whole cluster
   std::string schema;
   std::string table;
-  bool resume = false;       // goes on with one that a lost node has begun, if there is any: it is as of then
-  template <class V> void Visit(V& v) {
-    v(1, place); v(2, incremental); v(3, database); v(4, schema); v(5, table); v(6, resume);
+  bool resume = false;  // goes on with one that a lost node has begun, if there is any: it is as of then
+  template <class V>
+  void Visit(V& v) {
+    v(1, place);
+    v(2, incremental);
+    v(3, database);
+    v(4, schema);
+    v(5, table);
+    v(6, resume);
   }
 };
 
 struct RestoreOptions {
   Place place;
-  Timestamp to;              // zero: the newest moment there is
-  std::string database;      // of one table, sequence or view, which comes back beside what is there
+  Timestamp to;          // zero: the newest moment there is
+  std::string database;  // of one table, sequence or view, which comes back beside what is there
   std::string schema;
   std::string table;
   std::string to_schema;
   std::string to_name;
-  bool dry_run = false;      // reads and checks, and changes nothing
-  bool verify = true;        // compares counts and checksums, and indexes with tables, before anybody sees the result
-  std::string to_database;   // a new one, in which `database` comes back: without a table
-  template <class V> void Visit(V& v) {
-    v(1, place); v(2, to); v(3, database); v(4, schema); v(5, table); v(6, to_schema); v(7, to_name); v(8, dry_run);
-    v(9, verify); v(10, to_database);
+  bool dry_run = false;     // reads and checks, and changes nothing
+  bool verify = true;       // compares counts and checksums, and indexes with tables, before anybody sees the result
+  std::string to_database;  // a new one, in which `database` comes back: without a table
+  template <class V>
+  void Visit(V& v) {
+    v(1, place);
+    v(2, to);
+    v(3, database);
+    v(4, schema);
+    v(5, table);
+    v(6, to_schema);
+    v(7, to_name);
+    v(8, dry_run);
+    v(9, verify);
+    v(10, to_database);
   }
 };
 
 struct Progress {
-  std::string phase;         // "reading", "loading table public.orders"
+  std::string phase;  // "reading", "loading table public.orders"
   uint64_t bytes_done = 0;
   uint64_t bytes_total = 0;  // zero: not known
-  template <class V> void Visit(V& v) { v(1, phase); v(2, bytes_done); v(3, bytes_total); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, phase);
+    v(2, bytes_done);
+    v(3, bytes_total);
+  }
 };
 // Called often, and concurrently by the tasks that work. It may wait, which pauses them.
 using Observer = std::function<void(const Progress&)>;
@@ -64,7 +84,14 @@ struct RestoreReport {
   std::vector<TableTotals> tables;
   std::vector<std::string> notices;
   int64_t duration_ns = 0;
-  template <class V> void Visit(V& v) { v(1, manifests); v(2, to); v(3, tables); v(4, notices); v(5, duration_ns); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, manifests);
+    v(2, to);
+    v(3, tables);
+    v(4, notices);
+    v(5, duration_ns);
+  }
 };
 
 struct ServiceDeps {
@@ -78,7 +105,7 @@ struct ServiceDeps {
   // Who makes a backup and has said nothing for so long is taken for lost.
   Duration lost_after = std::chrono::seconds(30);
   Duration noted_every = std::chrono::seconds(10);  // how far a restore is, for whoever goes on
-  PlantedBug planted = PlantedBug::kNone;  // of tests of the tests
+  PlantedBug planted = PlantedBug::kNone;           // of tests of the tests
   // Where nothing was committed after `from` up to `to`, and nothing will be, as the nodes name it for many ranges at
   // once. What is left out is exported. None: everything is.
   std::function<std::vector<kv::Span>(const runtime::Context&, Timestamp from, Timestamp to)> find_unchanged = nullptr;

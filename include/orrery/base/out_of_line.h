@@ -16,11 +16,13 @@ template <class Variant>
 class OutOfLine : public Variant {
  public:
   OutOfLine();
+  // clang-format off
   template <class Alternative>
     requires(!std::is_base_of_v<Variant, std::remove_cvref_t<Alternative>> &&
              std::is_constructible_v<Variant, Alternative>)
   // NOLINTNEXTLINE(google-explicit-constructor,bugprone-forwarding-reference-overload): converts as std::variant does
   OutOfLine(Alternative&& alternative) : Variant(std::forward<Alternative>(alternative)) {}
+  // clang-format on
   OutOfLine(const OutOfLine& other);
   OutOfLine(OutOfLine&& other) noexcept;
   OutOfLine& operator=(const OutOfLine& other);

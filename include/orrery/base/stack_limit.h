@@ -22,7 +22,8 @@ class StackLimit {
   Status Check() const {
     const uintptr_t here = Here();
     const uintptr_t used_bytes = here < start_ ? start_ - here : here - start_;
-    if (used_bytes <= kBytesMax) [[likely]] return OkStatus();
+    if (used_bytes <= kBytesMax) [[likely]]
+      return OkStatus();
     return Status(Code::kResourceExhausted, "54001", "stack depth limit exceeded")
         .WithHint("Nest expressions and subqueries less deeply.");
   }

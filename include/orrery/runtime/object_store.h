@@ -23,7 +23,13 @@ struct ObjectStoreAddress {
   std::string access_key;
   std::string secret_key;
   std::string session_token;
-  template <class V> void Visit(V& v) { v(1, url); v(2, access_key); v(3, secret_key); v(4, session_token); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, url);
+    v(2, access_key);
+    v(3, secret_key);
+    v(4, session_token);
+  }
 };
 
 struct ObjectInfo {

@@ -65,10 +65,10 @@ class RpcPort {
 };
 
 struct RpcClientOptions {
-  std::string address;        // "host:port"
-  std::string authority;      // PEM of who signs the servers' certificates; empty: no TLS
-  std::string certificate;    // PEM; empty: the client shows none
-  std::string key;            // PEM
+  std::string address;      // "host:port"
+  std::string authority;    // PEM of who signs the servers' certificates; empty: no TLS
+  std::string certificate;  // PEM; empty: the client shows none
+  std::string key;          // PEM
   std::vector<std::pair<std::string, std::string>> headers;  // with each call
 };
 

@@ -15,7 +15,7 @@ struct TlsPeer {
   std::string common_name;
   std::string subject;  // "/CN=ann", as pg_stat_ssl has it
   std::string issuer;
-  std::string serial;   // decimal
+  std::string serial;  // decimal
   // Of this end's own certificate, for SCRAM-SHA-256-PLUS: tls-server-end-point (RFC 5929, section 4).
   std::string end_point_binding;
 };

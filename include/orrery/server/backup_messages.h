@@ -215,12 +215,12 @@ struct ArchiveRequest {
 };
 // As it is after the step.
 struct ArchiveResponse {
-  std::string url;              // empty: there is none
-  int64_t reached_wall_ns = 0;  // every moment up to here can be restored, but for the gaps; 0: none yet
-  std::string last_error;       // of the last try to go on; empty: it went well
-  int64_t since_wall_ns = 0;    // the first moment; 0: none yet
+  std::string url;                       // empty: there is none
+  int64_t reached_wall_ns = 0;           // every moment up to here can be restored, but for the gaps; 0: none yet
+  std::string last_error;                // of the last try to go on; empty: it went well
+  int64_t since_wall_ns = 0;             // the first moment; 0: none yet
   std::vector<backup::ArchiveGap> gaps;  // moments in between that cannot be restored; the last ones
-  int64_t lag_ns = 0;           // what would be lost with the whole cluster
+  int64_t lag_ns = 0;                    // what would be lost with the whole cluster
   template <class V>
   void Visit(V& v) {
     v(1, url);

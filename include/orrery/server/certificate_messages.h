@@ -9,19 +9,28 @@
 
 namespace orrery::server {
 
-inline constexpr auto kAuthorityMethod = runtime::Method(50);    // nothing → the authority's certificate
+inline constexpr auto kAuthorityMethod = runtime::Method(50);  // nothing → the authority's certificate
 inline constexpr auto kCertificateMethod = runtime::Method(51);
 
 struct CertificateRequest {
-  std::string token;       // its name and its secret
+  std::string token;  // its name and its secret
   std::string secret;
   std::string public_key;  // PEM, as all that follows
   std::vector<std::string> hosts;
-  template <class V> void Visit(V& v) { v(1, token); v(2, secret); v(3, public_key); v(4, hosts); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, token);
+    v(2, secret);
+    v(3, public_key);
+    v(4, hosts);
+  }
 };
 struct CertificateResponse {
   std::string certificate;
-  template <class V> void Visit(V& v) { v(1, certificate); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, certificate);
+  }
 };
 
 // For whom a method is, whatever the peer can show. With TLS all others are for nodes.

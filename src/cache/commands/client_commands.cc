@@ -28,8 +28,7 @@ std::string Described(Connection& connection, ClientEntry& entry) {
   out += " qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd=";
   out += command ? *command : std::string_view("NULL");
   out += " user=" + entry.user + (entry.is_tracking ? " redir=0 resp=" : " redir=-1 resp=");
-  return out + std::to_string(entry.protocol) +
-         " lib-name=" + entry.library + " lib-ver=" + entry.library_version;
+  return out + std::to_string(entry.protocol) + " lib-name=" + entry.library + " lib-ver=" + entry.library_version;
 }
 
 bool HasOnlyPrintable(std::string_view text) {

@@ -105,9 +105,19 @@ StatusOr<std::string> SqlMoment(std::string_view text, const FileColumn& column,
 }  // namespace
 
 std::string_view SqlName(ColumnType type) {
-  constexpr std::array<std::string_view, 13> kNames = {
-      "text", "boolean", "bigint",    "numeric",                  "money",    "real", "double precision",
-      "date", "time",    "timestamp", "timestamp with time zone", "interval", "jsonb"};
+  constexpr std::array<std::string_view, 13> kNames = {"text",
+                                                       "boolean",
+                                                       "bigint",
+                                                       "numeric",
+                                                       "money",
+                                                       "real",
+                                                       "double precision",
+                                                       "date",
+                                                       "time",
+                                                       "timestamp",
+                                                       "timestamp with time zone",
+                                                       "interval",
+                                                       "jsonb"};
   return kNames[size_t(type)];
 }
 

@@ -33,11 +33,11 @@ class TextSource {
   std::FILE* file_ = nullptr;
   void* converter_ = nullptr;  // iconv_t
   std::string encoding_;
-  bool was_told_ = false;      // by the caller, or by a byte-order mark
-  std::string pending_;        // bytes not yet converted
+  bool was_told_ = false;  // by the caller, or by a byte-order mark
+  std::string pending_;    // bytes not yet converted
   uint64_t size_ = 0;
   uint64_t offset_ = 0;
-  uint64_t line_ = 1;          // of the text that comes next
+  uint64_t line_ = 1;  // of the text that comes next
   bool has_begun_ = false;
 };
 

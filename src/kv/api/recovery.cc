@@ -37,9 +37,8 @@ StatusOr<TxnRecord> RecoverStaged(const runtime::Context& context, Sender& sende
   }
   using Proof = RecoverTxnRequest::Proof;
   BatchRequest end;
-  end.requests.emplace_back(RecoverTxnRequest{.txn = record.meta,
-                                              .proof = all_found ? Proof::kCommitted : Proof::kMissing,
-                                              .locks = record.lock_spans});
+  end.requests.emplace_back(RecoverTxnRequest{
+      .txn = record.meta, .proof = all_found ? Proof::kCommitted : Proof::kMissing, .locks = record.lock_spans});
   BatchResponse ended = sender.Send(context, end);
   if (ended.error) return ErrorOf(ended);
   auto* answer = ended.responses.empty() ? nullptr : std::get_if<PushTxnResponse>(&ended.responses[0]);

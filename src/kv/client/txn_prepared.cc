@@ -31,8 +31,7 @@ bool IsPrepared(const TxnRecord& record) {
 Status TxnCoordinator::Prepare(const runtime::Context& context, const NotePrepared& note) {
   RETURN_IF_ERROR(CheckUsable());
   if (env_.version != nullptr && !env_.version->IsActive(Feature::kPreparedTransactions)) {
-    return Status(Code::kFailedPrecondition, "55000",
-                  "transactions are prepared once every node runs this release");
+    return Status(Code::kFailedPrecondition, "55000", "transactions are prepared once every node runs this release");
   }
   if (isolation_ == IsolationLevel::kReadCommitted) statement_has_read_ = false;  // as for a commit
   if (buffer_.has_unsent()) RETURN_IF_ERROR(Flush(context));

@@ -59,7 +59,7 @@ class SplitKeyFinder {
   struct Point {
     std::string_view key;
     NodeId gateway;
-    size_t quarter = 0;  // of the sampled time
+    size_t quarter = 0;       // of the sampled time
     size_t depth = kSameKey;  // the number of bytes that it shares with the previous key
   };
   // Consecutive points.

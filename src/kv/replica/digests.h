@@ -19,7 +19,11 @@ namespace orrery::kv {
 struct DigestReport {  // on the wire (docs/formats/raft_messages.md)
   uint64_t audit = 0;
   uint64_t digest = 0;
-  template <class V> void Visit(V& v) { v(1, audit); v(2, digest); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, audit);
+    v(2, digest);
+  }
 };
 
 // Those that are not what a majority of all voters has said. Without a majority nobody knows who is right: none.

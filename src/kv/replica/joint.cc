@@ -130,8 +130,8 @@ void Replica::Joint::NoteApplied(const raft::Entry& entry, storage::WriteBatch& 
 
 Status Replica::Joint::Load() {
   replica_.joint_ = JointState{.others = std::move(replica_.joint_.others), .told = replica_.joint_.told};
-  const auto found = ReadRecord(replica_.host_.engine(), ColumnFamily::kState,
-                                local_keys::TermStarts(replica_.range_), replica_.joint_.terms);
+  const auto found = ReadRecord(replica_.host_.engine(), ColumnFamily::kState, local_keys::TermStarts(replica_.range_),
+                                replica_.joint_.terms);
   return found.status();
 }
 

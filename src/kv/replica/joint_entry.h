@@ -20,7 +20,13 @@ struct Sibling {
   RaftTerm term;
   raft::EntryId entry() const { return {term, index}; }
   friend bool operator==(const Sibling&, const Sibling&) = default;
-  template <class V> void Visit(V& v) { v(1, range); v(2, start); v(3, index); v(4, term); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, range);
+    v(2, start);
+    v(3, index);
+    v(4, term);
+  }
 };
 
 // What became of an entry that was proposed. Once it is not kOpen, it stays as it is, for whoever asks.
@@ -38,7 +44,11 @@ struct TermStart {
   RaftIndex index;
   RaftTerm term;
   friend bool operator==(const TermStart&, const TermStart&) = default;
-  template <class V> void Visit(V& v) { v(1, index); v(2, term); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, index);
+    v(2, term);
+  }
 };
 
 // Where in a range's log each term began, as far as it is applied: what the log itself no longer tells once it is cut.
@@ -54,7 +64,10 @@ class TermStarts {
   std::optional<RaftTerm> TermAt(RaftIndex index) const;
 
   friend bool operator==(const TermStarts&, const TermStarts&) = default;
-  template <class V> void Visit(V& v) { v(1, starts_); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, starts_);
+  }
 
  private:
   std::vector<TermStart> starts_;  // both ascending
@@ -63,10 +76,15 @@ class TermStarts {
 // A log's committed part, as one store tells it to another.
 struct CommittedTerms {
   RangeId range;
-  TermStart last;  // the last committed entry that the store knows of
+  TermStart last;    // the last committed entry that the store knows of
   TermStarts terms;  // up to there
   Fate FateOf(raft::EntryId entry) const;
-  template <class V> void Visit(V& v) { v(1, range); v(2, last); v(3, terms); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, range);
+    v(2, last);
+    v(3, terms);
+  }
 };
 
 }  // namespace orrery::kv

@@ -32,18 +32,32 @@ struct RestQuestion {
     RangeId range;
     ReplicaId replica;  // whose answer is wanted
     RaftTerm term;      // in which the asking store leads
-    template <class V> void Visit(V& v) { v(1, range); v(2, replica); v(3, term); }
+    template <class V>
+    void Visit(V& v) {
+      v(1, range);
+      v(2, replica);
+      v(3, term);
+    }
   };
   uint64_t survey = 0;
   Timestamp to;  // whoever gets the vote of a member at rest from now on writes above this
   std::vector<Member> members;
-  template <class V> void Visit(V& v) { v(1, survey); v(2, to); v(3, members); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, survey);
+    v(2, to);
+    v(3, members);
+  }
 };
 
 struct RestAnswer {
   uint64_t survey = 0;
   std::vector<RangeId> awake;  // or in another term. All others are at rest.
-  template <class V> void Visit(V& v) { v(1, survey); v(2, awake); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, survey);
+    v(2, awake);
+  }
 };
 
 }  // namespace orrery::kv

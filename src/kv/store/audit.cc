@@ -59,8 +59,7 @@ Status ConsistencyQueue::Audit(const runtime::Context& context, const ReplicaPtr
   const Duration reading = Duration(int64_t(double(bytes) / double(options().audit_bytes_per_second) * 1e9));
   Replica::Care care(*replica);
   const uint64_t audit = store().runtime().random().Next() | 1;
-  ASSIGN_OR_RETURN(const auto digests,
-                   care.CompareData(context, audit, Now() + 2 * reading + kPatience));
+  ASSIGN_OR_RETURN(const auto digests, care.CompareData(context, audit, Now() + 2 * reading + kPatience));
   audits_.fetch_add(1, std::memory_order_relaxed);
   const bool same = std::ranges::all_of(digests, [&](const auto& d) { return d.second == digests.begin()->second; });
   if (same) return OkStatus();

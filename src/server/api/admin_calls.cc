@@ -178,9 +178,10 @@ Status AdminCall::ListEvents() {
   ASSIGN_OR_RETURN(const auto request, Read<v1::ListEventsRequest>());
   const std::string since = std::to_string(request.since().seconds()) + "." +
                             std::to_string(1'000'000'000 + int64_t(request.since().nanos())).substr(1);
-  return List("SELECT time, node, severity, event, cause, evidence FROM orrery.events WHERE time >= to_timestamp($1) "
-              "ORDER BY time",
-              &v1::ListEventsResponse::add_events, {.formats = {}, .values = {since}});
+  return List(
+      "SELECT time, node, severity, event, cause, evidence FROM orrery.events WHERE time >= to_timestamp($1) "
+      "ORDER BY time",
+      &v1::ListEventsResponse::add_events, {.formats = {}, .values = {since}});
 }
 
 Status AdminCall::SetSetting() {
@@ -210,8 +211,7 @@ Status AdminCall::CreateUser() {
     if (wanted) statement += word;
   }
   if (!request.password().empty()) statement += " PASSWORD " + Literal(request.password());
-  for (int i = 0; i < user.member_of_size(); ++i)
-    statement += (i == 0 ? " IN ROLE " : ", ") + Name(user.member_of(i));
+  for (int i = 0; i < user.member_of_size(); ++i) statement += (i == 0 ? " IN ROLE " : ", ") + Name(user.member_of(i));
   return Do<v1::CreateUserResponse>(statement);
 }
 
@@ -242,8 +242,8 @@ Status AdminCall::ListCertificates() {
   RETURN_IF_ERROR(CheckMonitors());
   v1::ListCertificatesResponse response;
   if (sources_.certificate_folder.empty()) return Answer(response);
-  constexpr std::array<std::pair<const char*, const char*>, 2> kFiles = {{{"node", "/node.crt"},
-                                                                         {"authority", "/ca.crt"}}};
+  constexpr std::array<std::pair<const char*, const char*>, 2> kFiles = {
+      {{"node", "/node.crt"}, {"authority", "/ca.crt"}}};
   for (const auto& [use, file] : kFiles) {
     ASSIGN_OR_RETURN(const std::string pem,
                      context_.runtime().file_system().ReadFile(sources_.certificate_folder + file));
@@ -262,19 +262,22 @@ Status AdminCall::ListCertificates() {
 }
 
 Status ListJobs(AdminCall& call) {
-  return call.List("SELECT job, node, kind, url, schedule, state, phase, bytes_done, bytes_total, started, finished, "
-                   "error FROM orrery.jobs ORDER BY job",
-                   &v1::ListJobsResponse::add_jobs);
+  return call.List(
+      "SELECT job, node, kind, url, schedule, state, phase, bytes_done, bytes_total, started, finished, "
+      "error FROM orrery.jobs ORDER BY job",
+      &v1::ListJobsResponse::add_jobs);
 }
 Status ListBackupSchedules(AdminCall& call) {
-  return call.List("SELECT name, url, next_run, newest_backup, runs, failed_runs, last_error FROM "
-                   "orrery.backup_schedules ORDER BY name",
-                   &v1::ListBackupSchedulesResponse::add_schedules);
+  return call.List(
+      "SELECT name, url, next_run, newest_backup, runs, failed_runs, last_error FROM "
+      "orrery.backup_schedules ORDER BY name",
+      &v1::ListBackupSchedulesResponse::add_schedules);
 }
 Status ListSettings(AdminCall& call) {
-  return call.List("SELECT name, setting AS value, unit, short_desc AS description, source FROM pg_catalog.pg_settings "
-                   "ORDER BY name",
-                   &v1::ListSettingsResponse::add_settings);
+  return call.List(
+      "SELECT name, setting AS value, unit, short_desc AS description, source FROM pg_catalog.pg_settings "
+      "ORDER BY name",
+      &v1::ListSettingsResponse::add_settings);
 }
 Status ListUsers(AdminCall& call) {
   return call.List(

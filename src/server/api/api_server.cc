@@ -65,8 +65,8 @@ StatusOr<std::optional<v1::QueryRequest>> AwaitRequest(const runtime::Context& c
     const runtime::Context waiting = alarm.Set();
     RETURN_IF_ERROR(session.end_reason());
     const Duration patience = session.IdleTimeout(clock.MonoNow() - silent_since);
-    auto request = ReadMessage<v1::QueryRequest>(
-        patience == Duration::zero() ? waiting : waiting.WithTimeout(patience), call);
+    auto request =
+        ReadMessage<v1::QueryRequest>(patience == Duration::zero() ? waiting : waiting.WithTimeout(patience), call);
     if (request.ok() || context.cancelled()) return request;
     if (request.status().code() == Code::kDeadlineExceeded) return session.IdleTimeoutError();
     if (request.status().code() != Code::kCancelled) return request;

@@ -55,8 +55,7 @@ Status Run(const runtime::Context& context, sql::ClientSession& session, std::st
   sql::FormatCodes formats;
   ASSIGN_OR_RETURN(const sql::StatementDescription described, session.DescribePortal(context, "", formats));
   if (described.returns_rows) answers.SetColumns(described.columns);
-  ASSIGN_OR_RETURN(const sql::Progress progress,
-                   session.Execute(context, "", 0, sql::AfterExecute::kSync, answers));
+  ASSIGN_OR_RETURN(const sql::Progress progress, session.Execute(context, "", 0, sql::AfterExecute::kSync, answers));
   if (progress != sql::Progress::kCopyIn) return OkStatus();
   (void)session.CopyFail(context, "this API cannot send COPY data").ok();
   return UnsupportedError("COPY through this API");

@@ -38,8 +38,7 @@ StatusOr<ArchiveResponse> ArchiveKeeper::Read(const Context& context) {
                            .last_error = std::move(archive.status.error),
                            .since_wall_ns = archive.status.since.wall_ns,
                            .gaps = std::move(archive.status.gaps)};
-  if (response.reached_wall_ns != 0)
-    response.lag_ns = database_.Now().wall_ns - archive.status.SafeUntil().wall_ns;
+  if (response.reached_wall_ns != 0) response.lag_ns = database_.Now().wall_ns - archive.status.SafeUntil().wall_ns;
   return response;
 }
 

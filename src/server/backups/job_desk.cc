@@ -1,14 +1,14 @@
 #include "server/backups/job_desk.h"
-#include "orrery/base/wire.h"
 
 #include <algorithm>
 #include <string_view>
 #include <utility>
 
+#include "orrery/base/wire.h"
+
 namespace orrery::server {
 
 using runtime::Context;
-
 
 namespace {
 
@@ -75,14 +75,14 @@ StatusOr<uint64_t> JobDesk::Begin(const Context& context, const JobReport& about
 }
 
 void JobDesk::SetResumer(std::function<Body(const std::string&)> body_of) {
-  registry_.SetResumer(std::string(kBackupJobs), [this, body_of = std::move(body_of)](const Context& c,
-                                                                                      jobs::Job& job) {
-    const Body give_up = [](const Context&, const backup::Observer&, JobReport&) {
-      return UnavailableError("the node that ran the job was lost")
-          .WithHint("Run the command again, with --resume for a backup. A schedule continues automatically.");
-    };
-    Run(c, job, job.record().payload.empty() ? give_up : body_of(job.record().payload));
-  });
+  registry_.SetResumer(
+      std::string(kBackupJobs), [this, body_of = std::move(body_of)](const Context& c, jobs::Job& job) {
+        const Body give_up = [](const Context&, const backup::Observer&, JobReport&) {
+          return UnavailableError("the node that ran the job was lost")
+              .WithHint("Run the command again, with --resume for a backup. A schedule continues automatically.");
+        };
+        Run(c, job, job.record().payload.empty() ? give_up : body_of(job.record().payload));
+      });
 }
 
 void JobDesk::Run(const Context& context, jobs::Job& job, const Body& body) {

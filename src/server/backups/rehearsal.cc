@@ -60,8 +60,8 @@ StatusOr<Timestamp> Rehearsal::FindMoment(const Context& context) const {
 }
 
 void Rehearsal::DropLeftovers(const Context& context) const {
-  const std::string names = "SELECT datname FROM pg_database WHERE starts_with(datname, '" +
-                            std::string(kRehearsalPrefix) + "')";
+  const std::string names =
+      "SELECT datname FROM pg_database WHERE starts_with(datname, '" + std::string(kRehearsalPrefix) + "')";
   const StatusOr<std::string> found = work_.query(context, "postgres", names);
   if (!found.ok()) return;  // the next one looks again
   for (size_t begin = 0; begin < found->size();) {

@@ -133,13 +133,12 @@ bool ScheduleKeeper::NoteEnd(const Context& context, const std::string& name, ui
                          .notice = report->notices.empty() ? std::string() : report->notices.front(),
                          .was_cancelled = report->state == JobState::kCancelled,
                          .duration_ns = report->finished_wall_ns - report->started_wall_ns};
-  const Status noted =
-      ChangeRecord<BackupSchedules>(context, database_, sort_.record, [&](BackupSchedules& record) {
-        const auto schedule = std::ranges::find(record.all, name, &BackupSchedule::name);
-        if (schedule != record.all.end())
-          NoteRun(*schedule, run, database_.Now().wall_ns);  // it may have been dropped meanwhile
-        return OkStatus();
-      });
+  const Status noted = ChangeRecord<BackupSchedules>(context, database_, sort_.record, [&](BackupSchedules& record) {
+    const auto schedule = std::ranges::find(record.all, name, &BackupSchedule::name);
+    if (schedule != record.all.end())
+      NoteRun(*schedule, run, database_.Now().wall_ns);  // it may have been dropped meanwhile
+    return OkStatus();
+  });
   return noted.ok();
 }
 

@@ -25,7 +25,7 @@ struct BackupSchedule {
   int64_t next_wall_ns = 0;
   // The moment that the newest backup is of; of a rehearsal, when the last one that went well ended. 0: there is none.
   int64_t newest_wall_ns = 0;
-  int64_t full_wall_ns = 0;    // likewise the newest full one
+  int64_t full_wall_ns = 0;  // likewise the newest full one
   uint64_t runs = 0;
   uint64_t failed_runs = 0;
   uint64_t failed_in_a_row = 0;
@@ -33,7 +33,7 @@ struct BackupSchedule {
   // Of rehearsals alone:
   std::string database;  // that comes back
   std::vector<RehearsalCheck> checks;
-  int64_t duration_ns = 0;     // of the last one that went well, and the moment that it brought back
+  int64_t duration_ns = 0;  // of the last one that went well, and the moment that it brought back
   int64_t restored_wall_ns = 0;
   bool IsRehearsal() const { return !database.empty(); }
   template <class V>
@@ -76,8 +76,8 @@ bool IsFullDue(const BackupSchedule& schedule, int64_t now_wall_ns);
 struct ScheduledRun {
   const backup::Manifest* made = nullptr;      // null: there is no backup
   const RehearsalReport* rehearsed = nullptr;  // null: it was none, or did not go well
-  std::string error;                       // empty: it went well
-  std::string notice;                      // what is to be known of one that went well
+  std::string error;                           // empty: it went well
+  std::string notice;                          // what is to be known of one that went well
   bool was_cancelled = false;
   int64_t duration_ns = 0;
 };

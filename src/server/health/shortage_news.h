@@ -33,10 +33,10 @@ class ShortageNews {
 
   const sql::MemoryPool& pool_;
   observability::Health& health_;
-  uint64_t refusals_ = 0;                // seen so far
-  uint64_t refusals_before_ = 0;         // those of before the condition
+  uint64_t refusals_ = 0;                 // seen so far
+  uint64_t refusals_before_ = 0;          // those of before the condition
   std::optional<MonoTime> last_refusal_;  // while there is a condition
-  uint64_t connection_refusals_ = 0;  // seen so far
+  uint64_t connection_refusals_ = 0;      // seen so far
   std::optional<MonoTime> last_crowd_;
 };
 

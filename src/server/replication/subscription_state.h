@@ -40,8 +40,8 @@ struct SubscribedTables {
 // With only its ID, it is also the payload of the job.
 struct SubscriptionState {
   DescriptorId id;
-  uint64_t job = 0;    // the only one that may apply changes; 0: disabled
-  uint64_t epoch = 0;  // increases whenever a worker starts
+  uint64_t job = 0;           // the only one that may apply changes; 0: disabled
+  uint64_t epoch = 0;         // increases whenever a worker starts
   pgoutput::Lsn applied = 0;  // all earlier commits
   int64_t current_as_of = 0;  // a timestamptz of the publisher
   int64_t heard_at = 0;       // of this cluster

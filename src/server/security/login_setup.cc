@@ -34,9 +34,11 @@ std::string SetPassword(std::string_view verifier) {
 }  // namespace
 
 Status LoginSetup::Run(const runtime::Context& context, std::string_view statement) {
-  ASSIGN_OR_RETURN(const auto session, sessions_.Open(context, {.user = "postgres", .database = "postgres",
-                                                                .parameters = {}, .peer = "unix:node",
-                                                                .is_node = true}));
+  ASSIGN_OR_RETURN(
+      const auto session,
+      sessions_.Open(
+          context,
+          {.user = "postgres", .database = "postgres", .parameters = {}, .peer = "unix:node", .is_node = true}));
   sql::NoAnswer answer;
   return session->Query(context, statement, answer).status();
 }

@@ -110,11 +110,12 @@ StatusOr<server::JobReport> ArchiveWorkload::RunJob(ClientEnv& env, const server
 
 Status ArchiveWorkload::Setup(ClientEnv& env) {
   SqlClient client(env);
-  RETURN_IF_ERROR(client.Run("DROP TABLE IF EXISTS accounts, shelves;"
-                             "CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL);"
-                             "CREATE TABLE shelves (id int PRIMARY KEY, filling int NOT NULL);"
-                             "INSERT INTO accounts SELECT i, " + std::to_string(kBalance) +
-                             " FROM generate_series(1, " + std::to_string(kAccounts) + ") i"));
+  RETURN_IF_ERROR(
+      client.Run("DROP TABLE IF EXISTS accounts, shelves;"
+                 "CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL);"
+                 "CREATE TABLE shelves (id int PRIMARY KEY, filling int NOT NULL);"
+                 "INSERT INTO accounts SELECT i, " +
+                 std::to_string(kBalance) + " FROM generate_series(1, " + std::to_string(kAccounts) + ") i"));
   SqlAnswer answer;
   RETURN_IF_ERROR(client.Run("SELECT 'accounts'::regclass::oid::int::text", answer));
   storage_ = std::stoull(answer.rows.at(0));
@@ -167,9 +168,8 @@ Status ArchiveWorkload::Refill(ClientEnv& env, SqlClient& client) {
 
 void ArchiveWorkload::BackUp(ClientEnv& env) {
   server::StartJobRequest request;
-  request.create = {.place = {.address = {.url = kPlace}},
-                    .incremental = env.rng.Percent(70),
-                    .resume = env.rng.Percent(50)};
+  request.create = {
+      .place = {.address = {.url = kPlace}}, .incremental = env.rng.Percent(70), .resume = env.rng.Percent(50)};
   const auto made = RunJob(env, request);
   if (!env.life->fenced) report_.Count(made.ok() ? "backups" : "backups that failed");
 }
@@ -218,8 +218,8 @@ Status ArchiveWorkload::CompareShelves(SqlClient& client, const std::string& res
     // Certainly committed by then, and after the one that was found had ended.
     const bool is_newer = other.ended < at && (filling == 0 || fillings_[filling].ended < other.begun);
     if (is_newer)
-      report_.Violate(kRestoredRule, "as of " + TextOf(at) + " filling " + std::to_string(number) +
-                                         " was there, and " + std::to_string(filling) + " has come back");
+      report_.Violate(kRestoredRule, "as of " + TextOf(at) + " filling " + std::to_string(number) + " was there, and " +
+                                         std::to_string(filling) + " has come back");
   }
   if (filling != 0 && fillings_[filling].begun > at)
     report_.Violate(kRestoredRule, "as of " + TextOf(at) + " filling " + std::to_string(filling) + " had not begun");
@@ -276,8 +276,8 @@ Status ArchiveWorkload::CheckMoments(ClientEnv& env) {
   for (const Restored& restored : restores) {
     const Timestamp at = restored.at;
     const Status status = RestoreAt(env, restored.suffix, at);
-    const bool is_in_gap = std::ranges::any_of(
-        archive.gaps, [&](const backup::ArchiveGap& gap) { return gap.from < at && at < gap.to; });
+    const bool is_in_gap =
+        std::ranges::any_of(archive.gaps, [&](const backup::ArchiveGap& gap) { return gap.from < at && at < gap.to; });
     if (!status.ok() && !is_in_gap)
       report_.Violate(kReachedRule, "as of " + TextOf(at) + ", archived since " + TextOf(since_) + " to " +
                                         std::to_string(archive.reached_wall_ns) + ": " + status.ToString());

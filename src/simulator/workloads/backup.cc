@@ -137,8 +137,8 @@ StatusOr<backup::Manifest> BackupWorkload::Copy(ClientEnv& env, const runtime::C
   backup::ServiceDeps deps{context.runtime(), env.database, *catalog, log, "simulated", env.life->identity};
   deps.lost_after = 1s;  // a pause is enough: then two nodes make the same backup
   deps.noted_every = 300ms;
-  return backup::CreateBackup(
-      context, deps, {.place = place_, .incremental = incremental, .resume = env.rng.Percent(50)}, nullptr);
+  return backup::CreateBackup(context, deps,
+                              {.place = place_, .incremental = incremental, .resume = env.rng.Percent(50)}, nullptr);
 }
 
 void BackupWorkload::CopyOnce(ClientEnv& env) {
@@ -215,8 +215,7 @@ Status BackupWorkload::CheckAll(ClientEnv& env, const VersionModel& model) {
 void BackupWorkload::Check(SimCluster& cluster, const VersionModel& model) {
   bank_->Check(cluster, model);
   outages_->End();
-  const Status checked =
-      cluster.RunOn(NodeId(1), "read backups", [&](ClientEnv& env) { return CheckAll(env, model); });
+  const Status checked = cluster.RunOn(NodeId(1), "read backups", [&](ClientEnv& env) { return CheckAll(env, model); });
   if (!checked.ok()) report_.Violate(kReadRule, checked.ToString());
 }
 

@@ -70,9 +70,10 @@ class CacheWorkload final : public Workload {
 
   Status Setup(ClientEnv& env) override {
     SqlClient client(env);
-    RETURN_IF_ERROR(client.Run("DROP TABLE IF EXISTS fresh; CREATE TABLE fresh (id int PRIMARY KEY, n int NOT NULL);"
-                               "INSERT INTO fresh SELECT i, 0 FROM generate_series(0, " + std::to_string(kKeys - 1) +
-                               ") AS i"));
+    RETURN_IF_ERROR(
+        client.Run("DROP TABLE IF EXISTS fresh; CREATE TABLE fresh (id int PRIMARY KEY, n int NOT NULL);"
+                   "INSERT INTO fresh SELECT i, 0 FROM generate_series(0, " +
+                   std::to_string(kKeys - 1) + ") AS i"));
     SqlAnswer answer;
     RETURN_IF_ERROR(client.Run("SELECT 'fresh'::regclass::oid::int::text", answer));
     storage_ = std::stoull(answer.rows.at(0));

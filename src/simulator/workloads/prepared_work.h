@@ -31,7 +31,7 @@ class PreparedWork {
 
  private:
   struct Left {
-    std::string state;        // kv::PreparedState
+    std::string state;  // kv::PreparedState
     int64_t since_ns = 0;
     bool commits = true;
     bool is_certain = false;  // its client was told that it is prepared

@@ -40,9 +40,7 @@ Status References::Run(ClientEnv& env, const runtime::Context& context, kv::Txn&
   switch (kind) {
     case Kind::kRefer: return Refer(env, context, txn, row);
     case Kind::kRemove: return Remove(env, context, txn, row);
-    case Kind::kAdd:
-      batch.Insert(RowKey(row), std::to_string(++last_life_) + ":");
-      return txn.Run(context, batch);
+    case Kind::kAdd: batch.Insert(RowKey(row), std::to_string(++last_life_) + ":"); return txn.Run(context, batch);
     case Kind::kChange: break;
   }
   batch.Get(RowKey(row), kv::LockStrength::kNoKeyExclusive, kv::LockDurability::kReplicated);

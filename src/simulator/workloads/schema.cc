@@ -37,14 +37,17 @@ class SchemaWorkload final : public Workload {
     std::string text =
         "DROP TABLE IF EXISTS items, owners;"
         "CREATE TABLE owners (id int PRIMARY KEY, code int UNIQUE, note text);"
-        "CREATE TABLE items (id int PRIMARY KEY, owner int REFERENCES owners" + owner_action_ +
-        ", code int REFERENCES owners (code)" + code_action_ + ", slot int UNIQUE, weight int);"
+        "CREATE TABLE items (id int PRIMARY KEY, owner int REFERENCES owners" +
+        owner_action_ + ", code int REFERENCES owners (code)" + code_action_ +
+        ", slot int UNIQUE, weight int);"
         "CREATE INDEX ON items (weight) INCLUDE (slot);";
     if (has_index_) text += "CREATE INDEX ON items (owner); CREATE INDEX ON items (code);";
     RETURN_IF_ERROR(client.Run(text));
     SqlAnswer answer;
-    RETURN_IF_ERROR(client.Run("SELECT 'owners'::regclass::oid::int::text UNION ALL "
-                               "SELECT 'items'::regclass::oid::int::text", answer));
+    RETURN_IF_ERROR(
+        client.Run("SELECT 'owners'::regclass::oid::int::text UNION ALL "
+                   "SELECT 'items'::regclass::oid::int::text",
+                   answer));
     storages_.clear();
     for (const std::string& row : answer.rows) storages_.push_back(std::stoull(row));
     return storages_.size() == 2 ? OkStatus() : InternalError("the tables have no ids");
@@ -94,8 +97,8 @@ class SchemaWorkload final : public Workload {
     const std::string item = std::to_string(rng.Below(kItems));
     const std::string slot = Or(rng, kSlots);
     const std::string weight = std::to_string(rng.Below(5));
-    const std::string row = "(" + item + ", " + Or(rng, kOwners) + ", " + Or(rng, kOwners) + ", " + slot + ", " +
-                            weight + ")";
+    const std::string row =
+        "(" + item + ", " + Or(rng, kOwners) + ", " + Or(rng, kOwners) + ", " + slot + ", " + weight + ")";
     switch (rng.Below(12)) {
       case 0:
       case 1: return "INSERT INTO owners VALUES (" + owner + ", " + Or(rng, kOwners) + ", 'new')";
@@ -157,7 +160,7 @@ class SchemaWorkload final : public Workload {
   std::string owner_action_;
   std::string code_action_;
   bool has_index_ = false;
-  bool loses_locks_ = false;  // many transactions that are longer than a lease
+  bool loses_locks_ = false;        // many transactions that are longer than a lease
   std::vector<uint64_t> storages_;  // of both tables
 };
 
@@ -169,8 +172,9 @@ void SchemaWorkload::Check(SimCluster& cluster, const VersionModel&) {
   const Audit audits[] = {
       {kOrphanRule, std::string(kOrphans)},
       {kIndexRule, "SELECT relation::text, index::text, key, fault FROM orrery.index_faults"},
-      {kUniqueRule, "SELECT (slot + 0)::text, max(weight)::text FROM items WHERE slot IS NOT NULL GROUP BY slot + 0 "
-                    "HAVING count(*) > 1"},
+      {kUniqueRule,
+       "SELECT (slot + 0)::text, max(weight)::text FROM items WHERE slot IS NOT NULL GROUP BY slot + 0 "
+       "HAVING count(*) > 1"},
   };
   const Status checked = cluster.RunOn(NodeId(1), "check", [&](ClientEnv& env) -> Status {
     SqlClient client(env);

@@ -20,7 +20,7 @@ enum class Reach : uint8_t {
 };
 
 struct ScopeColumn {
-  std::string table;   // alias
+  std::string table;  // alias
   std::string name;
   ColumnId id = 0;
   Type type;
@@ -28,13 +28,13 @@ struct ScopeColumn {
   uint16_t number = 0;
   bool merged = false;  // behind a USING column: only t.name finds it
   Reach access = Reach::kOpen;
-  uint32_t mention = 0;  // of its table, in Requirements: reading it asks for a privilege
+  uint32_t mention = 0;     // of its table, in Requirements: reading it asks for a privilege
   ExprPtr value = nullptr;  // what a column is that a view computes, where rows are changed through it
 };
 
 struct ScopeTable {
   std::string alias;
-  std::string schema;      // of a plain table
+  std::string schema;  // of a plain table
   std::string table_name;
   TablePtr table;          // null: not a plain table
   RelationColumn present;  // never NULL in the table's own rows; id 0: no such column is known
@@ -43,7 +43,7 @@ struct ScopeTable {
   bool is_join = false;    // (a JOIN b …) AS name
   Reach access = Reach::kOpen;
   std::string_view unlockable = {};  // "a function": what no lock clause may name
-  ColumnId writer = 0;     // ON CONFLICT DO UPDATE: xmax of the rows that RETURNING is over; 0: nobody changes them
+  ColumnId writer = 0;      // ON CONFLICT DO UPDATE: xmax of the rows that RETURNING is over; 0: nobody changes them
   bool is_deleted = false;  // by the statement itself: RETURNING is over what was there
   RelationColumn only_key = {};  // identifies a row in the table or partition that stores it; id 0: no one column does
 };

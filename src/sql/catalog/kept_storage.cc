@@ -61,9 +61,9 @@ Status Erase(const Context& context, kv::Database& database, KeptStorage kept) {
 Status KeepStorage(const Context& context, kv::Database& database, DescriptorId storage, Duration history) {
   const Timestamp now = database.Now();
   return WriteKept(context, database,
-               {.span = {kv::TablePrefix(storage), kv::TablePrefix(storage.Next())},
-                .since = now,
-                .until_wall_ns = now.wall_ns + history.count()});
+                   {.span = {kv::TablePrefix(storage), kv::TablePrefix(storage.Next())},
+                    .since = now,
+                    .until_wall_ns = now.wall_ns + history.count()});
 }
 
 StatusOr<std::vector<KeptStorage>> ListKeptStorages(const Context& context, kv::Database& database) {

@@ -15,9 +15,9 @@ namespace orrery::sql {
 inline constexpr std::string_view kKeptStorages = "kept/";  // docs/formats/keys.md
 struct KeptStorage {
   kv::Span span;
-  Timestamp since;            // nobody writes there any more
+  Timestamp since;  // nobody writes there any more
   int64_t until_wall_ns = 0;
-  bool is_going = false;      // it is being erased: nobody begins to read it
+  bool is_going = false;  // it is being erased: nobody begins to read it
   template <class V>
   void Visit(V& v) {
     v(1, span);

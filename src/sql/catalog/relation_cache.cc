@@ -74,7 +74,8 @@ StatusOr<StoredRelationsPtr> RelationCache::FindStored(const runtime::Context& c
   }
   const bool is_told = now() < told_until;
   ASSIGN_OR_RETURN(StoredRelationsPtr found,
-                   Read(context, [&](kv::Batch& batch) { return db_.Read(context, batch); }, name_of));
+                   Read(
+                       context, [&](kv::Batch& batch) { return db_.Read(context, batch); }, name_of));
   runtime::MutexLock lock(mutex_);
   if (forgotten_ != forgotten_before) return found;
   if (known_ != found) selected_.clear();

@@ -68,9 +68,9 @@ class RelationCache {
   kv::Database& db_;
   const AccessCache& access_;
   runtime::Mutex mutex_{"relation_cache"};
-  StoredRelationsPtr known_ ABSL_GUARDED_BY(mutex_);  // what was read last
-  MonoTime until_ ABSL_GUARDED_BY(mutex_);            // it is as of now until then
-  uint64_t forgotten_ ABSL_GUARDED_BY(mutex_) = 0;    // how often
+  StoredRelationsPtr known_ ABSL_GUARDED_BY(mutex_);        // what was read last
+  MonoTime until_ ABSL_GUARDED_BY(mutex_);                  // it is as of now until then
+  uint64_t forgotten_ ABSL_GUARDED_BY(mutex_) = 0;          // how often
   std::vector<Selected> selected_ ABSL_GUARDED_BY(mutex_);  // of `known_`
 };
 

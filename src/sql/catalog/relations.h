@@ -33,14 +33,14 @@ class Relations {
   // `ordinary`: by id.
   Relations(std::vector<TablePtr> ordinary, std::span<const TablePtr> virtual_tables);
 
-  const std::vector<TablePtr>& tables() const { return tables_; }        // and views, by id
-  const std::vector<TablePtr>& sequences() const { return sequences_; }  // by id
+  const std::vector<TablePtr>& tables() const { return tables_; }                  // and views, by id
+  const std::vector<TablePtr>& sequences() const { return sequences_; }            // by id
   const std::vector<TablePtr>& virtual_tables() const { return virtual_tables_; }  // without functions of FROM
   bool has_views() const { return has_views_; }
 
   // Null if there is none.
   const RelationEntry* Find(Oid oid) const;
-  const Table* FindTable(DescriptorId id) const;  // any but an index
+  const Table* FindTable(DescriptorId id) const;                             // any but an index
   std::vector<const RelationEntry*> FindNamed(std::string_view name) const;  // of any schema
   // Whether no schema before the relation's on the search path has one of that name, and its own is there.
   bool IsVisible(const RelationEntry& relation, std::span<const std::string> path) const;

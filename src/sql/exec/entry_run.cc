@@ -158,8 +158,8 @@ std::optional<EntryRun::Found> EntryRun::Merge(std::span<EntryRun* const> runs, 
     if (!run->is_at_end()) left.push_back(run);
   }
   // Heads of different runs say something if the same bytes come before them.
-  const bool by_head = std::all_of(left.begin(), left.end(),
-                                   [&](const EntryRun* run) { return run->common() == left[0]->common(); });
+  const bool by_head =
+      std::all_of(left.begin(), left.end(), [&](const EntryRun* run) { return run->common() == left[0]->common(); });
   const auto order = [&](const EntryRun& a, const EntryRun& b) {
     const Item& of_a = a.items_[a.next_];
     const Item& of_b = b.items_[b.next_];

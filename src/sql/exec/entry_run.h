@@ -59,12 +59,12 @@ class EntryRun {
 
   std::string prefix_;
   std::vector<Chunk> chunks_;
-  size_t chunk_bytes_ = 0;      // of all
-  char* free_ = nullptr;        // in the last one
+  size_t chunk_bytes_ = 0;  // of all
+  char* free_ = nullptr;    // in the last one
   size_t free_bytes_ = 0;
   size_t count_ = 0;
-  const char* first_ = nullptr;  // the first key that came
-  size_t common_bytes_ = 0;      // of it, that all begin with
+  const char* first_ = nullptr;    // the first key that came
+  size_t common_bytes_ = 0;        // of it, that all begin with
   std::unique_ptr<Item[]> items_;  // once they are sorted
   size_t next_ = 0;
   std::string key_;  // of the entry that was given out last

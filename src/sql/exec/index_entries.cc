@@ -125,8 +125,7 @@ StatusOr<std::vector<std::string>> IndexEntries::KeysOf(ExprEnv& env, std::span<
   return keys;
 }
 
-StatusOr<IndexEntries::Form> IndexEntries::AppendKey(ExprEnv& env, std::span<const Datum> row,
-                                                     std::string& key) const {
+StatusOr<IndexEntries::Form> IndexEntries::AppendKey(ExprEnv& env, std::span<const Datum> row, std::string& key) const {
   ASSIGN_OR_RETURN(const bool is_in, Has(env, row));
   if (!is_in) return Form::kNone;
   key += index_.key_prefix;

@@ -14,7 +14,7 @@ namespace orrery::sql {
 namespace {
 
 constexpr uint64_t kFilledPageBytes = uint64_t{512} << 10;  // of rows that are read: still near when they are used
-constexpr uint64_t kEntryBlockBytes = uint64_t{4} << 20;  // of entries that are written together
+constexpr uint64_t kEntryBlockBytes = uint64_t{4} << 20;    // of entries that are written together
 constexpr uint64_t kEntriesBytesMax = uint64_t{256} << 20;  // of entries that are sorted together
 constexpr size_t kTasks = 2;
 constexpr size_t kSpans = 16;  // that tasks take one by one: they hold unequal numbers of rows
@@ -61,10 +61,7 @@ IndexFiller::IndexFiller(const runtime::Context& context, const TableWriter& wri
       rest_{{table_.key_prefix(), ordered::PrefixEnd(table_.key_prefix())}} {}
 
 IndexFiller::Maker::Maker(const IndexFiller& f, const EvalContext& e)
-    : filler(f),
-      eval(e),
-      expr{.eval = eval, .parameters = {}, .variables = {}},
-      row(f.table_.columns().size()) {
+    : filler(f), eval(e), expr{.eval = eval, .parameters = {}, .variables = {}}, row(f.table_.columns().size()) {
   eval.cache = &cache;
   for (const uint32_t index : filler.indexes_) runs.emplace_back(filler.table_.indexes[index].key_prefix);
 }

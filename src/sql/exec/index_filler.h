@@ -70,7 +70,7 @@ class IndexFiller {
   runtime::Mutex mutex_{"index_filler"};
   std::vector<kv::Span> rest_ ABSL_GUARDED_BY(mutex_);  // not read yet, the next one last
   uint64_t rows_ ABSL_GUARDED_BY(mutex_) = 0;
-  uint64_t charged_ ABSL_GUARDED_BY(mutex_) = 0;        // to env_.memory, which only who holds the mutex uses
+  uint64_t charged_ ABSL_GUARDED_BY(mutex_) = 0;  // to env_.memory, which only who holds the mutex uses
 };
 
 }  // namespace orrery::sql

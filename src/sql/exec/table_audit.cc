@@ -130,8 +130,8 @@ class TableAudit {
 
   Status Note(uint32_t index, std::string_view key, std::string fault) {
     if (faults_.size() >= faults_max_) return OkStatus();
-    faults_.push_back({table_.indexes[index].descriptor.name, DescribeKey(table_, key, expr_.eval.format),
-                       std::move(fault)});
+    faults_.push_back(
+        {table_.indexes[index].descriptor.name, DescribeKey(table_, key, expr_.eval.format), std::move(fault)});
     return OkStatus();
   }
 

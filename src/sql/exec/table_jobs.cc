@@ -16,7 +16,7 @@
 namespace orrery::sql {
 namespace {
 
-constexpr uint64_t kPageBytes = uint64_t{4} << 20;  // of rows that are read
+constexpr uint64_t kPageBytes = uint64_t{4} << 20;   // of rows that are read
 constexpr uint64_t kBlockBytes = uint64_t{4} << 20;  // of keys that are written together
 
 // The work of one job: pages of rows come from the transaction, sorted blocks go where the caller wants them.
@@ -130,8 +130,8 @@ Status JobRun::FillIndexes(const std::vector<uint32_t>& indexes) {
     return OkStatus();
   };
   const auto reads = writes_ == JobWrites::kAllBeside ? IndexFiller::Reads::kBeside : IndexFiller::Reads::kInTxn;
-  RETURN_IF_ERROR(filler.Run(
-      reads, {.read = [&](uint64_t rows) { Tell({.index = index_, .rows_done = rows}); }, .write = write}));
+  RETURN_IF_ERROR(
+      filler.Run(reads, {.read = [&](uint64_t rows) { Tell({.index = index_, .rows_done = rows}); }, .write = write}));
   return Finish();
 }
 
@@ -177,9 +177,9 @@ Status ErrorOfExistingRow(const Status& status, const Table& to, const FormatCon
   ErrorFields fields = status.fields();
   fields.detail.clear();
   const std::string message =
-      is_null ? "column \"" + fields.column + "\" of relation \"" + to.name() + "\" contains null values"
-              : "check constraint \"" + fields.constraint + "\" of relation \"" + to.name() +
-                    "\" is violated by some row";
+      is_null
+          ? "column \"" + fields.column + "\" of relation \"" + to.name() + "\" contains null values"
+          : "check constraint \"" + fields.constraint + "\" of relation \"" + to.name() + "\" is violated by some row";
   return Status(status.code(), status.sqlstate(), message).WithFields(std::move(fields));
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <optional>
 
-
 namespace orrery::sql::optimizer {
 namespace {
 

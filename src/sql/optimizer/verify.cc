@@ -143,8 +143,7 @@ class Verifier {
   // Of some parts, from `first` on. Where there is no expression, NULL is wanted.
   Status KeyValues(const Table::Index& index, size_t first, const std::vector<ExprPtr>& values, const Row& row) {
     RETURN_IF_ERROR(Require(first + values.size() <= index.parts.size(), "values are of parts of the index"));
-    for (size_t i = 0; i < values.size(); ++i)
-      RETURN_IF_ERROR(Optional(values[i], row, index.parts[first + i].type));
+    for (size_t i = 0; i < values.size(); ++i) RETURN_IF_ERROR(Optional(values[i], row, index.parts[first + i].type));
     return OkStatus();
   }
   // By which index a table is read; the entries have what is taken of them alone.
@@ -531,8 +530,7 @@ Status Verifier::PointNode(const PhysicalNode& node) {
 
 Status Verifier::Leaf(const PhysicalTableLeaf& leaf) {
   RETURN_IF_ERROR(Ordinals(leaf.table.get(), leaf.ordinals));
-  if (!leaf.table->virtual_table)
-    RETURN_IF_ERROR(IndexOf(*leaf.table, leaf.index, leaf.index_only, leaf.ordinals));
+  if (!leaf.table->virtual_table) RETURN_IF_ERROR(IndexOf(*leaf.table, leaf.index, leaf.index_only, leaf.ordinals));
   RETURN_IF_ERROR(Require(leaf.output.size() == leaf.ordinals.size(), "a scan has one slot a column"));
   for (size_t i = 0; i < leaf.ordinals.size(); ++i)
     RETURN_IF_ERROR(RequireType(leaf.table->columns()[leaf.ordinals[i]].type, leaf.output[i].type.oid,
@@ -563,8 +561,7 @@ Status Verifier::Scan(const PhysicalScan& scan) {
   const std::vector<Table::KeyPart> parts = KeyPartsOf(*scan.table, scan.index);
   for (const std::vector<ExprPtr>* const more : {&bounds.lower_more, &bounds.upper_more}) {
     RETURN_IF_ERROR(Require(ranged + more->size() < parts.size(), "compared rows are parts of the key"));
-    for (size_t i = 0; i < more->size(); ++i)
-      RETURN_IF_ERROR(Value((*more)[i], nothing_, parts[ranged + 1 + i].type));
+    for (size_t i = 0; i < more->size(); ++i) RETURN_IF_ERROR(Value((*more)[i], nothing_, parts[ranged + 1 + i].type));
   }
   return OkStatus();
 }

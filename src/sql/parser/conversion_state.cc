@@ -21,8 +21,7 @@ std::nullptr_t ConversionState::Unsupported(std::string_view construct, int loca
 }
 
 std::nullptr_t ConversionState::SyntaxError(std::string_view message, int location) {
-  return Fail(Status(Code::kInvalidArgument, "42601", message)
-                  .WithPosition(CharacterPosition(query_, location)));
+  return Fail(Status(Code::kInvalidArgument, "42601", message).WithPosition(CharacterPosition(query_, location)));
 }
 
 }  // namespace orrery::sql

@@ -109,7 +109,7 @@ class Hider {
   std::string out_;
   size_t count_ = 0;  // of the statement's words
   bool has_verb_ = false;
-  bool has_secrets_ = false;     // its constants are, unless it says otherwise
+  bool has_secrets_ = false;  // its constants are, unless it says otherwise
   bool next_is_secret_ = false;
   bool next_is_time_ = false;
 };

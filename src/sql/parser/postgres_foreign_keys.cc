@@ -23,8 +23,9 @@ void PostgresTree::ConstraintAttribute(const ::List* constraints, int position, 
   const auto* node = Element<::Constraint>(constraints, position);
   const bool defers = node->contype == CONSTR_ATTR_DEFERRABLE || node->contype == CONSTR_ATTR_NOT_DEFERRABLE;
   const bool negated = node->contype == CONSTR_ATTR_NOT_DEFERRABLE || node->contype == CONSTR_ATTR_IMMEDIATE;
-  const char* const word = defers ? negated ? "NOT DEFERRABLE" : "DEFERRABLE"
-                                  : negated ? "INITIALLY IMMEDIATE" : "INITIALLY DEFERRED";
+  const char* const word = defers    ? negated ? "NOT DEFERRABLE" : "DEFERRABLE"
+                           : negated ? "INITIALLY IMMEDIATE"
+                                     : "INITIALLY DEFERRED";
   int first = position;
   while (first > 0 && Element<::Constraint>(constraints, first - 1)->contype >= CONSTR_ATTR_DEFERRABLE) --first;
   const ::ConstrType of = first > 0 ? Element<::Constraint>(constraints, first - 1)->contype : CONSTR_NULL;

@@ -79,9 +79,8 @@ ParsedNode PostgresTree::AlterIndex(const ::AlterTableStmt* node) {
       continue;
     }
     if (command->subtype == AT_SetStatistics) {
-      out.changes.push_back({.column = Text(command->name),
-                             .column_number = command->num,
-                             .statistics = int32_t(intVal(command->def))});
+      out.changes.push_back(
+          {.column = Text(command->name), .column_number = command->num, .statistics = int32_t(intVal(command->def))});
       continue;
     }
     if (command->subtype != AT_SetRelOptions && command->subtype != AT_ResetRelOptions)

@@ -92,9 +92,9 @@ ParsedNode PostgresTree::CreateSchema(const ::CreateSchemaStmt* node) {
     const ::RangeVar* const relation = RelationOfElement(element);
     const std::string schema = relation ? Text(relation->schemaname) : "";
     if (!schema.empty() && !out.name.empty() && schema != out.name) {
-      return ParsedUnsupported{Status(Code::kInvalidArgument, "42P15",
-                                      "CREATE specifies a schema (" + schema +
-                                          ") different from the one being created (" + out.name + ")")};
+      return ParsedUnsupported{
+          Status(Code::kInvalidArgument, "42P15",
+                 "CREATE specifies a schema (" + schema + ") different from the one being created (" + out.name + ")")};
     }
     out.elements.push_back(Nested(element));
   }
@@ -197,8 +197,8 @@ std::optional<ParsedNode> PostgresTree::Names(const ::Node* node) {
       if (rename->renameType == OBJECT_DATABASE)
         return NewNameStatement("ALTER DATABASE", RenameDatabase{name, new_name});
       if (rename->renameType == OBJECT_COLLATION)
-        return NewNameStatement("ALTER COLLATION", AlterCollation{.name = QualifiedName(As<::List>(rename->object)),
-                                                                  .new_name = new_name});
+        return NewNameStatement(
+            "ALTER COLLATION", AlterCollation{.name = QualifiedName(As<::List>(rename->object)), .new_name = new_name});
       return std::nullopt;
     }
     case T_AlterOwnerStmt: {

@@ -7,6 +7,7 @@
 
 extern "C" {
 #include "postgres.h"
+// The other headers depend on it.
 #include "nodes/parsenodes.h"
 #include "nodes/pg_list.h"
 #include "nodes/primnodes.h"

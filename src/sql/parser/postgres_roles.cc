@@ -64,8 +64,7 @@ Status ReadOptions(const ::List* list, std::string_view query, RoleOptions& out)
 
 std::string SettingValue(const ::VariableSetStmt* node) {
   std::string out;
-  for (int i = 0; i < list_length(node->args); ++i)
-    out += (out.empty() ? "" : ", ") + SettingText(node, i);
+  for (int i = 0; i < list_length(node->args); ++i) out += (out.empty() ? "" : ", ") + SettingText(node, i);
   return out;
 }
 
@@ -122,7 +121,7 @@ RoleStatementPtr OwnedStatement(const ::Node* node) {
   }
   const auto* const drop = As<::DropOwnedStmt>(node);
   return NewStatement("DROP OWNED", DropOwned{.roles = RolesOf(reinterpret_cast<const ::Node*>(drop->roles)),
-                                      .cascade = drop->behavior == DROP_CASCADE});
+                                              .cascade = drop->behavior == DROP_CASCADE});
 }
 
 }  // namespace
@@ -157,7 +156,7 @@ ParsedNode PostgresTree::Role(const ::Node* node) {
     case T_DropRoleStmt: {
       const auto* const drop = As<::DropRoleStmt>(node);
       return NewStatement("DROP ROLE", DropRoles{.roles = RolesOf(reinterpret_cast<const ::Node*>(drop->roles)),
-                                         .if_exists = drop->missing_ok});
+                                                 .if_exists = drop->missing_ok});
     }
     case T_GrantRoleStmt:
       if (NamesColumns(As<::GrantRoleStmt>(node))) {

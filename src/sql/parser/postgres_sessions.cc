@@ -76,9 +76,9 @@ ParsedNode PostgresTree::AboutSessions(const ::Node* node) {
     }
     case T_AlterObjectSchemaStmt: {
       const auto* move = As<::AlterObjectSchemaStmt>(node);
-      return StatementOf("ALTER EXTENSION", AlterExtension{.name = ValueText(move->object),
-                                                           .version = "",
-                                                           .schema = Text(move->newschema)});
+      return StatementOf(
+          "ALTER EXTENSION",
+          AlterExtension{.name = ValueText(move->object), .version = "", .schema = Text(move->newschema)});
     }
     default: return ParsedUnsupported{UnsupportedError("this statement")};
   }

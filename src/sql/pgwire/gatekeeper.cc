@@ -6,10 +6,10 @@
 namespace orrery::sql::pgwire {
 namespace {
 
-constexpr uint32_t kFailuresFree = 3;         // a user who errs does not wait
-constexpr uint32_t kFailuresMany = 10;        // from then on few of an address may try at once
+constexpr uint32_t kFailuresFree = 3;   // a user who errs does not wait
+constexpr uint32_t kFailuresMany = 10;  // from then on few of an address may try at once
 constexpr size_t kVisitsAfterFailures = 10;
-constexpr Duration kFirstPause = 100ms;       // doubled with each failure
+constexpr Duration kFirstPause = 100ms;  // doubled with each failure
 constexpr Duration kPauseMax = 5s;
 constexpr Duration kFailureMemory = 600s;
 constexpr size_t kOriginsMax = 10'000;
@@ -105,9 +105,8 @@ Duration Gatekeeper::NoteFailure(const Visit& visit) {
 
 // Those that are still at it stay, unless all are.
 void Gatekeeper::ForgetOldFailures() {
-  std::erase_if(origins_, [&](const auto& origin) {
-    return origin.second.visits == 0 && FailuresLately(origin.second) == 0;
-  });
+  std::erase_if(origins_,
+                [&](const auto& origin) { return origin.second.visits == 0 && FailuresLately(origin.second) == 0; });
   if (origins_.size() < kOriginsMax) return;
   std::erase_if(origins_, [](const auto& origin) { return origin.second.visits == 0; });
 }

@@ -45,8 +45,12 @@ Status Login::FindRule(const runtime::Context& context) {
   }
   access_ = *access;
   rules_ = visit_.gate().RulesOf(*access_);
-  rule_ = sql::FindRule(*rules_, {.address = visit_.address(), .has_tls = start_.tls.has_value(), .user = start_.user,
-                                  .database = start_.database}, *access_);
+  rule_ = sql::FindRule(*rules_,
+                        {.address = visit_.address(),
+                         .has_tls = start_.tls.has_value(),
+                         .user = start_.user,
+                         .database = start_.database},
+                        *access_);
   if (rule_ != nullptr && rule_->method != AuthenticationMethod::kReject) return OkStatus();
   const std::string host = visit_.address() ? ToString(*visit_.address()) : "[local]";
   return Forbidden(std::string(rule_ ? "pg_hba.conf rejects connection for host " : "no pg_hba.conf entry for host ") +
@@ -71,8 +75,7 @@ StatusOr<Login::Step> Login::Begin(const runtime::Context& context, std::string&
       return Step::kAsks;
     case AuthenticationMethod::kTrust:
     case AuthenticationMethod::kCert:
-    case AuthenticationMethod::kReject:
-      break;
+    case AuthenticationMethod::kReject: break;
   }
   return Enter();
 }
@@ -155,9 +158,13 @@ void Login::Tell(const Status& outcome) const {
   for (const auto& [name, value] : start_.parameters) {
     if (name == "application_name") application = value;
   }
-  visit_.gate().Tell({.user = start_.user, .database = start_.database, .application = application,
-                      .peer = visit_.peer(), .method = rule_ ? std::string_view(rule_->method_name) : "",
-                      .tls = start_.tls ? std::string_view(start_.tls->version) : "", .outcome = outcome,
+  visit_.gate().Tell({.user = start_.user,
+                      .database = start_.database,
+                      .application = application,
+                      .peer = visit_.peer(),
+                      .method = rule_ ? std::string_view(rule_->method_name) : "",
+                      .tls = start_.tls ? std::string_view(start_.tls->version) : "",
+                      .outcome = outcome,
                       .reason = reason_});
 }
 

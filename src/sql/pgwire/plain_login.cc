@@ -44,10 +44,10 @@ class Attempt {
       return Wrong();
     }
     const SessionStart start{.user = credentials_.user,
-                       .database = credentials_.database,
-                       .parameters = {{"application_name", credentials_.client_name}},
-                       .peer = visit_.peer(),
-                       .tls = credentials_.tls};
+                             .database = credentials_.database,
+                             .parameters = {{"application_name", credentials_.client_name}},
+                             .peer = visit_.peer(),
+                             .tls = credentials_.tls};
     ASSIGN_OR_RETURN(auto session, sessions_.Open(context, start));
     visit_.LeaveGate();
     return PlainLoginResult{std::move(session), asks || credentials_.is_proven};

@@ -82,20 +82,23 @@ Status ScramServer::ReadBindingFlag(std::string_view& rest) {
     case 'n':
     case 'y':
       if (is_bound_) {
-        return Malformed("The client selected SCRAM-SHA-256-PLUS, but the SCRAM message does not include channel "
-                         "binding data.");
+        return Malformed(
+            "The client selected SCRAM-SHA-256-PLUS, but the SCRAM message does not include channel "
+            "binding data.");
       }
       if (binding_flag_ == 'y' && !end_point_.empty()) {  // somebody between the two has taken PLUS off the offer
         return Status(Code::kPermissionDenied, "28000", "SCRAM channel binding negotiation error")
-            .WithDetail("The client supports SCRAM channel binding but thinks the server does not.  However, this "
-                        "server does support channel binding.");
+            .WithDetail(
+                "The client supports SCRAM channel binding but thinks the server does not.  However, this "
+                "server does support channel binding.");
       }
       rest.remove_prefix(1);
       return TakeComma(rest);
     case 'p': {
       if (!is_bound_) {
-        return Malformed("The client selected SCRAM-SHA-256 without channel binding, but the SCRAM message includes "
-                         "channel binding data.");
+        return Malformed(
+            "The client selected SCRAM-SHA-256 without channel binding, but the SCRAM message includes "
+            "channel binding data.");
       }
       ASSIGN_OR_RETURN(const std::string_view type, TakeAttribute(rest, 'p'));
       if (type == kEndPoint) return OkStatus();
@@ -103,8 +106,7 @@ Status ScramServer::ReadBindingFlag(std::string_view& rest) {
       for (char& c : shown) c = c >= 0x21 && c <= 0x7E ? c : '?';
       return ProtocolViolation("unsupported SCRAM channel-binding type " + Quoted(shown));
     }
-    default:
-      return Malformed("Unexpected channel-binding flag " + Quoted(FirstOf(rest)) + ".");
+    default: return Malformed("Unexpected channel-binding flag " + Quoted(FirstOf(rest)) + ".");
   }
 }
 
@@ -135,8 +137,7 @@ StatusOr<std::string> ScramServer::Begin(std::string_view mechanism, std::string
   while (!rest.empty()) RETURN_IF_ERROR(TakeAnyAttribute(rest).status());
 
   nonce_.insert(0, client_nonce);
-  std::string answer =
-      "r=" + nonce_ + ",s=" + ToBase64(verifier_.salt) + ",i=" + std::to_string(verifier_.iterations);
+  std::string answer = "r=" + nonce_ + ",s=" + ToBase64(verifier_.salt) + ",i=" + std::to_string(verifier_.iterations);
   exchanged_ = std::string(bare) + "," + answer + ",";
   return answer;
 }

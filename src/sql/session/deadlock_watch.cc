@@ -132,7 +132,10 @@ std::optional<SessionDeadlock> FindOwnDeadlock(const std::vector<kv::LockReport>
 }
 
 DeadlockWatch::Wait::Wait(DeadlockWatch& watch, const runtime::Context& context, uint32_t pid)
-    : watch_(watch), pid_(pid), scope_(context.WithCancel()), since_(context.runtime().clock().MonoNow()),
+    : watch_(watch),
+      pid_(pid),
+      scope_(context.WithCancel()),
+      since_(context.runtime().clock().MonoNow()),
       next_look_(since_ + kPatience) {
   runtime::MutexLock lock(watch_.mutex_);
   watch_.waits_.insert(this);

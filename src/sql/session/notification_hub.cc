@@ -15,9 +15,9 @@ namespace {
 // A record's key has the time at which it was written; its transaction commits by then, or never (T28). So whoever has
 // read all that was committed by some time need not look at keys from so long before it.
 constexpr Duration kCommitsWithin = 5s;
-constexpr Duration kKept = 10min;        // records
+constexpr Duration kKept = 10min;  // records
 constexpr Duration kClearInterval = 1min;
-constexpr Duration kLookInterval = 1s;   // if nobody announces: whoever did the commit may be dead
+constexpr Duration kLookInterval = 1s;  // if nobody announces: whoever did the commit may be dead
 constexpr Duration kReadTimeout = 5s;
 constexpr Duration kRetryPause = 200ms;
 constexpr Duration kClockPause = 1ms;
@@ -37,9 +37,7 @@ std::string EndOfKeys() {
   return ordered::PrefixEnd(prefix);
 }
 
-Timestamp Before(Timestamp ts, Duration duration) {
-  return {std::max<int64_t>(0, ts.wall_ns - duration.count()), 0};
-}
+Timestamp Before(Timestamp ts, Duration duration) { return {std::max<int64_t>(0, ts.wall_ns - duration.count()), 0}; }
 
 }  // namespace
 

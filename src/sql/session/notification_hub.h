@@ -23,12 +23,21 @@ struct NotificationRecord {
   struct Message {
     std::string channel;
     std::string payload;
-    template <class V> void Visit(V& v) { v(1, channel); v(2, payload); }
+    template <class V>
+    void Visit(V& v) {
+      v(1, channel);
+      v(2, payload);
+    }
   };
   DescriptorId database;
   int32_t pid = 0;
   std::vector<Message> messages;
-  template <class V> void Visit(V& v) { v(1, database); v(2, pid); v(3, messages); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, database);
+    v(2, pid);
+    v(3, messages);
+  }
 };
 
 class NotificationHub {
@@ -69,11 +78,11 @@ class NotificationHub {
   runtime::CondVar changed_;
   std::map<Channel, std::set<std::shared_ptr<CancelSlot>>> listeners_ ABSL_GUARDED_BY(mutex_);
   bool is_reading_ ABSL_GUARDED_BY(mutex_) = false;
-  Timestamp read_to_ ABSL_GUARDED_BY(mutex_);         // all that was committed by then has been handed out
+  Timestamp read_to_ ABSL_GUARDED_BY(mutex_);                 // all that was committed by then has been handed out
   std::set<std::string> handed_out_ ABSL_GUARDED_BY(mutex_);  // keys that the next read may meet again
   Timestamp announced_ ABSL_GUARDED_BY(mutex_);
-  Timestamp to_tell_ ABSL_GUARDED_BY(mutex_);         // others; zero: nothing
-  MonoTime clear_until_ ABSL_GUARDED_BY(mutex_);      // there may be old records up to then
+  Timestamp to_tell_ ABSL_GUARDED_BY(mutex_);     // others; zero: nothing
+  MonoTime clear_until_ ABSL_GUARDED_BY(mutex_);  // there may be old records up to then
 };
 
 }  // namespace orrery::sql

@@ -90,15 +90,15 @@ class SessionLocks final : public AdvisoryLocks {
   SessionState& state_;
   CurrentTransaction& transaction_;
   SessionNames& names_;
-  std::unique_ptr<kv::Txn> txn_;               // null while there are no locks
-  std::optional<uint32_t> unclean_;            // a savepoint of it that has to be rolled back to
-  std::map<std::string, Held> held_;           // by key
-  std::set<std::string> unsettled_;            // of `held_`: KV has more than is wanted
-  bool may_be_given_back_ = false;             // of those: nobody knows
-  std::vector<Place> of_transaction_;          // in order
+  std::unique_ptr<kv::Txn> txn_;       // null while there are no locks
+  std::optional<uint32_t> unclean_;    // a savepoint of it that has to be rolled back to
+  std::map<std::string, Held> held_;   // by key
+  std::set<std::string> unsettled_;    // of `held_`: KV has more than is wanted
+  bool may_be_given_back_ = false;     // of those: nobody knows
+  std::vector<Place> of_transaction_;  // in order
   // Of the statement that runs: how often it has locked, less how often it has unlocked, until the session unlocks.
   std::map<Place, int64_t> balance_;
-  std::map<Place, int64_t> unlocked_before_;   // by a run that did not count
+  std::map<Place, int64_t> unlocked_before_;  // by a run that did not count
   size_t statement_savepoint_ = 0;
   bool in_statement_ = false;
 };

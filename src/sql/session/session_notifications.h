@@ -61,10 +61,10 @@ class SessionNotifications {
   CurrentTransaction& transaction_;
   SessionNames& names_;
   std::set<std::string> channels_;
-  std::vector<Change> changes_;            // of the transaction
-  std::vector<std::string> joined_;        // channels that it has begun to listen to before its commit
-  std::set<Message> known_;                // each is said once
-  std::vector<const Message*> messages_;   // of `known_`, in order
+  std::vector<Change> changes_;           // of the transaction
+  std::vector<std::string> joined_;       // channels that it has begun to listen to before its commit
+  std::set<Message> known_;               // each is said once
+  std::vector<const Message*> messages_;  // of `known_`, in order
   size_t message_bytes_ = 0;
   bool has_messages_ = false;
 };

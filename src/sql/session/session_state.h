@@ -64,9 +64,9 @@ struct SessionState {
   uint64_t routines_run = 0;
   StatementHooks* hooks = nullptr;  // of the innermost running statement; null if there is none
   ResultSink* client = nullptr;     // receives the notices of routines; null if the request has no results
-  std::string_view query_text;  // as the client sent it; empty between requests
-  bool in_query = false;        // a Query message is in progress
-  size_t query_size = 0;        // the number of its statements
+  std::string_view query_text;      // as the client sent it; empty between requests
+  bool in_query = false;            // a Query message is in progress
+  size_t query_size = 0;            // the number of its statements
 };
 
 }  // namespace orrery::sql

@@ -68,8 +68,12 @@ class CancelSlot {
 // What the sessions of a node share.
 struct SharedSessions {
   SharedSessions(const SqlServices& s, const SessionLimits& l)
-      : services(s), limits(l), plans(l.cached_plans_max), metrics(s.metrics != nullptr ? *s.metrics : unseen),
-        notifications(s.database), started(s.database.Now()) {}
+      : services(s),
+        limits(l),
+        plans(l.cached_plans_max),
+        metrics(s.metrics != nullptr ? *s.metrics : unseen),
+        notifications(s.database),
+        started(s.database.Now()) {}
   SqlServices services;
   const SessionLimits limits;
   PlanCache plans;

@@ -19,9 +19,9 @@ struct AclPrivilege {
   std::string_view name;
 };
 constexpr AclPrivilege kAclPrivileges[] = {
-    {'a', "INSERT"},  {'r', "SELECT"}, {'w', "UPDATE"}, {'d', "DELETE"},    {'D', "TRUNCATE"},
-    {'x', "REFERENCES"}, {'t', "TRIGGER"}, {'X', "EXECUTE"}, {'U', "USAGE"}, {'C', "CREATE"},
-    {'T', "TEMPORARY"}, {'c', "CONNECT"}, {'s', "SET"}, {'A', "ALTER SYSTEM"}};
+    {'a', "INSERT"},     {'r', "SELECT"},  {'w', "UPDATE"},  {'d', "DELETE"},      {'D', "TRUNCATE"},
+    {'x', "REFERENCES"}, {'t', "TRIGGER"}, {'X', "EXECUTE"}, {'U', "USAGE"},       {'C', "CREATE"},
+    {'T', "TEMPORARY"},  {'c', "CONNECT"}, {'s', "SET"},     {'A', "ALTER SYSTEM"}};
 constexpr std::string_view kAclLetters = "arwdDxtXUCTcsA";
 constexpr size_t kAclItemBytes = 16;
 constexpr size_t kRoleNameMax = 63;
@@ -165,8 +165,8 @@ Status AclExplode(EvalContext&, Args a, const EmitRow& emit) {
     const AclItem item = AclItem::Unpack(value);
     for (size_t bit = 0; bit < std::size(kAclPrivileges); ++bit) {
       if ((item.privileges >> bit & 1) == 0) continue;
-      const Datum row[] = {Datum::Int(item.grantor), Datum::Int(item.grantee),
-                           Datum::Bytes(kAclPrivileges[bit].name), Datum::Bool((item.grantable >> bit & 1) != 0)};
+      const Datum row[] = {Datum::Int(item.grantor), Datum::Int(item.grantee), Datum::Bytes(kAclPrivileges[bit].name),
+                           Datum::Bool((item.grantable >> bit & 1) != 0)};
       RETURN_IF_ERROR(emit(row));
     }
   }
@@ -179,14 +179,13 @@ Status AclDefault(EvalContext&, Args a, Datum* out) {
     char kind;
     std::string_view everybody, owner;
   };
-  static constexpr Kind kKinds[] = {{'c', "", ""},    {'r', "", "arwdDxt"}, {'s', "", "rwU"}, {'d', "Tc", "CTc"},
-                                    {'f', "X", "X"},  {'l', "U", "U"},      {'L', "", "rw"},  {'n', "", "UC"},
-                                    {'t', "", "C"},   {'F', "", "U"},       {'S', "", "U"},   {'T', "U", "U"},
+  static constexpr Kind kKinds[] = {{'c', "", ""},   {'r', "", "arwdDxt"}, {'s', "", "rwU"}, {'d', "Tc", "CTc"},
+                                    {'f', "X", "X"}, {'l', "U", "U"},      {'L', "", "rw"},  {'n', "", "UC"},
+                                    {'t', "", "C"},  {'F', "", "U"},       {'S', "", "U"},   {'T', "U", "U"},
                                     {'p', "", "sA"}};
   const char wanted = char(a[0].as_int());
   const auto* const kind = std::ranges::find(kKinds, wanted, &Kind::kind);
-  if (kind == std::end(kKinds))
-    return InternalError("unrecognized objtype abbreviation: " + std::string(1, wanted));
+  if (kind == std::end(kKinds)) return InternalError("unrecognized objtype abbreviation: " + std::string(1, wanted));
   const Oid owner = Oid(a[1].as_int());
   std::vector<Datum> items;
   if (!kind->everybody.empty()) items.push_back(AclItem{0, owner, AclBits(kind->everybody), 0}.Pack());

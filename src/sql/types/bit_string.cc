@@ -29,9 +29,9 @@ StatusOr<Datum> ParseBits(std::string_view text, const FormatContext&) {
     const char c = AsciiLower(digits[0]);
     const int value = IsDigit(c) ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : 16;
     if (value > (is_hex ? 15 : 1)) {
-      return Status(Code::kInvalidArgument, "22P02", "\"" + std::string(digits.substr(0, Utf8Prefix(digits, 1))) +
-                                                         "\" is not a valid " + (is_hex ? "hexadecimal" : "binary") +
-                                                         " digit");
+      return Status(Code::kInvalidArgument, "22P02",
+                    "\"" + std::string(digits.substr(0, Utf8Prefix(digits, 1))) + "\" is not a valid " +
+                        (is_hex ? "hexadecimal" : "binary") + " digit");
     }
     if (is_hex) out.bytes()[at / 8] = char(uint8_t(out.bytes()[at / 8]) | value << (at % 8 == 0 ? 4 : 0));
     else if (value != 0) out.Set(at, true);
@@ -95,8 +95,9 @@ Status FitBit(int32_t length, CastContext context, Datum* value) {
   const size_t size = SizeOf(*value);
   if (length <= 0 || size == size_t(length)) return OkStatus();
   if (context != CastContext::kExplicit) {
-    return Status(Code::kInvalidArgument, "22026", "bit string length " + std::to_string(size) +
-                                                       " does not match type bit(" + std::to_string(length) + ")");
+    return Status(
+        Code::kInvalidArgument, "22026",
+        "bit string length " + std::to_string(size) + " does not match type bit(" + std::to_string(length) + ")");
   }
   *value = BitString::Of(*value).Part(0, size_t(length)).ToDatum();
   return OkStatus();
@@ -166,8 +167,7 @@ void BitString::Append(const BitString& other) {
 StatusOr<Datum> CombineBits(BitOperation operation, const Datum& a, const Datum& b) {
   if (SizeOf(a) != SizeOf(b)) {
     const char* const name = operation == BitOperation::kAnd ? "AND" : operation == BitOperation::kOr ? "OR" : "XOR";
-    return Status(Code::kInvalidArgument, "22026",
-                  std::string("cannot ") + name + " bit strings of different sizes");
+    return Status(Code::kInvalidArgument, "22026", std::string("cannot ") + name + " bit strings of different sizes");
   }
   std::string out(a.as_bytes());
   const std::string_view other = b.as_bytes();
@@ -179,11 +179,23 @@ StatusOr<Datum> CombineBits(BitOperation operation, const Datum& a, const Datum&
   return Datum::Bytes(out);
 }
 
-const TypeForms kBitForms = {.parse = &ParseBits, .append_text = &AppendBits, .receive = &ReceiveBits,
-                             .append_binary = &AppendBitsBinary, .is_valid = &AreBits, .compare = &CompareBits,
-                             .append_key = &AppendBitsKey, .read_key = &ReadBitsKey, .fit = &FitBit};
-const TypeForms kVarbitForms = {.parse = &ParseBits, .append_text = &AppendBits, .receive = &ReceiveBits,
-                                .append_binary = &AppendBitsBinary, .is_valid = &AreBits, .compare = &CompareBits,
-                                .append_key = &AppendBitsKey, .read_key = &ReadBitsKey, .fit = &FitVarbit};
+const TypeForms kBitForms = {.parse = &ParseBits,
+                             .append_text = &AppendBits,
+                             .receive = &ReceiveBits,
+                             .append_binary = &AppendBitsBinary,
+                             .is_valid = &AreBits,
+                             .compare = &CompareBits,
+                             .append_key = &AppendBitsKey,
+                             .read_key = &ReadBitsKey,
+                             .fit = &FitBit};
+const TypeForms kVarbitForms = {.parse = &ParseBits,
+                                .append_text = &AppendBits,
+                                .receive = &ReceiveBits,
+                                .append_binary = &AppendBitsBinary,
+                                .is_valid = &AreBits,
+                                .compare = &CompareBits,
+                                .append_key = &AppendBitsKey,
+                                .read_key = &ReadBitsKey,
+                                .fit = &FitVarbit};
 
 }  // namespace orrery::sql

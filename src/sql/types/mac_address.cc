@@ -20,11 +20,11 @@ StatusOr<Datum> ParseMac(std::string_view text, const FormatContext&) {
   std::array<int, kMacBytes> part = {};
   std::array<char, 2> rest = {};
   // Whatever follows the last digits is read into `rest`, and is one too many.
-  for (const char* format : {"%x:%x:%x:%x:%x:%x%1s", "%x-%x-%x-%x-%x-%x%1s", "%2x%2x%2x:%2x%2x%2x%1s",
-                             "%2x%2x%2x-%2x%2x%2x%1s", "%2x%2x.%2x%2x.%2x%2x%1s", "%2x%2x-%2x%2x-%2x%2x%1s",
-                             "%2x%2x%2x%2x%2x%2x%1s"}) {
-    const int count = std::sscanf(copy.c_str(), format, &part[0], &part[1], &part[2], &part[3], &part[4], &part[5],
-                                  rest.data());
+  for (const char* format :
+       {"%x:%x:%x:%x:%x:%x%1s", "%x-%x-%x-%x-%x-%x%1s", "%2x%2x%2x:%2x%2x%2x%1s", "%2x%2x%2x-%2x%2x%2x%1s",
+        "%2x%2x.%2x%2x.%2x%2x%1s", "%2x%2x-%2x%2x-%2x%2x%1s", "%2x%2x%2x%2x%2x%2x%1s"}) {
+    const int count =
+        std::sscanf(copy.c_str(), format, &part[0], &part[1], &part[2], &part[3], &part[4], &part[5], rest.data());
     if (count != int(kMacBytes)) continue;
     std::string bytes;
     for (const int value : part) {
@@ -107,13 +107,16 @@ void AddMacOperators(EvaluatorTable& table, const std::string& type) {
   table.AddComparisons<&CompareAs<oid::kBytea>>(type + "_");
   table.AddCmp<&CompareAs<oid::kBytea>>(type + "_cmp");
   table.Add(type + "_and", [](EvalContext&, Args a, Datum* out) -> Status {
-    return EachByte(a, [](int x, int y) { return x & y; }, out);
+    return EachByte(
+        a, [](int x, int y) { return x & y; }, out);
   });
   table.Add(type + "_or", [](EvalContext&, Args a, Datum* out) -> Status {
-    return EachByte(a, [](int x, int y) { return x | y; }, out);
+    return EachByte(
+        a, [](int x, int y) { return x | y; }, out);
   });
   table.Add(type + "_not", [](EvalContext&, Args a, Datum* out) -> Status {
-    return EachByte(a, [](int x, int) { return ~x; }, out);
+    return EachByte(
+        a, [](int x, int) { return ~x; }, out);
   });
   // The maker's part is left.
   table.Add(type + "_trunc", [](EvalContext&, Args a, Datum* out) -> Status {
@@ -125,10 +128,16 @@ void AddMacOperators(EvaluatorTable& table, const std::string& type) {
 
 }  // namespace
 
-const TypeForms kMacaddrForms = {.parse = &ParseMac, .append_text = &AppendMac, .receive = &ReceiveMac,
-                                 .append_binary = &AppendMacBinary, .is_valid = &HasBytes<kMacBytes>};
-const TypeForms kMacaddr8Forms = {.parse = &ParseMac8, .append_text = &AppendMac, .receive = &ReceiveMac8,
-                                  .append_binary = &AppendMacBinary, .is_valid = &HasBytes<kMac8Bytes>};
+const TypeForms kMacaddrForms = {.parse = &ParseMac,
+                                 .append_text = &AppendMac,
+                                 .receive = &ReceiveMac,
+                                 .append_binary = &AppendMacBinary,
+                                 .is_valid = &HasBytes<kMacBytes>};
+const TypeForms kMacaddr8Forms = {.parse = &ParseMac8,
+                                  .append_text = &AppendMac,
+                                  .receive = &ReceiveMac8,
+                                  .append_binary = &AppendMacBinary,
+                                  .is_valid = &HasBytes<kMac8Bytes>};
 
 void RegisterMacFunctions(EvaluatorTable& table) {
   AddMacOperators(table, "macaddr");
@@ -138,15 +147,15 @@ void RegisterMacFunctions(EvaluatorTable& table) {
     bytes[0] = char(uint8_t(bytes[0]) | 2);
     return SetText(bytes, out);
   });
-  table.Add("macaddrtomacaddr8", [](EvalContext&, Args a, Datum* out) -> Status {
-    return SetText(WithMiddle(a[0].as_bytes()), out);
-  });
+  table.Add("macaddrtomacaddr8",
+            [](EvalContext&, Args a, Datum* out) -> Status { return SetText(WithMiddle(a[0].as_bytes()), out); });
   table.Add("macaddr8tomacaddr", [](EvalContext&, Args a, Datum* out) -> Status {
     const std::string_view bytes = a[0].as_bytes();
     if (bytes.substr(3, 2) != kMiddle) {
       return Status(Code::kOutOfRange, "22003", "macaddr8 data out of range to convert to macaddr")
-          .WithHint("Only addresses that have FF and FE as values in the 4th and 5th bytes from the left, for example "
-                    "xx:xx:xx:ff:fe:xx:xx:xx, are eligible to be converted from macaddr8 to macaddr.");
+          .WithHint(
+              "Only addresses that have FF and FE as values in the 4th and 5th bytes from the left, for example "
+              "xx:xx:xx:ff:fe:xx:xx:xx, are eligible to be converted from macaddr8 to macaddr.");
     }
     return SetText(std::string(bytes.substr(0, 3)).append(bytes.substr(5)), out);
   });

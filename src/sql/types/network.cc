@@ -181,13 +181,17 @@ const TypeForms kInetForms = {.parse = &ParseNetwork<AddressKind::kInet>,
                               .append_text = &AppendNetwork<AddressKind::kInet>,
                               .receive = &ReceiveNetwork<AddressKind::kInet>,
                               .append_binary = &AppendNetworkBinary<AddressKind::kInet>,
-                              .is_valid = &IsNetwork, .compare = &CompareNetworks,
-                              .append_key = &AppendNetworkKey, .read_key = &ReadNetworkKey};
+                              .is_valid = &IsNetwork,
+                              .compare = &CompareNetworks,
+                              .append_key = &AppendNetworkKey,
+                              .read_key = &ReadNetworkKey};
 const TypeForms kCidrForms = {.parse = &ParseNetwork<AddressKind::kCidr>,
                               .append_text = &AppendNetwork<AddressKind::kCidr>,
                               .receive = &ReceiveNetwork<AddressKind::kCidr>,
                               .append_binary = &AppendNetworkBinary<AddressKind::kCidr>,
-                              .is_valid = &IsNetwork, .compare = &CompareNetworks,
-                              .append_key = &AppendNetworkKey, .read_key = &ReadNetworkKey};
+                              .is_valid = &IsNetwork,
+                              .compare = &CompareNetworks,
+                              .append_key = &AppendNetworkKey,
+                              .read_key = &ReadNetworkKey};
 
 }  // namespace orrery::sql

@@ -91,8 +91,8 @@ int PrefixOfClass(const Octets& address) {
 bool ReadV4(std::string_view text, AddressKind kind, NetworkAddress& out) {
   AddressReader in(text);
   Octets octets;
-  const bool is_hex = kind == AddressKind::kCidr && in.Peek() == '0' && AsciiLower(in.Peek(1)) == 'x' &&
-                      HexValueOf(in.Peek(2)) >= 0;
+  const bool is_hex =
+      kind == AddressKind::kCidr && in.Peek() == '0' && AsciiLower(in.Peek(1)) == 'x' && HexValueOf(in.Peek(2)) >= 0;
   if (!(is_hex ? ReadHexOctets(in, octets) : ReadDecimalOctets(in, kind, octets))) return false;
   std::optional<int> bits;
   if (octets.count == 0) return false;
@@ -187,8 +187,7 @@ using Groups = std::array<unsigned, 8>;
 
 Groups GroupsOf(const NetworkAddress& value) {
   Groups groups = {};
-  for (size_t i = 0; i < groups.size(); ++i)
-    groups[i] = unsigned(value.address[i * 2]) << 8 | value.address[i * 2 + 1];
+  for (size_t i = 0; i < groups.size(); ++i) groups[i] = unsigned(value.address[i * 2]) << 8 | value.address[i * 2 + 1];
   return groups;
 }
 
@@ -216,8 +215,7 @@ void AppendV6(const NetworkAddress& value, std::string& out) {
   const Groups groups = GroupsOf(value);
   ZeroRun zeros = LongestZeros(groups, groups.size());
   if (zeros.length < 2) zeros.length = 0;
-  const bool is_embedded =
-      zeros.start == 0 && (zeros.length == 6 || (zeros.length == 5 && groups[5] == 0xFFFF));
+  const bool is_embedded = zeros.start == 0 && (zeros.length == 6 || (zeros.length == 5 && groups[5] == 0xFFFF));
   for (size_t i = 0; i < groups.size(); ++i) {
     if (zeros.Has(i)) {
       if (i == zeros.start) out += ':';

@@ -43,8 +43,8 @@ std::string HmacSha256(std::string_view key, std::string_view text) {
 
 std::string Sha256(std::string_view text) {
   std::string out(kKeyBytes, '\0');
-  const int done = EVP_Digest(text.data(), text.size(), reinterpret_cast<uint8_t*>(out.data()), nullptr, EVP_sha256(),
-                              nullptr);
+  const int done =
+      EVP_Digest(text.data(), text.size(), reinterpret_cast<uint8_t*>(out.data()), nullptr, EVP_sha256(), nullptr);
   ORRERY_ASSERT(done == 1, "OpenSSL has SHA-256");
   return out;
 }
@@ -72,11 +72,13 @@ std::optional<std::string> FromBase64(std::string_view text) {
 ScramVerifier MakeScramVerifier(std::string_view password, std::string_view salt, uint32_t iterations) {
   const std::string prepared = SaslPrepare(password);
   std::string salted(kKeyBytes, '\0');
-  const int done = PKCS5_PBKDF2_HMAC(prepared.data(), int(prepared.size()), BytesOf(salt), int(salt.size()),
-                                     int(iterations), EVP_sha256(), int(kKeyBytes),
-                                     reinterpret_cast<uint8_t*>(salted.data()));
+  const int done =
+      PKCS5_PBKDF2_HMAC(prepared.data(), int(prepared.size()), BytesOf(salt), int(salt.size()), int(iterations),
+                        EVP_sha256(), int(kKeyBytes), reinterpret_cast<uint8_t*>(salted.data()));
   ORRERY_ASSERT(done == 1, "OpenSSL has PBKDF2");
-  return {.iterations = iterations, .salt = std::string(salt), .stored_key = Sha256(HmacSha256(salted, "Client Key")),
+  return {.iterations = iterations,
+          .salt = std::string(salt),
+          .stored_key = Sha256(HmacSha256(salted, "Client Key")),
           .server_key = HmacSha256(salted, "Server Key")};
 }
 

@@ -151,28 +151,40 @@ void AddLsnFunctions(EvaluatorTable& table) {
       return OkStatus();
     });
   }
-  table.Add("pg_lsn_pli",
-            [](EvalContext&, Args a, Datum* out) -> Status { return MoveLsn(a[0], a[1], 1, out); });
+  table.Add("pg_lsn_pli", [](EvalContext&, Args a, Datum* out) -> Status { return MoveLsn(a[0], a[1], 1, out); });
   table.Add("sql_numeric_pl_pg_lsn_5023",
             [](EvalContext&, Args a, Datum* out) -> Status { return MoveLsn(a[1], a[0], 1, out); });
-  table.Add("pg_lsn_mii",
-            [](EvalContext&, Args a, Datum* out) -> Status { return MoveLsn(a[0], a[1], -1, out); });
+  table.Add("pg_lsn_mii", [](EvalContext&, Args a, Datum* out) -> Status { return MoveLsn(a[0], a[1], -1, out); });
   table.Add("numeric_pg_lsn",
             [](EvalContext&, Args a, Datum* out) -> Status { return LsnOfNumeric(Numeric::FromDatum(a[0]), out); });
 }
 
 }  // namespace
 
-const TypeForms kXidForms = {.kind = Datum::Kind::kInt, .parse = &ParseXid, .append_text = &AppendXid,
-                             .receive = &ReceiveXid, .append_binary = &AppendXidBinary, .is_valid = &IsXid,
+const TypeForms kXidForms = {.kind = Datum::Kind::kInt,
+                             .parse = &ParseXid,
+                             .append_text = &AppendXid,
+                             .receive = &ReceiveXid,
+                             .append_binary = &AppendXidBinary,
+                             .is_valid = &IsXid,
                              .is_ordered = false};
-const TypeForms kXid8Forms = {.kind = Datum::Kind::kInt, .parse = &ParseXid8, .append_text = &AppendXid8,
-                              .receive = &ReceiveUnsigned, .append_binary = &AppendUnsignedBinary,
+const TypeForms kXid8Forms = {.kind = Datum::Kind::kInt,
+                              .parse = &ParseXid8,
+                              .append_text = &AppendXid8,
+                              .receive = &ReceiveUnsigned,
+                              .append_binary = &AppendUnsignedBinary,
                               .is_valid = &IsUnsigned};
-const TypeForms kTidForms = {.kind = Datum::Kind::kInt, .parse = &ParseTid, .append_text = &AppendTid,
-                             .receive = &ReceiveTid, .append_binary = &AppendTidBinary, .is_valid = &IsTid};
-const TypeForms kLsnForms = {.kind = Datum::Kind::kInt, .parse = &ParseLsn, .append_text = &AppendLsn,
-                             .receive = &ReceiveUnsigned, .append_binary = &AppendUnsignedBinary,
+const TypeForms kTidForms = {.kind = Datum::Kind::kInt,
+                             .parse = &ParseTid,
+                             .append_text = &AppendTid,
+                             .receive = &ReceiveTid,
+                             .append_binary = &AppendTidBinary,
+                             .is_valid = &IsTid};
+const TypeForms kLsnForms = {.kind = Datum::Kind::kInt,
+                             .parse = &ParseLsn,
+                             .append_text = &AppendLsn,
+                             .receive = &ReceiveUnsigned,
+                             .append_binary = &AppendUnsignedBinary,
                              .is_valid = &IsUnsigned};
 
 void RegisterSystemNumberFunctions(EvaluatorTable& table) {

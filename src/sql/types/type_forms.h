@@ -40,18 +40,18 @@ struct TypeForms {
 const TypeForms* FindForms(Oid type);
 const TypeForms* FindShapeForms(Oid type);  // geometry.cc
 
-extern const TypeForms kBitForms, kVarbitForms;                       // bit_string.cc
-extern const TypeForms kTimetzForms;                                  // timetz.cc
-extern const TypeForms kInetForms, kCidrForms;                        // network.cc
-extern const TypeForms kMacaddrForms, kMacaddr8Forms;                 // mac_address.cc
-extern const TypeForms kMoneyForms;                                   // money.cc
-extern const TypeForms kCitextForms;                                  // extension_citext.cc
-extern const TypeForms kHstoreForms;                                  // hstore.cc
-extern const TypeForms kVectorForms;                                  // extension_vector.cc
-extern const TypeForms kLtreeForms, kLqueryForms, kLtxtqueryForms;    // ltree.cc
-extern const TypeForms kIntegerQueryForms;                            // extension_intarray.cc
-extern const TypeForms kXmlForms;                                     // xml_type.cc
-extern const TypeForms kCollatedForms;                                // row_codec.cc
+extern const TypeForms kBitForms, kVarbitForms;                      // bit_string.cc
+extern const TypeForms kTimetzForms;                                 // timetz.cc
+extern const TypeForms kInetForms, kCidrForms;                       // network.cc
+extern const TypeForms kMacaddrForms, kMacaddr8Forms;                // mac_address.cc
+extern const TypeForms kMoneyForms;                                  // money.cc
+extern const TypeForms kCitextForms;                                 // extension_citext.cc
+extern const TypeForms kHstoreForms;                                 // hstore.cc
+extern const TypeForms kVectorForms;                                 // extension_vector.cc
+extern const TypeForms kLtreeForms, kLqueryForms, kLtxtqueryForms;   // ltree.cc
+extern const TypeForms kIntegerQueryForms;                           // extension_intarray.cc
+extern const TypeForms kXmlForms;                                    // xml_type.cc
+extern const TypeForms kCollatedForms;                               // row_codec.cc
 extern const TypeForms kXidForms, kXid8Forms, kTidForms, kLsnForms;  // system_numbers.cc
 
 }  // namespace orrery::sql

@@ -191,8 +191,8 @@ bool IsJsonForm(Oid form) { return form == oid::kJson || form == oid::kJsonb || 
 
 void AppendPacked(Oid type, const Datum& value, std::string& out) {
   const Oid form = RepresentedAs(type);
-  const bool is_packed = form == oid::kRecord || form >= kFirstUserOid || IsJsonForm(form) ||
-                         ElementTypeOf(form) != oid::kInvalid;
+  const bool is_packed =
+      form == oid::kRecord || form >= kFirstUserOid || IsJsonForm(form) || ElementTypeOf(form) != oid::kInvalid;
   if (is_packed && value.kind() == Datum::Kind::kBytes) out += value.as_bytes();
   else AppendBinary(form, value, out);
 }

@@ -12,7 +12,7 @@ namespace orrery::storage {
 // where it has one.
 uint32_t ExtendCrc32c(uint32_t crc, const char* bytes, size_t size) asm("__wrap__ZN7rocksdb6crc32c6ExtendEjPKcm");
 // The same by RocksDB's own function.
-uint32_t ExtendCrc32cByTables(uint32_t crc, const char* bytes, size_t size)
-    asm("__real__ZN7rocksdb6crc32c6ExtendEjPKcm");
+uint32_t ExtendCrc32cByTables(uint32_t crc, const char* bytes,
+                              size_t size) asm("__real__ZN7rocksdb6crc32c6ExtendEjPKcm");
 
 }  // namespace orrery::storage

@@ -42,7 +42,7 @@ class SortedOnDemand {
 
   std::atomic<size_t> added_{0};
   std::atomic<size_t> sorted_{0};
-  std::atomic<int> is_sorting_{0};  // the lock of who inserts; an int, as the kernel can wait for one
+  std::atomic<int> is_sorting_{0};               // the lock of who inserts; an int, as the kernel can wait for one
   std::vector<std::unique_ptr<char[]>> chunks_;  // of the tree's nodes; under that lock, as the next one
   size_t chunk_free_bytes_ = 0;                  // at the front of the last one
   SortedList list_{[this](size_t bytes) { return AllocateNode(bytes); }};

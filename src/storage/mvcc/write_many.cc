@@ -23,7 +23,9 @@ void MoveAhead(Iterator& it, std::string_view key) {
 class ManyWriter {
  public:
   ManyWriter(OverlayBatch& batch, const EngineBounds& bounds, const MvccWriteOptions& options)
-      : batch_(batch), options_(options), stats_(options.stats),
+      : batch_(batch),
+        options_(options),
+        stats_(options.stats),
         versions_(batch.NewIterator(ColumnFamily::kMvcc, {bounds.lower, bounds.upper})),
         locks_(batch.NewIterator(ColumnFamily::kLock, {bounds.lower, bounds.upper})) {
     versions_->SeekToFirst();

@@ -1,9 +1,9 @@
 // A rolling upgrade of whole nodes: the cluster's version waits for the last one of the older release, and keeps that
 // out afterwards. What that one would not understand waits, too.
+#include <gtest/gtest.h>
+
 #include <map>
 #include <string>
-
-#include <gtest/gtest.h>
 
 #include "orrery/kv/api/counter.h"
 #include "orrery/kv/api/keys.h"
@@ -63,9 +63,8 @@ class UpgradeTest : public testing::Test {
   Status RunOn(NodeId id, const std::function<Status(const Context&, kv::Database&)>& body) {
     Status result;
     Machine& machine = machines_[id];
-    auto task = sim_.NodeRuntime(id).scheduler().Spawn(*machine.context, {.name = "client"}, [&](const Context& c) {
-      result = body(c, *machine.database);
-    });
+    auto task = sim_.NodeRuntime(id).scheduler().Spawn(*machine.context, {.name = "client"},
+                                                       [&](const Context& c) { result = body(c, *machine.database); });
     task->Join();
     return result;
   }
@@ -121,9 +120,9 @@ TEST_F(UpgradeTest, TheVersionWaitsForTheLastNode) {
 
     Start(last, kv::kFirstClusterVersion);
     EXPECT_TRUE(Eventually(context, 60s, [&] { return !machines_[last].ended.ok(); }));
-    EXPECT_EQ(machines_[last].ended.message(),
-              "the store in /store: the cluster is at version " + std::to_string(kv::kNewestClusterVersion) +
-                  ", this dbserver understands versions up to 1");
+    EXPECT_EQ(machines_[last].ended.message(), "the store in /store: the cluster is at version " +
+                                                   std::to_string(kv::kNewestClusterVersion) +
+                                                   ", this dbserver understands versions up to 1");
     for (uint64_t n = 1; n <= kNodes; ++n) sim_.StopNode(NodeId(n));
     return OkStatus();
   });
@@ -163,9 +162,8 @@ TEST_F(UpgradeTest, RangesCommitTogetherOnceAllNodesUnderstandIt) {
 
     sim_.StopNode(last);
     Start(last, kv::kNewestClusterVersion);
-    EXPECT_TRUE(Eventually(context, 120s, [&] {
-      return all_serve() && RunOn(NodeId(1), commit).ok() && CommitsTogether() > 0;
-    }));
+    EXPECT_TRUE(Eventually(context, 120s,
+                           [&] { return all_serve() && RunOn(NodeId(1), commit).ok() && CommitsTogether() > 0; }));
     for (uint64_t n = 1; n <= kNodes; ++n) sim_.StopNode(NodeId(n));
     return OkStatus();
   });

@@ -51,10 +51,10 @@ std::string Splitter::RandomKey(uint64_t storage) {
   for (; storage != 0; storage >>= 8) number.insert(number.begin(), char(storage));
   std::string key = "\x08" + std::string(1, char(number.size())) + number + "\x01" + char(1 + below(kIndexes)) + "\x10";
   switch (random_() % 4) {
-    case 0: key += '\x80'; break;                                         // 0
-    case 1: key += std::string("\x81") + char(1 + below(12)); break;      // a small number
+    case 0: key += '\x80'; break;                                     // 0
+    case 1: key += std::string("\x81") + char(1 + below(12)); break;  // a small number
     case 2: key += std::string("\x82") + char(1 + below(5)) + below(256); break;
-    default: key += char('0' + below(75)); break;                         // a text
+    default: key += char('0' + below(75)); break;  // a text
   }
   std::string shown;
   for (const char byte : key) {

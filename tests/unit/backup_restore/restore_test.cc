@@ -1,5 +1,3 @@
-#include "backup/restore_job.h"
-
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -7,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "backup/restore_job.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/runtime/threads_runtime.h"
 #include "orrery/sql/session/index_check.h"
@@ -283,8 +282,7 @@ TEST_F(RestoreTest, ASequenceOrAViewComesBackAlone) {
   EXPECT_EQ(from_.Run("SELECT s FROM sums"), "315.00");
   EXPECT_EQ(from_.Run("DROP TABLE orders").substr(0, 5), "2BP01") << "views read it";
   EXPECT_EQ(from_.Run("DROP TABLE orders CASCADE"), "");
-  EXPECT_EQ(Told(Restore(from_, {.table = "big"})),
-            "42P01 view \"big\" reads table public.orders, which is not here");
+  EXPECT_EQ(Told(Restore(from_, {.table = "big"})), "42P01 view \"big\" reads table public.orders, which is not here");
 }
 
 // Whoever makes a table while a cluster comes back has taken its id before, and ends before; or takes one after all of

@@ -50,17 +50,17 @@ TEST(KeyNameTest, EncodesWhatItDecodes) {
 
 TEST(PatternTest, MatchesAsRedisDoes) {
   const std::pair<std::string_view, std::string_view> matches[] = {{"*", ""},
-                                                                    {"a*c", "abbc"},
-                                                                    {"a*b*c", "axbxbc"},
-                                                                    {"h?llo", "hello"},
-                                                                    {"h[ae]llo", "hallo"},
-                                                                    {"h[^e]llo", "hallo"},
-                                                                    {"h[a-c]llo", "hbllo"},
-                                                                    {"h[c-a]llo", "hbllo"},
-                                                                    {"a\\*", "a*"},
-                                                                    {"[\\]]", "]"},
-                                                                    {"**", "x"},
-                                                                    {"[ab", "a"}};
+                                                                   {"a*c", "abbc"},
+                                                                   {"a*b*c", "axbxbc"},
+                                                                   {"h?llo", "hello"},
+                                                                   {"h[ae]llo", "hallo"},
+                                                                   {"h[^e]llo", "hallo"},
+                                                                   {"h[a-c]llo", "hbllo"},
+                                                                   {"h[c-a]llo", "hbllo"},
+                                                                   {"a\\*", "a*"},
+                                                                   {"[\\]]", "]"},
+                                                                   {"**", "x"},
+                                                                   {"[ab", "a"}};
   const std::pair<std::string_view, std::string_view> others[] = {
       {"", "a"}, {"a", ""}, {"a*c", "abb"}, {"h?llo", "hllo"}, {"h[^e]llo", "hello"}, {"a\\*", "ab"}, {"?", ""}};
   for (const auto& [pattern, text] : matches) EXPECT_TRUE(MatchesPattern(pattern, text)) << pattern << " " << text;

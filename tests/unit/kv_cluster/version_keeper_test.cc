@@ -130,7 +130,7 @@ TEST(ClusterVersion, WaitsForTheLastNodeOfAnOlderRelease) {
     EXPECT_FALSE(first.membership.IsLive(NodeId(3)));
     late.Hear(first);
     EXPECT_EQ(late.fault.message(), "the cluster is at version " + std::to_string(kNewestClusterVersion) +
-                                             ", this dbserver understands versions up to 1");
+                                        ", this dbserver understands versions up to 1");
     EXPECT_EQ(late.remembered, 0u);
     return OkStatus();
   });

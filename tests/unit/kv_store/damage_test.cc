@@ -1,9 +1,10 @@
 // Damaged replicas (B58) and slow disks (B57): who serves, who takes part, and who is replaced.
+#include "orrery/kv/store/damage.h"
+
 #include <gtest/gtest.h>
 
 #include "kv/replica/digests.h"
 #include "kv/store/sync_watch.h"
-#include "orrery/kv/store/damage.h"
 #include "orrery/storage/mvcc/keys.h"
 #include "unit/kv_store/cluster.h"
 

@@ -51,7 +51,7 @@ Status Delete(Cluster& cluster, const Context& context, const std::string& key) 
   return response.error ? ToStatus(*response.error) : OkStatus();
 }
 
-#define EXPECT_TEXT(response, expected)                                              \
+#define EXPECT_TEXT(response, expected)                                               \
   if (const std::string text = Text(response), wanted = (expected); text != wanted) { \
     return InternalError("line " + std::to_string(__LINE__) + ": " + text);           \
   }

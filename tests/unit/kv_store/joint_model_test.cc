@@ -147,9 +147,9 @@ Fate Decide(const Knowledge& known, raft::EntryId part) {
 
 // Of a group with a part of the joint entry, all that matters to the other.
 struct ModelOutcome {
-  bool stands = false;              // the part is committed, so its replicas apply it once they know the sibling's fate
-  std::set<Fate> told;              // of this part, by what some store may know
-  Fate healed = Fate::kOpen;        // the same once a majority lives and has a leader
+  bool stands = false;        // the part is committed, so its replicas apply it once they know the sibling's fate
+  std::set<Fate> told;        // of this part, by what some store may know
+  Fate healed = Fate::kOpen;  // the same once a majority lives and has a leader
   friend auto operator<=>(const ModelOutcome&, const ModelOutcome&) = default;
 };
 

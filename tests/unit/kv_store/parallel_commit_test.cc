@@ -15,7 +15,13 @@ using runtime::Context;
 
 constexpr size_t kClients = 6;
 constexpr Duration kWorkTime = 6s;
-const std::array<std::string, 3> kRanges = {"\x10" "a", "\x10" "m", "\x10" "x"};
+const std::array<std::string, 3> kRanges = {
+    "\x10"
+    "a",
+    "\x10"
+    "m",
+    "\x10"
+    "x"};
 
 uint64_t SeedCount() {
   const char* count = std::getenv("ORRERY_COMMIT_SEEDS");

@@ -12,7 +12,11 @@ using runtime::Context;
 
 struct LaterCommand : Command {
   uint64_t of_a_later_release = 7;
-  template <class V> void Visit(V& v) { Command::Visit(v); v(900, of_a_later_release); }
+  template <class V>
+  void Visit(V& v) {
+    Command::Visit(v);
+    v(900, of_a_later_release);
+  }
 };
 
 TEST(UnknownCommand, StopsTheNodeThatMeetsIt) {

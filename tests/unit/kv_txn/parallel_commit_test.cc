@@ -32,7 +32,7 @@ enum class Mistake : uint8_t {
   kAnswersBeforeAll,     // the client hears "committed" when the record is staged
 };
 
-using Ts = uint8_t;  // wall time × 8 + logical time
+using Ts = uint8_t;           // wall time × 8 + logical time
 constexpr Ts kWrite = 2 * 8;  // where the transaction would write
 constexpr Ts kRead = 3 * 8;   // where others read
 constexpr Timestamp kEarly{9, 0};
@@ -47,15 +47,15 @@ enum Held : uint8_t { kNothing, kIntent, kVersion, kRemoved };
 struct Key {
   uint8_t arrived = 0;  // the write
   uint8_t held = kNothing;
-  Ts landed = 0;        // as the coordinator was told
+  Ts landed = 0;  // as the coordinator was told
   Ts at = 0;
-  Ts read = 0;          // nothing comes at or below this any more
+  Ts read = 0;  // nothing comes at or below this any more
 };
 // Somebody who looks into the transaction's fate; the last one is its own coordinator.
 struct Recovery {
-  uint8_t step = 0;     // 0: idle; 1 and 2: asks the key of that number; 3: its verdict is on its way
+  uint8_t step = 0;  // 0: idle; 1 and 2: asks the key of that number; 3: its verdict is on its way
   uint8_t missing = 0;
-  Ts staged = 0;        // the staging that it has seen
+  Ts staged = 0;  // the staging that it has seen
   auto operator<=>(const Recovery&) const = default;
 };
 enum Coordinator : uint8_t { kWaits, kCommitsByRecord, kLooks, kSaidCommitted, kSaidFailed, kSaysNothing };
@@ -66,7 +66,7 @@ struct State {  // bytes only: compared as such
   uint8_t has_record = 0;
   uint8_t status = 0;
   Ts record_ts = 0;
-  uint8_t mark = 0;       // outcome
+  uint8_t mark = 0;  // outcome
   Ts mark_ts = 0;
   Ts pushed_to = 0;
   uint8_t forgotten = 0;  // a new lease: no marks, and no new record
@@ -76,7 +76,7 @@ struct State {  // bytes only: compared as such
   uint8_t coordinator = kWaits;
   uint8_t commit_sent = 0;  // by the record: 1 on its way, 2 arrived
   Ts commit_at = 0;
-  Ts said_at = 0;         // what the client was told
+  Ts said_at = 0;  // what the client was told
   std::array<Key, 3> keys;
   std::array<Recovery, 3> recoveries;
   bool operator==(const State& o) const { return std::memcmp(this, &o, sizeof(State)) == 0; }
@@ -124,7 +124,10 @@ class Model {
   // ---- The record's range.
   Transaction Txn(Ts write_ts) const {
     Transaction txn;
-    txn.meta = {.id = "t", .anchor_key = "a", .write_ts = Decode(write_ts), .min_ts = {kBegin, 0},
+    txn.meta = {.id = "t",
+                .anchor_key = "a",
+                .write_ts = Decode(write_ts),
+                .min_ts = {kBegin, 0},
                 .isolation = uint8_t(isolation_)};
     txn.read_ts = Decode(kWrite);
     return txn;
@@ -135,7 +138,9 @@ class Model {
     return record;
   }
   static RecordMark MarkOf(const State& s) {
-    return {.outcome = TxnStatus(s.mark), .commit_ts = Decode(s.mark_ts), .low_water = {s.forgotten ? kAfterAll : 0, 0},
+    return {.outcome = TxnStatus(s.mark),
+            .commit_ts = Decode(s.mark_ts),
+            .low_water = {s.forgotten ? kAfterAll : 0, 0},
             .pushed_to = Decode(s.pushed_to)};
   }
   static void Take(State& s, const RecordChange& change, const RecordMarkChange& mark = {}) {
@@ -154,7 +159,9 @@ class Model {
     }
   }
   PushResult Push(State& s, PushType type, int32_t priority, Timestamp now) const {
-    PushTxnRequest request{.pushee = Txn(kWrite).meta, .pusher = TxnMeta{.id = "p", .priority = priority}, .type = type,
+    PushTxnRequest request{.pushee = Txn(kWrite).meta,
+                           .pusher = TxnMeta{.id = "p", .priority = priority},
+                           .type = type,
                            .push_to = Decode(kRead)};
     auto record = RecordOf(s);
     if (mistake_ == Mistake::kPushEndsStaged && record && record->status == TxnStatus::kStaging) {
@@ -274,8 +281,8 @@ class Model {
       next_.push_back(s);
       return;
     }
-    RecoverTxnRequest request{.txn = Txn(r.staged).meta, .proof = r.missing ? Proof::kMissing : Proof::kCommitted,
-                              .locks = {}};
+    RecoverTxnRequest request{
+        .txn = Txn(r.staged).meta, .proof = r.missing ? Proof::kMissing : Proof::kCommitted, .locks = {}};
     auto record = RecordOf(s);
     if (mistake_ == Mistake::kActsOnOldStaging && record) {
       record->status = TxnStatus::kStaging;

@@ -31,17 +31,30 @@ class AuditTest : public testing::Test {
 TEST_F(AuditTest, LinesAreJson) {
   const auto audit = Open(AuditFile::kAllClasses);
   ASSERT_TRUE(audit.ok());
-  (*audit)->Write({.what = sql::AuditClass::kWrite, .user = "ann", .database = "postgres", .application = "a \"b\"\n",
-                   .address = "10.0.0.7:1", .pid = 12, .command = "UPDATE", .tables = "public.t",
-                   .statement = "UPDATE t SET a = 'x\ty'", .outcome = Status(Code::kPermissionDenied, "42501", "no")});
+  (*audit)->Write({.what = sql::AuditClass::kWrite,
+                   .user = "ann",
+                   .database = "postgres",
+                   .application = "a \"b\"\n",
+                   .address = "10.0.0.7:1",
+                   .pid = 12,
+                   .command = "UPDATE",
+                   .tables = "public.t",
+                   .statement = "UPDATE t SET a = 'x\ty'",
+                   .outcome = Status(Code::kPermissionDenied, "42501", "no")});
   (*audit)->Write({.what = sql::AuditClass::kLogin, .statement = std::string(9'999, 'a') + "ää"});
   ASSERT_EQ(lines.size(), 2u);
   const auto json = nlohmann::json::parse(lines[0]);
-  const std::pair<const char*, std::string_view> wanted[] = {
-      {"event", "audit"},        {"class", "write"},      {"user", "ann"},       {"application", "a \"b\"\n"},
-      {"address", "10.0.0.7:1"}, {"command", "UPDATE"},   {"tables", "public.t"},
-      {"statement", "UPDATE t SET a = 'x\ty'"},
-      {"outcome", "42501"},      {"error", "no"},         {"time", "2023-11-14T22:13:20.000000Z"}};
+  const std::pair<const char*, std::string_view> wanted[] = {{"event", "audit"},
+                                                             {"class", "write"},
+                                                             {"user", "ann"},
+                                                             {"application", "a \"b\"\n"},
+                                                             {"address", "10.0.0.7:1"},
+                                                             {"command", "UPDATE"},
+                                                             {"tables", "public.t"},
+                                                             {"statement", "UPDATE t SET a = 'x\ty'"},
+                                                             {"outcome", "42501"},
+                                                             {"error", "no"},
+                                                             {"time", "2023-11-14T22:13:20.000000Z"}};
   for (const auto& [name, value] : wanted) EXPECT_EQ(json.at(name).get<std::string>(), value) << name;
   EXPECT_EQ(json.at("pid").get<int>(), 12);
   const auto login = nlohmann::json::parse(lines[1]);
@@ -55,8 +68,8 @@ TEST_F(AuditTest, ClassesAreChosen) {
   ASSERT_TRUE(audit.ok());
   EXPECT_TRUE((*audit)->Wants(sql::AuditClass::kLogin));
   EXPECT_TRUE((*audit)->Wants(sql::AuditClass::kRole));
-  for (const auto other : {sql::AuditClass::kSchema, sql::AuditClass::kSetting, sql::AuditClass::kRead,
-                           sql::AuditClass::kWrite}) {
+  for (const auto other :
+       {sql::AuditClass::kSchema, sql::AuditClass::kSetting, sql::AuditClass::kRead, sql::AuditClass::kWrite}) {
     EXPECT_FALSE((*audit)->Wants(other));
   }
   EXPECT_EQ(Open("role,logins").status().message(),

@@ -21,7 +21,7 @@ using runtime::Context;
 struct Store {
   std::vector<backup::Manifest> backups;
   Status fault;
-  Status deletion;       // of any backup
+  Status deletion;   // of any backup
   Duration pace{0};  // of a backup
   std::string passphrase;
   std::string answer;                // to every query of a rehearsal
@@ -257,10 +257,8 @@ TEST(Backups, AreRestoredByAScheduleThatAsksThem) {
     EXPECT_EQ(Duration(rehearsals.at(0).duration_ns) / 1s, 30);
     const std::vector<std::string> done = {
         "postgres: SELECT datname FROM pg_database WHERE starts_with(datname, 'orrery_rehearsal_')",
-        "postgres: DROP DATABASE IF EXISTS \"orrery_rehearsal_7\" WITH (FORCE)",
-        "restore shop as orrery_rehearsal_1",
-        "orrery_rehearsal_1: SELECT 1",
-        "postgres: DROP DATABASE IF EXISTS \"orrery_rehearsal_1\" WITH (FORCE)"};
+        "postgres: DROP DATABASE IF EXISTS \"orrery_rehearsal_7\" WITH (FORCE)", "restore shop as orrery_rehearsal_1",
+        "orrery_rehearsal_1: SELECT 1", "postgres: DROP DATABASE IF EXISTS \"orrery_rehearsal_1\" WITH (FORCE)"};
     EXPECT_EQ(store.queries, done);
 
     // Another answer is an alarm, until one is right again.

@@ -22,14 +22,20 @@ class RelatedReader final : public FakeReader {
     cat.referenced_by = {{.child = kChild, .foreign_key = DescriptorId(16395)}};
     tables[0] = MakeTable(std::move(cat), "public");
     TableDescriptor child = Relation(kChild, "child");
-    child.columns = {{.id = 1, .name = "id", .type = oid::kInt4, .not_null = true,
-                      .default_sql = "nextval('16396'::regclass)", .sequences = {kOwned}},
+    child.columns = {{.id = 1,
+                      .name = "id",
+                      .type = oid::kInt4,
+                      .not_null = true,
+                      .default_sql = "nextval('16396'::regclass)",
+                      .sequences = {kOwned}},
                      {.id = 2, .name = "cat_id", .type = oid::kInt4, .default_sql = "nextval('16400'::regclass)"}};
     child.primary_key_name = "child_pkey";
     child.primary_key = {{1, ordered::Direction::kAscending}};
-    child.indexes = {{.id = DescriptorId(16394), .number = 2, .name = "child_cat",
-                      .parts = {{.column_id = 2}}}};
-    child.foreign_keys = {{.id = DescriptorId(16395), .name = "child_cat_id_fkey", .columns = {2}, .parent = kCat,
+    child.indexes = {{.id = DescriptorId(16394), .number = 2, .name = "child_cat", .parts = {{.column_id = 2}}}};
+    child.foreign_keys = {{.id = DescriptorId(16395),
+                           .name = "child_cat_id_fkey",
+                           .columns = {2},
+                           .parent = kCat,
                            .parent_columns = {1}}};
     child.checks = {{"odd_not_null", "(cat_id IS NOT NULL)"}};
     tables.push_back(MakeTable(std::move(child), "public"));

@@ -1,8 +1,9 @@
 // The judge of privileges, against what PostgreSQL 15 did with the same grants.
 #include "orrery/sql/catalog/privilege_rules.h"
-#include "orrery/sql/types/acl_item.h"
 
 #include <gtest/gtest.h>
+
+#include "orrery/sql/types/acl_item.h"
 
 namespace orrery::sql {
 namespace {
@@ -20,10 +21,9 @@ AccessPtr MakeAccess() {
   RoleDescriptor chief = role(kChief, "chief");
   chief.superuser = true;
   return std::make_shared<const Access>(
-      AccessDescriptor(),
-      std::vector<RoleDescriptor>{role(kOwner, "owner"), role(kReader, "reader"),
-                                  role(kMember, "member", {{.role = kReader}}), distant,
-                                  role(kStranger, "strange-r"), chief});
+      AccessDescriptor(), std::vector<RoleDescriptor>{role(kOwner, "owner"), role(kReader, "reader"),
+                                                      role(kMember, "member", {{.role = kReader}}), distant,
+                                                      role(kStranger, "strange-r"), chief});
 }
 
 TablePtr MakeOwned(std::optional<Grants> grants, std::optional<Grants> of_column = {}) {
@@ -102,9 +102,9 @@ TEST(PrivilegeRulesTest, RevokingAnOptionNeedsCascade) {
 
 TEST(PrivilegeRulesTest, NobodyGrantsTheOptionBack) {
   std::vector<Grant> grants;
-  ASSERT_TRUE(ChangeGrants(grants, kOwner,
-                           {.grantee = kReader, .grantor = kOwner, .privileges = kSelect, .option = true})
-                  .ok());
+  ASSERT_TRUE(
+      ChangeGrants(grants, kOwner, {.grantee = kReader, .grantor = kOwner, .privileges = kSelect, .option = true})
+          .ok());
   ASSERT_TRUE(
       ChangeGrants(grants, kOwner, {.grantee = kStranger, .grantor = kReader, .privileges = kSelect, .option = true})
           .ok());

@@ -56,8 +56,12 @@ TEST_F(RoleChangesTest, ADroppedRoleIsNobodysMember) {
 }
 
 TEST_F(RoleChangesTest, WhatIsStoredComesBack) {
-  ASSERT_TRUE(Create("ann", {.inherit = false, .login = true, .sessions_max = 0, .valid_until = "x",
-                             .valid_until_us = -5, .member_of = {{.name = "pg_monitor"}}})
+  ASSERT_TRUE(Create("ann", {.inherit = false,
+                             .login = true,
+                             .sessions_max = 0,
+                             .valid_until = "x",
+                             .valid_until_us = -5,
+                             .member_of = {{.name = "pg_monitor"}}})
                   .ok());
   RoleDescriptor decoded;
   ASSERT_TRUE(wire::Decode(wire::Encode(Role("ann")), decoded).ok());

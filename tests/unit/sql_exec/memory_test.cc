@@ -1,12 +1,12 @@
 // The tree of accounts: what statements draw from their session, sessions from the node, and that it all comes back.
 #include "orrery/sql/exec/memory.h"
 
+#include <gtest/gtest.h>
+
 #include <atomic>
 #include <optional>
 #include <thread>
 #include <vector>
-
-#include <gtest/gtest.h>
 
 namespace orrery::sql {
 namespace {

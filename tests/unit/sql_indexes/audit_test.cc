@@ -19,8 +19,8 @@ class AuditTest : public testing::Test {
         .unique = true,
         .predicate_sql = "u > 0",
     };
-    table_ = tables_.AddTable("t", {{"id", oid::kInt4}, {"u", oid::kInt4}, {"k", oid::kText}}, 1,
-                              {unique, plain, partial});
+    table_ =
+        tables_.AddTable("t", {{"id", oid::kInt4}, {"u", oid::kInt4}, {"k", oid::kText}}, 1, {unique, plain, partial});
     EXPECT_EQ(Run("INSERT INTO t VALUES (1, 1, 'a'), (2, 2, 'B'), (3, NULL, 'c'), (4, -4, 'a')"), Lines());
   }
 

@@ -96,7 +96,9 @@ TablePtr IndexedTables::AddTable(const std::string& name, const std::vector<Colu
   d.schema = kPublicSchemaId;
   d.name = name;
   for (const Column& column : columns) {
-    d.columns.push_back({.id = d.next_column_id, .name = column.name, .type = column.type,
+    d.columns.push_back({.id = d.next_column_id,
+                         .name = column.name,
+                         .type = column.type,
                          .not_null = column.not_null || d.columns.size() < key_columns});
     if (d.next_column_id++ <= key_columns) d.primary_key.push_back({.column_id = d.columns.back().id});
   }
@@ -144,8 +146,9 @@ void IndexedTables::Insert(const std::string& table, const std::string& values) 
 Status IndexedTables::Execute(const PhysicalPlanPtr& plan, kv::Txn& txn, std::vector<std::string>& rows) {
   txn.BeginStatement();
   MemoryAccount memory(uint64_t{64} << 20);
-  ExecEnv env{.database = *db_, .txn = &txn, .eval = eval_, .parameters = {}, .memory = memory,
-              .next_row_id = [] { return int64_t{1}; }};
+  ExecEnv env{.database = *db_, .txn = &txn, .eval = eval_, .parameters = {}, .memory = memory, .next_row_id = [] {
+                return int64_t{1};
+              }};
   RowsAsText sink(rows);
   const ExecutablePlanPtr compiled = CompilePlan(plan);
   if (plan->direct) {
@@ -194,8 +197,9 @@ Status IndexedTables::MakeIndex(const std::string& table, IndexDescriptor index,
   ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {*functions_}));
   const auto txn = db_->Begin({});
   MemoryAccount memory(uint64_t{64} << 20);
-  ExecEnv env{.database = *db_, .txn = txn.get(), .eval = eval_, .parameters = {}, .memory = memory,
-              .next_row_id = [] { return int64_t{1}; }};
+  ExecEnv env{.database = *db_, .txn = txn.get(), .eval = eval_, .parameters = {}, .memory = memory, .next_row_id = [] {
+                return int64_t{1};
+              }};
   RETURN_IF_ERROR(RunTableJob(context_, job, plan, env, writes));
   EXPECT_EQ(memory.used_bytes(), 0u);
   RETURN_IF_ERROR(txn->Commit(context_));

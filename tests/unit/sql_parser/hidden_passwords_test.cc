@@ -46,8 +46,8 @@ TEST(HiddenPasswordsTest, TheRestIsShown) {
       "SELECT 1 -- no password here\n + 2",
   };
   for (const std::string_view sql : same) EXPECT_EQ(WithoutPasswords(sql), sql);
-  for (const std::string_view sql : {"", "p", "SELECT * FROM t WHERE a = 1", "w", "passwor",
-                                     "CREATE TABLE role (a int)"}) {
+  for (const std::string_view sql :
+       {"", "p", "SELECT * FROM t WHERE a = 1", "w", "passwor", "CREATE TABLE role (a int)"}) {
     EXPECT_FALSE(MayHavePasswords(sql)) << sql;
   }
 }

@@ -111,9 +111,7 @@ class LoginTest : public testing::Test {
     steps.push_back(challenge.size());
     return Send(connection, Message('p', ClientFinal(password, first, std::string_view(challenge).substr(9))));
   }
-  std::string ByScram(std::string_view user, std::string_view password) {
-    return ByScram(*Connect(), user, password);
-  }
+  std::string ByScram(std::string_view user, std::string_view password) { return ByScram(*Connect(), user, password); }
 
   QuietRuntime runtime;
   runtime::Context context{runtime};

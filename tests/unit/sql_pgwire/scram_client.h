@@ -28,8 +28,7 @@ inline std::string ClientFinal(std::string_view password, std::string_view first
     mix(salted, block);
   }
   const std::string without_proof = "c=" + ToBase64(binding) + ",r=" + std::string(attribute("r="));
-  const std::string signed_text =
-      std::string(first_bare) + "," + std::string(server_first) + "," + without_proof;
+  const std::string signed_text = std::string(first_bare) + "," + std::string(server_first) + "," + without_proof;
   const std::string client_key = HmacSha256(salted, "Client Key");
   std::string proof = HmacSha256(Sha256(client_key), signed_text);
   mix(proof, client_key);

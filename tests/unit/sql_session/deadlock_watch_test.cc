@@ -48,10 +48,10 @@ TEST(FindOwnDeadlock, SharedLocksAndChainsAreNone) {
 
 TEST(FindOwnDeadlock, WhoStandsBehindSomebodyWaitsForHim) {
   // 1 has it shared. 2 wants it alone, 3 shared, behind 2; and 1 waits for what 3 has.
-  const std::vector<kv::LockReport> locks = {
-      Report(1, Advisory(1), true, LockStrength::kShared), Report(2, Advisory(1), false),
-      Report(3, Advisory(1), false, LockStrength::kShared), Report(3, Advisory(2), true),
-      Report(1, Advisory(2), false)};
+  const std::vector<kv::LockReport> locks = {Report(1, Advisory(1), true, LockStrength::kShared),
+                                             Report(2, Advisory(1), false),
+                                             Report(3, Advisory(1), false, LockStrength::kShared),
+                                             Report(3, Advisory(2), true), Report(1, Advisory(2), false)};
   EXPECT_TRUE(FindOwnDeadlock(locks, 3));
 }
 

@@ -21,19 +21,18 @@ constexpr int kKeys = 3000;
 constexpr int kLives = 8;
 constexpr int kStepsALife = 120;
 
-std::string KeyOf(uint64_t number) {
-  return "k" + std::to_string(10'000 + number % kKeys) + std::string("\0\x01", 2);
-}
+std::string KeyOf(uint64_t number) { return "k" + std::to_string(10'000 + number % kKeys) + std::string("\0\x01", 2); }
 
 class BusyStore {
  public:
   explicit BusyStore(uint64_t seed) : random_(seed) {}
 
   void Open() {
-    auto store = OpenStoreIn(*env_, "/store",
-                             {.block_cache_bytes = 1 << 20,
-                              .memtable_bytes = 1 << 19,
-                              .on_fatal = [](const Status& status) { ADD_FAILURE() << status.ToString(); }});
+    auto store =
+        OpenStoreIn(*env_, "/store",
+                    {.block_cache_bytes = 1 << 20, .memtable_bytes = 1 << 19, .on_fatal = [](const Status& status) {
+                       ADD_FAILURE() << status.ToString();
+                     }});
     ASSERT_TRUE(store.ok()) << store.status().ToString();
     store_ = std::move(*store);
   }

@@ -144,8 +144,13 @@ TEST_F(DeletedRunsTest, WhatIsLockedIsNotPassed) {
   ASSERT_TRUE(engine_.Write(batch.TakeBatch(), SyncMode::kNoSync).ok());
   EXPECT_EQ(First(299), K(150) + " ");
   EXPECT_EQ(First(299), K(150) + " ");
-  const LockUpdate aborted{.start = K(150), .end = "", .txn_id = txn.id, .epoch = txn.epoch,
-                           .status = TxnStatus::kAborted, .ts = {}, .ignored = {}};
+  const LockUpdate aborted{.start = K(150),
+                           .end = "",
+                           .txn_id = txn.id,
+                           .epoch = txn.epoch,
+                           .status = TxnStatus::kAborted,
+                           .ts = {},
+                           .ignored = {}};
   OverlayBatch resolved(engine_);
   ASSERT_TRUE(MvccResolveLocks(resolved, aborted, 0, nullptr).ok());
   ASSERT_TRUE(engine_.Write(resolved.TakeBatch(), SyncMode::kNoSync).ok());

@@ -62,7 +62,9 @@ TEST(WriteMany, LeavesWhatSingleWritesLeave) {
     }
     std::vector<MvccManyWrite> writes;
     for (const std::string& key : keys) {
-      writes.push_back({key, random() % 3 == 0 ? std::nullopt : std::optional<std::string_view>("new"), {read, 0},
+      writes.push_back({key,
+                        random() % 3 == 0 ? std::nullopt : std::optional<std::string_view>("new"),
+                        {read, 0},
                         random() % 2 == 0 ? LockStrength::kIntent : LockStrength::kNoKeyIntent});
       if (!writes.back().value) writes.back().strength = LockStrength::kIntent;
     }

@@ -36,7 +36,7 @@ struct Connection;
 struct End {
   Connection* connection = nullptr;
   int fd = -1;
-  std::string unsent;          // was due, but the socket was full
+  std::string unsent;           // was due, but the socket was full
   bool ends_when_sent = false;  // the other end has ended
   bool is_read_out = false;
 };

@@ -23,13 +23,22 @@ struct ExportRequest {
   Span span;
   Timestamp from;  // zero: since ever, and without deletions
   ExportedVersions versions = ExportedVersions::kNewest;
-  template <class V> void Visit(V& v) { v(1, span); v(2, from); v(3, versions); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, span);
+    v(2, from);
+    v(3, versions);
+  }
 };
 
 struct ExportResponse {
   KvBlock versions;            // user key → ExportedVersion (export.h); by key, the newest version of a key first
   std::optional<Span> resume;  // what was not read for a limit: begins with a key of which nothing was given
-  template <class V> void Visit(V& v) { v(1, versions); v(2, resume); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, versions);
+    v(2, resume);
+  }
 };
 
 }  // namespace orrery::kv

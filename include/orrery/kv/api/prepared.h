@@ -18,7 +18,11 @@ inline constexpr int32_t kPreparedPriority = std::numeric_limits<int32_t>::max()
 struct PreparedState {
   Transaction txn;
   std::vector<Span> locks;
-  template <class V> void Visit(V& v) { v(1, txn); v(2, locks); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, txn);
+    v(2, locks);
+  }
 };
 
 }  // namespace orrery::kv

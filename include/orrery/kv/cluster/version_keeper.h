@@ -18,9 +18,9 @@ namespace orrery::kv {
 uint32_t CommonVersion(const std::vector<NodeState>& nodes, const std::vector<RangeDescriptor>& ranges);
 
 struct VersionHooks {
-  std::function<Status(uint32_t)> remember;        // writes a version to the store, synced: it outlives this release
-  std::function<void(const Status&)> on_too_old;   // this node must stop, and what to do about it
-  std::function<void(uint32_t)> on_raised = {};    // for the log
+  std::function<Status(uint32_t)> remember;       // writes a version to the store, synced: it outlives this release
+  std::function<void(const Status&)> on_too_old;  // this node must stop, and what to do about it
+  std::function<void(uint32_t)> on_raised = {};   // for the log
 };
 
 class VersionKeeper {

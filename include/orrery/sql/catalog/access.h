@@ -22,17 +22,26 @@
 namespace orrery::sql {
 
 struct Membership {
-  RoleId role = 0;     // that one is a member of
+  RoleId role = 0;  // that one is a member of
   RoleId grantor = 0;
   bool admin = false;  // WITH ADMIN OPTION
-  template <class V> void Visit(V& v) { v(1, role); v(2, grantor); v(3, admin); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, role);
+    v(2, grantor);
+    v(3, admin);
+  }
 };
 
 // ALTER ROLE … IN DATABASE … SET.
 struct DatabaseSettings {
   DescriptorId database;
   std::vector<std::string> settings;
-  template <class V> void Visit(V& v) { v(1, database); v(2, settings); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, database);
+    v(2, settings);
+  }
 };
 
 // The defaults are those of CREATE ROLE.
@@ -53,13 +62,28 @@ struct RoleDescriptor {
   std::vector<Membership> member_of;     // by role
   std::vector<std::string> settings;     // ALTER ROLE … SET: "name=value"
   std::string comment;
-  std::vector<std::string> database_settings;  // the same IN DATABASE postgres: these win
+  std::vector<std::string> database_settings;    // the same IN DATABASE postgres: these win
   std::vector<DatabaseSettings> other_settings;  // and in other databases
-  template <class V> void Visit(V& v) {
-    v(1, id); v(2, name); v(3, superuser); v(4, no_inherit); v(5, create_role); v(6, create_database); v(7, login);
-    v(8, replication); v(9, bypass_row_security); v(10, sessions_max); v(11, password); v(12, valid_until);
-    v(13, valid_for_ever); v(14, member_of); v(15, settings); v(16, comment);
-    v(17, database_settings); v(18, other_settings);
+  template <class V>
+  void Visit(V& v) {
+    v(1, id);
+    v(2, name);
+    v(3, superuser);
+    v(4, no_inherit);
+    v(5, create_role);
+    v(6, create_database);
+    v(7, login);
+    v(8, replication);
+    v(9, bypass_row_security);
+    v(10, sessions_max);
+    v(11, password);
+    v(12, valid_until);
+    v(13, valid_for_ever);
+    v(14, member_of);
+    v(15, settings);
+    v(16, comment);
+    v(17, database_settings);
+    v(18, other_settings);
   }
 };
 
@@ -73,7 +97,13 @@ struct DefaultGrants {
   DescriptorId schema;  // zero: in all
   Kind kind = Kind::kTables;
   Grants grants;
-  template <class V> void Visit(V& v) { v(1, role); v(2, schema); v(3, kind); v(4, grants); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, role);
+    v(2, schema);
+    v(3, kind);
+    v(4, grants);
+  }
 };
 // GRANT and REVOKE on what is there by itself. Types that users make have theirs in TypeDescriptor.
 struct BuiltInGrants {
@@ -83,17 +113,30 @@ struct BuiltInGrants {
   uint32_t oid = 0;
   std::optional<Grants> grants;  // never absent
   std::string name;              // as messages have it: "lower(text)"
-  template <class V> void Visit(V& v) { v(1, database); v(2, kind); v(3, oid); v(4, grants); v(5, name); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, database);
+    v(2, kind);
+    v(3, oid);
+    v(4, grants);
+    v(5, name);
+  }
 };
 struct SchemaDescriptor {
   DescriptorId schema;
   RoleId owner = 0;  // 0: PostgreSQL's
   std::optional<Grants> grants;
-  std::string name;       // empty: of the schemas that are there by themselves (schemas.h)
-  DescriptorId database;  // zero: `postgres`
+  std::string name;         // empty: of the schemas that are there by themselves (schemas.h)
+  DescriptorId database;    // zero: `postgres`
   bool is_dropped = false;  // of `public`, which is there by itself
-  template <class V> void Visit(V& v) {
-    v(1, schema); v(2, owner); v(3, grants); v(4, name); v(5, database); v(6, is_dropped);
+  template <class V>
+  void Visit(V& v) {
+    v(1, schema);
+    v(2, owner);
+    v(3, grants);
+    v(4, name);
+    v(5, database);
+    v(6, is_dropped);
   }
 };
 struct DatabaseDescriptor {
@@ -104,18 +147,27 @@ struct DatabaseDescriptor {
   std::vector<std::string> settings;     // ALTER DATABASE … SET: "name=value"
   std::optional<uint32_t> sessions_max;  // CONNECTION LIMIT
   bool is_template = false;
-  bool refuses_connections = false;      // ALLOW_CONNECTIONS false
-  std::string locale;                    // as it was given: "en_US.UTF-8"; empty: C.UTF-8
-  std::string icu_locale;                // LOCALE_PROVIDER icu; empty: libc's
-  template <class V> void Visit(V& v) {
-    v(1, id); v(2, name); v(3, owner); v(4, grants); v(5, settings); v(6, sessions_max); v(7, is_template);
-    v(8, refuses_connections); v(9, locale); v(10, icu_locale);
+  bool refuses_connections = false;  // ALLOW_CONNECTIONS false
+  std::string locale;                // as it was given: "en_US.UTF-8"; empty: C.UTF-8
+  std::string icu_locale;            // LOCALE_PROVIDER icu; empty: libc's
+  template <class V>
+  void Visit(V& v) {
+    v(1, id);
+    v(2, name);
+    v(3, owner);
+    v(4, grants);
+    v(5, settings);
+    v(6, sessions_max);
+    v(7, is_template);
+    v(8, refuses_connections);
+    v(9, locale);
+    v(10, icu_locale);
   }
 };
 
 // CREATE EXTENSION. What it has comes with the server (types/extensions.h).
 struct ExtensionDescriptor {
-  uint32_t id = 0;      // pg_extension.oid
+  uint32_t id = 0;  // pg_extension.oid
   std::string name;
   std::string version;
   DescriptorId schema;
@@ -138,10 +190,11 @@ struct CollationDescriptor {
   DescriptorId schema;
   std::string name;
   RoleId owner = 0;
-  std::string locale;   // ICU's; empty: the collation is C
-  std::string version;  // of ICU's rules, when it was made
+  std::string locale;             // ICU's; empty: the collation is C
+  std::string version;            // of ICU's rules, when it was made
   bool nondeterministic = false;  // from cluster version 19 on
-  template <class V> void Visit(V& v) {
+  template <class V>
+  void Visit(V& v) {
     v(1, id);
     v(2, schema);
     v(3, name);
@@ -156,7 +209,7 @@ class RoutineSet;  // routines.h
 
 // All that is stored, but for the roles.
 struct AccessDescriptor {
-  uint64_t version = 0;  // +1 with every change of this or of a role
+  uint64_t version = 0;              // +1 with every change of this or of a role
   std::string authentication_rules;  // lines as pg_hba.conf has them; empty: the built-in ones
   std::optional<Grants> database;
   std::vector<SchemaDescriptor> schemas;
@@ -168,14 +221,24 @@ struct AccessDescriptor {
   std::vector<DatabaseDescriptor> databases;
   std::vector<ExtensionDescriptor> extensions;
   std::vector<CollationDescriptor> collations;
-  std::vector<BuiltInGrants> built_ins;  // by database, kind and number
+  std::vector<BuiltInGrants> built_ins;             // by database, kind and number
   std::vector<PublicationDescriptor> publications;  // these two only from cluster version 19 on
   std::vector<SubscriptionDescriptor> subscriptions;
   // Stored as separate records. Null: there are none.
   std::shared_ptr<const RoutineSet> routines;
-  template <class V> void Visit(V& v) {
-    v(1, version); v(2, authentication_rules); v(3, database); v(4, schemas); v(5, defaults); v(6, settings);
-    v(7, database_settings); v(8, databases); v(9, extensions); v(10, collations); v(11, built_ins);
+  template <class V>
+  void Visit(V& v) {
+    v(1, version);
+    v(2, authentication_rules);
+    v(3, database);
+    v(4, schemas);
+    v(5, defaults);
+    v(6, settings);
+    v(7, database_settings);
+    v(8, databases);
+    v(9, extensions);
+    v(10, collations);
+    v(11, built_ins);
     v(12, publications);
     v(13, subscriptions);
   }
@@ -190,7 +253,7 @@ class Access {
   uint64_t version() const { return descriptor_.version; }
   const std::vector<RoleDescriptor>& roles() const { return roles_; }  // by id
   const std::vector<TypeDescriptor>& types() const { return types_; }  // by id
-  const TypeDescriptor* FindType(DescriptorId id) const;  // null if there is none
+  const TypeDescriptor* FindType(DescriptorId id) const;               // null if there is none
   const TypeDescriptor* FindType(DescriptorId schema, std::string_view name) const;
   // Databases, `postgres` and the templates among them, by id. Null if there is none.
   const std::vector<DatabaseDescriptor>& databases() const { return databases_; }

@@ -18,15 +18,23 @@ namespace orrery::sql {
 
 struct PreparedTransaction {
   std::string identifier;
-  uint32_t owner = 0;    // RoleId
+  uint32_t owner = 0;  // RoleId
   DescriptorId database;
   int64_t prepared = 0;  // timestamptz's microseconds
   std::string state;     // for kv::Database::FindPrepared
   std::string locks;     // the same of the transaction that has its advisory locks; empty: there are none
   std::string changes;   // schema changes: CatalogTxn::DescribeChanges
   Timestamp noted;       // when this record was made
-  template <class V> void Visit(V& v) {
-    v(1, identifier); v(2, owner); v(3, database); v(4, prepared); v(5, state); v(6, locks); v(7, changes); v(8, noted);
+  template <class V>
+  void Visit(V& v) {
+    v(1, identifier);
+    v(2, owner);
+    v(3, database);
+    v(4, prepared);
+    v(5, state);
+    v(6, locks);
+    v(7, changes);
+    v(8, noted);
   }
 };
 

@@ -39,13 +39,22 @@ struct Grant {
   Privileges privileges = 0;
   Privileges grantable = 0;  // WITH GRANT OPTION: a part of `privileges`
   friend bool operator==(const Grant&, const Grant&) = default;
-  template <class V> void Visit(V& v) { v(1, grantee); v(2, grantor); v(3, privileges); v(4, grantable); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, grantee);
+    v(2, grantor);
+    v(3, privileges);
+    v(4, grantable);
+  }
 };
 // Absent: nobody has changed them, and PostgreSQL's defaults for the kind of object are in force. Grants of an object
 // whose privileges were all taken away are there, and empty.
 struct Grants {
   std::vector<Grant> list;
-  template <class V> void Visit(V& v) { v(1, list); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, list);
+  }
 };
 
 enum class PolicyCommand : uint8_t { kAll = 0, kSelect = 1, kInsert = 2, kUpdate = 3, kDelete = 4 };
@@ -55,11 +64,18 @@ struct PolicyDescriptor {
   std::string name;
   PolicyCommand command = PolicyCommand::kAll;
   bool restrictive = false;
-  std::vector<RoleId> roles;    // empty: PUBLIC
-  std::string using_sql;        // over the table's columns; empty: none
+  std::vector<RoleId> roles;  // empty: PUBLIC
+  std::string using_sql;      // over the table's columns; empty: none
   std::string with_check_sql;
-  template <class V> void Visit(V& v) {
-    v(1, id); v(2, name); v(3, command); v(4, restrictive); v(5, roles); v(6, using_sql); v(7, with_check_sql);
+  template <class V>
+  void Visit(V& v) {
+    v(1, id);
+    v(2, name);
+    v(3, command);
+    v(4, restrictive);
+    v(5, roles);
+    v(6, using_sql);
+    v(7, with_check_sql);
   }
 };
 
@@ -69,7 +85,7 @@ struct RequiredPrivilege {
   enum class Kind : uint8_t { kRelation, kSchema, kDatabase };
   Kind kind = Kind::kRelation;
   DescriptorId object;
-  Privileges needed = 0;  // all of them; of the whole relation, or else of each of `columns`
+  Privileges needed = 0;          // all of them; of the whole relation, or else of each of `columns`
   std::vector<uint32_t> columns;  // ids; empty: only the whole relation's will do
   bool any_column = false;        // no column in particular: SELECT count(*) needs the privilege on one at least
   bool as_owner = false;          // instead of `needed`: the relation is the acting role's own

@@ -13,9 +13,8 @@ struct Schema {
   std::string_view name;
   DescriptorId id;
 };
-inline constexpr Schema kSystemSchemas[] = {{"pg_catalog", kPgCatalogSchemaId},
-                                            {"information_schema", kInformationSchemaId},
-                                            {"orrery", kOrrerySchemaId}};
+inline constexpr Schema kSystemSchemas[] = {
+    {"pg_catalog", kPgCatalogSchemaId}, {"information_schema", kInformationSchemaId}, {"orrery", kOrrerySchemaId}};
 
 struct PublicSchema {
   DescriptorId id;

@@ -20,16 +20,23 @@ namespace orrery::sql {
 
 // Values are as columns of a key (row_codec.h): their bytes have the order of the values.
 struct ColumnStatistics {
-  uint32_t column = 0;       // ColumnDescriptor::id
-  double null_part = 0;      // of all rows; the other parts, too
-  double width = 0;          // bytes of a value, on average
-  double distinct = 0;       // how many values there are
-  double correlation = 0;    // of the values' order with that of the rows
-  std::vector<std::string> common;    // the most frequent values, the first most
+  uint32_t column = 0;              // ColumnDescriptor::id
+  double null_part = 0;             // of all rows; the other parts, too
+  double width = 0;                 // bytes of a value, on average
+  double distinct = 0;              // how many values there are
+  double correlation = 0;           // of the values' order with that of the rows
+  std::vector<std::string> common;  // the most frequent values, the first most
   std::vector<double> common_parts;
-  std::vector<std::string> bounds;    // between them lie equally many of the other rows
-  template <class V> void Visit(V& v) {
-    v(1, column); v(2, null_part); v(3, width); v(4, distinct); v(5, correlation); v(6, common); v(7, common_parts);
+  std::vector<std::string> bounds;  // between them lie equally many of the other rows
+  template <class V>
+  void Visit(V& v) {
+    v(1, column);
+    v(2, null_part);
+    v(3, width);
+    v(4, distinct);
+    v(5, correlation);
+    v(6, common);
+    v(7, common_parts);
     v(8, bounds);
   }
 };
@@ -50,7 +57,7 @@ struct DerivedStatistics {
 struct TableStatistics {
   double rows = 0;
   TimestampUs analyzed = 0;
-  uint8_t by_itself = 0;     // 1: nobody had asked for it
+  uint8_t by_itself = 0;                  // 1: nobody had asked for it
   std::vector<ColumnStatistics> columns;  // by id; none of a type that no key can have
   std::vector<DerivedStatistics> derived;
   template <class V>
@@ -79,8 +86,14 @@ struct TableSummary {
   TimestampUs autoanalyzed = 0;  // by itself
   uint64_t analyze_count = 0;
   uint64_t autoanalyze_count = 0;
-  template <class V> void Visit(V& v) {
-    v(1, table); v(2, rows); v(3, analyzed); v(4, autoanalyzed); v(5, analyze_count); v(6, autoanalyze_count);
+  template <class V>
+  void Visit(V& v) {
+    v(1, table);
+    v(2, rows);
+    v(3, analyzed);
+    v(4, autoanalyzed);
+    v(5, analyze_count);
+    v(6, autoanalyze_count);
   }
 };
 

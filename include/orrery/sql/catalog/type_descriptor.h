@@ -20,7 +20,12 @@ struct EnumLabel {
   int64_t order = 0;  // between those of its neighbours; never changes
   std::string name;
   bool is_new = false;  // of this transaction, which may not use it yet; not stored
-  template <class V> void Visit(V& v) { v(1, oid); v(2, order); v(3, name); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, oid);
+    v(2, order);
+    v(3, name);
+  }
 };
 
 struct TypeAttribute {
@@ -28,9 +33,13 @@ struct TypeAttribute {
   uint32_t type = 0;  // Oid
   int32_t typmod = -1;
   bool dropped = false;  // its place stays, so that older values can be read
-  template <class V> void Visit(V& v) {
+  template <class V>
+  void Visit(V& v) {
     int32_t shifted = typmod + 1;  // as in ColumnDescriptor
-    v(1, name); v(2, type); v(3, shifted); v(4, dropped);
+    v(1, name);
+    v(2, type);
+    v(3, shifted);
+    v(4, dropped);
     if (shifted != typmod + 1) typmod = shifted - 1;
   }
 };
@@ -40,7 +49,13 @@ struct DomainCheck {
   std::string name;
   std::string sql;  // over VALUE
   bool not_valid = false;
-  template <class V> void Visit(V& v) { v(1, oid); v(2, name); v(3, sql); v(4, not_valid); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, oid);
+    v(2, name);
+    v(3, sql);
+    v(4, not_valid);
+  }
 };
 
 struct TypeDescriptor {
@@ -51,8 +66,8 @@ struct TypeDescriptor {
   UserTypeKind kind = UserTypeKind::kEnum;
   RoleId owner = 0;  // 0: the first role
   std::optional<Grants> grants;
-  std::vector<EnumLabel> labels;          // kEnum, in their order
-  uint32_t base = 0;                      // kDomain: Oid, which may be a domain's; ranges: the subtype
+  std::vector<EnumLabel> labels;  // kEnum, in their order
+  uint32_t base = 0;              // kDomain: Oid, which may be a domain's; ranges: the subtype
   int32_t base_typmod = -1;
   bool not_null = false;
   std::optional<std::string> default_sql;
@@ -64,10 +79,24 @@ struct TypeDescriptor {
   // From cluster version 19 on.
   DescriptorId counterpart;  // the multirange type of a range type, and vice versa
   uint32_t difference = 0;   // the function subtype_diff, which is only shown
-  template <class V> void Visit(V& v) {
+  template <class V>
+  void Visit(V& v) {
     int32_t shifted = base_typmod + 1;
-    v(1, id); v(2, array); v(3, schema); v(4, name); v(5, kind); v(6, owner); v(7, grants); v(8, labels); v(9, base);
-    v(10, shifted); v(11, not_null); v(12, default_sql); v(13, checks); v(14, attributes); v(15, array_name);
+    v(1, id);
+    v(2, array);
+    v(3, schema);
+    v(4, name);
+    v(5, kind);
+    v(6, owner);
+    v(7, grants);
+    v(8, labels);
+    v(9, base);
+    v(10, shifted);
+    v(11, not_null);
+    v(12, default_sql);
+    v(13, checks);
+    v(14, attributes);
+    v(15, array_name);
     v(16, version);
     v(17, relation);
     v(18, counterpart);

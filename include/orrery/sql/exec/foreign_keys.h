@@ -109,7 +109,7 @@ Status KeepPresentKeys(const runtime::Context& context, ExecEnv& env, ForeignKey
 // Of a deferrable UNIQUE: whoever else has written one of the keys is waited for, and waits from now on.
 Status LockKeys(const runtime::Context& context, ExecEnv& env, const ForeignKeyUse& use,
                 std::span<const ForeignKeyChange> changes);
-std::vector<uint32_t> ColumnsOfKey(const ForeignKeyUse& use);  // ids
+std::vector<uint32_t> ColumnsOfKey(const ForeignKeyUse& use);                                            // ids
 Status DuplicateKey(const ForeignKeyUse& use, std::span<const Datum> key, const FormatContext& format);  // 23505
 
 // 23P01 if a row that has been written conflicts with another one.

@@ -17,10 +17,30 @@ enum class PhysicalKind : uint8_t {
   kPointUpdate,
   kPointDelete,
   // Leaves
-  kScan, kKeyLookup, kVirtualScan, kValues, kExternal,
+  kScan,
+  kKeyLookup,
+  kVirtualScan,
+  kValues,
+  kExternal,
   // Inner nodes; kProjectSet may be a leaf too
-  kProjectSet, kFilter, kHashedFilter, kProject, kHashJoin, kLookupJoin, kNestedLoopJoin, kHashAggregate,
-  kStreamAggregate, kDistinctOn, kWindow, kSort, kFirstRows, kLockRows, kLimit, kSetOperation, kWith, kCommonScan,
+  kProjectSet,
+  kFilter,
+  kHashedFilter,
+  kProject,
+  kHashJoin,
+  kLookupJoin,
+  kNestedLoopJoin,
+  kHashAggregate,
+  kStreamAggregate,
+  kDistinctOn,
+  kWindow,
+  kSort,
+  kFirstRows,
+  kLockRows,
+  kLimit,
+  kSetOperation,
+  kWith,
+  kCommonScan,
   // Data changes: roots, or common tables of a kWith
   kInsert,
   kUpdate,
@@ -49,7 +69,9 @@ struct PhysicalNode {
   std::vector<std::unique_ptr<PhysicalNode>> inputs;
   Estimate estimate;
   template <class T>
-  const T& As() const { return static_cast<const T&>(*this); }
+  const T& As() const {
+    return static_cast<const T&>(*this);
+  }
 };
 using PhysicalNodePtr = std::unique_ptr<PhysicalNode>;
 
@@ -61,7 +83,7 @@ struct KeyBounds {
   ExprPtr lower, upper;
   // Of a row comparison, (a, b) > (1, 2): the values for the columns behind, which have the same direction.
   std::vector<ExprPtr> lower_more, upper_more;
-  ExprPtr like;                // a pattern: strings that begin as those it matches do
+  ExprPtr like;  // a pattern: strings that begin as those it matches do
   // Set if the bound has another date or time type than the column. It is then inclusive and may admit extra rows.
   struct Comparison {
     const Function* function = nullptr;
@@ -71,7 +93,7 @@ struct KeyBounds {
   bool like_is_prefix = false;  // `like` has no wildcards or escapes
   bool lower_inclusive = true;
   bool upper_inclusive = true;
-  bool not_null = false;       // goes without saying where there is another bound
+  bool not_null = false;  // goes without saying where there is another bound
   bool has_range() const { return lower || upper || like || not_null; }
   bool unbounded() const { return equal.empty() && !has_range(); }
 };

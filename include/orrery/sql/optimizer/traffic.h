@@ -17,7 +17,12 @@ struct FragmentWork {
   uint64_t chunks_skipped = 0;  // by their minimum and maximum
   template <class V>
   void Visit(V& v) {
-    v(1, rows_read); v(2, bytes_read); v(3, rows_sent); v(4, bytes_sent); v(5, chunk_hits); v(6, chunk_misses);
+    v(1, rows_read);
+    v(2, bytes_read);
+    v(3, rows_sent);
+    v(4, bytes_sent);
+    v(5, chunk_hits);
+    v(6, chunk_misses);
     v(7, chunks_skipped);
   }
   void Add(const FragmentWork& other) {

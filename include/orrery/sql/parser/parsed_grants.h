@@ -34,7 +34,7 @@ struct GrantedObject {
 // GRANT and REVOKE, and ALTER DEFAULT PRIVILEGES … GRANT and REVOKE.
 struct GrantPrivileges {
   bool revoke = false;
-  bool option = false;       // WITH GRANT OPTION, GRANT OPTION FOR
+  bool option = false;  // WITH GRANT OPTION, GRANT OPTION FOR
   bool cascade = false;
   bool all_in_schema = false;  // `objects` are schemas
   GrantTarget target = GrantTarget::kTable;
@@ -48,9 +48,9 @@ struct GrantPrivileges {
   std::optional<ParsedRoleName> granted_by;
 };
 struct ChangeDefaultPrivileges {
-  std::vector<ParsedRoleName> roles;    // FOR ROLE; empty: the acting one
-  std::vector<std::string> schemas;  // IN SCHEMA; empty: everywhere
-  GrantPrivileges change;            // without objects
+  std::vector<ParsedRoleName> roles;  // FOR ROLE; empty: the acting one
+  std::vector<std::string> schemas;   // IN SCHEMA; empty: everywhere
+  GrantPrivileges change;             // without objects
 };
 // ALTER SCHEMA and ALTER DATABASE … OWNER TO. Tables and sequences: ALTER TABLE's.
 struct ChangeObjectOwner {

@@ -14,8 +14,8 @@ struct ParsedMergeAction {
   enum class Kind : uint8_t { kNothing, kInsert, kUpdate, kDelete };
   bool matched = false;
   Kind kind = Kind::kNothing;
-  ParsedExprPtr condition;  // null: none
-  std::vector<ParsedAssignment> set;         // kUpdate
+  ParsedExprPtr condition;                    // null: none
+  std::vector<ParsedAssignment> set;          // kUpdate
   std::vector<ParsedInsert::Column> columns;  // kInsert; empty: all
   std::vector<ParsedExprPtr> values;          // likewise; empty: DEFAULT VALUES
   ParsedInsert::Overriding overriding = ParsedInsert::Overriding::kNone;

@@ -78,13 +78,25 @@ struct DropCollations {
 };
 
 enum class CommentTarget : uint8_t {
-  kTable, kView, kMaterializedView, kSequence, kIndex, kColumn, kConstraint, kPolicy, kSchema, kDatabase, kType,
-  kDomain, kDomainConstraint, kExtension,
+  kTable,
+  kView,
+  kMaterializedView,
+  kSequence,
+  kIndex,
+  kColumn,
+  kConstraint,
+  kPolicy,
+  kSchema,
+  kDatabase,
+  kType,
+  kDomain,
+  kDomainConstraint,
+  kExtension,
 };
 struct CommentOn {
   CommentTarget target = CommentTarget::kTable;
-  ParsedTableName object;  // kColumn, kConstraint, kPolicy: the table
-  std::string part;        // the column, constraint or policy
+  ParsedTableName object;           // kColumn, kConstraint, kPolicy: the table
+  std::string part;                 // the column, constraint or policy
   std::optional<std::string> text;  // absent: NULL
 };
 

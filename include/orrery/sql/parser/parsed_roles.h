@@ -26,15 +26,15 @@ struct RoleOptions {
   std::optional<bool> login;
   std::optional<bool> replication;
   std::optional<bool> bypass_row_security;
-  std::optional<int32_t> sessions_max;      // −1: none
-  std::optional<std::string> password;      // as written
-  bool clears_password = false;             // PASSWORD NULL
-  std::optional<std::string> valid_until;   // as written
-  std::optional<int64_t> valid_until_us;    // the same, read by the session, whose time zone counts
-  std::vector<ParsedRoleName> member_of;    // IN ROLE
-  std::vector<ParsedRoleName> members;      // ROLE
-  std::vector<ParsedRoleName> admins;       // ADMIN
-  bool has_sysid = false;                   // of old: noticed, and no more
+  std::optional<int32_t> sessions_max;     // −1: none
+  std::optional<std::string> password;     // as written
+  bool clears_password = false;            // PASSWORD NULL
+  std::optional<std::string> valid_until;  // as written
+  std::optional<int64_t> valid_until_us;   // the same, read by the session, whose time zone counts
+  std::vector<ParsedRoleName> member_of;   // IN ROLE
+  std::vector<ParsedRoleName> members;     // ROLE
+  std::vector<ParsedRoleName> admins;      // ADMIN
+  bool has_sysid = false;                  // of old: noticed, and no more
 };
 struct CreateRole {
   std::string name;
@@ -84,8 +84,8 @@ struct DropOwned {
 
 struct RoleStatement {
   std::string_view command;  // its tag: "CREATE ROLE"
-  std::variant<CreateRole, AlterRole, AlterRoleSetting, DropRoles, RenameRole, GrantRoles, CommentOnRole,
-               ReassignOwned, DropOwned>
+  std::variant<CreateRole, AlterRole, AlterRoleSetting, DropRoles, RenameRole, GrantRoles, CommentOnRole, ReassignOwned,
+               DropOwned>
       action;
   uint32_t session_role = 0;  // RoleId of SESSION_USER: the session fills it in
 

@@ -54,7 +54,13 @@ struct ChangeTypeSchema {
 };
 struct AlterDomain {
   enum class Kind : uint8_t {
-    kSetDefault, kDropDefault, kSetNotNull, kDropNotNull, kAddCheck, kDropConstraint, kValidateConstraint
+    kSetDefault,
+    kDropDefault,
+    kSetNotNull,
+    kDropNotNull,
+    kAddCheck,
+    kDropConstraint,
+    kValidateConstraint
   };
   Kind kind = Kind::kSetDefault;
   std::string constraint;
@@ -73,9 +79,9 @@ struct DropTypes {
 };
 
 struct TypeStatement {
-  std::string_view command;  // its tag
+  std::string_view command;      // its tag
   bool is_about_domain = false;  // it says DOMAIN, where TYPE would do for both
-  ParsedTypeName type;       // but for DropTypes
+  ParsedTypeName type;           // but for DropTypes
   std::variant<CreateEnum, CreateComposite, CreateDomain, AddEnumLabel, RenameEnumLabel, RenameInType, ChangeTypeOwner,
                ChangeTypeSchema, AlterDomain, AlterAttributes, DropTypes, CreateRange>
       action;

@@ -43,9 +43,9 @@ struct AlterView {
   ParsedTableName view;
   bool materialized = false;
   bool if_exists = false;
-  std::string column;    // to be renamed
-  std::string new_name;  // its, or the view's
-  std::optional<std::string> owner;   // empty: whoever is asking
+  std::string column;                // to be renamed
+  std::string new_name;              // its, or the view's
+  std::optional<std::string> owner;  // empty: whoever is asking
   std::vector<ParsedOption> set;
   std::vector<ParsedOption> reset;
 };

@@ -8,7 +8,7 @@ namespace orrery::sql {
 
 struct RoleStatement;
 struct GrantStatement;
-struct NameStatement;     // databases, schemas, comments
+struct NameStatement;  // databases, schemas, comments
 struct ViewStatement;
 struct TypeStatement;
 struct SessionStatement;  // locks on tables, notifications, extensions

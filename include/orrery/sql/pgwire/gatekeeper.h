@@ -56,9 +56,9 @@ class Visit {
   Visit& operator=(const Visit&) = delete;
 
   Gatekeeper& gate() const { return gate_; }
-  const std::string& peer() const { return peer_; }                    // as ByteStream::peer()
+  const std::string& peer() const { return peer_; }                     // as ByteStream::peer()
   const std::optional<IpAddress>& address() const { return address_; }  // absent: a unix socket
-  MonoTime deadline() const { return deadline_; }                      // for the login
+  MonoTime deadline() const { return deadline_; }                       // for the login
   // The client is known, and waits no more.
   void LeaveGate();
 
@@ -102,7 +102,7 @@ class Gatekeeper {
  private:
   friend class Visit;
   struct Origin {
-    size_t visits = 0;    // at the gate
+    size_t visits = 0;      // at the gate
     uint32_t failures = 0;  // lately
     MonoTime last_failure;
   };

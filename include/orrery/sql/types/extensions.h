@@ -15,7 +15,7 @@ struct BuiltinExtension {
   uint32_t bit = 0;  // in BuildFunctionCatalog's `extensions`; 0: it has no functions
 };
 
-std::span<const BuiltinExtension> BuiltinExtensions();  // by name
+std::span<const BuiltinExtension> BuiltinExtensions();                // by name
 const BuiltinExtension* FindBuiltinExtension(std::string_view name);  // null: there is none
 
 // There from the first day, in pg_catalog, as in a new database of PostgreSQL. It has no functions here.

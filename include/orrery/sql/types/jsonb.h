@@ -35,7 +35,7 @@ class Jsonb {
   bool is_scalar() const { return kind_ < JsonKind::kArray; }
   bool is_null() const { return kind_ == JsonKind::kNull; }
   std::string_view bytes() const { return bytes_; }
-  Datum ToDatum() const;  // of it alone
+  Datum ToDatum() const;                              // of it alone
   std::string_view string() const { return bytes_; }  // requires kString
   std::string_view number() const;                    // requires kNumber; a packed numeric
   size_t depth() const;                               // 0 of a scalar

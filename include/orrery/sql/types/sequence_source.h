@@ -19,7 +19,7 @@ struct SequenceState {
 class SequenceSource {
  public:
   virtual ~SequenceSource() = default;
-  virtual StatusOr<int64_t> Next(Oid sequence) = 0;     // nextval()
+  virtual StatusOr<int64_t> Next(Oid sequence) = 0;  // nextval()
   // The same for an identity column, whose sequence nobody needs a privilege on.
   virtual StatusOr<int64_t> NextOfIdentity(Oid sequence) { return Next(sequence); }
   virtual StatusOr<int64_t> Current(Oid sequence) = 0;  // currval(): 55000 before the session's first Next

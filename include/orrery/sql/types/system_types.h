@@ -16,6 +16,8 @@ inline constexpr Oid kXid8 = 5069;
 }  // namespace oid
 
 constexpr int64_t FromUnsigned(uint64_t value) { return int64_t(value ^ uint64_t{1} << 63); }
-constexpr uint64_t ToUnsigned(int64_t value) { return uint64_t(value) ^ uint64_t{1} << 63; }
+constexpr uint64_t ToUnsigned(int64_t value) {
+  return uint64_t(value) ^ uint64_t { 1 } << 63;
+}
 
 }  // namespace orrery::sql

@@ -38,7 +38,7 @@ struct UserType {
   std::string array_name;
   std::string array_sql_name;
   uint64_t version = 0;
-  bool is_own = false;  // of a transaction that has made the type and not committed yet
+  bool is_own = false;           // of a transaction that has made the type and not committed yet
   Oid relation = oid::kInvalid;  // the table or view whose row type this is
   // Some transaction of this node has changed it: sessions are asked for their own version
   // (SessionInfo::TypeAsChanged).

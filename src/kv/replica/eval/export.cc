@@ -1,5 +1,6 @@
-#include "kv/replica/eval/eval.h"
 #include "orrery/kv/api/export.h"
+
+#include "kv/replica/eval/eval.h"
 #include "orrery/storage/mvcc/export.h"
 
 namespace orrery::kv::eval {

@@ -99,9 +99,8 @@ class HttpClient::Connection {
     const bool has_tag = curl_easy_header(transfer_, "ETag", 0, CURLH_HEADER, -1, &tag) == CURLHE_OK;
     HttpAnswer whole{.status = status, .tag = has_tag ? tag->value : "", .body = std::move(answer.bytes)};
     curl_header* marker = nullptr;
-    whole.is_hidden =
-        curl_easy_header(transfer_, "x-amz-delete-marker", 0, CURLH_HEADER, -1, &marker) == CURLHE_OK &&
-        std::string_view(marker->value) == "true";
+    whole.is_hidden = curl_easy_header(transfer_, "x-amz-delete-marker", 0, CURLH_HEADER, -1, &marker) == CURLHE_OK &&
+                      std::string_view(marker->value) == "true";
     return whole;
   }
 

@@ -97,8 +97,8 @@ bool RejectsCredentials(const S3Error& error) {
 bool RejectsRegion(const S3Error& error) {
   // Some services report a wrong region only as a wrong signature.
   constexpr std::array<std::string_view, 6> kCodes = {
-      "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException",
-      "InvalidRegion",     "InvalidRegionName",            "SignatureDoesNotMatch"};
+      "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException", "InvalidRegion",
+      "InvalidRegionName", "SignatureDoesNotMatch"};
   return std::ranges::count(kCodes, error.code) > 0;
 }
 

@@ -207,8 +207,9 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenS3Store(HttpClient& client, BucketLoc
                                                    S3Credentials credentials) {
   if (credentials.access_key.empty() || credentials.secret_key.empty()) {
     return InvalidArgumentError("there is no access key, or no secret key, for " + StoreName(location))
-        .WithHint("Configure credentials on each node: --s3-access-key and --s3-secret-key, the "
-                  "variables and files of AWS, or --s3-instance-metadata.");
+        .WithHint(
+            "Configure credentials on each node: --s3-access-key and --s3-secret-key, the "
+            "variables and files of AWS, or --s3-instance-metadata.");
   }
   if (!FitsInHeader(credentials)) {
     return InvalidArgumentError("the access key or the session token for " + StoreName(location) +

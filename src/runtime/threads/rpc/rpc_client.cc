@@ -57,7 +57,8 @@ Code CodeOf(grpc::StatusCode code) {
 class Client final : public RpcClient {
  public:
   Client(RpcClientOptions options, Duration timeout)
-      : options_(std::move(options)), timeout_(timeout),
+      : options_(std::move(options)),
+        timeout_(timeout),
         stub_(grpc::CreateCustomChannel(options_.address, MakeCredentials(options_), Arguments())) {}
 
   RpcEnd Call(std::string_view method, std::string_view request, const Take& take) override {

@@ -22,8 +22,7 @@ constexpr int kStreamsMax = 200;         // of a connection
 }  // namespace
 
 StatusOr<std::unique_ptr<RpcServer>> RpcServer::Start(grpc::CallbackGenericService& service,
-                                                      const CertificateFolder* certificates,
-                                                      size_t message_bytes_max) {
+                                                      const CertificateFolder* certificates, size_t message_bytes_max) {
   auto made = std::make_unique<RpcServer>();
   grpc::ServerBuilder builder;
   builder.RegisterCallbackGenericService(&service);
@@ -32,8 +31,8 @@ StatusOr<std::unique_ptr<RpcServer>> RpcServer::Start(grpc::CallbackGenericServi
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);
   builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, kIdleMs);
   builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kStreamsMax);
-  made->plain_ = builder.experimental().AddExternalConnectionAcceptor(AcceptorType::FROM_FD,
-                                                                      grpc::InsecureServerCredentials());
+  made->plain_ =
+      builder.experimental().AddExternalConnectionAcceptor(AcceptorType::FROM_FD, grpc::InsecureServerCredentials());
   if (certificates) {
     made->credentials_ = std::make_shared<RpcCredentials>(*certificates);
     made->tls_ = builder.experimental().AddExternalConnectionAcceptor(AcceptorType::FROM_FD, made->credentials_);

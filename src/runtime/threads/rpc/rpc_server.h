@@ -33,7 +33,7 @@ class RpcServer {
  private:
   using Acceptor = grpc::experimental::ExternalConnectionAcceptor;
   std::unique_ptr<Acceptor> plain_;
-  std::unique_ptr<Acceptor> tls_;  // null: there is none
+  std::unique_ptr<Acceptor> tls_;                // null: there is none
   std::shared_ptr<RpcCredentials> credentials_;  // null, too
   std::unique_ptr<grpc::Server> server_;         // last: it uses the rest
 };

@@ -53,8 +53,8 @@ class CertificateFolder final : public Certificates {
   std::string loaded_;  // the refresher's, as below: stamps
   std::string seen_;
   mutable internal::RawMutex mutex_;
-  std::shared_ptr<const TlsContext> current_;  // guarded by mutex_
-  mutable internal::RawMutex tell_mutex_;      // held while it is told
+  std::shared_ptr<const TlsContext> current_;                           // guarded by mutex_
+  mutable internal::RawMutex tell_mutex_;                               // held while it is told
   std::function<void(std::string_view peer, const Status& why)> tell_;  // guarded by tell_mutex_
 };
 

@@ -44,8 +44,7 @@ StatusOr<GrantedObject> GrantBinder::FindGranted(const GrantedRoutine& routine, 
   std::vector<Oid> types;
   if (!routine.arguments) {
     if (overloads.empty()) {
-      return Status(Code::kNotFound, "42883",
-                    "could not find a " + std::string(word) + " named \"" + shown + "\"");
+      return Status(Code::kNotFound, "42883", "could not find a " + std::string(word) + " named \"" + shown + "\"");
     }
     if (overloads.size() > 1) {
       return Status(Code::kInvalidArgument, "42725", std::string(word) + " name \"" + shown + "\" is not unique")
@@ -91,8 +90,8 @@ Status GrantBinder::FindGranted(GrantPrivileges& grant) {
     grant.found.push_back({found.oid, type.names.back()});
   }
   if (grant.all_in_schema && grant.target == GrantTarget::kFunction && grant.word != "procedure") {
-    const bool has_built_ins = std::ranges::any_of(
-        grant.objects, [](const ParsedTableName& schema) { return schema.name == "pg_catalog"; });
+    const bool has_built_ins =
+        std::ranges::any_of(grant.objects, [](const ParsedTableName& schema) { return schema.name == "pg_catalog"; });
     if (has_built_ins)
       for (const sql::Function* const function : context_.options().functions.functions())
         grant.found.push_back({function->oid, std::string(function->name),

@@ -55,42 +55,41 @@ struct OperatorClass {
   Oid type;
   bool is_default = true;
 };
-constexpr OperatorClass kOperatorClasses[] = {
-    {"bit_ops", oid::kBit},
-    {"bool_ops", oid::kBool},
-    {"bpchar_ops", oid::kBpchar},
-    {"bpchar_pattern_ops", oid::kBpchar, false},
-    {"bytea_ops", oid::kBytea},
-    {"char_ops", oid::kChar},
-    {"cidr_ops", oid::kInet, false},
-    {"citext_ops", kCitext},
-    {"date_ops", oid::kDate},
-    {"float4_ops", oid::kFloat4},
-    {"float8_ops", oid::kFloat8},
-    {"inet_ops", oid::kInet},
-    {"int2_ops", oid::kInt2},
-    {"int4_ops", oid::kInt4},
-    {"int8_ops", oid::kInt8},
-    {"interval_ops", oid::kInterval},
-    {"jsonb_ops", oid::kJsonb},
-    {"macaddr8_ops", oid::kMacaddr8},
-    {"macaddr_ops", oid::kMacaddr},
-    {"money_ops", oid::kMoney},
-    {"name_ops", oid::kName},
-    {"numeric_ops", oid::kNumeric},
-    {"oid_ops", oid::kOid},
-    {"pg_lsn_ops", oid::kLsn},
-    {"text_ops", oid::kText},
-    {"text_pattern_ops", oid::kText, false},
-    {"time_ops", oid::kTime},
-    {"timestamp_ops", oid::kTimestamp},
-    {"timestamptz_ops", oid::kTimestamptz},
-    {"timetz_ops", oid::kTimetz},
-    {"uuid_ops", oid::kUuid},
-    {"varbit_ops", oid::kVarbit},
-    {"varchar_ops", oid::kText, false},
-    {"varchar_pattern_ops", oid::kText, false},
-    {"xid8_ops", oid::kXid8}};
+constexpr OperatorClass kOperatorClasses[] = {{"bit_ops", oid::kBit},
+                                              {"bool_ops", oid::kBool},
+                                              {"bpchar_ops", oid::kBpchar},
+                                              {"bpchar_pattern_ops", oid::kBpchar, false},
+                                              {"bytea_ops", oid::kBytea},
+                                              {"char_ops", oid::kChar},
+                                              {"cidr_ops", oid::kInet, false},
+                                              {"citext_ops", kCitext},
+                                              {"date_ops", oid::kDate},
+                                              {"float4_ops", oid::kFloat4},
+                                              {"float8_ops", oid::kFloat8},
+                                              {"inet_ops", oid::kInet},
+                                              {"int2_ops", oid::kInt2},
+                                              {"int4_ops", oid::kInt4},
+                                              {"int8_ops", oid::kInt8},
+                                              {"interval_ops", oid::kInterval},
+                                              {"jsonb_ops", oid::kJsonb},
+                                              {"macaddr8_ops", oid::kMacaddr8},
+                                              {"macaddr_ops", oid::kMacaddr},
+                                              {"money_ops", oid::kMoney},
+                                              {"name_ops", oid::kName},
+                                              {"numeric_ops", oid::kNumeric},
+                                              {"oid_ops", oid::kOid},
+                                              {"pg_lsn_ops", oid::kLsn},
+                                              {"text_ops", oid::kText},
+                                              {"text_pattern_ops", oid::kText, false},
+                                              {"time_ops", oid::kTime},
+                                              {"timestamp_ops", oid::kTimestamp},
+                                              {"timestamptz_ops", oid::kTimestamptz},
+                                              {"timetz_ops", oid::kTimetz},
+                                              {"uuid_ops", oid::kUuid},
+                                              {"varbit_ops", oid::kVarbit},
+                                              {"varchar_ops", oid::kText, false},
+                                              {"varchar_pattern_ops", oid::kText, false},
+                                              {"xid8_ops", oid::kXid8}};
 
 // These are served by ordered or inverted indexes.
 bool IsDeclaredMethod(std::string_view method) { return method == "gist" || method == "spgist" || method == "brin"; }
@@ -120,9 +119,7 @@ StatusOr<std::string> VectorClass(const std::string& name, std::string_view meth
 }
 
 // Whose classes serve another type as well.
-Oid ClassTypeOf(Oid type) {
-  return type == oid::kVarchar ? oid::kText : type == oid::kCidr ? oid::kInet : type;
-}
+Oid ClassTypeOf(Oid type) { return type == oid::kVarchar ? oid::kText : type == oid::kCidr ? oid::kInet : type; }
 
 }  // namespace
 

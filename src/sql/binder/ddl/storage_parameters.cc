@@ -178,8 +178,7 @@ static StatusOr<std::vector<std::string>> ReadKnown(std::span<const Parameter> k
   return out;
 }
 
-StatusOr<std::vector<std::string>> ReadIndexParameters(std::span<const ParsedOption> options,
-                                                       std::string_view method) {
+StatusOr<std::vector<std::string>> ReadIndexParameters(std::span<const ParsedOption> options, std::string_view method) {
   if (method == "hnsw") return ReadKnown(kHnswParameters, options);
   if (method == "ivfflat") return ReadKnown(kIvfflatParameters, options);
   if (method == "brin") return ReadKnown(kBrinParameters, options);

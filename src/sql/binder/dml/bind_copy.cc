@@ -99,8 +99,7 @@ class CopyOptionReader {
       return Unplaced(Syntax("header requires a Boolean value or \"match\""));
     out_.header_match = word == "match";
     out_.header = on || out_.header_match;
-    if (out_.header_match && !copy_.from) 
-      return Unplaced(Unavailable("cannot use \"match\" with HEADER in COPY TO"));
+    if (out_.header_match && !copy_.from) return Unplaced(Unavailable("cannot use \"match\" with HEADER in COPY TO"));
     return OkStatus();
   }
 

@@ -20,7 +20,7 @@ StatusOr<ExprPtr> ExpressionBinder::AssignPart(ExprPtr old, const AssignedPart& 
 }
 
 StatusOr<ExprPtr> ExpressionBinder::AssignStep(const ExprPtr& old, Type type, const AssignedPart& part, size_t step,
-                                              const Scope& scope) {
+                                               const Scope& scope) {
   RETURN_IF_ERROR(context_.stack().Check());
   if (step < part.steps.size()) {
     ASSIGN_OR_RETURN(const ExprPtr changed, part.steps[step].field.empty() ? AssignElement(old, type, part, step, scope)
@@ -48,7 +48,7 @@ StatusOr<ExprPtr> ExpressionBinder::AssignStep(const ExprPtr& old, Type type, co
 }
 
 StatusOr<ExprPtr> ExpressionBinder::AssignField(const ExprPtr& old, Type type, const AssignedPart& part, size_t step,
-                                               const Scope& scope) {
+                                                const Scope& scope) {
   const std::string& name = part.steps[step].field;
   const std::string cannot = "cannot assign to field \"" + name + "\" of column \"" + part.column.name + "\" because ";
   if (RepresentedAs(type.oid) != oid::kRecord)
@@ -76,7 +76,7 @@ StatusOr<ExprPtr> ExpressionBinder::AssignField(const ExprPtr& old, Type type, c
 
 // All subscripts in a row are of one array.
 StatusOr<ExprPtr> ExpressionBinder::AssignElement(const ExprPtr& old, Type type, const AssignedPart& part, size_t step,
-                                                 const Scope& scope) {
+                                                  const Scope& scope) {
   const Oid array_type = BaseTypeOf(type.oid);
   if (array_type == oid::kJsonb) return AssignJsonPart(old, part, step, scope);
   const Type element{ElementTypeOf(array_type), type.typmod};

@@ -38,7 +38,7 @@ StatusOr<ExprPtr> ExpressionBinder::JsonSubscriptExpr(const ParsedExpr& expr, co
 
 // column['key'][1] = value; `old` is the column, or what other assignments made of it.
 StatusOr<ExprPtr> ExpressionBinder::AssignJsonPart(const ExprPtr& old, const AssignedPart& part, size_t step,
-                                                  const Scope& scope) {
+                                                   const Scope& scope) {
   auto out = New(Expr::Kind::kFunction, {oid::kJsonb}, part.position);
   out->function = &JsonbSubscriptAssignment();
   ASSIGN_OR_RETURN(ExprPtr json, coercer_.Coerce(old, {oid::kJsonb}, CastContext::kImplicit));

@@ -174,8 +174,8 @@ class ExpressionBinder {
   TypeCoercer coercer_;
   FunctionResolver functions_;
   ColumnResolver columns_;
-  std::map<const ParsedSelect*, std::string> scalar_names_;  // the column names of scalar subqueries
-  int last_set_position_ = -1;                               // of the last set-returning call
+  std::map<const ParsedSelect*, std::string> scalar_names_;   // the column names of scalar subqueries
+  int last_set_position_ = -1;                                // of the last set-returning call
   std::unordered_map<const ParsedExpr*, ExprPtr> arguments_;  // that ResolveCall has bound for a built-in function
 };
 

@@ -36,7 +36,7 @@ bool TakesModifier(Oid type) {
 // A subquery is as what it computes.
 bool IsVolatile(const Expr& expr) {
   const bool is_volatile = expr.kind == Expr::Kind::kSubquery ? expr.query && HasSideEffects(*expr.query)
-                                                               : OwnVolatility(expr) == Volatility::kVolatile;
+                                                              : OwnVolatility(expr) == Volatility::kVolatile;
   return is_volatile || std::ranges::any_of(expr.args, [](const ExprPtr& arg) { return arg && IsVolatile(*arg); });
 }
 
@@ -158,7 +158,7 @@ class PlannedModifiers {
       case Relation::Kind::kLock:
       case Relation::Kind::kLimit:
       case Relation::Kind::kDistinct: return IsOfQueryBelow(project) ? Place::kQuery : Place::kFrom;
-      case Relation::Kind::kProject: 
+      case Relation::Kind::kProject:
         return ChangesNothing(project) && IsPlain(*project.inputs[0]) ? Place::kQuery : Place::kFrom;
       default: return Place::kFrom;
     }

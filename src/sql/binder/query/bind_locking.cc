@@ -56,13 +56,13 @@ Status QueryBinder::LocksOnValues(const LockClauses& locking) const {
 
 Status QueryBinder::CheckLocking(const Block& block, SeriesInTargets series) const {
   const ParsedSelect& select = block.select;
-  const char* forbidden = select.distinct                             ? "DISTINCT clause"
+  const char* forbidden = select.distinct                                             ? "DISTINCT clause"
                           : !select.group_by.empty() || !select.grouping_sets.empty() ? "GROUP BY clause"
-                          : select.having                            ? "HAVING clause"
-                          : !block.query.aggregates.empty()          ? "aggregate functions"
-                          : !block.query.windows.empty()             ? "window functions"
+                          : select.having                                             ? "HAVING clause"
+                          : !block.query.aggregates.empty()                           ? "aggregate functions"
+                          : !block.query.windows.empty()                              ? "window functions"
                           : series == SeriesInTargets::kSome ? "set-returning functions in the target list"
-                                                                     : nullptr;
+                                                             : nullptr;
   if (forbidden) return LocksNotAllowed(block.locking, forbidden);
   for (const ParsedLocking& clause : select.locking) {
     const std::string name(NameOf(clause.strength));

@@ -14,8 +14,7 @@ namespace {
 
 // How much of all the numbers there are may pass, of a percentage.
 StatusOr<double> ShareOf(const Datum& percentage) {
-  if (percentage.is_null())
-    return Status(Code::kInvalidArgument, "2202H", "TABLESAMPLE parameter cannot be null");
+  if (percentage.is_null()) return Status(Code::kInvalidArgument, "2202H", "TABLESAMPLE parameter cannot be null");
   const double value = percentage.as_float();
   if (!(value >= 0 && value <= 100))
     return Status(Code::kInvalidArgument, "2202H", "sample percentage must be between 0 and 100");

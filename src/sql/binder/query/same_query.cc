@@ -15,8 +15,7 @@ class QueryComparison {
     if (a.kind != b.kind || a.type != b.type || a.args.size() != b.args.size()) return false;
     if (a.kind == Expr::Kind::kColumn) return IsSameColumn(a.column, b.column);
     if (a.kind == Expr::Kind::kSubquery) {
-      const bool alike =
-          a.subquery_kind == b.subquery_kind && a.negated == b.negated && a.operators == b.operators;
+      const bool alike = a.subquery_kind == b.subquery_kind && a.negated == b.negated && a.operators == b.operators;
       if (!alike || !Same(*a.query, *b.query)) return false;
     } else if (!SameExpr(WithoutArgs(a), WithoutArgs(b))) {
       return false;
@@ -38,9 +37,8 @@ class QueryComparison {
   }
 
   bool SameLists(const std::vector<ExprPtr>& a, const std::vector<ExprPtr>& b) {
-    return std::equal(a.begin(), a.end(), b.begin(), b.end(), [this](const ExprPtr& x, const ExprPtr& y) {
-      return x && y ? Same(*x, *y) : x == y;
-    });
+    return std::equal(a.begin(), a.end(), b.begin(), b.end(),
+                      [this](const ExprPtr& x, const ExprPtr& y) { return x && y ? Same(*x, *y) : x == y; });
   }
 
   // WITH, windows and locks are taken for different ones.

@@ -146,8 +146,10 @@ void Fail(WithOrder& out, std::string message, int position) {
 void CheckForm(const ParsedCte& cte, WithOrder& out) {
   const ParsedSelect& query = *cte.query;
   if (query.set_operation != SetOperation::kUnion) {
-    return Fail(out, "recursive query \"" + cte.name +
-                         "\" does not have the form non-recursive-term UNION [ALL] recursive-term", cte.position);
+    return Fail(
+        out,
+        "recursive query \"" + cte.name + "\" does not have the form non-recursive-term UNION [ALL] recursive-term",
+        cte.position);
   }
   const std::string fault = "recursive reference to query \"" + cte.name + "\" must not appear ";
   for (const Reference& r : References::Of(*query.left)) {

@@ -10,8 +10,14 @@ namespace orrery::sql {
 namespace {
 
 RoleDescriptor FirstRole() {
-  return {.id = kRoleOid, .name = "postgres", .superuser = true, .create_role = true, .create_database = true,
-          .login = true, .replication = true, .bypass_row_security = true};
+  return {.id = kRoleOid,
+          .name = "postgres",
+          .superuser = true,
+          .create_role = true,
+          .create_database = true,
+          .login = true,
+          .replication = true,
+          .bypass_row_security = true};
 }
 
 struct PredefinedRole {
@@ -56,9 +62,7 @@ Access::Access(AccessDescriptor descriptor, std::vector<RoleDescriptor> roles, s
   ReadSchemas();
 }
 
-AccessPtr InitialAccess() {
-  return std::make_shared<const Access>(AccessDescriptor(), std::vector<RoleDescriptor>());
-}
+AccessPtr InitialAccess() { return std::make_shared<const Access>(AccessDescriptor(), std::vector<RoleDescriptor>()); }
 
 const TypeDescriptor* Access::FindType(DescriptorId id) const {
   const auto before = [](const TypeDescriptor& type, DescriptorId wanted) { return type.id < wanted; };
@@ -108,9 +112,7 @@ std::vector<RoleId> Access::Reachable(RoleId from, Along along) const {
 
 std::vector<RoleId> Access::InheritedBy(RoleId member) const { return Reachable(member, Along::kInheriting); }
 
-bool Access::IsMember(RoleId member, RoleId role) const {
-  return IsSuperuser(member) || IsMemberByGrant(member, role);
-}
+bool Access::IsMember(RoleId member, RoleId role) const { return IsSuperuser(member) || IsMemberByGrant(member, role); }
 
 bool Access::IsMemberByGrant(RoleId member, RoleId role) const {
   if (member == role) return true;

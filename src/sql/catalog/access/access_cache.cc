@@ -99,8 +99,8 @@ Status AccessCache::Renew(const runtime::Context& context) {
   AccessPtr found;
   const Status status = db_.RunTxn(context, "hold roles and rights", [&](kv::Txn& txn) -> Status {
     begun = runtime_.clock().MonoNow();
-    ASSIGN_OR_RETURN(found, ReadAccess(known, kv::LockStrength::kNone,
-                                       [&](kv::Batch& batch) { return txn.Run(context, batch); }));
+    ASSIGN_OR_RETURN(
+        found, ReadAccess(known, kv::LockStrength::kNone, [&](kv::Batch& batch) { return txn.Run(context, batch); }));
     const Timestamp expiration{db_.Now().wall_ns + kAccessHoldDuration.count(), 0};
     kv::Batch write;
     write.Put(AccessHoldKey(node_), wire::Encode(AccessHoldRecord{.node = node_, .expiration = expiration}));

@@ -66,7 +66,7 @@ class AccessCache {
   std::atomic<int64_t> until_ns_{0};
   std::atomic<bool> renewing_{false};
   runtime::Mutex mutex_{"access_cache"};
-  AccessPtr known_ ABSL_GUARDED_BY(mutex_);  // what was read last
+  AccessPtr known_ ABSL_GUARDED_BY(mutex_);         // what was read last
   uint64_t forgotten_ ABSL_GUARDED_BY(mutex_) = 0;  // how often: tells a renewal that what it read may be old
 };
 

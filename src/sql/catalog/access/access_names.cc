@@ -16,8 +16,8 @@ namespace {
 DatabaseDescriptor Template(DescriptorId id, std::string_view name, bool refuses_connections) {
   DatabaseDescriptor out{.id = id, .name = std::string(name), .is_template = true};
   out.refuses_connections = refuses_connections;
-  out.grants = Grants{{{kEverybody, kRoleOid, privilege::kConnect, 0},
-                       {kRoleOid, kRoleOid, AllPrivileges(ObjectKind::kDatabase), 0}}};
+  out.grants = Grants{
+      {{kEverybody, kRoleOid, privilege::kConnect, 0}, {kRoleOid, kRoleOid, AllPrivileges(ObjectKind::kDatabase), 0}}};
   return out;
 }
 
@@ -48,7 +48,8 @@ uint32_t Access::CollationOf(DescriptorId database) const {
 void Access::ReadDatabases() {
   for (const CollationDescriptor& made : descriptor_.collations)
     RegisterCollation({Oid(made.id.value()), made.name, made.locale, made.nondeterministic});
-  databases_ = {Template(kTemplate1Id, "template1", false), Template(kTemplate0Id, "template0", true),
+  databases_ = {Template(kTemplate1Id, "template1", false),
+                Template(kTemplate0Id, "template0", true),
                 {.id = kDatabaseId, .name = "postgres"}};
   for (const DatabaseDescriptor& stored : descriptor_.databases) {
     const auto found = std::find_if(databases_.begin(), databases_.end(),

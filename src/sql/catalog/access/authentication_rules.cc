@@ -121,8 +121,8 @@ class RuleReader {
   }
 
   bool ReadNames() {
-    for (auto [names, missing] : {std::pair(&rule_.databases, "database specification"),
-                                  std::pair(&rule_.users, "role specification")}) {
+    for (auto [names, missing] :
+         {std::pair(&rule_.databases, "database specification"), std::pair(&rule_.users, "role specification")}) {
       const Field* const field = Next();
       if (field == nullptr) return Fail(std::string("end-of-line before ") + missing);
       for (const Token& token : *field) {

@@ -94,8 +94,8 @@ StatusOr<std::optional<Grants>> PrivilegeChecks::FirstGrants(const Access& acces
       const GrantChange change{.grantee = grant.grantee, .grantor = grant.grantor, .privileges = grant.privileges};
       RETURN_IF_ERROR(ChangeGrants(grants, owner, change));
       if (grant.grantable == 0) continue;
-      const GrantChange option{.grantee = grant.grantee, .grantor = grant.grantor, .privileges = grant.grantable,
-                               .option = true};
+      const GrantChange option{
+          .grantee = grant.grantee, .grantor = grant.grantor, .privileges = grant.grantable, .option = true};
       RETURN_IF_ERROR(ChangeGrants(grants, owner, option));
     }
   }

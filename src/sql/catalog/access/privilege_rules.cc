@@ -23,12 +23,12 @@ struct PrivilegeName {
   std::string_view name;
 };
 constexpr std::array kNames = {
-    PrivilegeName{kInsert, "INSERT"},         PrivilegeName{kSelect, "SELECT"},
-    PrivilegeName{kUpdate, "UPDATE"},         PrivilegeName{kDelete, "DELETE"},
-    PrivilegeName{kTruncate, "TRUNCATE"},     PrivilegeName{kReferences, "REFERENCES"},
-    PrivilegeName{kTrigger, "TRIGGER"},       PrivilegeName{kExecute, "EXECUTE"},
-    PrivilegeName{kUsage, "USAGE"},           PrivilegeName{kCreate, "CREATE"},
-    PrivilegeName{kTemporary, "TEMPORARY"},   PrivilegeName{kConnect, "CONNECT"},
+    PrivilegeName{kInsert, "INSERT"},       PrivilegeName{kSelect, "SELECT"},
+    PrivilegeName{kUpdate, "UPDATE"},       PrivilegeName{kDelete, "DELETE"},
+    PrivilegeName{kTruncate, "TRUNCATE"},   PrivilegeName{kReferences, "REFERENCES"},
+    PrivilegeName{kTrigger, "TRIGGER"},     PrivilegeName{kExecute, "EXECUTE"},
+    PrivilegeName{kUsage, "USAGE"},         PrivilegeName{kCreate, "CREATE"},
+    PrivilegeName{kTemporary, "TEMPORARY"}, PrivilegeName{kConnect, "CONNECT"},
 };
 constexpr Privileges kOfTables = kInsert | kSelect | kUpdate | kDelete | kTruncate | kReferences | kTrigger;
 constexpr Privileges kOfColumns = kInsert | kSelect | kUpdate | kReferences;
@@ -69,7 +69,6 @@ bool IsSecret(const Table& table) {
 }
 bool IsSystemCatalog(const Table& table) { return table.virtual_table != nullptr && !table.is_sequence(); }
 
-
 }  // namespace
 
 Privileges AllPrivileges(ObjectKind kind) {
@@ -94,9 +93,8 @@ std::string_view NameOfPrivilege(Privileges one) {
 
 Privileges FindPrivilege(std::string_view name) {
   const auto same = [&](const PrivilegeName& p) {
-    return std::equal(name.begin(), name.end(), p.name.begin(), p.name.end(), [](char a, char b) {
-      return (a >= 'a' && a <= 'z' ? char(a - 32) : a) == b;
-    });
+    return std::equal(name.begin(), name.end(), p.name.begin(), p.name.end(),
+                      [](char a, char b) { return (a >= 'a' && a <= 'z' ? char(a - 32) : a) == b; });
   };
   if (name == "temp" || name == "TEMP") return kTemporary;
   const auto found = std::find_if(kNames.begin(), kNames.end(), same);
@@ -153,8 +151,8 @@ std::vector<Grant> GrantsInForce(const Table& table) {
 
 HeldPrivileges TablePrivileges(const Access& access, RoleId role, const Table& table) {
   const ObjectKind kind = KindOf(table.descriptor);
-  HeldPrivileges out = PrivilegesOf(access, role, kind, OwnerOf(table.descriptor),
-                                    std::span<const Grant>(GrantsInForce(table)));
+  HeldPrivileges out =
+      PrivilegesOf(access, role, kind, OwnerOf(table.descriptor), std::span<const Grant>(GrantsInForce(table)));
   if (role == kEverybody) return out;
   if (!(out.held & kSelect) && access.Inherits(role, kReadAllData)) out.held |= kSelect;
   constexpr Privileges kWrites = kInsert | kUpdate | kDelete;
@@ -234,8 +232,8 @@ bool IsSchemaOwner(const Access& access, RoleId role, DescriptorId schema) {
 
 HeldPrivileges SchemaPrivileges(const Access& access, RoleId role, DescriptorId schema) {
   const SchemaRights rights = WithDatabaseOwner(access, schema);
-  HeldPrivileges out = PrivilegesOf(access, role, ObjectKind::kSchema, rights.owner,
-                                    std::span<const Grant>(rights.grants));
+  HeldPrivileges out =
+      PrivilegesOf(access, role, ObjectKind::kSchema, rights.owner, std::span<const Grant>(rights.grants));
   const auto reads_or_writes = [&] {
     return access.Inherits(role, kReadAllData) || access.Inherits(role, kWriteAllData);
   };
@@ -328,11 +326,8 @@ Status RevokeDependents(std::vector<Grant>& grants, RoleId owner, RoleId grantee
         return Status(Code::kFailedPrecondition, "2BP01", "dependent privileges exist")
             .WithHint("Use CASCADE to revoke them too.");
       }
-      const GrantChange change{.grantee = grant.grantee,
-                               .grantor = grantee,
-                               .privileges = lost,
-                               .revoke = true,
-                               .cascade = true};
+      const GrantChange change{
+          .grantee = grant.grantee, .grantor = grantee, .privileges = lost, .revoke = true, .cascade = true};
       RETURN_IF_ERROR(ChangeGrants(grants, owner, change));
       again = true;  // the list is another now
       break;

@@ -18,7 +18,7 @@ namespace orrery::sql {
 struct Alteration {
   TablePtr table;              // before
   TableDescriptor descriptor;  // so far
-  bool rewrites = false;  // all rows go to a new storage
+  bool rewrites = false;       // all rows go to a new storage
   std::vector<TableJob::Computed> computed = {};
   std::vector<DescriptorId> new_indexes = {};  // still without entries
   bool reads_rows = false;                     // as in AlterTableCommand

@@ -58,8 +58,7 @@ StatusOr<bool> Boolean(const ParsedOption& option) {
 Status CheckEncoding(const ParsedOption& option) {
   const std::string value = Upper(option.value);
   if (!option.has_value || value == "UTF8" || value == "UTF-8" || value == "UNICODE" || value == "6") return OkStatus();
-  if (!FindEncoding(option.value))
-    return {Code::kNotFound, "42704", option.value + " is not a valid encoding name"};
+  if (!FindEncoding(option.value)) return {Code::kNotFound, "42704", option.value + " is not a valid encoding name"};
   return UnsupportedError("encoding " + option.value + " of a database");
 }
 // Says nothing to anybody here, or has one value alone.
@@ -154,8 +153,7 @@ Status DatabaseDdl::Run(const CreateDatabase& command) {
   if (!MayCreateDatabases(*access, ddl_.scope.role())) return Forbidden("permission denied to create database");
   RETURN_IF_ERROR(RoleResolver(*access, ddl_.scope.role()).CheckMember(database.owner));
   const DatabaseDescriptor* const from = access->FindDatabase(template_name);
-  if (from == nullptr)
-    return {Code::kNotFound, "3D000", "template database \"" + template_name + "\" does not exist"};
+  if (from == nullptr) return {Code::kNotFound, "3D000", "template database \"" + template_name + "\" does not exist"};
   if (!from->is_template && !IsOwner(*access, ddl_.scope.role(), from->owner))
     return Forbidden("permission denied to copy database \"" + template_name + "\"");
   if (access->FindDatabase(command.name) != nullptr) return DatabaseExists(command.name);
@@ -252,8 +250,8 @@ Status DatabaseDdl::Run(const DropDatabase& command) {
   }
   // It may take a while until others have gone: nobody else's changes wait for that.
   ASSIGN_OR_RETURN(const DatabaseDescriptor* const seen, FindDatabaseToDrop(*known, command.name));
-  RETURN_IF_ERROR(CheckUnused(*seen, "database",
-                              command.force ? NameStatement::Others::kEnd : NameStatement::Others::kLeave));
+  RETURN_IF_ERROR(
+      CheckUnused(*seen, "database", command.force ? NameStatement::Others::kEnd : NameStatement::Others::kLeave));
   ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
   ASSIGN_OR_RETURN(const DatabaseDescriptor* const database, FindDatabaseToDrop(*access, command.name));
   if (std::ranges::count(access->descriptor().subscriptions, database->id, &SubscriptionDescriptor::database) > 0)

@@ -84,8 +84,8 @@ StatusOr<DescriptorId> FindUnique(const TableDescriptor& parent, const std::vect
       return KeyError("55000",
                       "cannot use a deferrable unique constraint for referenced table \"" + parent.name + "\"");
   }
-  return KeyError("42830", "there is no unique constraint matching given keys for referenced table \"" +
-                               parent.name + "\"");
+  return KeyError("42830",
+                  "there is no unique constraint matching given keys for referenced table \"" + parent.name + "\"");
 }
 
 // Whether values of the child's type can be compared with the parent's through its index: types of one family, or a

@@ -100,9 +100,8 @@ StatusOr<GrantDdl::Change> GrantDdl::Read(const GrantPrivileges& statement, Obje
 
 StatusOr<Privileges> GrantDdl::Grantable(const Change& change, Privileges privileges, const Object& object,
                                          const std::vector<Grant>& all, const Grantor& grantor) {
-  const std::string of = object.column.empty()
-                             ? "\"" + object.name + "\""
-                             : "column \"" + object.column + "\" of relation \"" + object.name + "\"";
+  const std::string of = object.column.empty() ? "\"" + object.name + "\""
+                                               : "column \"" + object.column + "\" of relation \"" + object.name + "\"";
   if (grantor.grantable == 0) {  // whoever has any privilege at all is only warned
     const HeldPrivileges any = PrivilegesOf(*access_, grantor.role, object.kind, object.owner, all);
     const Privileges of_relation =
@@ -132,8 +131,12 @@ Status GrantDdl::Apply(const Change& change, Privileges privileges, const Object
       return Invalid("grant options can only be granted to roles");
     if (possible == 0) continue;
     RETURN_IF_ERROR(ChangeGrants(grants, object.owner,
-                                 {.grantee = grantee, .grantor = grantor.role, .privileges = possible,
-                                  .revoke = change.revoke, .option = change.option, .cascade = change.cascade}));
+                                 {.grantee = grantee,
+                                  .grantor = grantor.role,
+                                  .privileges = possible,
+                                  .revoke = change.revoke,
+                                  .option = change.option,
+                                  .cascade = change.cascade}));
   }
   return OkStatus();
 }
@@ -203,8 +206,8 @@ Status GrantDdl::ChangeColumns(const Change& change, const Table& table, Privile
     if (of_columns[i] == 0) continue;
     ColumnDescriptor& column = after.columns[i];
     std::vector<Grant> grants = column.grants ? column.grants->list : std::vector<Grant>();
-    const Object object{ObjectKind::kColumn, OwnerOf(table.descriptor), KindName(table), table.name(), column.name,
-                        &table};
+    const Object object{
+        ObjectKind::kColumn, OwnerOf(table.descriptor), KindName(table), table.name(), column.name, &table};
     RETURN_IF_ERROR(Apply(change, of_columns[i], object, beside, grants));
     column.grants.reset();
     if (!grants.empty()) column.grants = Grants{std::move(grants)};
@@ -338,9 +341,13 @@ Status GrantDdl::Run(const ChangeDefaultPrivileges& statement) {
           if (!change.revoke && change.option && grantee == kEverybody)
             status = Invalid("grant options can only be granted to roles");
           if (!status.ok()) return;
-          status = ChangeGrants(grants, role, {.grantee = grantee, .grantor = role, .privileges = privileges,
-                                               .revoke = change.revoke, .option = change.option,
-                                               .cascade = change.cascade});
+          status = ChangeGrants(grants, role,
+                                {.grantee = grantee,
+                                 .grantor = role,
+                                 .privileges = privileges,
+                                 .revoke = change.revoke,
+                                 .option = change.option,
+                                 .cascade = change.cascade});
         }
         if (!status.ok()) return;
         if (found != after.defaults.end()) after.defaults.erase(found);

@@ -39,7 +39,7 @@ class GrantDdl {
     RoleId owner = 0;
     std::string_view kind_name;  // "table", for errors
     std::string name;
-    std::string column;          // empty: the object itself
+    std::string column;  // empty: the object itself
     const Table* relation = nullptr;
   };
   StatusOr<Change> Read(const GrantPrivileges& statement, ObjectKind kind) const;

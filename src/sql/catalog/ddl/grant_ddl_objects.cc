@@ -19,9 +19,9 @@ namespace orrery::sql {
 
 Status GrantDdl::ChangeBuiltIn(const Change& change, BuiltInGrants::Kind kind, const GrantedObject& object) {
   const bool is_function = kind == BuiltInGrants::Kind::kFunction;
-  const ObjectKind of = is_function                               ? ObjectKind::kFunction
+  const ObjectKind of = is_function                              ? ObjectKind::kFunction
                         : kind == BuiltInGrants::Kind::kLanguage ? ObjectKind::kLanguage
-                                                                  : ObjectKind::kType;
+                                                                 : ObjectKind::kType;
   const std::string_view kind_name = is_function ? "function" : of == ObjectKind::kLanguage ? "language" : "type";
   ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
   const std::optional<Grants>& stored = GrantsOfBuiltIn(*access, ddl_.scope.database(), kind, object.oid);
@@ -30,9 +30,9 @@ Status GrantDdl::ChangeBuiltIn(const Change& change, BuiltInGrants::Kind kind, c
   const Object changed{of, kRoleOid, kind_name, object.name, ""};
   RETURN_IF_ERROR(Apply(change, change.all ? AllPrivileges(of) : change.privileges, changed, {}, grants));
   if (stored && grants == before) return OkStatus();
-  std::string name = is_function                     ? object.signature
+  std::string name = is_function                   ? object.signature
                      : of == ObjectKind::kLanguage ? object.name
-                                                     : FormatType({object.oid, -1});
+                                                   : FormatType({object.oid, -1});
   return AccessWriter(ddl_).ChangeAccess([&](AccessDescriptor& after) {
     const auto key = [](const BuiltInGrants& b) { return std::tuple(b.database, b.kind, b.oid); };
     const auto wanted = std::tuple(ddl_.scope.database(), kind, object.oid);
@@ -90,8 +90,9 @@ Status GrantDdl::ChangeObjects(const GrantPrivileges& statement) {
     const auto kind = is_language ? BuiltInGrants::Kind::kLanguage : BuiltInGrants::Kind::kFunction;
     if (is_language && object.name != "sql" && object.name != "plpgsql") {
       return Status(Code::kInvalidArgument, "42809", "language \"" + object.name + "\" is not trusted")
-          .WithDetail("GRANT and REVOKE are not allowed on untrusted languages, because only superusers can use "
-                      "untrusted languages.");
+          .WithDetail(
+              "GRANT and REVOKE are not allowed on untrusted languages, because only superusers can use "
+              "untrusted languages.");
     }
     RETURN_IF_ERROR(ChangeBuiltIn(change, kind, object));
   }

@@ -38,8 +38,8 @@ bool HasLongValues(const TableDescriptor& table) {
   constexpr int32_t kCharactersMax = 500;  // that surely fit into the row
   return std::any_of(table.columns.begin(), table.columns.end(), [](const ColumnDescriptor& column) {
     const TypeInfo* const type = FindType(column.type);
-    const bool is_short = column.type == oid::kNumeric ? column.typmod >= 0
-                                                       : column.typmod >= 0 && column.typmod < kCharactersMax;
+    const bool is_short =
+        column.type == oid::kNumeric ? column.typmod >= 0 : column.typmod >= 0 && column.typmod < kCharactersMax;
     return type && type->length == -1 && !is_short;
   });
 }

@@ -153,8 +153,7 @@ Status RoleChanges::Create(const CreateRole& command, RoleId id, const Salt& sal
   for (const RoleId group : member_of)
     RETURN_IF_ERROR(AddMembers({.role = group, .members = {id}, .grantor = actor_.current}));
   ASSIGN_OR_RETURN(std::vector<RoleId> admins, Resolve(options.admins));
-  RETURN_IF_ERROR(
-      AddMembers({.role = id, .members = std::move(admins), .grantor = actor_.current, .admin = true}));
+  RETURN_IF_ERROR(AddMembers({.role = id, .members = std::move(admins), .grantor = actor_.current, .admin = true}));
   ASSIGN_OR_RETURN(std::vector<RoleId> members, Resolve(options.members));
   return AddMembers({.role = id, .members = std::move(members), .grantor = actor_.current});
 }

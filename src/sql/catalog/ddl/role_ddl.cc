@@ -113,9 +113,9 @@ Status RoleDdl::DropRoles(const std::vector<RoleId>& roles, RoleChanges& changes
     for (const std::string& dependent : changes.DependentsOf(role, dependents, std::move(counts)))
       detail += (detail.empty() ? "" : "\n") + dependent;
     if (!detail.empty()) {
-      return Status(Code::kFailedPrecondition, "2BP01",
-                    "role \"" + changes.access()->NameOf(role) +
-                        "\" cannot be dropped because some objects depend on it")
+      return Status(
+                 Code::kFailedPrecondition, "2BP01",
+                 "role \"" + changes.access()->NameOf(role) + "\" cannot be dropped because some objects depend on it")
           .WithDetail(detail);
     }
     changes.Drop(role);

@@ -272,8 +272,7 @@ Status SchemaDdl::Run(const DropSchemas& command) {
   for (const SchemaDescriptor* const schema : schemas)
     for (const ExtensionDescriptor& extension : access->descriptor().extensions)
       if (extension.schema == schema->schema && extension.database == ddl_.scope.database())
-        dependents.push_back(
-            {"extension " + extension.name, "schema " + QuoteIdentifier(schema->name)});
+        dependents.push_back({"extension " + extension.name, "schema " + QuoteIdentifier(schema->name)});
   for (const SchemaDescriptor* const schema : schemas)
     for (const CollationDescriptor& collation : access->descriptor().collations)
       if (collation.schema == schema->schema)
@@ -369,8 +368,7 @@ Status SchemaDdl::Run(const MoveToSchema& command) {
   };
   if (command.kind == MovedObject::kSequence && !relation->is_sequence()) return wrong("sequence");
   if (command.kind == MovedObject::kView && !relation->is_view()) return wrong("view");
-  if (command.kind == MovedObject::kMaterializedView &&
-      relation->descriptor.kind != RelationKind::kMaterializedView)
+  if (command.kind == MovedObject::kMaterializedView && relation->descriptor.kind != RelationKind::kMaterializedView)
     return wrong("materialized view");
   if (relation->descriptor.sequence.owner_table) {
     ASSIGN_OR_RETURN(const TablePtr table,

@@ -64,8 +64,7 @@ Status CheckForCluster(const IndexDescriptor& index) {
     return {Code::kUnimplemented, "0A000",
             "cannot cluster on index " + quoted + " because access method does not support clustering"};
   }
-  if (!index.predicate_sql.empty())
-    return {Code::kUnimplemented, "0A000", "cannot cluster on partial index " + quoted};
+  if (!index.predicate_sql.empty()) return {Code::kUnimplemented, "0A000", "cannot cluster on partial index " + quoted};
   return OkStatus();
 }
 
@@ -84,9 +83,9 @@ Status CheckForReplicas(const TableDescriptor& table, const IndexDescriptor& ind
   for (const IndexPart& part : index.parts) {
     const auto column = std::ranges::find(table.columns, part.column_id, &ColumnDescriptor::id);
     if (column == table.columns.end() || column->not_null) continue;
-    return {Code::kInvalidArgument, "42809",
-            "index " + quoted + " cannot be used as replica identity because column \"" + column->name +
-                "\" is nullable"};
+    return {
+        Code::kInvalidArgument, "42809",
+        "index " + quoted + " cannot be used as replica identity because column \"" + column->name + "\" is nullable"};
   }
   return OkStatus();
 }

@@ -24,8 +24,8 @@ bool IsTree(const ParsedSelect& query) {
 void LockedNames(const ParsedFrom& item, std::vector<std::string>& names) {
   if (item.left) LockedNames(*item.left, names);
   if (item.right) LockedNames(*item.right, names);
-  const bool has_rows = item.kind == ParsedFrom::Kind::kSubquery ||
-                        (item.kind == ParsedFrom::Kind::kTable && !item.table.schema.empty());
+  const bool has_rows =
+      item.kind == ParsedFrom::Kind::kSubquery || (item.kind == ParsedFrom::Kind::kTable && !item.table.schema.empty());
   if (has_rows) names.push_back(item.alias.name);
 }
 
@@ -135,8 +135,8 @@ void QueryWriter::SearchAndCycle(const ParsedCte& cte) {
 void QueryWriter::SetTree(const ParsedSelect& query, const std::vector<std::string>& columns, Names names) {
   const auto side = [&](const ParsedSelect& part, Names of) {
     if (IsTree(part)) return SetTree(part, columns, of);
-    const bool enclosed = !part.ctes.empty() || !part.order_by.empty() || part.limit || part.offset ||
-                          !part.locking.empty();
+    const bool enclosed =
+        !part.ctes.empty() || !part.order_by.empty() || part.limit || part.offset || !part.locking.empty();
     if (enclosed) out_ += "(";
     Query(part, columns, of);
     if (enclosed) out_ += ")";
@@ -492,16 +492,15 @@ void QueryWriter::Definitions(const std::vector<ParsedFrom::Definition>& columns
 
 void QueryWriter::Join(const ParsedFrom& item) {
   const bool enclosed = !pretty_ || !item.alias.name.empty();
-  const bool right_enclosed =
-      pretty_ && item.right->kind == ParsedFrom::Kind::kJoin && item.right->alias.name.empty();
+  const bool right_enclosed = pretty_ && item.right->kind == ParsedFrom::Kind::kJoin && item.right->alias.name.empty();
   const bool is_cross = !item.on && item.using_columns.empty() && item.join == JoinType::kInner;
   if (enclosed) out_ += "(";
   FromItem(*item.left);
-  Line(is_cross                           ? " CROSS JOIN "
-       : item.join == JoinType::kLeft     ? " LEFT JOIN "
-       : item.join == JoinType::kRight    ? " RIGHT JOIN "
-       : item.join == JoinType::kFull     ? " FULL JOIN "
-                                          : " JOIN ",
+  Line(is_cross                        ? " CROSS JOIN "
+       : item.join == JoinType::kLeft  ? " LEFT JOIN "
+       : item.join == JoinType::kRight ? " RIGHT JOIN "
+       : item.join == JoinType::kFull  ? " FULL JOIN "
+                                       : " JOIN ",
        -kStandardIndent, kStandardIndent, kJoinIndent);
   if (right_enclosed) out_ += "(";
   FromItem(*item.right);

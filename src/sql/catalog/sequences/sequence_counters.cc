@@ -141,8 +141,7 @@ void SequenceCounters::ChooseSize(Counter& counter, const Table& sequence) const
 // True if the record was `expected`, and is `record` now. Any error may mean so as well.
 StatusOr<bool> SequenceCounters::Replace(const runtime::Context& context, DescriptorId storage,
                                          const SequenceRecord& expected, const SequenceRecord& record) {
-  const std::unique_ptr<kv::Txn> txn =
-      db_.Begin({.isolation = kv::IsolationLevel::kSerializable, .name = "sequence"});
+  const std::unique_ptr<kv::Txn> txn = db_.Begin({.isolation = kv::IsolationLevel::kSerializable, .name = "sequence"});
   kv::Batch write;
   write.ConditionalPut(SequenceKey(storage), wire::Encode(record), wire::Encode(expected));
   const Status status = txn->RunAndCommit(context, write);

@@ -25,7 +25,12 @@ struct SequenceRecord {
   int64_t last = 0;        // of all numbers that nodes have taken
   bool is_called = false;  // false: `last` itself comes next
   friend bool operator==(const SequenceRecord&, const SequenceRecord&) = default;
-  template <class V> void Visit(V& v) { v(1, epoch); v(2, last); v(3, is_called); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, epoch);
+    v(2, last);
+    v(3, is_called);
+  }
 };
 std::string SequenceKey(DescriptorId storage);
 

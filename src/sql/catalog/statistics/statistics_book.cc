@@ -221,14 +221,14 @@ class Book final : public StatisticsBook {
   }
 
   kv::Database& database_;
-  std::atomic<uint64_t> version_{1};  // written under the mutex
+  std::atomic<uint64_t> version_{1};                    // written under the mutex
   std::array<std::atomic<uint64_t>, 1021> versions_{};  // likewise; tables may share an element
   mutable runtime::Mutex mutex_{"table_statistics"};
   absl::flat_hash_map<DescriptorId, TableStatisticsPtr> known_ ABSL_GUARDED_BY(mutex_);  // null: there are none
   absl::flat_hash_map<DescriptorId, Changes> changes_ ABSL_GUARDED_BY(mutex_);
   Summaries summaries_ ABSL_GUARDED_BY(mutex_);        // as of version_ ...
   uint64_t summaries_of_ ABSL_GUARDED_BY(mutex_) = 0;  // ... this
-  uint64_t news_ ABSL_GUARDED_BY(mutex_) = 0;  // StatisticsNews::version that is known here
+  uint64_t news_ ABSL_GUARDED_BY(mutex_) = 0;          // StatisticsNews::version that is known here
 };
 
 }  // namespace

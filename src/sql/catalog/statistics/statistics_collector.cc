@@ -18,7 +18,7 @@ constexpr size_t kValueBytesMax = 256;
 constexpr double kMoreThanAverage = 1.25;  // of a value that counts as common
 
 struct Sampled {
-  std::string key;    // empty: NULL
+  std::string key;  // empty: NULL
   uint32_t width = 0;
 };
 

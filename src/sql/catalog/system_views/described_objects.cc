@@ -40,9 +40,8 @@ std::string SayTypes(const DescribedCatalog& catalog, std::span<const Oid> types
 }
 
 std::string SayRelation(const DescribedCatalog& catalog, const RelationEntry& relation) {
-  const std::string schema = catalog.relations.IsVisible(relation, catalog.path)
-                                 ? ""
-                                 : QuoteIdentifier(relation.table->schema_name) + ".";
+  const std::string schema =
+      catalog.relations.IsVisible(relation, catalog.path) ? "" : QuoteIdentifier(relation.table->schema_name) + ".";
   return std::string(WordForRelation(relation)) + " " + schema + QuoteIdentifier(relation.name());
 }
 

@@ -48,9 +48,9 @@ class JobsView final : public VirtualTable {
     for (const JobRow& job : jobs_(context)) {
       rows.push_back({Datum::Int(int64_t(job.job)), Datum::Int(int64_t(job.node)), Text(job.kind), Text(job.url),
                       TextOrNull(job.schedule), Text(job.state), TextOrNull(job.phase),
-                      Datum::Int(int64_t(job.bytes_done)), IntOrNull(int64_t(job.bytes_total)),
-                      Datum::Int(job.started), IntOrNull(job.finished), TextOrNull(job.error),
-                      TextOrNull(job.description), IntOrNull(int64_t(job.rows_done))});
+                      Datum::Int(int64_t(job.bytes_done)), IntOrNull(int64_t(job.bytes_total)), Datum::Int(job.started),
+                      IntOrNull(job.finished), TextOrNull(job.error), TextOrNull(job.description),
+                      IntOrNull(int64_t(job.rows_done))});
     }
     return rows;
   }
@@ -152,8 +152,7 @@ class CacheKeysView final : public VirtualTable {
     if (!keys_) return rows;
     for (const CachedKeyRow& key : keys_(context)) {
       rows.push_back({Datum::Int(int64_t(key.node)), Text(key.key), Datum::Int(int64_t(key.hits)),
-                      key.age_us ? Days(*key.age_us) : Datum(),
-                      key.bytes ? Datum::Int(int64_t(*key.bytes)) : Datum()});
+                      key.age_us ? Days(*key.age_us) : Datum(), key.bytes ? Datum::Int(int64_t(*key.bytes)) : Datum()});
     }
     return rows;
   }
@@ -214,7 +213,9 @@ class AuthenticationRulesView final : public VirtualTable {
             text(rule.type_name),
             NameArray(rule.databases),
             NameArray(rule.users),
-            text(rule.address ? ToString(*rule.address) : is_local ? "" : "all"),
+            text(rule.address ? ToString(*rule.address)
+                 : is_local   ? ""
+                              : "all"),
             text(rule.mask ? ToString(*rule.mask) : ""),
             text(rule.method_name),
             std::move(options),

@@ -29,8 +29,7 @@ Datum RelationGrants(const Table& relation) {
 
 void ShowBuiltInGrants(const CatalogView& view, BuiltInGrants::Kind kind, size_t acl, std::vector<Row>& rows) {
   if (view.access->descriptor().built_ins.empty()) return;
-  for (Row& row : rows)
-    row[acl] = GrantItems(GrantsOfBuiltIn(*view.access, view.database, kind, Oid(row[0].as_int())));
+  for (Row& row : rows) row[acl] = GrantItems(GrantsOfBuiltIn(*view.access, view.database, kind, Oid(row[0].as_int())));
 }
 
 bool IsShownTo(const CatalogView& view, const Table& relation, ShownFor rights) {
@@ -68,12 +67,12 @@ void ForShownGrants(const CatalogView& view, RoleId owner, const std::vector<Gra
 void TableGrantRows(const CatalogView& view, std::vector<Row>& rows) {
   ForAllTables(view, [&](const Table& table) {
     if (RelationKindLetter(table) == 'm') return;  // the standard does not know them
-    ForShownGrants(view, OwnerOf(table.descriptor), GrantsInForce(table),
-                   [&](const std::string& grantor, const std::string& grantee, std::string_view privilege, bool may) {
-                     rows.push_back({Text(grantor), Text(grantee), Text(view.database_name), Text(table.schema_name),
-                                     Text(table.name()), Text(privilege), YesOrNo(may),
-                                     YesOrNo(privilege == "SELECT")});
-                   });
+    ForShownGrants(
+        view, OwnerOf(table.descriptor), GrantsInForce(table),
+        [&](const std::string& grantor, const std::string& grantee, std::string_view privilege, bool may) {
+          rows.push_back({Text(grantor), Text(grantee), Text(view.database_name), Text(table.schema_name),
+                          Text(table.name()), Text(privilege), YesOrNo(may), YesOrNo(privilege == "SELECT")});
+        });
   });
 }
 
@@ -135,13 +134,13 @@ void UsageRows(const CatalogView& view, std::vector<Row>& rows) {
   });
   for (const TablePtr& sequence : view.sequences) {
     if (!sequence->descriptor.grants) continue;
-    ForShownGrants(view, OwnerOf(sequence->descriptor), GrantsInForce(*sequence),
-                   [&](const std::string& grantor, const std::string& grantee, std::string_view privilege, bool may) {
-                     if (privilege != "USAGE") return;
-                     rows.push_back({Text(grantor), Text(grantee), Text(view.database_name),
-                                     Text(sequence->schema_name), Text(sequence->name()), Text("SEQUENCE"),
-                                     Text(privilege), YesOrNo(may)});
-                   });
+    ForShownGrants(
+        view, OwnerOf(sequence->descriptor), GrantsInForce(*sequence),
+        [&](const std::string& grantor, const std::string& grantee, std::string_view privilege, bool may) {
+          if (privilege != "USAGE") return;
+          rows.push_back({Text(grantor), Text(grantee), Text(view.database_name), Text(sequence->schema_name),
+                          Text(sequence->name()), Text("SEQUENCE"), Text(privilege), YesOrNo(may)});
+        });
   }
 }
 
@@ -208,8 +207,7 @@ void InitialPrivileges(const CatalogView& view, std::vector<Row>& rows) {
     constexpr Privileges kAll = privilege::kUsage | privilege::kCreate;
     return GrantItems(std::vector<Grant>{{owner, owner, kAll, 0}, {kEverybody, owner, privilege::kUsage, 0}});
   };
-  for (const TablePtr& table : view.virtual_tables)
-    add(kRelations, Oid(table->id().value()), RelationGrants(*table));
+  for (const TablePtr& table : view.virtual_tables) add(kRelations, Oid(table->id().value()), RelationGrants(*table));
   const Datum by_superuser = grants_of(kRoleOid);
   const Datum by_owner = grants_of(kDatabaseOwner);
   ForSchemas(view, [&](const SchemaDescriptor& schema) {

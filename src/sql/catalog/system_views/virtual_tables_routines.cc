@@ -81,10 +81,10 @@ void Routines(const CatalogView& view, std::vector<Row>& rows) {
     row[37] = Text(routine.name);
     row[39] = Text("INTERNAL");  // external_language, parameter_style
     row[40] = Text("GENERAL");
-    row[41] = routine.is_immutable ? yes : no;  // is_deterministic
-    row[42] = Text("MODIFIES");                 // sql_data_access
+    row[41] = routine.is_immutable ? yes : no;                        // is_deterministic
+    row[42] = Text("MODIFIES");                                       // sql_data_access
     if (routine.kind == 'f') row[43] = routine.is_strict ? yes : no;  // is_null_call
-    row[45] = yes;                              // schema_level_routine, max_dynamic_result_sets
+    row[45] = yes;                                                    // schema_level_routine, max_dynamic_result_sets
     row[46] = Datum::Int(0);
     row[49] = Text("INVOKER");  // security_type
     row[53] = no;               // as_locator

@@ -22,9 +22,9 @@ void PgSequences(const CatalogView& view, std::vector<Row>& rows) {
     const bool may_see = (held & (privilege::kSelect | privilege::kUsage)) != 0;
     const std::optional<int64_t> last = may_see ? view.last_value(*table) : std::nullopt;
     rows.push_back({Text(table->schema_name), Text(table->name()),
-                    Text(view.access->NameOf(OwnerOf(table->descriptor))), Datum::Int(s.type),
-                    Datum::Int(s.start), Datum::Int(s.min), Datum::Int(s.max), Datum::Int(s.increment),
-                    Datum::Bool(s.cycle), Datum::Int(s.cache), last ? Datum::Int(*last) : Datum()});
+                    Text(view.access->NameOf(OwnerOf(table->descriptor))), Datum::Int(s.type), Datum::Int(s.start),
+                    Datum::Int(s.min), Datum::Int(s.max), Datum::Int(s.increment), Datum::Bool(s.cycle),
+                    Datum::Int(s.cache), last ? Datum::Int(*last) : Datum()});
   }
 }
 

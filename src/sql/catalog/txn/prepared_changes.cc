@@ -17,17 +17,29 @@ namespace {
 struct DescribedTable {
   std::string descriptor;
   std::string schema;
-  template <class V> void Visit(V& v) { v(1, descriptor); v(2, schema); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, descriptor);
+    v(2, schema);
+  }
 };
 struct DescribedChange {
   DescribedTable before;
   DescribedTable after;
   bool starts_empty = false;
-  template <class V> void Visit(V& v) { v(1, before); v(2, after); v(3, starts_empty); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, before);
+    v(2, after);
+    v(3, starts_empty);
+  }
 };
 struct DescribedChanges {
   std::vector<DescribedChange> changes;
-  template <class V> void Visit(V& v) { v(1, changes); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, changes);
+  }
 };
 
 DescribedTable Describe(const TablePtr& table) {

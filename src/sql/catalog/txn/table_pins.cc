@@ -44,8 +44,7 @@ StatusOr<Timestamp> TablePins::AwaitUsers(const runtime::Context& context, const
     // The wait is interrupted because other transactions cannot be prepared during it.
     if (AwaitGate(context.WithTimeout(kTurn), db, *held, 0).ok())
       std::erase_if(keys, [&](const TableLockKey& key) { return key.mode == held->mode; });
-    else
-      RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kTurn));
+    else RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kTurn));
     ended.Forward(db.Now());
   }
   return ended;

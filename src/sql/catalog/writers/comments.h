@@ -23,10 +23,10 @@ inline constexpr uint32_t kExtensionClass = 3079;
 inline constexpr uint32_t kPolicyClass = 3256;
 
 struct CommentId {
-  DescriptorId owner;      // what it goes with
+  DescriptorId owner;  // what it goes with
   uint32_t class_oid = 0;
   DescriptorId object;
-  uint32_t part = 0;       // a column's number; 0: the whole
+  uint32_t part = 0;  // a column's number; 0: the whole
   auto operator<=>(const CommentId&) const = default;
 };
 struct CommentRecord {
@@ -36,8 +36,14 @@ struct CommentRecord {
   DescriptorId object;
   uint32_t part = 0;
   DescriptorId owner;
-  template <class V> void Visit(V& v) {
-    v(1, text); v(2, database); v(3, class_oid); v(4, object); v(5, part); v(6, owner);
+  template <class V>
+  void Visit(V& v) {
+    v(1, text);
+    v(2, database);
+    v(3, class_oid);
+    v(4, object);
+    v(5, part);
+    v(6, owner);
   }
 };
 std::string CommentKey(const CommentId& id);

@@ -1,7 +1,8 @@
 #include "orrery/sql/exec/loaded_blocks.h"
-#include "orrery/kv/api/index_of_key.h"
 
 #include <string_view>
+
+#include "orrery/kv/api/index_of_key.h"
 
 namespace orrery::sql {
 

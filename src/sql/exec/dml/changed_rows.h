@@ -27,7 +27,7 @@ class ChangedRows {
   void Count(const PhysicalNode& node);
   void Count(const Table& table, int parts);
 
-  std::vector<std::pair<DescriptorId, int>> parts_;  // of the statement, by table
+  std::vector<std::pair<DescriptorId, int>> parts_;              // of the statement, by table
   absl::flat_hash_set<std::string, StringHash, StringEq> keys_;  // looked up only
 };
 

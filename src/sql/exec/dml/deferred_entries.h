@@ -28,7 +28,7 @@ class DeferredEntries {
  private:
   struct Entry {
     __uint128_t head;  // the key's first bytes, which decide most comparisons
-    size_t offset;  // in bytes_, of the key and then the value
+    size_t offset;     // in bytes_, of the key and then the value
     uint32_t key_bytes;
     int32_t value_bytes;  // negative for a deletion
   };

@@ -61,8 +61,7 @@ class ForeignKeyAudit {
         key.key.push_back(row[ordinal].Owned());
         AppendKeyColumn(encoded, EqualityType(use_.child->columns()[ordinal].full_type()), row[ordinal]);
       }
-      const auto nulls =
-          std::ranges::count_if(key.key, [](const Datum& value) { return value.is_null(); });
+      const auto nulls = std::ranges::count_if(key.key, [](const Datum& value) { return value.is_null(); });
       if (nulls > 0) {
         const bool is_mixed = key_.match_full && size_t(nulls) < key.key.size();
         if (is_mixed) return MissingParent(use_, key.key, eval_.format);

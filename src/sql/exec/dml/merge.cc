@@ -182,8 +182,8 @@ class MergeOperator final : public RowOperator {
   OperatorPtr input_;
   const TableWriter inserter_, updater_, deleter_;
   const RowReader reader_;
-  const size_t width_;       // of the target's rows
-  const size_t key_column_;  // NULL where there is no row
+  const size_t width_;                    // of the target's rows
+  const size_t key_column_;               // NULL where there is no row
   std::vector<UpdateLock> update_locks_;  // by action
   RowBatch in_;
   PendingWrites writes_;

@@ -96,8 +96,7 @@ Status PendingWrites::Send(const runtime::Context& context, ExecEnv& env, const 
   if (std::optional<KvBlock> rows = BlockOf(batch, writer.table())) {
     Traffic* const traffic = env.traffic;
     if (traffic != nullptr) *traffic += {.writes = rows->count(), .bytes_written = rows->bytes()};
-    const Status status =
-        InsertRows(context, *env.txn, env.lock_timeout, writer.table(), std::move(*rows));
+    const Status status = InsertRows(context, *env.txn, env.lock_timeout, writer.table(), std::move(*rows));
     // Of several keys that are taken the first row's is the error: it is found row by row.
     if (kv::GetError<kv::ConditionFailedError>(status) == nullptr) {
       batch.Clear();

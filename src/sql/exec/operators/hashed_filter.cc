@@ -16,7 +16,9 @@ constexpr uint32_t kNarrowRuns = 64;  // of which each makes only the rows that 
 class HashedFilterOperator final : public RowOperator {
  public:
   HashedFilterOperator(const PhysicalHashedFilter& node, OperatorPtr input)
-      : node_(node), input_(std::move(input)), width_(node.output.size()),
+      : node_(node),
+        input_(std::move(input)),
+        width_(node.output.size()),
         narrowed_(dynamic_cast<Narrowable*>(input_.get())) {
     if (narrowed_ != nullptr) narrowing_ = NarrowingOf(*node.inputs[0], node.keys);
   }

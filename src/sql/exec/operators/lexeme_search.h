@@ -43,7 +43,7 @@ class LexemeSearch {
     size_t next = 0;
     uint64_t bytes = 0;
     uint64_t page_entries = 0;
-    size_t seeks = 0;  // in the last page
+    size_t seeks = 0;   // in the last page
     int64_t waste = 0;  // entries skipped, beyond what fetching a row for each seek would have cost
     bool is_started = false;
     const Entry* found = nullptr;

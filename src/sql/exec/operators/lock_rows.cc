@@ -59,7 +59,10 @@ const PhysicalUpdate* UpdateOf(const PhysicalNode& node, const PhysicalLockRows&
 class LockRowsOperator final : public RowOperator {
  public:
   LockRowsOperator(const PhysicalLockRows& node, OperatorPtr input, const OperatorBuilder& builder)
-      : node_(node), input_(std::move(input)), builder_(builder.Uncounted()), repeats_(HasJoin(node)),
+      : node_(node),
+        input_(std::move(input)),
+        builder_(builder.Uncounted()),
+        repeats_(HasJoin(node)),
         held_(node.targets.size()) {}
 
   Status Open(ExecState& state) override {
@@ -103,9 +106,9 @@ class LockRowsOperator final : public RowOperator {
 
  private:
   struct Candidate {
-    size_t row = 0;        // of in_
-    bool changed = false;  // since it was read
-    std::string key;       // of the only target, if it is to be written
+    size_t row = 0;                // of in_
+    bool changed = false;          // since it was read
+    std::string key;               // of the only target, if it is to be written
     std::vector<size_t> requests;  // one a target, or kHeld
   };
 
@@ -182,8 +185,8 @@ class LockRowsOperator final : public RowOperator {
 
   // A queue has many more rows than its worker wants; but the first of them are likely to be others'.
   size_t RowsToRead(const RowBatch& out) {
-    const bool skips = std::ranges::any_of(
-        node_.targets, [](const auto& target) { return target.lock.wait == RowWait::kSkipLocked; });
+    const bool skips =
+        std::ranges::any_of(node_.targets, [](const auto& target) { return target.lock.wait == RowWait::kSkipLocked; });
     if (!skips) return out.rows_wanted();
     const size_t rows = std::max(read_ahead_, out.rows_wanted());
     read_ahead_ = std::min(read_ahead_ * 4, RowBatch::kRowsMax);
@@ -266,8 +269,9 @@ class LockRowsOperator final : public RowOperator {
       std::string key = candidate.key;
       if (key.empty()) RETURN_IF_ERROR(AppendKey(target, candidate.row, key));
       const size_t next = batch.requests.size();
-      const size_t request =
-          !repeats_ ? next : held_[number].contains(key) ? kHeld : asked.try_emplace(key, next).first->second;
+      const size_t request = !repeats_                     ? next
+                             : held_[number].contains(key) ? kHeld
+                                                           : asked.try_emplace(key, next).first->second;
       candidate.requests.push_back(request);
       if (request == next) AppendRowLock(state.env, key, StrengthFor(state, target, candidate), Durability(), batch);
     }

@@ -1,11 +1,12 @@
 // Narrowed join: a hash join whose right side is a system catalog that finds its rows by the join's key. Where few left
 // rows come, only what belongs to them is made of it. So what a tool asks about one table costs the same among ten
 // thousand.
+#include "sql/exec/operators/narrowed_join.h"
+
 #include <utility>
 
 #include "orrery/sql/optimizer/virtual_scan.h"
 #include "sql/exec/narrowing.h"
-#include "sql/exec/operators/narrowed_join.h"
 
 namespace orrery::sql {
 namespace {

@@ -39,8 +39,12 @@ class WindowFrames {
  public:
   WindowFrames(ExecState& state, const WindowFrame& frame, const PhysicalWindow& node, RowStore& entries,
                RowRange partition)
-      : frame_(frame), node_(node), entries_(entries), partition_(partition),
-        groups_(state.env.memory, state.env.workspace), edges_{partition.begin, partition.begin} {}
+      : frame_(frame),
+        node_(node),
+        entries_(entries),
+        partition_(partition),
+        groups_(state.env.memory, state.env.workspace),
+        edges_{partition.begin, partition.begin} {}
 
   // Finds peers, and evaluates the offsets: 22004 for NULL, 22013 for one below zero.
   Status Prepare(ExecState& state);
@@ -68,8 +72,8 @@ class WindowFrames {
   const PhysicalWindow& node_;
   RowStore& entries_;
   const RowRange partition_;
-  RowStore groups_;   // of peers: begin and end. Empty if the frame does not depend on them
-  size_t group_ = 0;  // of the current row
+  RowStore groups_;              // of peers: begin and end. Empty if the frame does not depend on them
+  size_t group_ = 0;             // of the current row
   std::array<size_t, 2> edges_;  // RANGE with an offset: the previous result for each side
   int64_t start_offset_ = 0;
   int64_t end_offset_ = 0;

@@ -21,8 +21,8 @@ std::string EscapedXml(const std::string& text) {
 std::string ElementName(const std::string& name) {
   std::string out;
   for (const char c : name) {
-    const bool is_plain = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' ||
-                          c == '-' || c == '.';
+    const bool is_plain =
+        (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == '-' || c == '.';
     out += is_plain ? c : '-';
   }
   return out;

@@ -18,10 +18,10 @@ namespace orrery::sql {
 struct CopyIn {
   CopyIn(uint64_t limit_bytes, MemoryAccount& session) : memory(limit_bytes, session) {}
   MemoryAccount memory;
-  uint64_t held_bytes = 0;              // in `memory`
+  uint64_t held_bytes = 0;  // in `memory`
   CompiledStatementPtr compiled;
   std::unique_ptr<CopyReader> parser;
-  std::vector<CopyField> fields;        // of the present row
+  std::vector<CopyField> fields;  // of the present row
   CopyLines lines;
   bool has_filter = false;              // WHERE
   bool in_order = false;                // rows go out in the order in which they came

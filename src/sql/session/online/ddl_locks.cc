@@ -55,7 +55,7 @@ DdlLocking LockingOf(const ParsedNode& node) {
   // For the table of OWNED BY. The sequence itself is always locked exclusively.
   if (std::holds_alternative<ParsedCreateSequence>(node) || std::holds_alternative<ParsedAlterSequence>(node))
     return {kShareUpdateExclusive};
-if (std::holds_alternative<ParsedCreateIndex>(node)) return {kShare};
+  if (std::holds_alternative<ParsedCreateIndex>(node)) return {kShare};
   if (RoutineActionOf<CreateTrigger>(node) || RoutineActionOf<SwitchTriggers>(node)) return {kShareRowExclusive};
   return {IsConcurrentRefresh(node) ? kExclusive : kAccessExclusive};
 }

@@ -18,7 +18,7 @@ struct DeferredKeys {
   };
   // Both only grow until a savepoint or the end: what was looked at early is looked at again.
   std::vector<ForeignKeyWork> work;
-  std::vector<Mode> modes;  // the last one that is about a key says it
+  std::vector<Mode> modes;                // the last one that is about a key says it
   std::unique_ptr<MemoryAccount> memory;  // what `work` takes, or has taken
 
   struct Trigger {

@@ -34,7 +34,7 @@ namespace {
 using WorkKind = ForeignKeyWork::Kind;
 using Changes = std::span<const ForeignKeyChange>;
 
-constexpr size_t kAtOnceMax = 1000;  // keys of one statement
+constexpr size_t kAtOnceMax = 1000;    // keys of one statement
 constexpr size_t kActedOnMax = 65536;  // of one that changes children, whose writes are sorted together
 
 // Constraints cover partitions, but not inheritance children.
@@ -206,9 +206,9 @@ class ForeignKeyEnforcer::Round {
     for (const ForeignKeyChange& change : changes) {
       const KeyQuery query = QueryOf(*use.parent, key.parent_columns, types, {&change, 1}, false);
       FirstRow parent;
-      RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(*use.parent) + " t WHERE " + query.condition +
-                              " FOR KEY SHARE",
-                          query.parameters, query.types, parent));
+      RETURN_IF_ERROR(
+          Run("SELECT 1 FROM " + QualifiedName(*use.parent) + " t WHERE " + query.condition + " FOR KEY SHARE",
+              query.parameters, query.types, parent));
       out.push_back(parent.found);
     }
     return out;
@@ -273,8 +273,8 @@ class ForeignKeyEnforcer::Round {
   // transaction began, as far as clocks tell: its snapshot moves up for such a row, and only for that here.
   Status CheckHadNoParent(const ForeignKeyWork& work, const ForeignKeyChange& change) {
     const Table& parent = *work.use.parent;
-    const KeyQuery query = QueryOf(parent, work.key().parent_columns, TypesOf(*work.use.child, work.key().columns),
-                                   {&change, 1}, false);
+    const KeyQuery query =
+        QueryOf(parent, work.key().parent_columns, TypesOf(*work.use.child, work.key().columns), {&change, 1}, false);
     FirstRow was;
     const Timestamp snapshot = txn_.read_timestamp();
     RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(parent) + " t WHERE " + query.condition, query.parameters,
@@ -294,8 +294,8 @@ class ForeignKeyEnforcer::Round {
   // Whether a child has one of the keys. `lock`: of whom others are about to delete, the end is waited for.
   StatusOr<bool> HaveChildren(const ForeignKeyWork& work, Changes changes, std::string_view lock) {
     const Table& child = *work.use.child;
-    const KeyQuery query = QueryOf(child, work.key().columns, TypesOf(*work.use.parent, work.key().parent_columns),
-                                   changes, false);
+    const KeyQuery query =
+        QueryOf(child, work.key().columns, TypesOf(*work.use.parent, work.key().parent_columns), changes, false);
     FirstRow found;
     RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(child) + " t" + (query.source.empty() ? "" : ", ") +
                             query.source + " WHERE " + query.condition + " LIMIT 1" + std::string(lock),
@@ -402,8 +402,7 @@ bool DependsOnOrder(const std::vector<ForeignKeyWork>& all) {
     if (acting.kind == WorkKind::kChildWritten || acting.action() < ForeignKeyAction::kCascade) return false;
     return std::any_of(all.begin(), all.end(), [&](const ForeignKeyWork& other) {
       const bool checks = other.kind != WorkKind::kChildWritten && other.kind != WorkKind::kKeyWritten &&
-                          other.action() != ForeignKeyAction::kCascade &&
-                          other.action() != ForeignKeyAction::kSetNull;
+                          other.action() != ForeignKeyAction::kCascade && other.action() != ForeignKeyAction::kSetNull;
       return checks && &other != &acting && other.use.child->id() == acting.use.child->id();
     });
   });

@@ -30,10 +30,8 @@ bool HasOneInput(const PhysicalNode& node) {
     case PhysicalKind::kLimit:
     case PhysicalKind::kLockRows:
     case PhysicalKind::kUpdate:
-    case PhysicalKind::kDelete:
-      return node.inputs.size() == 1;
-    default:
-      return false;
+    case PhysicalKind::kDelete: return node.inputs.size() == 1;
+    default: return false;
   }
 }
 
@@ -46,10 +44,8 @@ bool IsSameForAll(const CompiledStatement& compiled, const PhysicalNode* at) {
     case PhysicalKind::kPointGet:
     case PhysicalKind::kPointInsert:
     case PhysicalKind::kPointUpdate:
-    case PhysicalKind::kPointDelete:
-      return true;
-    case PhysicalKind::kInsert:
-      return at->inputs.size() == 1 && at->inputs[0]->kind == PhysicalKind::kValues;
+    case PhysicalKind::kPointDelete: return true;
+    case PhysicalKind::kInsert: return at->inputs.size() == 1 && at->inputs[0]->kind == PhysicalKind::kValues;
     case PhysicalKind::kSetOperation:  // of partitions
       return at->As<PhysicalSetOperation>().pruning != nullptr &&
              std::ranges::all_of(at->inputs, [&](const auto& input) { return IsSameForAll(compiled, input.get()); });
@@ -58,8 +54,7 @@ bool IsSameForAll(const CompiledStatement& compiled, const PhysicalNode* at) {
       return scan.index != 0 && IsInverted(scan.table->indexes[scan.index].descriptor) &&
              std::ranges::all_of(compiled.parameter_types, [](Type type) { return type.oid == oid::kJsonb; });
     }
-    default:
-      return false;
+    default: return false;
   }
 }
 
@@ -76,8 +71,7 @@ bool Takes(Type type, const Literal& literal) {
     case oid::kInt4:
     case oid::kInt8:
     case oid::kNumeric:
-    case oid::kFloat8:
-      return true;
+    case oid::kFloat8: return true;
     case oid::kBool:
     case oid::kText:
     case oid::kVarchar:
@@ -86,10 +80,8 @@ bool Takes(Type type, const Literal& literal) {
     case oid::kJsonb:
     case oid::kDate:
     case oid::kTimestamp:
-    case oid::kTimestamptz:
-      return !literal.is_number;
-    default:
-      return false;
+    case oid::kTimestamptz: return !literal.is_number;
+    default: return false;
   }
 }
 

@@ -12,13 +12,25 @@ namespace orrery::sql {
 bool IsPlannerSetting(std::string_view name) {
   constexpr std::string_view kStarts[] = {"cpu_", "enable_", "geqo", "jit_", "parallel_", "max_parallel_workers"};
   constexpr std::string_view kNotAmongThem[] = {"jit_debugging_support", "jit_dump_bitcode", "jit_expressions",
-                                                "jit_profiling_support", "jit_provider", "jit_tuple_deforming"};
-  constexpr std::string_view kOthers[] = {"constraint_exclusion", "cursor_tuple_fraction", "effective_cache_size",
-                                          "effective_io_concurrency", "force_parallel_mode", "from_collapse_limit",
-                                          "hash_mem_multiplier", "jit", "join_collapse_limit",
-                                          "maintenance_io_concurrency", "min_parallel_index_scan_size",
-                                          "min_parallel_table_scan_size", "plan_cache_mode", "random_page_cost",
-                                          "recursive_worktable_factor", "search_path", "seq_page_cost", "temp_buffers",
+                                                "jit_profiling_support", "jit_provider",     "jit_tuple_deforming"};
+  constexpr std::string_view kOthers[] = {"constraint_exclusion",
+                                          "cursor_tuple_fraction",
+                                          "effective_cache_size",
+                                          "effective_io_concurrency",
+                                          "force_parallel_mode",
+                                          "from_collapse_limit",
+                                          "hash_mem_multiplier",
+                                          "jit",
+                                          "join_collapse_limit",
+                                          "maintenance_io_concurrency",
+                                          "min_parallel_index_scan_size",
+                                          "min_parallel_table_scan_size",
+                                          "plan_cache_mode",
+                                          "random_page_cost",
+                                          "recursive_worktable_factor",
+                                          "search_path",
+                                          "seq_page_cost",
+                                          "temp_buffers",
                                           "work_mem"};
   if (std::ranges::find(kNotAmongThem, name) != std::end(kNotAmongThem)) return false;
   return std::ranges::any_of(kStarts, [&](std::string_view start) { return name.starts_with(start); }) ||

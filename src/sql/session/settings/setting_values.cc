@@ -1,4 +1,3 @@
-#include "orrery/sql/catalog/superuser_settings.h"
 #include "sql/session/settings/setting_values.h"
 
 #include <cmath>
@@ -6,6 +5,8 @@
 #include <cstdlib>
 #include <optional>
 #include <span>
+
+#include "orrery/sql/catalog/superuser_settings.h"
 
 namespace orrery::sql {
 namespace {
@@ -22,11 +23,8 @@ struct Unit {
   double size;
 };
 constexpr Unit kTimeUnits[] = {{"us", 1}, {"ms", 1e3}, {"s", 1e6}, {"min", 6e7}, {"h", 3.6e9}, {"d", 8.64e10}};
-constexpr Unit kByteUnits[] = {{"B", 1},
-                               {"kB", 1024},
-                               {"MB", 1024.0 * 1024},
-                               {"GB", 1024.0 * 1024 * 1024},
-                               {"TB", 1024.0 * 1024 * 1024 * 1024}};
+constexpr Unit kByteUnits[] = {
+    {"B", 1}, {"kB", 1024}, {"MB", 1024.0 * 1024}, {"GB", 1024.0 * 1024 * 1024}, {"TB", 1024.0 * 1024 * 1024 * 1024}};
 
 struct Scale {
   std::span<const Unit> units;  // empty: a plain number
@@ -176,8 +174,8 @@ std::vector<SettingRow> SettingRows(const Settings& settings) {
                     .unit = UnitOf(d),
                     .description = d.description,
                     .context = d.access == SettingDefinition::Access::kReadOnly ? "internal"
-                               : IsSuperuserSetting(d.name)                      ? "superuser"
-                                                                                 : "user",
+                               : IsSuperuserSetting(d.name)                     ? "superuser"
+                                                                                : "user",
                     .type = type,
                     .source = from.source,
                     .min = limit(d.min),

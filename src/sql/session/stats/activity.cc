@@ -10,8 +10,8 @@ void SessionActivity::Open(const SessionStart& start, int32_t pid, TimestampUs n
   row_.pid = pid;
   row_.started = row_.state_changed = now;
   if (start.tls) {
-    row_.tls = {start.tls->version, start.tls->cipher,  start.tls->key_bits, start.tls->subject,
-                start.tls->serial,  start.tls->issuer};
+    row_.tls = {start.tls->version, start.tls->cipher, start.tls->key_bits,
+                start.tls->subject, start.tls->serial, start.tls->issuer};
   }
   if (start.peer.starts_with("unix:")) return;  // no address, and −1 for the port, as PostgreSQL has it
   const size_t colon = start.peer.rfind(':');

@@ -94,9 +94,8 @@ bool MayUsePrivileges(const ExprPtr& e) {
 Status CheckColumns(const Table& table, const std::vector<std::string>& names) {
   for (size_t i = 0; i < names.size(); ++i) {
     const std::string column = "column \"" + names[i] + "\" of relation \"" + table.name() + "\" ";
-    const bool is_there = std::any_of(table.columns().begin(), table.columns().end(), [&](const ColumnDescriptor& c) {
-      return !c.hidden && c.name == names[i];
-    });
+    const bool is_there = std::any_of(table.columns().begin(), table.columns().end(),
+                                      [&](const ColumnDescriptor& c) { return !c.hidden && c.name == names[i]; });
     if (!is_there) return {Code::kNotFound, "42703", column + "does not exist"};
     if (std::find(names.begin(), names.begin() + ptrdiff_t(i), names[i]) != names.begin() + ptrdiff_t(i))
       return {Code::kInvalidArgument, "42701", column + "appears more than once"};

@@ -51,7 +51,8 @@ Status LookAt(const runtime::Context& context, const SqlServices& services, Sess
     return (table = PeekTable(context, services, candidate, id)) != nullptr;
   });
   if (!table || table->descriptor.temporary) return OkStatus();
-  ASSIGN_OR_RETURN(const auto session, sessions.Open(context, {.user = "postgres", .database = database->name,
+  ASSIGN_OR_RETURN(const auto session, sessions.Open(context, {.user = "postgres",
+                                                               .database = database->name,
                                                                .parameters = {{"application_name", "autovacuum"}},
                                                                .peer = "unix:node",
                                                                .is_node = true}));

@@ -82,8 +82,7 @@ StatusOr<RangeList> MakeRange(const RangeType& type, RangeBound lower, RangeBoun
     return CompareBoundValues(type, lower, upper) == 0 && !lower.infinite() && !(lower.inclusive && upper.inclusive);
   };
   if (CompareBoundValues(type, lower, upper) > 0) {
-    return Status(Code::kInvalidArgument, "22000",
-                  "range lower bound must be less than or equal to range upper bound");
+    return Status(Code::kInvalidArgument, "22000", "range lower bound must be less than or equal to range upper bound");
   }
   if (is_empty()) return RangeList();
   if (lower.infinite()) lower.inclusive = false;
@@ -128,8 +127,12 @@ void AppendRange(const RangeType& type, const RangeList& range, std::string& out
     return;
   }
   const auto& [lower, upper] = range.front();
-  out.push_back(char((lower.infinite() ? kNoLower : lower.inclusive ? kLowerInclusive : 0) |
-                     (upper.infinite() ? kNoUpper : upper.inclusive ? kUpperInclusive : 0)));
+  out.push_back(char((lower.infinite()  ? kNoLower
+                      : lower.inclusive ? kLowerInclusive
+                                        : 0) |
+                     (upper.infinite()  ? kNoUpper
+                      : upper.inclusive ? kUpperInclusive
+                                        : 0)));
   AppendBound(type, lower, out);
   AppendBound(type, upper, out);
 }

@@ -32,8 +32,8 @@ struct RangeState {
   Status Take(RangeValue next) {
     if (!value.is_null()) {
       const RangeList before = UnpackRange(value.as_bytes()).ranges;
-      next.ranges = intersects ? IntersectionOf(*next.type, before, next.ranges)
-                               : UnionOf(*next.type, before, next.ranges);
+      next.ranges =
+          intersects ? IntersectionOf(*next.type, before, next.ranges) : UnionOf(*next.type, before, next.ranges);
     }
     value = Pack(next);
     return OkStatus();

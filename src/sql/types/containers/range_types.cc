@@ -19,7 +19,7 @@ constexpr std::array<RangeType, 6> kRanges = {{
     {3926, 4536, oid::kInt8, true, 3124, 3928, 3923},
 }};
 
-const RangeType* FindBy(Oid type, Oid RangeType::* column) {
+const RangeType* FindBy(Oid type, Oid RangeType::*column) {
   if (const UserType* const made = FindUserType(type)) return made->range.*column == type ? &made->range : nullptr;
   const auto found = std::ranges::find(kRanges, type, column);
   return found == kRanges.end() ? nullptr : &*found;

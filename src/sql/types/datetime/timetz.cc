@@ -163,9 +163,15 @@ Datum ZonedTime::ToDatum() const {
   return Datum::Bytes(packed);
 }
 
-const TypeForms kTimetzForms = {.parse = &ParseTimetz, .append_text = &AppendTimetz, .receive = &ReceiveTimetz,
-                                .append_binary = &AppendTimetzBinary, .is_valid = &IsTimetz, .compare = &CompareTimetz,
-                                .append_key = &AppendTimetzKey, .read_key = &ReadTimetzKey, .fit = &FitTimetz};
+const TypeForms kTimetzForms = {.parse = &ParseTimetz,
+                                .append_text = &AppendTimetz,
+                                .receive = &ReceiveTimetz,
+                                .append_binary = &AppendTimetzBinary,
+                                .is_valid = &IsTimetz,
+                                .compare = &CompareTimetz,
+                                .append_key = &AppendTimetzKey,
+                                .read_key = &ReadTimetzKey,
+                                .fit = &FitTimetz};
 
 void RegisterTimetzFunctions(EvaluatorTable& table) {
   table.AddComparisons<&CompareAs<oid::kTimetz>>("timetz_");

@@ -11,7 +11,7 @@
 namespace orrery::sql {
 
 struct ZonedTime {
-  int64_t time = 0;     // local, microseconds
+  int64_t time = 0;    // local, microseconds
   int32_t offset = 0;  // seconds east of Greenwich
 
   static ZonedTime Of(const Datum& value);

@@ -259,7 +259,8 @@ void RegisterHstore(EvaluatorTable& table) {
   table.Add("hstore_from_array", &FromArray);
   table.Add("hstore_from_arrays", &FromArrays);
   table.Add("hstore_delete", [](EvalContext&, Args a, Datum* out) {
-    return Without(a[0], [&](const HstorePair& pair) { return pair.key == a[1].as_bytes(); }, out);
+    return Without(
+        a[0], [&](const HstorePair& pair) { return pair.key == a[1].as_bytes(); }, out);
   });
   table.Add("hstore_delete_array", [](EvalContext&, Args a, Datum* out) {
     const std::vector<Datum> keys = KeysOf(a[1]);

@@ -32,9 +32,7 @@ BitString Shifted(const BitString& bits, int64_t by) {
   return out;
 }
 
-Status NegativeLength() {
-  return Status(Code::kInvalidArgument, "22011", "negative substring length not allowed");
-}
+Status NegativeLength() { return Status(Code::kInvalidArgument, "22011", "negative substring length not allowed"); }
 
 // From bit `start` >= 1 on.
 StatusOr<BitString> SubstringOf(const BitString& bits, int64_t start, std::optional<int64_t> length) {
@@ -84,8 +82,9 @@ Status BitPosition(EvalContext&, Args a, Datum* out) {
 
 Status CheckBitIndex(const BitString& bits, int64_t index) {
   if (index >= 0 && index < int64_t(bits.size())) return OkStatus();
-  return Status(Code::kInvalidArgument, "2202E", "bit index " + std::to_string(index) + " out of valid range (0.." +
-                                                     std::to_string(int64_t(bits.size()) - 1) + ")");
+  return Status(Code::kInvalidArgument, "2202E",
+                "bit index " + std::to_string(index) + " out of valid range (0.." +
+                    std::to_string(int64_t(bits.size()) - 1) + ")");
 }
 
 Status GetBit(EvalContext&, Args a, Datum* out) {

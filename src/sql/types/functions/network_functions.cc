@@ -58,13 +58,16 @@ constexpr int kWhole = 0;
 
 void AddParts(EvaluatorTable& table) {
   table.Add("network_broadcast", [](EvalContext&, Args a, Datum* out) -> Status {
-    return ByBytes(a[0], kKeepsBits, [](int byte, int mask) { return byte | ~mask; }, out);
+    return ByBytes(
+        a[0], kKeepsBits, [](int byte, int mask) { return byte | ~mask; }, out);
   });
   table.Add("network_netmask", [](EvalContext&, Args a, Datum* out) -> Status {
-    return ByBytes(a[0], kWhole, [](int, int mask) { return mask; }, out);
+    return ByBytes(
+        a[0], kWhole, [](int, int mask) { return mask; }, out);
   });
   table.Add("network_hostmask", [](EvalContext&, Args a, Datum* out) -> Status {
-    return ByBytes(a[0], kWhole, [](int, int mask) { return ~mask; }, out);
+    return ByBytes(
+        a[0], kWhole, [](int, int mask) { return ~mask; }, out);
   });
   for (const char* symbol : {"network_network", "inet_to_cidr"}) {
     table.Add(symbol, [](EvalContext&, Args a, Datum* out) -> Status {
@@ -150,12 +153,12 @@ Status MoveAddress(const Datum& value, __int128 distance, Datum* out) {
 
 void AddAddressArithmetic(EvaluatorTable& table) {
   table.Add("inetnot", [](EvalContext&, Args a, Datum* out) -> Status {
-    return ByBytes(a[0], kKeepsBits, [](int byte, int) { return ~byte; }, out);
+    return ByBytes(
+        a[0], kKeepsBits, [](int byte, int) { return ~byte; }, out);
   });
   table.Add("inetand", &CombineAddresses<true>);
   table.Add("inetor", &CombineAddresses<false>);
-  table.Add("inetpl",
-            [](EvalContext&, Args a, Datum* out) -> Status { return MoveAddress(a[0], a[1].as_int(), out); });
+  table.Add("inetpl", [](EvalContext&, Args a, Datum* out) -> Status { return MoveAddress(a[0], a[1].as_int(), out); });
   table.Add("sql_int8pl_inet_2631",
             [](EvalContext&, Args a, Datum* out) -> Status { return MoveAddress(a[1], a[0].as_int(), out); });
   table.Add("inetmi_int8", [](EvalContext&, Args a, Datum* out) -> Status {

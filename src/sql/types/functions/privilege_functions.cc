@@ -12,8 +12,19 @@ namespace orrery::sql {
 namespace {
 
 enum class Object : uint8_t {
-  kTable, kColumn, kAnyColumn, kSequence, kSchema, kDatabase, kFunction, kLanguage, kTablespace, kType, kWrapper,
-  kServer, kParameter
+  kTable,
+  kColumn,
+  kAnyColumn,
+  kSequence,
+  kSchema,
+  kDatabase,
+  kFunction,
+  kLanguage,
+  kTablespace,
+  kType,
+  kWrapper,
+  kServer,
+  kParameter
 };
 
 struct Kind {
@@ -136,9 +147,9 @@ class Question {
 
   // As PostgreSQL's AclMode numbers them.
   static uint32_t BitOf(std::string_view name) {
-    constexpr std::string_view kNames[] = {"insert",  "select",  "update", "delete", "truncate",  "references",
-                                           "trigger", "execute", "usage",  "create", "temporary", "connect",
-                                           "set",     "alter system"};
+    constexpr std::string_view kNames[] = {"insert",     "select",  "update",  "delete",      "truncate",
+                                           "references", "trigger", "execute", "usage",       "create",
+                                           "temporary",  "connect", "set",     "alter system"};
     if (name == "temp") name = "temporary";
     const auto found = std::find(std::begin(kNames), std::end(kNames), name);
     return found == std::end(kNames) ? 0 : 1u << (found - std::begin(kNames));  // rule: of old, granted to nobody
@@ -243,8 +254,7 @@ class Question {
     std::string relation = session().RegName(oid::kRegclass, oid_).value_or("");
     std::erase(relation, '"');
     const std::string name(column.as_bytes());
-    return Status(Code::kNotFound, "42703",
-                  "column \"" + name + "\" of relation \"" + relation + "\" does not exist");
+    return Status(Code::kNotFound, "42703", "column \"" + name + "\" of relation \"" + relation + "\" does not exist");
   }
 
   const EvalContext& context_;

@@ -104,13 +104,12 @@ Status MethodCan(EvalContext&, Args a, Datum* out) {
     Oid oid;
     std::string_view can;
   };
-  static constexpr Method kMethods[] = {
-      {403, "can_order can_unique can_multi_col can_exclude can_include"},  // btree
-      {405, "can_exclude"},                                                 // hash
-      {783, "can_multi_col can_exclude can_include"},                       // gist
-      {2742, "can_multi_col"},                                              // gin
-      {3580, "can_multi_col"},                                              // brin
-      {4000, "can_exclude can_include"}};                                   // spgist
+  static constexpr Method kMethods[] = {{403, "can_order can_unique can_multi_col can_exclude can_include"},  // btree
+                                        {405, "can_exclude"},                                                 // hash
+                                        {783, "can_multi_col can_exclude can_include"},                       // gist
+                                        {2742, "can_multi_col"},                                              // gin
+                                        {3580, "can_multi_col"},                                              // brin
+                                        {4000, "can_exclude can_include"}};                                   // spgist
   const std::string_view property = a[1].as_bytes();
   const auto* const method = std::ranges::find(kMethods, Oid(a[0].as_int()), &Method::oid);
   const bool is_known = !property.empty() && property.find(' ') == std::string_view::npos &&

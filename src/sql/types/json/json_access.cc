@@ -187,9 +187,8 @@ template <bool kAll>
 Status JsonbExistsSome(EvalContext&, Args args, Datum* out) {
   const Jsonb value = Jsonb::Of(args[0]);
   const Array keys = Array::Unpack(args[1]);
-  const bool differs = std::ranges::any_of(keys.elements, [&](const Datum& key) {
-    return !key.is_null() && HasJsonKey(value, key.as_bytes()) != kAll;
-  });
+  const bool differs = std::ranges::any_of(
+      keys.elements, [&](const Datum& key) { return !key.is_null() && HasJsonKey(value, key.as_bytes()) != kAll; });
   *out = Datum::Bool(differs != kAll);
   return OkStatus();
 }

@@ -58,8 +58,7 @@ Status BuildJsonbArray(EvalContext& context, Args args, Datum* out) {
 Status CheckPairs(std::string_view function, Args args) {
   if (args.size() % 2 == 0) return OkStatus();
   return InvalidParameter("argument list must have even number of elements")
-      .WithHint("The arguments of " + std::string(function) +
-                "() must consist of alternating keys and values.");
+      .WithHint("The arguments of " + std::string(function) + "() must consist of alternating keys and values.");
 }
 
 Status BuildJsonObject(EvalContext& context, Args args, Datum* out) {

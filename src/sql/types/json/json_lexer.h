@@ -11,7 +11,18 @@
 namespace orrery::sql {
 
 enum class JsonToken : uint8_t {
-  kEnd, kString, kNumber, kTrue, kFalse, kNull, kArrayBegin, kArrayEnd, kObjectBegin, kObjectEnd, kComma, kColon,
+  kEnd,
+  kString,
+  kNumber,
+  kTrue,
+  kFalse,
+  kNull,
+  kArrayBegin,
+  kArrayEnd,
+  kObjectBegin,
+  kObjectEnd,
+  kComma,
+  kColon,
 };
 
 class JsonLexer {

@@ -111,8 +111,7 @@ Status AppendJsonArray(const EvalContext& context, const Datum& value, std::stri
       [&] { list.End(']'); });
 }
 
-Status AppendJsonRecord(const EvalContext& context, Oid type, const Datum& value, std::string& out,
-                        JsonBreaks breaks) {
+Status AppendJsonRecord(const EvalContext& context, Oid type, const Datum& value, std::string& out, JsonBreaks breaks) {
   const std::vector<RowField> fields = FieldsOf(type, value);
   out += '{';
   for (size_t i = 0; i < fields.size(); ++i) {

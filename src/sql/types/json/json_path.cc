@@ -10,16 +10,15 @@ namespace orrery::sql {
 
 std::string_view NameOf(PathOp op) {
   constexpr std::string_view kNames[] = {
-      "||", "&&", "==", "!=", "<", "<=", ">", ">=", "starts with", "+", "-", "*", "/", "%", "+", "-",
-      "!", "exists", "is unknown", "like_regex", "null", "true", "false", "string", "numeric", "variable", "$", "@",
-      "last", "key", "*", "[*]", "[]", "**", "?", "type", "size", "abs", "floor", "ceiling", "double", "datetime",
-      "keyvalue"};
+      "||",         "&&",         "==",    "!=",      "<",      "<=",       ">",       ">=",       "starts with",
+      "+",          "-",          "*",     "/",       "%",      "+",        "-",       "!",        "exists",
+      "is unknown", "like_regex", "null",  "true",    "false",  "string",   "numeric", "variable", "$",
+      "@",          "last",       "key",   "*",       "[*]",    "[]",       "**",      "?",        "type",
+      "size",       "abs",        "floor", "ceiling", "double", "datetime", "keyvalue"};
   return kNames[size_t(op)];
 }
 
-bool IsPredicate(PathOp op) {
-  return op <= PathOp::kStartsWith || (op >= PathOp::kNot && op <= PathOp::kLikeRegex);
-}
+bool IsPredicate(PathOp op) { return op <= PathOp::kStartsWith || (op >= PathOp::kNot && op <= PathOp::kLikeRegex); }
 
 RegexOptions RegexOptionsOf(uint8_t flags) {
   RegexOptions options;
@@ -452,12 +451,8 @@ class JsonPathPrinter {
   void One(const PathNode& node, Brackets brackets) {
     switch (node.op) {
       case PathOp::kString: return AppendJsonString(node.text, out_);
-      case PathOp::kVariable:
-        out_ += '$';
-        return AppendJsonString(node.text, out_);
-      case PathOp::kKey:
-        out_ += '.';
-        return AppendJsonString(node.text, out_);
+      case PathOp::kVariable: out_ += '$'; return AppendJsonString(node.text, out_);
+      case PathOp::kKey: out_ += '.'; return AppendJsonString(node.text, out_);
       case PathOp::kNumber: {
         const std::string number = Numeric::Unpack(node.text).ToString();
         out_ += node.next ? "(" + number + ")" : number;

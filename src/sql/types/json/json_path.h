@@ -15,13 +15,49 @@ namespace orrery::sql {
 
 // In the order of their binding: operators of two sides come first, the loosest at the beginning.
 enum class PathOp : uint8_t {
-  kOr, kAnd, kEqual, kNotEqual, kLess, kLessOrEqual, kGreater, kGreaterOrEqual, kStartsWith,
-  kAdd, kSubtract, kMultiply, kDivide, kModulo,
-  kPlus, kMinus,                               // of one side
-  kNot, kExists, kIsUnknown, kLikeRegex,
-  kNull, kTrue, kFalse, kString, kNumber, kVariable, kRoot, kCurrent, kLast,
-  kKey, kAnyKey, kAnyArray, kIndexes, kAnyDepth, kFilter,  // accessors
-  kType, kSize, kAbs, kFloor, kCeiling, kDouble, kDatetime, kKeyvalue,
+  kOr,
+  kAnd,
+  kEqual,
+  kNotEqual,
+  kLess,
+  kLessOrEqual,
+  kGreater,
+  kGreaterOrEqual,
+  kStartsWith,
+  kAdd,
+  kSubtract,
+  kMultiply,
+  kDivide,
+  kModulo,
+  kPlus,
+  kMinus,  // of one side
+  kNot,
+  kExists,
+  kIsUnknown,
+  kLikeRegex,
+  kNull,
+  kTrue,
+  kFalse,
+  kString,
+  kNumber,
+  kVariable,
+  kRoot,
+  kCurrent,
+  kLast,
+  kKey,
+  kAnyKey,
+  kAnyArray,
+  kIndexes,
+  kAnyDepth,
+  kFilter,  // accessors
+  kType,
+  kSize,
+  kAbs,
+  kFloor,
+  kCeiling,
+  kDouble,
+  kDatetime,
+  kKeyvalue,
 };
 
 enum PathRegexFlags : uint8_t {
@@ -38,13 +74,13 @@ struct PathNode {
   static constexpr uint32_t kLastLevel = UINT32_MAX;
 
   PathOp op = PathOp::kNull;
-  std::string text;       // a string, a key, the name of a variable, a pattern; of a kNumber: packed
-  uint8_t flags = 0;      // of a pattern
-  uint32_t first = 0;     // kAnyDepth: levels
+  std::string text;    // a string, a key, the name of a variable, a pattern; of a kNumber: packed
+  uint8_t flags = 0;   // of a pattern
+  uint32_t first = 0;  // kAnyDepth: levels
   uint32_t last = 0;
   // kIndexes: from and to of each, the latter null for a single index; kDatetime: the template, if any.
   std::vector<PathNodePtr> args;
-  PathNodePtr next;       // the accessor that is applied to its result
+  PathNodePtr next;  // the accessor that is applied to its result
 };
 
 struct JsonPath {

@@ -112,7 +112,7 @@ PathFound JsonPathRun::Elements(const PathNode* node, const Item& array, Items* 
 }
 
 PathFound JsonPathRun::Descend(const PathNode* node, const Jsonb& container, Items* out, uint32_t level,
-                           const Levels& levels, bool unwraps) {
+                               const Levels& levels, bool unwraps) {
   Found result = Found::kNone;
   if (level > levels.last) return result;
   const bool leaves_only = levels.first == PathNode::kLastLevel && levels.last == PathNode::kLastLevel;
@@ -235,8 +235,8 @@ PathFound JsonPathRun::Method(const PathNode& node, const Item& item, Items* out
 
 PathFound JsonPathRun::NumberMethod(const PathNode& node, const Item& item, Items* out) {
   if (item.time || item.json.kind() != JsonKind::kNumber) {
-    return Fault("22036", "jsonpath item method ." + std::string(NameOf(node.op)) +
-                              "() can only be applied to a numeric value");
+    return Fault("22036",
+                 "jsonpath item method ." + std::string(NameOf(node.op)) + "() can only be applied to a numeric value");
   }
   const Numeric value = Numeric::Unpack(item.json.number());
   const Numeric result = node.op == PathOp::kAbs     ? value.Abs()
@@ -250,8 +250,7 @@ PathFound JsonPathRun::Double(const PathNode& node, const Item& item, Items* out
   if (!is_number && (item.time || item.json.kind() != JsonKind::kString)) {
     return Fault("22036", "jsonpath item method .double() can only be applied to a string or numeric value");
   }
-  const std::string text =
-      is_number ? Numeric::Unpack(item.json.number()).ToString() : std::string(item.json.string());
+  const std::string text = is_number ? Numeric::Unpack(item.json.number()).ToString() : std::string(item.json.string());
   const auto value = ParseText({oid::kFloat8}, text, context_.format);
   if (!value.ok() || !std::isfinite(value->as_float())) {
     return Fault("22036", is_number ? "numeric argument of jsonpath item method .double() is out of range for type "

@@ -29,8 +29,14 @@ class JsonPathRun {
   // All must outlive it.
   JsonPathRun(EvalContext& context, const JsonPath& path, const Jsonb& root, const Jsonb& variables, Faults faults,
               Zones zones)
-      : context_(context), path_(path), root_(root), variables_(variables), raises_(faults == Faults::kRaised),
-        uses_zones_(zones == Zones::kUsed), lenient_(path.is_lax), current_{root} {}
+      : context_(context),
+        path_(path),
+        root_(root),
+        variables_(variables),
+        raises_(faults == Faults::kRaised),
+        uses_zones_(zones == Zones::kUsed),
+        lenient_(path.is_lax),
+        current_{root} {}
 
   // kError: nothing is known, and that is no error of the statement.
   enum class Found : uint8_t { kSome, kNone, kError };
@@ -88,8 +94,8 @@ class JsonPathRun {
   const Jsonb variables_;
   bool raises_;
   const bool uses_zones_;
-  bool lenient_;          // structures that do not fit are no faults
-  Item current_;          // @
+  bool lenient_;             // structures that do not fit are no faults
+  Item current_;             // @
   int64_t array_size_ = -1;  // for `last`
   int64_t steps_ = 0;
   Status status_;

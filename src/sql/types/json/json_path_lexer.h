@@ -39,7 +39,7 @@ class JsonPathLexer {
   size_t at_ = 0;
   PathToken token_ = PathToken::kEnd;
   std::string value_;
-  bool is_plain_ = false;       // a name without escapes
+  bool is_plain_ = false;  // a name without escapes
   uint32_t high_surrogate_ = 0;
 };
 

@@ -20,9 +20,7 @@ constexpr size_t kJsonbBytesMax = 268435455;  // PostgreSQL's limit
 
 size_t PartBytes(JsonKind kind) { return kind == JsonKind::kObject ? 3 * kJsonbWord : kJsonbWord; }
 
-void PutWord32(uint32_t value, std::string& out) {
-  out.append(reinterpret_cast<const char*>(&value), sizeof value);
-}
+void PutWord32(uint32_t value, std::string& out) { out.append(reinterpret_cast<const char*>(&value), sizeof value); }
 
 // By length, then by bytes: PostgreSQL's order of keys.
 std::strong_ordering CompareKeys(std::string_view a, std::string_view b) {

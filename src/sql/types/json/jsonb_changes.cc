@@ -72,9 +72,7 @@ Status WithoutKeys(const Jsonb& value, std::span<const Datum> keys, Datum* out) 
   return FinishedJsonb(writer, out);
 }
 
-Status DeleteKey(EvalContext&, Args args, Datum* out) {
-  return WithoutKeys(Jsonb::Of(args[0]), args.subspan(1), out);
-}
+Status DeleteKey(EvalContext&, Args args, Datum* out) { return WithoutKeys(Jsonb::Of(args[0]), args.subspan(1), out); }
 
 Status DeleteKeys(EvalContext&, Args args, Datum* out) {
   const Array keys = Array::Unpack(args[1]);
@@ -109,7 +107,7 @@ enum class PathChange : uint8_t {
   kSet,           // replaces or adds
   kInsertBefore,  // of an element; adds a pair, and replaces none
   kInsertAfter,
-  kAssign,        // as kSet, and makes the arrays and objects on the way
+  kAssign,  // as kSet, and makes the arrays and objects on the way
 };
 
 class PathChanger {

@@ -18,8 +18,8 @@ std::strong_ordering CompareJsonParts(const Jsonb& a, const Jsonb& b) {
     if (a.is_object()) {
       if (const auto order = a.key(i).compare(b.key(i)) <=> 0; order != 0) return order;
     }
-    const auto order = a.is_object() ? CompareJsonParts(a.value(i), b.value(i))
-                                     : CompareJsonParts(a.element(i), b.element(i));
+    const auto order =
+        a.is_object() ? CompareJsonParts(a.value(i), b.value(i)) : CompareJsonParts(a.element(i), b.element(i));
     if (order != 0) return order;
   }
   return std::strong_ordering::equal;

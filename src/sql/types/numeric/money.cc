@@ -54,8 +54,8 @@ class MoneyReader {
     SkipBlanks();
   }
   void Add(int digit) {
-    overflows_ = overflows_ || __builtin_mul_overflow(value_, 10, &value_) ||
-                 __builtin_sub_overflow(value_, digit, &value_);
+    overflows_ =
+        overflows_ || __builtin_mul_overflow(value_, 10, &value_) || __builtin_sub_overflow(value_, digit, &value_);
   }
   void ReadDigits() {
     bool has_point = false;
@@ -119,8 +119,8 @@ std::string NumberInWords(uint64_t value) {
 }
 
 std::string InWords(int64_t value) {
-  constexpr std::array<const char*, 6> kPowers = {"", " thousand ", " million ", " billion ", " trillion ",
-                                                  " quadrillion "};
+  constexpr std::array<const char*, 6> kPowers = {"",          " thousand ", " million ",
+                                                  " billion ", " trillion ", " quadrillion "};
   const uint64_t cents = Magnitude(value);
   const uint64_t dollars = cents / kCents;
   std::string out;
@@ -205,8 +205,12 @@ Status FromWhole(EvalContext&, Args a, Datum* out) {
 
 }  // namespace
 
-const TypeForms kMoneyForms = {.kind = Datum::Kind::kInt, .parse = &ParseMoney, .append_text = &AppendMoney,
-                               .receive = &ReceiveMoney, .append_binary = &AppendMoneyBinary, .is_valid = &IsMoney};
+const TypeForms kMoneyForms = {.kind = Datum::Kind::kInt,
+                               .parse = &ParseMoney,
+                               .append_text = &AppendMoney,
+                               .receive = &ReceiveMoney,
+                               .append_binary = &AppendMoneyBinary,
+                               .is_valid = &IsMoney};
 
 void RegisterMoneyFunctions(EvaluatorTable& table) {
   table.AddComparisons<&CompareAs<oid::kInt8>>("cash_");

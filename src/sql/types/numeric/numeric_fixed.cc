@@ -14,14 +14,14 @@ using Uint128 = unsigned __int128;
 
 constexpr int kFractionBits = 124;  // of numbers below 8
 constexpr Uint128 kOne = Uint128(1) << kFractionBits;
-constexpr int kLogBits = 104;  // of logarithms, which may be large
+constexpr int kLogBits = 104;       // of logarithms, which may be large
 constexpr int kArgumentBits = 110;  // of exponents
 constexpr int kScaleMax = 26;
 constexpr int kTermsMax = 33;
 
 constexpr Uint128 Make(uint64_t high, uint64_t low) { return Uint128(high) << 64 | low; }
-constexpr Uint128 kLn2 = Make(0xb17217f7d1, 0xcf79abc9e3b39804);             // in kLogBits
-constexpr Uint128 kLn10000 = Make(0x935d8dddaaa, 0x8ac16ea56d62b82d);        // in kLogBits
+constexpr Uint128 kLn2 = Make(0xb17217f7d1, 0xcf79abc9e3b39804);              // in kLogBits
+constexpr Uint128 kLn10000 = Make(0x935d8dddaaa, 0x8ac16ea56d62b82d);         // in kLogBits
 constexpr Uint128 kLn2OfArgument = Make(0x2c5c85fdf473, 0xde6af278ece600fd);  // in kArgumentBits
 
 // 1/1, 1/3, 1/5 …
@@ -163,8 +163,7 @@ std::optional<Numeric> FixedLn(const Numeric& a, int scale) {
   const auto of_m = __int128(MultiplyFractions(sum, z) >> (kFractionBits - kLogBits - 1));
   const __int128 ln = (m >= kOne ? of_m : -of_m) + twos * __int128(kLn2) + exponent * __int128(kLn10000);
   const Uint128 magnitude = ln < 0 ? Uint128(-ln) : Uint128(ln);
-  const double error =
-      std::ldexp(double(std::abs(exponent) + twos + 4), -kLogBits) * double(kTenTo[size_t(scale)]);
+  const double error = std::ldexp(double(std::abs(exponent) + twos + 4), -kLogBits) * double(kTenTo[size_t(scale)]);
   const auto value = RoundedProduct(Multiply(magnitude, kTenTo[size_t(scale)]), kLogBits, error);
   if (!value) return std::nullopt;
   return FromUint128(ln < 0, *value, scale);

@@ -7,9 +7,9 @@
 
 namespace orrery::sql {
 
-std::span<const CodeRange> SaslSpaces();       // become a plain one
-std::span<const CodeRange> SaslIgnored();      // become nothing
-std::span<const CodeRange> SaslForbidden();    // in what has come out, those included that Unicode 3.2 did not have
+std::span<const CodeRange> SaslSpaces();     // become a plain one
+std::span<const CodeRange> SaslIgnored();    // become nothing
+std::span<const CodeRange> SaslForbidden();  // in what has come out, those included that Unicode 3.2 did not have
 std::span<const CodeRange> SaslRightToLeft();
 std::span<const CodeRange> SaslLeftToRight();
 
