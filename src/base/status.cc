@@ -56,11 +56,17 @@ Status::Status(Code code, std::string_view message) : Status(code, "", message) 
 Status::Status(Code code, std::string_view sqlstate, std::string_view message) {
   ORRERY_ASSERT(sqlstate.empty() || sqlstate.size() == 5, "Status: a SQLSTATE has five characters");
   if (code == Code::kOk) return;
-  auto rep = std::make_shared<Rep>();
+  auto rep = std::make_unique<SharedRep>();
   rep->code = code;
   rep->sqlstate = sqlstate;
   rep->message = message;
-  rep_ = std::move(rep);
+  rep_ = rep.release();
+}
+
+void Status::Acquire(const SharedRep* rep) noexcept { rep->references.fetch_add(1, std::memory_order_relaxed); }
+
+void Status::Release(const SharedRep* rep) noexcept {
+  if (rep->references.fetch_sub(1, std::memory_order_acq_rel) == 1) delete rep;
 }
 
 std::string_view Status::sqlstate() const {
@@ -76,10 +82,11 @@ const ErrorFields& Status::fields() const {
 template <class F>
 Status Status::Changed(F&& change) const {
   if (ok()) return *this;
-  auto rep = std::make_shared<Rep>(*rep_);
+  auto rep = std::make_unique<SharedRep>();
+  static_cast<Rep&>(*rep) = *rep_;
   change(*rep);
   Status result;
-  result.rep_ = std::move(rep);
+  result.rep_ = rep.release();
   return result;
 }
 

@@ -6,6 +6,7 @@
 // Thread safety: a const Status may be read by many threads; copies share one immutable representation.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -63,6 +64,19 @@ class [[nodiscard]] Status {
   // `sqlstate` must have five characters.
   Status(Code code, std::string_view sqlstate, std::string_view message);
 
+  // Only the test for OK is inline, because nearly every function contains several of these.
+  Status(const Status& other) noexcept : rep_(other.rep_) {
+    if (rep_) Acquire(rep_);
+  }
+  Status(Status&& other) noexcept : rep_(std::exchange(other.rep_, nullptr)) {}
+  Status& operator=(Status other) noexcept {
+    std::swap(rep_, other.rep_);
+    return *this;
+  }
+  ~Status() {
+    if (rep_) Release(rep_);
+  }
+
   bool ok() const { return rep_ == nullptr; }
   Code code() const { return rep_ ? rep_->code : Code::kOk; }
   // Five characters; derived from the code when none was given ("00000" for OK).
@@ -97,10 +111,15 @@ class [[nodiscard]] Status {
     ErrorFields fields;
     std::shared_ptr<const ErrorPayload> payload;
   };
+  struct SharedRep : Rep {
+    mutable std::atomic<uint32_t> references = 1;
+  };
+  static void Acquire(const SharedRep* rep) noexcept;
+  static void Release(const SharedRep* rep) noexcept;
   template <class F>
   Status Changed(F&& change) const;
 
-  std::shared_ptr<const Rep> rep_;
+  const SharedRep* rep_ = nullptr;
 };
 
 inline Status OkStatus() { return {}; }
