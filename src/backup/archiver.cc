@@ -70,7 +70,9 @@ void ArchiverTask::Work(const Context& context) {
   while (context.Check().ok()) {
     const Context pause = context.WithTimeout(Round(context));
     const runtime::MutexLock lock(mutex_);
-    (void)runtime::WaitUntil(pause, mutex_, wake_, [&] { return has_news_; }).ok();  // the loop looks
+    (void)runtime::WaitUntil(pause, mutex_, wake_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+      return has_news_;
+    }).ok();  // the loop looks
     has_news_ = false;
   }
 }

@@ -333,7 +333,8 @@ Status ObjectRepository::NotCovered(const StoredManifests& backups, Timestamp to
 Status ObjectRepository::CheckPassphraseOf(const Context& context, Kind kind, std::vector<std::string> ids) {
   if (kind != Kind::kSegment) {
     const runtime::MutexLock lock(mutex_);
-    std::erase_if(ids, [&](const std::string& id) { return opened_backups_.contains(id); });
+    std::erase_if(
+        ids, [&](const std::string& id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return opened_backups_.contains(id); });
   }
   ASSIGN_OR_RETURN(const auto read, ReadEach(context, kind, ids));
   for (const auto& manifest : read) {

@@ -51,19 +51,22 @@ void RpcPort::Close(const Context& context) {
   }();
   for (const auto& [number, call] : calls) call.Cancel();
   const MutexLock lock(mutex_);
-  (void)WaitUntil(context, mutex_, idle_, [this] { return calls_.empty(); }).ok();
+  const auto is_idle = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return calls_.empty(); };
+  (void)WaitUntil(context, mutex_, idle_, is_idle).ok();
 }
 
 RpcEnd RpcPort::Serve(const Context& context, RpcCall& call) {
   const Context::Cancellable scope = context.WithCancel();
   uint64_t number = 0;
+  Handler* handler = nullptr;  // it does not change once the port is open
   {
     const MutexLock lock(mutex_);
     if (!is_open_) return Refusal(handler_ ? "the node is shutting down" : "the node is starting up");
+    handler = &handler_;
     number = ++last_call_;
     calls_.emplace_back(number, scope);
   }
-  RpcEnd end = handler_(scope.context, call);
+  RpcEnd end = (*handler)(scope.context, call);
   const MutexLock lock(mutex_);
   if (!end.status.ok() && !is_open_ && !context.cancelled())
     end = {.status = Status(Code::kUnavailable, "57P01", "terminating the call: the node is shutting down")};

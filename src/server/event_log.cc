@@ -160,7 +160,8 @@ Status EventLog::KeepWriting(const runtime::Context& context) {
   for (Status waited; waited.ok();) {
     {
       const runtime::MutexLock lock(mutex_);
-      waited = runtime::WaitUntil(context, mutex_, wake_, [&] { return unwritten_ > 0; });
+      waited = runtime::WaitUntil(context, mutex_, wake_,
+                                  [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return unwritten_ > 0; });
     }
     Write();
     if (waited.ok()) waited = runtime_.scheduler().SleepFor(context, kWriteInterval);

@@ -63,7 +63,10 @@ void HistoryKeeper::Run(const Context& context) {
   while (!context.cancelled()) {
     {
       const runtime::MutexLock lock(mutex_);
-      if (!runtime::WaitUntil(context, mutex_, wake_, [&] { return room_ == sql::Room::kShort; }).ok()) return;
+      if (!runtime::WaitUntil(context, mutex_, wake_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+             return room_ == sql::Room::kShort;
+           }).ok())
+        return;
     }
     (void)sql::ClearKeptStorages(context, database_, sql::Room::kShort).ok();  // or the next time
     (void)context.runtime().scheduler().SleepFor(context, kClearInterval).ok();

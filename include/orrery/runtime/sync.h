@@ -70,10 +70,11 @@ class CondVar {
   alignas(8) unsigned char state_[24];
 };
 
-// Waits until `condition()` holds, under `mutex`.
+// Waits until `condition()` holds, under `mutex`. A lambda that reads guarded fields declares
+// ABSL_EXCLUSIVE_LOCKS_REQUIRED for their mutex.
 template <class Condition>
 Status WaitUntil(const Context& context, Mutex& mutex, CondVar& cv, Condition condition)
-    ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+    ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) ABSL_NO_THREAD_SAFETY_ANALYSIS {
   while (!condition()) RETURN_IF_ERROR(cv.Wait(context, mutex));
   return OkStatus();
 }
@@ -88,7 +89,9 @@ class Channel {
   // Waits for room. Cancelled / DeadlineExceeded; FailedPrecondition once closed.
   Status Send(const Context& context, T value) {
     MutexLock lock(mutex_);
-    RETURN_IF_ERROR(WaitUntil(context, mutex_, not_full_, [&] { return closed_ || items_.size() < capacity_; }));
+    RETURN_IF_ERROR(WaitUntil(context, mutex_, not_full_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+      return closed_ || items_.size() < capacity_;
+    }));
     if (closed_) return FailedPreconditionError("channel closed");
     items_.push_back(std::move(value));
     not_empty_.NotifyOne();
@@ -105,7 +108,8 @@ class Channel {
   // Waits for an item. Empty once closed and drained.
   StatusOr<std::optional<T>> Receive(const Context& context) {
     MutexLock lock(mutex_);
-    RETURN_IF_ERROR(WaitUntil(context, mutex_, not_empty_, [&] { return closed_ || !items_.empty(); }));
+    RETURN_IF_ERROR(WaitUntil(context, mutex_, not_empty_,
+                              [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return closed_ || !items_.empty(); }));
     if (items_.empty()) return std::optional<T>();
     std::optional<T> item(std::move(items_.front()));
     items_.pop_front();
@@ -146,7 +150,8 @@ class OneShot {
   // Waits; then moves the value out (one taker).
   StatusOr<T> Take(const Context& context) {
     MutexLock lock(mutex_);
-    RETURN_IF_ERROR(WaitUntil(context, mutex_, cv_, [&] { return value_.has_value(); }));
+    RETURN_IF_ERROR(
+        WaitUntil(context, mutex_, cv_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return value_.has_value(); }));
     return StatusOr<T>(std::move(*value_));
   }
 

@@ -149,7 +149,8 @@ Status NetworkProxy::Traverse(const runtime::Context& context, Route& route, Flo
   const Link link = flow == Flow::kToCallee ? Link(caller, route.callee) : Link(route.callee, caller);
   const runtime::MutexLock lock(mutex_);
   if (bytes > 0 && cut_.contains(link)) holding_.insert(link);
-  return WaitUntil(context, mutex_, healed_, [&] { return !cut_.contains(link); });
+  return WaitUntil(context, mutex_, healed_,
+                   [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !cut_.contains(link); });
 }
 
 }  // namespace orrery::cli

@@ -14,6 +14,7 @@ struct PqFunction : LateFunction<Pointer> {
   explicit constexpr PqFunction(const char* name) : LateFunction<Pointer>("libpq.so.5", name) {}
 };
 
+// NOLINTBEGIN(readability-identifier-naming): the library's names
 inline const PqFunction<decltype(&::PQclear)> PQclear{"PQclear"};
 inline const PqFunction<decltype(&::PQcmdTuples)> PQcmdTuples{"PQcmdTuples"};
 inline const PqFunction<decltype(&::PQconnectPoll)> PQconnectPoll{"PQconnectPoll"};
@@ -48,6 +49,7 @@ inline const PqFunction<decltype(&::PQsetnonblocking)> PQsetnonblocking{"PQsetno
 inline const PqFunction<decltype(&::PQsocket)> PQsocket{"PQsocket"};
 inline const PqFunction<decltype(&::PQstatus)> PQstatus{"PQstatus"};
 inline const PqFunction<decltype(&::PQtransactionStatus)> PQtransactionStatus{"PQtransactionStatus"};
+// NOLINTEND(readability-identifier-naming)
 
 struct PqCloser {
   void operator()(PGconn* connection) const { PQfinish(connection); }

@@ -128,7 +128,9 @@ MonoTime SpareAppends::DueAt(const Held& held) const {
 // It sleeps for one wait at most, so an entry that comes meanwhile is not overdue when it looks.
 void SpareAppends::Run(const runtime::Context& context) {
   MutexLock lock(mutex_);
-  while (WaitUntil(context, mutex_, held_cv_, [this] { return !held_.empty(); }).ok()) {
+  while (WaitUntil(context, mutex_, held_cv_, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+           return !held_.empty();
+         }).ok()) {
     MonoTime look = MonoTime::Infinite();
     for (const auto& [node, held] : held_) look = std::min(look, DueAt(held));
     mutex_.Unlock();

@@ -82,7 +82,9 @@ void ArchiveKeeper::Run(const Context& context) {
     {
       const runtime::MutexLock lock(mutex_);
       const Context waiting = context.WithTimeout(known_.settings.url.empty() ? kIdleInterval : kInterval);
-      (void)runtime::WaitUntil(waiting, mutex_, wake_, [&] { return has_news_; }).ok();
+      (void)runtime::WaitUntil(waiting, mutex_, wake_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+        return has_news_;
+      }).ok();
       has_news = std::exchange(has_news_, false);
     }
     if (has_news && archiver) archiver->Wake();

@@ -79,7 +79,9 @@ void ScheduleKeeper::Run(const Context& context) {
 void ScheduleKeeper::WaitForNextLook(const Context& context) {
   const runtime::MutexLock lock(mutex_);
   const Context waiting = context.WithTimeout(known_.empty() ? kIdleInterval : kInterval);
-  (void)runtime::WaitUntil(waiting, mutex_, wake_, [&] { return has_news_; }).ok();
+  (void)runtime::WaitUntil(waiting, mutex_, wake_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return has_news_;
+  }).ok();
   has_news_ = false;
 }
 

@@ -112,9 +112,9 @@ void Console::Close() {
   if (!scope) return;
   scope->Cancel();
   const runtime::MutexLock lock(mutex_);
-  (void)runtime::WaitUntil(runtime::Context(scope->context.runtime()), mutex_, idle_, [&] {
-    return running_ == 0;
-  }).ok();
+  (void)runtime::WaitUntil(runtime::Context(scope->context.runtime()), mutex_, idle_,
+                           [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return running_ == 0; })
+      .ok();
 }
 
 // A page of another origin can send JSON only after a preflight request, which is never granted.

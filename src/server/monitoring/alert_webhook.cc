@@ -18,7 +18,10 @@ Status AlertWebhook::Run(const runtime::Context& context) {
     std::string json;
     {
       const runtime::MutexLock lock(mutex_);
-      if (!runtime::WaitUntil(context, mutex_, filled_, [&] { return !queue_.empty(); }).ok()) break;
+      if (!runtime::WaitUntil(context, mutex_, filled_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+             return !queue_.empty();
+           }).ok())
+        break;
       json = std::move(queue_.front());
       queue_.pop_front();
     }

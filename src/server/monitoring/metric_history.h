@@ -88,7 +88,7 @@ class MetricHistory {
 
   std::string PathOf(const BlockId& id) const;
   void AppendSeriesLocked(const HistoryQuery& query, int64_t resolution, std::pair<int64_t, int64_t> period,
-                          std::vector<TimeSeries>& out) const;
+                          std::vector<TimeSeries>& out) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   runtime::FileSystem& files_;
   const std::string directory_;

@@ -177,7 +177,8 @@ Status DeadlockWatch::Run(const runtime::Context& context, const ListLocks& list
   for (;;) {
     {
       runtime::MutexLock lock(mutex_);
-      RETURN_IF_ERROR(WaitUntil(context, mutex_, begun_, [&] { return !waits_.empty(); }));
+      RETURN_IF_ERROR(
+          WaitUntil(context, mutex_, begun_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !waits_.empty(); }));
     }
     RETURN_IF_ERROR(runtime.scheduler().SleepFor(context, kPatience));
     std::vector<uint32_t> due = TakeDue(runtime.clock().MonoNow());

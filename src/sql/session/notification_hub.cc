@@ -89,7 +89,8 @@ Status NotificationHub::CatchUp(const runtime::Context& context, Timestamp commi
   for (;;) {
     {
       runtime::MutexLock lock(mutex_);
-      RETURN_IF_ERROR(WaitUntil(context, mutex_, changed_, [&] { return !is_reading_; }));
+      RETURN_IF_ERROR(
+          WaitUntil(context, mutex_, changed_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !is_reading_; }));
       if (read_to_ >= committed) return OkStatus();
       is_reading_ = true;
     }
@@ -185,7 +186,9 @@ Status NotificationHub::Run(const runtime::Context& context, const std::function
     {
       runtime::MutexLock lock(mutex_);
       const MonoTime now = clock.MonoNow();
-      const auto has_work = [&] { return !to_tell_.IsZero() || (!listeners_.empty() && announced_ > read_to_); };
+      const auto has_work = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+        return !to_tell_.IsZero() || (!listeners_.empty() && announced_ > read_to_);
+      };
       const bool is_quiet = listeners_.empty() && now > clear_until_;
       const runtime::Context limited = is_quiet ? context : context.WithDeadline(now + kLookInterval);
       (void)WaitUntil(limited, mutex_, changed_, has_work).ok();

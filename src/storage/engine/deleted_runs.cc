@@ -95,7 +95,7 @@ void DeletedRuns::MakeRoom() {
 void DeletedRuns::OnWrite(const MvccOps& ops) {
   MutexLock lock(mutex_);
   if (runs_.empty() && reading_.empty()) return;
-  ops.ForEach([&](const MvccOp& op) {
+  ops.ForEach([&](const MvccOp& op) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (op.kind == WriteBatch::OpKind::kPut && !op.prefix.empty()) CutOut(op.prefix);
   });
 }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/container/inlined_vector.h"
 #include "orrery/base/hash.h"
 #include "orrery/storage/engine/write_batch.h"
@@ -38,9 +39,9 @@ class MvccOps {
 
   const WriteBatch& batch() const { return batch_; }
 
-  // Calls f(const MvccOp&) for each operation on kMvcc, in order.
+  // Calls f(const MvccOp&) for each operation on kMvcc, in order. `f` may require a mutex that the caller holds.
   template <class F>
-  void ForEach(F&& f) const {
+  void ForEach(F&& f) const ABSL_NO_THREAD_SAFETY_ANALYSIS {
     if (!kept_) return Read(f);
     for (const MvccOp& op : ops_) f(op);
   }
@@ -50,7 +51,7 @@ class MvccOps {
 
   template <class F>
   void Read(F&& f) const {
-    batch_.ForEach([&](const WriteBatch::Op& op) {
+    batch_.ForEach([&](const WriteBatch::Op& op) ABSL_NO_THREAD_SAFETY_ANALYSIS {
       if (op.cf != ColumnFamily::kMvcc) return;
       MvccOp read{op.kind, op.key, op.value, {}};
       if (op.kind != WriteBatch::OpKind::kDeleteRange) read.prefix = op.key.substr(0, TerminatedBytes(op.key));

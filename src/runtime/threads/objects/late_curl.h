@@ -12,6 +12,7 @@ struct CurlFunction : LateFunction<Pointer> {
   explicit constexpr CurlFunction(const char* name) : LateFunction<Pointer>("libcurl.so.4", name) {}
 };
 
+// NOLINTBEGIN(readability-identifier-naming): the library's names
 inline const CurlFunction<decltype(&::curl_easy_cleanup)> curl_easy_cleanup{"curl_easy_cleanup"};
 inline const CurlFunction<decltype(&::curl_easy_getinfo)> curl_easy_getinfo{"curl_easy_getinfo"};
 inline const CurlFunction<decltype(&::curl_easy_header)> curl_easy_header{"curl_easy_header"};
@@ -30,5 +31,6 @@ inline const CurlFunction<decltype(&::curl_multi_strerror)> curl_multi_strerror{
 inline const CurlFunction<decltype(&::curl_multi_wakeup)> curl_multi_wakeup{"curl_multi_wakeup"};
 inline const CurlFunction<decltype(&::curl_slist_append)> curl_slist_append{"curl_slist_append"};
 inline const CurlFunction<decltype(&::curl_slist_free_all)> curl_slist_free_all{"curl_slist_free_all"};
+// NOLINTEND(readability-identifier-naming)
 
 }  // namespace orrery::runtime

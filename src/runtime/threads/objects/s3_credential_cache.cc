@@ -29,8 +29,9 @@ StatusOr<S3Credentials> S3CredentialCache::Get(const Context& context) {
   const Clock& clock = context.runtime().clock();
   {
     const MutexLock lock(mutex_);
-    RETURN_IF_ERROR(
-        WaitUntil(context, mutex_, fetched_, [&] { return !is_fetching_ || IsValidAt(clock.WallNowNs()); }));
+    RETURN_IF_ERROR(WaitUntil(context, mutex_, fetched_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+      return !is_fetching_ || IsValidAt(clock.WallNowNs());
+    }));
     if (current_ && (is_fetching_ || clock.WallNowNs() < renew_wall_ns_)) return current_->credentials;
     is_fetching_ = true;
   }

@@ -79,7 +79,8 @@ StatusOr<std::optional<std::string>> RpcReactor::Read(const Context& context) {
   if (!goes_on) StartRead(&read_buffer_);
   {
     const MutexLock lock(mutex_);
-    RETURN_IF_ERROR(WaitUntil(context, mutex_, changed_, [this] { return !reading_; }));
+    RETURN_IF_ERROR(
+        WaitUntil(context, mutex_, changed_, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !reading_; }));
     if (!has_more_) return std::optional<std::string>();
     has_message_ = false;
   }
@@ -103,7 +104,8 @@ void RpcReactor::OnReadDone(bool ok) {
 Status RpcReactor::Write(const Context& context, std::string message) {
   {
     const MutexLock lock(mutex_);
-    RETURN_IF_ERROR(WaitUntil(context, mutex_, changed_, [this] { return !writing_; }));
+    RETURN_IF_ERROR(
+        WaitUntil(context, mutex_, changed_, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !writing_; }));
     if (has_gone_) return CancelledError("the client has gone");
     writing_ = true;
   }
@@ -123,7 +125,7 @@ void RpcReactor::End(const RpcEnd& end) {
   {
     // The client may be slow to read the last message. Once it is given up, gRPC ends the write by itself.
     const MutexLock lock(mutex_);
-    const auto is_written = [this] { return !writing_; };
+    const auto is_written = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !writing_; };
     if (!WaitUntil(scope_.context, mutex_, changed_, is_written).ok()) {
       call_.TryCancel();
       (void)WaitUntil(Context(scope_.context.runtime()), mutex_, changed_, is_written).ok();

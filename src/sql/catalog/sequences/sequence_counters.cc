@@ -88,7 +88,9 @@ StatusOr<int64_t> SequenceCounters::Next(const runtime::Context& context, const 
   while (true) {
     {
       runtime::MutexLock lock(counter->mutex);
-      RETURN_IF_ERROR(runtime::WaitUntil(context, counter->mutex, counter->idle, [&] { return !counter->busy; }));
+      RETURN_IF_ERROR(runtime::WaitUntil(context, counter->mutex, counter->idle,
+                                         [&]()
+                                             ABSL_EXCLUSIVE_LOCKS_REQUIRED(counter->mutex) { return !counter->busy; }));
       if (counter->left > 0 && counter->right == right) {
         const int64_t value = counter->next;
         // Beyond the last one there may be no such number.
@@ -195,7 +197,8 @@ StatusOr<SequenceState> SequenceCounters::Read(const runtime::Context& context, 
   const SequenceRecord now = record.value_or(InitialRecord(sequence));
   const CounterPtr counter = Find(sequence.descriptor.storage);
   runtime::MutexLock lock(counter->mutex);
-  RETURN_IF_ERROR(runtime::WaitUntil(context, counter->mutex, counter->idle, [&] { return !counter->busy; }));
+  RETURN_IF_ERROR(runtime::WaitUntil(context, counter->mutex, counter->idle,
+                                     [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(counter->mutex) { return !counter->busy; }));
   const bool is_own = counter->stored == now;
   if (!is_own) return SequenceState{now.last, 0, now.is_called};
   return SequenceState{counter->given.last, int64_t(counter->left), counter->given.is_called};
@@ -205,7 +208,8 @@ Status SequenceCounters::Set(const runtime::Context& context, const Table& seque
   const CounterPtr counter = Find(sequence.descriptor.storage);
   {
     runtime::MutexLock lock(counter->mutex);
-    RETURN_IF_ERROR(runtime::WaitUntil(context, counter->mutex, counter->idle, [&] { return !counter->busy; }));
+    RETURN_IF_ERROR(runtime::WaitUntil(context, counter->mutex, counter->idle,
+                                       [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(counter->mutex) { return !counter->busy; }));
     counter->busy = true;
     counter->left = 0;
   }
@@ -235,7 +239,10 @@ void SequenceCounters::GiveBack(const runtime::Context& context, DescriptorId st
   SequenceRecord given;
   {
     runtime::MutexLock lock(counter->mutex);
-    if (!runtime::WaitUntil(context, counter->mutex, counter->idle, [&] { return !counter->busy; }).ok()) return;
+    if (!runtime::WaitUntil(context, counter->mutex, counter->idle,
+                            [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(counter->mutex) { return !counter->busy; })
+             .ok())
+      return;
     if (counter->left == 0 || !counter->stored) return;
     counter->busy = true;
     counter->left = 0;
