@@ -13,7 +13,12 @@ add_compile_options(
   "SHELL:-Xclang -fno-pch-timestamp")
 
 # libstdc++ 12 calls its own deprecated functions in std::stable_sort.
-set(ORRERY_WARNINGS -Wall -Wextra -Werror -Wno-missing-field-initializers -Wno-deprecated-declarations)
+set(ORRERY_WARNINGS -Wall -Wextra -Wthread-safety -Werror -Wno-missing-field-initializers -Wno-deprecated-declarations)
+
+# For cmake/cold_sources.txt. Most of the optimiser's time goes into inlined code.
+if(CMAKE_CXX_FLAGS MATCHES "-O2")
+  set(ORRERY_COLD_OPTIONS -O1 "SHELL:-mllvm -inline-threshold=15" "SHELL:-mllvm -inlinehint-threshold=15")
+endif()
 
 # Thin archives without an index, which neither linker needs.
 set(CMAKE_CXX_ARCHIVE_CREATE "<CMAKE_AR> qcTS <TARGET> <LINK_FLAGS> <OBJECTS>")

@@ -27,22 +27,29 @@ function(orrery_precompile target header)
 endfunction()
 
 # Chooses a library's precompiled header. A change to any header in it rebuilds the library, so each one contains only
-# headers that nearly all of the library's sources include.
+# headers that nearly all of the library's groups include.
 function(orrery_precompile_library target name profiled)
   if(name MATCHES "^sql_(types|pgwire|parser)$")
     orrery_precompile(${target} sql_types ${profiled})
   elseif(name MATCHES "^sql_(binder|optimizer)$")
     orrery_precompile(${target} sql_plan ${profiled})
-  elseif(name MATCHES "^(sql_|cache|backup|server|simulator)")
-    orrery_precompile(${target} sql ${profiled})
-  elseif(name MATCHES "^(kv_|storage_mvcc)")
+  elseif(name MATCHES "^sql_(catalog|exec|session)$")
+    orrery_precompile(${target} ${name} ${profiled})
+  elseif(name MATCHES "^(server|simulator|cache)")
+    orrery_precompile(${target} server ${profiled})
+  elseif(name MATCHES "^(dbctl|dbserver|cli|cli_words|cli_configuration|cli_faults)$")
+    orrery_precompile(${target} cli ${profiled})
+  elseif(name STREQUAL backup)
+    orrery_precompile(${target} sql_catalog ${profiled})
+  elseif(name MATCHES "^(kv_|storage_mvcc|jobs)")
     orrery_precompile(${target} kv ${profiled})
   else()
     orrery_precompile(${target} base ${profiled})
   endif()
 endfunction()
 
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/cmake/unity_groups.txt)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/cmake/unity_groups.txt
+  ${CMAKE_SOURCE_DIR}/cmake/cold_sources.txt ${CMAKE_SOURCE_DIR}/tools/lint/older_files.txt)
 file(REMOVE_RECURSE ${CMAKE_BINARY_DIR}/groups)
 
 # orrery_merge_sources(NAME VARIABLE): replaces a list of sources with the generated files that include them.

@@ -14,11 +14,12 @@ if(ORRERY_PROFILE)
   endif()
 endif()
 
-# Whether a library serves statements. The others are compiled as in the default preset, so ccache shares them.
+# The libraries that serve no statements. They are compiled as in the default preset, so ccache shares them.
+set(ORRERY_UNPROFILED "^(backup|cache|checker|cli|db|simulator|runtime_sim|server_|workload)")
+
 function(orrery_is_profiled name variable)
   set(${variable} OFF PARENT_SCOPE)
-  if((ORRERY_TRAIN OR ORRERY_PROFILE)
-      AND NOT name MATCHES "^(backup|cache|checker|cli|simulator|runtime_sim|server_|workload)")
+  if((ORRERY_TRAIN OR ORRERY_PROFILE) AND NOT name MATCHES "${ORRERY_UNPROFILED}")
     set(${variable} ON PARENT_SCOPE)
   endif()
 endfunction()

@@ -21,24 +21,26 @@ orrery_library(cli SOURCES start.cc first_password.cc join_certificate.cc demo.c
   LIBS CLI11::CLI11)
 target_include_directories(orrery_cli SYSTEM PRIVATE ${PostgreSQL_INCLUDE_DIRS})  # late_libpq.h
 
-set(dbserver_sources dbserver_main.cc)
 set(dbctl_sources dr/assess.cc dr/commands.cc dr/plan.cc dbctl_doctor.cc
   dbctl_main.cc dbctl_account.cc dbctl_ask.cc dbctl_backup.cc dbctl_cache.cc dbctl_cert.cc
   schema_check/dbctl_check_schema.cc schema_check/dump_reader.cc
   migrate/cutover.cc migrate/migration.cc migrate/migration_setup.cc
   dbctl_events.cc dbctl_import.cc dbctl_job.cc api_client.cc table_printer.cc dbctl_settings.cc dbctl_sql.cc
   dbctl_user.cc dbctl_s3.cc dbctl_examples.cc dbctl_faults.cc dbctl_workload.cc dbctl_ranges.cc)
-orrery_merge_sources(dbctl dbctl_sources)
+orrery_library(dbctl SOURCES ${dbctl_sources}
+  DEPS cli server cli_words cli_backup_words cli_table_file api_messages cli_faults
+  LIBS CLI11::CLI11 nlohmann_json::nlohmann_json)
+target_include_directories(orrery_dbctl SYSTEM PRIVATE ${PostgreSQL_INCLUDE_DIRS})
+orrery_library(dbserver SOURCES dbserver_main.cc ../simulator/command.cc DEPS cli server simulator cli_allocator
+  LIBS CLI11::CLI11 nlohmann_json::nlohmann_json)
+
+# The linker takes the first copy of a template's code, so the fully optimised objects precede all others, even main.
+get_property(hot_objects GLOBAL PROPERTY ORRERY_HOT_OBJECTS)
+add_executable(dbserver ${hot_objects})
+add_executable(dbctl $<TARGET_OBJECTS:orrery_cli_table_file>)
 foreach(program dbserver dbctl)
-  add_executable(${program} ${${program}_sources})
-  target_include_directories(${program} PRIVATE ${CMAKE_SOURCE_DIR}/src)
-  target_compile_options(${program} PRIVATE ${ORRERY_WARNINGS})
-  target_link_libraries(${program} PRIVATE orrery_cli orrery_server CLI11::CLI11)
+  target_link_libraries(${program} PRIVATE orrery_${program})
 endforeach()
-target_link_libraries(dbctl PRIVATE orrery_cli_words orrery_cli_backup_words orrery_cli_table_file orrery_api_messages
-  orrery_cli_faults nlohmann_json::nlohmann_json)
-target_include_directories(dbctl SYSTEM PRIVATE ${PostgreSQL_INCLUDE_DIRS})
-target_link_libraries(dbserver PRIVATE orrery_simulator orrery_cli_allocator)
 target_link_options(dbserver PRIVATE ${ORRERY_HUGE_SEGMENTS})
 if(JEMALLOC_LIBRARY)
   target_link_libraries(dbserver PRIVATE ${JEMALLOC_LIBRARY})

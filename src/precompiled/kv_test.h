@@ -1,6 +1,5 @@
 // kv.h for tests.
 #pragma once
 
-#include "precompiled/kv.h"
-
 #include "gtest/gtest.h"
+#include "precompiled/kv.h"

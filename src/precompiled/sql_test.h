@@ -1,6 +1,5 @@
 // sql.h for tests.
 #pragma once
 
-#include "precompiled/sql.h"
-
 #include "gtest/gtest.h"
+#include "precompiled/sql.h"

@@ -1,6 +1,5 @@
 // base.h and the contracts that every file about values reads.
 #pragma once
 
-#include "precompiled/base.h"
-
 #include "orrery/sql/types/functions.h"
+#include "precompiled/base.h"

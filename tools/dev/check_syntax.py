@@ -63,7 +63,7 @@ def checking_command(command: str, directory: pathlib.Path) -> list[str]:
 
 
 def errors_of(command: list[str], paths: list[str]) -> str:
-    text = "".join(f'#include "{path}"\n' for path in paths)
+    text = "".join(unity_groups.include_directive(pathlib.Path(path), f'"{path}"') for path in paths)
     result = subprocess.run(command, input=text, capture_output=True, text=True)
     if result.returncode == 0:
         return ""

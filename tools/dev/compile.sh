@@ -13,6 +13,9 @@ for ((i = 0; i < $#; i++)); do
   esac
 done
 
+# The compiler is faster with jemalloc and huge pages.
+export LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always,dirty_decay_ms:-1
+
 if [[ $output != *.pch ]]; then
   # Without the sloppiness, ccache ignores every file that uses a precompiled header. PCH_EXTSUM and DEPEND spare it
   # reading that header and running the preprocessor.

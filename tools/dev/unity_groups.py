@@ -2,11 +2,15 @@
 """Divides the sources of a target into groups that are compiled as one unit (docs/design/build.md).
 
 cmake/unity_groups.txt lists the groups by file name. The sources that it does not list form additional groups, so that
-adding or moving a file changes no other group.
+adding or moving a file changes no other group. The sources that cmake/cold_sources.txt selects are grouped separately,
+as the target TARGET_cold.
 """
 import argparse
+import fnmatch
+import functools
 import json
 import math
+import os
 import pathlib
 import re
 import textwrap
@@ -14,7 +18,7 @@ import textwrap
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LIST = ROOT / "cmake" / "unity_groups.txt"
 LIST_HEADER = "# TARGET: the sources that are compiled as one unit. See docs/design/build.md.\n"
-GROUP_BYTES = 200_000
+GROUP_BYTES = 260_000
 
 PRIVATE_BLOCK = re.compile(r"^namespace \{\n(.*?)^\}  // namespace$", re.MULTILINE | re.DOTALL)
 STATIC_LINE = re.compile(r"^static .*", re.MULTILINE)
@@ -78,19 +82,38 @@ def groups_of(target: str, sources: Group) -> list[Group]:
     return [group for group in groups if group] + divide([source for source in sources if source not in listed])
 
 
-def generate(build: pathlib.Path, target: str, sources: Group) -> None:
+@functools.cache
+def lines_of(name: str) -> list[str]:
+    return [line for line in (ROOT / name).read_text(encoding="utf-8").splitlines() if not line.startswith("#")]
+
+
+def is_cold(source: pathlib.Path) -> bool:
+    matching = [pattern for pattern in lines_of("cmake/cold_sources.txt")
+                if fnmatch.fnmatchcase(str(source.relative_to(ROOT)), f"src/{pattern.removeprefix('!')}")]
+    return bool(matching) and not matching[-1].startswith("!")
+
+
+def include_directive(source: pathlib.Path, spelling: str) -> str:
+    """Includes a file, without the analysis of lock annotations if the file predates it."""
+    if os.path.relpath(source, ROOT) not in lines_of("tools/lint/older_files.txt"):
+        return f"#include {spelling}\n"
+    return ('#pragma clang diagnostic push\n#pragma clang diagnostic ignored "-Wthread-safety"\n'
+            f"#include {spelling}\n#pragma clang diagnostic pop\n")
+
+
+def generate(build: pathlib.Path, target: str, sources: Group) -> list[str]:
     units = {}
     for directory in ("merged", "groups"):
         (build / directory).mkdir(exist_ok=True)
-    for number, group in enumerate(groups_of(target, [source.resolve() for source in sources]), 1):
+    for number, group in enumerate(groups_of(target, sources), 1):
         unit = build / "merged" / f"{target}_{number}.cc"
         # Paths are relative to src/ or tests/, so that the text is the same in every checkout.
-        text = "".join(f"#include <{'/'.join(source.relative_to(ROOT).parts[1:])}>\n" for source in group)
+        text = "".join(include_directive(path, f"<{'/'.join(path.relative_to(ROOT).parts[1:])}>") for path in group)
         if not unit.exists() or unit.read_text(encoding="utf-8") != text:
             unit.write_text(text, encoding="utf-8")
         units[str(unit)] = [str(source) for source in group]
     (build / "groups" / f"{target}.json").write_text(json.dumps(units), encoding="utf-8")
-    print(";".join(units))
+    return list(units)
 
 
 def configured_units(build: pathlib.Path) -> dict[str, dict[str, list[str]]]:
@@ -121,7 +144,10 @@ def main() -> None:
     regrouping.add_argument("targets", nargs="*", help="default: all")
     options = parser.parse_args()
     if options.command == "generate":
-        generate(options.build, options.target, options.sources)
+        sources = [source.resolve() for source in options.sources]
+        hot = generate(options.build, options.target, [source for source in sources if not is_cold(source)])
+        cold = generate(options.build, f"{options.target}_cold", list(filter(is_cold, sources)))
+        print(";".join(hot + cold))
     else:
         regroup(options.build, options.targets)
 

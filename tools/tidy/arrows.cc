@@ -90,6 +90,7 @@ void CheckArrows(const File& file, std::vector<Finding>& findings) {
     findings.push_back({file.path, 1, "folder is not a layer of architecture.md; add it to tools/tidy/arrows.cc"});
     return;
   }
+  if (from == "precompiled") return;  // each of these belongs to the layers that use it
   const Layers& allowed = Arrows().find(from)->second;
   for (size_t i = 0; i < file.lines.size(); ++i) {
     std::string_view line = file.lines[i];
