@@ -11,6 +11,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "simulator/fault_effects.h"
 #include "simulator/run.h"
 #include "simulator/workload_choice.h"
 
@@ -18,6 +19,8 @@ namespace orrery::cli {
 namespace {
 
 constexpr std::string_view kOperation = "operation";
+// A short range of seeds can miss a fault by chance, and is then extended by at most so many.
+constexpr uint64_t kFurtherSeedsMax = 10;
 
 struct SimSettings : WorkloadChoice {
   std::string seeds = "1..20";
@@ -182,6 +185,15 @@ int RejectInput(const Status& status) {
   return 2;
 }
 
+bool CheckEffects(const FaultEffects& effects, const Totals& totals) {
+  const std::vector<std::string_view> missing = effects.Missing();
+  for (const std::string_view name : missing) {
+    std::fprintf(stderr, "FAILED: the fault %s never took effect in %llu seeds (H4); try more --nodes or --duration\n",
+                 std::string(name).c_str(), static_cast<unsigned long long>(totals.runs));
+  }
+  return missing.empty();
+}
+
 int RunAll(const SimSettings& s) {
   uint64_t first = 0;
   uint64_t last = 0;
@@ -208,7 +220,9 @@ int RunAll(const SimSettings& s) {
   if (const Status chosen = ChooseWorkload(s, options); !chosen.ok()) return RejectInput(chosen);
   const bool text = s.format == "text";
   Totals totals;
-  for (uint64_t seed = first; seed <= last; ++seed) {
+  FaultEffects effects(s.nemesis, s.nodes);
+  const auto lacks_effect = [&] { return totals.failed.empty() && !effects.Missing().empty(); };
+  for (uint64_t seed = first; seed <= last || (seed - last <= kFurtherSeedsMax && lacks_effect()); ++seed) {
     RunResult result = RunSeed(s, options, seed);
     if (!result.schema_error.ok()) return RejectInput(result.schema_error);
     if (s.repeat_every != 0 && (seed - first) % s.repeat_every == 0 && !result.failed()) {
@@ -223,6 +237,7 @@ int RunAll(const SimSettings& s) {
     } else {
       PrintJson(s, seed, result);
     }
+    if (s.seed == 0) effects.AddRun(result.faults, result.report);  // a replay has the verdict of its seed
     ++totals.runs;
     totals.steps += result.step_count;
     totals.virtual_time += result.virtual_time;
@@ -241,7 +256,7 @@ int RunAll(const SimSettings& s) {
                   ReplayCommand(s, seed).c_str());
   }
   std::fflush(stdout);
-  return totals.failed.empty() ? 0 : 1;
+  return totals.failed.empty() && CheckEffects(effects, totals) ? 0 : 1;
 }
 
 }  // namespace

@@ -176,6 +176,7 @@ class Nemesis {
 
   void CrashOne() {
     const NodeId victim = Victim();
+    if (cluster_.IsUp(victim)) cluster_.report().Count("crashes of one node");
     cluster_.Crash(victim);
     (void)Sleep(rng_.Between(1ms, rng_.Percent(70) ? 500ms : 3s)).ok();
     Bring(victim);
@@ -383,6 +384,7 @@ class Nemesis {
     if (rng_.Percent(60)) link.duplication = uint32_t(10 + rng_.Below(190));
     if (rng_.Percent(70)) link.reorder = uint32_t(10 + rng_.Below(290));
     if (rng_.Percent(40)) link.delay_max = rng_.Between(2ms, 60ms);
+    if (link.loss + link.duplication + link.reorder > 0) cluster_.report().Count("unreliable networks");
     sim_.SetDefaultLink(link);
   }
 

@@ -53,9 +53,13 @@ void MoveRangeOnce(const runtime::Context& context, ClientEnv& env, SimCluster& 
   std::vector<NodeId> nodes = cluster.nodes();
   for (size_t i = 1; i < nodes.size(); ++i) std::swap(nodes[i], nodes[env.rng.Below(i + 1)]);
   nodes.resize(1 + env.rng.Below(std::min(nodes.size(), range->replicas.size())));
+  const bool adds_node = std::ranges::any_of(nodes, [&](NodeId node) {
+    return std::ranges::none_of(range->replicas, [&](const auto& replica) { return replica.node == node; });
+  });
   const bool done = AdministerRange(
       context, env, {.kind = kv::RangeAdminRequest::Kind::kMove, .range = range->range, .nodes = std::move(nodes)});
   cluster.report().Count(done ? "moves asked for and done" : "moves refused");
+  if (done && adds_node) cluster.report().Count("moves to a node without a replica");
 }
 
 }  // namespace orrery::cli

@@ -16,4 +16,10 @@ for workload in bank register load; do
   expect kv "$workload" "violated: I1[13]"
   expect server "$workload" "does not come up"
 done
+# A range cannot move if every node has a replica of it (H4).
+output=$("$server" sim --seeds=1..2 --stack=kv --nodes=3 --nemesis=move --duration=0.5 2>&1)
+if [ $? -ne 1 ] || ! grep -q "the fault move never took effect" <<< "$output"; then
+  printf 'a fault without effect went unnoticed:\n%s\n' "$output"
+  exit 1
+fi
 echo "lost writes are found"
