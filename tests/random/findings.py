@@ -10,8 +10,9 @@ from typing import Optional, Sequence
 
 import compare
 from compare import Answer
+from forbidden_tables import plan_explains
 from grammar.schema import Table, setup
-from known import Known
+from known import Entry, Known
 from pair import CLEAN, Pair, Statement
 from shrink import fewer, shrink
 
@@ -49,8 +50,11 @@ class Findings:
         self.shown: list[dict[str, object]] = []
         self._small: set[str] = set()
 
+    def find_known(self, texts: dict[str, str]) -> Optional[Entry]:
+        return self.known.find(texts, lambda condition: plan_explains(condition, texts, self.pair.ask))
+
     def is_known(self, kind: str, statement: Statement, ours: Answer, theirs: Answer) -> bool:
-        entry = self.known.find(_texts(kind, statement, ours, theirs))
+        entry = self.find_known(_texts(kind, statement, ours, theirs))
         if entry:
             entry.met += 1
         return bool(entry)
@@ -119,7 +123,7 @@ class Findings:
         return (
             bool(kind)
             and compare.signature(kind, *pairs[-1]) == look
-            and not self.known.find(_texts(kind, statement, *pairs[-1]))
+            and not self.find_known(_texts(kind, statement, *pairs[-1]))
         )
 
     def smaller_statement(self, case: Case, position: int, look: str) -> Case:

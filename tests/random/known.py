@@ -2,7 +2,11 @@
 
 An entry is a block of lines `name: value`. `why` is for people. The others are regular expressions which all have to
 match: `kind` and `look` as reports name them, whole; `statement`, `ours` and `theirs` (answers as reports show them)
-anywhere. For conversations the kind is `protocol`, and the answers are the first messages that differ.
+anywhere. For conversations the kind is `protocol`, and the answers are the first messages that differ. No entry
+excuses a crash, a hang or an internal error.
+
+Where texts cannot distinguish a difference from a fault, `only if` names one of CONDITIONS, which the test checks by
+further statements on PostgreSQL.
 
 An entry that users can meet also has an example, which tools/write_differences.py copies to docs/guide/differences.md
 and examples.py runs. `guide` states the difference. `example` has statements separated by "; ", of which those that
@@ -11,8 +15,15 @@ start with "[2] " run in a second session. `orrerydb` and `postgresql` are the r
 
 import pathlib
 import re
-from typing import Optional
+from typing import Callable, Optional
 
+SERIAL = "the results are those of a serial order"
+LATE = "the results are those of a later start"
+NOT_SCANNED = "the plan does not scan the table"
+SUBQUERY_REMOVED = "the plan omits a subquery on the table"
+CONDITIONS = (SERIAL, LATE, NOT_SCANNED, SUBQUERY_REMOVED)
+
+_NEVER_KNOWN = ("crash", "hang", "internal error")
 _NAMES = ("kind", "look", "statement", "ours", "theirs")
 _EXAMPLE_NAMES = ("guide", "example", "orrerydb", "postgresql")
 
@@ -23,17 +34,21 @@ class Entry:
         self.example = {name: values[name] for name in _EXAMPLE_NAMES if name in values}
         if self.example and len(self.example) != len(_EXAMPLE_NAMES):
             raise ValueError(f"line {line}: an example needs all of {', '.join(_EXAMPLE_NAMES)}")
-        self._patterns = {
-            name: re.compile(value, re.S) for name, value in values.items() if name not in ("why", *_EXAMPLE_NAMES)
-        }
+        self._condition = values.get("only if", "")
+        if self._condition not in ("", *CONDITIONS):
+            raise ValueError(f"line {line}: the conditions are: {'; '.join(CONDITIONS)}")
+        others = ("why", "only if", *_EXAMPLE_NAMES)
+        self._patterns = {name: re.compile(value, re.S) for name, value in values.items() if name not in others}
         if not self.why or not self._patterns or set(self._patterns) - set(_NAMES):
             raise ValueError(f"line {line}: an entry has why and some of {', '.join(_NAMES)}")
 
-    def matches(self, texts: dict[str, str]) -> bool:
+    def matches(self, texts: dict[str, str], holds: Callable[[str], bool] = lambda _: False) -> bool:
+        if texts["kind"] in _NEVER_KNOWN:
+            return False
         for name, pattern in self._patterns.items():
             if not (pattern.fullmatch if name in ("kind", "look") else pattern.search)(texts[name]):
                 return False
-        return True
+        return not self._condition or holds(self._condition)
 
 
 class Known:
@@ -51,6 +66,6 @@ class Known:
                 self.entries.append(Entry(number - len(values), values))
                 values = {}
 
-    def find(self, texts: dict[str, str]) -> Optional[Entry]:
-        """`texts` has all that an entry may ask for."""
-        return next((entry for entry in self.entries if entry.matches(texts)), None)
+    def find(self, texts: dict[str, str], holds: Callable[[str], bool] = lambda _: False) -> Optional[Entry]:
+        """`texts` has all that an entry may ask for, and `holds` checks a condition."""
+        return next((entry for entry in self.entries if entry.matches(texts, holds)), None)

@@ -23,6 +23,7 @@ ROWS = "SELECT u::text FROM users u UNION ALL SELECT p::text FROM posts p"
 STRENGTHS = ("KEY SHARE", "SHARE", "NO KEY UPDATE", "UPDATE")
 POLL_SECONDS = 0.003
 # pg_locks may show a request that is about to be granted. A schedule that differs is repeated with this much patience.
+# Its first difference must still be one that PostgreSQL shows if a waiting statement starts later.
 SETTLE_SECONDS = 0.5
 
 
@@ -149,8 +150,9 @@ def lead(postgres: Server, rng: random.Random) -> tuple[list[Step], str]:
     return steps, "" if undecided else rows
 
 
-def follow(ours: Server, steps: list[Step], rows: str, patience: float) -> dict[str, str]:
-    """The first difference, with the fields of known_differences.txt; empty if there is none."""
+def follow(ours: Server, steps: list[Step], rows: str, patience: float, late: int = -1) -> dict[str, str]:
+    """The first difference, with the fields of known_differences.txt; empty if there is none. The statement of the step
+    `late` is sent only when it no longer has to wait."""
     ours.begin()
     lines = []
 
@@ -158,10 +160,18 @@ def follow(ours: Server, steps: list[Step], rows: str, patience: float) -> dict[
         look = f"{found.split(' [')[0]} / {wanted.split(' [')[0]}"
         return {"kind": "locks", "look": look, "statement": "\n".join(lines), "ours": found, "theirs": wanted}
 
-    for step in steps:
-        ours.send(step.connection, step.text)
+    unsent = {}
+    for number, step in enumerate(steps):
+        if number == late:
+            unsent[step.connection] = step.text
+        else:
+            ours.send(step.connection, step.text)
         for i, wanted in step.outcomes.items():
             lines.append(f"{i}: {step.text if i == step.connection else '(continues)'};  -- {wanted}")
+            if i in unsent:
+                if wanted == WAITS:
+                    continue
+                ours.send(i, unsent.pop(i))
             waiting = "SELECT FROM pg_locks WHERE NOT granted AND pid = {}" if wanted == WAITS else ""
             found = ours.result(i, waiting, patience)
             if found != wanted:
@@ -169,6 +179,11 @@ def follow(ours: Server, steps: list[Step], rows: str, patience: float) -> dict[
                 return difference(found, wanted)
     found = ours.end()
     return difference(found, rows) if rows and found != rows else {}
+
+
+def is_late_start(postgres: Server, steps: list[Step], rows: str, met: dict[str, str]) -> bool:
+    waiters = [number for number, step in enumerate(steps) if step.outcomes[step.connection] == WAITS]
+    return any(follow(postgres, steps, rows, 0, late) == met for late in waiters)
 
 
 def main() -> int:
@@ -186,7 +201,9 @@ def main() -> int:
                 pair.statements += len(steps)
                 met = follow(ours, steps, rows, 0)
                 if met and not findings.known.find(met):
-                    met = follow(ours, steps, rows, SETTLE_SECONDS)
+                    again = follow(ours, steps, rows, SETTLE_SECONDS)
+                    if again or is_late_start(postgres, steps, rows, met):
+                        met = again
                 if met and (entry := findings.known.find(met)):
                     entry.met += 1
                 elif met:

@@ -90,7 +90,7 @@ def smaller(pair: Pair, setup: list[str], step: Step, look: str, seconds: float)
 
 def judge(findings: Findings, seed: int, setup: list[str], step: Step, found: Difference) -> None:
     ours, theirs = found.ours.text(), found.theirs.text()
-    entry = findings.known.find(
+    entry = findings.find_known(
         {"kind": found.kind, "look": found.look, "statement": step.text, "ours": ours, "theirs": theirs}
     )
     if entry:

@@ -9,9 +9,10 @@ import functools
 import random
 import sys
 import time
-from typing import Callable, NamedTuple, Sequence
+from typing import Callable, NamedTuple, Optional, Sequence
 
 import client
+import known
 import options as option
 from compare import Answer, answer, values
 from findings import Findings
@@ -34,6 +35,7 @@ AUDIT = "SELECT relation, index, key, fault FROM orrery.index_faults"
 WATCH_SECONDS = 1  # after which a statement is taken to wait, although pg_locks does not show it
 # pg_locks also shows a statement that is still reading its snapshot. If the other session commits then, the statement
 # rightly behaves as if it had begun later. So a schedule that differs is played again with this much time.
+# Its first results must still be those that PostgreSQL has for one of the two starting times.
 SETTLE_SECONDS = 1.5
 TIMEOUTS = ("57014", "hangs")
 LEVELS = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
@@ -111,7 +113,8 @@ def game(rng: random.Random) -> Game:
     empty = f"TRUNCATE {', '.join(families.NAMES)}"
     fill = [empty, *families.FILL]
     look = "SELECT count(*) FROM members"
-    return Game([clean, *families.schema(rng)], fill, families.ROWS, families.change, look, families.NAMES)
+    return Game([clean, *families.schema(rng)], fill, families.ROWS, families.change, look, families.NAMES,
+                orphans=families.ORPHANS)
 
 
 def schedule(rng: random.Random, played: Game) -> list[Step]:
@@ -182,6 +185,9 @@ class Sessions:
             return outcomes
         return outcomes + [str(values(row)) for text in played.rows for row in self.run("a", text).rows]
 
+    def replay(self, played: Game, steps: list[Step]) -> list[str]:
+        return self.play(played, steps, lambda: None, SETTLE_SECONDS)
+
     def _finish(self, talk: client.Talk) -> None:
         self._advance(talk, lambda: False)
 
@@ -226,9 +232,9 @@ def main() -> int:
                 pair.statements += len(steps)
                 if played.orphans:
                     check_orphans(findings, seed, steps, pair.run([played.orphans])[0][0])
-                if unknown_difference(findings, steps, ours, theirs):
-                    ours, theirs = (one.play(played, steps, lambda: None, SETTLE_SECONDS) for one in servers)
-                    judge(findings, seed, steps, ours, theirs)
+                judge = Judge(findings.known, steps, *(functools.partial(one.replay, played) for one in servers))
+                if verdict := judge.verdict(ours, theirs):
+                    report(findings, seed, steps, verdict)
             for row in answer(client.converse(pair.connections[:1], [client.query(AUDIT)])[0][0]).rows:
                 findings.write("index", "index fault", seed, str(values(row)) + "\n")
             findings.seeds += 1
@@ -250,7 +256,8 @@ def _alike(ours: str, theirs: str) -> bool:
     return ours == theirs or ours[:5] == theirs[:5] in ("40001", "40P01", "23502", "23503")
 
 
-def unknown_difference(findings: Findings, steps: list[Step], ours: list[str], theirs: list[str]) -> str:
+def unknown_difference(listed: known.Known, steps: list[Step], ours: list[str], theirs: list[str],
+                       holds: Callable[[str], bool] = lambda _: False) -> str:
     """The look of the first difference; empty if there is none, or if it is a known one."""
     at = next((k for k, (a, b) in enumerate(zip(ours, theirs)) if not _alike(a, b)), -1)
     if at < 0 and len(ours) == len(theirs):
@@ -264,16 +271,58 @@ def unknown_difference(findings: Findings, steps: list[Step], ours: list[str], t
     level = steps[0].text.removeprefix("BEGIN ISOLATION LEVEL ")
     look = f"{level}: {left.split(' ')[0]} / {right.split(' ')[0]}" if at < len(steps) else f"{level}: rows"
     met = {"kind": "rivals", "look": look, "statement": "; ".join(s.text for s in steps), "ours": left, "theirs": right}
-    entry = findings.known.find(met)
+    entry = listed.find(met, holds)
     if entry:
         entry.met += 1
     return "" if entry else look
 
 
-def judge(findings: Findings, seed: int, steps: list[Step], ours: list[str], theirs: list[str]) -> None:
-    look = unknown_difference(findings, steps, ours, theirs)
-    if not look:
-        return
+class Verdict(NamedTuple):
+    look: str
+    ours: list[str]
+    theirs: list[str]
+
+
+class Judge(NamedTuple):
+    """Judges the results of one schedule, with functions that play further schedules on each server."""
+
+    listed: known.Known
+    steps: list[Step]
+    play_ours: Callable[[list[Step]], list[str]]
+    play_theirs: Callable[[list[Step]], list[str]]
+
+    def verdict(self, ours: list[str], theirs: list[str]) -> Optional[Verdict]:
+        if not self._difference(ours, theirs):
+            return None
+        again, theirs = self.play_ours(self.steps), self.play_theirs(self.steps)
+        if look := self._difference(again, theirs):
+            return Verdict(look, again, theirs)
+        look = self._difference(ours, theirs)
+        if look and not self._holds(ours, known.LATE):
+            return Verdict(f"{look} (not in a replay)", ours, theirs)
+        return None
+
+    def _difference(self, ours: list[str], theirs: list[str]) -> str:
+        return unknown_difference(self.listed, self.steps, ours, theirs, functools.partial(self._holds, ours))
+
+    def _holds(self, ours: list[str], condition: str) -> bool:
+        order = list(range(len(self.steps)))
+        if condition == known.LATE:
+            waiter = next(k for k in order if self.steps[k].waits)
+            order[waiter:waiter + 2] = waiter + 1, waiter
+            return not unknown_difference(self.listed, self.steps, ours, self._theirs_in(order))
+        serial = (self._theirs_in(sorted(order, key=lambda k: self.steps[k].session == last)) for last in "ba")
+        return condition == known.SERIAL and any(
+            len(ours) == len(theirs) and all(map(_alike, ours, theirs)) for theirs in serial)
+
+    def _theirs_in(self, order: list[int]) -> list[str]:
+        """Plays the steps in another order, in which none waits. Returns the outcomes in the original order."""
+        found = self.play_theirs([self.steps[k]._replace(waits=False) for k in order])
+        return [text for _, text in sorted(zip(order, found))] + found[len(order):]
+
+
+def report(findings: Findings, seed: int, steps: list[Step], verdict: Verdict) -> None:
+    look, ours, theirs = verdict
     findings.looks[look] += 1
     if findings.looks[look] > findings.chosen.same:
         return

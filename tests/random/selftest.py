@@ -1,16 +1,19 @@
 #!/usr/bin/python3
 """The random tests' own parts: what they make follows from the seed, small is small, and a difference is seen."""
 
+import pathlib
 import random
 import struct
 import unittest
 from typing import Optional, Sequence
 
 from compare import Answer, difference
+from forbidden_tables import plan_explains
 from grammar.blocks import World, random_blocks
 from grammar.schema import random_tables
-from known import Entry
+from known import Entry, Known
 from protocol_script import random_script
+from random_rivals import Judge, Step
 from shrink import fewer, shrink
 
 
@@ -56,6 +59,62 @@ class Compare(unittest.TestCase):
         self.assertTrue(entry.matches({"kind": "rows", "statement": "SELECT count(*)"}))
         self.assertFalse(entry.matches({"kind": "order of rows", "statement": "SELECT count(*)"}))
         self.assertFalse(entry.matches({"kind": "rows", "statement": "SELECT 1"}))
+
+
+class PlantedFaults(unittest.TestCase):
+    """The committed list accepts the differences that it names, and not the faults that resemble them."""
+
+    known = Known(pathlib.Path(__file__).with_name("known_differences.txt"))
+    denied = "ERROR 42501: permission denied for table t0"
+
+    def excuses(self, kind: str, statement: str, ours: str, theirs: str, plan: str = "Seq Scan on t0") -> bool:
+        texts = {"kind": kind, "look": kind, "statement": statement, "ours": ours, "theirs": theirs}
+        return bool(self.known.find(texts, lambda condition: plan_explains(condition, texts, lambda _: [[plan]])))
+
+    def accepts(self, level: str, ours: list[str], theirs: list[str], late: list[str],
+                replayed: Optional[list[str]] = None) -> bool:
+        """Results are b's outcome and the final rows. `late` are PostgreSQL's if b runs after a."""
+        steps = [Step("a", f"BEGIN ISOLATION LEVEL {level}"), Step("a", "first"), Step("b", "second", waits=True),
+                 Step("a", "COMMIT")]
+
+        def results(order: list[Step], of_b: list[str]) -> list[str]:
+            return [of_b[0] if step.session == "b" else step.text for step in order] + of_b[1:]
+
+        judge = Judge(self.known, steps, lambda order: results(order, replayed or ours),
+                      lambda order: results(order, late if order[-1].session == "b" else theirs))
+        return not judge.verdict(results(steps, ours), results(steps, theirs))
+
+    def test_rows_of_no_serial_order(self) -> None:
+        early, late = ["UPDATE 1", "[1]"], ["UPDATE 1", "[2]"]
+        self.assertTrue(self.accepts("SERIALIZABLE", late, early, late))
+        self.assertFalse(self.accepts("SERIALIZABLE", ["UPDATE 1", "[3]"], early, late))
+
+    def test_an_orphan(self) -> None:
+        inserted, refused = ["INSERT 0 1", "[7]"], ['23503 Key (parent)=(7) is not present in table "routes".']
+        self.assertTrue(self.accepts("READ COMMITTED", inserted, refused, late=inserted))
+        self.assertFalse(self.accepts("READ COMMITTED", inserted, refused, late=refused))
+
+    def test_a_race_that_a_replay_does_not_show(self) -> None:
+        right, late = ["UPDATE 1", "[2]"], ["UPDATE 2", "[3]"]
+        self.assertTrue(self.accepts("READ COMMITTED", late, right, late, replayed=right))
+        self.assertFalse(self.accepts("READ COMMITTED", late, right, late))
+        self.assertFalse(self.accepts("READ COMMITTED", ["UPDATE 1", "[1]"], right, late, replayed=right))
+
+    def test_a_forbidden_read(self) -> None:
+        kind = "answer instead of an error"
+        self.assertTrue(self.excuses(kind, "WITH w AS (TABLE t0) SELECT 1", "SELECT 1", self.denied, "Result"))
+        self.assertFalse(self.excuses(kind, "WITH w AS (TABLE t0) TABLE w", "SELECT 1", self.denied))
+        self.assertFalse(self.excuses(kind, "WITH w AS (TABLE t0) TABLE t0", "SELECT 1", self.denied))
+
+    def test_a_false_denial(self) -> None:
+        kind = "error instead of an answer"
+        self.assertTrue(self.excuses(kind, "SELECT false AND EXISTS (TABLE t0)", self.denied, "SELECT 1", "Result"))
+        self.assertFalse(self.excuses(kind, "SELECT EXISTS (TABLE t0)", self.denied, "SELECT 1"))
+        self.assertFalse(self.excuses(kind, "SELECT FROM t0 WHERE false", self.denied, "SELECT 0", "Result"))
+
+    def test_lack_of_memory_and_a_crash(self) -> None:
+        self.assertFalse(self.excuses("error instead of an answer", "TABLE t0", "ERROR 53200: out of memory", ""))
+        self.assertFalse(self.excuses("crash", "FETCH PRIOR c", "", "ERROR 55000: cursor can only scan forward"))
 
 
 class Shrink(unittest.TestCase):

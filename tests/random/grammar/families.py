@@ -7,6 +7,11 @@ _UPDATES = ("", "", " ON UPDATE CASCADE", " ON UPDATE SET NULL", " ON UPDATE SET
 _LATE = ("", "", "", " DEFERRABLE", " DEFERRABLE INITIALLY DEFERRED")
 NAMES = ("family", "members", "friends")
 ROWS = tuple(f"SELECT * FROM {name} ORDER BY 1, 2, 3" for name in NAMES)
+_REFERENCES = (("members", "family", "family"), ("members", "chief", "members"), ("friends", "one", "members"),
+               ("friends", "other", "members"))
+ORPHANS = " UNION ALL ".join(
+    f"SELECT '{child}', id FROM {child} c WHERE c.{key} NOT IN (SELECT id FROM {parent}) AND c.{key} IS NOT NULL"
+    for child, key, parent in _REFERENCES)
 
 
 def _how(rng: random.Random) -> str:
