@@ -8,6 +8,7 @@ if(TARGET dbserver AND TARGET dbctl)
   set_tests_properties(bench_smoke PROPERTIES LABELS cluster TIMEOUT 300 COST 300 SKIP_RETURN_CODE 77
     ENVIRONMENT "ORRERY_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONDONTWRITEBYTECODE=1")
 endif()
+add_test(NAME release_profile COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/check_profile.py)
 add_test(NAME postgresql_page COMMAND ${CMAKE_SOURCE_DIR}/tools/write_differences.py --check)
 
 foreach(name lint_records dev_commands)
