@@ -22,12 +22,12 @@ class LintRecords(unittest.TestCase):
         self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         for directory in ("tools/lint", "tools/dev", "proto"):
             shutil.copytree(ROOT / directory, self.tree / directory)
-        for name in (".clang-tidy", ".flake8"):
+        for name in (".clang-format", ".clang-tidy", ".flake8"):
             shutil.copy(ROOT / name, self.tree)
         for name, text in FILES.items():
             self.write(name, text)
         self.command("git init -q && git add . && tools/lint/complete.sh --record")
-        self.assertIn("checking 1 C++", self.command("tools/lint/check.sh --record"))
+        self.assertIn("checking 3 C++", self.command("tools/lint/check.sh --record"))
         shutil.rmtree(self.tree / "build")
 
     def write(self, name, text):
@@ -55,6 +55,19 @@ class LintRecords(unittest.TestCase):
             output = self.command("tools/lint/check.sh --record", 1)
             for finding in ("changed_file", "new_file", "F401"):
                 self.assertIn(finding, output)
+
+    def test_headers_layout_and_locks_are_checked_except_in_older_files(self):
+        self.write("src/shop/name.h", "struct bad_name {};\n")
+        self.write("src/shop/layout.cc", "int  Layout( );\n")
+        self.write("src/shop/lock.h", 'struct [[clang::capability("mutex")]] Mutex {};\nextern Mutex mutex;\n'
+                   "extern int count __attribute__((guarded_by(mutex)));\ninline int Count() { return count; }\n")
+        self.command("clang-format-14 -i src/shop/lock.h")
+        output = self.command("tools/lint/check.sh", 1)
+        for finding in ("bad_name", "layout.cc: error: not formatted", "requires holding mutex"):
+            self.assertIn(finding, output)
+        self.write("tools/lint/older_files.txt", "src/shop/name.h\nsrc/shop/layout.cc\nsrc/shop/lock.h\n")
+        self.write("src/shop/user.h", '#include "shop/lock.h"\n#include "shop/name.h"\n')
+        self.command("tools/lint/check.sh")
 
     def test_a_removed_include_is_a_change(self):
         self.write("src/shop/total.cc", FILES["src/shop/total.cc"].replace('#include "shop/tax.h"\n', ""))

@@ -16,7 +16,7 @@ PACKAGES=(clang-19 libstdc++-12-dev binutils cmake ninja-build ccache mold pkg-c
   postgresql-15 postgresql-client-15 python3 procps tzdata util-linux)
 # What tests/cluster/harness needs, which the benchmarks also use. tests/needs.txt lists the packages of each test.
 HARNESS_PACKAGES=(iproute2)
-LINTERS=(clang-14 clang-tidy-14 flake8 mypy)
+LINTERS=(clang-14 clang-format-14 clang-tidy-14 flake8 mypy)
 # For the presets other than the default: the linker, the runtimes of sanitizers and profiles, and their tools.
 LLVM_PACKAGES=(lld-19 libclang-rt-19-dev llvm-19)
 

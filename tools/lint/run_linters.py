@@ -1,8 +1,10 @@
-"""Runs clang-tidy on C++ sources, flake8 on Python files, and mypy on those outside tests/. The files listed in
-tools/lint/older_files.txt are exempt, and tools/lint/passed.txt lists the files that have passed."""
+"""Runs clang-format and clang-tidy on C++ sources and headers, flake8 on Python files, and mypy on those outside
+tests/. The files listed in tools/lint/older_files.txt are exempt, and tools/lint/passed.txt lists the files that have
+passed."""
 
 import argparse
 import collections
+import json
 import os
 import pathlib
 import re
@@ -14,9 +16,10 @@ import checks
 import unity_groups
 from records import Records
 
-# The sources are included by a generated file, so clang-tidy regards them as headers.
-CLANG_TIDY = ["clang-tidy-14", "--quiet", "--config-file=.clang-tidy", "--checks=-bugprone-suspicious-include",
-              r"--header-filter=\.cc$"]
+CLANG_TIDY = ["clang-tidy-14", "--quiet", "--config-file=.clang-tidy",
+              "--checks=-bugprone-suspicious-include,clang-diagnostic-thread-safety*"]
+# Their macros or private names conflict with those of other libraries.
+CONFLICTING_HEADERS = ("src/sql/parser/", "src/sql/types/", "tests/")
 FINDING = re.compile(r"^(.+?):\d+:\d+: (?:error|warning): ", re.MULTILINE)
 
 
@@ -27,17 +30,24 @@ def library_of(path: str) -> pathlib.Path:
 def groups_of(paths: list[str]) -> list[list[str]]:
     """Groups sources as the build does. Most of clang-tidy's time goes into headers, which a group reads once."""
     libraries = collections.defaultdict(list)
+    headers = collections.defaultdict(list)
     for path in paths:
-        libraries[library_of(path)].append(pathlib.Path(path))
+        if path.endswith(".cc"):
+            libraries[library_of(path)].append(pathlib.Path(path))
+        else:
+            headers[library_of(path) if path.startswith(CONFLICTING_HEADERS) else None].append(path)
     groups = [list(map(str, group)) for sources in libraries.values() for group in unity_groups.divide(sources)]
-    return sorted(groups, key=len, reverse=True)
+    return sorted([*groups, *headers.values()], key=len, reverse=True)
 
 
 def check_group(group: list[str], flags: list[str], records: Records) -> bool:
+    # A generated file includes the group, so clang-tidy also regards the sources as headers.
+    command = [*CLANG_TIDY, f"--header-filter=[.]{group[0].rpartition('.')[2]}$",
+               f"--line-filter={json.dumps([{'name': path} for path in group])}"]
     with tempfile.NamedTemporaryFile("w", suffix=".cc") as unit:
         unit.writelines(f'#include "{checks.ROOT / path}"\n' for path in group)
         unit.flush()
-        result = subprocess.run([*CLANG_TIDY, unit.name, "--", *flags], capture_output=True, text=True)
+        result = subprocess.run([*command, unit.name, "--", *flags, "-Wthread-safety"], capture_output=True, text=True)
     output = result.stdout.replace(f"{checks.ROOT}/", "")
     if "[clang-diagnostic-error]" in output and len(group) > 1:
         # The sources may conflict only with each other, as two programs do.
@@ -54,11 +64,22 @@ def check_group(group: list[str], flags: list[str], records: Records) -> bool:
     return result.returncode == 0
 
 
+def is_formatted(path: str) -> bool:
+    """The layout of a generated table is that of its generator."""
+    text = pathlib.Path(path).read_bytes()
+    if text.startswith(b"// Generated ") or subprocess.check_output(["clang-format-14", path]) == text:
+        return True
+    print(f"{path}: error: not formatted; run ./dev fmt", flush=True)
+    return False
+
+
 def check_cpp(paths: list[str], options: argparse.Namespace, records: Records) -> bool:
     pending = checks.pending(paths, pathlib.Path(".clang-tidy").read_bytes(), records, options)
     print(f"lint: checking {len(pending)} C++ files", flush=True)
     flags = checks.compiler_flags(options.directory / "proto") if pending else []
-    return checks.all_pass(lambda group: check_group(group, flags, records), groups_of(pending))
+    formatted = list(filter(is_formatted, pending))
+    passed = checks.all_pass(lambda group: check_group(group, flags, records), groups_of(formatted))
+    return passed and formatted == pending
 
 
 def check_python(paths: list[str], options: argparse.Namespace, records: Records) -> bool:
@@ -84,7 +105,7 @@ def main() -> int:
     exempt = set(pathlib.Path("tools/lint/older_files.txt").read_text(encoding="utf-8").splitlines())
     paths = options.files or [path for path in checks.all_files() if path not in exempt]
     results = [check_python([path for path in paths if path.endswith(".py")], options, records),
-               check_cpp([path for path in paths if path.endswith(".cc")], options, records)]
+               check_cpp([path for path in paths if path.endswith((".cc", ".h"))], options, records)]
     if options.record:
         records.write_committed()
     return 0 if all(results) else 1
