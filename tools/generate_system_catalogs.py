@@ -12,7 +12,7 @@ import re
 import subprocess
 
 from generate_sql_catalogue import (ANY_RANGE, ARRAYS, JSON, JSON_ARRAYS, PSEUDO_TYPES, RANGE_ARRAYS, RANGES, SCALAR_ARRAYS,
-                                    SCALARS, DOCUMENTS)
+                                    SCALARS, DOCUMENTS, CURSORS)
 
 SOURCES = pathlib.Path(__file__).resolve().parent.parent / "src" / "sql" / "catalog" / "system_views"
 TYPES = (16, 17, 18, 19, 20, 21, 23, 24, 25, 26, 700, 701, 1042, 1043, 1082, 1083, 1114, 1184, 1186, 1700, 2205, 2206) + SCALARS
@@ -23,10 +23,11 @@ LEFT_OUT = ("^(pg_backend_memory|pg_shmem|pg_stat_progress_(analyze|basebackup|c
 CLASSES = (f"(opcmethod in (403, 405) and opcintype in {TYPES + JSON + ANY_RANGE} "
            "or opcmethod = 2742 and opcname in ('array_ops', 'jsonb_ops', 'jsonb_path_ops', 'tsvector_ops'))")
 # Of extensions, which number their rows anew in each database.
-MORE = {"pg_opfamily": ["14471|2742|gin_trgm_ops|11|10"], "pg_opclass": ["14470|2742|gin_trgm_ops|11|10|14471|25|false|23"]}
+MORE = {"pg_opfamily": ["14471|2742|gin_trgm_ops|11|10"], "pg_opclass": ["14470|2742|gin_trgm_ops|11|10|14471|25|false|23"],
+        "pg_language": ["13567|plpgsql|10|true|true|0|0|0|~"]}
 CONSTANT = {  # relation: condition
     "pg_am": "true", "pg_language": "lanname <> 'plpgsql'", "pg_tablespace": "true",
-    "pg_type": f"oid in {PROVIDED_TYPES}",
+    "pg_type": f"oid in {PROVIDED_TYPES + CURSORS}",
     "pg_opfamily": f"oid in (select opcfamily from pg_opclass where {CLASSES})",
     "pg_opclass": CLASSES,
     "pg_ts_config": "true", "pg_ts_dict": "true",
