@@ -1,4 +1,4 @@
-"""The machine's lock, and the stability of unity groups."""
+"""The machine's lock, the summary of failed tests, and the stability of unity groups."""
 
 import os
 import pathlib
@@ -35,6 +35,14 @@ class DevCommands(unittest.TestCase):
     def test_a_process_that_outlives_its_command_holds_no_lock(self):
         process = self.start("locked first bash -c 'cat <&0 &'; locked second echo done")
         self.assertEqual(process.stdout.readline(), "done\n")
+
+    def test_failed_tests_are_summarised(self):
+        (self.directory / "CTestTestfile.cmake").write_text(
+            'add_test(good true)\nadd_test(bad sh -c "echo bad: seed 42; echo FAILED: a lost row; seq 100; false")\n')
+        report = self.directory / "report.xml"
+        subprocess.run(["ctest", "--test-dir", self.directory, "--output-junit", report], capture_output=True)
+        summary = subprocess.check_output([unity_groups.ROOT / "tools/dev/failed_tests.py", report], text=True)
+        self.assertRegex(summary, r"^\nFAILED bad \(seed 42\)\n +FAILED: a lost row\n( +\d+\n){11} +100\n$")
 
     def source(self, name, private):
         path = self.directory / f"{name}.cc"

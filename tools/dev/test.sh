@@ -8,8 +8,9 @@ while [ $# -gt 0 ]; do
     -h | --help) echo "usage: ./dev test [--full | --sanitize] [--only REGEX] [--list]
        ./dev test --quick [NAME…]
 Installs what is missing, builds, and runs the tests. --only runs the tests whose name matches, and installs and builds
-only what they need; --list names them. --full also searches seeds for the planted bugs, upgrades a cluster of the last
-release, checks that files include what they use, and enforces bounds on time, which need an otherwise idle machine.
+only what they need; --list names them. --full also runs the long forms of tests, searches seeds for the planted bugs,
+upgrades a cluster of the last release, checks that files include what they use, and enforces bounds on time, which
+need an otherwise idle machine.
 --sanitize runs the unit tests, the SQL logic files and a few simulation seeds under AddressSanitizer and
 UndefinedBehaviorSanitizer, and the tests of the runtime under ThreadSanitizer.
 --quick runs the unit tests of the SQL layers and the SQL logic files on one node, or only the tests and files named:
@@ -53,7 +54,7 @@ elif [ -n "$quick" ]; then
   only='^sql_|^cluster_sql_logic_one_node$'
 fi
 selection=()
-[ -n "$full" ] || selection+=(-LE full)
+if [ -n "$full" ]; then export ORRERY_TEST_LONG=1; else selection+=(-LE full); fi
 [ -z "$only" ] || selection+=(-R "$only")
 [ -z "$list" ] || exec ctest --test-dir "$tests" -N "${selection[@]}" -FS all_programs 2>/dev/null
 packages=$("$ROOT/tools/dev/test_needs.py" packages "$tests" "${selection[@]}")
@@ -95,23 +96,31 @@ say "Programs are built after $(($(date +%s) - started)) s. Testing:"
 # Clusters that share a disk delay each other's syncs by seconds, which costs their ranges the leases.
 memory_holds_stores() {
   local needed_kib=$((4 * 1024 * 1024 * $(nproc)))
-  [ -w /dev/shm ] && ! findmnt -n -O noexec /dev/shm >/dev/null &&
+  [ -w /dev/shm ] && ! findmnt -n -O +noexec /dev/shm >/dev/null &&
     [ "$(df --output=avail /dev/shm | tail -1)" -ge "$needed_kib" ] &&
     [ "$(awk '/^MemAvailable/ {print $2}' /proc/meminfo)" -ge $((2 * needed_kib)) ]
 }
 if memory_holds_stores; then export ORRERY_TEST_FOLDERS=${ORRERY_TEST_FOLDERS:-/dev/shm}; fi
-run_tests() { locked "the tests" ctest --test-dir "$tests" --output-on-failure "${selection[@]}" "$@"; }
+reports=() failed=""
+run_tests() {
+  reports+=("$tests/Testing/report${#reports[@]}.xml")
+  rm -f "${reports[-1]}"
+  locked "the tests" ctest --test-dir "$tests" --output-on-failure --output-junit "${reports[-1]}" \
+    --test-output-truncation middle "${selection[@]}" "$@" || failed=1
+}
 # More at a time than there are CPUs: many tests wait for a node to stop or to return.
 jobs=$((3 * $(nproc)))
 if [ -z "$full" ]; then
   run_tests --no-tests=error -j "$jobs"
 else
   [[ $(ctest --test-dir "$tests" -N "${selection[@]}" 2>&1) != *"Total Tests: 0"* ]] || die "no test matches '$only'"
-  failed=""
-  run_tests --no-tests=ignore -LE timed -j "$jobs" || failed=1
+  run_tests --no-tests=ignore -LE timed -j "$jobs"
   say "Tests with bounds on time, one by one and on the disk:"
   unset ORRERY_TEST_FOLDERS
-  ORRERY_TEST_TIMED=1 run_tests --no-tests=ignore -L timed || failed=1
-  [ -z "$failed" ] || die "tests have failed"
+  ORRERY_TEST_TIMED=1 run_tests --no-tests=ignore -L timed
+fi
+if [ -n "$failed" ]; then
+  "$ROOT/tools/dev/failed_tests.py" "${reports[@]}"
+  die "tests have failed after $(($(date +%s) - started)) s"
 fi
 say "Finished after $(($(date +%s) - started)) s."
