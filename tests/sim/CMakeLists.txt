@@ -7,56 +7,43 @@ add_subdirectory(upgrade)
 # Long tests begin first (COST), so that the last minute has work for all processors.
 set(run_sim ${ORRERY_STEP_BACK} $<TARGET_FILE:dbserver> sim)
 
-# Whole clusters under faults: 500 seeds in all, each its own cluster, workload and faults.
-foreach(part 1..50 51..100)
-  foreach(workload bank register load schema backup)
-    string(REPLACE ".." "_" name ${part})
-    add_test(NAME sim_${workload}_${name} COMMAND ${run_sim} --seeds=${part} --nodes=3 --workload=${workload})
-    set_tests_properties(sim_${workload}_${name} PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
-  endforeach()
+# sim_test(NAME SEEDS LAST OPTION…): ./dev test runs the SEEDS (A..B), and --full also those from there to LAST.
+function(sim_test name seeds last)
+  string(REGEX MATCH "[0-9]+$" next ${seeds})
+  math(EXPR next "${next} + 1")
+  add_test(NAME sim_${name} COMMAND ${run_sim} --seeds=${seeds} ${ARGN})
+  add_test(NAME sim_${name}_long COMMAND ${run_sim} --seeds=${next}..${last} ${ARGN})
+  set_tests_properties(sim_${name} PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
+  set_tests_properties(sim_${name}_long PROPERTIES TIMEOUT 3600 COST 150 LABELS "sim;full")
+endfunction()
+
+# Whole clusters under faults. Each seed has its own cluster and faults.
+foreach(workload bank register schema backup)
+  sim_test(${workload} 1..20 100 --workload=${workload})
 endforeach()
-set_tests_properties(sim_bank_51_100 sim_register_51_100 sim_load_51_100 sim_schema_51_100 sim_backup_51_100
-  PROPERTIES LABELS "sim;full")
+sim_test(load 1..10 100 --workload=load)
 
 # The archive, and restores of random moments.
-add_test(NAME sim_archive COMMAND ${run_sim} --seeds=1..40 --nodes=3 --workload=archive)
-set_tests_properties(sim_archive PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
+sim_test(archive 1..15 40 --workload=archive)
 
 # A row as a lock, while leases are lost and moved.
-add_test(NAME sim_ledger COMMAND ${run_sim} --seeds=1..30 --nodes=3 --workload=ledger)
-add_test(NAME sim_reports COMMAND ${run_sim} --seeds=1..20 --nodes=3 --workload=reports)
-set_tests_properties(sim_ledger sim_reports PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
+sim_test(ledger 1..15 30 --workload=ledger)
+sim_test(reports 1..8 20 --workload=reports)
 
-# Online schema changes under writes.
-add_test(NAME sim_migration COMMAND ${run_sim} --seeds=1..30 --workload=migration --duration=4)
-set_tests_properties(sim_migration PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
-set(run_feed ${run_sim} --workload=feed --nodes=4 --nemesis=split,merge,move,crash,partition --duration=4)
-add_test(NAME sim_feed COMMAND ${run_feed} --seeds=1..6)
-set_tests_properties(sim_feed PROPERTIES TIMEOUT 600 LABELS sim)
-add_test(NAME sim_feed_long COMMAND ${run_feed} --seeds=7..300)
-set_tests_properties(sim_feed_long PROPERTIES TIMEOUT 3600 LABELS "sim;full")
-foreach(workload publication cold)
-  set(run ${run_sim} --workload=${workload} --nodes=4 --nemesis=split,merge,move,crash,partition --duration=4)
-  add_test(NAME sim_${workload} COMMAND ${run} --seeds=1..4)
-  set_tests_properties(sim_${workload} PROPERTIES TIMEOUT 600 LABELS sim)
-  add_test(NAME sim_${workload}_long COMMAND ${run} --seeds=5..100)
-  set_tests_properties(sim_${workload}_long PROPERTIES TIMEOUT 3600 LABELS "sim;full")
-endforeach()
-add_test(NAME sim_migration_long COMMAND ${run_sim} --seeds=31..1000 --workload=migration --duration=4)
-set_tests_properties(sim_migration_long PROPERTIES TIMEOUT 3600 COST 150 LABELS "sim;full")
+# Online schema changes and the consumers of changes, under writes.
+sim_test(migration 1..10 1000 --workload=migration --duration=4)
+set(range_faults --nodes=4 --nemesis=split,merge,move,crash,partition --duration=4)
+sim_test(feed 1..6 300 --workload=feed ${range_faults})
+sim_test(publication 1..4 100 --workload=publication ${range_faults})
+sim_test(cold 1..4 100 --workload=cold ${range_faults})
 
 # The workloads and checkers of the fault suite, and a user's SQL.
 foreach(workload append register redis set long-fork monotonic mutex keys trigger outcomes bank orders tpcc ycsb)
-  add_test(NAME sim_sql_${workload} COMMAND ${run_sim} --seeds=1..3 --workload=sql-${workload} --duration=4)
-  set_tests_properties(sim_sql_${workload} PROPERTIES TIMEOUT 600 LABELS sim)
+  sim_test(sql_${workload} 1..2 3 --workload=sql-${workload} --duration=4)
 endforeach()
 set_tests_properties(sim_sql_orders PROPERTIES LABELS "sim;full")
-set(run_zones ${run_sim} --workload=sql-stale --nodes=6 --nemesis=zone,split,merge,move,crash,clock --duration=4
+sim_test(zones 1..3 1000 --workload=sql-stale --nodes=6 --nemesis=zone,split,merge,move,crash,clock --duration=4
   --pace=200)
-add_test(NAME sim_zones COMMAND ${run_zones} --seeds=1..5)
-set_tests_properties(sim_zones PROPERTIES TIMEOUT 600 LABELS sim)
-add_test(NAME sim_zones_long COMMAND ${run_zones} --seeds=6..1000)
-set_tests_properties(sim_zones_long PROPERTIES TIMEOUT 3600 COST 150 LABELS "sim;full")
 add_test(NAME sim_own_sql COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_own_sql.py $<TARGET_FILE:dbserver>)
 set_tests_properties(sim_own_sql PROPERTIES TIMEOUT 600 LABELS sim)
 
@@ -67,9 +54,8 @@ foreach(workload bank ledger schema backup)
 endforeach()
 
 # Nodes that have no replica of what their clients read.
-add_test(NAME sim_cache COMMAND ${run_sim} --seeds=1..50 --nodes=3 --workload=cache)
-add_test(NAME sim_cache_five_nodes COMMAND ${run_sim} --seeds=1..30 --nodes=5 --workload=cache)
-set_tests_properties(sim_cache sim_cache_five_nodes PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
+sim_test(cache 1..12 50 --workload=cache)
+sim_test(cache_five_nodes 1..6 30 --nodes=5 --workload=cache)
 
 # One node, whose transactions over several ranges commit in one phase.
 foreach(workload bank register)
@@ -78,11 +64,8 @@ foreach(workload bank register)
 endforeach()
 
 # Ranges that different nodes lead, so that nearly all commits are parallel ones.
-add_test(NAME sim_bank_spread COMMAND ${run_sim} --seeds=4000001..4000034 --nodes=5 --workload=bank --stack=kv --spread
-                                      --duration=4)
-add_test(NAME sim_register_spread COMMAND ${run_sim} --seeds=4000151..4000223 --nodes=3 --workload=register --stack=kv
-                                          --spread --duration=4)
-set_tests_properties(sim_bank_spread sim_register_spread PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
+sim_test(bank_spread 4000001..4000012 4000034 --nodes=5 --workload=bank --stack=kv --spread --duration=4)
+sim_test(register_spread 4000151..4000175 4000223 --workload=register --stack=kv --spread --duration=4)
 
 # Ranges split, merge and move while nodes fail.
 foreach(run "bank 1..15" "register 16..30" "backup 31..50")
@@ -110,9 +93,8 @@ add_test(NAME sim_old_copies COMMAND ${run_sim} --seeds=1..20 --workload=registe
 set_tests_properties(sim_old_copies PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
 
 # A node runs twice; and what operators and machines do besides all other faults.
-add_test(NAME sim_twins COMMAND ${run_sim} --seeds=1..20 --workload=register --nemesis=twin --duration=16)
-add_test(NAME sim_operation COMMAND ${run_sim} --seeds=1..40 --workload=bank --nemesis=operation --duration=12)
-set_tests_properties(sim_twins sim_operation PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
+sim_test(twins 1..8 20 --workload=register --nemesis=twin --duration=16)
+sim_test(operation 1..15 40 --workload=bank --nemesis=operation --duration=12)
 
 # Data that one node's disk does not give back.
 add_test(NAME sim_bad_blocks COMMAND ${run_sim} --seeds=1..30 --nemesis=bad-blocks --workload=bank --stack=kv --duration=4)

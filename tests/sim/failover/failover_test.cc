@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "simulator/cluster.h"
+#include "support/repetitions.h"
 
 namespace orrery::cli {
 namespace {
@@ -84,7 +85,7 @@ class Failover : public ::testing::TestWithParam<std::pair<Fault, Duration>> {};
 TEST_P(Failover, TheGapIsShort) {
   const auto [fault, longest] = GetParam();
   const char* count = std::getenv("ORRERY_FAILOVER_SEEDS");
-  const uint64_t seeds = count ? std::strtoull(count, nullptr, 10) : 8;
+  const uint64_t seeds = count ? std::strtoull(count, nullptr, 10) : Repetitions(8);
   std::vector<int64_t> gaps;
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
     const Duration gap = FailoverRun(seed).Gap(fault);

@@ -1,6 +1,7 @@
 // Savepoints of clients, and cursors that run while their transaction writes.
 #include <random>
 
+#include "support/repetitions.h"
 #include "unit/kv_client/fixture.h"
 
 namespace orrery::kv {
@@ -112,7 +113,7 @@ TEST_F(SavepointTest, BufferedWritesOutliveTheIntentsThatWereGivenBack) {
 
 // A buffer that is used again after each flush, against a model. Scans cause the flushes.
 TEST_F(SavepointTest, AReusedBufferRollsBackToAnySavepoint) {
-  for (uint32_t seed = 1; seed <= 200; ++seed) {
+  for (uint32_t seed = 1; seed <= Repetitions(200); ++seed) {
     SCOPED_TRACE(seed);
     std::minstd_rand random(seed);
     std::string model(24, '0');

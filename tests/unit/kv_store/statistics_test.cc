@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "orrery/storage/mvcc.h"
+#include "support/repetitions.h"
 #include "unit/kv_store/cluster.h"
 
 namespace orrery::kv {
@@ -96,7 +97,7 @@ TEST(Statistics, AfterALargeDeletionAreCountedAnew) {
 // What was counted of the whole range is no correction for its left half.
 TEST(Statistics, ASplitOutrunsTheRecount) {
   static constexpr int kStarts[] = {0, 40, 120, 180};
-  for (uint64_t seed = 1; seed <= 200; ++seed) {
+  for (uint64_t seed = 1; seed <= Repetitions(200); ++seed) {
     Cluster cluster({.seed = seed, .versions_counted_max = 30, .buggify = true});
     const Status status = cluster.Run([&](const Context& context) -> Status {
       RETURN_IF_ERROR(PutMany(cluster, context, 0, 200));

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "orrery/kv/api/prepared.h"
+#include "support/repetitions.h"
 
 namespace orrery::kv {
 namespace {
@@ -215,10 +216,10 @@ struct History {
 // Every order of six steps: the record is a one-way machine (T13), what a commit answered stays true, a
 // replayed commit gives the same answer, and an aborted transaction never commits afterwards (T16).
 TEST(RecordTest, ExhaustiveSmallStateSpace) {
-  constexpr int kDepth = 6;
+  const int depth = IsLongForm() ? 6 : 5;
   int64_t runs = 0, commits = 0, aborts = 0;
-  std::vector<int> steps(kDepth, 0);
-  for (int i = 0; i < kDepth;) {
+  std::vector<int> steps(depth, 0);
+  for (int i = 0; i < depth;) {
     ++runs;
     History history;
     for (int step : steps) {
@@ -228,9 +229,9 @@ TEST(RecordTest, ExhaustiveSmallStateSpace) {
     commits += history.committed.has_value();
     aborts += history.aborted;
     i = 0;
-    while (i < kDepth && ++steps[i] == kStepCount) steps[i++] = 0;
+    while (i < depth && ++steps[i] == kStepCount) steps[i++] = 0;
   }
-  EXPECT_EQ(runs, 1'000'000);
+  EXPECT_EQ(runs * (IsLongForm() ? 1 : kStepCount), 1'000'000);
   EXPECT_GT(commits, runs / 10);
   EXPECT_GT(aborts, runs / 10);
 }

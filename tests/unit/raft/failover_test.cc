@@ -11,6 +11,7 @@
 
 #include "orrery/raft/memory_storage.h"
 #include "orrery/raft/raw_node.h"
+#include "support/repetitions.h"
 
 namespace orrery::raft {
 namespace {
@@ -132,15 +133,15 @@ class Group {
 TEST(Failover, AnotherLeadsSoonAfterTheLeaderDied) {
   for (const uint64_t voters : {3, 5}) {
     std::vector<int64_t> gaps;
-    for (uint64_t seed = 1; seed <= 300; ++seed) {
+    for (uint64_t seed = 1; seed <= Repetitions(300); ++seed) {
       gaps.push_back(Group(seed, voters).Gap().count() / 1'000'000);
       ASSERT_LT(gaps.back(), 2000) << "ms; seed " << seed << ", " << voters << " voters";
     }
     std::sort(gaps.begin(), gaps.end());
-    std::cout << voters << " voters, ms: median " << gaps[150] << ", 90 % " << gaps[270] << ", 99 % " << gaps[297] << ", most "
-              << gaps[299] << "\n";
-    EXPECT_LT(gaps[150], 1250);
-    EXPECT_LT(gaps[297], 1700);
+    std::cout << voters << " voters, ms: median " << gaps[gaps.size() / 2] << ", 90 % " << gaps[gaps.size() * 9 / 10]
+              << ", 99 % " << gaps[gaps.size() * 99 / 100] << ", most " << gaps.back() << "\n";
+    EXPECT_LT(gaps[gaps.size() / 2], 1250);
+    EXPECT_LT(gaps[gaps.size() - 3], 1700);
   }
 }
 

@@ -4,6 +4,7 @@
 
 #include <cstdlib>
 
+#include "support/repetitions.h"
 #include "unit/raft/cluster_sim.h"
 
 namespace orrery::raft::test {
@@ -14,7 +15,7 @@ TEST(RandomCluster, InvariantsHoldUnderFaults) {
   const char* count = std::getenv("ORRERY_RAFT_SEEDS");
   const char* first = std::getenv("ORRERY_RAFT_FIRST_SEED");
   const uint64_t begin = first ? std::strtoull(first, nullptr, 10) : 1;
-  const uint64_t end = begin + (count ? std::strtoull(count, nullptr, 10) : 120);
+  const uint64_t end = begin + (count ? std::strtoull(count, nullptr, 10) : Repetitions(120));
   SimCounts counts;
   for (uint64_t seed = begin; seed < end; ++seed) {
     ClusterSim sim(seed, counts);
@@ -31,18 +32,18 @@ TEST(RandomCluster, InvariantsHoldUnderFaults) {
             << " quiet_refusals=" << counts.quiet_refusals << "\n";
   if (end - begin < 100) return;
   // Not vacuous (H4).
-  EXPECT_GT(counts.elections, 500);
-  EXPECT_GT(counts.applied, 10'000);
-  EXPECT_GT(counts.joint, 100);
-  EXPECT_GT(counts.snapshots, 100);
-  EXPECT_GT(counts.crashes, 500);
-  EXPECT_GT(counts.transfers, 100);
-  EXPECT_GT(counts.lease_reads, 10'000);
-  EXPECT_GT(counts.index_reads, 1'000);
-  EXPECT_GT(counts.takeovers_after_reads, 100);
-  EXPECT_GT(counts.takeovers_below_promise, 30);
-  EXPECT_GT(counts.quiet_leaders, 200);
-  EXPECT_GT(counts.quiet_followers, 300);
+  EXPECT_GT(counts.elections, int(Repetitions(500)));
+  EXPECT_GT(counts.applied, int(Repetitions(10'000)));
+  EXPECT_GT(counts.joint, int(Repetitions(100)));
+  EXPECT_GT(counts.snapshots, int(Repetitions(100)));
+  EXPECT_GT(counts.crashes, int(Repetitions(500)));
+  EXPECT_GT(counts.transfers, int(Repetitions(100)));
+  EXPECT_GT(counts.lease_reads, int(Repetitions(10'000)));
+  EXPECT_GT(counts.index_reads, int(Repetitions(1'000)));
+  EXPECT_GT(counts.takeovers_after_reads, int(Repetitions(100)));
+  EXPECT_GT(counts.takeovers_below_promise, int(Repetitions(30)));
+  EXPECT_GT(counts.quiet_leaders, int(Repetitions(200)));
+  EXPECT_GT(counts.quiet_followers, int(Repetitions(300)));
 }
 
 }  // namespace

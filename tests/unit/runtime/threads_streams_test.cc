@@ -11,6 +11,7 @@
 #include "runtime/threads/fibers.h"
 #include "runtime/threads/socket_stream.h"
 #include "runtime/threads/stream_server.h"
+#include "support/repetitions.h"
 #include "unit/runtime/stream_echo.h"
 #include "unit/runtime/test_certificates.h"
 
@@ -74,13 +75,14 @@ INSTANTIATE_TEST_SUITE_P(All, Streams, ::testing::Values(kThreads, kFibers, kTls
 
 TEST_P(Streams, ServesManyStreamsOnFewThreads) {
   std::vector<Client> clients;
-  for (int i = 0; i < 1000; ++i) clients.push_back(Connect());
+  const size_t count = GetParam() == kTls ? Repetitions(1000) : 1000;  // handshakes are slow
+  for (size_t i = 0; i < count; ++i) clients.push_back(Connect());
   for (int round = 0; round < 3; ++round)
     for (size_t i = 0; i < clients.size(); ++i)
       ASSERT_EQ(Say(clients[i], "echo " + std::to_string(i)), std::to_string(i));
-  EXPECT_EQ(server_->stream_count(), 1000u);
+  EXPECT_EQ(server_->stream_count(), count);
   // Two run and one watches; a busy machine that stops a thread for some ms makes the watcher send another.
-  EXPECT_LT(threads(), clients.size() / 20);
+  EXPECT_LT(threads(), 50u);
   for (auto& client : clients) EXPECT_EQ(Say(client, "close"), "<end>");
   server_->Join();  // all have ended: nothing to wait for, with the context alive
   server_.reset();
@@ -292,7 +294,8 @@ TEST_P(Streams, WhoBlocksLeavesWhatIsReadyToOthers) {
 TEST_P(Streams, ManyWaitAtOnce) {
   std::vector<Client> waiting;
   for (int round = 0; round < 2; ++round) {
-    const size_t count = internal::kFibersWork && GetParam() ? 600 : 100;
+    const size_t on_fibers = GetParam() == kTls ? Repetitions(600) : 600;
+    const size_t count = internal::kFibersWork && GetParam() ? on_fibers : 100;
     for (size_t i = waiting.size(); i < count; ++i) waiting.push_back(Connect());
     for (Client& client : waiting) ASSERT_TRUE(client.stream->Write(root_, "wait\n").ok());
     ASSERT_TRUE(world_.AwaitWaiting(root_.WithTimeout(30s), int(count)).ok());

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "support/repetitions.h"
 #include "unit/sql_indexes/indexed_tables.h"
 
 namespace orrery::sql {
@@ -185,11 +186,11 @@ std::string Shown(const std::vector<IndexDescriptor>& indexes) {
 }
 
 TEST(SameRowsTest, WithAndWithoutIndexes) {
-  constexpr int kTables = 60;
+  const uint64_t tables = Repetitions(60);
   constexpr int kQueries = 80;
   constexpr int kRows = 200;
   int by_index = 0;
-  for (uint64_t seed = 1; seed <= kTables && !testing::Test::HasFailure(); ++seed) {
+  for (uint64_t seed = 1; seed <= tables && !testing::Test::HasFailure(); ++seed) {
     RandomIndexes random(seed);
     IndexedTables tables;
     const std::vector<IndexedTables::Column> columns = {{"id", oid::kInt4}, {"a", oid::kInt4},
@@ -220,7 +221,7 @@ TEST(SameRowsTest, WithAndWithoutIndexes) {
                                                           << Shown(indexes) << Shown(answer.plan);
     }
   }
-  EXPECT_GT(by_index, kTables * kQueries / 4);
+  EXPECT_GT(by_index, int(tables) * kQueries / 4);
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include "storage/engine/absent_keys.h"
 #include "storage/engine/key_intervals.h"
 #include "storage/engine/mvcc_ops.h"
+#include "support/repetitions.h"
 #include "unit/storage_engine/interrupted_engine.h"
 #include "unit/storage_engine/random_ops.h"
 
@@ -95,7 +96,7 @@ class Interleaving {
 TEST(CachedEngineTest, AnswersAreThoseOfTheEngineUnderInterleavings) {
   uint64_t hits = 0;
   uint64_t absent_answers = 0;
-  for (uint64_t seed = 1; seed <= 4000; ++seed) {
+  for (uint64_t seed = 1; seed <= Repetitions(4000); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Interleaving run(seed, seed % 2 == 0 ? 256 << 10 : 1 << 20);
     run.Run(60);
@@ -103,8 +104,8 @@ TEST(CachedEngineTest, AnswersAreThoseOfTheEngineUnderInterleavings) {
     absent_answers += run.metrics().absent_answers;
     if (::testing::Test::HasFatalFailure()) return;
   }
-  EXPECT_GT(hits, 1000u);
-  EXPECT_GT(absent_answers, 1000u);
+  EXPECT_GT(hits, Repetitions(1000));
+  EXPECT_GT(absent_answers, Repetitions(1000));
 }
 
 TEST(CachedEngineTest, KeepsTheEngineContract) {

@@ -8,6 +8,7 @@
 #include "orrery/storage/engine/overlay_batch.h"
 #include "orrery/storage/load.h"
 #include "storage/engine/rocksdb_store.h"
+#include "support/repetitions.h"
 #include "unit/storage_engine/random_ops.h"
 
 namespace orrery::storage {
@@ -131,7 +132,7 @@ void OpenRocks(Opened& opened) {
 }
 
 TEST(EngineTest, MemoryAndRocksDbAgreeUnderRandomOperations) {
-  for (uint64_t seed = 1; seed <= 6; ++seed) {
+  for (uint64_t seed = 1; seed <= Repetitions(6); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     std::mt19937_64 random(seed);
     Opened rocks;

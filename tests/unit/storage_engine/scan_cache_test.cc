@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "orrery/storage/engine/cached_engine.h"
+#include "support/repetitions.h"
 #include "unit/storage_engine/interrupted_engine.h"
 #include "unit/storage_engine/random_ops.h"
 
@@ -150,14 +151,14 @@ class Interleaving {
 
 TEST(ScanCacheTest, WhatIsKnownIsWhatIsThereUnderInterleavings) {
   uint64_t compared = 0;
-  for (uint64_t seed = 1; seed <= 3000; ++seed) {
+  for (uint64_t seed = 1; seed <= Repetitions(3000); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Interleaving run(seed, seed % 3 == 0 ? 2000 : 1 << 20);
     run.Run(80);
     compared += run.compared();
     if (::testing::Test::HasFatalFailure()) return;
   }
-  EXPECT_GT(compared, 10'000u);
+  EXPECT_GT(compared, Repetitions(10'000));
 }
 
 std::string UserKey(int i) { return std::to_string(100'000 + i); }

@@ -6,6 +6,7 @@
 #include "orrery/storage/engine/cached_engine.h"
 #include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/mvcc.h"
+#include "support/repetitions.h"
 #include "unit/storage_mvcc/some_txn.h"
 
 namespace orrery::storage {
@@ -171,7 +172,7 @@ std::string AllPages(const Reader& reader, std::string start, Timestamp ts, cons
 // Whatever is written, deleted and collected: scans give what a reader without such knowledge gives.
 TEST(DeletedRuns, ScansAreAsWithoutThem) {
   uint64_t passed = 0;
-  for (uint64_t seed = 1; seed <= 60; ++seed) {
+  for (uint64_t seed = 1; seed <= Repetitions(60); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     std::mt19937_64 random(seed);
     MemEngine base;
@@ -209,7 +210,7 @@ TEST(DeletedRuns, ScansAreAsWithoutThem) {
       passed += engine.metrics().deleted_runs;
     }
   }
-  EXPECT_GT(passed, 1000u);
+  EXPECT_GT(passed, Repetitions(1000));
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "orrery/storage/engine/cached_engine.h"
 #include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/mvcc.h"
+#include "support/repetitions.h"
 
 namespace orrery::storage {
 namespace {
@@ -360,7 +361,7 @@ class RandomHistory {
 };
 
 TEST(MvccRandomTest, AgreesWithTheModel) {
-  for (uint64_t seed = 1; seed <= 300; ++seed) {
+  for (uint64_t seed = 1; seed <= Repetitions(300); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     RandomHistory(seed).Run(150);
     if (::testing::Test::HasFatalFailure()) return;
