@@ -33,6 +33,7 @@ PROGRAMS = {
     "pgbouncer": ("/usr/bin/python3", "with_pgbouncer.py"),
     "pgcli": ("/usr/bin/python3", "with_pgcli.py"),
 }
+SHORT_FORM = ("chinook", "django", "sqlalchemy", "activerecord", "knex", "postgres.js", "pg-boss", "pdo", "pgbouncer")
 # These run only if they are named.
 LARGE_PROGRAMS = {
     "mediawiki": ("bash", "with_mediawiki.sh"),
@@ -69,7 +70,7 @@ def play(server, names, output):
 
 
 def test(run):
-    names = run.options.only or list(PROGRAMS)
+    names = run.options.only or list(PROGRAMS if run_module.LONG else SHORT_FORM)
     both = {"PostgreSQL": servers.PostgresServer(run, 1), "OrreryDB": servers.Cluster(run, int(run.options.against))}
     outputs = {name: {} for name in both}
     players = []

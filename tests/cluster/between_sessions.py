@@ -5,7 +5,7 @@ import threading
 import time
 
 from harness import run as run_module, servers, wire
-from harness.run import check, check_time
+from harness.run import check, check_seconds
 from harness.wire import ConnectionLost, NotConnected, ServerError
 
 GONE_SECONDS = 10.0  # until the locks of a killed node are free: those who hold them are taken for dead after five
@@ -178,7 +178,7 @@ def killed_node(run, server):
         begin = time.monotonic()
         second.query("SELECT pg_advisory_lock(9)")
         seconds = time.monotonic() - begin
-        check_time(seconds < GONE_SECONDS, f"the lock of a killed node is free after {seconds:.1f} s")
+        check_seconds(seconds, GONE_SECONDS, f"the lock of a killed node is free after {seconds:.1f} s")
         got = [int(third.next_notification()[2]) for _ in range(said)]
         check(got == list(range(said)), f"of {said} acknowledged notifications these came: {got[:5]} … {got[-5:]}")
         run.say(f"node 1 killed: its lock was free after {seconds:.1f} s, all {said} notifications were heard")

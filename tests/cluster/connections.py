@@ -10,7 +10,7 @@ import struct
 import time
 
 from harness import processes, run as run_module, servers, wire
-from harness.run import check, check_time
+from harness.run import check, check_seconds
 
 CONNECTIONS = 1000
 IDLE_MB_MAX = 40  # of 1,000 connections: the bar of docs/design/performance.md
@@ -51,7 +51,7 @@ def quick(session, what, limit=5.0):
     for _ in range(50):
         check(session.value("SELECT 1") == "1", f"beside {what}: SELECT 1 answers")
     took = time.monotonic() - begin
-    check_time(took < limit, f"beside {what}, 50 statements took {took:.1f} s")
+    check_seconds(took, limit, f"beside {what}, 50 statements took {took:.1f} s")
     return took
 
 

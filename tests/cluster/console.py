@@ -9,7 +9,7 @@ from selenium.webdriver.common.keys import Keys
 
 from harness import servers
 from harness.browser import Browser, add_screenshots_option
-from harness.run import check, check_time, main
+from harness.run import LONG, check, check_seconds, main
 
 MARKUP = "<img src=x onerror=alert(1)>"
 TABLE = f'"{MARKUP}"'
@@ -102,7 +102,7 @@ def grow(run, browser, session):
         start = time.monotonic()
         browser.open(page)
         run.say(f"/{page}: {time.monotonic() - start:.1f} s")
-        check_time(time.monotonic() - start < 5, f"{page} is slow")
+        check_seconds(time.monotonic() - start, 5, f"{page} is slow")
         check(not browser.find(".failure"), browser.text())
         if page in ("tables", "ranges"):
             browser.find("[type=search]")[0].send_keys(str(count - 1))
@@ -114,7 +114,8 @@ def test(run):
     cluster.up()
     with Browser(run) as browser:
         browser.log_in(cluster.nodes[1].http)
-        visit(browser, "empty", lambda texts: texts[0])
+        if LONG:
+            visit(browser, "empty", lambda texts: texts[0])
         session, holder = cluster.session(2, 300), cluster.session(3)
         load(run, session)
         update = f"UPDATE {TABLE} SET v = 1 WHERE k = 'secret1'"
@@ -122,10 +123,11 @@ def test(run):
         with concurrent.futures.ThreadPoolExecutor(1) as pool, holder:
             waiter = pool.submit(session.query, update)
             visit(browser, "loaded", lambda texts: texts[1])
-            browser.resize(390)
-            browser.press("Dark")
-            visit(browser, "narrow", lambda texts: texts[1])
-            browser.resize(1400)
+            if LONG:
+                browser.resize(390)
+                browser.press("Dark")
+                visit(browser, "narrow", lambda texts: texts[1])
+                browser.resize(1400)
             browser.press("Log out")
             browser.log_in(browser.origin, "ann")
             visit(browser, "role", lambda _: "ann", may_fail=True)

@@ -6,7 +6,7 @@ import threading
 import time
 
 from harness import ranges, run as run_module, servers
-from harness.run import check, check_time
+from harness.run import check, check_seconds
 
 FREE_SECONDS = 6  # from the death on
 RANGES = 16
@@ -60,7 +60,7 @@ def test(run):
     for name, (_, row) in held.items():
         check(row in waited, f"{name}: not free after 30 s")
         run.say(f"{name}: free after {waited[row]:.1f} s")
-    check_time(max(waited.values()) <= FREE_SECONDS, f"rows of a dead node are held for {max(waited.values()):.1f} s")
+    check_seconds(max(waited.values()), FREE_SECONDS, f"rows of a dead node are held for {max(waited.values()):.1f} s")
     with cluster.session(leader) as session:
         left = session.value(f"SELECT count(*) FROM {ranges.TABLE} WHERE v = 'open'")
         check(left == "0", f"{left} changes of transactions that never committed")

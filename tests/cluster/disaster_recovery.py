@@ -53,7 +53,7 @@ def test(run):
     enter_recovery(run, cluster)
     plan = dbctl(0, "dr", "plan")
     check("gone: SOME OR ALL ROWS ARE LOST" in dbctl(1, "dr", "run"), "no confirmation is needed")
-    for again in (False, True):
+    for again in (False, True) if run_module.LONG else (True,):
         check(all(step["done"] for step in dbctl(0, "dr", "run", "--yes")["steps"]), "steps are left")
         with cluster.session(2) as session:
             for table, rows in zip(TABLES, ("101", "100", "100", "0")):

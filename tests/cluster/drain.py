@@ -7,7 +7,7 @@ import time
 
 from harness import processes, run as run_module, servers, writers as writers_module
 from harness.outcome import OK
-from harness.run import check, check_time
+from harness.run import check, check_seconds
 from harness.wire import ConnectionLost, NotConnected, ServerError
 
 GAP_MAX = 2.0  # the floor of G20 is 1 s; shared test machines need air
@@ -44,7 +44,7 @@ def drain(run, cluster, victim):
         pass
     run.say(f"node {victim} drained in {took:.1f} s, longest gap elsewhere {gap:.2f} s, "
             f"failures other than retries: {refused or 'none'}")
-    check_time(gap <= GAP_MAX, f"the drain of node {victim} stopped the others for {gap:.2f} s")
+    check_seconds(gap, GAP_MAX, f"the drain of node {victim} stopped the others for {gap:.2f} s")
     check(not refused, f"a graceful stop failed transactions elsewhere: {refused}")
     cluster.up()
     writers.wait_acknowledged(50, 10)

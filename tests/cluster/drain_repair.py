@@ -8,7 +8,7 @@ import signal
 import time
 
 from harness import processes, ranges, run as run_module, servers, writers as writers_module
-from harness.run import check, check_time
+from harness.run import check, check_seconds
 
 GAP_MAX = 2.0  # the goal is 1 s; shared test machines need air
 DRAIN_MAX = 25.0
@@ -48,7 +48,7 @@ def test(run):
                 f"{gap:.2f} s, failures other than retries: {refused or 'none'}")
         check("stays until ranges are repaired" in cluster.log(leaves)[told:],
               "no range was being repaired: this test would prove nothing")
-        check_time(gap <= GAP_MAX, f"the drain stopped the others for {gap:.2f} s")
+        check_seconds(gap, GAP_MAX, f"the drain stopped the others for {gap:.2f} s")
         check(not refused, f"a graceful stop failed transactions elsewhere: {refused}")
         writers.stop()
         cluster.up()

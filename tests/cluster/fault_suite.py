@@ -6,7 +6,7 @@ import json
 import re
 
 from harness import run as run_module, suite
-from harness.run import check, check_time
+from harness.run import check, check_seconds
 
 OUTAGE_SECONDS_MAX = 6  # G16, G17
 ZONE_OUTAGE_SECONDS_MAX = 5
@@ -35,13 +35,13 @@ def test(run):
     lines = [json.loads(line) for line in (results / "history.jsonl").read_text(encoding="utf-8").splitlines()]
     for fault in lines:
         if fault["type"] == "fault" and fault["name"] in ("kill", "pause", "isolate"):
-            check_time(longest_outage(lines, fault) <= OUTAGE_SECONDS_MAX, f"a long outage during {fault}")
+            check_seconds(longest_outage(lines, fault), OUTAGE_SECONDS_MAX, f"a long outage during {fault}")
         if fault["type"] == "fault" and fault["name"].endswith("-zone") and workloads:
             zone = int(re.search(r"\d+", fault["target"])[0]) % 3
             outage = max(longest_outage([line for line in lines if line.get("node") == node], fault)
                          for node in range(1, run.options.nodes + 1) if node % 3 != zone)
             run.say(f"{fault['name']} for {(fault['end'] - fault['start']) / 1e9:.1f} s: a pause of {outage:.1f} s")
-            check_time(outage <= ZONE_OUTAGE_SECONDS_MAX, f"a long outage during {fault}")
+            check_seconds(outage, ZONE_OUTAGE_SECONDS_MAX, f"a long outage during {fault}")
 
 
 def add_options(parser):

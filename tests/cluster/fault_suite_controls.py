@@ -77,7 +77,8 @@ def test(run):
     server = servers.PostgresServer(run, settings=["deadlock_timeout=50ms", "fsync=off"])
     server.up()
     with server.session(1, 60) as session:
-        for part in (isolation_levels, workloads):
+        # The first part needs enough transactions within a fixed time.
+        for part in (isolation_levels, workloads) if run_module.TIMED else (workloads,):
             part(run, f"--url={server.nodes[1].url}", session)
     server.down()
     interrupted(run, suite.INCONCLUSIVE, lambda dbctl, nodes: os.kill(dbctl, signal.SIGINT))

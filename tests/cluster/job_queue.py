@@ -8,7 +8,7 @@ import threading
 import time
 
 from harness import run as run_module, servers
-from harness.run import check
+from harness.run import check, check_time
 
 NEXT = "SELECT id FROM jobs WHERE state = 'ready' ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED"
 # Each takes one job and gives its id.
@@ -91,7 +91,7 @@ def test(run):
             first, last = (statistics.median(t for t, _ in some) for some in (done[:part], done[-part:]))
             run.say(f"{way}: {len(done) / seconds:.0f} jobs a second; the median of the first tenth took "
                     f"{first * 1000:.1f} ms, of the last {last * 1000:.1f} ms")
-            check(last < max(0.02, 4 * first), f"{way}: jobs take longer and longer")
+            check_time(last < max(0.02, 4 * first), f"{way}: jobs take longer and longer")
     server.down()
 
 

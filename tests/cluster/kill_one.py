@@ -10,7 +10,7 @@ import os
 import statistics
 
 from harness import faults, pgbench, run as run_module, servers
-from harness.run import check, check_time
+from harness.run import check, check_seconds
 
 GAP_MAX, GAP_GOAL = 6.0, 3.0
 DOWN_SECONDS = 1.0
@@ -28,7 +28,7 @@ def one_round(run, cluster, number, with_pgbench):
             "after {caught_up_seconds:.1f} s; {acknowledged} acknowledged, {unknown} unknown, {refused} refused, {rows} rows the same on every "
             "node".format(**seen))
     share = seen["acknowledged"] / (seen["acknowledged"] + seen["unknown"] + seen["refused"])
-    check_time(share > 0.2, f"hardly anything succeeded: {seen}")
+    check(share > 0.2, f"hardly anything succeeded: {seen}")
     for bench in started:
         judge_pgbench(run, cluster, pgbench.finish(bench, 60))
     return seen["gap_seconds"]
@@ -54,7 +54,7 @@ def test(run):
         gaps.append(one_round(run, cluster, number, with_pgbench and number == 1))
     run.say(f"{rounds} rounds: longest gap median {statistics.median(gaps):.2f} s, maximum {max(gaps):.2f} s (goal {GAP_GOAL} s)")
     late = [f"{gap:.2f} s in round {i}" for i, gap in enumerate(gaps, 1) if gap > GAP_MAX]
-    check_time(not late, f"statements went on later than {GAP_MAX} s: {late}")
+    check_seconds(max(gaps), GAP_MAX, f"statements went on later than {GAP_MAX} s: {late}")
     cluster.down()
 
 

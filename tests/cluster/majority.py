@@ -8,7 +8,7 @@ import threading
 import time
 
 from harness import run as run_module, servers
-from harness.run import check, check_time
+from harness.run import check, check_seconds
 from harness.wire import ConnectionLost, NotConnected, ServerError
 
 FAIL_MAX = 10.0
@@ -37,7 +37,7 @@ def outcome(cluster, number, sql):
 def check_fails(cluster, number, sql, allowed):
     took, state = outcome(cluster, number, sql)
     check(state in allowed, f"{sql}: {state or 'executed'} after {took:.1f} s")
-    check_time(took <= FAIL_MAX, f"{sql}: {state or 'executed'} after {took:.1f} s")
+    check_seconds(took, FAIL_MAX, f"{sql}: {state or 'executed'} after {took:.1f} s")
     return took
 
 
@@ -78,7 +78,7 @@ def test(run):
         check(bool(under_way), "a statement that was under way hangs")
         took, state = under_way[0]
         check(state in NOT_EXECUTED + UNKNOWN, f"under way: {state} after {took:.1f} s")
-        check_time(took <= FAIL_MAX, f"under way: {state} after {took:.1f} s")
+        check_seconds(took, FAIL_MAX, f"under way: {state} after {took:.1f} s")
         noticed = run.wait_until(lambda n=left: blocked_by(cluster, n), 10, "/readyz tells of the lost majority")
         check_names(cluster, left, blocked_by(cluster, left), killed)
         read = check_fails(cluster, left, "SELECT count(*) FROM kept", NOT_EXECUTED)

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""dbctl migrate moves PostgreSQL 15 under pgbench to three nodes, and keeps it up to date afterwards. Then a second
-cluster follows the first, and is promoted."""
+"""dbctl migrate moves PostgreSQL 15 under pgbench to three nodes, and keeps it up to date afterwards. In the long form,
+a second cluster then follows the first, and is promoted."""
 
 import json
 import subprocess
@@ -93,7 +93,8 @@ def test(run):
     postgres, cluster = replicated.start_postgres(run), replicated.start_cluster(run)
     from_postgres(run, postgres, cluster)
     postgres.down()
-    to_second_cluster(run, cluster)
+    if run_module.LONG:
+        to_second_cluster(run, cluster)
 
 
 run_module.main(test, "migrate", 240, add_options)

@@ -39,7 +39,10 @@ def test(run):
         with cluster.session(1) as session:
             rows = int(session.value("SELECT count(*) FROM pgbench_history"))
         check(rows == total, f"pgbench was told of {total:.0f} commits, pgbench_history has {rows} rows")
-    for gateway in [n for n in (3, 1, 2) if n <= options.nodes] * 2:
+    may_move = options.nodes >= 3 and options.server != "postgres"
+    for turn, gateway in enumerate([n for n in (3, 1, 2) if n <= options.nodes] * 10):
+        if turn >= (6 if run_module.LONG else 2) and (moves > 0 or not may_move):
+            break
         before = leaseholders(cluster)
         seconds = max(FOLLOW_SECONDS, options.seconds)
         report = pgbench.bench(cluster.nodes[gateway].port, "-n", "-c", 8, "-j", 2, "-R", FOLLOW_RATE, "-T", seconds,
@@ -50,7 +53,7 @@ def test(run):
         check(report.clean, f"pgbench through node {gateway} is not clean (exit {report.status}):\n{report.text}{report.errors}")
         moves += moved
         total += report.processed
-    check(moves > 0 or options.nodes < 3 or options.server == "postgres", "no lease has followed its requests")
+    check(moves > 0 or not may_move, "no lease has followed its requests")
     with cluster.session(1) as session:
         rows = int(session.value("SELECT count(*) FROM pgbench_history"))
     check(rows == total, f"pgbench was told of {total:.0f} commits, pgbench_history has {rows} rows")

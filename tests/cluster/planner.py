@@ -4,7 +4,7 @@
 import json
 
 from harness import run as run_module, servers
-from harness.run import check, check_time
+from harness.run import check, check_seconds
 from harness.wire import ServerError
 
 SETUP = """
@@ -142,7 +142,7 @@ def large_joins(run, session):
         for star in (False, True):
             took = sorted(explained(session, joined(count, star))["Planning Time"] for _ in range(3))[1]
             run.say(f"a {'star' if star else 'chain'} of {count} tables is planned in {took:.1f} ms")
-            check_time(took < limit, f"{count} tables take {took} ms")
+            check_seconds(took / 1000, limit / 1000, f"{count} tables take {took} ms")
     session.query("SET statement_timeout = 10")
     try:
         session.query("EXPLAIN " + " UNION ALL ".join([joined(60, True)] * 50))

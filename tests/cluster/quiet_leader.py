@@ -6,7 +6,7 @@ import re
 import time
 
 from harness import run as run_module, servers
-from harness.run import check, check_time
+from harness.run import check, check_seconds
 from harness.wire import ConnectionLost, NotConnected, ServerError
 
 GAP_MAX, GAP_GOAL = 6.0, 3.0
@@ -41,7 +41,7 @@ def test(run):
     with cluster.session(1) as session:
         session.query("CREATE TABLE quiet (id int PRIMARY KEY)")
     count = len(cluster.ranges())
-    rounds = run.options.rounds or 3
+    rounds = run.options.rounds or (3 if run_module.LONG else 2)
     gaps = []
     for number in range(1, rounds + 1):
         cluster.wait_whole(30)
@@ -63,7 +63,7 @@ def test(run):
         check(table_range(cluster).leaseholder in survivors, "the killed node still leads the table's range")
         run.say(f"round {number}: node {victim}, which led a quiet range, killed; an INSERT was done after {gaps[-1]:.2f} s")
         cluster.up()
-    check_time(max(gaps) <= GAP_MAX, f"statements went on later than {GAP_MAX} s: {gaps}")
+    check_seconds(max(gaps), GAP_MAX, f"statements went on later than {GAP_MAX} s: {gaps}")
     run.say(f"longest wait {max(gaps):.2f} s (goal {GAP_GOAL} s)")
     cluster.down()
 

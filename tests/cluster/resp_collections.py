@@ -10,7 +10,7 @@ from collections import Counter
 from harness import resp, same_as_redis, servers
 from harness import run as run_module
 from harness.collection_requests import COLLECTIONS, SCORED_SETS
-from harness.run import check, check_time
+from harness.run import check, check_seconds
 from harness.wire import ServerError
 
 CLIENTS, PIECES = 6, 40
@@ -178,7 +178,7 @@ def workers(run, ports):
     taken = sorted(piece for pieces in in_parallel(ports, work)[1:] for piece in pieces)
     check([number for number, _ in taken] == list(range(PIECES)), f"pieces {taken}")
     waits = sorted(wait for _, wait in taken)
-    check_time(waits[len(waits) // 2] < 1000, f"ms that they took: {waits}")
+    check_seconds(waits[len(waits) // 2] / 1000, 1, f"ms that they took: {waits}")
     with resp.Client(ports[0]) as client, resp.Client(ports[1]) as near, resp.Client(ports[1]) as gone:
         client.send(resp.encode(["BLPOP", "none", "0.3"]) + resp.encode(["PING"]))
         check([client.read(), client.read()] == [None, "PONG"], "what comes behind a request that waits")

@@ -6,7 +6,7 @@ import signal
 import time
 
 from harness import processes, run as run_module, servers, wire
-from harness.run import check, check_time
+from harness.run import check, check_seconds
 from harness.wire import ServerError
 
 # A change waits this long for a node that does not answer, and its ranges may have to find a new leader first.
@@ -108,7 +108,7 @@ def beside_transactions(cluster, sessions):
         check(session.value("SELECT current_user") == "postgres", "who is it?")
     with cluster.session(1) as other:
         took = timed(other, "CREATE ROLE beside LOGIN")
-    check_time(took < CHANGE_MAX, f"CREATE ROLE waited {took:.1f} s beside open transactions")
+    check_seconds(took, CHANGE_MAX, f"CREATE ROLE waited {took:.1f} s beside open transactions")
     sessions[1].query("CREATE ROLE undone LOGIN")  # and stays open
     time.sleep(7)  # copies of before have run out: every node has to look anew
     for number in sessions:
@@ -116,7 +116,7 @@ def beside_transactions(cluster, sessions):
         check(login(cluster, number, "beside") is None, f"node {number} does not know a role that was committed")
         check(login(cluster, number, "undone") == refusal("undone", "does not exist"), "a role before its commit")
         took = time.monotonic() - begun
-        check_time(took < CHANGE_MAX, f"two logins took {took:.1f} s beside an open CREATE ROLE")
+        check_seconds(took, CHANGE_MAX, f"two logins took {took:.1f} s beside an open CREATE ROLE")
     for session in sessions.values():
         session.query("ROLLBACK")
     check(login(cluster, 2, "undone") == refusal("undone", "does not exist"), "a role that was rolled back")
@@ -127,7 +127,7 @@ def while_paused(run, cluster, sessions, victim):
     cluster.signal(victim, signal.SIGSTOP)
     run.wait_until(lambda: processes.state(cluster.nodes[victim].pid) == "T", 2, "the node stops")
     took = timed(sessions[1], "ALTER ROLE beside NOLOGIN")
-    check_time(took < SILENT_MAX, f"ALTER ROLE took {took:.1f} s while a node was paused")
+    check_seconds(took, SILENT_MAX, f"ALTER ROLE took {took:.1f} s while a node was paused")
     wanted = refusal("beside", "is not permitted to log in")
     check(login(cluster, 2, "beside") == wanted, "a node that is awake does not know")
     cluster.signal(victim, signal.SIGCONT)
@@ -142,9 +142,9 @@ def after_death(run, cluster, sessions, victim):
         session.query("SELECT 1")
     cluster.kill(victim)
     took = timed(sessions[1], "DROP ROLE beside")
-    check_time(took < SILENT_MAX, f"DROP ROLE took {took:.1f} s after a node's death")
+    check_seconds(took, SILENT_MAX, f"DROP ROLE took {took:.1f} s after a node's death")
     again = timed(sessions[1], "CREATE ROLE later LOGIN")
-    check_time(again < CHANGE_MAX, f"the second change after a death took {again:.1f} s")
+    check_seconds(again, CHANGE_MAX, f"the second change after a death took {again:.1f} s")
     check(login(cluster, 2, "beside") == refusal("beside", "does not exist"), "a node that lives does not know")
     cluster.start(victim)
     run.wait_until(lambda: cluster.readiness(victim)[0], 60, "the node is back")

@@ -30,6 +30,7 @@ QUERIES = {
     "WITH c AS MATERIALIZED (TABLE wide) SELECT (SELECT count(w) FROM c) + (SELECT max(k) FROM c)": 2 * ROWS - 1,
     "DECLARE c SCROLL CURSOR WITH HOLD FOR SELECT * FROM wide; MOVE LAST c; FETCH ABSOLUTE 8 c": 7,
 }
+SHORT_FORM = (0, 1, 3, 9)  # a sort, a join, a grouping and the cursor
 
 
 def restart(run, cluster, *options):
@@ -62,7 +63,9 @@ def test(run):
     cluster.up()
     cluster.session(1, 240).query(SETUP)
     session = restart(run, cluster)
-    for sql, expected in QUERIES.items():
+    for number, (sql, expected) in enumerate(QUERIES.items()):
+        if number not in SHORT_FORM and not run_module.LONG:
+            continue
         before = ranges.metric(cluster, 1, "orrery_spilled_bytes_total")
         found = session.value(sql)
         spilled = int(ranges.metric(cluster, 1, "orrery_spilled_bytes_total") - before) >> 20

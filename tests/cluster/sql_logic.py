@@ -3,6 +3,7 @@
 
 import os
 import re
+import zlib
 
 from harness import ranges, run as run_module, servers
 from harness.run import ROOT, check
@@ -18,6 +19,8 @@ def add_options(parser):
                         "or with 1 the odd ones")
     parser.add_argument("--only", default=os.environ.get("SQL_LOGIC_FILES", ""),
                         help="regular expression on file names")
+    parser.add_argument("--sample", type=int, default=1, metavar="N", help="unless ORRERY_TEST_LONG is set, only the "
+                        "files in which a session waits for another, and one in N of the others")
     parser.add_argument("--split", action="store_true", help="ranges begin at random keys of each table and its indexes")
     parser.add_argument("--records-min", type=int, default=1500, help="fail if fewer records ran")
 
@@ -53,6 +56,8 @@ def test(run):
         server = servers.Cluster(run, int(options.against))
     server.up()
     files = sorted(f for f in (ROOT / "tests" / "sql" / "cases").rglob("*.sqltest") if re.search(options.only, f.name))
+    if not run_module.LONG and "SQL_LOGIC_FILES" not in os.environ:
+        files = [f for f in files if zlib.crc32(f.name.encode()) % options.sample == 0 or b" async " in f.read_bytes()]
     check(bool(files), "no SQL logic files")
     urls = [word for node in server.nodes.values() for word in ("--url", node.url)]
     split = ["--split", f"{run.bin}/dbctl range split --from - --host {server.rpc_address(1)}"] if options.split else []

@@ -5,7 +5,7 @@ import signal
 import time
 
 from harness import run as run_module
-from harness.run import check, check_time
+from harness.run import check, check_seconds
 from harness.zones import ZonedCluster, expect, outcome
 
 SCHEMA = """
@@ -68,7 +68,7 @@ def minority(run, cluster, writer, ann):
     expect(writer, "SET orrery.max_staleness = '1h'; " + READ, "1")
     with cluster.session(1, max_staleness="1h") as late:
         expect(late, READ, "1")
-    check_time(time.monotonic() - begin < 1, "stale reads wait for the majority")
+    check_seconds(time.monotonic() - begin, 1, "stale reads wait for the majority")
     check(not cluster.accepts(4), "a login without --minority-logins")
     cluster.send(signal.SIGCONT, 2, 3)
     writer.query("RESET ALL")

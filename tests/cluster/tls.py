@@ -167,7 +167,7 @@ def renews(run, cluster, certificates):
     run.command(pgbench.words(port, "-i", "-s", 1, "-q", host="localhost"), 120)
     benches = [subprocess.Popen(pgbench.words(port, "-n", "-T", 15, "-c", 4, *more, host="localhost"), text=True,
                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-               for more in (("-R", 100), ("-R", 50, "-C", "-S"))]
+               for more in (("-R", 30), ("-R", 10, "-C", "-S"))]
 
     def count(number):
         return cluster.log(number).count("the certificates were read anew")

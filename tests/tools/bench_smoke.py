@@ -136,6 +136,8 @@ def main():
     options = parser.parse_args()
     run.own_ports(options)
     names = [options.only] if options.only else ["failover", "idle", "cluster", "raft", "interrupted", "oltp", "profile", "sysbench", "copy"]
+    if not options.only and not run.LONG:
+        names = ["oltp", "interrupted", "copy"]
     missing = {name: TRIES[name][0] for name in names if name in TRIES and TRIES[name][0] and not shutil.which(TRIES[name][0])}
     wrong, base_ports = 0, queue.SimpleQueue()
     for slot in range(options.at_a_time):

@@ -5,7 +5,7 @@ import json
 import signal
 import subprocess
 
-from .run import check, check_time
+from .run import check, check_seconds
 
 PAUSE_MS_MAX = 5000
 
@@ -39,4 +39,4 @@ def running(run, cluster, nodes, what, rate=60):
     longest = result["latency_ms"]["max"]
     run.say(f"{what}: {result['completed']} transactions, the longest {longest:.0f} ms, errors {result['errors']}")
     check(result["completed"] > 0 and set(result["errors"]) <= {"40001"}, f"{what}: {result['errors']}")
-    check_time(longest <= PAUSE_MS_MAX, f"{what}: a pause of {longest:.0f} ms")
+    check_seconds(longest / 1000, PAUSE_MS_MAX / 1000, f"{what}: a pause of {longest:.0f} ms")

@@ -18,7 +18,9 @@ from . import network, processes
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 FIRST_PORT = 21000
 TIMED = os.environ.get("ORRERY_TEST_TIMED") == "1"
+LONG = "ORRERY_TEST_LONG" in os.environ  # the long forms of tests, for ./dev test --full
 PATIENCE = 1 if TIMED else 5  # factor on waits for a condition
+BUSY_SECONDS = 30
 DEADLINE_FACTOR = 3  # a deadline ends a test that hangs; it does not judge speed
 # Debian's own /usr/bin/psql is a Perl program that looks for these: its start costs more than theirs.
 POSTGRES_PROGRAMS = "/usr/lib/postgresql/15/bin"
@@ -47,6 +49,12 @@ def check_time(condition, text):
     if not condition and not TIMED:
         print(f"too slow (not judged): {text}", flush=True)
     check(condition or not TIMED, text)
+
+
+def check_seconds(seconds, limit, text):
+    """A bound on a duration. In a run that is not timed, other tests may add BUSY_SECONDS to it."""
+    check_time(seconds <= limit, text)
+    check(seconds <= limit + BUSY_SECONDS, text)
 
 
 def own_ports(options):

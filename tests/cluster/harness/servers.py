@@ -114,7 +114,7 @@ class Cluster:
     def rpc_address(self, number):
         return f"127.0.0.1:{self.base_port + 99 + number}"
 
-    def session(self, number, timeout=10.0):
+    def session(self, number, timeout=10.0 * PATIENCE):
         return Session(self.nodes[number].port, timeout=timeout)
 
     def http(self, number, path, timeout=5.0):
@@ -297,7 +297,7 @@ class PostgresServer:
     def alive(self, number):
         return processes.alive(self.nodes[number].pid)
 
-    def session(self, number, timeout=10.0):
+    def session(self, number, timeout=10.0 * PATIENCE):
         return Session(self.nodes[number].port, timeout=timeout)
 
     def log(self, _):

@@ -1,0 +1,57 @@
+#!/usr/bin/python3
+"""The short form of rolling_upgrade.py, which needs no earlier binary. The store of an earlier release grows to three
+nodes with its cluster version held. They restart in turn, the others accept writes meanwhile, and
+the upgrade is finalized."""
+
+import json
+import signal
+import subprocess
+import tarfile
+
+from harness import run as run_module, suite
+from harness.run import ROOT, check
+from harness.zones import ZonedCluster, expect, outcome
+
+OLD_VERSION = 18
+CLUSTER = "alone-f9ddaf8266ba61939184eec8145e7410"  # the ID in that store
+OF_NEWER_VERSION = "CREATE DOMAIN spot AS point"
+
+
+def versions(cluster):
+    return {json.loads(cluster.http(node, "/api/nodes"))["cluster_version"] for node in cluster.nodes}
+
+
+def may_restart(run, cluster, node):
+    words = [run.bin / "dbctl", "upgrade", "check", "--host", cluster.rpc(node)]
+    return subprocess.run(words, capture_output=True).returncode == 0
+
+
+def test(run):
+    cluster = ZonedCluster(run)
+    with tarfile.open(ROOT / f"tests/cluster/stores/version{OLD_VERSION}.tar.xz") as files:
+        files.extractall(cluster.folder / "n1")
+    for _ in range(3):
+        cluster.await_ready(cluster.add("--hold-upgrade", f"--cluster={CLUSTER}"))
+    with cluster.session(1) as session:
+        session.query("CREATE TABLE restarts (node int PRIMARY KEY)")
+        fewest = "SELECT min(cardinality(replicas)) FROM orrery.ranges"
+        run.wait_until(lambda: outcome(session, fewest) == "3", 60, "the ranges are replicated", 0.2)
+    for node, other in ((1, 2), (2, 3), (3, 1)):
+        run.wait_until(lambda: may_restart(run, cluster, other), 60, "the preflight check passes", 0.2)
+        cluster.stop(node, by=signal.SIGTERM)
+        check(not may_restart(run, cluster, other), "the preflight check passes while a node is down")
+        with cluster.session(other) as session:
+            session.query(f"INSERT INTO restarts VALUES ({node})")
+        cluster.start(node)
+        cluster.await_ready(*cluster.nodes)
+    check(versions(cluster) == {OLD_VERSION}, "the cluster version rose although it is held")
+    with cluster.session(3) as session:
+        expect(session, OF_NEWER_VERSION, "55000")
+        run.wait_until(lambda: may_restart(run, cluster, 2), 60, "all nodes are live", 0.2)
+        suite.dbctl(run, 0, "upgrade", "finalize", "--host", cluster.rpc(2))
+        run.wait_until(lambda: min(versions(cluster)) > OLD_VERSION, 60, "the cluster version rises", 0.2)
+        session.query(OF_NEWER_VERSION)
+        expect(session, "SELECT count(*) FROM restarts", "3")
+
+
+run_module.main(test, "held_upgrade", deadline=180)
