@@ -26,7 +26,8 @@ def test(run):
         writers.take_it_easy()
         begin = time.monotonic()
         start_seconds = cluster.up()
-        cluster.wait_whole(90)
+        goals = {}
+        run.wait_until(lambda: not cluster.unwhole(goals), 90, "the ranges are whole under writes", 0.1)
         whole = time.monotonic() - begin
         writers.wait_acknowledged(50, 10)
         writers.stop()

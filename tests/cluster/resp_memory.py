@@ -33,7 +33,8 @@ def stall(run, server, port, client, what, data):
         with contextlib.suppress(ConnectionError):
             each.send(data)
     run.wait_until(lambda: evicted(client) >= before + CLIENTS // 4, 120, f"{what} are disconnected")
-    check(len(client("GET k")) == len(VALUE), f"another client is not served beside {what}")
+    # A disconnected client releases its memory only when its task next runs.
+    run.wait_until(lambda: len(client("GET k")) == len(VALUE), 2, f"another client is served beside {what}")
     with server.session(1, 60) as session:
         check(session.value("SELECT count(*) FROM redis.keys") == "2", f"SQL is not served beside {what}")
     check_peak(run, server, what)

@@ -166,9 +166,10 @@ class Cluster:
         check(bool(leases), "no range has a leaseholder")
         return max(sorted(leases), key=leases.get)
 
-    def unwhole(self):
+    def unwhole(self, goals=None):
         """Why the ranges are not whole yet, or "": each wants a leaseholder, a replica on every node (on three of
-        more than three), and each of these replicas to have applied what the leaseholder had applied."""
+        more than three), and each of these replicas to have applied what the leaseholder had applied. Under writes,
+        followers always lag: `goals` then retains the first applied index of each range from call to call."""
         # Who waits asks again and again: without a program each time.
         alive = [n for n in sorted(self.nodes) if self.alive(n)]
         status, body = self.http(alive[0], "/api/ranges", 30) if alive else (0, "no node is alive")
@@ -183,7 +184,8 @@ class Cluster:
                 return f"range {r.id} has no leaseholder"
             if len(r.replicas) < wanted or None in r.replicas:
                 return f"range {r.id} has replicas on {r.replicas}"
-            behind = [n for n in r.replicas if r.applied.get(n, -1) < r.applied[r.leaseholder]]
+            goal = r.applied[r.leaseholder] if goals is None else goals.setdefault(r.id, r.applied[r.leaseholder])
+            behind = [n for n in r.replicas if r.applied.get(n, -1) < goal]
             if behind and r.leaseholder in r.applied:
                 return f"range {r.id}: nodes {behind} have applied {r.applied}, the leaseholder is {r.leaseholder}"
         return ""
