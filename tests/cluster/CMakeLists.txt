@@ -31,7 +31,7 @@ if(TARGET dbserver AND TARGET dbctl)
   cluster_test(sql_logic_one_node 600 sql_logic --against 1 --turn 0)
   cluster_test(sql_logic_three_nodes 1200 sql_logic --against 3 --turn 1 --sample 8 --records-min 500)
   # All files take ten minutes so: these are the ones that split tables put to the test.
-  cluster_test(sql_logic_split 400 sql_logic --against 3 --split --protocols simple --records-min 300 --sample 3
+  cluster_test(sql_logic_split 400 sql_logic --against 3 --split --protocols simple --records-min 300
     --only "index|foreign_key|unique|generated|identity|keys_and_scans|many_rows|older_snapshots")
   cluster_test(psql_commands 180 psql_commands)
   cluster_test(dump 300 dump)
@@ -167,6 +167,9 @@ if(TARGET dbserver AND TARGET dbctl)
   cluster_test(resp_memory 300 resp_memory)
   cluster_test(resp_shop 120 resp_shop)
   cluster_test(resp_tracking 240 resp_tracking)
+  # Slow, and no rule of docs/design/correctness.md depends on them.
+  set_tests_properties(cluster_packages cluster_entrypoint cluster_s3_credentials cluster_resp_hops
+    cluster_sql_logic_split cluster_sql_logic_postgres PROPERTIES LABELS "cluster;full")
   # These have bounds on time, so ./dev test --full runs them one by one.
   set_property(TEST ${timed_tests} APPEND PROPERTY LABELS timed)
 endif()
