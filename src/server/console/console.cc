@@ -41,19 +41,18 @@ int HttpStatusOf(const Status& status) {
   return status.code() == Code::kInvalidArgument || status.code() == Code::kNotFound ? 400 : 503;
 }
 
-// An object of strings. Deeper nesting is refused before it takes memory.
-StatusOr<nlohmann::json> ParseConsoleRequest(const std::string& text) {
-  constexpr size_t kFieldBytesMax = 1024;
-  const auto body = nlohmann::json::parse(
-      text, [](int depth, auto, auto&) { return depth <= 1; }, false);
-  if (!body.is_object()) return InvalidArgumentError("the request is not a JSON object");
-  for (const auto& field : body.items()) {
-    const auto* const value = field.value().get_ptr<const std::string*>();
-    if (value == nullptr || (field.key() != "sql" && value->size() > kFieldBytesMax))
-      return InvalidArgumentError("a field of the request is not a string, or is too long");
-    RETURN_IF_ERROR(sql::CheckText(*value));
+// Whether JSON text has no array, no nested object and only a few fields.
+bool IsSmallFlatObject(std::string_view text) {
+  constexpr int kFieldsMax = 32;
+  int objects = 0, fields = 0;
+  bool is_in_string = false;
+  for (size_t at = 0; at < text.size(); ++at) {
+    const char c = text[at];
+    if (c == '"') is_in_string = !is_in_string;
+    else if (is_in_string) at += c == '\\' ? 1 : 0;
+    else if (c == '[' || (c == '{' && ++objects > 1) || (c == ':' && ++fields > kFieldsMax)) return false;
   }
-  return body;
+  return true;
 }
 
 CallerCredentials ConsoleCredentials(const HttpRequest& request, const nlohmann::json& body,
@@ -69,6 +68,20 @@ CallerCredentials ConsoleCredentials(const HttpRequest& request, const nlohmann:
 }
 
 }  // namespace
+
+StatusOr<nlohmann::json> ParseConsoleRequest(const std::string& text) {
+  constexpr size_t kFieldBytesMax = 1024;
+  if (!IsSmallFlatObject(text)) return InvalidArgumentError("the request has nested values or too many fields");
+  auto body = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (!body.is_object()) return InvalidArgumentError("the request is not a JSON object");
+  for (const auto& field : body.items()) {
+    const auto* const value = field.value().get_ptr<const std::string*>();
+    if (value == nullptr || (field.key() != "sql" && value->size() > kFieldBytesMax))
+      return InvalidArgumentError("a field of the request is not a string, or is too long");
+    RETURN_IF_ERROR(sql::CheckText(*value));
+  }
+  return body;
+}
 
 bool IsOwnHost(const std::string& host, const std::vector<std::string>& names) {
   const auto name_of = [](const std::string& text) { return absl::AsciiStrToLower(text.substr(0, text.find(':'))); };

@@ -17,6 +17,9 @@ namespace orrery::server {
 // Any other name may be one that an attacker has pointed at the node's address.
 bool IsOwnHost(const std::string& host, const std::vector<std::string>& names);
 
+// Accepts only an object of strings. Its time and memory are linear in the text, because it runs before any login.
+StatusOr<nlohmann::json> ParseConsoleRequest(const std::string& text);
+
 class Console {
  public:
   // Registers the routes.

@@ -1,5 +1,8 @@
 #include <gtest/gtest.h>
 
+#include <nlohmann/json.hpp>
+
+#include "server/console/console.h"
 #include "server/http/http_server.h"
 
 namespace orrery::server {
@@ -42,6 +45,20 @@ TEST(Http, RefusesWhatIsNoRequest) {
   for (const char* head : {"", "GET", "GET /", "GET / FTP/1.0\r\n", "GET nothing HTTP/1.1\r\n", " / HTTP/1.1", "\x16\x03\x01"}) {
     EXPECT_FALSE(ParseInPieces(std::string(head) + "\r\n\r\n").ok()) << head;
   }
+}
+
+TEST(Http, ConsoleRefusesStructureBeforeParsingIt) {
+  std::string objects = "[{}", fields = R"({"a":"")";
+  for (int i = 0; i < 100'000; ++i) {
+    objects += ",{}";
+    fields += R"(,"a":"")";
+  }
+  for (const std::string& text : {objects + "]", fields + "}", std::string(R"({"a":"\\","b":{}})")})
+    EXPECT_EQ(ParseConsoleRequest(text).status().message(), "the request has nested values or too many fields");
+  EXPECT_FALSE(ParseConsoleRequest(R"({"user":1})").ok());
+  const auto request = ParseConsoleRequest(R"({"sql":"\"[{:\\","user":"{"})");
+  ASSERT_TRUE(request.ok());
+  EXPECT_EQ(request->value("sql", ""), R"("[{:\)");
 }
 
 TEST(Http, FormatsResponses) {
