@@ -6,6 +6,11 @@
 #include "absl/strings/ascii.h"
 
 namespace orrery::server {
+namespace {
+
+constexpr std::string_view kHeadersTooLarge = "the request's headers are too large";
+
+}  // namespace
 
 std::string HeaderOf(const HttpRequest& request, const std::string& name) {
   const auto found = request.headers.find(name);
@@ -29,9 +34,10 @@ StatusOr<HttpRequest> ParseHttpRequest(const std::function<StatusOr<std::string>
     }
     pending.erase(0, parser.put(boost::asio::buffer(pending), error));
     // Beast's own limits do not cover chunk extensions, or headers that arrive piecemeal.
-    if (error == http::error::header_limit || error == http::error::body_limit ||
-        received > (parser.is_header_done() ? 2 * kBodyBytesMax : kHeadBytesMax))
+    if (error == http::error::body_limit || received > size_t{2} * kBodyBytesMax)
       return Status(Code::kResourceExhausted, "the request is too large");
+    if (error == http::error::header_limit || (!parser.is_header_done() && received > kHeadBytesMax))
+      return Status(Code::kResourceExhausted, kHeadersTooLarge);
     if (error && error != http::error::need_more) return InvalidArgumentError("malformed request: " + error.message());
   }
   HttpRequest request;
@@ -46,6 +52,12 @@ StatusOr<HttpRequest> ParseHttpRequest(const std::function<StatusOr<std::string>
   }
   request.body = std::move(parser.get().body());
   return request;
+}
+
+HttpResponse RefusalOfRequest(const Status& error) {
+  const int too_large = error.message() == kHeadersTooLarge ? 431 : 413;
+  return {error.code() == Code::kResourceExhausted ? too_large : 400, "text/plain; charset=utf-8",
+          std::string(error.message()) + "\n"};
 }
 
 std::string FormatHttpResponse(const HttpResponse& response, bool with_body) {

@@ -37,6 +37,8 @@ struct HttpResponse {
 // `read` returns the next bytes, and none at the end. InvalidArgument for a malformed request, and ResourceExhausted
 // for more than 16 KiB of headers or 1 MiB of body.
 StatusOr<HttpRequest> ParseHttpRequest(const std::function<StatusOr<std::string>()>& read);
+// The response to such an error: 400, 413 or 431.
+HttpResponse RefusalOfRequest(const Status& error);
 std::string FormatHttpResponse(const HttpResponse& response, bool with_body);
 
 }  // namespace orrery::server

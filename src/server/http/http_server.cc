@@ -52,9 +52,7 @@ StatusOr<HttpRequest> HttpServer::ReadRequest(const runtime::Context& context, r
 
 void HttpServer::Serve(const runtime::Context& context, runtime::ByteStream& stream) {
   const StatusOr<HttpRequest> request = ReadRequest(context.WithTimeout(limits_.request_timeout), stream);
-  const HttpResponse response =
-      request.ok() ? Answer(context, *request)
-                   : HttpResponse{400, "text/plain; charset=utf-8", std::string(request.status().message()) + "\n"};
+  const HttpResponse response = request.ok() ? Answer(context, *request) : RefusalOfRequest(request.status());
   const bool with_body = !request.ok() || request->method != "HEAD";
   // A client that left misses its answer.
   (void)stream.Write(context.WithTimeout(limits_.request_timeout), FormatHttpResponse(response, with_body));

@@ -1,4 +1,4 @@
-// HttpServer serves one HTTP/1.x request per connection by calling the handler of its path. Malformed requests get 400,
+// HttpServer serves one HTTP/1.x request per connection by calling the handler of its path. Malformed requests get 4xx,
 // and no client can hold a task longer than the time limits. Thread-safe after Start.
 #pragma once
 

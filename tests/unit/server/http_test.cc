@@ -29,9 +29,13 @@ TEST(Http, ReadsBodiesHoweverTheyArrive) {
 
 TEST(Http, RefusesLargeRequests) {
   const std::string start = "POST / HTTP/1.1\r\n", filler(3 << 20, 'x');
-  for (const std::string& rest : {"A: " + filler, std::string("Content-Length: 2000000\r\n\r\n"),
-                                  "Transfer-Encoding: chunked\r\n\r\n1;" + filler})
-    EXPECT_EQ(ParseInPieces(start + rest, 4096).status().code(), Code::kResourceExhausted);
+  const auto status = [&](const std::string& rest) {
+    return RefusalOfRequest(ParseInPieces(start + rest, 4096).status()).status;
+  };
+  EXPECT_EQ(status("A: " + filler), 431);
+  EXPECT_EQ(status("Content-Length: 2000000\r\n\r\n"), 413);
+  EXPECT_EQ(status("Transfer-Encoding: chunked\r\n\r\n1;" + filler), 413);
+  EXPECT_EQ(status("Content-Length: x\r\n\r\n"), 400);
 }
 
 TEST(Http, ParsesRequestLines) {
