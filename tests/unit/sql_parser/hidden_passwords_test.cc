@@ -27,6 +27,14 @@ TEST(HiddenPasswordsTest, NoStatementShowsOne) {
       "CREATE SUBSCRIPTION s CONNECTION 'host=a password=hunter2' PUBLICATION p",
       "CREATE USER MAPPING FOR ann SERVER s OPTIONS (user 'x', password 'hunter2')",
       "SELECT dblink('host=a password = hunter2', 'SELECT 1')",
+      "/* note */ ALTER SUBSCRIPTION s CONNECTION 'postgresql://ann:hunter2@a/b'",
+      "DO $$BEGIN CREATE SUBSCRIPTION s CONNECTION 'postgresql://ann:hunter2@a/b' PUBLICATION p; END$$",
+      "SELECT 'postgres://ann@corp:hunter2/@ hunter2@a redis://:hunter2@b'",
+      "DO $$BEGIN EXECUTE format('ALTER ROLE %I PASSWORD %L', 'ann', 'hunter2'); END$$",
+      "SELECT format('ALTER ROLE %I PASSWORD %2$L', 'ann', 'hunter2')",
+      "SELECT run('ALTER ROLE ann PASSWORD ' || quote_literal('hunter2'))",
+      "SELECT 1; SELECT orrery.CREATE_CHANGE_FEED('{t}', 'https://a:1/hunter2')",
+      "DO $$BEGIN PERFORM orrery.create_change_feed('{t}', 'http://a?token=hunter2'); END$$",
   };
   for (const std::string_view sql : statements) {
     EXPECT_TRUE(MayHavePasswords(sql)) << sql;
@@ -41,6 +49,9 @@ TEST(HiddenPasswordsTest, TheRestIsShown) {
       "SELECT password FROM users WHERE name = 'ann'",
       "UPDATE users SET hash = 'x' WHERE password IS NULL AND note = 'my password'",
       "ALTER ROLE ann PASSWORD NULL",
+      "SELECT 'https://a:80/b?c', 'postgresql://ann@a:5432/b', 'https://a/b:c@d', '://'",
+      "SELECT orrery.create_change_feed('{t}', 's3://bucket/feeds')",
+      "SELECT 1 WHERE a LIKE '%password%' AND b = 'c'",
       "ALTER ROLE ann SET search_path TO 'a', 'b'",
       "SELECT 'Your password expired', $1, $$password$$, 'password'",
       "SELECT 1 -- no password here\n + 2",
