@@ -38,6 +38,7 @@ struct RemoteAddress {
   std::string connection;  // libpq's connection string or URL
   std::string application;
   bool is_replication = false;
+  bool checks_only = false;  // 42601 if the string is malformed; otherwise the result is null
 };
 // The session has an empty search path, and prints values in the formats that any server reads back exactly.
 using ConnectToServer =

@@ -125,8 +125,33 @@ class LibpqServer final : public server::RemoteServer {
 
 }  // namespace
 
+StatusOr<std::map<std::string, std::string>> ParseConnectionString(const std::string& text) {
+  std::map<std::string, std::string> options;
+  if (text.find('=') == std::string::npos && text.find("://") == std::string::npos) {
+    if (!text.empty()) options["dbname"] = text;
+    return options;
+  }
+  PQconninfoOption* const parsed = PQconninfoParse(text.c_str(), nullptr);  // its message may quote the password
+  bool is_valid = parsed != nullptr;
+  for (const PQconninfoOption* option = parsed; is_valid && option->keyword != nullptr; ++option) {
+    if (option->val == nullptr) continue;
+    const std::string_view name = option->keyword, value = option->val;
+    // An unencoded "@" or "/" moves a part of the password into these, which errors then quote.
+    if (name == "port") is_valid = value.find_first_not_of("0123456789, ") == std::string_view::npos;
+    if (name == "host" && text.find("://") < text.find('='))
+      is_valid = value.starts_with('/') || value.find('@', 1) == std::string_view::npos;
+    options.emplace(name, value);
+  }
+  PQconninfoFree(parsed);
+  if (is_valid) return options;
+  return Status(Code::kInvalidArgument, "42601", "invalid connection string syntax")
+      .WithHint("Percent-encode special characters in a URL. Otherwise, quote values that contain spaces.");
+}
+
 StatusOr<std::unique_ptr<server::RemoteServer>> ConnectWithLibpq(const runtime::Context& context,
                                                                  const server::RemoteAddress& address) {
+  if (PQfinish.IsThere()) RETURN_IF_ERROR(ParseConnectionString(address.connection).status());
+  if (address.checks_only) return std::unique_ptr<server::RemoteServer>();
   if (!PQfinish.IsThere()) return FailedPreconditionError("libpq.so.5 is not installed");
   auto server = std::make_unique<LibpqServer>();
   RETURN_IF_ERROR(server->Connect(context, address));

@@ -41,6 +41,8 @@ inline const PqFunction<decltype(&::PQsendQuery)> PQsendQuery{"PQsendQuery"};
 inline const PqFunction<decltype(&::PQsendQueryPrepared)> PQsendQueryPrepared{"PQsendQueryPrepared"};
 inline const PqFunction<decltype(&::PQsetNoticeProcessor)> PQsetNoticeProcessor{"PQsetNoticeProcessor"};
 inline const PqFunction<decltype(&::PQconnectdbParams)> PQconnectdbParams{"PQconnectdbParams"};
+inline const PqFunction<decltype(&::PQconninfoFree)> PQconninfoFree{"PQconninfoFree"};
+inline const PqFunction<decltype(&::PQconninfoParse)> PQconninfoParse{"PQconninfoParse"};
 inline const PqFunction<decltype(&::PQflush)> PQflush{"PQflush"};
 inline const PqFunction<decltype(&::PQfreemem)> PQfreemem{"PQfreemem"};
 inline const PqFunction<decltype(&::PQgetCopyData)> PQgetCopyData{"PQgetCopyData"};

@@ -1,4 +1,5 @@
 // The views of slots and subscriptions.
+#include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/types/system_types.h"
 #include "server/cluster_records.h"
 #include "server/monitoring/monitor_views.h"
@@ -61,6 +62,9 @@ Status FillSenders(RecordViewRead& read) {
                          cell::Int(0),
                          cell::Text("async"),
                          Datum()});
+    constexpr ptrdiff_t kPublicColumns = 4;  // up to application_name
+    if (!read.access.Inherits(read.source.role, sql::kReadAllStatistics))
+      std::fill(read.rows.back().begin() + kPublicColumns, read.rows.back().end(), Datum());
   }
   return OkStatus();
 }

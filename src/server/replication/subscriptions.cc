@@ -76,6 +76,8 @@ Status Subscriptions::Change(const runtime::Context& context, const sql::Subscri
   if (change.statement.action == Action::kDrop) return Drop(context, change);
   const sql::SubscriptionDescriptor& subscription = change.subscription;
   const bool creates = change.statement.action == Action::kCreate;
+  if (connect_ && (creates || change.statement.action == Action::kSetConnection))
+    RETURN_IF_ERROR(connect_(context, {.connection = subscription.connection, .checks_only = true}).status());
   ASSIGN_OR_RETURN(const bool refreshes, WantsRefresh(change));
   ASSIGN_OR_RETURN(const bool creates_slot, sql::FlagOption(change.statement, "create_slot", creates && refreshes));
   if (creates_slot) RETURN_IF_ERROR(CheckOutsideBlock(change));

@@ -1,0 +1,63 @@
+#!/usr/bin/python3
+"""What a consumer of a publication can rely on, and what other roles can see of replication."""
+
+import struct
+
+from harness import run as run_module
+from harness.backup_node import BackupNode
+from harness.run import check
+from harness.wire import ServerError, Session, message
+from harness.zones import expect
+
+
+class Stream:
+    def __init__(self, port, slot, start=0):
+        self.session = Session(port, timeout=60, options={"replication": "database"})
+        command = (f"START_REPLICATION SLOT {slot} LOGICAL {start >> 32:X}/{start & 0xFFFFFFFF:X} "
+                   "(proto_version '1', publication_names 'p')")
+        self.session.send(message("Q", command.encode() + b"\0"))
+        check(self.session.receive()[0] == "W", "the stream does not start")
+
+    def transaction(self):
+        """The positions and contents of the messages up to the next commit, or the error that ends the stream."""
+        messages = []
+        while not messages or messages[-1][1][:1] != b"C":
+            kind, body = self.session.receive()
+            if kind == "E":
+                return body
+            if body[:1] == b"w":
+                messages.append((struct.unpack_from("!Q", body, 1)[0], body[25:]))
+        return messages
+
+
+def malformed_connection_strings(session):
+    create = "CREATE SUBSCRIPTION {} CONNECTION '{}' PUBLICATION p WITH (connect = false, slot_name = NONE)".format
+    session.query(create("sound", "postgresql://app:50%25off@127.0.0.1/shop"))
+    for text in ("postgresql://app:50%hunter@127.0.0.1/shop", "password=two hunter",
+                 "postgresql://app:a@hunter@127.0.0.1/shop", "postgresql://app:hunter/a@127.0.0.1/shop"):
+        for statement in create("s", text), f"ALTER SUBSCRIPTION sound CONNECTION '{text}'":
+            try:
+                session.query(statement)
+                check(False, f"accepted: {statement}")
+            except ServerError as error:
+                check(error.sqlstate == "42601" and "hunter" not in str(error.fields), f"{error.fields}")
+
+
+def hidden_positions(port, session):
+    session.query("CREATE USER ann; CREATE USER watcher IN ROLE pg_monitor")
+    session.query("SELECT pg_create_logical_replication_slot('shown', 'pgoutput')")
+    with Stream(port, "shown").session:
+        for user, count in ("ann", "1"), ("watcher", "4"):
+            expect(Session(port, user=user, timeout=60),
+                   "SELECT num_nonnulls(pid, state, sent_lsn, flush_lag) FROM pg_stat_replication", count)
+
+
+def test(run):
+    with BackupNode(run, "node") as node:
+        port, session = node.cluster.base_port, node.cluster.session(1, 60)
+        session.query("CREATE TABLE t (id int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE t")
+        malformed_connection_strings(session)
+        hidden_positions(port, session)
+
+
+run_module.main(test, "consumers", 120)
