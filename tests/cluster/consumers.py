@@ -5,6 +5,7 @@ import struct
 
 from harness import run as run_module
 from harness.backup_node import BackupNode
+from harness.replicated import await_true
 from harness.run import check
 from harness.wire import ServerError, Session, message
 from harness.zones import expect
@@ -52,12 +53,34 @@ def hidden_positions(port, session):
                    "SELECT num_nonnulls(pid, state, sent_lsn, flush_lag) FROM pg_stat_replication", count)
 
 
+def restart_within_transaction(run, port, session):
+    expect(session, "SELECT num_nulls(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())", "2")
+    session.query("SELECT pg_create_logical_replication_slot('restarted', 'pgoutput')")
+    session.query("INSERT INTO t SELECT generate_series(1, 100)")
+    session.query("INSERT INTO t VALUES (101)")
+    slot = "SELECT {} FROM pg_replication_slots WHERE slot_name = 'restarted'".format
+    stream = Stream(port, "restarted")
+    first = stream.transaction()
+    begin, relation, *changes, commit = (lsn for lsn, _ in first)
+    check(relation == 0 and len(changes) == 100 and changes == sorted(set(changes)), f"positions: {first}")
+    for last in begin, changes[-1], commit:  # some libraries confirm each message's position plus one
+        stream.session.send(message("d", b"r" + struct.pack("!QQQQ?", last + 1, last + 1, last + 1, 0, False)))
+        await_true(run, session, slot(f"confirmed_flush_lsn - '0/0' >= {last}"))
+        stream.session.close()
+        await_true(run, session, slot("NOT active"))
+        stream = Stream(port, "restarted", last + 1)
+        again = stream.transaction()
+        check(again[2][1].endswith(b"101") if last == commit else again == first, f"after {last}: {again}")
+    stream.session.close()
+
+
 def test(run):
     with BackupNode(run, "node") as node:
         port, session = node.cluster.base_port, node.cluster.session(1, 60)
         session.query("CREATE TABLE t (id int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE t")
         malformed_connection_strings(session)
         hidden_positions(port, session)
+        restart_within_transaction(run, port, session)
 
 
 run_module.main(test, "consumers", 120)

@@ -6,7 +6,7 @@ namespace orrery::server {
 namespace {
 
 constexpr uint64_t kSortedChangeBytes = uint64_t{512} << 20;  // as of a statement; the node's pool may have less
-enum SortedCell : uint8_t { kWallCell, kStepCell, kOnlyCell, kRelationCell, kMessageCell };
+enum SortedCell : uint8_t { kWallCell, kStepCell, kNumberCell, kOnlyCell, kRelationCell, kMessageCell };
 
 }  // namespace
 
@@ -18,7 +18,8 @@ ChangeSorter::ChangeSorter(const runtime::Context& context, kv::Database& databa
       env_{.database = database, .eval = eval_, .memory = memory_, .workspace = &workspace_},
       state_(env_, plan_, nullptr) {
   state_.context = &context;
-  sorter_ = std::make_unique<sql::RowSorter>(state_, std::vector<sql::RowSorter::Key>{{kWallCell}, {kStepCell}});
+  sorter_ = std::make_unique<sql::RowSorter>(state_,
+                                             std::vector<sql::RowSorter::Key>{{kWallCell}, {kStepCell}, {kNumberCell}});
 }
 
 void ChangeSorter::SetRoute(const Route& route) {
@@ -33,8 +34,12 @@ Status ChangeSorter::Append(Timestamp ts, Step step, Only only, std::string_view
   const size_t relation = relations_.size() - 1;
   if (only == Only::kIfAlone) ++unique_updates_[{ts.wall_ns, relation}];
   using sql::Datum;
-  const Datum cells[] = {Datum::Int(ts.wall_ns), Datum::Int(int64_t{ts.logical} * kStepCount + step),
-                         Datum::Int(int64_t(only)), Datum::Int(int64_t(relation)), Datum::Bytes(encoded)};
+  const Datum cells[] = {Datum::Int(ts.wall_ns),
+                         Datum::Int(int64_t{ts.logical} * kStepCount + step),
+                         Datum::Int(int64_t(counts_[ts.wall_ns]++)),
+                         Datum::Int(int64_t(only)),
+                         Datum::Int(int64_t(relation)),
+                         Datum::Bytes(encoded)};
   return sorter_->Add(std::span<const Datum>(), cells);
 }
 
@@ -110,16 +115,19 @@ Status ChangeSorter::Emit(std::map<uint32_t, std::string>& described, const Send
   while (!sorter_->ended()) {
     const int64_t wall_ns = sorter_->row()[kWallCell].as_int();
     const auto lsn = pgoutput::Lsn(wall_ns);
-    RETURN_IF_ERROR(send(lsn, pgoutput::Encode({Message::kBegin, lsn, pgoutput::TimeOf(lsn)})));
+    // Consumers confirm a message's position, or one more, so both must lie below the commit. As in PostgreSQL, BEGIN
+    // has the position of the first change, and a Relation message has none.
+    pgoutput::Lsn next = lsn - 1 - counts_.at(wall_ns);
+    RETURN_IF_ERROR(send(next, pgoutput::Encode({Message::kBegin, lsn, pgoutput::TimeOf(lsn)})));
     while (!sorter_->ended() && sorter_->row()[kWallCell].as_int() == wall_ns) {
       const std::span<const sql::Datum> row = sorter_->row();
       const auto position = size_t(row[kRelationCell].as_int());
       const auto& [id, relation] = relations_[position];
-      if (described[id] != relation) RETURN_IF_ERROR(send(lsn, described[id] = relation));
+      if (described[id] != relation) RETURN_IF_ERROR(send(0, described[id] = relation));
       const auto only = Only(row[kOnlyCell].as_int());
       const bool applies =
           only == Only::kAlways || (only == Only::kIfAlone) == (unique_updates_[{wall_ns, position}] == 1);
-      if (applies && !row[kMessageCell].as_bytes().empty()) RETURN_IF_ERROR(send(lsn, row[kMessageCell].as_bytes()));
+      if (applies && !row[kMessageCell].as_bytes().empty()) RETURN_IF_ERROR(send(next++, row[kMessageCell].as_bytes()));
       RETURN_IF_ERROR(sorter_->Advance());
     }
     RETURN_IF_ERROR(send(lsn + 1, pgoutput::Encode({Message::kCommit, lsn + 1, pgoutput::TimeOf(lsn)})));

@@ -54,6 +54,7 @@ class ChangeSorter {
   bool is_described_ = false;                                      // route_, as the last of relations_
   std::vector<std::pair<uint32_t, std::string>> relations_;        // IDs and Relation messages
   std::map<std::pair<int64_t, size_t>, uint64_t> unique_updates_;  // by wall time and position in relations_
+  std::map<int64_t, uint64_t> counts_;                             // of sorted rows, by wall time
 };
 
 }  // namespace orrery::server

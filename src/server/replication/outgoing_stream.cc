@@ -20,7 +20,7 @@ OutgoingStream::OutgoingStream(const DataSources& sources, sql::QueryEngine& eng
       lease_(std::move(lease)),
       options_(std::move(options)),
       scope_(runtime::Context(engine.options().runtime).WithCancel()),
-      position_(options_.start),
+      position_(options_.start - 1),
       task_(engine.options().runtime.scheduler().Spawn(scope_.context,
                                                        {.name = "replication stream", .stack_bytes = size_t{8} << 20},
                                                        std::bind_front(&OutgoingStream::Run, this))) {}
@@ -51,8 +51,10 @@ Status OutgoingStream::AwaitLease(const runtime::Context& context) const {
 Status OutgoingStream::Follow(const runtime::Context& context) {
   Decoder decoder(context, sources_, PublishedCatalog(lease_->slot().database, options_.publications));
   std::map<uint32_t, std::string> described;
+  pgoutput::Lsn sent = options_.start - 1;
   const auto send = [&](pgoutput::Lsn lsn, std::string_view encoded) {
-    return Push(context, lsn, pgoutput::DataFrame(lsn, encoded));
+    sent = std::max(sent, lsn);
+    return Push(context, sent, pgoutput::DataFrame(lsn, encoded, pgoutput::TimeOf(sent)));
   };
   const Duration delay = sources_.clock_offset_max + kStreamExportMargin;
   for (pgoutput::Lsn position = options_.start;;) {
@@ -67,7 +69,9 @@ Status OutgoingStream::Follow(const runtime::Context& context) {
     RETURN_IF_ERROR(decoder.ReadUpTo(SnapshotBefore(position), changes));
     RETURN_IF_ERROR(AwaitLease(context));
     RETURN_IF_ERROR(changes.Emit(described, send));
-    RETURN_IF_ERROR(Push(context, position, pgoutput::KeepaliveFrame(position)));
+    // A writer that the export has pushed commits exactly at `position`, and some consumers confirm one more than this.
+    sent = std::max(sent, position - 1);
+    RETURN_IF_ERROR(Push(context, sent, pgoutput::KeepaliveFrame(sent)));
     options_.wake();
   }
 }

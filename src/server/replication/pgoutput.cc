@@ -136,9 +136,9 @@ std::string Encode(const Message& message) {
   return out;
 }
 
-std::string DataFrame(Lsn lsn, std::string_view encoded) {
+std::string DataFrame(Lsn lsn, std::string_view encoded, int64_t time) {
   std::string out = "w";
-  AppendLongs(out, {lsn, lsn, uint64_t(TimeOf(lsn))});
+  AppendLongs(out, {lsn, lsn, uint64_t(time)});
   out += encoded;
   return out;
 }

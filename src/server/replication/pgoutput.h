@@ -53,7 +53,7 @@ struct Message {
 // Any type but kKeepalive.
 std::string Encode(const Message& message);
 // The bodies of CopyData messages.
-std::string DataFrame(Lsn lsn, std::string_view encoded);
+std::string DataFrame(Lsn lsn, std::string_view encoded, int64_t time = 0);
 std::string KeepaliveFrame(Lsn lsn);
 // Origins, types and logical messages are returned without contents. 08P01 if it is malformed.
 StatusOr<Message> DecodeFrame(std::string_view frame);

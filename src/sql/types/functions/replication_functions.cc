@@ -72,6 +72,12 @@ Status CurrentLsn(EvalContext& context, Args, Datum* out) {
   return OkStatus();
 }
 
+// No node is a physical standby.
+Status NoStandbyLsn(EvalContext&, Args, Datum* out) {
+  *out = Datum();
+  return OkStatus();
+}
+
 }  // namespace
 
 void RegisterReplicationFunctions(EvaluatorTable& table) {
@@ -83,6 +89,7 @@ void RegisterReplicationFunctions(EvaluatorTable& table) {
   table.Add("pg_drop_replication_slot", &DropSlot);
   for (const char* name : {"pg_current_wal_lsn", "pg_current_wal_insert_lsn", "pg_current_wal_flush_lsn"})
     table.Add(name, &CurrentLsn);
+  for (const char* name : {"pg_last_wal_receive_lsn", "pg_last_wal_replay_lsn"}) table.Add(name, &NoStandbyLsn);
 }
 
 }  // namespace orrery::sql
