@@ -74,6 +74,18 @@ def restart_within_transaction(run, port, session):
     stream.session.close()
 
 
+def absent_publication(port, session):
+    session.query("SELECT pg_create_logical_replication_slot('absent', 'pgoutput')")
+    stream = Stream(port, "absent")
+    drop, create = "DROP PUBLICATION p", "CREATE PUBLICATION p FOR TABLE t"
+    for statement in drop, create, "INSERT INTO t VALUES (200)":
+        session.query(statement)
+    check(stream.transaction()[2][1].endswith(b"200"), "an absence without changes stops the stream")
+    for statement in drop, "INSERT INTO t VALUES (201)", create, "INSERT INTO t VALUES (202)":
+        session.query(statement)
+    check(b"C42704" in stream.transaction(), "a change was skipped")
+
+
 def test(run):
     with BackupNode(run, "node") as node:
         port, session = node.cluster.base_port, node.cluster.session(1, 60)
@@ -81,6 +93,7 @@ def test(run):
         malformed_connection_strings(session)
         hidden_positions(port, session)
         restart_within_transaction(run, port, session)
+        absent_publication(port, session)
 
 
 run_module.main(test, "consumers", 120)

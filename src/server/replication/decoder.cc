@@ -25,7 +25,9 @@ Status Decoder::ReadRoute(const Route& route, Timestamp from, Timestamp to, Chan
   const sql::TableDescriptor& table = route.table->descriptor;
   if (from == to || table.is_partitioned() || kv::IsColdStorage(table.storage)) return OkStatus();
   out.SetRoute(route);
-  return reader_.ReadTable(context_, *route.table, from, to, std::bind_front(&ChangeSorter::Add, &out));
+  const Status present = catalog_.CheckPublications();
+  return reader_.ReadTable(context_, *route.table, from, to,
+                           [&](const RowChange& change) { return present.ok() ? out.Add(change) : present; });
 }
 
 Status Decoder::ReadRows(Timestamp to, ChangeSorter& out) {
@@ -52,6 +54,7 @@ Status Decoder::ReadSchemaChange(Timestamp ts, const PublishedCatalog::Commit& c
     }
   }
   position_ = ts;
+  if (!truncated.empty()) RETURN_IF_ERROR(catalog_.CheckPublications());
   return out.AddTruncation(ts, truncated);
 }
 

@@ -16,7 +16,9 @@ class Decoder {
         catalog_(std::move(catalog)) {}
 
   Status Start(Timestamp from);
+  // Fails at a change that was committed while a publication was absent.
   Status ReadUpTo(Timestamp to, ChangeSorter& out);
+  bool lacks_publication() const { return !catalog_.CheckPublications().ok(); }
 
  private:
   Status ReadRoute(const Route& route, Timestamp from, Timestamp to, ChangeSorter& out);

@@ -70,7 +70,8 @@ Status OutgoingStream::Follow(const runtime::Context& context) {
     RETURN_IF_ERROR(AwaitLease(context));
     RETURN_IF_ERROR(changes.Emit(described, send));
     // A writer that the export has pushed commits exactly at `position`, and some consumers confirm one more than this.
-    sent = std::max(sent, position - 1);
+    // The slot must not pass the drop of a publication, because a stream that starts there would not know its tables.
+    if (!decoder.lacks_publication()) sent = std::max(sent, position - 1);
     RETURN_IF_ERROR(Push(context, sent, pgoutput::KeepaliveFrame(sent)));
     options_.wake();
   }

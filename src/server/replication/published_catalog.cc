@@ -99,9 +99,23 @@ StatusOr<std::map<DescriptorId, sql::TablePtr>> PublishedCatalog::Apply(const Co
     if (table->schema_name != name) table = sql::MakeTable(table->descriptor, name);
     own.push_back(table);
   }
+  for (const std::string& name : publications_) {
+    if (const auto* const found = sql::FindReplicationObject(access_.publications, database_, name))
+      definitions_[name] = *found;
+  }
   routes_.clear();
   for (const sql::TablePtr& table : own) RETURN_IF_ERROR(AddRoute(table));
   return former;
+}
+
+Status PublishedCatalog::CheckPublications() const {
+  for (const auto& [name, definition] : definitions_) {
+    if (sql::FindReplicationObject(access_.publications, database_, name) != nullptr) continue;
+    return sql::NoSuchPublication(name)
+        .WithDetail("A published table was changed while the publication did not exist.")
+        .WithHint("Subscribe again with a new slot, or skip the changes with pg_replication_slot_advance().");
+  }
+  return OkStatus();
 }
 
 const sql::Table* PublishedCatalog::Find(DescriptorId id) const {
@@ -119,14 +133,12 @@ Status PublishedCatalog::AddRoute(const sql::TablePtr& table) {
   };
   Route route{table};
   sql::PublishedTable chosen;
-  for (const std::string& name : publications_) {
-    const auto* const publication = sql::FindReplicationObject(access_.publications, database_, name);
-    const sql::PublishedTable as =
-        publication != nullptr ? sql::PublishedAs(*publication, *table, find) : sql::PublishedTable();
+  for (const auto& [name, publication] : definitions_) {
+    const sql::PublishedTable as = sql::PublishedAs(publication, *table, find);
     if (as.table == nullptr) continue;
     if (as.table == chosen.table && !std::ranges::equal(as.columns, chosen.columns))
       return UnsupportedError("using different column lists for table \"" + table->name() + "\"");
-    route.actions |= publication->actions;
+    route.actions |= publication.actions;
     if (chosen.table == nullptr || depth(as.table) < depth(chosen.table)) chosen = as;
   }
   if (chosen.table == nullptr) return OkStatus();

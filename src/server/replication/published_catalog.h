@@ -28,7 +28,7 @@ class PublishedCatalog {
   static StatusOr<std::map<Timestamp, Commit>> ReadCommits(const runtime::Context& context, kv::Database& database,
                                                            Timestamp from, Timestamp to);
 
-  // A publication is empty while it does not exist.
+  // A publication is empty until it is created. After it is dropped or renamed, its last definition stays in force.
   PublishedCatalog(DescriptorId database, std::vector<std::string> publications)
       : database_(database), publications_(std::move(publications)) {}
 
@@ -37,6 +37,8 @@ class PublishedCatalog {
   // Returns the former versions of the tables that it has changed; null for new ones.
   StatusOr<std::map<DescriptorId, sql::TablePtr>> Apply(const Commit& commit);
   const std::map<DescriptorId, Route>& routes() const { return routes_; }
+  // 42704 while a publication that existed earlier is absent.
+  Status CheckPublications() const;
 
  private:
   const sql::Table* Find(DescriptorId id) const;
@@ -45,6 +47,7 @@ class PublishedCatalog {
   const DescriptorId database_;
   const std::vector<std::string> publications_;
   sql::AccessDescriptor access_;
+  std::map<std::string, sql::PublicationDescriptor> definitions_;
   std::map<std::string, sql::TablePtr> tables_;  // of all databases, by the key of the descriptor
   std::map<DescriptorId, Route> routes_;
 };
