@@ -1,6 +1,7 @@
 #include "backup/chain.h"
 
 #include <algorithm>
+#include <set>
 
 #include "backup/objects.h"
 
@@ -41,6 +42,24 @@ StatusOr<std::vector<Manifest>> WithParents(const StoredManifests& backups, std:
     hash = found->manifest.parent_hash;
   }
   return DataLossError("backup " + std::string(id) + " depends on itself");
+}
+
+Status KeepOneCluster(StoredManifests& backups, const ClusterChoice& choice, Timestamp to) {
+  std::set<std::string> candidates;
+  for (const StoredManifest& backup : backups)
+    if (to.IsZero() || backup.manifest.to <= to) candidates.insert(backup.manifest.cluster_id);
+  if (candidates.empty() || (choice.named.empty() && (choice.restoring.empty() || candidates.size() == 1)))
+    return OkStatus();
+  const std::string& chosen = choice.named.empty() ? choice.restoring : choice.named;
+  if (candidates.contains(chosen)) {
+    std::erase_if(backups, [&](const StoredManifest& backup) { return backup.manifest.cluster_id != chosen; });
+    return OkStatus();
+  }
+  std::string list;
+  for (const std::string& id : candidates) list += (list.empty() ? "" : ", ") + id;
+  const std::string problem =
+      choice.named.empty() ? "backups of several clusters" : "no suitable backup of cluster " + chosen;
+  return FailedPreconditionError("the location has " + problem).WithHint("Choose with --of-cluster: " + list + ".");
 }
 
 StatusOr<std::vector<Manifest>> ChooseBackups(const StoredManifests& backups, Timestamp to) {

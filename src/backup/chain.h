@@ -26,6 +26,12 @@ bool IsSameExtent(const Manifest& a, const Manifest& b);
 // one that the next was made after.
 StatusOr<std::vector<Manifest>> WithParents(const StoredManifests& backups, std::string_view id);
 
+struct ClusterChoice {
+  std::string named, restoring;  // as in Place
+};
+// Removes the backups of all clusters but the chosen one. Only backups as of `to` or before make a cluster a candidate.
+Status KeepOneCluster(StoredManifests& backups, const ClusterChoice& choice, Timestamp to);
+
 // The newest backup as of `to` or before (zero: of all) with what it rests on. Backups of the whole cluster count;
 // where there are none, those of the one table or database that there are. `backups`: by `to`.
 StatusOr<std::vector<Manifest>> ChooseBackups(const StoredManifests& backups, Timestamp to);

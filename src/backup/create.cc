@@ -292,8 +292,9 @@ StatusOr<std::optional<UnfinishedBackup>> FindBegun(const Context& context, cons
   for (const UnfinishedBackup& backup : all) {
     const Manifest& begun = backup.manifest;
     const bool is_same = backup.url == options.place.address.url && begun.timeline == timeline &&
-                         begun.database == options.database && begun.schema == options.schema &&
-                         begun.table == options.table && begun.parent == (parent ? parent->id : "");
+                         begun.cluster_id == deps.cluster_id && begun.database == options.database &&
+                         begun.schema == options.schema && begun.table == options.table &&
+                         begun.parent == (parent ? parent->id : "");
     // Its node may have been lost just after the end: others may rest on it, as it is.
     if (!is_same || repository.FindBackup(context, begun.id).ok()) continue;
     ASSIGN_OR_RETURN(const std::vector<FinishedPortion> portions, ReadPortions(context, deps.database, begun.id));

@@ -35,6 +35,7 @@ class ObjectRepository final : public Repository {
   ObjectRepository(std::unique_ptr<runtime::ObjectStore> store, const Place& place, std::string_view salt)
       : store_(std::move(store)),
         allows_mixed_(place.allow_mixed),
+        choice_{place.cluster, place.restoring_cluster},
         keyring_(place.passphrase, salt,
                  place.allow_mixed ? Keyring::Unencrypted::kAccepted : Keyring::Unencrypted::kRefused) {}
 
@@ -125,6 +126,7 @@ class ObjectRepository final : public Repository {
 
   const std::unique_ptr<runtime::ObjectStore> store_;
   const bool allows_mixed_;
+  const ClusterChoice choice_;
   Keyring keyring_;
   Duration patience_ = kUsualPatience;
   runtime::Mutex mutex_{"backup_repository"};
@@ -296,11 +298,12 @@ StatusOr<std::vector<Manifest>> ObjectRepository::ReadSegments(const Context& co
 
 StatusOr<std::vector<Manifest>> ObjectRepository::FindChain(const Context& context, Timestamp to) {
   Status damage;
-  ASSIGN_OR_RETURN(const StoredManifests backups, ReadBackups(context, damage));
+  ASSIGN_OR_RETURN(StoredManifests backups, ReadBackups(context, damage));
   // Whoever asks for the newest moment must not get an older one because the newest cannot be read.
   if (to.IsZero() || backups.empty())
     RETURN_IF_ERROR(damage.WithHint("Specify the time to restore to, or delete the backup."));
   if (backups.empty()) return NotFoundError("there is no backup in " + store_->name());
+  RETURN_IF_ERROR(KeepOneCluster(backups, choice_, to));
   auto chain = ChooseBackups(backups, to);
   if (chain.status().code() == Code::kOutOfRange) return damage.ok() ? NotCovered(backups, to, {}, {}) : damage;
   if (!chain.ok()) return damage.ok() ? chain.status() : damage;

@@ -4,7 +4,9 @@ namespace orrery::backup {
 
 StatusOr<RestoreReport> Restore(const runtime::Context& context, const ServiceDeps& deps, const RestoreOptions& options,
                                 const Observer& observer) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<Repository> repository, Repository::Open(context, options.place));
+  Place place = options.place;
+  place.restoring_cluster = deps.cluster_id;
+  ASSIGN_OR_RETURN(const std::unique_ptr<Repository> repository, Repository::Open(context, place));
   return RestoreJob(context, deps, *repository, options, observer).Run();
 }
 

@@ -31,6 +31,7 @@ using server::JobKind;
 
 constexpr const char* kUrlHelp =
     "Backup location: s3://bucket/prefix?endpoint=https://host&region=name, or file:///path";
+constexpr const char* kClusterHelp = "ID of the cluster whose backups to use, if the location has those of several";
 constexpr const char* kPassphraseVariable = "ORRERY_BACKUP_PASSPHRASE";
 constexpr int64_t kSecondNs = 1'000'000'000;
 
@@ -44,6 +45,7 @@ struct BackupWords {
   std::string as_table;
   std::string database;
   std::string as_database;
+  std::string cluster;
   std::vector<std::string> checks;  // a query, its answer, a query, …
   bool incremental = false;
   bool resume = false;
@@ -65,6 +67,7 @@ StatusOr<backup::Place> PlaceOf(const BackupWords& words) {
   backup::Place place;
   place.address.url = words.url;
   place.allow_mixed = words.allow_mixed;
+  place.cluster = words.cluster;
   place.passphrase = Variable(kPassphraseVariable);
   if (words.passphrase_file.empty()) return place;
   std::ifstream file(words.passphrase_file);
@@ -209,10 +212,13 @@ int List(const Settings& settings, const BackupWords& words) {
     return Print({{"backups", list}});
   }
   std::printf("%-24s %-12s %-28s %12s  %s\n", "backup", "kind", "as of", "size", "of");
+  std::set<std::string> clusters;
+  for (const BackupReport& report : *backups) clusters.insert(report.manifest.cluster_id);
   for (const BackupReport& report : *backups) {
     const backup::Manifest& manifest = report.manifest;
+    const std::string of = ExtentName(manifest) + (clusters.size() > 1 ? " (" + manifest.cluster_id + ")" : "");
     std::printf("%-24s %-12s %-28s %12s  %s\n", manifest.id.c_str(), NameOf(manifest.kind),
-                MomentText(manifest.to.wall_ns).c_str(), SizeText(report.bytes).c_str(), ExtentName(manifest).c_str());
+                MomentText(manifest.to.wall_ns).c_str(), SizeText(report.bytes).c_str(), of.c_str());
   }
   return 0;
 }
@@ -488,7 +494,7 @@ void AddRestore(CLI::App& app) {
   restore.app->add_option(
       "--to", words.to, "Time to restore to: a timestamp (UTC) or a relative time such as -10m (default: the latest)");
   restore.app->add_option("--table", words.table,
-                          "Restore only this table, sequence or view, such as orders or shop.orders");
+                          "Restore only this table, sequence or view: [[database.]schema.]name");
   restore.app->add_option("--as-schema", words.as_schema, "Schema to restore the table into; created if missing");
   restore.app->add_option("--as-table", words.as_table, "Name of the restored table");
   restore.app->add_option("--database", words.database, "Restore only this database");
@@ -499,6 +505,7 @@ void AddRestore(CLI::App& app) {
                         "--no-verify skips these checks");
   restore.app->add_option("--passphrase-file", words.passphrase_file,
                           "File that contains the encryption passphrase (default: ORRERY_BACKUP_PASSPHRASE)");
+  restore.app->add_option("--of-cluster", words.cluster, kClusterHelp);
   AddAllowMixed(restore);
 }
 
@@ -529,7 +536,7 @@ void AddBackupCommands(CLI::App& app) {
   const Command create = AddWithPlace(*backup, "create", "Create a backup", &Create);
   create.app->add_flag("--incremental", create.words->incremental,
                        "Back up only the changes since the newest backup in this location");
-  create.app->add_option("--table", create.words->table, "Back up only this table, such as orders or shop.orders");
+  create.app->add_option("--table", create.words->table, "Back up only this table: [[database.]schema.]name");
   create.app->add_flag("--resume", create.words->resume,
                        "Resume a backup whose node failed at least 30 seconds ago, if there is one; "
                        "the backup keeps its original timestamp");
@@ -545,6 +552,7 @@ void AddBackupCommands(CLI::App& app) {
   const Command rehearse =
       AddWithPlace(*backup, "rehearse", "Restore a database under a temporary name, query it, and drop it", &Rehearse);
   rehearse.words->database = "postgres";
+  rehearse.app->add_option("--of-cluster", rehearse.words->cluster, kClusterHelp);
   rehearse.app->add_option("--database", rehearse.words->database, "Database to restore")->capture_default_str();
   rehearse.app->add_option("--to", rehearse.words->to,
                            "Time to restore to, as in restore (default: that of the newest backup)");

@@ -114,7 +114,7 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
           return sql::CheckForeignKeys(c, database, catalog, table);
         }};
   };
-  BackupWork work;
+  BackupWork work{.cluster_id = identity_->identity()->cluster_id};
   work.open = [](const Context& c, const backup::Place& place) { return backup::Repository::Open(c, place); };
   work.create = [deps](const Context& c, const backup::CreateOptions& options, const backup::Observer& observer) {
     return backup::CreateBackup(c, deps(), options, observer);

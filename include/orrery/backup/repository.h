@@ -22,11 +22,15 @@ struct Place {
   // For reading a place that an older release has mixed: unencrypted objects are accepted in spite of the passphrase,
   // and manifests that it does not open are skipped.
   bool allow_mixed = false;
+  std::string cluster;  // FindChain uses only the backups of the cluster with this ID
+  // Not encoded. Without `cluster`, FindChain prefers this one's backups, and refuses to choose among other clusters.
+  std::string restoring_cluster;
   template <class V>
   void Visit(V& v) {
     v(1, address);
     v(2, passphrase);
     v(3, allow_mixed);
+    v(4, cluster);
   }
 };
 // With the node's own keys of the store. `passphrase_file`: of this node; empty: nothing is encrypted.

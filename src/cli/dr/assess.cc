@@ -84,8 +84,10 @@ StatusOr<server::SurvivorReport> AskSurvivor(Settings settings, const std::strin
   return report;
 }
 
-StatusOr<Timestamp> AssessArchive(const DrOptions& options) {
-  ASSIGN_OR_RETURN(const backup::Place place, BackupPlace(options.archive, options.passphrase_file));
+StatusOr<ArchiveState> AssessArchive(const DrOptions& options) {
+  ASSIGN_OR_RETURN(backup::Place place, BackupPlace(options.archive, options.passphrase_file));
+  place.cluster = options.cluster;
+  std::string cluster;
   Timestamp to;
   if (!options.to.empty()) {
     ASSIGN_OR_RETURN(to, ReadMoment(options.to, Duration(std::time(nullptr) * 1s).count()));
@@ -94,9 +96,10 @@ StatusOr<Timestamp> AssessArchive(const DrOptions& options) {
       WithLocalBackups(place, [&](const runtime::Context& context, backup::Repository& repository) -> Status {
         ASSIGN_OR_RETURN(const std::vector<backup::Manifest> chain, repository.FindChain(context, to));
         if (to.IsZero()) to = chain.back().to;
+        cluster = chain.back().cluster_id;
         return OkStatus();
       }));
-  return to;
+  return ArchiveState{to, cluster};
 }
 
 StatusOr<Assessment> Assess(const Settings& settings, const DrOptions& options) {
@@ -115,7 +118,9 @@ StatusOr<Assessment> Assess(const Settings& settings, const DrOptions& options) 
   out.json["losses"] = out.losses;
   out.json["survivors_suffice"] = kv::CheckSalvageable(out.ranges).ok();
   if (options.archive.empty()) return out;
-  ASSIGN_OR_RETURN(out.archive_time, AssessArchive(options));
+  ASSIGN_OR_RETURN(const ArchiveState archive, AssessArchive(options));
+  out.archive_time = archive.time;
+  out.json["archive_cluster"] = archive.cluster;
   out.json["archive_time"] = MomentText(out.archive_time.wall_ns);
   return out;
 }

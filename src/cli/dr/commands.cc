@@ -81,6 +81,8 @@ void AddDrCommands(CLI::App& app) {
     command->add_option("--survivors", options->survivors, "Addresses (rpc) of survivors that --host does not know")
         ->delimiter(',');
     command->add_option("--archive", options->archive, "Location of the archive or of backups");
+    command->add_option("--of-cluster", options->cluster,
+                        "ID of the cluster whose archive to use (default: that of the newest backup)");
   }
   for (CLI::App* const command : {plan, run})
     command->add_option("--plan", options->plan_file, "The plan's file")->capture_default_str();

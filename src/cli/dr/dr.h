@@ -13,6 +13,7 @@ struct DrOptions {
   std::string archive;
   std::string passphrase_file;
   std::string to;
+  std::string cluster;  // of the archive; empty: that of its newest backup
   std::string from = "survivors";
   std::string plan_file = "recovery-plan.json";
   bool yes = false;
@@ -36,8 +37,11 @@ struct Assessment {
 
 // A storage node is lost unless it responds. Fails if there is neither a survivor nor an archive.
 StatusOr<Assessment> Assess(const Settings& settings, const DrOptions& options);
-// The time to which the archive can be restored.
-StatusOr<Timestamp> AssessArchive(const DrOptions& options);
+struct ArchiveState {
+  Timestamp time;  // to which it can be restored
+  std::string cluster;
+};
+StatusOr<ArchiveState> AssessArchive(const DrOptions& options);
 void PrintAssessment(const Assessment& assessment);
 StatusOr<server::SurvivorReport> AskSurvivor(Settings settings, const std::string& address,
                                              const server::RecoveryRequest& request = {});
@@ -59,6 +63,7 @@ struct DrPlan {
   std::vector<std::string> losses;
   uint64_t steps_done = 0;
   std::optional<uint64_t> last_job_before;  // the plan's restore
+  std::string archive_cluster;
   template <class V>
   void Visit(V& v) {
     v(1, stores);
@@ -68,6 +73,7 @@ struct DrPlan {
     v(5, losses);
     v(6, steps_done);
     v(7, last_job_before);
+    v(8, archive_cluster);
   }
 };
 

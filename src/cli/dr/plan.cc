@@ -76,7 +76,8 @@ class Recovery {
     }
     if (settings_.format == "json") return PrintJson();
     if (plan_.stores.empty())
-      std::printf("Recovered as of %s. Start the archive again.\n", MomentText(plan_.archive_time.wall_ns).c_str());
+      std::printf("Recovered as of %s. Start an archive in a new location.\n",
+                  MomentText(plan_.archive_time.wall_ns).c_str());
     else
       std::printf("Recovered as cluster %s. Replace the lost nodes, with empty stores.\n",
                   plan_.request.new_cluster_id.c_str());
@@ -130,8 +131,10 @@ class Recovery {
 
   Status PlanRestore() {
     if (options_.archive.empty()) return InvalidArgumentError("--from archive needs --archive");
-    ASSIGN_OR_RETURN(plan_.archive_time, AssessArchive(options_));
-    plan_.losses = {"all commits after " + MomentText(plan_.archive_time.wall_ns)};
+    ASSIGN_OR_RETURN(const ArchiveState archive, AssessArchive(options_));
+    plan_.archive_time = archive.time;
+    plan_.archive_cluster = archive.cluster;
+    plan_.losses = {"all commits after " + MomentText(archive.time.wall_ns) + " of cluster " + archive.cluster};
     return OkStatus();
   }
 
@@ -250,8 +253,14 @@ class Recovery {
     return OkStatus();
   }
 
+  StatusOr<backup::Place> ArchivePlace() const {
+    ASSIGN_OR_RETURN(backup::Place place, BackupPlace(plan_.archive, options_.passphrase_file));
+    place.cluster = plan_.archive_cluster;
+    return place;
+  }
+
   Status ReadArchive() {
-    ASSIGN_OR_RETURN(const backup::Place place, BackupPlace(plan_.archive, options_.passphrase_file));
+    ASSIGN_OR_RETURN(const backup::Place place, ArchivePlace());
     return WithLocalBackups(place, [&](const runtime::Context& context, backup::Repository& repository) -> Status {
       ASSIGN_OR_RETURN(const std::vector<backup::Manifest> chain, repository.FindChain(context, plan_.archive_time));
       for (size_t i = 0; i < chain.size(); ++i) {
@@ -280,7 +289,7 @@ class Recovery {
     }
     plan_.last_job_before = jobs.jobs.empty() ? 0 : jobs.jobs.back().job;
     RETURN_IF_ERROR(Save());
-    ASSIGN_OR_RETURN(const backup::Place place, BackupPlace(plan_.archive, options_.passphrase_file));
+    ASSIGN_OR_RETURN(const backup::Place place, ArchivePlace());
     return RunRestore(settings_, {.place = place, .to = plan_.archive_time}).status();
   }
 

@@ -55,6 +55,7 @@ Status ArchiveKeeper::Start(const Context& context, const std::string& url, cons
             advice +
             "Any node may have to write the archive: each needs the object store's credentials in its environment.");
   }
+  RETURN_IF_ERROR(CheckOwnLocation(context, work_, **repository));
   RETURN_IF_ERROR(backup::StartArchive(context, database_, {.url = url, .passphrase_file = passphrase_file}));
   log_.Event("the archive was started", {{"place", url}});
   Wake();

@@ -38,6 +38,15 @@ Status CheckRequest(const StartJobRequest& request) {
 
 }  // namespace
 
+Status CheckOwnLocation(const Context& context, const BackupWork& work, backup::Repository& repository) {
+  ASSIGN_OR_RETURN(const std::vector<backup::Manifest> all, repository.ListBackups(context));
+  if (work.cluster_id.empty() || all.empty() ||
+      std::ranges::count(all, work.cluster_id, &backup::Manifest::cluster_id) > 0)
+    return OkStatus();
+  return Status(Code::kFailedPrecondition, "55000", "the location belongs to cluster " + all.back().cluster_id)
+      .WithHint("Use a separate location. To share this one, first create a backup there with dbctl backup create.");
+}
+
 BackupDesk::BackupDesk(runtime::Transport& transport, JobDesk& jobs, BackupWork work, Others others)
     : transport_(transport), jobs_(jobs), work_(std::move(work)), others_(std::move(others)) {
   jobs_.SetResumer([this](const std::string& stored) -> JobDesk::Body {

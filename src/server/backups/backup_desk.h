@@ -33,7 +33,11 @@ struct BackupWork {
   // What a statement answers in a database, as the first role: as RehearsalCheck::answer. Empty: there is no SQL.
   std::function<StatusOr<std::string>(const runtime::Context&, const std::string& database, const std::string& text)>
       query = {};
+  std::string cluster_id = {};  // empty: locations are not checked
 };
+
+// FailedPrecondition if the location has backups, but none of this cluster.
+Status CheckOwnLocation(const runtime::Context& context, const BackupWork& work, backup::Repository& repository);
 
 inline constexpr std::string_view kVersionsStay =
     "the bucket retains deleted objects as noncurrent versions until its lifecycle rules remove them";

@@ -68,7 +68,8 @@ Status Backups::CheckPlace(const Context& context, const BackupSchedule& schedul
   ASSIGN_OR_RETURN(const backup::Place place, backup::ReadPlace(context, schedule.url, schedule.passphrase_file));
   ASSIGN_OR_RETURN(const auto repository, work_.open(context, place));
   RETURN_IF_ERROR(repository->CheckPassphrase(context));
-  return repository->ListBackups(context).status();
+  return schedule.IsRehearsal() ? repository->ListBackups(context).status()
+                                : CheckOwnLocation(context, work_, *repository);
 }
 
 StatusOr<std::string> Backups::ScheduleBackup(const Context& context, Arguments& arguments) {

@@ -51,7 +51,10 @@ StatusOr<std::vector<RehearsalCheck>> ReadChecks(std::string_view json) {
 StatusOr<Timestamp> Rehearsal::FindMoment(const Context& context) const {
   if (!options_.to.IsZero()) return options_.to;
   ASSIGN_OR_RETURN(const auto repository, work_.open(context, options_.place));
-  ASSIGN_OR_RETURN(const std::vector<backup::Manifest> all, repository->ListBackups(context));
+  ASSIGN_OR_RETURN(std::vector<backup::Manifest> all, repository->ListBackups(context));
+  const std::string& cluster = options_.place.cluster.empty() ? work_.cluster_id : options_.place.cluster;
+  const auto is_other = [&](const backup::Manifest& backup) { return backup.cluster_id != cluster; };
+  if (!std::ranges::all_of(all, is_other)) std::erase_if(all, is_other);  // as the restore chooses
   for (const std::string& extent : {std::string(), options_.database}) {  // the whole cluster's, or the database's own
     for (auto backup = all.rbegin(); backup != all.rend(); ++backup)
       if (backup->table.empty() && backup->database == extent) return backup->to;
