@@ -1,14 +1,48 @@
 #include "server/data_services.h"
 
+#include "server/health/lost_changes.h"
+
 namespace orrery::server {
 
 DataServices::DataServices(const DataSources& sources, DataServicesOptions options)
-    : version_(sources.version),
+    : sources_(WithConditions(sources)),
       options_(std::move(options)),
-      feeds_({sources.database, sources.catalog, sources.clock_offset_max}, sources.jobs, sources.log,
-             options_.replication.metrics, options_.post),
-      replication_(sources, options_.replication),
-      cold_(sources, options_.cold) {}
+      feeds_(sources_, options_.replication.metrics, options_.post),
+      replication_(sources_, options_.replication),
+      cold_(sources_, options_.cold) {}
+
+DataSources DataServices::WithConditions(DataSources sources) {
+  sources.update_conditions = [this] {
+    const runtime::MutexLock lock(mutex_);
+    has_changed_ = true;
+    changed_.NotifyOne();
+  };
+  return sources;
+}
+
+// To leave an idle cluster quiet, only the first node and those that show a condition poll the records.
+void DataServices::WatchConditions(const runtime::Context& context) {
+  for (bool is_due = true; !context.cancelled();) {
+    if (is_due || options_.is_first_node()) {
+      const StatusOr<bool> is_raised = UpdateConditions(context.WithTimeout(1min));
+      is_due = !is_raised.ok() || *is_raised;
+    }
+    const runtime::Context pause = context.WithTimeout(is_due ? 1s : 20s);
+    const runtime::MutexLock lock(mutex_);
+    if (!has_changed_) (void)changed_.Wait(pause, mutex_).ok();
+    is_due |= std::exchange(has_changed_, false);
+  }
+}
+
+StatusOr<bool> DataServices::UpdateConditions(const runtime::Context& context) {
+  const auto show = [&](std::string_view name, const std::string& reason) {
+    if (reason.empty()) options_.health.Clear(name);
+    else options_.health.Set(name, observability::Health::Effect::kWarns, reason);
+  };
+  ASSIGN_OR_RETURN(const std::string losses, DescribeLostChanges(context, sources_));
+  show("lost_changes", losses);
+  return !losses.empty();
+}
 
 void DataServices::Connect(runtime::TaskGroup& group, sql::SqlServices& services) {
   group.Spawn({.name = "subscriptions"}, [this](const runtime::Context& context) {
@@ -19,13 +53,21 @@ void DataServices::Connect(runtime::TaskGroup& group, sql::SqlServices& services
     while (context.runtime().scheduler().SleepFor(context, 20s).ok()) Maintain(context.WithTimeout(1min));
     return OkStatus();
   });
+  group.Spawn({.name = "data conditions"}, [this](const runtime::Context& context) {
+    WatchConditions(context);
+    return OkStatus();
+  });
   services.replication = &replication_;
   services.administer = [this, others = std::move(services.administer)](
                             const runtime::Context& context, std::string_view command,
                             std::string_view arguments) -> StatusOr<std::string> {
     if (command.starts_with("cold.")) return cold_.Administer(context, command, arguments);
+    if (command == "cancel_job") {
+      ASSIGN_OR_RETURN(const bool was_failure, feeds_.DismissFailure(context, arguments));
+      if (was_failure) return std::string("true");
+    }
     if (command != "create_change_feed") return others(context, command, arguments);
-    if (!version_.IsActive(kv::Feature::kMonitoring))
+    if (!sources_.version.IsActive(kv::Feature::kMonitoring))
       return UnsupportedError("a change feed before the upgrade is finalized");
     return feeds_.Create(context, arguments);
   };

@@ -2,6 +2,7 @@
 // tables. Thread-safe.
 #pragma once
 
+#include "orrery/observability/health.h"
 #include "orrery/sql/session/session_manager.h"
 #include "server/cold/cold_tables.h"
 #include "server/feeds/change_feeds.h"
@@ -15,6 +16,7 @@ struct DataServicesOptions {
   WebhookPost post;
   std::function<bool()> is_first_node;  // of the live ones. It does the work that the cluster needs once
   std::function<bool()> is_disk_short;
+  observability::Health& health;
 };
 
 class DataServices {
@@ -27,8 +29,15 @@ class DataServices {
 
  private:
   void Maintain(const runtime::Context& context);
+  DataSources WithConditions(DataSources sources);
+  void WatchConditions(const runtime::Context& context);
+  // Returns whether any is raised.
+  StatusOr<bool> UpdateConditions(const runtime::Context& context);
 
-  const kv::ClusterVersion& version_;
+  runtime::Mutex mutex_{"data services"};
+  runtime::CondVar changed_;
+  bool has_changed_ ABSL_GUARDED_BY(mutex_) = false;
+  const DataSources sources_;
   const DataServicesOptions options_;
   ChangeFeeds feeds_;
   Replication replication_;

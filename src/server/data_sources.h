@@ -1,6 +1,7 @@
 // What cold data and logical replication share: the parts of the node that they use, and views over their records.
 #pragma once
 
+#include <functional>
 #include <vector>
 
 #include "orrery/jobs/registry.h"
@@ -18,6 +19,7 @@ struct DataSources {
   observability::Logger& log;
   const kv::ClusterVersion& version;
   Duration clock_offset_max;
+  std::function<void()> update_conditions = {};  // soon, because their records have changed. DataServices sets it
 };
 
 // The committed descriptor, without a lease. Null if there is none.

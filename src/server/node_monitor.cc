@@ -92,7 +92,7 @@ void NodeImpl::ConnectServices(runtime::TaskGroup& group, sql::SqlServices& serv
                                        [this]() -> sql::SessionFactory& { return *sessions_; }};
   data_ = std::make_shared<DataServices>(
       DataSources{client_->database(), *catalog_, *jobs_, log_, version_, options_.store.max_clock_offset},
-      DataServicesOptions{replication, *cold_, hooks_.post, is_first_node, is_disk_short});
+      DataServicesOptions{replication, *cold_, hooks_.post, is_first_node, is_disk_short, health_});
   data_->Connect(group, services);
   services.log_statement = [this](const sql::LoggedStatement& logged) { LogStatement(log_, logged); };
   services.statements = &monitor_->statements();

@@ -3,6 +3,8 @@
 #include <nlohmann/json.hpp>
 
 #include "orrery/sql/parser/parser.h"
+#include "server/cluster_records.h"
+#include "server/health/lost_changes.h"
 
 namespace orrery::server {
 namespace {
@@ -39,9 +41,12 @@ StatusOr<FeedSpec> ParseFeedSpec(const nlohmann::json& arguments) {
 
 }  // namespace
 
-ChangeFeeds::ChangeFeeds(const FeedSources& sources, jobs::Registry& registry, observability::Logger& log,
-                         observability::Registry& metrics, WebhookPost post)
-    : sources_(sources), registry_(registry), log_(log), post_(std::move(post)) {
+ChangeFeeds::ChangeFeeds(const DataSources& sources, observability::Registry& metrics, WebhookPost post)
+    : sources_{sources.database, sources.catalog, sources.clock_offset_max},
+      registry_(sources.jobs),
+      log_(sources.log),
+      post_(std::move(post)),
+      update_conditions_(sources.update_conditions) {
   registry_.SetResumer(std::string(kFeedJobs),
                        [this](const Context& context, jobs::Job& job) { Resume(context, job); });
   const auto lags = [this] {
@@ -127,12 +132,35 @@ void ChangeFeeds::Resume(const Context& context, jobs::Job& job) {
   const jobs::Job::Outcome outcome{state, std::string(state == State::kFailed ? status.message() : ""),
                                    job.record().checkpoint};
   // Otherwise another node continues. A protection that is not ended lapses.
-  if (context.cancelled() || job.is_lost() || !job.Finish(context, outcome).ok()) return;
+  if (context.cancelled() || job.is_lost()) return;
+  if ((state == State::kFailed && !RecordFailure(context, id).ok()) || !job.Finish(context, outcome).ok()) return;
   while (!EndFeedProtection(context, sources_.database, id).ok()) {
     if (!context.runtime().scheduler().SleepFor(context, 1s).ok()) break;
   }
   if (state == State::kFailed) log_.Error("a change feed failed", {{"job", id}, {"cause", status}});
   else log_.Event("a change feed ended", {{"job", id}});
+}
+
+Status ChangeFeeds::RecordFailure(const Context& context, uint64_t job) {
+  const FailedFeed failure{job};
+  RETURN_IF_ERROR(PutClusterRecord(context, sources_.database, failure.name(), failure));
+  update_conditions_();
+  return OkStatus();
+}
+
+StatusOr<bool> ChangeFeeds::DismissFailure(const Context& context, std::string_view arguments) {
+  auto json = nlohmann::json::parse(arguments, nullptr, /*allow_exceptions=*/false);
+  if (!json.is_object() || !json["job"].is_number_unsigned()) return false;
+  const std::string name = FailedFeed{json["job"].get<uint64_t>()}.name();
+  ASSIGN_OR_RETURN(const FailedFeed failure, ReadClusterRecord<FailedFeed>(context, sources_.database, name));
+  if (failure.job == 0) return false;
+  const Status cancelled =
+      registry_.Control(context, failure.job, jobs::Request::kCancel).status();  // if it still runs
+  if (cancelled.code() != Code::kNotFound) RETURN_IF_ERROR(cancelled);
+  RETURN_IF_ERROR(PutClusterRecord(context, sources_.database, name, FailedFeed()));
+  log_.Event("the failure of a change feed was dismissed", {{"job", failure.job}});
+  update_conditions_();
+  return true;
 }
 
 Status ChangeFeeds::CancelStalled(const Context& context, Duration lag_max) {
@@ -141,6 +169,7 @@ Status ChangeFeeds::CancelStalled(const Context& context, Duration lag_max) {
     FeedCheckpoint checkpoint;
     if (!IsRunningFeed(record) || !wire::Decode(record.checkpoint, checkpoint).ok()) continue;
     if (Duration(sources_.database.Now().wall_ns - checkpoint.needed().wall_ns) < lag_max) continue;
+    RETURN_IF_ERROR(RecordFailure(context, record.id));
     RETURN_IF_ERROR(registry_.Control(context, record.id, jobs::Request::kCancel).status());
     log_.Error("a stalled change feed was cancelled to free disk space", {{"job", record.id}});
   }

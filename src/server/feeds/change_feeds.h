@@ -7,6 +7,7 @@
 
 #include "orrery/observability/log.h"
 #include "orrery/observability/metrics.h"
+#include "server/data_sources.h"
 #include "server/feeds/feed_job.h"
 
 namespace orrery::server {
@@ -14,12 +15,13 @@ namespace orrery::server {
 class ChangeFeeds {
  public:
   // Before the registry starts. Stop the registry before destroying this.
-  ChangeFeeds(const FeedSources& sources, jobs::Registry& registry, observability::Logger& log,
-              observability::Registry& metrics, WebhookPost post);
+  ChangeFeeds(const DataSources& sources, observability::Registry& metrics, WebhookPost post);
 
   // orrery.create_change_feed, with its arguments as a JSON object. Returns the job's number.
   StatusOr<std::string> Create(const runtime::Context& context, std::string_view arguments);
   Status CancelStalled(const runtime::Context& context, Duration lag_max);
+  // With the arguments of orrery.cancel_job. Returns whether the job is a feed whose failure was still reported.
+  StatusOr<bool> DismissFailure(const runtime::Context& context, std::string_view arguments);
 
  private:
   struct Owned {
@@ -29,12 +31,14 @@ class ChangeFeeds {
 
   StatusOr<std::string> Describe(const runtime::Context& context, const FeedSpec& spec, Timestamp start);
   Status Run(jobs::Job& job);
+  Status RecordFailure(const runtime::Context& context, uint64_t job);
   void Resume(const runtime::Context& context, jobs::Job& job);
 
   const FeedSources sources_;
   jobs::Registry& registry_;
   observability::Logger& log_;
   const WebhookPost post_;
+  const std::function<void()> update_conditions_;
 
   runtime::Mutex mutex_{"change feeds"};
   std::list<Owned> owned_ ABSL_GUARDED_BY(mutex_);

@@ -34,11 +34,35 @@ Status ApplyWorker::Run(const ConnectToServer& connect, pgoutput::Lsn suspect) {
   RETURN_IF_ERROR(CopyTables(connect));
   Publisher publisher(context_, subscription_);
   RETURN_IF_ERROR(publisher.Connect(connect));
+  RETURN_IF_ERROR(CheckForGap(publisher));
   RETURN_IF_ERROR(publisher.StartStream(state_.applied));
   const Status status = Follow(publisher.server(), suspect);
   return is_in_transaction_ || uncommitted_ > 0
              ? status.Annotate("transaction finished at " + pgoutput::FormatLsn(transaction_))
              : status;
+}
+
+// A publisher silently starts at its slot's position if that is later than the requested one. Only committed positions
+// are confirmed, so this means that commits were lost here, or that something else has consumed or replaced the slot.
+Status ApplyWorker::CheckForGap(Publisher& publisher) {
+  ASSIGN_OR_RETURN(const pgoutput::Lsn confirmed, publisher.ConfirmedPosition());
+  if (confirmed == 0) return OkStatus();  // the stream reports it
+  const auto lacks_changes = [&](const SubscribedTable& table) {
+    const pgoutput::Lsn position = std::max(state_.applied, table.copied_at);
+    return position != 0 && position < confirmed;
+  };
+  const pgoutput::Lsn last_missed = confirmed - 1;  // skipping `confirmed` could skip a transaction that is still sent
+  state_.has_gap = subscription_.skip_lsn != last_missed && std::ranges::any_of(tables_.all, lacks_changes);
+  if (!state_.has_gap) {
+    state_.applied = std::max(state_.applied, confirmed);
+    return OkStatus();
+  }
+  has_new_loss_ = true;
+  RETURN_IF_ERROR(Commit());
+  return {Code::kFailedPrecondition, "55000",
+          "the publisher's slot has advanced past changes that were not applied; subscribe again, or accept the gap "
+          "with ALTER SUBSCRIPTION ... SKIP (lsn = '" +
+              pgoutput::FormatLsn(last_missed) + "')"};
 }
 
 void ApplyWorker::Report(const std::string& phase) {
@@ -73,6 +97,7 @@ Status ApplyWorker::Commit() {
   }));
   RETURN_IF_ERROR(sql_.Run("COMMIT"));
   uncommitted_ = 0;
+  if (std::exchange(has_new_loss_, false)) sources_.update_conditions();
   return job_.Pace();
 }
 
@@ -203,6 +228,11 @@ StatusOr<const TargetTable*> ApplyWorker::TargetOf(uint32_t relation) {
     const DescriptorId id(uint64_t(oid.as_int()));
     const auto subscribed = std::ranges::find(tables_.all, id, &SubscribedTable::id);
     if (id && (subscribed == tables_.all.end() || transaction_ < subscribed->copied_at)) {
+      if (subscribed == tables_.all.end()) {
+        state_.discards = has_new_loss_ = true;
+        sources_.log.Warning("a subscription discards the changes of a table until it is refreshed",
+                             {{"subscription", subscription_.name}, {"table", name}});
+      }
       ignored_until_[relation] = subscribed == tables_.all.end() ? UINT64_MAX : subscribed->copied_at;
       return static_cast<const TargetTable*>(nullptr);
     }

@@ -27,6 +27,7 @@ class ApplyWorker {
   StatusOr<sql::TablePtr> FindTable(DescriptorId id) const;
   Status CopyTables(const ConnectToServer& connect);
   Status CopyTable(Publisher& publisher, const sql::Table& table);
+  Status CheckForGap(Publisher& publisher);
   Status Follow(RemoteServer& server, pgoutput::Lsn suspect);
   Status Apply(const pgoutput::Message& message);
   Status Truncate(const pgoutput::Message& message);
@@ -45,7 +46,8 @@ class ApplyWorker {
   LocalSql sql_;
   SubscriptionState state_;  // including what is not yet committed
   SubscribedTables tables_;
-  bool has_copied_ = false;  // since the last commit
+  bool has_copied_ = false;    // since the last commit
+  bool has_new_loss_ = false;  // likewise
   jobs::Progress progress_;
   std::map<uint32_t, pgoutput::Relation> relations_;
   std::map<uint32_t, TargetTable> targets_;

@@ -51,6 +51,13 @@ Status Publisher::DropSlot() {
   return server_->Run(context_, "DROP_REPLICATION_SLOT " + QuotedName(subscription_.slot) + " WAIT");
 }
 
+StatusOr<pgoutput::Lsn> Publisher::ConfirmedPosition() {
+  const std::string query =
+      "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE slot_name = " + QuotedText(subscription_.slot);
+  ASSIGN_OR_RETURN(const std::string position, server_->Value(context_, query));
+  return pgoutput::ParseLsn(position.empty() ? "0/0" : position);
+}
+
 StatusOr<pgoutput::Lsn> Publisher::OpenSnapshot() {
   RETURN_IF_ERROR(server_->Run(context_, "BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ"));
   const std::string create = absl::StrCat("CREATE_REPLICATION_SLOT orrery_copy_", context_.runtime().random().Next(),

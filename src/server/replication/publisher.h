@@ -17,6 +17,8 @@ class Publisher {
   StatusOr<std::vector<sql::TableName>> ListTables();
   Status CreateSlot();
   Status DropSlot();
+  // The position before which the slot sends nothing; 0 if there is no such slot.
+  StatusOr<pgoutput::Lsn> ConfirmedPosition();
 
   // Begins a transaction that sees exactly the commits before the position that it returns.
   StatusOr<pgoutput::Lsn> OpenSnapshot();

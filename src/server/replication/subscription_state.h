@@ -46,7 +46,9 @@ struct SubscriptionState {
   int64_t current_as_of = 0;  // a timestamptz of the publisher
   int64_t heard_at = 0;       // of this cluster
   int32_t pid = 0;
-  std::string error;  // until the next progress
+  std::string error;      // until the next progress
+  bool discards = false;  // changes of a table that is not subscribed, since the last refresh
+  bool has_gap = false;   // the slot was ahead of `applied` when the stream last started
   std::string name() const { return std::string(kSubscriptionRecords) + ToString(id); }
   template <class V>
   void Visit(V& v) {
@@ -58,6 +60,8 @@ struct SubscriptionState {
     v(6, heard_at);
     v(7, pid);
     v(8, error);
+    v(9, discards);
+    v(10, has_gap);
   }
 };
 

@@ -95,6 +95,7 @@ Status Subscriptions::Change(const runtime::Context& context, const sql::Subscri
                                                 context, change.txn, SubscriptionState{subscription.id}.name()));
   state.id = subscription.id;
   if (refreshes) RETURN_IF_ERROR(ReplaceSubscribedTables(context, change.txn, {state.id, std::move(tables)}));
+  if (refreshes) state.discards = false;
   if (creates_slot) {
     RETURN_IF_ERROR(publisher.CreateSlot());
     change.notices.push_back(
