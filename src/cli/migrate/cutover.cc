@@ -1,7 +1,11 @@
 // The end of a migration: the planned cutover, and the promotion of a target whose source is lost.
+#include <set>
+
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "cli/faults/interruptible.h"
 #include "cli/migrate/migration.h"
+#include "orrery/sql/catalog/publications.h"
 
 namespace orrery::cli {
 namespace {
@@ -9,9 +13,12 @@ namespace {
 using server::QuotedName;
 using server::QuotedText;
 
-constexpr char kCutOverComment[] = "cut over";  // on the subscription
-
 std::string ReverseName(const Migration& migration) { return migration.options.name + "_back"; }
+
+std::string FindReverseSubscription(const Migration& migration) {
+  return absl::StrCat("SELECT 1 FROM pg_subscription WHERE subdbid = ", kOwnDatabase,
+                      " AND subname = ", QuotedText(ReverseName(migration)));
+}
 
 Status SetReadOnlyDefault(MigrationSide& side, const std::string& value) {
   return side.RunGenerated(side, "SELECT format('ALTER DATABASE %I SET default_transaction_read_only TO " + value +
@@ -57,22 +64,54 @@ Status CompareTables(Migration& snapshots, MigrationReport& report) {
     ReportStep(absl::StrCat(table[0], ": ", found));
     report.rows_compared += std::strtoull(found.c_str(), nullptr, 10);
   }
+  report.is_verified = true;
   return OkStatus();
+}
+
+// Applications may already be writing to the target, so a failure cannot be undone.
+Status CompareAfterSwitch(Migration& snapshots, Migration& migration) {
+  if (const Status compared = CompareTables(snapshots, migration.report); !compared.ok()) {
+    return compared.Annotate("cut over, but not verified")
+        .WithHint(
+            "The source is still read-only. Repair the target and repeat the command. If applications have "
+            "changed the target since, compare the data yourself and add --accept-unverified.");
+  }
+  return SaveOutcome(migration, migration.report);
+}
+
+// Slots belong to the whole cluster, so the way back of another database may have the usual name.
+Status ChooseReverseSlot(Migration& migration) {
+  const std::string name = ReverseName(migration);
+  ASSIGN_OR_RETURN(const std::string suffix, migration.target.Value(absl::StrCat(
+                                                 "SELECT '_' || ", kOwnDatabase,
+                                                 " FROM pg_replication_slots WHERE database <> current_database() "
+                                                 "AND slot_name = ",
+                                                 QuotedText(name))));
+  migration.report.reverse_slot = name + suffix;
+  RETURN_IF_ERROR(sql::CheckSlotName(migration.report.reverse_slot));
+  ASSIGN_OR_RETURN(const std::string existing, migration.source.Value(FindReverseSubscription(migration)));
+  if (existing.empty()) return OkStatus();
+  return AlreadyExistsError("the source already has a subscription named " + name);
 }
 
 Status CreateReverseSlot(Migration& migration) {
   MigrationSide& target = migration.target;
-  const std::string text = QuotedText(ReverseName(migration));
-  RETURN_IF_ERROR(target.RunUnless("SELECT FROM pg_publication WHERE pubname = " + text,
-                                   "CREATE PUBLICATION " + QuotedName(ReverseName(migration)) + " FOR ALL TABLES"));
+  const std::string name = ReverseName(migration), slot = QuotedText(migration.report.reverse_slot);
+  RETURN_IF_ERROR(target.RunUnless("SELECT FROM pg_publication WHERE pubname = " + QuotedText(name),
+                                   "CREATE PUBLICATION " + QuotedName(name) + " FOR ALL TABLES"));
   // That of an earlier attempt would send the source its own changes.
   RETURN_IF_ERROR(
-      target.Run("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = " + text));
-  return target.Run("SELECT FROM pg_create_logical_replication_slot(" + text + ", 'pgoutput')");
+      target.Run("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots "
+                 "WHERE database = current_database() AND slot_name = " +
+                 slot));
+  return target.Run("SELECT FROM pg_create_logical_replication_slot(" + slot + ", 'pgoutput')");
 }
 
-// A view can be refreshed only after those that it reads.
+// A view can be refreshed only after those that it reads. Emptying them all first enforces that order.
 Status RefreshViews(MigrationSide& target) {
+  RETURN_IF_ERROR(target.RunGenerated(target,
+                                      "SELECT format('REFRESH MATERIALIZED VIEW %I.%I WITH NO DATA', "
+                                      "schemaname, matviewname) FROM pg_matviews WHERE ispopulated"));
   for (;;) {
     ASSIGN_OR_RETURN(
         const auto views,
@@ -91,6 +130,7 @@ Status RefreshViews(MigrationSide& target) {
 
 Status PrepareSwitch(Migration& migration, Migration& snapshots) {
   RETURN_IF_ERROR(StopWrites(migration.source));
+  ASSIGN_OR_RETURN(migration.report.source, IdentifySource(migration));
   RETURN_IF_ERROR(CatchUp(migration));
   RETURN_IF_ERROR(snapshots.source.Connect(migration.options.from));
   RETURN_IF_ERROR(snapshots.target.Connect(migration.options.to));
@@ -109,33 +149,68 @@ Status PrepareSwitch(Migration& migration, Migration& snapshots) {
 }
 
 // Each sequence moves beyond the values in the integer columns that draw from it.
-Status AdvanceSequences(MigrationSide& target) {
-  return target.RunGenerated(
-      target,
+Status AdvanceSequences(Migration& migration) {
+  MigrationSide& target = migration.target;
+  const char* const generate =
       "WITH uses (sequence, relation, number) AS ("
       "SELECT objid, refobjid, refobjsubid FROM pg_depend WHERE classid = 'pg_class'::regclass UNION "
       "SELECT refobjid, adrelid, adnum FROM pg_depend JOIN pg_attrdef d ON d.oid = objid "
       "WHERE classid = 'pg_attrdef'::regclass) "
-      "SELECT format('SELECT setval(%1$L, v) FROM (SELECT %2$s(%3$I)::bigint v FROM %4$s) t, %1$s "
-      "WHERE v %5$s last_value', seqrelid::regclass, CASE WHEN seqincrement > 0 THEN 'max' ELSE 'min' END, "
+      "SELECT seqrelid::regclass, format('SELECT v, CASE WHEN v %5$s last_value THEN setval(%1$L, v) END "
+      "FROM (SELECT %2$s(%3$I)::bigint v FROM %4$s) t, %1$s', "
+      "seqrelid::regclass, CASE WHEN seqincrement > 0 THEN 'max' ELSE 'min' END, "
       "attname, attrelid::regclass, CASE WHEN seqincrement > 0 THEN '>=' ELSE '<=' END) "
       "FROM uses JOIN pg_sequence ON seqrelid = sequence JOIN pg_attribute ON attrelid = relation AND attnum = number "
-      "JOIN pg_type t ON t.oid = atttypid WHERE typcategory = 'N'");
+      "JOIN pg_type t ON t.oid = atttypid WHERE typcategory = 'N'";
+  ASSIGN_OR_RETURN(const auto uses, target.Query(generate, 2));
+  ASSIGN_OR_RETURN(const auto all,
+                   target.Query(absl::StrCat("SELECT c.oid::regclass", kUserRelations, " AND c.relkind = 'S'"), 1));
+  std::set<std::string> unknown;
+  for (const auto& sequence : all) unknown.insert(sequence[0]);
+  for (const auto& use : uses) {
+    ASSIGN_OR_RETURN(const std::string value, target.Value(use[1]));
+    if (!value.empty()) unknown.erase(use[0]);
+  }
+  WarnAbout(migration, "no column shows how far these sequences were, so advance them with setval()",
+            absl::StrJoin(unknown, ", "));
+  return OkStatus();
+}
+
+Status WarnAboutUnfollowedTables(Migration& migration) {
+  const std::string query =
+      absl::StrCat("SELECT string_agg(c.oid::regclass::text, ', ' ORDER BY c.oid)", kUserRelations,
+                   " AND c.relkind = 'r' AND NOT EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = c.oid "
+                   "OR srrelid IN (SELECT a.id::oid FROM pg_partition_ancestors(c.oid) a (id)))");
+  ASSIGN_OR_RETURN(const std::string tables, migration.target.Value(query));
+  WarnAbout(migration, "these tables were not followed, and may lack rows", tables);
+  return OkStatus();
 }
 
 }  // namespace
 
-StatusOr<bool> IsCutOver(Migration& migration) {
-  ASSIGN_OR_RETURN(
-      const std::string comment,
-      migration.target.Value("SELECT obj_description(oid, 'pg_subscription') FROM pg_subscription WHERE subname = " +
-                             QuotedText(migration.options.name) + " ORDER BY 1"));
-  return comment == kCutOverComment;
+Status ResumeCutover(Migration& migration) {
+  const MigrationOptions& options = migration.options;
+  const MigrationReport& report = migration.report;
+  ASSIGN_OR_RETURN(const std::string source, IdentifySource(migration));
+  const std::string done = "the target was already " + report.state + " under the name " + options.name;
+  const char* const anew = "To migrate again, use a new target database or another --name.";
+  if (report.state != kCutOver || (report.was_finished && !options.cuts_over))
+    return FailedPreconditionError(done).WithHint(anew);
+  if (!report.source.empty() && source != report.source)
+    return FailedPreconditionError(done + ", but the source is another one or is writable again").WithHint(anew);
+  if (!options.cuts_over) return FailedPreconditionError("a cutover was interrupted").WithHint("Repeat it.");
+  if (options.reverses && report.reverse_slot.empty())
+    return FailedPreconditionError(done + " without --reverse, so its changes since then were not retained");
+  if (!report.is_verified && !options.accepts_unverified) RETURN_IF_ERROR(CompareAfterSwitch(migration, migration));
+  if (report.was_finished) return OkStatus();
+  RETURN_IF_ERROR(SaveOutcome(migration, report));  // an earlier release has not
+  return FinishCutover(migration);
 }
 
 Status CutOver(Migration& migration) {
   const MigrationOptions& options = migration.options;
   const runtime::Context context = migration.target.context();
+  if (options.reverses) RETURN_IF_ERROR(ChooseReverseSlot(migration));
   RETURN_IF_ERROR(RefreshViews(migration.target));
   RETURN_IF_ERROR(CatchUp(migration));
   Migration snapshots{options, {context, "source"}, {context, "target"}};
@@ -157,21 +232,23 @@ Status CutOver(Migration& migration) {
                                                       : prepared;
   }
   const std::string name = QuotedName(options.name);
-  RETURN_IF_ERROR(migration.target.Run(absl::StrCat("ALTER SUBSCRIPTION ", name, " DISABLE; COMMENT ON SUBSCRIPTION ",
-                                                    name, " IS ", QuotedText(kCutOverComment))));
   migration.report.paused_s = std::chrono::duration<double>(NowOf(context) - begin).count();
+  RETURN_IF_ERROR(SaveOutcome(migration, migration.report,
+                              absl::StrCat("ALTER SUBSCRIPTION ", name, " DISABLE; COMMENT ON SUBSCRIPTION ", name,
+                                           " IS ", QuotedText(kCutOver))));
   ReportStep("Cut over. Point the applications at the target now.");
-  return options.verify == "after" ? CompareTables(snapshots, migration.report) : OkStatus();
+  return options.verify == "after" ? CompareAfterSwitch(snapshots, migration) : OkStatus();
 }
 
 Status FinishCutover(Migration& migration) {
   const std::string name = QuotedName(migration.options.name), back = ReverseName(migration);
-  if (migration.options.reverses) {
-    RETURN_IF_ERROR(
-        migration.source.RunUnless("SELECT FROM pg_subscription WHERE subname = " + QuotedText(back),
-                                   absl::StrCat("CREATE SUBSCRIPTION ", QuotedName(back), " CONNECTION ",
-                                                QuotedText(migration.options.to_for_source), " PUBLICATION ",
-                                                QuotedName(back), " WITH (create_slot = false, copy_data = false)")));
+  if (!migration.report.reverse_slot.empty()) {
+    RETURN_IF_ERROR(migration.source.RunUnless(
+        FindReverseSubscription(migration),
+        absl::StrCat("CREATE SUBSCRIPTION ", QuotedName(back), " CONNECTION ",
+                     QuotedText(migration.options.to_for_source), " PUBLICATION ", QuotedName(back),
+                     " WITH (create_slot = false, copy_data = false, slot_name = ",
+                     QuotedText(migration.report.reverse_slot), ")")));
   }
   RETURN_IF_ERROR(migration.source.Run("DROP PUBLICATION IF EXISTS " + name));
   return migration.target.Run("DROP SUBSCRIPTION " + name);
@@ -188,12 +265,14 @@ Status Promote(Migration& migration) {
     return NotFoundError("subscription " + name + " does not exist in this database").WithHint("See --name.");
   if (rows[0][0] != "t") return FailedPreconditionError("the initial copy is not complete");
   migration.report.tables = std::strtoull(rows[0][1].c_str(), nullptr, 10);
-  migration.report.lag_s = std::strtod(rows[0][2].c_str(), nullptr);
+  migration.report.lag_s = rows[0][2].empty() ? std::nullopt : std::optional(std::strtod(rows[0][2].c_str(), nullptr));
+  RETURN_IF_ERROR(WarnAboutUnfollowedTables(migration));
   RETURN_IF_ERROR(target.Run("ALTER SUBSCRIPTION " + name + " DISABLE"));
-  RETURN_IF_ERROR(AdvanceSequences(target));
+  RETURN_IF_ERROR(AdvanceSequences(migration));
   RETURN_IF_ERROR(SetReadOnlyDefault(target, "DEFAULT"));
   RETURN_IF_ERROR(RefreshViews(target));
-  return target.Run(absl::StrCat("ALTER SUBSCRIPTION ", name, " SET (slot_name = NONE); DROP SUBSCRIPTION ", name));
+  return SaveOutcome(migration, migration.report,
+                     absl::StrCat("ALTER SUBSCRIPTION ", name, " SET (slot_name = NONE); DROP SUBSCRIPTION ", name));
 }
 
 }  // namespace orrery::cli

@@ -18,22 +18,24 @@ Status RunMigration(Migration& migration) {
   const MigrationOptions& options = migration.options;
   RETURN_IF_ERROR(sql::CheckSlotName(options.name));
   RETURN_IF_ERROR(migration.source.Connect(options.from));
-  ASSIGN_OR_RETURN(const bool is_cut_over, IsCutOver(migration));
-  if (is_cut_over && !options.cuts_over)
-    return FailedPreconditionError("a cutover was interrupted").WithHint("Repeat it.");
-  migration.report.state = options.only_checks ? "checked" : options.cuts_over ? "cut over" : "following";
-  if (!is_cut_over) {
-    RETURN_IF_ERROR(CheckSource(migration));
-    RETURN_IF_ERROR(CreateSchema(migration));
-    if (!options.only_checks) RETURN_IF_ERROR(StartFollowing(migration));
-    if (!options.cuts_over) return OkStatus();
-    RETURN_IF_ERROR(CutOver(migration));
-  }
+  RETURN_IF_ERROR(LoadOutcome(migration));
+  if (!migration.report.state.empty()) return ResumeCutover(migration);
+  if (options.accepts_unverified)
+    return FailedPreconditionError("--accept-unverified applies only to a cutover that has already switched");
+  migration.report.state = options.only_checks ? "checked" : options.cuts_over ? kCutOver : "following";
+  RETURN_IF_ERROR(CheckSource(migration));
+  if (options.only_checks || options.cuts_over) RETURN_IF_ERROR(CheckCutover(migration));
+  RETURN_IF_ERROR(CreateSchema(migration));
+  if (!options.only_checks) RETURN_IF_ERROR(StartFollowing(migration));
+  if (!options.cuts_over) return OkStatus();
+  RETURN_IF_ERROR(CutOver(migration));
   return FinishCutover(migration);
 }
 
 Status RunPromotion(Migration& migration) {
-  migration.report.state = "promoted";
+  RETURN_IF_ERROR(LoadOutcome(migration));
+  if (migration.report.state == "promoted" && migration.report.was_finished) return OkStatus();
+  migration.report = {.state = "promoted"};
   return Promote(migration);
 }
 
@@ -43,21 +45,33 @@ void PrintMigrationReport(const MigrationReport& report, const std::string& form
     const nlohmann::ordered_json json{{"state", report.state},
                                       {"tables", report.tables},
                                       {"rows_compared", report.rows_compared},
-                                      {"lag_s", report.lag_s},
-                                      {"paused_s", report.paused_s}};
+                                      {"lag_s", report.lag_s ? nlohmann::ordered_json(*report.lag_s) : nullptr},
+                                      {"paused_s", report.paused_s},
+                                      {"verified", report.is_verified},
+                                      {"already_finished", report.was_finished},
+                                      {"warnings", report.warnings}};
     std::puts(json.dump().c_str());
-  } else if (report.state == "checked") {
+    return;
+  }
+  if (report.was_finished) std::puts("An earlier command has finished this, so nothing was changed. Its result:");
+  if (report.state == "checked") {
     std::puts("The source can be migrated. Nothing was changed.");
   } else if (report.state == "following") {
     std::printf("The target follows %s, %.1f s behind. To switch, repeat with --cutover.\n", tables.c_str(),
-                report.lag_s);
+                report.lag_s.value_or(0));
+  } else if (report.state == "promoted" && !report.lag_s) {
+    std::printf("Promoted %s. It is unknown how many commits are missing.\n", tables.c_str());
   } else if (report.state == "promoted") {
     std::printf("Promoted %s. Commits of the last %.1f s may be missing. If the source returns, drop its slot.\n",
-                tables.c_str(), report.lag_s);
+                tables.c_str(), report.lag_s.value_or(0));
+  } else if (!report.is_verified) {
+    std::puts("Cut over, but the tables were not verified to be equal.");
   } else {
     std::printf("Done: %s compared equal. Writes were paused for %.1f s.\n",
                 CountText(report.rows_compared, "row").c_str(), report.paused_s);
   }
+  if (!report.warnings.empty())
+    std::printf("See the %s above.\n", CountText(report.warnings.size(), "warning").c_str());
 }
 
 void AddTargetOptions(CLI::App& command, const std::shared_ptr<MigrationOptions>& options, Status (*run)(Migration&)) {
@@ -83,6 +97,10 @@ void AddTargetOptions(CLI::App& command, const std::shared_ptr<MigrationOptions>
 }  // namespace
 
 void ReportStep(const std::string& line) { (void)std::fprintf(stderr, "%s\n", line.c_str()); }
+
+void WarnAbout(Migration& migration, const std::string& problem, const std::string& names) {
+  if (!names.empty()) ReportStep("warning: " + migration.report.warnings.emplace_back(problem + ": " + names));
+}
 
 Status MigrationSide::Connect(const std::string& url) {
   auto server = ConnectWithLibpq(context_, {url, "dbctl migrate"});
@@ -126,6 +144,10 @@ void AddMigrationCommands(CLI::App& app) {
   command.add_option("--verify", options->verify, "Compare checksums before writes resume, or after")
       ->check(CLI::IsMember({"before", "after"}))
       ->capture_default_str();
+  command
+      .add_flag("--accept-unverified", options->accepts_unverified,
+                "Finish a cutover whose comparison under --verify after failed or was interrupted")
+      ->needs(cutover);
   command.add_option("--max-pause", options->pause_s_max, "Seconds after which a cutover is abandoned")
       ->capture_default_str();
   command.add_flag("--no-schema", options->has_schema, "The target already has the roles and the empty tables");

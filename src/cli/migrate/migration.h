@@ -3,7 +3,9 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "orrery/server/remote_server.h"
 
@@ -23,6 +25,7 @@ struct MigrationOptions {
   bool skips_unlogged = false;
   bool cuts_over = false;
   bool reverses = false;
+  bool accepts_unverified = false;
 };
 
 // One of the two servers. Not thread-safe.
@@ -53,8 +56,14 @@ struct MigrationReport {
   std::string state;
   uint64_t tables = 0;
   uint64_t rows_compared = 0;
-  double lag_s = 0;
+  std::optional<double> lag_s = 0;  // absent: unknown
   double paused_s = 0;
+  bool is_verified = false;
+  bool was_finished = false;  // by an earlier command
+  std::vector<std::string> warnings;
+  // Of a cutover.
+  std::string source;        // identifies the database
+  std::string reverse_slot;  // empty without --reverse
 };
 
 struct Migration {
@@ -68,7 +77,31 @@ inline constexpr char kUserRelations[] =
     " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "
     "WHERE c.oid >= 16384 AND n.nspname !~ '^(pg_|information_schema$)'";
 
+inline constexpr char kCutOver[] = "cut over";  // a report's state, and the comment on the subscription
+
 void ReportStep(const std::string& line);
+// Warns with `problem` and the names, unless there are none.
+void WarnAbout(Migration& migration, const std::string& problem, const std::string& names);
+
+inline constexpr char kOwnDatabase[] = "(SELECT oid FROM pg_database WHERE datname = current_database())";
+
+// migration_outcome.cc. The report of a cutover or promotion is stored as a setting of the target database, where it
+// outlasts the subscription (docs/formats/catalog.md).
+// Leaves the report's state empty if there is none.
+Status LoadOutcome(Migration& migration);
+// Stores the report in one transaction with the statements. An empty state removes it.
+Status SaveOutcome(Migration& migration, const MigrationReport& report, const std::string& statements = "");
+StatusOr<bool> HasSubscription(Migration& migration);
+// Changes when the source is another database, or is made writable.
+StatusOr<std::string> IdentifySource(Migration& migration);
+
+// migration_checks.cc. These change nothing.
+// That the source's role can stop its writes, and that the source can apply the changes of --reverse.
+Status CheckCutover(Migration& migration);
+// That a new subscription would neither add to existing rows nor receive its own changes.
+Status CheckUnusedTarget(Migration& migration);
+// Warns where the target would behave differently from the source.
+Status CompareDefinitions(Migration& migration);
 
 // migration_setup.cc
 Status CheckSource(Migration& migration);
@@ -80,8 +113,9 @@ Status StartFollowing(Migration& migration);
 Status CatchUp(Migration& migration);
 
 // cutover.cc
-StatusOr<bool> IsCutOver(Migration& migration);
 Status CutOver(Migration& migration);
+// After LoadOutcome has found one.
+Status ResumeCutover(Migration& migration);
 // What remains to do once applications may write to the target.
 Status FinishCutover(Migration& migration);
 // Needs only the target.

@@ -1,10 +1,16 @@
 // dbctl migrate, up to the point where the target follows the source.
-#include <cstdio>
+#include <fcntl.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
 #include <sstream>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "cli/configuration.h"
 #include "cli/faults/interruptible.h"
+#include "cli/migrate/libpq_server.h"
 #include "cli/migrate/migration.h"
 #include "cli/schema_check/dump_reader.h"
 
@@ -18,20 +24,96 @@ constexpr char kWithoutIdentity[] =
     " AND c.relkind = 'r' AND c.relpersistence = 'p' AND c.relreplident <> 'f' "
     "AND pg_get_replica_identity_index(c.oid) IS NULL AND version() NOT LIKE '%OrreryDB%'";
 
-StatusOr<std::string> DumpSchema(const MigrationOptions& options) {
-  const auto word = [](const std::string& text) { return "'" + absl::StrReplaceAll(text, {{"'", "'\\''"}}) + "'"; };
-  const std::string command =
-      word(options.pg_dump) +
-      " --schema-only --no-publications --no-subscriptions --no-tablespaces --encoding=UTF8 --dbname=" +
-      word(options.from);
-  FILE* const pipe = popen(command.c_str(), "r");  // NOLINT(cert-env33-c): each word is quoted
-  if (pipe == nullptr) return UnavailableError("cannot run " + options.pg_dump);
-  std::string dump;
+struct DumpCommand {
+  std::vector<std::string> words, environment;
+};
+
+StatusOr<std::string> OutputOfDump(DumpCommand command) {
+  const auto pointers = [](std::vector<std::string>& texts) {
+    std::vector<char*> out(texts.size() + 1);
+    for (size_t i = 0; i < texts.size(); ++i) out[i] = texts[i].data();
+    return out;
+  };
+  const std::string program = command.words[0];
+  int ends[2];
+  if (pipe2(ends, O_CLOEXEC) != 0) return UnavailableError("cannot run " + program);
+  posix_spawn_file_actions_t actions;
+  posix_spawn_file_actions_init(&actions);
+  posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
+  pid_t child = 0;
+  const int error = posix_spawnp(&child, program.c_str(), &actions, nullptr, pointers(command.words).data(),
+                                 pointers(command.environment).data());
+  posix_spawn_file_actions_destroy(&actions);
+  close(ends[1]);
+  std::string output;
   char buffer[1 << 14];
-  while (const size_t size = std::fread(buffer, 1, sizeof buffer, pipe)) dump.append(buffer, size);
-  if (pclose(pipe) == 0) return dump;
-  return FailedPreconditionError(options.pg_dump + " failed")
+  ssize_t size = 0;
+  while ((size = read(ends[0], buffer, sizeof buffer)) > 0) output.append(buffer, size_t(size));
+  close(ends[0]);
+  if (error != 0) return FailedPreconditionError("cannot run " + program).WithHint("See --pg-dump.");
+  if (int status = 0; waitpid(child, &status, 0) == child && status == 0 && size == 0) return output;
+  return FailedPreconditionError(program + " failed")
       .WithHint("It must be at least as new as the source; see --pg-dump.");
+}
+
+// The password is passed in the environment, because all users can read a command line.
+StatusOr<std::string> DumpSchema(const MigrationOptions& options) {
+  DumpCommand command{{options.pg_dump, "--schema-only", "--no-publications", "--no-subscriptions", "--no-tablespaces",
+                       "--encoding=UTF8", "--dbname="},
+                      Environment()};
+  ASSIGN_OR_RETURN(const auto connection, ParseConnectionString(options.from));
+  for (const auto& [name, value] : connection) {
+    if (name == "password") {
+      std::erase_if(command.environment, [](const std::string& entry) { return entry.starts_with("PGPASSWORD="); });
+      command.environment.push_back("PGPASSWORD=" + value);
+    } else {
+      absl::StrAppend(&command.words.back(), name, "='", absl::StrReplaceAll(value, {{"'", "\\'"}, {"\\", "\\\\"}}),
+                      "' ");
+    }
+  }
+  return OutputOfDump(std::move(command));
+}
+
+// In a transaction block, which continues if the target refuses the statement. Returns the refusal's text, if any.
+StatusOr<std::string> TryStatement(MigrationSide& target, const std::string& statement) {
+  RETURN_IF_ERROR(target.Run("SAVEPOINT definition"));  // separately, because a syntax error rejects a whole string
+  const Status status = target.Run(statement + "\n; RELEASE definition");
+  if (!status.ok()) RETURN_IF_ERROR(target.Run("ROLLBACK TO definition; RELEASE definition"));
+  return std::string(status.message());
+}
+
+// pg_dump omits the owner, the privileges and the settings of the database itself.
+Status CopyDatabaseProperties(Migration& migration) {
+  MigrationSide &source = migration.source, &target = migration.target;
+  ASSIGN_OR_RETURN(const std::string name, target.Value("SELECT current_database()"));
+  const std::string database = QuotedText(name), own = " WHERE datname = current_database()";
+  RETURN_IF_ERROR(target.RunGenerated(source, absl::StrCat("SELECT format('ALTER DATABASE %I OWNER TO %s', ", database,
+                                                           ", datdba::regrole) FROM pg_database", own)));
+  RETURN_IF_ERROR(
+      target.RunGenerated(source, absl::StrCat("SELECT format('REVOKE ALL ON DATABASE %I FROM PUBLIC', ", database,
+                                               ") FROM pg_database", own, " AND datacl IS NOT NULL")));
+  const std::string grants =
+      absl::StrCat("SELECT format('GRANT %s ON DATABASE %I TO %s %s', privilege_type, ", database,
+                   ", CASE WHEN grantee = 0 THEN 'PUBLIC' ELSE grantee::regrole::text END, "
+                   "CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) FROM pg_database, aclexplode(datacl)",
+                   own);
+  RETURN_IF_ERROR(target.RunGenerated(source, grants));
+  // A search path is stored as a list of quoted names. Placement rules and outcomes describe the source's cluster.
+  const std::string settings = absl::StrCat(
+      "SELECT n, format('ALTER %s DATABASE %I SET %s TO %s', CASE WHEN setrole <> 0 THEN "
+      "format('ROLE %s IN', setrole::regrole) END, ",
+      database,
+      ", replace(quote_ident(n), '.', '\".\"'), CASE WHEN n = 'search_path' AND v ~ '^[\\w\\s,\"$]+$' AND v <> '\"\"' "
+      "THEN v WHEN n <> 'search_path' THEN quote_literal(v) END) "
+      "FROM (SELECT setrole, split_part(s, '=', 1) n, substr(s, strpos(s, '=') + 1) v "
+      "FROM pg_db_role_setting, unnest(setconfig) s WHERE setdatabase = ",
+      kOwnDatabase, ") s WHERE n !~ '^(dbctl|orrery)\\.' AND (setrole <> 0 OR n <> 'default_transaction_read_only')");
+  ASSIGN_OR_RETURN(const auto rows, source.Query(settings, 2));
+  for (const auto& setting : rows) {
+    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(target, setting[1]));
+    WarnAbout(migration, "the setting " + setting[0] + " was not copied", refusal);
+  }
+  return OkStatus();
 }
 
 // Existing roles keep their attributes, passwords and memberships.
@@ -66,11 +148,9 @@ Status RunDefinitions(MigrationSide& target, const std::string& dump) {
   DumpReader reader(in);
   uint64_t refused = 0;
   while (const auto statement = reader.Next()) {
-    const Status status = target.Run("SAVEPOINT definition; " + statement->text + "\n; RELEASE definition");
-    if (status.ok()) continue;
-    RETURN_IF_ERROR(target.Run("ROLLBACK TO definition; RELEASE definition"));
-    ReportStep(
-        absl::StrCat(std::string(status.message()), "\n  ", statement->text.substr(0, statement->text.find('\n'))));
+    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(target, statement->text));
+    if (refusal.empty()) continue;
+    ReportStep(absl::StrCat(refusal, "\n  ", statement->text.substr(0, statement->text.find('\n'))));
     ++refused;
   }
   if (refused == 0) return OkStatus();
@@ -99,9 +179,10 @@ Status AwaitSubscription(Migration& migration, const std::string& condition) {
     if (NowOf(context) - healthy > kErrorPatience)
       return AbortedError(row[3]).WithHint("Fix the cause and repeat the command.");
     if (NowOf(context) - reported >= 2s) {
-      ReportStep(!row[3].empty()  ? "Retrying: " + row[3]
-                 : row[2].empty() ? row[4]
-                                  : absl::StrCat(row[4], "; ", int64_t(migration.report.lag_s), " s behind"));
+      ReportStep(!row[3].empty() ? "Retrying: " + row[3]
+                 : row[2].empty()
+                     ? row[4]
+                     : absl::StrCat(row[4], "; ", int64_t(migration.report.lag_s.value_or(0)), " s behind"));
       reported = NowOf(context);
     }
     RETURN_IF_ERROR(Pause(context, 100ms));
@@ -136,7 +217,8 @@ Status CreateSchema(Migration& migration) {
   MigrationSide& target = migration.target;
   ASSIGN_OR_RETURN(const std::string state,
                    target.Value("SELECT state FROM orrery.subscriptions WHERE name = " + QuotedText(options.name)));
-  if (!state.empty()) return OkStatus();
+  if (!state.empty()) return CompareDefinitions(migration);
+  RETURN_IF_ERROR(CheckUnusedTarget(migration));
   ASSIGN_OR_RETURN(
       const std::string slot,
       migration.source.Value("SELECT 1 FROM pg_replication_slots WHERE slot_name = " + QuotedText(options.name)));
@@ -148,9 +230,12 @@ Status CreateSchema(Migration& migration) {
     ASSIGN_OR_RETURN(const std::string dump, DumpSchema(options));
     RETURN_IF_ERROR(CreateRoles(migration));
     RETURN_IF_ERROR(RunDefinitions(target, dump));
+    RETURN_IF_ERROR(CopyDatabaseProperties(migration));
   }
+  RETURN_IF_ERROR(CompareDefinitions(migration));
   const std::string name = server::QuotedName(options.name);
-  RETURN_IF_ERROR(target.Run(
+  RETURN_IF_ERROR(SaveOutcome(
+      migration, {},
       absl::StrCat("CREATE SUBSCRIPTION ", name, " CONNECTION '' PUBLICATION ", name, " WITH (connect = false)")));
   return target.Run(options.only_checks ? "ROLLBACK" : "COMMIT");
 }

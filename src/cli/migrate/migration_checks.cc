@@ -1,0 +1,112 @@
+// What dbctl migrate verifies before it changes a database.
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/migrate/migration.h"
+
+namespace orrery::cli {
+namespace {
+
+// PostgreSQL finds the rows of a table without a key by comparing all their columns.
+Status CheckReversible(MigrationSide& source) {
+  ASSIGN_OR_RETURN(const auto tables,
+                   source.Query(absl::StrCat("SELECT c.oid::regclass", kUserRelations,
+                                             " AND c.relkind = 'r' AND c.relnatts > 0 "
+                                             "AND version() NOT LIKE '%OrreryDB%' AND NOT EXISTS (SELECT FROM pg_index "
+                                             "WHERE indrelid = c.oid AND (indisprimary OR indisreplident))"),
+                                1));
+  for (const auto& table : tables) {
+    Status compared = source.Run("SELECT DISTINCT * FROM ONLY " + table[0] + " LIMIT 0");
+    if (compared.ok()) continue;
+    if (compared.sqlstate() != "42883") return compared;
+    return compared.Annotate("--reverse could not update " + table[0]).WithHint("Add a primary key on both sides.");
+  }
+  return OkStatus();
+}
+
+// Each row is a name and what must be equal. Expressions are left out, because servers print them differently.
+std::string DefinitionsQuery() {
+  const std::string privileges =
+      "(SELECT string_agg(p, ' ' ORDER BY p COLLATE \"C\") FROM (SELECT DISTINCT concat(grantee::regrole, "
+      "privilege_type) p FROM aclexplode(acl) WHERE grantee <> owner AND privilege_type <> 'MAINTAIN') a)";
+  return absl::StrCat(
+      "WITH r AS (SELECT c.oid, c.oid::regclass::text AS name, relkind, relacl, relowner, relrowsecurity",
+      kUserRelations,
+      " AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE deptype = 'e')), "
+      "f AS (SELECT oid::regprocedure::text AS name, prosrc, proacl, proowner FROM pg_proc WHERE oid >= 16384 "
+      "AND pronamespace::regnamespace::text !~ '^pg_' "
+      "AND oid NOT IN (SELECT objid FROM pg_depend WHERE deptype IN ('e', 'i'))) "
+      "SELECT 'relation ' || name, relrowsecurity::text FROM r WHERE relkind IN ('r', 'p', 'v', 'm', 'i', 'I') "
+      "UNION ALL SELECT format('constraint %I on %s', conname, name), contype::text FROM pg_constraint "
+      "JOIN r ON r.oid = conrelid WHERE contype IN ('c', 'f', 'p', 'u', 'x') AND conparentid = 0 "
+      "UNION ALL SELECT format('trigger %I on %s', tgname, name), tgenabled::text FROM pg_trigger "
+      "JOIN r ON r.oid = tgrelid WHERE NOT tgisinternal "
+      "UNION ALL SELECT format('policy %I on %s', polname, name), '' FROM pg_policy JOIN r ON r.oid = polrelid "
+      "UNION ALL SELECT 'routine ' || name, md5(convert_to(prosrc, 'UTF8')) FROM f "
+      "UNION ALL SELECT 'privileges on ' || name, ",
+      privileges,
+      " FROM (SELECT name, relacl, relowner FROM r WHERE relkind IN ('r', 'p', 'v', 'm', 'S') "
+      "UNION ALL SELECT name, coalesce(proacl, acldefault('f', proowner)), proowner FROM f "
+      "UNION ALL SELECT 'the database', coalesce(datacl, acldefault('d', datdba)), datdba FROM pg_database "
+      "WHERE datname = current_database()) o (name, acl, owner) "
+      "UNION ALL SELECT 'the sort order of text', string_agg(t, '' ORDER BY t) "
+      "FROM unnest(ARRAY['a', 'B', '_c', 'ch', 'd', '10', '9']) t");
+}
+
+}  // namespace
+
+Status CheckCutover(Migration& migration) {
+  // Without the first role, the sessions of others look like background processes, and would keep writing.
+  ASSIGN_OR_RETURN(const std::string missing,
+                   migration.source.Value("SELECT string_agg(r, ', ') FROM pg_database, unnest(ARRAY["
+                                          "'pg_read_all_stats', 'pg_signal_backend', pg_get_userbyid(datdba)::text]) r "
+                                          "WHERE datname = current_database() AND NOT pg_has_role(r::name, 'USAGE')"));
+  if (!missing.empty()) {
+    return FailedPreconditionError("to stop the source's writes, its role needs the privileges of " + missing)
+        .WithHint("Grant these roles, or connect as a superuser.");
+  }
+  return migration.options.reverses ? CheckReversible(migration.source) : OkStatus();
+}
+
+Status CheckUnusedTarget(Migration& migration) {
+  MigrationSide &source = migration.source, &target = migration.target;
+  ASSIGN_OR_RETURN(const std::string slots,
+                   target.Value("SELECT coalesce(array_agg(slot_name::text), '{}') "
+                                "FROM pg_replication_slots WHERE database = current_database()"));
+  ASSIGN_OR_RETURN(
+      const std::string back,
+      source.Value(absl::StrCat("SELECT subname FROM pg_subscription WHERE subdbid = ", kOwnDatabase,
+                                " AND subslotname::text = ANY (", server::QuotedText(slots), "::text[])")));
+  if (!back.empty()) {
+    return FailedPreconditionError("the source subscribes to the target as " + back)
+        .WithHint("Changes would circulate between the two. Check --from and --to.");
+  }
+  ASSIGN_OR_RETURN(const auto tables,
+                   source.Query(absl::StrCat("SELECT c.oid::regclass", kUserRelations,
+                                             " AND c.relkind = 'r' AND c.relpersistence = 'p' ORDER BY 1"),
+                                1));
+  for (const auto& table : tables) {
+    const StatusOr<std::string> row = target.Value("SELECT 1 FROM " + table[0] + " LIMIT 1");
+    if (row.status().sqlstate() == "42P01" || row.status().sqlstate() == "3F000") continue;
+    RETURN_IF_ERROR(row.status());
+    if (row->empty()) continue;
+    return FailedPreconditionError("the target's table " + table[0] + " already has rows")
+        .WithHint("A migration needs empty tables. Check whether this database is already in use.");
+  }
+  return OkStatus();
+}
+
+Status CompareDefinitions(Migration& migration) {
+  ASSIGN_OR_RETURN(const auto expected, migration.source.Query(DefinitionsQuery(), 2));
+  ASSIGN_OR_RETURN(const auto rows, migration.target.Query(DefinitionsQuery(), 2));
+  const std::set<std::vector<std::string>> found(rows.begin(), rows.end());
+  std::set<std::string> different;
+  for (const auto& definition : expected) {
+    if (!found.contains(definition)) different.insert(definition[0]);
+  }
+  WarnAbout(migration, "missing or different on the target", absl::StrJoin(different, ", "));
+  return OkStatus();
+}
+
+}  // namespace orrery::cli

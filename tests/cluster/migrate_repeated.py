@@ -1,0 +1,128 @@
+#!/usr/bin/python3
+"""dbctl migrate and promote with an operator's repetitions and slips. Each ends with equal data, a warning, or a
+refusal that has changed nothing."""
+
+import json
+import subprocess
+
+from harness import run as run_module
+from harness.backup_node import BackupNode
+from harness.replicated import await_true, start_postgres
+from harness.run import ROOT, check
+from harness.wire import Session
+from harness.zones import expect
+
+QUEUE = "CREATE TABLE queue (id serial PRIMARY KEY); INSERT INTO queue VALUES (DEFAULT), (DEFAULT)"
+
+
+class Pair:
+    """A new database on both servers."""
+
+    def __init__(self, run, ports, database, name=None):
+        self.run, self.ports, self.database, self.name = run, ports, database, name or database
+        for port in ports:
+            Session(port, timeout=60).query(f"CREATE DATABASE {database}")
+        self.urls = [f"postgresql://postgres@127.0.0.1:{port}/{database}" for port in ports]
+        self.source().query(QUEUE)
+
+    def source(self):
+        return Session(self.ports[0], database=self.database, timeout=60)
+
+    def target(self):
+        return Session(self.ports[1], database=self.database, timeout=60)
+
+    def dbctl(self, *words, refusal=None, name=None):
+        done = subprocess.run([self.run.bin / "dbctl", *words, "--to", self.urls[1], "--name", name or self.name,
+                               "--format=json"], capture_output=True, text=True, check=False)
+        check(done.returncode == 1 and refusal in done.stderr if refusal else done.returncode == 0,
+              f"{words}: expected {refusal or 'success'}: {done.stdout}{done.stderr}")
+        return None if refusal else json.loads(done.stdout)
+
+    def migrate(self, *words, user="postgres", **more):
+        return self.dbctl("migrate", "--from", self.urls[0].replace("postgres@", f"{user}@"), *words, **more)
+
+
+def warns(report, *texts):
+    for text in texts:
+        check(text in " ".join(report["warnings"]), f"no warning about {text}: {report}")
+
+
+def finished_cutovers(first, second):
+    first.migrate("--cutover", "--reverse")
+    first.target().query("DELETE FROM queue")
+    report = first.migrate("--no-schema", "--cutover", "--reverse")
+    check(report["already_finished"] and report["rows_compared"] == 2, f"{report}")
+    first.migrate("--no-schema", refusal="already cut over")
+    first.migrate("--no-schema", name="other", refusal="subscribes to the target")
+    expect(first.source(), "DELETE FROM queue", "25006")
+    second.migrate("--cutover", "--reverse")  # under the same name
+    for pair, total in (first, 3), (second, 6):
+        pair.target().query("INSERT INTO queue DEFAULT VALUES")
+        await_true(pair.run, pair.source(), f"SELECT sum(id) = {total} FROM queue")
+    steps = (ROOT / "docs/guide/replication.md").read_text().split("### Move back")[1].split("```")[1]
+    second.run.command(["bash", "-ec", f"from={second.urls[0]} to={second.urls[1]}{steps}"])
+    expect(second.source(), "INSERT INTO queue DEFAULT VALUES RETURNING id > 3", "t")
+    second.migrate("--no-schema", "--cutover", refusal="writable again")
+    second.migrate("--no-schema", name="other", refusal="already has rows")
+
+
+def failed_comparison(pair):
+    pair.source().query("CREATE MATERIALIZED VIEW total AS SELECT sum(id) FROM queue")
+    pair.migrate()
+    pair.target().query("REFRESH MATERIALIZED VIEW total; DELETE FROM queue WHERE id = 1")
+    for _ in range(2):
+        pair.migrate("--cutover", "--verify=after", refusal="queue differs")
+    expect(pair.target(), "TABLE total", "2")
+    pair.migrate("--cutover", "--reverse", refusal="without --reverse")
+    check(not pair.migrate("--cutover", "--accept-unverified")["verified"], "reported as equal")
+    pair.migrate("--cutover", refusal="queue differs")
+    pair.target().query("INSERT INTO queue VALUES (1)")
+    check(pair.migrate("--cutover")["verified"], "the repair is not recognized")
+
+
+def standby(pair):
+    pair.source().query("""
+        CREATE USER app REPLICATION; CREATE USER guest; ALTER DATABASE standby OWNER TO app;
+        REVOKE CONNECT ON DATABASE standby FROM PUBLIC; ALTER DATABASE standby SET search_path = "$user", public, s;
+        ALTER ROLE postgres IN DATABASE standby SET app.tenant = 'it''s'; GRANT SELECT ON queue TO guest;
+        CREATE SEQUENCE invoices; CREATE TABLE docs (doc json); ALTER TABLE docs REPLICA IDENTITY FULL;
+        CREATE EXTENSION citext; CREATE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT 1'""")
+    pair.migrate("--check", user="app", refusal="pg_read_all_stats")
+    pair.migrate("--cutover", "--reverse", refusal="could not update public.docs")
+    dump = pair.run.folder / "pg_dump"
+    dump.write_text('#!/bin/sh\ncase "$*" in *hunter*) exit 1; esac\necho "NEWER SYNTAX $PGPASSWORD;"\n')
+    dump.chmod(0o755)
+    pair.migrate("--check", f"--pg-dump={dump}", user="postgres:hunter%32", refusal="NEWER SYNTAX hunter2")
+    report = pair.migrate()
+    check(not report["warnings"], f"{report}")
+    expect(pair.target(), "SELECT concat_ws(' ', has_database_privilege('guest', oid, 'CONNECT'), datdba::regrole, "
+           "current_setting('search_path'), current_setting('app.tenant')) FROM pg_database WHERE datname = 'standby'",
+           'f app "$user", public, s it\'s')
+    pair.source().query("CREATE UNIQUE INDEX u ON queue (id); ALTER TABLE queue ADD CONSTRAINT c CHECK (id > 0);"
+                        "CREATE OR REPLACE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT 2';"
+                        "REVOKE SELECT ON queue FROM guest")
+    warns(pair.migrate("--check"), "public.u", "constraint c", "routine public.f()", "privileges on public.queue")
+    pair.target().query("CREATE TABLE late ()")
+    report = pair.dbctl("promote")
+    warns(report, "public.late", "public.invoices")
+    check("queue" not in str(report), f"{report}")
+    expect(pair.target(), "SELECT nextval('queue_id_seq')", "3")
+    check(pair.dbctl("promote")["already_finished"], "a promotion cannot be repeated")
+    pair.migrate("--no-schema", refusal="already promoted")
+    pair.target().query("CREATE SUBSCRIPTION idle CONNECTION '' PUBLICATION p WITH (connect = false)")
+    check(pair.dbctl("promote", name="idle")["lag_s"] is None, "an unknown lag is reported as a number")
+    pair.source().query("CREATE DATABASE icu TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en' ENCODING 'UTF8'")
+    warns(pair.dbctl("migrate", "--check", "--from", pair.urls[0].replace("standby", "icu"), name="icu"), "sort order")
+
+
+def test(run):
+    postgres = start_postgres(run)
+    with BackupNode(run, "target") as node:
+        ports = postgres.base_port, node.cluster.base_port
+        standby(Pair(run, ports, "standby"))
+        failed_comparison(Pair(run, ports, "differing"))
+        finished_cutovers(*(Pair(run, ports, database, "orrery_migration") for database in ("first", "shop")))
+        postgres.down()
+
+
+run_module.main(test, "migrate_repeated", 120)
