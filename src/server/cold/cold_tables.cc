@@ -105,6 +105,7 @@ StatusOr<std::string> ColdTables::Administer(const runtime::Context& context, st
     RETURN_IF_ERROR(store->List(context.WithTimeout(10s), "cold/", "").status());
   }
   if (command == "cold.move") {
+    if (!rule.url.empty()) RETURN_IF_ERROR(CheckNotElsewhere(context, rule));
     MoveSpec spec{.url = rule.url};
     RETURN_IF_ERROR(AddLeaves(context, rule.table, spec));
     return StartMove(context, *table, spec);
@@ -117,6 +118,21 @@ StatusOr<std::string> ColdTables::Administer(const runtime::Context& context, st
   RETURN_IF_ERROR(PutClusterRecord(context, sources_.database, rule.name(), sets ? rule : ColdRule()));
   if (sets) RETURN_IF_ERROR(ApplyRule(context, rule));
   return std::string("null");
+}
+
+Status ColdTables::CheckNotElsewhere(const runtime::Context& context, const ColdRule& wanted) const {
+  MoveSpec cold;
+  RETURN_IF_ERROR(AddLeaves(context, wanted.table, cold));
+  for (const DescriptorId id : cold.tables) {
+    ASSIGN_OR_RETURN(const sql::TablePtr table, Find(context, id));
+    if (!table) continue;
+    ASSIGN_OR_RETURN(const auto folder, ReadClusterRecord<ColdFolder>(context, sources_.database,
+                                                                      ColdFolder{table->descriptor.storage}.name()));
+    if (folder.url.empty() || folder.url == wanted.url) continue;
+    return Status(Code::kFailedPrecondition, "55000", "table " + QualifiedName(*table) + " is already in " + folder.url)
+        .WithHint("To change its location, first bring it back with orrery.move_to_local.");
+  }
+  return OkStatus();
 }
 
 Status ColdTables::AddLeaves(const runtime::Context& context, DescriptorId table, MoveSpec& spec) const {

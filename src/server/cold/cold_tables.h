@@ -21,6 +21,8 @@ class ColdTables {
 
  private:
   StatusOr<sql::TablePtr> Find(const runtime::Context& context, DescriptorId table) const;
+  // Fails if the table or one of its partitions is cold under another URL.
+  Status CheckNotElsewhere(const runtime::Context& context, const ColdRule& wanted) const;
   // Adds the table, or its partitions, unless they are at the destination already.
   Status AddLeaves(const runtime::Context& context, DescriptorId table, MoveSpec& spec) const;
   StatusOr<std::string> StartMove(const runtime::Context& context, const sql::Table& table, const MoveSpec& spec);

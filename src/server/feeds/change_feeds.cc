@@ -111,6 +111,7 @@ StatusOr<std::string> ChangeFeeds::Create(const Context& context, std::string_vi
 Status ChangeFeeds::Run(jobs::Job& job) {
   FeedSpec spec;
   RETURN_IF_ERROR(wire::Decode(job.record().payload, spec));
+  spec.sink.feed = std::to_string(job.record().started_wall_ns) + "-" + std::to_string(job.record().id);
   ASSIGN_OR_RETURN(const auto sink, OpenFeedSink(job.context().runtime(), spec.sink, post_));
   std::list<Owned>::iterator own;
   {

@@ -86,7 +86,8 @@ class WebhookSink final : public JsonSink {
   Status Probe(const Context& context) override { return ReadSinkSecret(context, address_).status(); }
   Status Send(const Context& context, const std::string& name) override {
     ASSIGN_OR_RETURN(const std::string secret, ReadSinkSecret(context, address_));
-    std::vector<std::string> headers{"Content-Type: application/x-ndjson", "Idempotency-Key: " + name};
+    std::vector<std::string> headers{"Content-Type: application/x-ndjson", "Idempotency-Key: " + name,
+                                     "Orrery-Feed: " + address_.feed};
     if (!secret.empty()) headers.push_back("Authorization: " + secret);
     return post_(context, address_.url, std::move(headers), lines());
   }

@@ -27,6 +27,7 @@ class FeedSink {
 struct SinkAddress {
   std::string url;
   std::string secret_file;  // read for each connection or request, so that it can be replaced
+  std::string feed = {};    // not stored; unlike the job's number, it is unique across clusters
 };
 
 // POSTs a body with these headers. Errors do not contain the URL.
