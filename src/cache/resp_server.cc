@@ -96,9 +96,9 @@ class RespServerImpl final : public RespServer {
     ASSIGN_OR_RETURN(listener_, network.Listen(address));
     state_.address = listener_->address();
     connections_.emplace(group.context().WithCancel());
-    streams_ = network.NewStreamServer(connections_->context, {.name = "resp",
-                                                               .stack_bytes = StackLimit::kStackBytes,
-                                                               .first_timeout = state_.services.gate.login_timeout()});
+    streams_ = network.NewStreamServer(
+        connections_->context,
+        {.name = "resp", .stack_bytes = kSqlStackBytes, .first_timeout = state_.services.gate.login_timeout()});
     state_.services.metrics.AddCallbackGauge("orrery_resp_connections", "Open connections of Redis clients.",
                                              [this] { return double(connection_count()); });
     group.Spawn({.name = "expired strings"}, [this](const Context& context) {

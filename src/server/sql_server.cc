@@ -10,8 +10,7 @@ Status SqlServer::Start(runtime::TaskGroup& group, std::string_view address) {
   ASSIGN_OR_RETURN(listener_, network.Listen(address));
   connections_.emplace(group.context().WithCancel());
   streams_ = network.NewStreamServer(
-      connections_->context,
-      {.name = "sql", .stack_bytes = StackLimit::kStackBytes, .first_timeout = gate_.login_timeout()});
+      connections_->context, {.name = "sql", .stack_bytes = kSqlStackBytes, .first_timeout = gate_.login_timeout()});
   group.Spawn({.name = "sql accept"}, [this](const runtime::Context& context) { return AcceptLoop(context); });
   return OkStatus();
 }

@@ -32,7 +32,8 @@ std::vector<Ban> MakeBans() {
   };
   return {
       ban("std::", R"(\bstd::(thread|jthread|async|this_thread)\b)", "runtime Scheduler", threads),
-      ban("std::", R"(\bstd::(mutex|shared_mutex|recursive_mutex|condition_variable|lock_guard|unique_lock|scoped_lock)\b)",
+      ban("std::",
+          R"(\bstd::(mutex|shared_mutex|recursive_mutex|condition_variable|lock_guard|unique_lock|scoped_lock)\b)",
           "runtime Mutex and CondVar", threads),
       ban("absl::", R"(\babsl::(Mutex|MutexLock|CondVar|Now|SleepFor)\b)", "runtime Mutex, CondVar, Clock", sync),
       ban("_clock", R"(\b(steady_clock|system_clock|high_resolution_clock)\b)", "runtime Clock", threads),
@@ -40,15 +41,16 @@ std::vector<Ban> MakeBans() {
           threads),
       ban("rand", R"(\b(std::random_device|std::rand|srand|drand48)\b|[^\w.>:]rand\s*\()", "runtime Random",
           {"src/runtime/threads/", "tests/", "tools/"}),
-      ban("thread_local", R"(\bthread_local\b)", "state of a node or a task", {"src/runtime/"}),
+      ban("thread_local", R"(\bthread_local\b)", "state of a node or a task",
+          {"src/runtime/", "src/base/task_state.cc"}),
       ban("getenv", R"(\bgetenv\s*\()", "server configuration", config),
       ban("time", R"([^\w.:>]time\s*\(\s*(NULL|nullptr|0)\s*\))", "runtime Clock", {}),
       ban("(", R"((::|\s)(socket|accept4|epoll_create1)\s*\()", "runtime Network",
           {"src/runtime/threads/", "tests/", "tools/"}),
       ban("grpc::", R"(\bgrpc::)", "runtime Transport", {"src/runtime/threads/"}),
       ban("rocksdb::", R"(\brocksdb::)", "storage Engine", {"src/storage/engine/", "tests/unit/storage"}),
-      ban("using namespace", R"(\busing namespace\b(?! std::(chrono_literals|string_view_literals|string_literals)))", "qualified names",
-          {}),
+      ban("using namespace", R"(\busing namespace\b(?! std::(chrono_literals|string_view_literals|string_literals)))",
+          "qualified names", {}),
   };
 }
 

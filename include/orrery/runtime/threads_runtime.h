@@ -23,7 +23,7 @@ class StoreKeys;
 
 struct ThreadsRuntimeOptions {
   // Of a task that asks for less. Any task may evaluate or free an expression that a table stores.
-  size_t stack_bytes = StackLimit::kStackBytes;
+  size_t stack_bytes = kSqlStackBytes;
   size_t idle_threads_max = 64;           // more than these end when their task ends
   size_t call_tasks_max = 4096;           // calls of peers handled at once; beyond: Unavailable to the caller
   size_t peer_queue_bytes_max = 128 << 20;  // unsent bytes for one peer; beyond: messages drop, calls Unavailable

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/task_state.h"
 #include "runtime/sim/switch.h"
 
 #if __has_feature(address_sanitizer)
@@ -88,8 +89,10 @@ class FiberSwitch final : public Switch {
  public:
   FiberSwitch(PooledStack stack, absl::AnyInvocable<void()> body) : body_(std::move(body)) {
     stack.taken = &task_stack_;
-    task_ = bctx::fiber(std::allocator_arg, std::move(stack), [this](bctx::fiber&& loop) {
+    const size_t bytes = stack.bytes;
+    task_ = bctx::fiber(std::allocator_arg, std::move(stack), [this, bytes](bctx::fiber&& loop) {
       FinishSwitch(nullptr, loop_stack_);
+      BeginFiberState(bytes);
       loop_ = std::move(loop);
       body_();
       body_ = nullptr;
@@ -102,6 +105,7 @@ class FiberSwitch final : public Switch {
 
  private:
   static void SwitchTo(bctx::fiber& other, StackBounds& stack) {
+    const SavedTaskState state;
     void* saved = nullptr;
     StartSwitch(&saved, stack);
     other = std::move(other).resume();

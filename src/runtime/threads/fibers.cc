@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "orrery/base/assert.h"
+#include "orrery/base/task_state.h"
 #include "runtime/sync_backend.h"
 #include "runtime/threads/parker.h"
 #include "runtime/threads/stack_pages.h"
@@ -41,6 +42,7 @@ std::unique_ptr<Fiber> Fibers::Make() {
   auto fiber = std::make_unique<Fiber>(this);
   fiber->context_ =
       bctx::fiber(std::allocator_arg, SmallPagedStack(stack_bytes_), [this, self = fiber.get()](bctx::fiber&& nobody) {
+        BeginFiberState(stack_bytes_);
         hooks_.body(*self);
         ORRERY_ASSERT(false, "a fiber's body rests for ever");
         return std::move(nobody);
@@ -53,6 +55,7 @@ void Fibers::SwitchTo(Fiber& next, const Arrival& arrival) {
   Fiber::Carrier* const carrier = arrival.left->carrier_;
   next.carrier_ = carrier;
   carrier->running = &next;
+  const SavedTaskState saved;
   (void)std::move(next.context_).resume_with([this, arrival](bctx::fiber&& left) {
     arrival.left->context_ = std::move(left);
     Arrive(arrival);

@@ -9,7 +9,6 @@
 #include <string_view>
 #include <vector>
 
-#include "orrery/base/stack_limit.h"
 #include "orrery/sql/binder/binder.h"
 #include "sql/binder/requirements.h"
 #include "sql/binder/scopes.h"
@@ -49,7 +48,6 @@ class BindContext {
 
   const BinderOptions& options() const { return options_; }
   const runtime::Context& runtime_context() const { return runtime_context_; }
-  const StackLimit& stack() const { return stack_; }
 
   // Creates an error. `position` is a byte offset in the query string, or -1.
   Status Error(std::string_view sqlstate, std::string_view message, int position = -1) const;
@@ -92,7 +90,6 @@ class BindContext {
  private:
   static constexpr ColumnId kColumnsMax = 1 << 20;
 
-  const StackLimit stack_;
   const BinderOptions& options_;
   const runtime::Context& runtime_context_;
   const std::string_view query_;

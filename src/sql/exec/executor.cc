@@ -261,7 +261,6 @@ class Execution::Impl {
 
   Status Run(const runtime::Context& context, uint64_t row_limit, RowSink& sink) {
     state_.context = &context;
-    state_.stack = StackLimit();
     if (!opened_) {
       opened_ = true;
       if (plan_->plan->hides_own_writes) RETURN_IF_ERROR(state_.HideOwnWrites());

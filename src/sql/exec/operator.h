@@ -10,7 +10,6 @@
 #include <string>
 #include <vector>
 
-#include "orrery/base/stack_limit.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/optimizer/lock_rows.h"
 #include "sql/exec/evaluate.h"
@@ -26,7 +25,6 @@ class IndexAccess;
 // What all operators of an execution share.
 struct ExecState {
   const runtime::Context* context = nullptr;  // of the present call
-  StackLimit stack;                           // likewise
   ExecEnv& env;
   const PhysicalPlan& plan;
   std::vector<Datum> variables;

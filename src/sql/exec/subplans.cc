@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/container/inlined_vector.h"
+#include "orrery/base/stack_limit.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/compare.h"
 
@@ -40,7 +41,7 @@ void Subplans::Start(ExecState& state, OperatorBuilder& builder) {
 }
 
 Status Subplans::Evaluate(const Expr& e, std::span<const Datum> row, Datum* out) {
-  RETURN_IF_ERROR(state_->stack.Check());
+  RETURN_IF_ERROR(CheckStackDepth());
   if (e.index >= subplans_.size()) return InternalError("no subplan " + std::to_string(e.index));
   Subplan& subplan = subplans_[e.index];
   const PhysicalSubplan& plan = state_->plan.subplans[e.index];

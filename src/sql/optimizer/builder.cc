@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/stack_limit.h"
 #include "orrery/sql/optimizer/partition_pruning.h"
 #include "sql/optimizer/alternatives.h"
 #include "sql/optimizer/virtual_keys.h"
@@ -66,7 +67,7 @@ StatusOr<Built> Builder::BuildLock(const RelationPtr& input, LockPurpose purpose
 }
 
 StatusOr<Built> Builder::BuildPath(const Path& path, double demand) {
-  RETURN_IF_ERROR(stack_.Check());
+  RETURN_IF_ERROR(CheckStackDepth());
   context_.Spend(2);
   RETURN_IF_ERROR(context_.status());
   const double fraction = demand > 0 ? std::min(1.0, demand / path.rows) : 1;
@@ -502,7 +503,7 @@ StatusOr<std::vector<ExprPtr>> Builder::TranslateAll(const std::vector<ExprPtr>&
 
 StatusOr<ExprPtr> Builder::Translate(const ExprPtr& expr, const std::vector<ColumnId>& slots) {
   if (!expr) return ExprPtr();
-  RETURN_IF_ERROR(stack_.Check());
+  RETURN_IF_ERROR(CheckStackDepth());
   if (expr->kind == Expr::Kind::kColumn) {
     const auto slot = std::find(slots.begin(), slots.end(), expr->column);
     if (slot != slots.end()) return MakeSlot(uint32_t(slot - slots.begin()), expr->type, expr->name);

@@ -7,7 +7,6 @@
 #include <unordered_map>
 #include <vector>
 
-#include "orrery/base/stack_limit.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "sql/optimizer/search/planner.h"
 
@@ -102,7 +101,6 @@ class Builder {
   StatusOr<ExprPtr> TranslateSubquery(const ExprPtr& expr, const std::vector<ColumnId>& slots);
   StatusOr<std::vector<VariableBinding>> CloseScope(const std::vector<ColumnId>& slots);
 
-  const StackLimit stack_;
   PhysicalPlan& plan_;
   PlanningContext context_;
   Planner planner_;

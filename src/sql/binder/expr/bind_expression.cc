@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/stack_limit.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
@@ -28,7 +29,7 @@
 namespace orrery::sql {
 
 StatusOr<ExprPtr> ExpressionBinder::Bind(const ParsedExpr& expr, const Scope& scope) {
-  RETURN_IF_ERROR(context_.stack().Check());
+  RETURN_IF_ERROR(CheckStackDepth());
   if (!arguments_.empty()) {
     if (auto known = arguments_.extract(&expr)) return std::move(known.mapped());
   }

@@ -1,6 +1,7 @@
 // Assignment to a part of a column: SET c.field = …, SET a[2] = …
 #include <algorithm>
 
+#include "orrery/base/stack_limit.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/user_types.h"
@@ -20,8 +21,8 @@ StatusOr<ExprPtr> ExpressionBinder::AssignPart(ExprPtr old, const AssignedPart& 
 }
 
 StatusOr<ExprPtr> ExpressionBinder::AssignStep(const ExprPtr& old, Type type, const AssignedPart& part, size_t step,
-                                               const Scope& scope) {
-  RETURN_IF_ERROR(context_.stack().Check());
+                                              const Scope& scope) {
+  RETURN_IF_ERROR(CheckStackDepth());
   if (step < part.steps.size()) {
     ASSIGN_OR_RETURN(const ExprPtr changed, part.steps[step].field.empty() ? AssignElement(old, type, part, step, scope)
                                                                            : AssignField(old, type, part, step, scope));

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/stack_limit.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/relation_names.h"
@@ -53,7 +54,7 @@ StatusOr<ExprPtr> TypeCoercer::CoerceToDomain(const ExprPtr& expr, Oid domain, C
 
 // Returns the constraints of the domains inside a value as a cast of the type to itself, or null if there are none.
 StatusOr<std::shared_ptr<const CastPath>> TypeCoercer::RulesWithin(Oid type) {
-  RETURN_IF_ERROR(context_.stack().Check());
+  RETURN_IF_ERROR(CheckStackDepth());
   auto path = std::make_shared<CastPath>(CastPath{.source = type, .target = {type, -1}});
   if (type < kFirstUserOid) return std::shared_ptr<const CastPath>();
   if (FindDomain(type) != nullptr) {

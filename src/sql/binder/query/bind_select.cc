@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/stack_limit.h"
 #include "orrery/sql/parser/cursor_words.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/collation_resolver.h"
@@ -37,7 +38,7 @@ RelationPtr Over(Relation::Kind kind, RelationPtr input) {
 
 StatusOr<Output> QueryBinder::Select(const ParsedSelect& select, const Scope* parent, Unknowns unknowns,
                                      const LockClauses& around) {
-  RETURN_IF_ERROR(context_.stack().Check());
+  RETURN_IF_ERROR(CheckStackDepth());
   if (context_.HasTooManyColumns()) return context_.Error("54001", "statement too complex");
   const Requirements::Query level(context_.required());
   CteFrame* const saved = context_.nesting().ctes;

@@ -1,4 +1,5 @@
 // UNION, INTERSECT, EXCEPT and VALUES; changing the types of a query's columns.
+#include "orrery/base/stack_limit.h"
 #include "orrery/sql/types/collation.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/collation_resolver.h"
@@ -44,7 +45,7 @@ StatusOr<Output> QueryBinder::SetOperation(const ParsedSelect& select, const Sco
 
 // The operation of `select` alone, whose left side is bound.
 StatusOr<Output> QueryBinder::SetOperationWith(Output left, const ParsedSelect& select, const Scope* parent) {
-  RETURN_IF_ERROR(context_.stack().Check());
+  RETURN_IF_ERROR(CheckStackDepth());
   if (context_.HasTooManyColumns()) return context_.Error("54001", "statement too complex");
   const std::string name(NameOf(select.set_operation));
   const ParsedSelect* const parts[] = {&select, select.left.get(), select.right.get()};

@@ -4,6 +4,7 @@
 #include <deque>
 #include <utility>
 
+#include "orrery/base/stack_limit.h"
 #include "sql/exec/columnar/adapters.h"
 #include "sql/exec/fragments/fragment_stream.h"
 
@@ -60,7 +61,7 @@ class PipelineStream final : public Stream {
         evaluator_(state.context, state.env.eval.format, TextBytesMax(state)) {}
 
   Status Next(ColumnBatch& out) override {
-    RETURN_IF_ERROR(state_.stack.Check());
+    RETURN_IF_ERROR(CheckStackDepth());
     Status status = MeasuredNext(0, out);
     for (size_t i = 0; i < counts_.size(); ++i) {
       NodeCounters* const counters = pipeline_.stages[i].counters;

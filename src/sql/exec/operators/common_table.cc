@@ -4,6 +4,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "orrery/base/stack_limit.h"
 #include "orrery/sql/exec/row_store.h"
 #include "orrery/sql/types/compare.h"
 #include "sql/exec/operator.h"
@@ -66,7 +67,7 @@ class CommonTable {
   }
 
   Status Read(ExecState& state, RowOperator& from) {
-    RETURN_IF_ERROR(state.stack.Check());  // each common table of a chain reads the one before
+    RETURN_IF_ERROR(CheckStackDepth());  // each common table of a chain reads the one before
     if (!opened_) RETURN_IF_ERROR(from.Open(state));
     opened_ = true;
     RETURN_IF_ERROR(from.Next(state, batch_));

@@ -187,10 +187,7 @@ class RoutineRunner final : public RoutineHost {
   // Lets built-in code run statements.
   template <class Body>
   std::invoke_result_t<Body> AsRoutine(const Body& body) {
-    if (state_.routine_depth == 0) {
-      stack_ = StackLimit();
-      RETURN_IF_ERROR(sql_.Enter());
-    }
+    if (state_.routine_depth == 0) RETURN_IF_ERROR(sql_.Enter());
     const StatementFrame nested(state_.frames, {.in_routine = true});
     const std::span<const Oid> argument_types = std::exchange(state_.eval.argument_types, {});
     ++state_.routine_depth;
@@ -361,11 +358,8 @@ class RoutineRunner final : public RoutineHost {
 
   Status Interpret(PlFrame& frame, const PlCaller& caller) {
     constexpr int kDepthMax = 2000;
-    if (state_.routine_depth == 0) {
-      stack_ = StackLimit();
-      RETURN_IF_ERROR(sql_.Enter());
-    }
-    if (state_.routine_depth >= kDepthMax || !stack_.Check().ok())
+    if (state_.routine_depth == 0) RETURN_IF_ERROR(sql_.Enter());
+    if (state_.routine_depth >= kDepthMax || !CheckStackDepth().ok())
       return Status(Code::kResourceExhausted, "54001", "stack depth limit exceeded")
           .WithHint("Check for endless recursion among functions and triggers.");
     RETURN_IF_ERROR(state_.context.Check());
@@ -429,7 +423,6 @@ class RoutineRunner final : public RoutineHost {
   MemoryAccount memory_;                        // of all variables
   std::shared_ptr<const RoutineSet> routines_;  // for which the entries were compiled
   absl::flat_hash_map<const void*, EntryPtr> entries_;
-  StackLimit stack_;                            // since the outermost routine began
   const PlInterpreter* interpreter_ = nullptr;  // of the innermost routine
   const PlFrame* frame_ = nullptr;
   const EventTriggerCall* event_ = nullptr;
