@@ -1,1 +1,1 @@
-orrery_library(base)
+orrery_library(base LIBS absl::symbolize)

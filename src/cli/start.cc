@@ -27,6 +27,7 @@
 #include "cli/program_pages.h"
 #include "cli/usage.h"
 #include "cli/version.h"
+#include "orrery/base/containment.h"
 #include "orrery/base/hash.h"
 #include "orrery/observability/log.h"
 #include "orrery/runtime/threads_runtime.h"
@@ -43,6 +44,17 @@
 
 namespace orrery::cli {
 namespace {
+
+// Logs crashes and contained failures. `log` must outlive the result. Tests set the variable, so that they cannot miss
+// a failure.
+std::unique_ptr<Containment> ContainFailures(observability::Logger& log) {
+  ReportCrashes();
+  if (std::getenv("DBSERVER_FATAL_ASSERTIONS") != nullptr) return nullptr;
+  return std::make_unique<Containment>([&log](const InternalFailure& failure) {
+    log.Error("internal error",
+              {{"cause", failure.message}, {"fingerprint", int64_t(failure.statement)}, {"stack", failure.stack}});
+  });
+}
 
 enum class JoinMode { kAlone, kJoin };
 
@@ -407,6 +419,7 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
   if (!format.ok() || !level.ok()) return Fail(format.ok() ? level.status() : format.status());
   auto sink = observability::NewStderrSink();
   observability::Logger log(runtime->clock(), *sink, *format, *level);
+  const std::unique_ptr<Containment> containment = ContainFailures(log);
   WarnOfSettings(log, settings);
   const DescriptorShares descriptors = TakeDescriptors(settings.max_connections);
   const auto memory = TakeMemory(settings);

@@ -7,6 +7,7 @@
 #include "kv/client/lent_rows.h"
 #include "kv/client/remote_calls.h"
 #include "kv/client/routing.h"
+#include "orrery/base/containment.h"
 #include "orrery/base/hash.h"
 #include "orrery/runtime/activity.h"
 
@@ -314,7 +315,7 @@ BatchResponse DistSender::Ask(const runtime::Context& context, NodeId node, cons
   if (context.activity() != nullptr) context.activity()->CountRequest();
   const runtime::ScopedSpan span(context, "request",
                                  [&] { return "node " + ToString(node) + ", " + SummarizeBatch(request); });
-  if (node == options_.node && local_) return local_->Send(context, request);
+  if (node == options_.node && local_) return Uncontained([&] { return local_->Send(context, request); });
   if (silence_ && silence_(node) > kSilenceMax) {
     return ErrorResponse(UnavailableError("node " + ToString(node) + " has not been heard of lately"));
   }

@@ -128,6 +128,7 @@ void* ThreadsScheduler::ThreadMain(void* argument) {
   std::unique_ptr<Worker> worker(static_cast<Worker*>(argument));
   ThreadsScheduler& scheduler = *worker->scheduler;
   internal::UseSmallPagesForOwnStack();
+  internal::SignalStack signal_stack;
   if (scheduler.ordinary_) internal::SetThreadPolicy(internal::ThreadPolicy::kOrdinary);  // its maker was a crew's, perhaps
   do {
     scheduler.RunJob(*worker);

@@ -4,6 +4,8 @@
 #include <pthread.h>
 #include <sys/mman.h>
 
+#include <array>
+#include <csignal>
 #include <cstddef>
 
 namespace orrery::runtime::internal {
@@ -18,5 +20,21 @@ inline void UseSmallPagesForOwnStack() {
   if (pthread_attr_getstack(&attributes, &lowest, &bytes) == 0) UseSmallPages(lowest, bytes);
   pthread_attr_destroy(&attributes);
 }
+
+// While it exists, the thread can handle the signal of a stack overflow. It belongs in the thread's first frame.
+class SignalStack {
+ public:
+  SignalStack() {
+    const stack_t stack{.ss_sp = bytes_.data(), .ss_flags = 0, .ss_size = bytes_.size()};
+    sigaltstack(&stack, &before_);
+  }
+  ~SignalStack() { sigaltstack(&before_, nullptr); }
+  SignalStack(const SignalStack&) = delete;
+  SignalStack& operator=(const SignalStack&) = delete;
+
+ private:
+  std::array<char, size_t{64} << 10> bytes_;  // not initialized, so that it takes no memory
+  stack_t before_{};
+};
 
 }  // namespace orrery::runtime::internal

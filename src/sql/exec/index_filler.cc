@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/base/containment.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
 #include "orrery/sql/exec/kv_errors.h"
@@ -191,7 +192,7 @@ Status IndexFiller::ReadSome(Reads reads, const Output& output) {
   runtime::TaskGroup tasks(context_, "index entries");
   for (const auto& maker : makers_) {
     tasks.Spawn({.name = "index entries"}, [this, reads, &maker = *maker, &output](const runtime::Context& context) {
-      const Status status = ReadRows(reads, context, maker, output);
+      const Status status = ContainStatus([&] { return ReadRows(reads, context, maker, output); });
       runtime::MutexLock lock(mutex_);
       if (!status.ok()) rest_.clear();  // nobody needs the others
       return status;

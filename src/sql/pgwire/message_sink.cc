@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include "absl/cleanup/cleanup.h"
 #include "orrery/base/assert.h"
 #include "orrery/sql/types/client_text.h"
 #include "orrery/sql/types/text_io.h"
@@ -36,6 +37,7 @@ void AppendValueText(Oid type, const Datum& value, const FormatContext& format, 
 Status MessageSink::Row(std::span<const Datum> values) {
   ORRERY_ASSERT(values.size() == columns_.size(), "MessageSink: a row has the described columns");
   size_t message = BeginMessage(out_, 'D');
+  absl::Cleanup discard = [&] { out_.resize(message); };  // an error must not follow half a message
   AppendInt16(out_, int16_t(values.size()));
   for (size_t i = 0; i < values.size(); ++i) {
     if (values[i].is_null()) {
@@ -46,11 +48,7 @@ Status MessageSink::Row(std::span<const Datum> values) {
     out_.append(4, '\0');
     Oid type = columns_[i].type.oid;
     if (rows_encoding_ != Encoding::kUtf8) {
-      Status status = AppendEncodedValue(type, values[i], FormatOf(*formats_, i) != 0);
-      if (!status.ok()) {
-        out_.resize(message);
-        return status;
-      }
+      RETURN_IF_ERROR(AppendEncodedValue(type, values[i], FormatOf(*formats_, i) != 0));
     } else if (FormatOf(*formats_, i) == 0) {
       AppendValueText(type, values[i], *format_, out_);
     } else {
@@ -62,6 +60,7 @@ Status MessageSink::Row(std::span<const Datum> values) {
     out_[length_at + 2] = char(length >> 8);
     out_[length_at + 3] = char(length);
   }
+  std::move(discard).Cancel();
   EndMessage(out_, message);
   return out_.size() > output_bytes_max_ ? FlushIfFull() : OkStatus();
 }

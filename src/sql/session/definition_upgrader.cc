@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "orrery/base/containment.h"
 #include "orrery/sql/binder/definition_upgrade.h"
 #include "orrery/sql/catalog/extension_users.h"
 #include "orrery/sql/catalog/stored_definitions.h"
@@ -72,7 +73,7 @@ Status UpgradeDatabase(const runtime::Context& context, SharedSessions& shared, 
                                   .catalog = catalog,
                                   .format = format,
                                   .collation = access.CollationOf(database)};
-      return RunUpgrade(context, options, catalog, relations, types);
+      return ContainStatus([&] { return RunUpgrade(context, options, catalog, relations, types); });
     });
     if (first_error.ok()) first_error = status;
   };

@@ -176,6 +176,14 @@ void Session::Fail() {
   controller_.Abort();
 }
 
+void Session::Abandon(const Status& reason) {
+  state_.hooks = nullptr;
+  state_.routine_depth = 0;
+  copy_.Abandon();
+  controller_.Rollback();
+  state_.slot->End(reason);
+}
+
 Status Session::TranslateError(Status status) {
   status = ToSqlError(status);
   if (status.code() == Code::kCancelled && !status.has_payload()) {

@@ -64,6 +64,8 @@ class Session final : public ClientSession {
   Status ApplyStart(const SessionStart& start, AccessPtr access);
   // Continues an online schema change whose client is gone.
   Status ResumeJob(jobs::Job& job);
+  // Ends the session after a request was unwound (containment.h).
+  void Abandon(const Status& reason);
 
   StatusOr<Progress> Query(const runtime::Context&, std::string_view text, ResultSink& sink) override;
   Status Parse(const runtime::Context&, std::string_view name, std::string_view text,

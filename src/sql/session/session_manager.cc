@@ -8,9 +8,11 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/containment.h"
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "sql/session/contained_session.h"
 #include "sql/session/definition_upgrader.h"
 #include "sql/session/online/change_job.h"
 #include "sql/session/session.h"
@@ -34,6 +36,11 @@ class SessionManager final : public SessionFactory {
   }
 
   StatusOr<std::unique_ptr<ClientSession>> Open(const runtime::Context& context, const SessionStart& start) override {
+    ASSIGN_OR_RETURN(std::unique_ptr<Session> session, OpenSession(context, start));
+    return NewContainedSession(std::move(session));
+  }
+
+  StatusOr<std::unique_ptr<Session>> OpenSession(const runtime::Context& context, const SessionStart& start) {
     const SqlServices& services = shared_.services;
     auto found = services.login_access ? services.login_access(context) : services.catalog.FindAccess(context);
     if (!found.ok()) return ToSqlError(found.status());
@@ -44,7 +51,7 @@ class SessionManager final : public SessionFactory {
     if (start.is_node && start.user != role->name) {
       SessionStart named = start;
       named.user = role->name;
-      return Open(context, named);
+      return OpenSession(context, named);
     }
     if (!role->login && !start.is_node) {
       return Status(Code::kPermissionDenied, "28000", quoted + " is not permitted to log in");
@@ -65,7 +72,7 @@ class SessionManager final : public SessionFactory {
     ASSIGN_OR_RETURN(std::shared_ptr<CancelSlot> slot, NewSlot(context, *role, *database));
     auto session = std::make_unique<Session>(shared_, std::move(slot), context, start);
     RETURN_IF_ERROR(session->ApplyStart(start, std::move(access)));
-    return std::unique_ptr<ClientSession>(std::move(session));
+    return session;
   }
 
   void Cancel(const runtime::Context& context, int32_t pid, int32_t secret) override {
@@ -119,8 +126,11 @@ class SessionManager final : public SessionFactory {
                              .parameters = {{"application_name", "schema change"}, {"lock_timeout", "0"}},
                              .peer = "unix:node",
                              .is_node = true};
-    ASSIGN_OR_RETURN(const auto session, Open(context, start));
-    return static_cast<Session&>(*session).ResumeJob(job);
+    ASSIGN_OR_RETURN(const auto session, OpenSession(context, start));
+    Status status;
+    const Status failure = Contain([&] { status = session->ResumeJob(job); });
+    if (!failure.ok()) session->Abandon(failure);
+    return failure.ok() ? status : failure;
   }
 
   StatusOr<std::shared_ptr<CancelSlot>> NewSlot(const runtime::Context& context, const RoleDescriptor& role,

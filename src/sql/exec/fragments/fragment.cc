@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "orrery/base/containment.h"
 #include "orrery/base/hash.h"
 #include "sql/exec/fragments/engine_parts.h"
 
@@ -42,7 +43,7 @@ class FragmentRun {
     const size_t helpers = parts_.workers.AcquireHelpers(assignment_.workers_max - 1);
     runtime::TaskGroup group(context, "fragment");
     const auto work = [this, &group](const runtime::Context& own) {
-      if (const Status status = Work(own); !status.ok()) {
+      if (const Status status = ContainStatus([&] { return Work(own); }); !status.ok()) {
         NoteFailure(status);
         group.Cancel();
       }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/base/containment.h"
 #include "orrery/runtime/runtime.h"
 
 namespace orrery::sql::columnar {
@@ -19,7 +20,7 @@ Status WorkerPool::Run(const runtime::Context& context, uint64_t pieces_before, 
     WakeNextLocked();
     RETURN_IF_ERROR(status);
   }
-  Status status = work();
+  Status status = ContainStatus(work);
   const runtime::MutexLock lock(mutex_);
   ++free_slots_;
   WakeNextLocked();

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "orrery/base/status_or.h"
+#include "orrery/base/task_state.h"
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/binder/bound_statement.h"
 #include "orrery/sql/catalog/access.h"
@@ -153,6 +154,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
                                                               std::string_view text, std::span<const Oid> declared,
                                                               const ResolvedNames* resolved) {
   auto compiled = NewCompiledStatement(parsed, text);
+  if (state_.frames.top().depth() == 0 && state_.routine_depth == 0) CurrentTask().statement = compiled->query_id;
   if (const auto* unsupported = std::get_if<ParsedUnsupported>(&parsed->node)) return unsupported->status;
   if (state_.routine_depth > 0 && compiled->command == "CREATE TABLE AS")  // EXECUTE with USING
     for (const Oid type : declared) compiled->parameter_types.push_back({type});

@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "orrery/base/containment.h"
+
 namespace orrery::sql {
 
 namespace {
@@ -48,6 +50,10 @@ StatementMetrics::StatementMetrics(observability::Registry& registry)
         &registry.GetHistogram("orrery_sql_statement_seconds", "How long statements took that were answered.",
                                observability::HistogramUnit::kNanoseconds, {{"kind", std::string(kKindNames[i])}});
   }
+  registry.AddCallbackFamily("orrery_sql_internal_errors_total", "Failed assertions that ended a statement or session.",
+                             observability::FamilyKind::kCounter, [] {
+                               return std::vector<observability::Sample>{{{}, double(ContainedFailureCount())}};
+                             });
   registry.AddCallbackFamily("orrery_sql_errors_total", "Errors that clients were told, by SQLSTATE class.",
                              observability::FamilyKind::kCounter, [this] { return Errors(); });
 }

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "orrery/base/task_state.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/parser/fingerprint.h"
 #include "orrery/sql/parser/hidden_passwords.h"
@@ -30,6 +31,7 @@ StatementRecorder::StatementRecorder(SessionState& state, const SessionStart& st
 }
 
 void StatementRecorder::Begin(const CompiledStatementPtr& compiled, MonoTime start) {
+  CurrentTask().statement = compiled->query_id;
   if (statistics_ == nullptr) return;
   // The console's polling would dominate an idle cluster's statistics.
   compiled_ = is_console_ && !UsesStoredTables(*compiled) ? nullptr : compiled;
