@@ -1,159 +1,338 @@
-// Evaluates expressions without columns, one at a time: constant folding, EXECUTE's arguments, defaults.
+#include "orrery/sql/binder/evaluate.h"
+
+#include "absl/container/inlined_vector.h"
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/record.h"
+#include "sql/binder/expr/value_lists.h"
 
 namespace orrery::sql {
-
 namespace {
 
-StatusOr<Datum> Call(EvalContext& context, const Expr& expr, const Function& function,
-                     const std::vector<ExprPtr>& args) {
-  std::vector<Datum> values;
-  std::vector<Oid> types;
-  for (const ExprPtr& arg : args) {
-    ASSIGN_OR_RETURN(Datum value, EvaluateConstant(context, *arg));
-    if (function.strict && value.is_null()) return Datum();
-    values.push_back(std::move(value));
-    types.push_back(arg->type.oid);
-  }
-  if (!function.evaluate) return InternalError("aggregate outside of a query: " + ExprToSql(expr));
-  context.argument_types = types;
-  Datum out;
-  const Status status = function.evaluate(context, values, &out);
-  context.argument_types = {};
-  RETURN_IF_ERROR(status);
-  if (expr.kind == Expr::Kind::kFunction && !expr.value.is_null() && !out.is_null()) {
-    return WithFieldNames(out, expr.value);
-  }
-  return out.Owned();
+using Kind = Expr::Kind;
+using Args = absl::InlinedVector<Datum, 3>;
+
+// A leaf's value lives as long as the row, the parameters or the plan; anything else is a temporary.
+bool IsLeaf(const Expr& e) {
+  return e.kind == Kind::kConstant || e.kind == Kind::kParameter || e.kind == Kind::kSlot || e.kind == Kind::kVariable;
 }
 
-StatusOr<Datum> Logical(EvalContext& context, const Expr& expr) {
-  const bool decisive = expr.kind == Expr::Kind::kOr;
-  bool unknown = false;
-  for (const ExprPtr& arg : expr.args) {
-    ASSIGN_OR_RETURN(const Datum value, EvaluateConstant(context, *arg));
-    if (value.is_null()) unknown = true;
-    else if (value.as_bool() == decisive) return Datum::Bool(decisive);
-  }
-  return unknown ? Datum() : Datum::Bool(!decisive);
-}
-
-StatusOr<Datum> Case(EvalContext& context, const Expr& expr) {
-  for (size_t i = 0; i + 1 < expr.args.size(); i += 2) {
-    ASSIGN_OR_RETURN(const Datum when, EvaluateConstant(context, *expr.args[i]));
-    if (!when.is_null() && when.as_bool()) return EvaluateConstant(context, *expr.args[i + 1]);
-  }
-  return EvaluateConstant(context, *expr.args.back());
-}
-
-StatusOr<Datum> Extreme(EvalContext& context, const Expr& expr) {
-  Datum best;
-  for (const ExprPtr& arg : expr.args) {
-    ASSIGN_OR_RETURN(Datum value, EvaluateConstant(context, *arg));
-    if (value.is_null()) continue;
-    if (!best.is_null()) {
-      ASSIGN_OR_RETURN(const std::strong_ordering order, CompareAlike(expr.type.oid, best, value));
-      if (expr.kind == Expr::Kind::kGreatest ? order >= 0 : order <= 0) continue;
+Status CallFunction(const Expr& e, const Function& function, ScalarEnv& env, std::span<const Datum> args, Datum* out) {
+  if (function.strict) {
+    for (const Datum& arg : args) {
+      if (arg.is_null()) {
+        *out = Datum::Null();
+        return OkStatus();
+      }
     }
-    best = std::move(value);
   }
-  return best;
+  if (function.needs_argument_types) [[unlikely]] {
+    absl::InlinedVector<Oid, 4> types;
+    for (const ExprPtr& arg : e.args) types.push_back(arg->type.oid);
+    env.eval.argument_types = std::span<const Oid>(types.data(), types.size());
+    Status status = function.evaluate(env.eval, args, out);
+    env.eval.argument_types = {};
+    if (!e.value.is_null() && status.ok() && !out->is_null()) *out = WithFieldNames(*out, e.value);
+    return status;
+  }
+  return function.evaluate(env.eval, args, out);
 }
 
-StatusOr<Datum> In(EvalContext& context, const Expr& expr) {
+// Null if `e` must be evaluated.
+const Datum* LeafValue(const Expr& e, const ScalarEnv& env, std::span<const Datum> row) {
+  if (e.kind == Kind::kConstant) return &e.value;
+  if (e.kind == Kind::kSlot && e.index < row.size()) return &row[e.index];
+  return e.kind == Kind::kParameter && e.index < env.parameters.size() ? &env.parameters[e.index] : nullptr;
+}
+
+[[gnu::always_inline]] inline Status EvaluateCall(const Expr& e, ScalarEnv& env, std::span<const Datum> row,
+                                                  std::span<Datum> args, Datum* out) {
+  bool temporaries = false;
+  for (size_t i = 0; i < e.args.size(); ++i) {
+    if (const Datum* const value = LeafValue(*e.args[i], env, row)) {
+      args[i] = *value;
+      continue;
+    }
+    RETURN_IF_ERROR(Evaluate(*e.args[i], env, row, &args[i]));
+    temporaries = temporaries || !IsLeaf(*e.args[i]);
+  }
+  RETURN_IF_ERROR(CallFunction(e, *e.function, env, std::span<const Datum>(args.data(), args.size()), out));
+  if (temporaries && out->borrows()) *out = out->Owned();
+  return OkStatus();
+}
+
+Status EvaluateFunction(const Expr& e, ScalarEnv& env, std::span<const Datum> row, Datum* out) {
+  if (e.args.size() <= 2) {  // setting up a vector would cost more than most operators
+    Datum args[2];
+    return EvaluateCall(e, env, row, {args, e.args.size()}, out);
+  }
+  Args args(e.args.size());
+  return EvaluateCall(e, env, row, {args.data(), args.size()}, out);
+}
+
+// Equality by `function` with SQL's NULL rule: nullopt for unknown.
+StatusOr<std::optional<bool>> Equal(const Expr& e, ScalarEnv& env, const Datum& a, const Datum& b) {
+  if (a.is_null() || b.is_null()) return std::optional<bool>();
+  Datum args[2] = {a, b};
+  Datum result;
+  RETURN_IF_ERROR(CallEquality(*e.function, e.args[0]->type.oid, env.eval, args, &result));
+  if (result.is_null()) return std::optional<bool>();
+  return std::optional<bool>(result.as_bool());
+}
+
+// AND and OR: `decisive` is the value that settles it. PostgreSQL stops at the first decisive argument.
+Status EvaluateLogic(const Expr& e, ScalarEnv& env, std::span<const Datum> row, bool decisive, Datum* out) {
   bool unknown = false;
-  for (size_t i = 1; i < expr.args.size(); ++i) {
-    ASSIGN_OR_RETURN(const Datum equal, Call(context, expr, *expr.function, {expr.args[0], expr.args[i]}));
-    if (equal.is_null()) unknown = true;
-    else if (equal.as_bool()) return Datum::Bool(!expr.negated);
+  for (const ExprPtr& arg : e.args) {
+    Datum value;
+    RETURN_IF_ERROR(Evaluate(*arg, env, row, &value));
+    if (value.is_null()) {
+      unknown = true;
+    } else if (value.as_bool() == decisive) {
+      *out = Datum::Bool(decisive);
+      return OkStatus();
+    }
   }
-  return unknown ? Datum() : Datum::Bool(expr.negated);
+  *out = unknown ? Datum::Null() : Datum::Bool(!decisive);
+  return OkStatus();
 }
 
-StatusOr<Datum> AnyElement(EvalContext& context, const Expr& expr) {
-  ASSIGN_OR_RETURN(const Datum array, EvaluateConstant(context, *expr.args[1]));
-  if (array.is_null()) return Datum();
+// Lists shorter than this are compared faster than hashed.
+constexpr size_t kShortList = 8;
+
+// Whether the list of `e` was the same for all rows, and could answer by hash.
+StatusOr<bool> AnswerByHash(const Expr& e, ScalarEnv& env, const Datum& value, Datum* out) {
+  if (env.is_single_use) return false;
+  if (env.lists == nullptr) env.lists = std::make_shared<ValueLists>();
+  return env.lists->Answer(e, env, value, out);
+}
+
+Status EvaluateIn(const Expr& e, ScalarEnv& env, std::span<const Datum> row, Datum* out) {
+  Datum needle;
+  RETURN_IF_ERROR(Evaluate(*e.args[0], env, row, &needle));
+  if (e.args.size() > kShortList) {
+    ASSIGN_OR_RETURN(const bool answered, AnswerByHash(e, env, needle, out));
+    if (answered) return OkStatus();
+  }
+  bool unknown = needle.is_null() && e.args.size() > 1;
+  for (size_t i = 1; i < e.args.size() && !needle.is_null(); ++i) {
+    Datum candidate;
+    RETURN_IF_ERROR(Evaluate(*e.args[i], env, row, &candidate));
+    ASSIGN_OR_RETURN(std::optional<bool> equal, Equal(e, env, needle, candidate));
+    if (equal.value_or(false)) {
+      *out = Datum::Bool(!e.negated);
+      return OkStatus();
+    }
+    unknown = unknown || !equal;
+  }
+  *out = unknown ? Datum::Null() : Datum::Bool(e.negated);
+  return OkStatus();
+}
+
+// x op ANY (array) and, negated, x op ALL (array).
+Status EvaluateAnyArray(const Expr& e, ScalarEnv& env, std::span<const Datum> row, Datum* out) {
+  Datum args[2], array;
+  RETURN_IF_ERROR(Evaluate(*e.args[0], env, row, &args[0]));
+  ASSIGN_OR_RETURN(const bool answered, AnswerByHash(e, env, args[0], out));
+  if (answered) return OkStatus();
+  RETURN_IF_ERROR(Evaluate(*e.args[1], env, row, &array));
+  *out = Datum::Null();
+  if (array.is_null()) return OkStatus();
+  const ArgumentTypes types(env.eval, *e.function, e.args);
+  const Array elements = Array::Unpack(array);
   bool unknown = false;
-  const Oid element_type = ElementTypeOf(expr.args[1]->type.oid);
-  for (const Datum& element : Array::Unpack(array).elements) {
-    const ExprPtr right = MakeConstant({element_type}, element);
-    ASSIGN_OR_RETURN(const Datum result, Call(context, expr, *expr.function, {expr.args[0], right}));
-    if (result.is_null()) unknown = true;
-    else if (result.as_bool() != expr.negated) return Datum::Bool(!expr.negated);
+  for (const Datum& element : elements.elements) {
+    args[1] = element;
+    Datum result;
+    if (!e.function->strict || (!args[0].is_null() && !element.is_null())) {
+      RETURN_IF_ERROR(e.function->evaluate(env.eval, std::span<const Datum>(args, 2), &result));
+    }
+    if (result.is_null()) {
+      unknown = true;
+    } else if (result.as_bool() != e.negated) {
+      *out = Datum::Bool(!e.negated);
+      return OkStatus();
+    }
   }
-  return unknown ? Datum() : Datum::Bool(expr.negated);
+  if (!unknown) *out = Datum::Bool(e.negated);
+  return OkStatus();
 }
 
-bool Passes(ParsedExpr::Test test, const Datum& value) {
-  using Test = ParsedExpr::Test;
+Status EvaluateCase(const Expr& e, ScalarEnv& env, std::span<const Datum> row, Datum* out) {
+  for (size_t i = 0; i + 1 < e.args.size(); i += 2) {
+    ASSIGN_OR_RETURN(bool taken, IsTrue(*e.args[i], env, row));
+    if (taken) return Evaluate(*e.args[i + 1], env, row, out);
+  }
+  if (e.args.size() % 2 == 0) {
+    *out = Datum::Null();
+    return OkStatus();
+  }
+  return Evaluate(*e.args.back(), env, row, out);
+}
+
+Status EvaluateExtreme(const Expr& e, ScalarEnv& env, std::span<const Datum> row, Datum* out) {
+  *out = Datum::Null();
+  for (const ExprPtr& arg : e.args) {
+    Datum value;
+    RETURN_IF_ERROR(Evaluate(*arg, env, row, &value));
+    if (value.is_null()) continue;
+    if (!out->is_null()) {
+      ASSIGN_OR_RETURN(const std::strong_ordering order, CompareAlike(e.type.oid, *out, value));
+      if (e.kind == Kind::kGreatest ? order >= 0 : order <= 0) continue;
+    }
+    *out = std::move(value);
+  }
+  return OkStatus();
+}
+
+bool FitsInteger(Oid type, int64_t value) {
+  switch (type) {
+    case oid::kInt2: return value >= INT16_MIN && value <= INT16_MAX;
+    case oid::kInt4: return value >= INT32_MIN && value <= INT32_MAX;
+    default: return true;
+  }
+}
+
+bool Test(ParsedExpr::Test test, const Datum& value) {
+  bool is_true = !value.is_null() && value.as_bool();
+  bool is_false = !value.is_null() && !value.as_bool();
   switch (test) {
-    case Test::kTrue: return !value.is_null() && value.as_bool();
-    case Test::kNotTrue: return value.is_null() || !value.as_bool();
-    case Test::kFalse: return !value.is_null() && !value.as_bool();
-    case Test::kNotFalse: return value.is_null() || value.as_bool();
-    case Test::kUnknown: return value.is_null();
-    case Test::kNotUnknown: return !value.is_null();
+    case ParsedExpr::Test::kTrue: return is_true;
+    case ParsedExpr::Test::kNotTrue: return !is_true;
+    case ParsedExpr::Test::kFalse: return is_false;
+    case ParsedExpr::Test::kNotFalse: return !is_false;
+    case ParsedExpr::Test::kUnknown: return value.is_null();
+    case ParsedExpr::Test::kNotUnknown: return !value.is_null();
   }
   return false;
 }
 
+Status EvaluateDistinct(const Expr& e, ScalarEnv& env, std::span<const Datum> row, Datum* out) {
+  Datum a, b;
+  RETURN_IF_ERROR(Evaluate(*e.args[0], env, row, &a));
+  RETURN_IF_ERROR(Evaluate(*e.args[1], env, row, &b));
+  bool distinct = a.is_null() != b.is_null();
+  if (!a.is_null() && !b.is_null()) {
+    ASSIGN_OR_RETURN(std::optional<bool> equal, Equal(e, env, a, b));
+    distinct = !equal.value_or(false);
+  }
+  *out = Datum::Bool(distinct != e.negated);
+  return OkStatus();
+}
+
+// VerifyPlan has looked at these: what it missed ends the statement, not the node.
+Status OutOfRange(std::string_view what, uint32_t index) {
+  return InternalError("no " + std::string(what) + " " + std::to_string(index) + " in this row or execution");
+}
+
+// The rest of the special forms, apart from the short ones in Evaluate.
+Status EvaluateForm(const Expr& e, ScalarEnv& env, std::span<const Datum> row, Datum* out) {
+  switch (e.kind) {
+    case Kind::kCast: {
+      Datum value;
+      RETURN_IF_ERROR(Evaluate(*e.args[0], env, row, &value));
+      RETURN_IF_ERROR(EvaluateCast(env.eval, *e.cast, value, out));
+      if (out->borrows() && !IsLeaf(*e.args[0])) *out = out->Owned();
+      return OkStatus();
+    }
+    case Kind::kNarrow: {
+      RETURN_IF_ERROR(Evaluate(*e.args[0], env, row, out));
+      if (!out->is_null() && !FitsInteger(e.type.oid, out->as_int())) *out = Datum::Null();
+      return OkStatus();
+    }
+    case Kind::kCoalesce:
+      for (const ExprPtr& arg : e.args) {
+        RETURN_IF_ERROR(Evaluate(*arg, env, row, out));
+        if (!out->is_null()) return OkStatus();
+      }
+      return OkStatus();
+    case Kind::kNullIf: {
+      Datum a, b;
+      RETURN_IF_ERROR(Evaluate(*e.args[0], env, row, &a));
+      RETURN_IF_ERROR(Evaluate(*e.args[1], env, row, &b));
+      ASSIGN_OR_RETURN(std::optional<bool> equal, Equal(e, env, a, b));
+      if (equal.value_or(false)) {
+        *out = Datum::Null();
+        return OkStatus();
+      }
+      return Evaluate(*e.args[2], env, row, out);
+    }
+    case Kind::kAnyArray: return EvaluateAnyArray(e, env, row, out);
+    case Kind::kSubquery:
+      if (env.subplans == nullptr) return InternalError("a subquery where there are no subplans");
+      return env.subplans->Evaluate(e, row, out);
+    case Kind::kRaise: return e.error;
+    default: return InternalError("expression kind has no physical form");
+  }
+}
+
 }  // namespace
 
-StatusOr<Datum> EvaluateConstant(EvalContext& context, const Expr& expr) {
-  using Kind = Expr::Kind;
-  switch (expr.kind) {
-    case Kind::kConstant: return expr.value;
-    case Kind::kFunction: return Call(context, expr, *expr.function, expr.args);
-    case Kind::kCast: {
-      ASSIGN_OR_RETURN(const Datum value, EvaluateConstant(context, *expr.args[0]));
-      Datum out;
-      RETURN_IF_ERROR(EvaluateCast(context, *expr.cast, value, &out));
-      return out.Owned();
-    }
-    case Kind::kAnd:
-    case Kind::kOr: return Logical(context, expr);
-    case Kind::kNot: {
-      ASSIGN_OR_RETURN(const Datum value, EvaluateConstant(context, *expr.args[0]));
-      return value.is_null() ? Datum() : Datum::Bool(!value.as_bool());
-    }
-    case Kind::kIsNull: {
-      ASSIGN_OR_RETURN(const Datum value, EvaluateConstant(context, *expr.args[0]));
-      return Datum::Bool(expr.index == kTestsFields ? TestFields(value, expr.negated)
-                                                       : value.is_null() != expr.negated);
-    }
-    case Kind::kBooleanTest: {
-      ASSIGN_OR_RETURN(const Datum value, EvaluateConstant(context, *expr.args[0]));
-      return Datum::Bool(Passes(expr.test, value));
-    }
-    case Kind::kCase: return Case(context, expr);
-    case Kind::kCoalesce:
-      for (const ExprPtr& arg : expr.args) {
-        ASSIGN_OR_RETURN(Datum value, EvaluateConstant(context, *arg));
-        if (!value.is_null()) return value;
-      }
-      return Datum();
-    case Kind::kNullIf: {
-      ASSIGN_OR_RETURN(const Datum equal, Call(context, expr, *expr.function, {expr.args[0], expr.args[1]}));
-      if (!equal.is_null() && equal.as_bool()) return Datum();
-      return EvaluateConstant(context, *expr.args[2]);
-    }
+Status Evaluate(const Expr& e, ScalarEnv& env, std::span<const Datum> row, Datum* out) {
+  switch (e.kind) {
+    case Kind::kConstant: *out = e.value; return OkStatus();
+    case Kind::kParameter:
+      if (e.index >= env.parameters.size()) [[unlikely]]
+        return OutOfRange("parameter", e.index);
+      *out = env.parameters[e.index];
+      return OkStatus();
+    case Kind::kSlot:
+      if (e.index >= row.size()) [[unlikely]]
+        return OutOfRange("slot", e.index);
+      *out = row[e.index];
+      return OkStatus();
+    case Kind::kVariable:
+      if (e.index >= env.variables.size()) [[unlikely]]
+        return OutOfRange("variable", e.index);
+      *out = env.variables[e.index];
+      return OkStatus();
+    case Kind::kFunction: return EvaluateFunction(e, env, row, out);
+    case Kind::kAnd: return EvaluateLogic(e, env, row, false, out);
+    case Kind::kOr: return EvaluateLogic(e, env, row, true, out);
+    case Kind::kNot:
+      RETURN_IF_ERROR(Evaluate(*e.args[0], env, row, out));
+      if (!out->is_null()) *out = Datum::Bool(!out->as_bool());
+      return OkStatus();
+    case Kind::kIsNull:
+      RETURN_IF_ERROR(Evaluate(*e.args[0], env, row, out));
+      *out = Datum::Bool(e.index == kTestsFields ? TestFields(*out, e.negated) : out->is_null() != e.negated);
+      return OkStatus();
+    case Kind::kBooleanTest:
+      RETURN_IF_ERROR(Evaluate(*e.args[0], env, row, out));
+      *out = Datum::Bool(Test(e.test, *out));
+      return OkStatus();
+    case Kind::kCase: return EvaluateCase(e, env, row, out);
     case Kind::kGreatest:
-    case Kind::kLeast: return Extreme(context, expr);
-    case Kind::kDistinct: {
-      ASSIGN_OR_RETURN(const Datum a, EvaluateConstant(context, *expr.args[0]));
-      ASSIGN_OR_RETURN(const Datum b, EvaluateConstant(context, *expr.args[1]));
-      if (a.is_null() || b.is_null()) return Datum::Bool((a.is_null() != b.is_null()) != expr.negated);
-      ASSIGN_OR_RETURN(const Datum equal, Call(context, expr, *expr.function, {expr.args[0], expr.args[1]}));
-      return Datum::Bool((equal.is_null() || !equal.as_bool()) != expr.negated);
-    }
-    case Kind::kIn: return In(context, expr);
-    case Kind::kAnyArray: return AnyElement(context, expr);
-    case Kind::kRaise: return expr.error;
-    default: return InternalError("not a constant expression: " + ExprToSql(expr));
+    case Kind::kLeast: return EvaluateExtreme(e, env, row, out);
+    case Kind::kDistinct: return EvaluateDistinct(e, env, row, out);
+    case Kind::kIn: return EvaluateIn(e, env, row, out);
+    default: return EvaluateForm(e, env, row, out);
   }
+}
+
+StatusOr<bool> IsTrue(const Expr& condition, ScalarEnv& env, std::span<const Datum> row) {
+  if (condition.kind == Kind::kAnd) {  // a part that is NULL decides already: the next ones may rely on it
+    for (const ExprPtr& conjunct : condition.args) {
+      ASSIGN_OR_RETURN(const bool holds, IsTrue(*conjunct, env, row));
+      if (!holds) return false;
+    }
+    return true;
+  }
+  Datum value;
+  RETURN_IF_ERROR(Evaluate(condition, env, row, &value));
+  return !value.is_null() && value.as_bool();
+}
+
+Status EvaluateExpression(const Expr& expr, EvalContext& context, std::span<const Datum> parameters, Datum* out) {
+  ScalarEnv env{.eval = context, .parameters = parameters, .is_single_use = true};
+  return Evaluate(expr, env, {}, out);
+}
+
+StatusOr<Datum> EvaluateConstant(EvalContext& context, const Expr& expr) {
+  Datum value;
+  RETURN_IF_ERROR(EvaluateExpression(expr, context, {}, &value));
+  return value.Owned();
 }
 
 }  // namespace orrery::sql

@@ -94,14 +94,7 @@ class DirectRun {
         last_write_(last_write),
         sink_(sink),
         result_(result),
-        expr_{.eval = env.eval,
-              .parameters = env.parameters,
-              .variables = {},
-              .subplans = nullptr,
-              .lists = {},
-              .foreign_keys = env.foreign_keys,
-              .key_moves = env.key_moves,
-              .hooks = env.hooks} {}
+        expr_{{.eval = env.eval, .parameters = env.parameters}, env.foreign_keys, env.key_moves, env.hooks} {}
 
   Status Get(const PhysicalPointGet& node);
   // Get's two halves, for several runs with one batch: `possible` tells whether there is a request, whose answer stands

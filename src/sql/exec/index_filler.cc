@@ -62,7 +62,7 @@ IndexFiller::IndexFiller(const runtime::Context& context, const TableWriter& wri
       rest_{{table_.key_prefix(), ordered::PrefixEnd(table_.key_prefix())}} {}
 
 IndexFiller::Maker::Maker(const IndexFiller& f, const EvalContext& e)
-    : filler(f), eval(e), expr{.eval = eval, .parameters = {}, .variables = {}}, row(f.table_.columns().size()) {
+    : filler(f), eval(e), expr{{.eval = eval}}, row(f.table_.columns().size()) {
   eval.cache = &cache;
   for (const uint32_t index : filler.indexes_) runs.emplace_back(filler.table_.indexes[index].key_prefix);
 }

@@ -52,14 +52,10 @@ struct ExecState {
       : env(e),
         plan(p),
         variables(p.variable_count),
-        expr{.eval = e.eval,
-             .parameters = e.parameters,
-             .variables = variables,
-             .subplans = subplans,
-             .lists = {},
-             .foreign_keys = e.foreign_keys,
-             .key_moves = e.key_moves,
-             .hooks = e.hooks} {}
+        expr{{.eval = e.eval, .parameters = e.parameters, .variables = variables, .subplans = subplans},
+             e.foreign_keys,
+             e.key_moves,
+             e.hooks} {}
 
   // Before the first operator is opened.
   Status HideOwnWrites();

@@ -5,8 +5,8 @@
 
 #include <vector>
 
+#include "orrery/sql/types/hash_index.h"
 #include "sql/exec/operator.h"
-#include "sql/exec/operators/hash_index.h"
 #include "sql/exec/value_memo.h"
 
 namespace orrery::sql {

@@ -25,7 +25,7 @@ class TableAudit {
         table_(*plan.table),
         writer_(table_, plan.rules),
         reader_(RowReader::Full(table_)),
-        expr_{.eval = eval, .parameters = {}, .variables = {}},
+        expr_{{.eval = eval}},
         faults_max_(faults_max) {}
 
   Status Run() {

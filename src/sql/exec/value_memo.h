@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "orrery/sql/types/datum.h"
+#include "orrery/sql/types/hash_index.h"
 #include "orrery/sql/types/oid.h"
-#include "sql/exec/operators/hash_index.h"
 #include "sql/exec/row_batch.h"
 
 namespace orrery::sql {

@@ -60,7 +60,7 @@ StatusOr<std::string> TrainVectorIndex(const runtime::Context& context, const Ph
   const RowReader reader = RowReader::Full(table);
   VectorSample sample{*MetricOf(index), std::min(kSampleBytesMax, env.memory.free_bytes() / 2)};
   RETURN_IF_ERROR(env.memory.Charge(sample.bytes_max));
-  ExprEnv expr{.eval = env.eval, .parameters = {}, .variables = {}};
+  ExprEnv expr{{.eval = env.eval}};
   std::vector<Datum> row(table.columns().size());
   for (std::optional rest = kv::Span{table.key_prefix(), ordered::PrefixEnd(table.key_prefix())}; rest;) {
     kv::Batch batch;

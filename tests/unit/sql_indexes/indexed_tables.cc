@@ -123,7 +123,7 @@ void IndexedTables::Insert(const std::string& table, const std::string& values) 
   auto plan = Plan("INSERT INTO " + table + " VALUES (" + values + ")");
   ASSERT_TRUE(plan.ok()) << plan.status().ToString();
   const auto& insert = (*plan)->root->As<PhysicalPointInsert>();
-  ExprEnv env{.eval = eval_, .parameters = {}, .variables = {}};
+  ExprEnv env{{.eval = eval_}};
   std::vector<Datum> row(insert.rows[0].size());
   for (size_t i = 0; i < row.size(); ++i) ASSERT_TRUE(Evaluate(*insert.rows[0][i], env, {}, &row[i]).ok());
   kv::Batch batch;

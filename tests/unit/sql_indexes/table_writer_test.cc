@@ -39,7 +39,7 @@ TEST(TableWriterTest, OnlyEntriesThatChangeAreWritten) {
   const PhysicalRowRules rules;
   const TableWriter writer(*table, rules);
   EvalContext eval;
-  ExprEnv env{.eval = eval, .parameters = {}, .variables = {}};
+  ExprEnv env{{.eval = eval}};
   const std::vector<Datum> row = {Datum::Int(1), Datum::Int(2), Datum::Int(3), Datum::Int(4), Datum::Int(5)};
   const auto update = [&](const std::vector<std::pair<size_t, Datum>>& changes) {
     std::vector<Datum> after = row;

@@ -105,7 +105,7 @@ BatchExpr::BatchExpr(ExprPtr bound) : expr(std::move(bound)), call(expr) {
 
 BatchEvaluator::BatchEvaluator(const runtime::Context* const& context, const FormatContext& format,
                                size_t text_bytes_max)
-    : context_(context), eval_{.format = format, .cache = &cache_}, env_{.eval = eval_} {
+    : context_(context), eval_{.format = format, .cache = &cache_}, env_{{.eval = eval_}} {
   eval_.format.session = nullptr;
   cache_.set_text_bytes_max(text_bytes_max);
 }

@@ -21,7 +21,7 @@ class Backfill {
         changed_(table_.target ? *table_.target : table_),
         pending_(table_, env.plan.root->As<PhysicalInsert>().rules),
         reader_(RowReader::Full(table_)),
-        expr_{.eval = env.exec.eval, .parameters = {}, .variables = {}} {}
+        expr_{{.eval = env.exec.eval}} {}
 
   Status Fill(uint64_t rows_max, BackfillPosition& position) {
     const uint64_t rows_end = position.rows + rows_max;

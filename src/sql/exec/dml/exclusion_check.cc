@@ -184,7 +184,7 @@ class ExclusionCheck {
 
   const runtime::Context& context_;
   ExecEnv& env_;
-  ExprEnv expr_{.eval = env_.eval};
+  ExprEnv expr_{{.eval = env_.eval}};
   const Table& table_;
   const ExclusionRule& rule_;
   const Table::Index& index_;

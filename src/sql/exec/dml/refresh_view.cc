@@ -39,7 +39,7 @@ class ViewDifference {
   // Deletions come first, because a changed row keeps its unique key.
   Status Apply() {
     const RowReader reader = RowReader::Full(table_);
-    ExprEnv expr{.eval = env_.eval, .parameters = {}, .variables = {}};
+    ExprEnv expr{{.eval = env_.eval}};
     std::vector<Datum> row(table_.columns().size());
     PendingWrites writes;
     for (const Rows* rows : {&deleted_, &inserted_}) {

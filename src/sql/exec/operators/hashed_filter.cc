@@ -1,9 +1,9 @@
 // Hashed filter: a filter that is run again and again, each time for other values of the variables it compares with.
 #include "orrery/sql/optimizer/virtual_scan.h"
 #include "orrery/sql/types/compare.h"
+#include "orrery/sql/types/hash_index.h"
 #include "sql/exec/narrowing.h"
 #include "sql/exec/operator.h"
-#include "sql/exec/operators/hash_index.h"
 
 namespace orrery::sql {
 namespace {

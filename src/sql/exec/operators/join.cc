@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "orrery/sql/types/compare.h"
+#include "orrery/sql/types/hash_index.h"
 #include "sql/exec/narrowing.h"
 #include "sql/exec/operator.h"
-#include "sql/exec/operators/hash_index.h"
 #include "sql/exec/operators/join_core.h"
 #include "sql/exec/spill/spilled_join.h"
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "orrery/sql/exec/expressions.h"
+#include "orrery/sql/binder/evaluate.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::sql {

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "orrery/base/stack_limit.h"
+#include "orrery/sql/binder/evaluate.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/catalog/row_types.h"
-#include "orrery/sql/exec/expressions.h"
 #include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "orrery/kv/api/errors.h"
-#include "orrery/sql/exec/expressions.h"
+#include "orrery/sql/binder/evaluate.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/session/shared_sessions.h"
 #include "sql/session/transaction/as_of.h"

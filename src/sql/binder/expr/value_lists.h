@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "sql/exec/evaluate.h"
-#include "sql/exec/operators/hash_index.h"
+#include "orrery/sql/binder/evaluate.h"
+#include "orrery/sql/types/hash_index.h"
 
 namespace orrery::sql {
 
@@ -16,7 +16,7 @@ class ValueLists {
  public:
   // Answers `e`, a kIn or kAnyArray, for the left side's value. False: its list differs from row to row, or the
   // comparison is no equality; nothing is done then.
-  StatusOr<bool> Answer(const Expr& e, ExprEnv& env, const Datum& value, Datum* out);
+  StatusOr<bool> Answer(const Expr& e, ScalarEnv& env, const Datum& value, Datum* out);
 
  private:
   struct List {
@@ -27,7 +27,7 @@ class ValueLists {
     std::vector<Datum> values;  // without NULLs
     HashIndex index;
   };
-  static Status Read(const Expr& e, ExprEnv& env, List& list);
+  static Status Read(const Expr& e, ScalarEnv& env, List& list);
 
   absl::flat_hash_map<const Expr*, std::unique_ptr<List>> lists_;  // looked up only
 };

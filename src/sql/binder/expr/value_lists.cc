@@ -1,4 +1,4 @@
-#include "sql/exec/value_lists.h"
+#include "sql/binder/expr/value_lists.h"
 
 #include <algorithm>
 
@@ -29,7 +29,7 @@ bool IsMembership(const Expr& e) {
 
 }  // namespace
 
-Status ValueLists::Read(const Expr& e, ExprEnv& env, List& list) {
+Status ValueLists::Read(const Expr& e, ScalarEnv& env, List& list) {
   if (!IsMembership(e) ||
       !std::all_of(e.args.begin() + 1, e.args.end(), [](const ExprPtr& a) { return SameForAllRows(*a); })) {
     return OkStatus();
@@ -59,7 +59,7 @@ Status ValueLists::Read(const Expr& e, ExprEnv& env, List& list) {
   return OkStatus();
 }
 
-StatusOr<bool> ValueLists::Answer(const Expr& e, ExprEnv& env, const Datum& value, Datum* out) {
+StatusOr<bool> ValueLists::Answer(const Expr& e, ScalarEnv& env, const Datum& value, Datum* out) {
   std::unique_ptr<List>& list = lists_[&e];
   if (list == nullptr) {
     auto fresh = std::make_unique<List>();
