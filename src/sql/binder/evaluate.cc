@@ -252,16 +252,22 @@ Status EvaluateForm(const Expr& e, ScalarEnv& env, std::span<const Datum> row, D
       RETURN_IF_ERROR(Evaluate(*e.args[0], env, row, &a));
       RETURN_IF_ERROR(Evaluate(*e.args[1], env, row, &b));
       ASSIGN_OR_RETURN(std::optional<bool> equal, Equal(e, env, a, b));
-      if (equal.value_or(false)) {
-        *out = Datum::Null();
-        return OkStatus();
-      }
-      return Evaluate(*e.args[2], env, row, out);
+      *out = equal.value_or(false) ? Datum::Null() : std::move(a);  // args[2] differs only in its collation
+      return OkStatus();
     }
     case Kind::kAnyArray: return EvaluateAnyArray(e, env, row, out);
     case Kind::kSubquery:
       if (env.subplans == nullptr) return InternalError("a subquery where there are no subplans");
       return env.subplans->Evaluate(e, row, out);
+    case Kind::kLet: {
+      Datum value;
+      RETURN_IF_ERROR(Evaluate(*e.args[0], env, row, &value));
+      value = value.Owned();
+      const Datum* const outer = std::exchange(env.eval.let_value, &value);
+      const Status status = Evaluate(*e.args[1], env, row, out);
+      env.eval.let_value = outer;
+      return status;
+    }
     case Kind::kRaise: return e.error;
     default: return InternalError("expression kind has no physical form");
   }
@@ -327,6 +333,21 @@ StatusOr<bool> IsTrue(const Expr& condition, ScalarEnv& env, std::span<const Dat
 Status EvaluateExpression(const Expr& expr, EvalContext& context, std::span<const Datum> parameters, Datum* out) {
   ScalarEnv env{.eval = context, .parameters = parameters, .is_single_use = true};
   return Evaluate(expr, env, {}, out);
+}
+
+const Function& LetValue() {
+  static const Function kFunction = [] {
+    Function f;
+    f.name = "operand";
+    f.volatility = Volatility::kVolatile;
+    f.evaluate = [](EvalContext& context, std::span<const Datum>, Datum* out) {
+      ORRERY_ASSERT(context.let_value != nullptr, "an operand is read inside its expression");
+      *out = *context.let_value;
+      return OkStatus();
+    };
+    return f;
+  }();
+  return kFunction;
 }
 
 StatusOr<Datum> EvaluateConstant(EvalContext& context, const Expr& expr) {

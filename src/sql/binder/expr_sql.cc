@@ -142,6 +142,7 @@ std::string ExprToSql(const Expr& expr) {
     case Kind::kBooleanTest: return TestSql(expr);
     case Kind::kCase: return CaseSql(expr);
     case Kind::kCoalesce: return "COALESCE(" + List(expr.args) + ")";
+    case Kind::kLet: return "(" + ExprToSql(*expr.args[1]) + " WITH operand() = " + ExprToSql(*expr.args[0]) + ")";
     case Kind::kNullIf: return "NULLIF(" + ExprToSql(*expr.args[0]) + ", " + ExprToSql(*expr.args[1]) + ")";
     case Kind::kGreatest: return "GREATEST(" + List(expr.args) + ")";
     case Kind::kLeast: return "LEAST(" + List(expr.args) + ")";

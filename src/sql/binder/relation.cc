@@ -44,6 +44,8 @@ void AddQueries(const ExprPtr& expr, std::vector<const Relation*>& out) {
     if (arg) AddQueries(arg, out);
 }
 
+}  // namespace
+
 bool HasSideEffects(const Expr& expr) {
   // A subquery is as its own expressions are; anything else says it itself.
   if (expr.kind == Expr::Kind::kSubquery && expr.query && HasSideEffects(*expr.query)) return true;
@@ -51,7 +53,6 @@ bool HasSideEffects(const Expr& expr) {
   return std::any_of(expr.args.begin(), expr.args.end(),
                      [](const ExprPtr& arg) { return arg && HasSideEffects(*arg); });
 }
-}  // namespace
 
 bool HasSideEffects(const Relation& relation) {
   bool found = relation.lock.strength != RowLock::kNone || relation.kind == Relation::Kind::kChange;

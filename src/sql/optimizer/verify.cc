@@ -335,6 +335,7 @@ Status Verifier::Shape(const Expr& e) {
     case Kind::kCoalesce:
     case Kind::kGreatest:
     case Kind::kLeast: RETURN_IF_ERROR(Arguments(e, 1, SIZE_MAX)); return all(0, 1, e.type.oid);
+    case Kind::kLet: RETURN_IF_ERROR(Arguments(e, 2, 2)); return all(1, 1, e.type.oid);
     case Kind::kNullIf:
       RETURN_IF_ERROR(Arguments(e, 3, 3));
       return Equality(e.function, e.args[0]->type.oid, e.args[1]->type.oid);

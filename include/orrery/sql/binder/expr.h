@@ -50,6 +50,7 @@ struct Expr {
     kIn,        // args[0] = any of args[1…] by `function` (equality, on equal types); negated: NOT IN
     kAnyArray,  // args[0] `function` any element of the array args[1]; negated: all elements
     kSubquery,  // test; see below
+    kLet,       // args[1], in which LetValue() returns the value of args[0], which is evaluated once
     kRaise,     // evaluating it fails with `error`
     kSet,       // inside the binder only: a set-returning function; index: its SetFunction; args, `function`
   };
@@ -87,6 +88,11 @@ ExprPtr MakeSlot(uint32_t slot, Type type, std::string name = "");
 ExprPtr MakeAnd(std::vector<ExprPtr> conjuncts);  // flattens; null for none; those that guard come first
 ExprPtr MakeNot(ExprPtr arg);
 ExprPtr MakeGuard(const ExprPtr& condition);  // the same with `guards` set
+
+// Inside a kLet. It is volatile, so that no rewrite moves it out.
+const Function& LetValue();
+// Whether it calls a volatile function, also in a subquery.
+bool HasSideEffects(const Expr& expr);
 
 // Appends the conjuncts of `expr` (nothing for null). Those of a guard are guards.
 void SplitConjuncts(const ExprPtr& expr, std::vector<ExprPtr>& out);

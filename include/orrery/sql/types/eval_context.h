@@ -120,6 +120,7 @@ struct EvalContext {
   // Set by the caller before evaluating a Function with needs_argument_types; else unused.
   std::span<const Oid> argument_types;
   const Datum* checked_value = nullptr;  // VALUE in the condition of a domain
+  const Datum* let_value = nullptr;      // of the innermost Expr::Kind::kLet
   RoutineCaller* routines = nullptr;     // null: user-defined routines cannot be called
 };
 

@@ -321,6 +321,32 @@ StatusOr<ExprPtr> ExpressionBinder::Test(const ParsedExpr& expr, const Scope& sc
   return coercer_.Fold(std::move(out));
 }
 
+namespace {
+
+// An operand that its expression mentions several times. One with side effects is evaluated once.
+class SharedOperand {
+ public:
+  // Replaces `operand`, which may be null, with a reference to its value.
+  SharedOperand(const BindMode& mode, ExprPtr& operand) {
+    if (!operand || !mode.folds || !HasSideEffects(*operand)) return;
+    const auto reference = New(Expr::Kind::kFunction, operand->type, operand->position);
+    reference->function = &LetValue();
+    value_ = std::exchange(operand, reference);
+  }
+
+  ExprPtr Around(ExprPtr body) const {
+    if (!value_) return body;
+    const auto out = New(Expr::Kind::kLet, body->type, body->position);
+    out->args = {value_, std::move(body)};
+    return out;
+  }
+
+ private:
+  ExprPtr value_;
+};
+
+}  // namespace
+
 StatusOr<ExprPtr> ExpressionBinder::Case(const ParsedExpr& expr, const Scope& scope) {
   auto out = New(Expr::Kind::kCase, {oid::kUnknown}, expr.position);
   const int sets_before = context_.nesting().sets;
@@ -328,6 +354,7 @@ StatusOr<ExprPtr> ExpressionBinder::Case(const ParsedExpr& expr, const Scope& sc
   if (expr.args[0]) {
     ASSIGN_OR_RETURN(operand, Bind(*expr.args[0], scope));
   }
+  const SharedOperand shared(context_.mode(), operand);
   std::vector<ExprPtr> results;
   for (size_t i = 1; i + 1 < expr.args.size(); i += 2) {
     ASSIGN_OR_RETURN(ExprPtr when, Bind(*expr.args[i], scope));
@@ -356,7 +383,7 @@ StatusOr<ExprPtr> ExpressionBinder::Case(const ParsedExpr& expr, const Scope& sc
   out->type = {common, CommonTypmod(types)};
   for (size_t i = 1; i < results.size(); ++i) out->args[2 * i - 1] = std::move(results[i]);
   out->args.push_back(std::move(results[0]));
-  return collations_.Collated(std::move(out));
+  return shared.Around(collations_.Collated(std::move(out)));
 }
 
 StatusOr<ExprPtr> ExpressionBinder::Common(const ParsedExpr& expr, const Scope& scope, Expr::Kind kind,
@@ -510,16 +537,17 @@ StatusOr<ExprPtr> ExpressionBinder::In(const ParsedExpr& expr, const Scope& scop
       return coercer_.Fold(std::move(out));
     }
   }
+  const SharedOperand shared(context_.mode(), value);
   const std::string_view name = expr.negated ? "<>" : "=";
   for (size_t i = 1; i < expr.args.size(); ++i) {
     ASSIGN_OR_RETURN(ExprPtr test, rows ? CompareRows(name, *expr.args[0], *expr.args[i], scope, expr.position)
                                         : functions_.ApplyOperator(name, value, elements[i - 1], expr.position));
     tests.push_back(std::move(test));
   }
-  if (tests.size() == 1) return tests[0];
+  if (tests.size() == 1) return shared.Around(tests[0]);
   auto out = New(expr.negated ? Expr::Kind::kAnd : Expr::Kind::kOr, {oid::kBool}, expr.position);
   out->args = std::move(tests);
-  return coercer_.Fold(std::move(out));
+  return shared.Around(coercer_.Fold(std::move(out)));
 }
 
 StatusOr<ExprPtr> ExpressionBinder::DistinctFrom(const ParsedExpr& expr, const Scope& scope) {
