@@ -294,6 +294,7 @@ StatusOr<Datum> ReceiveValue(Type type, BinaryReader& in) {
         return ReceiveUserType(type.oid, in.TakeAll());
       }
       if (IsStringType(type.oid)) return ReceiveText(type.oid, in.TakeAll());
+      if (type.oid == oid::kVoid) return Datum::Bytes("");
       if (const TypeForms* const forms = FindForms(type.oid)) return forms->receive(in);
       if (IsOidType(type.oid)) return ReceiveInt<uint32_t>(in);
       if (const Oid element = ElementTypeOf(type.oid); element != oid::kInvalid) {

@@ -65,6 +65,20 @@ class FieldReader {
   bool good_ = false;
 };
 
+// A value can outlive a change of its table's columns, for example in a variable.
+Status CheckFieldType(const Field& field, size_t position, Oid expected) {
+  if (field.type == expected || field.value.is_null()) return OkStatus();
+  const auto form = [](Oid type) {
+    const Oid element = ElementTypeOf(BaseTypeOf(type));
+    const Oid scalar = RepresentedAs(BaseTypeOf(element != oid::kInvalid ? element : type));
+    return std::pair(element != oid::kInvalid, IsStringType(scalar) || scalar == oid::kUnknown ? oid::kText : scalar);
+  };
+  if (form(field.type) == form(expected)) return OkStatus();
+  return Status(Code::kInvalidArgument, "42804", "attribute " + std::to_string(position + 1) + " has wrong type")
+      .WithDetail("Table has type " + std::string(TypeName(field.type)) + ", but query expects " +
+                  std::string(TypeName(expected)) + ".");
+}
+
 void AppendFields(std::span<const Field> fields, void (*append)(Oid, const Datum&, std::string&), std::string& out) {
   PutInt32(int64_t(fields.size()), out);
   std::string bytes;
@@ -136,6 +150,8 @@ Status CastFields(EvalContext& context, const CastPath& path, const Datum& recor
   std::vector<Field> fields = FieldsOf(record);
   fields.resize(path.fields.size());  // attributes that were added after the value was stored are NULL
   for (size_t i = 0; i < fields.size(); ++i) {
+    if (path.fields[i]->domain || path.fields[i]->element || path.fields[i]->source != path.fields[i]->target.oid)
+      RETURN_IF_ERROR(CheckFieldType(fields[i], i, path.fields[i]->source));
     Datum converted;
     RETURN_IF_ERROR(EvaluateCast(context, *path.fields[i], fields[i].value, &converted));
     fields[i] = {path.fields[i]->result().oid, converted.Owned()};
@@ -228,9 +244,12 @@ Function Constructor(std::string_view name, Evaluator evaluate) {
   return f;
 }
 
-Status FieldAt(EvalContext&, std::span<const Datum> args, Datum* out) {
+Status FieldAt(EvalContext& context, std::span<const Datum> args, Datum* out) {
   std::vector<Field> fields = FieldsOf(args[0]);
   const auto position = size_t(args[1].as_int());
+  const UserType* const type = FindUserType(BaseTypeOf(context.argument_types[0]));
+  if (type != nullptr && position < std::min(fields.size(), type->fields.size()))
+    RETURN_IF_ERROR(CheckFieldType(fields[position], position, type->fields[position].type.oid));
   // A value from before the field was added to its type has none.
   *out = position < fields.size() ? std::move(fields[position].value) : Datum();
   return OkStatus();
@@ -369,6 +388,7 @@ const Function& RecordField() {
     Function f;
     f.name = "field";
     f.arguments = {oid::kRecord, oid::kInt4};
+    f.needs_argument_types = true;
     f.evaluate = &FieldAt;
     return f;
   }();
