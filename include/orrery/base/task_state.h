@@ -7,10 +7,15 @@
 
 namespace orrery {
 
+namespace sql {
+class OwnTypes;
+}
+
 struct TaskState {
-  uintptr_t stack_floor = 0;  // recursion stops below this address; 0: not determined yet
-  uint64_t statement = 0;     // the fingerprint of the running SQL statement; 0: none
-  bool is_contained = false;  // the task is inside Contain()
+  uintptr_t stack_floor = 0;           // recursion stops below this address; 0: not determined yet
+  uint64_t statement = 0;              // the fingerprint of the running SQL statement; 0: none
+  sql::OwnTypes* own_types = nullptr;  // of the running SQL transaction (user_types.h)
+  bool is_contained = false;           // the task is inside Contain()
 };
 
 // The reference is valid until the task next waits.

@@ -9,6 +9,7 @@
 #include "sql/session/session.h"
 #include "sql/session/settings/settings.h"
 #include "sql/session/transaction.h"
+#include "sql/session/transaction/request_types.h"
 
 namespace orrery::sql {
 
@@ -49,6 +50,7 @@ class Session::Scope {
 
  private:
   Session& session_;
+  RequestTypes types_{session_.transaction_};
 };
 
 }  // namespace orrery::sql

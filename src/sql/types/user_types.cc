@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "orrery/base/task_state.h"
 #include "orrery/sql/types/collation.h"
 
 namespace orrery::sql {
@@ -130,7 +131,13 @@ Registry& Types() {
 
 }  // namespace
 
-const UserType* FindUserType(Oid oid) { return oid < kFirstUserOid ? nullptr : Types().Find(oid); }
+const UserType* FindUserType(Oid oid) {
+  const UserType* const known = oid < kFirstUserOid ? nullptr : Types().Find(oid);
+  if (known == nullptr || known->info.kind != 'c' || !known->is_changing.load(std::memory_order_relaxed)) return known;
+  OwnTypes* const types = CurrentTask().own_types;
+  const UserType* const own = types != nullptr ? types->FindOwn(known->info.oid) : nullptr;
+  return own != nullptr ? own : known;
+}
 
 const UserType* FindEnum(Oid oid) {
   const UserType* type = FindUserType(oid);

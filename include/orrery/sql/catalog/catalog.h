@@ -225,6 +225,8 @@ class CatalogTxn : public CatalogReader {
     TablePtr before, after;
   };
   virtual std::vector<RelationChange> ChangesSince(size_t /*change_count*/) const { return {}; }
+  // Null unless the transaction has changed roles, schemas or types.
+  virtual AccessPtr OwnAccess() const { return nullptr; }
   virtual void RollBackChanges(size_t change_count) = 0;
 };
 

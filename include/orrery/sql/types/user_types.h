@@ -57,6 +57,14 @@ struct UserType {
 };
 using UserTypePtr = std::shared_ptr<const UserType>;
 
+// The composite types as one transaction has changed them. FindUserType prefers those of the running task (TaskState).
+class OwnTypes {
+ public:
+  virtual ~OwnTypes() = default;
+  // Null if the transaction has no version of its own. Never waits.
+  virtual const UserType* FindOwn(Oid oid) = 0;
+};
+
 // By its own OID or its array type's; null if there is none. As FindType's pointers: not for keeping.
 const UserType* FindUserType(Oid oid);
 // An enum below domains; null for other types.
