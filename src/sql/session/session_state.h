@@ -21,6 +21,7 @@ namespace orrery::sql {
 
 class RoutineHost;
 class StatementHooks;
+struct TransitionRows;
 
 struct SessionState {
   SessionState(SharedSessions& node, std::shared_ptr<CancelSlot> cancel_slot,
@@ -63,6 +64,8 @@ struct SessionState {
   int routine_depth = 0;
   uint64_t routines_run = 0;
   StatementHooks* hooks = nullptr;  // of the innermost running statement; null if there is none
+  // What scans of transition tables read: the rows of the running trigger, or of the one that opened the running cursor.
+  std::shared_ptr<const TransitionRows> transition;
   ResultSink* client = nullptr;     // receives the notices of routines; null if the request has no results
   std::string_view query_text;      // as the client sent it; empty between requests
   bool in_query = false;            // a Query message is in progress

@@ -157,6 +157,7 @@ Status CursorRunner::Declare(const ParsedDeclareCursor& node, const CompiledStat
   for (const ResultColumn& key : portal.keys) transaction_.key_moves->Watch(DescriptorId(key.table_oid));
   portal.key_moves_before = transaction_.key_moves->position();
   portal.cursor = node;
+  portal.transition = state_.transition;
   portal.parameters = std::move(parameters);
   portal.text = *node.query->source;
   if (node.binary) portal.formats = {1};
@@ -205,7 +206,9 @@ StatusOr<uint64_t> CursorRunner::ReadOn(Portal& portal, uint64_t count, RowSink*
   PortalSink passing(sink, portal.kept.get(), portal.keys.size(), portal.row_keys);
   const Turn turn(*transaction_.txn, portal.view);
   portal.is_running = true;
+  state_.transition.swap(portal.transition);
   Status status = portal.running->execution.Run(state_.context, count == kAll ? 0 : count, passing);
+  state_.transition.swap(portal.transition);
   portal.is_running = false;
   portal.has_failed = !status.ok();
   RETURN_IF_ERROR(status);

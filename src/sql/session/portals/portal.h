@@ -14,6 +14,7 @@
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/session/client_session.h"
 #include "sql/session/kept_rows.h"
+#include "sql/session/routines/trigger_call.h"
 #include "sql/session/runner/plan_cache.h"
 
 namespace orrery::sql {
@@ -46,6 +47,7 @@ struct Portal {
   std::string name;
   CompiledStatementPtr compiled;
   std::vector<Datum> parameters;
+  std::shared_ptr<const TransitionRows> transition;  // of the trigger that opened it
   FormatCodes formats;
   std::optional<ParsedDeclareCursor> cursor;  // set by DECLARE
   TimestampUs created = 0;

@@ -121,7 +121,9 @@ class RoutineRunner final : public RoutineHost {
       };
     }
     ++trigger_depth_;
+    state_.transition.swap(call.transition);
     const Status status = Interpret(frame, caller);
+    state_.transition.swap(call.transition);
     --trigger_depth_;
     RETURN_IF_ERROR(status);
     return goes_on;
@@ -154,15 +156,13 @@ class RoutineRunner final : public RoutineHost {
         if (is_drop == (which == TriggerRows::kDroppedObjects)) RETURN_IF_ERROR(emit(row));
       return OkStatus();
     }
-    const TriggerCall* const call = frame_ != nullptr ? frame_->trigger() : nullptr;
-    if (call == nullptr || call->transition == nullptr)
-      return UnsupportedError("reading a transition table outside of its trigger");
+    const std::shared_ptr<const TransitionRows> rows = state_.transition;
+    if (!rows) return UnsupportedError("reading a transition table outside of its trigger");
     std::vector<Datum> visible;
-    for (const std::vector<Datum>& row :
-         which == TriggerRows::kNewTable ? call->transition->after : call->transition->before) {
+    for (const std::vector<Datum>& row : which == TriggerRows::kNewTable ? rows->after : rows->before) {
       visible.clear();
       for (size_t i = 0; i < row.size(); ++i)
-        if (!call->table->columns()[i].hidden) visible.push_back(row[i]);
+        if (!rows->table->columns()[i].hidden) visible.push_back(row[i]);
       RETURN_IF_ERROR(emit(visible));
     }
     return OkStatus();
@@ -370,7 +370,6 @@ class RoutineRunner final : public RoutineHost {
     if (!caller.call_with_commits) nested.emplace(state_.frames, FrameOptions{.in_routine = true});
     PlInterpreter interpreter(frame, caller, interpreter_);
     const PlInterpreter* const outer = std::exchange(interpreter_, &interpreter);
-    const PlFrame* const outer_frame = std::exchange(frame_, &frame);
     const std::span<const Oid> argument_types = std::exchange(state_.eval.argument_types, {});
     ++state_.routine_depth;
     ++state_.routines_run;
@@ -378,7 +377,6 @@ class RoutineRunner final : public RoutineHost {
         routine.security_definer || !routine.settings.empty() ? RunAsDeclared(routine, interpreter) : interpreter.Run();
     --state_.routine_depth;
     state_.eval.argument_types = argument_types;
-    frame_ = outer_frame;
     interpreter_ = outer;
     return status;
   }
@@ -424,7 +422,6 @@ class RoutineRunner final : public RoutineHost {
   std::shared_ptr<const RoutineSet> routines_;  // for which the entries were compiled
   absl::flat_hash_map<const void*, EntryPtr> entries_;
   const PlInterpreter* interpreter_ = nullptr;  // of the innermost routine
-  const PlFrame* frame_ = nullptr;
   const EventTriggerCall* event_ = nullptr;
   int trigger_depth_ = 0;
 };

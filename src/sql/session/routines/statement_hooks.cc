@@ -187,9 +187,15 @@ Status StatementHooks::AfterChange(const Table& table, std::string_view key, std
   return OkStatus();
 }
 
+const std::shared_ptr<TransitionRows>& StatementHooks::TransitionOf(const TriggerCall& call) {
+  std::shared_ptr<TransitionRows>& rows = begun_[{call.table->id(), call.event}];
+  if (!rows) rows = std::make_shared<TransitionRows>(TransitionRows{call.table});
+  return rows;
+}
+
 Status StatementHooks::KeepTransition(TriggerCall rows) {
   RETURN_IF_ERROR(owner_.memory_.Charge(BytesOfCall(rows)));
-  TransitionRows& transition = owner_.begun_[{rows.table->id(), rows.event}];
+  TransitionRows& transition = *owner_.TransitionOf(rows);
   if (!rows.before.empty()) transition.before.push_back(std::move(rows.before));
   if (!rows.after.empty()) transition.after.push_back(std::move(rows.after));
   return OkStatus();
@@ -216,7 +222,7 @@ Status StatementHooks::FireQueued() {
       deferred.triggers.push_back({std::move(call)});
       continue;
     }
-    call.transition = &begun_[{call.table->id(), call.event}];
+    call.transition = TransitionOf(call);
     RETURN_IF_ERROR(state_.routines->Fire(call).status());
   }
   return OkStatus();

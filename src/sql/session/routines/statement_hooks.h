@@ -63,6 +63,7 @@ class StatementHooks final : public RowHooks {
                                     std::span<const Datum> after) const;
   bool Fires(const TriggerDescriptor& trigger, const TriggeredChange& change, TriggerTiming timing) const;
   Status Begin();
+  const std::shared_ptr<TransitionRows>& TransitionOf(const TriggerCall& call);
   Status KeepTransition(TriggerCall rows);
   Status Queue(TriggerCall call);
   Status FireQueued();
@@ -77,7 +78,7 @@ class StatementHooks final : public RowHooks {
   Status flush_error_;      // fails the statement even if a routine catches it
   std::vector<std::pair<DescriptorId, std::function<Status()>>> writers_;
   absl::flat_hash_set<std::string> nested_changes_;  // the keys of rows that nested statements have changed
-  std::map<std::pair<DescriptorId, TriggerEvent>, TransitionRows> begun_;
+  std::map<std::pair<DescriptorId, TriggerEvent>, std::shared_ptr<TransitionRows>> begun_;
   std::vector<TriggerCall> queue_;                                       // a cancelled entry has no trigger
   std::map<std::pair<Oid, TriggerEvent>, size_t> queued_for_statement_;  // positions in queue_
 };

@@ -11,7 +11,8 @@ namespace orrery::sql {
 
 // The full rows that a statement has changed in one table by one kind of change.
 struct TransitionRows {
-  std::vector<std::vector<Datum>> before, after;
+  TablePtr table;
+  std::vector<std::vector<Datum>> before = {}, after = {};
 };
 
 struct TriggerCall {
@@ -19,7 +20,7 @@ struct TriggerCall {
   const TriggerDescriptor* trigger = nullptr;  // in `table`
   TriggerEvent event = TriggerEvent::kInsert;
   std::vector<Datum> before = {}, after = {};  // full rows that own their bytes, or empty
-  const TransitionRows* transition = nullptr;
+  std::shared_ptr<const TransitionRows> transition = nullptr;
 };
 
 struct EventTriggerCall {
