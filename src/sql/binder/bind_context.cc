@@ -6,8 +6,10 @@
 
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/binder/routine_binding.h"
+#include "orrery/sql/catalog/routine_calls.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/large_objects.h"
+#include "orrery/sql/types/routine_caller.h"
 #include "orrery/sql/types/version_19.h"
 
 namespace orrery::sql {
@@ -48,8 +50,20 @@ void BindContext::NoteCall(const Function& function) {
   if (auto& needs = options_.routine_uses->needs_version_19; needs == false) needs = IsFunctionOfVersion19(function);
   if (function.oid < kFirstUserOid && !IsLargeObjectFunction(function)) return;
   options_.routine_uses->calls = true;
+  if (const RoutineCall* const call = function.evaluate.routine(); call != nullptr && !required_.is_called())
+    options_.routine_uses->exempt.push_back(call->routine->id);
   options_.routine_uses->calls_volatile |= function.volatility == Volatility::kVolatile;
   options_.routine_uses->calls_stable |= function.volatility == Volatility::kStable;
+}
+
+Status BindContext::CheckCalls() {
+  return options_.eval != nullptr ? options_.eval->routines->CheckMayCall(required_.functions()) : OkStatus();
+}
+
+StatusOr<Datum> BindContext::EvaluateNow(const Expr& expr) {
+  RETURN_IF_ERROR(CheckCalls());
+  EvalContext without_session{.format = options_.format};
+  return EvaluateConstant(options_.eval != nullptr ? *options_.eval : without_session, expr);
 }
 
 void BindContext::NoteSchema(int position, const std::string& schema) const {

@@ -83,6 +83,10 @@ class BindContext {
   const VariableSource* variables() const { return nesting_.arguments ? nesting_.arguments : options_.variables; }
   // Records the call, for its privilege and in RoutineUses.
   void NoteCall(const Function& function);
+  // For expressions that run without a plan of the statement: 42501 unless the role may make the calls bound so far.
+  Status CheckCalls();
+  // Checks that, and evaluates an expression without columns in the session.
+  StatusOr<Datum> EvaluateNow(const Expr& expr);
   void NoteSchema(int position, const std::string& schema) const;
   BindNesting& nesting() { return nesting_; }
   const BindNesting& nesting() const { return nesting_; }

@@ -165,13 +165,16 @@ StatusOr<std::optional<BoundDdl>> Binder::BindNextStep(const runtime::Context& c
 
 StatusOr<ExprPtr> Binder::BindExpression(const runtime::Context& context, const ParsedExpr& expr, Type target) {
   StatementBinder binder(options_, context, "", {}, 0);
-  return binder.AssignedExpression(expr, target);
+  ASSIGN_OR_RETURN(ExprPtr bound, binder.AssignedExpression(expr, target));
+  RETURN_IF_ERROR(binder.context().CheckCalls());
+  return bound;
 }
 
-StatusOr<ExprPtr> BindDomainCheck(const BinderOptions& options, const runtime::Context& context,
-                                  const ParsedExpr& check, Type base) {
-  StatementBinder binder(options, context, "", {}, 0);
-  return binder.expressions().DomainCondition(check, base);
+StatusOr<ExprPtr> BindDomainCheck(BindContext& statement, const ParsedExpr& check, Type base) {
+  StatementBinder binder(statement.options(), statement.runtime_context(), "", {}, 0);
+  ASSIGN_OR_RETURN(ExprPtr condition, binder.expressions().DomainCondition(check, base));
+  for (const Oid function : binder.context().required().functions()) statement.required().Call(function);
+  return condition;
 }
 
 StatusOr<BoundStatement> Binder::BindJob(const runtime::Context& context, const TableJob& job) {

@@ -40,10 +40,10 @@ void Requirements::Need(uint32_t mention, Privileges one, uint32_t column_id) {
 }
 
 // Those without a number are parts of the language: ROW(), a subscript.
-void Requirements::Call(const Function& function) {
-  if (!is_called_ || function.oid == 0) return;
-  if (std::find(functions_.begin(), functions_.end(), function.oid) != functions_.end()) return;
-  functions_.push_back(function.oid);
+void Requirements::Call(const Function& function) { Call(function.oid); }
+
+void Requirements::Call(Oid function) {
+  if (is_called_ && function != 0 && std::ranges::count(functions_, function) == 0) functions_.push_back(function);
 }
 
 bool Requirements::Reads(uint32_t mention) const {

@@ -101,6 +101,8 @@ class Requirements {
   void Need(uint32_t mention, Privileges one, uint32_t column_id);
   // A call, which asks for EXECUTE.
   void Call(const Function& function);
+  void Call(Oid function);
+  bool is_called() const { return is_called_; }
   const std::vector<Oid>& functions() const { return functions_; }
   // Whether SELECT is among it.
   bool Reads(uint32_t mention) const;

@@ -38,6 +38,8 @@ struct BinderOptions {
   const ResolvedNames* resolved = nullptr;  // of an earlier binding of the same prepared statement
   const VariableSource* variables = nullptr;  // of the routine that the statement belongs to
   RoutineUses* routine_uses = nullptr;        // receives what the statement has to do with routines
+  // Of the session, for what is evaluated while it is bound, such as a partition bound. Null: routines cannot be called.
+  EvalContext* eval = nullptr;
 };
 
 // How far a schema change has come. ALTER TABLE is bound in steps, PostgreSQL's passes, each against the table as those

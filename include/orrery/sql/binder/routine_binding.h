@@ -61,6 +61,8 @@ struct RoutineUses {
   bool calls = false;                          // a routine that was not inlined
   bool calls_volatile = false;
   bool calls_stable = false;
+  // Those that only the upkeep of indexes or of an online change calls, for which the role needs no privilege.
+  std::vector<Oid> exempt;
   // If the caller sets it to false, the binder sets it to true for a type or function of version_19.h.
   std::optional<bool> needs_version_19;
   std::vector<TriggeredChange> changes;

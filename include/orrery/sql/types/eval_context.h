@@ -121,6 +121,7 @@ struct EvalContext {
   std::span<const Oid> argument_types;
   const Datum* checked_value = nullptr;  // VALUE in the condition of a domain
   const Datum* let_value = nullptr;      // of the innermost Expr::Kind::kLet
+  uint32_t aggregate_owner = 0;  // not 0: this role needs the privilege for the next routine, a support function
   RoutineCaller* routines = nullptr;     // null: user-defined routines cannot be called
 };
 

@@ -16,6 +16,8 @@ class RoutineCaller {
   virtual Status Call(const RoutineCall& call, std::span<const Datum> args, Datum* out) = 0;
   // A function that does not return a set emits one row.
   virtual Status CallForRows(const RoutineCall& call, std::span<const Datum> args, const EmitRow& emit) = 0;
+  // 42501 unless the current role may execute all of them, whether built in or not. The calls above check as well.
+  virtual Status CheckMayCall(std::span<const Oid> functions) = 0;
   virtual StatusOr<Datum> CallLargeObject(LargeObjectCall call, std::span<const Datum> args) = 0;
   // The rows that the running trigger can read.
   enum class TriggerRows : uint8_t { kOldTable, kNewTable, kDdlCommands, kDroppedObjects };

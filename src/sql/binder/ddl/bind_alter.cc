@@ -212,6 +212,7 @@ Status DdlBinder::AddColumnAction(const ParsedAlterTable::Command& parsed, Alter
     Scope nothing;
     ASSIGN_OR_RETURN(const ExprPtr bound, expressions_.Bind(*parsed.column.default_value, nothing));
     ASSIGN_OR_RETURN(const ExprPtr value, coercer_.Assign(bound, column, -1));
+    RETURN_IF_ERROR(context_.CheckCalls());
     if (VolatilityOf(*value) == Volatility::kVolatile || TakesTransactionId(*value)) {
       command.computed_sql = *column.default_sql;
     } else {  // now() is the same for all rows

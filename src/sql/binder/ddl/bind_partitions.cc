@@ -159,8 +159,7 @@ StatusOr<PartitionValue> DdlBinder::BoundValue(const ParsedExpr& parsed, const T
                           parsed.position);
   }
   ASSIGN_OR_RETURN(expr, coercer_.Coerce(expr, type, CastContext::kAssignment));
-  EvalContext eval{.format = context_.options().format};
-  ASSIGN_OR_RETURN(const Datum value, EvaluateConstant(eval, *expr));
+  ASSIGN_OR_RETURN(const Datum value, context_.EvaluateNow(*expr));
   if (is_range && value.is_null()) return context_.Error("42P17", "cannot specify NULL in range bound");
   return MakePartitionValue(type.oid, value);
 }

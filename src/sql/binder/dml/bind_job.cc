@@ -71,6 +71,7 @@ StatusOr<BoundStatement> RowBinder::JobInsert(const TableJob& job) {
     rows->columns.push_back({old_row.back(), column.name, column.full_type()});
   }
   ASSIGN_OR_RETURN(std::vector<ExprPtr> exprs, ConvertedRow(job, old_row));
+  RETURN_IF_ERROR(context_.CheckCalls());
   BoundInsert insert;
   insert.table = job.to;
   insert.input = FullRow(*job.to, std::move(rows), std::move(exprs));

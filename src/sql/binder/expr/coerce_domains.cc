@@ -29,8 +29,8 @@ StatusOr<std::shared_ptr<const DomainRules>> TypeCoercer::RulesOf(Oid domain) {
     std::vector<BoundDomain::Condition> own;
     for (const DomainCheck& check : descriptor->checks) {
       ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(check.sql));
-      ASSIGN_OR_RETURN(ExprPtr condition, BindDomainCheck(context_.options(), context_.runtime_context(), *parsed,
-                                                          {descriptor->base, descriptor->base_typmod}));
+      ASSIGN_OR_RETURN(ExprPtr condition,
+                       BindDomainCheck(context_, *parsed, {descriptor->base, descriptor->base_typmod}));
       own.push_back({check.name, std::move(condition)});
     }
     std::sort(own.begin(), own.end(), [](const auto& a, const auto& b) { return a.name < b.name; });

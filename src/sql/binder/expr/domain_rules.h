@@ -25,9 +25,10 @@ inline const UserType* FindComposite(Oid oid) {
   return type != nullptr && type->info.oid == base && type->info.kind == 'c' ? type : nullptr;
 }
 
-// Binds a domain's CHECK condition with a separate binder, so that it shares no state with the statement (binder.cc).
-StatusOr<ExprPtr> BindDomainCheck(const BinderOptions& options, const runtime::Context& context,
-                                  const ParsedExpr& check, Type base);
+class BindContext;
+
+// Binds a domain's CHECK condition with a separate binder, which shares only its calls with the statement (binder.cc).
+StatusOr<ExprPtr> BindDomainCheck(BindContext& statement, const ParsedExpr& check, Type base);
 
 // VALUE in a condition: what EvalContext::checked_value has.
 const Function& CheckedValue();

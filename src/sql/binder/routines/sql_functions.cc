@@ -56,6 +56,7 @@ const ParsedSelect* QueryToInline(BindContext& context, const RoutineDescriptor&
     return nullptr;
   if (!context.mode().folds || context.mode().keeps || context.mode().notes != nullptr || routine.result == oid::kVoid)
     return nullptr;
+  if (routine.grants && context.options().role == 0) return nullptr;  // only the call would check its privilege
   if (nesting.inlined.size() >= kInlinedDepthMax || nesting.inlined_count >= kInlinedCallsMax ||
       std::ranges::count(nesting.inlined, routine.id) > 0)
     return nullptr;

@@ -26,6 +26,7 @@ class UserAggregate final : public Aggregate {
     std::vector<Oid> types;  // of the state, then of the arguments
     size_t final_arguments = 1;
     std::optional<std::string> initial;
+    RoleId owner = 0;
   };
   explicit UserAggregate(Definition definition) : definition_(std::move(definition)) {}
 
@@ -83,8 +84,10 @@ class UserAggregate final : public Aggregate {
     Status status;
     const std::span<const Oid> outer =
         std::exchange(context.argument_types, std::span(definition_.types).first(args.size()));
+    context.aggregate_owner = definition_.owner;
     if (!function.strict || std::ranges::none_of(args, &Datum::is_null))
       status = function.evaluate(context, args, &result);
+    context.aggregate_owner = 0;
     context.argument_types = outer;
     *out = result.Owned();
     return status;
@@ -172,7 +175,8 @@ Status RoutineInstances::Complete(const FunctionCatalog& functions, Oid state_ty
     call.executed.name = call.executed_name;
   }
   if (routine.kind != RoutineKind::kAggregate) return OkStatus();
-  UserAggregate::Definition definition{.types = call.types, .initial = routine.Attribute("initcond")};
+  UserAggregate::Definition definition{
+      .types = call.types, .initial = routine.Attribute("initcond"), .owner = routine.owner};
   definition.types.insert(definition.types.begin(), state_type);
   if (routine.Attribute("finalfunc_extra")) definition.final_arguments = definition.types.size();
   ASSIGN_OR_RETURN(definition.transition, GetFunction(functions, routine.function, definition.types));

@@ -20,6 +20,8 @@
 #include "sql/session/routines/builtin_triggers.h"
 #include "sql/session/routines/large_object_calls.h"
 #include "sql/session/routines/pl_interpreter.h"
+#include "sql/session/routines/statement_hooks.h"
+#include "sql/session/runner/privilege_checker.h"
 
 namespace orrery::sql {
 
@@ -66,6 +68,12 @@ class RoutineRunner final : public RoutineHost {
     if (has_row || call.routine->returns_set) return OkStatus();
     const bool is_void = caller.result == oid::kVoid && call.routine->language == RoutineLanguage::kPlpgsql;
     return emit(std::vector<Datum>(std::max<size_t>(width, 1), is_void ? Datum::Bytes("") : Datum()));
+  }
+
+  Status CheckMayCall(std::span<const Oid> functions) override {
+    if (functions.empty() || state_.settings.hot().is_superuser) return OkStatus();
+    ASSIGN_OR_RETURN(const Access* const access, parts_.roles.Find());
+    return parts_.privileges.CheckCalls(*access, functions);
   }
 
   StatusOr<Datum> CallLargeObject(LargeObjectCall call, std::span<const Datum> args) override {
@@ -288,12 +296,25 @@ class RoutineRunner final : public RoutineHost {
     frame.variable(kOperation).scalar = Datum::Bytes(TriggerEventName(call.event));
   }
 
+  // Every call passes here, however it was bound.
+  Status CheckExecute(const RoutineDescriptor& routine) {
+    const RoleId owner = std::exchange(state_.eval.aggregate_owner, 0);
+    if (!routine.grants || (state_.hooks != nullptr && state_.hooks->IsExempt(routine.id))) return OkStatus();
+    const RoleId role = owner != 0 ? owner : parts_.roles.acting();
+    const Access& access = *parts_.roles.known();
+    if (access.IsSuperuser(role) ||
+        (FunctionPrivileges(access, role, routine.database, routine.id).held & privilege::kExecute) != 0)
+      return OkStatus();
+    return PermissionDenied(RoutineKindName(routine.kind), routine.name);
+  }
+
   Status Invoke(const RoutineCall& call, std::span<const Datum> args, PlCaller& caller) {
     const RoutineDescriptor& routine = *call.routine;
     if (routine.result == oid::kTrigger || routine.result == oid::kEventTrigger)
       return {Code::kUnimplemented, "0A000", "trigger functions can only be called as triggers"};
     if (args.size() != call.scalar.arguments.size())
       return InternalError("wrong number of arguments for " + routine.name);
+    RETURN_IF_ERROR(CheckExecute(routine));
     EntryPtr entry = FindEntry(&call);
     if (!entry) {
       const auto added = std::make_shared<Entry>();

@@ -3,6 +3,7 @@
 // from SessionState::hooks outwards. The arguments of the constructor must outlive the object. Not thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -45,6 +46,7 @@ class StatementHooks final : public RowHooks {
   // Hides the transaction's later writes from this statement and those around it.
   Status HideLaterWrites();
   uint32_t own_writes_up_to() const { return env_ != nullptr ? env_->own_writes_up_to : 0; }
+  bool IsExempt(Oid routine) const { return std::ranges::count(compiled_.routines.exempt, routine) > 0; }
   // Of this statement and those around it.
   void AppendTablesInUse(std::vector<DescriptorId>& out) const;
 

@@ -43,6 +43,7 @@
 #include "sql/session/other_sessions.h"
 #include "sql/session/portals/portal_set.h"
 #include "sql/session/routines/ddl_triggers.h"
+#include "sql/session/routines/routine_host.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/runner/restricted_operation.h"
 #include "sql/session/runner/session_foreign_keys.h"
@@ -380,6 +381,7 @@ Status SchemaChangeRunner::Validate(const BoundDdl::Validation& validation) {
   if (parsed.size() != 1) return InternalError("a validation is one query");
   Binder binder = compiler_.NewBinder(BindAs::kServer);
   ASSIGN_OR_RETURN(BoundStatement bound, binder.Bind(state_.context, parsed[0]));
+  RETURN_IF_ERROR(state_.routines->CheckMayCall(bound.functions));
   ASSIGN_OR_RETURN(PhysicalPlanPtr plan, Optimize(bound, {.functions = catalog_.Functions()}));
   MemoryAccount memory = state_.NewStatementMemory();
   ExecEnv env = runner_.MakeEnv({}, transaction_.txn.get(), memory);

@@ -374,7 +374,8 @@ BinderOptions StatementCompiler::OptionsFor(BindAs as) {
           .collation = names_.collation(),
           .statistics = as == BindAs::kUserWithStatistics && !transaction_.is_cut_off()
                             ? state_.shared.services.statistics
-                            : nullptr};
+                            : nullptr,
+          .eval = &state_.eval};
 }
 
 Binder StatementCompiler::NewBinder(BindAs as) { return Binder(OptionsFor(as)); }
