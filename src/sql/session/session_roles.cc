@@ -87,12 +87,17 @@ std::string_view SessionRoles::NameOf(RoleId role) {
   return unknown_name_;
 }
 
-Status SessionRoles::Set(std::string_view setting, std::string_view role, SettingScope scope) {
+Status SessionRoles::CheckMayChangeIdentity(std::string_view setting) const {
   if (state_.settings.IsRestricted() || state_.settings.has_definer()) {
     return {Code::kPermissionDenied, "42501",
             "cannot set parameter \"" + std::string(setting) + "\" within " +
                 (state_.settings.has_definer() ? "security-definer function" : "security-restricted operation")};
   }
+  return OkStatus();
+}
+
+Status SessionRoles::Set(std::string_view setting, std::string_view role, SettingScope scope) {
+  RETURN_IF_ERROR(CheckMayChangeIdentity(setting));
   if (setting == "role" && role == "none") {
     state_.settings.SetIdentity("role", {.role = 0, .name = "none"}, scope);
     return OkStatus();

@@ -45,6 +45,8 @@ class SessionRoles {
 
   // 42501 unless the acting role may set or reset the parameter: by SET, at connection start, or by ALTER ROLE.
   Status CheckMaySet(std::string_view name) const;
+  // 42501 in a SECURITY DEFINER routine or a security-restricted operation.
+  Status CheckMayChangeIdentity(std::string_view setting) const;
 
  private:
   void AdoptSettings(const std::vector<std::string>& settings);

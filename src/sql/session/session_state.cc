@@ -53,6 +53,11 @@ Status SessionState::Sleep(Duration duration) const {
   return runtime.scheduler().SleepFor(context, duration);
 }
 
+Status SessionState::CheckUnrestricted(std::string_view action) const {
+  if (!settings.IsRestricted()) return OkStatus();
+  return {Code::kPermissionDenied, "42501", "cannot " + std::string(action) + " within security-restricted operation"};
+}
+
 void SessionState::AdoptFormat() {
   const TimestampUs transaction_time = eval.format.transaction_time;
   const SessionInfo* const info = eval.format.session;

@@ -33,6 +33,8 @@ struct SessionState {
   Workspace* WorkspaceOrNull() { return workspace.engine != nullptr ? &workspace : nullptr; }
   // Whether the statement is one of several in a Query message, which form one transaction, or is in a routine.
   bool IsAmongOthers() const { return (in_query && query_size > 1) || routine_depth > 0; }
+  // 42501 in a security-restricted operation, whose code must leave nothing behind that runs as another role later.
+  Status CheckUnrestricted(std::string_view action) const;
   // Applies changed format settings immediately, as PostgreSQL does. now() is unaffected.
   void AdoptFormat();
 

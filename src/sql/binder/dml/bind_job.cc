@@ -1,4 +1,5 @@
 // A table job as an INSERT: rows as they are become rows of the changed table.
+#include "orrery/sql/catalog/names.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/dml/row_binder.h"
@@ -21,6 +22,25 @@ ExprPtr MissingOf(const ColumnDescriptor& column) {
 void DropUnvalidatedChecks(const Table& table, BoundRowRules& rules) {
   for (const CheckDescriptor& check : table.descriptor.checks)
     if (check.not_valid) std::erase_if(rules.checks, [&](const BoundCheck& bound) { return bound.name == check.name; });
+}
+
+// A rewrite runs no expression whose inputs it leaves unchanged. It is the owner's code, and may fail by now.
+void DropUnaffectedRules(const TableJob& job, BoundRowRules& rules) {
+  const Table& table = *job.to;
+  const auto is_affected = [&](std::string_view sql) {
+    return std::ranges::any_of(job.computed, [&](const TableJob::Computed& computed) {
+      return UsesColumn(sql, table.columns()[size_t(table.OrdinalOfId(computed.column_id))].name);
+    });
+  };
+  for (const CheckDescriptor& check : table.descriptor.checks) {
+    if (!is_affected(check.sql) &&
+        std::ranges::count(job.from->descriptor.checks, check.sql, &CheckDescriptor::sql) > 0)
+      std::erase_if(rules.checks, [&](const BoundCheck& bound) { return bound.name == check.name; });
+  }
+  std::erase_if(rules.generated, [&](const BoundAssignment& assignment) {
+    return std::ranges::count(job.computed, table.columns()[assignment.ordinal].id, &TableJob::Computed::column_id) ==
+           0;
+  });
 }
 
 }  // namespace
@@ -78,6 +98,7 @@ StatusOr<BoundStatement> RowBinder::JobInsert(const TableJob& job) {
   for (size_t i = 0; i < job.to->columns().size(); ++i) insert.new_row.push_back(context_.NewColumn());
   ASSIGN_OR_RETURN(insert.rules, RowRules(job.to, insert.new_row, RowChange::kMove));
   DropUnvalidatedChecks(*job.to, insert.rules);
+  if (from.descriptor.storage != job.to->descriptor.storage) DropUnaffectedRules(job, insert.rules);
   BoundStatement out;
   out.command = "INSERT";
   out.node = std::move(insert);

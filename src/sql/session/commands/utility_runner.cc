@@ -49,6 +49,14 @@ namespace orrery::sql {
 
 namespace {
 
+bool ChangesSessionObjects(const ParsedNode& node) {
+  if (const auto* const statement = std::get_if<SessionStatementPtr>(&node))
+    return std::holds_alternative<Listen>((*statement)->action) ||
+           std::holds_alternative<Unlisten>((*statement)->action);
+  return std::holds_alternative<ParsedPrepare>(node) || std::holds_alternative<ParsedDeallocate>(node) ||
+         std::holds_alternative<ParsedDiscard>(node) || std::holds_alternative<ParsedClose>(node);
+}
+
 // As in PostgreSQL, any one of these privileges is sufficient.
 Privileges NeededFor(TableLockMode mode) {
   if (mode == TableLockMode::kAccessShare) return privilege::kSelect;
@@ -61,6 +69,7 @@ Privileges NeededFor(TableLockMode mode) {
 StatusOr<Progress> UtilityRunner::RunUtility(const CompiledStatement& compiled, Commit commit, ResultSink& sink) {
   const ParsedNode& node = compiled.parsed->node;
   std::string tag(compiled.command);
+  if (ChangesSessionObjects(node)) RETURN_IF_ERROR(state_.CheckUnrestricted("execute " + tag));
   Status status;
   if (const auto* t = std::get_if<ParsedTransaction>(&node)) {
     RETURN_IF_ERROR(RunTransactionCommand(*t, sink));

@@ -132,6 +132,7 @@ Status CursorRunner::RunDeclare(const ParsedDeclareCursor& node) {
 
 Status CursorRunner::Declare(const ParsedDeclareCursor& node, const CompiledStatementPtr& compiled,
                              std::vector<Datum> parameters) {
+  if (node.hold) RETURN_IF_ERROR(state_.CheckUnrestricted("create a cursor WITH HOLD"));
   if (!compiled->as_of.empty()) {
     return UnsupportedError("a cursor for SELECT ... AS OF SYSTEM TIME")
         .WithHint("Begin the transaction with BEGIN AS OF SYSTEM TIME.");

@@ -216,6 +216,7 @@ Status StatementHooks::FireQueued() {
   for (TriggerCall& call : queue_) {
     if (call.trigger == nullptr) continue;
     if (deferred.IsDeferred(*call.trigger)) {
+      RETURN_IF_ERROR(state_.CheckUnrestricted("fire deferred trigger"));
       if (!deferred.memory)
         deferred.memory = std::make_unique<MemoryAccount>(state_.frames.statement_bytes_max(), state_.memory);
       RETURN_IF_ERROR(deferred.memory->Charge(BytesOfCall(call)));

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "sql/session/runner/statement_frame.h"
 #include "sql/session/session_state.h"
@@ -39,7 +40,9 @@ class RestrictedOperation {
 
 // Such an index is built and checked as the table's owner, whose code must not get an administrator's privileges.
 inline bool IndexCallsRoutine(const IndexDescriptor& index) {
-  const auto calls = [](const std::string& sql) { return !RoutinesNamedBy(sql).empty(); };
+  const auto calls = [](const std::string& sql) {
+    return !RoutinesNamedBy(sql).empty() || !TypesNamedBy(sql).empty();  // a cast or a domain may call one
+  };
   return calls(index.predicate_sql) || std::ranges::any_of(index.parts, calls, &IndexPart::expression_sql);
 }
 

@@ -291,6 +291,7 @@ Status SchemaChangeRunner::RunElements(const ParsedStatement& statement, ResultS
 
 Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResult& ddl_result) {
   RETURN_IF_ERROR(portal_set_.CheckNotInUse(ddl.command));
+  const size_t first_change = catalog_.Get().change_count();
   if (const auto* roles = std::get_if<RoleStatementPtr>(&ddl.command)) {
     ASSIGN_OR_RETURN(RoleStatementPtr complete, roles_.Complete(*roles));
     RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, std::move(complete), ddl_result));
@@ -317,6 +318,9 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
                 notice.message, notice.detail);
   }
   if (ddl_result.skipped) return OkStatus();
+  const std::vector<CatalogTxn::RelationChange> changes = catalog_.Get().ChangesSince(first_change);
+  for (const auto& [before, after] : changes)
+    if (!before && after->descriptor.temporary) RETURN_IF_ERROR(state_.CheckUnrestricted("create temporary table"));
   const bool rebuilds = std::holds_alternative<ReindexCommand>(ddl.command);
   if (rebuilds) RETURN_IF_ERROR(CheckNoColdReindex(ddl_result));
   for (TableJob& job : ddl_result.jobs) {
@@ -356,7 +360,7 @@ Status SchemaChangeRunner::RunJob(const TableJob& job, std::string_view command)
   if (beside) transaction_.txn->BeginStatement();
   RETURN_IF_ERROR(names_.Refresh());  // CREATE DATABASE has copied the routines that indexes call
   std::optional<RestrictedOperation> as_owner;
-  if (std::ranges::any_of(job.to->descriptor.indexes, IndexCallsRoutine))
+  if (job.computed.empty() || std::ranges::any_of(job.to->descriptor.indexes, IndexCallsRoutine))
     as_owner.emplace(state_, transaction_, *roles_.known(), OwnerOf(job.to->descriptor));
   Binder binder = compiler_.NewBinder(BindAs::kServer);
   ASSIGN_OR_RETURN(const BoundStatement bound, binder.BindJob(state_.context, job));

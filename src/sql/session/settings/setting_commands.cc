@@ -37,6 +37,8 @@ Status SettingCommands::RunSet(const ParsedSet& node, ResultSink& sink) {
     case ParsedSet::Kind::kResetAll: state_.settings.ResetAll(); break;
     case ParsedSet::Kind::kReset:
     case ParsedSet::Kind::kDefault:
+      if (const std::string name = ToLower(node.name); SessionRoles::IsIdentity(name))
+        RETURN_IF_ERROR(roles_.CheckMayChangeIdentity(name));
       RETURN_IF_ERROR(roles_.CheckMaySet(node.name));
       RETURN_IF_ERROR(state_.settings.Reset(node.name));
       break;

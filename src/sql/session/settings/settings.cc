@@ -338,7 +338,9 @@ void Settings::SetIdentity(std::string_view setting, const Identity& identity, S
 }
 
 void Settings::Restrict(const Identity& owner) {
-  local_[std::string(kRestrictedRoleKey)] = std::to_string(owner.role) + (owner.is_superuser ? "+" : "");
+  // The number distinguishes nested operations of one owner (Definer::restricted).
+  local_[std::string(kRestrictedRoleKey)] =
+      std::to_string(owner.role) + " " + std::to_string(hot_.changes) + (owner.is_superuser ? "+" : "");
   Changed();
 }
 
@@ -381,7 +383,7 @@ Status Settings::Reset(std::string_view name) {
 void Settings::ResetAll() {
   const auto is_identity = [](const Values::value_type& entry) {
     return entry.first == "role" || entry.first == "session_authorization" || entry.first == kRoleKey ||
-           entry.first == kSessionRoleKey;
+           entry.first == kSessionRoleKey || entry.first == kRestrictedRoleKey;
   };
   for (Values* const layer : {&session_, &local_}) std::erase_if(*layer, std::not_fn(is_identity));
   Changed();
@@ -396,7 +398,7 @@ const std::string* Settings::Find(std::string_view key) const {
 
 std::optional<std::string> Settings::Get(std::string_view name) const {
   std::string key = ToLower(name);
-  if (key == "is_superuser") return hot_.is_superuser ? "on" : "off";
+  if (key == "is_superuser") return shows_superuser_ ? "on" : "off";
   if (const std::string* const value = Find(key)) return *value;
   const SettingDefinition* definition = FindDefinition(key);
   if (definition == nullptr) return std::nullopt;
@@ -470,6 +472,7 @@ void Settings::RefreshIdentity() {
   read(kSessionRoleKey, hot_.session_role);
   hot_.acting_role = hot_.session_role;
   read(kRoleKey, hot_.acting_role);
+  shows_superuser_ = hot_.is_superuser;
   read(kRestrictedRoleKey, hot_.acting_role);
   const std::string* const restricted = Find(kRestrictedRoleKey);
   if (!has_definer() || (restricted != nullptr && *restricted != definer_.restricted)) return;

@@ -177,6 +177,7 @@ class Settings {
   bool report_pending_ = true;
   Values reported_;
   Definer definer_;
+  bool shows_superuser_ = true;  // is_superuser ignores definers and restricted operations
   Hot hot_;
 };
 
