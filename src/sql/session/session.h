@@ -164,7 +164,7 @@ class Session final : public ClientSession {
 
   const std::unique_ptr<RoutineHost> routines_ =
       NewRoutineRunner({state_, transaction_, roles_, names_, catalog_, privileges_, portal_set_, current_row_,
-                        compiler_, runner_, cursors_, controller_, dispatcher_});
+                        compiler_, runner_, cursors_, controller_, dispatcher_, audit_});
   uint64_t output_bytes_ = 0;  // charged to the session's memory account
   MonoTime statement_begun_;
   const runtime::Context* request_context_ = nullptr;  // without timeouts

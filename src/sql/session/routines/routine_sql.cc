@@ -199,6 +199,7 @@ StatusOr<uint64_t> RoutineSql::RunPlan(const RoutineQuery& query, TakeRow take) 
     parts_.state.recorder.NoteRetry();
   }
   if (may_retry) txn.ReleaseSavepoint(savepoint);
+  parts_.audit.Tell(compiled, status);
   RETURN_IF_ERROR(status);
   parts_.runner.NoteChanges(plan, result.row_count);
   return result.row_count;
@@ -215,6 +216,7 @@ StatusOr<uint64_t> RoutineSql::RunUtility(const RoutineQuery& query, TakeRow tak
                              {.in_routine = true, .variables = IsSchemaChange(node) ? query.variables : nullptr});
   const Status status =
       parts_.dispatcher.RunCompiled(query.compiled, query.parameters, {}, Commit::kLater, sink).status();
+  parts_.audit.Tell(*query.compiled, status);
   if (query.compiled->command != "NOTIFY") {
     parts_.state.frames.DropCatalogInfo();
     Invalidate();
@@ -226,7 +228,9 @@ StatusOr<uint64_t> RoutineSql::RunUtility(const RoutineQuery& query, TakeRow tak
 
 Status RoutineSql::OpenCursor(const ParsedDeclareCursor& cursor, const RoutineQuery& query) {
   return Nested(nullptr, [&] {
-    return parts_.cursors.Declare(cursor, query.compiled, {query.parameters.begin(), query.parameters.end()});
+    Status status = parts_.cursors.Declare(cursor, query.compiled, {query.parameters.begin(), query.parameters.end()});
+    parts_.audit.Tell(*query.compiled, status);
+    return status;
   });
 }
 

@@ -16,6 +16,7 @@
 #include "sql/session/runner/statement_compiler.h"
 #include "sql/session/runner/statement_dispatcher.h"
 #include "sql/session/runner/statement_runner.h"
+#include "sql/session/session_audit.h"
 #include "sql/session/session_catalog.h"
 #include "sql/session/session_names.h"
 #include "sql/session/session_roles.h"
@@ -38,6 +39,7 @@ struct SessionParts {
   CursorRunner& cursors;
   TransactionController& controller;
   StatementDispatcher& dispatcher;
+  SessionAudit& audit;
 };
 
 // The plan of one statement in a routine's body, and when it was last found to be valid.
