@@ -16,6 +16,10 @@ namespace orrery::sql {
 namespace {
 
 constexpr size_t kPlBodyBytesMax = size_t{16} << 20;
+// With the trees and plans that are built from them.
+constexpr uint64_t kPlSymbolBytes = 3 * sizeof(PlToken);
+constexpr uint64_t kPlWordBytes = kPlSymbolBytes + sizeof(ParsedExpr);
+constexpr uint64_t kPlQueryBytes = 2048;
 constexpr size_t kPlNameBytesMax = 63;
 
 // Sets the token's kind and text, and returns its size. Precondition: `rest` does not begin with space.
@@ -66,7 +70,9 @@ PlProgram::Found PlProgram::Find(int scope, std::span<const std::string> name) c
 
 PlReader::PlReader(std::string_view body, const PlSignature& signature) : body_(body) {
   int line = 1;
-  for (size_t at = 0; at < body.size() && body.size() <= kPlBodyBytesMax;) {
+  if (body.size() > kPlLargeBodyBytes) budget_ = signature.budget;
+  Status charged;
+  for (size_t at = 0; at < body.size() && body.size() <= kPlBodyBytesMax && charged.ok();) {
     const TextToken token = NextTextToken(body.substr(at));
     size_t size = token.text.size();
     if (token.kind != TextToken::Kind::kSpace) {
@@ -75,6 +81,7 @@ PlReader::PlReader(std::string_view body, const PlSignature& signature) : body_(
       added.begin = at;
       added.end = at + size;
       added.line = line;
+      if (budget_) charged = budget_(size + (added.kind == PlToken::Kind::kSymbol ? kPlSymbolBytes : kPlWordBytes));
     }
     line += int(std::ranges::count(body.substr(at, size), '\n'));
     at += size;
@@ -82,6 +89,7 @@ PlReader::PlReader(std::string_view body, const PlSignature& signature) : body_(
   tokens_.push_back({PlToken::Kind::kEnd, "", body.size(), body.size(), line});
   if (body.size() > kPlBodyBytesMax) Fail("the body of a routine cannot exceed 16 MB", "54000");
   AddName(signature.name, kPlNone);
+  if (!charged.ok()) Fail(charged);
   for (const std::string& name : signature.parameters) {
     const int variable = AddVariable({.name = name});
     AddName("$" + std::to_string(variable + 1), variable);
@@ -161,6 +169,7 @@ int PlReader::AddExpression(const std::string& text) {
 
 int PlReader::AddQuery(const std::string& text, std::string_view prefix) {
   program_.queries.push_back({.text = text, .parsed = nullptr, .scope = scope_});
+  if (const Status charged = budget_ ? budget_(kPlQueryBytes) : OkStatus(); !charged.ok()) Fail(charged);
   if (ok()) {
     auto parsed = Parse(std::string(prefix) + text, {.in_routine = true});
     if (!parsed.ok()) Fail(parsed.status());

@@ -66,6 +66,7 @@ class PlReader {
   PlProgram program_;
   int scope_ = kPlNone;
   Status status_;
+  PlBudget budget_;  // null if the body is small
 };
 
 }  // namespace orrery::sql

@@ -58,6 +58,13 @@ Status SessionState::CheckUnrestricted(std::string_view action) const {
   return {Code::kPermissionDenied, "42501", "cannot " + std::string(action) + " within security-restricted operation"};
 }
 
+std::function<Status(uint64_t)> SessionState::NewBudget() {
+  return [this, account = std::make_shared<MemoryAccount>(frames.statement_bytes_max(), memory)](uint64_t bytes) {
+    RETURN_IF_ERROR(context.Check());
+    return account->Charge(bytes);
+  };
+}
+
 void SessionState::AdoptFormat() {
   const TimestampUs transaction_time = eval.format.transaction_time;
   const SessionInfo* const info = eval.format.session;

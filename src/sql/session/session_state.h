@@ -30,6 +30,8 @@ struct SessionState {
   TimestampUs WallNow() const;
   Status Sleep(Duration duration) const;
   MemoryAccount NewStatementMemory() { return frames.NewStatementMemory(); }
+  // Charges a statement's memory for as long as the result or a copy of it exists, and checks for cancellation.
+  std::function<Status(uint64_t bytes)> NewBudget();
   Workspace* WorkspaceOrNull() { return workspace.engine != nullptr ? &workspace : nullptr; }
   // Whether the statement is one of several in a Query message, which form one transaction, or is in a routine.
   bool IsAmongOthers() const { return (in_query && query_size > 1) || routine_depth > 0; }

@@ -70,6 +70,7 @@ struct RoutineUses {
   // CALL: it is bound as a query of the input arguments.
   const RoutineCall* procedure = nullptr;
   std::vector<const ParsedExpr*> output_arguments;  // null where the default applies
+  PlBudget budget;                                  // set by the caller, for a body that is checked
   // Unqualified names outside pg_catalog: their positions, and the schemas in which they were found.
   std::map<int, std::string> schemas;
 
@@ -89,7 +90,7 @@ StatusOr<ExprPtr> BindConversion(const BinderOptions& options, const runtime::Co
 
 // The parameters of an SQL function are its input parameters. The implicit variables of PL/pgSQL begin with FOUND and
 // $0.
-StatusOr<PlProgram> ParseRoutine(const RoutineDescriptor& routine);
+StatusOr<PlProgram> ParseRoutine(const RoutineDescriptor& routine, PlBudget budget = nullptr);
 // What check_function_bodies asks for. The routine must already exist, because its body may call it.
 Status CheckRoutineBody(const BinderOptions& options, const runtime::Context& context, RoutineDescriptor routine);
 // 0A000 for languages that PostgreSQL installations have, and 42704 for others.

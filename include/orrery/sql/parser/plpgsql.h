@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -137,6 +138,10 @@ struct PlProgram {
   Found Find(int scope, std::span<const std::string> name) const;
 };
 
+// Receives estimates of the memory that a large body is about to take. An error ends the parsing.
+using PlBudget = std::function<Status(uint64_t bytes)>;
+inline constexpr size_t kPlLargeBodyBytes = size_t{32} << 10;
+
 // What the parser must know about the routine.
 struct PlSignature {
   enum class Returns : uint8_t { kValue, kSet, kVoid, kProcedure };
@@ -145,6 +150,7 @@ struct PlSignature {
   std::vector<std::string> implicit = {};    // FOUND, NEW and the like
   Returns returns = Returns::kVoid;
   bool has_outputs = false;
+  PlBudget budget = nullptr;
 };
 
 StatusOr<PlProgram> ParsePlpgsql(std::string_view body, const PlSignature& signature);

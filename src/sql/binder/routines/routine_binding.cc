@@ -53,10 +53,10 @@ StatusOr<ExprPtr> BindConversion(const BinderOptions& options, const runtime::Co
   return binder.expressions().coercer().Coerce(value, target, CastContext::kAssignment);
 }
 
-StatusOr<PlProgram> ParseRoutine(const RoutineDescriptor& routine) {
+StatusOr<PlProgram> ParseRoutine(const RoutineDescriptor& routine, PlBudget budget) {
   using Returns = PlSignature::Returns;
   const bool is_sql = routine.language == RoutineLanguage::kSql;
-  PlSignature signature{routine.name};
+  PlSignature signature{.name = routine.name, .budget = std::move(budget)};
   for (const RoutineParameter& parameter : routine.parameters) {
     if (parameter.is_input() || !is_sql) signature.parameters.push_back(parameter.name);
     signature.has_outputs |= parameter.is_output();

@@ -60,6 +60,7 @@ const ParsedSelect* QueryToInline(BindContext& context, const RoutineDescriptor&
   if (nesting.inlined.size() >= kInlinedDepthMax || nesting.inlined_count >= kInlinedCallsMax ||
       std::ranges::count(nesting.inlined, routine.id) > 0)
     return nullptr;
+  if (routine.body.size() > kPlLargeBodyBytes) return nullptr;
   auto parsed = ParseRoutine(routine);
   if (!parsed.ok() || parsed->queries.size() != 1) return nullptr;
   program = std::move(*parsed);
@@ -104,8 +105,13 @@ Status InRoutine(const Status& status, const std::string& where) {
   return status.WithFields(std::move(fields));
 }
 
+StatusOr<PlProgram> ParseToCheck(const BindContext& context, const RoutineDescriptor& routine) {
+  const RoutineUses* const uses = context.options().routine_uses;
+  return ParseRoutine(routine, uses != nullptr ? uses->budget : nullptr);
+}
+
 Status CheckSqlBody(BindContext& context, RoutineDescriptor& routine) {
-  ASSIGN_OR_RETURN(const PlProgram program, ParseRoutine(routine));
+  ASSIGN_OR_RETURN(const PlProgram program, ParseToCheck(context, routine));
   std::vector<ExprPtr> values;
   std::vector<RowColumn> fields = ColumnsOfComposite(routine.result);
   for (const RoutineParameter& parameter : routine.parameters) {
@@ -219,7 +225,7 @@ std::optional<Output> InlineQuery(BindContext& context, const RoutineCall& call,
 Status CheckBody(BindContext& context, RoutineDescriptor& routine) {
   if (routine.language == RoutineLanguage::kSql)
     return InRoutine(CheckSqlBody(context, routine), "SQL function \"" + routine.name + "\"");
-  ASSIGN_OR_RETURN(const PlProgram program, ParseRoutine(routine));
+  ASSIGN_OR_RETURN(const PlProgram program, ParseToCheck(context, routine));
   for (const PlVariable& variable : program.variables) {
     if (variable.typing == PlVariable::Typing::kGiven) continue;
     if (variable.typing == PlVariable::Typing::kOfColumn &&

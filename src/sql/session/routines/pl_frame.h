@@ -30,6 +30,7 @@ struct PlCode {
   const RoutinePtr routine;
   const PlProgram program;
   std::string signature;           // as the context of an error shows it
+  PlBudget budget;                 // holds the charge for the program
   std::vector<Site> sites;         // for each query
   std::vector<Declared> declared;  // for each variable
 };

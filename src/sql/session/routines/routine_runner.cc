@@ -219,12 +219,14 @@ class RoutineRunner final : public RoutineHost {
   }
 
   StatusOr<std::unique_ptr<PlCode>> NewCode(const RoutinePtr& routine) {
-    auto program = ParseRoutine(*routine);
+    PlBudget budget = state_.NewBudget();
+    auto program = ParseRoutine(*routine, budget);
     if (!program.ok())
       return WithContext(program.status(), routine->language == RoutineLanguage::kSql
                                                ? "SQL function \"" + routine->name + "\" during startup"
                                                : "");
     auto code = std::make_unique<PlCode>(routine, std::move(*program));
+    code->budget = std::move(budget);
     code->signature = routine->id == 0
                           ? routine->name
                           : RoutineText(*parts_.roles.known(), state_.settings.hot().search_path).Signature(*routine);

@@ -499,7 +499,10 @@ Status SchemaChangeRunner::RunRoutineDdl(RoutineCommand command, DdlResult& resu
   const auto before = settings.CreateSavepoint();
   Status status = search_path ? settings.Set("search_path", *search_path, SettingScope::kLocal) : OkStatus();
   if (status.ok()) status = names_.Refresh();
-  if (status.ok()) status = CheckRoutineBody(compiler_.OptionsFor(BindAs::kServer), state_.context, made);
+  RoutineUses uses{.budget = state_.NewBudget()};
+  BinderOptions options = compiler_.OptionsFor(BindAs::kServer);
+  options.routine_uses = &uses;
+  if (status.ok()) status = CheckRoutineBody(options, state_.context, made);
   settings.RollbackTo(*before);
   return status;
 }
