@@ -127,11 +127,13 @@ StatusOr<BoundStatement> StatementBinder::Statement(const ParsedStatement& state
   out.made_for = context_.policies().made_for;
   out.cacheable = context_.cacheable();
   out.names_types = context_.names_types();
+  out.calls_volatile = context_.options().routine_uses != nullptr && context_.options().routine_uses->calls_volatile;
   out.resolved = std::move(context_.resolved());
   const auto inherit = [&](const std::shared_ptr<const BoundStatement>& inner) {
     auto& target = const_cast<BoundStatement&>(*inner);  // not yet published
     target.parameter_types = out.parameter_types;
     target.uses = out.uses;
+    target.calls_volatile = out.calls_volatile;
     target.cacheable = out.cacheable;
     target.names_types = out.names_types;
     target.constant_errors = FindConstantErrors(target.node, context_.options().format);

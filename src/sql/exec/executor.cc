@@ -139,13 +139,15 @@ NodeCounters* OperatorBuilder::AddCounters(const PhysicalNode& node) {
 }
 
 OperatorPtr OperatorBuilder::Build(const PhysicalNode& node) {
+  const bool is_row_by_row = plan().row_by_row.contains(&node);
   // A dump of a table gains nothing from columns, and should not fill their cache.
-  if (plan().has_columnar_scans && !IsOneScan(plan())) {
+  if (plan().has_columnar_scans && !IsOneScan(plan()) && !is_row_by_row) {
     if (OperatorPtr rows = columnar::TryBuild(node, *this)) return rows;
   }
   NodeCounters* const counters = AddCounters(node);
-  if (counters == nullptr) return BuildPlain(node);
-  return std::make_unique<CountingOperator>(BuildPlain(node), *counters);
+  OperatorPtr rows = is_row_by_row ? MakeRowByRow(BuildPlain(node)) : BuildPlain(node);
+  if (counters == nullptr) return rows;
+  return std::make_unique<CountingOperator>(std::move(rows), *counters);
 }
 
 namespace {
@@ -193,7 +195,13 @@ CommonQuery OperatorBuilder::BuildCommon(const PhysicalNode& node, uint32_t numb
 }
 
 OperatorPtr OperatorBuilder::BuildPlain(const PhysicalNode& node) {
-  auto input = [&](size_t i) { return Build(*node.inputs[i]); };
+  // These evaluate their conditions for a whole batch.
+  const bool takes_single_rows = plan().row_by_row.contains(&node) &&
+                                 (node.kind == PhysicalKind::kFilter || node.kind == PhysicalKind::kHashedFilter ||
+                                  node.kind == PhysicalKind::kMerge);
+  auto input = [&](size_t i) {
+    return takes_single_rows ? MakeRowByRow(Build(*node.inputs[i])) : Build(*node.inputs[i]);
+  };
   switch (node.kind) {
     case PhysicalKind::kPointGet:
     case PhysicalKind::kPointInsert:

@@ -151,6 +151,7 @@ OperatorPtr MakeDistinctOn(const PhysicalDistinctOn& node, OperatorPtr input);
 OperatorPtr MakeProjectSet(const PhysicalProjectSet& node, OperatorPtr input);  // project_set.cc; `input` may be null
 // first_rows.cc
 OperatorPtr MakeFirstRows(const PhysicalFirstRows& node, OperatorPtr in_order, OperatorPtr sorted);
+OperatorPtr MakeRowByRow(OperatorPtr input);  // row_by_row.cc
 OperatorPtr MakeAppend(std::vector<OperatorPtr> inputs);
 OperatorPtr MakePrunedAppend(const PhysicalSetOperation& node, const OperatorBuilder& builder);  // pruned_append.cc
 OperatorPtr MakeWindow(const PhysicalWindow& node, OperatorPtr input);  // window.cc

@@ -22,14 +22,6 @@ bool AnySubquery(const std::vector<ExprPtr>& exprs) {
 }
 
 // Row security's checks may have some.
-// Such a routine must see the rows that the statement has inserted before.
-bool CallsVolatileRoutine(const ExprPtr& e) {
-  if (!e) return false;
-  return (e->function != nullptr && e->function->oid >= kFirstUserOid &&
-          e->function->volatility == Volatility::kVolatile) ||
-         std::ranges::any_of(e->args, CallsVolatileRoutine);
-}
-
 // Only the operators fire triggers.
 bool FiresTriggers(const Table& table, TriggerEvent event) {
   return std::ranges::any_of(table.descriptor.triggers, [&](const TriggerDescriptor& t) { return t.IsFor(event); });
@@ -268,7 +260,6 @@ StatusOr<PhysicalNodePtr> TryPointInsert(Builder& builder, const BoundInsert& in
   auto node = std::make_unique<PhysicalPointInsert>();
   node->table = insert.table;
   for (const auto& row : *rows) {
-    if (rows->size() > 1 && std::ranges::any_of(row, CallsVolatileRoutine)) return PhysicalNodePtr();
     ASSIGN_OR_RETURN(auto translated, builder.TranslateAll(row, {}));
     node->rows.push_back(std::move(translated));
   }

@@ -34,7 +34,9 @@ Status PlanInsert(const BoundInsert& insert, Builder& builder, PhysicalPlan& pla
   plan.result = insert.result;
   plan.read_only = false;
   ASSIGN_OR_RETURN(const RelationPtr input, optimizer::Prepare(builder, insert.input));
-  ASSIGN_OR_RETURN(plan.root, optimizer::TryPointInsert(builder, insert));
+  if (!plan.calls_volatile) {
+    ASSIGN_OR_RETURN(plan.root, optimizer::TryPointInsert(builder, insert));
+  }
   plan.direct = plan.root != nullptr;
   if (plan.direct) return OkStatus();
   ASSIGN_OR_RETURN(plan.root, optimizer::BuildInsert(builder, insert, input));
@@ -47,7 +49,9 @@ Status PlanUpdate(const BoundUpdate& update, Builder& builder, PhysicalPlan& pla
   ASSIGN_OR_RETURN(const RelationPtr input, optimizer::Prepare(builder, update.input));
   BoundUpdate normalized = update;
   normalized.input = input;
-  ASSIGN_OR_RETURN(plan.root, optimizer::TryPointUpdate(builder, normalized));
+  if (!plan.calls_volatile) {
+    ASSIGN_OR_RETURN(plan.root, optimizer::TryPointUpdate(builder, normalized));
+  }
   plan.direct = plan.root != nullptr;
   if (plan.direct) return OkStatus();
   ASSIGN_OR_RETURN(plan.root, optimizer::BuildUpdate(builder, update, input));
@@ -60,7 +64,9 @@ Status PlanDelete(const BoundDelete& del, Builder& builder, PhysicalPlan& plan) 
   ASSIGN_OR_RETURN(const RelationPtr input, optimizer::Prepare(builder, del.input));
   BoundDelete normalized = del;
   normalized.input = input;
-  ASSIGN_OR_RETURN(plan.root, optimizer::TryPointDelete(builder, normalized));
+  if (!plan.calls_volatile) {
+    ASSIGN_OR_RETURN(plan.root, optimizer::TryPointDelete(builder, normalized));
+  }
   plan.direct = plan.root != nullptr;
   if (plan.direct) return OkStatus();
   ASSIGN_OR_RETURN(plan.root, optimizer::BuildDelete(builder, del, input));
@@ -83,6 +89,7 @@ StatusOr<PhysicalPlanPtr> Optimize(const BoundStatement& statement, const Optimi
   plan->uses = statement.uses;
   plan->command = statement.command;
   plan->cacheable = statement.cacheable;
+  plan->calls_volatile = statement.calls_volatile;
   Builder builder(options, *plan);
   if (const auto* query = std::get_if<BoundQuery>(&statement.node)) {
     RETURN_IF_ERROR(PlanQuery(*query, builder, *plan));
@@ -103,7 +110,7 @@ StatusOr<PhysicalPlanPtr> Optimize(const BoundStatement& statement, const Optimi
     optimizer::NoteWrittenLocks(*plan);
     if (builder.planner().context().Penalty(PlanMethod::kIndexOnlyScan) == 0) optimizer::DropUnreadColumns(*plan);
   }
-  RETURN_IF_ERROR(optimizer::VerifyPlan(*plan));
+  RETURN_IF_ERROR(optimizer::VerifyPlan(*plan, plan->calls_volatile ? &plan->row_by_row : nullptr));
   return PhysicalPlanPtr(plan);
 }
 

@@ -33,6 +33,10 @@ bool FitsValue(const Datum& value, Oid type) {
   }
 }
 
+bool IsVolatileRoutine(const Function* f) {
+  return f && f->oid >= kFirstUserOid && f->volatility == Volatility::kVolatile;
+}
+
 Status Fault(const std::string& rule) { return InternalError("invalid plan: " + rule); }
 
 // The rules, each with a number or a name that says where it was broken.
@@ -51,8 +55,11 @@ Status RequireType(Oid have, Oid wanted, std::string_view where, uint64_t number
 
 class Verifier {
  public:
-  explicit Verifier(const PhysicalPlan& plan)
-      : plan_(plan), variables_(plan.variable_count, oid::kInvalid), verified_(plan.subplans.size(), false) {}
+  Verifier(const PhysicalPlan& plan, NodeSet* row_by_row)
+      : plan_(plan),
+        row_by_row_(row_by_row),
+        variables_(plan.variable_count, oid::kInvalid),
+        verified_(plan.subplans.size(), false) {}
 
   Status Run() {
     RETURN_IF_ERROR(Require(plan_.root != nullptr, "a plan has a root"));
@@ -93,7 +100,13 @@ class Verifier {
     }
   }
 
-  Status Node(const PhysicalNode& node);
+  Status Node(const PhysicalNode& node) {
+    const uint64_t before = std::exchange(calls_, calls_ + uint64_t(node.kind == PhysicalKind::kCommonScan));
+    RETURN_IF_ERROR(AnyNode(node));
+    if (row_by_row_ != nullptr && calls_ != before) row_by_row_->insert(&node);
+    return OkStatus();
+  }
+  Status AnyNode(const PhysicalNode& node);
   Status InnerNode(const PhysicalNode& node);
   Status TableNode(const PhysicalNode& node);
   Status PointNode(const PhysicalNode& node);
@@ -250,6 +263,8 @@ class Verifier {
   }
 
   const PhysicalPlan& plan_;
+  NodeSet* const row_by_row_;
+  uint64_t calls_ = 0;  // places so far that may call a volatile routine
   const Row nothing_;
   Row variables_;               // their types where they are bound, else kInvalid
   std::vector<bool> verified_;  // subplans
@@ -296,6 +311,7 @@ Status Verifier::Expression(const ExprPtr& expr, const Row& row) {
     default: break;
   }
   for (const ExprPtr& arg : e.args) RETURN_IF_ERROR(Expression(arg, row));
+  if (IsVolatileRoutine(e.function) || (e.cast && (e.cast->domain || IsVolatileRoutine(e.cast->function)))) ++calls_;
   return e.kind == Kind::kSubquery ? Subquery(e, row) : Shape(e);
 }
 
@@ -398,7 +414,7 @@ Status Verifier::Subquery(const Expr& e, const Row& row) {
 
 // ---- nodes -------------------------------------------------------------------------------------------------
 
-Status Verifier::Node(const PhysicalNode& node) {
+Status Verifier::AnyNode(const PhysicalNode& node) {
   for (const PhysicalNodePtr& input : node.inputs) RETURN_IF_ERROR(Require(input != nullptr, "an input is missing"));
   if (IsPoint(node.kind)) return PointNode(node);
   // The right side of a nested loop may read variables that the left one sets.
@@ -585,6 +601,7 @@ Status Verifier::ProjectSet(const PhysicalProjectSet& sets) {
   RETURN_IF_ERROR(Require(sets.output.size() == row.size() + added, "set-returning functions add their columns"));
   for (const SetCall& call : sets.sets) {
     RETURN_IF_ERROR(Require(!call.outputs.empty(), "no column of", std::string_view(call.function_name)));
+    if (IsVolatileRoutine(call.function) && !sets.inputs.empty()) ++calls_;
     const bool gives_rows = call.function && call.function->rows;
     RETURN_IF_ERROR(Require(call.kind != SetFunction::kRows || gives_rows, "no way to call function",
                             std::string_view(call.function_name)));
@@ -771,6 +788,6 @@ Status Verifier::Merge(const PhysicalMerge& merge) {
 
 }  // namespace
 
-Status VerifyPlan(const PhysicalPlan& plan) { return Verifier(plan).Run(); }
+Status VerifyPlan(const PhysicalPlan& plan, NodeSet* row_by_row) { return Verifier(plan, row_by_row).Run(); }
 
 }  // namespace orrery::sql::optimizer

@@ -12,6 +12,8 @@ namespace orrery::sql::optimizer {
 //   * an expression or input that the executor needs is missing, or a list has the wrong length,
 //   * a slot, parameter, variable, subplan or column is outside of what there is at its place,
 //   * a value's type is represented otherwise than its reader takes it (Datum::Kind).
-Status VerifyPlan(const PhysicalPlan& plan);
+// As it visits every expression, it also finds PhysicalPlan::row_by_row, unless that argument is null.
+using NodeSet = std::unordered_set<const PhysicalNode*>;
+Status VerifyPlan(const PhysicalPlan& plan, NodeSet* row_by_row = nullptr);
 
 }  // namespace orrery::sql::optimizer

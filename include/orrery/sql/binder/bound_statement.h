@@ -240,6 +240,7 @@ struct BoundStatement {
   std::optional<RoleId> made_for;
   // It has to do with types that users make: its plan is for Access as it is now.
   bool names_types = false;
+  bool calls_volatile = false;  // RoutineUses::calls_volatile
   ResolvedNames resolved;
   // False if its plan depends on more than text, types and `uses` (settings folded in): do not cache it.
   bool cacheable = true;

@@ -11,6 +11,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <unordered_set>
 #include <vector>
 
 #include "orrery/sql/binder/bound_statement.h"
@@ -244,6 +245,10 @@ struct PhysicalPlan {
   bool read_only = true;                 // changes and locks nothing
   // Parts of it read on while others write: plain reads see what was there before the statement.
   bool hides_own_writes = false;
+  // A volatile routine sees the effects of all earlier rows and of no later one. So the plan does not write by the
+  // direct path, and the nodes that call one, and those above them, compute one row at a time. The set is only searched.
+  bool calls_volatile = false;
+  std::unordered_set<const PhysicalNode*> row_by_row;
   RowLock locks = RowLock::kNone;        // a query's locking clause
   bool cacheable = true;
   bool has_columnar_scans = false;

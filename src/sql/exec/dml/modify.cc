@@ -60,6 +60,8 @@ enum class Buffering : uint8_t { kNone, kWhole };
 class ModifyInput {
  public:
   ModifyInput(OperatorPtr input, Buffering buffering) : input_(std::move(input)), buffering_(buffering) {}
+  bool buffers() const { return buffering_ == Buffering::kWhole; }
+
   Status Open(ExecState& state) {
     rows_.reset();
     next_ = 0;
@@ -106,6 +108,13 @@ class ModifyOperator : public RowOperator {
     const auto reads_table = [&](const PhysicalSubplan& subplan) { return Reads(*subplan.root, writer_.table()); };
     holds_writes_ = state.own_writes_up_to == 0 &&
                     std::any_of(state.plan.subplans.begin(), state.plan.subplans.end(), reads_table);
+    // Volatile routines and exclusion constraints must see each row before the next one is computed.
+    const bool is_watched = state.plan.calls_volatile || HasExclusions(writer_.rules());
+    if (is_watched && state.own_writes_up_to == 0 &&
+        (holds_writes_ || (input_.buffers() && state.plan.calls_volatile))) {
+      RETURN_IF_ERROR(state.HideOwnWrites());
+      holds_writes_ = false;
+    }
     is_root_ = &node_ == state.plan.root.get();
     changed_ = state.changed_rows && state.changed_rows->IsShared(writer_.table()) ? state.changed_rows : nullptr;
     returned_.clear();

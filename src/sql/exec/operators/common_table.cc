@@ -134,6 +134,8 @@ class WithOperator final : public RowOperator {
       state.commons[number] = tables_[i].get();
       if (ChangesData(node_.inputs[i + 1]->kind)) state.changes.push_back(tables_[i].get());
     }
+    if (state.plan.calls_volatile && !state.plan.read_only && state.own_writes_up_to == 0)
+      RETURN_IF_ERROR(state.HideOwnWrites());
     RowBatch none;
     // A statement that writes reads what was there before.
     for (size_t i = 0; i < tables_.size() && !state.plan.read_only && state.own_writes_up_to == 0; ++i)

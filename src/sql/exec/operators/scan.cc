@@ -59,8 +59,10 @@ Status SendInTxn(const runtime::Context& context, kv::Txn& txn, Duration lock_ti
 
 Status ExecState::HideOwnWrites() {
   if (env.txn == nullptr) return InternalError("a data change outside of a transaction");
-  auto written = env.txn->OwnWritesSoFar(*context);
+  // A statement trigger may have written already.
+  auto written = env.own_writes_up_to != 0 ? env.own_writes_up_to : env.txn->OwnWritesSoFar(*context);
   if (!written.ok()) return ToSqlError(written.status());
+  if (env.hooks != nullptr) env.own_writes_up_to = *written;
   own_writes_up_to = *written;
   changed_rows = std::make_shared<ChangedRows>(plan);
   expr.changed_rows = changed_rows.get();
@@ -265,7 +267,8 @@ class KeyLookupOperator final : public RowOperator {
 
   Status ReadPage(ExecState& state, RowBatch& out) {
     const auto found = std::make_shared<kv::Batch>();
-    const size_t end = std::min(keys_.size(), next_ + RowBatch::kRowsMax);
+    const size_t end =
+        std::min(keys_.size(), next_ + (state.plan.row_by_row.contains(&node_) ? 1 : RowBatch::kRowsMax));
     for (size_t i = next_; i < end; ++i) found->Get(keys_[i]);
     next_ = end;
     RETURN_IF_ERROR(state.RunKv(*found, node_.table.get()));

@@ -10,6 +10,7 @@
 
 #include "orrery/sql/parser/parser.h"
 #include "sql/session/routines/pl_interpreter.h"
+#include "sql/session/runner/statement_runner.h"
 
 namespace orrery::sql {
 
@@ -167,14 +168,27 @@ Status PlInterpreter::ForQuery(const PlStatement& loop) {
     return Iterate(loop);
   };
   Rows rows{.runs_loop = true};
+  uint64_t fetched = 0;
+  Status body_status;
   bool goes_on = true;
   const auto count = RunQuery(loop, rows, [&](PlValue row) -> Status {
     RETURN_IF_ERROR(ahead.Add(std::move(row)));
-    if (!ahead.is_full() || may_commit || !rows.compiled->is_plan() || !PlanOf(*rows.compiled->plan).read_only)
+    const bool is_due = ++fetched % kLoopRows == kFirstLoopRows && rows.compiled->routines.calls_volatile;
+    if (!(is_due || ahead.is_full()) || may_commit || !rows.compiled->is_plan() ||
+        !PlanOf(*rows.compiled->plan).read_only)
       return OkStatus();
-    ASSIGN_OR_RETURN(goes_on, ahead.Drain(iterate));
+    const StatusOr<bool> drained = ahead.Drain(iterate);
+    body_status = drained.status();
+    RETURN_IF_ERROR(body_status);
+    goes_on = *drained;
     return goes_on ? OkStatus() : CancelledError("the loop has ended");
   });
+  // The loop may end before the row that has failed.
+  if (goes_on && fetched >= kFirstLoopRows && count.status().sqlstate().starts_with("22") && !may_commit &&
+      rows.compiled->is_plan() && PlanOf(*rows.compiled->plan).read_only && !rows.compiled->routines.calls_volatile &&
+      body_status.ok()) {
+    ASSIGN_OR_RETURN(goes_on, ahead.Drain(iterate));
+  }
   if (goes_on) {
     RETURN_IF_ERROR(count.status());
     RETURN_IF_ERROR(*count == 0 ? frame_.AssignRow(loop.targets, RowValue(rows.shape, {}))

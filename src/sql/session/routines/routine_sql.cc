@@ -176,7 +176,8 @@ StatusOr<uint64_t> RoutineSql::RunPlan(const RoutineQuery& query, TakeRow take) 
   const runtime::Context& context = parts_.state.context;
   RETURN_IF_ERROR(transaction.CheckWritable(plan));
   RunLimits limits;
-  if (compiled.command == "SELECT" && !plan.hides_own_writes) limits.rows = query.rows_max;
+  if (compiled.command == "SELECT" && !plan.hides_own_writes)
+    limits = {.rows = query.rows_max, .feeds_loop = query.runs_loop && plan.calls_volatile};
   if (!query.is_volatile && parts_.state.hooks != nullptr)
     limits.own_writes_up_to = parts_.state.hooks->own_writes_up_to();
   kv::Txn& txn = transaction.OpenTxn();
@@ -271,6 +272,7 @@ StatusOr<size_t> RoutineSql::BeginBlock() {
 Status RoutineSql::RollBackBlock(size_t position) {
   const size_t changes = parts_.catalog.Get().change_count();
   RETURN_IF_ERROR(parts_.controller.RollBackToSavepoint(position));
+  if (parts_.state.hooks != nullptr) parts_.state.hooks->OnRollback(parts_.transaction.savepoints[position].number);
   if (changes == parts_.transaction.catalog->change_count()) return OkStatus();
   parts_.state.frames.DropCatalogInfo();
   Invalidate();

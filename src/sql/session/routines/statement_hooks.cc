@@ -77,12 +77,26 @@ Status StatementHooks::Run(ExecEnv* env, Step plan) {
   env_ = env;
   if (env != nullptr && (compiled_.routines.runs_routines() || state_.routine_depth > 0)) env->hooks = this;
   Status status = WhileActive([&] {
+    RETURN_IF_ERROR(HideWritesFromStableRoutines());
     RETURN_IF_ERROR(Begin());
+    has_begun_ = true;
     return plan();
   });
   env_ = nullptr;
   writers_.clear();
   return flush_error_.ok() ? status : flush_error_;
+}
+
+// The direct path evaluates all expressions before it writes.
+Status StatementHooks::HideWritesFromStableRoutines() {
+  if (env_ == nullptr || env_->txn == nullptr || !compiled_.routines.calls_stable) return OkStatus();
+  const PhysicalPlan& plan = PlanOf(*compiled_.plan);
+  if (plan.read_only || plan.direct) return OkStatus();
+  if (own_writes_up_to_ == 0) {  // COPY runs its plan repeatedly
+    ASSIGN_OR_RETURN(own_writes_up_to_, env_->txn->OwnWritesSoFar(state_.context));
+  }
+  env_->own_writes_up_to = own_writes_up_to_;
+  return OkStatus();
 }
 
 Status StatementHooks::Begin() {
@@ -165,8 +179,9 @@ Status StatementHooks::AfterChange(const Table& table, std::string_view key, std
     if (outer->env_ == nullptr || PlanOf(*outer->compiled_.plan).read_only ||
         std::ranges::none_of(outer->compiled_.uses, is_it))
       continue;
-    if (outer->nested_changes_.emplace(key).second)
-      RETURN_IF_ERROR(outer->memory_.Charge(sizeof(std::string) + key.size()));
+    if (!outer->nested_changes_.emplace(key).second) continue;
+    if (!transaction_.savepoints.empty()) outer->undoable_.emplace_back(transaction_.savepoint_count, key);
+    RETURN_IF_ERROR(outer->memory_.Charge(2 * (sizeof(std::string) + key.size())));
   }
   for (const TriggeredChange& change : compiled_.routines.changes) {
     const bool is_own = change.table->id() == table.id();
@@ -239,18 +254,26 @@ Status StatementHooks::FlushFor(const CompiledStatement* nested) {
         nested == nullptr || nested->routines.runs_routines() || std::ranges::any_of(nested->uses, is_it);
     if (may_miss && flush_error_.ok()) flush_error_ = flush();
   }
-  return flush_error_;
+  // The statement of a stable routine has not flushed the one around it.
+  return flush_error_.ok() && writers_.empty() && outer_ != nullptr ? outer_->FlushFor(nested) : flush_error_;
 }
 
 Status StatementHooks::HideLaterWrites() {
   for (StatementHooks* at = this; at != nullptr; at = at->outer_) {
     if (at->env_ == nullptr || at->env_->own_writes_up_to != 0) continue;
     const PhysicalPlan& plan = PlanOf(*at->compiled_.plan);
-    const bool has_read = plan.direct || (plan.subplans.empty() && !MayReadLater(*plan.root));
+    const bool has_read = at->has_begun_ && (plan.direct || (plan.subplans.empty() && !MayReadLater(*plan.root)));
     if (has_read && !at->compiled_.routines.calls_stable) continue;
     ASSIGN_OR_RETURN(at->env_->own_writes_up_to, transaction_.txn->OwnWritesSoFar(state_.context));
   }
   return OkStatus();
+}
+
+void StatementHooks::OnRollback(uint64_t savepoint) {
+  for (StatementHooks* at = this; at != nullptr; at = at->outer_) {
+    for (; !at->undoable_.empty() && at->undoable_.back().first >= savepoint; at->undoable_.pop_back())
+      at->nested_changes_.erase(at->undoable_.back().second);
+  }
 }
 
 void StatementHooks::AppendTablesInUse(std::vector<DescriptorId>& out) const {

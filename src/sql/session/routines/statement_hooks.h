@@ -47,6 +47,8 @@ class StatementHooks final : public RowHooks {
   Status HideLaterWrites();
   uint32_t own_writes_up_to() const { return env_ != nullptr ? env_->own_writes_up_to : 0; }
   bool IsExempt(Oid routine) const { return std::ranges::count(compiled_.routines.exempt, routine) > 0; }
+  // The transaction has rolled back to the savepoint of that number.
+  void OnRollback(uint64_t savepoint);
   // Of this statement and those around it.
   void AppendTablesInUse(std::vector<DescriptorId>& out) const;
 
@@ -64,6 +66,7 @@ class StatementHooks final : public RowHooks {
   const TriggeredChange* FindChange(const Table& table, std::span<const Datum> before,
                                     std::span<const Datum> after) const;
   bool Fires(const TriggerDescriptor& trigger, const TriggeredChange& change, TriggerTiming timing) const;
+  Status HideWritesFromStableRoutines();
   Status Begin();
   const std::shared_ptr<TransitionRows>& TransitionOf(const TriggerCall& call);
   Status KeepTransition(TriggerCall rows);
@@ -77,9 +80,12 @@ class StatementHooks final : public RowHooks {
   StatementHooks& owner_;
   StatementHooks* outer_ = nullptr;
   ExecEnv* env_ = nullptr;  // while the plan runs
+  bool has_begun_ = false;  // the BEFORE statement triggers have fired
+  uint32_t own_writes_up_to_ = 0;
   Status flush_error_;      // fails the statement even if a routine catches it
   std::vector<std::pair<DescriptorId, std::function<Status()>>> writers_;
   absl::flat_hash_set<std::string> nested_changes_;  // the keys of rows that nested statements have changed
+  std::vector<std::pair<uint64_t, std::string>> undoable_;  // those changed after a savepoint, with its number
   std::map<std::pair<DescriptorId, TriggerEvent>, std::shared_ptr<TransitionRows>> begun_;
   std::vector<TriggerCall> queue_;                                       // a cancelled entry has no trigger
   std::map<std::pair<Oid, TriggerEvent>, size_t> queued_for_statement_;  // positions in queue_

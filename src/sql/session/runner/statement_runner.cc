@@ -91,7 +91,9 @@ Status StatementRunner::RunPlanOnce(const CompiledStatement& compiled, std::span
     ExecutablePlanPtr plan = compiler_.PlanFor(compiled, parameters);
     const bool is_measured = state_.recorder.NotePlan(compiled, plan);
     Execution execution(std::move(plan), env, is_measured ? Execution::Analyze::kOn : Execution::Analyze::kOff);
-    Status status = execution.Run(state_.context, limits.rows, sink);
+    Status status = execution.Run(state_.context, limits.feeds_loop ? kFirstLoopRows : limits.rows, sink);
+    while (limits.feeds_loop && status.ok() && !execution.finished())
+      status = execution.Run(state_.context, kLoopRows, sink);
     if (is_measured) state_.recorder.NoteMeasurement(execution.statistics());
     result.row_count = execution.row_count();
     return status;

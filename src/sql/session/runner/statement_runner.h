@@ -42,10 +42,14 @@ struct NestedStatement {
   std::span<const Datum> parameters;
 };
 
+// PostgreSQL fetches the rows of a FOR loop in portions of these sizes.
+inline constexpr uint64_t kFirstLoopRows = 10, kLoopRows = 50;
+
 // How a routine wants its statement to run.
 struct RunLimits {
   uint64_t rows = 0;              // a query stops after that many; 0: never
   uint32_t own_writes_up_to = 0;  // as in ExecEnv
+  bool feeds_loop = false;        // it may be left early, so few rows are computed ahead
 };
 
 class StatementRunner {
