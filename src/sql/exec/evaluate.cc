@@ -2,6 +2,11 @@
 
 namespace orrery::sql {
 
+bool IsErrorOfExpression(const Status& error) {
+  constexpr std::string_view kOtherClasses[] = {"08", "25", "40", "53", "55", "57", "58", "72", "XX"};
+  return !error.ok() && !error.has_payload() && std::ranges::count(kOtherClasses, error.sqlstate().substr(0, 2)) == 0;
+}
+
 void NoteSlots(const Expr& expr, std::vector<bool>& reads) {
   if (expr.kind == Expr::Kind::kSlot && expr.index < reads.size()) reads[expr.index] = true;
   for (const ExprPtr& arg : expr.args) {

@@ -25,6 +25,10 @@ struct ExprEnv : ScalarEnv {
   const ChangedRows* changed_rows = nullptr;  // by other parts of the statement; null: there are none
 };
 
+// Whether an error that was found ahead can wait until a row reaches its expression: it is not one of the transaction,
+// the cluster or the node's resources.
+bool IsErrorOfExpression(const Status& error);
+
 // Marks the slots that the expression reads; `reads` has one flag a slot, those behind it are of no interest.
 void NoteSlots(const Expr& expr, std::vector<bool>& reads);
 

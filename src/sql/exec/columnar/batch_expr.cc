@@ -81,8 +81,7 @@ StatusOr<ExprPtr> Bind(const ExprPtr& e, ExecState& state) {
     Datum value;
     const Status status = Evaluate(*e, state.expr, {}, &value);
     if (status.ok()) return MakeConstant(e->type, value.Owned());
-    const std::string_view kind = status.sqlstate().substr(0, 2);
-    if (kind != "21" && kind != "22" && kind != "42") return status;
+    if (!IsErrorOfExpression(status)) return status;
     return std::make_shared<const Expr>(Expr{.kind = Expr::Kind::kRaise, .type = e->type, .error = status});
   }
   const auto bound = std::make_shared<Expr>(*e);

@@ -151,7 +151,7 @@ class PipelineStream final : public Stream {
     while (true) {
       ColumnBatch batch;
       const Status status = input->Next(batch);
-      if (!status.ok() && !status.sqlstate().starts_with("22")) return status;
+      if (!status.ok() && !IsErrorOfExpression(status)) return status;
       if (status.ok() && batch.size == 0) break;
       if (status.ok()) rows.Add(batch);
       RETURN_IF_ERROR(memory.Resize(rows.bytes() + JoinTable::IndexBytes(rows.size(), step.keys.size())));

@@ -34,7 +34,7 @@ class PrunedAppend final : public RowOperator {
       const Status status = Evaluate(expr, state.expr, {}, &value);
       if (status.ok()) return value.Owned();
       // A scan reports an error in the data if a row gets that far.
-      if (!status.sqlstate().starts_with("22")) fault = status;
+      if (!IsErrorOfExpression(status)) fault = status;
       return std::nullopt;
     };
     std::vector<OperatorPtr> chosen;

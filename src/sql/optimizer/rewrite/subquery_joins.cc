@@ -189,7 +189,15 @@ class ScalarJoins {
   ScalarJoins(Normalizer& normalizer, RelationPtr left) : normalizer_(normalizer), left_(std::move(left)) {}
 
   ExprPtr Rewrite(const ExprPtr& e) {
-    if (e->kind != Expr::Kind::kSubquery) return MapChildren(e, [&](const ExprPtr& child) { return Rewrite(child); });
+    if (e->kind != Expr::Kind::kSubquery) {
+      const bool is_lazy = e->kind != Expr::Kind::kFunction && e->kind != Expr::Kind::kCast;
+      return MapChildren(e, [&](const ExprPtr& child) {
+        const bool outer = std::exchange(is_guarded_, is_guarded_ || (is_lazy && child != e->args[0]));
+        ExprPtr rewritten = Rewrite(child);
+        is_guarded_ = outer;
+        return rewritten;
+      });
+    }
     if (e->subquery_kind != SubqueryKind::kScalar || !e->query) return e;
     const Relation& project = *e->query;
     if (project.kind != Kind::kProject || project.exprs.size() != 1 || !CanSubstitute(project.exprs[0]) ||
@@ -206,6 +214,10 @@ class ScalarJoins {
     Conjuncts on;
     const RelationPtr right = PullOuterConditions(project.inputs[0], on);
     if (!right || !AreConnected(*left_, *right, on) || !MatchesAtMostOnce(*right, on)) return nullptr;
+    // A join evaluates its conditions for all rows, also for those that do not reach the subquery.
+    if (is_guarded_ &&
+        !(OnlyCompares(*right) && std::ranges::all_of(on, [](const ExprPtr& e) { return IsLeakproof(*e); })))
+      return nullptr;
     const auto present =
         std::ranges::find_if(right->columns, [&](const RelationColumn& c) { return IsNeverNull(*right, ColumnOf(c)); });
     if (present == right->columns.end()) return nullptr;
@@ -244,6 +256,7 @@ class ScalarJoins {
   Normalizer& normalizer_;
   RelationPtr left_;
   std::unordered_map<const Relation*, ExprPtr> values_;
+  bool is_guarded_ = false;  // some rows may not reach the expression that is being rewritten
 };
 
 }  // namespace
