@@ -520,6 +520,8 @@ StatusOr<ExprPtr> Builder::Translate(const ExprPtr& expr, const std::vector<Colu
     variable->index = it->second;
     return ExprPtr(variable);
   }
+  for (const Operator* const op : expr->operators)
+    plan_.is_immutable &= op->function->volatility == Volatility::kImmutable;
   if (expr->kind == Expr::Kind::kSubquery && expr->query) return TranslateSubquery(expr, slots);
   if (expr->kind == Expr::Kind::kOr) {
     const ExprPtr joined = JoinAlternatives(expr);

@@ -74,6 +74,7 @@ StatusOr<uint64_t> ResultCache::Run(const runtime::Context& context, const Execu
   const std::string plan_key = std::to_string(reinterpret_cast<uintptr_t>(plan.get()));
   if (Find(plan_key, plan)) return RunToEnd(context, plan, env, sink);
   std::string key = plan_key + ' ';
+  key += std::string(env.eval.format.time_zone->name()) + '\0';  // joins and window frames also compare by it
   EncodeDatums(env.parameters, key);
   const std::shared_ptr<const Result> known = Find(key, plan);
   const auto result = std::make_shared<Result>(Result{.plan = plan});
