@@ -61,6 +61,7 @@ class ForeignKeyChanges {
   Status Note(const PhysicalRowRules& rules, std::span<const Datum> before, std::span<const Datum> after);
   // The row has left the partition for another one. Both rows have the columns of the former.
   Status NoteMove(const PhysicalRowRules& rules, std::span<const Datum> before, std::span<const Datum> after);
+  uint64_t next_number() const { return rows_ + 1; }  // ForeignKeyChange::number of the next row
   bool empty() const { return work_.empty(); }
   const std::vector<ForeignKeyWork>& work() const { return work_; }
   // What was noted first comes first.

@@ -6,11 +6,14 @@
 #include <functional>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "orrery/sql/catalog/descriptor.h"
 #include "orrery/sql/types/datum.h"
 
 namespace orrery::sql {
+
+struct PhysicalAssignment;
 
 class RowHooks {
  public:
@@ -20,6 +23,8 @@ class RowHooks {
   // Queues AFTER row triggers. `key` is that of `before`; 27000 if a routine has changed that row during the statement.
   virtual Status AfterChange(const Table& table, std::string_view key, std::span<const Datum> before,
                              std::span<const Datum> after) = 0;
+  // The next updates assign these columns of `table`. Each part of a statement has its own, which outlive the run.
+  virtual void SetAssigned(const Table& table, const std::vector<PhysicalAssignment>& set) = 0;
   // The statement is about to read its next row with all of the transaction's writes.
   virtual void ForgetNestedChanges() = 0;
   // `flush` sends the writes that an operator has collected. It is called before a routine could miss them, and only

@@ -122,7 +122,9 @@ StatusOr<bool> FamilyWriter::Admit(ExprEnv& expr, std::span<const Datum> before,
   ASSIGN_OR_RETURN(const bool moves, Reroute(expr, after));
   if (!moves) return true;
   ASSIGN_OR_RETURN(const bool leaves, Fire(expr, before, {}));
-  return leaves ? Fire(expr, {}, after) : false;
+  ASSIGN_OR_RETURN(const bool arrives, leaves ? Fire(expr, {}, after) : false);
+  has_lost_row_ = leaves && !arrives;
+  return arrives;
 }
 
 Status FamilyWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made) {

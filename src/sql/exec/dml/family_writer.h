@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <utility>
 
 #include "orrery/sql/catalog/table_family.h"
 #include "sql/exec/dml/table_writer.h"
@@ -24,6 +25,7 @@ class FamilyWriter {
   // An insertion has no `before`, and a deletion no `after`.
   Status Write(ExprEnv& expr, std::string_view key, std::span<const Datum> before, std::span<const Datum> after,
                kv::Batch& batch);
+  bool TakeLostRow() { return std::exchange(has_lost_row_, false); }
 
  private:
   Status Route(ExprEnv& expr, std::span<Datum> row);
@@ -35,6 +37,7 @@ class FamilyWriter {
   const PhysicalRowRules& rules_;
   const PhysicalOnConflict* clause_ = nullptr;
   std::map<uint32_t, TableWriter> writers_;
+  bool has_lost_row_ = false;  // see TableWriter::DeleteIfLost
 };
 
 // Whether the row satisfies the bounds of its table and of that table's ancestors.

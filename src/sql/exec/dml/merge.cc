@@ -154,7 +154,7 @@ class MergeOperator final : public RowOperator {
     ASSIGN_OR_RETURN(const bool goes_on, (inserts ? inserter_ : updater_)
                                              .Admit(state.expr, old.first(inserts ? 0 : width_),
                                                     std::span(after).first(deletes ? 0 : width_)));
-    if (!goes_on) return OkStatus();
+    if (!goes_on) return updater_.DeleteIfLost(state.expr, chosen.key, old, writes_.batch());
     switch (chosen.action->kind) {
       case Action::Kind::kNothing: return OkStatus();
       case Action::Kind::kInsert:

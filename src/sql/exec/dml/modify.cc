@@ -310,6 +310,7 @@ class InsertOperator final : public ModifyOperator {
       ASSIGN_OR_RETURN(const bool is_excluded, WouldBeExcluded(*state.context, state.env, use, rows[0]));
       if (is_excluded) return OkStatus();
     }
+    if (state.expr.hooks != nullptr) state.expr.hooks->SetAssigned(writer.table(), clause.set);
     ConflictResolver& resolver = resolvers_.try_emplace(writer.table().id(), writer, clause).first->second;
     // What other parts of the statement have written is in the way, too.
     auto send = [&](kv::Batch& batch) { return SendKv(*state.context, state.env, batch, &writer.table()); };
@@ -375,8 +376,9 @@ class UpdateOperator final : public ModifyOperator {
     }
     if (IsChanged(key)) return OkStatus();
     for (size_t i = 0; i < node_.set.size(); ++i) row[node_.set[i].ordinal] = values_[i];
+    if (state.expr.hooks != nullptr) state.expr.hooks->SetAssigned(writer_.table(), node_.set);
     ASSIGN_OR_RETURN(const bool writes, Admit(state, before_, full, row, out));
-    if (!writes) return OkStatus();
+    if (!writes) return writer_.DeleteIfLost(state.expr, key, before_, writes_.batch());
     RETURN_IF_ERROR(writer_.Complete(state.env, state.expr, full, CheckKind::kUpdated));
     RETURN_IF_ERROR(writer_.Update(state.expr, key, before_, full, writes_.batch()));
     if (notes_changes()) {

@@ -118,6 +118,11 @@ StatusOr<bool> TableWriter::Admit(ExprEnv& expr, std::span<const Datum> before, 
   return goes_on;
 }
 
+Status TableWriter::DeleteIfLost(ExprEnv& expr, std::string_view key, std::span<const Datum> row,
+                                 kv::Batch& batch) const {
+  return family_ && family_->TakeLostRow() ? Delete(expr, key, row, batch) : OkStatus();
+}
+
 Status TableWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made) const {
   if (family_) return family_->Complete(env, expr, row, made);
   for (const Table::KeyPart& part : table_.key()) {

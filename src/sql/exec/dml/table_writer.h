@@ -45,6 +45,8 @@ class TableWriter {
   const PhysicalRowRules& rules() const { return rules_; }
   // Fires BEFORE or INSTEAD OF row triggers, as RowHooks::BeforeChange.
   StatusOr<bool> Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after) const;
+  // Call when Admit has refused an update: a row that has left its partition, and that the next one skips, is deleted.
+  Status DeleteIfLost(ExprEnv& expr, std::string_view key, std::span<const Datum> row, kv::Batch& batch) const;
   // Fills in the hidden row id and generated columns, and tests row security (42501), NOT NULL (23502) and CHECK
   // (23514). `made`: whether INSERT or UPDATE has made the row.
   Status Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made = CheckKind::kInserted) const;

@@ -122,7 +122,7 @@ Status StatementHooks::Finish(Step settle) {
   }
   return WhileActive([&] {
     RETURN_IF_ERROR(settle());
-    return FireQueued();
+    return FireBefore(UINT64_MAX);
   });
 }
 
@@ -131,8 +131,15 @@ bool StatementHooks::Fires(const TriggerDescriptor& trigger, const TriggeredChan
   if (trigger.for_each_row ? change.table->descriptor.is_partitioned() : !change.is_named) return false;
   if (trigger.timing != timing || !trigger.IsFor(change.event) || !IsEnabled(trigger.firing, state_.settings))
     return false;
-  return change.event != TriggerEvent::kUpdate || trigger.columns.empty() ||
-         std::ranges::find_first_of(trigger.columns, change.columns) != trigger.columns.end();
+  if (change.event != TriggerEvent::kUpdate || trigger.columns.empty()) return true;
+  return std::ranges::any_of(trigger.columns, [&](uint32_t id) {
+    if (std::ranges::count(change.columns, id) == 0) return false;
+    const ColumnDescriptor& column = change.table->columns()[size_t(change.table->OrdinalOfId(id))];
+    if (!trigger.for_each_row || assigned_.first == nullptr || column.generated == Generated::kStored) return true;
+    return std::ranges::any_of(*assigned_.second, [&](const PhysicalAssignment& assignment) {
+      return assigned_.first->columns()[assignment.ordinal].name == column.name;
+    });
+  });
 }
 
 const TriggeredChange* StatementHooks::FindChange(const Table& table, std::span<const Datum> before,
@@ -192,8 +199,15 @@ Status StatementHooks::AfterChange(const Table& table, std::string_view key, std
     for (const TriggerDescriptor& trigger : change.table->descriptor.triggers) {
       if (!Fires(trigger, change, TriggerTiming::kAfter)) continue;
       keeps_rows = keeps_rows || !trigger.old_table.empty() || !trigger.new_table.empty();
-      if (trigger.for_each_row && is_own)
-        RETURN_IF_ERROR(owner_.Queue({change.table, &trigger, change.event, OwnedValues(before), OwnedValues(after)}));
+      if (!trigger.for_each_row || !is_own) continue;
+      TriggerCall call{change.table, &trigger, change.event, OwnedValues(before), OwnedValues(after)};
+      // PostgreSQL enforces foreign keys with triggers, and fires the triggers of a row by name.
+      const bool is_early = trigger.name < "RI_ConstraintTrigger";
+      if (&owner_ == this && env_->foreign_keys != nullptr) {
+        call.number = env_->foreign_keys->next_number() + (is_early ? 0 : 1);
+        has_early_triggers_ = has_early_triggers_ || is_early;
+      }
+      RETURN_IF_ERROR(owner_.Queue(std::move(call)));
     }
     if (!keeps_rows) continue;
     RETURN_IF_ERROR(KeepTransition({change.table, nullptr, change.event, AsRowOf(*change.table, table, before),
@@ -226,9 +240,14 @@ Status StatementHooks::Queue(TriggerCall call) {
   return memory_.Charge(BytesOfCall(queue_.emplace_back(std::move(call))));
 }
 
-Status StatementHooks::FireQueued() {
+bool StatementHooks::Interleaves(bool has_actions) const {
+  return fired_ < queue_.size() && queue_[fired_].number != UINT64_MAX && (has_actions || has_early_triggers_);
+}
+
+Status StatementHooks::FireBefore(uint64_t number) {
   DeferredKeys& deferred = transaction_.deferred;
-  for (TriggerCall& call : queue_) {
+  while (fired_ < queue_.size() && queue_[fired_].number <= number) {
+    TriggerCall call = std::move(queue_[fired_++]);
     if (call.trigger == nullptr) continue;
     if (deferred.IsDeferred(*call.trigger)) {
       RETURN_IF_ERROR(state_.CheckUnrestricted("fire deferred trigger"));
@@ -292,6 +311,12 @@ Status FireDeferredTriggers(SessionState& state, CurrentTransaction& transaction
     next.is_fired = true;
     deferred.fired.push_back(i);
     TriggerCall call = next.call;
+    if (transaction.catalog && transaction.catalog->has_changes()) {  // the trigger may have been dropped
+      ASSIGN_OR_RETURN(const TableUse now, transaction.catalog->FindTableById(state.context, call.table->id()));
+      if (!now.table ||
+          std::ranges::count(now.table->descriptor.triggers, call.trigger->oid, &TriggerDescriptor::oid) == 0)
+        continue;
+    }
     RETURN_IF_ERROR(state.routines->Fire(call).status());
   }
   return OkStatus();

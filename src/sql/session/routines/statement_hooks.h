@@ -40,6 +40,10 @@ class StatementHooks final : public RowHooks {
   Status Run(ExecEnv* env, Step plan);
   // Calls `settle`, which enforces foreign keys, and fires or defers the AFTER triggers.
   Status Finish(Step settle);
+  // For `settle`: whether row triggers could tell that foreign keys were enforced for all rows first. If so, it calls
+  // FireBefore with the number of each key change.
+  bool Interleaves(bool has_actions) const;
+  Status FireBefore(uint64_t number);
 
   // Sends this statement's collected writes that `nested` could miss; all if it is null.
   Status FlushFor(const CompiledStatement* nested);
@@ -55,6 +59,9 @@ class StatementHooks final : public RowHooks {
   StatusOr<bool> BeforeChange(const Table& table, std::span<const Datum> before, std::span<Datum> after) override;
   Status AfterChange(const Table& table, std::string_view key, std::span<const Datum> before,
                      std::span<const Datum> after) override;
+  void SetAssigned(const Table& table, const std::vector<PhysicalAssignment>& set) override {
+    assigned_ = {&table, &set};
+  }
   void ForgetNestedChanges() override { nested_changes_.clear(); }
   void AddWriter(const Table& table, std::function<Status()> flush) override {
     writers_.emplace_back(table.id(), std::move(flush));
@@ -71,7 +78,6 @@ class StatementHooks final : public RowHooks {
   const std::shared_ptr<TransitionRows>& TransitionOf(const TriggerCall& call);
   Status KeepTransition(TriggerCall rows);
   Status Queue(TriggerCall call);
-  Status FireQueued();
 
   SessionState& state_;
   CurrentTransaction& transaction_;
@@ -82,6 +88,7 @@ class StatementHooks final : public RowHooks {
   ExecEnv* env_ = nullptr;  // while the plan runs
   bool has_begun_ = false;  // the BEFORE statement triggers have fired
   uint32_t own_writes_up_to_ = 0;
+  std::pair<const Table*, const std::vector<PhysicalAssignment>*> assigned_;  // null: those of the whole statement
   Status flush_error_;      // fails the statement even if a routine catches it
   std::vector<std::pair<DescriptorId, std::function<Status()>>> writers_;
   absl::flat_hash_set<std::string> nested_changes_;  // the keys of rows that nested statements have changed
@@ -89,6 +96,8 @@ class StatementHooks final : public RowHooks {
   std::map<std::pair<DescriptorId, TriggerEvent>, std::shared_ptr<TransitionRows>> begun_;
   std::vector<TriggerCall> queue_;                                       // a cancelled entry has no trigger
   std::map<std::pair<Oid, TriggerEvent>, size_t> queued_for_statement_;  // positions in queue_
+  size_t fired_ = 0;                                                     // entries of queue_
+  bool has_early_triggers_ = false;
 };
 
 bool IsEnabled(TriggerFiring firing, const Settings& settings);

@@ -21,6 +21,7 @@ struct TriggerCall {
   TriggerEvent event = TriggerEvent::kInsert;
   std::vector<Datum> before = {}, after = {};  // full rows that own their bytes, or empty
   std::shared_ptr<const TransitionRows> transition = nullptr;
+  uint64_t number = UINT64_MAX;  // it precedes the key changes from this ForeignKeyChange::number on
 };
 
 struct EventTriggerCall {

@@ -474,6 +474,17 @@ Status ForeignKeyEnforcer::Settle(ForeignKeyChanges& changes) {
     all.erase(waits, all.end());
     SkipMovedChildren(all);
     if (of_actions) RETURN_IF_ERROR(KeepPresent(all));
+    const bool has_actions = std::ranges::any_of(all, [](const ForeignKeyWork& work) {
+      return work.kind != WorkKind::kChildWritten && work.kind != WorkKind::kKeyWritten &&
+             work.action() >= ForeignKeyAction::kCascade;
+    });
+    if (!of_actions && state_.hooks != nullptr && state_.hooks->Interleaves(has_actions)) {
+      for (const ForeignKeyWork& work : RowByRow(all)) {
+        RETURN_IF_ERROR(state_.hooks->FireBefore(work.changes[0].number));
+        RETURN_IF_ERROR(SettleOneByOne({work}, changes));
+      }
+      continue;
+    }
     ASSIGN_OR_RETURN(const bool is_settled, HaveParentsOfAll(all));
     if (is_settled) continue;
     RETURN_IF_ERROR(SettleOneByOne(DependsOnOrder(all) ? RowByRow(all) : std::move(all), changes));
