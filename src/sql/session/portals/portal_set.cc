@@ -69,7 +69,8 @@ Status PortalSet::CheckNotInUse(const DdlCommand& command) {
   }
   std::vector<DescriptorId> in_use;
   std::vector<DescriptorId> pending;  // tables with deferred checks
-  for (const ForeignKeyWork& work : transaction_.deferred.work) {
+  for (const DeferredKeys::Check& work : transaction_.deferred.work) {
+    if (work.is_done) continue;
     pending.push_back(work.use.child->id());
     pending.push_back(work.use.parent->id());
   }

@@ -16,9 +16,13 @@ struct DeferredKeys {
     DescriptorId key;  // zero: all
     bool deferred = false;
   };
-  // Both only grow until a savepoint or the end: what was looked at early is looked at again.
-  std::vector<ForeignKeyWork> work;
-  std::vector<Mode> modes;                // the last one that is about a key says it
+  struct Check : ForeignKeyWork {
+    bool is_done = false;  // by SET CONSTRAINTS
+  };
+  // These only grow until a rollback or the end of the transaction.
+  std::vector<Check> work;
+  std::vector<size_t> done;  // positions in `work`
+  std::vector<Mode> modes;  // the last one that is about a key says it
   std::unique_ptr<MemoryAccount> memory;  // what `work` takes, or has taken
 
   struct Trigger {
@@ -32,10 +36,12 @@ struct DeferredKeys {
     size_t modes = 0;
     size_t triggers = 0;
     size_t fired = 0;
+    size_t done = 0;
   };
-  Savepoint savepoint() const { return {work.size(), modes.size(), triggers.size(), fired.size()}; }
-  bool empty() const { return work.empty() && fired.size() == triggers.size(); }
+  Savepoint savepoint() const { return {work.size(), modes.size(), triggers.size(), fired.size(), done.size()}; }
+  bool empty() const { return done.size() == work.size() && fired.size() == triggers.size(); }
   void RollBackTo(const Savepoint& savepoint) {
+    for (; done.size() > savepoint.done; done.pop_back()) work[done.back()].is_done = false;
     if (work.size() > savepoint.work) work.erase(work.begin() + ptrdiff_t(savepoint.work), work.end());
     if (modes.size() > savepoint.modes) modes.resize(savepoint.modes);
     for (; fired.size() > savepoint.fired; fired.pop_back()) triggers[fired.back()].is_fired = false;

@@ -469,7 +469,7 @@ Status ForeignKeyEnforcer::Settle(ForeignKeyChanges& changes) {
         change.number += transaction_.statements_run << kRowBits;
         RETURN_IF_ERROR(deferred.memory->Charge(change.bytes()));
       }
-      deferred.work.push_back(std::move(*late));
+      deferred.work.push_back({std::move(*late)});
     }
     all.erase(waits, all.end());
     SkipMovedChildren(all);
@@ -493,16 +493,20 @@ Status ForeignKeyEnforcer::Settle(ForeignKeyChanges& changes) {
 }
 
 Status ForeignKeyEnforcer::SettleDeferred(Deferred which) {
-  const DeferredKeys& deferred = transaction_.deferred;
+  DeferredKeys& deferred = transaction_.deferred;
   RETURN_IF_ERROR(FireDeferredTriggers(
       state_, transaction_, which == Deferred::kAll ? DeferredTriggers::kAll : DeferredTriggers::kImmediate));
   if (deferred.work.empty()) return OkStatus();
   MemoryAccount memory = state_.NewStatementMemory();
   ForeignKeyChanges changes(memory);
   std::vector<ForeignKeyWork> all;
-  for (const ForeignKeyWork& work : deferred.work) {
-    if (which == Deferred::kNoMore && deferred.IsDeferred(work)) continue;
+  for (size_t i = 0; i < deferred.work.size(); ++i) {
+    DeferredKeys::Check& work = deferred.work[i];
+    if (work.is_done || (which == Deferred::kNoMore && deferred.IsDeferred(work))) continue;
     all.push_back(work);
+    if (which == Deferred::kAll) continue;
+    work.is_done = true;  // an error rolls this back
+    deferred.done.push_back(i);
   }
   SkipMovedChildren(all);
   RETURN_IF_ERROR(KeepPresent(all));
