@@ -109,6 +109,9 @@ class CatalogTxnImpl final : public CatalogTxn, public RelationSource {
   bool has_changes() const override { return !changes_.empty(); }
   size_t change_count() const override { return changes_.size(); }
   std::vector<RelationChange> ChangesSince(size_t change_count) const override { return changes_.Since(change_count); }
+  std::vector<TablePtr> ShowEarlier(std::vector<TablePtr> tables) override {
+    return changes_.ShowEarlier(std::move(tables));
+  }
   AccessPtr OwnAccess() const override { return changes_.OwnAccess(); }
   bool IsNewStorage(const Table& table, size_t change_count) const override {
     return changes_.IsNewStorage(table, change_count);

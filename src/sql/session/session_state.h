@@ -66,6 +66,7 @@ struct SessionState {
   StaleReadState stale_reads;
   RoutineHost* routines = nullptr;
   int routine_depth = 0;
+  std::vector<DescriptorId> tables_in_job;  // being rewritten or indexed: routines may only read them
   uint64_t routines_run = 0;
   StatementHooks* hooks = nullptr;  // of the innermost running statement; null if there is none
   // What scans of transition tables read: the rows of the running trigger, or of the one that opened the running cursor.

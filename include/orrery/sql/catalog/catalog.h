@@ -225,6 +225,9 @@ class CatalogTxn : public CatalogReader {
     TablePtr before, after;
   };
   virtual std::vector<RelationChange> ChangesSince(size_t /*change_count*/) const { return {}; }
+  // Lookups return these earlier versions of changed tables, whose new versions have no rows yet. Returns those that it
+  // replaces.
+  virtual std::vector<TablePtr> ShowEarlier(std::vector<TablePtr> tables) { return tables; }
   // Null unless the transaction has changed roles, schemas or types.
   virtual AccessPtr OwnAccess() const { return nullptr; }
   virtual void RollBackChanges(size_t change_count) = 0;

@@ -39,7 +39,7 @@ const DescriptorChanges::Change* DescriptorChanges::OwnChange(DescriptorId schem
   const auto matches = [&](const TablePtr& t) { return t && t->descriptor.schema == schema && t->name() == name; };
   for (auto change = changes_.rbegin(); change != changes_.rend(); ++change) {
     if (matches(change->after)) {
-      table = change->after;
+      table = Shown(change->after);
       return &*change;
     }
     if (matches(change->before)) {
@@ -202,9 +202,14 @@ bool DescriptorChanges::ForgetLoaded(DescriptorId id) {
   return std::erase_if(loaded_, [&](const TablePtr& table) { return table->id() == id; }) > 0;
 }
 
+const TablePtr& DescriptorChanges::Shown(const TablePtr& table) const {
+  const auto earlier = std::ranges::find(earlier_, table->id(), &Table::id);
+  return earlier != earlier_.end() ? *earlier : table;
+}
+
 std::optional<TablePtr> DescriptorChanges::FindOwn(DescriptorId id) const {
   for (auto change = changes_.rbegin(); change != changes_.rend(); ++change) {
-    if (change->after && change->after->id() == id) return change->after;
+    if (change->after && change->after->id() == id) return Shown(change->after);
     if (change->before && change->before->id() == id) return TablePtr();
   }
   for (const TablePtr& table : locked_)

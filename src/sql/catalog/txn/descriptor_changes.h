@@ -44,6 +44,7 @@ class DescriptorChanges {
       if (changes_[i].before || changes_[i].after) out.push_back({changes_[i].before, changes_[i].after});
     return out;
   }
+  std::vector<TablePtr> ShowEarlier(std::vector<TablePtr> tables) { return std::exchange(earlier_, std::move(tables)); }
   // Marks a new relation as locked out, since no other transaction can be using it.
   void NoteCreated(DescriptorId relation) { locks_.push_back({.table = relation}); }
   void NoteCreatedType(DescriptorId type) { created_types_.push_back(type); }
@@ -94,6 +95,7 @@ class DescriptorChanges {
  private:
   // Resets the state at the end of the transaction and returns its changes.
   std::vector<Change> Finish();
+  const TablePtr& Shown(const TablePtr& table) const;
   void ClearIndexes(const Table& from, const Table& to);
   void Announce(const std::vector<Change>& changes);
   void GiveUp(const Table& table);
@@ -114,6 +116,7 @@ class DescriptorChanges {
   std::vector<DescriptorId> announced_;
   std::vector<TablePtr> locked_;
   std::vector<TablePtr> loaded_;
+  std::vector<TablePtr> earlier_;  // CatalogTxn::ShowEarlier
   std::set<DescriptorId> kept_storages_;
   std::vector<DescriptorId> created_types_;
 };

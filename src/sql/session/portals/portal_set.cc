@@ -51,6 +51,34 @@ FormatCodes PortalSet::SimpleFormats(const ParsedNode& node) const {
   return is_binary ? FormatCodes{1} : FormatCodes{};
 }
 
+std::vector<DescriptorId> PortalSet::TablesInUse() const {
+  std::vector<DescriptorId> in_use = state_.tables_in_job;
+  for (const auto& [name, portal] : portals_) {
+    if (portal.outlives || portal.has_failed || !RunsInPieces(*portal.compiled)) continue;
+    for (const TableUse& use : portal.compiled->uses) {
+      if (use.table && !use.is_named) in_use.push_back(use.table->id());
+    }
+  }
+  if (state_.hooks != nullptr) state_.hooks->AppendTablesInUse(in_use);
+  return in_use;
+}
+
+Status PortalSet::CheckNotInUse(std::span<const CatalogTxn::RelationChange> changes) const {
+  const std::vector<DescriptorId> in_use = TablesInUse();
+  const auto layout = [](const TableDescriptor& table) {
+    return std::tuple(table.storage, table.columns.size(), table.indexes.size(), table.is_partition,
+                      table.is_partitioned() ? table.children.size() : 0);
+  };
+  for (const auto& [before, after] : changes) {
+    if (!before || before->is_view() || std::ranges::count(in_use, before->id()) == 0) continue;
+    if (after && layout(before->descriptor) == layout(after->descriptor)) continue;
+    return {Code::kFailedPrecondition, "55006",
+            std::string("cannot ") + (after ? "ALTER" : "DROP") + " TABLE \"" + before->name() +
+                "\" because it is being used by active queries in this session"};
+  }
+  return OkStatus();
+}
+
 Status PortalSet::CheckNotInUse(const DdlCommand& command) {
   std::string_view verb;
   std::span<const TableName> tables;
@@ -67,20 +95,13 @@ Status PortalSet::CheckNotInUse(const DdlCommand& command) {
     verb = index && index->index.constraint == IndexConstraint::kNone ? "CREATE INDEX" : "ALTER TABLE";
     tables = std::span(&alter->table, 1);
   }
-  std::vector<DescriptorId> in_use;
+  const std::vector<DescriptorId> in_use = TablesInUse();
   std::vector<DescriptorId> pending;  // tables with deferred checks
   for (const DeferredKeys::Check& work : transaction_.deferred.work) {
     if (work.is_done) continue;
     pending.push_back(work.use.child->id());
     pending.push_back(work.use.parent->id());
   }
-  for (const auto& [name, portal] : portals_) {
-    if (portal.outlives || portal.has_failed || !RunsInPieces(*portal.compiled)) continue;
-    for (const TableUse& use : portal.compiled->uses) {
-      if (use.table && !use.is_named) in_use.push_back(use.table->id());
-    }
-  }
-  if (state_.hooks != nullptr) state_.hooks->AppendTablesInUse(in_use);
   for (const DeferredKeys::Trigger& trigger : transaction_.deferred.triggers)
     if (!trigger.is_fired) pending.push_back(trigger.call.table->id());
   if (in_use.empty() && pending.empty()) return OkStatus();

@@ -40,6 +40,8 @@ class PortalSet {
   FormatCodes SimpleFormats(const ParsedNode& node) const;
   // 55006 if the command changes a table that an open portal or a deferred check still uses.
   Status CheckNotInUse(const DdlCommand& command);
+  // The same for all that a command has changed, also by a cascade or in a partitioned table.
+  Status CheckNotInUse(std::span<const CatalogTxn::RelationChange> changes) const;
   Status RunClose(const ParsedClose& node);
   Status RunDeallocate(const ParsedDeallocate& node);
   // Closes all portals except held cursors.
@@ -54,6 +56,8 @@ class PortalSet {
   void LeaveFailedPortal(std::shared_ptr<const ParsedStatement> parsed, const CompiledStatement* started);
 
  private:
+  std::vector<DescriptorId> TablesInUse() const;
+
   SessionState& state_;
   CurrentTransaction& transaction_;
   SessionCatalog& catalog_;

@@ -17,6 +17,8 @@ class RoutineHost : public RoutineCaller {
   // DO or CALL. Sends the row of OUT parameters and the command tag.
   virtual Status RunStatement(CompiledStatementPtr compiled, std::span<const Datum> parameters, Commit commit,
                               ResultSink& sink) = 0;
+  // The catalog shows other tables from now on.
+  virtual void InvalidatePlans() = 0;
   // Evaluates the WHEN condition.
   virtual StatusOr<bool> Applies(TriggerCall& call) = 0;
   // A BEFORE or INSTEAD OF row trigger replaces `call.after`; false means that it has returned NULL.

@@ -176,6 +176,7 @@ class RoutineRunner final : public RoutineHost {
     return OkStatus();
   }
 
+  void InvalidatePlans() override { sql_.Invalidate(); }
   int trigger_depth() const override { return trigger_depth_; }
 
  private:

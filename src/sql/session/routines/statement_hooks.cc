@@ -120,10 +120,24 @@ Status StatementHooks::Finish(Step settle) {
         RETURN_IF_ERROR(owner_.Queue({change->table, &trigger, change->event}));
     }
   }
-  return WhileActive([&] {
+  RETURN_IF_ERROR(WhileActive([&] {
     RETURN_IF_ERROR(settle());
     return FireBefore(UINT64_MAX);
-  });
+  }));
+  for (const auto& [tables, step] : postponed_) RETURN_IF_ERROR(step());
+  return OkStatus();
+}
+
+bool StatementHooks::AfterWritersOf(std::span<const DescriptorId> tables, std::function<Status()> step) {
+  StatementHooks* outermost = nullptr;
+  const auto is_one = [&](const TableUse& use) { return use.table && std::ranges::count(tables, use.table->id()) > 0; };
+  for (StatementHooks* at = this; at != nullptr; at = at->outer_) {
+    const CompiledStatement& statement = at->compiled_;
+    if (statement.plan && !PlanOf(*statement.plan).read_only && std::ranges::any_of(statement.uses, is_one))
+      outermost = &at->owner_;
+  }
+  if (outermost != nullptr) outermost->postponed_.try_emplace({tables.begin(), tables.end()}, std::move(step));
+  return outermost != nullptr;
 }
 
 bool StatementHooks::Fires(const TriggerDescriptor& trigger, const TriggeredChange& change,
@@ -175,6 +189,9 @@ StatusOr<bool> StatementHooks::BeforeChange(const Table& table, std::span<const 
 
 Status StatementHooks::AfterChange(const Table& table, std::string_view key, std::span<const Datum> before,
                                    std::span<const Datum> after) {
+  if (std::ranges::count(state_.tables_in_job, table.id()) > 0)
+    return {Code::kFailedPrecondition, "55006",
+            "cannot change rows of \"" + table.name() + "\" while it is being altered"};
   if (!nested_changes_.empty() && nested_changes_.contains(std::string(key))) {
     return Status(Code::kFailedPrecondition, "27000",
                   std::string("tuple to be ") + (after.empty() ? "deleted" : "updated") +

@@ -51,6 +51,8 @@ class StatementHooks final : public RowHooks {
   Status HideLaterWrites();
   uint32_t own_writes_up_to() const { return env_ != nullptr ? env_->own_writes_up_to : 0; }
   bool IsExempt(Oid routine) const { return std::ranges::count(compiled_.routines.exempt, routine) > 0; }
+  // Runs `step` when the outermost statement that may write one of the tables has finished. False: there is none.
+  bool AfterWritersOf(std::span<const DescriptorId> tables, std::function<Status()> step);
   // The transaction has rolled back to the savepoint of that number.
   void OnRollback(uint64_t savepoint);
   // Of this statement and those around it.
@@ -98,6 +100,7 @@ class StatementHooks final : public RowHooks {
   std::map<std::pair<Oid, TriggerEvent>, size_t> queued_for_statement_;  // positions in queue_
   size_t fired_ = 0;                                                     // entries of queue_
   bool has_early_triggers_ = false;
+  std::map<std::vector<DescriptorId>, std::function<Status()>> postponed_;
 };
 
 bool IsEnabled(TriggerFiring firing, const Settings& settings);

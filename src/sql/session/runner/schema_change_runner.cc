@@ -34,6 +34,7 @@
 #include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/session/client_session.h"
+#include "orrery/sql/session/no_answer.h"
 #include "orrery/sql/session/replication_service.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "sql/session/definition_upgrader.h"
@@ -44,6 +45,7 @@
 #include "sql/session/portals/portal_set.h"
 #include "sql/session/routines/ddl_triggers.h"
 #include "sql/session/routines/routine_host.h"
+#include "sql/session/routines/statement_hooks.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/runner/restricted_operation.h"
 #include "sql/session/runner/session_foreign_keys.h"
@@ -94,6 +96,33 @@ class FaultSink final : public RowSink {  // of a validation
   Status CopyOut(std::string_view) override { return OkStatus(); }
   bool found = false;
   std::string detail;
+};
+
+// While it exists, the routines that a job calls read the changed tables as they were, and cannot write them.
+class TablesBeforeJob {
+ public:
+  TablesBeforeJob(SessionState& state, CatalogTxn& catalog, std::span<const CatalogTxn::RelationChange> changes)
+      : state_(state), catalog_(catalog), outer_(catalog.ShowEarlier({})) {
+    std::vector<TablePtr> tables = outer_;
+    for (const auto& [before, after] : changes)
+      if (before && after && !before->is_sequence()) tables.push_back(before);
+    Show(std::move(tables));
+  }
+  ~TablesBeforeJob() { Show(std::move(outer_)); }
+  TablesBeforeJob(const TablesBeforeJob&) = delete;
+  TablesBeforeJob& operator=(const TablesBeforeJob&) = delete;
+
+ private:
+  void Show(std::vector<TablePtr> tables) {
+    state_.tables_in_job.clear();
+    for (const TablePtr& table : tables) state_.tables_in_job.push_back(table->id());
+    catalog_.ShowEarlier(std::move(tables));
+    state_.routines->InvalidatePlans();
+  }
+
+  SessionState& state_;
+  CatalogTxn& catalog_;
+  std::vector<TablePtr> outer_;
 };
 
 bool RemovesName(const ParsedNode& node) {
@@ -256,6 +285,8 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
       if (tag != "REFRESH MATERIALIZED VIEW") tag = "SELECT " + std::to_string(count);
       continue;
     }
+    ASSIGN_OR_RETURN(const bool is_postponed, PostponeReindex(step->command));
+    if (is_postponed) return OkStatus();
     DdlResult result;
     RETURN_IF_ERROR(RunDdl(*step, sink, result));
     if (result.skipped) return OkStatus();
@@ -266,6 +297,32 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
       as_owner.emplace(state_, transaction_, *known, OwnerOf(steps.made->descriptor));
     }
   }
+}
+
+// REINDEX moves the rows to another storage ID, so it follows a statement that is writing them to the present one.
+StatusOr<bool> SchemaChangeRunner::PostponeReindex(const DdlCommand& command) {
+  if (state_.hooks == nullptr || !std::holds_alternative<ReindexCommand>(command)) return false;
+  const size_t savepoint = transaction_.savepoints.size();
+  controller_.PushSavepoint("");
+  DdlResult trial;  // finds the tables and checks privileges
+  Status status = catalog_.Get().RunDdl(state_.context, command, trial);
+  if (status.ok()) status = controller_.RollBackToSavepoint(savepoint);
+  controller_.ReleaseSavepoint(savepoint);
+  RETURN_IF_ERROR(status);
+  std::vector<DescriptorId> tables;
+  for (const TableJob& job : trial.jobs) tables.push_back(job.from->id());
+  return state_.hooks->AfterWritersOf(tables, [this, tables]() -> Status {
+    for (const DescriptorId id : tables) {
+      ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTableById(state_.context, id));
+      if (!use.table) continue;
+      const RestrictedOperation as_server(state_, transaction_, *roles_.known(), kRoleOid);
+      NoAnswer no_notices;
+      DdlResult result;
+      RETURN_IF_ERROR(
+          RunDdl({ReindexCommand{.table = {use.table->schema_name, use.table->name()}}}, no_notices, result));
+    }
+    return OkStatus();
+  });
 }
 
 Status SchemaChangeRunner::RunElements(const ParsedStatement& statement, ResultSink& sink) {
@@ -322,12 +379,14 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
   for (const auto& [before, after] : changes)
     if (!before && after->descriptor.temporary) RETURN_IF_ERROR(state_.CheckUnrestricted("create temporary table"));
   const bool rebuilds = std::holds_alternative<ReindexCommand>(ddl.command);
+  // A query that only reads continues in the storage that REINDEX has left.
+  if (!rebuilds || !state_.tables_in_job.empty()) RETURN_IF_ERROR(portal_set_.CheckNotInUse(changes));
   if (rebuilds) RETURN_IF_ERROR(CheckNoColdReindex(ddl_result));
   for (TableJob& job : ddl_result.jobs) {
     // Other rewrites keep the centroids.
     if (rebuilds || job.from->descriptor.storage == job.to->descriptor.storage)
       RETURN_IF_ERROR(ChooseCentroids(online_parts(), job));
-    RETURN_IF_ERROR(RunJob(job, rebuilds ? "REINDEX" : "CREATE INDEX"));
+    RETURN_IF_ERROR(RunJob(job, changes, rebuilds ? "REINDEX" : "CREATE INDEX"));
   }
   for (const BoundDdl::Validation& validation : ddl.validations) RETURN_IF_ERROR(Validate(validation));
   for (const DdlValidation& validation : ddl_result.validations) RETURN_IF_ERROR(Validate(validation));
@@ -355,7 +414,8 @@ Status SchemaChangeRunner::RunReplicationDdl(const ReplicationStatementPtr& stat
 
 // READ COMMITTED sees rows written outside the transaction from its next statement on, and commits after them. The
 // other levels keep their snapshot and write intents.
-Status SchemaChangeRunner::RunJob(const TableJob& job, std::string_view command) {
+Status SchemaChangeRunner::RunJob(const TableJob& job, std::span<const CatalogTxn::RelationChange> changes,
+                                  std::string_view command) {
   const bool beside = transaction_.isolation == kv::IsolationLevel::kReadCommitted;
   if (beside) transaction_.txn->BeginStatement();
   RETURN_IF_ERROR(names_.Refresh());  // CREATE DATABASE has copied the routines that indexes call
@@ -371,10 +431,12 @@ Status SchemaChangeRunner::RunJob(const TableJob& job, std::string_view command)
                            : transaction_.statements_run == 1 ? JobWrites::kAllBeside
                                                               : JobWrites::kBeside;
   const uint64_t table = job.to->id().value();
+  std::optional<TablesBeforeJob> earlier(std::in_place, state_, catalog_.Get(), changes);
   const Status status = RunTableJob(state_.context, job, plan, env, writes, [&](const JobProgress& p) {
     state_.slot->activity().SetIndexProgress(
         IndexProgressRow{table, p.index.value(), command, p.writes, p.rows_total, p.rows_done});
   });
+  earlier.reset();
   state_.slot->activity().SetIndexProgress(std::nullopt);
   RETURN_IF_ERROR(status);
   return catalog_.Get().NoteRowsBeside(state_.context, *job.to);

@@ -66,7 +66,8 @@ class SchemaChangeRunner {
   // BEGIN ATOMIC bodies are stored by name. Fails if the change breaks one, because its dump could not be restored.
   Status KeepingStandardBodies(absl::FunctionRef<Status()> change);
   Status RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResult& ddl_result);
-  Status RunJob(const TableJob& job, std::string_view command);
+  Status RunJob(const TableJob& job, std::span<const CatalogTxn::RelationChange> changes, std::string_view command);
+  StatusOr<bool> PostponeReindex(const DdlCommand& command);
   // Checks existing rows. The query's first row is a violation, and holds the error's DETAIL or NULL.
   Status Validate(const BoundDdl::Validation& validation);
   Status FillTable(const BoundStatement& rows, const RoutineUses& uses, std::span<const Datum> values, ResultSink& sink,
