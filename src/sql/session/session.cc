@@ -248,13 +248,15 @@ StatusOr<Progress> Session::Query(const runtime::Context&, std::string_view text
 void Session::StartTimeouts() {
   const Settings::Hot& hot = state_.settings.hot();
   state_.context = *request_context_;
-  if (hot.statement_timeout > Duration::zero()) state_.context = state_.context.WithTimeout(hot.statement_timeout);
   transaction_deadline_ = transaction_.deadline;
   if (hot.transaction_timeout > Duration::zero() && transaction_.state() == SessionTransaction::State::kNone) {
     transaction_deadline_ = state_.runtime.clock().MonoNow() + hot.transaction_timeout;
   }
   if (transaction_deadline_ != MonoTime::Infinite())
     state_.context = state_.context.WithDeadline(transaction_deadline_);
+  state_.untimed_context.reset();
+  if (hot.statement_timeout > Duration::zero())
+    state_.untimed_context = std::exchange(state_.context, state_.context.WithTimeout(hot.statement_timeout));
 }
 
 // The statements of a Query message, from where it stopped. They are one implicit transaction.

@@ -53,6 +53,7 @@ struct SessionState {
   const std::shared_ptr<CancelSlot> slot;
   orrery::runtime::Runtime& runtime;
   orrery::runtime::Context context;  // of the current request
+  std::optional<orrery::runtime::Context> untimed_context;  // the same without statement_timeout, if that is set
   const std::unique_ptr<orrery::runtime::Random> random;
   const std::string database;
   const bool is_node;    // the client is the node itself

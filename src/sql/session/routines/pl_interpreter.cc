@@ -42,6 +42,15 @@ const PlBranch* FindHandler(const PlStatement& block, std::string_view sqlstate)
   return nullptr;
 }
 
+// As in PostgreSQL, statement_timeout fires once, and WHEN query_canceled catches it.
+Status CatchTimeout(SessionState& state, const PlStatement& block, Status error) {
+  if (error.code() != Code::kDeadlineExceeded || error.sqlstate() != "57014" ||
+      FindHandler(block, "57014") == nullptr || !state.untimed_context || !state.untimed_context->Check().ok())
+    return error;
+  state.context = *state.untimed_context;
+  return {Code::kAborted, "57014", "canceling statement due to statement timeout"};
+}
+
 // By the name of an option of RAISE or an item of GET STACKED DIAGNOSTICS.
 std::string& ErrorField(ErrorFields& fields, std::string_view name) {
   if (name.ends_with("detail")) return fields.detail;
@@ -172,7 +181,7 @@ Status PlInterpreter::Block(const PlStatement& block) {
     RETURN_IF_ERROR(Statements(block.body));
   } else {
     ASSIGN_OR_RETURN(const size_t savepoint, sql_.BeginBlock());
-    const Status error = ToSqlError(Statements(block.body));
+    const Status error = CatchTimeout(sql_.parts().state, block, ToSqlError(Statements(block.body)));
     const PlBranch* const handler = !error.ok() && MayBeCaught(error) ? FindHandler(block, error.sqlstate()) : nullptr;
     const Status status = handler != nullptr ? sql_.RollBackBlock(savepoint) : error;
     sql_.parts().controller.ReleaseSavepoint(savepoint);
