@@ -6,6 +6,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "orrery/runtime/sync.h"
@@ -19,6 +20,7 @@ struct RoutineCall {
   const RoutineSet* set = nullptr;
   RoutinePtr routine;
   std::vector<Oid> types;          // of all parameters
+  uint32_t collation = 0;          // of the arguments, which parameters and variables take
   std::vector<RowColumn> outputs;  // the OUT parameters, if they form a row
   Function scalar;                 // takes the input parameters; also for an aggregate
   // For FROM and for sets. If the result is a record without OUT parameters, the packed column definitions follow the
@@ -36,7 +38,7 @@ class RoutineInstances {
   explicit RoutineInstances(const RoutineSet& set) : set_(set) {}
   // `inputs` has the actual type of each input parameter.
   StatusOr<const RoutineCall*> Get(const FunctionCatalog& functions, const RoutinePtr& routine,
-                                   std::span<const Oid> inputs);
+                                   std::span<const Oid> inputs, uint32_t collation = 0);
   // A built-in or user-defined function, by OID.
   StatusOr<const Function*> GetFunction(const FunctionCatalog& functions, Oid function, std::span<const Oid> inputs);
 
@@ -45,7 +47,7 @@ class RoutineInstances {
 
   const RoutineSet& set_;
   runtime::Mutex mutex_{"routine_instances"};
-  std::map<std::pair<Oid, std::vector<Oid>>, std::unique_ptr<RoutineCall>> calls_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::tuple<Oid, std::vector<Oid>, uint32_t>, std::unique_ptr<RoutineCall>> calls_ ABSL_GUARDED_BY(mutex_);
 };
 
 // `functions` with the routines, and with the casts of that database.

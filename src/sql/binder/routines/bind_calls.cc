@@ -158,7 +158,8 @@ StatusOr<ExpressionBinder::BoundCall> ExpressionBinder::ResolveCall(const Parsed
   ASSIGN_OR_RETURN(out.args, std::move(inputs));
   std::vector<Oid> types;
   for (const ExprPtr& arg : out.args) types.push_back(arg->type.oid);
-  ASSIGN_OR_RETURN(out.call, resolver.Instantiate(choice->routine, types));
+  ASSIGN_OR_RETURN(out.call, resolver.Instantiate(choice->routine, types,
+                                                  collations_.MergedCollation(out.args) & ~kExplicitCollation));
   for (size_t i = 0; i < types.size(); ++i) {
     ASSIGN_OR_RETURN(out.args[i],
                      coercer_.Coerce(out.args[i], {out.call->scalar.arguments[i]}, CastContext::kAssignment));

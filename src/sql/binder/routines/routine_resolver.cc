@@ -173,10 +173,10 @@ StatusOr<ResolvedOperator> RoutineResolver::ChooseOperator(std::span<const std::
   return ResolvedOperator{&op, op.left, op.right, op.result};
 }
 
-StatusOr<const RoutineCall*> RoutineResolver::Instantiate(const RoutinePtr& routine,
-                                                          std::span<const Oid> inputs) const {
+StatusOr<const RoutineCall*> RoutineResolver::Instantiate(const RoutinePtr& routine, std::span<const Oid> inputs,
+                                                          uint32_t collation) const {
   ASSIGN_OR_RETURN(const RoutineCall* const call,
-                   routines()->instances().Get(context_.options().functions, routine, inputs));
+                   routines()->instances().Get(context_.options().functions, routine, inputs, collation));
   CatalogResolver catalog(context_);
   for (const Oid type : call->types) RETURN_IF_ERROR(catalog.UseRowType(type));
   RETURN_IF_ERROR(catalog.UseRowType(call->scalar.result));

@@ -39,7 +39,8 @@ class RoutineResolver {
                                  const CallShape& call) const;
   // Built-in or user-defined.
   StatusOr<ResolvedOperator> ChooseOperator(std::span<const std::string> name, Oid left, Oid right) const;
-  StatusOr<const RoutineCall*> Instantiate(const RoutinePtr& routine, std::span<const Oid> inputs) const;
+  StatusOr<const RoutineCall*> Instantiate(const RoutinePtr& routine, std::span<const Oid> inputs,
+                                           uint32_t collation = 0) const;
 
  private:
   BindContext& context_;

@@ -128,14 +128,14 @@ void DescribeCall(Oid result, RoutineCall& call) {
 }  // namespace
 
 StatusOr<const RoutineCall*> RoutineInstances::Get(const FunctionCatalog& functions, const RoutinePtr& routine,
-                                                   std::span<const Oid> inputs) {
+                                                   std::span<const Oid> inputs, uint32_t collation) {
   std::vector<Oid> types;
   for (const RoutineParameter& parameter : routine->parameters) types.push_back(parameter.type);
   types.insert(types.end(), {routine->state_type, routine->result});
   const std::vector<Oid> declared = routine->InputTypes();
   if (declared.size() != inputs.size()) return InternalError("a routine is called with the wrong number of arguments");
   RETURN_IF_ERROR(ResolvePolymorphicTypes(functions, declared, inputs, types));
-  const auto key = std::pair(routine->id, types);
+  const auto key = std::tuple(routine->id, types, collation);
   {
     runtime::MutexLock lock(mutex_);
     if (const auto found = calls_.find(key); found != calls_.end()) return found->second.get();
@@ -143,6 +143,7 @@ StatusOr<const RoutineCall*> RoutineInstances::Get(const FunctionCatalog& functi
   auto call = std::make_unique<RoutineCall>();
   call->set = &set_;
   call->routine = routine;
+  call->collation = collation;
   call->types.assign(types.begin(), types.end() - 2);
   DescribeCall(types.back(), *call);
   RETURN_IF_ERROR(Complete(functions, types[types.size() - 2], *call));

@@ -107,7 +107,7 @@ StatusOr<Type> PlFrame::DeclaredType(int number) {
 Status PlFrame::Declare(int number) {
   const PlVariable& variable = code_.program.variables[number];
   ASSIGN_OR_RETURN(const Type type, DeclaredType(number));
-  variables_[number] = values_.Null(type);
+  variables_[number] = values_.Null(code_.Collated(type));
   if (variable.cursor_query != kPlNone) variables_[number].scalar = Datum::Bytes(variable.name);
   if (variable.default_value != kPlNone) return AssignResultOf({number}, variable.default_value);
   return BaseTypeOf(type.oid) == type.oid ? OkStatus()

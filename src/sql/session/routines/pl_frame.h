@@ -31,6 +31,13 @@ struct PlCode {
   const PlProgram program;
   std::string signature;           // as the context of an error shows it
   PlBudget budget;                 // holds the charge for the program
+  uint32_t collation = 0;          // RoutineCall::collation
+
+  Type Collated(Type type) const {
+    const TypeInfo* const info = collation != 0 ? FindType(type.oid) : nullptr;
+    if (info != nullptr && info->has_collation) type.collation = collation;
+    return type;
+  }
   std::vector<Site> sites;         // for each query
   std::vector<Declared> declared;  // for each variable
 };

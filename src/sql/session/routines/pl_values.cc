@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/row_types.h"
+#include "orrery/sql/types/collation.h"
 
 namespace orrery::sql {
 
@@ -36,7 +37,8 @@ int RowShape::Find(std::string_view name) const {
 RowShapePtr ShapeOfResult(std::span<const ResultColumn> columns) {
   auto shape = std::make_shared<RowShape>();
   for (const ResultColumn& column : columns)
-    shape->columns.push_back({column.name, {column.type.oid, column.type.typmod}});
+    shape->columns.push_back(
+        {column.name, {column.type.oid, column.type.typmod, column.type.collation & ~kExplicitCollation}});
   return shape;
 }
 

@@ -261,10 +261,12 @@ class RoutineRunner final : public RoutineHost {
     if (!trigger.when_sql.empty()) {
       ASSIGN_OR_RETURN(entry->condition, NewCondition(call));
     }
-    entry->shape = values_.ShapeOf(KnowRowType(table));
+    const auto shape = std::make_shared<RowShape>(*values_.ShapeOf(KnowRowType(table)));
+    entry->shape = shape;
     for (const size_t position : entry->shape->positions) {
       const int ordinal = table.OrdinalOfId(uint32_t(position + 1));
       if (ordinal < 0) return InternalError("the row type of " + table.name() + " is not that of the table");
+      shape->columns[entry->ordinals.size()].type.collation = table.columns()[size_t(ordinal)].full_type().collation;
       entry->ordinals.push_back(size_t(ordinal));
     }
     Array arguments{oid::kText, {{int32_t(trigger.arguments.size()), 0}}, {}};
@@ -323,6 +325,7 @@ class RoutineRunner final : public RoutineHost {
       const auto added = std::make_shared<Entry>();
       added->owner = call.set->shared_from_this();
       ASSIGN_OR_RETURN(added->code, NewCode(call.routine));
+      added->code->collation = call.collation;
       if (!call.outputs.empty()) added->shape = std::make_shared<RowShape>(RowShape{oid::kRecord, call.outputs, {}});
       entry = entries_[&call] = added;
     }
@@ -333,7 +336,8 @@ class RoutineRunner final : public RoutineHost {
     for (size_t i = 0, next = 0; i < routine.parameters.size(); ++i) {
       const bool is_input = routine.parameters[i].is_input();
       if (!is_input && is_sql) continue;
-      ASSIGN_OR_RETURN(frame.variable(variable), values_.Unpack(is_input ? args[next++] : Datum(), {call.types[i]}));
+      ASSIGN_OR_RETURN(frame.variable(variable),
+                       values_.Unpack(is_input ? args[next++] : Datum(), entry->code->Collated({call.types[i]})));
       RETURN_IF_ERROR(frame.Charge(variable++));
     }
     if (!is_sql) frame.variable(variable + 1) = values_.Null({caller.result});  // $0
