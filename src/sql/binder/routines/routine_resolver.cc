@@ -47,6 +47,21 @@ RoutineChoice MatchArguments(const RoutinePtr& routine, const CallShape& call) {
   return out;
 }
 
+// A routine in a schema that the search path names before pg_catalog replaces a built-in one of the same signature.
+void HideBuiltIns(CatalogReader& catalog, const std::vector<RoutinePtr>& visible, const CallShape& call,
+                  std::vector<std::vector<Oid>>& built_in) {
+  if (built_in.empty()) return;
+  const std::vector<std::string> path = catalog.SearchPath();
+  const auto system = std::ranges::find(path, "pg_catalog");
+  for (auto schema = path.begin(); system != path.end() && schema != system; ++schema) {
+    for (const RoutinePtr& routine : visible) {
+      if (routine->schema != catalog.FindSchema(*schema)) continue;
+      if (const RoutineChoice choice = MatchArguments(routine, call); choice.routine)
+        std::erase(built_in, choice.types);
+    }
+  }
+}
+
 // `signatures` are the built-in ones. A signature hides an equal one later on the search path.
 StatusOr<RoutineChoice> ChooseAmong(const FunctionCatalog& functions, std::vector<std::vector<Oid>> signatures,
                                     const std::vector<RoutinePtr>& visible, const CallShape& call,
@@ -136,6 +151,7 @@ StatusOr<RoutineChoice> RoutineResolver::Choose(std::span<const std::string> nam
   const FunctionCatalog& functions = context_.options().functions;
   std::vector<std::vector<Oid>> built_in;
   if (name.size() == 1 && call.names.empty()) built_in = BuiltInSignatures(functions, name[0], call.types.size());
+  HideBuiltIns(context_.options().catalog, visible, call, built_in);
   return ChooseAmong(functions, std::move(built_in), visible, call, [&] {
     const std::string kind = call.with_outputs ? "procedure" : "function";
     return context_.Error("42725", kind + " " + CallText(name, call) + " is not unique")
@@ -154,6 +170,7 @@ StatusOr<ResolvedOperator> RoutineResolver::ChooseOperator(std::span<const std::
   for (const Operator* const op : functions.OperatorOverloads(name.size() == 1 ? name[0] : "")) {
     if ((op->left == oid::kInvalid) == (left == oid::kInvalid)) built_in.push_back(operands(op->left, op->right));
   }
+  HideBuiltIns(context_.options().catalog, visible, {operands(left, right)}, built_in);
   // An unknown literal is first assumed to have the type of the other operand.
   const std::vector<Oid> assumed =
       operands(left == oid::kUnknown ? right : left, right == oid::kUnknown ? left : right);
