@@ -81,9 +81,10 @@ Status PrivilegeChecks::CheckMayUseTypes(const runtime::Context& context, const 
 StatusOr<std::optional<Grants>> PrivilegeChecks::FirstGrants(const Access& access, RoleId owner, ObjectKind object,
                                                              DescriptorId schema) {
   using Kind = DefaultGrants::Kind;
-  const Kind kind = object == ObjectKind::kSequence ? Kind::kSequences
-                    : object == ObjectKind::kType   ? Kind::kTypes
-                                                    : Kind::kTables;
+  const Kind kind = object == ObjectKind::kSequence   ? Kind::kSequences
+                    : object == ObjectKind::kType     ? Kind::kTypes
+                    : object == ObjectKind::kFunction ? Kind::kFunctions
+                                                      : Kind::kTables;
   const std::vector<Grant> built_in = GrantsInForce(object, owner, std::nullopt);
   std::vector<Grant> grants = built_in;
   for (const DefaultGrants& d : access.descriptor().defaults)
