@@ -29,16 +29,13 @@ const std::vector<std::string>& SettingsIn(const RoleDescriptor& role, Descripto
 struct DefaultGrants {
   enum class Kind : uint8_t { kTables = 0, kSequences = 1, kFunctions = 2, kTypes = 3, kSchemas = 4 };
   RoleId role = 0;
-  DescriptorId schema;  // zero: in all
+  // Without IN SCHEMA, the database's id. Zero in a rule of an earlier release, which applies to every database.
+  DescriptorId schema;
   Kind kind = Kind::kTables;
   Grants grants;
-  template <class V>
-  void Visit(V& v) {
-    v(1, role);
-    v(2, schema);
-    v(3, kind);
-    v(4, grants);
-  }
+
+  bool CoversDatabase(DescriptorId database) const { return !schema || schema == database; }
+  template <class V> void Visit(V& v) { v(1, role); v(2, schema); v(3, kind); v(4, grants); }
 };
 // GRANT and REVOKE on what is there by itself. Types that users make have theirs in TypeDescriptor.
 struct BuiltInGrants {

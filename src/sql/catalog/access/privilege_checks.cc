@@ -79,7 +79,7 @@ Status PrivilegeChecks::CheckMayUseTypes(const runtime::Context& context, const 
 }
 
 StatusOr<std::optional<Grants>> PrivilegeChecks::FirstGrants(const Access& access, RoleId owner, ObjectKind object,
-                                                             DescriptorId schema) {
+                                                             DescriptorId schema) const {
   using Kind = DefaultGrants::Kind;
   const Kind kind = object == ObjectKind::kSequence   ? Kind::kSequences
                     : object == ObjectKind::kType     ? Kind::kTypes
@@ -88,7 +88,7 @@ StatusOr<std::optional<Grants>> PrivilegeChecks::FirstGrants(const Access& acces
   const std::vector<Grant> built_in = GrantsInForce(object, owner, std::nullopt);
   std::vector<Grant> grants = built_in;
   for (const DefaultGrants& d : access.descriptor().defaults)
-    if (d.role == owner && d.kind == kind && !d.schema) grants = d.grants.list;
+    if (d.role == owner && d.kind == kind && d.CoversDatabase(scope_.database())) grants = d.grants.list;
   for (const DefaultGrants& d : access.descriptor().defaults) {
     if (d.role != owner || d.kind != kind || d.schema != schema || !d.schema) continue;
     for (const Grant& grant : d.grants.list) {

@@ -37,8 +37,8 @@ class PrivilegeChecks {
   // Checks USAGE on the types of the columns that are new or retyped in `after`.
   Status CheckMayUseTypes(const runtime::Context& context, const TableDescriptor* before, const TableDescriptor& after);
   // The privileges of a new object according to its owner's default privileges; absent if they are the built-in ones.
-  static StatusOr<std::optional<Grants>> FirstGrants(const Access& access, RoleId owner, ObjectKind object,
-                                                     DescriptorId schema);
+  StatusOr<std::optional<Grants>> FirstGrants(const Access& access, RoleId owner, ObjectKind object,
+                                              DescriptorId schema) const;
   Status GiveOwner(const runtime::Context& context, RoleId owner, TableDescriptor& relation);
   // 3D000 if the database does not exist, 42501 unless the current role owns it.
   StatusOr<const DatabaseDescriptor*> FindOwnDatabase(const Access& access, const std::string& name) const;

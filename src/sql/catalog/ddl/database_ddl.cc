@@ -187,6 +187,10 @@ Status DatabaseDdl::Run(const CreateDatabase& command) {
     if (const auto copied = schemas.find(extension.schema); copied != schemas.end()) extension.schema = copied->second;
     after.extensions.push_back(std::move(extension));
   }
+  for (const DefaultGrants& rule : access->descriptor().defaults) {
+    if (rule.schema != from->id && !schemas.contains(rule.schema)) continue;
+    after.defaults.emplace_back(rule).schema = rule.schema == from->id ? id : schemas.at(rule.schema);
+  }
   for (BuiltInGrants built_in : access->descriptor().built_ins) {  // the new database has the highest number
     if (built_in.database != from->id) continue;
     built_in.database = id;
@@ -282,7 +286,7 @@ Status DatabaseDdl::Run(const DropDatabase& command) {
   AccessDescriptor after = access->descriptor();
   std::erase_if(after.databases, [&](const DatabaseDescriptor& d) { return d.id == database->id; });
   std::erase_if(after.schemas, [&](const SchemaDescriptor& s) { return is_its(s.schema); });
-  std::erase_if(after.defaults, [&](const DefaultGrants& d) { return is_its(d.schema); });
+  std::erase_if(after.defaults, [&](const DefaultGrants& d) { return d.schema == database->id || is_its(d.schema); });
   std::erase_if(after.collations, [&](const CollationDescriptor& c) { return is_its(c.schema); });
   std::erase_if(after.extensions, [&](const ExtensionDescriptor& e) { return e.database == database->id; });
   std::erase_if(after.publications, [&](const PublicationDescriptor& p) { return p.database == database->id; });

@@ -67,6 +67,22 @@ bool SameGrants(std::vector<Grant> a, std::vector<Grant> b) {
   return a == b;
 }
 
+// Replaces a rule for all databases with one for each, so that one of them can change.
+void DivideByDatabase(const Access& access, RoleId role, DefaultGrants::Kind kind, std::vector<DefaultGrants>& rules) {
+  const auto shared = std::ranges::find_if(
+      rules, [&](const DefaultGrants& d) { return d.role == role && d.kind == kind && !d.schema; });
+  if (shared == rules.end()) return;
+  const Grants grants = shared->grants;
+  rules.erase(shared);
+  for (const DatabaseDescriptor& database : access.databases()) {
+    const auto is_own = [&](const DefaultGrants& d) {
+      return d.role == role && d.kind == kind && d.schema == database.id;
+    };
+    if (!database.refuses_connections && std::ranges::none_of(rules, is_own))
+      rules.push_back({role, database.id, kind, grants});
+  }
+}
+
 }  // namespace
 
 StatusOr<GrantDdl::Change> GrantDdl::Read(const GrantPrivileges& statement, ObjectKind kind) const {
@@ -332,8 +348,10 @@ Status GrantDdl::Run(const ChangeDefaultPrivileges& statement) {
   RETURN_IF_ERROR(AccessWriter(ddl_).ChangeAccess([&](AccessDescriptor& after) {
     for (const RoleId role : roles) {
       for (const DescriptorId schema : schemas) {
+        if (!schema) DivideByDatabase(ddl_.schemas.Names(), role, kind, after.defaults);
+        const DescriptorId scope = schema ? schema : ddl_.scope.database();
         auto found = std::find_if(after.defaults.begin(), after.defaults.end(), [&](const DefaultGrants& d) {
-          return d.role == role && d.schema == schema && d.kind == kind;
+          return d.role == role && d.schema == scope && d.kind == kind;
         });
         const std::vector<Grant> built_in = schema ? std::vector<Grant>() : GrantsInForce(object, role, std::nullopt);
         std::vector<Grant> grants = found == after.defaults.end() ? built_in : found->grants.list;
@@ -351,7 +369,7 @@ Status GrantDdl::Run(const ChangeDefaultPrivileges& statement) {
         }
         if (!status.ok()) return;
         if (found != after.defaults.end()) after.defaults.erase(found);
-        if (!SameGrants(grants, built_in)) after.defaults.push_back({role, schema, kind, Grants{std::move(grants)}});
+        if (!SameGrants(grants, built_in)) after.defaults.push_back({role, scope, kind, Grants{std::move(grants)}});
       }
     }
   }));

@@ -391,9 +391,12 @@ void RoleChanges::DropRights(RoleId role) {
     if (IsHere(schema.schema)) RemoveGrantee(schema.grants, schema.owner, role);
   for (BuiltInGrants& built_in : descriptor.built_ins)
     if (built_in.database == actor_.database) RemoveGrantee(built_in.grants, kRoleOid, role);
-  std::erase_if(descriptor.defaults, [&](const DefaultGrants& defaults) { return defaults.role == role; });
-  for (DefaultGrants& defaults : descriptor.defaults)
-    std::erase_if(defaults.grants.list, [&](const sql::Grant& grant) { return grant.grantee == role; });
+  const auto is_here = [&](const DefaultGrants& rule) {
+    return rule.CoversDatabase(actor_.database) || (!access_->FindDatabase(rule.schema) && IsHere(rule.schema));
+  };
+  std::erase_if(descriptor.defaults, [&](const DefaultGrants& rule) { return rule.role == role && is_here(rule); });
+  for (DefaultGrants& rule : descriptor.defaults)
+    std::erase_if(rule.grants.list, [&](const sql::Grant& grant) { return grant.grantee == role && is_here(rule); });
   std::vector<TypeDescriptor> types = access_->types();
   for (TypeDescriptor& type : types) {
     if (!IsHere(type.schema) || !HasGrantee(type.grants, role)) continue;
@@ -509,7 +512,9 @@ std::vector<std::string> RoleChanges::DependentsOf(RoleId role, const std::vecto
                        access_->NameOf(defaults.role);
     const SchemaDescriptor* const schema = access_->FindSchema(defaults.schema);
     if (schema != nullptr) what += " in schema " + schema->name;
-    if (defaults.role == role) out.push_back("owner of " + what);
+    const DescriptorId home = schema != nullptr ? schema->database : defaults.schema;
+    if (home && home != actor_.database) elsewhere[home] += defaults.role == role || HasGrantee(defaults.grants, role);
+    else if (defaults.role == role) out.push_back("owner of " + what);
     else if (HasGrantee(defaults.grants, role)) out.push_back("privileges for " + what);
   }
   for (const auto& [id, count] : elsewhere) {

@@ -79,7 +79,8 @@ Status SchemaDdl::Run(const CreateSchema& command) {
   SchemaDescriptor schema{.schema = {}, .owner = owner, .grants = {}, .name = name, .database = ddl_.scope.database()};
   ASSIGN_OR_RETURN(schema.schema, ddl_.scope.NewId(ddl_.context));
   for (const DefaultGrants& d : access->descriptor().defaults)
-    if (d.role == owner && d.kind == DefaultGrants::Kind::kSchemas) schema.grants = d.grants;
+    if (d.role == owner && d.kind == DefaultGrants::Kind::kSchemas && d.CoversDatabase(schema.database))
+      schema.grants = d.grants;
   kv::Batch write;
   write.Put(NamespaceKey(schema.database, name), wire::Encode(NamespaceRecord{schema.schema, {}}));
   RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, write));

@@ -188,7 +188,7 @@ Status TypeDdl::Create(const ParsedTypeName& name) {
   for (const TypeAttribute& attribute : type.attributes)
     RETURN_IF_ERROR(ddl_.privileges.CheckMayUseType(ddl_.context, attribute.type));
   ASSIGN_OR_RETURN(type.grants,
-                   PrivilegeChecks::FirstGrants(*access_, ddl_.scope.role(), ObjectKind::kType, type.schema));
+                   ddl_.privileges.FirstGrants(*access_, ddl_.scope.role(), ObjectKind::kType, type.schema));
   types_.push_back(std::move(type));
   changes_ = true;
   return OkStatus();

@@ -117,6 +117,15 @@ Status DatabaseRestore::MakeDatabase() {
     if (const auto copied = schemas.find(extension.schema); copied != schemas.end()) extension.schema = copied->second;
     after.extensions.push_back(std::move(extension));
   }
+  for (const DefaultGrants& rule : backup_.access->descriptor().defaults) {
+    if (rule.schema != source->id && !schemas.contains(rule.schema)) continue;
+    const RoleDescriptor* const role = access->Find(backup_.access->NameOf(rule.role));
+    std::optional<Grants> grants = rule.grants;
+    rights.SettleGrants(grants);
+    if (role != nullptr && grants)
+      after.defaults.push_back(
+          {role->id, rule.schema == source->id ? made.id : schemas.at(rule.schema), rule.kind, *grants});
+  }
   for (BuiltInGrants built_in : backup_.access->descriptor().built_ins) {
     if (built_in.database != source->id) continue;
     built_in.database = made.id;

@@ -58,7 +58,7 @@ class RoutineDdl {
       ASSIGN_OR_RETURN(const DescriptorId id, ddl_.scope.NewId(ddl_.context, 1));
       made.id = Oid(id.value());
       if (made.is_callable()) {
-        ASSIGN_OR_RETURN(made.grants, PrivilegeChecks::FirstGrants(access_, role_, ObjectKind::kFunction, made.schema));
+        ASSIGN_OR_RETURN(made.grants, ddl_.privileges.FirstGrants(access_, role_, ObjectKind::kFunction, made.schema));
       }
     }
     return RoutineWriter(ddl_).Put(std::move(made));

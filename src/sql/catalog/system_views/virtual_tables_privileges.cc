@@ -149,9 +149,11 @@ void DefaultAcl(const CatalogView& view, std::vector<Row>& rows) {
   Oid oid = kHashedOids;
   for (const DefaultGrants& d : view.access->descriptor().defaults) {
     const SchemaDescriptor* const schema = d.schema ? view.access->FindSchema(d.schema) : nullptr;
-    if (schema != nullptr && schema->database && schema->database != view.database) continue;
-    rows.push_back({Datum::Int(oid++), Datum::Int(d.role), Datum::Int(int64_t(d.schema.value())),
-                    Char(kKinds[size_t(d.kind)]), GrantItems(d.grants.list)});
+    if (schema != nullptr ? schema->database && schema->database != view.database : !d.CoversDatabase(view.database))
+      continue;
+    rows.push_back({Datum::Int(oid++), Datum::Int(d.role),
+                    Datum::Int(schema != nullptr ? int64_t(d.schema.value()) : 0), Char(kKinds[size_t(d.kind)]),
+                    GrantItems(d.grants.list)});
   }
 }
 
