@@ -91,6 +91,22 @@ Status CheckOwners(const RoleChanges& changes, const std::vector<RoleId>& roles,
   return OkStatus();
 }
 
+// As ALTER SCHEMA and ALTER DATABASE require.
+Status CheckMayGiveSchemas(const Access& access, const DdlContext& ddl, const std::vector<RoleId>& owners) {
+  const RoleId role = ddl.scope.role();
+  if (access.IsSuperuser(role)) return OkStatus();
+  for (const SchemaDescriptor& schema : access.descriptor().schemas) {
+    if (schema.database == ddl.scope.database() && std::ranges::count(owners, schema.owner) > 0 &&
+        (DatabasePrivileges(access, role, schema.database).held & privilege::kCreate) == 0)
+      return PermissionDenied("database", access.FindDatabase(schema.database)->name);
+  }
+  for (const DatabaseDescriptor& database : access.databases()) {
+    if (std::ranges::count(owners, database.owner) > 0 && !(access.Find(role) && access.Find(role)->create_database))
+      return {Code::kPermissionDenied, "42501", "permission denied to change owner of database"};
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 Status RoleDdl::DropRoles(const std::vector<RoleId>& roles, RoleChanges& changes) {
@@ -196,6 +212,7 @@ Status RoleDdl::Run(const RoleStatementPtr& statement) {
     constexpr std::string_view kDenied = "permission denied to reassign objects";
     RETURN_IF_ERROR(CheckOwners(changes, from, kDenied, "reassign ownership of"));
     if (!changes.access()->Inherits(ddl_.scope.role(), to)) return {Code::kPermissionDenied, "42501", kDenied};
+    RETURN_IF_ERROR(CheckMayGiveSchemas(*before, ddl_, from));
     RETURN_IF_ERROR(Reassign(from, to));
     for (const RoleId role : from) changes.GiveSchemas(role, to);
   } else if (std::holds_alternative<sql::DropOwned>(action)) {

@@ -153,6 +153,7 @@ class DescendantAlterer {
   Status operator()(AddColumnCommand action) const {
     if (before_.FindColumn(action.column.name) >= 0) return OkStatus();  // IF NOT EXISTS
     if (const int ordinal = child_.FindColumn(action.column.name); ordinal >= 0) {
+      RETURN_IF_ERROR(ddl_.privileges.CheckOwner(ddl_.context, *child_.table));  // the parent would show its values
       const std::string& name = child_.descriptor.name;
       if (child_.descriptor.columns[size_t(ordinal)].full_type() != action.column.full_type())
         return HierarchyError(
@@ -181,7 +182,13 @@ class DescendantAlterer {
     RETURN_IF_ERROR(CheckNotPartitionKey(child_.descriptor, action.name, "drop"));
     return Apply(action);
   }
-  Status operator()(const DropConstraintCommand&) const {
+  Status operator()(const AddCheckCommand& action) const {
+    return action.check.no_inherit ? OkStatus() : ddl_.privileges.CheckOwner(ddl_.context, *child_.table);
+  }
+  Status operator()(const DropConstraintCommand& action) const {
+    const auto check = std::ranges::find(before_.descriptor.checks, action.name, &CheckDescriptor::name);
+    if (check != before_.descriptor.checks.end() && !check->no_inherit)
+      RETURN_IF_ERROR(ddl_.privileges.CheckOwner(ddl_.context, *child_.table));
     ASSIGN_OR_RETURN(const std::vector<TablePtr> parents, LoadParents(ddl_, child_.descriptor));
     if (only_ && !child_.descriptor.is_partition) AdoptInheritedParts(child_.descriptor, parents);
     return OkStatus();
@@ -247,7 +254,9 @@ StatusOr<std::vector<TablePtr>> RenamedDescendants(const DdlContext& ddl, const 
   if (command.table.only && !table->descriptor.children.empty())
     return HierarchyError("inherited column \"" + command.column + "\" must be renamed in child tables too");
   RETURN_IF_ERROR(CheckColumnIsOwn(ddl, table, command.column, "rename"));
-  return LoadDescendants(ddl, table);
+  ASSIGN_OR_RETURN(std::vector<TablePtr> descendants, LoadDescendants(ddl, table));
+  for (const TablePtr& child : descendants) RETURN_IF_ERROR(ddl.privileges.CheckOwner(ddl.context, *child));
+  return descendants;
 }
 
 }  // namespace orrery::sql

@@ -6,6 +6,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "sql/catalog/access/privilege_checks.h"
 #include "sql/catalog/ddl/ddl_context.h"
+#include "sql/catalog/partitions/inherited_parts.h"
 #include "sql/catalog/routines/routine_ddl.h"
 #include "sql/catalog/txn/catalog_scope.h"
 #include "sql/catalog/txn/descriptor_changes.h"
@@ -25,6 +26,11 @@ class TriggerDdl {
 
   Status Create(const CreateTrigger& create, TriggerDescriptor trigger) {
     RETURN_IF_ERROR(ddl_.privileges.CheckTable(ddl_.context, *table_, privilege::kTrigger));
+    if (trigger.for_each_row && table_->descriptor.is_partitioned()) {  // each partition gets a copy
+      ASSIGN_OR_RETURN(const std::vector<TablePtr> partitions, LoadDescendants(ddl_, table_));
+      for (const TablePtr& partition : partitions)
+        RETURN_IF_ERROR(ddl_.privileges.CheckTable(ddl_.context, *partition, privilege::kTrigger));
+    }
     if (FunctionPrivileges(access_, ddl_.scope.role(), ddl_.scope.database(), trigger.function).held == 0)
       return PermissionDenied("function", create.function.back());
     if (TriggerDescriptor* const old = Find(trigger.name)) {
