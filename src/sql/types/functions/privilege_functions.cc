@@ -7,9 +7,12 @@
 #include "orrery/sql/types/catalog_info.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/evaluators.h"
+#include "sql/types/text/string_helpers.h"
 
 namespace orrery::sql {
 namespace {
+
+constexpr Oid kPlpgsql = 13567;  // pg_language.oid
 
 enum class Object : uint8_t {
   kTable,
@@ -166,7 +169,7 @@ class Question {
         ASSIGN_OR_RETURN(oid_, session().RegLookup(oid::kRegclass, name));
         return object_ == Object::kSequence ? SequenceExists() : StatusOr<bool>(true);
       }
-      case Object::kSchema: return Found(session().RegLookup(oid::kRegnamespace, name));
+      case Object::kSchema: return Found(session().RegLookup(oid::kRegnamespace, QuoteIdent(name)));
       case Object::kFunction: return Found(session().RegLookup(oid::kRegprocedure, name));
       case Object::kType: return Found(session().RegLookup(oid::kRegtype, name));
       case Object::kDatabase: {
@@ -179,10 +182,10 @@ class Question {
       }
       case Object::kLanguage: {
         constexpr Oid kFirstLanguage = 12;
-        constexpr std::string_view kLanguages[] = {"internal", "c", "sql"};
+        constexpr std::string_view kLanguages[] = {"internal", "c", "sql", "plpgsql"};
         const auto* const found = std::find(std::begin(kLanguages), std::end(kLanguages), name);
         if (found == std::end(kLanguages)) return Missing("42704", "language", name);
-        oid_ = kFirstLanguage + Oid(found - std::begin(kLanguages));
+        oid_ = name == "plpgsql" ? kPlpgsql : kFirstLanguage + Oid(found - std::begin(kLanguages));
         return true;
       }
       case Object::kTablespace: return OneOf({"pg_default", "pg_global"}, "tablespace", name);
@@ -217,7 +220,7 @@ class Question {
       case Object::kSchema: return session().RegName(oid::kRegnamespace, oid).has_value();
       case Object::kFunction: return session().RegName(oid::kRegproc, oid).has_value();
       case Object::kType: return FindType(oid) != nullptr;
-      case Object::kLanguage: return oid >= 12 && oid <= 14;
+      case Object::kLanguage: return (oid >= 12 && oid <= 14) || oid == kPlpgsql;
       case Object::kTablespace: return oid == 1663 || oid == 1664;
       case Object::kSequence: return SequenceExists();
       case Object::kWrapper:
