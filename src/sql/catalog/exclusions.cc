@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_replace.h"
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/parser/parser.h"
 
@@ -10,6 +11,24 @@ namespace orrery::sql {
 IndexDescriptor AsDeclared(IndexDescriptor index) {
   std::ranges::stable_sort(index.parts, {}, &IndexPart::declared_position);
   return index;
+}
+
+DdlValidation DeferrableKeyValidation(const Table& table, const IndexDescriptor& index) {
+  std::string columns;
+  std::string values;
+  std::string present = "true";
+  for (const IndexPart& part : index.parts) {
+    const std::string column = SqlOfPart(table.descriptor, part);
+    columns += (columns.empty() ? "" : ", ") + column;
+    values += values.empty() ? "%s" : ", %s";
+    if (!index.nulls_not_distinct) present += " AND " + column + " IS NOT NULL";
+  }
+  return {"SELECT pg_catalog.format('Key (%s)=(" + values + ") is duplicated.', '" +
+              absl::StrReplaceAll(columns, {{"'", "''"}}) + "', " + columns + ") FROM ONLY " +
+              QuoteIdentifier(table.schema_name) + "." + QuoteIdentifier(table.name()) + " WHERE " + present +
+              " GROUP BY " + columns + " HAVING pg_catalog.count(*) > 1 LIMIT 1",
+          Status(Code::kFailedPrecondition, "23505", "could not create unique index \"" + index.name + "\"")
+              .WithFields({.schema = table.schema_name, .table = table.name(), .constraint = index.name})};
 }
 
 DdlValidation ExclusionValidation(const Table& table, const IndexDescriptor& index) {

@@ -11,5 +11,7 @@ IndexDescriptor AsDeclared(IndexDescriptor index);
 bool ConflictsAreAdjacent(const TableDescriptor& table, const IndexDescriptor& index);
 // Looks for two existing rows that conflict.
 DdlValidation ExclusionValidation(const Table& table, const IndexDescriptor& index);
+// The same for a deferrable key, whose index accepts duplicates.
+DdlValidation DeferrableKeyValidation(const Table& table, const IndexDescriptor& index);
 
 }  // namespace orrery::sql

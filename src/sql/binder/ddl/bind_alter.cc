@@ -51,27 +51,6 @@ BoundDdl::Validation NoNulls(const Table& table, const std::string& column, bool
                    table, column, "")};
 }
 
-// Of a deferrable key, whose index does not find them.
-BoundDdl::Validation NoDuplicates(const Table& table, const ParsedConstraint& key) {
-  std::string columns;
-  std::string set;
-  std::string values;
-  std::string name = key.name.empty() ? table.name() : key.name;
-  for (const std::string& column : key.columns) {
-    columns += (columns.empty() ? "" : ", ") + QuoteIdentifier(column);
-    set += (set.empty() ? "" : " AND ") + QuoteIdentifier(column) + " IS NOT NULL";
-    values += values.empty() ? "%s" : ", %s";
-    if (key.name.empty()) name += "_" + column;
-  }
-  if (key.name.empty()) name = key.kind == ParsedConstraint::Kind::kPrimaryKey ? table.name() + "_pkey" : name + "_key";
-  const std::string names = ExprToSql(*MakeConstant({oid::kText}, Datum::Borrowed(columns)));
-  const std::string detail = "format('Key (%s)=(" + values + ") is duplicated.', " + names + ", " + columns + ")";
-  return {"SELECT pg_catalog." + detail + " FROM " + TableSql(table, !table.descriptor.is_partitioned()) + " WHERE " +
-              set + " GROUP BY " + columns + " HAVING count(*) > 1 LIMIT 1",
-          FieldsOf(Status(Code::kFailedPrecondition, "23505", "could not create unique index \"" + name + "\""), table,
-                   "", name)};
-}
-
 BoundDdl::Validation Holds(const Table& table, const CheckDescriptor& check) {
   const std::string& name = check.name;
   return {
@@ -279,7 +258,6 @@ Status DdlBinder::AddConstraint(const ParsedConstraint& constraint, AlterState& 
     case ConstraintKind::kUnique: {
       ASSIGN_OR_RETURN(IndexDescriptor index,
                        indexes_.UniqueIndex(constraint, table.descriptor, IndexBinder::KeyOf::kTable));
-      if (index.is_deferrable()) state.validations.push_back(NoDuplicates(table, constraint));
       state.command.actions.push_back(AddIndexCommand{.index = std::move(index)});
       return OkStatus();
     }

@@ -85,8 +85,9 @@ Status AlterTableDdl::Finish(Alteration& a) {
   if (reads_rows) RETURN_IF_ERROR(ddl_.scope.CheckFresh(ddl_.changes.DrainedAt(table->id())));
   ASSIGN_OR_RETURN(TablePtr to, writer_.Publish(table, std::move(a.descriptor)));
   for (const IndexDescriptor& index : to->descriptor.indexes) {
-    if (index.is_exclusion() && (!a.computed.empty() || table->FindIndex(index.id) == nullptr))
-      ddl_.result.validations.push_back(ExclusionValidation(*to, index));
+    if (a.computed.empty() && table->FindIndex(index.id) != nullptr) continue;
+    if (index.is_exclusion()) ddl_.result.validations.push_back(ExclusionValidation(*to, index));
+    if (index.is_deferrable()) ddl_.result.validations.push_back(DeferrableKeyValidation(*to, index));
   }
   if (a.rewrites) ddl_.result.jobs.push_back({.from = table, .to = std::move(to), .computed = std::move(a.computed)});
   else if (!a.new_indexes.empty()) ddl_.result.jobs.push_back({table, std::move(to), std::move(a.new_indexes), {}});

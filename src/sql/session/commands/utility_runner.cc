@@ -49,6 +49,19 @@ namespace orrery::sql {
 
 namespace {
 
+// The partitions' copies of a key have other names.
+void AddWithPartitions(const std::vector<TablePtr>& tables, DeferredKeys::Mode mode,
+                       std::vector<DeferredKeys::Mode>& out) {
+  out.push_back(mode);
+  for (const TablePtr& table : tables) {
+    for (const IndexDescriptor& index : table->descriptor.indexes) {
+      if (index.marks.parent != mode.key) continue;
+      if (table->descriptor.is_partitioned()) AddWithPartitions(tables, {index.id, mode.deferred}, out);
+      else out.push_back({index.id, mode.deferred});
+    }
+  }
+}
+
 bool ChangesSessionObjects(const ParsedNode& node) {
   if (const auto* const statement = std::get_if<SessionStatementPtr>(&node))
     return std::holds_alternative<Listen>((*statement)->action) ||
@@ -334,7 +347,7 @@ Status UtilityRunner::SetConstraints(const ParsedSetConstraints& node, ResultSin
         if (key.name == name.name && key.deferrable) modes.push_back({key.id, node.deferred});
       for (const IndexDescriptor& index : table->descriptor.indexes)
         if (index.name == name.name && (index.is_deferrable() || index.exclusion_deferrable))
-          modes.push_back({index.id, node.deferred});
+          AddWithPartitions(tables, {index.id, node.deferred}, modes);
     }
     if (!is_found) return {Code::kNotFound, "42704", "constraint \"" + name.name + "\" does not exist"};
     if (node.deferred && modes.size() == before)

@@ -58,7 +58,7 @@ Status TrySteps(const OnlineParts& parts, const ParsedStatement& statement, Chan
     ASSIGN_OR_RETURN(const std::optional<BoundDdl> step, parts.BindStep(options, statement, steps));
     if (!step) break;
     RETURN_IF_ERROR(parts.catalog.Get().RunDdl(parts.state.context, step->command, trial.result));
-    trial.validates = trial.validates || !step->validations.empty();
+    trial.validates = trial.validates || !step->validations.empty() || !trial.result.validations.empty();
   }
   return OkStatus();
 }
