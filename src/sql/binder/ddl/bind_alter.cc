@@ -239,19 +239,22 @@ Status DdlBinder::AddConstraint(const ParsedConstraint& constraint, AlterState& 
     case ConstraintKind::kPrimaryKey: {
       ASSIGN_OR_RETURN(const std::vector<uint32_t> columns,
                        indexes_.KeyColumns(constraint, table.descriptor, IndexBinder::KeyOf::kTable));
+      // An ordinary key makes its own columns NOT NULL, but not those of inheritance children.
+      const bool has_heirs =
+          !table.descriptor.children.empty() && !table.descriptor.is_partitioned() && !state.command.table.only;
+      for (const uint32_t id : columns) {
+        const ColumnDescriptor& column = table.columns()[size_t(table.OrdinalOfId(id))];
+        if (!has_heirs && (column.not_null || !constraint.foreign_key.deferrable)) continue;
+        state.command.actions.push_back(
+            AlterColumnCommand{.kind = AlterColumnCommand::Kind::kSetNotNull, .name = column.name});
+        state.validations.push_back(NoNulls(table, column.name));
+      }
       if (!constraint.foreign_key.deferrable) {
         ASSIGN_OR_RETURN(const std::vector<std::string> options, ReadIndexParameters(constraint.options));
         ASSIGN_OR_RETURN(const std::vector<uint32_t> included, indexes_.IncludedInKey(constraint, table.descriptor));
         state.command.actions.push_back(
             AddPrimaryKeyCommand{constraint.columns, constraint.name, BucketsOf(options), included});
         return OkStatus();
-      }
-      for (const uint32_t id : columns) {
-        const ColumnDescriptor& column = table.columns()[size_t(table.OrdinalOfId(id))];
-        if (column.not_null) continue;
-        state.command.actions.push_back(
-            AlterColumnCommand{.kind = AlterColumnCommand::Kind::kSetNotNull, .name = column.name});
-        state.validations.push_back(NoNulls(table, column.name));
       }
       [[fallthrough]];
     }

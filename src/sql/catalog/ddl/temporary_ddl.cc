@@ -7,6 +7,8 @@
 #include "sql/catalog/ddl/dependents.h"
 #include "sql/catalog/ddl/foreign_key_ddl.h"
 #include "sql/catalog/ddl/sequence_ddl.h"
+#include "sql/catalog/partitions/hierarchy_ddl.h"
+#include "sql/catalog/partitions/inherited_parts.h"
 #include "sql/catalog/writers/descriptor_writer.h"
 
 namespace orrery::sql {
@@ -16,8 +18,13 @@ Status TemporaryDdl::DropTemporaries(const std::vector<DescriptorId>& relations)
   std::vector<TablePtr> found;
   for (const DescriptorId id : relations) {
     ASSIGN_OR_RETURN(TablePtr table, ddl_.lookup.LoadById(ddl_.context, id));
-    if (table) found.push_back(std::move(table));
+    if (!table) continue;
+    ASSIGN_OR_RETURN(std::vector<TablePtr> family, LoadDescendants(ddl_, table));
+    family.push_back(std::move(table));
+    for (TablePtr& member : family)
+      if (std::ranges::count(found, member->id(), &Table::id) == 0) found.push_back(std::move(member));
   }
+  RETURN_IF_ERROR(HierarchyDdl(ddl_).UnlinkDropped(found));
   RETURN_IF_ERROR(ForeignKeyDdl(ddl_).DetachTables(found));
   std::stable_partition(found.begin(), found.end(), [](const TablePtr& table) { return !table->is_sequence(); });
   for (const TablePtr& table : found) {

@@ -5,6 +5,7 @@
 #include "absl/strings/str_replace.h"
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::sql {
@@ -37,8 +38,9 @@ class ConditionWriter {
     std::vector<std::string> tests{Test(0, has_null ? "IS NULL" : "IS NOT NULL")};
     const std::string list = absl::StrJoin(literals, ", ");
     if (literals.size() == 1) tests.push_back(Test(0, "= " + list));
+    const bool is_array = ElementTypeOf(TypeOfPart(table_, table_.partition_key[0]).oid) != oid::kInvalid;
     if (literals.size() > 1)
-      tests.push_back(Test(0, IsBuiltIn(0) ? "= ANY (ARRAY[" + list + "])" : "IN (" + list + ")"));
+      tests.push_back(Test(0, IsBuiltIn(0) && !is_array ? "= ANY (ARRAY[" + list + "])" : "IN (" + list + ")"));
     return has_null ? std::vector{JoinedConditions(tests, " OR ")} : tests;
   }
 
