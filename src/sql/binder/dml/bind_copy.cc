@@ -317,7 +317,7 @@ StatusOr<BoundNode> DmlBinder::Copy(const ParsedCopy& copy) {
     if (copy.from && target_.through())
       return context_.Error("42809", "cannot copy to view \"" + name + "\"")
           .WithHint("To enable copying to a view, provide an INSTEAD OF INSERT trigger.");
-    if (table->descriptor.kind == RelationKind::kView || table->descriptor.kind == RelationKind::kMaterializedView)
+    if (!copy.from && (table->is_view() || table->descriptor.kind == RelationKind::kMaterializedView))
       return context_.Error("42809", "cannot copy from " + kind + " \"" + name + "\"")
           .WithHint("Try the COPY (SELECT ...) TO variant.");
     if (!copy.from && table->descriptor.is_partitioned())
