@@ -40,7 +40,7 @@ RelationPtr MakeJoin(JoinType type, RelationPtr left, RelationPtr right) {
 }  // namespace
 
 Status QueryBinder::AddTable(Scope& scope, ScopeTable table) {
-  for (const ScopeTable& other : scope.tables) {
+  for (const ScopeTable& other : std::span(scope.tables).subspan(std::min(scope.first_rival, scope.tables.size()))) {
     if (other.access == Reach::kHidden) continue;
     const bool both_plain = other.table && table.table && other.alias == other.table_name &&
                             table.alias == table.table_name && other.schema != table.schema;
@@ -177,6 +177,8 @@ StatusOr<RelationPtr> QueryBinder::Join(const ParsedFrom& item, Scope& scope) {
   const size_t first_column = scope.columns.size(), first_table = scope.tables.size();
   const bool left_nullable = item.join == JoinType::kRight || item.join == JoinType::kFull;
   const bool right_nullable = item.join == JoinType::kLeft || item.join == JoinType::kFull;
+  const size_t first_rival =
+      std::exchange(scope.first_rival, item.alias.name.empty() ? scope.first_rival : first_table);
   context_.nesting().outer_joins += left_nullable;
   ASSIGN_OR_RETURN(RelationPtr left, FromItem(*item.left, scope));
   context_.nesting().outer_joins += right_nullable - left_nullable;
@@ -205,6 +207,7 @@ StatusOr<RelationPtr> QueryBinder::Join(const ParsedFrom& item, Scope& scope) {
     ASSIGN_OR_RETURN(const ExprPtr condition, expressions_.Bind(*item.on, on));
     ASSIGN_OR_RETURN(join->condition, coercer_.CoerceBool(condition, "JOIN/ON"));
   }
+  scope.first_rival = first_rival;
   if (!item.alias.name.empty()) RETURN_IF_ERROR(NameJoin(item, first_column, first_table, scope));
   return join;
 }
