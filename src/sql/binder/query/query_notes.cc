@@ -254,6 +254,7 @@ Status QueryNotes::Targets(ParsedSelect& query, bool names_hidden) const {
       continue;
     }
     if (star == stars_.end()) {
+      if (target.expr->kind == ExprKind::kStar) continue;  // of a table without columns
       RETURN_IF_ERROR(Expression(target.expr));
       targets.push_back(std::move(target));
       continue;
