@@ -365,6 +365,10 @@ StatusOr<IndexPart> IndexBinder::IndexPartOf(const ParsedIndexElement& element, 
     ASSIGN_OR_RETURN(expr, coercer_.KnownType(expr));
     RETURN_IF_ERROR(definitions_.CheckImmutable(*expr, DefinitionBinder::kIndexExpression));
     type = expr->type.oid;
+    if (element.expr->kind == ParsedExpr::Kind::kCollate && expr->kind == Expr::Kind::kCast) {  // it is the part's
+      part.collation = expr->type.collation & ~kExplicitCollation;
+      expr = ExprPtr(expr->args[0]);
+    }
     if (expr->kind == Expr::Kind::kColumn) {  // (a) is a
       part.column_id = ColumnNamed(table, expr->name.substr(expr->name.find('.') + 1))->id;
     } else {
