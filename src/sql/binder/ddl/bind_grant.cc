@@ -125,7 +125,8 @@ StatusOr<std::string> GrantBinder::PolicySql(const ParsedExprPtr& condition, con
   ASSIGN_OR_RETURN(const ExprPtr test, coercer_.CoerceBool(bound, "POLICY"));
   if (!HasSubquery(*test)) return DefinitionBinder::StoredSql(test);
   // Kept as a view's query is, with its relations by id: no reader's search path may choose others.
-  ASSIGN_OR_RETURN(ParsedExprPtr again, ParseExpression(written));
+  ASSIGN_OR_RETURN(std::vector<ParsedStatement> select, Parse("SELECT (" + written + "\n)"));  // not as a stored text
+  ParsedExprPtr again = std::move(std::get<ParsedSelectPtr>(select.at(0).node)->targets.at(0).expr);
   QueryNotes notes;
   context_.mode().notes = &notes;
   const bool places = std::exchange(context_.mode().places, false);
