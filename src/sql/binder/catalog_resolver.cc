@@ -21,6 +21,7 @@
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/version_19.h"
 #include "sql/binder/bind_context.h"
+#include "sql/binder/expr/collations.h"
 
 namespace orrery::sql {
 
@@ -240,6 +241,21 @@ StatusOr<Oid> CatalogResolver::FindCollationNamed(const std::vector<std::string>
   }
   const std::string full = schema.empty() ? name : schema + "." + name;
   return context_.Error("42704", "collation \"" + full + "\" for encoding \"UTF8\" does not exist", position);
+}
+
+StatusOr<Oid> CatalogResolver::CollationOf(Type type, const std::vector<std::string>& name, int position) {
+  if (name.empty()) {
+    const UserType* const made = FindUserType(type.oid);
+    if (made == nullptr || made->info.kind != 'd') return Oid{0};
+    const DescriptorId id(made->info.oid);
+    ASSIGN_OR_RETURN(const AccessPtr access, context_.options().catalog.FindAccess(context_.runtime_context()));
+    const TypeDescriptor* const domain = access->FindType(id);
+    return domain != nullptr ? domain->collation : 0;
+  }
+  ASSIGN_OR_RETURN(const Oid collation, FindCollationNamed(name, position));
+  if (!IsCollatable(type.oid))
+    return context_.Error("42804", "collations are not supported by type " + std::string(TypeName(type.oid)), position);
+  return collation == kDefaultCollation ? 0 : collation;
 }
 
 StatusOr<TablePtr> CatalogResolver::UseFound(TableUse use, const ParsedTableName& name) {

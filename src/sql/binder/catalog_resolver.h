@@ -41,6 +41,8 @@ class CatalogResolver {
   StatusOr<Oid> RowTypeOfRelation(DescriptorId relation);   // 0 if there is none
   StatusOr<Type> TypeOfColumn(const ParsedTypeName& name);  // table.column%TYPE
   StatusOr<Oid> FindCollationNamed(const std::vector<std::string>& names, int position);
+  // Of a column or domain of that type. Without a name, that of the type if it is a domain or an array of one.
+  StatusOr<Oid> CollationOf(Type type, const std::vector<std::string>& name = {}, int position = -1);
 
  private:
   StatusOr<TablePtr> UseFound(TableUse use, const ParsedTableName& name);

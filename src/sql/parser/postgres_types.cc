@@ -71,11 +71,7 @@ ParsedNode AlterEnum(const ::AlterEnumStmt* node) {
 ParsedNode PostgresTree::CreateDomainOf(const ::CreateDomainStmt* node) {
   CreateDomain out;
   out.base = queries_.TypeName(node->typeName);
-  if (node->collClause) {
-    const std::string collation = Strings(node->collClause->collname).back();
-    if (collation != "default" && collation != "C" && collation != "POSIX")
-      state_.Unsupported("COLLATE \"" + collation + "\"", node->collClause->location);
-  }
+  if (node->collClause) out.collation = Strings(node->collClause->collname);
   bool is_null = false;
   const auto refuse = [&](std::string_view message) { state_.Fail(Status(Code::kInvalidArgument, "42601", message)); };
   for (int i = 0; i < list_length(node->constraints) && state_.status().ok(); ++i) {

@@ -79,8 +79,8 @@ struct TypeDescriptor {
   // From cluster version 19 on.
   DescriptorId counterpart;  // the multirange type of a range type, and vice versa
   uint32_t difference = 0;   // the function subtype_diff, which is only shown
-  template <class V>
-  void Visit(V& v) {
+  uint32_t collation = 0;    // of a domain; 0: the database's
+  template <class V> void Visit(V& v) {
     int32_t shifted = base_typmod + 1;
     v(1, id);
     v(2, array);
@@ -101,6 +101,7 @@ struct TypeDescriptor {
     v(17, relation);
     v(18, counterpart);
     v(19, difference);
+    v(20, collation);
     if (shifted != base_typmod + 1) base_typmod = shifted - 1;
   }
 };

@@ -27,6 +27,7 @@ struct CreateDomain {
   ParsedExprPtr default_value;
   bool not_null = false;
   std::vector<ParsedConstraint> checks;
+  std::vector<std::string> collation;
 };
 // ALTER TYPE … ADD VALUE.
 struct AddEnumLabel {

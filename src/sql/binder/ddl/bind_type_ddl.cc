@@ -74,6 +74,7 @@ Status TypeDdlBinder::Define(const CreateDomain& create, const std::string& name
                           "\"" + std::string(info ? info->name : "?") + "\" is not a valid base type for a domain");
   out.base = type.oid;
   out.base_typmod = type.typmod;
+  ASSIGN_OR_RETURN(out.collation, catalog_.CollationOf(type, create.collation));
   out.not_null = create.not_null;
   context_.mode().folds = false;
   if (create.default_value) {

@@ -60,12 +60,7 @@ StatusOr<ColumnDescriptor> DefinitionBinder::ColumnOf(const ParsedColumnDefiniti
 }
 
 StatusOr<Oid> DefinitionBinder::CollationOfColumn(const ParsedColumnDefinition& parsed, Type type) {
-  if (parsed.collation.empty()) return Oid{0};
-  const int position = parsed.collation_position;
-  ASSIGN_OR_RETURN(const Oid collation, catalog_.FindCollationNamed(parsed.collation, position));
-  if (!IsCollatable(type.oid))
-    return context_.Error("42804", "collations are not supported by type " + std::string(TypeName(type.oid)), position);
-  return collation == kDefaultCollation ? 0 : collation;
+  return catalog_.CollationOf(type, parsed.collation, parsed.collation_position);
 }
 
 StatusOr<std::string> DefinitionBinder::DefaultSql(const ParsedExprPtr& expr, const ColumnDescriptor& column) {

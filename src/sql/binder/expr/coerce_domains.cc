@@ -49,7 +49,10 @@ StatusOr<ExprPtr> TypeCoercer::CoerceToDomain(const ExprPtr& expr, Oid domain, C
   ASSIGN_OR_RETURN(const ExprPtr value, Coerce(expr, made->base, context));
   CastPath path{.source = made->base.oid, .target = {made->base.oid, -1}, .domain_type = domain, .context = context};
   ASSIGN_OR_RETURN(path.domain, RulesOf(domain));
-  return CastExpr(value, std::move(path));
+  const auto out = std::make_shared<Expr>(*CastExpr(value, std::move(path)));
+  ASSIGN_OR_RETURN(const Oid collation, catalog_.CollationOf({domain}));
+  if (collation != 0) out->type.collation = collation;
+  return ExprPtr(out);
 }
 
 // Returns the constraints of the domains inside a value as a cast of the type to itself, or null if there are none.

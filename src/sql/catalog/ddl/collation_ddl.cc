@@ -122,9 +122,11 @@ StatusOr<std::vector<Dependent>> CollationDdl::UsersOf(const CollationDescriptor
     return NamesCollation(sql, Oid(collation.id.value())) || sql.find(words) != std::string::npos;
   };
   RETURN_IF_ERROR(DependencyLocks(ddl_).Exclude(collation.id));
-  for (const TypeDescriptor& domain : ddl_.schemas.Names().types())
+  for (const TypeDescriptor& domain : ddl_.schemas.Names().types()) {
+    if (domain.collation == collation.id.value()) out.push_back({"type " + domain.name, what});
     for (const DomainCheck& check : domain.checks)
       if (names_it(check.sql)) out.push_back({"constraint " + check.name, what});
+  }
   ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.LatestTables(ddl_.context));
   for (const TablePtr& table : tables) {
     const auto is_it = [&](const auto& part) { return part.collation == collation.id.value(); };

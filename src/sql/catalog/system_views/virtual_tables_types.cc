@@ -74,8 +74,8 @@ Row MakeTypeRow(const TypeDescriptor& type, const TypeInfo& info) {
           Datum()};
 }
 constexpr size_t kTypRelid = 11, kTypSubscript = 12, kTypElem = 13, kTypAnalyze = 21, kTypNotNull = 24,
-                 kTypBaseType = 25, kTypTypmod = 26, kTypNdims = 27, kTypDefaultBin = 29, kTypDefault = 30,
-                 kTypAcl = 31;
+                 kTypBaseType = 25, kTypTypmod = 26, kTypNdims = 27, kTypCollation = 28, kTypDefaultBin = 29,
+                 kTypDefault = 30, kTypAcl = 31;
 
 // Those that extensions have brought.
 void ExtensionTypes(const CatalogView& view, std::vector<Row>& rows) {
@@ -115,6 +115,7 @@ void Types(const CatalogView& view, std::vector<Row>& rows) {
       own[kTypNotNull] = Datum::Bool(type.not_null);
       own[kTypBaseType] = Number(type.base);
       own[kTypTypmod] = Datum::Int(type.base_typmod);
+      if (type.collation != 0) own[kTypCollation] = Number(type.collation);
       own[kTypNdims] = Datum::Int(ElementTypeOf(type.base) != oid::kInvalid ? 1 : 0);
       own[kTypDefaultBin] = type.default_sql ? Text(*type.default_sql) : Datum();
       own[kTypDefault] = type.default_sql ? Text(ShownExpression(view, *type.default_sql)) : Datum();
