@@ -66,6 +66,11 @@ StatusOr<Datum> BindContext::EvaluateNow(const Expr& expr) {
   return EvaluateConstant(options_.eval != nullptr ? *options_.eval : without_session, expr);
 }
 
+void BindContext::NotePiece(int position, BodyPiece piece) const {
+  if (mode_.keeps && mode_.places && position >= 0 && options_.routine_uses != nullptr)
+    options_.routine_uses->pieces[position] = std::move(piece);
+}
+
 void BindContext::NoteSchema(int position, const std::string& schema) const {
   if (!mode_.keeps || !mode_.places || position < 0 || schema == "pg_catalog") return;
   if (options_.routine_uses != nullptr) options_.routine_uses->schemas[position] = schema;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "orrery/sql/binder/binder.h"
+#include "orrery/sql/binder/routine_binding.h"
 #include "sql/binder/requirements.h"
 #include "sql/binder/scopes.h"
 
@@ -87,6 +88,7 @@ class BindContext {
   Status CheckCalls();
   // Checks that, and evaluates an expression without columns in the session.
   StatusOr<Datum> EvaluateNow(const Expr& expr);
+  void NotePiece(int position, BodyPiece piece) const;
   void NoteSchema(int position, const std::string& schema) const;
   BindNesting& nesting() { return nesting_; }
   const BindNesting& nesting() const { return nesting_; }

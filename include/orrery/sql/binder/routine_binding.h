@@ -56,6 +56,16 @@ struct TriggeredChange {
   std::shared_ptr<const TableFamily> family = nullptr;  // the tables whose rows its transition tables contain
 };
 
+// A piece of a RETURN or BEGIN ATOMIC body whose text alone does not fix its meaning.
+struct BodyPiece {
+  enum class Kind : uint8_t { kConstant, kParameter, kRoutineName };
+  Kind kind = Kind::kConstant;
+  std::string written = {};  // the constant's text, or the name
+  Oid type = 0;
+  Datum value = {};
+};
+using BodyPieces = std::map<int, BodyPiece>;  // by position
+
 struct RoutineUses {
   std::shared_ptr<const RoutineSet> routines;  // keeps the RoutineCalls alive
   bool calls = false;                          // a routine that was not inlined
@@ -73,6 +83,7 @@ struct RoutineUses {
   PlBudget budget;                                  // set by the caller, for a body that is checked
   // Unqualified names outside pg_catalog: their positions, and the schemas in which they were found.
   std::map<int, std::string> schemas;
+  BodyPieces pieces;
 
   bool runs_routines() const { return calls || !changes.empty(); }
 };
@@ -93,6 +104,8 @@ StatusOr<ExprPtr> BindConversion(const BinderOptions& options, const runtime::Co
 StatusOr<PlProgram> ParseRoutine(const RoutineDescriptor& routine, PlBudget budget = nullptr);
 // What check_function_bodies asks for. The routine must already exist, because its body may call it.
 Status CheckRoutineBody(const BinderOptions& options, const runtime::Context& context, RoutineDescriptor routine);
+// The body with the present names of enum labels and of the routine. `pieces` are from a check before they were renamed.
+std::string RenamedBody(const RoutineDescriptor& routine, const BodyPieces& pieces, const FormatContext& format);
 // 0A000 for languages that PostgreSQL installations have, and 42704 for others.
 StatusOr<RoutineLanguage> LanguageNamed(const std::string& name);
 // Checks the columns of the last statement of an SQL function (42P13). `fields` are those of the result, if it is a row

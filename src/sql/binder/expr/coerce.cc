@@ -112,6 +112,8 @@ StatusOr<ExprPtr> TypeCoercer::CoerceUnknown(const ExprPtr& expr, Type target, C
     if (FindEnum(scalar) != nullptr) KeepLabels(context_, {target.oid, std::string(text)}, value);
     if (!value.ok()) return context_.At(value.status(), expr->position);
     out->value = value->Owned();
+    if (context_.mode().keeps)
+      context_.NotePiece(expr->position, {.written = std::string(text), .type = target.oid, .value = out->value});
   }
   if (target.oid >= kFirstUserOid) return Ruled(std::move(out));
   if (target.typmod < 0) return ExprPtr(out);

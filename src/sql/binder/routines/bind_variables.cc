@@ -18,6 +18,8 @@ StatusOr<ExprPtr> ExpressionBinder::Variable(std::span<const std::string> name, 
   if (match.parts == 0) return ExprPtr();
   if (match.parts < name.size() && !IsCompositeType(match.value ? match.value->type.oid : match.use.type.oid))
     return ExprPtr();
+  context_.NotePiece(position,
+                     {match.parts > 1 ? BodyPiece::Kind::kRoutineName : BodyPiece::Kind::kParameter, name[0]});
   if (!match.value) {
     std::vector<VariableUse>& uses = context_.options().routine_uses->variables;
     auto use = std::ranges::find_if(uses, [&](const VariableUse& other) {

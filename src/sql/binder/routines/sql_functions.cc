@@ -9,9 +9,12 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
+#include "absl/strings/str_replace.h"
 #include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/overloads.h"
+#include "orrery/sql/types/text_io.h"
 #include "sql/binder/expr/expr_nodes.h"
 #include "sql/binder/statement_binder.h"
 
@@ -105,6 +108,36 @@ Status InRoutine(const Status& status, const std::string& where) {
   return status.WithFields(std::move(fields));
 }
 
+void RewriteConstant(size_t position, const BodyPiece& piece, const FormatContext& format, std::string& body) {
+  const auto quoted = [](const std::string& text) { return "'" + absl::StrReplaceAll(text, {{"'", "''"}}) + "'"; };
+  const std::string written = quoted(piece.written);
+  if (position < body.size() && body.compare(position, written.size(), written) == 0)
+    body.replace(position, written.size(), quoted(FormatText(piece.type, piece.value, format)));
+}
+
+// Rewrites a new body so that it means the same under any settings, and after its tables have gained columns.
+void FixMeaning(const RoutineUses& uses, bool has_tables, RoutineDescriptor& routine) {
+  std::set<int, std::greater<>> positions;
+  for (const auto& [position, schema] : uses.schemas) positions.insert(position);
+  for (const auto& [position, piece] : uses.pieces) positions.insert(position);
+  for (const int position : positions) {
+    const auto at = size_t(position);
+    if (at >= routine.body.size()) continue;
+    if (const auto schema = uses.schemas.find(position); schema != uses.schemas.end()) {
+      routine.body.insert(at, QuoteIdentifier(schema->second) + ".");
+      continue;
+    }
+    const BodyPiece& piece = uses.pieces.at(position);
+    if (piece.kind == BodyPiece::Kind::kParameter && has_tables && routine.body[at] != '$')
+      routine.body.insert(at, QuoteIdentifier(routine.name) + ".");
+    const Oid element = ElementTypeOf(piece.type);
+    const TypeInfo* const type = FindType(element != oid::kInvalid ? element : piece.type);
+    // Dates and times, and the ranges and rows that may contain them.
+    if (type != nullptr && std::string_view("DRC").find(type->category) != std::string_view::npos)
+      RewriteConstant(at, piece, FormatContext(), routine.body);
+  }
+}
+
 StatusOr<PlProgram> ParseToCheck(const BindContext& context, const RoutineDescriptor& routine) {
   const RoutineUses* const uses = context.options().routine_uses;
   return ParseRoutine(routine, uses != nullptr ? uses->budget : nullptr);
@@ -129,6 +162,7 @@ Status CheckSqlBody(BindContext& context, RoutineDescriptor& routine) {
   options.routine_uses = &uses;
   std::vector<ResultColumn> result;
   std::set<Oid> needs;
+  bool has_tables = false;
   for (const PlQuery& query : program.queries) {
     result.clear();
     if (IsUtility(query.parsed->node) || IsSchemaChange(query.parsed->node)) {
@@ -140,6 +174,7 @@ Status CheckSqlBody(BindContext& context, RoutineDescriptor& routine) {
     binder.context().mode().keeps = true;
     ASSIGN_OR_RETURN(const BoundStatement bound, binder.Statement(*query.parsed));
     result = bound.result();
+    has_tables = has_tables || !bound.uses.empty();
     for (const RequiredPrivilege& need : bound.privileges)
       if (need.acting == 0) needs.insert(Oid(need.object.value()));
     needs.insert(bound.functions.begin(), bound.functions.end());
@@ -148,10 +183,8 @@ Status CheckSqlBody(BindContext& context, RoutineDescriptor& routine) {
     RETURN_IF_ERROR(CheckSqlResult(options.functions, routine.result, fields, result).status());
   if (!routine.has_standard_body) return OkStatus();
   routine.needs.assign(needs.lower_bound(kFirstUserOid), needs.end());
-  for (auto name = uses.schemas.rbegin(); name != uses.schemas.rend(); ++name) {
-    if (size_t(name->first) < routine.body.size())
-      routine.body.insert(size_t(name->first), QuoteIdentifier(name->second) + ".");
-  }
+  FixMeaning(uses, has_tables, routine);
+  if (context.options().routine_uses != nullptr) context.options().routine_uses->pieces = std::move(uses.pieces);
   return OkStatus();
 }
 
@@ -220,6 +253,19 @@ std::optional<Output> InlineQuery(BindContext& context, const RoutineCall& call,
   if (!output.ok() || !std::ranges::equal(output->result, columns, same)) return std::nullopt;
   for (size_t i = 0; i < columns.size(); ++i) output->result[i] = {columns[i].name, output->result[i].type};
   return std::move(*output);
+}
+
+std::string RenamedBody(const RoutineDescriptor& routine, const BodyPieces& pieces, const FormatContext& format) {
+  std::string body = routine.body;
+  for (auto next = pieces.rbegin(); next != pieces.rend(); ++next) {
+    const auto at = std::min(size_t(next->first), body.size());
+    const BodyPiece& piece = next->second;
+    if (piece.type >= kFirstUserOid) RewriteConstant(at, piece, {.session = format.session}, body);
+    if (piece.kind != BodyPiece::Kind::kRoutineName || piece.written == routine.name) continue;
+    if (const std::string name = QuoteIdentifier(piece.written); absl::StartsWithIgnoreCase(body.substr(at), name))
+      body.replace(at, name.size(), QuoteIdentifier(routine.name));
+  }
+  return body;
 }
 
 Status CheckBody(BindContext& context, RoutineDescriptor& routine) {

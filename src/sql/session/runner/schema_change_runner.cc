@@ -31,6 +31,7 @@
 #include "orrery/sql/optimizer/physical_changes.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/parser/parsed_types.h"
 #include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/session/client_session.h"
@@ -134,6 +135,8 @@ bool RemovesName(const ParsedNode& node) {
   if (const auto* const names = std::get_if<NameStatementPtr>(&node))
     return std::holds_alternative<RenameSchema>((*names)->action) ||
            std::holds_alternative<MoveToSchema>((*names)->action);
+  if (const auto* const types = std::get_if<TypeStatementPtr>(&node))
+    return std::holds_alternative<RenameEnumLabel>((*types)->action);
   return std::holds_alternative<ParsedRename>(node);
 }
 
@@ -194,22 +197,39 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
 }
 
 Status SchemaChangeRunner::KeepingStandardBodies(absl::FunctionRef<Status()> change) {
+  RoutineUses uses;
   const auto check = [&](const RoutineDescriptor& routine) {
-    return CheckRoutineBody(compiler_.OptionsFor(BindAs::kServer), state_.context, routine);
+    BinderOptions options = compiler_.OptionsFor(BindAs::kServer);
+    options.routine_uses = &uses;
+    return CheckRoutineBody(options, state_.context, routine);
   };
   RETURN_IF_ERROR(names_.Refresh());
   const AccessPtr access = roles_.known();
-  std::vector<RoutinePtr> valid;
+  std::map<Oid, BodyPieces> valid;
   for (const RoutinePtr& routine : RoutinesOf(*access)) {
-    if (routine->database != names_.database() || routine->needs.empty()) continue;
+    if (routine->database != names_.database() || !routine->has_standard_body) continue;
     const Status status = check(*routine);
     if (IsRetryable(status)) return status;
-    if (status.ok()) valid.push_back(routine);
+    if (status.ok()) valid[routine->id] = std::exchange(uses.pieces, {});
   }
   RETURN_IF_ERROR(change());
-  if (!valid.empty()) RETURN_IF_ERROR(names_.Refresh());
-  for (const RoutinePtr& routine : valid) {
-    const Status status = FindRoutine(*roles_.known(), routine->id) ? check(*routine) : OkStatus();
+  for (const auto& [id, pieces] : valid) {
+    RETURN_IF_ERROR(names_.Refresh());
+    RoutinePtr routine = FindRoutine(*roles_.known(), id);
+    if (!routine) continue;
+    // Another transaction may have replaced it since it was checked.
+    const bool is_same = routine->body == FindRoutine(*access, id)->body;
+    if (std::string body = RenamedBody(*routine, pieces, state_.eval.format); is_same && body != routine->body) {
+      const auto alter = std::make_shared<const RoutineStatement>(RoutineStatement{"ALTER ROUTINE", AlterRoutine()});
+      CatalogTxn& catalog = catalog_.Get();
+      catalog.SetRole(kRoleOid);  // Get() resets this
+      DdlResult unreported;
+      const RoutineCommand command{.statement = alter, .targets = {id}, .body = std::move(body)};
+      RETURN_IF_ERROR(catalog.RunDdl(state_.context, std::make_shared<const RoutineCommand>(command), unreported));
+      RETURN_IF_ERROR(names_.Refresh());
+      routine = FindRoutine(*roles_.known(), id);
+    }
+    const Status status = check(*routine);
     if (status.ok()) continue;
     if (!status.sqlstate().starts_with("42") && status.sqlstate() != "3F000") return status;
     return UnsupportedError("renaming or dropping what the body of routine " + routine->name + " refers to")
