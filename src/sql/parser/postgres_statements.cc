@@ -41,6 +41,15 @@ std::string SettingText(const ::VariableSetStmt* node, int i) {
   std::string value = ValueText(Element<::Node>(node->args, i));
   std::string name = Text(node->name);
   for (char& c : name) c = c >= 'A' && c <= 'Z' ? char(c - 'A' + 'a') : c;
+  if (const auto* const arg = Element<::Node>(node->args, i); nodeTag(arg) == T_TypeCast) {  // SET TIME ZONE INTERVAL
+    const ::List* const fields = As<::TypeCast>(arg)->typeName->typmods;
+    constexpr std::string_view kHourOnly = "1024";
+    const char* const unit = list_length(fields) != 1                             ? ""
+                             : ValueText(Element<::Node>(fields, 0)) == kHourOnly ? " hours"
+                                                                                  : " minutes";
+    const bool is_number = value.find_first_not_of("+-0123456789 ") == std::string::npos;
+    return "INTERVAL '" + value + (is_number ? unit : "") + "'";
+  }
   return name == "search_path" ? QuoteIdentifier(value) : value;
 }
 

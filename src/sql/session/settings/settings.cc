@@ -7,6 +7,7 @@
 #include <iterator>
 #include <utility>
 
+#include "orrery/sql/types/text_io.h"
 #include "sql/session/settings/setting_values.h"
 
 namespace orrery::sql {
@@ -162,6 +163,17 @@ std::optional<std::string> ZoneOfHours(std::string_view text) {
   return "<" + print(seconds) + ">" + print(-seconds);
 }
 
+// INTERVAL '+02:30' is 2.5 hours east, whereas the POSIX zone +02:30 lies west. Other values are returned unchanged.
+std::string HoursOfInterval(std::string_view value) {
+  constexpr std::string_view kPrefix = "interval '";
+  if (value.size() <= kPrefix.size() || !ToLower(value).starts_with(kPrefix) || !value.ends_with("'"))
+    return std::string(value);
+  const auto offset = ParseText({oid::kInterval}, value.substr(kPrefix.size(), value.size() - kPrefix.size() - 1), {});
+  if (!offset.ok() || offset->as_interval().months != 0 || offset->as_interval().days != 0) return std::string(value);
+  const int64_t seconds = offset->as_interval().micros / 1'000'000;
+  return std::to_string((double(seconds) + (seconds < 0 ? -0.25 : 0.25)) / 3600);  // safe from rounding down
+}
+
 }  // namespace
 
 std::string ToLower(std::string_view s) {
@@ -211,7 +223,7 @@ StatusOr<std::string> Settings::ValidateString(const SettingDefinition& d, std::
   if (d.name == "TimeZone") {
     if (ToLower(value) == "utc" && time_zones_ == nullptr) return std::string("UTC");
     if (time_zones_ == nullptr) return InvalidSettingValue(d.name, value);
-    auto zone = time_zones_->Find(ZoneOfHours(value).value_or(std::string(value)));
+    auto zone = time_zones_->Find(ZoneOfHours(HoursOfInterval(value)).value_or(std::string(value)));
     if (!zone.ok()) return InvalidSettingValue(d.name, value);
     return (*zone)->name();
   }
