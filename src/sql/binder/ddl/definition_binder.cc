@@ -10,6 +10,7 @@
 #include "orrery/sql/catalog/column_tuning.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/record.h"
 #include "orrery/sql/types/stored_names.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
@@ -21,6 +22,16 @@
 #include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
+namespace {
+
+bool IsWholeRow(const Expr& expr) { return expr.function == &RecordConstructor() && expr.name.ends_with(".*"); }
+
+bool HasWholeRow(const Expr& expr) {
+  return IsWholeRow(expr) ||
+         std::ranges::any_of(expr.args, [](const ExprPtr& arg) { return arg && HasWholeRow(*arg); });
+}
+
+}  // namespace
 
 StatusOr<ColumnDescriptor> DefinitionBinder::ColumnOf(const ParsedColumnDefinition& parsed, std::string_view table) {
   if (IsSystemColumn(parsed.name))
@@ -150,6 +161,9 @@ StatusOr<ExprPtr> DefinitionBinder::RowExpression(const ParsedExpr& expr, const 
       scope.columns.push_back(
           {.table = table.name, .name = column.name, .id = context_.NewColumn(), .type = column.full_type()});
   ASSIGN_OR_RETURN(ExprPtr bound, expressions_.BindAs(expr, scope, target, CastContext::kAssignment));
+  // Stored values would go stale when a column is added, and a child's row has another type.
+  if (HasWholeRow(*bound) && (kind.name != "check constraint" || table.is_partitioned() || !table.children.empty()))
+    return UnsupportedError("a whole-row reference in this " + std::string(kind.name));
   if (HasSubquery(*bound))
     return context_.Error("0A000", "cannot use subquery in " + std::string(kind.name), expr.position);
   return bound;
@@ -174,6 +188,13 @@ Status DefinitionBinder::CheckImmutable(const Expr& expr, const StoredKind& kind
 std::string DefinitionBinder::StoredSql(const ExprPtr& expr) {
   const std::function<ExprPtr(const ExprPtr&)> bare = [&](const ExprPtr& e) -> ExprPtr {
     if (e->kind == Expr::Kind::kColumn) return MakeColumn(e->column, e->type, e->name.substr(e->name.find('.') + 1));
+    if (const Expr& row = e->kind == Expr::Kind::kCast && e->cast->context != CastContext::kExplicit ? *e->args[0] : *e;
+        IsWholeRow(row)) {
+      const auto text = std::make_shared<Expr>(row);
+      text->name = QuoteIdentifier(row.name.substr(0, row.name.size() - 2)) + ".*";
+      text->args.clear();
+      return text;
+    }
     const ExprPtr mapped = WithStoredType(MapChildren(e, bare));
     if (mapped->kind != Expr::Kind::kCast || e->cast->context == CastContext::kExplicit) return mapped;
     const auto written = std::make_shared<Expr>(*mapped);

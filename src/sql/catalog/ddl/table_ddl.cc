@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/parser/parser.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl/foreign_key_ddl.h"
 #include "sql/catalog/ddl/index_ddl.h"
@@ -19,6 +21,23 @@
 #include "sql/catalog/writers/schema_locks.h"
 
 namespace orrery::sql {
+namespace {
+
+// "t.*" is the only place where an expression over one table names that table.
+void RenameWholeRow(const std::string& old_name, const TableDescriptor& table, std::string& sql) {
+  const std::string before = QuoteIdentifier(old_name) + ".*";
+  const std::string after = QuoteIdentifier(table.name) + ".*";
+  for (size_t i = 0; i < sql.size(); ++i) {
+    if (sql.compare(i, before.size(), before) == 0) {
+      sql.replace(i, before.size(), after);
+      i += after.size() - 1;
+    } else if (sql[i] == '\'' || sql[i] == '"') {
+      i = std::min(sql.find(sql[i], i + 1), sql.size());
+    }
+  }
+}
+
+}  // namespace
 
 Status TableDdl::Run(const CreateTableCommand& command) {
   ASSIGN_OR_RETURN(const std::string schema, SchemaLocks(ddl_).SchemaForCreation(command.schema));
@@ -185,8 +204,14 @@ Status TableDdl::Run(const RenameCommand& command) {
   TableDescriptor descriptor = table->descriptor;
   ++descriptor.version;
   if (whole) RETURN_IF_ERROR(CheckPoliciesOfRenamed(descriptor));
-  if (whole) descriptor.name = command.new_name;
-  else if (table->is_sequence()) {
+  if (whole) {
+    descriptor.name = command.new_name;
+    for (CheckDescriptor& check : descriptor.checks) RenameWholeRow(table->name(), descriptor, check.sql);
+    for (PolicyDescriptor& policy : descriptor.policies) {
+      for (std::string* const sql : {&policy.using_sql, &policy.with_check_sql})
+        if (!IsKeptQuery(*sql)) RenameWholeRow(table->name(), descriptor, *sql);
+    }
+  } else if (table->is_sequence()) {
     return Status(Code::kInvalidArgument, "42809", "cannot rename columns of relation \"" + table->name() + "\"")
         .WithDetail("This operation is not supported for sequences.");
   } else if (!command.column.empty()) RETURN_IF_ERROR(RenameColumn(*table, command, descriptor));
