@@ -35,6 +35,18 @@ struct RoutineParameter {
   }
 };
 
+struct UsedColumn {
+  Oid relation = 0;
+  uint32_t id = 0;
+
+  bool operator==(const UsedColumn&) const = default;
+  template <class V>
+  void Visit(V& v) {
+    v(1, relation);
+    v(2, id);
+  }
+};
+
 enum class RoutineLanguage : uint8_t { kSql = 0, kPlpgsql = 1 };
 inline constexpr Oid kSqlLanguageOid = 14;
 inline constexpr Oid kPlpgsqlLanguageOid = 13567;
@@ -63,6 +75,7 @@ struct RoutineDescriptor {
   std::string rows;
   std::vector<std::string> settings;  // SET clauses: "name=value"
   std::vector<Oid> needs;             // the relations and routines that a standard body uses
+  std::vector<UsedColumn> columns;    // and the columns
   Oid function = 0;                   // of an operator, cast or event trigger; the transition function of an aggregate
   Oid final_function = 0;
   Oid combine_function = 0;
@@ -109,6 +122,7 @@ struct RoutineDescriptor {
     v(28, attributes);
     v(29, firing);
     v(30, fields);
+    v(31, columns);
   }
 };
 using RoutinePtr = std::shared_ptr<const RoutineDescriptor>;

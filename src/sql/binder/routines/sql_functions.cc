@@ -13,6 +13,7 @@
 #include "absl/strings/str_replace.h"
 #include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/binder/expr/expr_nodes.h"
@@ -175,8 +176,11 @@ Status CheckSqlBody(BindContext& context, RoutineDescriptor& routine) {
     ASSIGN_OR_RETURN(const BoundStatement bound, binder.Statement(*query.parsed));
     result = bound.result();
     has_tables = has_tables || !bound.uses.empty();
-    for (const RequiredPrivilege& need : bound.privileges)
-      if (need.acting == 0) needs.insert(Oid(need.object.value()));
+    for (const RequiredPrivilege& need : bound.privileges) {
+      if (need.acting != 0 || !routine.has_standard_body) continue;
+      needs.insert(Oid(need.object.value()));
+      for (const uint32_t id : need.columns) routine.columns.push_back({Oid(need.object.value()), id});
+    }
     needs.insert(bound.functions.begin(), bound.functions.end());
   }
   if (routine.result != oid::kVoid)

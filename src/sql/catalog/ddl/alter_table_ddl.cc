@@ -7,7 +7,6 @@
 #include <variant>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "orrery/sql/catalog/exclusions.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
@@ -232,12 +231,6 @@ bool Involves(const IndexDescriptor& index, const ColumnDescriptor& column) {
          (!index.predicate_sql.empty() && UsesColumn(index.predicate_sql, column.name));
 }
 
-Status InPolicy(const std::string& policy, const std::string& column) {
-  const std::string kind = policy.starts_with("trigger ") ? "trigger" : "policy";
-  return Status(Code::kFailedPrecondition, "0A000", "cannot alter type of a column used in a " + kind + " definition")
-      .WithDetail(policy + " depends on column \"" + column + "\"");
-}
-
 }  // namespace
 
 // Indexes and constraints of the table go with any of their columns; what is computed from it does so by CASCADE alone.
@@ -258,28 +251,15 @@ Status AlterTableDdl::Apply(Alteration& a, const DropColumnCommand& action) {
     dependents.Add({"column " + column.name + of_table, "column " + action.name + of_table});
     generated.push_back(column.name);
   }
-  const std::vector<std::string> policies = PoliciesOf(d, action.name);
-  for (const std::string& policy : policies) dependents.Add({policy, "column " + action.name + of_table});
   const ColumnDescriptor column = d.columns[size_t(ordinal)];
   RETURN_IF_ERROR(dependents.AddOfPart(a.table, column.id));
   for (const std::string& name : generated) {
     if (action.cascade) break;  // each is dropped below, with its own dependents
     RETURN_IF_ERROR(dependents.AddOfPart(a.table, d.columns[size_t(a.FindColumn(name))].id));
-    for (const std::string& policy : PoliciesOf(d, name))
-      if (std::ranges::count(policies, policy) == 0) dependents.Add({policy, "column " + name + of_table});
   }
   ASSIGN_OR_RETURN(const std::vector<TablePtr> sequences, SequenceDdl(ddl_).Owned(std::span(&column, 1)));
   RETURN_IF_ERROR(dependents.AddOfSequences(sequences, column.id));
-  ASSIGN_OR_RETURN(const std::vector<std::string> publications, PublicationsOf(ddl_, a.table->id(), column.id));
-  for (const std::string& name : publications)
-    dependents.Add(
-        {absl::StrCat("publication", of_table, " in publication ", name), "column " + action.name + of_table});
   RETURN_IF_ERROR(dependents.Drop("column " + action.name + of_table, ddl_.result));
-  if (!publications.empty()) RETURN_IF_ERROR(UnpublishColumn(ddl_, a.table->id(), column.id));
-  std::erase_if(d.policies, [&](const PolicyDescriptor& policy) {
-    return std::find(policies.begin(), policies.end(), "policy " + policy.name + " on table " + d.name) !=
-           policies.end();
-  });
   for (const std::string& name : generated) RETURN_IF_ERROR(Apply(a, DropColumnCommand{.name = name, .cascade = true}));
   RETURN_IF_ERROR(ForeignKeyDdl(ddl_).DropKeysOfColumn(a, column, action.cascade));
   RETURN_IF_ERROR(SequenceDdl(ddl_).DropSequences(sequences));
@@ -341,18 +321,10 @@ Status AlterTableDdl::Apply(Alteration& a, const AlterColumnCommand& action) {
 Status AlterTableDdl::Apply(Alteration& a, const AlterTypeCommand& action) {
   const int ordinal = a.FindColumn(action.name);
   if (ordinal < 0) return a.NoSuchColumn(action.name);
-  if (const auto own = PoliciesOf(a.descriptor, action.name); !own.empty()) return InPolicy(own[0], action.name);
   ColumnDescriptor& column = a.descriptor.columns[size_t(ordinal)];
-  const std::vector<TablePtr> whole{a.table};
-  ASSIGN_OR_RETURN(const std::vector<ViewDependent> views, DependencyGraph(ddl_).ViewsOn(whole, column.id, false));
-  if (!views.empty()) {
-    return Status(Code::kUnimplemented, "0A000", "cannot alter type of a column used by a view or rule")
-        .WithDetail("rule _RETURN on " + ddl_.lookup.Described(ddl_.context, *views[0].view) + " depends on column \"" +
-                    action.name + "\"");
-  }
-  Dependents policies(ddl_, false);  // of other tables
-  RETURN_IF_ERROR(policies.AddOfPart(a.table, column.id));
-  if (const auto told = policies.Told(); !told.empty()) return InPolicy(told[0].object, action.name);
+  Dependents dependents(ddl_, false, &a.descriptor);
+  RETURN_IF_ERROR(dependents.AddOfPart(a.table, column.id));
+  RETURN_IF_ERROR(dependents.CheckTypeMayChange(action.name));
   if (column.is_identity()) {
     ASSIGN_OR_RETURN(const TablePtr sequence, SequenceDdl(ddl_).IdentityOf(column));
     RETURN_IF_ERROR(

@@ -41,8 +41,8 @@ struct Alteration {
   }
 };
 
-// Policies that name the column: as "policy p on table t".
-std::vector<std::string> PoliciesOf(const TableDescriptor& table, std::string_view column);
+// The table's own policies that use the column.
+std::vector<const PolicyDescriptor*> PoliciesOf(const TableDescriptor& table, std::string_view column);
 // A view's query, and the conditions of policies that are kept as queries.
 std::vector<std::string*> KeptQueriesOf(TableDescriptor& relation);
 // 0A000 for a new name of the column where an older release has stored a policy's subquery as it was written.

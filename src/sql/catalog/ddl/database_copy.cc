@@ -241,6 +241,7 @@ Status DatabaseCopy::CopyRoutines(const Access& source, DescriptorId from, Descr
          {&copy.id, &copy.result, &copy.function, &copy.final_function, &copy.combine_function, &copy.state_type})
       Renumber(*oid);
     for (Oid& needed : copy.needs) Renumber(needed);
+    for (UsedColumn& column : copy.columns) Renumber(column.relation);
     for (TypeAttribute& field : copy.fields) Renumber(field.type);
     for (RoutineParameter& parameter : copy.parameters) {
       Renumber(parameter.type);

@@ -14,10 +14,12 @@
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/parser/parsed_types.h"
 #include "sql/catalog/ddl/alter_table_ddl.h"
+#include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl/table_ddl.h"
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/partitions/inherited_parts.h"
+#include "sql/catalog/replication/replication_ddl.h"
 #include "sql/catalog/writers/dependency_graph.h"
 #include "sql/catalog/writers/descriptor_writer.h"
 #include "sql/catalog/writers/routine_writer.h"
@@ -58,12 +60,53 @@ Status Dependents::AddOfRelations(const std::vector<TablePtr>& relations) {
 }
 
 Status Dependents::AddOfPart(const TablePtr& table, uint32_t column) {
-  if (const int ordinal = table->OrdinalOfId(column); ordinal >= 0 && !table->descriptor.triggers.empty()) {
-    GatherTriggers(
-        *table, [&](const TriggerDescriptor& trigger) { return TriggerUsesColumn(trigger, column); },
-        "column " + table->columns()[ordinal].name + " of " + ddl_.lookup.Described(ddl_.context, *table));
+  const int ordinal = table->OrdinalOfId(column);
+  if (ordinal < 0) return Gather({table}, column, entries_);
+  const std::string& name = table->columns()[ordinal].name;
+  const std::string on = "column " + name + " of " + ddl_.lookup.Described(ddl_.context, *table);
+  GatherOwnPolicies(*table, name, on);
+  GatherTriggers(
+      *table, [&](const TriggerDescriptor& trigger) { return TriggerUsesColumn(trigger, column); }, on);
+  RETURN_IF_ERROR(Gather({table}, column, entries_));
+  const UsedColumn used{Oid(table->id().value()), column};
+  RETURN_IF_ERROR(GatherRoutines(
+      [&](const RoutineDescriptor& routine) { return std::ranges::count(routine.columns, used) > 0; }, on));
+  return GatherPublications(*table, column, on);
+}
+
+void Dependents::GatherOwnPolicies(const Table& table, const std::string& column, const std::string& on) {
+  const bool is_altered = altered_ != nullptr && altered_->id == table.id();
+  for (const PolicyDescriptor* const policy : PoliciesOf(is_altered ? *altered_ : table.descriptor, column)) {
+    const std::string object = "policy " + policy->name + " on " + ddl_.lookup.Described(ddl_.context, table);
+    const auto remove = [id = policy->id](TableDescriptor& descriptor) {
+      std::erase_if(descriptor.policies, [&](const PolicyDescriptor& other) { return other.id == id; });
+    };
+    if (!IsTold(object, {}))
+      Insert(entries_, {.told = {object, on}, .drop = Changing(table.id(), remove), .kind = Kind::kPolicy});
   }
-  return Gather({table}, column, entries_);
+}
+
+Status Dependents::GatherPublications(const Table& table, uint32_t column, const std::string& on) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, PublicationsOf(ddl_, table.id(), column));
+  for (const std::string& name : names) {
+    Insert(entries_,
+           {.told = {"publication of " + ddl_.lookup.Described(ddl_.context, table) + " in publication " + name, on},
+            .drop = [this, id = table.id(), column](DdlResult&) { return UnpublishColumn(ddl_, id, column); },
+            .kind = Kind::kPublication});
+  }
+  return OkStatus();
+}
+
+Status Dependents::CheckTypeMayChange(const std::string& column) const {
+  if (entries_.empty()) return OkStatus();
+  const Entry& first = entries_[0];
+  const char* const use = first.view                         ? "by a view or rule"
+                          : first.kind == Kind::kTrigger     ? "in a trigger definition"
+                          : first.kind == Kind::kPublication ? "by a publication WHERE clause"
+                          : first.kind == Kind::kRoutine     ? "by a function or procedure"
+                                                             : "in a policy definition";
+  return Status(Code::kUnimplemented, "0A000", std::string("cannot alter type of a column used ") + use)
+      .WithDetail((first.view ? "rule _RETURN on " : "") + first.told.object + " depends on column \"" + column + "\"");
 }
 
 // A column's sequence is older than its table, and so is told of first.

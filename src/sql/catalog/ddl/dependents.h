@@ -29,6 +29,8 @@ class Dependents {
   Status AddOfRelations(const std::vector<TablePtr>& relations);
   // Of one column of a table, or of its primary key (kPrimaryKeyPart).
   Status AddOfPart(const TablePtr& table, uint32_t column);
+  // After AddOfPart: 0A000 if there are any, because they could not follow a change of the column's type.
+  Status CheckTypeMayChange(const std::string& column) const;
   // Of sequences; after the above, where they go with these. `going_column`: of the altered table, 0 if none.
   Status AddOfSequences(const std::vector<TablePtr>& sequences, uint32_t going_column = 0);
   // Of an attribute of a composite type, among the relations. `on`: "column a of composite type t".
@@ -45,12 +47,14 @@ class Dependents {
   Status Drop(std::string_view object, DdlResult& result);
 
  private:
+  enum class Kind : uint8_t { kOther, kPolicy, kTrigger, kPublication, kRoutine };
   struct Entry {
     Dependent told;
     DescriptorId age;
     TablePtr view = nullptr;
     bool is_on_view = false;  // it follows the view that it needs
     std::function<Status(DdlResult&)> drop = nullptr;
+    Kind kind = Kind::kOther;
   };
   using Entries = std::vector<Entry>;
   using Change = std::function<void(TableDescriptor&)>;
@@ -59,6 +63,8 @@ class Dependents {
   bool Goes(DescriptorId relation) const;
   bool IsTold(const std::string& object, const Entries& beside) const;
   Status Gather(const std::vector<TablePtr>& relations, uint32_t column, Entries& out);
+  void GatherOwnPolicies(const Table& table, const std::string& column, const std::string& on);
+  Status GatherPublications(const Table& table, uint32_t column, const std::string& on);
   Status GatherParts(const Table& relation, uint32_t column, Entries& out);
   Status GatherDefaults(const std::vector<TablePtr>& sequences, uint32_t going_column, Entries& out);
   // Whether a stored expression or query uses the object in question.
@@ -69,6 +75,7 @@ class Dependents {
   // routines/routine_dependents.cc
   void GatherTriggers(const Table& table, const std::function<bool(const TriggerDescriptor&)>& needs,
                       const std::string& on);
+  Status GatherRoutines(const std::function<bool(const RoutineDescriptor&)>& needs, const std::string& on);
   Status GatherOfRoutine(const RoutineDescriptor& routine);
   Status GatherOfRowType(const Table& relation);
   Status GatherColumns(const TablePtr& table, Oid type, const std::string& on);

@@ -58,15 +58,14 @@ bool Names(std::string_view sql, std::string_view column) {
 
 }  // namespace
 
-std::vector<std::string> PoliciesOf(const TableDescriptor& table, std::string_view column) {
-  std::vector<std::string> out;
+std::vector<const PolicyDescriptor*> PoliciesOf(const TableDescriptor& table, std::string_view column) {
+  std::vector<const PolicyDescriptor*> out;
   const auto found = std::ranges::find(table.columns, column, &ColumnDescriptor::name);
   const auto needs = [&](const std::string& sql) {
     return Names(sql, column) || (found != table.columns.end() && ReadsColumn(sql, table, found->id));
   };
   for (const PolicyDescriptor& policy : table.policies)
-    if (needs(policy.using_sql) || needs(policy.with_check_sql))
-      out.push_back("policy " + policy.name + " on table " + table.name);
+    if (needs(policy.using_sql) || needs(policy.with_check_sql)) out.push_back(&policy);
   return out;
 }
 

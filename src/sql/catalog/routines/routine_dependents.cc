@@ -32,13 +32,20 @@ Status Dependents::AddOfRoutines(const std::vector<RoutinePtr>& routines) {
 }
 
 Status Dependents::AddRoutinesUsing(Oid object, const std::string& on) {
+  return GatherRoutines(
+      [&](const RoutineDescriptor& routine) { return std::ranges::count(routine.Dependencies(), object) > 0; }, on);
+}
+
+Status Dependents::GatherRoutines(const std::function<bool(const RoutineDescriptor&)>& needs, const std::string& on) {
   ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
   for (const RoutinePtr& routine : RoutinesOf(*access)) {
     if (routine->database != ddl_.scope.database() || std::ranges::count(going_routines_, routine->id) > 0) continue;
-    if (std::ranges::count(routine->Dependencies(), object) == 0) continue;
+    if (!needs(*routine)) continue;
     going_routines_.push_back(routine->id);
     if (!routine->Attribute("constructor"))
-      Add({RoutineText(*access, ddl_.schemas.SearchPath()).Described(*routine), on}, DescriptorId(routine->id));
+      Insert(entries_, {.told = {RoutineText(*access, ddl_.schemas.SearchPath()).Described(*routine), on},
+                        .age = DescriptorId(routine->id),
+                        .kind = Kind::kRoutine});
     RETURN_IF_ERROR(GatherOfRoutine(*routine));
   }
   return OkStatus();
@@ -84,7 +91,10 @@ void Dependents::GatherTriggers(const Table& table, const std::function<bool(con
       std::erase_if(descriptor.triggers, [&](const TriggerDescriptor& other) { return other.oid == oid; });
     };
     if (!IsTold(object, {}))
-      Insert(entries_, {.told = {object, on}, .age = DescriptorId(trigger.oid), .drop = Changing(table.id(), remove)});
+      Insert(entries_, {.told = {object, on},
+                        .age = DescriptorId(trigger.oid),
+                        .drop = Changing(table.id(), remove),
+                        .kind = Kind::kTrigger});
   }
 }
 
