@@ -61,7 +61,6 @@ class TypeDdl {
   struct Users {  // of a type: what DROP has to do with
     std::vector<Dependent> dependents;
     std::vector<std::pair<DescriptorId, TypeDescriptor>> expressions;  // tables with some that have the type
-    std::string stays;                                                 // one of these that CASCADE cannot take along
     std::vector<AlterTableCommand> alterations;
     DropViewsCommand views = {.views = {}, .if_exists = true, .cascade = true};
     DropViewsCommand materialized = {.views = {}, .materialized = true, .if_exists = true, .cascade = true};

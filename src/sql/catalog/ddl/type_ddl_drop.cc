@@ -35,9 +35,9 @@ bool Mentions(std::string_view sql, Oid type) {
 }
 
 // Takes the expressions out of the table that would be left without the type, beside those of columns that go with it,
-// and tells of them. `stays`: one that cannot be taken out so.
+// and tells of them. `generated` receives the columns that must be dropped instead.
 void TakeExpressions(TableDescriptor& table, const TypeDescriptor& type, const std::string& name,
-                     std::vector<Dependent>& out, std::string& stays) {
+                     std::vector<Dependent>& out, std::vector<std::string>& generated) {
   const Oid oid = Oid(type.id.value());
   std::vector<std::string> going;
   for (const ColumnDescriptor& column : table.columns)
@@ -52,18 +52,24 @@ void TakeExpressions(TableDescriptor& table, const TypeDescriptor& type, const s
   for (ColumnDescriptor& column : table.columns) {
     const bool is_going = std::find(going.begin(), going.end(), column.name) != going.end();
     if (!column.default_sql || is_going || !Mentions(*column.default_sql, oid)) continue;
-    tell("default value for column " + column.name + " of table " + table.name);
-    if (column.generated == Generated::kStored) stays = "generated column " + column.name;
-    column.default_sql.reset();
+    const bool is_generated = column.generated == Generated::kStored;
+    tell((is_generated ? "column " : "default value for column ") + column.name + " of table " + table.name);
+    if (is_generated) generated.push_back(column.name);
+    else column.default_sql.reset();
   }
   std::erase_if(table.checks, [&](const CheckDescriptor& check) {
     return Mentions(check.sql, oid) && !goes(check.sql) && tell("constraint " + check.name + " on table " + table.name);
   });
-  for (const IndexDescriptor& index : table.indexes) {
-    std::string sql = index.predicate_sql;
-    for (const IndexPart& part : index.parts) sql += " " + part.expression_sql;
-    if (Mentions(sql, oid) && !goes(sql) && tell("index " + index.name)) stays = "index " + index.name;
-  }
+  std::erase_if(table.indexes, [&](const IndexDescriptor& index) {
+    const auto any = [&](const auto& test) {
+      return (!index.predicate_sql.empty() && test(index.predicate_sql)) ||
+             std::ranges::any_of(index.parts, test, &IndexPart::expression_sql);
+    };
+    return any([&](const std::string& sql) { return Mentions(sql, oid); }) && !any(goes) && tell("index " + index.name);
+  });
+  std::erase_if(table.triggers, [&](const TriggerDescriptor& trigger) {
+    return Mentions(trigger.when_sql, oid) && tell("trigger " + trigger.name + " on table " + table.name);
+  });
   std::erase_if(table.statistics, [&](const StatisticsObject& object) {
     const auto has_it = [&](const std::string& sql) { return Mentions(sql, oid) && !goes(sql); };
     return std::ranges::any_of(object.expressions, has_it) && tell("statistics object " + object.name);
@@ -120,7 +126,9 @@ Status TypeDdl::CollectUsers(const TypeDescriptor& type, const std::vector<Table
       if (oid == own) {
         TableDescriptor without = table->descriptor;
         const size_t told = out.dependents.size();
-        TakeExpressions(without, type, name, out.dependents, out.stays);
+        std::vector<std::string> generated;
+        TakeExpressions(without, type, name, out.dependents, generated);
+        going.insert(going.begin(), generated.begin(), generated.end());
         if (out.dependents.size() > told) out.expressions.emplace_back(table->id(), type);
       }
       std::erase_if(going, [&](const std::string& name) {
@@ -184,7 +192,6 @@ Status TypeDdl::DropOne(const ParsedTypeName& name, const DropTypes& action, std
   if (!users.dependents.empty() && !action.cascade) return StillNeeded("type " + NameOf(*type), users.dependents);
   ASSIGN_OR_RETURN(const std::vector<TablePtr> everywhere, ddl_.lookup.ListAllTables(ddl_.context));
   for (const Oid going : users.types) RETURN_IF_ERROR(CheckNotShared(*access_, *FindById(going), everywhere));
-  if (!users.stays.empty()) return UnsupportedError("DROP TYPE … CASCADE where " + users.stays + " has the type");
   NoteCascade(users.dependents, ddl_.result);
   DdlResult unreported;
   RETURN_IF_ERROR(routines.Drop("", unreported));
@@ -197,7 +204,8 @@ Status TypeDdl::DropOne(const ParsedTypeName& name, const DropTypes& action, std
   for (const auto& user : users.expressions) {
     RETURN_IF_ERROR(DescriptorWriter(ddl_).ChangeOther(user.first, [&](TableDescriptor& table) {
       Users told_already;
-      TakeExpressions(table, user.second, "", told_already.dependents, told_already.stays);
+      std::vector<std::string> dropped_below;
+      TakeExpressions(table, user.second, "", told_already.dependents, dropped_below);
     }));
   }
   for (const AlterTableCommand& alteration : users.alterations) {
