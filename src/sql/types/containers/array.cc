@@ -210,7 +210,8 @@ bool IsWellFormedArray(Oid element, std::string_view packed) {
 
 Oid ArrayTypeOf(Oid element) {
   const TypeInfo* const info = FindType(element);
-  return info == nullptr ? oid::kInvalid : info->array_oid;
+  const bool is_missing = info == nullptr || (info->kind == 'p' && FindType(info->array_oid) == nullptr);
+  return is_missing ? oid::kInvalid : info->array_oid;
 }
 
 Oid ElementTypeOf(Oid array) {

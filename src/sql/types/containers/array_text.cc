@@ -22,7 +22,7 @@ bool IsNullWord(std::string_view text) {
   return true;
 }
 
-char DelimiterOf(Oid element) { return element == kBoxType ? ';' : ','; }
+char DelimiterOf(Oid element) { return BaseTypeOf(element) == kBoxType ? ';' : ','; }
 
 bool NeedsQuotes(std::string_view text, char delimiter) {
   if (text.empty() || IsNullWord(text)) return true;
