@@ -147,6 +147,7 @@ StatusOr<ExprPtr> StatementBinder::AssignedExpression(const ParsedExpr& expr, Ty
   Scope nothing;
   nothing.clause = "EXECUTE parameters";
   ASSIGN_OR_RETURN(const ExprPtr bound, expressions_.Bind(expr, nothing));
+  if (HasSubquery(*bound)) return context_.Error("0A000", "cannot use subquery in EXECUTE parameter");
   return expressions_.coercer().Coerce(bound, target, CastContext::kAssignment);
 }
 

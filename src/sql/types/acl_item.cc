@@ -185,7 +185,8 @@ Status AclDefault(EvalContext&, Args a, Datum* out) {
                                     {'p', "", "sA"}};
   const char wanted = char(a[0].as_int());
   const auto* const kind = std::ranges::find(kKinds, wanted, &Kind::kind);
-  if (kind == std::end(kKinds)) return InternalError("unrecognized objtype abbreviation: " + std::string(1, wanted));
+  if (kind == std::end(kKinds))
+    return Status(Code::kInvalidArgument, "XX000", "unrecognized objtype abbreviation: " + std::string(1, wanted));
   const Oid owner = Oid(a[1].as_int());
   std::vector<Datum> items;
   if (!kind->everybody.empty()) items.push_back(AclItem{0, owner, AclBits(kind->everybody), 0}.Pack());

@@ -80,6 +80,8 @@ class Grouping {
                        [&](const ExprPtr& g) { return g->kind == Expr::Kind::kColumn && g->column == id; });
   }
   bool IsInput(ColumnId id) const {
+    for (const ScopeTable& table : scope_.tables)  // system columns
+      if (table.table && (id == table.only_key.id || (table.table->family && id == table.present.id))) return true;
     return std::any_of(scope_.columns.begin(), scope_.columns.end(),
                        [&](const ScopeColumn& column) { return column.id == id; });
   }
@@ -200,7 +202,9 @@ class UngroupedSearch {
   }
   // A column may stand for a window function, which reads its arguments after the grouping.
   void Column(const Expr& expr, bool in_subquery) {
-    if (!grouping_.Allows(expr.column)) found_ = {expr.column, "", expr.position, in_subquery};
+    if (!grouping_.Allows(expr.column))
+      found_ = {expr.column, IsSystemColumn(expr.name.substr(expr.name.rfind('.') + 1)) ? expr.name : "", expr.position,
+                in_subquery};
     for (const QueryState::Window& window : query_.windows)
       for (const WindowCall& call : window.calls) {
         if (call.output.id != expr.column) continue;
