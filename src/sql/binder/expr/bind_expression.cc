@@ -236,6 +236,11 @@ StatusOr<ExprPtr> ExpressionBinder::Cast(const ParsedExpr& expr, const Scope& sc
   ASSIGN_OR_RETURN(const ExprPtr arg, array ? ArrayExpr(*expr.args[0], scope, {BaseTypeOf(type.oid), type.typmod})
                                             : BindAs(*expr.args[0], scope, type, CastContext::kExplicit, position));
   const bool is_open = arg->type.oid == oid::kUnknown;
+  constexpr Oid kInternal = 2281;
+  if (is_open && type.oid == kInternal)
+    return context_.Error("42846", "cannot cast type unknown to internal", position);
+  if (is_open && type.oid == oid::kTrigger)
+    return context_.Error("0A000", "cannot accept a value of type trigger", arg->position);
   if (!is_open && type.oid != oid::kAny) {
     const auto path = FindCast(context_.options().functions, arg->type.oid, type, CastContext::kExplicit);
     if (!path.ok()) return context_.At(path.status(), position);
