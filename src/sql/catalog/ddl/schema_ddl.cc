@@ -341,6 +341,8 @@ Status SchemaDdl::Move(const TablePtr& relation, DescriptorId schema, std::strin
             "relation \"" + relation->name() + "\" already exists in schema \"" + std::string(schema_name) + "\""};
   }
   TableDescriptor descriptor = relation->descriptor;
+  for (StatisticsObject& object : descriptor.statistics)  // they stay in their schemas
+    if (object.schema.empty()) object.schema = ddl_.schemas.SchemaNameOf(descriptor.schema);
   descriptor.schema = schema;
   RETURN_IF_ERROR(writer_.Replace(relation, std::move(descriptor)).status());
   for (const ColumnDescriptor& column : relation->columns()) {
