@@ -32,6 +32,8 @@ if(TARGET dbserver AND TARGET dbctl)
   random_seeds(random_schemas random_schemas 1..2 3..8 --statements 40)
   random_seeds(random_privileges random_privileges 1..8 9..15 --statements 60)
   random_seeds(random_routines random_routines 1..3 4..10 --nodes 3)
+  random_test(random_matrices matrices --seed 1 --statements 40)
+  random_test(random_mutated mutated_sql --seeds 1..12 --statements 2)
   # Rows and entries on several leaseholders.
   random_seeds(random_sql_split random_sql 21..24 25..30 --statements 100 --nodes 3 --splits 8)
   random_seeds(random_sql_batches random_sql 31..34 35..40 --nodes 3 --splits 4 --force-batches)

@@ -1,0 +1,54 @@
+"""Every type in rows, arrays, domains, JSON and both wire formats."""
+
+import itertools
+from typing import Iterator
+
+from . import Binary, Cell
+
+LITERALS = {
+    "bool": "t", "int2": "-3", "int4": "4", "int8": "5", "float4": "1.5", "float8": "NaN", "numeric": "1.50",
+    "money": "1.25", "oid": "7", "text": 'a "b', "varchar": "", "bpchar": "a ", "name": "n", '"char"': "c",
+    "bytea": r"\x00ff", "bit": "1", "varbit": "101", "date": "2024-02-29", "time": "01:02:03",
+    "timetz": "01:02:03+04", "timestamp": "2024-02-29 01:02", "timestamptz": "infinity", "interval": "1 mon 2 s",
+    "uuid": "00000000-0000-0000-0000-00000000000a", "json": '{"a": 1}', "jsonb": "[1, null]", "jsonpath": "$.a",
+    "xml": "<a/>", "inet": "10.0.0.1/8", "cidr": "10.0.0.0/8", "macaddr": "01:02:03:04:05:06",
+    "macaddr8": "01:02:03:04:05:06:07:08", "point": "(1,2)", "line": "{1,2,3}", "lseg": "[(1,2),(3,4)]",
+    "box": "(3,4),(1,2)", "path": "[(1,2),(3,4)]", "polygon": "((1,2),(3,4),(5,0))", "circle": "<(1,2),3>",
+    "tsvector": "a:1 b", "tsquery": "a & b", "int4range": "[1,3)", "numrange": "empty", "tstzrange": "(,)",
+    "int4multirange": "{[1,3)}", "pg_lsn": "1/2", "tid": "(1,2)", "xid": "3", "xid8": "3", "cid": "1",
+    "regclass": "pg_class", "regtype": "integer", "regproc": "now", "regprocedure": "now()", "regrole": "pg_monitor",
+    "regnamespace": "pg_catalog", "regconfig": "simple", "refcursor": "c", "aclitem": "=r/pg_monitor",
+    "int4[]": "{1,NULL}", "shade": "dark", "duo": "(1,b)", "positive": "1", "void": "", "cstring": "c",
+}
+PSEUDO_TYPES = ["anyelement", "anyarray", "trigger", "internal", "record"]
+VALUES = {
+    **{name: f"'{text}'::{name}" for name, text in LITERALS.items()},
+    **{name: f"NULL::{name}" for name in PSEUDO_TYPES},
+    "record": "ROW(1, 'b'::text)",
+}
+USES: dict[str, list[str | Binary]] = {
+    "row": ["SELECT ROW({v}, 1)", "SELECT s, s IS NULL FROM (SELECT {v} AS x) s", "SELECT ROW(ROW({v}))"],
+    "array": ["SELECT ARRAY[{v}, NULL]", "SELECT unnest(ARRAY[{v}])", "SELECT array_agg({v})"],
+    "rows": ["SELECT array_agg(s) FROM (SELECT {v} AS x) s"],
+    "json": ["SELECT to_jsonb(s), row_to_json(s) FROM (SELECT {v} AS x) s", "SELECT json_build_array({v})"],
+    "domain": ["CREATE DOMAIN d AS {t}", "SELECT ROW({v}::d), ARRAY[{v}::d]"],
+    "composite": ["CREATE TYPE c AS (x {t})", "CREATE TABLE w AS SELECT ROW({v})::c AS r", "SELECT (r).x FROM w"],
+    "variable": ["DO $$DECLARE r record; BEGIN SELECT {v} AS x INTO r; PERFORM r::text; END$$"],
+    "binary": [Binary("SELECT {v}", "SELECT $1::{t}")],
+    "binary_array": [Binary("SELECT ARRAY[{v}]", "SELECT $1::{t}[]")],
+    "binary_row": ["CREATE TYPE c AS (x {t})", Binary("SELECT ROW({v})", "SELECT $1::c")],
+}
+SETUP = [
+    "CREATE TYPE shade AS ENUM ('dark')",
+    "CREATE TYPE duo AS (a int, b text)",
+    "CREATE DOMAIN positive AS int CHECK (VALUE > 0)",
+]
+
+
+def cells() -> Iterator[Cell]:
+    for (name, value), (use, steps) in itertools.product(VALUES.items(), USES.items()):
+        words = {"t": name, "v": value}
+        yield Cell(f"{name}/{use}", [
+            step.format(**words) if isinstance(step, str) else Binary(*(text.format(**words) for text in step))
+            for step in steps
+        ])
