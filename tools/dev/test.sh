@@ -101,6 +101,8 @@ memory_holds_stores() {
     [ "$(awk '/^MemAvailable/ {print $2}' /proc/meminfo)" -ge $((2 * needed_kib)) ]
 }
 if memory_holds_stores; then export ORRERY_TEST_FOLDERS=${ORRERY_TEST_FOLDERS:-/dev/shm}; fi
+# A broken invariant ends the node instead of only its session, so that no test overlooks it.
+export DBSERVER_FATAL_ASSERTIONS=1
 reports=() failed=""
 run_tests() {
   reports+=("$tests/Testing/report${#reports[@]}.xml")
