@@ -40,7 +40,7 @@ Status Contain(absl::FunctionRef<void()> work);
 // The same, but otherwise returns the result of `work`.
 Status ContainStatus(absl::FunctionRef<Status()> work);
 
-// Every failure in `work` ends the process, even inside Contain(). An exception leaves the flag unset, which shows that.
+// Every failure in `work` ends the process, even inside Contain(). An exception leaves the flag unset to show it.
 template <class Work>
 auto Uncontained(const Work& work) {
   const bool was_contained = std::exchange(CurrentTask().is_contained, false);

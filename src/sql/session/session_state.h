@@ -52,7 +52,7 @@ struct SessionState {
   SharedSessions& shared;
   const std::shared_ptr<CancelSlot> slot;
   orrery::runtime::Runtime& runtime;
-  orrery::runtime::Context context;  // of the current request
+  orrery::runtime::Context context;                         // of the current request
   std::optional<orrery::runtime::Context> untimed_context;  // the same without statement_timeout, if that is set
   const std::unique_ptr<orrery::runtime::Random> random;
   const std::string database;
@@ -70,12 +70,12 @@ struct SessionState {
   std::vector<DescriptorId> tables_in_job;  // being rewritten or indexed: routines may only read them
   uint64_t routines_run = 0;
   StatementHooks* hooks = nullptr;  // of the innermost running statement; null if there is none
-  // What scans of transition tables read: the rows of the running trigger, or of the one that opened the running cursor.
+  // What scans of transition tables read: the rows of the running trigger, or of the one that opened the cursor.
   std::shared_ptr<const TransitionRows> transition;
-  ResultSink* client = nullptr;     // receives the notices of routines; null if the request has no results
-  std::string_view query_text;      // as the client sent it; empty between requests
-  bool in_query = false;            // a Query message is in progress
-  size_t query_size = 0;            // the number of its statements
+  ResultSink* client = nullptr;  // receives the notices of routines; null if the request has no results
+  std::string_view query_text;   // as the client sent it; empty between requests
+  bool in_query = false;         // a Query message is in progress
+  size_t query_size = 0;         // the number of its statements
 };
 
 }  // namespace orrery::sql

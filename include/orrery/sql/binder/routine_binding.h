@@ -104,7 +104,7 @@ StatusOr<ExprPtr> BindConversion(const BinderOptions& options, const runtime::Co
 StatusOr<PlProgram> ParseRoutine(const RoutineDescriptor& routine, PlBudget budget = nullptr);
 // What check_function_bodies asks for. The routine must already exist, because its body may call it.
 Status CheckRoutineBody(const BinderOptions& options, const runtime::Context& context, RoutineDescriptor routine);
-// The body with the present names of enum labels and of the routine. `pieces` are from a check before they were renamed.
+// The body with the present names of enum labels and of the routine. `pieces` are from a check before the rename.
 std::string RenamedBody(const RoutineDescriptor& routine, const BodyPieces& pieces, const FormatContext& format);
 // 0A000 for languages that PostgreSQL installations have, and 42704 for others.
 StatusOr<RoutineLanguage> LanguageNamed(const std::string& name);

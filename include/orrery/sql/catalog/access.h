@@ -35,7 +35,13 @@ struct DefaultGrants {
   Grants grants;
 
   bool CoversDatabase(DescriptorId database) const { return !schema || schema == database; }
-  template <class V> void Visit(V& v) { v(1, role); v(2, schema); v(3, kind); v(4, grants); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, role);
+    v(2, schema);
+    v(3, kind);
+    v(4, grants);
+  }
 };
 // GRANT and REVOKE on what is there by itself. Types that users make have theirs in TypeDescriptor.
 struct BuiltInGrants {

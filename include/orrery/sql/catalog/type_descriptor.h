@@ -80,7 +80,8 @@ struct TypeDescriptor {
   DescriptorId counterpart;  // the multirange type of a range type, and vice versa
   uint32_t difference = 0;   // the function subtype_diff, which is only shown
   uint32_t collation = 0;    // of a domain; 0: the database's
-  template <class V> void Visit(V& v) {
+  template <class V>
+  void Visit(V& v) {
     int32_t shifted = base_typmod + 1;
     v(1, id);
     v(2, array);

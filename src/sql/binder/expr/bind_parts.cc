@@ -21,7 +21,7 @@ StatusOr<ExprPtr> ExpressionBinder::AssignPart(ExprPtr old, const AssignedPart& 
 }
 
 StatusOr<ExprPtr> ExpressionBinder::AssignStep(const ExprPtr& old, Type type, const AssignedPart& part, size_t step,
-                                              const Scope& scope) {
+                                               const Scope& scope) {
   RETURN_IF_ERROR(CheckStackDepth());
   if (step < part.steps.size()) {
     ASSIGN_OR_RETURN(const ExprPtr changed, part.steps[step].field.empty() ? AssignElement(old, type, part, step, scope)

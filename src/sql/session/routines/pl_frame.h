@@ -29,9 +29,9 @@ struct PlCode {
 
   const RoutinePtr routine;
   const PlProgram program;
-  std::string signature;           // as the context of an error shows it
-  PlBudget budget;                 // holds the charge for the program
-  uint32_t collation = 0;          // RoutineCall::collation
+  std::string signature;   // as the context of an error shows it
+  PlBudget budget;         // holds the charge for the program
+  uint32_t collation = 0;  // RoutineCall::collation
 
   Type Collated(Type type) const {
     const TypeInfo* const info = collation != 0 ? FindType(type.oid) : nullptr;

@@ -91,9 +91,9 @@ class StatementHooks final : public RowHooks {
   bool has_begun_ = false;  // the BEFORE statement triggers have fired
   uint32_t own_writes_up_to_ = 0;
   std::pair<const Table*, const std::vector<PhysicalAssignment>*> assigned_;  // null: those of the whole statement
-  Status flush_error_;      // fails the statement even if a routine catches it
+  Status flush_error_;  // fails the statement even if a routine catches it
   std::vector<std::pair<DescriptorId, std::function<Status()>>> writers_;
-  absl::flat_hash_set<std::string> nested_changes_;  // the keys of rows that nested statements have changed
+  absl::flat_hash_set<std::string> nested_changes_;         // the keys of rows that nested statements have changed
   std::vector<std::pair<uint64_t, std::string>> undoable_;  // those changed after a savepoint, with its number
   std::map<std::pair<DescriptorId, TriggerEvent>, std::shared_ptr<TransitionRows>> begun_;
   std::vector<TriggerCall> queue_;                                       // a cancelled entry has no trigger

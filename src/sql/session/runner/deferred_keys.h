@@ -21,8 +21,8 @@ struct DeferredKeys {
   };
   // These only grow until a rollback or the end of the transaction.
   std::vector<Check> work;
-  std::vector<size_t> done;  // positions in `work`
-  std::vector<Mode> modes;  // the last one that is about a key says it
+  std::vector<size_t> done;               // positions in `work`
+  std::vector<Mode> modes;                // the last one that is about a key says it
   std::unique_ptr<MemoryAccount> memory;  // what `work` takes, or has taken
 
   struct Trigger {
