@@ -15,13 +15,14 @@
 namespace orrery::server {
 
 inline constexpr auto kHealthReportMethod = runtime::Method(81);  // nothing → the JSON of /api/health
+inline constexpr auto kInheritanceMethod = runtime::Method(83);   // server/inheritance.h
 
 inline std::vector<runtime::Method> AdministrativeMethods() {
   using runtime::Method;
   return {Method::kBootstrap,  Method::kStoreStatus, kRangeSplitMethod, kRetireNodeMethod,
           kEventListMethod,    kStartJobMethod,      kJobMethod,        kJobListMethod,
           kBackupListMethod,   kArchiveMethod,       kUpgradeMethod,    kv::kRangeAdminMethod,
-          kHealthReportMethod, kRecoveryMethod};
+          kHealthReportMethod, kInheritanceMethod,   kRecoveryMethod};
 }
 
 inline constexpr std::string_view kDbctlService = "/orrery.Dbctl/";

@@ -1,6 +1,7 @@
 #include "server/data_services.h"
 
 #include "server/health/lost_changes.h"
+#include "server/inheritance.h"
 
 namespace orrery::server {
 
@@ -41,7 +42,11 @@ StatusOr<bool> DataServices::UpdateConditions(const runtime::Context& context) {
   };
   ASSIGN_OR_RETURN(const std::string losses, DescribeLostChanges(context, sources_));
   show("lost_changes", losses);
-  return !losses.empty();
+  ASSIGN_OR_RETURN(const InheritanceResponse inherited, DecideInheritance(context, sources_.database, {}));
+  constexpr char kSuspended[] =
+      "backups, feeds or subscriptions are suspended after a recovery: see dbctl dr inherited";
+  show("recovered", inherited.items.empty() ? "" : kSuspended);
+  return !losses.empty() || !inherited.items.empty();
 }
 
 void DataServices::Connect(runtime::TaskGroup& group, sql::SqlServices& services) {

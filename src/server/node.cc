@@ -9,6 +9,7 @@
 #include "server/console/console.h"
 #include "server/health/quorum_watch.h"
 #include "server/health/shortage_news.h"
+#include "server/inheritance.h"
 #include "server/told_address.h"
 
 namespace orrery::server {
@@ -123,6 +124,9 @@ Status NodeImpl::Run(const runtime::Context& context) {
     RETURN_IF_ERROR(Introduce(scope.context));
     RETURN_IF_ERROR(BuildKv(scope.context));
     RETURN_IF_ERROR(GiveUpIfDamaged(StartKv(scope.context, group)));
+    RETURN_IF_ERROR(UntilItCanBeRead(scope.context, [&](const runtime::Context& c) {
+      return SuspendInheritance(c, engine_, client_->database(), identity_->identity()->cluster_id);
+    }));
     RETURN_IF_ERROR(StartSql(scope.context, group));
     return Serve(scope.context, group);
   }();

@@ -5,6 +5,8 @@
 #include "orrery/backup/archive.h"
 #include "orrery/base/wire.h"
 #include "orrery/sql/session/index_check.h"
+#include "server/administration.h"
+#include "server/inheritance.h"
 #include "server/node.h"
 #include "server/node_query.h"
 
@@ -59,6 +61,15 @@ void NodeImpl::RegisterBackupHandlers() {
     if (!ready_) return Unready();
     return backups_->HandleArchive(c, b);
   });
+  const auto decide = [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
+    if (!ready_) return Unready();
+    InheritanceRequest request;
+    RETURN_IF_ERROR(wire::Decode(b, request));
+    ASSIGN_OR_RETURN(const InheritanceResponse response, DecideInheritance(c, client_->database(), request));
+    backups_->WakeArchive();
+    return wire::Encode(response);
+  };
+  ServeAdministration(kInheritanceMethod, decide);
   runtime_.transport().Serve(
       kUnchangedMethod, [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
         if (!ready_) return Unready();

@@ -3,6 +3,7 @@
 #include "orrery/backup/archive.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/storage/mvcc.h"
+#include "server/inheritance.h"
 #include "sql/catalog/records.h"
 
 namespace orrery::server {
@@ -50,6 +51,7 @@ Status RewriteSurvivor(storage::Engine& engine, IdentityKeeper& identity, const 
       {{std::string(kv::kNextNodeId), 10}, {std::string(kv::kNextDescriptorId), 10'000}, {"next_job_id", 100}},
       {std::string(backup::kArchiveStatus)}};
   RETURN_IF_ERROR(kv::ApplySalvage(engine, id->node, request.ranges, records));
+  RETURN_IF_ERROR(MarkStoreRecovered(engine));
   RETURN_IF_ERROR(storage::ChangeClusterId(engine, request.new_cluster_id));
   RETURN_IF_ERROR(identity.Load());
   identity.RememberNodes(request.survivors);

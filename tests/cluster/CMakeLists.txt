@@ -126,6 +126,8 @@ if(TARGET dbserver AND TARGET dbctl)
   cluster_test(drill 240 disaster_recovery --drill)
   set_tests_properties(cluster_zones cluster_zone_faults cluster_drill
     PROPERTIES LABELS "cluster;full")
+  cluster_test(recovered_copy 240 recovered_copy)
+  set_tests_properties(cluster_recovered_copy PROPERTIES LABELS "cluster;full")
   cluster_test(quiet_leader 240 quiet_leader)
   cluster_test(isolate 180 isolate)
   cluster_test(authentication 240 authentication)

@@ -7,6 +7,8 @@
 #include "cli/dr/dr.h"
 #include "cli/faults/drill.h"
 #include "cli/faults/interruptible.h"
+#include "server/administration.h"
+#include "server/inheritance.h"
 
 namespace orrery::cli {
 namespace {
@@ -41,6 +43,38 @@ Status ShowDrill(const runtime::Context& context, LocalClusterOptions cluster, c
   }
   std::puts(format == "json" ? json.dump(2).c_str() : "All invariants held, and a lost node could not rejoin.");
   return OkStatus();
+}
+
+int ShowInheritance(const Settings& settings, const server::InheritanceRequest& request) {
+  constexpr const char* kStates[] = {"suspended", "taken over", "abandoned"};
+  const char* const state = kStates[size_t(request.decision)];
+  server::InheritanceResponse response;
+  if (const Status asked = Ask(settings, server::kInheritanceMethod, request, response); !asked.ok())
+    return Fail(asked);
+  if (settings.format == "json") {
+    const nlohmann::ordered_json json{{"state", state}, {"items", response.items}};
+    std::puts(json.dump(2, ' ', false, nlohmann::json::error_handler_t::replace).c_str());
+    return 0;
+  }
+  for (const std::string& item : response.items) std::printf("%s: %s\n", state, item.c_str());
+  if (response.items.empty()) std::puts("Nothing is suspended.");
+  else if (request.decision == server::InheritanceRequest::Decision::kNone)
+    std::puts("If the former cluster is permanently lost, use --take-over. If this is a copy of it, use --abandon.");
+  return 0;
+}
+
+void AddInheritedCommand(CLI::App& parent) {
+  using Decision = server::InheritanceRequest::Decision;
+  const auto request = std::make_shared<server::InheritanceRequest>();
+  CLI::App* const command =
+      AddCommand(parent, "inherited", "List the backups, feeds and subscriptions that a recovery has suspended",
+                 [=](const Settings& settings) { return ShowInheritance(settings, *request); });
+  const auto add = [&](const char* name, Decision decision, const char* help) {
+    return command->add_flag_callback(
+        name, [=] { request->decision = decision; }, help);
+  };
+  CLI::Option* const take_over = add("--take-over", Decision::kTakeOver, "Resume them: the former cluster is lost");
+  add("--abandon", Decision::kAbandon, "Leave them to the former cluster: this one is a copy")->excludes(take_over);
 }
 
 void AddDrillCommand(CLI::App& parent) {
@@ -92,6 +126,7 @@ void AddDrCommands(CLI::App& app) {
   plan->add_option("--to", options->to, "Time to restore the archive to (default: the latest)");
   run->add_flag("--yes", options->yes, "Accept the loss of data without a prompt");
   run->add_flag("--undo", options->undo, "Return the survivors' stores to their state before the recovery");
+  AddInheritedCommand(*parent);
   AddDrillCommand(*parent);
 }
 

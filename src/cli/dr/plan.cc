@@ -79,8 +79,10 @@ class Recovery {
       std::printf("Recovered as of %s. Start an archive in a new location.\n",
                   MomentText(plan_.archive_time.wall_ns).c_str());
     else
-      std::printf("Recovered as cluster %s. Replace the lost nodes, with empty stores.\n",
-                  plan_.request.new_cluster_id.c_str());
+      std::printf(
+          "Recovered as cluster %s. Replace the lost nodes, with empty stores.\n"
+          "To resume backups, change feeds and subscriptions, run dbctl dr inherited --take-over.\n",
+          plan_.request.new_cluster_id.c_str());
     return OkStatus();
   }
 
@@ -156,6 +158,8 @@ class Recovery {
     plan_.archive_time = found.archive_time;
     plan_.losses = found.losses;
     plan_.losses.emplace_back("parts of the last transactions that wrote to several ranges");
+    plan_.losses.emplace_back("all replication slots: their consumers must start again with a copy");
+    plan_.losses.emplace_back("the last changes that subscriptions have applied: such a subscription stops");
     for (const kv::NodeDescriptor& node : found.lost)
       plan_.losses.push_back("whatever only node " + ToString(node.node) +
                              " has: it is declared lost and cannot rejoin");

@@ -111,7 +111,8 @@ class Drill {
     RETURN_IF_ERROR(cluster_.Await("recovery mode",
                                    [&] { return cluster_.Call(survivor_, server::kRecoveryMethod, "").status(); }));
     RETURN_IF_ERROR(Dbctl({"dr", "assess", "--archive=" + archive_}));
-    return Recover("survivors");
+    RETURN_IF_ERROR(Recover("survivors"));
+    return Dbctl({"dr", "inherited", "--take-over"});
   }
 
   Status ReplaceLostNodes() {

@@ -30,6 +30,8 @@ class ArchiveKeeper {
   // Does the node's part of the work, and looks at how far it is, until the context ends. By one task.
   void Run(const runtime::Context& context);
   void RegisterMetrics(observability::Registry& metrics, const runtime::Clock& clock);
+  // The settings have changed.
+  void Wake();
 
  private:
   struct Known {
@@ -38,7 +40,6 @@ class ArchiveKeeper {
   };
   StatusOr<Known> ReadRecords(const runtime::Context& context);
   void Look(const runtime::Context& context);
-  void Wake();
   void TellHealth(const Known& archive);
 
   kv::Database& database_;

@@ -36,6 +36,7 @@ class Backups {
   BackupDesk& desk() { return desk_; }
   ScheduleKeeper& schedules() { return schedules_; }
   ScheduleKeeper& rehearsals() { return rehearsals_; }
+  void WakeArchive() { archive_.Wake(); }
   // Handler of kArchiveMethod.
   StatusOr<std::string> HandleArchive(const runtime::Context& context, std::string_view bytes);
   void RegisterMetrics(observability::Registry& metrics);

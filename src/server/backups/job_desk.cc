@@ -91,7 +91,7 @@ void JobDesk::Run(const Context& context, jobs::Job& job, const Body& body) {
     job.SetProgress({progress.phase, progress.bytes_done, progress.bytes_total});
     (void)job.Pace().ok();  // the work notices a cancellation itself
   };
-  const Status status = body(job.context(), observe, result);
+  const Status status = job.is_cancelled() ? job.context().Check() : body(job.context(), observe, result);
   if (job.is_lost() || (!status.ok() && context.cancelled())) return;  // another node continues
   result.finished_wall_ns = context.runtime().clock().WallNowNs();
   result.error = ErrorOf(status);

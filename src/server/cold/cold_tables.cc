@@ -7,6 +7,7 @@
 #include "orrery/sql/types/version_19.h"
 #include "server/cluster_records.h"
 #include "server/cold/move_job.h"
+#include "server/inheritance.h"
 
 namespace orrery::server {
 namespace {
@@ -204,7 +205,10 @@ Status ColdTables::DeleteUnusedObjects(const runtime::Context& context) {
     const ColdFolder& folder = folders[i];
     const auto job = std::ranges::find(jobs, folder.job, &jobs::Record::id);
     if (std::get<kv::GetResponse>(anchors.responses[i]).value || (job != jobs.end() && IsRunningMove(*job))) continue;
-    if (objects_.DeleteFolder(context, {folder.url, folder.folder}).ok())  // otherwise the next time
+    ASSIGN_OR_RETURN(const Ownership ownership, OwnershipOf(context, sources_.database, folder.name()));
+    if (ownership == Ownership::kUndecided) continue;
+    // A deletion that fails is tried again the next time.
+    if (ownership == Ownership::kForeign || objects_.DeleteFolder(context, {folder.url, folder.folder}).ok())
       RETURN_IF_ERROR(PutClusterRecord(context, sources_.database, folder.name(), ColdFolder()));
   }
   return OkStatus();

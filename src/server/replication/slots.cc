@@ -16,7 +16,7 @@ std::string SlotSubject(const std::string& name) { return "replication slot \"" 
 
 Status SlotIsLost(const std::string& name) {
   return Status(Code::kFailedPrecondition, "55000", "cannot read from logical " + SlotSubject(name))
-      .WithDetail("The slot was too far behind, and its changes are no longer retained.");
+      .WithDetail("The slot was too far behind, or the cluster was recovered and may have lost changes.");
 }
 
 Status CheckSlotIsFree(const Slot& slot, const std::string& name, int32_t pid, Timestamp now) {

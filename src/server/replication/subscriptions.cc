@@ -2,6 +2,7 @@
 
 #include "orrery/sql/catalog/publications.h"
 #include "server/cluster_records.h"
+#include "server/inheritance.h"
 #include "server/replication/apply_worker.h"
 
 namespace orrery::server {
@@ -54,6 +55,17 @@ Status ReplaceSubscribedTables(const runtime::Context& context, kv::Txn& txn, Su
     if (known != former.all.end()) table = *known;
   }
   return WriteClusterRecord(context, txn, tables.name(), tables);
+}
+
+constexpr char kKeepSlotHint[] = "To keep the slot, disable the subscription and set its slot_name to NONE first.";
+
+Status CheckSlotIsOwn(const runtime::Context& context, kv::Database& database, const std::string& record) {
+  ASSIGN_OR_RETURN(const Ownership ownership, OwnershipOf(context, database, record));
+  if (ownership == Ownership::kOwn) return OkStatus();
+  const std::string advice = ownership == Ownership::kUndecided ? ": see dbctl dr inherited" : "";
+  return Status(Code::kFailedPrecondition, "55006",
+                "the subscription's slot belongs to the cluster that this one was recovered from" + advice)
+      .WithHint(kKeepSlotHint);
 }
 
 // Whether the same changes would fail again, unlike after a lost connection, node or conflict.
@@ -149,9 +161,9 @@ Status Subscriptions::Drop(const runtime::Context& context, const sql::Subscript
   const std::string record = SubscriptionState{change.subscription.id}.name();
   if (!change.subscription.slot.empty()) {
     RETURN_IF_ERROR(CheckOutsideBlock(change));
+    RETURN_IF_ERROR(CheckSlotIsOwn(context, sources_.database, record));
     Publisher publisher(context, change.subscription);
-    if (const Status connected = publisher.Connect(connect_); !connected.ok())
-      return connected.WithHint("To keep the slot, disable the subscription and set its slot_name to NONE first.");
+    if (const Status connected = publisher.Connect(connect_); !connected.ok()) return connected.WithHint(kKeepSlotHint);
     // Outside the statement's transaction, because the worker has to release the slot now.
     uint64_t job = 0;
     const auto stop = [&](SubscriptionState& state) {
@@ -208,6 +220,7 @@ Status Subscriptions::Work(jobs::Job& job, const SubscriptionState& payload, pgo
   ASSIGN_OR_RETURN(SubscriptionState state,
                    EditClusterRecord<SubscriptionState>(context, sources_.database, payload.name(), take_over));
   if (state.job != id) return OkStatus();
+  RETURN_IF_ERROR(CheckSlotIsOwn(context, sources_.database, payload.name()));
   ASSIGN_OR_RETURN(const sql::AccessPtr access, sources_.catalog.FindAccess(context));
   const auto& all = access->descriptor().subscriptions;
   const auto subscription = std::ranges::find(all, payload.id, &sql::SubscriptionDescriptor::id);
