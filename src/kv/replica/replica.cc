@@ -285,8 +285,7 @@ Status Replica::HoldPart(const runtime::Context& context, CommitPart& part) {
   attempt.arrived = host_.clock().Peek();
   attempt.part = &part;
   const Status status = ExecuteOnce(context, part.batch, attempt, part.response);
-  const bool elsewhere = GetError<NotLeaseholderError>(status) || GetError<RangeNotFoundError>(status);
-  if (attempt.must_repeat() || elsewhere) return NotTogether();
+  if (attempt.must_repeat()) return NotTogether();
   part.lease = attempt.lease_sequence;
   if (status.ok() && part.writes && !part.proposal) return NotTogether();  // its writes change nothing here
   return status;

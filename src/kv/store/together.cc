@@ -131,6 +131,8 @@ BatchResponse StoreImpl::CommitTogether(const runtime::Context& context, const B
     for (CommitPart& part : parts) {
       part.batch.header.txn->meta.write_ts = write_ts;
       status = part.replica->HoldPart(context, part);
+      // The range has moved since CutByRange. Nothing is proposed yet, so the coordinator can commit in two phases.
+      if (GetError<NotLeaseholderError>(status) || GetError<RangeNotFoundError>(status)) status = NotTogether();
       if (!status.ok()) {
         KvError error = FromStatus(status);
         if (error.request_index && *error.request_index < part.from.size()) {

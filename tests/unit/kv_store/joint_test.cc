@@ -102,6 +102,32 @@ TEST(Joint, ACommitOverSeveralVotersSurvivesItsLeader) {
   EXPECT_TRUE(status.ok()) << status.ToString();
 }
 
+TEST(Joint, ALeaseThatMovesWhileAnEarlierPartWaitsIsNoErrorForTheClient) {
+  JointWorld world({.nodes = 3, .replication = 3});
+  Cluster& cluster = world.cluster();
+  const Status status = cluster.Run([&](const Context& context) -> Status {
+    ASSIGN_OR_RETURN(const NodeId leader, world.Prepare(context, 2));
+    const NodeId other = cluster.nodes()[cluster.nodes()[0] == leader ? 1 : 0];
+    for (const NodeId node : cluster.nodes()) cluster.SlowDown(node, 50ms);
+    runtime::TaskGroup group(context, "rivals");
+    for (int i = 0; i < 40; ++i) {  // the first part waits for their latches
+      group.Spawn({.name = "put"}, [&](const Context& c) { return cluster.Put(c, RowOf(0), "0"); });
+    }
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 20ms));
+    group.Spawn({.name = "move"}, [&](const Context& c) -> Status {
+      RETURN_IF_ERROR(c.runtime().scheduler().SleepFor(c, 1ms));  // simulated time: the commit starts first
+      CLUSTER_CHECK(cluster.Eventually(c, 30s, [&] { return world.Move(c, 1, other); }));
+      return OkStatus();
+    });
+    const auto response = world.Commit(context, leader, 2, "1");
+    RETURN_IF_ERROR(group.Join());
+    CLUSTER_CHECK(response.error);
+    if (!std::holds_alternative<RangeKeyMismatchError>(response.error->detail)) return ToStatus(*response.error);
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
 // One round to a majority, whatever the number of ranges. Nearly all of it is the disks' time here.
 TEST(Joint, WaitsForOneRoundWhateverTheNumberOfRanges) {
   constexpr Duration kSync = 50ms;
