@@ -192,21 +192,6 @@ void AddForeignKeyConstraints(const CatalogView& view, std::vector<Row>& rows) {
   });
 }
 
-// The key goes with its own columns; those of the parent, and the index over them, cannot go before it.
-void AddForeignKeyDependencies(const CatalogView& view, std::vector<Row>& rows) {
-  constexpr Oid kRelations = 1259;
-  constexpr Oid kConstraints = 2606;
-  ForAllForeignKeys(view, [&](const Table& child, const Table& parent, const ForeignKeyDescriptor& key) {
-    const auto add = [&](Oid relation, int64_t column, char kind) {
-      rows.push_back({Datum::Int(kConstraints), Datum::Int(int64_t(key.id.value())), Datum::Int(0),
-                      Datum::Int(kRelations), Datum::Int(relation), Datum::Int(column), Char(kind)});
-    };
-    for (const uint32_t column : key.columns) add(TableOid(child), column, 'a');
-    for (const uint32_t column : key.parent_columns) add(TableOid(parent), column, 'n');
-    add(ParentIndexOid(parent, key), 0, 'n');
-  });
-}
-
 void AddForeignKeyTableConstraints(const CatalogView& view, std::vector<Row>& rows) {
   ForAllForeignKeys(view, [&](const Table& child, const Table&, const ForeignKeyDescriptor& key) {
     rows.push_back({DatabaseText(view), Text(child.schema_name), Text(key.name), DatabaseText(view),

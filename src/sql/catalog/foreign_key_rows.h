@@ -13,7 +13,6 @@ std::string ForeignKeyDefinition(const Table& child, const Table& parent, const 
                                  std::string_view parent_name);
 
 void AddForeignKeyConstraints(const CatalogView& view, std::vector<Row>& rows);       // pg_constraint
-void AddForeignKeyDependencies(const CatalogView& view, std::vector<Row>& rows);      // pg_depend
 void AddForeignKeyTableConstraints(const CatalogView& view, std::vector<Row>& rows);  // table_constraints
 void AddForeignKeyColumnUsage(const CatalogView& view, std::vector<Row>& rows);       // key_column_usage
 void AddReferencedColumns(const CatalogView& view, std::vector<Row>& rows);           // constraint_column_usage

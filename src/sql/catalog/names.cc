@@ -25,6 +25,14 @@ std::vector<std::string> ColumnsOf(std::string_view sql) {
 }
 }  // namespace
 
+std::vector<uint32_t> ColumnsOfExpression(const TableDescriptor& table, std::string_view expression_sql) {
+  const std::vector<std::string> names = ColumnsOf(expression_sql);
+  std::vector<uint32_t> ids;
+  for (const ColumnDescriptor& column : table.columns)
+    if (!column.hidden && std::ranges::count(names, column.name) > 0) ids.push_back(column.id);
+  return ids;
+}
+
 bool UsesColumn(std::string_view expression_sql, std::string_view column) {
   const auto columns = ColumnsOf(expression_sql);
   return std::find(columns.begin(), columns.end(), column) != columns.end();

@@ -3,6 +3,8 @@
 #include <charconv>
 #include <map>
 
+#include "orrery/sql/catalog/routines.h"
+#include "orrery/sql/catalog/row_types.h"
 #include "sql/catalog/object_oids.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 
@@ -89,6 +91,7 @@ class WantedRelations {
     const RelationEntry* const relation = relations_.Find(needed);
     if (relation == nullptr) return false;
     const Table& table = *relation->table;
+    if (FindRoutine(*view_.access, RowTypeOf(table.id()))) return false;  // any definition may use a field of its rows
     for (const ColumnDescriptor& column : table.columns())
       for (const DescriptorId sequence : column.sequences) AddOne(sequence);
     for (const ChildTable& child : table.descriptor.children) AddOne(child.id);

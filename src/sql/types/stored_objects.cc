@@ -75,6 +75,7 @@ class ObjectScanner {
     if (Take("OPERATOR(")) return ReadOperator();
     if (Take("COLLATE pg_collation.")) return ReadId("COLLATE ", naming_.collation);
     if (Take("::\"#\".")) return ReadId("::", naming_.row_type);
+    if (Take("pg_type.")) return ReadId("", naming_.type);
     return Take("::") ? ReadType() : std::nullopt;
   }
 

@@ -33,6 +33,7 @@ struct ObjectNaming {
   std::function<Name(std::string_view extension)> extension = nullptr;
   // The present name of a user-defined function or operator, qualified if necessary.
   std::function<Name(Oid routine)> routine = nullptr;
+  std::function<Name(Oid type)> type = nullptr;  // a user-defined one
 };
 std::string WithObjectNames(std::string_view sql, const ObjectNaming& naming);
 // With collations and objects of extensions by their unqualified names, as before cluster version 13.

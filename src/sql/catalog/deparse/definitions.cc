@@ -214,11 +214,4 @@ std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_
   return names.Apply(QueryText(**query, style) + ";");
 }
 
-std::vector<uint32_t> ColumnsOfExpression(const Table& table, std::string_view sql) {
-  std::vector<uint32_t> columns;
-  for (const ColumnDescriptor& column : table.columns())
-    if (!column.hidden && UsesColumn(sql, column.name)) columns.push_back(column.id);
-  return columns;
-}
-
 }  // namespace orrery::sql

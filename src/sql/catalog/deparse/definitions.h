@@ -52,7 +52,5 @@ std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_
 std::string PolicyCondition(const Table& table, std::string_view kept, const DefinitionNames& names);
 // The rule that PostgreSQL has for each view: pg_rewrite.oid.
 inline Oid RuleOid(const Table& view) { return Oid(view.id().value()) + 1; }
-// Visible columns that an expression names, as attnums.
-std::vector<uint32_t> ColumnsOfExpression(const Table& table, std::string_view sql);
 
 }  // namespace orrery::sql

@@ -60,13 +60,10 @@ std::vector<Oid> RoutineDescriptor::Dependencies() const {
 
 std::vector<Oid> TypesNamedBy(std::string_view sql) {
   std::vector<Oid> out;
-  WithQuotedNames(sql, "", [&](std::string_view name) {
-    const bool is_type = std::string_view(sql).find(std::string(kTypesByOid) + ".\"" + std::string(name) + "\"") !=
-                         std::string_view::npos;
-    if (const auto part = is_type ? ParsePartName("#" + std::string(name) + ".1") : std::nullopt)
-      out.push_back(part->object);
-    return std::nullopt;
-  });
+  WithObjectNames(sql, {.type = [&](Oid type) {
+                    if (type >= kFirstUserOid) out.push_back(type);
+                    return std::nullopt;
+                  }});
   return out;
 }
 

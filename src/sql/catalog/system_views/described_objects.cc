@@ -108,6 +108,24 @@ Said SayTrigger(const DescribedCatalog& catalog, Oid object) {
   return std::nullopt;
 }
 
+Said SayStatistics(const DescribedCatalog& catalog, Oid object) {
+  for (const TablePtr& table : catalog.relations.tables())
+    for (const StatisticsObject& statistics : table->descriptor.statistics)
+      if (statistics.id.value() == object) return "statistics object " + QuoteIdentifier(statistics.name);
+  return std::nullopt;
+}
+
+Said SayPublicationTable(const DescribedCatalog& catalog, Oid object) {
+  for (const PublicationDescriptor& publication : catalog.access.descriptor().publications) {
+    for (const PublicationMember& member : publication.members) {
+      const RelationEntry* const table = catalog.relations.Find(Oid(member.object.value()));
+      if (member.id.value() == object && table != nullptr)
+        return "publication of " + SayRelation(catalog, *table) + " in publication " + publication.name;
+    }
+  }
+  return std::nullopt;
+}
+
 Said SayFunction(const DescribedCatalog& catalog, Oid object) {
   const Function* const function = catalog.functions.FindFunction(object);
   if (function == nullptr) return std::nullopt;
@@ -153,6 +171,8 @@ std::optional<std::string> DescribeObject(const DescribedCatalog& catalog, const
     case kExtensions: return SayExtension(catalog, oid);
     case kLanguages: return oid == kPlpgsqlLanguageOid ? Said("language plpgsql") : std::nullopt;
     case kTriggers: return SayTrigger(catalog, oid);
+    case kStatisticsObjectClass: return SayStatistics(catalog, oid);
+    case kPublicationTableClass: return SayPublicationTable(catalog, oid);
     case kRules: {
       const RelationEntry* const view = catalog.relations.FindOwner(oid);
       const bool is_rule = view != nullptr && RuleOid(*view->table) == oid;

@@ -20,6 +20,8 @@ struct DescribedCatalog {
   std::span<const std::string> path;
   DescriptorId database;
 };
+inline constexpr Oid kPublicationTableClass = 6106;
+
 // A row of pg_depend.
 struct DescribedObject {
   Oid class_oid = 0;

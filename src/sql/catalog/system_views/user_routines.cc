@@ -22,8 +22,7 @@ namespace orrery::sql {
 
 namespace {
 
-constexpr Oid kPgOperatorClass = 2617, kPgCastClass = 2605, kPgEventTriggerClass = 3466, kPgAttrdefClass = 2604,
-              kPgRewriteClass = 2618;
+constexpr Oid kPgOperatorClass = 2617, kPgCastClass = 2605, kPgEventTriggerClass = 3466;
 
 Datum IdOrZero(DescriptorId id) { return Datum::Int(int64_t(id.value())); }
 Datum NameOrNull(const std::string& text) { return text.empty() ? Datum() : Text(text); }
@@ -143,58 +142,6 @@ constexpr RowMaker kTriggerMakers[] = {
     {"information_schema.triggers", kTables, &StandardTriggers},
 };
 
-class RoutineDependencies {
- public:
-  RoutineDependencies(const CatalogView& view, std::vector<Row>& rows) : view_(view), rows_(rows) {}
-
-  void Add(Oid catalog, uint64_t object, Oid needed, char kind = 'n') {
-    const RoutinePtr routine = FindRoutine(*view_.access, needed);
-    const Oid of = routine                                                   ? CatalogOfRoutine(*routine)
-                   : view_.access->FindType(DescriptorId(needed)) != nullptr ? kTypeClass
-                                                                             : kRelationClass;
-    if (needed >= kFirstUserOid) Add(catalog, object, of, needed, kind);
-  }
-  void Add(Oid catalog, uint64_t object, Oid needed_catalog, uint64_t needed, char kind) {
-    rows_.push_back(MakeRow(Datum::Int(catalog), Datum::Int(int64_t(object)), Datum::Int(0), Datum::Int(needed_catalog),
-                            Datum::Int(int64_t(needed)), Datum::Int(0), Char(kind)));
-  }
-  void AddOfText(Oid catalog, uint64_t object, const std::string& sql) {
-    std::set<Oid> all;
-    for (const Oid routine : RoutinesNamedBy(sql)) all.insert(routine);
-    for (const Oid type : TypesNamedBy(sql))
-      if (FindRoutine(*view_.access, type)) all.insert(type);
-    for (const Oid needed : all) Add(catalog, object, needed);
-  }
-
-  void AddOfTable(const Table& table) {
-    const TableDescriptor& d = table.descriptor;
-    AddOfText(kPgRewriteClass, RuleOid(table), d.view.query_sql);
-    for (const ColumnDescriptor& column : d.columns) {
-      if (column.default_sql && HasShownDefault(column))
-        AddOfText(kPgAttrdefClass, view_.relations().OidOf(HashedObject::kDefault, table, std::to_string(column.id)),
-                  *column.default_sql);
-    }
-    for (const CheckDescriptor& check : d.checks)
-      AddOfText(kConstraintClass, view_.relations().OidOf(HashedObject::kCheck, table, check.name), check.sql);
-    for (const IndexDescriptor& index : d.indexes) {
-      std::string sql = index.predicate_sql;
-      for (const IndexPart& part : index.parts) sql += " " + part.expression_sql;
-      AddOfText(kRelationClass, index.id.value(), sql);
-    }
-    for (const PolicyDescriptor& policy : d.policies)
-      AddOfText(kPolicyClass, policy.id.value(), policy.using_sql + " " + policy.with_check_sql);
-    for (const TriggerDescriptor& trigger : d.triggers) {
-      Add(kPgTriggerClass, trigger.oid, trigger.function);
-      Add(kPgTriggerClass, trigger.oid, TableOid(table), 'a');
-      AddOfText(kPgTriggerClass, trigger.oid, trigger.when_sql);
-    }
-  }
-
- private:
-  const CatalogView& view_;
-  std::vector<Row>& rows_;
-};
-
 }  // namespace
 
 Oid CatalogOfRoutine(const RoutineDescriptor& routine) {
@@ -275,34 +222,6 @@ void AddUserCasts(const CatalogView& view, std::vector<Row>& rows) {
     rows.push_back(MakeRow(Datum::Int(r->id), Datum::Int(r->parameters[0].type), Datum::Int(r->result),
                            Datum::Int(r->function), Char(r->Attribute("context").value_or("e")[0]),
                            Char(r->function != 0 ? 'f' : 'i')));
-}
-
-void AddRoutineDependencies(const CatalogView& view, std::vector<Row>& rows) {
-  constexpr Oid kPgLanguageClass = 2612, kPgExtensionClass = 3079;
-  RoutineDependencies out(view, rows);
-  out.Add(kPgLanguageClass, kPlpgsqlLanguageOid, kPgExtensionClass, kFirstExtensionOid, 'e');
-  for (const TablePtr& table : view.tables) {
-    out.Add(kTypeClass, RowTypeOf(table->id()), kRelationClass, TableOid(*table), 'i');
-    out.Add(kTypeClass, RowTypeOf(table->id()) - 1, kTypeClass, RowTypeOf(table->id()), 'i');
-  }
-  if (RoutinesOf(*view.access).empty()) return;
-  for (const RoutinePtr& routine : RoutinesOf(*view.access)) {
-    if (routine->database != view.database || routine->kind == RoutineKind::kRowType) continue;
-    if (routine->schema) out.Add(CatalogOfRoutine(*routine), routine->id, kSchemaClass, routine->schema.value(), 'n');
-    if (routine->Attribute("constructor")) {
-      out.Add(kPgProcClass, routine->id, kTypeClass, routine->result, 'i');
-      continue;
-    }
-    for (const Oid needed : routine->Dependencies()) out.Add(CatalogOfRoutine(*routine), routine->id, needed);
-  }
-  for (const TablePtr& table : view.relations().tables()) out.AddOfTable(*table);
-  for (const TypeDescriptor& type : view.access->types()) {
-    if (type.kind == UserTypeKind::kMultirange)
-      out.Add(kTypeClass, type.id.value(), kTypeClass, type.counterpart.value(), 'i');
-    else if (type.difference >= kFirstUserOid) out.Add(kTypeClass, type.id.value(), kPgProcClass, type.difference, 'n');
-    out.AddOfText(kTypeClass, type.id.value(), type.default_sql.value_or(""));
-    for (const DomainCheck& check : type.checks) out.AddOfText(kConstraintClass, check.oid, check.sql);
-  }
 }
 
 std::span<const RowMaker> TriggerRowMakers() { return kTriggerMakers; }

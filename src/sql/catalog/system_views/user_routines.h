@@ -22,7 +22,6 @@ void AddUserFunctions(const CatalogView& view, std::vector<Row>& rows);
 void AddUserAggregates(const CatalogView& view, std::vector<Row>& rows);
 void AddUserOperators(const CatalogView& view, std::vector<Row>& rows);
 void AddUserCasts(const CatalogView& view, std::vector<Row>& rows);
-void AddRoutineDependencies(const CatalogView& view, std::vector<Row>& rows);
 std::span<const RowMaker> TriggerRowMakers();
 
 }  // namespace orrery::sql

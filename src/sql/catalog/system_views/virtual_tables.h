@@ -149,7 +149,7 @@ std::span<const RowMaker> RelationRowMakers();     // virtual_tables_relations.c
 std::span<const RowMaker> ViewRowMakers();         // virtual_tables_views.cc
 std::span<const RowMaker> StatisticsRowMakers();   // virtual_tables_statistics.cc
 const TableSummary* SummaryOf(const CatalogView& view, DescriptorId table);  // null: never analysed
-void AddViewDependencies(const CatalogView& view, std::vector<Row>& rows);  // to pg_depend
+void PgDepend(const CatalogView& view, std::vector<Row>& rows);
 std::span<const RowMaker> FunctionRowMakers();     // virtual_tables_functions.cc
 std::span<const RowMaker> ServerRowMakers();       // virtual_tables_server.cc
 std::span<const RowMaker> CollationRowMakers();    // virtual_tables_collations.cc
@@ -166,7 +166,6 @@ std::span<const RowMaker> ReplicationRowMakers();  // replication_rows.cc
 void AddTypeRelations(const CatalogView& view, std::vector<Row>& rows);
 void AddTypeAttributes(const CatalogView& view, std::vector<Row>& rows);
 void AddDomainConstraints(const CatalogView& view, std::vector<Row>& rows);
-void AddTypeDependencies(const CatalogView& view, std::vector<Row>& rows);  // of pg_depend
 Oid DefaultOperatorClass(Oid type);                                         // pg_opclass.oid, for btree
 Row MakeAttributeRow(Oid relation, std::string_view name, Type type, int64_t number);  // of pg_attribute
 

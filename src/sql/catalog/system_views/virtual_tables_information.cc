@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/sql/catalog/changeable_views.h"
+#include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
@@ -238,7 +239,7 @@ void ConstraintColumnUsage(const CatalogView& view, std::vector<Row>& rows) {
     };
     ForKeys(*table, [&](const IndexDescriptor& key) { add(key.name, ColumnsOfIndex(key, IndexColumns::kKey)); });
     for (const CheckDescriptor& check : table->descriptor.checks)
-      add(check.name, ColumnsOfExpression(*table, check.sql));
+      add(check.name, ColumnsOfExpression(table->descriptor, check.sql));
   }
   AddReferencedColumns(view, rows);
 }

@@ -349,7 +349,7 @@ void Constraint(const CatalogView& view, std::vector<Row>& rows) {
       const Oid oid = view.relations().OidOf(HashedObject::kCheck, *table, check.name);
       Row& row = rows.emplace_back(MakeConstraintRow(oid, check.name, *table, 'c'));
       row[kConValidated] = Datum::Bool(!check.not_valid);
-      row[kConKey] = Int2Array(ColumnsOfExpression(*table, check.sql));
+      row[kConKey] = Int2Array(ColumnsOfExpression(table->descriptor, check.sql));
       row[kConIsLocal] = Datum::Bool(!check.only_inherited);
       row[kConInheritCount] = Datum::Int(CountInheritedCheck(ParentsAmong(view.relations(), *table), check.name));
       row[kConNoInherit] = Datum::Bool(check.no_inherit);
@@ -364,76 +364,6 @@ void Constraint(const CatalogView& view, std::vector<Row>& rows) {
   }
   AddForeignKeyConstraints(view, rows);
   AddDomainConstraints(view, rows);
-}
-
-// The columns that an index, or the constraint it was made for, cannot be without.
-std::vector<uint32_t> NeededColumns(const Table& table, const IndexDescriptor& index) {
-  std::vector<uint32_t> columns = ColumnsOfIndex(index, IndexColumns::kAll);
-  std::erase(columns, 0u);
-  const auto add = [&](std::string_view sql) {
-    const std::vector<uint32_t> more = ColumnsOfExpression(table, sql);
-    columns.insert(columns.end(), more.begin(), more.end());
-  };
-  for (const IndexPart& part : index.parts)
-    if (part.column_id == 0) add(part.expression_sql);
-  if (!index.predicate_sql.empty()) add(index.predicate_sql);
-  std::sort(columns.begin(), columns.end());
-  columns.erase(std::unique(columns.begin(), columns.end()), columns.end());
-  return columns;
-}
-
-// An index depends on its constraint, or else as the constraint and each default do on columns: what DROP follows.
-void Depend(const CatalogView& view, std::vector<Row>& rows) {
-  const auto add = [&](Oid class_id, Oid object, Oid on_class, Oid on, int64_t on_column, char kind) {
-    rows.push_back({Datum::Int(class_id), Datum::Int(object), Datum::Int(0), Datum::Int(on_class), Datum::Int(on),
-                    Datum::Int(on_column), Char(kind)});
-  };
-  for (const TablePtr& table : view.tables) {
-    for (const DescriptorId parent : table->descriptor.parents)
-      add(kClassOid, TableOid(*table), kClassOid, Oid(parent.value()), 0, table->descriptor.is_partition ? 'a' : 'n');
-    for (const Table::Index& index : ShownIndexes(*table)) {
-      const bool alone = index.descriptor.constraint == IndexConstraint::kNone;
-      for (const uint32_t column : NeededColumns(*table, index.descriptor))
-        add(alone ? kClassOid : kConstraintCatalogOid, IndexOid(index), kClassOid, TableOid(*table), column, 'a');
-      if (!alone) add(kClassOid, IndexOid(index), kConstraintCatalogOid, IndexOid(index), 0, 'i');
-      const auto parent = Oid(index.descriptor.marks.parent.value());
-      if (parent != 0) add(kClassOid, IndexOid(index), kClassOid, parent, 0, 'P');
-      if (parent != 0 && !alone) add(kConstraintCatalogOid, IndexOid(index), kConstraintCatalogOid, parent, 0, 'P');
-    }
-  }
-  ForAllDefaults(view, [&](const Table& table, const ColumnDescriptor& column, Oid oid) {
-    add(kAttrdefCatalogOid, oid, kClassOid, TableOid(table), column.id, 'a');
-    for (const DescriptorId id : RelationsIn(*column.default_sql))
-      if (FindSequence(view, id)) add(kAttrdefCatalogOid, oid, kClassOid, Oid(id.value()), 0, 'n');
-  });
-  for (const TablePtr& table : view.tables) {
-    for (const CheckDescriptor& check : table->descriptor.checks) {
-      for (const DescriptorId id : RelationsIn(check.sql)) {
-        if (!FindSequence(view, id)) continue;
-        const Oid oid = view.relations().OidOf(HashedObject::kCheck, *table, check.name);
-        add(kConstraintCatalogOid, oid, kClassOid, Oid(id.value()), 0, 'n');
-      }
-    }
-  }
-  for (const TablePtr& sequence : view.sequences) {
-    const SequenceDescriptor& s = sequence->descriptor.sequence;
-    if (!s.owner_table) continue;
-    add(kClassOid, TableOid(*sequence), kClassOid, Oid(s.owner_table.value()), s.owner_column, s.identity ? 'i' : 'a');
-  }
-  constexpr Oid kExtensionCatalogOid = 3079;
-  constexpr Oid kSchemaCatalogOid = 2615;
-  constexpr Oid kProcCatalogOid = 1255;
-  add(kSchemaCatalogOid, Oid(kOrrerySchemaId.value()), kExtensionCatalogOid, kFirstExtensionOid, 0, 'e');
-  for (const TablePtr& table : view.virtual_tables)
-    if (table->descriptor.schema == kOrrerySchemaId)
-      add(kClassOid, TableOid(*table), kExtensionCatalogOid, kFirstExtensionOid, 0, 'e');
-  for (const Function* const function : view.functions.functions())
-    if (IsAdministrative(function->oid))
-      add(kProcCatalogOid, function->oid, kExtensionCatalogOid, kFirstExtensionOid, 0, 'e');
-  AddForeignKeyDependencies(view, rows);
-  AddViewDependencies(view, rows);
-  AddTypeDependencies(view, rows);
-  AddRoutineDependencies(view, rows);
 }
 
 void PgTables(const CatalogView& view, std::vector<Row>& rows) {
@@ -506,7 +436,7 @@ constexpr RowMaker kRelationMakers[] = {
     {"pg_catalog.pg_attrdef", kTables, &Attrdef, kByDefault},
     {"pg_catalog.pg_index", kTables, &Index, kByIndex},
     {"pg_catalog.pg_constraint", kTables, &Constraint, kByConstraint},
-    {"pg_catalog.pg_depend", kDependencies, &Depend, kByDependency},
+    {"pg_catalog.pg_depend", kDependencies, &PgDepend, kByDependency},
     {"pg_catalog.pg_tables", kTables, &PgTables, kByTablename},
     {"pg_catalog.pg_indexes", kTables, &Indexes, kByTableOrIndex},
     {"pg_catalog.pg_stat_all_indexes", kTables, &IndexStatistics<8>, kByCountedIndex},

@@ -318,41 +318,6 @@ void AddDomainConstraints(const CatalogView& view, std::vector<Row>& rows) {
   }
 }
 
-void AddTypeDependencies(const CatalogView& view, std::vector<Row>& rows) {
-  const auto add = [&](Oid class_oid, uint64_t object, uint64_t part, uint64_t on_type, char kind) {
-    if (on_type >= kFirstUserOid)
-      rows.push_back({Number(class_oid), Number(object), Number(part), Number(kTypeClass), Number(on_type),
-                      Datum::Int(0), Char(kind)});
-  };
-  // What an extension has brought is dumped with it.
-  constexpr Oid kExtensionCatalogOid = 3079;
-  for (const ExtensionDescriptor& extension : view.access->descriptor().extensions) {
-    for (const ExtensionType& brought : sql::ExtensionTypes()) {
-      if (brought.extension != extension.name || extension.database != view.database) continue;
-      for (const Oid type : {brought.type, brought.array})
-        rows.push_back({Number(kTypeClass), Number(type), Number(0), Number(kExtensionCatalogOid), Number(extension.id),
-                        Datum::Int(0), Char('e')});
-    }
-  }
-  for (const TypeDescriptor& type : TypesOf(view)) {
-    add(kTypeClass, type.array.value(), 0, type.id.value(), 'i');
-    add(kTypeClass, type.id.value(), 0, type.base, 'n');
-    for (const DescriptorId id : RelationsIn(type.default_sql.value_or(""))) {
-      if (!FindSequence(view, id)) continue;
-      rows.push_back({Number(kTypeClass), Number(type.id.value()), Number(0), Number(kRelationClass),
-                      Number(id.value()), Datum::Int(0), Char('n')});
-    }
-    for (const DomainCheck& check : type.checks) add(kConstraintClass, check.oid, 0, type.id.value(), 'a');
-    if (type.kind != UserTypeKind::kComposite) continue;
-    add(kRelationClass, type.relation.value(), 0, type.id.value(), 'i');
-    for (size_t i = 0; i < type.attributes.size(); ++i)
-      if (!type.attributes[i].dropped) add(kRelationClass, type.relation.value(), i + 1, type.attributes[i].type, 'n');
-  }
-  for (const TablePtr& table : view.tables)
-    for (const ColumnDescriptor& column : table->columns())
-      add(kRelationClass, table->id().value(), column.id, column.type, 'n');
-}
-
 std::span<const RowMaker> TypeRowMakers() { return kTypeMakers; }
 
 }  // namespace orrery::sql

@@ -3,6 +3,7 @@
 #include <set>
 #include <vector>
 
+#include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "sql/catalog/deparse/definitions.h"
 #include "sql/catalog/system_views/virtual_tables.h"
@@ -96,7 +97,7 @@ void ColumnColumnUsage(const CatalogView& view, std::vector<Row>& rows) {
     if (!IsOwner(*view.access, view.role, OwnerOf(table->descriptor))) continue;
     for (const ColumnDescriptor& column : table->columns()) {
       if (column.generated != Generated::kStored || !column.default_sql) continue;
-      for (const uint32_t id : ColumnsOfExpression(*table, *column.default_sql)) {
+      for (const uint32_t id : ColumnsOfExpression(table->descriptor, *column.default_sql)) {
         rows.push_back({DatabaseName(view), Text(table->schema_name), Text(table->name()),
                         Text(table->columns()[size_t(table->OrdinalOfId(id))].name), Text(column.name)});
       }

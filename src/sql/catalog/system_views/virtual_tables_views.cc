@@ -137,35 +137,6 @@ constexpr RowMaker kViewMakers[] = {
 
 }  // namespace
 
-// A view is its rule's, which is what needs other relations.
-void AddViewDependencies(const CatalogView& view, std::vector<Row>& rows) {
-  const auto add = [&](const Table& user, const Table& needed, uint32_t column, char kind) {
-    rows.push_back({Datum::Int(kRewriteCatalogOid), Datum::Int(RuleOid(user)), Datum::Int(0),
-                    Datum::Int(kRelationCatalogOid), Datum::Int(TableOid(needed)), Datum::Int(column), Char(kind)});
-  };
-  for (const TablePtr& table : view.tables)
-    if (HasRule(*table)) add(*table, *table, 0, 'i');
-  ForAllUses(view, [&](const Table& user, const Table& needed, const CatalogReader::Dependency& dependency) {
-    if (dependency.columns.empty()) add(user, needed, 0, 'n');
-    for (const uint32_t column : dependency.columns) {
-      if (column != kPrimaryKeyPart) {
-        add(user, needed, column, 'n');
-        continue;
-      }
-      constexpr Oid kConstraintsOid = 2606;
-      rows.push_back({Datum::Int(kRewriteCatalogOid), Datum::Int(RuleOid(user)), Datum::Int(0),
-                      Datum::Int(kConstraintsOid), Datum::Int(PrimaryKeyOid(needed)), Datum::Int(0), Char('n')});
-    }
-  });
-  for (const TablePtr& user : view.tables) {
-    std::vector<DescriptorId> named = RelationsIn(user->descriptor.view.query_sql);
-    std::ranges::sort(named);
-    named.erase(std::unique(named.begin(), named.end()), named.end());
-    for (const DescriptorId id : named)
-      if (const Table* const sequence = FindSequence(view, id)) add(*user, *sequence, 0, 'n');
-  }
-}
-
 std::span<const RowMaker> ViewRowMakers() { return kViewMakers; }
 
 }  // namespace orrery::sql

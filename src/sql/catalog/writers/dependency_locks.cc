@@ -11,47 +11,31 @@
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/catalog/access/access_cache.h"
+#include "sql/catalog/dependencies/dependency_lister.h"
 #include "sql/catalog/records.h"
 
 namespace orrery::sql {
 namespace {
 
-// Whole objects have the number 0.
-std::set<PartId> ObjectsUsedBy(TableDescriptor relation, const Access& access, DescriptorId database) {
+// Whole objects have the number 0. Relations and schemas have other locks.
+std::set<PartId> ObjectsUsedBy(const TableDescriptor& relation, const Access& access, DescriptorId database) {
+  DependencyLister lister(access, {.database = database});
+  lister.AddReferences(relation);
   std::set<PartId> used;
-  const auto collation = [&](Oid oid) {
-    if (oid >= kFirstUserOid) used.insert({oid, 0});
-    return std::nullopt;
-  };
-  const auto extension = [&](std::string_view name) {
-    for (const ExtensionDescriptor& installed : access.descriptor().extensions) {
-      if (installed.name == name && installed.database == database) used.insert({installed.id, 0});
+  for (const ObjectDependency& edge : lister.Take()) {
+    const ObjectAddress object = edge.referenced;
+    if (object.is_in_relation() || object.kind == ObjectClass::kSchema) continue;
+    if (object.kind != ObjectClass::kType) {
+      used.insert({object.oid(), object.part});
+      continue;
     }
-    return std::nullopt;
-  };
-  for (const ColumnDescriptor& column : relation.columns) {
-    if (const UserType* const type = FindUserType(column.type); type != nullptr && type->relation == 0)
+    if (const UserType* const type = FindUserType(object.oid()); type != nullptr && type->relation == 0)
       used.insert({type->info.oid, 0});
-    for (const ExtensionType& type : ExtensionTypes()) {
-      if (type.has(column.type)) extension(type.extension);
+    for (const ExtensionDescriptor& extension : access.descriptor().extensions) {
+      if (extension.name == ExtensionOfType(object.oid()) && extension.database == database)
+        used.insert({extension.id, 0});
     }
-    collation(column.collation);
   }
-  for (const IndexDescriptor& index : relation.indexes) {
-    for (const IndexPart& part : index.parts) collation(part.collation);
-  }
-  for (const std::string* const sql : DefinitionsOf(relation)) {
-    for (const Oid routine : RoutinesNamedBy(*sql)) used.insert({routine, 0});
-    WithObjectNames(*sql, {.collation = collation, .extension = extension});
-    WithQuotedNames(*sql, "", [&](std::string_view name) {
-      const auto attribute = ParsePartName(name);
-      const auto type = attribute ? attribute : ParsePartName("#" + std::string(name) + ".1");
-      if (type && access.FindType(DescriptorId(type->object))) used.insert(attribute.value_or(PartId{type->object, 0}));
-      return std::nullopt;
-    });
-  }
-  for (const TriggerDescriptor& trigger : relation.triggers)
-    if (trigger.function >= kFirstUserOid) used.insert({trigger.function, 0});
   return used;
 }
 
