@@ -7,8 +7,8 @@
 #include "sql/catalog/catalog_impl.h"
 #include "sql/catalog/catalog_txn.h"
 #include "sql/catalog/ddl/ddl_context.h"
-#include "sql/catalog/ddl/dependents.h"
 #include "sql/catalog/ddl/temporary_ddl.h"
+#include "sql/catalog/dependencies/drop_objects.h"
 
 namespace orrery::sql {
 
@@ -51,13 +51,15 @@ Status CatalogImpl::DropSchemaOfSession(const runtime::Context& context, Descrip
       if (table->descriptor.schema == schema) relations.push_back(table->id());
     RETURN_IF_ERROR(TemporaryDdl(ddl).DropTemporaries(relations));
     ASSIGN_OR_RETURN(const AccessPtr access, ddl.schemas.FindAccess(context));
-    std::vector<RoutinePtr> routines;
-    std::ranges::copy_if(RoutinesOf(*access), std::back_inserter(routines),
-                         [&](const RoutinePtr& routine) { return routine->schema == schema; });
-    if (!routines.empty()) ddl.scope.SetDatabase(routines[0]->database);
-    Dependents dependents(ddl, true);
-    RETURN_IF_ERROR(dependents.AddOfRoutines(routines));
-    RETURN_IF_ERROR(dependents.Drop("", ddl.result));
+    DropRequest routines{.cascade = true};
+    for (const RoutinePtr& routine : RoutinesOf(*access)) {
+      if (routine->schema != schema || routine->kind == RoutineKind::kRowType) continue;
+      ddl.scope.SetDatabase(routine->database);
+      routines.objects.emplace_back(ObjectClass::kRoutine, routine->id);
+    }
+    RETURN_IF_ERROR(DropObjects(ddl, routines));
+    // No statement is there to copy the rows of a table that has lost its key.
+    if (!ddl.result.jobs.empty()) return UnsupportedError("dropping a temporary routine that a primary key needs");
     kv::Batch write;
     write.Delete(TemporarySchemas::RecordKey(schema));
     return ddl.scope.txn()->Run(context, write);

@@ -13,13 +13,13 @@
 #include "orrery/sql/parser/parsed_roles.h"
 #include "sql/catalog/access/role_resolver.h"
 #include "sql/catalog/ddl/alteration.h"
-#include "sql/catalog/ddl/dependents.h"
 #include "sql/catalog/ddl/foreign_key_ddl.h"
 #include "sql/catalog/ddl/index_ddl.h"
 #include "sql/catalog/ddl/sequence_ddl.h"
 #include "sql/catalog/ddl/tuning_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/deparse/definition_forms.h"
+#include "sql/catalog/dependencies/drop_objects.h"
 #include "sql/catalog/partitions/inherited_columns.h"
 #include "sql/catalog/partitions/inherited_parts.h"
 #include "sql/catalog/replication/replication_ddl.h"
@@ -45,7 +45,8 @@ Status AlterTableDdl::Run(const AlterTableCommand& command) {
   if (command.actions.empty()) return OkStatus();
   RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *table));
   RETURN_IF_ERROR(CheckAlterInHierarchy(ddl_, table, command));
-  Alteration a{.table = table, .descriptor = table->descriptor, .reads_rows = command.reads_rows};
+  Alteration a{
+      .table = table, .descriptor = table->descriptor, .reads_rows = command.reads_rows, .only = command.table.only};
   const auto changes_columns = [](const AlterAction& action) {
     return std::holds_alternative<AddColumnCommand>(action) || std::holds_alternative<DropColumnCommand>(action);
   };
@@ -139,36 +140,16 @@ Status AlterTableDdl::Apply(Alteration& a, const AddCheckCommand& action) {
   return OkStatus();
 }
 
-static void DropPrimaryKey(TableDescriptor& d) {
-  d.primary_key_marks = {};
-  d.primary_key_buckets = 0;
-  d.primary_key_included.clear();
-  d.primary_key_name.clear();
-  d.primary_key.clear();
-  AddRowId(d);
-}
-
 Status AlterTableDdl::Apply(Alteration& a, const DropConstraintCommand& action) {
   TableDescriptor& d = a.descriptor;
-  const std::string object = "constraint " + action.name + " on " + ddl_.lookup.Described(ddl_.context, *a.table);
-  const ForeignKeyDdl::Going going{.object = object, .needed = "index " + action.name, .cascade = action.cascade};
-  if (!d.primary_key_name.empty() && action.name == d.primary_key_name) {
-    Dependents views(ddl_, action.cascade, &d);
-    RETURN_IF_ERROR(views.AddOfPart(a.table, kPrimaryKeyPart));
-    RETURN_IF_ERROR(views.Drop(object, ddl_.result));
-    RETURN_IF_ERROR(ForeignKeyDdl(ddl_).DropReferencesToIndex(d, {}, going));
-    DropPrimaryKey(d);
-    a.rewrites = true;
-    return OkStatus();
-  }
+  const auto drop_key = [&](DescriptorId index) {
+    return DropObjects(ddl_, {{{ObjectClass::kKey, d.id, index.value()}}, action.cascade, &a});
+  };
+  if (!d.primary_key_name.empty() && action.name == d.primary_key_name) return drop_key({});
   const auto index = std::find_if(d.indexes.begin(), d.indexes.end(), [&](const IndexDescriptor& i) {
     return i.name == action.name && i.constraint != IndexConstraint::kNone;
   });
-  if (index != d.indexes.end()) {
-    RETURN_IF_ERROR(ForeignKeyDdl(ddl_).DropReferencesToIndex(d, index->id, going));
-    d.indexes.erase(index);
-    return OkStatus();
-  }
+  if (index != d.indexes.end()) return drop_key(index->id);
   if (std::erase_if(d.checks, [&](const auto& check) { return check.name == action.name; }) > 0) return OkStatus();
   ASSIGN_OR_RETURN(const bool was_foreign_key, ForeignKeyDdl(ddl_).DropForeignKey(a, action.name));
   if (was_foreign_key) return OkStatus();
@@ -221,19 +202,6 @@ Status AlterTableDdl::Apply(Alteration& a, const AddColumnCommand& action) {
   return OkStatus();
 }
 
-namespace {
-
-bool Involves(const IndexDescriptor& index, const ColumnDescriptor& column) {
-  for (const IndexPart& part : index.parts)
-    if (part.column_id == column.id || (part.column_id == 0 && UsesColumn(part.expression_sql, column.name)))
-      return true;
-  return std::find(index.included.begin(), index.included.end(), column.id) != index.included.end() ||
-         (!index.predicate_sql.empty() && UsesColumn(index.predicate_sql, column.name));
-}
-
-}  // namespace
-
-// Indexes and constraints of the table go with any of their columns; what is computed from it does so by CASCADE alone.
 Status AlterTableDdl::Apply(Alteration& a, const DropColumnCommand& action) {
   TableDescriptor& d = a.descriptor;
   const int ordinal = a.FindColumn(action.name);
@@ -243,45 +211,20 @@ Status AlterTableDdl::Apply(Alteration& a, const DropColumnCommand& action) {
         Skipping("00000", "column \"" + action.name + "\" of relation \"" + a.table->name() + "\" does not exist"));
     return OkStatus();
   }
-  Dependents dependents(ddl_, action.cascade, &d);
-  std::vector<std::string> generated;
-  const std::string of_table = " of " + ddl_.lookup.Described(ddl_.context, *a.table);
-  for (const ColumnDescriptor& column : d.columns) {
-    if (column.generated != Generated::kStored || !UsesColumn(*column.default_sql, action.name)) continue;
-    dependents.Add({"column " + column.name + of_table, "column " + action.name + of_table});
-    generated.push_back(column.name);
+  const ColumnDescriptor& column = d.columns[size_t(ordinal)];
+  if (!column.sequences.empty() && !a.only) {
+    // Descendants lose the column later. Until then, its default must not hold on to the sequence.
+    ASSIGN_OR_RETURN(const std::vector<TablePtr> below, LoadDescendants(ddl_, a.table));
+    DropRequest defaults;
+    for (const TablePtr& child : below) {
+      for (const ColumnDescriptor& copy : child->columns()) {
+        if (copy.name == column.name && copy.only_inherited && copy.default_sql && copy.generated == Generated::kNever)
+          defaults.objects.emplace_back(ObjectClass::kDefault, child->id(), copy.id);
+      }
+    }
+    RETURN_IF_ERROR(DropObjects(ddl_, defaults));
   }
-  const ColumnDescriptor column = d.columns[size_t(ordinal)];
-  RETURN_IF_ERROR(dependents.AddOfPart(a.table, column.id));
-  for (const std::string& name : generated) {
-    if (action.cascade) break;  // each is dropped below, with its own dependents
-    RETURN_IF_ERROR(dependents.AddOfPart(a.table, d.columns[size_t(a.FindColumn(name))].id));
-  }
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> sequences, SequenceDdl(ddl_).Owned(std::span(&column, 1)));
-  RETURN_IF_ERROR(dependents.AddOfSequences(sequences, column.id));
-  RETURN_IF_ERROR(dependents.Drop("column " + action.name + of_table, ddl_.result));
-  for (const std::string& name : generated) RETURN_IF_ERROR(Apply(a, DropColumnCommand{.name = name, .cascade = true}));
-  RETURN_IF_ERROR(ForeignKeyDdl(ddl_).DropKeysOfColumn(a, column, action.cascade));
-  RETURN_IF_ERROR(SequenceDdl(ddl_).DropSequences(sequences));
-  std::erase_if(d.checks, [&](const CheckDescriptor& check) { return UsesColumn(check.sql, column.name); });
-  std::erase_if(d.indexes, [&](const IndexDescriptor& index) { return Involves(index, column); });
-  std::erase_if(d.statistics, [&](const StatisticsObject& object) {
-    return std::ranges::count(object.columns, column.id) > 0 ||
-           std::ranges::any_of(object.expressions,
-                               [&](const std::string& sql) { return UsesColumn(sql, column.name); });
-  });
-  const bool is_included = std::ranges::count(d.primary_key_included, column.id) > 0;
-  if (is_included) {
-    const std::string object = "column " + column.name + of_table;
-    RETURN_IF_ERROR(ForeignKeyDdl(ddl_).DropReferencesToIndex(d, {}, {object, object, action.cascade}));
-  }
-  if (a.InKey(column.id) || is_included) {
-    DropPrimaryKey(d);
-    a.rewrites = true;
-  }
-  std::erase_if(d.columns, [&](const ColumnDescriptor& c) { return c.id == column.id; });
-  std::erase_if(a.computed, [&](const TableJob::Computed& computed) { return computed.column_id == column.id; });
-  return OkStatus();
+  return DropObjects(ddl_, {{{ObjectClass::kColumn, d.id, column.id}}, action.cascade, &a});
 }
 
 Status AlterTableDdl::Apply(Alteration& a, const AlterColumnCommand& action) {
@@ -322,9 +265,7 @@ Status AlterTableDdl::Apply(Alteration& a, const AlterTypeCommand& action) {
   const int ordinal = a.FindColumn(action.name);
   if (ordinal < 0) return a.NoSuchColumn(action.name);
   ColumnDescriptor& column = a.descriptor.columns[size_t(ordinal)];
-  Dependents dependents(ddl_, false, &a.descriptor);
-  RETURN_IF_ERROR(dependents.AddOfPart(a.table, column.id));
-  RETURN_IF_ERROR(dependents.CheckTypeMayChange(action.name));
+  RETURN_IF_ERROR(CheckTypeMayChange(ddl_, {ObjectClass::kColumn, a.descriptor.id, column.id}, action.name, &a));
   if (column.is_identity()) {
     ASSIGN_OR_RETURN(const TablePtr sequence, SequenceDdl(ddl_).IdentityOf(column));
     RETURN_IF_ERROR(

@@ -22,6 +22,7 @@ struct Alteration {
   std::vector<TableJob::Computed> computed = {};
   std::vector<DescriptorId> new_indexes = {};  // still without entries
   bool reads_rows = false;                     // as in AlterTableCommand
+  bool only = false;                           // the descendants stay as they are
 
   Status NoSuchColumn(const std::string& name) const {
     return {Code::kNotFound, "42703", "column \"" + name + "\" of relation \"" + table->name() + "\" does not exist"};

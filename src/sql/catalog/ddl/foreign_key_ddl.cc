@@ -12,10 +12,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/types/collation.h"
 #include "sql/catalog/ddl/alteration.h"
-#include "sql/catalog/ddl/dependents.h"
-#include "sql/catalog/ddl/sequence_ddl.h"
 #include "sql/catalog/ddl_errors.h"
-#include "sql/catalog/partitions/hierarchy_ddl.h"
 #include "sql/catalog/partitions/inherited_parts.h"
 
 namespace orrery::sql {
@@ -297,17 +294,6 @@ Status ForeignKeyDdl::Apply(Alteration& a, const AlterConstraintCommand& action)
                                "\" is not a foreign key constraint");
 }
 
-// A column goes, and with it the keys that it is a part of.
-Status ForeignKeyDdl::DropKeysOfColumn(Alteration& a, const ColumnDescriptor& column, bool cascade) {
-  const std::string object = "column " + column.name + " of table " + a.descriptor.name;
-  for (size_t i = a.descriptor.foreign_keys.size(); i-- > 0;) {
-    if (!Contains(a.descriptor.foreign_keys[i].columns, column.id)) continue;
-    RETURN_IF_ERROR(RemoveForeignKey(a.descriptor, i));
-  }
-  return DropReferences(a.descriptor, {object, object, cascade},
-                        [&](const ForeignKeyDescriptor& key) { return Contains(key.parent_columns, column.id); });
-}
-
 // The column has another type now: its values have to be comparable still, and new ones to be looked at.
 Status ForeignKeyDdl::CheckKeysOfType(Alteration& a, const ColumnDescriptor& column, bool values_change) {
   const auto other = [&](DescriptorId id) -> StatusOr<TableDescriptor> {
@@ -334,40 +320,6 @@ Status ForeignKeyDdl::CheckKeysOfType(Alteration& a, const ColumnDescriptor& col
   return OkStatus();
 }
 
-Status ForeignKeyDdl::DropReferences(TableDescriptor& parent, const Going& going, const ChooseKeys& choose) {
-  std::vector<ReferenceDescriptor> gone;
-  std::vector<Dependent> dependents;
-  for (const ReferenceDescriptor& reference : parent.referenced_by) {
-    ASSIGN_OR_RETURN(const TablePtr other, reference.child == parent.id
-                                               ? StatusOr<TablePtr>(TablePtr())
-                                               : ddl_.lookup.LoadById(ddl_.context, reference.child));
-    const TableDescriptor& child = other ? other->descriptor : parent;
-    const ForeignKeyDescriptor* const key = FindKey(child, reference.foreign_key);
-    if (key == nullptr || !choose(*key)) continue;
-    gone.push_back(reference);
-    const TablePtr shown = other ? other : MakeTable(parent, ddl_.schemas.SchemaNameOf(parent.schema));
-    dependents.push_back(
-        {"constraint " + key->name + " on " + ddl_.lookup.Described(ddl_.context, *shown), going.needed});
-  }
-  if (gone.empty()) return OkStatus();
-  if (!going.cascade) return StillNeeded(going.object, dependents);
-  NoteCascade(dependents, ddl_.result);
-  for (const ReferenceDescriptor& reference : gone) {
-    const auto drop = [&](TableDescriptor& d) {
-      std::erase_if(d.foreign_keys, [&](const ForeignKeyDescriptor& key) { return key.id == reference.foreign_key; });
-    };
-    if (reference.child == parent.id) drop(parent);
-    else RETURN_IF_ERROR(writer_.ChangeOther(reference.child, drop));
-    EraseReference(parent, reference.child, reference.foreign_key);
-  }
-  return OkStatus();
-}
-
-// `index` is zero for the primary key's.
-Status ForeignKeyDdl::DropReferencesToIndex(TableDescriptor& parent, DescriptorId index, const Going& going) {
-  return DropReferences(parent, going, [&](const ForeignKeyDescriptor& key) { return key.parent_index == index; });
-}
-
 // The index becomes the primary key.
 Status ForeignKeyDdl::MoveReferences(TableDescriptor& parent, DescriptorId from_index) {
   const auto move = [&](TableDescriptor& d) {
@@ -377,61 +329,6 @@ Status ForeignKeyDdl::MoveReferences(TableDescriptor& parent, DescriptorId from_
   for (const ReferenceDescriptor& reference : parent.referenced_by) {
     if (reference.child == parent.id) move(parent);
     else RETURN_IF_ERROR(writer_.ChangeOther(reference.child, move));
-  }
-  return OkStatus();
-}
-
-// Tables go together: keys of others that refer to them are in the way, or go too; and parents that stay forget them.
-Status ForeignKeyDdl::DropKeysOfTables(const DropTablesCommand& command) {
-  std::vector<TablePtr> tables;
-  for (const TableName& name : command.tables) {
-    ASSIGN_OR_RETURN(TablePtr table, ddl_.lookup.LoadForChange(ddl_.context, name));
-    const bool is_table = table && table->descriptor.kind == RelationKind::kTable;
-    if (is_table) RETURN_IF_ERROR(ddl_.privileges.CheckMayDrop(ddl_.context, *table));
-    if (is_table && !table->virtual_table) tables.push_back(std::move(table));
-    else if (!command.if_exists) return OkStatus();  // the caller has the error
-  }
-  const auto goes = [&](DescriptorId id) {
-    return std::any_of(tables.begin(), tables.end(), [&](const TablePtr& table) { return table->id() == id; });
-  };
-  if (tables.empty()) return OkStatus();
-  for (const TablePtr& table : tables) RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *table));
-  Dependents dependents(ddl_, command.cascade);
-  RETURN_IF_ERROR(dependents.AddOfRelations(tables));
-  for (auto table = tables.rbegin(); table != tables.rend(); ++table) {  // as PostgreSQL tells of them
-    for (const ReferenceDescriptor& reference : (*table)->descriptor.referenced_by) {
-      if (goes(reference.child)) continue;
-      ASSIGN_OR_RETURN(const TablePtr child, ddl_.lookup.LoadById(ddl_.context, reference.child));
-      const ForeignKeyDescriptor* const key = child ? FindKey(child->descriptor, reference.foreign_key) : nullptr;
-      if (key == nullptr) continue;
-      dependents.Add({"constraint " + key->name + " on " + ddl_.lookup.Described(ddl_.context, *child),
-                      ddl_.lookup.Described(ddl_.context, **table)},
-                     key->id);
-    }
-  }
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> sequences, SequenceDdl(ddl_).Owned(tables));
-  RETURN_IF_ERROR(dependents.AddOfSequences(sequences));
-  const std::string object =
-      tables.size() > 1 ? std::string(kManyObjects) : ddl_.lookup.Described(ddl_.context, *tables[0]);
-  RETURN_IF_ERROR(dependents.Drop(object, ddl_.result));
-  return DetachTables(tables);
-}
-
-Status ForeignKeyDdl::DetachTables(const std::vector<TablePtr>& tables) {
-  RETURN_IF_ERROR(HierarchyDdl(ddl_).UnlinkDropped(tables));
-  const auto goes = [&](DescriptorId id) { return std::ranges::count(tables, id, &Table::id) > 0; };
-  for (const TablePtr& table : tables) {
-    for (const ReferenceDescriptor& reference : table->descriptor.referenced_by) {
-      if (goes(reference.child)) continue;
-      RETURN_IF_ERROR(writer_.ChangeOther(reference.child, [&](TableDescriptor& d) {
-        std::erase_if(d.foreign_keys, [&](const ForeignKeyDescriptor& key) { return key.id == reference.foreign_key; });
-      }));
-    }
-    for (const ForeignKeyDescriptor& key : table->descriptor.foreign_keys) {
-      if (goes(key.parent) || key.copy_of) continue;
-      RETURN_IF_ERROR(
-          writer_.ChangeOther(key.parent, [&](TableDescriptor& d) { EraseReference(d, table->id(), key.id); }));
-    }
   }
   return OkStatus();
 }

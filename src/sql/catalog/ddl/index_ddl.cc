@@ -15,6 +15,7 @@
 #include "sql/catalog/ddl/table_ddl.h"
 #include "sql/catalog/ddl/tuning_ddl.h"
 #include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/dependencies/drop_objects.h"
 #include "sql/catalog/partitions/inherited_parts.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/txn/descriptor_lookup.h"
@@ -136,6 +137,7 @@ Status IndexDdl::Apply(Alteration& a, const AddConstraintUsingIndexCommand& acti
 }
 
 Status IndexDdl::Run(const DropIndexesCommand& command) {
+  DropRequest request{.cascade = command.cascade};
   for (const TableName& name : command.indexes) {
     ASSIGN_OR_RETURN(const FoundIndex found, ddl_.lookup.FindIndexForChange(ddl_.context, name));
     if (!found.table) {
@@ -158,20 +160,9 @@ Status IndexDdl::Run(const DropIndexesCommand& command) {
         return {Code::kFailedPrecondition, "2BP01",
                 "cannot drop index " + name.name + " because index " + original->descriptor.name + " requires it"};
     }
-    if (!index || index->constraint != IndexConstraint::kNone) {
-      const std::string constraint = "constraint " + name.name + " on table " + descriptor.name;
-      return Status(Code::kFailedPrecondition, "2BP01",
-                    "cannot drop index " + name.name + " because " + constraint + " requires it")
-          .WithHint("You can drop " + constraint + " instead.");
-    }
-    ++descriptor.version;
-    const std::string object = "index " + name.name;
-    RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *found.table));
-    RETURN_IF_ERROR(ForeignKeyDdl(ddl_).DropReferencesToIndex(descriptor, found.id, {object, object, command.cascade}));
-    std::erase_if(descriptor.indexes, [&](const IndexDescriptor& i) { return i.id == found.id; });
-    RETURN_IF_ERROR(writer_.Publish(found.table, std::move(descriptor)).status());
+    request.objects.emplace_back(ObjectClass::kIndex, descriptor.id, index ? index->id.value() : 0);
   }
-  return OkStatus();
+  return DropObjects(ddl_, request);
 }
 
 Status IndexDdl::Run(const AlterIndexCommand& command) {

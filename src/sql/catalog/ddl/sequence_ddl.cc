@@ -10,13 +10,12 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "sql/catalog/ddl/alteration.h"
-#include "sql/catalog/ddl/dependents.h"
 #include "sql/catalog/ddl/table_ddl.h"
 #include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/dependencies/drop_objects.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/sequences/sequences.h"
 #include "sql/catalog/txn/descriptor_lookup.h"
-#include "sql/catalog/writers/dependency_graph.h"
 #include "sql/catalog/writers/descriptor_writer.h"
 #include "sql/catalog/writers/schema_locks.h"
 
@@ -199,15 +198,6 @@ Status SequenceDdl::RestartOwned(const Table& table) {
 // ---------------------------------------------------------------------------------------------------------
 // DROP
 
-Status SequenceDdl::DropSequences(const std::vector<TablePtr>& sequences) {
-  for (const TablePtr& sequence : sequences) {
-    ASSIGN_OR_RETURN(const TablePtr present,
-                     ddl_.lookup.LoadById(ddl_.context, sequence->id()));  // as the tables have left it
-    RETURN_IF_ERROR(writer_.Drop(present));
-  }
-  return OkStatus();
-}
-
 StatusOr<std::vector<TablePtr>> SequenceDdl::Owned(std::span<const ColumnDescriptor> columns) {
   std::vector<TablePtr> out;
   for (const ColumnDescriptor& column : columns) {
@@ -217,15 +207,6 @@ StatusOr<std::vector<TablePtr>> SequenceDdl::Owned(std::span<const ColumnDescrip
     }
   }
   return out;
-}
-
-StatusOr<std::vector<TablePtr>> SequenceDdl::Owned(const std::vector<TablePtr>& tables) {
-  std::vector<TablePtr> sequences;
-  for (const TablePtr& table : tables) {
-    ASSIGN_OR_RETURN(std::vector<TablePtr> owned, Owned(table->columns()));
-    std::move(owned.begin(), owned.end(), std::back_inserter(sequences));
-  }
-  return sequences;
 }
 
 // ---------------------------------------------------------------------------------------------------------
@@ -262,21 +243,17 @@ Status SequenceDdl::Apply(Alteration& a, const IdentityCommand& action) {
   }
   column.generated = Generated::kNever;
   column.default_sql.reset();
-  std::erase(column.sequences, sequence->id());
-  Dependents dependents(ddl_, false, &a.descriptor);
-  RETURN_IF_ERROR(dependents.AddOfSequences({sequence}));
-  RETURN_IF_ERROR(dependents.Drop("sequence " + sequence->name(), ddl_.result));
-  return DropSequences({sequence});
+  RETURN_IF_ERROR(writer_.ChangeOther(sequence->id(), [](TableDescriptor& d) { d.sequence.identity = false; }));
+  return DropObjects(ddl_, {.objects = {{ObjectClass::kRelation, sequence->id()}}, .altered = &a});
 }
 
 Status SequenceDdl::Run(const DropSequencesCommand& command) {
-  std::vector<TablePtr> sequences;
+  DropRequest request{.cascade = command.cascade};
   for (const TableName& name : command.sequences) {
     ASSIGN_OR_RETURN(const TablePtr table, ddl_.lookup.LoadForChange(ddl_.context, name));
     if (table && table->is_sequence()) {
       RETURN_IF_ERROR(ddl_.privileges.CheckMayDrop(ddl_.context, *table));
-      const auto is_it = [&](const TablePtr& other) { return other->id() == table->id(); };
-      if (std::none_of(sequences.begin(), sequences.end(), is_it)) sequences.push_back(table);
+      request.objects.emplace_back(ObjectClass::kRelation, table->id());
       continue;
     }
     const Status other_kind(Code::kInvalidArgument, "42809", "\"" + name.name + "\" is not a sequence");
@@ -289,26 +266,7 @@ Status SequenceDdl::Run(const DropSequencesCommand& command) {
     if (!command.if_exists) return {Code::kNotFound, "42P01", message};
     ddl_.result.notices.push_back(Skipping("00000", message));
   }
-  ASSIGN_OR_RETURN(const std::vector<SequenceDefault> defaults, DependencyGraph(ddl_).DefaultsOf(sequences));
-  for (const SequenceDefault& use : defaults) {
-    const SequenceDescriptor& s = use.sequence->descriptor.sequence;
-    if (!s.identity || s.owner_table != use.table->id()) continue;
-    const std::string column = "column " + use.column + " of table " + use.table->name();
-    return Status(Code::kFailedPrecondition, "2BP01",
-                  "cannot drop sequence " + use.sequence->name() + " because " + column + " requires it")
-        .WithHint("You can drop " + column + " instead.");
-  }
-  const std::string object =
-      sequences.size() == 1 ? ddl_.lookup.Described(ddl_.context, *sequences[0]) : std::string(kManyObjects);
-  Dependents dependents(ddl_, command.cascade);
-  RETURN_IF_ERROR(dependents.AddOfSequences(sequences));
-  RETURN_IF_ERROR(dependents.Drop(object, ddl_.result));
-  RETURN_IF_ERROR(DropSequences(sequences));
-  for (const TablePtr& sequence : sequences) {
-    const SequenceDescriptor& s = sequence->descriptor.sequence;
-    if (s.owner_table) RETURN_IF_ERROR(ChangeOwned(s.owner_table, s.owner_column, sequence->id(), Ownership::kEnds));
-  }
-  return OkStatus();
+  return DropObjects(ddl_, request);
 }
 
 }  // namespace orrery::sql

@@ -29,11 +29,8 @@ class SequenceDdl {
   Status ChangeOptions(const TablePtr& sequence, const SequenceOptions& options, SequenceChange change);
   Status Run(const AlterSequenceCommand& command);
   Status RestartOwned(const Table& table);
-  // Precondition: their dependents have been dropped.
-  Status DropSequences(const std::vector<TablePtr>& sequences);
-  // The sequences that the columns or tables own.
+  // The sequences that the columns own.
   StatusOr<std::vector<TablePtr>> Owned(std::span<const ColumnDescriptor> columns);
-  StatusOr<std::vector<TablePtr>> Owned(const std::vector<TablePtr>& tables);
   StatusOr<TablePtr> IdentityOf(const ColumnDescriptor& column);
   Status Apply(Alteration& a, const IdentityCommand& action);
   Status Run(const DropSequencesCommand& command);

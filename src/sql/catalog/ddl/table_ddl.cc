@@ -11,6 +11,7 @@
 #include "sql/catalog/ddl/sequence_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/deparse/definition_forms.h"
+#include "sql/catalog/dependencies/drop_objects.h"
 #include "sql/catalog/partitions/hierarchy_ddl.h"
 #include "sql/catalog/partitions/inherited_columns.h"
 #include "sql/catalog/records.h"
@@ -91,10 +92,8 @@ Status TableDdl::Run(const CreateTableCommand& command) {
   return OkStatus();
 }
 
-Status TableDdl::Run(const DropTablesCommand& named) {
-  ASSIGN_OR_RETURN(const DropTablesCommand command, HierarchyDdl(ddl_).WithDescendants(named));
-  RETURN_IF_ERROR(ForeignKeyDdl(ddl_).DropKeysOfTables(command));
-  std::vector<TablePtr> dropped;
+Status TableDdl::Run(const DropTablesCommand& command) {
+  DropRequest request{.cascade = command.cascade};
   for (const TableName& name : command.tables) {
     ASSIGN_OR_RETURN(const TablePtr table, ddl_.lookup.LoadForChange(ddl_.context, name));
     if (!table) {
@@ -111,12 +110,11 @@ Status TableDdl::Run(const DropTablesCommand& named) {
       continue;
     }
     if (table->descriptor.kind != RelationKind::kTable) return SystemCatalog(*table).WithHint(HintToDrop(*table));
+    RETURN_IF_ERROR(ddl_.privileges.CheckMayDrop(ddl_.context, *table));
     if (table->virtual_table) return SystemCatalog(*table);
-    RETURN_IF_ERROR(writer_.Drop(table));
-    dropped.push_back(table);
+    request.objects.emplace_back(ObjectClass::kRelation, table->id());
   }
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> sequences, SequenceDdl(ddl_).Owned(dropped));
-  return SequenceDdl(ddl_).DropSequences(sequences);
+  return DropObjects(ddl_, request);
 }
 
 Status TableDdl::Run(const TruncateTablesCommand& command) {

@@ -12,10 +12,10 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "sql/catalog/ddl/alter_table_ddl.h"
 #include "sql/catalog/ddl/alteration.h"
-#include "sql/catalog/ddl/dependents.h"
 #include "sql/catalog/ddl/table_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/deparse/definition_forms.h"
+#include "sql/catalog/dependencies/drop_objects.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/txn/descriptor_lookup.h"
 #include "sql/catalog/writers/dependency_graph.h"
@@ -154,23 +154,14 @@ StatusOr<TablePtr> ViewDdl::FindView(const TableName& name, bool materialized, b
 }
 
 Status ViewDdl::Run(const DropViewsCommand& command) {
-  std::vector<TablePtr> views;
+  DropRequest request{.cascade = command.cascade};
   for (const TableName& name : command.views) {
     ASSIGN_OR_RETURN(const TablePtr view, FindView(name, command.materialized, command.if_exists));
     if (!view) continue;
     RETURN_IF_ERROR(ddl_.privileges.CheckMayDrop(ddl_.context, *view));
-    const auto is_it = [&](const TablePtr& other) { return other->id() == view->id(); };
-    if (std::none_of(views.begin(), views.end(), is_it)) views.push_back(view);
+    request.objects.emplace_back(ObjectClass::kRelation, view->id());
   }
-  for (const TablePtr& view : views) RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *view));
-  if (views.empty()) return OkStatus();
-  Dependents dependents(ddl_, command.cascade);
-  RETURN_IF_ERROR(dependents.AddOfRelations(views));
-  const std::string object =
-      views.size() > 1 ? std::string(kManyObjects) : ddl_.lookup.Described(ddl_.context, *views[0]);
-  RETURN_IF_ERROR(dependents.Drop(object, ddl_.result));
-  for (const TablePtr& view : views) RETURN_IF_ERROR(writer_.Drop(view));
-  return OkStatus();
+  return DropObjects(ddl_, request);
 }
 
 Status ViewDdl::Run(const AlterViewCommand& command) {

@@ -15,10 +15,6 @@ class HierarchyDdl {
   Status Run(const LinkTablesCommand& command);
   // For a new table, before it is published.
   Status LinkNew(const CreateTableCommand& command, const std::string& schema, TableDescriptor& table);
-  // Adds the descendants. 2BP01 for inheritance children and for partitions of referenced tables, without CASCADE.
-  StatusOr<DropTablesCommand> WithDescendants(DropTablesCommand command);
-  // Removes the links between the tables, which are about to be dropped, and all others.
-  Status UnlinkDropped(const std::vector<TablePtr>& tables);
 
  private:
   Status Link(const TablePtr& parent, TableDescriptor& child, const PartitionBound* bound);

@@ -8,6 +8,7 @@
 #include "sql/catalog/ddl/alter_table_ddl.h"
 #include "sql/catalog/ddl/foreign_key_ddl.h"
 #include "sql/catalog/deparse/definitions.h"
+#include "sql/catalog/dependencies/drop_objects.h"
 
 namespace orrery::sql {
 namespace {
@@ -86,13 +87,10 @@ class PartitionCopier {
       const IndexDescriptor& own = index.descriptor;
       const Table::Index* const original = parent_.FindIndex(own.marks.parent);
       if (!own.marks.parent || (original != nullptr && !original->descriptor.name.empty())) continue;
-      if (own.constraint != IndexConstraint::kNone) {
-        RETURN_IF_ERROR(AlterTableDdl(ddl_).ApplyAction(child_, DropConstraintCommand{own.name}));
-        continue;
-      }
+      const ObjectClass kind = own.constraint != IndexConstraint::kNone ? ObjectClass::kKey : ObjectClass::kIndex;
+      const bool is_primary = &index == child_.table->indexes.data();
       RETURN_IF_ERROR(
-          ForeignKeyDdl(ddl_).DropReferencesToIndex(own_, own.id, {"index " + own.name, "index " + own.name}));
-      std::erase_if(own_.indexes, [&](const IndexDescriptor& other) { return other.id == own.id; });
+          DropObjects(ddl_, {.objects = {{kind, own_.id, is_primary ? 0 : own.id.value()}}, .altered = &child_}));
     }
     return OkStatus();
   }

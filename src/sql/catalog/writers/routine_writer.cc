@@ -96,14 +96,6 @@ Status RoutineWriter::OnPublished(const Table* before, const Table& after) const
   const Oid own = RowTypeOf(after.id());
   std::vector<Oid> used;
   for (const ColumnDescriptor& column : after.columns()) {
-    const int old = before != nullptr ? before->OrdinalOfId(column.id) : -1;
-    for (const TriggerDescriptor& trigger : after.descriptor.triggers) {
-      if (old < 0 || before->columns()[old].full_type() == column.full_type() || !TriggerUsesColumn(trigger, column.id))
-        continue;
-      return Status(Code::kUnimplemented, "0A000", "cannot alter type of a column used in a trigger definition")
-          .WithDetail("trigger " + trigger.name + " on table " + after.name() + " depends on column \"" + column.name +
-                      "\"");
-    }
     if (UsesType(column.type, own))
       return {Code::kInvalidArgument, "42P16", "composite type " + after.name() + " cannot be made a member of itself"};
     used.push_back(column.type);
