@@ -12,7 +12,7 @@
 #include "sql/catalog/access/privilege_checks.h"
 #include "sql/catalog/access/role_resolver.h"
 #include "sql/catalog/ddl/ddl_context.h"
-#include "sql/catalog/ddl/dependents.h"
+#include "sql/catalog/dependencies/drop_objects.h"
 #include "sql/catalog/txn/catalog_scope.h"
 #include "sql/catalog/txn/descriptor_changes.h"
 #include "sql/catalog/txn/descriptor_lookup.h"
@@ -92,23 +92,16 @@ class RoutineDdl {
   }
 
   Status Drop(const DropRoutines& drop) {
-    std::vector<RoutinePtr> routines;
+    DropRequest request{.cascade = drop.cascade};
     for (const Oid id : command_.targets) {
       if (drop.if_exists && !FindRoutine(access_, id)) continue;
       ASSIGN_OR_RETURN(const RoutinePtr routine, Target(id));
       const bool owns_schema =
           access_.FindSchema(routine->schema) != nullptr && IsSchemaOwner(access_, role_, routine->schema);
       if (!owns_schema) RETURN_IF_ERROR(CheckOwner(*routine));
-      if (routine->Attribute("constructor"))
-        return {Code::kFailedPrecondition, "2BP01",
-                "cannot drop " + text_.Described(*routine) + " because type " + FormatType({routine->result}) +
-                    " requires it"};
-      routines.push_back(routine);
+      request.objects.emplace_back(ObjectClass::kRoutine, id);
     }
-    Dependents dependents(ddl_, drop.cascade);
-    RETURN_IF_ERROR(dependents.AddOfRoutines(routines));
-    return dependents.Drop(routines.size() == 1 ? text_.Described(*routines[0]) : std::string(kManyObjects),
-                           ddl_.result);
+    return DropObjects(ddl_, request);
   }
 
  private:
