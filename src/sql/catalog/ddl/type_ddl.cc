@@ -71,10 +71,7 @@ Status TypeDdl::Run() {
   RETURN_IF_ERROR(std::visit([&](const auto& action) { return Apply(action); }, command_.statement->action));
   if (!changes_) return OkStatus();
   for (TypeDescriptor& type : types_) DefinitionForms(ddl_).Fit(type);
-  AccessDescriptor after = access_->descriptor();
-  if (const AccessPtr own = ddl_.changes.OwnAccess())
-    after.publications = own->descriptor().publications;  // a cascade may have dropped their columns
-  return AccessWriter(ddl_).PublishAccess(*access_, std::move(after), access_->roles(), std::move(types_));
+  return AccessWriter(ddl_).PublishAccess(*access_, access_->descriptor(), access_->roles(), std::move(types_));
 }
 
 // ---- names

@@ -12,6 +12,7 @@
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl/ddl_context.h"
 #include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/dependencies/drop_objects.h"
 
 namespace orrery::sql {
 
@@ -53,24 +54,14 @@ class TypeDdl {
   bool IsTaken(DescriptorId schema, std::string_view name) const;
 
   // type_ddl_composite.cc. `position`: in `attributes`.
-  enum class WithDependents : uint8_t { kRestrict, kCascade };
-  Status DropAttribute(TypeDescriptor& type, size_t position, WithDependents behavior);
+  Status DropAttributes(const AlterAttributes& action);
   Status CheckMayRetype(const TypeDescriptor& type, size_t position);
 
   // type_ddl_drop.cc
-  struct Users {  // of a type: what DROP has to do with
-    std::vector<Dependent> dependents;
-    std::vector<std::pair<DescriptorId, TypeDescriptor>> expressions;  // tables with some that have the type
-    std::vector<AlterTableCommand> alterations;
-    DropViewsCommand views = {.views = {}, .if_exists = true, .cascade = true};
-    DropViewsCommand materialized = {.views = {}, .materialized = true, .if_exists = true, .cascade = true};
-    std::vector<Oid> types;
-  };
-  Status CollectUsers(const TypeDescriptor& type, const std::vector<TablePtr>& tables, Users& out);
-  Status DropOne(const ParsedTypeName& name, const DropTypes& action, std::vector<Oid>& dropped);
+  Status AddToDrop(const ParsedTypeName& name, const DropTypes& action, DropRequest& request);
 
   const DdlContext ddl_;
-  const AccessPtr access_;
+  AccessPtr access_;
   std::vector<TypeDescriptor> types_;  // as they are to be
   const TypeCommand& command_;
   bool changes_ = false;

@@ -10,9 +10,9 @@
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/types/relation_names.h"
-#include "sql/catalog/ddl/dependents.h"
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/writers/access_writer.h"
 #include "sql/catalog/writers/dependency_locks.h"
 
 namespace orrery::sql {
@@ -41,29 +41,24 @@ Status CheckNotMemberOfItself(const std::vector<TypeDescriptor>& types, const Ty
 
 }  // namespace
 
-Status TypeDdl::DropAttribute(TypeDescriptor& type, size_t position, WithDependents behavior) {
-  const PartId attribute{Oid(type.id.value()), uint32_t(position + 1)};
-  const std::string object = "column " + type.attributes[position].name + " of composite type " +
-                             TypeNameOnPath(attribute.object, ddl_.schemas.SearchPath());
-  const bool cascade = behavior == WithDependents::kCascade;
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
-  Dependents dependents(ddl_, cascade);
-  RETURN_IF_ERROR(dependents.AddOfAttribute(attribute, object, tables));
-  for (TypeDescriptor& domain : types_) {
-    if (domain.default_sql && NamesPart(*domain.default_sql, attribute)) {
-      if (cascade)
-        return UnsupportedError("DROP ATTRIBUTE … CASCADE where the default of domain " + domain.name + " uses it");
-      dependents.Add({"type " + NameOf(domain), object}, domain.id);
+// As in PostgreSQL, these come before the statement's other actions. Each publishes its changes.
+Status TypeDdl::DropAttributes(const AlterAttributes& action) {
+  for (const ParsedAlterTable::Command& command : action.commands) {
+    if (command.kind != ParsedAlterTable::Kind::kDropColumn) continue;
+    ASSIGN_OR_RETURN(const TypeDescriptor* const type, TargetOf(UserTypeKind::kComposite));
+    const auto found = std::ranges::find_if(
+        type->attributes, [&](const TypeAttribute& a) { return !a.dropped && a.name == command.name; });
+    if (found == type->attributes.end()) {
+      const std::string message = "column \"" + command.name + "\" of relation \"" + type->name + "\" does not exist";
+      if (!command.if_exists) return {Code::kNotFound, "42703", message};
+      ddl_.NoteSkipped("00000", message);
+      continue;
     }
-    const size_t dropped = std::erase_if(domain.checks, [&](const DomainCheck& check) {
-      if (!NamesPart(check.sql, attribute)) return false;
-      dependents.Add({"constraint " + check.name, object}, DescriptorId(check.oid));
-      return true;
-    });
-    if (dropped > 0) ++domain.version;
+    const ObjectAddress attribute(ObjectClass::kAttribute, type->id, size_t(found - type->attributes.begin()) + 1);
+    RETURN_IF_ERROR(DropObjects(ddl_, {{attribute}, command.cascade}));
+    ASSIGN_OR_RETURN(access_, AccessWriter(ddl_).FindAccessForChange());
+    types_ = access_->types();
   }
-  RETURN_IF_ERROR(dependents.Drop(object, ddl_.result));
-  type.attributes[position].dropped = true;
   return OkStatus();
 }
 
@@ -78,29 +73,17 @@ Status TypeDdl::CheckMayRetype(const TypeDescriptor& type, size_t position) {
           "cannot alter type \"" + type.name + "\" because column \"" + table->name() + "." + c.name + "\" uses it"};
     }
   }
-  const auto in_use = [&](const std::string& how, const std::string& user) {
-    return Status(Code::kUnimplemented, "0A000", "cannot alter type of a column used " + how)
-        .WithDetail(user + " depends on column \"" + type.attributes[position].name + "\"");
-  };
-  Dependents dependents(ddl_, false);
-  RETURN_IF_ERROR(dependents.AddOfAttribute(attribute, "", tables));
-  if (const std::vector<Dependent> told = dependents.Told(); !told.empty()) {
-    const std::string& user = told[0].object;
-    if (user.starts_with("view ") || user.starts_with("materialized view "))
-      return in_use("by a view or rule", "rule _RETURN on " + user);
-    return in_use(user.starts_with("policy ") ? "in a policy definition" : "in a stored expression", user);
-  }
-  for (TypeDescriptor& domain : types_)
-    for (const std::string* const sql : DefinitionsOf(domain))
-      if (NamesPart(*sql, attribute)) return in_use("in a stored expression", "type " + NameOf(domain));
-  return OkStatus();
+  return CheckTypeMayChange(ddl_, {ObjectClass::kAttribute, type.id, attribute.number}, type.attributes[position].name,
+                            nullptr);
 }
 
 Status TypeDdl::Apply(const AlterAttributes& action) {
   using Kind = ParsedAlterTable::Kind;
+  RETURN_IF_ERROR(DropAttributes(action));
   ASSIGN_OR_RETURN(TypeDescriptor* const type, TargetOf(UserTypeKind::kComposite));
   size_t next = 0;  // of command_.made.attributes
   for (const ParsedAlterTable::Command& command : action.commands) {
+    if (command.kind == Kind::kDropColumn) continue;
     const auto found = std::find_if(type->attributes.begin(), type->attributes.end(),
                                     [&](const TypeAttribute& a) { return !a.dropped && a.name == command.name; });
     const std::string column = "column \"" + command.name + "\" of relation \"" + type->name + "\"";
@@ -110,18 +93,9 @@ Status TypeDdl::Apply(const AlterAttributes& action) {
       type->attributes.push_back(command_.made.attributes[next++]);
       continue;
     }
-    if (found == type->attributes.end()) {
-      if (!command.if_exists) return {Code::kNotFound, "42703", column + " does not exist"};
-      ddl_.result.notices.push_back(Skipping("00000", column + " does not exist"));
-      continue;
-    }
+    if (found == type->attributes.end()) return {Code::kNotFound, "42703", column + " does not exist"};
     RETURN_IF_ERROR(DependencyLocks(ddl_).Exclude(type->id));
     const auto position = size_t(found - type->attributes.begin());
-    if (command.kind == Kind::kDropColumn) {
-      RETURN_IF_ERROR(
-          DropAttribute(*type, position, command.cascade ? WithDependents::kCascade : WithDependents::kRestrict));
-      continue;
-    }
     const TypeAttribute& changed = command_.made.attributes[next++];
     RETURN_IF_ERROR(CheckNotMemberOfItself(types_, *type, changed.type, NameOf(*type)));
     RETURN_IF_ERROR(CheckMayRetype(*type, position));
