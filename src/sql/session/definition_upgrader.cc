@@ -112,7 +112,8 @@ bool ChangesAttributesOrLabels(const ParsedNode& statement) {
 bool ChangesCollations(const ParsedNode& statement) {
   const auto* const names = std::get_if<NameStatementPtr>(&statement);
   return names != nullptr && (std::holds_alternative<AlterCollation>((*names)->action) ||
-                              std::holds_alternative<CreateCollation>((*names)->action));
+                              std::holds_alternative<CreateCollation>((*names)->action) ||
+                              std::holds_alternative<DropCollations>((*names)->action));
 }
 
 }  // namespace

@@ -16,8 +16,9 @@
 #include "orrery/sql/types/version_19.h"
 #include "sql/catalog/access/role_resolver.h"
 #include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/dependencies/dependency_search.h"
+#include "sql/catalog/dependencies/drop_objects.h"
 #include "sql/catalog/writers/access_writer.h"
-#include "sql/catalog/writers/dependency_locks.h"
 #include "sql/catalog/writers/schema_locks.h"
 
 namespace orrery::sql {
@@ -113,41 +114,6 @@ Status CollationDdl::Run(const CreateCollation& command) {
   return AccessWriter(ddl_).ChangeAccess([&](AccessDescriptor& after) { after.collations.push_back(std::move(made)); });
 }
 
-// Columns and indexes that are sorted by it, and definitions that name it.
-StatusOr<std::vector<Dependent>> CollationDdl::UsersOf(const CollationDescriptor& collation) {
-  std::vector<Dependent> out;
-  const std::string what = "collation " + collation.name;
-  const std::string words = "COLLATE " + QuoteIdentifier(collation.name) + ")";  // before cluster version 13
-  const auto names_it = [&](const std::string& sql) {
-    return NamesCollation(sql, Oid(collation.id.value())) || sql.find(words) != std::string::npos;
-  };
-  RETURN_IF_ERROR(DependencyLocks(ddl_).Exclude(collation.id));
-  for (const TypeDescriptor& domain : ddl_.schemas.Names().types()) {
-    if (domain.collation == collation.id.value()) out.push_back({"type " + domain.name, what});
-    for (const DomainCheck& check : domain.checks)
-      if (names_it(check.sql)) out.push_back({"constraint " + check.name, what});
-  }
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.LatestTables(ddl_.context));
-  for (const TablePtr& table : tables) {
-    const auto is_it = [&](const auto& part) { return part.collation == collation.id.value(); };
-    const auto uses_it = [&](const IndexPart& part) { return is_it(part) || names_it(part.expression_sql); };
-    const std::string relation = std::string(KindName(*table)) + " " + table->name();
-    for (const ColumnDescriptor& column : table->columns())
-      if (is_it(column) || names_it(column.default_sql.value_or("")))
-        out.push_back({"column " + column.name + " of " + relation, what});
-    for (const IndexDescriptor& index : table->descriptor.indexes)
-      if (std::ranges::any_of(index.parts, uses_it) || names_it(index.predicate_sql))
-        out.push_back({"index " + index.name, what});
-    for (const CheckDescriptor& check : table->descriptor.checks)
-      if (names_it(check.sql)) out.push_back({"constraint " + check.name + " on " + relation, what});
-    for (const PolicyDescriptor& policy : table->descriptor.policies)
-      if (names_it(policy.using_sql) || names_it(policy.with_check_sql))
-        out.push_back({"policy " + policy.name + " on " + relation, what});
-    if (names_it(table->descriptor.view.query_sql)) out.push_back({relation, what});
-  }
-  return out;
-}
-
 Status CollationDdl::Run(const AlterCollation& command) {
   ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
   const auto found = FindMade(*access, command.name);
@@ -174,8 +140,10 @@ Status CollationDdl::Run(const AlterCollation& command) {
     changed.schema = ddl_.schemas.FindSchema(schema);
   }
   if (!command.new_name.empty()) {
-    ASSIGN_OR_RETURN(const std::vector<Dependent> users, UsersOf(*found));
-    if (!users.empty() && !ddl_.scope.catalog().has_object_ids())
+    DependencySearch search(ddl_, nullptr);
+    const ObjectAddress collation(ObjectClass::kCollation, found->id);
+    RETURN_IF_ERROR(search.Lock({collation}));
+    if (!search.DependentsOf(collation).empty() && !ddl_.scope.catalog().has_object_ids())
       return UnsupportedError("ALTER COLLATION … RENAME of one that is used, before cluster version 13");
     changed.name = command.new_name;
   }
@@ -192,7 +160,7 @@ Status CollationDdl::Run(const AlterCollation& command) {
 
 Status CollationDdl::Run(const DropCollations& command) {
   ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
-  std::vector<DescriptorId> going;
+  DropRequest request{.cascade = command.cascade};
   for (const ParsedTableName& name : command.names) {
     const auto found = FindMade(*access, name);
     if (found == access->descriptor().collations.end()) {
@@ -205,16 +173,9 @@ Status CollationDdl::Run(const DropCollations& command) {
       continue;
     }
     if (!IsOwner(*access, ddl_.scope.role(), found->owner)) return NotOwner("collation", name.name);
-    ASSIGN_OR_RETURN(const std::vector<Dependent> users, UsersOf(*found));
-    if (!users.empty() && command.cascade) return UnsupportedError("DROP COLLATION … CASCADE of one that is used");
-    if (!users.empty()) return StillNeeded("collation " + found->name, users);
-    going.push_back(found->id);
+    request.objects.emplace_back(ObjectClass::kCollation, found->id);
   }
-  return AccessWriter(ddl_).ChangeAccess([&](AccessDescriptor& after) {
-    std::erase_if(after.collations, [&](const CollationDescriptor& c) {
-      return std::find(going.begin(), going.end(), c.id) != going.end();
-    });
-  });
+  return DropObjects(ddl_, request);
 }
 
 }  // namespace orrery::sql

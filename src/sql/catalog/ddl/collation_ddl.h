@@ -29,7 +29,6 @@ class CollationDdl {
   using Collations = std::vector<CollationDescriptor>;
 
   Collations::const_iterator FindMade(const Access& access, const ParsedTableName& name) const;
-  StatusOr<std::vector<Dependent>> UsersOf(const CollationDescriptor& collation);
 
   const DdlContext ddl_;
 };
