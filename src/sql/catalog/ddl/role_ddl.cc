@@ -181,7 +181,7 @@ Status RoleDdl::Run(const RoleStatementPtr& statement) {
         ddl_.result);
     ASSIGN_OR_RETURN(owners, roles.Resolve(owned->roles));
     RETURN_IF_ERROR(CheckOwners(roles, owners, "permission denied to drop objects", "drop"));
-    RETURN_IF_ERROR(OwnedObjects(ddl_, owners).Drop(*owned));
+    RETURN_IF_ERROR(DropOwnedObjects(ddl_, owners, *owned));
   }
   ASSIGN_OR_RETURN(const AccessPtr before, AccessWriter(ddl_).FindAccessForChange());
   RoleChanges changes(

@@ -32,14 +32,6 @@ class SchemaDdl {
  private:
   // 42501 unless the current role may create schemas in the current database.
   Status CheckMayCreate(const Access& access) const;
-  // The contents of the schemas and the objects elsewhere that depend on them, in PostgreSQL's order.
-  StatusOr<std::vector<Dependent>> DependentsOf(const Access& access,
-                                                const std::vector<const SchemaDescriptor*>& schemas,
-                                                const std::vector<TablePtr>& tables);
-  Status AddUsersElsewhere(const std::vector<const SchemaDescriptor*>& schemas, std::vector<TablePtr> tables,
-                           std::vector<Dependent>& out);
-  Status DropContents(const std::vector<TablePtr>& contents);
-  Status DropTypes(const Access& access, const std::vector<const SchemaDescriptor*>& schemas);
   Status Move(const TablePtr& relation, DescriptorId schema, std::string_view schema_name);
 
   const DdlContext ddl_;

@@ -132,28 +132,16 @@ Status CheckColumnLists(const DdlContext& ddl, const PublicationDescriptor& publ
   return OkStatus();
 }
 
-bool ListsTable(const PublicationMember& member, DescriptorId table, std::optional<uint32_t> column) {
-  return member.object == table && (!column || std::ranges::binary_search(member.columns, *column));
-}
-
 }  // namespace
 
-StatusOr<std::vector<std::string>> PublicationsOf(const DdlContext& ddl, DescriptorId table,
-                                                  std::optional<uint32_t> column) {
+StatusOr<std::vector<std::string>> PublicationsOf(const DdlContext& ddl, DescriptorId table) {
   ASSIGN_OR_RETURN(const AccessPtr access, ddl.schemas.FindAccess(ddl.context));
   std::vector<std::string> names;
   for (const PublicationDescriptor& publication : access->descriptor().publications) {
-    if (std::ranges::any_of(publication.members, [&](const auto& one) { return ListsTable(one, table, column); }))
+    if (std::ranges::count(publication.members, table, &PublicationMember::object) > 0)
       names.push_back(publication.name);
   }
   return names;
-}
-
-Status UnpublishColumn(const DdlContext& ddl, DescriptorId table, uint32_t column) {
-  return AccessWriter(ddl).ChangeAccess([&](AccessDescriptor& access) {
-    for (PublicationDescriptor& publication : access.publications)
-      std::erase_if(publication.members, [&](const auto& one) { return ListsTable(one, table, column); });
-  });
 }
 
 Status DefineObject(const DdlContext& ddl, const ReplicationStatement& statement, PublicationDescriptor& publication) {

@@ -17,11 +17,8 @@ Status RunReplicationCommand(const DdlContext& ddl, const ReplicationStatement& 
 Status DefineObject(const DdlContext& ddl, const ReplicationStatement& statement, PublicationDescriptor& publication);
 Status DefineObject(const DdlContext& ddl, const ReplicationStatement& statement, SubscriptionDescriptor& subscription);
 
-// The names of the publications that have the table itself as a member. With `column`, only those that list it.
-StatusOr<std::vector<std::string>> PublicationsOf(const DdlContext& ddl, DescriptorId table,
-                                                  std::optional<uint32_t> column = std::nullopt);
-// Removes the table from the publications that list the column.
-Status UnpublishColumn(const DdlContext& ddl, DescriptorId table, uint32_t column);
+// The names of the publications that have the table itself as a member.
+StatusOr<std::vector<std::string>> PublicationsOf(const DdlContext& ddl, DescriptorId table);
 
 // 42501 unless the current role is a superuser.
 Status CheckSuperuserTo(const DdlContext& ddl, std::string_view action);

@@ -116,44 +116,6 @@ StatusOr<std::vector<CatalogReader::Dependency>> DependencyGraph::FindDependents
   return out;
 }
 
-// PostgreSQL goes for the newest first, and for what needs it before that, and tells of them the other way round.
-StatusOr<std::vector<ViewDependent>> DependencyGraph::ViewsOn(const std::vector<TablePtr>& relations, uint32_t column,
-                                                              bool cascade) {
-  std::vector<ViewDependent> out;
-  const auto is_known = [&](DescriptorId id) {
-    return std::any_of(relations.begin(), relations.end(), [&](const TablePtr& r) { return r->id() == id; }) ||
-           std::any_of(out.begin(), out.end(), [&](const ViewDependent& d) { return d.view->id() == id; });
-  };
-  const std::function<Status(const Table&, uint32_t, const std::string&)> visit =
-      [&](const Table& relation, uint32_t of_column, const std::string& name) -> Status {
-    ASSIGN_OR_RETURN(std::vector<CatalogReader::Dependency> dependencies, FindDependents(relation.id()));
-    std::sort(dependencies.begin(), dependencies.end(),
-              [](const CatalogReader::Dependency& a, const CatalogReader::Dependency& b) {
-                return a.dependent > b.dependent;
-              });
-    for (const CatalogReader::Dependency& dependency : dependencies) {
-      const std::vector<uint32_t>& columns = dependency.columns;
-      if (of_column != 0 && std::find(columns.begin(), columns.end(), of_column) == columns.end()) continue;
-      if (is_known(dependency.dependent)) continue;
-      ASSIGN_OR_RETURN(const TablePtr view, ddl_.lookup.LoadById(ddl_.context, dependency.dependent));
-      if (!view || (!view->is_view() && view->descriptor.kind != RelationKind::kMaterializedView)) continue;
-      if (cascade) RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *view));
-      RETURN_IF_ERROR(visit(*view, 0, ddl_.lookup.Described(ddl_.context, *view)));
-      if (!is_known(view->id())) out.push_back({view, name});
-    }
-    return OkStatus();
-  };
-  for (const TablePtr& relation : relations) {
-    std::string name = ddl_.lookup.Described(ddl_.context, *relation);
-    const int ordinal = relation->OrdinalOfId(column);
-    if (column != 0 && ordinal >= 0) name = "column " + relation->columns()[size_t(ordinal)].name + " of " + name;
-    if (column == kPrimaryKeyPart) name = "constraint " + relation->descriptor.primary_key_name + " on " + name;
-    RETURN_IF_ERROR(visit(*relation, column, name));
-  }
-  std::reverse(out.begin(), out.end());
-  return out;
-}
-
 std::vector<std::string*> KeptQueriesOf(TableDescriptor& relation) {
   std::vector<std::string*> queries;
   if (!relation.view.query_sql.empty()) queries.push_back(&relation.view.query_sql);
@@ -161,23 +123,6 @@ std::vector<std::string*> KeptQueriesOf(TableDescriptor& relation) {
     for (std::string* const sql : {&policy.using_sql, &policy.with_check_sql})
       if (IsKeptQuery(*sql)) queries.push_back(sql);
   return queries;
-}
-
-StatusOr<std::vector<SequenceDefault>> DependencyGraph::DefaultsOf(const std::vector<TablePtr>& sequences) {
-  std::vector<SequenceDefault> out;
-  for (const TablePtr& sequence : sequences) {
-    std::vector<DescriptorId> tables{sequence->descriptor.sequence.owner_table};
-    for (const ReferenceDescriptor& reference : sequence->descriptor.referenced_by) tables.push_back(reference.child);
-    for (const DescriptorId id : tables) {
-      ASSIGN_OR_RETURN(const TablePtr table, id ? ddl_.lookup.LoadById(ddl_.context, id) : TablePtr());
-      if (!table) continue;
-      for (const ColumnDescriptor& column : table->columns()) {
-        if (column.default_sql && std::ranges::count(RelationsIn(*column.default_sql), sequence->id()) > 0)
-          out.push_back({sequence, table, column.id, column.name});
-      }
-    }
-  }
-  return out;
 }
 
 StatusOr<std::vector<CatalogReader::Dependency>> ReadDependencies(const runtime::Context& context,

@@ -19,20 +19,6 @@ namespace orrery::sql {
 
 struct CreateViewCommand;
 
-// A view that depends on a relation or a column.
-struct ViewDependent {
-  TablePtr view;
-  std::string on;  // "table t", "column a of table t"
-};
-
-// A column whose default uses a sequence.
-struct SequenceDefault {
-  TablePtr sequence;
-  TablePtr table;
-  uint32_t column_id = 0;
-  std::string column;
-};
-
 class DependencyGraph {
  public:
   explicit DependencyGraph(const DdlContext& ddl) : ddl_(ddl) {}
@@ -44,10 +30,6 @@ class DependencyGraph {
   Status NoteNeeds(DescriptorId view, const CreateViewCommand& command);
   // The direct dependents of an object, which must be locked out.
   StatusOr<std::vector<CatalogReader::Dependency>> FindDependents(DescriptorId needed);
-  // The views that depend on the relations, or on one column (0: any), recursively and in PostgreSQL's order. With
-  // `cascade` they are locked out.
-  StatusOr<std::vector<ViewDependent>> ViewsOn(const std::vector<TablePtr>& relations, uint32_t column, bool cascade);
-  StatusOr<std::vector<SequenceDefault>> DefaultsOf(const std::vector<TablePtr>& sequences);
 
  private:
   const DdlContext ddl_;
