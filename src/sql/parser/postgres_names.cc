@@ -183,6 +183,10 @@ std::optional<ParsedNode> PostgresTree::Names(const ::Node* node) {
         return NewNameStatement("DROP COLLATION",
                                 DropCollations{DroppedNames(drop), drop->missing_ok, drop->behavior == DROP_CASCADE});
       }
+      if (drop->removeType == OBJECT_EXTENSION) {
+        return NewNameStatement(
+            "DROP EXTENSION", DropExtensions{Strings(drop->objects), drop->missing_ok, drop->behavior == DROP_CASCADE});
+      }
       if (drop->removeType != OBJECT_SCHEMA) return std::nullopt;
       DropSchemas out{.names = {}, .if_exists = drop->missing_ok, .cascade = drop->behavior == DROP_CASCADE};
       for (int i = 0; i < list_length(drop->objects); ++i)

@@ -29,12 +29,6 @@ ParsedNode PostgresTree::ExtensionToCreate(const ::CreateExtensionStmt* node) {
   return StatementOf("CREATE EXTENSION", std::move(out));
 }
 
-ParsedNode PostgresTree::ExtensionToDrop(const ::DropStmt* node) {
-  return StatementOf("DROP EXTENSION", DropExtensions{.names = Strings(node->objects),
-                                                      .if_exists = node->missing_ok,
-                                                      .cascade = node->behavior == DROP_CASCADE});
-}
-
 // Null: it is about something else, or about more.
 std::optional<ParsedNode> PostgresTree::TriggerSwitch(const ::AlterTableStmt* node) {
   SwitchTriggers out{.table = queries_.TableName(node->relation), .if_exists = node->missing_ok, .switches = {}};

@@ -290,10 +290,9 @@ ParsedNode PostgresTree::DropTable(const ::DropStmt* node) {
   if (node->removeType == OBJECT_SEQUENCE) return DropSequence(node);
   if (node->removeType == OBJECT_INDEX) return DropIndex(node);
   if (node->removeType == OBJECT_POLICY) return DropPolicy(node);
-  if (node->removeType == OBJECT_SCHEMA || node->removeType == OBJECT_COLLATION)
+  if (node->removeType == OBJECT_SCHEMA || node->removeType == OBJECT_COLLATION || node->removeType == OBJECT_EXTENSION)
     return *Names(reinterpret_cast<const ::Node*>(node));
   if (node->removeType == OBJECT_VIEW || node->removeType == OBJECT_MATVIEW) return DropViews(node);
-  if (node->removeType == OBJECT_EXTENSION) return ExtensionToDrop(node);
   if (node->removeType != OBJECT_TABLE) return DropOther(node);
   ParsedDropTable out;
   out.if_exists = node->missing_ok;

@@ -129,7 +129,6 @@ class PostgresTree {
   ParsedNode AboutSessions(const ::Node* node);
   ParsedNode LockTable(const ::LockStmt* node);
   ParsedNode ExtensionToCreate(const ::CreateExtensionStmt* node);
-  static ParsedNode ExtensionToDrop(const ::DropStmt* node);
 
   ConversionState state_;
   PostgresQueryTree queries_{state_};

@@ -132,10 +132,13 @@ Status UpgradeAllDefinitions(const runtime::Context& context, SharedSessions& sh
 Status UpgradeDefinitionsBefore(const runtime::Context& context, const ParsedNode& statement,
                                 const SqlServices& services, const BinderOptions& options, CatalogTxn& catalog) {
   const bool of_collations = ChangesCollations(statement);
-  if ((!of_collations && !ChangesAttributesOrLabels(statement)) || !HasDefinitionIds(services)) return OkStatus();
+  const auto* const names = std::get_if<NameStatementPtr>(&statement);
+  const bool of_extensions = names != nullptr && std::holds_alternative<DropExtensions>((*names)->action);
+  if ((!of_collations && !of_extensions && !ChangesAttributesOrLabels(statement)) || !HasDefinitionIds(services))
+    return OkStatus();
   ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccess(context));
   const bool has_composites = std::ranges::count(access->types(), UserTypeKind::kComposite, &TypeDescriptor::kind) > 0;
-  if (of_collations ? access->descriptor().collations.empty() : !has_composites) return OkStatus();
+  if (of_collations ? access->descriptor().collations.empty() : !has_composites && !of_extensions) return OkStatus();
   ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, catalog.ListTables(context));
   return RunUpgrade(context, options, catalog, relations, TypesOfDatabase(*access, catalog.database()));
 }

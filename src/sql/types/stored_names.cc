@@ -152,16 +152,6 @@ std::optional<PartId> ParsePartName(std::string_view name) {
   return part.object >= kFirstUserOid && part.number > 0 ? std::optional(part) : std::nullopt;
 }
 
-bool NamesPart(std::string_view sql, PartId part) {
-  const std::string wanted = PartName(part);
-  bool found = false;
-  WithQuotedNames(sql, "", [&](std::string_view name) {
-    found = found || name == wanted;
-    return std::optional<std::string>();
-  });
-  return found;
-}
-
 std::string WithQuotedNames(std::string_view sql, std::string_view qualifier, const ReplaceName& replace) {
   const std::string prefix = qualifier.empty() ? "\"" : "\"" + std::string(qualifier) + "\".\"";
   std::string out;

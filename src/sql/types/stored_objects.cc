@@ -212,13 +212,4 @@ bool NamesCollation(std::string_view sql, Oid collation) {
   return found;
 }
 
-bool NamesExtension(std::string_view sql, std::string_view extension) {
-  bool found = false;
-  WithObjectNames(sql, {.extension = [&](std::string_view named) {
-                    found = found || named == extension;
-                    return std::nullopt;
-                  }});
-  return found;
-}
-
 }  // namespace orrery::sql

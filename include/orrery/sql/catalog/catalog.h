@@ -157,7 +157,7 @@ class CatalogTxn : public CatalogReader {
   virtual Status SetAuthenticationRules(const runtime::Context&, std::string_view /*rules*/) {
     return UnsupportedError("rules of authentication");
   }
-  // CREATE, ALTER and DROP EXTENSION: `change` makes of them what they are from now on. `new_id`: for one that is made.
+  // CREATE and ALTER EXTENSION: `change` makes of them what they are from now on. `new_id`: for one that is made.
   using ChangeExtensions = std::function<Status(std::vector<ExtensionDescriptor>& extensions, uint32_t new_id)>;
   virtual Status SetExtensions(const runtime::Context&, const ChangeExtensions&) { return UnsupportedError("extensions"); }
   // Returns the previous value.

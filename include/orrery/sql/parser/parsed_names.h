@@ -77,6 +77,12 @@ struct DropCollations {
   bool cascade = false;
 };
 
+struct DropExtensions {
+  std::vector<std::string> names;
+  bool if_exists = false;
+  bool cascade = false;
+};
+
 enum class CommentTarget : uint8_t {
   kTable,
   kView,
@@ -103,7 +109,7 @@ struct CommentOn {
 struct NameStatement {
   std::string_view command;  // its tag
   std::variant<CreateSchema, DropSchemas, RenameSchema, MoveToSchema, CreateDatabase, AlterDatabase, RenameDatabase,
-               DropDatabase, CommentOn, CreateCollation, AlterCollation, DropCollations>
+               DropDatabase, CommentOn, CreateCollation, AlterCollation, DropCollations, DropExtensions>
       action;
   // How many others are in a database, on all nodes. The session fills it in.
   enum class Others : uint8_t { kLeave, kEnd };

@@ -44,11 +44,6 @@ struct AlterExtension {
   std::string version;  // UPDATE TO; empty: the newest
   std::string schema;   // SET SCHEMA; empty: UPDATE
 };
-struct DropExtensions {
-  std::vector<std::string> names;
-  bool if_exists = false;
-  bool cascade = false;
-};
 
 // ALTER TABLE … DISABLE TRIGGER and ENABLE TRIGGER.
 struct SwitchTriggers {
@@ -74,8 +69,7 @@ struct DropAbsent {
 
 struct SessionStatement {
   std::string_view command;  // its tag
-  std::variant<LockTables, Listen, Unlisten, Notify, CreateExtension, AlterExtension, DropExtensions, SwitchTriggers,
-               DropAbsent>
+  std::variant<LockTables, Listen, Unlisten, Notify, CreateExtension, AlterExtension, SwitchTriggers, DropAbsent>
       action;
 };
 

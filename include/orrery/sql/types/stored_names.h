@@ -25,7 +25,6 @@ struct PartId {
 // The identifier #16400.2.
 std::string PartName(PartId part);
 std::optional<PartId> ParsePartName(std::string_view name);
-bool NamesPart(std::string_view sql, PartId part);
 
 // The text with quoted identifiers replaced; string literals are skipped. `replace` gets the identifier without its
 // quotes, and returns SQL text or nullopt. It is asked about `"qualifier"."name"` as a whole if there is a qualifier.

@@ -40,6 +40,5 @@ std::string WithObjectNames(std::string_view sql, const ObjectNaming& naming);
 std::string WithUnqualifiedObjects(std::string_view sql);
 
 bool NamesCollation(std::string_view sql, Oid collation);
-bool NamesExtension(std::string_view sql, std::string_view extension);
 
 }  // namespace orrery::sql

@@ -10,6 +10,7 @@
 #include "sql/catalog/ddl/comment_ddl.h"
 #include "sql/catalog/ddl/database_ddl.h"
 #include "sql/catalog/ddl/ddl_context.h"
+#include "sql/catalog/ddl/extension_ddl.h"
 #include "sql/catalog/ddl/grant_ddl.h"
 #include "sql/catalog/ddl/index_ddl.h"
 #include "sql/catalog/ddl/policy_ddl.h"
@@ -41,6 +42,8 @@ Status DispatchNameAction(const DdlContext& ddl, const NameStatement& statement,
     return DatabaseDdl(ddl, statement).Run(action);
   } else if constexpr (kIsOneOf<Action, CreateCollation, AlterCollation, DropCollations>) {
     return CollationDdl(ddl).Run(action);
+  } else if constexpr (kIsOneOf<Action, DropExtensions>) {
+    return ExtensionDdl(ddl).Run(action);
   } else {
     return CommentDdl(ddl).Run(action);
   }

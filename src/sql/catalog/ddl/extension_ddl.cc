@@ -4,13 +4,14 @@
 #include <cstdint>
 #include <utility>
 
-#include "orrery/sql/catalog/extension_users.h"
+#include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/parser/parsed_names.h"
+#include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/dependencies/drop_objects.h"
 #include "sql/catalog/writers/access_writer.h"
-#include "sql/catalog/writers/comment_store.h"
 #include "sql/catalog/writers/comments.h"
-#include "sql/catalog/writers/dependency_locks.h"
 
 namespace orrery::sql {
 
@@ -25,18 +26,29 @@ Status ExtensionDdl::SetExtensions(const CatalogTxn::ChangeExtensions& change) {
   for (const ExtensionDescriptor& extension : after.extensions)
     if (IsExtensionOfVersion19(extension.name) && !ddl_.scope.catalog().has_partitions())
       return AwaitsUpgrade("extension " + extension.name);
-  for (const ExtensionDescriptor& extension : before->descriptor().extensions) {
-    if (std::ranges::find(after.extensions, extension.id, &ExtensionDescriptor::id) != after.extensions.end()) continue;
-    // The caller has found no dependents, but another transaction may be creating one.
-    RETURN_IF_ERROR(DependencyLocks(ddl_).Exclude(DescriptorId(extension.id)));
-    ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
-    if (const std::vector<std::string> users = UsersOfExtension(extension, tables); !users.empty())
-      return StillNeeded("extension " + extension.name, {}).WithDetail(users[0]);
-    RETURN_IF_ERROR(CommentStore(ddl_).ForgetComments(extension.database, [&](const CommentId& comment) {
-      return comment.class_oid == kExtensionClass && comment.object.value() == extension.id;
-    }));
-  }
   return AccessWriter(ddl_).PublishAccess(*before, std::move(after), before->roles(), before->types());
+}
+
+Status ExtensionDdl::Run(const DropExtensions& command) {
+  ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
+  const std::vector<ExtensionDescriptor>& all = access->descriptor().extensions;
+  DropRequest request{.cascade = command.cascade};
+  for (const std::string& name : command.names) {
+    if (name == kFirstExtension) return UnsupportedError("DROP EXTENSION plpgsql");
+    const auto found = std::ranges::find_if(
+        all, [&](const auto& one) { return one.name == name && one.database == ddl_.scope.database(); });
+    if (found == all.end()) {
+      const std::string message = "extension \"" + name + "\" does not exist";
+      if (!command.if_exists) return {Code::kNotFound, "42704", message};
+      ddl_.NoteSkipped("00000", message);
+      continue;
+    }
+    if (!IsOwner(*access, ddl_.scope.role(), found->owner)) return NotOwner("extension", name);
+    // Until then, definitions do not say which of their functions belong to an extension.
+    if (!ddl_.scope.catalog().has_object_ids()) return AwaitsUpgrade("DROP EXTENSION");
+    request.objects.emplace_back(ObjectClass::kExtension, found->id);
+  }
+  return DropObjects(ddl_, request);
 }
 
 }  // namespace orrery::sql

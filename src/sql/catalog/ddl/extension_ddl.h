@@ -8,11 +8,14 @@
 
 namespace orrery::sql {
 
+struct DropExtensions;
+
 class ExtensionDdl {
  public:
   explicit ExtensionDdl(const DdlContext& ddl) : ddl_(ddl) {}
 
   Status SetExtensions(const CatalogTxn::ChangeExtensions& change);
+  Status Run(const DropExtensions& command);
 
  private:
   const DdlContext ddl_;

@@ -11,7 +11,6 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog.h"
-#include "orrery/sql/catalog/extension_users.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_sessions.h"
 #include "orrery/sql/session/client_session.h"
@@ -46,7 +45,6 @@ Status ExtensionCommands::Run(const SessionStatement& statement, ResultSink& sin
   }
   if (const auto* create = std::get_if<CreateExtension>(&statement.action)) return Create(*create, sink);
   if (const auto* alter = std::get_if<AlterExtension>(&statement.action)) return Alter(*alter, sink);
-  if (const auto* drop = std::get_if<DropExtensions>(&statement.action)) return Drop(*drop, sink);
   return UnsupportedError(statement.command);
 }
 
@@ -138,42 +136,6 @@ Status ExtensionCommands::Alter(const AlterExtension& node, ResultSink& sink) {
   return Change(sink, [&](std::vector<ExtensionDescriptor>& extensions, uint32_t) {
     for (ExtensionDescriptor& extension : extensions)
       if (extension.name == node.name && extension.database == database) extension.schema = schema;
-    return OkStatus();
-  });
-}
-
-StatusOr<std::vector<std::string>> ExtensionCommands::UsersOf(const ExtensionDescriptor& extension) {
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, catalog_.Get().ListTables(state_.context));
-  return UsersOfExtension(extension, tables);
-}
-
-Status ExtensionCommands::Drop(const DropExtensions& node, ResultSink& sink) {
-  std::vector<std::string> gone;
-  for (const std::string& name : node.names) {
-    if (name == kFirstExtension) return UnsupportedError("DROP EXTENSION plpgsql");
-    ASSIGN_OR_RETURN(const ExtensionDescriptor* const found, Find(name));
-    if (found == nullptr && node.if_exists) {
-      state_.Warn(sink, Severity::kNotice, "00000", Quoted(name) + " does not exist, skipping");
-      continue;
-    }
-    ASSIGN_OR_RETURN(const ExtensionDescriptor extension, FindOwn(name));
-    ASSIGN_OR_RETURN(const std::vector<std::string> users, UsersOf(extension));
-    if (!users.empty() && node.cascade) return UnsupportedError("DROP EXTENSION … CASCADE of what is used");
-    if (!users.empty()) {
-      std::string detail;
-      for (const std::string& user : users) detail += (detail.empty() ? "" : "\n") + user;
-      return Status(Code::kFailedPrecondition, "2BP01",
-                    "cannot drop extension " + name + " because other objects depend on it")
-          .WithDetail(detail);
-    }
-    gone.push_back(name);
-  }
-  if (gone.empty()) return OkStatus();
-  const DescriptorId database = names_.database();
-  return Change(sink, [&](std::vector<ExtensionDescriptor>& extensions, uint32_t) {
-    std::erase_if(extensions, [&](const ExtensionDescriptor& extension) {
-      return extension.database == database && std::find(gone.begin(), gone.end(), extension.name) != gone.end();
-    });
     return OkStatus();
   });
 }

@@ -1,4 +1,4 @@
-// ExtensionCommands runs CREATE, ALTER and DROP EXTENSION for one session. Extensions are built into the server; the
+// ExtensionCommands runs CREATE and ALTER EXTENSION for one session. Extensions are built into the server; the
 // catalog records only where they are installed (types/extensions.h). Not thread-safe.
 #pragma once
 
@@ -37,14 +37,11 @@ class ExtensionCommands {
  private:
   Status Create(const CreateExtension& node, ResultSink& sink);
   Status Alter(const AlterExtension& node, ResultSink& sink);
-  Status Drop(const DropExtensions& node, ResultSink& sink);
   // Null: the database has none of that name.
   StatusOr<const ExtensionDescriptor*> Find(std::string_view name);
   // 42704, 42501 unless the acting role is its owner.
   StatusOr<ExtensionDescriptor> FindOwn(std::string_view name);
   StatusOr<DescriptorId> SchemaOf(const std::string& name);
-  // The objects that call the extension's functions, such as "default value for column id of table t".
-  StatusOr<std::vector<std::string>> UsersOf(const ExtensionDescriptor& extension);
   Status Change(ResultSink& sink, const CatalogTxn::ChangeExtensions& change);
 
   SessionState& state_;
