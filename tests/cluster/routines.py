@@ -89,8 +89,9 @@ def copies(cluster, session):
 
     found = run_in("model", SCHEMA.read_text(encoding="utf-8"), "INSERT INTO items VALUES (1, 1); DROP VIEW summary",
                    "CREATE FUNCTION top() RETURNS int RETURN (SELECT max(n) FROM items)",
-                   "ALTER TABLE items RENAME n TO m", "ALTER TABLE log RENAME what TO operation")
-    check(found == [None, None, None, "0A000", None], f"renames under a standard body: {found}")
+                   "ALTER TABLE items RENAME n TO m; SELECT top(); ALTER TABLE items RENAME m TO n",
+                   "ALTER TABLE log RENAME what TO operation")
+    check(found == [None] * 5, f"renames under a standard body: {found}")
     session.query("CREATE DATABASE twin TEMPLATE model")
     found = run_in("twin", "INSERT INTO items VALUES (2, top())", "CREATE TABLE lists (list items[])")
     check(found == [None, None], f"the copy: {found}")

@@ -8,17 +8,18 @@
 #include <variant>
 #include <vector>
 
+#include "orrery/sql/catalog/stored_statements.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/binder/bind_context.h"
+#include "sql/binder/ddl/bind_statistics.h"
 #include "sql/binder/ddl/ddl_binder.h"
 #include "sql/binder/dml/dml_binder.h"
-#include "sql/binder/ddl/bind_statistics.h"
 #include "sql/binder/expr/constant_parts.h"
 #include "sql/binder/expr/domain_rules.h"
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/query/query_binder.h"
-#include "sql/binder/statement_binder.h"
 #include "sql/binder/routines/bind_routine_statements.h"
+#include "sql/binder/statement_binder.h"
 
 namespace orrery::sql {
 
@@ -116,6 +117,14 @@ StatusOr<BoundNode> StatementBinder::Node(const ParsedStatement& statement) {
 }
 
 StatusOr<BoundStatement> StatementBinder::Statement(const ParsedStatement& statement) {
+  if (statement.by_ids) {
+    ASSIGN_OR_RETURN(
+        const ParsedStatement stored,
+        ReadStoredStatement(*statement.by_ids, LookupIn(context_.runtime_context(), context_.options().catalog)));
+    context_.nesting().views.emplace_back();  // for relations by id
+    context_.mode().places = false;
+    return Statement(stored);
+  }
   BoundStatement out;
   out.command = CommandName(statement.node);
   ASSIGN_OR_RETURN(out.node, Node(statement));

@@ -262,7 +262,8 @@ class CatalogInfoImpl final : public CatalogInfo {
     if (part == RoutinePart::kIdentityArguments)
       return routine ? std::optional(TextOfRoutines().Arguments(*routine, RoutineText::Defaults::kHidden))
                      : FunctionArguments(oid);
-    if (routine && part == RoutinePart::kSqlBody && routine->has_standard_body) return std::optional(routine->body);
+    if (routine && part == RoutinePart::kSqlBody && routine->has_standard_body)
+      return std::optional(RoutineBody(*routine, *names_));
     if (!routine || number < 1 || size_t(number) > routine->parameters.size() ||
         routine->parameters[number - 1].default_sql.empty())
       return std::optional<std::string>();
@@ -356,7 +357,7 @@ class CatalogInfoImpl final : public CatalogInfo {
   Text FunctionDefinition(Oid oid) override {
     ASSIGN_OR_RETURN(const RoutinePtr routine, FindUserRoutine(oid));
     if (routine && routine->kind <= RoutineKind::kProcedure)
-      return std::optional(TextOfRoutines().Definition(*routine));
+      return std::optional(TextOfRoutines().Definition(*routine, RoutineBody(*routine, *names_)));
     if (routine) return Status(Code::kInvalidArgument, "42809", "\"" + routine->name + "\" is an aggregate function");
     const Function* const function = functions_.FindFunction(oid);
     if (function == nullptr) return std::optional<std::string>();

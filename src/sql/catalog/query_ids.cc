@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/types/user_types.h"
 #include "sql/catalog/query_walker.h"
 
 namespace orrery::sql {
@@ -141,6 +142,11 @@ class IdWriter final : public QueryWalker {
   Found FindBare(const std::string& name) const {
     for (size_t up = 0; up < levels_.size(); ++up) {
       Found found = FindMerged(levels_[levels_.size() - 1 - up]->visible, name);
+      // The binder does not qualify a column that a changed view computes.
+      for (Item* const item : levels_[levels_.size() - 1 - up]->visible) {
+        const bool is_view = item->is_target && item->table && item->table->kind == RelationKind::kView;
+        if (found.item == nullptr && is_view && FindIn(*item, name) != nullptr) found = {0, item, FindIn(*item, name)};
+      }
       found.up = up;
       if (found.item != nullptr) return found;
     }
@@ -210,6 +216,31 @@ class IdWriter final : public QueryWalker {
     return nullptr;
   }
 
+  void TargetColumn(Item& target, std::string& name, std::span<ParsedStep> steps) override {
+    const Column* const column = FindIn(target, name);
+    if (column == nullptr) return NoColumn(name);
+    Read(*column);
+    name = column->key;
+    Oid type = std::ranges::find(target.table->columns, column->part.number, &ColumnDescriptor::id)->type;
+    for (ParsedStep& step : steps) {
+      if (step.field.empty()) continue;
+      const Oid element = ElementTypeOf(BaseTypeOf(type));
+      const UserType* const row = FindUserType(BaseTypeOf(element != oid::kInvalid ? element : type));
+      if (row == nullptr) return NoColumn(step.field);
+      const auto field =
+          std::ranges::find_if(row->fields, [&](const auto& f) { return !f.dropped && f.name == step.field; });
+      if (field == row->fields.end()) return NoColumn(step.field);
+      step.field = PartName({row->info.oid, uint32_t(field - row->fields.begin()) + 1});
+      type = field->type.oid;
+    }
+  }
+
+  void TargetConstraint(const TableDescriptor& target, std::string& name) override {
+    const auto index = std::ranges::find(target.indexes, name, &IndexDescriptor::name);
+    name = PartName({Oid(target.id.value()),
+                     index == target.indexes.end() ? kPrimaryKeyPart : kConstraintParts + uint32_t(index->id.value())});
+  }
+
   // ROW(t.*) has the columns that there are now.
   void ExpandStars(std::vector<ParsedExprPtr>& list) override {
     std::vector<ParsedExprPtr> out;
@@ -238,6 +269,13 @@ class IdWriter final : public QueryWalker {
 Status ReferByIds(ParsedSelect& query, const RelationLookup& lookup, QueryForm form, std::vector<PartId>& parts) {
   IdWriter writer(lookup, form);
   writer.Query(query);
+  parts.assign(writer.parts().begin(), writer.parts().end());
+  return writer.status();
+}
+
+Status ReferByIds(ParsedNode& statement, const RelationLookup& lookup, std::vector<PartId>& parts) {
+  IdWriter writer(lookup, QueryForm::kIds);
+  writer.Statement(statement);
   parts.assign(writer.parts().begin(), writer.parts().end());
   return writer.status();
 }

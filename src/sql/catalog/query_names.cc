@@ -33,8 +33,8 @@ std::string NumberedName(const std::string& name, const IsTaken& is_taken) {
 
 class NameWriter final : public QueryWalker {
  public:
-  NameWriter(const RelationLookup& lookup, QueryUse use, std::string first)
-      : QueryWalker(lookup), use_(use), first_(std::move(first)) {}
+  NameWriter(const RelationLookup& lookup, QueryUse use, std::string first, const RoutineDescriptor* routine = nullptr)
+      : QueryWalker(lookup), use_(use), first_(std::move(first)), routine_(routine) {}
 
  private:
   using Names = std::set<std::string>;
@@ -129,6 +129,13 @@ class NameWriter final : public QueryWalker {
       for (const Column& column : item.columns) {
         if (!item.is_plain_join() || !column.is_merged()) continue;
         has_bare = has_bare || item.from->join == JoinType::kFull || column.bare != "-";
+      }
+    }
+    for (Item& item : level.items) {
+      if (!item.is_target) continue;
+      for (Column& column : item.columns) {
+        column.name = column.own;
+        if (has_bare) taken_.back().merged.insert(column.name);
       }
     }
     for (Item* const root : level.roots) NameMerged(*root, {}, has_bare);
@@ -299,9 +306,42 @@ class NameWriter final : public QueryWalker {
     return nullptr;
   }
 
+  void TargetColumn(Item& target, std::string& name, std::span<ParsedStep> steps) override {
+    const auto column = std::ranges::find(target.columns, name, &Column::key);
+    if (column == target.columns.end()) return NoColumn(name);
+    name = column->own;
+    for (ParsedStep& step : steps) {
+      const std::optional<PartId> part = ParsePartName(step.field);
+      if (!part) continue;
+      const std::vector<std::string> fields = FieldNames(part->object);
+      if (part->number > fields.size() || fields[part->number - 1].empty()) return NoColumn(step.field);
+      step.field = fields[part->number - 1];
+    }
+  }
+
+  void TargetConstraint(const TableDescriptor& target, std::string& name) override {
+    const uint32_t number = ParsePartName(name).value_or(PartId()).number;
+    if (number == kPrimaryKeyPart) name = target.primary_key_name;
+    for (const IndexDescriptor& index : target.indexes)
+      if (kConstraintParts + index.id.value() == number) name = index.name;
+  }
+
+  // Where a column could hide the name, it is qualified with that of the routine. If that could mean a table, $n stays.
+  void Parameter(ParsedExpr& expr) override {
+    if (routine_ == nullptr) return;
+    if (std::ranges::any_of(taken_, [&](const Taken& level) { return level.items.contains(routine_->name); })) return;
+    int64_t number = 0;
+    for (const RoutineParameter& parameter : routine_->parameters) {
+      if (!parameter.is_input() || ++number != expr.integer || parameter.name.empty()) continue;
+      expr.names = {parameter.name};
+      if (!levels_.empty()) expr.names.insert(expr.names.begin(), routine_->name);
+    }
+  }
+
   const QueryUse use_;
   std::string first_;
-  std::vector<Taken> taken_;  // the innermost last
+  const RoutineDescriptor* const routine_;  // whose parameters are shown by name
+  std::vector<Taken> taken_;                // the innermost last
 };
 
 }  // namespace
@@ -309,6 +349,12 @@ class NameWriter final : public QueryWalker {
 Status ReferByNames(ParsedSelect& query, const RelationLookup& lookup, QueryUse use, const std::string& first) {
   NameWriter writer(lookup, use, first);
   writer.Query(query);
+  return writer.status();
+}
+
+Status ReferByNames(ParsedNode& statement, const RelationLookup& lookup, const RoutineDescriptor* shown) {
+  NameWriter writer(lookup, shown != nullptr ? QueryUse::kShow : QueryUse::kBind, "", shown);
+  writer.Statement(statement);
   return writer.status();
 }
 

@@ -10,21 +10,27 @@ namespace orrery::sql {
 
 namespace {
 
-std::vector<std::string> OutputNamesOf(const ParsedSelect& query) {
-  const ParsedSelect* block = &query;
-  while (block->left) block = block->left.get();
+std::vector<std::string> OutputNamesOf(const std::vector<ParsedTarget>& targets) {
   std::vector<std::string> names;
-  for (size_t i = 0; !block->values.empty() && i < block->values[0].size(); ++i)
-    names.push_back("column" + std::to_string(i + 1));
-  for (const ParsedTarget& target : block->targets) {
+  for (const ParsedTarget& target : targets) {
     const bool is_column = target.expr->kind == ParsedExpr::Kind::kColumn;
     names.push_back(!target.alias.empty() ? target.alias : is_column ? target.expr->names.back() : "?column?");
   }
   return names;
 }
 
+std::vector<std::string> OutputNamesOf(const ParsedSelect& query) {
+  const ParsedSelect* block = &query;
+  while (block->left) block = block->left.get();
+  std::vector<std::string> names = OutputNamesOf(block->targets);
+  for (size_t i = 0; !block->values.empty() && i < block->values[0].size(); ++i)
+    names.push_back("column" + std::to_string(i + 1));
+  return names;
+}
+
 std::vector<std::string> OutputNamesOf(const ParsedCte& cte) {
-  std::vector<std::string> names = cte.query ? OutputNamesOf(*cte.query) : std::vector<std::string>();
+  std::vector<std::string> names =
+      cte.query ? OutputNamesOf(*cte.query) : OutputNamesOf(*ClausesOfChange(cte.change->node).returning);
   std::copy_n(cte.columns.begin(), std::min(names.size(), cte.columns.size()), names.begin());
   if (cte.search) names.push_back(cte.search->sequence);
   if (cte.cycle) names.insert(names.end(), {cte.cycle->mark, cte.cycle->path});
@@ -109,10 +115,10 @@ QueryWalker::Item& QueryWalker::AddItem(ParsedFrom& from, Level& level) {
   return level.items.back();
 }
 
-void QueryWalker::With(ParsedSelect& query, size_t first) {
-  for (size_t i = 0; i < query.ctes.size(); ++i) commons_[first + i].is_visible = query.ctes[i].recursive;
-  for (size_t i = 0; i < query.ctes.size(); ++i) {
-    RowTables rows = query.ctes[i].query ? Query(*query.ctes[i].query) : RowTables();
+void QueryWalker::With(std::vector<ParsedCte>& ctes, size_t first) {
+  for (size_t i = 0; i < ctes.size(); ++i) commons_[first + i].is_visible = ctes[i].recursive;
+  for (size_t i = 0; i < ctes.size(); ++i) {
+    RowTables rows = ctes[i].query ? Query(*ctes[i].query) : Statement(ctes[i].change->node);
     commons_[first + i].rows = std::move(rows);
     commons_[first + i].is_visible = true;
   }
@@ -124,7 +130,7 @@ QueryWalker::RowTables QueryWalker::Query(ParsedSelect& query) {
   Level level;
   for (const ParsedFromPtr& from : query.from) level.roots.push_back(&AddItem(*from, level));
   Begin(query, level);
-  With(query, first_common);
+  With(query.ctes, first_common);
   RowTables rows = query.left ? Query(*query.left) : RowTables();
   if (query.right && Query(*query.right) != rows) rows.clear();
   if (!query.from.empty()) levels_.push_back(&level);
@@ -132,17 +138,111 @@ QueryWalker::RowTables QueryWalker::Query(ParsedSelect& query) {
     FromItem(*root, level);
     level.visible.push_back(root);
   }
-  for (ParsedTarget& target : query.targets) {
-    if (target.alias.empty() && target.expr->kind == ParsedExpr::Kind::kColumn)
-      target.alias = target.expr->names.back();
-    if (target.expr->kind == ParsedExpr::Kind::kStar) NoColumn("*");
-    rows.push_back(Expression(target.expr.get(), Position::kList));
-  }
+  if (!query.left) rows = Targets(query.targets);
   Clauses(query);
   End(query, level);
   if (!query.from.empty()) levels_.pop_back();
   commons_.resize(first_common);
   return rows;
+}
+
+QueryWalker::RowTables QueryWalker::Targets(std::vector<ParsedTarget>& targets) {
+  RowTables rows;
+  for (ParsedTarget& target : targets) {
+    if (target.alias.empty() && target.expr->kind == ParsedExpr::Kind::kColumn)
+      target.alias = target.expr->names.back();
+    if (target.expr->kind == ParsedExpr::Kind::kStar) NoColumn("*");
+    rows.push_back(Expression(target.expr.get(), Position::kList));
+  }
+  return rows;
+}
+
+QueryWalker::RowTables QueryWalker::Statement(const ParsedNode& statement) {
+  const auto* const query = std::get_if<ParsedSelectPtr>(&statement);
+  return query != nullptr ? Query(**query) : Change(ClausesOfChange(statement));
+}
+
+// The target is an item of the statement's level. That of INSERT comes after `excluded`, which must keep its name.
+QueryWalker::RowTables QueryWalker::Change(const ChangeClauses& change) {
+  const StatusOr<DescriptorPtr> table = lookup_(*change.table);
+  if (!table.ok() || !*table) {
+    Fail(table.ok() ? Status(Code::kNotFound, "42P01", "relation \"" + change.table->name + "\" does not exist")
+                    : table.status());
+    return {};
+  }
+  *change.table = {.schema = std::string(kRelationsById), .name = ToString((*table)->id), .only = change.table->only};
+  ParsedFrom excluded{.alias = {"excluded"}, .table = *change.table};
+  ParsedFrom own{.alias = {change.alias->empty() ? (*table)->name : *change.alias}, .table = *change.table};
+  const size_t first_common = commons_.size();
+  for (const ParsedCte& cte : *change.ctes) commons_.push_back({.cte = &cte});
+  Level level;
+  if (change.insert != nullptr && change.insert->on_conflict) AddItem(excluded, level).is_target = true;
+  Item& target = AddItem(own, level);
+  target.is_target = true;
+  for (const ParsedFromPtr& from : change.from) level.roots.push_back(&AddItem(*from, level));
+  ParsedSelect no_clauses;
+  Begin(no_clauses, level);
+  With(*change.ctes, first_common);
+  levels_.push_back(&level);
+  for (Item* const root : level.roots) {
+    FromItem(*root, level);
+    level.visible.push_back(root);
+  }
+  if (change.insert != nullptr) Insert(*change.insert, target, level);
+  level.visible.insert(level.visible.begin(), &target);
+  if (change.condition != nullptr) Expression(change.condition->get());
+  Assignments(change.set, target);
+  for (ParsedMergeAction& action : change.actions) {
+    Expression(action.condition.get());
+    Assignments(action.set, target);
+    List(action.values);
+    InsertColumns(action.columns, action.values.size(), target);
+  }
+  RowTables rows = change.returning != nullptr ? Targets(*change.returning) : RowTables();
+  End(no_clauses, level);
+  *change.alias = own.alias.name;
+  levels_.pop_back();
+  commons_.resize(first_common);
+  return rows;
+}
+
+void QueryWalker::Insert(ParsedInsert& insert, Item& target, Level& level) {
+  if (insert.source) {
+    Query(*insert.source);
+    InsertColumns(insert.columns, OutputNamesOf(*insert.source).size(), target);
+  }
+  if (!insert.on_conflict || !target.table) return;
+  ParsedOnConflict& conflict = *insert.on_conflict;
+  level.visible = {&target, &level.items.front()};
+  for (std::string& name : conflict.columns) TargetColumn(target, name, {});
+  if (!conflict.constraint.empty()) TargetConstraint(*target.table, conflict.constraint);
+  List(conflict.expressions);
+  Expression(conflict.target_where.get());
+  Assignments(conflict.set, target);
+  Expression(conflict.where.get());
+  level.visible.clear();
+}
+
+// A stored statement always lists its columns.
+void QueryWalker::InsertColumns(std::vector<ParsedInsert::Column>& columns, size_t values, Item& target) {
+  for (size_t i = columns.size(); i < std::min(values, target.columns.size()); ++i)
+    columns.push_back({target.columns[i].own});
+  for (ParsedInsert::Column& column : columns) AssignedColumn(target, column.name, column.steps);
+}
+
+void QueryWalker::Assignments(std::span<ParsedAssignment> set, Item& target) {
+  for (ParsedAssignment& assignment : set) {
+    AssignedColumn(target, assignment.column, assignment.steps);
+    Expression(assignment.expr.get());
+  }
+}
+
+void QueryWalker::AssignedColumn(Item& target, std::string& name, std::span<ParsedStep> steps) {
+  TargetColumn(target, name, steps);
+  for (const ParsedStep& step : steps) {
+    Expression(step.lower.get());
+    Expression(step.upper.get());
+  }
 }
 
 void QueryWalker::Clauses(ParsedSelect& query) {
@@ -191,6 +291,7 @@ const TableDescriptor* QueryWalker::Expression(ParsedExpr* expr, Position positi
   if (expr->kind == Kind::kColumn || (expr->kind == Kind::kStar && expr->args.empty()))
     return Reference(*expr, position);
   if (expr->kind == Kind::kField) return Field(*expr);
+  if (expr->kind == Kind::kParameter) Parameter(*expr);
   if (expr->kind == Kind::kRow) ExpandStars(expr->args);
   std::set<const TableDescriptor*> tables;
   for (const ParsedExprPtr& arg : expr->args)

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/stored_definitions.h"
+#include "orrery/sql/catalog/stored_statements.h"
 
 namespace orrery::sql {
 
@@ -21,6 +22,7 @@ class QueryWalker {
   // For each output column, the table whose whole row it is, or null.
   using RowTables = std::vector<const TableDescriptor*>;
   RowTables Query(ParsedSelect& query);
+  RowTables Statement(const ParsedNode& statement);
   const Status& status() const { return status_; }
 
  protected:
@@ -54,6 +56,7 @@ class QueryWalker {
     Item* left = nullptr;
     Item* right = nullptr;
     std::deque<Column> columns = {};
+    bool is_target = false;  // of a data-modifying statement, which cannot rename its columns
     bool is_join() const { return left != nullptr; }
     bool is_plain_join() const { return is_join() && from->alias.name.empty(); }
   };
@@ -72,6 +75,10 @@ class QueryWalker {
   // These return the table whose whole row the expression is, or null.
   virtual const TableDescriptor* Reference(ParsedExpr& expr, Position position) = 0;
   virtual const TableDescriptor* Field(ParsedExpr& expr) = 0;
+  // A column of the target that is assigned or listed, and ON CONFLICT ON CONSTRAINT.
+  virtual void TargetColumn(Item& target, std::string& name, std::span<ParsedStep> steps) = 0;
+  virtual void TargetConstraint(const TableDescriptor& target, std::string& name) = 0;
+  virtual void Parameter(ParsedExpr& /*expr*/) {}
   virtual void ExpandStars(std::vector<ParsedExprPtr>& /*list*/) {}
 
   const TableDescriptor* Expression(ParsedExpr* expr, Position position = Position::kValue);
@@ -96,7 +103,13 @@ class QueryWalker {
   Common* FindCommon(const ParsedFrom& from);
   Item& AddItem(ParsedFrom& from, Level& level);
   void AddColumns(Item& item);
-  void With(ParsedSelect& query, size_t first);
+  void With(std::vector<ParsedCte>& ctes, size_t first);
+  RowTables Targets(std::vector<ParsedTarget>& targets);
+  RowTables Change(const ChangeClauses& change);
+  void Insert(ParsedInsert& insert, Item& target, Level& level);
+  void InsertColumns(std::vector<ParsedInsert::Column>& columns, size_t values, Item& target);
+  void Assignments(std::span<ParsedAssignment> set, Item& target);
+  void AssignedColumn(Item& target, std::string& name, std::span<ParsedStep> steps);
   void FromItem(Item& item, Level& level);
   void Clauses(ParsedSelect& query);
   void List(std::vector<ParsedExprPtr>& list, Position position = Position::kValue);
@@ -111,5 +124,10 @@ class QueryWalker {
 // Replace references by ids, and ids by names. `parts`: what the query depends on.
 Status ReferByIds(ParsedSelect& query, const RelationLookup& lookup, QueryForm form, std::vector<PartId>& parts);
 Status ReferByNames(ParsedSelect& query, const RelationLookup& lookup, QueryUse use, const std::string& first);
+
+// The same for a statement of a routine. With `shown`, the use is QueryUse::kShow, and parameters get their names.
+Status ReferByIds(ParsedNode& statement, const RelationLookup& lookup, std::vector<PartId>& parts);
+Status ReferByNames(ParsedNode& statement, const RelationLookup& lookup, const RoutineDescriptor* shown);
+std::string StoredQueryHeader(QueryForm form, const std::vector<PartId>& parts);
 
 }  // namespace orrery::sql

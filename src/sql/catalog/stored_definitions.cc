@@ -93,12 +93,16 @@ StatusOr<ParsedSelectPtr> ParseQuery(std::string_view sql) {
   return std::move(*query);
 }
 
+std::string StoredQueryHeader(QueryForm form, const std::vector<PartId>& parts) {
+  std::string out(form == QueryForm::kIds ? kIdsHeader : kColumnIdsHeader);
+  for (const PartId part : parts) out += " \"" + PartName(part) + "\"";
+  return out + "*/";
+}
+
 StatusOr<std::string> WriteStoredQuery(ParsedSelect& query, const RelationLookup& lookup, QueryForm form) {
   std::vector<PartId> parts;
   RETURN_IF_ERROR(ReferByIds(query, lookup, form, parts));
-  std::string out(form == QueryForm::kIds ? kIdsHeader : kColumnIdsHeader);
-  for (const PartId part : parts) out += " \"" + PartName(part) + "\"";
-  return out + "*/" + QueryText(query, {.kept = true});
+  return StoredQueryHeader(form, parts) + QueryText(query, {.kept = true});
 }
 
 StatusOr<ParsedSelectPtr> ReadStoredQuery(std::string_view sql, const RelationLookup& lookup, QueryUse use,

@@ -249,6 +249,8 @@ StatusOr<PlProgram> ParseSqlBody(std::string_view body, const PlSignature& signa
         has_result && &parsed == &statements.back() ? PlStatement::Kind::kResult : PlStatement::Kind::kPerform;
     statement.query = int(program.queries.size());
     statement.line = statement.query + 1;
+    if (program.queries.size() < signature.by_ids.size())
+      parsed.by_ids = std::make_shared<const std::string>(signature.by_ids[program.queries.size()]);
     const auto shared = std::make_shared<ParsedStatement>(std::move(parsed));
     program.queries.push_back({std::string(shared->text()), shared, in.scope()});
   }

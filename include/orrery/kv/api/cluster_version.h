@@ -42,11 +42,12 @@ enum class Feature : uint32_t {
   kZones = 19,                // placement rules, closed timestamps and node roles
   kPartitions = 19,           // partitioned tables, and the types and indexes that were added with them
   kMonitoring = 19,           // nodes exchange statistics and traces
+  kBodyIds = 20,              // standard SQL bodies are bound by id (sql/catalog/stored_statements.h)
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 19;
+inline constexpr uint32_t kNewestClusterVersion = 20;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }

@@ -58,9 +58,9 @@ struct TriggeredChange {
 
 // A piece of a RETURN or BEGIN ATOMIC body whose text alone does not fix its meaning.
 struct BodyPiece {
-  enum class Kind : uint8_t { kConstant, kParameter, kRoutineName };
+  enum class Kind : uint8_t { kConstant, kParameter };
   Kind kind = Kind::kConstant;
-  std::string written = {};  // the constant's text, or the name
+  std::string written = {};  // the constant's text
   Oid type = 0;
   Datum value = {};
 };
@@ -104,8 +104,6 @@ StatusOr<ExprPtr> BindConversion(const BinderOptions& options, const runtime::Co
 StatusOr<PlProgram> ParseRoutine(const RoutineDescriptor& routine, PlBudget budget = nullptr);
 // What check_function_bodies asks for. The routine must already exist, because its body may call it.
 Status CheckRoutineBody(const BinderOptions& options, const runtime::Context& context, RoutineDescriptor routine);
-// The body with the present names of enum labels and of the routine. `pieces` are from a check before the rename.
-std::string RenamedBody(const RoutineDescriptor& routine, const BodyPieces& pieces, const FormatContext& format);
 // 0A000 for languages that PostgreSQL installations have, and 42704 for others.
 StatusOr<RoutineLanguage> LanguageNamed(const std::string& name);
 // Checks the columns of the last statement of an SQL function (42P13). `fields` are those of the result, if it is a row

@@ -31,7 +31,7 @@ class RoutineText {
   enum class Defaults : uint8_t { kShown, kHidden };
   std::string Arguments(const RoutineDescriptor& routine, Defaults defaults) const;
   std::string Result(const RoutineDescriptor& routine) const;
-  std::string Definition(const RoutineDescriptor& routine) const;
+  std::string Definition(const RoutineDescriptor& routine, const std::string& body) const;
   std::string Definition(const TriggerDescriptor& trigger, const Table& table, const std::string& table_name) const;
 
   std::string Action(const TriggerDescriptor& trigger) const;  // EXECUTE FUNCTION f()

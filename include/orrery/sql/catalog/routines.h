@@ -66,6 +66,8 @@ struct RoutineDescriptor {
   RoutineLanguage language = RoutineLanguage::kSql;
   std::string body;                // of an event trigger: the event
   bool has_standard_body = false;  // RETURN or BEGIN ATOMIC
+  // Such a body by ids (stored_statements.h). If these are absent, `body` is bound by name.
+  std::vector<std::string> statements;
   Volatility volatility = Volatility::kImmutable;
   bool strict = false;
   bool security_definer = false;
@@ -74,8 +76,8 @@ struct RoutineDescriptor {
   std::string cost;
   std::string rows;
   std::vector<std::string> settings;  // SET clauses: "name=value"
-  std::vector<Oid> needs;             // the relations and routines that a standard body uses
-  std::vector<UsedColumn> columns;    // and the columns
+  std::vector<Oid> needs;             // the relations, routines and types that a standard body uses
+  std::vector<UsedColumn> columns;    // and the columns and keys that `statements` do not name
   Oid function = 0;                   // of an operator, cast or event trigger; the transition function of an aggregate
   Oid final_function = 0;
   Oid combine_function = 0;
@@ -123,6 +125,7 @@ struct RoutineDescriptor {
     v(29, firing);
     v(30, fields);
     v(31, columns);
+    v(32, statements);
   }
 };
 using RoutinePtr = std::shared_ptr<const RoutineDescriptor>;

@@ -281,6 +281,7 @@ struct ParsedStatement {
   size_t size = 0;
   int parameter_count = 0;  // the highest $n
   ParsedNode node;
+  std::shared_ptr<const std::string> by_ids = nullptr;  // of a standard SQL body: what the binder reads instead
 
   std::string_view text() const { return std::string_view(*source).substr(begin, size); }
 };

@@ -151,6 +151,7 @@ struct PlSignature {
   Returns returns = Returns::kVoid;
   bool has_outputs = false;
   PlBudget budget = nullptr;
+  std::span<const std::string> by_ids = {};  // for each statement of an SQL body, or empty
 };
 
 StatusOr<PlProgram> ParsePlpgsql(std::string_view body, const PlSignature& signature);

@@ -93,7 +93,8 @@ StatusOr<std::vector<uint32_t>> DmlBinder::Arbiters(const ParsedOnConflict& conf
       return IsNoArbiter();
     if (wanted) out.push_back(i);
   }
-  if (out.empty() && conflict.has_target)
+  // A dump creates a routine before the keys that its body relies on.
+  if (out.empty() && conflict.has_target && !context_.mode().keeps)
     return context_.Error("42P10", "there is no unique or exclusion constraint matching the ON CONFLICT specification");
   return out;
 }

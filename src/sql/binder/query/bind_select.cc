@@ -49,7 +49,7 @@ StatusOr<Output> QueryBinder::Select(const ParsedSelect& select, const Scope* pa
   context_.nesting().ctes = saved;
   context_.nesting().sets = sets;
   context_.nesting().outer_joins = outer_joins;
-  if (context_.mode().notes) context_.mode().notes->Results(select, output.result);
+  if (context_.mode().notes) context_.mode().notes->Results(select.targets, output.result);
   if (!frames.empty()) output.root = LeaveWith(frames, std::move(output.root));
   return output;
 }
@@ -521,6 +521,7 @@ Status QueryBinder::Returning(const std::vector<ParsedTarget>& targets, Scope& s
     PlanModifier(*expr, context_.options().format, result.back());
     exprs.push_back(std::move(expr));
   }
+  if (context_.mode().notes) context_.mode().notes->Results(targets, result);
   return OkStatus();
 }
 

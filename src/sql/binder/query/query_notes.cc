@@ -113,7 +113,13 @@ Status UseObjectIds(ParsedExprPtr& expr, const Expr& bound) {
   return OkStatus();
 }
 
-bool IsStarOfValue(const ParsedExpr& expr) { return expr.kind == ExprKind::kStar && !expr.args.empty(); }
+// $1, or ($1)."#16400.2" for a field of it. Empty for any other expression.
+std::string ParameterText(const Expr& bound) {
+  if (bound.kind == Expr::Kind::kParameter) return "$" + std::to_string(bound.index + 1);
+  const std::string attribute = StoredAttribute(bound);
+  const std::string row = attribute.empty() ? "" : ParameterText(*bound.args[0]);
+  return row.empty() ? "" : "(" + row + ")." + QuoteIdentifier(attribute);
+}
 
 }  // namespace
 
@@ -193,8 +199,8 @@ void QueryNotes::Columns(const ParsedFrom& item, const std::string& alias, std::
   tables_[&item].columns = std::move(names);
 }
 
-void QueryNotes::Results(const ParsedSelect& query, const std::vector<ResultColumn>& columns) {
-  std::vector<std::string>& names = results_[&query];
+void QueryNotes::Results(const std::vector<ParsedTarget>& targets, const std::vector<ResultColumn>& columns) {
+  std::vector<std::string>& names = results_[&targets];
   names.clear();
   for (const ResultColumn& column : columns) names.push_back(column.name);
 }
@@ -223,13 +229,12 @@ Status QueryNotes::Query(ParsedSelect& query, bool names_hidden) const {
 }
 
 Status QueryNotes::Clauses(ParsedSelect& query, bool names_hidden) const {
-  for (ParsedCte& cte : query.ctes)
-    if (cte.query) RETURN_IF_ERROR(Query(*cte.query, false));
+  RETURN_IF_ERROR(With(query.ctes));
   const bool is_block = query.set_operation == SetOperation::kNone && query.values.empty();
   if (query.left) RETURN_IF_ERROR(Query(*query.left, names_hidden));
   if (query.right) RETURN_IF_ERROR(Query(*query.right, names_hidden));
   for (auto& row : query.values) RETURN_IF_ERROR(Row(row));
-  if (is_block) RETURN_IF_ERROR(Targets(query, names_hidden));
+  if (is_block) RETURN_IF_ERROR(Targets(query.targets, names_hidden));
   for (ParsedFromPtr& item : query.from) RETURN_IF_ERROR(FromItem(*item));
   if (query.where) RETURN_IF_ERROR(Expression(query.where));
   if (query.having) RETURN_IF_ERROR(Expression(query.having));
@@ -242,10 +247,89 @@ Status QueryNotes::Clauses(ParsedSelect& query, bool names_hidden) const {
   return OkStatus();
 }
 
-Status QueryNotes::Targets(ParsedSelect& query, bool names_hidden) const {
-  const auto results = results_.find(&query);
+Status QueryNotes::WriteInto(ParsedNode& statement) const {
+  auto* const query = std::get_if<ParsedSelectPtr>(&statement);
+  return query != nullptr ? Query(**query, true) : Change(ClausesOfChange(statement));
+}
+
+Status QueryNotes::With(std::vector<ParsedCte>& ctes) const {
+  for (ParsedCte& cte : ctes)
+    RETURN_IF_ERROR(cte.query ? Query(*cte.query, false) : Change(ClausesOfChange(cte.change->node)));
+  return OkStatus();
+}
+
+Status QueryNotes::Change(const ChangeClauses& change) const {
+  RETURN_IF_ERROR(With(*change.ctes));
+  if (change.insert != nullptr) RETURN_IF_ERROR(Insert(*change.insert));
+  for (const ParsedFromPtr& item : change.from) RETURN_IF_ERROR(FromItem(*item));
+  if (change.condition != nullptr && *change.condition) RETURN_IF_ERROR(Expression(*change.condition));
+  RETURN_IF_ERROR(Assignments(change.set));
+  for (ParsedMergeAction& action : change.actions) {
+    if (action.condition) RETURN_IF_ERROR(Expression(action.condition));
+    RETURN_IF_ERROR(Assignments(action.set));
+    for (ParsedExprPtr& value : action.values) RETURN_IF_ERROR(Assigned(value));
+  }
+  return change.returning == nullptr || change.returning->empty() ? OkStatus() : Targets(*change.returning, false);
+}
+
+Status QueryNotes::Insert(ParsedInsert& insert) const {
+  for (ParsedInsert::Column& column : insert.columns) RETURN_IF_ERROR(Steps(column.steps));
+  if (insert.source && results_.contains(&insert.source->targets)) {
+    for (ParsedTarget& target : insert.source->targets)  // an untyped literal takes the type of its column
+      if (target.expr->kind == ExprKind::kString || target.expr->kind == ExprKind::kNull)
+        assigned_.insert(target.expr.get());
+    RETURN_IF_ERROR(Query(*insert.source, true));
+  } else if (insert.source) {  // each value was bound for its column
+    for (std::vector<ParsedExprPtr>& row : insert.source->values)
+      for (ParsedExprPtr& value : row) RETURN_IF_ERROR(Assigned(value));
+  }
+  if (!insert.on_conflict) return OkStatus();
+  ParsedOnConflict& conflict = *insert.on_conflict;
+  RETURN_IF_ERROR(List(conflict.expressions));
+  if (conflict.target_where) RETURN_IF_ERROR(Expression(conflict.target_where));
+  if (conflict.where) RETURN_IF_ERROR(Expression(conflict.where));
+  return Assignments(conflict.set);
+}
+
+Status QueryNotes::Assignments(std::span<ParsedAssignment> set) const {
+  for (ParsedAssignment& assignment : set) {
+    RETURN_IF_ERROR(Steps(assignment.steps));
+    if (assignment.expr) RETURN_IF_ERROR(Assigned(assignment.expr));
+  }
+  return OkStatus();
+}
+
+Status QueryNotes::Steps(std::vector<ParsedStep>& steps) const {
+  for (ParsedStep& step : steps) {
+    if (step.lower) RETURN_IF_ERROR(Expression(step.lower, Casts::kHidden));
+    if (step.upper) RETURN_IF_ERROR(Expression(step.upper, Casts::kHidden));
+  }
+  return OkStatus();
+}
+
+// The cast of an assignment is left out: written as a cast, it would truncate a value that it must refuse.
+Status QueryNotes::Assigned(ParsedExprPtr& value) const {
+  if (value->kind == ExprKind::kRow && std::ranges::count(value->args, ExprKind::kStar, &ParsedExpr::kind) == 0) {
+    for (ParsedExprPtr& field : value->args) RETURN_IF_ERROR(Assigned(field));
+    return OkStatus();
+  }
+  const bool is_string = value->kind == ExprKind::kString;
+  RETURN_IF_ERROR(Expression(value, Casts::kHidden));
+  const bool has_length = is_string && value->kind == ExprKind::kCast && !value->type.modifiers.empty();
+  if (has_length) value->type.modifiers.clear();
+  return OkStatus();
+}
+
+// (value).*, or p.* of a routine's parameter.
+bool QueryNotes::IsStarOfValue(const ParsedExpr& expr) const {
+  return expr.kind == ExprKind::kStar &&
+         (!expr.args.empty() || (Find(expr) && !ParameterText(*Find(expr)->bound).empty()));
+}
+
+Status QueryNotes::Targets(std::vector<ParsedTarget>& list, bool names_hidden) const {
+  const auto results = results_.find(&list);
   std::vector<ParsedTarget> targets;
-  for (ParsedTarget& target : query.targets) {
+  for (ParsedTarget& target : list) {
     const auto star = stars_.find(target.expr.get());
     if (star == stars_.end() && IsStarOfValue(*target.expr)) {
       std::vector<ParsedExprPtr> attributes;
@@ -255,19 +339,19 @@ Status QueryNotes::Targets(ParsedSelect& query, bool names_hidden) const {
     }
     if (star == stars_.end()) {
       if (target.expr->kind == ExprKind::kStar) continue;  // of a table without columns
-      RETURN_IF_ERROR(Expression(target.expr));
+      RETURN_IF_ERROR(assigned_.erase(target.expr.get()) > 0 ? Assigned(target.expr) : Expression(target.expr));
       targets.push_back(std::move(target));
       continue;
     }
     for (const std::vector<std::string>& names : star->second)
       targets.push_back({.expr = ColumnByNames(names), .alias = ""});
   }
-  query.targets = std::move(targets);
+  list = std::move(targets);
   // SEARCH and CYCLE add results.
-  if (results == results_.end() || results->second.size() < query.targets.size())
+  if (results == results_.end() || results->second.size() < list.size())
     return InternalError("a query's results are not those that were noted");
-  for (size_t i = 0; i < query.targets.size(); ++i) {
-    ParsedTarget& target = query.targets[i];
+  for (size_t i = 0; i < list.size(); ++i) {
+    ParsedTarget& target = list[i];
     const std::string& name = results->second[i];
     const bool is_column = target.expr->kind == ExprKind::kColumn;
     const bool says_it = is_column ? target.expr->names.back() == name : names_hidden && name == "?column?";
@@ -281,7 +365,7 @@ Status QueryNotes::Targets(ParsedSelect& query, bool names_hidden) const {
 Status QueryNotes::Key(ParsedSelect& query, ParsedExprPtr& key) const {
   const bool is_name = key->kind == ExprKind::kColumn && key->names.size() == 1;
   if (Find(*key) || (key->kind != ExprKind::kInteger && !is_name)) return Expression(key);
-  const auto results = results_.find(&query);
+  const auto results = results_.find(&query.targets);
   if (results == results_.end()) return InternalError("a query's results were not noted");
   const std::vector<std::string>& names = results->second;
   size_t index = size_t(key->integer - 1);
@@ -376,11 +460,12 @@ Status QueryNotes::TypedRow(ParsedExprPtr& row, Oid type) const {
 
 // (value).* stands for the attributes that its type has now.
 Status QueryNotes::ExpandAttributes(ParsedExprPtr star, std::vector<ParsedExprPtr>& out) const {
-  const Note* const note = Find(*star->args[0]);
+  const Note* const note = Find(star->args.empty() ? *star : *star->args[0]);
   const UserType* const type = note ? FindUserType(BaseTypeOf(note->bound->type.oid)) : nullptr;
   if (type == nullptr) return InternalError("the type of a value with attributes was not noted");
-  RETURN_IF_ERROR(Expression(star->args[0]));
-  const std::string text = "(" + ExpressionText(*star->args[0], {.kept = true}) + ").";
+  ParsedExprPtr& value = star->args.empty() ? star : star->args[0];
+  RETURN_IF_ERROR(Expression(value));
+  const std::string text = "(" + ExpressionText(*value, {.kept = true}) + ").";
   for (uint32_t i = 0; i < type->fields.size(); ++i) {
     if (type->fields[i].dropped) continue;
     copied_bytes_ += text.size();
@@ -425,10 +510,15 @@ Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
     return TypedRow(expr, note->bound->type.oid);
   const ExprPtr bound = note->bound, last = note->last;
   const bool is_literal = IsLiteralKind(expr->kind);
-  const bool is_typed = expr->kind == ExprKind::kCast && IsLiteralKind(expr->args[0]->kind) &&
-                        expr->args[0]->kind == ExprKind::kString && bound->kind == Expr::Kind::kConstant;
+  const bool is_typed = expr->kind == ExprKind::kCast && bound->kind == Expr::Kind::kConstant &&
+                        (expr->args[0]->kind == ExprKind::kString ||
+                         (expr->args[0]->kind == ExprKind::kNull && bound->type.oid < kFirstUserOid &&
+                          bound->type.typmod < 0 && bound->type.oid != oid::kRecord));
   if (is_literal && casts == Casts::kHidden && bound->type.oid != oid::kUnknown) return OkStatus();
-  if (is_literal || is_typed) {
+  const bool is_name = expr->kind == ExprKind::kColumn || expr->kind == ExprKind::kStar;
+  if (const std::string parameter = is_name ? ParameterText(*bound) : ""; !parameter.empty()) {
+    ASSIGN_OR_RETURN(expr, ParseExpression(parameter));
+  } else if (is_literal || is_typed) {
     RETURN_IF_ERROR(Literal(expr, *note));
   } else {
     if (!note->names.empty()) expr->names = note->names;
@@ -451,7 +541,7 @@ Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
   if (casts == Casts::kHidden) return OkStatus();
   std::vector<Type> types;  // from the last to the first
   for (const Expr* e = last.get(); e != bound.get() && e->kind == Expr::Kind::kCast; e = e->args[0].get())
-    types.push_back(e->type);
+    if (e->type.oid != oid::kRecord) types.push_back(e->type);
   for (auto type = types.rbegin(); type != types.rend(); ++type) RETURN_IF_ERROR(WrapInCast(expr, *type));
   return OkStatus();
 }

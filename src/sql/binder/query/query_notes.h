@@ -2,6 +2,7 @@
 // and the same tree with all of that written out. The tree outlives the notes.
 #pragma once
 
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -9,6 +10,7 @@
 
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/stored_statements.h"
 #include "sql/binder/scopes.h"
 
 namespace orrery::sql {
@@ -36,10 +38,12 @@ class QueryNotes {
   // It reads the column without being grouped by it, but by its table's primary key.
   void ReadByKey(const ScopeColumn& column) { Need(column.table_oid, kPrimaryKeyPart); }
   void Using(const ParsedFrom& join, std::vector<std::string> names) { using_[&join] = std::move(names); }
-  void Results(const ParsedSelect& query, const std::vector<ResultColumn>& columns);
+  // Of a query, or of RETURNING.
+  void Results(const std::vector<ParsedTarget>& targets, const std::vector<ResultColumn>& columns);
 
   // Writes it all into the tree that was bound.
   Status WriteInto(ParsedSelect& query) const;
+  Status WriteInto(ParsedNode& statement) const;
   Status WriteInto(ParsedExprPtr& expression) const { return Expression(expression); }
   // What the query reads of tables and views.
   std::vector<CatalogReader::Dependency> Needs() const;
@@ -63,7 +67,14 @@ class QueryNotes {
 
   Status Query(ParsedSelect& query, bool names_hidden) const;
   Status Clauses(ParsedSelect& query, bool names_hidden) const;
-  Status Targets(ParsedSelect& query, bool names_hidden) const;
+  Status With(std::vector<ParsedCte>& ctes) const;
+  Status Change(const ChangeClauses& change) const;
+  Status Insert(ParsedInsert& insert) const;
+  Status Assignments(std::span<ParsedAssignment> set) const;
+  Status Steps(std::vector<ParsedStep>& steps) const;
+  Status Assigned(ParsedExprPtr& value) const;
+  Status Targets(std::vector<ParsedTarget>& list, bool names_hidden) const;
+  bool IsStarOfValue(const ParsedExpr& expr) const;
   Status Key(ParsedSelect& query, ParsedExprPtr& key) const;
   Status FromItem(ParsedFrom& item) const;
   Status Expression(ParsedExprPtr& expr, Casts casts = Casts::kShown) const;
@@ -82,11 +93,12 @@ class QueryNotes {
   std::unordered_map<const ParsedExpr*, std::vector<std::vector<std::string>>> stars_;
   std::unordered_map<const ParsedFrom*, TableNote> tables_;
   std::unordered_map<const ParsedFrom*, std::vector<std::string>> using_;
-  std::unordered_map<const ParsedSelect*, std::vector<std::string>> results_;
+  std::unordered_map<const std::vector<ParsedTarget>*, std::vector<std::string>> results_;
   std::unordered_map<const ParsedTypeName*, Type> defined_;
   std::unordered_map<const ParsedTypeName*, DescriptorId> row_types_;
   std::unordered_map<const ParsedExpr*, const Function*> calls_;
   std::vector<CatalogReader::Dependency> needs_;
+  mutable std::set<const ParsedExpr*> assigned_;
   mutable int depth_ = 0;            // of set operations and subqueries, while they are written
   mutable size_t copied_bytes_ = 0;  // of results that are keys, too
 };

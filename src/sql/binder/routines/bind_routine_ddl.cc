@@ -468,6 +468,7 @@ StatusOr<std::optional<BoundDdl>> BindRoutineStep(BindContext& context, Expressi
 
 Status CheckRoutineBody(const BinderOptions& options, const runtime::Context& context, RoutineDescriptor routine) {
   BindContext binding(options, context, "", {}, 0);
+  routine.statements.clear();  // it is the text that is checked
   return CheckBody(binding, routine);
 }
 

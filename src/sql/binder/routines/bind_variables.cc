@@ -9,6 +9,7 @@
 #include "orrery/sql/binder/routine_binding.h"
 #include "orrery/sql/catalog/row_types.h"
 #include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/query/query_notes.h"
 
 namespace orrery::sql {
 
@@ -18,8 +19,7 @@ StatusOr<ExprPtr> ExpressionBinder::Variable(std::span<const std::string> name, 
   if (match.parts == 0) return ExprPtr();
   if (match.parts < name.size() && !IsCompositeType(match.value ? match.value->type.oid : match.use.type.oid))
     return ExprPtr();
-  context_.NotePiece(position,
-                     {match.parts > 1 ? BodyPiece::Kind::kRoutineName : BodyPiece::Kind::kParameter, name[0]});
+  if (match.parts == 1) context_.NotePiece(position, {BodyPiece::Kind::kParameter});
   if (!match.value) {
     std::vector<VariableUse>& uses = context_.options().routine_uses->variables;
     auto use = std::ranges::find_if(uses, [&](const VariableUse& other) {
@@ -69,6 +69,7 @@ StatusOr<std::vector<ExprPtr>> ExpressionBinder::FieldsOfVariable(const ParsedEx
   std::vector<ExprPtr> out;
   ASSIGN_OR_RETURN(const ExprPtr row, Variable(star.names, star.position));
   if (!row) return out;
+  if (context_.mode().notes != nullptr) context_.mode().notes->Bound(star, row, Scope());
   std::vector<std::string> name = star.names;
   name.emplace_back();
   const bool is_anonymous = row->type.oid == oid::kRecord;  // its fields may have equal names

@@ -56,7 +56,7 @@ StatusOr<ExprPtr> BindConversion(const BinderOptions& options, const runtime::Co
 StatusOr<PlProgram> ParseRoutine(const RoutineDescriptor& routine, PlBudget budget) {
   using Returns = PlSignature::Returns;
   const bool is_sql = routine.language == RoutineLanguage::kSql;
-  PlSignature signature{.name = routine.name, .budget = std::move(budget)};
+  PlSignature signature{.name = routine.name, .budget = std::move(budget), .by_ids = routine.statements};
   for (const RoutineParameter& parameter : routine.parameters) {
     if (parameter.is_input() || !is_sql) signature.parameters.push_back(parameter.name);
     signature.has_outputs |= parameter.is_output();

@@ -12,11 +12,13 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
 #include "orrery/sql/catalog/row_types.h"
+#include "orrery/sql/catalog/stored_statements.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/binder/expr/expr_nodes.h"
+#include "sql/binder/routines/stored_body.h"
 #include "sql/binder/statement_binder.h"
 
 namespace orrery::sql {
@@ -33,11 +35,14 @@ class InlinedBody {
       : context_(context),
         outer_(std::exchange(context.nesting().arguments, &arguments)),
         ctes_(std::exchange(context.nesting().ctes, nullptr)),
-        places_(std::exchange(context.mode().places, false)) {
+        places_(std::exchange(context.mode().places, false)),
+        views_(context.nesting().views.size()) {
+    if (!routine.statements.empty()) context.nesting().views.emplace_back();  // for relations by id
     context.nesting().inlined.push_back(routine.id);
     ++context.nesting().inlined_count;
   }
   ~InlinedBody() {
+    context_.nesting().views.resize(views_);
     context_.nesting().inlined.pop_back();
     context_.nesting().arguments = outer_;
     context_.nesting().ctes = ctes_;
@@ -51,6 +56,7 @@ class InlinedBody {
   const VariableSource* const outer_;
   CteFrame* const ctes_;
   const bool places_;
+  const size_t views_;
 };
 
 // The only statement of a function that may be inlined here, in `program`; null otherwise.
@@ -70,6 +76,18 @@ const ParsedSelect* QueryToInline(BindContext& context, const RoutineDescriptor&
   program = std::move(*parsed);
   const auto* const select = std::get_if<ParsedSelectPtr>(&program.queries[0].parsed->node);
   return select == nullptr ? nullptr : select->get();
+}
+
+// The same query as it is stored, if it is stored by ids. This locks its tables. Null after an error, which the call
+// will report.
+const ParsedSelect* ResolvedQuery(const BindContext& context, PlProgram& program) {
+  std::shared_ptr<const ParsedStatement>& parsed = program.queries[0].parsed;
+  if (parsed->by_ids) {
+    auto stored = ReadStoredStatement(*parsed->by_ids, LookupIn(context.runtime_context(), context.options().catalog));
+    if (!stored.ok()) return nullptr;
+    parsed = std::make_shared<ParsedStatement>(std::move(*stored));
+  }
+  return std::get<ParsedSelectPtr>(parsed->node).get();
 }
 
 bool ContainsQuery(const ParsedExprPtr& expr) {
@@ -116,7 +134,8 @@ void RewriteConstant(size_t position, const BodyPiece& piece, const FormatContex
     body.replace(position, written.size(), quoted(FormatText(piece.type, piece.value, format)));
 }
 
-// Rewrites a new body so that it means the same under any settings, and after its tables have gained columns.
+// For a body that has no stored form, and for nodes of older releases: rewrites the text so that it means the same
+// under any settings, and after its tables have gained columns.
 void FixMeaning(const RoutineUses& uses, bool has_tables, RoutineDescriptor& routine) {
   std::set<int, std::greater<>> positions;
   for (const auto& [position, schema] : uses.schemas) positions.insert(position);
@@ -153,7 +172,11 @@ Status CheckSqlBody(BindContext& context, RoutineDescriptor& routine) {
       return routine.has_standard_body
                  ? context.Error("42P13", "SQL function with unquoted function body cannot have polymorphic arguments")
                  : OkStatus();
-    if (parameter.is_input()) values.push_back(New(Expr::Kind::kParameter, {parameter.type}, -1));
+    if (parameter.is_input()) {
+      auto value = New(Expr::Kind::kParameter, {parameter.type}, -1);
+      value->index = uint32_t(values.size());
+      values.push_back(std::move(value));
+    }
     if (parameter.is_output() && routine.result == oid::kRecord) fields.push_back({parameter.name, {parameter.type}});
   }
   const SqlArguments arguments(program, values);
@@ -164,8 +187,12 @@ Status CheckSqlBody(BindContext& context, RoutineDescriptor& routine) {
   std::vector<ResultColumn> result;
   std::set<Oid> needs;
   bool has_tables = false;
+  bool is_storable = true;
   for (const PlQuery& query : program.queries) {
     result.clear();
+    const ParsedNode& node = query.parsed->node;
+    is_storable =
+        is_storable && (std::holds_alternative<ParsedSelectPtr>(node) || ClausesOfChange(node).table != nullptr);
     if (IsUtility(query.parsed->node) || IsSchemaChange(query.parsed->node)) {
       if (!routine.has_standard_body) continue;
       return context.Error("0A000", std::string(CommandName(query.parsed->node)) +
@@ -187,8 +214,8 @@ Status CheckSqlBody(BindContext& context, RoutineDescriptor& routine) {
     RETURN_IF_ERROR(CheckSqlResult(options.functions, routine.result, fields, result).status());
   if (!routine.has_standard_body) return OkStatus();
   routine.needs.assign(needs.lower_bound(kFirstUserOid), needs.end());
+  if (is_storable) RETURN_IF_ERROR(StoreBodyByIds(options, context.runtime_context(), routine));
   FixMeaning(uses, has_tables, routine);
-  if (context.options().routine_uses != nullptr) context.options().routine_uses->pieces = std::move(uses.pieces);
   return OkStatus();
 }
 
@@ -204,9 +231,11 @@ ExprPtr InlineCall(BindContext& context, ExpressionBinder& expressions, const Ro
                    const std::vector<ExprPtr>& args) {
   const RoutineDescriptor& routine = *call.routine;
   PlProgram program;
-  const ParsedSelect* const select = QueryToInline(context, routine, program);
+  const ParsedSelect* select = QueryToInline(context, routine, program);
   if (select == nullptr || !IsOneExpression(*select) || RepresentedAs(call.scalar.result) == oid::kRecord)
     return nullptr;
+  select = ResolvedQuery(context, program);
+  if (select == nullptr) return nullptr;
   // The body is bound over columns that stand for the arguments, so that their uses can be counted.
   std::vector<ExprPtr> columns;
   for (const ExprPtr& arg : args)
@@ -243,9 +272,11 @@ std::optional<Output> InlineQuery(BindContext& context, const RoutineCall& call,
   };
   const std::vector<RowColumn> columns = call.outputs.empty() ? ColumnsOfComposite(call.scalar.result) : call.outputs;
   PlProgram program;
-  const ParsedSelect* const select = QueryToInline(context, routine, program);
+  const ParsedSelect* select = QueryToInline(context, routine, program);
   if (select == nullptr || columns.empty() || !select->locking.empty() || !std::ranges::all_of(args, is_fixed))
     return std::nullopt;
+  select = ResolvedQuery(context, program);
+  if (select == nullptr) return std::nullopt;
   const SqlArguments arguments(program, args);
   const InlinedBody inside(context, routine, arguments);
   const BindNesting before = context.nesting();
@@ -257,19 +288,6 @@ std::optional<Output> InlineQuery(BindContext& context, const RoutineCall& call,
   if (!output.ok() || !std::ranges::equal(output->result, columns, same)) return std::nullopt;
   for (size_t i = 0; i < columns.size(); ++i) output->result[i] = {columns[i].name, output->result[i].type};
   return std::move(*output);
-}
-
-std::string RenamedBody(const RoutineDescriptor& routine, const BodyPieces& pieces, const FormatContext& format) {
-  std::string body = routine.body;
-  for (auto next = pieces.rbegin(); next != pieces.rend(); ++next) {
-    const auto at = std::min(size_t(next->first), body.size());
-    const BodyPiece& piece = next->second;
-    if (piece.type >= kFirstUserOid) RewriteConstant(at, piece, {.session = format.session}, body);
-    if (piece.kind != BodyPiece::Kind::kRoutineName || piece.written == routine.name) continue;
-    if (const std::string name = QuoteIdentifier(piece.written); absl::StartsWithIgnoreCase(body.substr(at), name))
-      body.replace(at, name.size(), QuoteIdentifier(routine.name));
-  }
-  return body;
 }
 
 Status CheckBody(BindContext& context, RoutineDescriptor& routine) {

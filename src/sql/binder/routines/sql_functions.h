@@ -31,7 +31,7 @@ using BindQuery = std::function<StatusOr<Output>(const ParsedSelect&)>;
 std::optional<Output> InlineQuery(BindContext& context, const RoutineCall& call, const std::vector<ExprPtr>& args,
                                   const BindQuery& bind);
 
-// Parses the body and binds what can be bound. A standard body gets its dependencies, and qualified names.
+// Parses the body and binds what can be bound. A standard body gets its stored form and its dependencies.
 Status CheckBody(BindContext& context, RoutineDescriptor& routine);
 
 }  // namespace orrery::sql

@@ -83,7 +83,7 @@ void DatabaseCopy::RenameSequences(std::string& sql) const {
   sql = WithObjectNames(sql, {.constant = renumber});
 }
 
-Status DatabaseCopy::DescribeQuery(TableDescriptor& relation) const {
+void DatabaseCopy::RenumberRelations(std::string& sql) const {
   const ReplaceName new_relation = [this](std::string_view name) -> std::optional<std::string> {
     const DescriptorId id = IdOfRelation({.schema = std::string(kRelationsById), .name = std::string(name)});
     if (!id) return std::nullopt;
@@ -91,12 +91,17 @@ Status DatabaseCopy::DescribeQuery(TableDescriptor& relation) const {
   };
   const ReplaceName new_column = [this](std::string_view name) -> std::optional<std::string> {
     const std::string position(name.substr(0, name.find('#')));  // of a function's column
-    const auto part = ParsePartName(name.substr(position.size()));
+    auto part = ParsePartName(name.substr(position.size()));
     if (!part || FindUserType(part->object) != nullptr) return std::nullopt;
+    if (part->number > kConstraintParts && part->number != kPrimaryKeyPart)
+      part->number = kConstraintParts + uint32_t(New(DescriptorId(part->number - kConstraintParts)).value());
     return "\"" + position + PartName({Oid(New(DescriptorId(part->object)).value()), part->number}) + "\"";
   };
-  for (std::string* const sql : KeptQueriesOf(relation))
-    *sql = WithQuotedNames(WithQuotedNames(*sql, kRelationsById, new_relation), "", new_column);
+  sql = WithQuotedNames(WithQuotedNames(sql, kRelationsById, new_relation), "", new_column);
+}
+
+Status DatabaseCopy::DescribeQuery(TableDescriptor& relation) const {
+  for (std::string* const sql : KeptQueriesOf(relation)) RenumberRelations(*sql);
   RenameSequences(relation.view.query_sql);
   return OkStatus();
 }
@@ -242,6 +247,11 @@ Status DatabaseCopy::CopyRoutines(const Access& source, DescriptorId from, Descr
       Renumber(*oid);
     for (Oid& needed : copy.needs) Renumber(needed);
     for (UsedColumn& column : copy.columns) Renumber(column.relation);
+    for (std::string& sql : copy.statements) {
+      RenumberRoutines(sql);
+      RenumberRelations(sql);
+      RenameSequences(sql);
+    }
     for (TypeAttribute& field : copy.fields) Renumber(field.type);
     for (RoutineParameter& parameter : copy.parameters) {
       Renumber(parameter.type);

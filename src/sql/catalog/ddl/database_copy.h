@@ -40,6 +40,7 @@ class DatabaseCopy {
     if (object >= kFirstUserOid) object = Oid(New(DescriptorId(object)).value());
   }
   void RenumberRoutines(std::string& sql) const;
+  void RenumberRelations(std::string& sql) const;
 
   const DdlContext ddl_;
   std::map<DescriptorId, DescriptorId> ids_;  // new ones by old ones

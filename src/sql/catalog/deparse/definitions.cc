@@ -7,6 +7,7 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/stored_definitions.h"
+#include "orrery/sql/catalog/stored_statements.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
@@ -199,6 +200,12 @@ std::string PolicyCondition(const Table& table, std::string_view kept, const Def
   ParsedExpr& condition = *(*query)->targets[0].expr;
   LeaveOutTable(condition);
   return names.Apply(ExpressionText(condition, StyleFor(names)));
+}
+
+std::string RoutineBody(const RoutineDescriptor& routine, const DefinitionNames& names) {
+  if (routine.statements.empty()) return routine.body;
+  const StatusOr<std::string> text = StoredBodyText(routine, LookupAmong(names.relations()), StyleFor(names));
+  return text.ok() ? names.Apply(*text) : routine.body;  // it may use another session's temporary table
 }
 
 std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size, const DefinitionNames& names) {

@@ -48,6 +48,9 @@ std::string KeyDefinition(const Table& table, const IndexDescriptor& index);
 std::string CheckDefinition(const CheckDescriptor& check, Parentheses parentheses);
 // " SELECT t.a\n   FROM t;". `path`: the reader's. Empty for what is no view.
 std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size, const DefinitionNames& names);
+struct RoutineDescriptor;
+// With the present names, if it is stored by ids.
+std::string RoutineBody(const RoutineDescriptor& routine, const DefinitionNames& names);
 // The same of a condition of the table's policy that is kept as a query.
 std::string PolicyCondition(const Table& table, std::string_view kept, const DefinitionNames& names);
 // The rule that PostgreSQL has for each view: pg_rewrite.oid.

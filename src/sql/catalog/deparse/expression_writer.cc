@@ -156,6 +156,12 @@ std::string QueryWriter::TypeText(const ParsedTypeName& type) {
   return FormatType({oid, typmod.ok() ? *typmod : -1});
 }
 
+void QueryWriter::Field(const P& e) {
+  out_ += "(";
+  Expression(*e.args[0]);
+  out_ += ")." + QuoteIdentifier(e.text);
+}
+
 void QueryWriter::Expression(const P& e) {
   switch (e.kind) {
     case ExprKind::kNull: out_ += "NULL"; return;
@@ -163,8 +169,9 @@ void QueryWriter::Expression(const P& e) {
     case ExprKind::kInteger: out_ += std::to_string(e.integer); return;
     case ExprKind::kDecimal: out_ += e.text; return;
     case ExprKind::kString: return Literal(e.text);
-    case ExprKind::kParameter: out_ += "$" + std::to_string(e.integer); return;
+    case ExprKind::kParameter:
     case ExprKind::kColumn:
+      if (e.names.empty()) out_ += "$" + std::to_string(e.integer);
       for (size_t i = 0; i < e.names.size(); ++i) out_ += (i > 0 ? "." : "") + QuoteIdentifier(e.names[i]);
       return;
     case ExprKind::kStar:
@@ -218,11 +225,7 @@ void QueryWriter::Expression(const P& e) {
       out_ += e.names.back() == "default" ? "\"default\"" : QuoteIdentifier(e.names.back());
       return Close();
     case ExprKind::kDefault: out_ += "DEFAULT"; return;
-    case ExprKind::kField:
-      out_ += "(";
-      Expression(*e.args[0]);
-      out_ += ")." + QuoteIdentifier(e.text);
-      return;
+    case ExprKind::kField: return Field(e);
     case ExprKind::kSubscript: return Subscript(e);
   }
 }

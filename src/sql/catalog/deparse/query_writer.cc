@@ -12,7 +12,7 @@ namespace orrery::sql {
 
 namespace {
 
-constexpr int kStandardIndent = 8, kJoinIndent = 4, kPartIndent = 4, kIndentMax = 40;
+constexpr int kJoinIndent = 4, kPartIndent = 4, kIndentMax = 40;
 
 // Part of the tree of a set operation, and no query with clauses of its own.
 bool IsTree(const ParsedSelect& query) {
@@ -58,22 +58,22 @@ void QueryWriter::Line(std::string_view word, int before, int after, int more) {
 
 void QueryWriter::Query(const ParsedSelect& query, const std::vector<std::string>& columns, Names names) {
   const int saved = indent_;
-  With(query);
+  With(query.ctes);
   if (query.set_operation != SetOperation::kNone) SetTree(query, columns, names);
   else Block(query, columns, names);
   Tail(query);
   indent_ = saved;
 }
 
-void QueryWriter::With(const ParsedSelect& query) {
-  if (query.ctes.empty()) return;
+void QueryWriter::With(const std::vector<ParsedCte>& ctes) {
+  if (ctes.empty()) return;
   const bool lines = style_.line_size >= 0;
   if (lines) {
     indent_ += kStandardIndent;
     out_ += " ";
   }
-  std::string_view separator = query.ctes[0].recursive ? "WITH RECURSIVE " : "WITH ";
-  for (const ParsedCte& cte : query.ctes) {
+  std::string_view separator = ctes[0].recursive ? "WITH RECURSIVE " : "WITH ";
+  for (const ParsedCte& cte : ctes) {
     out_ += separator;
     out_ += QuoteIdentifier(cte.name);
     ColumnNames(cte.columns);
@@ -83,6 +83,7 @@ void QueryWriter::With(const ParsedSelect& query) {
     out_ += "(";
     if (lines) Line("", 0, 0, 0);
     if (cte.query) Query(*cte.query, {}, Names::kShown);
+    else Change(ClausesOfChange(cte.change->node), Names::kShown);
     if (lines) Line("", 0, 0, 0);
     out_ += ")";
     SearchAndCycle(cte);
@@ -213,8 +214,8 @@ void QueryWriter::Block(const ParsedSelect& query, const std::vector<std::string
   } else if (query.distinct) {
     out_ += " DISTINCT";
   }
-  Targets(query, columns, names);
-  From(query);
+  Targets(query.targets, columns, names);
+  From(query.from, " FROM ");
   if (query.where) {
     Line(" WHERE ", -kStandardIndent, kStandardIndent, 1);
     Expression(*query.where);
@@ -242,10 +243,11 @@ void QueryWriter::Part(const std::string& text, bool& was_long, bool is_first) {
   out_ += text;
 }
 
-void QueryWriter::Targets(const ParsedSelect& query, const std::vector<std::string>& columns, Names names) {
+void QueryWriter::Targets(const std::vector<ParsedTarget>& targets, const std::vector<std::string>& columns,
+                          Names names) {
   bool was_long = false;
-  for (size_t i = 0; i < query.targets.size(); ++i) {
-    const ParsedTarget& target = query.targets[i];
+  for (size_t i = 0; i < targets.size(); ++i) {
+    const ParsedTarget& target = targets[i];
     out_ += i == 0 ? " " : ", ";
     std::string line = std::exchange(out_, {});
     Expression(*target.expr);
@@ -406,16 +408,16 @@ void QueryWriter::ColumnNames(const std::vector<std::string>& names) {
   if (!names.empty()) out_ += ")";
 }
 
-void QueryWriter::From(const ParsedSelect& query) {
-  for (size_t i = 0; i < query.from.size(); ++i) {
+void QueryWriter::From(std::span<const ParsedFromPtr> items, std::string_view word) {
+  for (size_t i = 0; i < items.size(); ++i) {
     if (i == 0) {
-      Line(" FROM ", -kStandardIndent, kStandardIndent, 2);
-      FromItem(*query.from[i]);
+      Line(word, -kStandardIndent, kStandardIndent, 2);
+      FromItem(*items[i]);
       continue;
     }
     out_ += ", ";
     std::string line = std::exchange(out_, {});
-    FromItem(*query.from[i]);
+    FromItem(*items[i]);
     const std::string text = std::exchange(out_, std::move(line));
     bool was_long = false;
     Part(text, was_long, false);
@@ -436,9 +438,8 @@ void QueryWriter::FromItem(const ParsedFrom& item) {
   ColumnNames(item.alias.columns);
 }
 
-void QueryWriter::FromTable(const ParsedFrom& item) {
-  if (item.table.only) out_ += "ONLY ";
-  ParsedTableName table = item.table;
+std::string QueryWriter::RelationName(ParsedTableName table) {
+  if (table.only) out_ += "ONLY ";
   const std::optional<DescriptorId> id = IdOf(table);
   if (id && style_.relation) {
     if (const auto found = style_.relation(*id)) table = *found;
@@ -446,7 +447,12 @@ void QueryWriter::FromTable(const ParsedFrom& item) {
   if (table.schema == "pg_catalog" && !style_.kept) table.schema.clear();
   if (!table.schema.empty()) out_ += QuoteIdentifier(table.schema) + ".";
   out_ += QuoteIdentifier(table.name);
-  const bool has_alias = !item.alias.name.empty() && (item.alias.name != table.name || !item.alias.columns.empty());
+  return table.name;
+}
+
+void QueryWriter::FromTable(const ParsedFrom& item) {
+  const std::string name = RelationName(item.table);
+  const bool has_alias = !item.alias.name.empty() && (item.alias.name != name || !item.alias.columns.empty());
   if (has_alias) out_ += " " + QuoteIdentifier(item.alias.name);
   ColumnNames(item.alias.columns);
   if (item.sample_method.empty()) return;

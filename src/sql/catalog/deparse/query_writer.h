@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/stored_statements.h"
 
 namespace orrery::sql {
 
@@ -18,10 +19,12 @@ class QueryWriter {
   enum class Names : uint8_t { kShown, kHidden };
   void Query(const ParsedSelect& query, const std::vector<std::string>& columns, Names names);
   void Expression(const ParsedExpr& expression);
+  void BodyStatement(const ParsedNode& statement);  // of BEGIN ATOMIC
   std::string Take() { return std::move(out_); }
 
  private:
   using P = ParsedExpr;
+  static constexpr int kStandardIndent = 8;
   // What a part of an expression is, as far as parentheses depend on it.
   enum class Form : uint8_t { kWord, kCall, kField, kCast, kOperator, kTest, kAnd, kOr, kNot, kZone, kAny };
   static Form FormOf(const P& expression);
@@ -29,13 +32,13 @@ class QueryWriter {
   static bool StandsAlone(const P& inner, const P& outer);
 
   // query_writer.cc
-  void With(const ParsedSelect& query);
+  void With(const std::vector<ParsedCte>& ctes);
   void SearchAndCycle(const ParsedCte& cte);
   void Definitions(const std::vector<ParsedFrom::Definition>& columns);
   void SetTree(const ParsedSelect& query, const std::vector<std::string>& columns, Names names);
   void Block(const ParsedSelect& query, const std::vector<std::string>& columns, Names names);
   void Values(const ParsedSelect& query);
-  void Targets(const ParsedSelect& query, const std::vector<std::string>& columns, Names names);
+  void Targets(const std::vector<ParsedTarget>& targets, const std::vector<std::string>& columns, Names names);
   void GroupBy(const ParsedSelect& query);
   void ResultKey(const ParsedSelect& query, const P& key);
   void Windows(const ParsedSelect& query);
@@ -43,7 +46,8 @@ class QueryWriter {
   void Frame(const ParsedWindow& window);
   void OrderBy(const std::vector<ParsedSortItem>& items, const ParsedSelect* of);  // null: of a window
   void Tail(const ParsedSelect& query);
-  void From(const ParsedSelect& query);
+  void From(std::span<const ParsedFromPtr> items, std::string_view word);
+  std::string RelationName(ParsedTableName table);  // also returns it, without its schema
   void FromItem(const ParsedFrom& item);
   void FromTable(const ParsedFrom& item);
   void FromFunction(const ParsedFrom& item);
@@ -53,6 +57,16 @@ class QueryWriter {
   // ruleutils.c's appendContextKeyword: a new line, where there are any.
   void Line(std::string_view word, int before, int after, int more);
   void DropBlanks();
+
+  // change_writer.cc
+  void Change(const ChangeClauses& change, Names names);
+  void Clause(std::string_view word, int indent, const ParsedExprPtr& expression);  // nothing if that is null
+  void AssignedColumn(const std::string& name, const std::vector<ParsedStep>& steps);
+  void Assignments(std::span<const ParsedAssignment> set);
+  void InsertColumns(const std::vector<ParsedInsert::Column>& columns, ParsedInsert::Overriding overriding);
+  void Insert(const ParsedInsert& insert);
+  void OnConflict(const ParsedOnConflict& conflict);
+  void MergeAction(const ParsedMergeAction& action);
 
   // expression_writer.cc
   void Inner(const P& expression, const P& outer);  // in parentheses where they are needed
@@ -67,6 +81,7 @@ class QueryWriter {
   void VarcharsOrList(const P& in);
   void Between(const P& expression);
   void Cast(const P& expression);
+  void Field(const P& expression);
   void Case(const P& expression);
   void Function(const P& expression);
   bool Syntax(const P& call);  // EXTRACT(… FROM …) and its like

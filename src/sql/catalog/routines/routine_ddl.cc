@@ -69,7 +69,6 @@ class RoutineDdl {
     RETURN_IF_ERROR(CheckOwner(*old));
     RoutineDescriptor routine = *old;
     RETURN_IF_ERROR(ApplyOptions(routine));
-    routine.body = command_.body.value_or(routine.body);
     routine.comment = alter.comment.value_or(routine.comment);
     routine.firing = alter.firing.value_or(routine.firing);
     if (!alter.new_name.empty()) {

@@ -120,7 +120,7 @@ std::string RoutineText::Result(const RoutineDescriptor& routine) const {
   return !columns.empty() ? "TABLE(" + columns + ")" : (routine.returns_set ? "SETOF " : "") + TypeText(routine.result);
 }
 
-std::string RoutineText::Definition(const RoutineDescriptor& routine) const {
+std::string RoutineText::Definition(const RoutineDescriptor& routine, const std::string& body) const {
   const bool is_function = routine.kind == RoutineKind::kFunction;
   std::string out = std::string("CREATE OR REPLACE ") + (is_function ? "FUNCTION " : "PROCEDURE ") +
                     QuoteIdentifier(SchemaOf(routine)) + "." + QuoteIdentifier(routine.name) + "(" +
@@ -138,10 +138,10 @@ std::string RoutineText::Definition(const RoutineDescriptor& routine) const {
   if (!routine.rows.empty() && routine.rows != "1000") out += " ROWS " + routine.rows;
   if (out.back() != '\n') out += '\n';
   for (const std::string& setting : routine.settings) out += SetClause(setting);
-  if (routine.has_standard_body) return out + routine.body + "\n";
+  if (routine.has_standard_body) return out + body + "\n";
   std::string quote = "$" + RoutineKindName(routine.kind);
-  while (routine.body.find(quote) != std::string::npos) quote += 'x';
-  return out + "AS " + quote + "$" + routine.body + quote + "$\n";
+  while (body.find(quote) != std::string::npos) quote += 'x';
+  return out + "AS " + quote + "$" + body + quote + "$\n";
 }
 
 std::string RoutineText::Definition(const TriggerDescriptor& trigger, const Table& table,

@@ -196,42 +196,31 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
   return Progress::kDone;
 }
 
+// Older releases have stored bodies as text, and their nodes bind the text of every body.
 Status SchemaChangeRunner::KeepingStandardBodies(absl::FunctionRef<Status()> change) {
-  RoutineUses uses;
   const auto check = [&](const RoutineDescriptor& routine) {
-    BinderOptions options = compiler_.OptionsFor(BindAs::kServer);
-    options.routine_uses = &uses;
-    return CheckRoutineBody(options, state_.context, routine);
+    return CheckRoutineBody(compiler_.OptionsFor(BindAs::kServer), state_.context, routine);
   };
+  const kv::ClusterVersion* const version = state_.shared.services.version;
+  const bool all_read_ids = version == nullptr || version->IsActive(kv::Feature::kBodyIds);
   RETURN_IF_ERROR(names_.Refresh());
   const AccessPtr access = roles_.known();
-  std::map<Oid, BodyPieces> valid;
+  std::vector<Oid> valid;
   for (const RoutinePtr& routine : RoutinesOf(*access)) {
     if (routine->database != names_.database() || !routine->has_standard_body) continue;
+    if (all_read_ids && !routine->statements.empty()) continue;
     const Status status = check(*routine);
     if (IsRetryable(status)) return status;
-    if (status.ok()) valid[routine->id] = std::exchange(uses.pieces, {});
+    if (status.ok()) valid.push_back(routine->id);
   }
   RETURN_IF_ERROR(change());
-  for (const auto& [id, pieces] : valid) {
-    RETURN_IF_ERROR(names_.Refresh());
-    RoutinePtr routine = FindRoutine(*roles_.known(), id);
-    if (!routine) continue;
-    // Another transaction may have replaced it since it was checked.
-    const bool is_same = routine->body == FindRoutine(*access, id)->body;
-    if (std::string body = RenamedBody(*routine, pieces, state_.eval.format); is_same && body != routine->body) {
-      const auto alter = std::make_shared<const RoutineStatement>(RoutineStatement{"ALTER ROUTINE", AlterRoutine()});
-      CatalogTxn& catalog = catalog_.Get();
-      catalog.SetRole(kRoleOid);  // Get() resets this
-      DdlResult unreported;
-      const RoutineCommand command{.statement = alter, .targets = {id}, .body = std::move(body)};
-      RETURN_IF_ERROR(catalog.RunDdl(state_.context, std::make_shared<const RoutineCommand>(command), unreported));
-      RETURN_IF_ERROR(names_.Refresh());
-      routine = FindRoutine(*roles_.known(), id);
-    }
-    const Status status = check(*routine);
+  if (!valid.empty()) RETURN_IF_ERROR(names_.Refresh());
+  for (const Oid id : valid) {
+    const RoutinePtr routine = FindRoutine(*roles_.known(), id);
+    const Status status = routine ? check(*routine) : OkStatus();
     if (status.ok()) continue;
-    if (!status.sqlstate().starts_with("42") && status.sqlstate() != "3F000") return status;
+    if (!status.sqlstate().starts_with("42") && status.sqlstate() != "3F000" && status.sqlstate() != "22P02")
+      return status;
     return UnsupportedError("renaming or dropping what the body of routine " + routine->name + " refers to")
         .WithHint("Drop the routine first, and create it again afterwards.");
   }

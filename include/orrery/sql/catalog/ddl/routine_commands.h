@@ -17,7 +17,6 @@ struct RoutineCommand {
   TriggerDescriptor trigger = {};         // CREATE TRIGGER: all but the OID
   std::vector<Oid> targets = {};          // ALTER and DROP, except of triggers
   std::vector<std::string> missing = {};  // messages about what DROP … IF EXISTS has not found
-  std::optional<std::string> body = {};   // ALTER: a standard body in which something was renamed
 };
 
 }  // namespace orrery::sql
