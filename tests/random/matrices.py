@@ -5,16 +5,17 @@ import random
 import re
 import struct
 import sys
+from concurrent import futures
 
 import client
 import options as option
-from compare import Answer, answer
-from matrix import Binary, Cell, datatypes, dependents, expressions
+from compare import Answer, answer, values
+from matrix import Binary, Cell, Elsewhere, Reported, Step, datatypes, dependents, expressions
 from pair import Pair
 
 MATRICES = {"expressions": expressions, "types": datatypes, "dependents": dependents}
-CLEAN = ["DROP SCHEMA IF EXISTS matrix CASCADE", "DROP ROLE IF EXISTS matrix_user"]
-SETUP = ["CREATE ROLE matrix_user", "CREATE SCHEMA matrix AUTHORIZATION matrix_user"]
+CLEAN = ["DROP SCHEMA IF EXISTS matrix CASCADE", "DROP ROLE IF EXISTS matrix_user, matrix_owner"]
+SETUP = ["CREATE ROLE matrix_user", "CREATE ROLE matrix_owner", "CREATE SCHEMA matrix AUTHORIZATION matrix_user"]
 
 
 def send(connection: client.Connection, message: bytes) -> Answer:
@@ -28,7 +29,29 @@ def extended(text: str, parameters: bytes, result_format: int) -> bytes:
     return b"".join(client.packet(letter, body) for letter, body in parts.items())
 
 
-def run_step(connection: client.Connection, step: str | Binary) -> Answer:
+def run_elsewhere(first: client.Connection, url: str, step: Elsewhere) -> Answer:
+    second = client.connect(url, 60)
+    send(second, client.query("SET search_path = matrix"))
+    pid = values(send(second, client.query("SELECT pg_backend_pid()")).rows[0])
+    waits = client.query(f"SELECT FROM pg_stat_activity WHERE pid = {pid[0]} AND wait_event_type = 'Lock'")
+    commit = client.query("COMMIT")
+    committed = None if step.races else send(first, commit)
+    with futures.ThreadPoolExecutor(1) as pool:
+        running = pool.submit(send, second, client.query(step.text))
+        while not committed:
+            if futures.wait([running], 0.005).done or send(first, waits).rows:
+                committed = send(first, commit)
+    second.close()
+    send(first, client.query("BEGIN"))
+    return committed if committed.error else running.result()
+
+
+def run_step(pair: Pair, side: int, step: Step) -> Answer:
+    connection = pair.connections[side]
+    if isinstance(step, Elsewhere):
+        return run_elsewhere(connection, pair.urls[side], Elsewhere(step.text, step.races and side == 0))
+    if isinstance(step, Reported):
+        step = step.text
     send(connection, client.query("SAVEPOINT step"))
     found = send(connection, client.query(step) if isinstance(step, str) else extended(step.query, bytes(2), 1))
     if isinstance(step, Binary) and found.rows:
@@ -42,15 +65,20 @@ def outcome(found: Answer) -> str:
     return found.end or found.error.get("C", "ok")
 
 
+def content(found: Answer, step: Step) -> object:
+    if isinstance(step, Reported) and outcome(found) == "2BP01":
+        return sorted(line.split(" depends on ")[0] for line in found.error.get("D", "").splitlines())
+    return None if found.error else (found.tag, sorted(found.rows))
+
+
 def first_difference(pair: Pair, cell: Cell) -> tuple[str, str]:
     """Both outcomes, such as "0A000/ok", and the report; empty if the servers agree."""
     pair.run(["ROLLBACK", "BEGIN", "SET search_path = matrix"])
     for step in cell.steps:
-        ours, theirs = (run_step(connection, step) for connection in pair.connections)
+        ours, theirs = (run_step(pair, side, step) for side in (0, 1))
         if ours.end or theirs.end:
             pair.recover()
-        elif outcome(ours) == outcome(theirs) and (
-                ours.error or (ours.tag, sorted(ours.rows)) == (theirs.tag, sorted(theirs.rows))):
+        elif outcome(ours) == outcome(theirs) and content(ours, step) == content(theirs, step):
             continue
         return f"{outcome(ours)}/{outcome(theirs)}", f"{step}\n-- ours:\n{ours.text()}\n-- PostgreSQL:\n{theirs.text()}"
     return "", ""
@@ -74,6 +102,9 @@ def main() -> int:
             for cell in cells:
                 name = f"{title}/{cell.name}"
                 outcomes, report = first_difference(pair, cell)
+                if cell.undo:
+                    undone = pair.run(["ROLLBACK", cell.undo])[-1]
+                    assert {outcome(found) for found in undone} == {"ok"}, f"{name}: {undone[0].text()}"
                 if any(re.fullmatch(pattern, name) and outcomes == listed for pattern, listed in known):
                     excused += 1
                 elif outcomes:

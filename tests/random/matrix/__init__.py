@@ -10,8 +10,24 @@ class Binary(NamedTuple):
     echo: str
 
 
+class Elsewhere(NamedTuple):
+    """A statement of a second session. With `races`, the first session commits only once that statement waits or has
+    ended. PostgreSQL does not lock every dependency, so there the commit comes first; the results must be the same."""
+    text: str
+    races: bool
+
+
+class Reported(NamedTuple):
+    """A statement for which the objects that an error 2BP01 lists are compared too."""
+    text: str
+
+
+Step = str | Binary | Elsewhere | Reported
+
+
 class Cell(NamedTuple):
     """Its steps run in one transaction, which is rolled back. An error undoes only its own step."""
 
     name: str
-    steps: Sequence[str | Binary]
+    steps: Sequence[Step]
+    undo: str = ""  # for a cell that commits
