@@ -140,7 +140,7 @@ void SetComposite(const TypeDescriptor& descriptor, UserType& out) {
   out.info.send = 2403;
   out.form = oid::kRecord;
   for (const TypeAttribute& attribute : descriptor.attributes)
-    out.fields.push_back({attribute.name, {attribute.type, attribute.typmod}, attribute.dropped});
+    out.fields.push_back({attribute.name, {attribute.type, attribute.typmod, attribute.collation}, attribute.dropped});
 }
 
 }  // namespace

@@ -32,7 +32,8 @@ struct TypeAttribute {
   std::string name;
   uint32_t type = 0;  // Oid
   int32_t typmod = -1;
-  bool dropped = false;  // its place stays, so that older values can be read
+  bool dropped = false;    // its place stays, so that older values can be read
+  uint32_t collation = 0;  // as of a column
   template <class V>
   void Visit(V& v) {
     int32_t shifted = typmod + 1;  // as in ColumnDescriptor
@@ -40,6 +41,7 @@ struct TypeAttribute {
     v(2, type);
     v(3, shifted);
     v(4, dropped);
+    v(5, collation);
     if (shifted != typmod + 1) typmod = shifted - 1;
   }
 };

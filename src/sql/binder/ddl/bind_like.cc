@@ -31,7 +31,11 @@ TablePtr TableOfAttributes(const TypeDescriptor& type) {
   for (const TypeAttribute& attribute : type.attributes) {
     const uint32_t id = table.next_column_id++;
     if (!attribute.dropped)
-      table.columns.push_back({.id = id, .name = attribute.name, .type = attribute.type, .typmod = attribute.typmod});
+      table.columns.push_back({.id = id,
+                               .name = attribute.name,
+                               .type = attribute.type,
+                               .typmod = attribute.typmod,
+                               .collation = attribute.collation});
   }
   return MakeTable(std::move(table), "");
 }

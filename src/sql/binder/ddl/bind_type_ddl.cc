@@ -21,7 +21,8 @@ StatusOr<TypeAttribute> TypeDdlBinder::AttributeOf(const ParsedColumnDefinition&
   const TypeInfo* const info = FindType(type.oid);
   if (info == nullptr || info->kind == 'p')
     return context_.Error("42P16", "column \"" + parsed.name + "\" has pseudo-type " + std::string(TypeName(type.oid)));
-  return TypeAttribute{.name = parsed.name, .type = type.oid, .typmod = type.typmod};
+  ASSIGN_OR_RETURN(const uint32_t collation, catalog_.CollationOf(type, parsed.collation, parsed.collation_position));
+  return TypeAttribute{.name = parsed.name, .type = type.oid, .typmod = type.typmod, .collation = collation};
 }
 
 Status TypeDdlBinder::Define(const CreateComposite& create, TypeDescriptor& out) {

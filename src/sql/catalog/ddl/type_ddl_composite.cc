@@ -101,6 +101,7 @@ Status TypeDdl::Apply(const AlterAttributes& action) {
     RETURN_IF_ERROR(CheckMayRetype(*type, position));
     found->type = changed.type;
     found->typmod = changed.typmod;
+    found->collation = changed.collation;
   }
   return OkStatus();
 }

@@ -54,7 +54,7 @@ UserTypePtr MakeRowType(const Table& relation) {
   for (const ColumnDescriptor& column : relation.columns()) {
     if (column.hidden) continue;
     if (fields.size() < column.id) fields.resize(column.id, {"", oid::kInt4, -1, true});
-    fields[column.id - 1] = {column.name, column.type, column.typmod, false};
+    fields[column.id - 1] = {column.name, column.type, column.typmod, false, column.collation};
   }
   return RowTypeFrom(RowTypeOf(relation.id()), relation.name(), relation.schema_name, std::move(fields));
 }
@@ -81,7 +81,7 @@ RoutinePtr StoredRowType(const UserType& type, DescriptorId database, Descriptor
   out.schema = schema;
   out.name = type.name;
   for (const UserType::Field& field : type.fields)
-    out.fields.push_back({field.name, field.type.oid, field.type.typmod, field.dropped});
+    out.fields.push_back({field.name, field.type.oid, field.type.typmod, field.dropped, field.type.collation});
   return MakeRoutine(std::move(out));
 }
 

@@ -297,7 +297,7 @@ void AddTypeAttributes(const CatalogView& view, std::vector<Row>& rows) {
       const TypeAttribute& a = type.attributes[i];
       const int64_t number = int64_t(i) + 1;
       const std::string name = a.dropped ? "........pg.dropped." + std::to_string(number) + "........" : a.name;
-      const Type shown = a.dropped ? Type{oid::kInvalid, -1} : Type{a.type, a.typmod};
+      const Type shown = a.dropped ? Type{oid::kInvalid, -1} : Type{a.type, a.typmod, a.collation};
       rows.push_back(MakeAttributeRow(Oid(type.relation.value()), name, shown, number));
       rows.back()[kIsDropped] = Datum::Bool(a.dropped);
     }
