@@ -51,6 +51,9 @@ def hidden_positions(port, session):
         for user, count in ("ann", "1"), ("watcher", "4"):
             expect(Session(port, user=user, timeout=60),
                    "SELECT num_nonnulls(pid, state, sent_lsn, flush_lag) FROM pg_stat_replication", count)
+    for view in "jobs", "subscriptions", "cold_tables", "cold_rules", "backup_schedules", "rehearsals":
+        expect(Session(port, user="watcher", timeout=60), f"SELECT count(*) >= 0 FROM orrery.{view}", "t")
+        expect(session, f"SELECT has_table_privilege('ann', 'orrery.{view}', 'SELECT')", "f")
 
 
 def restart_within_transaction(run, port, session):

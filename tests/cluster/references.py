@@ -114,6 +114,9 @@ def schema_page(session: Session) -> Iterator[str]:
     yield wrap("Every database has the schema `orrery`, with views and functions for the whole cluster. Its functions "
                "are for superusers, except that a table's owner may change its ranges. Their names must be qualified "
                "with the schema.")
+    yield wrap("Every role can read the views, with these exceptions: `backup_schedules`, `cold_rules`, "
+               "`cold_tables`, `events`, `jobs`, `rehearsals` and `subscriptions` need `pg_monitor`, and `cache_keys` "
+               "and `index_faults` need `pg_read_all_data`.")
     yield "## Views"
     for oid, name in session.rows("SELECT oid, relname FROM pg_class WHERE relnamespace = 'orrery'::regnamespace "
                                   "ORDER BY 2"):

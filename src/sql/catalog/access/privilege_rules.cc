@@ -145,7 +145,9 @@ std::vector<Grant> GrantsInForce(const Table& table) {
     return GrantsInForce(KindOf(table.descriptor), OwnerOf(table.descriptor), table.descriptor.grants);
   std::vector<Grant> out{{kRoleOid, kRoleOid, kOfTables, 0}};
   if (!IsSecret(table)) out.push_back({kEverybody, kRoleOid, kSelect, 0});
-  if (table.name() == "events") out.push_back({kMonitor, kRoleOid, kSelect, 0});
+  constexpr std::string_view kMonitored[] = {"backup_schedules", "cold_rules",   "cold_tables", "events", "jobs",
+                                             "rehearsals",       "subscriptions"};
+  if (std::ranges::count(kMonitored, table.name()) > 0) out.push_back({kMonitor, kRoleOid, kSelect, 0});
   return out;
 }
 
