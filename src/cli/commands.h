@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,6 +11,13 @@
 namespace CLI {
 class App;
 }
+
+namespace orrery {
+class Containment;
+namespace observability {
+class Logger;
+}
+}  // namespace orrery
 
 namespace orrery::cli {
 
@@ -75,6 +83,10 @@ void AddStartOptions(CLI::App& app, StartSettings& settings);
 void AddStartCommand(CLI::App& app);
 void AddConfigCommand(CLI::App& app);
 void AddDemoCommand(CLI::App& app);
+
+// Logs crashes and contained failures. `log` must outlive the result. Tests set DBSERVER_FATAL_ASSERTIONS, which turns
+// containment off, so that they cannot miss a failure.
+std::unique_ptr<Containment> ContainFailures(observability::Logger& log);
 void AddRecoverCommand(CLI::App& app);
 void AddVersionCommand(CLI::App& app, const char* program);
 // `app` has the options of `settings`.

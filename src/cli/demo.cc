@@ -1,13 +1,14 @@
 // dbserver demo: a whole cluster in one process, in memory, gone when it ends.
-#include <csignal>
-#include <cstdio>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <csignal>
+#include <cstdio>
 
 #include "cli/commands.h"
 #include "cli/memory.h"
 #include "cli/version.h"
+#include "orrery/base/containment.h"
 #include "orrery/observability/log.h"
 #include "orrery/runtime/threads_runtime.h"
 #include "orrery/server/admin_messages.h"
@@ -116,6 +117,7 @@ int Run(const DemoSettings& settings) {
       std::fflush(stdout);
     });
   }
+  const std::unique_ptr<Containment> containment = ContainFailures(*nodes[0].log);
   if (status.ok()) status = InitCluster(nodes[0], settings);
   if (status.ok()) {
     std::printf("OrreryDB %s demo: %llu nodes in this process, data in memory. Ctrl-C ends it.\n", VersionText().c_str(),

@@ -43,10 +43,6 @@
 #include "server/told_address.h"
 
 namespace orrery::cli {
-namespace {
-
-// Logs crashes and contained failures. `log` must outlive the result. Tests set the variable, so that they cannot miss
-// a failure.
 std::unique_ptr<Containment> ContainFailures(observability::Logger& log) {
   ReportCrashes();
   if (std::getenv("DBSERVER_FATAL_ASSERTIONS") != nullptr) return nullptr;
@@ -55,6 +51,8 @@ std::unique_ptr<Containment> ContainFailures(observability::Logger& log) {
               {{"cause", failure.message}, {"fingerprint", int64_t(failure.statement)}, {"stack", failure.stack}});
   });
 }
+
+namespace {
 
 enum class JoinMode { kAlone, kJoin };
 
