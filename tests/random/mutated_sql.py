@@ -16,6 +16,9 @@ RECORD = re.compile(r"^(?:statement|query) [^\n]*\n(.+?)(?:\n----|\n\n|\Z)", re.
 # These wait for the client, reach outside the database, or end sessions by design.
 LEFT_OUT = re.compile(r"stdin|subscription|orrery\.|_backend|timeout|database|alter (role|user|system)|prepare trans|"
                       r"client_encoding|pg_sleep|query_canceled|reset all|discard all|://", re.IGNORECASE)
+# PostgreSQL has no other code for these mistakes of the user.
+AS_IN_POSTGRES = re.compile(r"could not open relation with OID|unrecognized objtype|Unexpected end of string|"
+                            r"Syntax error near")
 ODD = ["NULL", "''", "0", "-1", "2147483647", "(-9223372036854775807 - 1)", "'NaN'", "'infinity'", "'{}'", "ROW()",
        "ROW(1, NULL)", "ARRAY[NULL]", "ARRAY[[1], [2]]", "''::void", "NULL::record", "random()", "count(*)", "DEFAULT"]
 WRAPPERS = ["({})", "(SELECT {})", "ARRAY[{}]", "ROW({})", "to_jsonb({})", "coalesce({}, NULL)", "{}::text", "({}).*",
@@ -64,8 +67,7 @@ def main() -> int:
             for text in script(seed, chosen.statements):
                 found = ask(connection, text)
                 count += 1
-                # PostgreSQL has XX000 for a few mistakes of the user; those have no hint to report a bug.
-                if found.end or (found.error.get("C") == "XX000" and "H" in found.error):
+                if found.end or (found.error.get("C") == "XX000" and not AS_IN_POSTGRES.match(found.error["M"])):
                     findings += 1
                     print(f"== seed {seed}: {found.text()}\n{text};\n", flush=True)
                 if found.end:
