@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/stored_statements.h"
+#include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/ddl/bind_statistics.h"
@@ -100,6 +101,13 @@ StatusOr<BoundNode> StatementBinder::Node(const ParsedStatement& statement) {
   if (const auto* update = std::get_if<ParsedUpdate>(&node);
       update && context_.variables() && !context_.variables()->assigned().empty())
     return BindPartAssignment(context_, expressions_, *update);
+  const auto* const view = std::get_if<ViewStatementPtr>(&node);
+  if (const auto* const table = view ? std::get_if<CreateTableAs>(&(*view)->what) : nullptr; table && table->query) {
+    // Only the types of the parameters are wanted. NextStep binds the statement to run it.
+    queries_.set_top_ctes(&table->query->ctes);
+    RETURN_IF_ERROR(queries_.Select(*table->query, nullptr, Unknowns::kToText).status());
+    return BoundNode(BoundUtility{});
+  }
   if (IsSchemaChange(node)) return DdlBinder(context_, expressions_, queries_, dml_.rows()).Node(statement);
   queries_.set_top_ctes(TopCtes(node));
   if (const auto* select = std::get_if<ParsedSelectPtr>(&node)) {

@@ -79,7 +79,8 @@ Privileges NeededFor(TableLockMode mode) {
 
 }  // namespace
 
-StatusOr<Progress> UtilityRunner::RunUtility(const CompiledStatement& compiled, Commit commit, ResultSink& sink) {
+StatusOr<Progress> UtilityRunner::RunUtility(const CompiledStatement& compiled, std::span<const Datum> parameters,
+                                             Commit commit, ResultSink& sink) {
   const ParsedNode& node = compiled.parsed->node;
   std::string tag(compiled.command);
   if (ChangesSessionObjects(node)) RETURN_IF_ERROR(state_.CheckUnrestricted("execute " + tag));
@@ -103,8 +104,8 @@ StatusOr<Progress> UtilityRunner::RunUtility(const CompiledStatement& compiled, 
   } else if (const auto* deallocate = std::get_if<ParsedDeallocate>(&node)) {
     status = portal_set_.RunDeallocate(*deallocate);
     tag = deallocate->name.empty() ? "DEALLOCATE ALL" : "DEALLOCATE";
-  } else if (const auto* declare = std::get_if<ParsedDeclareCursor>(&node)) {
-    status = cursors_.RunDeclare(*declare);
+  } else if (std::holds_alternative<ParsedDeclareCursor>(node)) {
+    status = cursors_.RunDeclare(compiled, parameters);
     tag = "DECLARE CURSOR";
   } else if (const auto* fetch = std::get_if<ParsedFetch>(&node)) {
     RETURN_IF_ERROR(cursors_.RunFetch(*fetch, sink));

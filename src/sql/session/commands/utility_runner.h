@@ -61,7 +61,8 @@ class UtilityRunner {
         setting_commands_(setting_commands) {}
 
   // Any such statement except EXECUTE. Sends the command tag.
-  StatusOr<Progress> RunUtility(const CompiledStatement& compiled, Commit commit, ResultSink& sink);
+  StatusOr<Progress> RunUtility(const CompiledStatement& compiled, std::span<const Datum> parameters, Commit commit,
+                                ResultSink& sink);
 
  private:
   Status RunTransactionCommand(const ParsedTransaction& node, ResultSink& sink);

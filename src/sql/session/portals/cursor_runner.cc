@@ -121,13 +121,20 @@ StatusOr<Progress> CursorRunner::RunPortal(Portal& portal, uint64_t row_limit, R
   return Progress::kDone;
 }
 
-Status CursorRunner::RunDeclare(const ParsedDeclareCursor& node) {
+Status CursorRunner::RunDeclare(const CompiledStatement& statement, std::span<const Datum> parameters) {
+  const auto& node = std::get<ParsedDeclareCursor>(statement.parsed->node);
   if (!node.hold && !transaction_.in_block() && !state_.IsAmongOthers()) {
     return {Code::kFailedPrecondition, "25P01", "DECLARE CURSOR can only be used in transaction blocks"};
   }
+  std::vector<Oid> types;
+  std::vector<Datum> values;
+  for (const Type& type : statement.parameter_types) {
+    types.push_back(type.oid);
+    values.push_back(parameters[values.size()].Owned());
+  }
   ASSIGN_OR_RETURN(CompiledStatementPtr compiled,
-                   compiler_.CompileParsed(node.query, "DECLARE " + std::string(node.query->text()), {}));
-  return Declare(node, compiled, {});
+                   compiler_.CompileParsed(node.query, "DECLARE " + std::string(node.query->text()), types));
+  return Declare(node, compiled, std::move(values));
 }
 
 Status CursorRunner::Declare(const ParsedDeclareCursor& node, const CompiledStatementPtr& compiled,

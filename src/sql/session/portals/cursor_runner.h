@@ -30,7 +30,7 @@ class CursorRunner {
   Status OpenPortal(Portal& portal);
   // Sends the next `row_limit` rows; 0 means all.
   StatusOr<Progress> RunPortal(Portal& portal, uint64_t row_limit, ResultSink& sink);
-  Status RunDeclare(const ParsedDeclareCursor& node);
+  Status RunDeclare(const CompiledStatement& statement, std::span<const Datum> parameters);
   // With its query already compiled.
   Status Declare(const ParsedDeclareCursor& node, const CompiledStatementPtr& compiled, std::vector<Datum> parameters);
   Status RunFetch(const ParsedFetch& node, ResultSink& sink);

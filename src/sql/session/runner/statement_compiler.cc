@@ -22,6 +22,7 @@
 #include "orrery/sql/parser/hidden_passwords.h"
 #include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/client_text.h"
 #include "orrery/sql/types/text_io.h"
@@ -156,8 +157,9 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   auto compiled = NewCompiledStatement(parsed, text);
   if (state_.frames.top().depth() == 0 && state_.routine_depth == 0) CurrentTask().statement = compiled->query_id;
   if (const auto* unsupported = std::get_if<ParsedUnsupported>(&parsed->node)) return unsupported->status;
-  if (state_.routine_depth > 0 && compiled->command == "CREATE TABLE AS")  // EXECUTE with USING
-    for (const Oid type : declared) compiled->parameter_types.push_back({type});
+  if (parsed->parameter_count > 0 || !declared.empty()) {
+    ASSIGN_OR_RETURN(compiled->parameter_types, ParametersOfInnerQuery(*parsed, declared));
+  }
   if (ExplainedChange(parsed->node) != nullptr) compiled->result = {TextColumn("QUERY PLAN")};
   if (IsSchemaChange(parsed->node) || !compiled->result.empty()) return CompiledStatementPtr(compiled);  // bound later
   if (IsUtility(parsed->node)) {
@@ -219,6 +221,28 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   if (is_plan && compiled->cacheable && is_of_now && options.variables == nullptr)
     KeepPlan(KeyOf(text, declared), compiled);
   return CompiledStatementPtr(compiled);
+}
+
+StatusOr<std::vector<Type>> StatementCompiler::ParametersOfInnerQuery(const ParsedStatement& parsed,
+                                                                      std::span<const Oid> declared) {
+  const auto* const cursor = std::get_if<ParsedDeclareCursor>(&parsed.node);
+  const auto* const view = std::get_if<ViewStatementPtr>(&parsed.node);
+  const auto* const table = view != nullptr ? std::get_if<CreateTableAs>(&(*view)->what) : nullptr;
+  std::vector<Type> types;
+  if (cursor == nullptr && table == nullptr) return types;
+  if (table != nullptr && table->materialized_view) {
+    if (parsed.parameter_count == 0) return types;
+    return Status(Code::kUnimplemented, "0A000", "materialized views may not be defined using bound parameters");
+  }
+  if (state_.routine_depth > 0 || (table != nullptr && table->execute)) {  // EXECUTE with USING knows the types
+    for (const Oid type : declared) types.push_back({type});
+    return types;
+  }
+  RETURN_IF_ERROR(names_.Refresh());
+  ASSIGN_OR_RETURN(
+      BoundStatement bound,
+      NewBinder(BindAs::kUser).Bind(state_.context, cursor != nullptr ? *cursor->query : parsed, declared));
+  return std::move(bound.parameter_types);
 }
 
 Status StatementCompiler::Revalidate(CompiledStatementPtr& compiled) {

@@ -107,7 +107,8 @@ StatusOr<Progress> StatementDispatcher::RunCompiled(const CompiledStatementPtr& 
   }
   if (compiled->bound == nullptr && !is_schema_change) {
     const auto* const execute = std::get_if<ParsedExecute>(&compiled->parsed->node);
-    return execute ? RunExecute(*execute, formats, commit, sink) : utility_.RunUtility(*compiled, commit, sink);
+    return execute ? RunExecute(*execute, formats, commit, sink)
+                   : utility_.RunUtility(*compiled, parameters, commit, sink);
   }
   if (!is_schema_change && std::holds_alternative<BoundCopy>(compiled->bound->node))
     return copy_.StartCopy(compiled, commit, sink);
