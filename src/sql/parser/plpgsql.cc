@@ -152,7 +152,8 @@ class PlParser {
   }
 
   int CursorQuery(const std::string& scrolling) {
-    return in_.AddQuery(in_.TakeText({";"}), "DECLARE c " + scrolling + " CURSOR FOR ");
+    const bool is_query = !in_.At({"insert", "update", "delete", "explain", "show"});
+    return in_.AddQuery(in_.TakeText({";"}), is_query ? "DECLARE c " + scrolling + " CURSOR FOR " : "");
   }
 
   void CursorDeclaration(const std::string& name, PlStatement& block) {

@@ -572,6 +572,7 @@ ParsedNode PostgresTree::DeclareCursor(const ::DeclareCursorStmt* node) {
     keys->text = kRowKeys;
     (*select)->targets.push_back({.expr = std::move(keys), .alias = ""});  // not yet published
   }
+  if (state_.limits().in_routine) const_cast<ParsedStatement&>(*query).parameter_count = 0;  // there, $1 is a variable
   out.query = query;
   return out;
 }

@@ -253,9 +253,12 @@ Status PlInterpreter::Open(const PlStatement& statement) {
   if (statement.is_dynamic) {
     std::vector<PlValue> arguments;
     ASSIGN_OR_RETURN(const std::string text, DynamicText(statement, arguments));
-    ASSIGN_OR_RETURN(std::vector<ParsedStatement> all, Parse("DECLARE " + QuoteIdentifier(kDynamicCursor) + " " +
-                                                             statement.word + " CURSOR FOR " + text));
+    ASSIGN_OR_RETURN(std::vector<ParsedStatement> all, Parse(text));
     if (all.size() != 1) return PlQueryError("42P11", "cannot open multi-query plan as cursor");
+    if (std::holds_alternative<ParsedSelectPtr>(all[0].node)) {
+      ASSIGN_OR_RETURN(
+          all, Parse("DECLARE " + QuoteIdentifier(kDynamicCursor) + " " + statement.word + " CURSOR FOR " + text));
+    }
     parsed = std::make_shared<ParsedStatement>(std::move(all[0]));
     RETURN_IF_ERROR(frame_.PrepareDynamic(parsed, arguments, prepared));
   } else {
@@ -268,6 +271,8 @@ Status PlInterpreter::Open(const PlStatement& statement) {
     parsed = program_.queries[query].parsed;
     RETURN_IF_ERROR(frame_.Prepare(query, prepared));
   }
+  if (!std::holds_alternative<ParsedDeclareCursor>(parsed->node))
+    return sql_.OpenStoredCursor({.name = name, .query = parsed}, prepared);
   ParsedDeclareCursor cursor = std::get<ParsedDeclareCursor>(parsed->node);
   cursor.name = name;
 
@@ -307,8 +312,9 @@ Status PlInterpreter::ForCursor(const PlStatement& loop) {
   ASSIGN_OR_RETURN(next.cursor, CursorName(loop.variable));
   frame_.variable(loop.targets[0].variable) = values_.Null({oid::kRecord});
   // The rows are read in advance if the transaction may end during the loop.
-  const bool reads_ahead = caller_.call_with_commits && MayEndTransaction(loop.body) &&
-                           PlanOf(*sql_.parts().portals.portals().at(next.cursor).compiled->plan).read_only;
+  const ExecutablePlanPtr plan = sql_.parts().portals.portals().at(next.cursor).compiled->plan;
+  const bool reads_ahead =
+      caller_.call_with_commits && MayEndTransaction(loop.body) && (!plan || PlanOf(*plan).read_only);
   LoopRows ahead(sql_.parts().state);
   const auto iterate = [&](PlValue row) -> StatusOr<bool> {
     RETURN_IF_ERROR(frame_.AssignRow(loop.targets, std::move(row)));

@@ -235,6 +235,20 @@ Status RoutineSql::OpenCursor(const ParsedDeclareCursor& cursor, const RoutineQu
   });
 }
 
+Status RoutineSql::OpenStoredCursor(const ParsedDeclareCursor& cursor, const RoutineQuery& query) {
+  const CompiledStatement& compiled = *query.compiled;
+  if (!compiled.returns_rows() || compiled.routines.procedure != nullptr)
+    return {Code::kInvalidArgument, "42P11", "cannot open " + std::string(compiled.command) + " query as cursor"};
+  Portal portal = parts_.portals.NewPortal(cursor.name, query.compiled);
+  portal.kept = parts_.cursors.NewKeptRows(0);
+  RETURN_IF_ERROR(Run(query, [&](std::span<const Datum> row) { return portal.kept->Add(row); }).status());
+  portal.cursor = cursor;
+  portal.cursor->scroll = portal.is_open = true;
+  portal.text = cursor.query->text();
+  if (parts_.portals.portals().emplace(cursor.name, std::move(portal)).second) return OkStatus();
+  return {Code::kAlreadyExists, "42P03", "cursor \"" + cursor.name + "\" already exists"};
+}
+
 StatusOr<uint64_t> RoutineSql::Fetch(const ParsedFetch& fetch, TakeRow take) {
   RoutineSink sink(*this, take);
   RETURN_IF_ERROR(Nested(nullptr, [&] { return parts_.cursors.RunFetch(fetch, sink); }));

@@ -81,6 +81,8 @@ class RoutineSql {
   // Returns the number of rows returned or changed.
   StatusOr<uint64_t> Run(const RoutineQuery& query, TakeRow take);
   Status OpenCursor(const ParsedDeclareCursor& cursor, const RoutineQuery& query);
+  // For a statement other than SELECT, which cannot be suspended: runs it, and stores its rows.
+  Status OpenStoredCursor(const ParsedDeclareCursor& cursor, const RoutineQuery& query);
   StatusOr<uint64_t> Fetch(const ParsedFetch& fetch, TakeRow take);
   std::string NewCursorName();
   // As a PL/pgSQL assignment does. The result owns its bytes.
