@@ -172,6 +172,7 @@ class CatalogInfoImpl final : public CatalogInfo {
     }
     const UserType* const made = FindUserType(type);
     if (made == nullptr) return FindType(type) != nullptr ? std::optional(true) : std::nullopt;
+    if (made->relation != 0) return IsVisible(made->relation);
     const std::string_view name = type == made->info.oid ? made->name : made->array_name;
     for (const std::string& schema : path)
       if (const Oid first = FindTypeNamed(*access, catalog_.FindSchema(schema), name); first != 0)

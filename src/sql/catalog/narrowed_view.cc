@@ -35,6 +35,9 @@ class WantedRelations {
       case By::kPart: return AddOwner(Oid(value.as_int()));
       case By::kConstraint: return AddConstrained(value.as_bytes());
       case By::kNeeded: return AddDependents(Oid(value.as_int()));
+      case By::kRowType:
+        if (value.as_int() == 0) return false;  // of indexes and sequences
+        return AddOne(RelationOfRowType(Oid(value.as_int())));
       case By::kBuiltIn: break;
     }
     return false;

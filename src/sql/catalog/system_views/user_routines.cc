@@ -157,6 +157,7 @@ Oid CatalogOfRoutine(const RoutineDescriptor& routine) {
 std::vector<RoutinePtr> RoutinesIn(const CatalogView& view, Oid catalog) {
   std::vector<RoutinePtr> out;
   for (const RoutinePtr& routine : RoutinesOf(*view.access)) {
+    if (!IsWanted(view, routine->id, routine->name)) continue;
     const bool has_schema = !routine->schema || view.access->FindSchema(routine->schema) != nullptr ||
                             (view.temporary != nullptr && view.temporary->id == routine->schema);
     if (routine->database == view.database && CatalogOfRoutine(*routine) == catalog && has_schema)

@@ -95,6 +95,7 @@ class ComputedTable final : public FindingTable {
   bool FindsBy(uint32_t ordinal) const override { return WayOf(ordinal) != nullptr; }
   StatusOr<std::vector<Row>> Find(const runtime::Context& context, VirtualContext& source,
                                   const WantedRows& wanted) const override {
+    if (wanted.values.empty()) return std::vector<Row>();
     return MakeRows(context, source, &wanted);
   }
 
@@ -104,10 +105,14 @@ class ComputedTable final : public FindingTable {
     return found == finds_by_.end() ? nullptr : &found->second;
   }
 
-  std::vector<Row> BuiltIn(const WantedRows* wanted) const {
+  bool WantsFew(const WantedRows* wanted) const {
     constexpr size_t kFewValues = 16;
     const FindingColumn::By* const way = wanted != nullptr ? WayOf(wanted->ordinal) : nullptr;
-    if (way == nullptr || *way != FindingColumn::By::kBuiltIn || wanted->values.size() > kFewValues) return built_in_;
+    return way != nullptr && *way == FindingColumn::By::kBuiltIn && wanted->values.size() <= kFewValues;
+  }
+
+  std::vector<Row> BuiltIn(const WantedRows* wanted) const {
+    if (!WantsFew(wanted)) return built_in_;
     std::vector<Row> out;
     for (const Row& row : built_in_) {
       const Datum& cell = row[wanted->ordinal];
@@ -194,6 +199,7 @@ class ComputedTable final : public FindingTable {
       return source.statistics == nullptr ? nullptr : source.statistics->Find(context, table.id());
     };
     std::vector<Row> rows = BuiltIn(wanted);
+    if (WantsFew(wanted)) view.wanted = wanted->values;
     maker_.make(view, rows);
     RETURN_IF_ERROR(status);
     return rows;

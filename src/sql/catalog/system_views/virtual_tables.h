@@ -93,7 +93,16 @@ struct CatalogView {
   StatisticsBook::Summaries summaries = {};                        // for makers that show them
   std::vector<PreparedTransactionRow> prepared_transactions = {};  // the same
   std::map<uint64_t, uint64_t> sequential_scans = {}, index_scans = {};  // the same; by the ID of a table or an index
+  std::span<const Datum> wanted = {};  // OIDs or names, if a few rows are found by FindingColumn::By::kBuiltIn
 };
+// Whether the reader may want the row of this object.
+inline bool IsWanted(const CatalogView& view, Oid oid, std::string_view name) {
+  return view.wanted.empty() || std::ranges::any_of(view.wanted, [&](const Datum& value) {
+           return !value.is_null() &&
+                  (value.kind() == Datum::Kind::kBytes ? value.as_bytes() == name : value.as_int() == oid);
+         });
+}
+
 inline Datum ScansOf(const std::map<uint64_t, uint64_t>& scans, DescriptorId relation) {
   const auto found = scans.find(relation.value());
   return Datum::Int(found == scans.end() ? 0 : int64_t(found->second));
@@ -119,14 +128,15 @@ void ForAllTables(const CatalogView& view, const Visit& visit) {
 // A column by which few rows are made: they are those of few relations.
 struct FindingColumn {
   enum class By : uint8_t {
-    kOid,    // of a relation or an index
-    kName,   // of one
-    kOidWithChildren,   // and of the tables whose foreign keys refer to it
+    kOid,              // of a relation or an index
+    kName,             // of one
+    kOidWithChildren,  // and of the tables whose foreign keys refer to it
     kNameWithChildren,
     kPart,        // the OID of what belongs to one: a default, a constraint, a rule; or its own
     kConstraint,  // the name of a constraint
     kNeeded,      // the OID of what others depend on: pg_depend.refobjid
-    kBuiltIn,     // it chooses among the rows that are always there; those that are made are few
+    kRowType,     // the OID of its row type
+    kBuiltIn,     // the OID or name of a type or function: the maker asks IsWanted
   };
   std::string_view column;
   By by = By::kOid;

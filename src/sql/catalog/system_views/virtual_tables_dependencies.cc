@@ -5,9 +5,11 @@
 #include <string>
 #include <vector>
 
+#include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/types/administrative_functions.h"
 #include "orrery/sql/types/extensions.h"
+#include "orrery/sql/types/user_types.h"
 #include "sql/catalog/deparse/definitions.h"
 #include "sql/catalog/dependencies/dependency_lister.h"
 #include "sql/catalog/object_oids.h"
@@ -125,6 +127,8 @@ void PgDepend(const CatalogView& view, std::vector<Row>& rows) {
   for (const CatalogReader::Dependency& record : view.dependencies) records.emplace(record.dependent, &record);
   for (const std::vector<TablePtr>* const relations : {&view.tables, &view.sequences}) {
     for (const TablePtr& relation : *relations) {
+      // pg_describe_object() must find the row type.
+      if (!relation->is_sequence() && FindUserType(RowTypeOf(relation->id())) == nullptr) KnowRowType(*relation);
       lister.AddReferences(relation->descriptor);
       lister.AddStructure(relation->descriptor);
       for (auto [record, end] = records.equal_range(relation->id()); record != end; ++record)

@@ -63,6 +63,7 @@ void Proc(const CatalogView& view, std::vector<Row>& rows) {
   const auto no = Datum::Bool(false);
   const auto zero = Datum::Int(0);
   for (const Function* f : view.functions.functions()) {
+    if (!IsWanted(view, f->oid, f->name)) continue;
     const bool aggregate = f->kind == FunctionKind::kAggregate;
     const auto schema = IsAdministrative(f->oid) ? int64_t(kOrrerySchemaId.value()) : kPgCatalog;
     Row& row = rows.emplace_back(Row{
@@ -78,7 +79,7 @@ void Proc(const CatalogView& view, std::vector<Row>& rows) {
     row[kProAcl] = GrantsOfFunction(view, f->oid);
   }
   for (const SupportFunction& f : SupportFunctions()) {
-    if (view.functions.FindFunction(f.oid) != nullptr) continue;
+    if (!IsWanted(view, f.oid, f.name) || view.functions.FindFunction(f.oid) != nullptr) continue;
     const std::vector<Oid> arguments = ArgumentsOf(f);
     Row& row = rows.emplace_back(Row{
         Datum::Int(f.oid), Text(f.name), Datum::Int(kPgCatalog), Datum::Int(kRoleOid), Datum::Int(kInternalLanguage),
@@ -149,8 +150,10 @@ void Casts(const CatalogView& view, std::vector<Row>& rows) {
   AddUserCasts(view, rows);
 }
 
+constexpr FindingColumn kByFunction[] = {{"oid", FindingColumn::By::kBuiltIn},
+                                         {"proname", FindingColumn::By::kBuiltIn}};
 constexpr RowMaker kFunctionMakers[] = {
-    {"pg_catalog.pg_proc", kNoTables, &Proc},
+    {"pg_catalog.pg_proc", kNoTables, &Proc, kByFunction},
     {"pg_catalog.pg_aggregate", kNoTables, &Aggregates},
     {"pg_catalog.pg_operator", kNoTables, &Operators},
     {"pg_catalog.pg_cast", kNoTables, &Casts},

@@ -104,7 +104,7 @@ Row MakeClassRow(const ClassRow& c) {
   const auto zero = Datum::Int(0);
   const Datum storage = view ? zero : Datum::Int(c.oid);
   const bool has_triggers = HasTriggers(d);
-  const Datum row_type = index || c.table.virtual_table || c.kind == 'c' ? zero : Datum::Int(RowTypeOf(d.id));
+  const Datum row_type = index || c.table.is_sequence() || c.kind == 'c' ? zero : Datum::Int(RowTypeOf(d.id));
   const Oid method = index ? MethodOf(*c.index) : view || sequence ? 0 : kHeapOid;
   return MakeRow(Datum::Int(c.oid), Text(c.name), Datum::Int(int64_t(d.schema.value())), row_type, zero,
                  Datum::Int(OwnerOf(d)), Datum::Int(method), storage, zero, zero, Datum::Float(index ? 0 : c.rows),
@@ -415,7 +415,7 @@ void IndexStatistics(const CatalogView& view, std::vector<Row>& rows) {
 }
 
 using By = FindingColumn::By;
-constexpr FindingColumn kByClass[] = {{"oid"}, {"relname", By::kName}};
+constexpr FindingColumn kByClass[] = {{"oid"}, {"relname", By::kName}, {"reltype", By::kRowType}};
 constexpr FindingColumn kByAttribute[] = {{"attrelid"}};
 constexpr FindingColumn kByDefault[] = {{"adrelid"}, {"oid", By::kPart}};
 constexpr FindingColumn kByIndex[] = {{"indexrelid"}, {"indrelid"}};

@@ -26,11 +26,13 @@ constexpr Oid kArrayTypanalyze = 3816;
 
 // Those of the present database.
 std::vector<TypeDescriptor> TypesOf(const CatalogView& view) {
-  std::vector<TypeDescriptor> types = view.access->types();
-  std::erase_if(types, [&](const TypeDescriptor& type) {
+  std::vector<TypeDescriptor> types;
+  for (const TypeDescriptor& type : view.access->types()) {
+    if (!IsWanted(view, Oid(type.id.value()), type.name) && !IsWanted(view, Oid(type.array.value()), type.array_name))
+      continue;
     const SchemaDescriptor* const schema = view.access->FindSchema(type.schema);
-    return schema == nullptr || (schema->database && schema->database != view.database);
-  });
+    if (schema != nullptr && (!schema->database || schema->database == view.database)) types.push_back(type);
+  }
   return types;
 }
 
@@ -102,6 +104,36 @@ void AddArrayType(const TypeDescriptor& type, const UserType& made, std::vector<
   array[kTypAnalyze] = Number(kArrayTypanalyze);
 }
 
+void AddRowType(const Table& table, std::vector<Row>& rows) {
+  const UserType* const known = FindUserType(RowTypeOf(table.id()));
+  const UserTypePtr fresh = known != nullptr && table.virtual_table ? nullptr : MakeRowType(table);
+  if (known == nullptr) RegisterUserType(fresh);  // for format_type
+  const UserType& made = fresh ? *fresh : *known;
+  const TypeDescriptor type{
+      .schema = table.descriptor.schema, .kind = UserTypeKind::kComposite, .owner = table.descriptor.owner};
+  rows.emplace_back(MakeTypeRow(type, made.info))[kTypRelid] = Number(table.id().value());
+  AddArrayType(type, made, rows);
+}
+
+// The relations whose row types, or arrays of them, the reader may want.
+std::map<DescriptorId, const Table*> WantedRowTypes(const CatalogView& view) {
+  std::map<DescriptorId, const Table*> out;
+  const auto add = [&](const RelationEntry* found) {
+    if (found != nullptr && !found->table->is_sequence()) out.emplace(found->table->id(), found->table.get());
+  };
+  for (const Datum& value : view.wanted) {
+    if (value.kind() == Datum::Kind::kBytes) {
+      const std::string_view name = value.as_bytes();
+      std::ranges::for_each(view.relations().FindNamed(name), add);
+      if (name.starts_with('_')) std::ranges::for_each(view.relations().FindNamed(name.substr(1)), add);
+    } else if (!value.is_null() && value.as_int() >= kFirstUserOid) {
+      for (const Oid array : {0, 1})
+        add(view.relations().Find(Oid(RelationOfRowType(Oid(value.as_int()) + array).value())));
+    }
+  }
+  return out;
+}
+
 void Types(const CatalogView& view, std::vector<Row>& rows) {
   ShowBuiltInGrants(view, BuiltInGrants::Kind::kType, kTypAcl, rows);
   ExtensionTypes(view, rows);
@@ -122,14 +154,10 @@ void Types(const CatalogView& view, std::vector<Row>& rows) {
     }
     AddArrayType(type, *made, rows);
   }
-  for (const TablePtr& table : view.relations().tables()) {
-    const UserTypePtr made = MakeRowType(*table);
-    if (FindUserType(made->info.oid) == nullptr) RegisterUserType(made);  // for format_type
-    const TypeDescriptor type{
-        .schema = table->descriptor.schema, .kind = UserTypeKind::kComposite, .owner = table->descriptor.owner};
-    rows.emplace_back(MakeTypeRow(type, made->info))[kTypRelid] = Number(table->id().value());
-    AddArrayType(type, *made, rows);
-  }
+  for (const auto& [id, table] : WantedRowTypes(view)) AddRowType(*table, rows);
+  if (!view.wanted.empty()) return;
+  for (const TablePtr& table : view.relations().virtual_tables()) AddRowType(*table, rows);
+  for (const TablePtr& table : view.relations().tables()) AddRowType(*table, rows);
 }
 
 // enumsortorder: the first labels have 1, 2, 3, and one that came between two of them has the number half-way.
