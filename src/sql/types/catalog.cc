@@ -14,6 +14,7 @@
 #include "sql/types/containers/range_functions.h"
 #include "sql/types/evaluators.h"
 #include "sql/types/extensions/extension_contents.h"
+#include "sql/types/functions/information_functions.h"
 #include "sql/types/index_properties.h"
 #include "sql/types/text/collated_functions.h"
 #include "sql/types/text/normalize_functions.h"
@@ -77,6 +78,36 @@ class FunctionCatalogBuilder {
   std::shared_ptr<const FunctionCatalog> Build(std::span<const ExtraFunction> extra, uint32_t extensions) {
     std::vector<ExtensionContents> contents = AllExtensionContents();
     std::erase_if(contents, [&](const ExtensionContents& of) { return (extensions & of.bit) == 0; });
+    RegisterBuiltIns();
+    for (const ExtraFunction& e : extra) {
+      ORRERY_ASSERT(e.evaluate != nullptr && IsBuiltinSymbol(e.symbol),
+                    "ExtraFunction: evaluates a function of pg_proc");
+      e.needs_argument_types ? table_.AddTyped(e.symbol, e.evaluate) : table_.Add(e.symbol, e.evaluate);
+    }
+    for (const auto rows : {BuiltinFunctions1(), BuiltinFunctions2(), BuiltinFunctions3(), ScalarFunctions(),
+                            RangeFunctions(), CatalogFunctionRows(), JsonFunctions(), DocumentFunctions(),
+                            LargeObjectFunctions(), InformationFunctionRows()})
+      for (const FunctionRow& row : rows) AddFunction(row);
+    for (const SetFunctionRow& row : JsonSetFunctions()) AddSetFunction(row);
+    AddCatalogSetFunctions();
+    for (const FunctionRow& row : OwnFunctionRows()) AddFunction(row);
+    for (const ExtensionContents& of : contents) {
+      of.add(table_);
+      for (const FunctionRow& row : of.functions) AddFunction(row);
+      for (const SetFunctionRow& row : of.set_functions) AddSetFunction(row);
+    }
+    std::ranges::sort(rep().functions, {}, &Function::oid);
+    for (const Function* f : rep().functions) {
+      rep().by_name[f->name].push_back(f);
+      rep().unsupported.erase(f->name);
+    }
+    AddArrayAggregates();
+    AddOperatorsAndCasts(contents);
+    return std::move(catalog_);
+  }
+
+ private:
+  void RegisterBuiltIns() {
     RegisterIntegerFunctions(table_);
     RegisterFloatFunctions(table_);
     RegisterNumericFunctions(table_);
@@ -95,6 +126,7 @@ class FunctionCatalogBuilder {
     RegisterDateTimeOverlaps(table_);
     RegisterSessionFunctions(table_);
     RegisterCatalogFunctions(table_);
+    RegisterInformationFunctions(table_);
     RegisterArrayFunctions(table_);
     RegisterLiteralFunctions(table_);
     RegisterHashFunctions(table_);
@@ -117,35 +149,8 @@ class FunctionCatalogBuilder {
     RegisterShapeFunctions(table_);
     RegisterXmlFunctions(table_);
     RegisterLargeObjectFunctions(table_);
-    for (const ExtraFunction& e : extra) {
-      ORRERY_ASSERT(e.evaluate != nullptr && IsBuiltinSymbol(e.symbol),
-                    "ExtraFunction: evaluates a function of pg_proc");
-      e.needs_argument_types ? table_.AddTyped(e.symbol, e.evaluate)
-                             : table_.Add(e.symbol, e.evaluate);
-    }
-    for (const auto rows :
-         {BuiltinFunctions1(), BuiltinFunctions2(), BuiltinFunctions3(), ScalarFunctions(), RangeFunctions(),
-          CatalogFunctionRows(), JsonFunctions(), DocumentFunctions(), LargeObjectFunctions()})
-      for (const FunctionRow& row : rows) AddFunction(row);
-    for (const SetFunctionRow& row : JsonSetFunctions()) AddSetFunction(row);
-    AddCatalogSetFunctions();
-    for (const FunctionRow& row : OwnFunctionRows()) AddFunction(row);
-    for (const ExtensionContents& of : contents) {
-      of.add(table_);
-      for (const FunctionRow& row : of.functions) AddFunction(row);
-      for (const SetFunctionRow& row : of.set_functions) AddSetFunction(row);
-    }
-    std::ranges::sort(rep().functions, {}, &Function::oid);
-    for (const Function* f : rep().functions) {
-      rep().by_name[f->name].push_back(f);
-      rep().unsupported.erase(f->name);
-    }
-    AddArrayAggregates();
-    AddOperatorsAndCasts(contents);
-    return std::move(catalog_);
   }
 
- private:
   FunctionCatalog::Rep& rep() { return *catalog_->rep_; }
 
   static bool IsBuiltinSymbol(std::string_view symbol) {

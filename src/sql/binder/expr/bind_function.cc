@@ -212,12 +212,13 @@ StatusOr<ExprPtr> ExpressionBinder::CallInSchema(const ParsedExpr& expr, const S
 
 StatusOr<ExprPtr> ExpressionBinder::Function(const ParsedExpr& expr, const Scope& scope) {
   const std::string& name = expr.names.back();
+  const bool is_of_information = expr.names[0] == "information_schema" && name.starts_with("_pg_");
   const bool is_of_orrery = expr.names.size() == 2 && expr.names[0] == "orrery";
   if (const auto found = functions_.Overloads(name);
       is_of_orrery != (!found.empty() && IsAdministrative(found[0]->oid)))
     return context_.Error("42883", "function " + std::string(is_of_orrery ? "orrery." : "") + name + " does not exist",
                           expr.position);
-  if (expr.names.size() > 1 && expr.names[0] != "pg_catalog" && name != "_pg_expandarray" && !is_of_orrery &&
+  if (expr.names.size() > 1 && expr.names[0] != "pg_catalog" && !is_of_information && !is_of_orrery &&
       !functions_.IsOfExtension(name))
     return CallInSchema(expr, scope);
   if (expr.within_group) return WithinGroup(expr, scope);

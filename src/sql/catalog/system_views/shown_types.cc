@@ -1,64 +1,9 @@
 #include "sql/catalog/system_views/shown_types.h"
 
-#include <cctype>
-
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/user_types.h"
 
 namespace orrery::sql {
-
-Precision PrecisionOf(Type type) {
-  constexpr int64_t kBytesACharacter = 4;  // UTF-8
-  if (const UserType* const made = FindUserType(type.oid); made != nullptr && made->info.kind == 'd') {
-    const bool says = made->info.oid == type.oid && made->base.oid == made->below;  // not one over another domain
-    return says ? PrecisionOf(made->base) : Precision();
-  }
-  Precision p;
-  const auto number = [&](int64_t digits, int64_t radix) {
-    p.digits = Datum::Int(digits);
-    p.radix = Datum::Int(radix);
-  };
-  switch (type.oid) {
-    case oid::kInt2: number(16, 2); break;
-    case oid::kInt4: number(32, 2); break;
-    case oid::kInt8: number(64, 2); break;
-    case oid::kFloat4: number(24, 2); return p;
-    case oid::kFloat8: number(53, 2); return p;
-    case oid::kNumeric:
-      p.radix = Datum::Int(10);
-      if (type.typmod < 4) return p;
-      number(PrecisionOfTypmod(type.typmod), 10);
-      p.scale = Datum::Int(ScaleOfTypmod(type.typmod));
-      return p;
-    case oid::kDate: p.datetime = Datum::Int(0); return p;
-    case oid::kBit:
-    case oid::kVarbit:
-      if (type.typmod > 0) p.characters = Datum::Int(type.typmod);
-      return p;
-    case oid::kTime:
-    case oid::kTimetz:
-    case oid::kTimestamp:
-    case oid::kTimestamptz: p.datetime = Datum::Int(type.typmod < 0 ? 6 : type.typmod); return p;
-    case oid::kInterval: {
-      const int32_t digits = type.typmod & 0xffff;
-      p.datetime = Datum::Int(digits == 0xffff ? 6 : digits);
-      return p;
-    }
-    case oid::kText: p.octets = Datum::Int(1 << 30); return p;
-    case oid::kBpchar:
-    case oid::kVarchar: {
-      const int32_t length = LengthOfTypmod(type.typmod);
-      p.octets = Datum::Int(1 << 30);
-      if (length < 0) return p;
-      p.characters = Datum::Int(length);
-      p.octets = Datum::Int(length * kBytesACharacter);
-      return p;
-    }
-    default: return p;
-  }
-  p.scale = Datum::Int(0);
-  return p;
-}
 
 ShownType ShowType(Type type) {
   const UserType* const made = FindUserType(type.oid);
@@ -74,16 +19,6 @@ ShownType ShowType(Type type) {
   out.udt_schema = Datum::Bytes(below != nullptr ? std::string_view(below->schema) : "pg_catalog");
   out.udt_name = Datum::Bytes(info->name);
   return out;
-}
-
-Datum IntervalFieldsOf(Type type) {
-  if (const UserType* const domain = FindUserType(type.oid); domain && domain->info.oid == type.oid)
-    type = domain->base;
-  constexpr std::string_view kPrefix = "interval ";
-  std::string name = type.oid == oid::kInterval ? FormatType(type) : "";
-  if (!name.starts_with(kPrefix)) return {};
-  for (char& c : name) c = char(std::toupper(c));
-  return Datum::Bytes(name.substr(kPrefix.size()));
 }
 
 Oid OperatorClassOf(Oid type) {

@@ -3,16 +3,9 @@
 
 #include "orrery/sql/types/datum.h"
 #include "orrery/sql/types/type.h"
+#include "orrery/sql/types/type_precision.h"
 
 namespace orrery::sql {
-
-// character_maximum_length … datetime_precision: what the type's modifier says.
-struct Precision {
-  Datum characters, octets, digits, radix, scale, datetime;
-};
-Precision PrecisionOf(Type type);
-// interval_type: "DAY TO SECOND(3)"; NULL for other types, and for an interval without fields.
-Datum IntervalFieldsOf(Type type);
 
 // data_type, and udt_schema with udt_name. Of a domain: those of the type directly below it.
 struct ShownType {

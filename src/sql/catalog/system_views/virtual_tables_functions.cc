@@ -65,7 +65,9 @@ void Proc(const CatalogView& view, std::vector<Row>& rows) {
   for (const Function* f : view.functions.functions()) {
     if (!IsWanted(view, f->oid, f->name)) continue;
     const bool aggregate = f->kind == FunctionKind::kAggregate;
-    const auto schema = IsAdministrative(f->oid) ? int64_t(kOrrerySchemaId.value()) : kPgCatalog;
+    const auto schema = IsAdministrative(f->oid)      ? int64_t(kOrrerySchemaId.value())
+                        : f->name.starts_with("_pg_") ? int64_t(kInformationSchemaId.value())
+                                                      : kPgCatalog;
     Row& row = rows.emplace_back(Row{
         Datum::Int(f->oid), Text(f->name), Datum::Int(schema), Datum::Int(kRoleOid), Datum::Int(kInternalLanguage),
         Datum::Float(1), Datum::Float(0), Datum::Int(VariadicOf(*f)), zero,
