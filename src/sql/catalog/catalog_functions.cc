@@ -9,6 +9,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/publications.h"
 #include "orrery/sql/catalog/routine_text.h"
+#include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/extension_types.h"
@@ -212,11 +213,31 @@ class CatalogInfoImpl final : public CatalogInfo {
     return relation != nullptr && !relation->index && RelationKindLetter(*relation->table) == 'r';
   }
 
-  StatusOr<int64_t> ChangesOf(Oid oid) override {
+  StatusOr<int64_t> LiveRows(Oid table) override {
+    if (session_.statistics == nullptr) return 0;
+    if (!summaries_) {
+      ASSIGN_OR_RETURN(summaries_, session_.statistics->List(context_));
+    }
+    const auto found = std::ranges::lower_bound(*summaries_, DescriptorId(table), {}, &TableSummary::table);
+    return found != summaries_->end() && found->table.value() == table ? int64_t(found->rows) : 0;
+  }
+
+  StatusOr<int64_t> ChangesOf(Oid oid, Triggers triggers) override {
     ASSIGN_OR_RETURN(const RelationEntry* const relation, Find(oid));
     if (relation == nullptr || relation->index || RelationKindLetter(*relation->table) == 'm') return 0;
-    return sql::ChangesOf(*relation->table, functions_,
-                          [&](DescriptorId id) -> const Table* { return relations_->FindTable(id); });
+    int by_triggers = 0;  // of the views on the way to the table
+    const auto find = [&](DescriptorId id) -> const Table* {
+      const Table* const found = relations_->FindTable(id);
+      if (found == nullptr || triggers == Triggers::kIgnored) return found;
+      for (const TriggerDescriptor& trigger : found->descriptor.triggers) {
+        if (trigger.timing != TriggerTiming::kInsteadOf) continue;
+        by_triggers |= (trigger.IsFor(TriggerEvent::kUpdate) ? 4 : 0) | (trigger.IsFor(TriggerEvent::kInsert) ? 8 : 0) |
+                       (trigger.IsFor(TriggerEvent::kDelete) ? 16 : 0);
+      }
+      return found;
+    };
+    const int automatic = sql::ChangesOf(*find(relation->table->id()), functions_, find);
+    return automatic | by_triggers;
   }
 
   StatusOr<std::vector<Column>> Columns(Oid oid) override {
@@ -524,6 +545,7 @@ class CatalogInfoImpl final : public CatalogInfo {
   CatalogReader& catalog_;
   const FunctionCatalog& functions_;
   RelationSizes sizes_;
+  StatisticsBook::Summaries summaries_;
   const SessionSources session_;
   AccessPtr access_;  // null until a role is asked for
   bool has_comments_ = false;

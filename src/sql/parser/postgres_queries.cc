@@ -237,9 +237,12 @@ ParsedFromPtr PostgresQueryTree::CatalogFunction(const ::RangeFunction* node) {
     const char* table;
   };
   static constexpr Name kNames[] = {
-      {"pg_show_all_settings", "pg_settings"},       {"pg_get_keywords", "pg_get_keywords()"},
-      {"pg_cursor", "pg_cursors"},                   {"pg_prepared_statement", "pg_prepared_statements"},
+      {"pg_show_all_settings", "pg_settings"},
+      {"pg_get_keywords", "pg_get_keywords()"},
+      {"pg_cursor", "pg_cursors"},
+      {"pg_prepared_statement", "pg_prepared_statements"},
       {"pg_lock_status", "pg_locks"},
+      {"pg_available_extensions", "pg_available_extensions()"},
   };
   const auto* const call = static_cast<const ::Node*>(linitial(static_cast<const ::List*>(linitial(node->functions))));
   if (list_length(node->functions) != 1 || node->ordinality || node->coldeflist || !IsA(call, FuncCall)) return nullptr;

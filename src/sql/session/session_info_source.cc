@@ -102,7 +102,8 @@ CatalogInfo* SessionInfoSource::catalog_info() const {
                            return FindBlockers(list_locks(state_.context), pid);
                          },
                          .export_snapshot = [this] { return ExportSnapshot(state_, transaction_); },
-                         .query = [this] { return state_.query_text; }});
+                         .query = [this] { return state_.query_text; },
+                         .statistics = state_.shared.services.statistics});
   return info.get();
 }
 

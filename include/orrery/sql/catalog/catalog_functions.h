@@ -16,12 +16,15 @@
 
 namespace orrery::sql {
 
+class StatisticsBook;
+
 // What the session knows. Each may be empty: nothing is known.
 struct SessionSources {
   std::function<CatalogInfo::Connection()> connection = {};
   std::function<std::vector<int32_t>(int32_t pid)> blockers = {};
   std::function<StatusOr<std::string>()> export_snapshot = {};
   std::function<std::string_view()> query = {};
+  StatisticsBook* statistics = nullptr;
 };
 
 // `context`, `catalog` and `functions` must outlive it. May wait for KV at its first call.

@@ -41,10 +41,13 @@ class CatalogInfo {
   // The query of a view. `line_size`: as in pg_get_viewdef(oid, int); 0: a line for each column.
   virtual Text ViewDefinition(Oid /*view*/, Style, int64_t /*line_size*/) { return std::optional<std::string>(); }
   // Which of INSERT (8), UPDATE (4) and DELETE (16) a relation takes, as pg_relation_is_updatable() says it.
-  virtual StatusOr<int64_t> ChangesOf(Oid relation) {
+  enum class Triggers : uint8_t { kIgnored, kCounted };  // INSTEAD OF
+  virtual StatusOr<int64_t> ChangesOf(Oid relation, Triggers) {
     ASSIGN_OR_RETURN(const bool is_table, IsTable(relation));
     return is_table ? 28 : 0;
   }
+  // As of the last ANALYZE; 0 if there has been none.
+  virtual StatusOr<int64_t> LiveRows(Oid /*table*/) { return 0; }
   // A stored expression with names in place of ids.
   virtual StatusOr<std::string> WithNames(std::string_view sql) = 0;
   // The CREATE RULE that stands for a view in pg_rewrite.

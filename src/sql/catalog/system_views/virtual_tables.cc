@@ -254,7 +254,8 @@ class Builder {
 
   std::vector<TablePtr> Build() {
     static constexpr RelationSpec kFunctions[] = {
-        {1686, 'f', "pg_get_keywords()", "word text, catcode char, barelabel bool, catdesc text, baredesc text"}};
+        {1686, 'f', "pg_get_keywords()", "word text, catcode char, barelabel bool, catdesc text, baredesc text"},
+        {3082, 'f', "pg_available_extensions()", "name name, default_version text, comment text"}};
     constexpr Schema kPgCatalog = {"pg_catalog", kPgCatalogSchemaId};
     AddSchema(kPgCatalog, kFunctions);
     AddSchema(kPgCatalog, PgCatalogRelations1());

@@ -34,6 +34,11 @@ void AvailableExtensions(const CatalogView& view, std::vector<Row>& rows) {
   }
 }
 
+void ExtensionsOfServer(const CatalogView& /*view*/, std::vector<Row>& rows) {
+  for (const BuiltinExtension& extension : BuiltinExtensions())
+    rows.push_back({Text(extension.name), Text(extension.version), Text(extension.comment)});
+}
+
 void AvailableVersions(const CatalogView& view, std::vector<Row>& rows) {
   for (const BuiltinExtension& extension : BuiltinExtensions()) {
     const bool is_first = extension.name == kFirstExtension;
@@ -46,6 +51,7 @@ void AvailableVersions(const CatalogView& view, std::vector<Row>& rows) {
 constexpr RowMaker kExtensionMakers[] = {
     {"pg_catalog.pg_extension", kNoTables, &ExtensionRows},
     {"pg_catalog.pg_available_extensions", kNoTables, &AvailableExtensions},
+    {"pg_catalog.pg_available_extensions()", kNoTables, &ExtensionsOfServer},
     {"pg_catalog.pg_available_extension_versions", kNoTables, &AvailableVersions},
 };
 

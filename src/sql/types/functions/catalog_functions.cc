@@ -170,16 +170,28 @@ Status FunctionDefinition(EvalContext& c, Args a, Datum* out) {
   return SetOptional(catalog->FunctionDefinition(Oid(a[0].as_int())), out);
 }
 
+Status LiveTuples(EvalContext& c, Args a, Datum* out) {
+  ASSIGN_OR_RETURN(CatalogInfo* const catalog, CatalogOf(c));
+  ASSIGN_OR_RETURN(const int64_t rows, catalog->LiveRows(Oid(a[0].as_int())));
+  *out = Datum::Int(rows);
+  return OkStatus();
+}
+
+CatalogInfo::Triggers TriggersOf(Args a) {
+  return a.back().as_bool() ? CatalogInfo::Triggers::kCounted : CatalogInfo::Triggers::kIgnored;
+}
+
 Status RelationIsUpdatable(EvalContext& c, Args a, Datum* out) {
   ASSIGN_OR_RETURN(CatalogInfo* const catalog, CatalogOf(c));
-  ASSIGN_OR_RETURN(const int64_t changes, catalog->ChangesOf(Oid(a[0].as_int())));
+  ASSIGN_OR_RETURN(const int64_t changes, catalog->ChangesOf(Oid(a[0].as_int()), TriggersOf(a)));
   *out = Datum::Int(changes);
   return OkStatus();
 }
 Status ColumnIsUpdatable(EvalContext& c, Args a, Datum* out) {
   ASSIGN_OR_RETURN(CatalogInfo* const catalog, CatalogOf(c));
-  ASSIGN_OR_RETURN(const int64_t changes, catalog->ChangesOf(Oid(a[0].as_int())));
-  *out = Datum::Bool(changes != 0 && a[1].as_int() > 0);
+  ASSIGN_OR_RETURN(const int64_t changes, catalog->ChangesOf(Oid(a[0].as_int()), TriggersOf(a)));
+  constexpr int64_t kUpdateAndDelete = 4 | 16;
+  *out = Datum::Bool((changes & kUpdateAndDelete) == kUpdateAndDelete && a[1].as_int() > 0);
   return OkStatus();
 }
 
@@ -209,6 +221,7 @@ void RegisterAbsences(EvaluatorTable& table) {
     return OkStatus();
   };
   table.Add("pg_my_temp_schema", zero);
+  table.Add("pg_stat_get_dead_tuples", zero);  // as in pg_stat_user_tables: nothing waits for VACUUM
   for (const char* symbol : {"pg_is_other_temp_schema", "pg_jit_available", "pg_is_wal_replay_paused"})
     table.Add(symbol, no);
 }
@@ -255,6 +268,7 @@ void RegisterRoutineFunctions(EvaluatorTable& table) {
 }
 
 void RegisterDefinitions(EvaluatorTable& table) {
+  table.Add("pg_stat_get_live_tuples", &LiveTuples);
   table.Add("pg_relation_is_updatable", &RelationIsUpdatable);
   table.Add("pg_column_is_updatable", &ColumnIsUpdatable);
   table.Add("row_security_active", &RowSecurityActive);
@@ -312,6 +326,8 @@ void RegisterCatalogFunctions(EvaluatorTable& table) {
 std::span<const FunctionRow> CatalogFunctionRows() {
   static constexpr FunctionRow kRows[] = {
       {3403, "pg_statistics_obj_is_visible", "pg_statistics_obj_is_visible", "26", 16, 'f', 's', true, false, 0},
+      {2878, "pg_stat_get_live_tuples", "pg_stat_get_live_tuples", "26", 20, 'f', 's', true, false, 0},
+      {2879, "pg_stat_get_dead_tuples", "pg_stat_get_dead_tuples", "26", 20, 'f', 's', true, false, 0},
       {1716, "pg_get_expr", "pg_get_expr", "25 26", 25, 'f', 's', true, false, 0},
       {2763, "regexp_matches", "regexp_matches_no_flags", "25 25", 1009, 'f', 'i', true, false, 0},
       {2764, "regexp_matches", "regexp_matches", "25 25 25", 1009, 'f', 'i', true, false, 0},
