@@ -10,7 +10,8 @@ from harness import run as run_module, servers
 from harness.run import ROOT, check
 
 ARCHIVE = ROOT / "tests" / "cluster" / "definitions" / "111b397e.tar.xz"
-BY_NAMES = "SELECT string_agg(ev_class::regclass::text, ',') FROM pg_rewrite WHERE ev_action::text NOT LIKE '/*ids%'"
+STORED = "encode(decode(substring(ev_action::text, 'storedQuery ([0-9a-f]*)'), 'hex'), 'escape')"
+BY_NAMES = f"SELECT string_agg(ev_class::regclass::text, ',') FROM pg_rewrite WHERE {STORED} NOT LIKE '/*ids%'"
 CHANGES = """
     ALTER TABLE pipe RENAME a TO spare; ALTER TABLE pipe RENAME b TO a; ALTER TABLE pipe RENAME spare TO b;
     ALTER TABLE part ADD a int DEFAULT 7;
@@ -105,7 +106,7 @@ def convert_object_names(run):
         archive.extractall(files)
     cluster = start_store(run, files)
     with cluster.session(1, 60) as session:
-        converted = "SELECT ev_action::text LIKE '%#citext%' FROM pg_rewrite WHERE ev_class = 'admins'::regclass"
+        converted = f"SELECT {STORED} LIKE '%#citext%' FROM pg_rewrite WHERE ev_class = 'admins'::regclass"
         run.wait_until(lambda: session.value(converted) == "t", 60, "the view is converted")
     move_objects_and_read(cluster)
     cluster = servers.Cluster(run, 1, "restored_objects")

@@ -12,7 +12,8 @@ from harness.run import PATIENCE, ROOT, Failure, check
 from harness.wire import ServerError
 
 RELEASE = "111b397e"
-BY_NAMES = "SELECT count(*) FROM pg_rewrite WHERE ev_action::text NOT LIKE '/*ids%'"
+STORED = "encode(decode(substring(ev_action::text, 'storedQuery ([0-9a-f]*)'), 'hex'), 'escape')"
+BY_NAMES = f"SELECT count(*) FROM pg_rewrite WHERE {STORED} NOT LIKE '/*ids%'"
 SCHEMA = """
     CREATE TYPE mood{n} AS ENUM ('low', 'high');
     CREATE TYPE span{n} AS (since int, until int);

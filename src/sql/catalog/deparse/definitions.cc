@@ -12,6 +12,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/relation_names.h"
+#include "sql/catalog/deparse/view_origins.h"
 #include "sql/catalog/relations.h"
 
 namespace orrery::sql {
@@ -206,6 +207,10 @@ std::string RoutineBody(const RoutineDescriptor& routine, const DefinitionNames&
   if (routine.statements.empty()) return routine.body;
   const StatusOr<std::string> text = StoredBodyText(routine, LookupAmong(names.relations()), StyleFor(names));
   return text.ok() ? names.Apply(*text) : routine.body;  // it may use another session's temporary table
+}
+
+std::string RuleAction(const Table& view, const Relations& relations) {
+  return RuleActionOf(view, LookupAmong(relations));
 }
 
 std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size, const DefinitionNames& names) {

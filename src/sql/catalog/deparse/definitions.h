@@ -48,6 +48,7 @@ std::string KeyDefinition(const Table& table, const IndexDescriptor& index);
 std::string CheckDefinition(const CheckDescriptor& check, Parentheses parentheses);
 // " SELECT t.a\n   FROM t;". `path`: the reader's. Empty for what is no view.
 std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_size, const DefinitionNames& names);
+std::string RuleAction(const Table& view, const Relations& relations);  // view_origins.h
 struct RoutineDescriptor;
 // With the present names, if it is stored by ids.
 std::string RoutineBody(const RoutineDescriptor& routine, const DefinitionNames& names);

@@ -14,9 +14,6 @@ namespace orrery::sql {
 
 namespace {
 
-constexpr Oid kRewriteCatalogOid = 2618;
-constexpr Oid kRelationCatalogOid = 1259;
-
 void AllViews(const CatalogView& view, std::vector<Row>& rows) {
   for (const TablePtr& table : view.virtual_tables) {
     if (RelationKindLetter(*table) != 'v') continue;
@@ -45,7 +42,7 @@ void Rewrite(const CatalogView& view, std::vector<Row>& rows) {
   for (const TablePtr& table : view.tables) {
     if (!HasRule(*table)) continue;
     rows.push_back({Datum::Int(RuleOid(*table)), Text("_RETURN"), Datum::Int(TableOid(*table)), Char('1'), Char('O'),
-                    Datum::Bool(true), Text("<>"), Text(table->descriptor.view.query_sql)});
+                    Datum::Bool(true), Text("<>"), Text(RuleAction(*table, view.relations()))});
   }
 }
 
