@@ -20,7 +20,7 @@ PROVIDED_TYPES = TYPES + JSON + JSON_ARRAYS + SCALAR_ARRAYS + (705, 2202, 2203, 
     RANGES + RANGE_ARRAYS + ANY_RANGE + PSEUDO_TYPES + DOCUMENTS)
 # Relations about replication, statistics and large objects of a single server that mean nothing here.
 LEFT_OUT = ("^(pg_backend_memory|pg_shmem|pg_stat_progress_(analyze|basebackup|cluster|copy|vacuum)|pg_stat_(wal|slru|recovery|gssapi|xact)|_pg_)")
-CLASSES = (f"(opcmethod in (403, 405) and opcintype in {TYPES + JSON + ANY_RANGE} "
+CLASSES = (f"(opcmethod in (403, 405) and opcintype in {TYPES + JSON + ANY_RANGE + (2277, 2950, 3500)} "
            "or opcmethod = 2742 and opcname in ('array_ops', 'jsonb_ops', 'jsonb_path_ops', 'tsvector_ops'))")
 # Of extensions, which number their rows anew in each database.
 MORE = {"pg_opfamily": ["14471|2742|gin_trgm_ops|11|10"], "pg_opclass": ["14470|2742|gin_trgm_ops|11|10|14471|25|false|23"],

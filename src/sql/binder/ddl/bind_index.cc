@@ -45,6 +45,15 @@ Status NoKeyOf(Oid type, std::string_view what) {
   return UnsupportedError(std::string(what) + " " + std::string(TypeName(type)));
 }
 
+// The extension's operator classes give a scalar one entry, so an ordered index serves them.
+StatusOr<bool> HasBtreeGin(const BindContext& context) {
+  CatalogReader& catalog = context.options().catalog;
+  ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccess(context.runtime_context()));
+  return std::ranges::any_of(access->descriptor().extensions, [&](const ExtensionDescriptor& extension) {
+    return extension.name == "btree_gin" && extension.database == catalog.database();
+  });
+}
+
 std::string_view KindOfKey(const ParsedConstraint& constraint) {
   return constraint.kind == ParsedConstraint::Kind::kPrimaryKey ? "primary key" : "unique";
 }
@@ -377,6 +386,12 @@ StatusOr<IndexPart> IndexBinder::IndexPartOf(const ParsedIndexElement& element, 
       part.own_collation = expr->type.collation & ~kExplicitCollation;
     }
   }
+  if (method == "gin" && DefaultInvertedClass(type).empty() && IsIndexedType(type) &&
+      InvertedClassNamed(element.operator_class) == InvertedClass::kNone) {
+    ASSIGN_OR_RETURN(const bool has_classes, HasBtreeGin(context_));
+    if (has_classes) RETURN_IF_ERROR(OrderOfPart(element, type, part));
+    if (has_classes) return part;
+  }
   if (method == "gin") {
     RETURN_IF_ERROR(ClassOfInverted(element, type, part));
     return part;
@@ -420,9 +435,8 @@ Status IndexBinder::IndexMethod(const ParsedCreateIndex& create, IndexDescriptor
   };
   if (create.unique) return cannot("unique indexes");
   if (!create.included.empty() && !method.ends_with("gist")) return cannot("included columns");
-  if (create.elements.size() > 1 && method != "gist" && method != "brin") {
-    return method == "gin" ? UnsupportedError("a gin index of several columns") : cannot("multicolumn indexes");
-  }
+  if (create.elements.size() > 1 && method != "gist" && method != "brin" && method != "gin")
+    return cannot("multicolumn indexes");
   for (const ParsedIndexElement& element : create.elements) {
     if (element.direction != ParsedDirection::kDefault) return cannot("ASC/DESC options");
     if (element.nulls != ParsedNulls::kDefault) return cannot("NULLS FIRST/LAST options");
@@ -480,6 +494,7 @@ StatusOr<IndexDescriptor> IndexBinder::IndexOf(const ParsedCreateIndex& create, 
   };
   if (index.parts.size() > 1 && std::ranges::any_of(index.parts, is_inverted))
     return UnsupportedError("a " + create.method + " index of several columns of such types");
+  if (create.method == "gin" && !is_inverted(index.parts[0])) index.declared_method = "gin";
   return index;
 }
 

@@ -65,6 +65,8 @@ constexpr Parameter kColumnParameters[] = {
     {"n_distinct", Kind::kReal, Of::kTable, -1, std::numeric_limits<double>::max()},
     {"n_distinct_inherited", Kind::kReal, Of::kTable, -1, std::numeric_limits<double>::max()},
 };
+constexpr Parameter kGistParameters[] = {
+    kIndexParameters[0], kIndexParameters[1], kIndexParameters[2], {"buffering", Kind::kAuto, Of::kTable}};
 constexpr Parameter kBrinParameters[] = {
     {"pages_per_range", Kind::kInt, Of::kTable, 1, 131072},
     {"autosummarize", Kind::kBool, Of::kTable},
@@ -181,6 +183,7 @@ static StatusOr<std::vector<std::string>> ReadKnown(std::span<const Parameter> k
 StatusOr<std::vector<std::string>> ReadIndexParameters(std::span<const ParsedOption> options, std::string_view method) {
   if (method == "hnsw") return ReadKnown(kHnswParameters, options);
   if (method == "ivfflat") return ReadKnown(kIvfflatParameters, options);
+  if (method == "gist") return ReadKnown(kGistParameters, options);
   if (method == "brin") return ReadKnown(kBrinParameters, options);
   return method == "gin" ? ReadKnown(kInvertedParameters, options) : ReadKnown(kIndexParameters, options);
 }

@@ -1,5 +1,6 @@
 #include "sql/catalog/system_views/shown_types.h"
 
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/user_types.h"
 
@@ -54,7 +55,9 @@ Oid OperatorClassOf(Oid type) {
     case oid::kTid: return 10050;
     case oid::kXid8: return 10053;
     case oid::kLsn: return 10067;
-    default: return FindEnum(type) != nullptr ? 10069 : IsRangeOrMultirange(type) ? 10076 : 0;
+    default:
+      if (ElementTypeOf(type) != oid::kInvalid) return 10000;
+      return FindEnum(type) != nullptr ? 10069 : IsRangeOrMultirange(type) ? 10076 : 0;
   }
 }
 

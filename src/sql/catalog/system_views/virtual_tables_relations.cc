@@ -264,6 +264,7 @@ Oid OperatorClassOf(const IndexPart& part, Oid type) {
   if (part.operator_class == "text_pattern_ops") return 4217;
   if (part.operator_class == "varchar_pattern_ops") return 4218;
   if (part.operator_class == "bpchar_pattern_ops") return 4219;
+  if (part.operator_class == "cidr_ops") return 10009;
   if (part.operator_class == "array_ops") return 10064;
   if (part.operator_class == "jsonb_ops") return 10090;
   if (part.operator_class == "jsonb_path_ops") return 10091;
