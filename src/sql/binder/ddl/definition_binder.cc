@@ -106,10 +106,10 @@ StatusOr<std::string> DefinitionBinder::DefaultSql(const ParsedExprPtr& expr, co
   return StoredSql(bound);
 }
 
-// DEFAULT NULL is stored only where it overrides something: the default of a domain.
+// DEFAULT NULL is stored only where it overrides the default of a domain or, as in PostgreSQL, has a type modifier.
 bool DefinitionBinder::IsNoDefault(std::string_view default_sql, const ColumnDescriptor& column) {
   const TypeInfo* const type = FindType(column.type);
-  return default_sql.starts_with("NULL::") && (type == nullptr || type->kind != 'd');
+  return default_sql.starts_with("NULL::") && column.typmod < 0 && (type == nullptr || type->kind != 'd');
 }
 
 StatusOr<std::string> DefinitionBinder::CheckSql(const ParsedExpr& expr, const TableDescriptor& table) {

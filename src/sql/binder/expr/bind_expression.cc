@@ -241,6 +241,8 @@ StatusOr<ExprPtr> ExpressionBinder::Cast(const ParsedExpr& expr, const Scope& sc
     return context_.Error("42846", "cannot cast type unknown to internal", position);
   if (is_open && type.oid == oid::kTrigger)
     return context_.Error("0A000", "cannot accept a value of type trigger", arg->position);
+  constexpr Oid kAnyArray = 2277;
+  if (type.oid == kAnyArray && ElementTypeOf(arg->type.oid) != oid::kInvalid) return arg;
   if (!is_open && type.oid != oid::kAny) {
     const auto path = FindCast(context_.options().functions, arg->type.oid, type, CastContext::kExplicit);
     if (!path.ok()) return context_.At(path.status(), position);

@@ -514,6 +514,7 @@ void Settings::Changed() {
   hot_.default_isolation =
       ParseIsolation(Get("default_transaction_isolation").value_or("")).value_or(kv::IsolationLevel::kReadCommitted);
   hot_.default_deferrable = Get("default_transaction_deferrable") == "on";
+  hot_.default_isolation_name = IsolationName(Get("default_transaction_isolation").value_or(""));
   hot_.default_read_only = Get("default_transaction_read_only") == "on";
   std::string level = Get("client_min_messages").value_or("notice");
   hot_.client_min_messages = level == "error"             ? Severity::kError

@@ -132,6 +132,7 @@ class Settings {
     Duration idle_in_transaction_timeout{0};
     Duration idle_session_timeout{0};
     kv::IsolationLevel default_isolation = kv::IsolationLevel::kReadCommitted;
+    std::string_view default_isolation_name = "read committed";  // READ UNCOMMITTED keeps its name
     bool default_read_only = false;
     bool default_deferrable = false;
     Staleness staleness;

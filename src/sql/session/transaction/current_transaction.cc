@@ -24,6 +24,7 @@ void CurrentTransaction::BeginTransaction(SessionTransaction::State state) {
   const Settings::Hot& hot = session_state_.settings.hot();
   Begin({hot.default_isolation, hot.default_read_only, hot.default_deferrable},
         session_state_.eval.format.transaction_time, state);
+  isolation_name = hot.default_isolation_name;
   if (hot.transaction_timeout > Duration::zero()) {
     deadline = session_state_.runtime.clock().MonoNow() + hot.transaction_timeout;
   }
