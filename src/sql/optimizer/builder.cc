@@ -472,6 +472,7 @@ StatusOr<Built> Builder::BuildWith(const Path& path, double demand) {
 }
 
 StatusOr<Built> Builder::BuildCommonScan(const Relation& r) {
+  ++common_scans_;
   auto node = std::make_unique<PhysicalCommonScan>();
   Built built;
   node->common = r.commons[0];

@@ -109,6 +109,7 @@ class Builder {
   double evaluations_ = 1;  // of its expressions, in all runs
   std::vector<Scope> scopes_;
   uint32_t volatile_parts_ = 0;
+  uint32_t common_scans_ = 0;
   // Subqueries that read no outer columns, by whether only some of their rows are looked at: such a one runs once,
   // however often its expression stands in the plan. The pointers keep the keys from being used again.
   struct SharedSubplan {

@@ -128,6 +128,7 @@ struct PhysicalHashJoin : PhysicalNode {
   std::vector<const Function*> equals;
   ExprPtr residual;                 // over left slots then right slots; null: none
   bool repeatable_right = false;    // run again, the right side gives the same rows
+  bool right_reads_common = false;  // except in a recursive step, where a common table may have new rows
   // Merge join: there is one key, by which both inputs ascend with NULLs last. Not for kRight and kFull.
   bool merges = false;
   bool keeps_order = true;  // that of the left side, even if the join spills

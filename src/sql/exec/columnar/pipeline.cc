@@ -127,7 +127,8 @@ class PipelineStream final : public Stream {
   }
 
   StatusOr<StreamPtr> Prepare(Stage& stage, const ColumnMask& needed, Step& step) {
-    if (stage.right && (!stage.join->repeatable_right || state_.recursions > 0)) stage.step.table.reset();
+    if (stage.right && (!stage.join->repeatable_right || (state_.recursions > 0 && stage.join->right_reads_common)))
+      stage.step.table.reset();
     step = stage.step;
     const ColumnMask right = FindReads(stage, needed, step);
     for (const ExprPtr& e : stage.exprs) {

@@ -36,7 +36,7 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
 
   Status Open(ExecState& state) override {
     if (!budget_) budget_.emplace(state.env.memory, state.env.workspace);
-    if (!built_ || spilled_ || !node_.repeatable_right || state.recursions > 0 ||
+    if (!built_ || spilled_ || !node_.repeatable_right || (state.recursions > 0 && node_.right_reads_common) ||
         std::exchange(forgets_right_, false)) {
       if (budget_->bytes() > kMuchBytes) cells_ = std::vector<Datum>();  // its room too
       budget_->Release();
