@@ -70,6 +70,12 @@ def main():
         except psycopg.errors.UniqueViolation as error:
             assert error.diag.constraint_name == "with_psycopg_pkey"
     assert connection.execute("SELECT count(*) FROM with_psycopg").fetchone() == (1,)
+    with connection.transaction(), connection.cursor("named") as cursor:
+        cursor.execute("SELECT g, %s || g FROM generate_series(1, 9) g WHERE g > %s", ("row ", 7))
+        assert (cursor.fetchone(), cursor.fetchall()) == ((8, "row 8"), [(9, "row 9")])
+    connection.execute("CREATE TEMP TABLE chosen AS SELECT id FROM with_psycopg WHERE id::text = %s", ("1",))
+    connection.execute("SELECT id + %s AS id INTO TEMP shifted FROM chosen", (4,))
+    assert connection.execute("TABLE shifted").fetchall() == [(5,)]
     own_types(connection)
     connection.close()
 
