@@ -23,6 +23,7 @@
 #include "sql/catalog/deparse/definition_forms.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/writers/access_writer.h"
+#include "sql/catalog/writers/dependency_locks.h"
 #include "sql/catalog/writers/schema_locks.h"
 
 namespace orrery::sql {
@@ -68,6 +69,8 @@ Status TypeDdl::Execute(const DdlContext& ddl, const TypeCommand& command) {
 }
 
 Status TypeDdl::Run() {
+  RETURN_IF_ERROR(DependencyLocks(ddl_).HoldRelations(command_.made.default_sql.value_or("")));
+  for (const DomainCheck& check : command_.made.checks) RETURN_IF_ERROR(DependencyLocks(ddl_).HoldRelations(check.sql));
   RETURN_IF_ERROR(std::visit([&](const auto& action) { return Apply(action); }, command_.statement->action));
   if (!changes_) return OkStatus();
   for (TypeDescriptor& type : types_) DefinitionForms(ddl_).Fit(type);

@@ -18,6 +18,7 @@
 #include "sql/catalog/txn/descriptor_lookup.h"
 #include "sql/catalog/txn/schema_lookup.h"
 #include "sql/catalog/writers/access_writer.h"
+#include "sql/catalog/writers/dependency_locks.h"
 #include "sql/catalog/writers/routine_writer.h"
 #include "sql/catalog/writers/schema_locks.h"
 
@@ -286,6 +287,9 @@ Status RunRoutineCommand(const DdlContext& ddl, const RoutineCommand& command) {
   if (kind == RoutineKind::kTrigger) return RunTriggerCommand(ddl, command);
   for (const std::string& message : command.missing) ddl.NoteSkipped("00000", message);
   if (drop != nullptr && command.targets.empty()) return OkStatus();
+  for (const std::string& sql : command.made.statements) RETURN_IF_ERROR(DependencyLocks(ddl).HoldRelations(sql));
+  for (const RoutineParameter& parameter : command.made.parameters)
+    RETURN_IF_ERROR(DependencyLocks(ddl).HoldRelations(parameter.default_sql));
   ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl).FindAccessForChange());
   RoutineDdl routines(ddl, command, *access);
   return create ? routines.Create(*create) : alter ? routines.Alter(*alter) : routines.Drop(*drop);

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "orrery/kv/client/database.h"
+#include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/types/extension_types.h"
@@ -95,6 +96,15 @@ Status DependencyLocks::Hold(const TableDescriptor* before, const TableDescripto
     ASSIGN_OR_RETURN(latest, ReadAccess(known, kv::LockStrength::kNone, read));
   }
   for (const PartId part : used) RETURN_IF_ERROR(CheckStillExists(part, *known, *latest));
+  return OkStatus();
+}
+
+Status DependencyLocks::HoldRelations(std::string_view sql) const {
+  for (const DescriptorId id : RelationsNamedBy(sql)) {
+    ASSIGN_OR_RETURN(const TableUse use, ddl_.lookup.FindTableById(ddl_.context, id));
+    // DROP SEQUENCE does not wait for the sequence's users.
+    if (use.table && use.table->is_sequence()) RETURN_IF_ERROR(ddl_.lookup.LoadById(ddl_.context, id).status());
+  }
   return OkStatus();
 }
 

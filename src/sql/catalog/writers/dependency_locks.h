@@ -2,6 +2,8 @@
 // one that drops or changes that object. The second of the two waits for the first, and then sees its result.
 #pragma once
 
+#include <string_view>
+
 #include "sql/catalog/ddl/ddl_context.h"
 
 namespace orrery::sql {
@@ -12,6 +14,8 @@ class DependencyLocks {
 
   // Locks what `after` uses and `before`, which may be null, does not. Fails if one of these no longer exists.
   Status Hold(const TableDescriptor* before, const TableDescriptor& after) const;
+  // Locks the relations that a definition outside any relation names, such as the sequence in a domain's default.
+  Status HoldRelations(std::string_view sql) const;
   // To be called before searching for the object's dependents.
   Status Exclude(DescriptorId object) const;
 
