@@ -26,8 +26,13 @@ StatusOr<AccessPtr> AccessWriter::FindAccessForChange() {
   }
   AccessPtr found;
   RETURN_IF_ERROR(ddl_.scope.WaitForLocks(ddl_.context, [&](const runtime::Context& limited) -> Status {
-    ASSIGN_OR_RETURN(found, ReadAccess(nullptr, kv::LockStrength::kExclusive,
-                                       [&](kv::Batch& batch) { return ddl_.scope.txn()->Run(limited, batch); }));
+    const auto run = [&](kv::Batch& batch) {
+      Status status = ddl_.scope.txn()->Run(limited, batch);
+      // Under READ COMMITTED, the locked version may be newer than the snapshot from which the records are read.
+      if (status.ok()) ddl_.scope.txn()->BeginStatement();
+      return status;
+    };
+    ASSIGN_OR_RETURN(found, ReadAccess(nullptr, kv::LockStrength::kExclusive, run));
     return OkStatus();
   }));
   return found;
