@@ -41,8 +41,10 @@ if(TARGET dbserver AND TARGET dbctl)
   cluster_test(applications 300 applications)
   cluster_test(applications_large 300 applications --against 3
     --only mediawiki --only hibernate --only prisma --only pg-boss-10 --only django-postgres)
+  cluster_test(catalog_tools 300 applications --against 3 --only api-servers --only pgtap)
   cluster_test(vector_index 240 vector_index)
-  set_tests_properties(cluster_applications_large cluster_vector_index PROPERTIES LABELS "cluster;full")
+  set_tests_properties(cluster_applications_large cluster_catalog_tools cluster_vector_index
+    PROPERTIES LABELS "cluster;full")
   cluster_test(kill_one 420 kill_one --rounds 3)
   cluster_test(encrypted_faults 240 fault_suite --nodes 3 --faults kill,kill-all,full-disk)
   set_tests_properties(cluster_encrypted_faults PROPERTIES LABELS "cluster;full"

@@ -39,6 +39,8 @@ LARGE_PROGRAMS = {
     "mediawiki": ("bash", "with_mediawiki.sh"),
     "hibernate": ("java", "WithHibernate.java"),
     "prisma": ("node", "with_prisma.js"),
+    "api-servers": ("node", "with_api_servers.js"),
+    "pgtap": ("bash", "with_pgtap.sh"),
 }
 JARS = ("hibernate3 hibernate-commons-annotations geronimo-jpa_2.0_spec geronimo-jta-1.2-spec antlr dom4j "
         "commons-collections3 javassist slf4j-api slf4j-nop postgresql").split()
@@ -57,7 +59,8 @@ def play(server, names, output):
     """One after the other: each has the schema for itself, and leaves it empty."""
     port = str(next(iter(server.nodes.values())).port)
     # tools/dev/test.sh installs what package.json names.
-    env = {**os.environ, "NODE_PATH": f"{ROOT}/build/applications/node_modules:{ROOT}/build/prisma/node_modules",
+    modules = [f"{ROOT}/build/{folder}/node_modules" for folder in ("applications", "prisma", "api_servers")]
+    env = {**os.environ, "NODE_PATH": ":".join(modules),
            "CLASSPATH": ":".join(f"/usr/share/java/{jar}.jar" for jar in JARS)}
     for name in names:
         interpreter, program = (PROGRAMS | LARGE_PROGRAMS)[name]
