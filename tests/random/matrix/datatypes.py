@@ -34,6 +34,7 @@ USES: dict[str, list[str | Binary]] = {
     "domain": ["CREATE DOMAIN d AS {t}", "SELECT ROW({v}::d), ARRAY[{v}::d]"],
     "composite": ["CREATE TYPE c AS (x {t})", "CREATE TABLE w AS SELECT ROW({v})::c AS r", "SELECT (r).x FROM w"],
     "variable": ["DO $$DECLARE r record; BEGIN SELECT {v} AS x INTO r; PERFORM r::text; END$$"],
+    "polymorphic": ["SELECT {v}::anyelement", "SELECT {v}::anycompatiblearray", "SELECT {v}::anyrange"],
     "binary": [Binary("SELECT {v}", "SELECT $1::{t}")],
     "binary_array": [Binary("SELECT ARRAY[{v}]", "SELECT $1::{t}[]")],
     "binary_row": ["CREATE TYPE c AS (x {t})", Binary("SELECT ROW({v})", "SELECT $1::c")],

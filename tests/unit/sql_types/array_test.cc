@@ -67,6 +67,7 @@ TEST(ArrayTest, EqualArraysHashAlike) {
 TEST(ArrayTest, VectorsOfTheCatalogs) {
   const Datum vector = Parse(oid::kInt2vector, " 3  1 ");
   EXPECT_EQ(FormatText(oid::kInt2vector, vector, FormatContext()), "3 1");
+  EXPECT_EQ(FormatText(oid::kInt2vector, Parse(ArrayTypeOf(oid::kInt2), "{3,NULL}"), FormatContext()), "3 NULL");
   EXPECT_EQ(Array::Unpack(vector).dimensions[0].lower, 0);
 }
 

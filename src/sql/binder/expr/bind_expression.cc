@@ -11,6 +11,7 @@
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/stored_names.h"
 #include "orrery/sql/types/text_io.h"
@@ -241,11 +242,10 @@ StatusOr<ExprPtr> ExpressionBinder::Cast(const ParsedExpr& expr, const Scope& sc
     return context_.Error("42846", "cannot cast type unknown to internal", position);
   if (is_open && type.oid == oid::kTrigger)
     return context_.Error("0A000", "cannot accept a value of type trigger", arg->position);
-  constexpr Oid kAnyArray = 2277;
-  if (type.oid == kAnyArray && ElementTypeOf(arg->type.oid) != oid::kInvalid) return arg;
   if (!is_open && type.oid != oid::kAny) {
     const auto path = FindCast(context_.options().functions, arg->type.oid, type, CastContext::kExplicit);
     if (!path.ok()) return context_.At(path.status(), position);
+    if (IsPolymorphicType(type.oid)) return arg;  // the cast only checks the type
   }
   auto out = coercer_.Coerce(arg, type, CastContext::kExplicit);
   if (!out.ok()) return context_.At(out.status(), position);

@@ -445,6 +445,8 @@ StatusOr<ExprPtr> ExpressionBinder::Subquery(const ParsedExpr& expr, const Scope
 // In place of its columns the subquery gives whether each row compares with `left` so.
 Status ExpressionBinder::CompareInside(std::string_view name, std::span<const ExprPtr> left, int position,
                                       Output& output) {
+  if (std::ranges::any_of(left, [](const ExprPtr& field) { return HasSet(*field); }))
+    return context_.Error("42804", "row comparison operator must not return a set", position);
   std::vector<ExprPtr> right;
   for (const RelationColumn& column : output.root->columns)
     right.push_back(MakeColumn(column.id, column.type, column.name));

@@ -9,6 +9,7 @@
 
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/extensions.h"
+#include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
@@ -141,7 +142,7 @@ StatusOr<ExprPtr> FunctionResolver::FunctionStyleCast(const ParsedExpr& expr, co
     if (type != nullptr && context_.mode().notes)
       return context_.At(UnsupportedError("a function-style cast to a user-defined type in a view"), expr.position);
   }
-  if (type == nullptr || type->kind == 'c') return ExprPtr();
+  if (type == nullptr || type->kind == 'c' || IsPolymorphicType(type->oid)) return ExprPtr();
   const Type target{type->oid};
   const Oid source = value->type.oid;
   const auto takes_exactly = [&](const sql::Function* f) { return f->arguments == std::vector{source}; };

@@ -300,7 +300,7 @@ void AppendVectorText(const Datum& vector, std::string& out) {
   for (const Datum& value : Array::Unpack(vector).elements) {
     if (!first) out += ' ';
     first = false;
-    out += std::to_string(value.as_int());
+    out += value.is_null() ? "NULL" : std::to_string(value.as_int());  // any array can be cast to a vector
   }
 }
 
