@@ -70,6 +70,9 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kTrustsIndexes, "trusts-indexes"},
     {PlantedBug::kEffectsAfterCommit, "effects-after-commit"},
     {PlantedBug::kReadsBehindAnswers, "reads-behind-answers"},
+    {PlantedBug::kScriptInSteps, "script-in-steps"},
+    {PlantedBug::kRepeatsPops, "repeats-pops"},
+    {PlantedBug::kSqlLeavesKeys, "sql-leaves-keys"},
 };
 
 }  // namespace

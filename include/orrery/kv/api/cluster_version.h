@@ -43,6 +43,7 @@ enum class Feature : uint32_t {
   kPartitions = 19,           // partitioned tables, and the types and indexes that were added with them
   kMonitoring = 19,           // nodes exchange statistics and traces
   kBodyIds = 20,              // standard SQL bodies are bound by id (sql/catalog/stored_statements.h)
+  kRedisStreams = 20,         // streams, and orrery.redis(), which needs all writers of elements to lock their key
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;

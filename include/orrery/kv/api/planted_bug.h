@@ -88,6 +88,10 @@ enum class PlantedBug : uint8_t {
   kTrustsIndexes,       // T31: a sibling counts as committed because its index is, under whatever term
   kEffectsAfterCommit,  // A3: a lone voter does without log entries, and writes what they did unsynced
   kReadsBehindAnswers,  // T32: a read with a slower clock passes by a commit that is answered and not yet applied
+  // Redis commands.
+  kScriptInSteps,  // I28: each command of a script commits separately
+  kRepeatsPops,    // I28: a pop returns the element of an attempt that was rolled back
+  kSqlLeavesKeys,  // I28: orrery.redis() reads keys without locking them
 };
 
 struct PlantedBugName {
