@@ -40,6 +40,7 @@ PURPOSES = {
     "cold_tables": "The [cold tables](cold_data.md) of the current database; `bytes` is their size in the bucket.",
     "cold_rules": "The [rules of age](cold_data.md#move-partitions-by-age) of the current database.",
     "subscriptions": "The state and lag of the current database's [subscriptions](replication.md#subscriptions).",
+    "redis": "Runs a [Redis command](redis_scripts.md#commands-in-sql) in the current transaction, for any role.",
     "move_to_cold": "Starts moving a table to [object storage](cold_data.md) and returns the job number.",
     "move_to_local": "Starts bringing a cold table back and returns the job number.",
     "set_cold_rule": "Moves a table's partitions to object storage [as they age](cold_data.md#move-partitions-by-age).",

@@ -48,7 +48,7 @@ void BindContext::NoteCall(const Function& function) {
   required_.Call(function);
   if (options_.routine_uses == nullptr) return;
   if (auto& needs = options_.routine_uses->needs_version_19; needs == false) needs = IsFunctionOfVersion19(function);
-  if (function.oid < kFirstUserOid && !IsLargeObjectFunction(function)) return;
+  if (function.oid < kFirstUserOid && !IsLargeObjectFunction(function) && function.name != "redis") return;
   options_.routine_uses->calls = true;
   if (const RoutineCall* const call = function.evaluate.routine(); call != nullptr && !required_.is_called())
     options_.routine_uses->exempt.push_back(call->routine->id);

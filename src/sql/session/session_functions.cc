@@ -14,6 +14,7 @@
 #include "orrery/sql/session/replication_service.h"
 #include "orrery/sql/types/cluster_settings.h"
 #include "sql/session/other_sessions.h"
+#include "sql/session/routines/routine_host.h"
 #include "sql/session/session_audit.h"
 #include "sql/session/session_info_source.h"
 #include "sql/session/session_locks.h"
@@ -108,6 +109,7 @@ StatusOr<std::string> SessionFunctions::ChangeSetting(std::string_view name, std
 }
 
 StatusOr<std::string> SessionFunctions::Administer(std::string_view command, std::string_view arguments) {
+  if (command == "redis") return state_.routines->CallRedis(arguments);
   ASSIGN_OR_RETURN(const AccessPtr access, state_.shared.services.catalog.FindAccess(state_.context));
   const RoleDescriptor* const role = access->Find(info_.current_user());
   if (command.starts_with("ranges.") && role != nullptr && transaction_.catalog) {

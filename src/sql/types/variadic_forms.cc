@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::string_view kVariadicSymbols[] = {
     "text_format",      "text_concat",       "text_concat_ws",    "pg_num_nulls",       "pg_num_nonnulls",
-    "json_build_array", "json_build_object", "jsonb_build_array", "jsonb_build_object",
+    "json_build_array", "json_build_object", "jsonb_build_array", "jsonb_build_object", "orrery_redis",
 };
 
 Evaluator PlainEvaluator(std::string_view symbol) {
@@ -21,6 +21,7 @@ Evaluator PlainEvaluator(std::string_view symbol) {
   RegisterStringFormatFunctions(table);
   RegisterSizeFunctions(table);
   RegisterJsonFunctions(table);
+  RegisterSessionFunctions(table);
   return table.Find(symbol)->evaluate;
 }
 

@@ -33,6 +33,7 @@ class Registry;
 namespace orrery::sql {
 
 class QueryEngine;
+class RedisCall;
 class ReplicationService;
 class StatementStatistics;
 
@@ -107,6 +108,8 @@ struct SqlServices {
   QueryEngine* query_engine = nullptr;
   // Null: there are no slots or subscriptions.
   ReplicationService* replication = nullptr;
+  // Runs orrery.redis(), and returns the reply as JSON. May be empty.
+  std::function<StatusOr<std::string>(const runtime::Context&, RedisCall&)> redis = {};
 };
 
 struct SessionLimits {

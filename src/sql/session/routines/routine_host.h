@@ -17,6 +17,8 @@ class RoutineHost : public RoutineCaller {
   // DO or CALL. Sends the row of OUT parameters and the command tag.
   virtual Status RunStatement(CompiledStatementPtr compiled, std::span<const Datum> parameters, Commit commit,
                               ResultSink& sink) = 0;
+  // See RedisCalls::Call.
+  virtual StatusOr<std::string> CallRedis(std::string_view words) = 0;
   // The catalog shows other tables from now on.
   virtual void InvalidatePlans() = 0;
   // Evaluates the WHEN condition.

@@ -20,6 +20,7 @@
 #include "sql/session/routines/builtin_triggers.h"
 #include "sql/session/routines/large_object_calls.h"
 #include "sql/session/routines/pl_interpreter.h"
+#include "sql/session/routines/redis_calls.h"
 #include "sql/session/routines/statement_hooks.h"
 #include "sql/session/runner/privilege_checker.h"
 
@@ -78,6 +79,10 @@ class RoutineRunner final : public RoutineHost {
 
   StatusOr<Datum> CallLargeObject(LargeObjectCall call, std::span<const Datum> args) override {
     return AsRoutine([&] { return large_objects_.Call(call, args); });
+  }
+
+  StatusOr<std::string> CallRedis(std::string_view words) override {
+    return AsRoutine([&] { return redis_.Call(words); });
   }
 
   Status RunStatement(CompiledStatementPtr compiled, std::span<const Datum> parameters, Commit commit,
@@ -446,6 +451,7 @@ class RoutineRunner final : public RoutineHost {
   RoutineSql sql_;
   PlValues values_{sql_};
   LargeObjectCalls large_objects_{sql_};
+  RedisCalls redis_{sql_};
   MemoryAccount memory_;                        // of all variables
   std::shared_ptr<const RoutineSet> routines_;  // for which the entries were compiled
   absl::flat_hash_map<const void*, EntryPtr> entries_;

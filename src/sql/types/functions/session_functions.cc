@@ -11,6 +11,7 @@
 #include "orrery/sql/types/json_text.h"
 #include "orrery/sql/types/quoted_identifiers.h"
 #include "orrery/sql/types/relation_names.h"
+#include "orrery/sql/types/routine_caller.h"
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/builtins/builtin_tables.h"
@@ -199,6 +200,28 @@ Status Administer(EvalContext& c, Args a, Datum* out) {
   return OkStatus();
 }
 
+// orrery.redis(). The words are passed as the bytes of a bytea[].
+Status CallRedis(EvalContext& c, Args a, Datum* out) {
+  if (c.volatile_source == nullptr || c.routines == nullptr)
+    return {Code::kFailedPrecondition, kNoRoutineCaller, "orrery.redis() cannot be called here"};
+  if (a.empty() || std::ranges::any_of(a, &Datum::is_null))
+    return {Code::kInvalidArgument, "22004", "the arguments of orrery.redis() must not be null"};
+  std::vector<Datum> words;
+  for (size_t i = 0; i < a.size(); ++i) {
+    const Oid type = BaseTypeOf(c.argument_types[i]);
+    words.push_back(type == oid::kBytea ? a[i] : Datum::Bytes(FormatText(type, a[i], c.format)).Owned());
+  }
+  const Datum packed = Array::OfList(oid::kBytea, std::move(words)).Pack();
+  ASSIGN_OR_RETURN(const std::string reply, c.volatile_source->Administer("redis", packed.as_bytes()));
+  if (reply == "null") {
+    *out = Datum::Null();
+    return OkStatus();
+  }
+  ASSIGN_OR_RETURN(const Datum value, ParseText({oid::kJsonb}, reply, c.format));
+  *out = value.Owned();
+  return OkStatus();
+}
+
 constexpr std::string_view kRangeFunctions[] = {"ranges.split_at", "ranges.unsplit_at", "ranges.unsplit_all",
                                                 "ranges.scatter"};
 
@@ -245,6 +268,7 @@ std::span<const FunctionRow> OwnFunctionRows() {
       {15971, "move_to_local", "orrery_move_to_local", "2205", 20, 'f', 'v', false, false, 0},
       {15972, "set_cold_rule", "orrery_set_cold_rule", "2205 25 1186", 2278, 'f', 'v', false, false, 0},
       {15973, "drop_cold_rule", "orrery_drop_cold_rule", "2205", 2278, 'f', 'v', false, false, 0},
+      {15980, "redis", "orrery_redis", "2276", 3802, 'f', 'v', false, true, 0},
   };
   return kRows;
 }
@@ -350,6 +374,7 @@ void RegisterSessionFunctions(EvaluatorTable& table) {
   table.Add("orrery_create_backup", &Administer<kCreateBackup>);
   table.Add("orrery_schedule_backup", &Administer<kScheduleBackup>);
   table.Add("orrery_drop_backup_schedule", &Administer<kDropBackupSchedule>);
+  table.AddTyped("orrery_redis", &CallRedis);
   table.Add("orrery_create_change_feed", &Administer<kCreateChangeFeed>);
   table.Add("orrery_cancel_job", &Administer<kCancelJob>);
   table.Add("orrery_pause_job", &Administer<kPauseJob>);

@@ -1,0 +1,25 @@
+// RedisCall: one call of orrery.redis(), as the session hands it to the node's Redis port. Not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "orrery/sql/session/client_session.h"
+
+namespace orrery::sql {
+
+class RedisCall {
+ public:
+  virtual ~RedisCall() = default;
+  // The command and its arguments; never empty.
+  virtual std::span<const std::string_view> words() const = 0;
+  virtual std::string user() const = 0;  // current_user
+  virtual std::string database() const = 0;
+  // Runs a statement as a volatile function would: in the caller's transaction and with its privileges. Returns the
+  // number of rows returned or changed. After an error, the call must end with that error.
+  virtual StatusOr<uint64_t> Run(std::string_view text, const BindParameters& parameters, ResultSink& sink) = 0;
+};
+
+}  // namespace orrery::sql
