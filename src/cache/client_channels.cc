@@ -11,6 +11,10 @@ constexpr size_t kPatternsMax = 1000;
 
 uint64_t SubscriptionBytes(std::string_view name) { return 2 * name.size() + 256; }
 
+uint64_t DeferredBytes(const ChannelRequest& request) {
+  return sizeof request + request.name.size() + request.message.size();
+}
+
 void Confirm(Call& call, std::optional<std::string_view> name, int64_t count) {
   call.reply.Push(3);
   call.reply.Bulk(Lowercase(call.word(0)));
@@ -113,17 +117,26 @@ bool ClientChannels::AppendMessages() {
   return true;
 }
 
-int64_t ClientChannels::Publish(const runtime::Context& context, ChannelRequest request) {
+StatusOr<int64_t> ClientChannels::Publish(const runtime::Context& context, ChannelRequest request) {
+  if (connection_.is_in_sql()) return UnsupportedError("command \"publish\" in orrery.redis()");
   if (connection_.is_in_transaction()) {
     deferred_.push_back(request);
+    if (Status charged = connection_.memory().account().Charge(DeferredBytes(request)); !charged.ok()) {
+      DiscardDeferred(deferred_.size() - 1);
+      return charged;
+    }
     request = {ChannelRequest::Kind::kCountReceivers, deferred_.back().name};
   }
   return connection_.state().channels.Broadcast(context, request)[request.name];
 }
 
 void ClientChannels::PublishDeferred(const runtime::Context& context) {
-  for (const ChannelRequest& request : std::exchange(deferred_, {}))
-    connection_.state().channels.Broadcast(context, request);
+  for (const ChannelRequest& request : deferred_) connection_.state().channels.Broadcast(context, request);
+}
+
+void ClientChannels::DiscardDeferred(size_t kept_count) {
+  for (; deferred_.size() > kept_count; deferred_.pop_back())
+    connection_.memory().account().Release(DeferredBytes(deferred_.back()));
 }
 
 }  // namespace orrery::cache

@@ -30,8 +30,9 @@ class ClientChannels {
   bool AppendMessages();
 
   // Returns the number of receivers. A transaction may run again or fail, so its messages wait for PublishDeferred.
-  int64_t Publish(const runtime::Context& context, ChannelRequest request);
-  void DiscardDeferred() { deferred_.clear(); }
+  StatusOr<int64_t> Publish(const runtime::Context& context, ChannelRequest request);
+  size_t deferred_count() const { return deferred_.size(); }
+  void DiscardDeferred(size_t kept_count);
   void PublishDeferred(const runtime::Context& context);
 
  private:

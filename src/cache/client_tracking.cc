@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "cache/command_keys.h"
 #include "cache/connection.h"
 #include "cache/row_keys.h"
 
@@ -32,20 +33,21 @@ void ClientTracking::Stop() {
 // A key that cannot be followed is told at once as changed, behind the reply: the client keeps nothing of it.
 void ClientTracking::NoteKeys(const runtime::Context& context, const Command& command,
                               std::span<const std::string_view> words) {
-  if (!mode_ || mode_->is_broadcast || !command.Has(Command::kReads) || command.first_key == 0) return;
+  if (!mode_ || mode_->is_broadcast || !command.Has(Command::kReads) || command.is_script()) return;
   if (mode_->choice != Choice::kAll && next_.value_or(mode_->choice == Choice::kOptOut) == false) return;
   const RespServices& services = connection_.state().services;
-  const int last = command.last_key < 0 ? int(words.size()) + command.last_key : command.last_key;
-  for (int i = command.first_key; i <= last && i < int(words.size()); i += command.key_step) {
-    const StatusOr<Target> target = connection_.Find(context, words[size_t(i)]);
+  for (const std::string_view key : KeysOf(command, words)) {
+    const StatusOr<Target> target = connection_.Find(context, key);
     if (!target.ok()) continue;  // the request says so
     // The elements of a list or set are rows of their own, and so is a key whose table is yet to come.
     const bool has_one_row = !target->is_string() || (!target->table->is_absent && !command.ReadsElements());
-    const bool is_followed = has_one_row && target->table->is_primary && target->table->expiry.empty();
+    // A script's snapshot is older than the registration.
+    const bool is_followed =
+        !connection_.is_in_script() && has_one_row && target->table->is_primary && target->table->expiry.empty();
     const auto row = is_followed ? RowKeyOf(*target->table->table, target->parts) : std::nullopt;
-    if (row) services.tracker->Track(connection_.entry().id, *row, words[size_t(i)]);
+    if (row) services.tracker->Track(connection_.entry().id, *row, key);
     // Looked at last: a replica that goes from now on says so.
-    if (!row || !services.follows(*row)) services.tracker->Tell(connection_.entry().id, words[size_t(i)]);
+    if (!row || !services.follows(*row)) services.tracker->Tell(connection_.entry().id, key);
   }
 }
 

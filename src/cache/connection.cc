@@ -16,7 +16,7 @@ constexpr std::string_view kDefaultRole = "postgres";  // whom Redis calls "defa
 constexpr size_t kOutputBytesMax = size_t{256} << 10;  // then it is sent, before the next request
 constexpr size_t kSilentBytes = size_t{16} << 10;      // of a buffer that a silent client keeps
 constexpr size_t kDatabasesMax = 8;                    // of one connection, each with a session
-constexpr int kMakingsMax = 3;                         // of tables, for one request: the first keys, the first list
+constexpr int kCommandStartsMax = 1000;                // after missing tables, or StartAgain
 constexpr size_t kQueuedBytesMax = size_t{64} << 20;
 
 // A client that begins so is about to say who it is: it needs no session as somebody else before.
@@ -49,6 +49,17 @@ Connection::Connection(ServerState& state, std::unique_ptr<sql::pgwire::Visit> v
       directory_(state.services.catalog),
       reads_(std::make_unique<PointReads>(*this)) {
   reader_.SetKnown(false);
+}
+
+Connection::Connection(ServerState& state, sql::RedisCall& caller, SqlLink::Mode mode)
+    : state_(state),
+      entry_(std::make_shared<ClientEntry>(0, "", state.services.runtime.clock().MonoNow())),
+      memory_(state, entry_),
+      reply_(output_, &memory_.account()),
+      directory_(state.services.catalog),
+      user_(caller.user()),
+      claims_keys_(mode == SqlLink::Mode::kWrite && state.options.planted != PlantedBug::kSqlLeavesKeys) {
+  only_link_ = (links_[caller.database()] = std::make_unique<SqlLink>(caller, memory_.account())).get();
 }
 
 Connection::~Connection() { state_.clients.Remove(entry_->id); }
@@ -96,6 +107,7 @@ Status Connection::EnterAsDefault(const runtime::Context& context) {
 StatusOr<SqlLink*> Connection::LinkTo(const runtime::Context& context, const std::string& database) {
   auto found = links_.find(database);
   if (found == links_.end()) {
+    if (is_in_sql()) return UnsupportedError("orrery.redis() on a key of another database (\"" + database + "\")");
     if (links_.size() >= kDatabasesMax) return Refusal("ERR too many databases for one connection");
     auto result = sql::pgwire::LogInPlainly(
         context, state_.services.sessions, *visit_,
@@ -107,6 +119,14 @@ StatusOr<SqlLink*> Connection::LinkTo(const runtime::Context& context, const std
   if (only_link_ != nullptr && only_link_ != found->second.get())
     return Refusal("ERR the keys of one transaction must be of one database");
   return found->second.get();
+}
+
+StatusOr<SqlLink*> Connection::LinkOfKeys(const runtime::Context& context, std::span<const std::string_view> keys) {
+  if (only_link_ != nullptr) return only_link_;
+  if (!keys.empty()) {
+    if (const StatusOr<Target> first = FindAny(context, keys[0]); first.ok()) return first->link;
+  }
+  return LinkTo(context, state_.options.database);
 }
 
 void Connection::Reset() {
@@ -188,9 +208,15 @@ StatusOr<Target> Connection::Find(const runtime::Context& context, std::string_v
 
 Status Connection::InTransaction(const runtime::Context& context, SqlLink& link, SqlLink::Mode mode,
                                  const std::function<Status()>& body) {
-  SqlLink* const before = std::exchange(only_link_, &link);
-  Status status = link.InTransaction(context, mode, body);
-  only_link_ = before;
+  if (only_link_ != nullptr) return link.InTransaction(context, mode, body);
+  only_link_ = &link;
+  Status status = link.InTransaction(context, mode, [&] {
+    channels_.DiscardDeferred(0);
+    return body();
+  });
+  only_link_ = nullptr;
+  if (status.ok()) channels_.PublishDeferred(context);
+  channels_.DiscardDeferred(0);
   return status;
 }
 
@@ -221,7 +247,8 @@ Status Connection::Execute(const runtime::Context& context, std::span<const std:
 Status Connection::Run(const runtime::Context& context, std::span<const std::string_view> words,
                        const Command& command) {
   // Within a transaction it has that of its own.
-  const bool is_shared = only_link_ == nullptr && SharedWrites::Takes(command, words);
+  const bool is_shared = only_link_ == nullptr && SharedWrites::Takes(command, words) &&
+                         !(command.is_script() && tracking_.mode());  // its reads are tracked here
   const Status status = is_shared ? state_.shared_writes.Run(context, *this, command, words)
                                   : RunCommand(context, words, command, reply_);
   if (status.ok()) NoteHotKey(command, words);
@@ -231,14 +258,15 @@ Status Connection::Run(const runtime::Context& context, std::span<const std::str
 Status Connection::RunCommand(const runtime::Context& context, std::span<const std::string_view> words,
                               const Command& command, ReplyWriter& reply) {
   Call call{.context = context, .connection = *this, .reply = reply, .words = words};
-  is_writing_ = command.Has(Command::kWrites);
+  is_writing_ = command.Has(Command::kWrites) && !command.is_script();
   const size_t mark = reply.mark();
   // The reply to a change is refused only within a transaction, which undoes the change.
   const bool may_refuse = !is_writing_ || only_link_ != nullptr;
   Status status = may_refuse ? reply.IfItFits([&] { return command.run(call); }) : command.run(call);
   // Within a transaction EXEC does that.
-  for (int i = 0; IsNeedOfTables(status) && only_link_ == nullptr && i < kMakingsMax; ++i) {
-    status = MakeTables(context, *this, *wanted_);
+  for (int i = 0; !status.ok() && only_link_ == nullptr && i < kCommandStartsMax; ++i) {
+    if (IsNeedOfTables(status)) status = MakeTables(context, *this, *wanted_);
+    else if (status.sqlstate() == StartAgain().sqlstate()) status = OkStatus();
     if (!status.ok()) break;
     reply.Rewind(mark);
     status = command.run(call);

@@ -27,8 +27,6 @@
 
 namespace orrery::cache {
 
-inline constexpr std::string_view kRedisVersion = "7.0.15";  // whose answers these are
-
 // Where a key leads.
 struct Target {
   TableShapePtr table;
@@ -43,6 +41,8 @@ class PointReads;
 class Connection {
  public:
   Connection(ServerState& state, std::unique_ptr<sql::pgwire::Visit> visit);
+  // For one call of orrery.redis(): it has no client, and is within the caller's transaction.
+  Connection(ServerState& state, sql::RedisCall& caller, SqlLink::Mode mode);
   ~Connection();
 
   // An error: the client has gone.
@@ -86,12 +86,22 @@ class Connection {
   bool is_in_transaction() const { return only_link_ != nullptr; }
   const std::string& user() const { return user_; }
   int64_t WallNowUs() const;  // since 2000, as timestamptz
+  // No key expires while a script runs.
+  int64_t ExpiryNowUs() const { return script_start_us_ ? *script_start_us_ : WallNowUs(); }
+  void SetScriptStart(std::optional<int64_t> time_us) { script_start_us_ = time_us; }
+  bool is_in_script() const { return script_start_us_.has_value(); }
+  bool is_in_sql() const { return visit_ == nullptr; }
+  // The transaction may not be serializable, so each key must be locked before it is read, even if it is missing.
+  bool claims_keys() const { return claims_keys_; }
+  const sql::Access& access() const { return directory_.access(); }  // after a successful Find
   // As that role; the sessions of the former one end.
   Status Authenticate(const runtime::Context& context, std::string_view user, std::optional<std::string_view> password);
   // As the role that needs no password, if the rules have it so. NOAUTH: they do not.
   Status EnterAsDefault(const runtime::Context& context);
   bool is_known() const { return !links_.empty(); }
   StatusOr<SqlLink*> LinkTo(const runtime::Context& context, const std::string& database);
+  // The link of the open transaction, or else that of the first key, or else the default one.
+  StatusOr<SqlLink*> LinkOfKeys(const runtime::Context& context, std::span<const std::string_view> keys);
   // READONLY if the command writes and the table does not allow it.
   StatusOr<Target> Find(const runtime::Context& context, std::string_view key);
   StatusOr<TableShapePtr> FindTable(const runtime::Context& context, const std::string& database,
@@ -102,10 +112,11 @@ class Connection {
   void Want(TableShapePtr table) { wanted_ = std::move(table); }
   const TableShape& wanted() const { return *wanted_; }
   StatusOr<bool> HasSchema(const runtime::Context& context, const std::string& database, std::string_view schema);
-  // `body` in one transaction of that database, which alone can be reached meanwhile.
+  // `body` in one transaction of that database, which alone can be reached meanwhile. Its messages are published
+  // after the commit.
   Status InTransaction(const runtime::Context& context, SqlLink& link, SqlLink::Mode mode,
                        const std::function<Status()>& body);
-  std::optional<EntryInHand>& in_hand() { return in_hand_; }
+  std::optional<EntriesInHand>& in_hand() { return in_hand_; }
   void Finish() { is_finished_ = true; }
   void Reset();  // as RESET: nobody is known, no transaction, RESP2
   void CountLookup(bool found) { (found ? state_.hits : state_.misses).Add(); }
@@ -176,8 +187,10 @@ class Connection {
   bool has_spoken_ = false;
   std::map<std::string, std::unique_ptr<SqlLink>, std::less<>> links_;  // by database; empty: nobody knows who this is
   Heads heads_;
-  std::optional<EntryInHand> in_hand_;  // during a transaction
+  std::optional<EntriesInHand> in_hand_;  // during a transaction
   TableShapePtr wanted_;
+  std::optional<int64_t> script_start_us_;
+  const bool claims_keys_ = false;
   SqlLink* only_link_ = nullptr;  // during a transaction
   Transaction transaction_;
   const std::unique_ptr<PointReads> reads_;

@@ -77,16 +77,20 @@ Status NeedsTables(Call& call, const Target& target) {
 bool IsNeedOfTables(const Status& status) { return status.sqlstate() == kNeedOfTables; }
 
 Status MakeTables(const runtime::Context& context, Connection& connection, const TableShape& wanted) {
-  std::atomic<bool>& is_making = connection.state().is_making_tables;
   ASSIGN_OR_RETURN(SqlLink* const link, connection.LinkTo(context, wanted.database));
+  return MakeTables(context, connection, *link, wanted);
+}
+
+Status MakeTables(const runtime::Context& context, Connection& connection, SqlLink& link, const TableShape& wanted) {
+  std::atomic<bool>& is_making = connection.state().is_making_tables;
   Status status;
   for (int i = 0; i < kMakingsMax; ++i) {
     while (is_making.exchange(true)) RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kOthersWork));
     const auto has_tables = HasTables(context, connection, wanted);
     status = has_tables.status();
     if (has_tables.ok() && !*has_tables) {
-      const auto sql = MakingSql(context, connection, *link, wanted);
-      status = sql.ok() ? link->Say(context, *sql) : sql.status();
+      const auto sql = MakingSql(context, connection, link, wanted);
+      status = sql.ok() ? link.Say(context, *sql) : sql.status();
     }
     is_making = false;
     if (status.ok() || !HasLostRace(status)) break;

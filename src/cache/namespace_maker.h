@@ -12,5 +12,6 @@ bool IsNeedOfTables(const Status& status);
 
 // Outside of a transaction. Waits for others on this node who are at it.
 Status MakeTables(const runtime::Context& context, Connection& connection, const TableShape& wanted);
+Status MakeTables(const runtime::Context& context, Connection& connection, SqlLink& link, const TableShape& wanted);
 
 }  // namespace orrery::cache

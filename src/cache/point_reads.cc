@@ -31,18 +31,19 @@ StatusOr<const Rows*> ReadRow(Call& call, const Target& target, RowForm form) {
   return target.link->ReadRow(call.context, target.table->read_all, target.Key(), FormOf(target, form));
 }
 
-void AnswerRow(Connection& connection, const Target& target, RowForm form, const Rows& rows, int64_t row) {
+void AnswerRow(Connection& connection, ReplyWriter& reply, const Target& target, RowForm form, const Rows& rows,
+               int64_t row) {
   const bool may_end = row >= 0 && target.is_string() && rows.at(size_t(row), 1).has_value();
   if (may_end && !IsAlive(rows, size_t(row), 1, connection.WallNowUs())) row = -1;
   else if (may_end) connection.tracking().NoteEnd(target, ParseInteger(*rows.at(size_t(row), 1)).value_or(0));
   connection.CountLookup(row >= 0);
   if (row >= 0 && target.is_string() && !TypeIn(rows, size_t(row)).empty()) {
-    if (form == RowForm::kValueOrNull) connection.reply().Null();
-    else connection.reply().Error(WrongType().message());
+    if (form == RowForm::kValueOrNull) reply.Null();
+    else reply.Error(WrongType().message());
     return;
   }
-  if (form == RowForm::kHash) AppendHash(connection.reply(), rows, row);
-  else connection.reply().BulkOrNull(row < 0 ? std::nullopt : rows.at(size_t(row), 0));
+  if (form == RowForm::kHash) AppendHash(reply, rows, row);
+  else reply.BulkOrNull(row < 0 ? std::nullopt : rows.at(size_t(row), 0));
 }
 
 bool PointReads::Add(const runtime::Context& context, const Command& command, std::span<const std::string_view> words) {
@@ -89,7 +90,7 @@ bool PointReads::AnswerTogether(const runtime::Context& context) {
   const Status written = connection_.reply().IfItFits([&] {
     int64_t row = 0;
     for (size_t i = 0; i < targets_.size(); ++i)
-      AnswerRow(connection_, targets_[i], form_, **rows, (*rows)->found()[i] ? row++ : -1);
+      AnswerRow(connection_, connection_.reply(), targets_[i], form_, **rows, (*rows)->found()[i] ? row++ : -1);
     return OkStatus();
   });
   if (!written.ok()) {
@@ -131,7 +132,8 @@ bool PointReads::AnswerAlone(const runtime::Context& context, size_t i) {
   ReplyWriter& reply = connection_.reply();
   const size_t mark = reply.mark();
   const Status status = reply.IfItFits([&] {
-    if (rows.ok()) AnswerRow(connection_, targets_[i], form_, **rows, (*rows)->count() > 0 ? 0 : -1);
+    if (rows.ok())
+      AnswerRow(connection_, connection_.reply(), targets_[i], form_, **rows, (*rows)->count() > 0 ? 0 : -1);
     return rows.status();
   });
   if (status.ok()) return true;

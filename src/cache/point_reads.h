@@ -21,7 +21,8 @@ enum class RowForm : uint8_t {
 // One row, or none.
 StatusOr<const Rows*> ReadRow(Call& call, const Target& target, RowForm form);
 // The row at that place of what was read so; negative: there is none.
-void AnswerRow(Connection& connection, const Target& target, RowForm form, const Rows& rows, int64_t row);
+void AnswerRow(Connection& connection, ReplyWriter& reply, const Target& target, RowForm form, const Rows& rows,
+               int64_t row);
 
 class PointReads {
  public:

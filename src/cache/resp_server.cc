@@ -8,7 +8,9 @@
 #include "cache/key_place.h"
 #include "cache/key_watch.h"
 #include "cache/row_keys.h"
+#include "cache/sql_function.h"
 #include "orrery/base/stack_limit.h"
+#include "orrery/sql/types/version_19.h"
 
 namespace orrery::cache {
 namespace {
@@ -84,8 +86,9 @@ class RespServerImpl final : public RespServer {
       return OkStatus();
     }
     const auto row = ParseRowKey(name + ":");
-    if (!row || !row->database.empty() || !row->index.empty())
-      return InvalidArgumentError("the default namespace must be given as schema.table, not \"" + name + "\"");
+    if (!row || !row->index.empty())
+      return InvalidArgumentError("the default namespace must be given as [database.]schema.table, not \"" + name +
+                                  "\"");
     state_.namespace_schema = row->schema;
     state_.namespace_table = row->table;
     return OkStatus();
@@ -122,6 +125,12 @@ class RespServerImpl final : public RespServer {
   size_t connection_count() const override { return streams_ ? streams_->stream_count() : 0; }
 
   StatusOr<std::string> ServeChannels(std::string_view request) override { return state_.channels.Serve(request); }
+  StatusOr<std::string> ServeScripts(std::string_view request) override { return state_.scripts.Serve(request); }
+  // Older nodes change elements without locking their key, on which the caller's isolation depends.
+  StatusOr<std::string> ServeSql(const Context& context, sql::RedisCall& call) override {
+    if (!state_.is_upgraded()) return sql::AwaitsUpgrade("orrery.redis()");
+    return RunFromSql(context, state_, call);
+  }
 
   RespCounts counts() const override {
     return {.clients = state_.clients.count(), .hits = state_.hits.value(), .misses = state_.misses.value()};
@@ -179,6 +188,8 @@ class RespServerImpl final : public RespServer {
 }  // namespace
 
 StatusOr<std::unique_ptr<RespServer>> RespServer::Create(const RespServices& services, RespOptions options) {
+  if (const auto row = ParseRowKey(options.default_namespace + ":"); row && !row->database.empty())
+    options.database = row->database;
   auto server = std::make_unique<RespServerImpl>(services, std::move(options));
   RETURN_IF_ERROR(server->ReadNamespace());
   return std::unique_ptr<RespServer>(std::move(server));

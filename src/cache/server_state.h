@@ -18,6 +18,7 @@
 #include "cache/channels.h"
 #include "cache/commands.h"
 #include "cache/hot_keys.h"
+#include "cache/scripts/script_cache.h"
 #include "cache/shared_writes.h"
 #include "cache/stalled_clients.h"
 #include "orrery/cache/resp_server.h"
@@ -44,6 +45,8 @@ struct ClientEntry {
   bool is_subscriber() const { return subscriptions[0] + subscriptions[1] > 0; }
   std::atomic<bool> is_killed{false};
   std::atomic<bool> is_tracking{false};
+  enum class ScriptState : uint8_t { kNone, kRunning, kKilled };
+  std::atomic<ScriptState> script{ScriptState::kNone};
   runtime::Mutex mutex{"resp client"};
   std::string name ABSL_GUARDED_BY(mutex);
   std::string user ABSL_GUARDED_BY(mutex);
@@ -167,6 +170,7 @@ struct CommandUse {
 struct ServerState {
   ServerState(const RespServices& all, RespOptions chosen);
   CommandUse& UseOf(const Command& command) { return uses[size_t(&command - AllCommands().data())]; }
+  bool is_upgraded() const { return !services.is_upgraded || services.is_upgraded(); }
   std::string port() const { return address.substr(address.rfind(':') + 1); }
 
   const RespServices services;
@@ -180,6 +184,7 @@ struct ServerState {
   std::atomic<bool> is_making_tables{false};  // some connection
   ClientRegistry clients;
   Channels channels{services};
+  ScriptCache scripts{services};
   Broadcasts broadcasts;
   WaitingClients waiting_clients;
   CursorTable cursors;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cache/command_keys.h"
+#include "cache/commands/script_commands.h"
 #include "cache/connection.h"
 #include "cache/values/strings.h"
 
@@ -12,12 +14,12 @@ namespace {
 constexpr size_t kBytesMax = size_t{16} << 10;  // of a request that others may write
 constexpr size_t kTogetherMax = 64;
 
-Status RunTogether(const runtime::Context& context, Connection& connection, const std::string& key,
+Status RunTogether(const runtime::Context& context, Connection& connection, const RequestKeys& keys,
                    const std::function<Status()>& run_all) {
-  ASSIGN_OR_RETURN(const Target target, connection.Find(context, key));
+  ASSIGN_OR_RETURN(SqlLink* const link, connection.LinkOfKeys(context, keys));
   Call call{.context = context, .connection = connection, .reply = connection.reply(), .words = {}};
-  return connection.InTransaction(context, *target.link, SqlLink::Mode::kWrite,
-                                  [&] { return KeepInHand(call, target, run_all); });
+  return connection.InTransaction(context, *link, SqlLink::Mode::kWrite,
+                                  [&] { return KeepInHand(call, *link, keys, run_all); });
 }
 
 }  // namespace
@@ -39,8 +41,10 @@ struct SharedWrites::Request {
 };
 
 bool SharedWrites::Takes(const Command& command, std::span<const std::string_view> words) {
+  if (!command.Has(Command::kWrites) || command.name == "move" || command.name == "sort") return false;
   const bool has_one_key = command.first_key == 1 && (command.last_key == 1 || words.size() == 2);
-  if (!command.Has(Command::kWrites) || !has_one_key || command.name == "move") return false;
+  if (command.is_script() ? KeysOf(command, words).empty() : !has_one_key || command.Has(Command::kCountAt2))
+    return false;
   size_t bytes = 0;
   for (const std::string_view word : words) bytes += word.size() + sizeof(std::string);
   return bytes <= kBytesMax;
@@ -91,37 +95,46 @@ void SharedWrites::Lead(const runtime::Context& context, Connection& connection,
   }
   std::vector<std::string> replies(together.size());
   std::vector<Status> statuses(together.size());
+  RequestKeys keys;
+  for (const RequestPtr& one : together) {
+    const RequestKeys own = KeysOf(*one->command, std::vector<std::string_view>(one->words.begin(), one->words.end()));
+    keys.insert(keys.end(), own.begin(), own.end());
+  }
   const auto run_all = [&]() -> Status {
+    sql::MemoryAccount memory(sql::MemoryPool::kUnlimited, connection.memory().account());
     for (size_t i = 0; i < together.size(); ++i) {
       replies[i].clear();
-      ReplyWriter reply(replies[i]);
+      ReplyWriter reply(replies[i], &memory);
       reply.SetProtocol(together[i]->protocol);
       const std::vector<std::string_view> words(together[i]->words.begin(), together[i]->words.end());
-      statuses[i] = connection.RunCommand(context, words, *together[i]->command, reply);
+      Call call{.context = context, .connection = connection, .reply = reply, .words = words};
+      statuses[i] = RunNested(call, *together[i]->command);
       if (!statuses[i].ok() && !IsRefusal(statuses[i])) return statuses[i];
     }
     return OkStatus();
   };
   Status status;
   if (together.size() > 1) {
-    status = RunTogether(context, connection, together[0]->words[1], run_all);
+    status = RunTogether(context, connection, keys, run_all);
   }
   const bool is_unknown = status.sqlstate() == "40003";
   const bool is_done = together.size() > 1 && (status.ok() || is_unknown);
   runtime::MutexLock lock(mutex_);
   for (size_t i = 0; i < together.size(); ++i) {
     Request& written = *together[i];
-    written.turn = is_done ? Request::Turn::kDone : Request::Turn::kAlone;
+    const bool was_stopped = written.command->is_script() && statuses[i].sqlstate() == "57014";
+    written.turn = is_done || was_stopped ? Request::Turn::kDone : Request::Turn::kAlone;
     written.status = is_unknown ? status : statuses[i];
     written.reply = std::move(replies[i]);
     if (&written != &request) written.wakes.NotifyOne();
   }
-  if (is_done) PassOnLocked(key);
+  if (request.turn == Request::Turn::kDone) PassOnLocked(key);
 }
 
 Status SharedWrites::Run(const runtime::Context& context, Connection& connection, const Command& command,
                          std::span<const std::string_view> words) {
-  const std::string key = connection.user() + '\0' + char(connection.selected()) + std::string(words[1]);
+  const std::string key =
+      connection.user() + '\0' + char(connection.selected()) + std::string(KeysOf(command, words)[0]);
   RequestPtr request;
   {
     runtime::MutexLock lock(mutex_);

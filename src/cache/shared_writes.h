@@ -18,7 +18,7 @@ namespace orrery::cache {
 
 class SharedWrites {
  public:
-  // Whether the request is one for Run: it writes a single key, and is short.
+  // Whether the request is one for Run: it is short, and writes a single key or is a script, which counts by its first.
   static bool Takes(const Command& command, std::span<const std::string_view> words);
   // Outside of a transaction. Answers through connection.reply().
   Status Run(const runtime::Context& context, Connection& connection, const Command& command,

@@ -3,6 +3,9 @@
 #include <charconv>
 #include <utility>
 
+#include "cache/protocol/float_text.h"
+#include "orrery/runtime/probe.h"
+#include "orrery/runtime/runtime.h"
 #include "orrery/sql/types/json_text.h"
 #include "orrery/sql/types/json_values.h"
 #include "orrery/sql/types/oid.h"
@@ -67,6 +70,8 @@ void Rows::Append(sql::Oid type, const sql::Datum& value) {
   } else if (form_ == Form::kRaw && type == sql::oid::kTimestamptz) {
     char digits[24];
     bytes_.append(digits, std::to_chars(digits, digits + sizeof digits, value.as_int()).ptr);
+  } else if (form_ == Form::kRaw && type == sql::oid::kFloat8) {
+    bytes_ += ScoreText(value.as_float());  // whatever extra_float_digits is
   } else {
     sql::AppendText(type, value, *format_, bytes_);
   }
@@ -151,7 +156,12 @@ Status SqlLink::RunOnce(const runtime::Context& context, std::string_view text, 
 StatusOr<const Rows*> SqlLink::Run(const runtime::Context& context, std::string_view text,
                                    std::span<const Parameter> parameters, Rows::Form form) {
   rows_.Begin(form);
-  const bool is_alone = session_->transaction_status() == sql::TransactionStatus::kIdle;
+  if (caller_ != nullptr) {
+    SetParameters(parameters);
+    ASSIGN_OR_RETURN(rows_.affected_, caller_->Run(text, bind_, rows_));
+    return &rows_;
+  }
+  const bool is_alone = is_idle();
   Status status = RunOnce(context, text, parameters);
   Status synced = session_->Sync(context);
   if (!status.ok() && status.sqlstate() == "0A000") {  // the table has got other columns since
@@ -169,7 +179,7 @@ StatusOr<const Rows*> SqlLink::Run(const runtime::Context& context, std::string_
 
 StatusOr<const Rows*> SqlLink::ReadRows(const runtime::Context& context, std::string_view text,
                                         std::span<const Parameter> parameters, size_t count, Rows::Form form) {
-  if (session_->transaction_status() == sql::TransactionStatus::kIdle) {
+  if (is_idle()) {
     rows_.Begin(form);
     ASSIGN_OR_RETURN(const std::string_view name, Prepare(context, text));
     SetParameters(parameters);
@@ -190,14 +200,17 @@ Status SqlLink::Say(const runtime::Context& context, std::string_view statement)
 }
 
 Status SqlLink::InTransaction(const runtime::Context& context, Mode mode, const std::function<Status()>& body) {
-  if (session_->transaction_status() != sql::TransactionStatus::kIdle) return body();
+  if (!is_idle()) return body();
   const std::string_view begin = mode == Mode::kSnapshot ? "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"
                                                          : "BEGIN ISOLATION LEVEL SERIALIZABLE READ WRITE";
   for (int attempt = 1;; ++attempt) {
     RETURN_IF_ERROR(Say(context, begin));
     Status status = body();
+    runtime::ProbeRegistry& probes = context.runtime().probes();
+    if (status.ok() && probes.enabled() && probes.Buggify("resp: a commit is refused", 400))
+      status = Status(Code::kAborted, "40001", "could not serialize access");
     if (status.ok()) status = Say(context, "COMMIT");
-    if (session_->transaction_status() != sql::TransactionStatus::kIdle) (void)Say(context, "ROLLBACK").ok();
+    if (!is_idle()) (void)Say(context, "ROLLBACK").ok();
     if (status.ok() || !WantsAnew(status) || attempt == kAttemptsMax || context.cancelled()) return status;
   }
 }

@@ -16,6 +16,7 @@
 #include "orrery/base/status_or.h"
 #include "orrery/sql/exec/memory.h"
 #include "orrery/sql/session/client_session.h"
+#include "orrery/sql/session/redis_call.h"
 
 namespace orrery::cache {
 
@@ -93,6 +94,8 @@ class SqlLink {
   // `memory` is charged for the rows, and outlives the link.
   SqlLink(std::unique_ptr<sql::ClientSession> session, sql::MemoryAccount& memory)
       : session_(std::move(session)), rows_(memory) {}
+  // Within a call of orrery.redis(). Such a link has no session(), Say or savepoints.
+  SqlLink(sql::RedisCall& caller, sql::MemoryAccount& memory) : caller_(&caller), rows_(memory) {}
 
   // One statement, alone or in the transaction under way. The rows stay until the next one.
   StatusOr<const Rows*> Run(const runtime::Context& context, std::string_view text,
@@ -122,12 +125,14 @@ class SqlLink {
   sql::ClientSession& session() { return *session_; }
 
  private:
+  bool is_idle() const { return session_ && session_->transaction_status() == sql::TransactionStatus::kIdle; }
   StatusOr<std::string_view> Prepare(const runtime::Context& context, std::string_view text);
   Status RunOnce(const runtime::Context& context, std::string_view text, std::span<const Parameter> parameters);
   void SetParameters(std::span<const Parameter> parameters);
   void Forget(std::string_view text);
 
   const std::unique_ptr<sql::ClientSession> session_;
+  sql::RedisCall* const caller_ = nullptr;
   absl::flat_hash_map<std::string, std::string, StringHash, StringEq> names_;  // of prepared statements, by their text
   uint64_t next_name_ = 1;
   sql::BindParameters bind_;

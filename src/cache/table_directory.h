@@ -66,6 +66,8 @@ class TableDirectory {
                                std::string_view table, std::string_view index);
   // Grows when what Find has given may not be right any more.
   StatusOr<uint64_t> Version(const runtime::Context& context);
+  // The roles and privileges as of the last successful call.
+  const sql::Access& access() const { return *access_; }
   StatusOr<bool> HasSchema(const runtime::Context& context, std::string_view database, std::string_view schema);
 
  private:

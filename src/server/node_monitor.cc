@@ -94,6 +94,11 @@ void NodeImpl::ConnectServices(runtime::TaskGroup& group, sql::SqlServices& serv
       DataSources{client_->database(), *catalog_, *jobs_, log_, version_, options_.store.max_clock_offset},
       DataServicesOptions{replication, *cold_, hooks_.post, is_first_node, is_disk_short, health_});
   data_->Connect(group, services);
+  services.redis = [this](const runtime::Context& context, sql::RedisCall& call) -> StatusOr<std::string> {
+    if (!ready_) return Status(Code::kUnavailable, "57P03", "the node is starting or stopping");
+    if (!resp_) return UnsupportedError("orrery.redis() on a node without --resp-addr");
+    return resp_->ServeSql(context, call);
+  };
   services.log_statement = [this](const sql::LoggedStatement& logged) { LogStatement(log_, logged); };
   services.statements = &monitor_->statements();
   services.scans = [this](const runtime::Context& context) {

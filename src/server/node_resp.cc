@@ -3,9 +3,23 @@
 
 namespace orrery::server {
 
+namespace {
+
+cache::PlantedBug PlantedInCache(kv::PlantedBug bug) {
+  if (bug == kv::PlantedBug::kScriptInSteps) return cache::PlantedBug::kScriptInSteps;
+  if (bug == kv::PlantedBug::kRepeatsPops) return cache::PlantedBug::kRepeatsPops;
+  return bug == kv::PlantedBug::kSqlLeavesKeys ? cache::PlantedBug::kSqlLeavesKeys : cache::PlantedBug::kNone;
+}
+
+}  // namespace
+
 // Each connection has a SQL session: there cannot be more of them than of those.
 Status NodeImpl::StartResp(runtime::TaskGroup& group) {
   if (options_.resp_address.empty()) return OkStatus();
+  const auto is_upgraded = [this] { return version_.IsActive(kv::Feature::kRedisStreams); };
+  const auto log_script = [this](const std::string& role, std::string_view message) {
+    log_.Info("a script has logged a message", {{"role", role}, {"text", message}});
+  };
   ASSIGN_OR_RETURN(resp_, cache::RespServer::Create({.runtime = runtime_,
                                                      .sessions = *sessions_,
                                                      .gate = *gate_,
@@ -18,11 +32,14 @@ Status NodeImpl::StartResp(runtime::TaskGroup& group) {
                                                      .nodes = [this] { return RespNodes(); },
                                                      .is_cut_off = [this] { return IsCutOff(); },
                                                      .memory_bytes = [this] { return MemoryBytes(); },
-                                                     .peers = [this] { return OtherLiveNodes(); }},
+                                                     .peers = [this] { return OtherLiveNodes(); },
+                                                     .is_upgraded = is_upgraded,
+                                                     .log_script = log_script},
                                                     {.default_namespace = options_.resp_namespace,
                                                      .clients_max = options_.sql_connections_max,
                                                      .version = options_.version,
-                                                     .is_cluster = options_.resp_cluster}));
+                                                     .is_cluster = options_.resp_cluster,
+                                                     .planted = PlantedInCache(options_.store.planted)}));
   return resp_->Start(group, options_.resp_address).Annotate("--resp-addr");
 }
 

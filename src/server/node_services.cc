@@ -67,6 +67,10 @@ void NodeImpl::RegisterSessionHandlers() {
     if (!from) return Status(Code::kPermissionDenied, "42501", "only nodes may forward published messages");
     return ready_ && resp_ ? resp_->ServeChannels(bytes) : std::string();
   });
+  transport.Serve(cache::kScriptsMethod, [this](const Context&, NodeId from, auto bytes) -> StatusOr<std::string> {
+    if (!from) return Status(Code::kPermissionDenied, "42501", "only nodes may exchange scripts");
+    return ready_ && resp_ ? resp_->ServeScripts(bytes) : std::string();
+  });
   transport.ServeOneWay(kNotifiedMethod, [this](const Context&, NodeId, std::string_view bytes) {
     Timestamp committed;
     if (ready_ && wire::Decode(bytes, committed).ok()) sessions_->OnNotified(committed);

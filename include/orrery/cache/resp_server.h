@@ -17,18 +17,25 @@
 #include "orrery/sql/exec/memory_pool.h"
 #include "orrery/sql/pgwire/gatekeeper.h"
 #include "orrery/sql/session/client_session.h"
+#include "orrery/sql/session/redis_call.h"
 
 namespace orrery::cache {
 
 inline constexpr auto kChannelsMethod = runtime::Method(82);  // served by ServeChannels
+inline constexpr auto kScriptsMethod = runtime::Method(84);   // served by ServeScripts
+
+// A mistake that a simulated node makes on purpose (docs/design/simulation.md).
+enum class PlantedBug : uint8_t { kNone, kScriptInSteps, kRepeatsPops, kSqlLeavesKeys };
 
 struct RespOptions {
   std::string database = "postgres";  // of keys that name none
-  // "schema.table": where keys go that name no table. Empty: to redis.keys, which the first of them makes.
+  // "[database.]schema.table": where keys go that name no table; its database replaces the one above. Empty: to
+  // redis.keys, which the first of them creates.
   std::string default_namespace;
   size_t clients_max = 10'000;
   std::string version;      // of the product, for INFO
   bool is_cluster = false;  // clients are told of all nodes, as Redis Cluster tells them
+  PlantedBug planted = PlantedBug::kNone;
 };
 
 // A node that serves Redis clients.
@@ -53,6 +60,8 @@ struct RespServices {
   std::function<bool()> is_cut_off = {};                // from most of the others: they may do without this node
   std::function<uint64_t()> memory_bytes = {};          // that the node has; for INFO
   std::function<std::vector<NodeId>()> peers = {};      // other nodes that respond; they receive published messages
+  std::function<bool()> is_upgraded = {};               // kv::Feature::kRedisStreams is active; empty: it is
+  std::function<void(const std::string& role, std::string_view message)> log_script = {};  // redis.log
 };
 
 // A key that clients read often.
@@ -81,6 +90,9 @@ class RespServer {
   virtual size_t connection_count() const = 0;
   virtual RespCounts counts() const = 0;
   virtual StatusOr<std::string> ServeChannels(std::string_view request) = 0;
+  virtual StatusOr<std::string> ServeScripts(std::string_view request) = 0;
+  // Runs a call of orrery.redis(), and returns the reply as JSON.
+  virtual StatusOr<std::string> ServeSql(const runtime::Context& context, sql::RedisCall& call) = 0;
   // The hottest first. Looks their tables up, which may wait for the catalog.
   virtual std::vector<HotKey> HottestKeys(const runtime::Context& context, size_t count) = 0;
 };

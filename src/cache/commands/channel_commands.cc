@@ -13,8 +13,9 @@ Status Publish(Call& call) {
   constexpr size_t kMessageBytesMax = size_t{8} << 20;
   RETURN_IF_ERROR(CheckChannelName(call.word(1)));
   if (call.word(2).size() > kMessageBytesMax) return Refusal("ERR a message must not be longer than 8 MiB");
-  call.reply.Integer(call.connection.channels().Publish(
-      call.context, {.name = std::string(call.word(1)), .message = std::string(call.word(2))}));
+  ChannelRequest request{.name = std::string(call.word(1)), .message = std::string(call.word(2))};
+  ASSIGN_OR_RETURN(const int64_t receivers, call.connection.channels().Publish(call.context, std::move(request)));
+  call.reply.Integer(receivers);
   return OkStatus();
 }
 

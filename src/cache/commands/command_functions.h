@@ -49,6 +49,7 @@ Status CommandAll(Call& call);
 Status CommandCount(Call& call);
 Status CommandInfo(Call& call);
 Status CommandDocs(Call& call);
+Status CommandGetKeys(Call& call);
 Status SlowLogGet(Call& call);
 Status SlowLogLen(Call& call);
 Status SlowLogReset(Call& call);
@@ -108,6 +109,7 @@ Status HLen(Call& call);
 Status HExists(Call& call);
 Status HStrlen(Call& call);
 Status HScan(Call& call);
+Status HRandField(Call& call);
 Status HSet(Call& call);
 Status HMSet(Call& call);
 Status HSetNx(Call& call);
@@ -173,6 +175,7 @@ Status SDiff(Call& call);
 Status SInterStore(Call& call);
 Status SUnionStore(Call& call);
 Status SDiffStore(Call& call);
+Status SInterCard(Call& call);
 
 // sorted_set_commands.cc
 Status ZAdd(Call& call);
@@ -198,6 +201,8 @@ Status ZRemRangeByScore(Call& call);
 Status ZRemRangeByLex(Call& call);
 Status ZRank(Call& call);
 Status ZRevRank(Call& call);
+Status ZRandMember(Call& call);
+Status ZRangeStore(Call& call);
 
 // element_scan.cc
 Status SScan(Call& call);
@@ -210,6 +215,7 @@ Status BZPopMin(Call& call);
 Status BZPopMax(Call& call);
 Status BRPopLPush(Call& call);
 Status BLMove(Call& call);
+Status MultiPop(Call& call);  // LMPOP, ZMPOP, BLMPOP and BZMPOP
 
 // expiry_commands.cc
 Status Expire(Call& call);
@@ -231,5 +237,27 @@ Status PUnsubscribe(Call& call);
 Status PubSubChannels(Call& call);
 Status PubSubNumPat(Call& call);
 Status PubSubNumSub(Call& call);
+
+// bitmap_commands.cc
+Status SetBit(Call& call);
+Status GetBit(Call& call);
+Status BitCount(Call& call);
+Status BitPos(Call& call);
+Status BitOp(Call& call);
+Status BitField(Call& call);
+
+// hyper_log_log_commands.cc
+Status PfAdd(Call& call);
+Status PfCount(Call& call);
+Status PfMerge(Call& call);
+
+// sorted_set_algebra_commands.cc
+Status ZCombine(Call& call);
+
+// sort_commands.cc
+Status Sort(Call& call);
+
+// subsequence_commands.cc
+Status Lcs(Call& call);
 
 }  // namespace orrery::cache

@@ -8,6 +8,7 @@
 #include "cache/protocol/float_text.h"
 #include "cache/values/element_scan.h"
 #include "cache/values/hash_fields.h"
+#include "cache/values/random_elements.h"
 #include "cache/values/strings.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/numeric.h"
@@ -258,7 +259,18 @@ Status HGetAll(Call& call) {
     return OkStatus();
   }
   ASSIGN_OR_RETURN(const Rows* const rows, ReadRow(call, target, RowForm::kHash));
-  AnswerRow(call.connection, target, RowForm::kHash, *rows, rows->count() > 0 ? 0 : -1);
+  AnswerRow(call.connection, call.reply, target, RowForm::kHash, *rows, rows->count() > 0 ? 0 : -1);
+  return OkStatus();
+}
+
+Status HRandField(Call& call) {
+  ASSIGN_OR_RETURN(const RandomChoice choice, ReadRandomChoice(call, "withvalues"));
+  ASSIGN_OR_RETURN(const Target target, FindHash(call));
+  ASSIGN_OR_RETURN(const std::vector<Field> fields, ReadHash(call, target));
+  AnswerRandomElements(call, choice, fields.size(), [&](size_t i) {
+    call.reply.Bulk(fields[i].name);
+    if (choice.shows_values) call.reply.BulkOrNull(fields[i].value);
+  });
   return OkStatus();
 }
 

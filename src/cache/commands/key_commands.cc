@@ -10,6 +10,13 @@ namespace {
 
 // What GET answers; valid until the link's next statement.
 StatusOr<std::optional<std::string_view>> ReadValue(Call& call, const Target& target) {
+  if (IsInHand(call, target)) {
+    ASSIGN_OR_RETURN(const Entry* const entry, ReadInHand(call, target));
+    call.connection.CountLookup(entry != nullptr);
+    if (entry == nullptr) return std::optional<std::string_view>();
+    if (!entry->is_string()) return WrongType();
+    return std::optional<std::string_view>(entry->value);
+  }
   const bool is_string = target.is_string();
   ASSIGN_OR_RETURN(const Rows* const rows, ReadRow(call, target, RowForm::kValue));
   const bool is_there = rows->count() > 0 && (!is_string || IsAlive(*rows, 0, 1, call.connection.WallNowUs()));
@@ -52,6 +59,10 @@ Status CountKeys(Call& call, SqlLink::Mode mode, StatusOr<bool> (*step)(Call& ca
   int64_t count = 0;
   const auto body = [&]() -> Status {
     count = 0;
+    if (mode == SqlLink::Mode::kWrite && call.words.size() > 2) {  // a refusal must precede the first change
+      for (const std::string_view key : call.words.subspan(1))
+        RETURN_IF_ERROR(call.connection.Find(call.context, key).status());
+    }
     for (const std::string_view key : call.words.subspan(1)) {
       ASSIGN_OR_RETURN(const bool counts, step(call, key));
       count += counts;
@@ -82,7 +93,7 @@ StatusOr<bool> GetTogether(Call& call, const std::vector<Target>& targets) {
   call.reply.Array(targets.size());
   int64_t row = 0;
   for (size_t i = 0; i < targets.size(); ++i)
-    AnswerRow(call.connection, targets[i], RowForm::kValueOrNull, *rows, rows->found()[i] ? row++ : -1);
+    AnswerRow(call.connection, call.reply, targets[i], RowForm::kValueOrNull, *rows, rows->found()[i] ? row++ : -1);
   return true;
 }
 
@@ -90,8 +101,13 @@ StatusOr<bool> GetTogether(Call& call, const std::vector<Target>& targets) {
 
 Status Get(Call& call) {
   ASSIGN_OR_RETURN(const Target target, call.connection.Find(call.context, call.word(1)));
+  if (IsInHand(call, target)) {
+    ASSIGN_OR_RETURN(const auto value, ReadValue(call, target));
+    call.reply.BulkOrNull(value);
+    return OkStatus();
+  }
   ASSIGN_OR_RETURN(const Rows* const rows, ReadRow(call, target, RowForm::kValue));
-  AnswerRow(call.connection, target, RowForm::kValue, *rows, rows->count() > 0 ? 0 : -1);
+  AnswerRow(call.connection, call.reply, target, RowForm::kValue, *rows, rows->count() > 0 ? 0 : -1);
   return OkStatus();
 }
 
@@ -103,7 +119,7 @@ Status MGet(Call& call) {
   }
   const bool is_one_table =
       std::all_of(targets.begin(), targets.end(), [&](const Target& t) { return t.table == targets[0].table; });
-  if (is_one_table) {
+  if (is_one_table && !IsInHand(call, targets[0])) {
     ASSIGN_OR_RETURN(const bool is_answered, GetTogether(call, targets));
     if (is_answered) return OkStatus();
   }

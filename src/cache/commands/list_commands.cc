@@ -35,17 +35,7 @@ Status AnswerPop(Call& call, ListEnd end) {
 Status PopCount(Call& call, ListEnd end) {
   ASSIGN_OR_RETURN(const int64_t count, CountIn(call.word(2)));
   ASSIGN_OR_RETURN(const Target target, FindString(call, call.word(1)));
-  std::optional<std::vector<std::string>> values;
-  RETURN_IF_ERROR(ChangeList(call, target, IfNone::kLeave, [&](ListPlaces& places) -> Status {
-    values.emplace();
-    const ListPlaces taken = end == ListEnd::kLeft || count == 0 ? places.Cut(0, count - 1) : places.Cut(-count, -1);
-    if (count == 0) return OkStatus();
-    ASSIGN_OR_RETURN(const Rows* const rows, ReadElements(call, target, taken));
-    for (size_t i = 0; i < rows->count(); ++i) values->emplace_back(rows->at(i, 0).value_or(""));
-    if (end == ListEnd::kRight) std::reverse(values->begin(), values->end());
-    (end == ListEnd::kLeft ? places.first : places.last) += end == ListEnd::kLeft ? taken.size() : -taken.size();
-    return RemoveElements(call, target, taken);
-  }));
+  ASSIGN_OR_RETURN(const auto values, PopMany(call, target, end, count));
   if (!values) {
     call.reply.NullArray();
     return OkStatus();

@@ -75,6 +75,7 @@ std::string_view EncodingOf(const Held& held) {
   constexpr size_t kPackedBytesMax = 64;
   const bool is_packed = held.count <= kPackedFieldsMax && held.longest <= kPackedBytesMax;
   if (held.type == "list") return "quicklist";
+  if (held.type == "stream") return "stream";
   if (held.type == "set") return held.is_whole ? "intset" : "hashtable";
   if (held.type == "zset") return is_packed ? "listpack" : "skiplist";
   if (held.type == "hash") return is_packed ? "listpack" : "hashtable";

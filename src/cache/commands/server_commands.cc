@@ -1,6 +1,7 @@
 // What operators and tools ask of a Redis server. INFO: info_commands.cc.
 #include <algorithm>
 
+#include "cache/command_keys.h"
 #include "cache/commands/command_functions.h"
 #include "cache/connection.h"
 #include "cache/pattern.h"
@@ -48,6 +49,8 @@ void AppendInfo(ReplyWriter& reply, const Command& command) {
   if (command.Has(Command::kReads)) flags.push_back("readonly");
   if (command.Has(Command::kForAnybody)) flags.push_back("no_auth");
   if (command.Has(Command::kNotInMulti)) flags.push_back("no_multi");
+  if (command.Has(Command::kCountAt1) || command.Has(Command::kCountAt2) || command.name.starts_with("xread"))
+    flags.push_back("movablekeys");
   reply.Array(10);
   reply.Bulk(command.name);
   reply.Integer(command.arity);
@@ -170,6 +173,16 @@ Status CommandDocs(Call& call) {
   }
   call.reply.Map(wanted.size());
   for (const Command* const command : wanted) AppendDocs(call.reply, *command);
+  return OkStatus();
+}
+
+Status CommandGetKeys(Call& call) {
+  const auto request = call.words.subspan(2);
+  ASSIGN_OR_RETURN(const Command* const command, FindCommand(request));
+  const RequestKeys keys = KeysOf(*command, request);
+  if (keys.empty() && !command->is_script()) return Refusal("ERR The command has no key arguments");
+  call.reply.Array(keys.size());
+  for (const std::string_view key : keys) call.reply.Bulk(key);
   return OkStatus();
 }
 

@@ -1,8 +1,10 @@
 // Who speaks, in which protocol; and transactions.
 #include <algorithm>
 
+#include "cache/command_keys.h"
 #include "cache/commands/command_functions.h"
 #include "cache/connection.h"
+#include "cache/key_locks.h"
 #include "cache/namespace_maker.h"
 #include "cache/values/strings.h"
 
@@ -79,19 +81,17 @@ StatusOr<std::string> Seen(const runtime::Context& context, Connection& connecti
 }
 
 // The database whose rows the queued requests are about; nothing: they touch none.
-StatusOr<SqlLink*> LinkOf(Call& call, const std::vector<std::vector<std::string>>& requests, bool& writes) {
+StatusOr<SqlLink*> LinkOf(Call& call, const std::vector<std::vector<std::string>>& requests, bool& writes,
+                          RequestKeys& written) {
   SqlLink* link = nullptr;
   for (const auto& request : requests) {
     const std::vector<std::string_view> words(request.begin(), request.end());
     ASSIGN_OR_RETURN(const Command* const command, FindCommand(words));
     writes |= command->Has(Command::kWrites);
+    const RequestKeys keys = KeysOf(*command, words);
+    if (command->Has(Command::kWrites)) written.insert(written.end(), keys.begin(), keys.end());
     if (link != nullptr || !(command->flags & (Command::kReads | Command::kWrites))) continue;
-    if (command->first_key > 0) {
-      const auto found = call.connection.Find(call.context, words[size_t(command->first_key)]);
-      if (found.ok()) link = found->link;
-    }
-    if (link != nullptr) continue;
-    ASSIGN_OR_RETURN(link, call.connection.LinkTo(call.context, call.connection.state().options.database));
+    ASSIGN_OR_RETURN(link, call.connection.LinkOfKeys(call.context, keys));
   }
   return link;
 }
@@ -245,7 +245,8 @@ Status Exec(Call& call) {
   }
   connection.Select(selected);
   bool writes = false;
-  ASSIGN_OR_RETURN(SqlLink * link, LinkOf(call, transaction.requests, writes));
+  RequestKeys written;
+  ASSIGN_OR_RETURN(SqlLink * link, LinkOf(call, transaction.requests, writes, written));
   if (link == nullptr && !transaction.watched.empty()) {
     ASSIGN_OR_RETURN(link, connection.LinkTo(call.context, connection.state().options.database));
   }
@@ -263,7 +264,7 @@ Status Exec(Call& call) {
   const auto body = [&]() -> Status {
     call.reply.Rewind(mark);
     connection.Select(selected);
-    connection.channels().DiscardDeferred();
+    if (writes) RETURN_IF_ERROR(LockKeys(call, *link, written).status());
     for (const auto& watched : transaction.watched) {
       const auto read = [&] { return Seen(call.context, connection, watched.key); };
       ASSIGN_OR_RETURN(const std::string now, connection.InDatabase(watched.database, read));
@@ -282,9 +283,7 @@ Status Exec(Call& call) {
     status = MakeTables(call.context, connection, connection.wanted());
     if (status.ok()) status = connection.InTransaction(call.context, *link, mode, body);
   }
-  if (status.ok()) connection.channels().PublishDeferred(call.context);
-  else connection.Select(selected);
-  connection.channels().DiscardDeferred();
+  if (!status.ok()) connection.Select(selected);
   return status;
 }
 

@@ -75,4 +75,20 @@ Status SInterStore(Call& call) { return Store(call, Intersect); }
 Status SUnionStore(Call& call) { return Store(call, Unite); }
 Status SDiffStore(Call& call) { return Store(call, Subtract); }
 
+Status SInterCard(Call& call) {
+  ASSIGN_OR_RETURN(const int64_t count, IntegerIn(call.word(1), 1, "ERR numkeys should be greater than 0"));
+  if (count > std::ssize(call.words) - 2) return Refusal("ERR Number of keys can't be greater than number of args");
+  int64_t limit = 0;
+  for (size_t i = 2 + size_t(count); i < call.words.size(); i += 2) {
+    if (!call.HasValue(i, "limit")) return SyntaxError();
+    ASSIGN_OR_RETURN(limit, IntegerIn(call.word(i + 1), 0, "ERR LIMIT can't be negative"));
+  }
+  ASSIGN_OR_RETURN(const Target first, FindString(call, call.word(2)));
+  return ReadTogether(call, first, [&]() -> Status {
+    ASSIGN_OR_RETURN(const Members members, Combined(call, call.words.subspan(2, size_t(count)), Intersect));
+    call.reply.Integer(std::min(std::ssize(members), limit > 0 ? limit : INT64_MAX));
+    return OkStatus();
+  });
+}
+
 }  // namespace orrery::cache

@@ -65,7 +65,7 @@ StatusOr<AddResult> Add(Call& call, const Target& target, const AddOptions& opti
   for (const ScoredMember& member : given) names.push_back(member.member);
   RETURN_IF_ERROR(ChangeCollection(call, target, kSortedSetType, if_none, [&](Entry&) -> StatusOr<Left> {
     result = {};
-    ASSIGN_OR_RETURN(auto scores, ReadScores(call, target, names, LockOfElements(call, target)));
+    ASSIGN_OR_RETURN(auto scores, ReadScores(call, target, names));
     std::map<std::string_view, double> written;
     for (const ScoredMember& member : given) {
       const auto found = scores.find(member.member);
@@ -110,7 +110,7 @@ StatusOr<std::vector<std::optional<double>>> ScoresOf(Call& call) {
   const auto names = call.words.subspan(2);
   std::map<std::string, double, std::less<>> scores;
   if (entry) {
-    ASSIGN_OR_RETURN(scores, ReadScores(call, target, names, EntryLock::kNone));
+    ASSIGN_OR_RETURN(scores, ReadScores(call, target, names));
   }
   std::vector<std::optional<double>> out;
   for (const std::string_view name : names) {

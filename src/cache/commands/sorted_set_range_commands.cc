@@ -5,6 +5,7 @@
 
 #include "cache/commands/command_functions.h"
 #include "cache/protocol/float_text.h"
+#include "cache/values/random_elements.h"
 #include "cache/values/sorted_set.h"
 
 namespace orrery::cache {
@@ -17,6 +18,7 @@ enum class Order : uint8_t { kForward, kReverse };
 struct RangeForm {
   std::optional<By> by = {};
   std::optional<Order> order = {};
+  bool stores = false;
 };
 
 struct RangeOptions {
@@ -28,7 +30,7 @@ struct RangeOptions {
 // True: the word was an option, whose own words `i` has moved over.
 StatusOr<bool> ReadRangeOption(const Call& call, const RangeForm& form, size_t& i, RangeOptions& options,
                                std::optional<By>& by) {
-  if (call.Is(i, "withscores")) {
+  if (!form.stores && call.Is(i, "withscores")) {
     options.scores = Scores::kShown;
   } else if (call.Is(i, "limit") && i + 2 < call.words.size()) {
     const auto offset = ParseInteger(call.word(i + 1));
@@ -70,15 +72,16 @@ StatusOr<RangeOptions> ReadRangeOptions(const Call& call, const RangeForm& form)
   return options;
 }
 
+StatusOr<std::vector<ScoredMember>> ReadRangeOfKey(Call& call, const Target& target, const SortedRange& range) {
+  ASSIGN_OR_RETURN(const auto entry, ReadCollection(call, target, kSortedSetType));
+  return entry ? ReadRange(call, target, range) : std::vector<ScoredMember>();
+}
+
 Status AnswerRange(Call& call, const RangeForm& form) {
   ASSIGN_OR_RETURN(const RangeOptions options, ReadRangeOptions(call, form));
   ASSIGN_OR_RETURN(const Target target, FindString(call, call.word(1)));
   return ReadTogether(call, target, [&]() -> Status {
-    ASSIGN_OR_RETURN(const auto entry, ReadCollection(call, target, kSortedSetType));
-    std::vector<ScoredMember> members;
-    if (entry) {
-      ASSIGN_OR_RETURN(members, ReadRange(call, target, options.range));
-    }
+    ASSIGN_OR_RETURN(const std::vector<ScoredMember> members, ReadRangeOfKey(call, target, options.range));
     AnswerMembers(call.reply, members, options.scores);
     return OkStatus();
   });
@@ -118,7 +121,7 @@ Status RemoveRange(Call& call, By by) {
 // How many come before it.
 StatusOr<std::optional<int64_t>> RankOf(Call& call, const Target& target, std::string_view member, Order order) {
   const std::string_view names[] = {member};
-  ASSIGN_OR_RETURN(const auto scores, ReadScores(call, target, names, EntryLock::kNone));
+  ASSIGN_OR_RETURN(const auto scores, ReadScores(call, target, names));
   if (scores.empty()) return std::optional<int64_t>();
   const std::string score = ScoreText(scores.begin()->second);
   const std::string sign = order == Order::kForward ? "<" : ">";
@@ -158,7 +161,7 @@ Status AnswerRank(Call& call, Order order) {
       call.reply.NullArray();
       return OkStatus();
     }
-    ASSIGN_OR_RETURN(const auto scores, ReadScores(call, target, call.words.subspan(2, 1), EntryLock::kNone));
+    ASSIGN_OR_RETURN(const auto scores, ReadScores(call, target, call.words.subspan(2, 1)));
     if (scores.empty()) return InternalError("a member with a rank has no score");
     call.reply.Array(2);
     call.reply.Integer(*rank);
@@ -185,5 +188,27 @@ Status ZRemRangeByLex(Call& call) { return RemoveRange(call, By::kName); }
 
 Status ZRank(Call& call) { return AnswerRank(call, Order::kForward); }
 Status ZRevRank(Call& call) { return AnswerRank(call, Order::kReverse); }
+
+Status ZRangeStore(Call& call) {
+  const Call as_range{call.context, call.connection, call.reply, call.words.subspan(1)};
+  ASSIGN_OR_RETURN(const RangeOptions options, ReadRangeOptions(as_range, {.stores = true}));
+  ASSIGN_OR_RETURN(const Target to, FindString(call, call.word(1)));
+  return ChangeTogether(call, to, [&]() -> Status {
+    ASSIGN_OR_RETURN(const Target from, FindString(call, call.word(2)));
+    ASSIGN_OR_RETURN(std::vector<ScoredMember> members, ReadRangeOfKey(call, from, options.range));
+    return StoreScored(call, to, std::move(members));
+  });
+}
+
+Status ZRandMember(Call& call) {
+  ASSIGN_OR_RETURN(const RandomChoice choice, ReadRandomChoice(call, "withscores"));
+  ASSIGN_OR_RETURN(const Target target, FindString(call, call.word(1)));
+  ASSIGN_OR_RETURN(const std::vector<ScoredMember> members, ReadRangeOfKey(call, target, {}));
+  AnswerRandomElements(call, choice, members.size(), [&](size_t i) {
+    call.reply.Bulk(members[i].member);
+    if (choice.shows_values) call.reply.Double(members[i].score);
+  });
+  return OkStatus();
+}
 
 }  // namespace orrery::cache

@@ -114,6 +114,7 @@ Status Add(Call& call, int64_t increment) {
 StatusOr<bool> SetTogether(Call& call, const Target& first) {
   const TableShape& table = *first.table;
   if (table.is_absent) return NeedsTables(call, first);
+  if (IsInHand(call, first)) return false;
   std::map<std::string, std::string_view> values;  // the last of a key counts
   for (size_t i = 1; i < call.words.size(); i += 2) {
     ASSIGN_OR_RETURN(Target target, FindString(call, call.word(i)));
@@ -142,6 +143,8 @@ Status SetAll(Call& call, bool only_if_all_missing, bool& is_set) {
   ASSIGN_OR_RETURN(const Target first, FindString(call, call.word(1)));
   return call.connection.InTransaction(call.context, *first.link, SqlLink::Mode::kWrite, [&]() -> Status {
     is_set = false;
+    // A refusal must precede the first change.
+    for (size_t i = 1; i < call.words.size(); i += 2) RETURN_IF_ERROR(FindString(call, call.word(i)).status());
     for (size_t i = 1; only_if_all_missing && i < call.words.size(); i += 2) {
       ASSIGN_OR_RETURN(const Target target, FindString(call, call.word(i)));
       ASSIGN_OR_RETURN(const auto entry, ReadEntry(call, target, EntryLock::kForUpdate));

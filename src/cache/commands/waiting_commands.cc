@@ -93,6 +93,38 @@ Status WaitAndMove(Call& call, ListEnd from_end, ListEnd to_end) {
   });
 }
 
+struct MultiPopOptions {
+  bool is_list = false;
+  bool is_from_start = false;  // LEFT or MIN
+  int64_t count = 1;
+};
+
+StatusOr<bool> PopSeveral(Call& call, std::string_view key, const MultiPopOptions& options) {
+  ASSIGN_OR_RETURN(const Target target, FindString(call, key));
+  // Locking an expired key would write it, which wakes this client again.
+  ASSIGN_OR_RETURN(const auto there, ReadCollection(call, target, options.is_list ? kListType : kSortedSetType));
+  if (!there) return false;
+  if (options.is_list) {
+    ASSIGN_OR_RETURN(const auto values,
+                     PopMany(call, target, options.is_from_start ? ListEnd::kLeft : ListEnd::kRight, options.count));
+    if (!values) return false;
+    call.reply.Array(2);
+    call.reply.Named(key).Array(values->size());
+    for (const std::string& value : *values) call.reply.Bulk(value);
+    return true;
+  }
+  const SortedEnd end = options.is_from_start ? SortedEnd::kLeast : SortedEnd::kMost;
+  ASSIGN_OR_RETURN(const std::vector<ScoredMember> members, PopScored(call, target, end, options.count));
+  if (members.empty()) return false;
+  call.reply.Array(2);
+  call.reply.Named(key).Array(members.size());
+  for (const ScoredMember& member : members) {
+    call.reply.Array(2);
+    call.reply.Named(member.member).Double(member.score);
+  }
+  return true;
+}
+
 }  // namespace
 
 Status BLPop(Call& call) { return WaitAndPop(call, ListEnd::kLeft); }
@@ -106,6 +138,32 @@ Status BLMove(Call& call) {
   const auto to_end = ListEndIn(call, 4);
   if (!from_end || !to_end) return SyntaxError();
   return WaitAndMove(call, *from_end, *to_end);
+}
+
+Status MultiPop(Call& call) {
+  const bool waits = call.Is(0, "blmpop") || call.Is(0, "bzmpop");
+  MultiPopOptions options{.is_list = call.Is(0, "blmpop") || call.Is(0, "lmpop")};
+  const size_t first = waits ? 3 : 2;
+  ASSIGN_OR_RETURN(const int64_t count, IntegerIn(call.word(first - 1), 1, "ERR numkeys should be greater than 0"));
+  size_t i = first + size_t(count);
+  const auto end = options.is_list ? call.Choice(i, {"left", "right"}) : call.Choice(i, {"min", "max"});
+  if (!end) return SyntaxError();
+  options.is_from_start = end == 0;
+  if (call.HasValue(++i, "count")) {
+    ASSIGN_OR_RETURN(options.count, IntegerIn(call.word(i + 1), 1, "ERR count should be greater than 0"));
+    i += 2;
+  }
+  if (i < call.words.size()) return SyntaxError();
+  const auto keys = call.words.subspan(first, size_t(count));
+  ASSIGN_OR_RETURN(const Duration timeout, TimeoutIn(waits ? call.word(1) : "0"));
+  return TakeOrWait(call, keys, timeout, [&]() -> StatusOr<bool> {
+    for (const std::string_view key : keys) {
+      ASSIGN_OR_RETURN(const bool is_taken, PopSeveral(call, key, options));
+      if (is_taken) return true;
+    }
+    if (!waits) call.reply.NullArray();
+    return !waits;
+  });
 }
 
 }  // namespace orrery::cache

@@ -87,10 +87,10 @@ void ReplyWriter::Boolean(bool value) {
   out_ += value ? "#t\r\n" : "#f\r\n";
 }
 
-void ReplyWriter::Verbatim(std::string_view text) {
+void ReplyWriter::Verbatim(std::string_view text, std::string_view format) {
   if (protocol_ == Protocol::kResp2) return Bulk(text);
   AppendHead('=', int64_t(text.size()) + 4);
-  out_ += "txt:";
+  out_.append(format) += ':';
   out_ += text;
   out_ += "\r\n";
 }
@@ -100,9 +100,9 @@ void ReplyWriter::Map(size_t pairs) {
   else AppendHead('*', int64_t(pairs) * 2);
 }
 
-void ReplyWriter::WrapArray(size_t mark, size_t count) {
+void ReplyWriter::WrapArray(size_t mark, size_t count, char type) {
   char buffer[24];
-  out_.insert(mark, "*" + std::string(Digits(int64_t(count), buffer)) + "\r\n");
+  out_.insert(mark, type + std::string(Digits(int64_t(count), buffer)) + "\r\n");
 }
 
 void ReplyWriter::InsertBulk(size_t mark, std::string_view bytes) {

@@ -42,11 +42,16 @@ class ReplyWriter {
   void Integer(int64_t value) { AppendHead(':', value); }
   void Bulk(std::string_view bytes);
   void BulkOrNull(const std::optional<std::string_view>& bytes);
+  // Writes the name of a pair, whose value the caller writes next.
+  ReplyWriter& Named(std::string_view name) {
+    Bulk(name);
+    return *this;
+  }
   void Null();
   void NullArray();
   void Double(double value);
   void Boolean(bool value);
-  void Verbatim(std::string_view text);  // of the format txt
+  void Verbatim(std::string_view text, std::string_view format = "txt");  // a format has three letters
   // So many elements follow: of a map, pairs.
   void Array(size_t count) { AppendHead('*', int64_t(count)); }
   void Map(size_t pairs);
@@ -62,7 +67,7 @@ class ReplyWriter {
     if (Reserve(replies.size())) out_ += replies;
   }
   // What was written since the mark becomes the elements of an array: for those whose number shows last.
-  void WrapArray(size_t mark, size_t count);
+  void WrapArray(size_t mark, size_t count, char type = '*');
   void InsertBulk(size_t mark, std::string_view bytes);
 
  private:

@@ -20,27 +20,30 @@ StatusOr<std::optional<Entry>> ReadCollection(Call& call, const Target& target, 
 
 Status ChangeCollection(Call& call, const Target& target, std::string_view type, IfNone if_none,
                         const CollectionChange& change) {
-  const EntryLock lock = type == kListType ? EntryLock::kForUpdate : EntryLock::kNone;
-  return ChangeEntry(call, target, lock, [&](std::optional<Entry>& entry) -> StatusOr<Changed> {
+  bool has_run = false;
+  return ChangeEntry(call, target, EntryLock::kForUpdate, [&](std::optional<Entry>& entry) -> StatusOr<Changed> {
     if (entry && entry->type != type) return WrongType();
     const bool is_new = !entry;
-    if (is_new && if_none == IfNone::kLeave) return Changed::kNo;
+    if (is_new && if_none == IfNone::kLeave) {
+      // The caller still has the results of an attempt that was rolled back, such as a popped element.
+      if (has_run && call.connection.state().options.planted != PlantedBug::kRepeatsPops) return StartAgain();
+      return Changed::kNo;
+    }
+    has_run = true;
     if (is_new && !target.table->has_types) return NeedsTables(call, target);
     if (is_new) entry = Entry{.value = {}, .expires_us = {}, .type = std::string(type)};
     const std::string before = entry->value;
     ASSIGN_OR_RETURN(const Left left, change(*entry));
     if (left == Left::kNothing) entry.reset();
-    const bool writes = is_new ? entry.has_value() : !entry || entry->value != before;
+    const bool writes = is_new ? entry.has_value() : !entry || entry->value != before || IsInHand(call, target);
     return writes ? Changed::kElements : Changed::kNo;
   });
 }
 
-std::string ReadingSql(const Target& target, std::string_view columns, size_t count, EntryLock lock) {
+std::string ReadingSql(const Target& target, std::string_view columns, size_t count) {
   const std::string condition = " WHERE key = $1 AND position = 0 AND member = " +
                                 (count == 1 ? "$2" : "ANY ($2::" + target.table->value_type + "[])");
-  const std::string read(columns);
-  return lock == EntryLock::kNone ? "SELECT " + read + " FROM {}" + condition
-                                  : "UPDATE {} AS t SET value = t.value" + condition + " RETURNING " + read;
+  return "SELECT " + std::string(columns) + " FROM {}" + condition;
 }
 
 StatusOr<const Rows*> RunOnItems(Call& call, const Target& target, std::string_view text,
@@ -58,6 +61,14 @@ Status ReadTogether(Call& call, const Target& target, const std::function<Status
   return call.connection.InTransaction(call.context, *target.link, SqlLink::Mode::kSnapshot, [&]() -> Status {
     call.reply.Rewind(mark);
     return body();
+  });
+}
+
+Status ChangeTogether(Call& call, const Target& target, const std::function<Status()>& body) {
+  const size_t mark = call.reply.mark();
+  return call.connection.InTransaction(call.context, *target.link, SqlLink::Mode::kWrite, [&] {
+    call.reply.Rewind(mark);
+    return call.reply.IfItFits(body);
   });
 }
 

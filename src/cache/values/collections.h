@@ -18,6 +18,7 @@ inline constexpr std::string_view kListType = "list";
 inline constexpr std::string_view kSetType = "set";
 inline constexpr std::string_view kSortedSetType = "zset";
 inline constexpr std::string_view kHashType = "hash";
+inline constexpr std::string_view kStreamType = "stream";
 
 // Nothing: there is no such key. WRONGTYPE: it is something else.
 StatusOr<std::optional<Entry>> ReadCollection(Call& call, const Target& target, std::string_view type,
@@ -27,19 +28,13 @@ enum class IfNone : uint8_t { kCreate, kLeave };
 enum class Left : uint8_t { kNothing, kSomething };  // of the elements
 // Changes the elements in one transaction, in which `change` runs, perhaps several times. It may change entry.value,
 // too, and tells whether elements are left: without any there is no key. kLeave: where there is none, nothing happens.
-// Lists are locked: their ends are where everybody wants to be. The others are not, so that members are written beside
-// each other; who adds one while the last is removed begins anew.
+// Invariant: a transaction that changes elements also writes their key's row, whose lock therefore covers them all.
 using CollectionChange = std::function<StatusOr<Left>(Entry& entry)>;
 Status ChangeCollection(Call& call, const Target& target, std::string_view type, IfNone if_none,
                         const CollectionChange& change);
 
-// For elements that are read to be changed. Who has the key in hand meets clients of other nodes alone: that is seldom
-// enough to leave it to serializability.
-inline EntryLock LockOfElements(const Call& call, const Target& target) {
-  return IsInHand(call, target) ? EntryLock::kNone : EntryLock::kForUpdate;
-}
 // Reads so many members or fields, which are $2: one, or an array.
-std::string ReadingSql(const Target& target, std::string_view columns, size_t count, EntryLock lock);
+std::string ReadingSql(const Target& target, std::string_view columns, size_t count);
 // A statement about the table of elements: {} stands for its name. The key is $1, the others follow. Values come as
 // they are.
 StatusOr<const Rows*> RunOnItems(Call& call, const Target& target, std::string_view text,
@@ -47,6 +42,8 @@ StatusOr<const Rows*> RunOnItems(Call& call, const Target& target, std::string_v
 // `body` reads several times and answers, all of it from one moment.
 Status ReadTogether(Call& call, const Target& target, const std::function<Status()>& body);
 
+// The same in a transaction that writes. It is rolled back if there is no memory for the reply.
+Status ChangeTogether(Call& call, const Target& target, const std::function<Status()>& body);
 StatusOr<Left> WhatIsLeft(Call& call, const Target& target);
 // SCARD and the like.
 Status AnswerCount(Call& call, std::string_view type);

@@ -2,8 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
+#include <utility>
+
+#include "cache/table_directory.h"
 
 namespace orrery::cache {
 
@@ -20,12 +24,19 @@ struct FoundEntry {
   std::string type;  // of the row, also if its time has come
 };
 
-// The row of a key that several commands of one transaction write: it is read once, and written once behind them.
-struct EntryInHand {
-  std::string table;  // TableShape::from
-  std::string key;
-  std::optional<FoundEntry> found;  // nothing: it has not been read yet
-  bool is_changed = false;
+class SqlLink;
+
+// The rows of the keys that the commands of one transaction use: each is read once, and written once after them.
+struct EntriesInHand {
+  struct Row {
+    TableShapePtr table;
+    FoundEntry found;
+    bool is_changed = false;
+  };
+  SqlLink* link = nullptr;
+  bool has_locks = false;                                        // LockKeys has locked those that were declared
+  std::map<std::pair<std::string, std::string>, Row> rows = {};  // by key and TableShape::from
+  size_t bytes = 0;                                              // at least those of the rows
 };
 
 }  // namespace orrery::cache

@@ -5,12 +5,11 @@
 namespace orrery::cache {
 namespace {
 
-StatusOr<std::vector<Field>> Look(Call& call, const Target& target, std::span<const std::string_view> names,
-                                  EntryLock lock) {
+StatusOr<std::vector<Field>> Look(Call& call, const Target& target, std::span<const std::string_view> names) {
   const std::string array = names.size() == 1 ? "" : ArrayOfValues(target, names);
   const Parameter parameters[] = {{names.size() == 1 ? names[0] : std::string_view(array), true}};
   ASSIGN_OR_RETURN(const Rows* const rows,
-                   RunOnItems(call, target, ReadingSql(target, "member, value", names.size(), lock), parameters));
+                   RunOnItems(call, target, ReadingSql(target, "member, value", names.size()), parameters));
   std::map<std::string_view, std::string_view> there;
   for (size_t i = 0; i < rows->count(); ++i) there.emplace(rows->at(i, 0).value_or(""), rows->at(i, 1).value_or(""));
   std::vector<Field> fields;
@@ -67,7 +66,7 @@ StatusOr<std::vector<Field>> ReadFieldsOf(Call& call, const Target& target) {
 
 StatusOr<std::vector<Field>> ReadFieldsOf(Call& call, const Target& target, std::span<const std::string_view> names) {
   ASSIGN_OR_RETURN(const auto entry, ReadCollection(call, target, kHashType));
-  if (entry) return Look(call, target, names, EntryLock::kNone);
+  if (entry) return Look(call, target, names);
   std::vector<Field> fields;
   for (const std::string_view name : names) fields.push_back({std::string(name), {}});
   return fields;
@@ -75,9 +74,8 @@ StatusOr<std::vector<Field>> ReadFieldsOf(Call& call, const Target& target, std:
 
 Status ChangeFieldsOf(Call& call, const Target& target, std::span<const std::string_view> names, IfNone if_none,
                       const FieldsChange& change) {
-  const EntryLock lock = LockOfElements(call, target);
   return ChangeCollection(call, target, kHashType, if_none, [&](Entry&) -> StatusOr<Left> {
-    ASSIGN_OR_RETURN(const std::vector<Field> before, Look(call, target, names, lock));
+    ASSIGN_OR_RETURN(const std::vector<Field> before, Look(call, target, names));
     std::vector<Field> fields = before;
     ASSIGN_OR_RETURN(const bool writes, change(fields));
     std::vector<const Field*> written;

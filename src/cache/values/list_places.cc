@@ -111,6 +111,22 @@ StatusOr<std::optional<std::string>> Pop(Call& call, const Target& target, ListP
   return std::optional<std::string>();
 }
 
+StatusOr<std::optional<std::vector<std::string>>> PopMany(Call& call, const Target& target, ListEnd end,
+                                                          int64_t count) {
+  std::optional<std::vector<std::string>> values;
+  RETURN_IF_ERROR(ChangeList(call, target, IfNone::kLeave, [&](ListPlaces& places) -> Status {
+    values.emplace();
+    const ListPlaces taken = end == ListEnd::kLeft || count == 0 ? places.Cut(0, count - 1) : places.Cut(-count, -1);
+    if (count == 0) return OkStatus();
+    ASSIGN_OR_RETURN(const Rows* const rows, ReadElements(call, target, taken));
+    for (size_t i = 0; i < rows->count(); ++i) values->emplace_back(rows->at(i, 0).value_or(""));
+    if (end == ListEnd::kRight) std::reverse(values->begin(), values->end());
+    (end == ListEnd::kLeft ? places.first : places.last) += end == ListEnd::kLeft ? taken.size() : -taken.size();
+    return RemoveElements(call, target, taken);
+  }));
+  return values;
+}
+
 StatusOr<std::optional<std::string>> MoveElement(Call& call, const Target& from, ListEnd from_end, const Target& to,
                                                  ListEnd to_end) {
   std::optional<std::string> value;

@@ -42,6 +42,8 @@ Status Push(Call& call, const Target& target, ListPlaces& places, ListEnd end,
 // Nothing: the list is empty.
 StatusOr<std::optional<std::string>> Pop(Call& call, const Target& target, ListPlaces& places, ListEnd end);
 
+// The outermost first. Nothing: there is no such key.
+StatusOr<std::optional<std::vector<std::string>>> PopMany(Call& call, const Target& target, ListEnd end, int64_t count);
 // In one step. Nothing: there is none to be moved.
 StatusOr<std::optional<std::string>> MoveElement(Call& call, const Target& from, ListEnd from_end, const Target& to,
                                                  ListEnd to_end);

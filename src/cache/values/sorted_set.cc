@@ -77,12 +77,11 @@ StatusOr<int64_t> CountAll(Call& call, const Target& target) { return CountRange
 }  // namespace
 
 StatusOr<std::map<std::string, double, std::less<>>> ReadScores(Call& call, const Target& target,
-                                                                std::span<const std::string_view> members,
-                                                                EntryLock lock) {
+                                                                std::span<const std::string_view> members) {
   const std::string array = members.size() == 1 ? "" : ArrayOfValues(target, members);
   const Parameter parameters[] = {{members.size() == 1 ? members[0] : std::string_view(array), true}};
   ASSIGN_OR_RETURN(const Rows* const rows,
-                   RunOnItems(call, target, ReadingSql(target, "member, score", members.size(), lock), parameters));
+                   RunOnItems(call, target, ReadingSql(target, "member, score", members.size()), parameters));
   std::map<std::string, double, std::less<>> scores;
   for (size_t i = 0; i < rows->count(); ++i) scores.emplace(rows->at(i, 0).value_or(""), ScoreAt(*rows, i, 1));
   return scores;
@@ -111,6 +110,17 @@ Status WriteScores(Call& call, const Target& target, std::span<const ScoredMembe
                         target.table->value_type + "[], $3::float8[]) AS t (m, s)" + std::string(kReplace),
                     parameters)
       .status();
+}
+
+Status StoreScored(Call& call, const Target& target, std::vector<ScoredMember> members) {
+  RETURN_IF_ERROR(RemoveEntry(call, target).status());
+  call.reply.Integer(std::ssize(members));
+  if (members.empty()) return OkStatus();
+  for (ScoredMember& member : members) member.score += 0.0;  // -0 becomes 0
+  return ChangeCollection(call, target, kSortedSetType, IfNone::kCreate, [&](Entry&) -> StatusOr<Left> {
+    RETURN_IF_ERROR(WriteScores(call, target, members));
+    return Left::kSomething;
+  });
 }
 
 Status ReadBorders(SortedRange& range, std::string_view from, std::string_view to) {

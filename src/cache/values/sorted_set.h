@@ -17,11 +17,13 @@ struct ScoredMember {
   double score = 0;
 };
 
-// Those that are there, locked if they are to be changed.
+// Those that are there.
 StatusOr<std::map<std::string, double, std::less<>>> ReadScores(Call& call, const Target& target,
-                                                                std::span<const std::string_view> members,
-                                                                EntryLock lock);
+                                                                std::span<const std::string_view> members);
 Status WriteScores(Call& call, const Target& target, std::span<const ScoredMember> members);
+
+// Within a transaction: replaces whatever the key has, and replies with the number of members.
+Status StoreScored(Call& call, const Target& target, std::vector<ScoredMember> members);
 
 // A stretch of a sorted set.
 struct SortedRange {

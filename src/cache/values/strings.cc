@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "cache/key_locks.h"
 #include "cache/namespace_maker.h"
 
 namespace orrery::cache {
@@ -15,10 +16,13 @@ constexpr int64_t kMaxUnixMs = 9'224'318'015'999'999;  // the end of the year 29
 StatusOr<FoundEntry> ReadRowOf(Call& call, const Target& target, EntryLock lock) {
   const TableShape& table = *target.table;
   const Rows* rows = nullptr;
-  if (lock == EntryLock::kForUpdate && !table.is_absent) {
-    const std::string text = "UPDATE " + table.from +
-                             " AS t SET value = t.value WHERE key = $1 RETURNING value, expires_at" +
-                             (table.has_types ? ", type" : "");
+  const bool claims = call.connection.claims_keys() && table.takes_writes;
+  if ((lock == EntryLock::kForUpdate || claims) && !table.is_absent) {
+    // A missing key is claimed by inserting one that has expired.
+    std::string text = claims ? "INSERT INTO " + table.from +
+                                    " AS t VALUES ($1, '', 'epoch') ON CONFLICT (key) DO UPDATE SET value = t.value"
+                              : "UPDATE " + table.from + " AS t SET value = t.value WHERE key = $1";
+    text += table.has_types ? " RETURNING value, expires_at, type" : " RETURNING value, expires_at";
     ASSIGN_OR_RETURN(rows, target.link->Run(call.context, text, target.Key(), Rows::Form::kRaw));
   } else {
     ASSIGN_OR_RETURN(rows, target.link->ReadRow(call.context, table.read_all, target.Key(), Rows::Form::kRaw));
@@ -26,23 +30,10 @@ StatusOr<FoundEntry> ReadRowOf(Call& call, const Target& target, EntryLock lock)
   FoundEntry found;
   if (rows->count() == 0) return found;
   found.type = TypeIn(*rows, 0);
-  if (!IsAlive(*rows, 0, 1, call.connection.WallNowUs())) return found;
+  if (!IsAlive(*rows, 0, 1, call.connection.ExpiryNowUs())) return found;
   found.entry = Entry{.value = std::string(rows->at(0, 0).value_or("")), .expires_us = {}, .type = found.type};
   if (const auto expires = rows->at(0, 1)) found.entry->expires_us = ParseInteger(*expires);
   return found;
-}
-
-// One that is in hand is read for all who will want it.
-StatusOr<FoundEntry> ReadFound(Call& call, const Target& target, EntryLock lock) {
-  if (!IsInHand(call, target)) return ReadRowOf(call, target, lock);
-  std::optional<FoundEntry>& found = call.connection.in_hand()->found;
-  if (!found) {
-    ASSIGN_OR_RETURN(found, ReadRowOf(call, target, lock));
-  }
-  const bool has_ended =
-      found->entry && found->entry->expires_us && *found->entry->expires_us <= call.connection.WallNowUs();
-  if (has_ended) found->entry.reset();
-  return *found;
 }
 
 Status RemoveItems(Call& call, const Target& target) {
@@ -73,6 +64,50 @@ Status PutEntry(Call& call, const Target& target, const Entry& entry) {
 
 Status WriteRow(Call& call, const Target& target, const std::optional<Entry>& entry) {
   return entry ? PutEntry(call, target, *entry) : RemoveRow(call, target);
+}
+
+Status EmptyHand(Call& call, EntriesInHand& hand) {
+  hand.bytes = 0;
+  for (const auto& [name, row] : std::exchange(hand.rows, {})) {
+    if (row.is_changed) RETURN_IF_ERROR(WriteRow(call, {row.table, hand.link, {name.first}}, row.found.entry));
+  }
+  return OkStatus();
+}
+
+EntriesInHand::Row& PutInHand(EntriesInHand& hand, const Target& target, FoundEntry found) {
+  EntriesInHand::Row& row = hand.rows[{target.parts[0], target.table->from}];
+  hand.bytes += sizeof row + target.parts[0].size() + (found.entry ? found.entry->value.size() : 0);
+  row.table = target.table;
+  row.found = std::move(found);
+  return row;
+}
+
+StatusOr<FoundEntry*> FindInHand(Call& call, const Target& target, EntryLock lock) {
+  constexpr size_t kHandBytesMax = size_t{256} << 10;
+  EntriesInHand& hand = *call.connection.in_hand();
+  if (hand.bytes > kHandBytesMax && hand.rows.size() > 1) RETURN_IF_ERROR(EmptyHand(call, hand));
+  if (const auto known = hand.rows.find({target.parts[0], target.table->from}); known != hand.rows.end()) {
+    std::optional<Entry>& entry = known->second.found.entry;
+    if (entry && entry->expires_us && *entry->expires_us <= call.connection.ExpiryNowUs()) {
+      if (!entry->is_string() && known->second.is_changed) {  // its elements must not outlive its row
+        RETURN_IF_ERROR(RemoveItems(call, target));
+        known->second.found.type.clear();
+      }
+      entry.reset();
+    }
+    return &known->second.found;
+  }
+  ASSIGN_OR_RETURN(FoundEntry found, ReadRowOf(call, target, hand.has_locks ? EntryLock::kNone : lock));
+  EntriesInHand::Row& row = PutInHand(hand, target, std::move(found));
+  const bool is_missing = !row.found.entry && row.found.type.empty();
+  row.is_changed = is_missing && call.connection.claims_keys() && target.table->takes_writes;  // removes the claim
+  return &row.found;
+}
+
+StatusOr<FoundEntry> ReadFound(Call& call, const Target& target, EntryLock lock) {
+  if (!IsInHand(call, target)) return ReadRowOf(call, target, lock);
+  ASSIGN_OR_RETURN(const FoundEntry* const found, FindInHand(call, target, lock));
+  return *found;
 }
 
 }  // namespace
@@ -108,6 +143,12 @@ StatusOr<std::optional<Entry>> ReadString(Call& call, const Target& target, Entr
   ASSIGN_OR_RETURN(std::optional<Entry> entry, ReadEntry(call, target, lock));
   if (entry && !entry->is_string()) return WrongType();
   return entry;
+}
+
+StatusOr<std::optional<std::string>> ReadStringAt(Call& call, std::string_view key) {
+  ASSIGN_OR_RETURN(const Target target, FindString(call, key));
+  ASSIGN_OR_RETURN(std::optional<Entry> entry, ReadString(call, target, EntryLock::kNone));
+  return entry ? std::optional(std::move(entry->value)) : std::nullopt;
 }
 
 // All columns are replaced: then the row that was there is never looked at. Only where there may be a list or the like
@@ -165,7 +206,7 @@ Status ChangeEntry(Call& call, const Target& target, EntryLock lock, const Entry
     if (!found.entry && !found.type.empty()) {  // its time has come
       RETURN_IF_ERROR(RemoveItems(call, target));
       found.type.clear();
-      if (is_in_hand) call.connection.in_hand()->found->type.clear();
+      if (is_in_hand) PutInHand(*call.connection.in_hand(), target, found).is_changed = true;
     }
     ASSIGN_OR_RETURN(const Changed changed, change(found.entry));
     if (changed == Changed::kNo) return OkStatus();
@@ -174,8 +215,7 @@ Status ChangeEntry(Call& call, const Target& target, EntryLock lock, const Entry
     if (!is_in_hand) return WriteRow(call, target, found.entry);
     if (found.entry && !found.entry->is_string() && !target.table->has_types) return NeedsTables(call, target);
     found.type = found.entry ? found.entry->type : "";
-    call.connection.in_hand()->found = std::move(found);
-    call.connection.in_hand()->is_changed = true;
+    PutInHand(*call.connection.in_hand(), target, std::move(found)).is_changed = true;
     return OkStatus();
   });
 }
@@ -201,18 +241,32 @@ std::string ArrayOfText(std::span<const std::string> values) {
 }
 
 bool IsInHand(const Call& call, const Target& target) {
-  const auto& hand = call.connection.in_hand();
-  return hand && target.is_string() && hand->key == target.parts[0] && hand->table == target.table->from;
+  return call.connection.in_hand() && target.is_string() && !target.table->is_absent;
 }
 
-Status KeepInHand(Call& call, const Target& target, const std::function<Status()>& body) {
-  std::optional<EntryInHand>& hand = call.connection.in_hand();
-  if (!target.is_string()) return body();
-  hand = EntryInHand{.table = target.table->from, .key = target.parts[0], .found = {}};
-  const Status status = body();
-  const EntryInHand written = *std::exchange(hand, std::nullopt);
-  if (!status.ok() || !written.is_changed) return status;
-  return WriteRow(call, target, written.found->entry);
+StatusOr<const Entry*> ReadInHand(Call& call, const Target& target) {
+  ASSIGN_OR_RETURN(const FoundEntry* const found, FindInHand(call, target, EntryLock::kNone));
+  return found->entry ? &*found->entry : nullptr;
+}
+
+Status KeepInHand(Call& call, SqlLink& link, std::span<const std::string_view> keys,
+                  const std::function<Status()>& body) {
+  std::optional<EntriesInHand>& hand = call.connection.in_hand();
+  if (hand) return body();
+  ASSIGN_OR_RETURN(const bool has_locks, LockKeys(call, link, keys));
+  hand = EntriesInHand{.link = &link, .has_locks = has_locks};
+  Status status = body();
+  if (status.ok()) status = EmptyHand(call, *hand);
+  hand.reset();
+  return status;
+}
+
+Status WithNothingInHand(Call& call, const std::function<Status()>& body) {
+  std::optional<EntriesInHand> hand = std::exchange(call.connection.in_hand(), std::nullopt);
+  Status status = hand ? EmptyHand(call, *hand) : OkStatus();
+  if (status.ok()) status = body();
+  call.connection.in_hand() = std::move(hand);
+  return status;
 }
 
 StatusOr<int64_t> ExpiryOf(Call& call, std::string_view amount, TimeUnit unit, TimeOrigin origin) {

@@ -26,6 +26,7 @@ enum class EntryLock : uint8_t { kNone, kForUpdate };
 StatusOr<std::optional<Entry>> ReadEntry(Call& call, const Target& target, EntryLock lock);
 // WRONGTYPE if there is something else.
 StatusOr<std::optional<Entry>> ReadString(Call& call, const Target& target, EntryLock lock);
+StatusOr<std::optional<std::string>> ReadStringAt(Call& call, std::string_view key);
 // In the place of whatever is there.
 Status SetString(Call& call, const Target& target, std::string_view value, std::optional<int64_t> expires_us);
 // Whether there was something, of any type.
@@ -43,8 +44,14 @@ Status ChangeEntry(Call& call, const Target& target, EntryLock lock, const Entry
 // WRONGTYPE if there is no string.
 Status ChangeString(Call& call, const Target& target, const EntryChange& change);
 
-// Within a transaction: `body` runs commands that write that key. Its row is read once, and written once behind them.
-Status KeepInHand(Call& call, const Target& target, const std::function<Status()>& body);
+// Within a transaction of the link: locks `keys`, and runs the commands of `body` with the rows of all keys cached
+// (EntriesInHand). A nested call only runs `body`.
+Status KeepInHand(Call& call, SqlLink& link, std::span<const std::string_view> keys,
+                  const std::function<Status()>& body);
+// Writes the cached rows, and runs `body` on the tables themselves.
+Status WithNothingInHand(Call& call, const std::function<Status()>& body);
+// ReadEntry without a copy, if IsInHand. Null: there is none. Valid until another key is used.
+StatusOr<const Entry*> ReadInHand(Call& call, const Target& target);
 bool IsInHand(const Call& call, const Target& target);
 
 // An array of text as SQL writes it: {"a","b"}.
