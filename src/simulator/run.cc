@@ -54,6 +54,7 @@ class Run {
       case WorkloadKind::kFeed: return NewFeedWorkload(cluster_);
       case WorkloadKind::kPublication: return NewPublicationWorkload(cluster_);
       case WorkloadKind::kCold: return NewColdWorkload(cluster_);
+      case WorkloadKind::kRedisJobs: return NewRedisJobsWorkload(cluster_);
       case WorkloadKind::kMigration: return NewMigrationWorkload(cluster_);
       case WorkloadKind::kReports:
       case WorkloadKind::kCache:
@@ -77,7 +78,8 @@ class Run {
     cluster.stack = options.stack;
     cluster.store.planted = options.planted;
     if (faults.merges) cluster.store.cool_down = Rng(options.seed, "cool down").Between(500ms, 10s);
-    cluster.serves_redis = options.workload == WorkloadKind::kCache || options.sql.needs_redis;
+    cluster.serves_redis = options.workload == WorkloadKind::kCache || options.workload == WorkloadKind::kRedisJobs ||
+                           options.sql.needs_redis;
     cluster.print_logs = options.print_logs;
     // Delay makes offsets look larger than they are, so that clocks well within the bound may seem beyond it.
     cluster.disks_lie = faults.lying_disk;

@@ -27,6 +27,7 @@ enum class WorkloadKind : uint8_t {
   kFeed,
   kPublication,
   kCold,
+  kRedisJobs,
   kSql
 };
 

@@ -55,6 +55,7 @@ endforeach()
 
 # Nodes that have no replica of what their clients read.
 sim_test(cache 1..12 50 --workload=cache)
+sim_test(redis_jobs 1..8 100 --workload=redis-jobs)
 sim_test(cache_five_nodes 1..6 30 --nodes=5 --workload=cache)
 
 # One node, whose transactions over several ranges commit in one phase.

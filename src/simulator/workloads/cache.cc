@@ -10,6 +10,7 @@
 
 #include "orrery/base/ordered_encoding.h"
 #include "simulator/checkers/freshness.h"
+#include "simulator/redis_client.h"
 #include "simulator/sql_client.h"
 #include "simulator/workloads/workload.h"
 
@@ -18,50 +19,10 @@ namespace {
 
 constexpr uint64_t kKeys = 8;
 constexpr uint64_t kRequestsMax = 6;  // of a reader, sent together
-constexpr size_t kReadBytes = 4096;
-constexpr Duration kTimeout = 10s;
 
-using Number = std::optional<int64_t>;
+using Number = RedisClient::Number;
 
-// A Redis client that knows only what it needs: HGET of a number.
-class RedisClient {
- public:
-  RedisClient(ClientEnv& env, uint64_t node) : context_(env.context.WithTimeout(kTimeout)) {
-    auto stream = env.context.runtime().network().Connect(context_, RespAddress(NodeId(node)));
-    if (stream.ok()) stream_ = std::move(*stream);
-  }
-  static std::string HGet(uint64_t key) { return "HGET public.fresh:" + std::to_string(key) + " n\r\n"; }
-
-  bool Send(std::string_view requests) { return stream_ && stream_->Write(context_, requests).ok(); }
-  // The next answer, if it is one and no error.
-  std::optional<Number> Read(bool& is_connected) {
-    const std::optional<std::string> head = Line();
-    is_connected = head.has_value();
-    if (!head || (*head)[0] != '$') return std::nullopt;
-    if (*head == "$-1") return Number();
-    const std::optional<std::string> body = Line();
-    is_connected = body.has_value();
-    return body ? std::optional(Number(std::stoll(*body))) : std::nullopt;
-  }
-
- private:
-  std::optional<std::string> Line() {
-    for (size_t end = 0; (end = received_.find("\r\n")) == std::string::npos;) {
-      char buffer[kReadBytes];
-      const auto count = stream_->Read(context_, buffer, sizeof buffer);
-      if (!count.ok() || *count == 0) return std::nullopt;
-      received_.append(buffer, *count);
-    }
-    const size_t end = received_.find("\r\n");
-    std::string line = received_.substr(0, end);
-    received_.erase(0, end + 2);
-    return line.empty() ? std::nullopt : std::optional(std::move(line));
-  }
-
-  const runtime::Context context_;
-  std::unique_ptr<runtime::ByteStream> stream_;
-  std::string received_;
-};
+std::string ReadRequest(uint64_t key) { return "HGET public.fresh:" + std::to_string(key) + " n\r\n"; }
 
 class CacheWorkload final : public Workload {
  public:
@@ -184,7 +145,7 @@ class CacheWorkload final : public Workload {
     RedisClient client(env, node);
     std::vector<uint64_t> keys(1 + env.rng.Below(kRequestsMax));
     std::string requests;
-    for (uint64_t& key : keys) requests += RedisClient::HGet(key = env.rng.Below(kKeys));
+    for (uint64_t& key : keys) requests += ReadRequest(key = env.rng.Below(kKeys));
     const int64_t begun = cluster_.Now();
     if (!client.Send(requests)) return report_.Count("readers that reached no node");
     for (const uint64_t key : keys) {

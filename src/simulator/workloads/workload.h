@@ -43,7 +43,7 @@ enum class ClockPromise : uint8_t { kWithinBound, kBroken };
 std::unique_ptr<Workload> NewRegisterWorkload(SimCluster& cluster, ClockPromise clocks);
 std::unique_ptr<Workload> NewLoadWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewBackupWorkload(SimCluster& cluster);
-// These speak SQL: they need NodeStack::kServer. The last one Redis' protocol, too: SimClusterOptions::serves_redis.
+// These speak SQL: they need NodeStack::kServer. The last two Redis' protocol, too: SimClusterOptions::serves_redis.
 std::unique_ptr<Workload> NewSchemaWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewLedgerWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewReportsWorkload(SimCluster& cluster, ClockPromise clocks);
@@ -53,5 +53,6 @@ std::unique_ptr<Workload> NewPublicationWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewColdWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewArchiveWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewCacheWorkload(SimCluster& cluster, ClockPromise clocks);
+std::unique_ptr<Workload> NewRedisJobsWorkload(SimCluster& cluster);
 
 }  // namespace orrery::cli
