@@ -56,10 +56,25 @@ FREE_ORDER = {"smembers": 1, "sinter": 1, "sunion": 1, "sdiff": 1, "hkeys": 1, "
               "hscan": 2, "zscan": 2}
 
 
+def without_internals(answer):
+    """A reply of XINFO or XPENDING without idle times, and without the sizes of Redis's radix tree."""
+    kind, value = answer
+    if isinstance(value, dict):
+        value = [part for pair in value.items() for part in pair]
+    if not isinstance(value, list):
+        return answer
+    if [part[0] for part in value] == list("$$::"):
+        return kind, value[:2] + value[3:]
+    hidden = (b"idle", b"radix-tree-keys", b"radix-tree-nodes")
+    return kind, [without_internals(part) for i, part in enumerate(value) if value[i - 1][1] not in hidden]
+
+
 def in_order(words, answer, queued=None):
     """A strict client's answer in an order that does not depend on the server. `queued`: what an EXEC has run."""
     if queued and words[0].lower() == "exec" and isinstance(answer[1], list):
         return answer[0], [in_order(*pair) for pair in zip(queued, answer[1], strict=True)]
+    if words and words[0].lower() in ("xinfo", "xpending"):
+        return without_internals(answer)
     size = FREE_ORDER.get(words[0].lower() if words else "")
     kind, value = answer
     if size is None or not isinstance(value, list):
@@ -103,7 +118,7 @@ def request(rng, vocabulary):
     return [name if rng.random() < 0.8 else name.lower(), *words]
 
 
-def differences(ours, theirs, rng, protocol, rounds, vocabulary=STRINGS, at_once=20):
+def differences(ours, theirs, rng, protocol, rounds, vocabulary=STRINGS, at_once=20, generate=request):
     """What our server and Redis answer differently, a line each. The requests of a round come together."""
     found = []
     with resp.Client(ours, strict=True) as us, resp.Client(theirs, strict=True) as them:
@@ -115,7 +130,7 @@ def differences(ours, theirs, rng, protocol, rounds, vocabulary=STRINGS, at_once
             for line in vocabulary.setup.split("|"):
                 for client in clients:
                     client(line)
-            requests = [request(rng, vocabulary) for _ in range(at_once)] + [["DISCARD"], ["UNWATCH"]]
+            requests = [generate(rng, vocabulary) for _ in range(at_once)] + [["DISCARD"], ["UNWATCH"]]
             for client in clients:
                 client.send(b"".join(resp.encode(words) for words in requests))
             queued = []
