@@ -19,7 +19,6 @@ ENDLESS = [
     "return ('a'):rep(100):find(('a*'):rep(50) .. 'b')",
     "local s, t = ('a'):rep(1e7), {} for i = 1, 1e6 do t[i] = s end table.sort(t)",
     "while true do redis.pcall('incr', KEYS[1]) end",
-    "while true do table.insert({}, -2^31, 1) end",
 ]
 REFUSED = {
     "local t = {} while true do pcall(function() t[#t + 1] = #t .. ('x'):rep(1e7) end) end": "OOM",
@@ -31,6 +30,7 @@ REFUSED = {
     "return ('a'):rep(1e6):find(('a?'):rep(1e6))": "too complex", "return " + "(" * 5000: "syntax levels",
     "return cjson.decode(('['):rep(1e6))": "nested", "return cmsgpack.unpack(('\\145'):rep(1e6))": "nested",
     "return unpack({}, -2^31, 2^31 - 1)": "too many", "return struct.unpack('bc0', '\\255')": "too short",
+    "table.insert({}, -2^31, 1)": "out of bounds",
     "return io": "'io'", "return os": "'os'", "return require": "'require'", "return dofile": "'dofile'",
     "return debug": "'debug'", "return string.dump(type)": "'dump'", "\x1bLuaQ": "bytecode",
     "assert(loadstring('\\27LuaQ'))": "bytecode", "x = 1": "readonly", "redis.call = nil": "readonly",

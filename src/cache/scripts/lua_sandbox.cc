@@ -47,6 +47,16 @@ int GuardSort(lua_State* lua) {
   return CallGuarded(lua);
 }
 
+// table.insert and table.remove move each index from the position to the length, even those without a value.
+template <int kArgumentsWithPosition>
+int GuardShift(lua_State* lua) {
+  constexpr int64_t kElementsMax = LuaBudget::kBytesMax / 16;
+  if (lua_istable(lua, 1) && lua_gettop(lua) >= kArgumentsWithPosition && lua_isnumber(lua, 2) != 0)
+    luaL_argcheck(lua, int64_t(lua_objlen(lua, 1)) - luaL_checkint(lua, 2) <= kElementsMax, 2,
+                  "position out of bounds");
+  return CallGuarded(lua);
+}
+
 int GuardToHex(lua_State* lua) {
   constexpr double kDigitsMax = 8;
   if (lua_gettop(lua) >= 2) {
@@ -154,6 +164,8 @@ void OpenSandbox(lua_State* lua) {
   Guard(lua, "_G", {"collectgarbage", GuardCollector});
   Guard(lua, "_G", {"pcall", GuardProtectedCall});
   Guard(lua, "table", {"sort", GuardSort});
+  Guard(lua, "table", {"insert", GuardShift<3>});
+  Guard(lua, "table", {"remove", GuardShift<2>});
   Guard(lua, "bit", {"tohex", GuardToHex});
   for (const auto open : {OpenPatterns, OpenJson, OpenMessagePack, OpenStruct}) open(lua);
   lua_settop(lua, 0);
