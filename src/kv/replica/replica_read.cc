@@ -2,6 +2,7 @@
 // that is not in the answer. What it cannot do at once is left to Execute.
 #include <algorithm>
 
+#include "kv/replica/eval/eval.h"
 #include "kv/replica/replica.h"
 #include "orrery/kv/api/get_limit.h"
 #include "orrery/storage/mvcc.h"
@@ -16,6 +17,7 @@ bool Replica::GetAll(const BatchRequest& batch, Timestamp ts, Timestamp local_li
   storage::MvccReadOptions options;
   options.uncertainty_limit = host_.clock().UncertaintyLimit(ts);
   options.local_limit = local_limit;
+  eval::ExpectRows(host_.engine(), batch);
   uint64_t bytes = 0;
   for (const Request& request : batch.requests) {
     auto value = storage::MvccGet(host_.engine(), std::get<GetRequest>(request).key, ts, options);
@@ -49,6 +51,7 @@ bool Replica::ReadAtOnce(const BatchRequest& batch, BatchResponse& response) {
     generation = descriptor_->generation;
     for (const Request& request : batch.requests) {
       const std::string& key = std::get<GetRequest>(request).key;
+      reads_.Expect(key);
       if (!descriptor_->ContainsKey(key)) return false;  // R1
       if (!concurrency_.MayReadAtOnce(key, ts) && !Planted(PlantedBug::kReadsPastLatches)) return false;
     }

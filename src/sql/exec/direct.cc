@@ -97,10 +97,8 @@ class DirectRun {
         expr_{{.eval = env.eval, .parameters = env.parameters}, env.foreign_keys, env.key_moves, env.hooks} {}
 
   Status Get(const PhysicalPointGet& node);
-  // Get's two halves, for several runs with one batch: `possible` tells whether there is a request, whose answer stands
-  // at that place then.
-  Status Ask(const PhysicalPointGet& node, kv::Batch& batch, bool& possible);
-  Status Answer(const PhysicalPointGet& node, const kv::Batch& batch, size_t place, bool& found);
+  // Get for each of several sets of parameters, with one batch.
+  Status GetMany(const PhysicalPointGet& node, size_t count, std::vector<bool>& found);
   Status Update(const PhysicalPointUpdate& node);
   Status Delete(const PhysicalPointDelete& node);
   Status Insert(const PhysicalPointInsert& node);
@@ -246,17 +244,50 @@ Status DirectRun::Give(const PhysicalPointGet& node, Row& row) {
   return sink_.Row(Cells(values));
 }
 
-Status DirectRun::Ask(const PhysicalPointGet& node, kv::Batch& batch, bool& possible) {
+Status DirectRun::GetMany(const PhysicalPointGet& node, size_t count, std::vector<bool>& found) {
+  const size_t width = env_.parameters.size() / count;
+  const auto select = [&](size_t i) {
+    expr_.parameters = env_.parameters.subspan(i * width, width);
+    expr_.lists.reset();  // they were computed from other parameters
+  };
+  kv::Batch batch;
+  batch.requests.reserve(count);
+  found.assign(count, false);
   std::string key;
-  RETURN_IF_ERROR(ComputeKey(node, key, possible));
-  if (possible) batch.Get(key);
+  for (size_t i = 0; i < count; ++i) {
+    select(i);
+    bool possible = false;
+    key.clear();
+    RETURN_IF_ERROR(ComputeKey(node, key, possible));
+    if (possible)
+      std::get<kv::GetRequest>(batch.requests.emplace_back(std::in_place_type<kv::GetRequest>)).key.swap(key);
+    found[i] = possible;
+  }
+  if (batch.requests.empty()) return OkStatus();
+  constexpr uint64_t kKeyReadBytesMax = uint64_t{1} << 20;  // the caller reads larger rows one at a time
+  if (batch.requests.size() > 1) batch.max_bytes = kKeyReadBytesMax;
+  RETURN_IF_ERROR(SendKv(context_, env_, batch, node.table.get()));
+  uint64_t page_bytes = 0;  // until `env_.memory` ends
+  RETURN_IF_ERROR(env_.memory.Resize(page_bytes, BytesOfPage(batch)));
+  // Consecutive columns go to the sink without a copy.
+  bool is_slice = !node.exprs.empty();
+  for (size_t i = 0; is_slice && i < node.exprs.size(); ++i) {
+    const Expr& expr = *node.exprs[i];
+    is_slice = expr.kind == Expr::Kind::kSlot && expr.index == node.exprs[0]->index + i &&
+               expr.index < node.table->columns().size();
+  }
+  for (size_t i = 0, place = 0; i < count; ++i) {
+    if (!found[i]) continue;
+    select(i);
+    Row row;
+    bool is_there = false;
+    RETURN_IF_ERROR(Decode(node, batch, place++, row, is_there));
+    found[i] = is_there;
+    if (!is_there) continue;
+    RETURN_IF_ERROR(is_slice ? sink_.Row(Cells(row).subspan(node.exprs[0]->index, node.exprs.size()))
+                             : Give(node, row));
+  }
   return OkStatus();
-}
-
-Status DirectRun::Answer(const PhysicalPointGet& node, const kv::Batch& batch, size_t place, bool& found) {
-  Row row;
-  RETURN_IF_ERROR(Decode(node, batch, place, row, found));
-  return found ? Give(node, row) : OkStatus();
 }
 
 Status DirectRun::Update(const PhysicalPointUpdate& node) {
@@ -369,37 +400,11 @@ bool ReadsByKey(const PhysicalPlan& plan) {
   return plan.direct && plan.read_only && plan.root->kind == PhysicalKind::kPointGet;
 }
 
-// Each run has an ExprEnv of its own: that keeps what was made of the parameters.
 Status RunKeyReads(const runtime::Context& context, const ExecutablePlan& plan, ExecEnv& env, size_t count,
                    std::vector<bool>& found, RowSink& sink) {
   const auto& node = plan.plan->root->As<PhysicalPointGet>();
-  const std::span<const Datum> all = env.parameters;
-  const size_t width = all.size() / count;
   RunResult result;
-  const auto run = [&](size_t i) {
-    env.parameters = all.subspan(i * width, width);
-    return DirectRun(context, plan, env, LastWrite::kLeaveOpen, sink, result);
-  };
-  kv::Batch batch;
-  found.assign(count, false);
-  for (size_t i = 0; i < count; ++i) {
-    bool possible = false;
-    RETURN_IF_ERROR(run(i).Ask(node, batch, possible));
-    found[i] = possible;
-  }
-  if (batch.requests.empty()) return OkStatus();
-  constexpr uint64_t kKeyReadBytesMax = uint64_t{1} << 20;  // the caller reads larger rows one at a time
-  if (batch.requests.size() > 1) batch.max_bytes = kKeyReadBytesMax;
-  RETURN_IF_ERROR(SendKv(context, env, batch, node.table.get()));
-  uint64_t page_bytes = 0;  // until `env.memory` ends
-  RETURN_IF_ERROR(env.memory.Resize(page_bytes, BytesOfPage(batch)));
-  for (size_t i = 0, place = 0; i < count; ++i) {
-    if (!found[i]) continue;
-    bool is_there = false;
-    RETURN_IF_ERROR(run(i).Answer(node, batch, place++, is_there));
-    found[i] = is_there;
-  }
-  return OkStatus();
+  return DirectRun(context, plan, env, LastWrite::kLeaveOpen, sink, result).GetMany(node, count, found);
 }
 
 }  // namespace orrery::sql

@@ -1,6 +1,7 @@
 // Point reads, lock checks and what an intent means to a reader.
 #include <algorithm>
 
+#include "absl/container/fixed_array.h"
 #include "orrery/base/hash.h"
 #include "storage/mvcc/internal.h"
 
@@ -30,9 +31,9 @@ StatusOr<IntentView> ViewIntent(const LockRecord& intent, Timestamp ts, const Tx
 }
 
 StatusOr<bool> ReadIntent(const Reader& reader, std::string_view prefix, LockRecord& record) {
-  std::string key;
-  key.reserve(prefix.size() + 1);
-  key.append(prefix).push_back('\x01');
+  absl::FixedArray<char> buffer(prefix.size() + 1);  // every read passes here, and most keys fit on the stack
+  buffer[prefix.copy(buffer.data(), prefix.size())] = '\x01';
+  const std::string_view key(buffer.data(), buffer.size());
   std::string bytes;
   ASSIGN_OR_RETURN(const bool found, reader.GetInto(ColumnFamily::kLock, key, bytes));
   if (!found) return false;
