@@ -56,7 +56,7 @@ Connection::Connection(ServerState& state, sql::RedisCall& caller, SqlLink::Mode
       entry_(std::make_shared<ClientEntry>(0, "", state.services.runtime.clock().MonoNow())),
       memory_(state, entry_),
       reply_(output_, &memory_.account()),
-      directory_(state.services.catalog),
+      directory_(state.services.catalog, &caller),
       user_(caller.user()),
       claims_keys_(mode == SqlLink::Mode::kWrite && state.options.planted != PlantedBug::kSqlLeavesKeys) {
   only_link_ = (links_[caller.database()] = std::make_unique<SqlLink>(caller, memory_.account())).get();
@@ -212,7 +212,7 @@ Status Connection::InTransaction(const runtime::Context& context, SqlLink& link,
   only_link_ = &link;
   Status status = link.InTransaction(context, mode, [&] {
     channels_.DiscardDeferred(0);
-    return body();
+    return directory_.Pinned(context, body);
   });
   only_link_ = nullptr;
   if (status.ok()) channels_.PublishDeferred(context);

@@ -56,7 +56,7 @@ Status AppendReplyAsJson(std::string_view& replies, std::string& out) {
   return OkStatus();
 }
 
-// A separate session creates the tables, because commands see only committed ones. It could wait for the caller's
+// A separate session creates the tables, so that concurrent first calls do not fail. It could wait for the caller's
 // transaction, if that has changed roles or schemas.
 Status EnsureNamespace(const runtime::Context& context, Connection& connection) {
   ServerState& state = connection.state();

@@ -111,6 +111,7 @@ std::string QuotedList(const std::vector<std::string>& names) {
 }
 
 Status TableDirectory::Refresh(const runtime::Context& context) {
+  if (is_pinned_) return OkStatus();
   const uint64_t generation = catalog_.generation();
   if (access_ && generation == generation_ && catalog_.IsCurrent(*access_)) return OkStatus();
   known_.clear();
@@ -118,6 +119,28 @@ Status TableDirectory::Refresh(const runtime::Context& context) {
   ASSIGN_OR_RETURN(access_, catalog_.FindAccess(context));
   generation_ = generation;
   return OkStatus();
+}
+
+Status TableDirectory::Pinned(const runtime::Context& context, const std::function<Status()>& body) {
+  RETURN_IF_ERROR(Refresh(context));
+  is_pinned_ = true;
+  Status status = body();
+  is_pinned_ = false;
+  return status;
+}
+
+StatusOr<sql::TableUse> TableDirectory::LookUp(const runtime::Context& context, const sql::DatabaseDescriptor& database,
+                                               std::string_view schema, std::string_view table) {
+  if (caller_ != nullptr && caller_->database() == database.name) {
+    ASSIGN_OR_RETURN(sql::CatalogTxn* const own, caller_->Tables());
+    return own->FindTable(context, schema, table);
+  }
+  const auto reader = catalog_.BeginTxn();
+  reader->SetDatabase(database.id);
+  reader->SetAccess(access_);
+  auto use = reader->FindTable(context, schema, table);
+  reader->OnRolledBack(sql::CatalogTxn::End::kRolledBack);
+  return use;
 }
 
 StatusOr<uint64_t> TableDirectory::Version(const runtime::Context& context) {
@@ -129,7 +152,14 @@ StatusOr<bool> TableDirectory::HasSchema(const runtime::Context& context, std::s
                                          std::string_view schema) {
   RETURN_IF_ERROR(Refresh(context));
   const sql::DatabaseDescriptor* const found = access_->FindDatabase(database);
-  return found != nullptr && access_->FindSchema(found->id, schema) != nullptr;
+  sql::AccessPtr access = access_;
+  if (caller_ != nullptr) {
+    ASSIGN_OR_RETURN(sql::CatalogTxn* const own, caller_->Tables());
+    if (own->has_changes()) {
+      ASSIGN_OR_RETURN(access, own->FindAccess(context));
+    }
+  }
+  return found != nullptr && access->FindSchema(found->id, schema) != nullptr;
 }
 
 StatusOr<TableShapePtr> TableDirectory::Find(const runtime::Context& context, std::string_view database,
@@ -142,11 +172,7 @@ StatusOr<TableShapePtr> TableDirectory::Find(const runtime::Context& context, st
   const sql::DatabaseDescriptor* const in = access_->FindDatabase(database);
   if (in == nullptr)
     return Status(Code::kNotFound, "3D000", "database \"" + std::string(database) + "\" does not exist");
-  const auto reader = catalog_.BeginTxn();
-  reader->SetDatabase(in->id);
-  reader->SetAccess(access_);
-  const auto use = reader->FindTable(context, schema, table);
-  reader->OnRolledBack(sql::CatalogTxn::End::kRolledBack);
+  const auto use = LookUp(context, *in, schema, table);
   RETURN_IF_ERROR(use.status());
   if (!use->table) return NoSuchTable(schema, table);
 
@@ -179,7 +205,7 @@ StatusOr<TableShapePtr> TableDirectory::Find(const runtime::Context& context, st
   shape.is_key_text = by->parts.size() == 1 && found.columns()[by->parts[0].ordinal].type == sql::oid::kText;
   RETURN_IF_ERROR(ReadOptions(found, shape));
   WriteStatements(shape);
-  if (known_.size() >= kTablesMax) known_.clear();
+  if (known_.size() >= kTablesMax && !is_pinned_) known_.clear();
   return known_.emplace(name_, std::make_shared<const TableShape>(std::move(shape))).first->second;
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -13,6 +14,7 @@
 #include "orrery/base/status_or.h"
 #include "orrery/runtime/context.h"
 #include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/session/redis_call.h"
 
 namespace orrery::cache {
 
@@ -58,7 +60,13 @@ std::string QuotedList(const std::vector<std::string>& names);
 
 class TableDirectory {
  public:
-  explicit TableDirectory(sql::Catalog& catalog) : catalog_(catalog) {}
+  // With a caller, tables are looked up in its transaction, which may have locked them.
+  explicit TableDirectory(sql::Catalog& catalog, sql::RedisCall* caller = nullptr)
+      : catalog_(catalog), caller_(caller) {}
+
+  // Runs a transaction's `body` without looking known tables up again. A lookup could wait for a schema change that
+  // waits for the transaction, and no deadlock detection would see that.
+  Status Pinned(const runtime::Context& context, const std::function<Status()>& body);
 
   // By the primary key, or by the unique index of that name. 42P01: no such table. 42704: no such index. 42809: nothing
   // there that keys could name.
@@ -72,8 +80,12 @@ class TableDirectory {
 
  private:
   Status Refresh(const runtime::Context& context);
+  StatusOr<sql::TableUse> LookUp(const runtime::Context& context, const sql::DatabaseDescriptor& database,
+                                 std::string_view schema, std::string_view table);
 
   sql::Catalog& catalog_;
+  sql::RedisCall* const caller_;
+  bool is_pinned_ = false;
   sql::AccessPtr access_;
   uint64_t generation_ = 0;
   uint64_t version_ = 0;

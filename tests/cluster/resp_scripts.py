@@ -88,6 +88,19 @@ def in_sql(cluster):
         same(client("LLEN jobs"), 3)
 
 
+def table_locks(cluster):
+    """A transaction's commands wait neither for its own table locks, nor for a schema change that waits for it."""
+    with cluster.session(1) as session, connect(cluster, 0) as client, connect(cluster, 1) as other:
+        same(session.value("LOCK TABLE redis.keys; SELECT orrery.redis('INCR', 'locked')"), "1")
+        same(session.value("CREATE SCHEMA own; CREATE TABLE own.t (id int PRIMARY KEY); INSERT INTO own.t VALUES (1);"
+                           "SELECT orrery.redis('EXISTS', 'own.t:1')"), "1")
+        same(client.request("EVAL", "redis.call('set', 'a', 1) redis.call('flushdb') redis.call('set', 'b', 1) "
+                            "return redis.call('keys', '*')", 0), [b"b"])
+        client.send(resp.encode(["EVAL", "for i = 1, 300 do redis.call('sadd', 's', i) end return 1", 0]) * 10)
+        for _ in range(10):
+            same([client.read(), other("FLUSHDB")], [1, "OK"])
+
+
 def cached_on_all_nodes(cluster):
     with connect(cluster, 0) as first, connect(cluster, 1) as second:
         loaded = first.request("SCRIPT", "LOAD", "return 1")
@@ -199,7 +212,7 @@ def guide_names_commands(cluster):
 def test(run):
     cluster = servers.Cluster(run)
     cluster.up()
-    for step in (in_sql, cached_on_all_nodes, privileges, concurrent_clients, guide_names_commands):
+    for step in (in_sql, table_locks, cached_on_all_nodes, privileges, concurrent_clients, guide_names_commands):
         step(cluster)
         run.say(step.__name__)
     limits(run, cluster)

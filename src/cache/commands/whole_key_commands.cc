@@ -59,12 +59,21 @@ Status FlushDatabases(Call& call, int first, int last) {
   Connection& connection = call.connection;
   ASSIGN_OR_RETURN(SqlLink* const link, connection.LinkTo(call.context, connection.state().options.database));
   std::string tables;
+  std::vector<std::string> deletions;
   for (int number = first; number <= last; ++number) {
     const auto find = [&] { return connection.FindNamespace(call.context); };
     ASSIGN_OR_RETURN(const TableShapePtr table, connection.InDatabase(number, find));
     if (!table->takes_writes) return ReadOnly();
-    if (!table->is_absent) tables += ", " + table->from + (table->has_types ? ", " + table->items : "");
+    if (table->is_absent) continue;
+    if (!connection.is_in_transaction()) {
+      tables += ", " + table->from + (table->has_types ? ", " + table->items : "");
+      continue;
+    }
+    // After TRUNCATE, the transaction's next command could wait for its lock on the table.
+    deletions.push_back("DELETE FROM " + table->from);
+    if (table->has_types) deletions.push_back("DELETE FROM " + table->items);
   }
+  for (const std::string& text : deletions) RETURN_IF_ERROR(link->Run(call.context, text, {}).status());
   if (!tables.empty()) RETURN_IF_ERROR(link->Run(call.context, "TRUNCATE" + tables.substr(1), {}).status());
   call.reply.Ok();
   return OkStatus();

@@ -10,6 +10,8 @@
 
 namespace orrery::sql {
 
+class CatalogTxn;
+
 class RedisCall {
  public:
   virtual ~RedisCall() = default;
@@ -17,6 +19,8 @@ class RedisCall {
   virtual std::span<const std::string_view> words() const = 0;
   virtual std::string user() const = 0;  // current_user
   virtual std::string database() const = 0;
+  // The tables as the caller's transaction sees them.
+  virtual StatusOr<CatalogTxn*> Tables() = 0;
   // Runs a statement as a volatile function would: in the caller's transaction and with its privileges. Returns the
   // number of rows returned or changed. After an error, the call must end with that error.
   virtual StatusOr<uint64_t> Run(std::string_view text, const BindParameters& parameters, ResultSink& sink) = 0;

@@ -28,6 +28,11 @@ class SessionRedisCall final : public RedisCall {
   std::string user() const override { return std::string(format_.session->current_user()); }
   std::string database() const override { return std::string(format_.session->current_database()); }
 
+  StatusOr<CatalogTxn*> Tables() override {
+    RETURN_IF_ERROR(sql_.parts().names.Refresh());
+    return &sql_.parts().catalog.Get();
+  }
+
   StatusOr<uint64_t> Run(std::string_view text, const BindParameters& parameters, ResultSink& sink) override {
     ASSIGN_OR_RETURN(const auto parsed, FindParsed(text));
     RoutinePlan plan;
