@@ -182,16 +182,22 @@ std::optional<Target> Connection::FindLikeLast(std::string_view key) const {
   return target;
 }
 
+Target Connection::PlainTarget(std::string_view key) const {
+  Target target{.table = heads_.plain.table, .link = heads_.plain.link, .parts = {}};
+  target.parts.emplace_back(key);
+  return target;
+}
+
 StatusOr<Target> Connection::FindAny(const runtime::Context& context, std::string_view key) {
   ASSIGN_OR_RETURN(const uint64_t version, directory_.Version(context));
   if (heads_.version != version) heads_ = {.version = version, .last = {}, .plain = {}};
   if (std::optional<Target> known = FindLikeLast(key)) return *std::move(known);
+  if (!MayNameTable(key) && MayUse(heads_.plain) && !heads_.plain.table->is_absent) return PlainTarget(key);
   ASSIGN_OR_RETURN(KeyPlace place, PlaceOf(context, state_, directory_, key));
   place.number = selected();
   const bool names_table = place.row.has_value();
   // Creating a table does not change the directory's version.
-  if (!names_table && MayUse(heads_.plain) && !heads_.plain.table->is_absent)
-    return Target{.table = heads_.plain.table, .link = heads_.plain.link, .parts = {std::string(key)}};
+  if (!names_table && MayUse(heads_.plain) && !heads_.plain.table->is_absent) return PlainTarget(key);
   // First: who may not come in learns of no table there.
   ASSIGN_OR_RETURN(SqlLink* const link, LinkTo(context, place.database));
   ASSIGN_OR_RETURN(KeyInTable found, FindInTable(context, state_, directory_, std::move(place), key));
@@ -294,13 +300,14 @@ void Connection::NoteHotKey(const Command& command, std::span<const std::string_
   state_.hot_keys.Note(prefix + std::string(key), count, now);
 }
 
-void Connection::Note(const Command& command, std::span<const std::string_view> words, Duration took, bool is_ok) {
-  entry_->last_command = &command.name;
+void Connection::Note(const Command& command, std::span<const std::string_view> words, Duration took, bool is_ok,
+                      size_t count) {
+  entry_->last_command.store(&command.name, std::memory_order_relaxed);
   const bool writes = command.Has(Command::kWrites);
-  (writes ? state_.writes : command.Has(Command::kReads) ? state_.reads : state_.others).Add();
-  state_.UseOf(command).Add(took, is_ok);
+  (writes ? state_.writes : command.Has(Command::kReads) ? state_.reads : state_.others).Add(count);
+  state_.UseOf(command).Add(took, is_ok, count);
   if (!is_ok) state_.errors.Add();
-  state_.latency.Record(uint64_t(took.count()));
+  for (size_t i = 0; i < count; ++i) state_.latency.Record(uint64_t(took.count()));
   if (took < SlowLog::kSlow || command.name == "auth" || command.name == "hello") return;
   SlowRequest request{.unix_s = state_.services.runtime.clock().WallNowNs() / 1'000'000'000,
                       .micros = took / 1us,
@@ -315,9 +322,21 @@ void Connection::Note(const Command& command, std::span<const std::string_view> 
   state_.slow_log.Add(std::move(request), words);
 }
 
+// Clients often repeat a command.
+StatusOr<const Command*> Connection::CommandOf(std::span<const std::string_view> words) {
+  if (last_command_ != nullptr && words[0] == last_name_ && last_command_->TakesWords(words.size()))
+    return last_command_;
+  ASSIGN_OR_RETURN(const Command* const command, FindCommand(words));
+  if (command->name.size() == words[0].size() && !command->Has(Command::kHasParts)) {
+    last_name_ = words[0];
+    last_command_ = command;
+  }
+  return command;
+}
+
 void Connection::Handle(const runtime::Context& context, std::span<const std::string_view> words) {
-  if (IsHttp(words[0])) return Finish();
-  StatusOr<const Command*> command = FindCommand(words);
+  StatusOr<const Command*> command = CommandOf(words);
+  if (!command.ok() && IsHttp(words[0])) return Finish();
   if (command.ok() && channels_.count() > 0) {
     if (Status allowed = channels_.CheckAllowed(**command); !allowed.ok()) command = std::move(allowed);
   }

@@ -141,8 +141,9 @@ class Connection {
   // Any request, answered through `reply`, whoever has sent it.
   Status RunCommand(const runtime::Context& context, std::span<const std::string_view> words, const Command& command,
                     ReplyWriter& reply);
-  // A request has been answered.
-  void Note(const Command& command, std::span<const std::string_view> words, Duration took, bool is_ok);
+  // So many requests like this one have been answered.
+  void Note(const Command& command, std::span<const std::string_view> words, Duration took, bool is_ok,
+            size_t count = 1);
   ReplyWriter& reply() { return reply_; }
   // Between two requests: sends the replies if they are large. False: the connection has ended.
   bool FlushIfLarge(const runtime::Context& context);
@@ -161,10 +162,12 @@ class Connection {
     Head plain;            // of all that name none
   };
   std::optional<Target> FindLikeLast(std::string_view key) const;
+  Target PlainTarget(std::string_view key) const;
   bool MayUse(const Head& head) const;
   StatusOr<Target> FindAny(const runtime::Context& context, std::string_view key);
   void NoteHotKey(const Command& command, std::span<const std::string_view> words);
 
+  StatusOr<const Command*> CommandOf(std::span<const std::string_view> words);
   void Handle(const runtime::Context& context, std::span<const std::string_view> words);
   Status Execute(const runtime::Context& context, std::span<const std::string_view> words, const Command& command);
   Status Run(const runtime::Context& context, std::span<const std::string_view> words, const Command& command);
@@ -198,6 +201,8 @@ class Connection {
   ClientTracking tracking_{*this};
   ClientChannels channels_{*this};
   ClientWait wait_{*this};
+  std::string last_name_;  // of the last request, as it was spelled
+  const Command* last_command_ = nullptr;
   bool is_writing_ = false;  // the command under way
   size_t reads_noted_ = 0;
   bool is_finished_ = false;

@@ -62,9 +62,7 @@ std::string WithoutTag(std::string_view key) {
 }  // namespace
 
 std::optional<RowKey> ParseRowKey(std::string_view key) {
-  // Most keys of a namespace end here.
-  const bool has_tag = key.find('{') != std::string_view::npos;
-  if (!has_tag && key.substr(0, key.find(':')).find('.') == std::string_view::npos) return std::nullopt;
+  if (!MayNameTable(key)) return std::nullopt;
   const std::string untagged = WithoutTag(key);
   const size_t colon = untagged.find(':');
   if (colon == std::string::npos) return std::nullopt;

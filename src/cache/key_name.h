@@ -19,6 +19,13 @@ struct RowKey {
   std::string untagged;  // the same without the braces of a hash tag
 };
 
+// A quick test: if it is false, so is ParseRowKey.
+inline bool MayNameTable(std::string_view key) {
+  for (const char c : key) {
+    if (c == ':' || c == '.') return c == '.';
+  }
+  return false;
+}
 // Nothing: the key names no table.
 std::optional<RowKey> ParseRowKey(std::string_view key);
 // The values of so many key columns; nothing: there are more or fewer, or one is not encoded well. A single one may

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "cache/commands/command_functions.h"
+#include "cache/key_name.h"
 #include "cache/values/strings.h"
 
 namespace orrery::cache {
@@ -31,115 +32,157 @@ StatusOr<const Rows*> ReadRow(Call& call, const Target& target, RowForm form) {
   return target.link->ReadRow(call.context, target.table->read_all, target.Key(), FormOf(target, form));
 }
 
-void AnswerRow(Connection& connection, ReplyWriter& reply, const Target& target, RowForm form, const Rows& rows,
+bool AnswerRow(Connection& connection, ReplyWriter& reply, const Target& target, RowForm form, const Rows& rows,
                int64_t row) {
   const bool may_end = row >= 0 && target.is_string() && rows.at(size_t(row), 1).has_value();
   if (may_end && !IsAlive(rows, size_t(row), 1, connection.WallNowUs())) row = -1;
   else if (may_end) connection.tracking().NoteEnd(target, ParseInteger(*rows.at(size_t(row), 1)).value_or(0));
-  connection.CountLookup(row >= 0);
   if (row >= 0 && target.is_string() && !TypeIn(rows, size_t(row)).empty()) {
     if (form == RowForm::kValueOrNull) reply.Null();
     else reply.Error(WrongType().message());
-    return;
+    return true;
   }
   if (form == RowForm::kHash) AppendHash(reply, rows, row);
   else reply.BulkOrNull(row < 0 ? std::nullopt : rows.at(size_t(row), 0));
+  return row >= 0;
+}
+
+// Tracking needs each key's own Target.
+void KeyBatch::Start(Connection& connection, Target target, std::string_view key) {
+  prefix_bytes_.reset();
+  if (target.parts.size() == 1 && !connection.tracking().mode()) {
+    if (target.parts[0].size() == key.size()) prefix_bytes_ = 0;
+    else if (key.find('{') == std::string_view::npos) prefix_bytes_ = key.find(':') + 1;
+  }
+  targets_.push_back(std::move(target));
+  Append(key, 0);
+}
+
+bool KeyBatch::TryAdd(std::string_view key) {
+  if (!prefix_bytes_) return false;
+  const auto needs_decoding = [](char c) { return c == '%' || c == '{'; };
+  const bool is_alike = prefix_bytes_ == 0 ? !MayNameTable(key)
+                                           : key.starts_with(std::string_view(bytes_).substr(0, *prefix_bytes_)) &&
+                                                 std::ranges::none_of(key, needs_decoding);
+  if (is_alike) Append(key, 0);
+  return is_alike;
+}
+
+bool KeyBatch::Add(Target& target, std::string_view key) {
+  if (target.table != targets_[0].table) return false;
+  Append(key, targets_.size());
+  targets_.push_back(std::move(target));
+  return true;
+}
+
+void KeyBatch::Append(std::string_view key, size_t target) {
+  keys_.push_back({bytes_.size(), key.size(), target});
+  bytes_ += key;
+}
+
+void KeyBatch::Clear() {
+  targets_.clear();
+  bytes_.clear();
+  keys_.clear();
+}
+
+StatusOr<bool> KeyBatch::Answer(Call& call, RowForm form) {
+  const Target& first = targets_[0];
+  parameters_.clear();
+  for (size_t i = 0; i < size(); ++i) {
+    if (i > 0 && keys_[i].target == 0) {
+      parameters_.push_back({key(i).substr(*prefix_bytes_), first.is_string()});
+      continue;
+    }
+    for (const std::string& part : targets_[keys_[i].target].parts) parameters_.push_back({part, first.is_string()});
+  }
+  ASSIGN_OR_RETURN(const Rows* const rows,
+                   first.link->ReadRows(call.context, first.table->read_all, parameters_, size(), FormOf(first, form)));
+  if (rows == nullptr) return false;
+  int64_t row = 0;
+  size_t hits = 0;
+  for (size_t i = 0; i < size(); ++i) {
+    if (AnswerRow(call.connection, call.reply, targets_[keys_[i].target], form, *rows, rows->found()[i] ? row++ : -1))
+      ++hits;
+  }
+  if (hits > 0) call.connection.state().hits.Add(hits);
+  if (hits < size()) call.connection.state().misses.Add(size() - hits);
+  return true;
 }
 
 bool PointReads::Add(const runtime::Context& context, const Command& command, std::span<const std::string_view> words) {
+  const bool may_join = &command == command_ && batch_.size() > 0 && batch_.size() < kTogetherMax;
+  if (may_join && batch_.TryAdd(words[1])) return true;
   if (command.run != Get && command.run != HGetAll) return false;
   if (!connection_.is_known() || connection_.transaction().is_open) return false;
   StatusOr<Target> target = connection_.Find(context, words[1]);
   // What is wrong with it is said by the command.
   if (!target.ok() || (command.run == HGetAll && target->is_string())) return false;
-  const bool is_like_others =
-      !targets_.empty() && &command == command_ && target->table == targets_[0].table && targets_.size() < kTogetherMax;
-  if (!is_like_others) {
-    Answer(context);
-    command_ = &command;
-    form_ = command.run == Get ? RowForm::kValue : RowForm::kHash;
-    begun_ = connection_.state().services.runtime.clock().MonoNow();
-    connection_.entry().last_ns = begun_.ns;
-  }
-  targets_.push_back(std::move(*target));
-  keys_ += words[1];
-  key_ends_.push_back(keys_.size());
+  if (may_join && batch_.Add(*target, words[1])) return true;
+  Answer(context);
+  command_ = &command;
+  begun_ = connection_.state().services.runtime.clock().MonoNow();
+  connection_.entry().last_ns.store(begun_.ns, std::memory_order_relaxed);
+  batch_.Start(connection_, std::move(*target), words[1]);
   return true;
-}
-
-std::string_view PointReads::KeyAt(size_t i) const {
-  const size_t begin = i == 0 ? 0 : key_ends_[i - 1];
-  return std::string_view(keys_).substr(begin, key_ends_[i] - begin);
-}
-
-void PointReads::Note(size_t i, Duration took, bool is_ok) {
-  const std::string_view words[] = {command_->name, KeyAt(i)};
-  connection_.Note(*command_, words, took, is_ok);
 }
 
 bool PointReads::AnswerTogether(const runtime::Context& context) {
-  const Target& first = targets_[0];
-  parameters_.clear();
-  for (const Target& target : targets_) {
-    for (const std::string& part : target.parts) parameters_.push_back({part, target.is_string()});
-  }
-  const auto rows =
-      first.link->ReadRows(context, first.table->read_all, parameters_, targets_.size(), FormOf(first, form_));
-  if (!rows.ok() || *rows == nullptr) return false;
-  const size_t mark = connection_.reply().mark();
-  const Status written = connection_.reply().IfItFits([&] {
-    int64_t row = 0;
-    for (size_t i = 0; i < targets_.size(); ++i)
-      AnswerRow(connection_, connection_.reply(), targets_[i], form_, **rows, (*rows)->found()[i] ? row++ : -1);
+  ReplyWriter& reply = connection_.reply();
+  Call call{.context = context, .connection = connection_, .reply = reply, .words = {}};
+  const size_t mark = reply.mark();
+  bool is_answered = false;
+  const Status status = reply.IfItFits([&]() -> Status {
+    ASSIGN_OR_RETURN(is_answered, batch_.Answer(call, command_->run == Get ? RowForm::kValue : RowForm::kHash));
     return OkStatus();
   });
-  if (!written.ok()) {
-    connection_.reply().Rewind(mark);
-    return false;
+  if (!status.ok() || !is_answered) {
+    reply.Rewind(mark);
+    if (status.ok() || batch_.size() > 1 || HasLostColumn(status)) return false;
+    reply.Error(ErrorText(status));
   }
   const Duration took = connection_.state().services.runtime.clock().MonoNow() - begun_;
-  for (size_t i = 0; i < targets_.size(); ++i) Note(i, took, true);
+  const size_t step = took < SlowLog::kSlow ? batch_.size() : 1;  // the slow log has each request
+  for (size_t i = 0; i < batch_.size(); i += step) {
+    const std::string_view words[] = {command_->name, batch_.key(i)};
+    connection_.Note(*command_, words, took, status.ok(), step);
+  }
   return true;
 }
 
-void PointReads::Answer(const runtime::Context& context) {
-  if (targets_.empty()) return;
-  if (targets_.size() == 1 || !AnswerTogether(context)) {
-    runtime::Clock& clock = connection_.state().services.runtime.clock();
-    for (size_t i = 0; i < targets_.size() && connection_.FlushIfLarge(context); ++i) {
-      const MonoTime begun = i == 0 ? begun_ : clock.MonoNow();
-      const bool is_ok = AnswerAlone(context, i);
-      Note(i, clock.MonoNow() - begun, is_ok);
-    }
-  }
-  connection_.state().hot_keys.Note(KeyAt(begun_count_++ % targets_.size()), targets_.size(), begun_);
-  targets_.clear();
-  keys_.clear();
-  key_ends_.clear();
-}
-
-bool PointReads::AnswerAlone(const runtime::Context& context, size_t i) {
-  const auto read = [&](const Target& target) {
-    return target.link->ReadRow(context, target.table->read_all, target.Key(), FormOf(target, form_));
-  };
-  auto rows = read(targets_[i]);
-  if (!rows.ok() && HasLostColumn(rows.status())) {
-    if (StatusOr<Target> target = connection_.Find(context, KeyAt(i)); target.ok()) {
-      targets_[i] = std::move(*target);
-      rows = read(targets_[i]);
-    }
-  }
+void PointReads::AnswerAlone(const runtime::Context& context, std::string_view key) {
+  runtime::Clock& clock = connection_.state().services.runtime.clock();
+  const MonoTime begun = clock.MonoNow();
+  const std::string_view words[] = {command_->name, key};
   ReplyWriter& reply = connection_.reply();
   const size_t mark = reply.mark();
-  const Status status = reply.IfItFits([&] {
-    if (rows.ok())
-      AnswerRow(connection_, connection_.reply(), targets_[i], form_, **rows, (*rows)->count() > 0 ? 0 : -1);
-    return rows.status();
-  });
-  if (status.ok()) return true;
-  reply.Rewind(mark);
-  reply.Error(ErrorText(status));
-  return false;
+  Status status = connection_.RunCommand(context, words, *command_, reply);
+  if (HasLostColumn(status)) status = connection_.RunCommand(context, words, *command_, reply);
+  if (!status.ok()) {
+    reply.Rewind(mark);
+    reply.Error(ErrorText(status));
+  }
+  connection_.Note(*command_, words, clock.MonoNow() - begun, status.ok());
+}
+
+// One key stands for its batch, and on a busy connection for several. A prime interval avoids a client's own period.
+void PointReads::NoteHotKey() {
+  constexpr uint64_t kExactBatches = 100;
+  constexpr uint64_t kSampleInterval = 17;
+  unsampled_reads_ += batch_.size();
+  if (++batch_count_ > kExactBatches && batch_count_ % kSampleInterval != 0 && begun_ - sampled_ < 100ms) return;
+  sampled_ = begun_;
+  connection_.state().hot_keys.Note(batch_.key(batch_count_ % batch_.size()), std::exchange(unsampled_reads_, 0),
+                                    begun_);
+}
+
+void PointReads::Answer(const runtime::Context& context) {
+  if (batch_.size() == 0) return;
+  if (!AnswerTogether(context)) {
+    for (size_t i = 0; i < batch_.size() && connection_.FlushIfLarge(context); ++i) AnswerAlone(context, batch_.key(i));
+  }
+  NoteHotKey();
+  batch_.Clear();
 }
 
 }  // namespace orrery::cache

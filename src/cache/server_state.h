@@ -160,10 +160,10 @@ struct CommandUse {
   std::atomic<uint64_t> calls{0};
   std::atomic<uint64_t> failed{0};
   std::atomic<uint64_t> nanoseconds{0};
-  void Add(Duration took, bool is_ok) {
-    calls.fetch_add(1, std::memory_order_relaxed);
-    nanoseconds.fetch_add(uint64_t(took.count()), std::memory_order_relaxed);
-    if (!is_ok) failed.fetch_add(1, std::memory_order_relaxed);
+  void Add(Duration took, bool is_ok, uint64_t count = 1) {
+    calls.fetch_add(count, std::memory_order_relaxed);
+    nanoseconds.fetch_add(count * uint64_t(took.count()), std::memory_order_relaxed);
+    if (!is_ok) failed.fetch_add(count, std::memory_order_relaxed);
   }
 };
 

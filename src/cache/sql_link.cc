@@ -58,7 +58,7 @@ void Rows::StartRows(std::span<const sql::ResultColumn> columns, const sql::Form
     return;
   }
   names_.resize(columns.size());
-  for (size_t i = 0; i < columns.size(); ++i) names_[i] = columns[i].name;
+  for (size_t i = 0; form_ == Form::kText && i < columns.size(); ++i) names_[i] = columns[i].name;
 }
 
 void Rows::Append(sql::Oid type, const sql::Datum& value) {
@@ -100,7 +100,7 @@ Status Rows::Row(std::span<const sql::Datum> values) {
   if (bytes_.size() > kRowsBytesMax) return {Code::kResourceExhausted, "53200", "the reply is too large"};
   // Commands copy most elements once more, each into a string.
   const size_t bytes = bytes_.capacity() + cells_.capacity() * (sizeof(Cell) + sizeof(std::string));
-  return memory_.Resize(charged_bytes_, bytes);
+  return bytes == charged_bytes_ && bytes <= kKeptBytes ? OkStatus() : memory_.Resize(charged_bytes_, bytes);
 }
 
 bool Rows::Rewind(uint64_t mark) {

@@ -36,7 +36,7 @@ class Rows final : public sql::ResultSink {
 
   size_t count() const { return width() == 0 ? 0 : cells_.size() / width(); }
   size_t width() const { return names_.size(); }
-  const std::string& name(size_t column) const { return names_[column]; }
+  const std::string& name(size_t column) const { return names_[column]; }  // of Form::kText
   // Valid until the next statement; nothing: NULL.
   std::optional<std::string_view> at(size_t row, size_t column) const;
   uint64_t affected() const { return affected_; }  // rows, of a change

@@ -259,7 +259,8 @@ Status HGetAll(Call& call) {
     return OkStatus();
   }
   ASSIGN_OR_RETURN(const Rows* const rows, ReadRow(call, target, RowForm::kHash));
-  AnswerRow(call.connection, call.reply, target, RowForm::kHash, *rows, rows->count() > 0 ? 0 : -1);
+  call.connection.CountLookup(
+      AnswerRow(call.connection, call.reply, target, RowForm::kHash, *rows, rows->count() > 0 ? 0 : -1));
   return OkStatus();
 }
 

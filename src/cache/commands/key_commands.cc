@@ -80,21 +80,17 @@ Status CountKeys(Call& call, SqlLink::Mode mode, StatusOr<bool> (*step)(Call& ca
 }
 
 // Keys of one table, by one read of KV. False: that is not possible here.
-StatusOr<bool> GetTogether(Call& call, const std::vector<Target>& targets) {
-  const Target& first = targets[0];
-  std::vector<Parameter> parameters;
-  for (const Target& target : targets) {
-    for (const std::string& part : target.parts) parameters.push_back({part, target.is_string()});
+StatusOr<bool> GetTogether(Call& call) {
+  if (call.connection.in_hand()) return false;
+  KeyBatch batch;
+  for (const std::string_view key : call.words.subspan(1)) {
+    if (batch.TryAdd(key)) continue;
+    ASSIGN_OR_RETURN(Target target, call.connection.Find(call.context, key));
+    if (batch.size() == 0) batch.Start(call.connection, std::move(target), key);
+    else if (!batch.Add(target, key)) return false;
   }
-  const Rows::Form form = first.is_string() ? Rows::Form::kRaw : Rows::Form::kJson;
-  ASSIGN_OR_RETURN(const Rows* const rows,
-                   first.link->ReadRows(call.context, first.table->read_all, parameters, targets.size(), form));
-  if (rows == nullptr) return false;
-  call.reply.Array(targets.size());
-  int64_t row = 0;
-  for (size_t i = 0; i < targets.size(); ++i)
-    AnswerRow(call.connection, call.reply, targets[i], RowForm::kValueOrNull, *rows, rows->found()[i] ? row++ : -1);
-  return true;
+  call.reply.Array(batch.size());
+  return batch.Answer(call, RowForm::kValueOrNull);
 }
 
 }  // namespace
@@ -107,23 +103,20 @@ Status Get(Call& call) {
     return OkStatus();
   }
   ASSIGN_OR_RETURN(const Rows* const rows, ReadRow(call, target, RowForm::kValue));
-  AnswerRow(call.connection, call.reply, target, RowForm::kValue, *rows, rows->count() > 0 ? 0 : -1);
+  call.connection.CountLookup(
+      AnswerRow(call.connection, call.reply, target, RowForm::kValue, *rows, rows->count() > 0 ? 0 : -1));
   return OkStatus();
 }
 
 Status MGet(Call& call) {
+  const size_t mark = call.reply.mark();
+  ASSIGN_OR_RETURN(const bool is_answered, GetTogether(call));
+  if (is_answered) return OkStatus();
   std::vector<Target> targets;
   for (const std::string_view key : call.words.subspan(1)) {
     ASSIGN_OR_RETURN(Target target, call.connection.Find(call.context, key));
     targets.push_back(std::move(target));
   }
-  const bool is_one_table =
-      std::all_of(targets.begin(), targets.end(), [&](const Target& t) { return t.table == targets[0].table; });
-  if (is_one_table && !IsInHand(call, targets[0])) {
-    ASSIGN_OR_RETURN(const bool is_answered, GetTogether(call, targets));
-    if (is_answered) return OkStatus();
-  }
-  const size_t mark = call.reply.mark();
   return call.connection.InTransaction(call.context, *targets[0].link, SqlLink::Mode::kSnapshot, [&]() -> Status {
     call.reply.Rewind(mark);
     call.reply.Array(targets.size());

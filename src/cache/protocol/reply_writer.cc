@@ -40,10 +40,11 @@ void ReplyWriter::Clear(size_t kept_bytes) {
 }
 
 void ReplyWriter::AppendHead(char type, int64_t value) {
-  char buffer[24];
-  out_ += type;
-  out_ += Digits(value, buffer);
-  out_ += "\r\n";
+  char line[24] = {type};
+  char* end = std::to_chars(line + 1, line + sizeof line - 2, value).ptr;
+  *end++ = '\r';
+  *end++ = '\n';
+  out_.append(line, size_t(end - line));
 }
 
 void ReplyWriter::Simple(std::string_view text) {
@@ -63,7 +64,8 @@ void ReplyWriter::Bulk(std::string_view bytes) {
   if (!Reserve(bytes.size() + kFramingBytes)) return;
   AppendHead('$', int64_t(bytes.size()));
   out_ += bytes;
-  out_ += "\r\n";
+  out_ += '\r';
+  out_ += '\n';
 }
 
 void ReplyWriter::BulkOrNull(const std::optional<std::string_view>& bytes) {

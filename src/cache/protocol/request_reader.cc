@@ -189,6 +189,31 @@ StatusOr<RequestReader::Got> RequestReader::ReadWord() {
   return Got::kRequest;
 }
 
+// The common case in one pass: a complete, well-formed request of short words. False: nothing was consumed.
+bool RequestReader::ReadShortRequest() {
+  constexpr size_t kNumberMax = 999;
+  const std::string_view bytes = std::string_view(buffer_).substr(position_, limits_.request_bytes_max);
+  size_t at = 0;
+  // 0 unless the next line is the type and a small positive number.
+  const auto head = [&](char type) -> size_t {
+    if (at + 1 >= bytes.size() || bytes[at++] != type || bytes[at] == '0') return 0;
+    size_t number = 0;
+    while (at < bytes.size() && bytes[at] >= '0' && bytes[at] <= '9' && number <= kNumberMax)
+      number = number * 10 + size_t(bytes[at++] - '0');
+    at += 2;
+    return at <= bytes.size() && bytes[at - 2] == '\r' && number <= kNumberMax ? number : 0;
+  };
+  words_.clear();
+  for (size_t left = head('*'); left > 0; --left) {
+    const size_t size = head('$');
+    if (size == 0 || int64_t(size) > limits_.string_bytes_max || at + size + 2 > bytes.size()) return false;
+    words_.emplace_back(&bytes[at], size);
+    at += size + 2;
+  }
+  if (!words_.empty()) consumed_ = position_ += at;
+  return !words_.empty();
+}
+
 void RequestReader::Finish() {
   words_.clear();
   for (const auto& [begin, size] : places_) words_.emplace_back(buffer_.data() + consumed_ + begin, size);
@@ -198,6 +223,7 @@ void RequestReader::Finish() {
 
 StatusOr<std::optional<std::span<const std::string_view>>> RequestReader::Next() {
   using Result = std::optional<std::span<const std::string_view>>;
+  if (is_known_ && words_left_ == 0 && ReadShortRequest()) return Result(words_);
   while (position_ < buffer_.size()) {
     StatusOr<Got> got = words_left_ > 0 ? ReadWord() : buffer_[position_] == '*' ? ReadCount() : ReadLine();
     if (!got.ok()) return got.status();

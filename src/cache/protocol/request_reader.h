@@ -45,6 +45,7 @@ class RequestReader {
  private:
   static constexpr size_t kWordBytes = 160;
   enum class Got : uint8_t { kNothing, kSomething, kRequest };
+  bool ReadShortRequest();
   StatusOr<Got> ReadLine();
   StatusOr<Got> ReadCount();
   StatusOr<Got> ReadWord();
