@@ -25,7 +25,7 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "schemas": "partitions, text search and vectors, beside PostgreSQL",
          "queries": "everyday queries that need the right plan, beside PostgreSQL",
          "reports": "analytical queries beside PostgreSQL and DuckDB",
-         "redis": "GET by Redis clients beside redis-server",
+         "redis": "reads, writes and scripts of Redis clients beside redis-server",
          "tls": "what encryption costs, here and on PostgreSQL",
          "failover": "how long clients wait when a leading node dies, sleeps or is cut off",
          "idle": "CPU and memory of many ranges and of many connections without work"}

@@ -30,7 +30,7 @@ def beside(run, sides, **facts):
         begin = time.monotonic()
         side.start()
         document[side.name] = {"version": side.version(), "durability": side.durability()}
-        if not run.profiler and not facts.get("reads_only"):
+        if not run.profiler and not facts.get("reads_only") and getattr(side, "counts_syncs", True):
             document[side.name]["durability_check"] = durability.check_syncs(side)
         run.say(f"{side.name}: ready after {time.monotonic() - begin:.1f} s; {document[side.name]['durability']}")
     yield sides, document

@@ -1,17 +1,19 @@
-"""Reads of hot keys by Redis clients: alternating between one OrreryDB node and redis-server, on this machine.
+"""Requests of Redis clients: alternating between OrreryDB and redis-server, on this machine.
 
 string   GET: keys of a namespace, each stored as a table row
 row      GET: rows of a table as JSON, compared with the same text as a Redis string
 hash     HGETALL: rows of a table, compared with a Redis hash of the same fields
 many     MGET: ten strings
+set      SET of a string
+limiter  EVALSHA: a rate limiter's script, which increments a counter and sets its expiry
 
-The single-threaded redis-benchmark reads random keys out of --keys. Only reads are compared, because Redis runs without
-persistence here.
+The single-threaded redis-benchmark uses random keys out of --keys. Redis runs with appendfsync always.
 """
 
 # mypy: allow-untyped-calls
 
 import csv
+import hashlib
 import io
 import os
 import signal
@@ -28,19 +30,24 @@ from driver.command import add_pair_options, names, numbers
 from driver.loads import Load
 from driver.sides import Orrery
 
+LIMITER = ("local count = redis.call('INCR', KEYS[1]) if count == 1 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end "
+           "return {count, redis.call('PTTL', KEYS[1])}")
 COMMANDS = {
     "string": ["GET", "s:__rand_int__"],
     "row": ["GET", "public.users:__rand_int__"],
     "hash": ["HGETALL", "postgres.public.users:__rand_int__"],  # the same rows, by a name that Redis' strings have not
     "many": ["MGET", *["s:__rand_int__"] * 10],
+    "set": ["SET", "w:__rand_int__"],
+    "limiter": ["EVALSHA", hashlib.sha1(LIMITER.encode()).hexdigest(), "1", "l:__rand_int__", "60000"],
 }
 
 
 def add_options(parser: ArgumentParser) -> None:
     parser.add_argument("--clients", type=int, default=50, help="default 50")
     parser.add_argument("--pipeline", type=numbers, default=[1, 16], metavar="N,…", help="depth (default 1,16)")
-    parser.add_argument("--workloads", type=names(COMMANDS), default=["string", "row"],
-                        help="any of string, row, hash and many (default string,row)")
+    parser.add_argument("--workloads", type=names(COMMANDS), default=["string", "row", "set", "limiter"],
+                        help="any of those above (default string,row,set,limiter)")
+    parser.add_argument("--follower", action="store_true", help="use three nodes, and connect to one without the lease")
     parser.add_argument("--keys", type=int, default=10_000, help="default 10,000")
     parser.add_argument("--value-bytes", type=int, default=50, help="size of string values (default 50)")
     add_pair_options(parser)
@@ -57,11 +64,16 @@ class Node(Orrery):
         url = cluster.nodes[1].url
         self.run.command([self.run.bin / "dbctl", "cache", "namespace", "public.cache", "--url", url])
         port: Any = self.port
+        if self.run.options.follower:
+            with self.session() as session:
+                holder = cluster.ranges()[int(session.rows("SHOW RANGES FROM TABLE cache")[0][0])].leaseholder
+            port = cluster.nodes[holder % 3 + 1].port
         self.resp_port = port + 300
 
 
 class Redis:
     name = "redis"
+    counts_syncs = False
 
     def __init__(self, run: Any) -> None:
         self.run, self.resp_port = run, run.free_port_block()
@@ -72,6 +84,7 @@ class Redis:
         folder.mkdir()
         with open(folder / "log", "wb") as log:
             self._process = subprocess.Popen(["redis-server", "--port", str(self.resp_port), "--bind", "127.0.0.1",
+                                              "--appendonly", "yes", "--appendfsync", "always",
                                               "--save", "", "--set-proc-title", "no", "--dir", str(folder)],
                                              stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self.run.wait_until(self._answers, 10, "redis-server answers")
@@ -87,7 +100,10 @@ class Redis:
         return [self._process.pid]
 
     def durability(self) -> str:
-        return "none: only reads are compared"
+        with resp.Client(self.resp_port) as client:
+            settings = [client(f"CONFIG GET {name}")[1] for name in ("appendonly", "appendfsync")]
+        check(settings == [b"yes", b"always"], f"Redis runs with {settings}: not the same durability")
+        return "appendfsync always"
 
     def sync_count(self) -> None:
         return None
@@ -110,6 +126,9 @@ def fill(run: Any, sides: Any) -> None:
                       f"FROM generate_series(0, {count - 1}) AS i")
     keys = [COMMANDS[form][1].replace("__rand_int__", f"{i:012}") for form in ("string", "row") for i in range(count)]
     hashes = [COMMANDS["hash"][1].replace("__rand_int__", f"{i:012}") for i in range(count)]
+    for side in sides:
+        with resp.Client(side.resp_port) as client:
+            client.request("SCRIPT", "LOAD", LIMITER)
     for side in sides[1:]:
         with resp.Client(sides[0].resp_port) as ours, resp.Client(side.resp_port) as theirs:
             for some in (keys[i:i + 500] for i in range(0, len(keys), 500)):
@@ -118,9 +137,11 @@ def fill(run: Any, sides: Any) -> None:
                 theirs.request("HSET", key, *ours.request("HGETALL", key))
 
 
-class Gets(Load):
+class Requests(Load):
     def __init__(self, run: Any, workload: str, pipeline: int) -> None:
         self.run_, self.words, self.pipeline = run, COMMANDS[workload], pipeline
+        if workload == "set":
+            self.words = [*self.words, "x" * run.options.value_bytes]
         self._rates: dict[Any, float] = {}  # of each side, to know how many requests fill the time
 
     def warm(self, side: Any) -> None:
@@ -140,13 +161,14 @@ class Gets(Load):
 
 def bench(run: Any) -> Any:
     options = run.options
-    facts = {"keys": options.keys, "clients": options.clients, "seconds": options.seconds, "reads_only": True}
-    both = [Node(run, 1), Redis(run)]
-    with pairs.beside(run, both, nodes=1, unit="requests/s", work="request", **facts) as (sides, document):
+    facts = {"keys": options.keys, "clients": options.clients, "seconds": options.seconds, "follower": options.follower}
+    nodes = 3 if options.follower else 1
+    both = [Node(run, nodes), Redis(run)]
+    with pairs.beside(run, both, nodes=nodes, unit="requests/s", work="request", **facts) as (sides, document):
         fill(run, sides)
         pairs.announce(run, len(options.workloads) * len(options.pipeline))
         for workload in options.workloads:
             for pipeline in options.pipeline:
                 cell = {"workload": workload, "pipeline": pipeline}
-                pairs.compare(run, sides, document, cell, Gets(run, workload, pipeline))
+                pairs.compare(run, sides, document, cell, Requests(run, workload, pipeline))
     return document
