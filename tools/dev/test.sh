@@ -62,7 +62,8 @@ targets=$("$ROOT/tools/dev/test_needs.py" targets "$tests" "${selection[@]}")
 needs_npm=$(grep -x npm <<<"$packages" || true)
 needs_prisma=$(grep -x prisma <<<"$packages" || true)
 needs_redis_libraries=$(grep -x redis-libraries <<<"$packages" || true)
-packages=$(grep -vx -e prisma -e redis-libraries <<<"$packages" || true)
+needs_api_servers=$(grep -x api-servers <<<"$packages" || true)
+packages=$(grep -vx -e prisma -e redis-libraries -e api-servers <<<"$packages" || true)
 # Node.js that is not from Debian brings its own npm.
 ! command -v npm >/dev/null || packages=$(grep -vx npm <<<"$packages" || true)
 # shellcheck disable=SC2086  # one word for each package
@@ -80,6 +81,7 @@ install_node_packages() {
 {
   [ -z "$needs_npm" ] || install_node_packages
   [ -z "$needs_prisma" ] || "$ROOT/tests/clients/applications/prisma/install.sh" >/dev/null
+  [ -z "$needs_api_servers" ] || "$ROOT/tests/clients/applications/api_servers/install.sh" >/dev/null
   [ -z "$needs_redis_libraries" ] || "$ROOT/tests/clients/redis/install.sh" >/dev/null
 } &
 node_packages=$!
