@@ -4,6 +4,7 @@
 
 #include "orrery/sql/catalog/exclusions.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/relation_names.h"
 
 namespace orrery::sql {
 
@@ -116,7 +117,7 @@ std::vector<std::string> IndexColumnNames(const TableDescriptor& table, const In
       continue;
     }
     int strength = 0;
-    const auto parsed = ParseExpression(part.expression_sql);
+    const auto parsed = ParseExpression(WithTypeNames(part.expression_sql));
     const std::string name = parsed.ok() ? NameOfExpression(**parsed, strength, nullptr) : "";
     add(strength > 0 ? name : "expr");
   }

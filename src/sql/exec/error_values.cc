@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/types/shown_expression.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/exec/dml/values_apart.h"
 
@@ -102,6 +104,12 @@ Status WithoutHiddenValues(const Status& error, const Access& access, RoleId rol
   const auto* const values = error.payload<ErrorValues>();
   if (values == nullptr) return error;
   return error.WithDetail(VisibleDetail(error, *values, access, role, statement)).WithPayload(nullptr);
+}
+
+std::string ShowIndexExpression(const std::string& sql) {
+  const std::string unmarked = WithObjectNames(sql, {.routine = [](Oid) { return std::string(); }});
+  const std::string shown = ShowExpression(unmarked, Parentheses::kPretty);
+  return IsBareCall(shown) ? shown : "(" + shown + ")";
 }
 
 }  // namespace orrery::sql

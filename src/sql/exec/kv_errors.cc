@@ -8,8 +8,6 @@
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/row_codec.h"
-#include "orrery/sql/types/shown_expression.h"
-#include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/exec/table_rows.h"
 
@@ -39,13 +37,6 @@ Status Retry(const Status& status, const kv::TxnRetryError& error) {
   if (!error.detail.empty()) converted = converted.WithDetail(error.detail);
   const auto* payload = status.payload<kv::KvErrorPayload>();
   return converted.WithPayload(std::make_shared<kv::KvErrorPayload>(payload->error()));
-}
-
-// Of an index: a call as it is, anything else in parentheses.
-std::string ShownPart(const std::string& sql) {
-  const std::string unmarked = WithObjectNames(sql, {.routine = [](Oid) { return std::string(); }});
-  const std::string shown = ShowExpression(unmarked, Parentheses::kPretty);
-  return IsBareCall(shown) ? shown : "(" + shown + ")";
 }
 
 // Keys have lost some of what the value in the column looks like: digits of a numeric, blanks of char(n).
@@ -90,7 +81,8 @@ std::string DescribeKey(const Table& table, const Table::Index& index, const std
     const int32_t typmod = is_column ? table.columns()[part.ordinal].typmod : -1;
     const IndexPart& stored = index.descriptor.parts[i];
     const int column = is_column ? int(part.ordinal) : stored.column_id != 0 ? table.OrdinalOfId(stored.column_id) : -1;
-    names += column < 0 ? ShownPart(stored.expression_sql) : QuoteIdentifier(table.columns()[size_t(column)].name);
+    names +=
+        column < 0 ? ShowIndexExpression(stored.expression_sql) : QuoteIdentifier(table.columns()[size_t(column)].name);
     AppendKeyValue(PlainType(part.type), typmod, value, format, values);
   }
   return "Key (" + names + ")=(" + values + ")";

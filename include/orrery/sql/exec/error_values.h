@@ -24,6 +24,9 @@ Status WithFailingRow(const Status& error, const Table& table, std::span<const D
 // them all gets `hidden_detail`.
 Status ShowingKey(const Status& error, const Table& table, std::vector<uint32_t> columns, std::string hidden_detail);
 
+// A stored expression as a part of such a key: a call as it is, anything else in parentheses.
+std::string ShowIndexExpression(const std::string& sql);
+
 // Whether the error was made by one of the above, and has not been through WithoutHiddenValues.
 bool ShowsValues(const Status& error);
 // The error as the role may see it: no values under row security, and otherwise those of the columns that it may

@@ -114,7 +114,8 @@ class ExclusionCheck {
     std::vector<std::string> values(key.size());
     for (size_t i = 0; i < key.size(); ++i) {
       const IndexPart& part = index_.descriptor.parts[i];
-      names[part.declared_position] = SqlOfPart(table_.descriptor, part);
+      names[part.declared_position] =
+          part.column_id != 0 ? SqlOfPart(table_.descriptor, part) : ShowIndexExpression(part.expression_sql);
       values[part.declared_position] = FormatText(TypeOfPart(table_.descriptor, part).oid, key[i], env_.eval.format);
     }
     return "(" + absl::StrJoin(names, ", ") + ")=(" + absl::StrJoin(values, ", ") + ")";
