@@ -88,6 +88,9 @@ StatusOr<std::map<DescriptorId, DescriptorId>> TableRestore::FindWhatIsRead(cons
     if (record.dependent != view.id) continue;
     // A check or a policy may name what has no descriptor: a system catalog, an index.
     if (view.kind == RelationKind::kTable && backup_.Find(record.needed) == nullptr) continue;
+    // A table can be restored without what only its defaults or indexes name.
+    if (view.kind == RelationKind::kTable && std::ranges::count(RelationsOfConditions(view), record.needed) == 0)
+      continue;
     ASSIGN_OR_RETURN(CatalogReader::Dependency need, FindNeed(record, view));
     ids[record.needed] = need.needed;
     needs_.push_back(std::move(need));

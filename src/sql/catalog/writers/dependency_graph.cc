@@ -36,12 +36,14 @@ StatusOr<std::vector<DependencyRecord>> RecordsOf(const kv::Response& response) 
 // In their order, each once; not the table itself, nor its columns' sequences, which know it.
 std::vector<DescriptorId> NamedByParts(const TableDescriptor* table) {
   std::vector<DescriptorId> out;
-  if (table == nullptr) return out;
+  if (table == nullptr || !table->view.query_sql.empty()) return out;  // a view has the records of its query
   const auto add = [&](const std::string& sql) { std::ranges::copy(RelationsNamedBy(sql), std::back_inserter(out)); };
-  for (const CheckDescriptor& check : table->checks) add(check.sql);
-  for (const PolicyDescriptor& policy : table->policies) {
-    add(policy.using_sql);
-    add(policy.with_check_sql);
+  out = RelationsOfConditions(*table);
+  for (const ColumnDescriptor& column : table->columns)
+    if (column.default_sql) add(*column.default_sql);
+  for (const IndexDescriptor& index : table->indexes) {
+    add(index.predicate_sql);
+    for (const IndexPart& part : index.parts) add(part.expression_sql);
   }
   std::erase(out, table->id);
   for (const ColumnDescriptor& column : table->columns)
@@ -52,6 +54,17 @@ std::vector<DescriptorId> NamedByParts(const TableDescriptor* table) {
 }
 
 }  // namespace
+
+std::vector<DescriptorId> RelationsOfConditions(const TableDescriptor& table) {
+  std::vector<DescriptorId> out;
+  const auto add = [&](const std::string& sql) { std::ranges::copy(RelationsNamedBy(sql), std::back_inserter(out)); };
+  for (const CheckDescriptor& check : table.checks) add(check.sql);
+  for (const PolicyDescriptor& policy : table.policies) {
+    add(policy.using_sql);
+    add(policy.with_check_sql);
+  }
+  return out;
+}
 
 Status DependencyGraph::WriteNeeds(DescriptorId dependent, const std::vector<CatalogReader::Dependency>& needs) {
   if (!ddl_.scope.catalog().has_names()) return OkStatus();  // then there is nothing that needs others so
@@ -77,11 +90,15 @@ Status DependencyGraph::WriteNeeds(DescriptorId dependent, const std::vector<Cat
 // LoadById locks what is needed against whoever would drop it.
 Status DependencyGraph::NoteNeeds(const TableDescriptor* before, const TableDescriptor& after) {
   const std::vector<DescriptorId> named = NamedByParts(&after);
-  if (named == NamedByParts(before)) return OkStatus();
+  const std::vector<DescriptorId> of_conditions = RelationsOfConditions(after);
+  if (named == NamedByParts(before) && (named.empty() || of_conditions == RelationsOfConditions(*before)))
+    return OkStatus();
   std::vector<CatalogReader::Dependency> needs;
   for (const DescriptorId id : named) {
-    RETURN_IF_ERROR(ddl_.lookup.LoadById(ddl_.context, id).status());
-    needs.push_back({id, {}, {}});
+    ASSIGN_OR_RETURN(const TablePtr relation, ddl_.lookup.LoadById(ddl_.context, id));
+    // A sequence's own descriptor lists the tables whose defaults use it.
+    if ((relation && !relation->is_sequence()) || std::ranges::count(of_conditions, id) > 0)
+      needs.push_back({id, {}, {}});
   }
   return WriteNeeds(after.id, needs);
 }

@@ -25,7 +25,7 @@ class DependencyGraph {
 
   // Replaces the dependencies of `dependent`. The caller must have locked or pinned the needed objects.
   Status WriteNeeds(DescriptorId dependent, const std::vector<CatalogReader::Dependency>& needs);
-  // The same for the relations that a table's checks and policies name, and for those that a view uses.
+  // The same for the relations that a table's expressions name, and for those that a view uses.
   Status NoteNeeds(const TableDescriptor* before, const TableDescriptor& after);
   Status NoteNeeds(DescriptorId view, const CreateViewCommand& command);
   // The direct dependents of an object, which must be locked out.
@@ -34,6 +34,9 @@ class DependencyGraph {
  private:
   const DdlContext ddl_;
 };
+
+// The relations that the table's checks and policies name, possibly repeated.
+std::vector<DescriptorId> RelationsOfConditions(const TableDescriptor& table);
 
 // Implements CatalogReader::ListDependencies.
 StatusOr<std::vector<CatalogReader::Dependency>> ReadDependencies(const runtime::Context& context,
