@@ -18,6 +18,7 @@ ENDLESS = [
     "while true do coroutine.resume(coroutine.create(function() while true do end end)) end",
     "return ('a'):rep(100):find(('a*'):rep(50) .. 'b')",
     "local s, t = ('a'):rep(1e7), {} for i = 1, 1e6 do t[i] = s end table.sort(t)",
+    "local s = ('\\0'):rep(1e7) while s <= s do end",
     "while true do redis.pcall('incr', KEYS[1]) end",
 ]
 REFUSED = {

@@ -23,14 +23,18 @@ void* AllocateForLua(void* owner, void* block, size_t old_bytes, size_t new_byte
 }  // namespace
 
 lua_State* LuaBudget::NewState() {
-  constexpr int kInstructionsPerPoll = 64;  // one instruction can compare two large strings
+  constexpr int kInstructionsPerHook = 8;
   lua_State* const lua = lua_newstate(AllocateForLua, this);
   if (lua == nullptr) return nullptr;
   // Growing the stack of a suspended coroutine is unprotected, and Lua would exit if it failed. The resumer's
   // protected call catches this exception instead.
   lua_atpanic(lua, [](lua_State*) -> int { throw std::bad_alloc(); });
-  const lua_Hook hook = [](lua_State* running, lua_Debug*) { Of(running).Check(running); };
-  lua_sethook(lua, hook, LUA_MASKCALL | LUA_MASKCOUNT, kInstructionsPerPoll);
+  // One instruction can compare two large strings, so a state that holds more memory polls more often.
+  const lua_Hook hook = [](lua_State* running, lua_Debug* event) {
+    LuaBudget& budget = Of(running);
+    budget.Spend(running, event->event == LUA_HOOKCALL ? kStepsPerPoll : 1 + (budget.used_bytes() >> 10));
+  };
+  lua_sethook(lua, hook, LUA_MASKCALL | LUA_MASKCOUNT, kInstructionsPerHook);
   return lua;
 }
 
