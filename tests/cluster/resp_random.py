@@ -24,7 +24,8 @@ def test(run):
         rng = random.Random(seed)
         for (name, generate), protocol in itertools.product(CASES, (2, 3)):
             port = cluster.nodes[rng.randint(1, 3)].port + 300
-            found = same_as_redis.differences(port, oracle, rng, protocol, ROUNDS, VOCABULARIES[name], AT_ONCE, generate)
+            found = same_as_redis.differences(port, oracle, rng, protocol, ROUNDS, VOCABULARIES[name], AT_ONCE,
+                                              generate)
             check(not found, f"seed {seed}, {name}, RESP{protocol}: {found}")
             count += ROUNDS * AT_ONCE
         if time.monotonic() >= end:

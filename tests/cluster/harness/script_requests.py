@@ -126,7 +126,8 @@ def script_of_libraries(rng, _):
         f"bit.tohex({rng.choice(NUMBERS)}, {small})", f"string.rep({text}, {small}), redis.sha1hex({text})",
         f"string.find({text}, {pattern}, {small})", f"string.find({text}, {pattern})",
         f"string.match({text}, {pattern})", f"string.gsub({text}, {pattern}, {replacement})",
-        f"(function() local r = {{}} for a, b in ({text}):gmatch({pattern}) do r[#r + 1] = {{a, b}} end return r end)()",
+        f"(function() local r = {{}} for a, b in ({text}):gmatch({pattern}) do r[#r + 1] = {{a, b}} end "
+        "return r end)()",
         f"math.randomseed({small}) or math.random(1000), math.random({small}, 5)",
         f"redis.error_reply({text}), redis.status_reply({text})", f"pcall(redis.call, 'echo', {value(rng)})",
     ])
