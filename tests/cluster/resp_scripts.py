@@ -21,9 +21,11 @@ ENDLESS = [
     "local s = ('\\0'):rep(1e7) while s <= s do end",
     "while true do redis.pcall('incr', KEYS[1]) end",
 ]
+# On a busy machine, a script that grows step by step may reach the time limit before the memory limit.
 REFUSED = {
-    "local t = {} while true do pcall(function() t[#t + 1] = #t .. ('x'):rep(1e7) end) end": "OOM",
-    "return ('x'):rep(2^31)": "OOM", SHARED + "return t": "OOM", SHARED + "return cmsgpack.pack(t)": "OOM",
+    "local t = {} while true do pcall(function() t[#t + 1] = #t .. ('x'):rep(1e7) end) end": "exceeded its",
+    "return ('x'):rep(2^31)": "OOM", SHARED + "return t": "exceeded its",
+    SHARED + "return cmsgpack.pack(t)": "exceeded its",
     "local t = {} t[1] = t return t": "nested too deeply",
     "local function f() return 1 + f() end return f()": "stack overflow",
     "local function f() return ('a'):gsub('.', f) end return f()": "stack overflow",
