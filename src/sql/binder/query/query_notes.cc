@@ -158,6 +158,10 @@ void QueryNotes::Bound(const ParsedExpr& expr, const ExprPtr& bound, const Scope
     }
 }
 
+const ParsedExpr& QueryNotes::Respell(const ParsedExpr& written, ParsedExprPtr meaning) {
+  return *meanings_.try_emplace(&written, std::move(meaning)).first->second;
+}
+
 void QueryNotes::Coerced(const ExprPtr& from, const ExprPtr& to) {
   if (from == to) return;
   const auto origin = origins_.find(from.get());
@@ -500,6 +504,7 @@ Status QueryNotes::Parts(ParsedExpr& expr) const {
 
 Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
   const Note* const note = Find(*expr);
+  if (const auto meaning = meanings_.find(expr.get()); meaning != meanings_.end()) expr.swap(meaning->second);
   if (const auto table = row_types_.find(&expr->type); table != row_types_.end())
     expr->type.names = {std::string(kRelationsById), ToString(table->second)};
   if (const auto call = calls_.find(expr.get()); call != calls_.end() && expr->kind == ExprKind::kFunction) {

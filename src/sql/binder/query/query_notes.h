@@ -33,6 +33,8 @@ class QueryNotes {
   void RowType(const ParsedTypeName& name, const Table& table);
   // The function that a call has resolved to.
   void Called(const ParsedExpr& call, const Function* function) { calls_[&call] = function; }
+  // `written` is stored as `meaning`, such as t.f as f(t.*). Returns the expression to bind.
+  const ParsedExpr& Respell(const ParsedExpr& written, ParsedExprPtr meaning);
   // The query needs the column, whether or not it says so.
   void Read(const ScopeColumn& column);
   // It reads the column without being grouped by it, but by its table's primary key.
@@ -99,6 +101,7 @@ class QueryNotes {
   std::unordered_map<const ParsedExpr*, const Function*> calls_;
   std::vector<CatalogReader::Dependency> needs_;
   mutable std::set<const ParsedExpr*> assigned_;
+  mutable std::unordered_map<const ParsedExpr*, ParsedExprPtr> meanings_;
   mutable int depth_ = 0;            // of set operations and subqueries, while they are written
   mutable size_t copied_bytes_ = 0;  // of results that are keys, too
 };

@@ -46,14 +46,19 @@ StatusOr<ExprPtr> ExpressionBinder::ColumnOrVariable(const ParsedExpr& expr, con
     if (auto variable = Variable(expr.names, expr.position); variable.ok() && *variable) return variable;
   }
   StatusOr<ExprPtr> column = columns_.Column(expr, scope);
-  if (column.status().sqlstate() == "42703" && expr.names.size() == 2 && context_.mode().folds) {
-    ParsedExpr call(ParsedExpr::Kind::kFunction, expr.position);  // t.f may mean f(t)
-    call.names = {expr.names[1]};
+  if (column.status().sqlstate() == "42703" && expr.names.size() >= 2 &&
+      (context_.mode().folds || context_.mode().notes)) {
+    auto meaning = std::make_unique<ParsedExpr>(ParsedExpr::Kind::kFunction, expr.position);  // t.f may mean f(t)
+    ParsedExpr& call = *meaning;
+    call.names = {expr.names.back()};
     call.args.push_back(std::make_unique<ParsedExpr>(ParsedExpr::Kind::kStar, expr.position));
-    call.args[0]->names = {expr.names[0]};
+    call.args[0]->names = {expr.names[expr.names.size() - 2]};
+    QueryNotes* const notes = std::exchange(context_.mode().notes, nullptr);
     const auto routine = ResolveCall(call, scope);
+    context_.mode().notes = notes;
     arguments_.erase(call.args[0].get());
-    if (routine.ok() && routine->call != nullptr) return Call(call, scope);
+    if (routine.ok() && routine->call != nullptr)
+      return Call(notes ? notes->Respell(expr, std::move(meaning)) : call, scope);
   }
   if (variables == nullptr || column.status().sqlstate() == "42702") return column;
   if (column.ok() && variables->conflict() != VariableConflict::kError) return column;
