@@ -89,6 +89,8 @@ def in_sql(cluster):
         fails(session, "SET TRANSACTION READ ONLY; SELECT orrery.redis('DEL', 'jobs')", "25006")
         fails(session, "SET statement_timeout = 50; SELECT orrery.redis('EVAL', 'while true do end', 0)", "57014")
         same(client("LLEN jobs"), 3)
+        session.query("CREATE TABLE tickets (number int DEFAULT orrery.redis('INCR', 'tickets')::int)")
+        same(session.value("INSERT INTO tickets DEFAULT VALUES RETURNING number"), "1")
 
 
 def table_locks(cluster):

@@ -2,6 +2,7 @@
 
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/administrative_functions.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extensions.h"
@@ -46,7 +47,7 @@ std::string WithObjectId(const Expr& expr) {
            std::to_string(collation & ~kExplicitCollation) + "\")";
   }
   if (expr.kind != Expr::Kind::kFunction && expr.kind != Expr::Kind::kAnyArray) return "";
-  const std::string mark = ExtensionMarkOf(expr.function->oid);
+  const std::string mark = IsAdministrative(expr.function->oid) ? "orrery" : ExtensionMarkOf(expr.function->oid);
   if (mark.empty()) return "";
   if (expr.op == nullptr) return QuoteIdentifier(mark) + "." + ExprToSql(expr);
   const std::string name = "OPERATOR(" + QuoteIdentifier(mark) + "." + std::string(expr.op->name) + ")";
