@@ -39,9 +39,9 @@ def with_rq(url):
 
 def with_django_redis(url):
     from django.conf import settings
-    from django_redis.cache import RedisCache
     if not settings.configured:
         settings.configure()
+    from django_redis.cache import RedisCache  # older versions read the settings on import
     cache = RedisCache(url, {})
     cache.add("visits", 0, timeout=None)
     return lambda _: cache.incr("visits")
