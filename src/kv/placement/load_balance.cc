@@ -25,6 +25,9 @@ constexpr double kSpareFollowerCost = 10;  // it receives entries in batches
 constexpr double kMarginMin = 0.1;
 constexpr double kMarginPerCopy = 0.03;
 constexpr double kGainMin = 0.002;  // of a node's mean load
+// What a move would have saved while the load has been steady, in microseconds. Heavy load thus moves a lease within
+// a second, and light load only if it lasts.
+constexpr double kSavingMin = 40'000;
 
 constexpr double kPartnerShareMin = 0.25;  // of a range's writes
 constexpr size_t kGroupRangesMax = 32;
@@ -103,7 +106,8 @@ class LoadPass {
     const std::optional<Choice> best = Choose(group, 1);
     if (!best) return;
     const bool diversifies = best->domains > allocation_.CountDomains(current);
-    if (!is_apart && !diversifies && best->worth <= kGainMin * mean_) {
+    const double steady = std::ranges::max(group.ranges, {}, &AllocatorRange::steady_seconds)->steady_seconds;
+    if (!is_apart && !diversifies && (best->worth <= kGainMin * mean_ || best->worth * steady < kSavingMin)) {
       if (goal == Goal::kBalance) MaybeHalve(group);
       return;
     }

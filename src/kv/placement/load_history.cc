@@ -130,6 +130,7 @@ AllocatorRange LoadHistory::Summarize(MonoTime now, Entry& entry) const {
   AllocatorRange range = entry.range;
   const double seconds = entry.lasting.seconds;
   range.rates = entry.lasting.Rates();
+  range.steady_seconds = seconds;
   std::erase_if(range.rates.partners, [&](const auto& shared) { return shared.second * seconds < kSharedCommitsMin; });
   const double rate = range.rates.TotalRequests();
   const bool is_known = rate * seconds >= kEvidenceMin;

@@ -54,6 +54,7 @@ struct AllocatorRange {
   std::vector<std::string> gateway_boundaries;  // between parts that different gateways use
   std::string middle;                           // halves the load without dividing transactions; empty: no key does
   std::vector<NodeId> non_voters;
+  double steady_seconds = 60;  // for how long `rates` have held, up to about a minute
 };
 
 struct ClusterState {
