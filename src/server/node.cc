@@ -352,7 +352,8 @@ Status NodeImpl::BuildKv(const runtime::Context&) {
                                     .first_range = [this] { return membership_->FirstRange(); },
                                     .silence = [this](NodeId node) { return membership_->SilenceOf(node); },
                                     .version = &version_,
-                                    .quorum_silence = [this](const auto& r) { return membership_->QuorumSilence(r); }});
+                                    .quorum_silence = [this](const auto& r) { return membership_->QuorumSilence(r); },
+                                    .peers = [this] { return membership_->Peers(); }});
   history_ = std::make_unique<HistoryKeeper>(client_->database(), options_.store.gc_ttl);
   kv::StoreOptions store = options_.store;
   store.node = self_.node;
@@ -379,7 +380,8 @@ Status NodeImpl::BuildKv(const runtime::Context&) {
               .kept_since = [this](const runtime::Context& c, const auto& range,
                                    Timestamp usual) { return history_->KeptSince(c, range, usual); },
               .on_recall = [this](RangeId r) { client_->sender().GiveBack(r, runtime_.clock().MonoNow()); },
-              .on_repair = [this](RangeId r, const auto& action) { LogRepair(r, action); }});
+              .on_repair = [this](RangeId r, const auto& action) { LogRepair(r, action); },
+              .collect_claims = [this](const auto& c, const auto& ask) { return client_->CollectClaims(c, ask); }});
   client_->SetLocal(*store_);
   BuildBalancer();
   BuildVersionKeeper();

@@ -86,6 +86,11 @@ StatusOr<kv::RangeAdminResponse> NodeImpl::AdministerRanges(const runtime::Conte
 
 void NodeImpl::RegisterRangeHandlers() {
   using Answer = StatusOr<std::string>;
+  for (const runtime::Method method : {kv::kClaimsMethod, kv::kClockSurveyMethod}) {
+    runtime_.transport().Serve(method, [this, method](const runtime::Context& c, NodeId from, std::string_view bytes) {
+      return from && kv_built_ ? client_->Serve(c, method, bytes) : Answer(Unready());
+    });
+  }
   ServeAdministration(kv::kRangeCommandMethod,
                       [this](const runtime::Context& c, NodeId, std::string_view bytes) -> Answer {
                         if (!kv_built_) return Unready();

@@ -302,6 +302,8 @@ void NodeImpl::RegisterMetrics() {
   total("orrery_kv_ambiguous_results_total", "Writes whose outcome could not be told.", &kv::StoreMetrics::ambiguous_results);
   total("orrery_kv_lock_waits_total", "Requests that waited for a lock.", &kv::StoreMetrics::lock_waits);
   total("orrery_kv_locks_lost_total", "Locks in memory that ended with their lease.", &kv::StoreMetrics::locks_lost);
+  total("orrery_kv_locks_recovered_total", "Locks that new leases got from gateways.",
+        &kv::StoreMetrics::locks_recovered);
   total("orrery_kv_loans_made_total", "Loans of a range's reads to other nodes' replicas.", &kv::StoreMetrics::loans_made);
   total("orrery_kv_loans_recalled_total", "Loans taken back before a write.", &kv::StoreMetrics::loans_recalled);
   total("orrery_kv_loans_waited_out_total", "Of those: whose borrower did not answer.", &kv::StoreMetrics::loans_waited_out);

@@ -59,12 +59,37 @@ void Background::Stop() {
   tasks_.reset();
 }
 
-std::shared_ptr<Heartbeat> Background::Register(const Transaction& txn) {
-  auto heartbeat = std::make_shared<Heartbeat>(txn, runtime_.clock().MonoNow() + options_.heartbeat_interval);
-  runtime::MutexLock lock(beats_mutex_);
-  heartbeat->slot = beats_.size();
-  beats_.push_back(heartbeat);
-  return heartbeat;
+std::shared_ptr<Heartbeat> Background::Register(Transaction& txn) {
+  for (;;) {
+    auto heartbeat = std::make_shared<Heartbeat>(txn, runtime_.clock().MonoNow() + options_.heartbeat_interval);
+    runtime::MutexLock lock(beats_mutex_);
+    if (txn.meta.min_ts.wall_ns <= reported_to_.wall_ns) {
+      txn.meta.min_ts = {reported_to_.wall_ns + 1, 0};
+      continue;
+    }
+    heartbeat->slot = beats_.size();
+    beats_.push_back(heartbeat);
+    return heartbeat;
+  }
+}
+
+ClaimsResponse Background::ReportClaims(const ClaimsRequest& request) {
+  std::vector<std::shared_ptr<Heartbeat>> open;
+  {
+    runtime::MutexLock lock(beats_mutex_);
+    reported_to_.Forward(request.lease_start);
+    open = beats_;
+  }
+  ClaimsResponse response;
+  for (const auto& heartbeat : open) {
+    runtime::MutexLock lock(heartbeat->mutex);
+    const TxnMeta txn = heartbeat->txn.meta;
+    std::vector<ClaimedLock> locks = heartbeat->ledger.Report(request.span);
+    if (heartbeat->aborted || (locks.empty() && !request.span.Contains(txn.anchor_key))) continue;
+    response.txns.push_back(
+        {txn, std::min(heartbeat->txn.read_ts, txn.min_ts), heartbeat->commit_from, std::move(locks)});
+  }
+  return response;
 }
 
 void Background::Unregister(const std::shared_ptr<Heartbeat>& heartbeat) {
@@ -89,8 +114,8 @@ Status Background::RunBorrower(const runtime::Context& context) {
 }
 
 Status Background::RunHeartbeats(const runtime::Context& context) {
-  for (;;) {
-    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, options_.heartbeat_interval / 4));
+  runtime::TaskGroup beats(context, "heartbeats");
+  while (context.runtime().scheduler().SleepFor(context, options_.heartbeat_interval / 4).ok()) {
     std::vector<std::shared_ptr<Heartbeat>> due;
     {
       runtime::MutexLock lock(beats_mutex_);
@@ -100,19 +125,18 @@ Status Background::RunHeartbeats(const runtime::Context& context) {
     const MonoTime now = context.runtime().clock().MonoNow();
     std::erase_if(due, [now](const auto& heartbeat) {
       runtime::MutexLock lock(heartbeat->mutex);
-      return heartbeat->next > now || heartbeat->aborted;
+      return heartbeat->next > now || heartbeat->aborted || std::exchange(heartbeat->is_in_flight, true);
     });
     if (due.empty()) continue;
     // One unreachable range must not keep the others' heartbeats from going out.
-    runtime::TaskGroup round(context.WithTimeout(options_.heartbeat_interval * 2), "heartbeats");
     for (const auto& heartbeat : due) {
-      round.Spawn({.name = "heartbeat"}, [this, heartbeat](const runtime::Context& c) -> Status {
-        Beat(c, *heartbeat);
+      beats.Spawn({.name = "heartbeat"}, [this, heartbeat](const runtime::Context& c) -> Status {
+        Beat(c.WithTimeout(options_.heartbeat_interval * 2), *heartbeat);
         return OkStatus();
       });
     }
-    (void)round.Join().ok();
   }
+  return beats.Join();
 }
 
 void Background::Beat(const runtime::Context& context, Heartbeat& heartbeat) {
@@ -124,10 +148,10 @@ void Background::Beat(const runtime::Context& context, Heartbeat& heartbeat) {
   }
   request.requests.emplace_back(HeartbeatTxnRequest{});
   const BatchResponse response = sender_.Route(context, request, DistSender::Pieces::kOne);
-  if (!response.error) return;
-  const auto* retry = std::get_if<TxnRetryError>(&response.error->detail);
-  if (!retry || !retry->aborted()) return;
+  const auto* retry = response.error ? std::get_if<TxnRetryError>(&response.error->detail) : nullptr;
   runtime::MutexLock lock(heartbeat.mutex);
+  heartbeat.is_in_flight = false;
+  if (!retry || !retry->aborted()) return;
   if (heartbeat.txn.meta.id == request.header.txn->meta.id) heartbeat.aborted = true;
 }
 

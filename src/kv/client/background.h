@@ -10,17 +10,21 @@
 #include <span>
 #include <vector>
 
+#include "kv/client/lock_ledger.h"
 #include "orrery/kv/client/kv_client.h"
 
 namespace orrery::kv {
 
-// One transaction's heartbeat, shared by its coordinator and the task that sends it.
+// One transaction's heartbeat and claims, shared by its coordinator and the tasks that send them.
 struct Heartbeat {
   explicit Heartbeat(Transaction t, MonoTime n) : txn(std::move(t)), next(n) {}
   runtime::Mutex mutex{"txn.heartbeat"};
   Transaction txn ABSL_GUARDED_BY(mutex);
   MonoTime next ABSL_GUARDED_BY(mutex);
   bool aborted ABSL_GUARDED_BY(mutex) = false;
+  bool is_in_flight ABSL_GUARDED_BY(mutex) = false;
+  LockLedger ledger ABSL_GUARDED_BY(mutex);
+  Timestamp commit_from ABSL_GUARDED_BY(mutex);  // as in TxnClaims
   size_t slot = 0;  // in Background's list, guarded by its mutex
 };
 
@@ -43,7 +47,10 @@ class Background {
   void Stop();
 
   // The transaction took its first lock. Heartbeats begin once it is older than the interval.
-  std::shared_ptr<Heartbeat> Register(const Transaction& txn);
+  // Raises min_ts above the leases whose recovery has not seen the transaction.
+  std::shared_ptr<Heartbeat> Register(Transaction& txn);
+  // The registered transactions in the span. Precondition: the clock has passed the start of the lease.
+  ClaimsResponse ReportClaims(const ClaimsRequest& request);
   void Unregister(const std::shared_ptr<Heartbeat>& heartbeat);
 
   // Ends an aborted transaction's record, so that whoever comes after the answer takes its locks for nobody's: to SKIP
@@ -84,6 +91,7 @@ class Background {
   std::vector<TxnMeta> resolved_ ABSL_GUARDED_BY(mutex_);  // whose records are not needed any more
   runtime::Mutex beats_mutex_{"kv_client.heartbeats"};
   std::vector<std::shared_ptr<Heartbeat>> beats_ ABSL_GUARDED_BY(beats_mutex_);
+  Timestamp reported_to_ ABSL_GUARDED_BY(beats_mutex_);  // the latest start of a lease that has requested claims
   runtime::Channel<BatchRequest> to_borrow_{kToBorrowMax};
 };
 

@@ -99,9 +99,9 @@ BatchResponse DistSender::RoutePage(const runtime::Context& context, BatchReques
     }
     if (!location) {
       if (pieces == Pieces::kOne) return CommitTogether(context, request);
-      // A part may carry other sequence numbers than the whole did: a conditional put that may have happened
+      // A part may carry other sequence numbers than the whole did: a write that may have happened
       // would not be recognised as a replay.
-      if (effort.maybe_executed && HasConditionalPut(request)) {
+      if (effort.maybe_executed && HasNumberedWrites(request)) {
         return ErrorResponse(AmbiguousError("a write was under way when its range was split"));
       }
       return RouteInPieces(context, request, effort);
@@ -136,6 +136,7 @@ BatchResponse DistSender::CommitTogether(const runtime::Context& context, BatchR
 // As the cache knows it; none if several nodes are, or it is not known.
 NodeId DistSender::LeaseholderOfAll(const BatchRequest& request) {
   if (request.requests.size() < 2 || !std::holds_alternative<EndTxnRequest>(request.requests.back())) return NodeId();
+  if (std::get<EndTxnRequest>(request.requests.back()).resolves) return NodeId();
   NodeId holder;
   for (const Request& r : request.requests) {
     const KeySpan span = KeySpanOf(r, request.header);

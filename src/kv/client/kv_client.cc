@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "kv/client/claims_survey.h"
 #include "kv/client/cold_reads.h"
 #include "kv/client/export.h"
 #include "kv/client/past_txn.h"
 #include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"
+#include "orrery/base/wire.h"
 #include "orrery/kv/api/counter.h"
 
 namespace orrery::kv {
@@ -22,9 +24,11 @@ class KvClientImpl : public KvClient, public Database {
         version_(deps.version),
         random_(deps.runtime.random().Fork("kv client")),
         own_remote_(deps.remote ? nullptr : NewTransportNodeSender(deps.clock)),
-        sender_(options.routing, deps.clock, deps.remote ? *deps.remote : *own_remote_, std::move(deps.first_range),
+        sender_(options.routing, deps.clock, deps.remote ? *deps.remote : *own_remote_, deps.first_range,
                 std::move(deps.silence), deps.version, std::move(deps.quorum_silence)),
-        background_(options, sender_, deps.runtime) {
+        background_(options, sender_, deps.runtime),
+        peers_(deps.peers),
+        clocks_(deps, options.routing, sender_) {
     sender_.OnLoanDue([this](BatchRequest read) { background_.Borrow(std::move(read)); });
   }
 
@@ -34,15 +38,35 @@ class KvClientImpl : public KvClient, public Database {
   Database& database() override { return *this; }
   DistSender& sender() override { return sender_; }
 
+  ClaimsByNode CollectClaims(const runtime::Context& context, const ClaimsRequest& request) override {
+    ClaimsByNode claims = peers_ ? SurveyClaims(context, peers_, request) : ClaimsByNode();
+    claims[options_.routing.node] = background_.ReportClaims(request);
+    return claims;
+  }
+
+  StatusOr<std::string> Serve(const runtime::Context& context, runtime::Method method,
+                              std::string_view bytes) override {
+    if (method == kClockSurveyMethod) return clocks_.Serve(bytes);
+    ClaimsRequest request;
+    RETURN_IF_ERROR(wire::Decode(bytes, request));
+    // A lease may start further ahead of a slow clock than T2 allows, by up to its read promise.
+    const Duration excess = clock_.AheadBy(request.lease_start) - clock_.max_offset() + 1ms;
+    if (excess > Duration(0) && excess < clock_.max_offset())
+      RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, excess));
+    RETURN_IF_ERROR(clock_.Update({request.lease_start.wall_ns + 1, 0}));
+    return wire::Encode(background_.ReportClaims(request));
+  }
+
   std::unique_ptr<Txn> Begin(const TxnOptions& options) override {
+    ORRERY_ASSERT(options.priority <= 0 || !peers_, "T40: no push aborts a live transaction of normal priority");
     if (!options.read_at.IsZero()) return NewPastTxn(sender_, clock_, options_.cold.get(), options);
-    return std::make_unique<TxnCoordinator>(CoordinatorEnv{options_, sender_, clock_, *random_, background_, version_},
-                                            options);
+    return std::make_unique<TxnCoordinator>(
+        CoordinatorEnv{options_, sender_, clock_, *random_, background_, version_, clocks_}, options);
   }
 
   StatusOr<std::unique_ptr<Txn>> FindPrepared(const runtime::Context& context, std::string_view state) override {
     return TxnCoordinator::FindPrepared(
-        context, CoordinatorEnv{options_, sender_, clock_, *random_, background_, version_}, state);
+        context, CoordinatorEnv{options_, sender_, clock_, *random_, background_, version_, clocks_}, state);
   }
 
   Status Read(const runtime::Context& context, Batch& batch, Timestamp* read_ts) override {
@@ -158,6 +182,8 @@ class KvClientImpl : public KvClient, public Database {
   const std::unique_ptr<NodeSender> own_remote_;
   DistSender sender_;
   Background background_;
+  const PeerList peers_;
+  ClockSurvey clocks_;
 };
 
 }  // namespace

@@ -41,9 +41,10 @@ bool IsRetrySafe(const BatchRequest& request) {
   });
 }
 
-bool HasConditionalPut(const BatchRequest& request) {
+bool HasNumberedWrites(const BatchRequest& request) {
   return std::any_of(request.requests.begin(), request.requests.end(), [](const Request& r) {
-    return std::holds_alternative<ConditionalPutRequest>(r) || std::holds_alternative<InsertManyRequest>(r);
+    return std::holds_alternative<PutRequest>(r) || std::holds_alternative<DeleteRequest>(r) ||
+           std::holds_alternative<ConditionalPutRequest>(r) || std::holds_alternative<InsertManyRequest>(r);
   });
 }
 

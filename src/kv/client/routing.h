@@ -11,7 +11,7 @@ namespace orrery::kv {
 
 // Whether executing the batch twice has the effect of executing it once (T19).
 bool IsRetrySafe(const BatchRequest& request);
-bool HasConditionalPut(const BatchRequest& request);
+bool HasNumberedWrites(const BatchRequest& request);
 // Plain or locking reads without effect on the disk.
 bool IsReadOnly(const BatchRequest& request);
 // A Get or a Scan that locks nothing.

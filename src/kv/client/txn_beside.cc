@@ -103,7 +103,7 @@ void TxnCoordinator::EndAlone() {
 Status TxnCoordinator::Resend(const runtime::Context& context, Batch& batch, uint32_t first_sequence, const Status& error) {
   if (const Status usable = CheckUsable(); !usable.ok()) return state_ == State::kFailed ? error : usable;
   BatchResponse response;
-  Status status = Recover(context, error);
+  Status status = error.code() == Code::kAmbiguous ? context.Check() : Recover(context, error);
   if (status.ok()) {
     request_.requests.swap(batch.requests);
     request_.header.wait = batch.wait;

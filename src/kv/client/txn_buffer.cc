@@ -57,6 +57,8 @@ void TxnCoordinator::NoteHeld(const Batch& batch) {
   for (size_t i = 0; i < batch.requests.size() && i < batch.responses.size(); ++i) {
     const auto* get = std::get_if<GetRequest>(&batch.requests[i]);
     if (!get || !storage::Conflicts(get->lock, get->lock)) continue;
+    // Inserters of the key recognise a buffered write by its unreplicated lock, so the write must still take one.
+    if (get->durability == LockDurability::kReplicated && !buffer_.is_reused()) continue;
     const auto* answer = std::get_if<GetResponse>(&batch.responses[i]);
     const bool may_be_free = batch.wait == WaitPolicy::kSkip || MayLeaveUnlocked(*get);
     if (answer && answer->value && get->must_exist == kLockIfAbsent) continue;
@@ -309,9 +311,10 @@ Status TxnCoordinator::Flush(const runtime::Context& context) {
 
 void TxnCoordinator::ExpectManyWrites() {
   // After a rollback, unsent values may lie beside sent ones that later writes have overtaken.
-  if (buffer_.is_reused() || (left_locks_ && buffer_.has_unsent())) return;
+  const bool has_sent = !MayBuffer();
+  if (buffer_.is_reused() || (has_sent && buffer_.has_unsent())) return;
   buffer_.Grow();
-  if (left_locks_) buffer_.Retire(savepoints_);
+  if (has_sent) buffer_.Retire(savepoints_);
 }
 
 }  // namespace orrery::kv

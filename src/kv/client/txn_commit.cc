@@ -9,7 +9,7 @@
 namespace orrery::kv {
 namespace {
 
-constexpr Duration kAmbiguityTimeout = 5s;
+constexpr Duration kAmbiguityTimeout = 15s;  // several elections; a range without a majority fails sooner
 // A block of rows is much to write: on a busy node that may take longer than anybody waits for an answer, and all of a
 // load hangs on it.
 constexpr Duration kAmbiguityTimeoutOfLoad = 60s;
@@ -31,7 +31,8 @@ std::vector<Span> WrittenKeys(const std::vector<Request>& requests, const BatchH
   return keys;
 }
 
-// After a commit was sent, only these errors prove that it did not happen (T18).
+}  // namespace
+
 bool ProvesNoCommit(const Status& error) {
   // A commit is never sent again once it may have been executed, so what an answer says is said of this one.
   return GetError<TxnRetryError>(error) || GetError<ConditionFailedError>(error) || GetError<LockConflictError>(error) ||
@@ -39,8 +40,6 @@ bool ProvesNoCommit(const Status& error) {
          error.sqlstate() == "53100" || error.sqlstate() == "54000" ||  // refused before it was proposed (N10)
          error.code() == Code::kInvalidArgument || error.code() == Code::kUnimplemented;
 }
-
-}  // namespace
 
 const EndTxnResponse* EndOf(const BatchResponse& response) {
   return response.responses.empty() ? nullptr : std::get_if<EndTxnResponse>(&response.responses.back());
@@ -189,15 +188,16 @@ Status TxnCoordinator::CommitBuffered(const runtime::Context& context) {
   AppendBuffered(request_.requests);
   if (!newer_.empty()) SayWhatWasSeen(request_.requests);
   BatchResponse response;
-  if (left_locks_) {  // earlier writes may be anywhere
+  const auto commit_on_many_ranges = [&] {
     // A lock that is held already is not taken again: it proves nothing about what the commit has to confirm.
-    const bool confirms = std::any_of(request_.requests.begin(), request_.requests.end(),
-                                      [](const Request& r) { return std::holds_alternative<GetRequest>(r); });
-    if (!confirms && MayStage(request_.requests)) return LostLock(CommitInParallel(context, response));
-    RETURN_IF_ERROR(Flush(context));
-    return CommitWrites(context);
-  }
-  request_.requests.emplace_back(EndRequest());
+    const auto confirms = [](const Request& r) { return std::holds_alternative<GetRequest>(r); };
+    if (!MayStage(request_.requests) || (left_locks_ && std::ranges::any_of(request_.requests, confirms)))
+      return CommitInTwoPhases(context);
+    return LostLock(CommitInParallel(context, response));
+  };
+  if (left_locks_ && !left_only_row_locks_) return commit_on_many_ranges();  // earlier writes may be anywhere
+  std::get<EndTxnRequest>(request_.requests.emplace_back(EndRequest())).resolves = left_locks_;
+  if (isolation_ != IsolationLevel::kSerializable) txn().meta.write_ts.Forward(env_.clock.Now());
   request_.header.wait = WaitPolicy::kBlock;
   request_.header.max_keys = 0;
   request_.header.max_bytes = 0;
@@ -206,20 +206,49 @@ Status TxnCoordinator::CommitBuffered(const runtime::Context& context) {
   const uint32_t first_sequence = txn().meta.sequence;
   Status status = SendAndRecover(context, DistSender::Pieces::kOne, response);
   // A commit that may have arrived is never sent again, so this says that it had no effect.
-  for (int attempt = 0; IsRecordGone(status) && attempt < kRenamesMax; ++attempt) {
+  for (int attempt = 0; !left_locks_ && IsRecordGone(status) && attempt < kRenamesMax; ++attempt) {
     Rename();
     status = SendAndRecover(context, DistSender::Pieces::kOne, response);
   }
   if (status.ok()) return FinishCommit(context, response);
-  if (!ProvesNoCommit(status)) return ResolveAmbiguity(context, status);
+  if (!ProvesNoCommit(status)) {
+    if (!WithdrawCommit(context)) return ResolveAmbiguity(context, status);
+    VoidRequests();
+    return CommitInTwoPhases(context);
+  }
   if (GetError<RangeKeyMismatchError>(status)) {  // more than one range's
     write_sequences_.pop_back();
     request_.requests.pop_back();
-    if (MayStage(request_.requests)) return LostLock(CommitInParallel(context, response));
-    RETURN_IF_ERROR(Flush(context));
-    return CommitWrites(context);
+    return commit_on_many_ranges();
   }
   return Failed(request_.requests, first_sequence, LostLock(status));
+}
+
+Status TxnCoordinator::CommitInTwoPhases(const runtime::Context& context) {
+  RETURN_IF_ERROR(Flush(context));
+  return CommitWrites(context);
+}
+
+// T40: from now on a new leaseholder must check whether the transaction has committed.
+void TxnCoordinator::BeginCommit() {
+  if (!heartbeat_) return;
+  runtime::MutexLock lock(heartbeat_->mutex);
+  heartbeat_->commit_from = txn().meta.write_ts;
+}
+
+// T41. Returns true if the commits sent so far will never take effect, and the transaction is open with its locks.
+bool TxnCoordinator::WithdrawCommit(const runtime::Context& context) {
+  if (is_prepared_ || !env_.Has(Feature::kLockRecovery) || !context.Check().ok()) return false;
+  BatchRequest request;
+  request.header.txn = txn();
+  request.requests.emplace_back(HeartbeatTxnRequest{.withdraws = last_sequence_});
+  const BatchResponse response =
+      env_.sender.Route(context.WithTimeout(kAmbiguityTimeout), request, DistSender::Pieces::kOne);
+  if (response.error || !response.txn || response.txn->status != TxnStatus::kPending) return false;
+  ORRERY_PROBE(context.runtime(), "client: a commit is withdrawn and repeated");
+  TakeTxn(response);
+  left_locks_ = true;
+  return true;
 }
 
 // T12: SERIALIZABLE commits at one timestamp, at which all its reads have to hold.
@@ -246,10 +275,15 @@ Status TxnCoordinator::CommitWrites(const runtime::Context& context) {
   for (int attempt = 0;; ++attempt) {
     RETURN_IF_ERROR(ReadWhereWritten(context));
     RETURN_IF_ERROR(CheckDeadline());
+    BeginCommit();
     const BatchResponse response = env_.sender.Route(context, request_, DistSender::Pieces::kOne);
     if (!response.error) return FinishCommit(context, response);
     const Status error = ToStatus(*response.error);
-    if (!ProvesNoCommit(error)) return ResolveAmbiguity(context, error);
+    if (!ProvesNoCommit(error)) {
+      if (attempt >= kCommitAttemptsMax || !WithdrawCommit(context)) return ResolveAmbiguity(context, error);
+      NumberRequests();
+      continue;
+    }
     const auto* retry = GetError<TxnRetryError>(error);
     if (retry && retry->aborted()) state_ = State::kAborted;
     if (!retry) state_ = State::kFailed;
@@ -281,8 +315,8 @@ Status TxnCoordinator::ResolveAmbiguity(const runtime::Context& context, const S
     state_ = State::kFinished;
     return AmbiguousError("the outcome of the commit is not known: " + std::string(error.message()));
   }
+  env_.background.Unregister(heartbeat_);  // T40: no recovery may revive what FindOutcome aborts
   if (Planted(PlantedBug::kUnknownAsCommitted)) {
-    env_.background.Unregister(heartbeat_);
     commit_ts_ = txn().meta.write_ts;
     state_ = State::kFinished;
     return OkStatus();
@@ -292,7 +326,6 @@ Status TxnCoordinator::ResolveAmbiguity(const runtime::Context& context, const S
   const auto outcome = FindOutcome(is_patient ? context.WithTimeout(kAmbiguityTimeoutOfLoad)
                                               : context.Detached().WithTimeout(kAmbiguityTimeout));
   if (!outcome.ok()) {
-    env_.background.Unregister(heartbeat_);
     state_ = State::kFinished;
     return AmbiguousError("the outcome of the commit is not known: " + std::string(error.message()));
   }

@@ -7,6 +7,7 @@
 #include "kv/client/large_batch.h"
 #include "kv/client/routing.h"
 #include "orrery/base/hash.h"
+#include "orrery/kv/api/keys.h"
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/kv/api/txn_owner.h"
 
@@ -14,6 +15,7 @@ namespace orrery::kv {
 namespace {
 
 constexpr int kResendsMax = 32;  // of one batch at later timestamps, before the caller decides
+constexpr int kLostResponsesMax = 3;
 
 LockStrength LockOf(const Request& request) {
   if (const auto* get = std::get_if<GetRequest>(&request)) return get->lock;
@@ -39,6 +41,18 @@ bool IsReadOrWrite(const Request& request) {
          std::holds_alternative<DeleteRequest>(request) || std::holds_alternative<InsertManyRequest>(request);
 }
 
+// A range numbers the requests that it receives consecutively. After a split or merge, a write among several would get
+// another number and not be recognised as a replay (T19).
+bool NeedsNewNumbers(const std::vector<Request>& requests) {
+  bool writes = false;
+  for (const Request& request : requests) {
+    const auto* many = std::get_if<InsertManyRequest>(&request);
+    if (many && !many->backfill_of.IsZero()) return false;  // it skips the keys that it has written
+    writes = writes || (IsReadOrWrite(request) && LockOf(request) == LockStrength::kIntent);
+  }
+  return writes && requests.size() > 1;
+}
+
 std::string NewTxnId(runtime::Random& random, uint32_t owner) {
   std::string id(storage::kTxnIdBytes, '\0');
   for (size_t i = 0; i < storage::kTxnIdBytes; i += 8) {
@@ -61,6 +75,7 @@ TxnCoordinator::TxnCoordinator(CoordinatorEnv env, const TxnOptions& options)
       isolation_(options.isolation),
       priority_(options.priority),
       owner_(options.owner),
+      refreshes_(options.refreshes),
       locks_(env.options.span_bytes_max),
       reads_(env.options.span_bytes_max),
       plain_reads_(env.options.span_bytes_max) {
@@ -75,7 +90,7 @@ TxnCoordinator::~TxnCoordinator() {
 
 // T11: of a reader that begins now.
 Timestamp TxnCoordinator::UncertaintyLimit() const {
-  if (Planted(PlantedBug::kNoUncertainty)) return txn().read_ts;
+  if (is_certain_ || env_.clocks.IsAlone() || Planted(PlantedBug::kNoUncertainty)) return txn().read_ts;
   return env_.clock.UncertaintyLimit(txn().read_ts);
 }
 
@@ -98,7 +113,7 @@ void TxnCoordinator::Reset() {
   savepoints_.clear();
   write_sequences_.clear();
   buffer_.Clear();
-  left_locks_ = false;
+  left_locks_ = left_only_row_locks_ = false;
   locks_.Clear();
   locked_since_savepoint_.clear();
   locked_bytes_ = 0;
@@ -164,8 +179,12 @@ void TxnCoordinator::TrackLocks(const Batch& batch) {
     if (LockOf(request) == LockStrength::kNone) continue;
     writes |= !std::holds_alternative<GetRequest>(request) && !std::holds_alternative<ScanRequest>(request);
     // A one-phase commit has nothing to resolve, so what has to be resolved rules it out.
-    left_locks_ = left_locks_ || IsReplicatedLock(request);
-    if (IsReplicatedLock(request)) replicated_sequence_ = last_sequence_ + 1;
+    if (IsReplicatedLock(request)) {
+      const bool is_of_row = KeySpanOf(request, request_.header).start >= UserDataStart();
+      left_only_row_locks_ = is_of_row && (!left_locks_ || left_only_row_locks_) && env_.Has(Feature::kLockRecovery);
+      left_locks_ = true;
+      replicated_sequence_ = last_sequence_ + 1;
+    }
     if (meta.anchor_key.empty()) meta.anchor_key = KeySpanOf(request, request_.header).start;
   }
   if (writes) {
@@ -173,6 +192,7 @@ void TxnCoordinator::TrackLocks(const Batch& batch) {
     replicated_sequence_ = last_sequence_ + 1;
     if (buffer_.is_reused() && !buffer_.has_unsent()) buffer_.Retire(savepoints_);  // these writes bypass it
     left_locks_ = true;
+    left_only_row_locks_ = false;
   }
   if (meta.anchor_key.empty() || heartbeat_) return;
   // Nobody can have met this transaction yet: it counts as alive from now on (T22), not from its BEGIN.
@@ -212,6 +232,25 @@ void TxnCoordinator::NumberRequests() {
   NumberMoves(request_.requests);
   txn().meta.sequence = last_sequence_ + 1;
   last_sequence_ += uint32_t(request_.requests.size());
+}
+
+// Whatever the requests that were sent last have written does not count, as after a rollback to a savepoint.
+void TxnCoordinator::VoidRequests() {
+  const uint32_t first = txn().meta.sequence;
+  std::erase(write_sequences_, first);
+  txn().ignored.push_back({first, first + uint32_t(request_.requests.size()) - 1});
+}
+
+// T40. Returns false if a new leaseholder may not know the locks that the response grants.
+bool TxnCoordinator::ClaimLocks(const BatchResponse& response) {
+  if (!heartbeat_) return true;
+  std::vector<ClaimedLock> granted = GrantedLocksOf(request_, response);
+  if (granted.empty()) return true;
+  runtime::MutexLock lock(heartbeat_->mutex);
+  heartbeat_->txn.read_ts = std::min(heartbeat_->txn.read_ts, txn().read_ts);
+  if (heartbeat_->ledger.Add(granted)) return true;
+  for (const ClaimedLock& one : granted) locks_.Add(one.key, "");  // SKIP LOCKED may take other rows the next time
+  return false;
 }
 
 // T34. The step of a move is the last sequence number of its batch: a row that arrives at a key comes after the rows
@@ -277,13 +316,13 @@ Status TxnCoordinator::Send(const runtime::Context& context, Batch& batch) {
   request_.header.max_keys = batch.max_keys;
   request_.header.max_bytes = batch.max_bytes;
   NumberRequests();
-  const uint32_t first_sequence = view_sequence_ != 0 ? 0 : txn().meta.sequence;
   BatchResponse response;
   Status status = SendAndRecover(context, DistSender::Pieces::kMany, response);
   for (int attempt = 0; nothing_left && IsRecordGone(status) && attempt < kRenamesMax; ++attempt) {
     Rename();
     status = SendAndRecover(context, DistSender::Pieces::kMany, response);
   }
+  const uint32_t first_sequence = view_sequence_ != 0 ? 0 : txn().meta.sequence;
   if (makes_record) {
     request_.requests.pop_back();
     if (status.ok()) response.responses.pop_back();
@@ -326,17 +365,30 @@ Status TxnCoordinator::SendAndRecover(const runtime::Context& context, DistSende
                                       BatchResponse& response) {
   const Timestamp limit = txn().uncertainty_limit;
   Status status;
-  for (int resends = 0;; ++resends) {
+  const bool commits = pieces == DistSender::Pieces::kOne;
+  for (int resends = 0, losses = 0;; ++resends) {
+    if (commits) {
+      BeginCommit();
+    } else if (resends > 0 && NeedsNewNumbers(request_.requests)) {
+      VoidRequests();
+      write_sequences_.push_back(last_sequence_ + 1);
+      NumberRequests();
+    }
     const bool is_statement = isolation_ == IsolationLevel::kReadCommitted && view_sequence_ == 0;
     request_.header.can_forward_read = !MayMoveReads() ? 0 : is_statement ? kAnyLaterSnapshot : 1;
     response = env_.sender.Route(context, request_, pieces);
     TakeTxn(response);
-    if (!response.error) break;
+    if (!response.error) {
+      if (commits || ClaimLocks(response) || resends >= kResendsMax) break;
+      continue;
+    }
     status = ToStatus(*response.error);
     const auto* retry = GetError<TxnRetryError>(status);
     if (resends >= kResendsMax) break;
     if (retry && retry->reason == RetryReason::kUncertainty && HasReadBefore(request_.requests)) {
       txn().uncertainty_limit = txn().read_ts;
+    } else if (!commits && status.code() == Code::kAmbiguous) {
+      if (++losses > kLostResponsesMax || !context.Check().ok()) break;
     } else if (Status s = Recover(context, status); !s.ok()) {
       status = std::move(s);
       break;
@@ -400,8 +452,9 @@ Status TxnCoordinator::Recover(const runtime::Context& context, const Status& er
   }
   // READ COMMITTED restarts the statement. REPEATABLE READ keeps its snapshot: a conflict is the user's (40001). A
   // clock's uncertainty is not: a later snapshot in which nothing that was read has changed is the same to him.
-  const bool refreshes = isolation_ == IsolationLevel::kSerializable ||
-                         (isolation_ == IsolationLevel::kRepeatableRead && retry->reason == RetryReason::kUncertainty);
+  const bool refreshes =
+      isolation_ == IsolationLevel::kSerializable ||
+      (isolation_ == IsolationLevel::kRepeatableRead && (refreshes_ || retry->reason == RetryReason::kUncertainty));
   if (!refreshes) return error;
   if (Status s = Refresh(context, to); !s.ok()) {
     return GetError<TxnRetryError>(s) && !GetError<TxnRetryError>(s)->aborted() ? error : s;

@@ -6,8 +6,8 @@
 //                 something else has to see it. Above the lock tracker: a buffered write sends nothing
 //   lock tracker  anchors the record, notes what will be locked *before* it is sent: what may have been
 //                 written is resolved at the end, whatever the answer says. Starts the heartbeat
-//   sequence      numbers the requests (T19, T30); a re-send below keeps its numbers
-//   refresher     below the sequence numbers, so that a batch is sent again at a later timestamp as itself;
+//   sequence      numbers the requests (T19, T30); writes that are sent again get new numbers
+//   refresher     sends a batch again at a later timestamp, or after its response or its lease was lost;
 //                 notes what was read only when the answer is there (T12)
 //   committer     joins EndTxn to the last batch if one range holds all of it (1PC); else stages the record beside it
 //                 (docs/design/commits.md), or sends EndTxn after it
@@ -25,6 +25,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "kv/client/background.h"
+#include "kv/client/clock_survey.h"
 #include "kv/client/span_set.h"
 #include "kv/client/write_buffer.h"
 
@@ -38,6 +39,9 @@ struct CoordinatorEnv {
   runtime::Random& random;
   Background& background;
   const ClusterVersion* version;  // null: every node is of this release
+  ClockSurvey& clocks;
+
+  bool Has(Feature feature) const { return !version || version->IsActive(feature); }
 };
 
 // The transaction has no record, and none can be made for it any more (T16).
@@ -45,6 +49,8 @@ bool IsRecordGone(const Status& status);
 // Why the transaction has to begin anew.
 Status RetryError(RetryReason reason, const TxnMeta& txn, Timestamp ts, std::string detail = "");
 inline constexpr int kRenamesMax = 8;  // of a transaction whose record is gone
+// After a commit was sent, only these errors prove that it did not happen (T18).
+bool ProvesNoCommit(const Status& error);
 // The answer to the EndTxn at the end of a batch; null: there is none.
 const EndTxnResponse* EndOf(const BatchResponse& response);
 
@@ -64,6 +70,12 @@ class TxnCoordinator : public Txn {
   static StatusOr<std::unique_ptr<Txn>> FindPrepared(const runtime::Context& context, CoordinatorEnv env,
                                                      std::string_view state);
   void BeginStatement() override;
+  Status MakeCertain(const runtime::Context& context) override;  // txn_snapshot.cc
+  void ExpireCertainty() override { is_certain_ = is_certain_ && isolation_ != IsolationLevel::kReadCommitted; }
+  bool MayBecomeCertain() const override {
+    return !is_certain_ && env_.clocks.is_available() && !env_.clocks.IsAlone();
+  }
+  StatusOr<bool> CatchUp(const runtime::Context& context, const std::optional<Span>& span) override;
   Status Restart(const runtime::Context& context, const Status& retry_error) override;
   Status RestartStatement(const runtime::Context& context, const Status& retry_error) override;
   uint32_t CreateSavepoint(SavepointUse use) override;
@@ -113,6 +125,8 @@ class TxnCoordinator : public Txn {
   void NoteLocked(const Batch& batch, uint32_t sequence);
   void ForgetLocks();
   void NumberRequests();
+  void VoidRequests();
+  bool ClaimLocks(const BatchResponse& response);
   void NumberMoves(std::vector<Request>& requests) const;
   bool MayMoveReads() const;
   Status SendAndRecover(const runtime::Context& context, DistSender::Pieces pieces, BatchResponse& response);
@@ -148,7 +162,7 @@ class TxnCoordinator : public Txn {
   // txn_buffer.cc
   enum class Buffered : uint8_t { kDone, kSend };  // whether the batch is answered or still to be sent
   StatusOr<Buffered> RunBuffered(const runtime::Context& context, Batch& batch);
-  bool MayBuffer() const { return !left_locks_ || buffer_.is_reused(); }
+  bool MayBuffer() const { return !left_locks_ || left_only_row_locks_ || buffer_.is_reused(); }
   bool AnswerFromBuffer(Batch& batch) const;
   bool FitsBuffer(const Batch& batch) const;
   StatusOr<Buffered> BufferWrites(const runtime::Context& context, Batch& batch);
@@ -177,6 +191,9 @@ class TxnCoordinator : public Txn {
   Status ReadWhereWritten(const runtime::Context& context);
   Status CommitWrites(const runtime::Context& context);
   Status CheckDeadline() const;
+  void BeginCommit();
+  bool WithdrawCommit(const runtime::Context& context);
+  Status CommitInTwoPhases(const runtime::Context& context);
   EndTxnRequest EndRequest();
   Status FinishCommit(const runtime::Context& context, const BatchResponse& response);
   enum class Patience : uint8_t { kOfClient, kOfLoad };
@@ -188,12 +205,15 @@ class TxnCoordinator : public Txn {
   IsolationLevel isolation_;  // of the present statement: constant, but for the turn of a latest view
   const int32_t priority_;
   const uint32_t owner_;
+  const bool refreshes_;
+  bool is_certain_ = false;  // T42: the clock has passed every commit that the client can know of
   State state_ = State::kOpen;
   BatchRequest request_;  // re-used; its header's transaction is *the* transaction
   uint32_t last_sequence_ = 0;
   std::vector<uint32_t> write_sequences_;  // of batches with writes that were not rolled back
   WriteBuffer buffer_;
   bool left_locks_ = false;  // intents or replicated locks stand, of this or an earlier epoch
+  bool left_only_row_locks_ = false;  // and all of these are locks on users' rows, such as those of FOR UPDATE
   SpanSet locks_;
   struct LockedSpan {
     uint32_t sequence;

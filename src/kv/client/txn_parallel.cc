@@ -19,6 +19,12 @@ bool Dies(const runtime::Context& context, std::string_view when) {
   return probes.enabled() && probes.Buggify(when, 40);
 }
 
+// Whether staged writes that failed with this error may succeed when they are sent again.
+bool MayPassAsIntents(const Status& error) {
+  const auto* retry = GetError<TxnRetryError>(error);
+  return retry ? !retry->aborted() && retry->reason != RetryReason::kDeadlineExceeded : !ProvesNoCommit(error);
+}
+
 }  // namespace
 
 bool TxnCoordinator::MayStage(const std::vector<Request>& requests) const {
@@ -48,13 +54,14 @@ void TxnCoordinator::SendStaged(const runtime::Context& context, BatchResponse& 
   if (isolation_ != IsolationLevel::kSerializable) txn().meta.write_ts.Forward(now);
   ORRERY_PROBE(context.runtime(), "client: a commit is staged");
   env_.sender.NoteStaged();
+  BeginCommit();
   txn().status = TxnStatus::kStaging;
   response = env_.sender.Route(context, request_, DistSender::Pieces::kMany);
   txn().status = TxnStatus::kPending;
   TakeTxn(response);
 }
 
-// request_ has the writes, and has them afterwards.
+// request_ has the writes. Unless they came from the buffer, it has them afterwards.
 Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchResponse& response) {
   for (Request& request : request_.requests) {  // what was locked in memory is to last as long as the intents beside it
     auto* get = std::get_if<GetRequest>(&request);
@@ -62,6 +69,7 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchRe
   }
   const bool nothing_left = !left_locks_;
   left_locks_ = true;
+  left_only_row_locks_ = false;
   write_sequences_.push_back(last_sequence_ + 1);
   request_.requests.emplace_back(StagingOf(request_.requests));
   request_.header.wait = WaitPolicy::kBlock;
@@ -80,6 +88,11 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchRe
     env_.background.Unregister(heartbeat_);
     state_ = State::kFinished;
     return AmbiguousError("the coordinator has died");
+  }
+  if (response.error && buffer_.has_unsent() && MayPassAsIntents(ToStatus(*response.error)) &&
+      WithdrawCommit(context)) {
+    VoidRequests();
+    return CommitInTwoPhases(context);
   }
   std::vector<Request> sent;
   sent.swap(request_.requests);

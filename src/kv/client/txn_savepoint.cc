@@ -63,6 +63,10 @@ Status TxnCoordinator::RollbackTo(const runtime::Context& context, uint32_t save
   while (!write_sequences_.empty() && write_sequences_.back() > savepoint) write_sequences_.pop_back();
   if (!is_client || Planted(PlantedBug::kRollbackKeepsWrites)) return OkStatus();
   buffer_.ForgetHeldSince(savepoint);
+  if (heartbeat_) {
+    runtime::MutexLock lock(heartbeat_->mutex);
+    heartbeat_->ledger.RollBackTo(savepoint);
+  }
   Status given_back = GiveBackLocks(context, savepoint);
   // Until that has happened nothing new may be locked: a late request would take the new lock for the old one.
   if (!given_back.ok()) state_ = State::kFailed;

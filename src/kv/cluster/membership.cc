@@ -326,6 +326,17 @@ void Membership::NoteHeard(NodeId node) {
   if (const auto it = peers_.find(node); it != peers_.end()) it->second.sound = runtime_.clock().MonoNow();
 }
 
+std::vector<PeerSilence> Membership::Peers() const {
+  runtime::MutexLock lock(mutex_);
+  const MonoTime now = runtime_.clock().MonoNow();
+  std::vector<PeerSilence> peers;
+  for (const auto& [id, peer] : peers_) {
+    const MonoTime heard = peer.sound.value_or(std::max(peer.known_since, started_));
+    peers.push_back({id, now - heard, peer.descriptor.role != NodeRole::kSql});
+  }
+  return peers;
+}
+
 Duration Membership::SilenceOf(NodeId node) const {
   runtime::MutexLock lock(mutex_);
   const auto it = peers_.find(node);

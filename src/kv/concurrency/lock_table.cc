@@ -49,11 +49,12 @@ bool StandsInTheWay(const Admission& request, const LockHolder& holder, LockStre
   return storage::IsIntent(holder.strength) && holder.txn.write_ts <= request.spec().read_ts;
 }
 
-// A write that is buffered on its gateway shows as a lock in memory. A transaction with a replicated lock buffers none.
+// A write that is buffered on its gateway shows as a lock in memory. One that was replicated later covers none.
 bool MayWrite(const KeyLocks& key, const LockHolder& holder) {
   if (storage::IsIntent(holder.strength)) return true;
   return holder.strength != LockStrength::kKeyShared && std::ranges::none_of(key.holders, [&](const LockHolder& other) {
-           return other.durability == LockDurability::kReplicated && other.txn.id == holder.txn.id;
+           return other.durability == LockDurability::kReplicated && other.txn.id == holder.txn.id &&
+                  other.txn.sequence >= holder.txn.sequence;
          });
 }
 

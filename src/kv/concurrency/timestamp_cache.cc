@@ -102,7 +102,6 @@ TimestampCache::Mark& TimestampCache::MarkOf(const TxnKey& txn_id, Timestamp min
   if (marks_[0].size() >= options_.records_per_page_max) {
     DropPage(marks_, marks_max_, records_low_water_);
     marks_[0].reserve(options_.records_per_page_max);  // or it is copied each time that it has doubled
-    allowed_.clear();  // the page may have held their marks
   }
   marks_max_[0].Forward(min_ts);
   Mark mark;
@@ -123,6 +122,7 @@ void TimestampCache::MarkFinished(std::string_view txn_id, TxnStatus outcome, Ti
 
 void TimestampCache::MarkPushed(std::string_view txn_id, Timestamp to, Timestamp min_ts) {
   MarkOf(txn_id, min_ts).pushed_to.Forward(to);
+  if (const auto it = allowed_.find(TxnKey(txn_id)); it != allowed_.end()) it->second.pushed_to.Forward(to);
 }
 
 RecordMark TimestampCache::GetRecordMark(std::string_view txn_id) const {
@@ -138,19 +138,24 @@ RecordMark TimestampCache::GetRecordMark(std::string_view txn_id) const {
       break;
     }
   }
-  if (const auto it = allowed_.find(key, hash); it != allowed_.end()) out.low_water = it->second;
+  if (const auto it = allowed_.find(key, hash); it != allowed_.end()) {
+    out.low_water = it->second.low_water;
+    out.pushed_to.Forward(it->second.pushed_to);
+  }
+  if (const auto it = alive_.find(key, hash); it != alive_.end()) out.alive_at = it->second;
   return out;
 }
 
 void TimestampCache::AllowRecord(std::string_view txn_id, Timestamp min_ts, const UnwrittenRecord& record) {
   if (!record.pushed_to.IsZero()) MarkPushed(txn_id, record.pushed_to, min_ts);
-  allowed_[txn_id] = record.low_water;
+  allowed_[txn_id] = record;
 }
 
 void TimestampCache::RaiseLowWater(const ReadSummary& summary) {
   keys_low_water_.Forward(summary.keys);
   records_low_water_.Forward(summary.records);
   allowed_.clear();
+  alive_.clear();
 }
 
 ReadSummary TimestampCache::Summarize() const {

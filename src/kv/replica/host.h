@@ -6,6 +6,7 @@
 
 #include "kv/replica/raft_driver.h"
 #include "orrery/kv/api/cluster_version.h"
+#include "orrery/kv/api/lock_claims.h"
 #include "orrery/kv/api/node_liveness.h"
 #include "orrery/kv/api/planted_bug.h"
 #include "orrery/kv/api/sender.h"
@@ -35,6 +36,7 @@ struct ReplicaLimits {
   uint64_t raft_log_bytes_max = 0;
   uint64_t raft_log_entries_min = 0;
   PlantedBug planted = PlantedBug::kNone;
+  ClaimsCollector collect_claims = {};  // as in StoreDeps
 };
 
 struct ReplicaCounters {
@@ -51,6 +53,7 @@ struct ReplicaCounters {
   std::atomic<uint64_t> recounts{0};
   std::atomic<uint64_t> locks_inherited{0};
   std::atomic<uint64_t> locks_lost{0};
+  std::atomic<uint64_t> locks_recovered{0};
   std::atomic<uint64_t> splits{0};
   std::atomic<uint64_t> merges{0};
   std::atomic<uint64_t> snapshots_sent{0};

@@ -35,6 +35,17 @@ void RecentCommits::Learn(std::vector<ToldCommit>& news) {
   news.clear();
 }
 
+std::vector<ToldCommit> RecentCommits::Export() const {
+  constexpr size_t kExportedMax = 1024;
+  std::vector<ToldCommit> news = {{"", unknown_to_}};
+  size_t left = commits_.size();
+  for (const Commit& commit : commits_) {
+    if (left-- > kExportedMax) news[0].ts.Forward(commit.ts);
+    else news.push_back({std::string(commit.id.begin(), commit.id.end()), commit.ts});
+  }
+  return news;
+}
+
 RecentCommits::Id RecentCommits::IdOf(std::string_view txn_id) {
   Id id{};
   std::copy_n(txn_id.data(), std::min(txn_id.size(), id.size()), id.data());

@@ -26,6 +26,8 @@ class RecentCommits {
 
   // Empties the list.
   void Learn(std::vector<ToldCommit>& news);
+  // The latest commits, as news for a range that takes over keys of this one.
+  std::vector<ToldCommit> Export() const;
   // Of commits at or below `ts` nothing is known any more.
   void Forget(Timestamp ts);
   // Completes the mark of a transaction that has no record and can have none any more: committed, never to be committed

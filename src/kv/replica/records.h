@@ -140,6 +140,7 @@ struct Command {
   uint64_t thaw = 0;                  // ends the freeze with this id
   Boundary boundary = Boundary::kUnchanged;
   bool erases = false;  // with ClearRange; from Feature::kZones on
+  std::optional<Attendance> attendance = {};  // replaces the lease's; from Feature::kLockRecovery on
   template <class V>
   void Visit(V& v) {
     v(3, lease_sequence);
@@ -168,6 +169,7 @@ struct Command {
     v(26, thaw);
     v(27, boundary);
     v(28, erases);
+    v(29, attendance);
   }
 };
 

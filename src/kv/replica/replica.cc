@@ -119,6 +119,7 @@ struct Replica::Attempt {
   TxnMeta txn;
   RecordMark record_mark;  // of a one-phase commit: its latch on the record keeps it as it is
   LeaseSequence lease_sequence;
+  LeaseSequence recovered;  // LockRecovery::Await
   Timestamp gc_threshold;
   Timestamp write_ts_max;
   bool writes = false;
@@ -226,7 +227,10 @@ Status Replica::Execute(const runtime::Context& context, const BatchRequest& bat
     RETURN_IF_ERROR(context.Check());
     if (IsLeaving()) RETURN_IF_ERROR(WaitForAdmission(context));
     RETURN_IF_ERROR(AwaitLease(context));
-    RETURN_IF_ERROR(CheckMayLock(batch));
+    ASSIGN_OR_RETURN(attempt.recovered, LockRecovery(*this).Await(context, batch));
+    const Status may_lock = CheckMayLock(batch);
+    if (!LockRecovery(*this).StillHolds(attempt.recovered)) continue;
+    RETURN_IF_ERROR(may_lock);
     // T3: our clock is at or above the request's.
     const auto& header = batch.header;
     RETURN_IF_ERROR(host_.clock().Update(header.now));
@@ -274,7 +278,8 @@ Status Replica::HoldPart(const runtime::Context& context, CommitPart& part) {
   RETURN_IF_ERROR(answer_gate().Pass(context, part.batch.header));
   if (IsLeaving()) return NotTogether();
   RETURN_IF_ERROR(AwaitLease(context));
-  RETURN_IF_ERROR(CheckMayLock(part.batch));
+  ASSIGN_OR_RETURN(const LeaseSequence recovered, LockRecovery(*this).Await(context, part.batch));
+  if (!CheckMayLock(part.batch).ok()) return NotTogether();
   const Timestamp read_ts = part.batch.header.txn->read_ts;
   RETURN_IF_ERROR(host_.clock().Update(part.batch.header.now));  // T3
   RETURN_IF_ERROR(host_.clock().Update(read_ts));
@@ -284,6 +289,7 @@ Status Replica::HoldPart(const runtime::Context& context, CommitPart& part) {
   attempt.end_latches = EndTxnLatches::kAsWritten;
   attempt.arrived = host_.clock().Peek();
   attempt.part = &part;
+  attempt.recovered = recovered;
   const Status status = ExecuteOnce(context, part.batch, attempt, part.response);
   if (attempt.must_repeat()) return NotTogether();
   part.lease = attempt.lease_sequence;
@@ -464,6 +470,11 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     }
     size_t failed = 0;
     if (attempt.part || !(attempt.one_phase && eval::AnswerReplay(e, batch))) status = eval::EvaluateBatch(e, batch, failed);
+    // T40: it has seen an empty lock table if the lease has ended meanwhile, so even its errors are void.
+    if (attempt.recovered && (!own_lease_.is_serving() || !LockRecovery(*this).StillHolds(attempt.recovered))) {
+      status = NotLeaseholder();
+      break;
+    }
     if (status.ok() && e.push_must_wait) MaybeLosePatience(context, e);
     if (status.ok() && e.left_staged) {
       attempt.left_staged = std::move(e.left_staged);

@@ -25,6 +25,7 @@
 #include "kv/replica/lease_state.h"
 #include "kv/replica/leaving.h"
 #include "kv/replica/load_sampler.h"
+#include "kv/replica/lock_recovery.h"
 #include "kv/replica/proposal.h"
 #include "kv/replica/raft_log.h"
 #include "kv/replica/read_loans.h"
@@ -110,6 +111,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   Status EraseTxnRecord(const runtime::Context& context, const TxnRecord& record);  // unneeded; leaves its mark
 
  private:
+  friend class LockRecovery;
   friend class ReplicaMerge;
   struct Attempt;  // one evaluation of a batch (replica.cc)
   // replica.cc: the request path. replica_read.cc: its short cut. replica_take.cc: a queue's next job.
@@ -226,6 +228,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   Fitness fitness_;
   // Read on every request without a mutex; written inside cycles.
   LeaseState own_lease_;
+  RecoveryState recovery_;
   std::atomic<bool> initialised_{false};  // written with descriptor_
   std::atomic<int64_t> requests_since_tick_{0};
   RequestSampler load_;

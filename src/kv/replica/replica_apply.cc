@@ -106,6 +106,7 @@ void Replica::StageLoad(const Command& command, storage::WriteBatch& effects, Pr
 bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal* own, CycleOutput& out) {
   if (!applier_.Admits(command, current_lease_)) return false;
   if (command.lease) {
+    command.lease->attendance = current_lease_.attendance;
     ApplyLease(*command.lease, out);
     return true;
   }
@@ -125,6 +126,10 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
   applier_.Apply(command, entry.index);
   HearCommits(command, applier_.state().write_ts_max, told_commits_);
   if (command.truncate.index) log_.StageTruncation(out.effects, command.truncate);
+  if (command.attendance) {
+    current_lease_.attendance = command.attendance;
+    PutRecord(out.effects, ColumnFamily::kState, local_keys::LeaseRecord(range_), current_lease_);
+  }
   if (command.split) ApplySplit(command, out);
   if (command.lock_handover) inherited_ = Inherited{command.lease_sequence, std::move(*command.lock_handover)};
   if (command.change_replicas) ApplyChangeReplicas(*command.change_replicas, out);

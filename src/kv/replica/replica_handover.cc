@@ -141,6 +141,9 @@ void Replica::TakeOver(const Lease& lease, Holder holder) {
   Woken woken;
   concurrency_.OnLeaseLost(woken);  // what late requests of an earlier lease of ours have left
   concurrency_.OnLeaseAcquired(current_lease_.start);
+  recovery_.lease.store(lease.sequence.value(), std::memory_order_release);
+  recovery_.served_until =
+      current_lease_.term == lease.term ? lease.start : std::max(current_lease_.start, raft_->PriorReadPromise());
   const Timestamp reads_low_water = Planted(PlantedBug::kNoLowWater) ? Timestamp() : lease.start;
   reads_.RaiseLowWater({reads_low_water, lease.start});  // T8, B26, B27
   if (takes_over) {

@@ -78,15 +78,14 @@ void ReplicaMerge::Absorb(const Command& command, RaftIndex index, CycleOutput& 
   const MergeTrigger merge = command.merge.value_or(MergeTrigger());
   const std::shared_ptr<Replica> right = replica_.host_.Find(merge.right);
   replica_.applier_.Absorb(right->applier_.state(), index);
-  const AppliedStateRecord& state = replica_.applier_.state();
-  replica_.told_commits_.push_back({"", state.write_ts_max});  // the right range's recent commits are unknown here
+  LockRecovery(replica_).Absorb(*right);
   replica_.current_descriptor_ = std::make_shared<const RangeDescriptor>(merge.merged);
   PutRecord(out.effects, storage::ColumnFamily::kState, local_keys::Descriptor(replica_.range_), merge.merged);
   Replica::Care(replica_).Condemn(right->fitness().own(), DataLossError("merged with a corrupt replica"));
   replica_.host_.OnMergeApplied(right, out);
 
   // R5. A new lease for the same holder accounts for all that the right range had only in memory: reads, finished
-  // transactions, unreplicated locks and observed clocks. Raising the previous start marks those locks as lost.
+  // transactions, unreplicated locks and observed clocks. The locks count as lost until they are recovered.
   if (!replica_.Planted(PlantedBug::kMergeForgetsReads))
     replica_.current_lease_.start.Forward(command.right_read_bound);
   Lease lease = replica_.current_lease_;

@@ -95,6 +95,7 @@ StoreImpl::StoreImpl(const StoreOptions& options, StoreDeps deps)
   limits_.raft_log_bytes_max = options.raft_log_bytes_max;
   limits_.raft_log_entries_min = options.raft_log_entries_min;
   limits_.planted = options.planted;
+  limits_.collect_claims = deps_.collect_claims;
 }
 
 StoreImpl::~StoreImpl() = default;
@@ -400,6 +401,7 @@ StoreMetrics StoreImpl::GetMetrics() const {
   metrics.merges = counters_.merges;
   metrics.locks_inherited = counters_.locks_inherited;
   metrics.locks_lost = counters_.locks_lost;
+  metrics.locks_recovered = counters_.locks_recovered;
   metrics.snapshots_sent = counters_.snapshots_sent;
   metrics.snapshots_installed = counters_.snapshots_installed;
   metrics.ambiguous_results = counters_.ambiguous_results;
@@ -482,7 +484,7 @@ void StoreImpl::OnSplitApplied(const SplitTrigger& split, Timestamp read_promise
   if (!self || IsYes(IsBuried(split.right.range, self->replica))) return;
   const ReplicaPtr left = Find(split.left.range);
   const ReplicaHealth health = left ? left->fitness().own() : ReplicaHealth::kSound;  // damage may lie in either half
-  out.after.push_back([this, right = split.right, id = self->replica, read_promise, then, health, &out,
+  out.after.push_back([this, right = split.right, id = self->replica, read_promise, then, health, left, &out,
                        locks = std::move(locks)]() mutable {
     const ReplicaPtr before = Find(right.range);
     auto replica = std::make_shared<Replica>(*this, right.range, id);
@@ -498,6 +500,7 @@ void StoreImpl::OnSplitApplied(const SplitTrigger& split, Timestamp read_promise
       before->Retire(out);
     }
     replica->InheritFromLeftHalf(std::move(locks));
+    if (left) LockRecovery(*replica).InheritCommits(*left);
     Insert(replica);
     Replica::Care(*replica).Condemn(health, DataLossError("split off from a damaged replica"));
     if (then == AfterSplit::kCampaign) {

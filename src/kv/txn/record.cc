@@ -38,6 +38,11 @@ std::optional<KvError> WhyNoRecord(const TxnMeta& txn, const RecordMark& mark) {
   return std::nullopt;
 }
 
+// A commit of an earlier epoch, or one that its coordinator has withdrawn (T41), has arrived late.
+bool IsSuperseded(const TxnRecord& record, const TxnMeta& txn) {
+  return record.meta.epoch > txn.epoch || (record.withdrawn != 0 && txn.sequence <= record.withdrawn);
+}
+
 EndTxnResult Failed(KvError error) { return {.error = std::move(error)}; }
 
 EndTxnResult Commit(const std::optional<TxnRecord>& record, const RecordMark& mark, const Transaction& txn,
@@ -126,7 +131,7 @@ EndTxnResult EndTxn(const std::optional<TxnRecord>& record, const RecordMark& ma
     }
     return result;
   }
-  if (record && record->meta.epoch > txn.meta.epoch) {  // a message of an earlier life of the transaction
+  if (record && (commit ? IsSuperseded(*record, txn.meta) : record->meta.epoch > txn.meta.epoch)) {
     return Failed(Retry(RetryReason::kAbortedByPusher, txn.meta, record->meta.write_ts));
   }
   // T16: without a record and with a mark that covers its beginning, nobody here knows how it ended.
@@ -142,7 +147,7 @@ EndTxnResult StageTxn(const std::optional<TxnRecord>& record, const RecordMark& 
   if (present == TxnStatus::kCommitted || present == TxnStatus::kStaging) {  // T19: the first answer
     return {.status = present, .commit_ts = record ? record->meta.write_ts : mark.commit_ts};
   }
-  if (present == TxnStatus::kAborted || (record && record->meta.epoch > txn.meta.epoch)) {
+  if (present == TxnStatus::kAborted || (record && IsSuperseded(*record, txn.meta))) {
     return Failed(Retry(RetryReason::kAbortedByPusher, txn.meta, txn.meta.write_ts));
   }
   if (!record) {
@@ -151,6 +156,7 @@ EndTxnResult StageTxn(const std::optional<TxnRecord>& record, const RecordMark& 
   TxnRecord staged{.meta = txn.meta, .status = TxnStatus::kStaging, .last_heartbeat = now};
   staged.meta.write_ts.Forward(mark.pushed_to);
   if (record) staged.meta.write_ts.Forward(record->meta.write_ts);
+  if (record) staged.withdrawn = record->withdrawn;
   if (staged.meta.write_ts >= request.deadline) {
     return Failed(Retry(RetryReason::kDeadlineExceeded, txn.meta, staged.meta.write_ts));
   }
@@ -235,6 +241,17 @@ HeartbeatResult HeartbeatTxn(const std::optional<TxnRecord>& record, const Recor
   return result;
 }
 
+HeartbeatResult WithdrawCommit(const std::optional<TxnRecord>& record, const RecordMark& mark, const Transaction& txn,
+                               uint32_t sequence, Timestamp now) {
+  HeartbeatResult result = HeartbeatTxn(record, mark, txn, now);
+  if (result.error || IsFinal(result.record.status) || sequence <= result.record.withdrawn) return result;
+  result.record.withdrawn = sequence;
+  result.record.status = TxnStatus::kPending;
+  result.record.staged.clear();
+  result.change = Write(result.record);
+  return result;
+}
+
 PushResult PushTxn(const std::optional<TxnRecord>& record, const RecordMark& mark, const PushTxnRequest& request,
                    Timestamp now) {
   PushResult result;
@@ -253,6 +270,7 @@ PushResult PushTxn(const std::optional<TxnRecord>& record, const RecordMark& mar
     }
   }
   if (IsFinal(result.pushee.status)) return result;
+  result.pushee.last_heartbeat.Forward(mark.alive_at);
   if (result.pushee.status == TxnStatus::kStaging) {
     // It may be committed already: nobody moves or ends it. Its coordinator does so a message later.
     result.must_recover = IsAbandoned(result.pushee, now);

@@ -139,12 +139,23 @@ struct EndTxnRequest {
   std::optional<ChangeReplicasTrigger> change_replicas;
   std::vector<StagedWrite> staged;            // kStaging: on their way to other ranges
   std::shared_ptr<const MergeTrigger> merge = {};  // only from the range's own store: it is not sent
+  bool resolves = false;                           // replicated locks remain, which rules out one phase
   template <class V> void Visit(V& v) {
-    v(1, outcome); v(2, lock_spans); v(3, deadline); v(4, split); v(5, change_replicas); v(6, staged);
+    v(1, outcome);
+    v(2, lock_spans);
+    v(3, deadline);
+    v(4, split);
+    v(5, change_replicas);
+    v(6, staged);
+    v(7, resolves);
   }
 };
 struct HeartbeatTxnRequest {
-  template <class V> void Visit(V&) {}
+  uint32_t withdraws = 0;  // T41: commits with sequence numbers up to this one can no longer take effect
+  template <class V>
+  void Visit(V& v) {
+    v(1, withdraws);
+  }
 };
 enum class PushType : uint8_t {
   kTimestamp = 0,  // a reader: move the pushee's write timestamp above ours

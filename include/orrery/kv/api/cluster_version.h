@@ -44,11 +44,13 @@ enum class Feature : uint32_t {
   kMonitoring = 19,           // nodes exchange statistics and traces
   kBodyIds = 20,              // standard SQL bodies are bound by id (sql/catalog/stored_statements.h)
   kRedisStreams = 20,         // streams, and orrery.redis(), which needs all writers of elements to lock their key
+  kLockRecovery = 21,         // new leaseholders recover locks from gateways, and commits can be withdrawn (T40, T41)
+  kCertainSnapshots = 21,     // nodes report their clocks to readers (T42)
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 20;
+inline constexpr uint32_t kNewestClusterVersion = 21;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }

@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "orrery/base/ids.h"
 #include "orrery/base/time.h"
 #include "orrery/base/timestamp.h"
+#include "orrery/kv/api/attendance.h"
 #include "orrery/kv/api/keys.h"
 
 namespace orrery::kv {
@@ -75,6 +77,7 @@ struct Lease {
   ReplicaDescriptor holder;
   RaftTerm term;             // the leadership the lease rests on
   Timestamp start;           // no timestamp below is served under it: the low-water of its timestamp cache
+  std::optional<Attendance> attendance = {};  // passed from lease to lease; never part of a proposed lease
   friend bool operator==(const Lease&, const Lease&) = default;
   template <class V>
   void Visit(V& v) {
@@ -82,6 +85,7 @@ struct Lease {
     v(2, holder);
     v(3, term);
     v(4, start);
+    v(5, attendance);
   }
 };
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "orrery/base/ids.h"
+#include "orrery/base/time.h"
 
 namespace orrery::kv {
 
@@ -13,6 +14,13 @@ struct NodeLife {
   bool live = false;
   int64_t incarnation = 0;  // another number: the node has been started anew meanwhile
   friend bool operator==(const NodeLife&, const NodeLife&) = default;
+};
+
+// Another node of the cluster.
+struct PeerSilence {
+  NodeId node;
+  Duration silence{0};  // since its last message, or since it became known
+  bool has_store = true;
 };
 
 // Thread-safe. Must not block.

@@ -49,6 +49,12 @@ enum class PlantedBug : uint8_t {
   kCommitsApart,          // I25: parts of a commit over several ranges enter their logs one after the other
   kInsertsUnchecked,      // a block of rows is inserted whether its keys have values or not
   kMixesBlocks,           // T19: blocks of one transaction are on their way together although they have keys in common
+  // Transactions without retries.
+  kRecoversLostLocks,  // T40: a gateway that missed a recovery gets its locks back at the next one
+  kForgetsLocks,       // T40: a new leaseholder does not install the locks that gateways report
+  kRepeatsCommits,     // T41: a commit that took effect under the previous lease can be withdrawn and repeated
+  kStaleSnapshots,     // T42: a certain snapshot ignores the clocks of other nodes
+  kReplaysUnchecked,   // T43: a transaction continues although its replay gave other results
   // Two-phase commit.
   kPreparedMoves,  // T12: a prepared SERIALIZABLE transaction commits at the time of its end
   // Parallel commits.

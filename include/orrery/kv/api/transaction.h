@@ -91,6 +91,7 @@ struct TxnRecord {
   std::vector<Span> lock_spans;  // what to resolve; complete once final
   std::vector<SequenceRange> ignored;
   std::vector<StagedWrite> staged;  // of a STAGING record: it is committed if all of them stand
+  uint32_t withdrawn = 0;           // HeartbeatTxnRequest::withdraws
   template <class V>
   void Visit(V& v) {
     v(1, meta);
@@ -99,6 +100,7 @@ struct TxnRecord {
     v(4, lock_spans);
     v(5, ignored);
     v(6, staged);
+    v(7, withdrawn);
   }
 };
 

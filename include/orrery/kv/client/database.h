@@ -67,6 +67,7 @@ struct TxnOptions {
   // AS OF SYSTEM TIME: all that it reads is as of then, and it writes and locks nothing. Zero: the present.
   Timestamp read_at = {};
   ReadFrom read_from = ReadFrom::kLeaseholder;  // with read_at
+  bool refreshes = false;  // REPEATABLE READ: a conflict moves the snapshot if nothing that was read has changed
 };
 
 // Who may want to go back to a savepoint.
@@ -134,6 +135,15 @@ class Txn {
 
   // READ COMMITTED: a new read timestamp for the next statement (T24). No effect on other levels.
   virtual void BeginStatement() = 0;
+  // T42. Moves a snapshot that has read nothing to a time at which no read can fail for clock uncertainty, at the cost
+  // of a round trip to all nodes. Under READ COMMITTED, later statements share the guarantee until ExpireCertainty,
+  // which must be called whenever the client may have learnt of other commits.
+  virtual Status MakeCertain(const runtime::Context&) { return OkStatus(); }
+  virtual void ExpireCertainty() {}
+  virtual bool MayBecomeCertain() const { return false; }  // whether MakeCertain would do anything
+  // Ensures that the snapshot shows all that is committed in the span by now, moving it if nothing that was read has
+  // changed. Returns false if that is impossible. Without a span, it concerns all keys. Not for READ COMMITTED.
+  virtual StatusOr<bool> CatchUp(const runtime::Context&, const std::optional<Span>&) { return false; }
   // After TxnRetryError: makes the transaction ready to run its body again (new epoch or new id, later
   // timestamp). All earlier reads and writes are void. Precondition: nothing of it was shown to a client.
   virtual Status Restart(const runtime::Context& context, const Status& retry_error) = 0;

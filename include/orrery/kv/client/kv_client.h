@@ -7,13 +7,22 @@
 #include <memory>
 #include <optional>
 
+#include "orrery/kv/api/lock_claims.h"
+#include "orrery/kv/api/node_liveness.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/kv/client/dist_sender.h"
 #include "orrery/runtime/runtime.h"
+#include "orrery/runtime/transport.h"
 
 namespace orrery::kv {
 
 class ColdRows;
+
+// Calls between the clients of different nodes, served by KvClient::Serve.
+inline constexpr auto kClaimsMethod = runtime::Method(70);       // ClaimsRequest → ClaimsResponse
+inline constexpr auto kClockSurveyMethod = runtime::Method(71);  // kv/client/clock_survey.h
+
+using PeerList = std::function<std::vector<PeerSilence>()>;  // by node id
 
 // What becomes of Database::Split, which says where a new table begins.
 enum class TableRanges : uint8_t {
@@ -41,6 +50,7 @@ struct KvClientDeps {
   std::function<Duration(NodeId)> silence = {};  // DistSender's
   const ClusterVersion* version = nullptr;       // null: every node is of this release
   std::function<Duration(const RangeDescriptor&)> quorum_silence = {};  // DistSender's
+  PeerList peers = {};  // null: no snapshot is certain, and CollectClaims asks only this node
 };
 
 class KvClient {
@@ -58,6 +68,11 @@ class KvClient {
 
   virtual Database& database() = 0;
   virtual DistSender& sender() = 0;  // also what a store's own requests go through
+
+  // For StoreDeps::collect_claims.
+  virtual ClaimsByNode CollectClaims(const runtime::Context& context, const ClaimsRequest& request) = 0;
+  virtual StatusOr<std::string> Serve(const runtime::Context& context, runtime::Method method,
+                                      std::string_view request) = 0;
 };
 
 }  // namespace orrery::kv

@@ -134,6 +134,7 @@ class Membership final : public NodeLiveness {
   void NoteHeard(NodeId node);
   // Since when nothing at all was heard of it; zero for this node, and for one that was never heard.
   Duration SilenceOf(NodeId node) const;
+  std::vector<PeerSilence> Peers() const;
   // How long ago this node last heard of enough nodes for a majority of the range's voters; zero if it is one by itself.
   // A node that was never heard counts as silent since this one started.
   Duration QuorumSilence(const RangeDescriptor& range) const;

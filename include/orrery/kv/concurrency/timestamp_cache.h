@@ -31,6 +31,7 @@ struct RecordMark {
   Timestamp commit_ts;    // of kCommitted
   Timestamp low_water;    // a record whose transaction began (min_ts) at or below can no longer be created
   Timestamp pushed_to;    // it commits at or above this
+  Timestamp alive_at = {};  // its gateway reported it to this leaseholder then, which counts as a heartbeat
 };
 
 // Everything a new leaseholder must honour of the old one's reads (R3, R6, B29), in short form.
@@ -74,6 +75,7 @@ class TimestampCache {
   // All that the former leaseholder knew of the transaction at the end of its lease: its record may be created as
   // it might have been there, though it began before this lease.
   void AllowRecord(std::string_view txn_id, Timestamp min_ts, const UnwrittenRecord& record);
+  void MarkAlive(std::string_view txn_id, Timestamp at) { alive_[txn_id] = at; }
 
   // A new lease, a merge, a snapshot: nothing below these may be written any more (T8). Ends what AllowRecord allowed.
   void RaiseLowWater(const ReadSummary& summary);
@@ -108,7 +110,8 @@ class TimestampCache {
   Steps spans_[2];  // [0] is the page being filled
   Timestamp spans_max_[2];
   ByTxn<Mark> marks_[2];
-  ByTxn<Timestamp> allowed_;   // low-water marks of single transactions; never outlives a mark that it needs
+  ByTxn<UnwrittenRecord> allowed_;  // until each finishes; unlike marks, these are not evicted
+  ByTxn<Timestamp> alive_;
   Timestamp marks_max_[2];     // of min_ts: once those cannot be created, their marks are not needed
 };
 

@@ -16,6 +16,7 @@
 #include "orrery/base/time.h"
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/kv/api/descriptor.h"
+#include "orrery/kv/api/lock_claims.h"
 #include "orrery/kv/api/lock_report.h"
 #include "orrery/kv/api/node_liveness.h"
 #include "orrery/kv/api/placement_policy.h"
@@ -119,6 +120,8 @@ struct StoreDeps {
   std::function<void(RangeId)> on_recall = {};
   // Called, from any task, after the replicate queue has changed the replicas of a range.
   std::function<void(RangeId, const PlacementAction&)> on_repair = {};
+  // Asks the gateways for their locks after a lease change (T40). Null: only a handover preserves locks.
+  ClaimsCollector collect_claims = {};
 };
 
 struct RangeStatus {
@@ -147,6 +150,7 @@ struct StoreMetrics {
   uint64_t merges = 0;
   uint64_t locks_inherited = 0;        // from former leaseholders and left halves of splits (B44)
   uint64_t locks_lost = 0;             // in memory, as a lease ended here that did not take them along
+  uint64_t locks_recovered = 0;        // from gateways (T40)
   uint64_t snapshots_sent = 0;
   uint64_t snapshots_installed = 0;
   uint64_t ambiguous_results = 0;

@@ -86,6 +86,10 @@ struct HeartbeatResult {
 };
 HeartbeatResult HeartbeatTxn(const std::optional<TxnRecord>& record, const RecordMark& mark,
                              const Transaction& txn, Timestamp now);
+// T41: a heartbeat that also prevents the commits numbered up to `sequence`, unless the record is final. A STAGING
+// record becomes PENDING again: only its coordinator or a change of the record can have revealed an implicit commit.
+HeartbeatResult WithdrawCommit(const std::optional<TxnRecord>& record, const RecordMark& mark, const Transaction& txn,
+                               uint32_t sequence, Timestamp now);
 
 struct PushResult {
   bool must_wait = false;  // the pushee is alive and not below the pusher: enqueue (TxnWaitQueue), ask again

@@ -163,7 +163,8 @@ Status EvaluateBatch(Evaluation& e, const BatchRequest& batch, size_t& failed_in
 bool IsOnePhase(const BatchRequest& batch, std::vector<std::string_view>* beside) {
   if (!batch.header.txn || batch.requests.size() < 2) return false;
   const auto* end = std::get_if<EndTxnRequest>(&batch.requests.back());
-  if (!end || end->outcome != TxnStatus::kCommitted || end->split || end->change_replicas) return false;
+  if (!end || end->outcome != TxnStatus::kCommitted || end->split || end->change_replicas || end->resolves)
+    return false;
   std::vector<std::string_view> written;
   std::vector<std::string_view> confirmed;  // locked in memory before, and looked at again with the commit
   written.reserve(batch.requests.size());

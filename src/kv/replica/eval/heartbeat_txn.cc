@@ -2,12 +2,14 @@
 
 namespace orrery::kv::eval {
 
-StatusOr<Response> Evaluate(Evaluation& e, const HeartbeatTxnRequest&) {
+StatusOr<Response> Evaluate(Evaluation& e, const HeartbeatTxnRequest& request) {
   if (!e.txn) return InvalidArgumentError("a heartbeat needs a transaction");
   ASSIGN_OR_RETURN(const auto record, ReadTxnRecord(e.reader, e.txn->anchor_key, e.txn->id));
   Transaction txn = *e.header.txn;
   txn.meta = *e.txn;
-  const auto result = HeartbeatTxn(record, e.view.record_mark(e.txn->id), txn, e.view.now);
+  const RecordMark mark = e.view.record_mark(e.txn->id);
+  const auto result = request.withdraws == 0 ? HeartbeatTxn(record, mark, txn, e.view.now)
+                                             : WithdrawCommit(record, mark, txn, request.withdraws, e.view.now);
   if (result.error) return ToStatus(*result.error);
   StageRecordChange(e.overlay, *e.txn, result.change);
   txn.status = result.record.status;

@@ -16,7 +16,13 @@ StatusOr<Response> Evaluate(Evaluation& e, const PushTxnRequest& request) {
   if (e.view.planted == PlantedBug::kPushEndsStaged && record && record->status == TxnStatus::kStaging) {
     record->status = TxnStatus::kPending;
   }
-  const auto result = PushTxn(record, e.view.record_mark(request.pushee.id), request, HeartbeatClock(e.view));
+  // T40: the next leaseholder must be able to tell whom this one may have declared aborted. So the time is one that the
+  // read promise covers, and evicted marks do not abort a transaction that is not abandoned.
+  const Timestamp now = std::min(HeartbeatClock(e.view), e.read_ts);
+  RecordMark mark = e.view.record_mark(request.pushee.id);
+  if (request.pushee.priority == 0 && !IsAbandoned({.meta = request.pushee}, now))
+    mark.low_water = std::min(mark.low_water, e.view.lease_start);
+  const auto result = PushTxn(record, mark, request, now);
   e.push_must_wait = result.must_wait;
   if (result.must_recover) e.left_staged = result.pushee;
   PushTxnResponse response;

@@ -1,0 +1,64 @@
+#include "kv/client/claims_survey.h"
+
+#include <algorithm>
+#include <set>
+
+#include "orrery/runtime/runtime.h"
+#include "orrery/runtime/scheduler.h"
+#include "orrery/runtime/sync.h"
+#include "orrery/runtime/transport.h"
+
+namespace orrery::kv {
+namespace {
+
+constexpr Duration kClaimsTimeout = 2s;
+// Two gossip intervals. A lost leaseholder has been silent for this long by the time its successor is elected.
+constexpr Duration kGatewaySilenceMax = 1s;
+constexpr Duration kClaimsPoll = 20ms;
+constexpr int kClaimsAttemptsMax = 3;
+
+StatusOr<ClaimsResponse> RequestClaims(const runtime::Context& context, const PeerSilence& peer,
+                                       const ClaimsRequest& request) {
+  for (int attempt = 1;; ++attempt) {
+    ClaimsResponse response;
+    const Status status =
+        runtime::CallMessage(context.runtime().transport(), context, peer.node, kClaimsMethod, request, response);
+    if (status.ok()) return response;
+    if (attempt == kClaimsAttemptsMax || peer.silence >= kGatewaySilenceMax) return status;
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kClaimsPoll));
+  }
+}
+
+}  // namespace
+
+ClaimsByNode SurveyClaims(const runtime::Context& context, const PeerList& peers, const ClaimsRequest& request) {
+  runtime::Mutex mutex("claims_survey");
+  runtime::CondVar changed;
+  ClaimsByNode answers;
+  std::set<NodeId> pending;
+  const std::vector<PeerSilence> asked = peers();
+  for (const PeerSilence& peer : asked) pending.insert(peer.node);
+  runtime::TaskGroup calls(context.WithTimeout(kClaimsTimeout), "lock recovery");
+  for (const PeerSilence& peer : asked) {
+    calls.Spawn({}, [&](const runtime::Context& task) {
+      StatusOr<ClaimsResponse> response = RequestClaims(task, peer, request);
+      const runtime::MutexLock lock(mutex);
+      if (response.ok()) answers[peer.node] = std::move(*response);
+      pending.erase(peer.node);
+      changed.NotifyAll();
+      return OkStatus();
+    });
+  }
+  for (bool waits = true; waits && context.Check().ok();) {
+    const std::vector<PeerSilence> now = peers();
+    const runtime::MutexLock lock(mutex);
+    (void)runtime::WaitUntil(context.WithTimeout(kClaimsPoll), mutex, changed, [&] { return pending.empty(); }).ok();
+    waits = std::ranges::any_of(
+        now, [&](const PeerSilence& peer) { return pending.contains(peer.node) && peer.silence < kGatewaySilenceMax; });
+  }
+  calls.Cancel();
+  (void)calls.Join().ok();
+  return answers;
+}
+
+}  // namespace orrery::kv

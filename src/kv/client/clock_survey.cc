@@ -1,0 +1,130 @@
+#include "kv/client/clock_survey.h"
+
+#include <algorithm>
+
+#include "orrery/base/wire.h"
+#include "orrery/kv/api/keys.h"
+#include "orrery/runtime/runtime.h"
+#include "orrery/runtime/scheduler.h"
+#include "orrery/runtime/transport.h"
+
+namespace orrery::kv {
+namespace {
+
+constexpr Duration kAloneCheckInterval = 10ms;  // far less than a new node needs to obtain a lease
+
+}  // namespace
+
+struct ClockSurvey::Reading {
+  Timestamp now;
+  std::vector<NodeId> silent;  // as seen by the responding node
+  template <class V>
+  void Visit(V& v) {
+    v(1, now);
+    v(2, silent);
+  }
+};
+
+bool ClockSurvey::IsAlone() {
+  if (!deps_.peers) return false;
+  const int64_t now = deps_.runtime.clock().MonoNow().ns;
+  if (now >= is_alone_until_ns_) {
+    const std::optional<RangeDescriptor> first = deps_.first_range();
+    is_alone_ = first && first->replicas.size() == 1 && first->replicas[0].node == self_ && deps_.peers().empty();
+    is_alone_until_ns_ = now + kAloneCheckInterval.count();
+  }
+  return is_alone_;
+}
+
+StatusOr<std::string> ClockSurvey::Serve(std::string_view request) {
+  Reading reading;
+  RETURN_IF_ERROR(wire::Decode(request, reading));
+  (void)deps_.clock.Update(reading.now).ok();  // the response is valid without it
+  reading = {.now = deps_.clock.Peek()};
+  for (const PeerSilence& peer : deps_.peers()) {
+    if (IsSilent(peer)) reading.silent.push_back(peer.node);
+  }
+  return wire::Encode(reading);
+}
+
+Status ClockSurvey::Advance(const runtime::Context& context) {
+  if (planted_ == PlantedBug::kStaleSnapshots) return OkStatus();
+  {
+    const runtime::MutexLock lock(mutex_);
+    const uint64_t wanted = begun_ + 1;  // a round that is running may have read a clock too early
+    while (is_running_ && succeeded_ < wanted) RETURN_IF_ERROR(ended_.Wait(context, mutex_));
+    if (succeeded_ >= wanted) return OkStatus();
+    is_running_ = true;
+    ++begun_;
+  }
+  Status status = RunRound(context);
+  const runtime::MutexLock lock(mutex_);
+  if (status.ok()) succeeded_ = begun_;
+  is_running_ = false;
+  ended_.NotifyAll();
+  return status;
+}
+
+Status ClockSurvey::RunRound(const runtime::Context& context) {
+  HybridClock& clock = deps_.clock;
+  const Timestamp limit = clock.UncertaintyLimit(clock.Now());
+  const MonoTime begun = context.runtime().clock().MonoNow();
+  const runtime::Context limited = context.WithTimeout(clock.max_offset());
+  std::vector<NodeId> asked;
+  std::set<NodeId> silent;
+  for (const PeerSilence& peer : deps_.peers()) {
+    if (!peer.has_store) continue;
+    if (IsSilent(peer)) silent.insert(peer.node);
+    else asked.push_back(peer.node);
+  }
+  const StatusOr<std::vector<Reading>> readings = Exchange(limited, asked);
+  const auto agrees = [&](const Reading& reading) { return std::ranges::includes(reading.silent, silent); };
+  if (!readings.ok() || !std::ranges::all_of(*readings, agrees) || !CannotCommit(limited, silent)) {
+    ORRERY_PROBE(context.runtime(), "client: a snapshot waits for the clock offset");
+    const Duration left(limit.wall_ns - clock.PhysicalNowNs());
+    return context.runtime().scheduler().SleepFor(context, std::clamp(left, Duration(0), 2 * clock.max_offset()));
+  }
+  // Isolation does not need this, but a node that lags would place later commits below the snapshot.
+  const int64_t lagging = clock.Peek().wall_ns - (context.runtime().clock().MonoNow() - begun + 1ms).count();
+  if (std::ranges::any_of(*readings, [&](const Reading& reading) { return reading.now.wall_ns < lagging; }))
+    (void)Exchange(limited, asked).ok();
+  return OkStatus();
+}
+
+StatusOr<std::vector<ClockSurvey::Reading>> ClockSurvey::Exchange(const runtime::Context& context,
+                                                                  const std::vector<NodeId>& nodes) {
+  std::vector<Reading> readings(nodes.size());
+  const Reading own{.now = deps_.clock.Now()};
+  const auto ask = [&](const runtime::Context& task, size_t i) -> Status {
+    RETURN_IF_ERROR(
+        runtime::CallMessage(task.runtime().transport(), task, nodes[i], kClockSurveyMethod, own, readings[i]));
+    return deps_.clock.Update(readings[i].now);
+  };
+  runtime::TaskGroup calls(context, "clock survey");
+  for (size_t i = 1; i < nodes.size(); ++i)
+    calls.Spawn({}, [&, i](const runtime::Context& task) { return ask(task, i); });
+  const Status first = nodes.empty() ? OkStatus() : ask(context, 0);
+  RETURN_IF_ERROR(calls.Join());
+  RETURN_IF_ERROR(first);
+  return readings;
+}
+
+// Nodes that no other node has heard can have committed only on a range of which they are the majority. They cannot
+// gain one without ending their silence, so the answer is cached for less time than a new silence takes.
+bool ClockSurvey::CannotCommit(const runtime::Context& context, const std::set<NodeId>& silent) {
+  if (silent.empty()) return true;
+  const MonoTime now = context.runtime().clock().MonoNow();
+  if (silent != powerless_ || now >= powerless_until_) {
+    const auto ranges = sender_.ListRanges(context, {std::string(kMinKey), std::string(kMaxKey)});
+    const auto is_theirs = [&](const RangeDescriptor& range) {
+      const auto is_silent = [&](const ReplicaDescriptor& replica) { return silent.contains(replica.node); };
+      return size_t(std::ranges::count_if(range.replicas, is_silent)) * 2 > range.VoterCount();
+    };
+    if (!ranges.ok() || std::ranges::any_of(*ranges, is_theirs)) return false;
+    powerless_ = silent;
+  }
+  powerless_until_ = now + kSilenceMax;
+  return true;
+}
+
+}  // namespace orrery::kv

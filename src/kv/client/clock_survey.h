@@ -1,0 +1,59 @@
+// ClockSurvey advances this node's clock past every commit that any node has acknowledged, so that a snapshot taken
+// afterwards needs no uncertainty interval (T42; docs/design/transactions.md, "Certain snapshots"). Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "orrery/kv/client/kv_client.h"
+#include "orrery/runtime/sync.h"
+
+namespace orrery::kv {
+
+class ClockSurvey {
+ public:
+  // The clock, version and sender outlive it.
+  ClockSurvey(KvClientDeps deps, const DistSenderOptions& options, DistSender& sender)
+      : deps_(std::move(deps)), self_(options.node), planted_(options.planted), sender_(sender) {}
+
+  bool is_available() const {
+    return deps_.peers && (!deps_.version || deps_.version->IsActive(Feature::kCertainSnapshots));
+  }
+  // Whether this is the cluster's only node, whose clock is always past all commits.
+  bool IsAlone();
+  // Takes one round trip, or the maximum clock offset if a node has just failed. Concurrent calls share a round. Fails
+  // only if the context ends. Precondition: is_available().
+  Status Advance(const runtime::Context& context);
+  // The handler of kClockSurveyMethod.
+  StatusOr<std::string> Serve(std::string_view request);
+
+ private:
+  struct Reading;
+  Status RunRound(const runtime::Context& context);
+  StatusOr<std::vector<Reading>> Exchange(const runtime::Context& context, const std::vector<NodeId>& nodes);
+  bool IsSilent(const PeerSilence& peer) const {
+    return peer.silence > std::max(2 * deps_.clock.max_offset(), kSilenceMax);
+  }
+  bool CannotCommit(const runtime::Context& context, const std::set<NodeId>& silent);
+
+  const KvClientDeps deps_;
+  const NodeId self_;
+  const PlantedBug planted_;
+  DistSender& sender_;
+  std::atomic<bool> is_alone_{false};
+  std::atomic<int64_t> is_alone_until_ns_{0};
+
+  runtime::Mutex mutex_{"clock_survey"};
+  runtime::CondVar ended_;
+  bool is_running_ ABSL_GUARDED_BY(mutex_) = false;
+  uint64_t begun_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t succeeded_ ABSL_GUARDED_BY(mutex_) = 0;
+
+  // These belong to the running round: nodes that were found to have a majority of no range.
+  std::set<NodeId> powerless_;
+  MonoTime powerless_until_;
+};
+
+}  // namespace orrery::kv

@@ -1,0 +1,34 @@
+// How a TxnCoordinator moves its snapshot on request.
+#include "kv/client/txn_coordinator.h"
+
+namespace orrery::kv {
+
+Status TxnCoordinator::MakeCertain(const runtime::Context& context) {
+  if (!MayBecomeCertain() || state_ != State::kOpen) return OkStatus();
+  RETURN_IF_ERROR(env_.clocks.Advance(context));
+  is_certain_ = true;
+  if (!MayMoveReads() || view_sequence_ != 0) return OkStatus();
+  MoveTo(env_.clock.Peek());
+  txn().uncertainty_limit = txn().read_ts;
+  return OkStatus();
+}
+
+StatusOr<bool> TxnCoordinator::CatchUp(const runtime::Context& context, const std::optional<Span>& span) {
+  RETURN_IF_ERROR(CheckUsable());
+  if (!env_.clocks.is_available()) return false;
+  RETURN_IF_ERROR(env_.clocks.Advance(context));
+  const Timestamp now = std::max(env_.clock.Now(), txn().meta.write_ts);
+  if (span) {
+    Transaction later = txn();
+    later.read_ts = later.meta.write_ts = now;
+    BatchRequest check;
+    check.header.txn = std::move(later);
+    check.requests.emplace_back(RefreshRequest{.span = *span, .from = txn().read_ts});
+    if (!env_.sender.Route(context, check, DistSender::Pieces::kMany).error) return true;
+  }
+  const Status moved = Refresh(context, now);
+  if (!moved.ok() && !GetError<TxnRetryError>(moved)) return moved;
+  return moved.ok();
+}
+
+}  // namespace orrery::kv

@@ -1,0 +1,152 @@
+#include "kv/replica/lock_recovery.h"
+
+#include <algorithm>
+
+#include "kv/replica/replica.h"
+#include "orrery/runtime/runtime.h"
+
+namespace orrery::kv {
+namespace {
+
+bool IgnoresMemoryLocks(const Request& request) {
+  if (const auto* get = std::get_if<GetRequest>(&request)) return get->lock == LockStrength::kNone;
+  if (const auto* scan = std::get_if<ScanRequest>(&request)) return scan->lock == LockStrength::kNone;
+  return std::holds_alternative<RefreshRequest>(request) || std::holds_alternative<ExportRequest>(request);
+}
+
+}  // namespace
+
+struct LockRecovery::Plan {
+  LockHandover locks;
+  std::vector<TxnMeta> anchored;
+  std::vector<TxnMeta> may_create_record;
+};
+
+bool LockRecovery::StillHolds(LeaseSequence lease) const {
+  return !lease || lease.value() == replica_.recovery_.lease.load(std::memory_order_acquire);
+}
+
+StatusOr<LeaseSequence> LockRecovery::Await(const runtime::Context& context, const BatchRequest& batch) {
+  if (std::ranges::all_of(batch.requests, IgnoresMemoryLocks)) return LeaseSequence();
+  RecoveryState& state = replica_.recovery_;
+  for (;;) {
+    const uint64_t lease = state.lease.load(std::memory_order_acquire);
+    if (state.recovered.load(std::memory_order_acquire) == lease) return LeaseSequence(lease);
+    if (!replica_.host_.limits().collect_claims || !replica_.host_.HasFeature(Feature::kLockRecovery))
+      return LeaseSequence();
+    RETURN_IF_ERROR(replica_.AwaitLease(context));
+    {
+      const runtime::MutexLock lock(replica_.mutex_);
+      RETURN_IF_ERROR(replica_.CheckRouting(batch));
+      if (state.recovered == state.lease) continue;
+      if (std::exchange(state.is_running, true)) {
+        RETURN_IF_ERROR(state.ended.Wait(context, replica_.mutex_));
+        continue;
+      }
+    }
+    const Status status = Run(context);
+    {
+      const runtime::MutexLock lock(replica_.mutex_);
+      state.is_running = false;
+      state.ended.NotifyAll();
+    }
+    RETURN_IF_ERROR(context.Check());
+    if (!status.ok()) return status.code() == Code::kAmbiguous ? replica_.NotLeaseholder() : status;
+  }
+}
+
+Status LockRecovery::Run(const runtime::Context& context) {
+  const Lease lease = replica_.lease();
+  const auto range = replica_.descriptor();
+  if (lease.sequence.value() != replica_.recovery_.lease)
+    return replica_.NotLeaseholder();  // lost, or not yet published
+  const ClaimsByNode answers =
+      replica_.host_.limits().collect_claims(context, {{range->start, range->end}, lease.start});
+  RETURN_IF_ERROR(context.Check());
+
+  const Attendance before = lease.attendance.value_or(Attendance{.recovered_at = lease.start});
+  Attendance after{.recovered_at = lease.start};
+  Plan plan;
+  for (const auto& [node, answer] : answers) {
+    const Timestamp since = before.Since(node);
+    bool is_complete = true;
+    for (const TxnClaims& claims : answer.txns) {
+      const bool is_anchored = range->ContainsKey(claims.txn.anchor_key);
+      if (is_anchored) plan.anchored.push_back(claims.txn);
+      if (claims.since <= since && !replica_.Planted(PlantedBug::kRecoversLostLocks)) continue;
+      if (is_anchored) {
+        ASSIGN_OR_RETURN(const bool is_known, PlanRecord(claims, lease, plan));
+        is_complete = is_complete && is_known;
+      }
+      TxnLocks& held = plan.locks.txns.emplace_back(TxnLocks{.txn = claims.txn});
+      for (const ClaimedLock& lock : claims.locks) held.locks.push_back({lock.key, lock.strength, lock.sequence});
+    }
+    // This lease will declare a transaction of unknown outcome aborted, so no later one may revive it.
+    if (is_complete) after.gateways.push_back({node, since});
+  }
+
+  const auto proposal = std::make_shared<Proposal>();
+  proposal->command.lease_sequence = lease.sequence;
+  proposal->command.attendance = std::move(after);
+  RETURN_IF_ERROR(replica_.ProposeAndWait(context, proposal));
+  if (CountLocks(plan.locks) > 0) ORRERY_PROBE(context.runtime(), "replica: locks are recovered");
+  Install(lease, plan);
+  return OkStatus();
+}
+
+// T16: a transaction may create its record only if it has certainly neither committed nor been declared aborted.
+// Returns false if this replica cannot tell whether it has committed, although another might.
+StatusOr<bool> LockRecovery::PlanRecord(const TxnClaims& claims, const Lease& lease, Plan& plan) const {
+  const TxnMeta& txn = claims.txn;
+  ASSIGN_OR_RETURN(const auto record, eval::ReadTxnRecord(replica_.host_.engine(), txn.anchor_key, txn.id));
+  const runtime::MutexLock lock(replica_.mutex_);
+  RecordMark mark = replica_.reads_.GetRecordMark(txn.id);
+  if (record || txn.min_ts > lease.start || mark.outcome != TxnStatus::kPending || CanCreateRecord(txn, mark))
+    return true;
+  if (txn.priority < 0 || IsAbandoned({.meta = txn}, replica_.recovery_.served_until)) return true;
+  if (!claims.commit_from.IsZero() && !replica_.Planted(PlantedBug::kRepeatsCommits)) {
+    replica_.recent_commits_.Complete(txn.id, claims.commit_from, mark);
+    if (mark.outcome != TxnStatus::kAborted) return mark.outcome == TxnStatus::kCommitted;
+  }
+  plan.may_create_record.push_back(txn);
+  return true;
+}
+
+void LockRecovery::Install(const Lease& lease, const Plan& plan) {
+  const Timestamp now = replica_.host_.clock().Peek();
+  const runtime::MutexLock lock(replica_.mutex_);
+  if (!StillHolds(lease.sequence)) return;
+  if (!replica_.Planted(PlantedBug::kForgetsLocks)) replica_.concurrency_.ImportLocks(plan.locks);
+  // No heartbeat could arrive while the range had no leaseholder.
+  for (const TxnMeta& txn : plan.anchored) replica_.reads_.MarkAlive(txn.id, now);
+  // Earlier leases have pushed no transaction above the start of this one.
+  for (const TxnMeta& txn : plan.may_create_record)
+    replica_.reads_.AllowRecord(txn.id, txn.min_ts, {.low_water = {}, .pushed_to = lease.start.Next()});
+  replica_.host_.counters().locks_recovered.fetch_add(CountLocks(plan.locks), std::memory_order_relaxed);
+  replica_.recovery_.recovered.store(lease.sequence.value(), std::memory_order_release);
+}
+
+std::vector<ToldCommit> LockRecovery::CommitsOf(const Replica& replica) {
+  const runtime::MutexLock lock(replica.mutex_);
+  std::vector<ToldCommit> commits = replica.recent_commits_.Export();
+  commits.insert(commits.end(), replica.told_commits_.begin(), replica.told_commits_.end());
+  return commits;
+}
+
+void LockRecovery::InheritCommits(const Replica& left) {
+  std::vector<ToldCommit> commits = CommitsOf(left);
+  const runtime::MutexLock lock(replica_.mutex_);
+  replica_.recent_commits_ = {};
+  replica_.recent_commits_.Learn(commits);
+}
+
+void LockRecovery::Absorb(const Replica& right) {
+  std::ranges::move(CommitsOf(right), std::back_inserter(replica_.told_commits_));
+  std::optional<Attendance>& own = replica_.current_lease_.attendance;
+  const std::optional<Attendance>& other = right.current_lease_.attendance;
+  if (!own || !other) return own.reset();
+  for (Attendance::Gateway& gateway : own->gateways) gateway.since.Forward(other->Since(gateway.node));
+  own->recovered_at.Forward(other->recovered_at);
+}
+
+}  // namespace orrery::kv
