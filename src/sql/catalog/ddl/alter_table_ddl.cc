@@ -82,7 +82,7 @@ Status AlterTableDdl::Finish(Alteration& a) {
       if (table->OrdinalOfId(column.id) >= 0) column.missing.reset();
   }
   const bool reads_rows = a.reads_rows || a.rewrites || !a.new_indexes.empty();
-  if (reads_rows) RETURN_IF_ERROR(ddl_.scope.CheckFresh(ddl_.changes.DrainedAt(table->id())));
+  if (reads_rows) RETURN_IF_ERROR(ddl_.changes.CheckFresh(ddl_.context, table->id()));
   ASSIGN_OR_RETURN(TablePtr to, writer_.Publish(table, std::move(a.descriptor)));
   for (const IndexDescriptor& index : to->descriptor.indexes) {
     if (a.computed.empty() && table->FindIndex(index.id) != nullptr) continue;

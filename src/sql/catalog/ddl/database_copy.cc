@@ -161,7 +161,7 @@ Status DatabaseCopy::Copy(const TablePtr& listed) {
   ASSIGN_OR_RETURN(TablePtr to, DescriptorWriter(ddl_).Publish(nullptr, std::move(descriptor), RowStorage::kEmpty));
   if (from->descriptor.kind == RelationKind::kView) return OkStatus();
   if (!from->is_sequence()) {
-    RETURN_IF_ERROR(ddl_.scope.CheckFresh(ddl_.changes.DrainedAt(from->id())));
+    RETURN_IF_ERROR(ddl_.changes.CheckFresh(ddl_.context, from->id()));
     ddl_.result.jobs.push_back({.from = from, .to = std::move(to)});
     return OkStatus();
   }

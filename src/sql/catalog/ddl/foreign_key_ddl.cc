@@ -250,8 +250,8 @@ Status ForeignKeyDdl::Apply(Alteration& a, const AddForeignKeyCommand& action) {
   RETURN_IF_ERROR(AddForeignKey(action, a.table->schema_name, a.descriptor, &key));
   if (action.options.not_valid) return OkStatus();
   ddl_.result.unchecked.push_back({a.descriptor.id, key});
-  RETURN_IF_ERROR(ddl_.scope.CheckFresh(ddl_.changes.DrainedAt(a.descriptor.foreign_keys.back().parent)));
-  return ddl_.scope.CheckFresh(ddl_.changes.DrainedAt(a.descriptor.id));
+  RETURN_IF_ERROR(ddl_.changes.CheckFresh(ddl_.context, a.descriptor.foreign_keys.back().parent));
+  return ddl_.changes.CheckFresh(ddl_.context, a.descriptor.id);
 }
 
 Status ForeignKeyDdl::RemoveForeignKey(TableDescriptor& child, size_t position) {

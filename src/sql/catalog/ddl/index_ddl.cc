@@ -255,7 +255,7 @@ Status IndexDdl::Run(const ReindexCommand& command) {
       continue;
     }
     RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *table));
-    RETURN_IF_ERROR(ddl_.scope.CheckFresh(ddl_.changes.DrainedAt(table->id())));
+    RETURN_IF_ERROR(ddl_.changes.CheckFresh(ddl_.context, table->id()));
     TableDescriptor descriptor = table->descriptor;
     ++descriptor.version;
     ASSIGN_OR_RETURN(descriptor.storage, ddl_.scope.NewId(ddl_.context));

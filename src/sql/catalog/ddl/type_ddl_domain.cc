@@ -69,16 +69,15 @@ Status TypeDdl::Apply(const AlterDomain& action) {
   // Nobody may write to such a column by the old rules while its rows are looked at.
   const Oid oid = Oid(type->id.value());
   ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
-  Timestamp drained;
   for (const TablePtr& table : tables) {
     const auto has_it = [&](const ColumnDescriptor& column) { return UsesType(column.type, oid); };
     if (table->is_view() || std::none_of(table->columns().begin(), table->columns().end(), has_it)) continue;
     ASSIGN_OR_RETURN(const TablePtr latest, ddl_.lookup.LoadById(ddl_.context, table->id()));
     if (!latest) continue;  // dropped meanwhile
     RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *latest));
-    drained = std::max(drained, ddl_.changes.DrainedAt(table->id()));
+    RETURN_IF_ERROR(ddl_.changes.CheckFresh(ddl_.context, table->id()));
   }
-  return drained.IsZero() ? OkStatus() : ddl_.scope.CheckFresh(drained);
+  return OkStatus();
 }
 
 }  // namespace orrery::sql

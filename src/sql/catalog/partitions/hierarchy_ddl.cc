@@ -127,7 +127,7 @@ Status HierarchyDdl::Forbid(const TablePtr& table, const std::string& condition,
   all.insert(all.begin(), table);
   for (const TablePtr& member : all) {
     RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *member));
-    RETURN_IF_ERROR(ddl_.scope.CheckFresh(ddl_.changes.DrainedAt(member->id())));
+    RETURN_IF_ERROR(ddl_.changes.CheckFresh(ddl_.context, member->id()));
   }
   ddl_.result.validations.push_back(
       {"SELECT NULL FROM " + FromItemOf(*table) + " WHERE " + condition + " LIMIT 1",
@@ -248,7 +248,7 @@ Status HierarchyDdl::CheckUnreferenced(const Table& partition) {
       const auto key =
           std::ranges::find(user->descriptor.foreign_keys, reference.foreign_key, &ForeignKeyDescriptor::id);
       if (key == user->descriptor.foreign_keys.end()) continue;
-      RETURN_IF_ERROR(ddl_.scope.CheckFresh(ddl_.changes.DrainedAt(partition.id())));
+      RETURN_IF_ERROR(ddl_.changes.CheckFresh(ddl_.context, partition.id(), DescriptorChanges::Fresh::kAllRows));
       std::vector<std::string> same;
       for (size_t i = 0; i < key->columns.size(); ++i)
         same.push_back("c." + SqlOfPart(user->descriptor, {key->columns[i]}) + " = p." +

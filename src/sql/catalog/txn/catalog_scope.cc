@@ -22,21 +22,6 @@ StatusOr<DescriptorId> CatalogScope::NewId(const runtime::Context& context, uint
   return DescriptorId(kFirstUserDescriptorId + n - 1);
 }
 
-// A rewrite must read everything that the last users of the table committed.
-Status CatalogScope::CheckFresh(Timestamp drained) {
-  if (txn_->isolation() == kv::IsolationLevel::kReadCommitted) {
-    txn_->BeginStatement();
-    return OkStatus();
-  }
-  if (drained < txn_->read_timestamp() || drained.IsZero()) return OkStatus();
-  kv::KvError error;
-  error.detail = kv::TxnRetryError{.reason = kv::RetryReason::kSerializable,
-                                   .txn_id = txn_->id(),
-                                   .retry_ts = catalog_.db().Now(),
-                                   .detail = "the table was in use since the transaction began"};
-  return kv::ToStatus(error);
-}
-
 bool CatalogScope::IsTemporary(std::string_view schema) const {
   return temporary_ != nullptr && (schema == "pg_temp" || schema == temporary_->name);
 }

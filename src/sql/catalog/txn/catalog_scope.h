@@ -54,8 +54,6 @@ class CatalogScope {
   Status CheckHasNames() const;
   // Allocates `count` consecutive ids and returns the first. A table uses four.
   StatusOr<DescriptorId> NewId(const runtime::Context& context, uint64_t count = 4);
-  // Ensures that reads see everything committed until `drained`, or requests a retry of the transaction.
-  Status CheckFresh(Timestamp drained);
   // Scans catalog records for a system view, in the transaction if there is one (ScanCatalog).
   StatusOr<KvBlock> ScanForView(const runtime::Context& context, const kv::Span& span) const;
   // Whether the name refers to the session's temporary schema, which need not exist yet.

@@ -85,8 +85,10 @@ class DescriptorChanges {
   bool Holds(DescriptorId table, TableLockMode mode) const;
   // Removes and returns the modes in which the table was locked before a rollback to a savepoint.
   std::vector<TableLockMode> TakeDoubtful(DescriptorId table);
-  // When the last other user left a table that is locked out; zero if it is new or not locked out.
-  Timestamp DrainedAt(DescriptorId id) const;
+  // Ensures that reads see all that the last users of a locked table have committed, in its own rows or anywhere, or
+  // requests a retry of the transaction.
+  enum class Fresh : uint8_t { kOwnRows, kAllRows };
+  Status CheckFresh(const runtime::Context& context, DescriptorId id, Fresh extent = Fresh::kOwnRows);
   bool HasTemporary(std::string_view relation) const;
   StatusOr<std::string> DescribeChanges() const;
   void LeaveChanges();
@@ -109,7 +111,8 @@ class DescriptorChanges {
   struct StrongLock {
     DescriptorId table;
     TableLockMode mode = TableLockMode::kAccessExclusive;
-    Timestamp drained{};  // when the last conflicting user left
+    Timestamp drained{};     // when the last conflicting user left
+    DescriptorId storage{};  // of all its rows at that time; none if it has children
   };
   std::vector<StrongLock> locks_;
   std::vector<StrongLock> doubtful_;  // only KV knows which of them were taken before the savepoint

@@ -20,11 +20,27 @@ std::vector<TableLockMode> DescriptorChanges::TakeDoubtful(DescriptorId table) {
   return modes;
 }
 
-Timestamp DescriptorChanges::DrainedAt(DescriptorId id) const {
-  Timestamp latest;
-  for (const StrongLock& lock : locks_)
-    if (lock.table == id) latest.Forward(lock.drained);
-  return latest;
+Status DescriptorChanges::CheckFresh(const runtime::Context& context, DescriptorId id, Fresh extent) {
+  kv::Txn& txn = *scope_.txn();
+  if (txn.isolation() == kv::IsolationLevel::kReadCommitted) {
+    txn.BeginStatement();
+    return OkStatus();
+  }
+  for (const StrongLock& lock : locks_) {
+    if (lock.table != id || lock.drained < txn.read_timestamp()) continue;
+    std::optional<kv::Span> rows;
+    if (lock.storage && extent == Fresh::kOwnRows)
+      rows = {kv::TablePrefix(lock.storage), kv::TablePrefix(lock.storage.Next())};
+    ASSIGN_OR_RETURN(const bool is_fresh, txn.CatchUp(context, rows));
+    if (is_fresh) continue;
+    kv::KvError error;
+    error.detail = kv::TxnRetryError{.reason = kv::RetryReason::kSerializable,
+                                     .txn_id = txn.id(),
+                                     .retry_ts = scope_.catalog().db().Now(),
+                                     .detail = "the table was in use since the transaction began"};
+    return kv::ToStatus(error);
+  }
+  return OkStatus();
 }
 
 Status DescriptorChanges::LockDescriptor(const runtime::Context& context, const Table& table,
@@ -57,6 +73,7 @@ Status DescriptorChanges::Lock(const runtime::Context& context, const Table& tab
   const std::optional<TablePtr> own = FindOwn(table.id());
   const auto shown = pins_.ShowWait(table.id(), mode);
   StrongLock lock{table.id(), mode};
+  if (table.descriptor.children.empty()) lock.storage = table.descriptor.storage;
   RETURN_IF_ERROR(scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
     if (mode == kAccessExclusive) {
       TableDescriptor next = own && *own ? (*own)->descriptor : table.descriptor;
