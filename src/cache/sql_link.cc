@@ -201,6 +201,7 @@ Status SqlLink::Say(const runtime::Context& context, std::string_view statement)
 
 Status SqlLink::InTransaction(const runtime::Context& context, Mode mode, const std::function<Status()>& body) {
   if (!is_idle()) return body();
+  session_->ExpectRetries();
   const std::string_view begin = mode == Mode::kSnapshot ? "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"
                                                          : "BEGIN ISOLATION LEVEL SERIALIZABLE READ WRITE";
   for (int attempt = 1;; ++attempt) {

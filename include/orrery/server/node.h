@@ -66,6 +66,8 @@ struct NodeOptions {
   std::shared_ptr<runtime::Certificates> certificates;  // the runtime's; null: no TLS
   std::string certificate_folder;                       // theirs
   std::shared_ptr<runtime::RpcPort> rpc;  // the runtime's, for programs (server/api); null: none
+  Duration statistics_tick = 5s;          // sql::SessionLimits
+  uint64_t restless_seed = 0;             // for tests; if not 0, ranges change all the time (server/restless.h)
   uint32_t understands = kv::kNewestClusterVersion;  // a test's node may play an older release
 };
 

@@ -268,7 +268,7 @@ Status TxnCoordinator::LostLock(const Status& error) const {
   if (!GetError<ConditionFailedError>(error)) return error;
   KvError lost;
   lost.detail = TxnRetryError{RetryReason::kWriteTooOld, txn().meta.id, txn().meta.write_ts.Next(),
-                              "a lock was lost when its range changed hands"};
+                              std::string(kLostLockDetail)};
   return ToStatus(lost);
 }
 

@@ -119,7 +119,7 @@ runtime::RpcEnd ApiServer::Serve(const runtime::Context& context, runtime::RpcCa
   else if (method.starts_with("/orrery.v1.Admin/")) status = Administer(context, call);
   else if (method.starts_with(kDbctlService) && services_.dbctl) status = services_.dbctl->Serve(context, call);
   else status = Status(Code::kUnimplemented, "0A000", "there is no method " + std::string(method));
-  if (!status.ok()) services_.sessions.OnError(status.sqlstate());
+  if (!status.ok()) services_.sessions.OnError(status);
   return EndWith(status);
 }
 

@@ -36,6 +36,7 @@ class ResultStream final : public Answers {
   void SendNotice(const sql::ClientNotice& notice) override;
   uint64_t Mark() const override { return sent_ + uint64_t(response_.rows_size() + response_.notices_size()); }
   bool Rewind(uint64_t mark) override;
+  bool BeginHold() override { return false; }
 
  private:
   Status Send();

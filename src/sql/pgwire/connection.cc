@@ -88,7 +88,7 @@ class Connection::Impl {
     return session_ && phase_ == Phase::kReady ? session_->IdleTimeout(silent_for) : Duration::zero();
   }
   void Fatal(const Status& status) {
-    sessions_.OnError(status.sqlstate());
+    sessions_.OnError(status);
     AppendError(output_, Severity::kFatal, status, session_ ? session_->client_encoding() : Encoding::kUtf8);
     phase_ = Phase::kFinished;
   }
@@ -346,7 +346,7 @@ void Connection::Impl::RefuseTooLong(const runtime::Context& context, const Mess
 void Connection::Impl::ReportError(const Status& status, Phase next) {
   if (status.sqlstate() == "25P04") return Fatal(status);
   if (const Status reason = session_->end_reason(); !reason.ok()) return Fatal(reason);
-  sessions_.OnError(status.sqlstate());
+  sessions_.OnError(status);
   // PostgreSQL has that state for some faults of statements, too.
   const bool is_theirs = status.code() == Code::kInvalidArgument || status.code() == Code::kNotFound;
   const bool fault = status.sqlstate() == "XX000" && status.fields().hint.empty() && !is_theirs;

@@ -36,6 +36,11 @@ void AppendValueText(Oid type, const Datum& value, const FormatContext& format, 
 
 Status MessageSink::Row(std::span<const Datum> values) {
   ORRERY_ASSERT(values.size() == columns_.size(), "MessageSink: a row has the described columns");
+  constexpr size_t kHeldBytesMax = size_t{1} << 20;
+  if (hold_ != Hold::kNone && out_.size() > kHeldBytesMax) {
+    hold_ = Hold::kExceeded;
+    return AbortedError("the result is too large to hold");
+  }
   size_t message = BeginMessage(out_, 'D');
   absl::Cleanup discard = [&] { out_.resize(message); };  // an error must not follow half a message
   AppendInt16(out_, int16_t(values.size()));
@@ -62,7 +67,7 @@ Status MessageSink::Row(std::span<const Datum> values) {
   }
   std::move(discard).Cancel();
   EndMessage(out_, message);
-  return out_.size() > output_bytes_max_ ? FlushIfFull() : OkStatus();
+  return out_.size() > output_bytes_max_ && hold_ == Hold::kNone ? FlushIfFull() : OkStatus();
 }
 
 Status MessageSink::AppendEncodedValue(Oid type, const Datum& value, bool binary) {
@@ -84,7 +89,14 @@ Status MessageSink::CopyOut(std::string_view bytes) {
   return out_.size() > output_bytes_max_ ? FlushIfFull() : OkStatus();
 }
 
+bool MessageSink::BeginHold() {
+  if (out_.size() > output_bytes_max_ && !FlushIfFull().ok()) return false;
+  hold_ = Hold::kActive;
+  return true;
+}
+
 Status MessageSink::FlushIfFull() {
+  hold_ = Hold::kNone;
   if (!flush_status_.ok()) return flush_status_;
   const Status held = session_ ? session_->HoldOutput(out_.capacity()) : OkStatus();
   if (held.ok()) flush_status_ = flusher_->Flush(*context_, out_);

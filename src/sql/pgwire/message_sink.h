@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <utility>
 
 #include "orrery/sql/pgwire/connection.h"
 #include "orrery/sql/session/client_session.h"
@@ -38,6 +39,8 @@ class MessageSink final : public ResultSink {
   void FinishCopyOut() override;
   uint64_t Mark() const override { return sent_bytes_ + out_.size(); }
   bool Rewind(uint64_t mark) override;
+  bool BeginHold() override;
+  bool EndHold() override { return std::exchange(hold_, Hold::kNone) != Hold::kExceeded; }
 
   // Sends what is there: what comes next may take long. An error shows in flush_status.
   void SendPending() {
@@ -59,6 +62,8 @@ class MessageSink final : public ResultSink {
   ClientSession* session_ = nullptr;
   Status flush_status_;
   uint64_t sent_bytes_ = 0;
+  enum class Hold : uint8_t { kNone, kActive, kExceeded };
+  Hold hold_ = Hold::kNone;
 
   std::span<const ResultColumn> columns_;
   const FormatCodes* formats_ = nullptr;

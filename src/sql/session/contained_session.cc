@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "orrery/base/containment.h"
+#include "orrery/sql/session/no_answer.h"
 #include "sql/session/session.h"
 
 namespace orrery::sql {
@@ -15,14 +16,32 @@ class ContainedSession final : public ClientSession {
   explicit ContainedSession(std::unique_ptr<Session> session) : session_(std::move(session)) {}
 
   StatusOr<Progress> Query(const runtime::Context& context, std::string_view text, ResultSink& sink) override {
+    if (Logs()) {
+      return Log({Kind::kQuery, text.size(), "", [this, kept = std::string(text)](const auto& c, ResultSink& out) { return session_->Query(c, kept, out); }}, sink);
+    }
     return Run([&] { return session_->Query(context, text, sink); });
   }
   Status Parse(const runtime::Context& context, std::string_view name, std::string_view text,
                std::span<const Oid> types, ResultSink& sink) override {
+    if (Logs()) {
+      auto parse = [this, name = std::string(name), text = std::string(text), types = std::vector(types.begin(), types.end())](const auto& c, ResultSink& out) {
+        return AsProgress(session_->Parse(c, name, text, types, out));
+      };
+      return Log({Kind::kSetUp, name.size() + text.size() + types.size_bytes(), std::string(name), std::move(parse)}, sink).status();
+    }
     return Run([&] { return session_->Parse(context, name, text, types, sink); });
   }
   Status Bind(const runtime::Context& context, std::string_view portal, std::string_view statement,
               const BindParameters& parameters, FormatCodes formats, ResultSink& sink) override {
+    if (Logs()) {
+      size_t bytes = portal.size() + statement.size();
+      std::vector<std::optional<std::string>> values(parameters.values.begin(), parameters.values.end());
+      for (const auto& value : values) bytes += sizeof value + (value ? value->size() : 0);
+      auto bind = [this, portal = std::string(portal), statement = std::string(statement), codes = parameters.formats, values = std::move(values), formats](const auto& c, ResultSink& out) {
+        return AsProgress(session_->Bind(c, portal, statement, {codes, {values.begin(), values.end()}}, formats, out));
+      };
+      return Log({Kind::kSetUp, bytes, std::nullopt, std::move(bind)}, sink).status();
+    }
     return Run([&] { return session_->Bind(context, portal, statement, parameters, std::move(formats), sink); });
   }
   StatusOr<StatementDescription> DescribeStatement(const runtime::Context& context, std::string_view name) override {
@@ -34,6 +53,10 @@ class ContainedSession final : public ClientSession {
   }
   StatusOr<Progress> Execute(const runtime::Context& context, std::string_view portal, uint64_t row_limit,
                              AfterExecute after, ResultSink& sink) override {
+    if (Logs()) {
+      auto execute = [this, portal = std::string(portal), row_limit, after](const auto& c, ResultSink& out) { return session_->Execute(c, portal, row_limit, after, out); };
+      return Log({Kind::kExecute, portal.size(), std::nullopt, std::move(execute)}, sink);
+    }
     return Run([&] { return session_->Execute(context, portal, row_limit, after, sink); });
   }
   StatusOr<bool> ReadByKeys(const runtime::Context& context, std::string_view statement,
@@ -42,6 +65,7 @@ class ContainedSession final : public ClientSession {
     return Run([&] { return session_->ReadByKeys(context, statement, parameters, count, found, sink); });
   }
   Status Sync(const runtime::Context& context) override {
+    if (Logs()) return Log({Kind::kExecute, 0, std::nullopt, [this](const auto& c, ResultSink&) { return AsProgress(session_->Sync(c)); }});
     return Run([&] { return session_->Sync(context); });
   }
   Status CopyData(const runtime::Context& context, std::string_view bytes) override {
@@ -57,11 +81,20 @@ class ContainedSession final : public ClientSession {
     return Run([&] { return session_->RunInBlock(body); });
   }
 
-  Status CloseStatement(std::string_view name) override { return session_->CloseStatement(name); }
-  Status ClosePortal(std::string_view name) override { return session_->ClosePortal(name); }
+  Status CloseStatement(std::string_view name) override {
+    if (!Logs()) return session_->CloseStatement(name);
+    auto close = [this, name = std::string(name)](const auto&, ResultSink&) { return AsProgress(session_->CloseStatement(name)); };
+    return Log({Kind::kSetUp, name.size(), std::string(name), std::move(close)});
+  }
+  Status ClosePortal(std::string_view name) override {
+    if (!Logs()) return session_->ClosePortal(name);
+    auto close = [this, name = std::string(name)](const auto&, ResultSink&) { return AsProgress(session_->ClosePortal(name)); };
+    return Log({Kind::kSetUp, name.size(), std::nullopt, std::move(close)});
+  }
   StatusOr<std::shared_ptr<ReplicationSender>> NewReplicationSender() override {
     return session_->NewReplicationSender();
   }
+  void ExpectRetries() override { session_->ExpectRetries(); }
   void FailTransaction(const runtime::Context& context) override { session_->FailTransaction(context); }
   TransactionStatus transaction_status() const override { return session_->transaction_status(); }
   Encoding client_encoding() const override { return session_->client_encoding(); }
@@ -80,6 +113,21 @@ class ContainedSession final : public ClientSession {
   int32_t cancel_secret() const override { return session_->cancel_secret(); }
 
  private:
+  using Kind = ReplayedRequest::Kind;
+
+  static StatusOr<Progress> AsProgress(const Status& status) {
+    RETURN_IF_ERROR(status);
+    return Progress::kDone;
+  }
+  bool Logs() const { return session_->replay().IsWanted(); }
+  StatusOr<Progress> Log(ReplayedRequest request, ResultSink& sink) {
+    return Run([&] { return session_->replay().Run(std::move(request), sink); });
+  }
+  Status Log(ReplayedRequest request) {
+    NoAnswer none;
+    return Log(std::move(request), none).status();
+  }
+
   template <class Request>
   std::invoke_result_t<Request> Run(const Request& request) {
     RETURN_IF_ERROR(failure_);

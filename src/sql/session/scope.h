@@ -21,7 +21,7 @@ class Session::Scope {
     if (session.locks_.AreLost()) (void)session.locks_.EndForLostLocks();
     session.request_context_ = &session.state_.slot->Start();
     session.StartTimeouts();
-    session.state_.eval.statement_time = session.state_.WallNow();
+    session.state_.eval.statement_time = session.state_.replay.statement_time.value_or(session.state_.WallNow());
     if (session.transaction_.state() == SessionTransaction::State::kNone) {
       session.state_.eval.format = hot.format;
       session.state_.eval.format.session = &session.info_;

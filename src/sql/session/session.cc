@@ -136,6 +136,7 @@ void Session::OnAnswered() {
 void Session::NoteStatement(std::string_view text) {
   state_.frames.top().notes().clear();
   statement_log_.Discard();
+  if (transaction_.txn) transaction_.txn->ExpireCertainty();
   state_.query_text = text;
   if (!state_.settings.hot().tracks_activity) return state_.slot->activity().Disable();
   const bool begins = transaction_.state() == SessionTransaction::State::kNone;
@@ -356,6 +357,7 @@ Status Session::Bind(const runtime::Context&, std::string_view portal, std::stri
                      const BindParameters& parameters, FormatCodes result_formats, ResultSink&) {
   Scope scope(*this);
   AdoptStaleness(state_, transaction_, controller_);
+  if (transaction_.txn) transaction_.txn->ExpireCertainty();
   auto bind = [&]() -> Status {
     const auto it = portal_set_.statements().find(statement);
     if (it == portal_set_.statements().end()) return NoStatement(statement);
@@ -588,6 +590,8 @@ Status Session::RunInBlock(const std::function<Status(kv::Txn&)>& body) {
   Scope scope(*this);
   kv::Txn& txn = transaction_.OpenTxn();
   ++transaction_.statements_run;  // the transaction can no longer be restarted unnoticed
+  state_.replay.is_possible = false;
+  txn.ExpireCertainty();
   txn.BeginStatement();
   return scope.Finish(ToSqlError(body(txn)));
 }

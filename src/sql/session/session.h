@@ -51,6 +51,7 @@
 #include "sql/session/stats/statement_metrics.h"
 #include "sql/session/transaction/current_transaction.h"
 #include "sql/session/transaction/transaction_controller.h"
+#include "sql/session/transaction/transaction_replay.h"
 #include "sql/session/transaction/two_phase_commit.h"
 
 namespace orrery::sql {
@@ -66,6 +67,7 @@ class Session final : public ClientSession {
   Status ResumeJob(jobs::Job& job);
   // Ends the session after a request was unwound (containment.h).
   void Abandon(const Status& reason);
+  TransactionReplay& replay() { return replay_; }
 
   StatusOr<Progress> Query(const runtime::Context&, std::string_view text, ResultSink& sink) override;
   Status Parse(const runtime::Context&, std::string_view name, std::string_view text,
@@ -86,6 +88,7 @@ class Session final : public ClientSession {
   Status CopyFail(const runtime::Context&, std::string_view reason) override;
   StatusOr<std::shared_ptr<ReplicationSender>> NewReplicationSender() override;
   Status RunInBlock(const std::function<Status(kv::Txn&)>& body) override;
+  void ExpectRetries() override { state_.client_retries = true; }
   void FailTransaction(const runtime::Context&) override { Fail(); }
   TransactionStatus transaction_status() const override { return transaction_.status(); }
   std::vector<std::pair<std::string, std::string>> TakeReportedParameters() override;
@@ -142,6 +145,7 @@ class Session final : public ClientSession {
   CursorRunner cursors_{state_, transaction_, portal_set_, compiler_, runner_};
   TransactionController controller_{state_, transaction_,   roles_,      names_,  sequences_,
                                     locks_, notifications_, portal_set_, runner_, cursors_};
+  TransactionReplay replay_{state_, transaction_, sequences_, portal_set_, controller_};
   TwoPhaseCommit two_phase_{state_,         transaction_, roles_,  catalog_,   locks_,
                             notifications_, portal_set_,  runner_, controller_};
   TableAnalyzer analyzer_{state_, transaction_, roles_, catalog_, compiler_, runner_};

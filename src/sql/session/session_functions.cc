@@ -30,6 +30,7 @@ namespace orrery::sql {
 
 StatusOr<uint64_t> SessionFunctions::AssignTransactionId() {
   if (!transaction_.id) {
+  RETURN_IF_ERROR(state_.replay.NoteEffect());
     transaction_.NeedTransaction();
     ASSIGN_OR_RETURN(transaction_.id, state_.shared.outcomes.Assign(state_.context));
   }
@@ -46,7 +47,13 @@ StatusOr<TransactionOutcome> SessionFunctions::FindOutcome(uint64_t id) {
 
 TimestampUs SessionFunctions::WallNow() { return state_.WallNow(); }
 
-uint64_t SessionFunctions::NextRandom() { return state_.random->Next(); }
+uint64_t SessionFunctions::NextRandom() {
+  if (const std::optional<int64_t> earlier = state_.replay.Redraw(ReplayState::kRandom)) return uint64_t(*earlier);
+  const uint64_t value = state_.random->Next();
+  state_.replay.Record(ReplayState::kRandom, int64_t(value));
+  return value;
+}
+
 
 uint64_t SessionFunctions::NextSecret() { return state_.runtime.random().Next(); }
 
@@ -65,6 +72,7 @@ Status SessionFunctions::SendNotification(std::string_view channel, std::string_
 }
 
 StatusOr<bool> SessionFunctions::CancelOther(int32_t pid) {
+  RETURN_IF_ERROR(state_.replay.NoteEffect());
   ASSIGN_OR_RETURN(const bool found, SignalSession(state_, pid, SessionSignal::Kind::kCancel));
   if (!found) state_.NoteWarning("01000", "PID " + std::to_string(pid) + " is not a PostgreSQL backend process");
   return found;
@@ -72,6 +80,7 @@ StatusOr<bool> SessionFunctions::CancelOther(int32_t pid) {
 
 StatusOr<bool> SessionFunctions::TerminateOther(int32_t pid, Duration timeout) {
   constexpr Duration kLookPause = 20ms;
+  RETURN_IF_ERROR(state_.replay.NoteEffect());
   ASSIGN_OR_RETURN(const bool found, SignalSession(state_, pid, SessionSignal::Kind::kEnd));
   if (!found) state_.NoteWarning("01000", "PID " + std::to_string(pid) + " is not a PostgreSQL backend process");
   if (!found || timeout == Duration::zero()) return found;
@@ -91,6 +100,7 @@ StatusOr<bool> SessionFunctions::TerminateOther(int32_t pid, Duration timeout) {
 StatusOr<std::string> SessionFunctions::ChangeSetting(std::string_view name, std::string_view value,
                                                       SettingReach reach) {
   if (name == kAuthenticationRules) {
+  RETURN_IF_ERROR(state_.replay.NoteEffect());
     const bool has_changes =
         transaction_.catalog && transaction_.catalog->has_changes();  // would wait for its own locks
     const Status set =
@@ -110,6 +120,7 @@ StatusOr<std::string> SessionFunctions::ChangeSetting(std::string_view name, std
 
 StatusOr<std::string> SessionFunctions::Administer(std::string_view command, std::string_view arguments) {
   if (command == "redis") return state_.routines->CallRedis(arguments);
+  RETURN_IF_ERROR(state_.replay.NoteEffect());
   ASSIGN_OR_RETURN(const AccessPtr access, state_.shared.services.catalog.FindAccess(state_.context));
   const RoleDescriptor* const role = access->Find(info_.current_user());
   if (command.starts_with("ranges.") && role != nullptr && transaction_.catalog) {

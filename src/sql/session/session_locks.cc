@@ -42,6 +42,7 @@ SessionLocks::Strength SessionLocks::Held::wanted() const {
 std::string SessionLocks::KeyOf(const AdvisoryKey& key) const { return AdvisoryLockKey(names_.database(), key); }
 
 StatusOr<bool> SessionLocks::Lock(const AdvisoryKey& key, AdvisoryMode mode, Until until, IfTaken if_taken) {
+  RETURN_IF_ERROR(state_.replay.NoteEffect());
   const std::string at = KeyOf(key);
   const bool of_transaction = until == Until::kTransactionEnd;
   if (of_transaction) transaction_.NeedTransaction();
@@ -61,6 +62,7 @@ StatusOr<bool> SessionLocks::Lock(const AdvisoryKey& key, AdvisoryMode mode, Unt
 }
 
 StatusOr<bool> SessionLocks::Unlock(const AdvisoryKey& key, AdvisoryMode mode) {
+  RETURN_IF_ERROR(state_.replay.NoteEffect());
   const std::string at = KeyOf(key);
   const Place place{at, mode};
   const auto held = held_.find(at);
@@ -80,6 +82,7 @@ StatusOr<bool> SessionLocks::Unlock(const AdvisoryKey& key, AdvisoryMode mode) {
 }
 
 Status SessionLocks::UnlockAll() {
+  RETURN_IF_ERROR(state_.replay.NoteEffect());
   balance_.clear();
   for (auto& [key, held] : held_) {
     held.session = {};

@@ -106,14 +106,14 @@ class SessionManager final : public SessionFactory {
                 [this](const runtime::Context& c) { return UpgradeAllDefinitions(c, shared_); });
     if (shared_.services.statistics != nullptr) {
       group.Spawn({.name = "statistics"},
-                  [this](const runtime::Context& c) { return KeepStatistics(c, shared_.services, *this); });
+                  [this](const runtime::Context& c) { return KeepStatistics(c, shared_.services, *this, shared_.limits.statistics_tick); });
     }
     return group.Join();
   }
 
   std::vector<ActivityRow> Activity() override { return shared_.Activity(); }
   std::string StatementOf(int32_t pid) override { return shared_.StatementOf(pid); }
-  void OnError(std::string_view sqlstate) override { shared_.metrics.Failed(sqlstate); }
+  void OnError(const Status& error) override { shared_.metrics.Failed(error); }
 
  private:
   Status ResumeJob(const runtime::Context& context, jobs::Job& job) {

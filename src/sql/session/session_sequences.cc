@@ -68,10 +68,12 @@ StatusOr<int64_t> SessionSequences::Next(Oid sequence) {
 StatusOr<int64_t> SessionSequences::NextOfIdentity(Oid sequence) {
   RETURN_IF_ERROR(CheckWritable("nextval", sequence));
   std::optional<int64_t> value = TakeAgain(sequence);
+  if (!value) value = state_.replay.Redraw(sequence);
   if (!value) {
     const StatusOr<int64_t> next = catalog_.Get().NextValue(state_.context, DescriptorId(sequence));
     if (!next.ok()) return NoSequence(next.status(), sequence);
     value = *next;
+    state_.replay.Record(sequence, *next);
   }
   if (given_.size() < kGivenMax) given_.push_back({sequence, *value});
   values_[sequence] = *value;
@@ -125,6 +127,8 @@ StatusOr<std::optional<int64_t>> SessionSequences::Given(Oid sequence) {
 Status SessionSequences::Set(Oid sequence, int64_t value, bool is_called) {
   RETURN_IF_ERROR(CheckMay(sequence, privilege::kUpdate));
   RETURN_IF_ERROR(CheckWritable("setval", sequence));
+  RETURN_IF_ERROR(state_.replay.NoteEffect());
+  state_.replay.drawn.erase(sequence);
   const SequenceState state{.last_value = value, .is_called = is_called};
   const Status set = catalog_.Get().SetSequence(state_.context, DescriptorId(sequence), state);
   if (!set.ok()) return NoSequence(set, sequence);

@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "orrery/base/status_or.h"
@@ -32,6 +33,10 @@ class SessionSequences final : public SequenceSource {
   StatusOr<std::optional<int64_t>> Given(Oid sequence) override;
   Status Set(Oid sequence, int64_t value, bool is_called) override;
   void Discard();
+  // What currval() and lastval() return.
+  using LastValues = std::pair<std::map<Oid, int64_t>, std::optional<Oid>>;
+  LastValues last_values() const { return {values_, last_}; }
+  void set_last_values(const LastValues& values) { std::tie(values_, last_) = values; }
 
   // Lives while a statement runs. If that runs again, without its client's knowledge, it gets the numbers that it has
   // had: ids have no gaps for it.

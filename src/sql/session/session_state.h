@@ -16,6 +16,7 @@
 #include "sql/session/settings/settings.h"
 #include "sql/session/shared_sessions.h"
 #include "sql/session/stats/statement_recorder.h"
+#include "sql/session/transaction/replay_state.h"
 
 namespace orrery::sql {
 
@@ -65,6 +66,8 @@ struct SessionState {
   StatementFrames frames;
   StatementRecorder recorder;
   StaleReadState stale_reads;
+  ReplayState replay;
+  bool client_retries = false;  // ClientSession::ExpectRetries
   RoutineHost* routines = nullptr;
   int routine_depth = 0;
   std::vector<DescriptorId> tables_in_job;  // being rewritten or indexed: routines may only read them

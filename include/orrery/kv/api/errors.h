@@ -52,6 +52,7 @@ enum class RetryReason : uint8_t {
   kDeadlineExceeded = 6,   // T28: descriptor lease ended before the commit timestamp
   kDeadlock = 7,           // 40P01, chosen as victim (T21): new id needed
 };
+inline constexpr std::string_view kLostLockDetail = "a lock was lost when its range changed hands";  // T33
 struct TxnRetryError {
   RetryReason reason = RetryReason::kUnknown;
   std::string txn_id;

@@ -88,6 +88,10 @@ class ResultSink : public RowSink {
   virtual uint64_t Mark() const = 0;
   // False, and nothing changes, if some of it has left.
   virtual bool Rewind(uint64_t mark) = 0;
+  // Until EndHold or Deliver, rows stay in the server, and Row fails if they become too many. BeginHold returns false
+  // if the sink cannot do that, and EndHold if a row was refused. The defaults suit a sink that sends nothing early.
+  virtual bool BeginHold() { return true; }
+  virtual bool EndHold() { return true; }
 };
 
 // Parameters of a portal as they stand in a Bind message.
@@ -156,6 +160,8 @@ class ClientSession {
   // Lets the node add its own KV operations to the open transaction block. After an error, roll the block back.
   virtual Status RunInBlock(const std::function<Status(kv::Txn&)>&) { return UnsupportedError("KV operations"); }
 
+  // The caller repeats transactions that fail with 40001, so the session need not spend anything on avoiding that.
+  virtual void ExpectRetries() {}
   // A request that never reached a method above was refused (malformed message): fails the block.
   virtual void FailTransaction(const runtime::Context& context) = 0;
   virtual TransactionStatus transaction_status() const = 0;
@@ -228,8 +234,8 @@ class SessionFactory {
   virtual std::string StatementOf(int32_t) { return {}; }
   // How many sessions of this node are in the database of that id.
   virtual uint64_t SessionsIn(uint64_t /*database*/) { return 0; }
-  // A client is told an error of that SQLSTATE.
-  virtual void OnError(std::string_view /*sqlstate*/) {}
+  // A client is told this error.
+  virtual void OnError(const Status&) {}
 };
 
 }  // namespace orrery::sql

@@ -12,6 +12,7 @@
 #include "orrery/base/ids.h"
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/kv/api/lock_report.h"
+#include "orrery/kv/api/planted_bug.h"
 #include "orrery/kv/api/range_admin.h"
 #include "orrery/kv/api/stale_reads.h"
 #include "orrery/kv/client/database.h"
@@ -118,6 +119,8 @@ struct SessionLimits {
   uint64_t statement_memory_bytes = uint64_t{512} << 20;  // unless a session sets orrery.statement_memory
   size_t cached_plans_max = 4096;
   int retries_max = 100;                                 // automatic restarts of one statement (T24)
+  kv::PlantedBug planted = kv::PlantedBug::kNone;
+  Duration statistics_tick = 5s;  // automatic ANALYZE checks loaded tables this often, and others every 12 ticks
 };
 
 // PostgreSQL's pid is an int32: the node id above, a counter below.

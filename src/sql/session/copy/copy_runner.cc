@@ -119,6 +119,7 @@ StatusOr<Progress> CopyRunner::StartCopy(const CompiledStatementPtr& compiled, C
   kv::Txn& txn = transaction_.OpenTxn();
   if (transaction_.isolation == kv::IsolationLevel::kReadCommitted) txn.BeginStatement();
   ++transaction_.statements_run;
+  RETURN_IF_ERROR(transaction_.MakeCertain());
   copy_in_.emplace(state_.frames.statement_bytes_max(), state_.memory);
   copy_in_->compiled = compiled;
   const bool binary = copy.options.format == CopyFormat::kBinary;
@@ -173,6 +174,7 @@ Status CopyRunner::RunCopyOut(const CompiledStatement& compiled, const BoundCopy
   uint64_t rows = 0;
   RETURN_IF_ERROR(
       controller_.WithRetries(alone ? Commit::kWithStatement : Commit::kLater, &sink, [&](kv::Txn& txn) -> Status {
+        RETURN_IF_ERROR(transaction_.MakeCertain());
         MemoryAccount memory = state_.NewStatementMemory();
         transaction_.NoteWrites(PlanOf(*compiled.plan));
         ExecEnv env = runner_.MakeEnv({}, &txn, memory);

@@ -93,6 +93,7 @@ class RoutineRunner final : public RoutineHost {
     const bool may_commit = !transaction.in_block() && !state_.IsAmongOthers();
     RETURN_IF_ERROR(
         parts_.controller.WithRetries(alone ? Commit::kWithStatement : Commit::kLater, &sink, [&](kv::Txn&) {
+          if (compiled->command == "DO") RETURN_IF_ERROR(transaction.MakeCertain());  // notices may prevent a restart
           RETURN_IF_ERROR(RunCallOrDo(query, may_commit, [&](std::span<const Datum> row) { return sink.Row(row); }));
           return alone ? parts_.controller.CommitStatement() : OkStatus();
         }));

@@ -332,6 +332,7 @@ Status RoutineSql::Notify(const ClientNotice& notice) {
   state.client->SendNotice(notice);
   if (undelivered_bytes_ < kBytesMax && state.WallNow() - state.eval.statement_time < kDelayUs) return OkStatus();
   undelivered_bytes_ = 0;
+  if (parts_.transaction.txn) RETURN_IF_ERROR(parts_.transaction.MakeCertain());
   return state.client->Deliver();
 }
 

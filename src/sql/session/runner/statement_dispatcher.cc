@@ -22,6 +22,7 @@
 #include "orrery/sql/exec/memory.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "orrery/sql/optimizer/physical_plan.h"
+#include "orrery/sql/parser/parsed_sessions.h"
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/session/client_session.h"
 #include "sql/session/commands/utility_runner.h"
@@ -58,6 +59,27 @@ namespace {
 
 bool ReadsTables(const std::vector<TableUse>& uses) {
   return std::any_of(uses.begin(), uses.end(), [](const TableUse& use) { return !use.is_named; });
+}
+
+bool IsCostlyToRestart(const PhysicalPlan& plan) {
+  constexpr double kResultBytesMin = 1 << 20;
+  constexpr double kCostMin = 100'000;
+  const Estimate& estimate = plan.root->estimate;
+  return estimate.rows * estimate.width >= kResultBytesMin || estimate.total_cost >= kCostMin;
+}
+
+// T43. Whether a rollback undoes all that this utility statement does itself, and it needs no more input.
+bool IsReplayable(const ParsedNode& node) {
+  using Kind = ParsedTransaction::Kind;
+  if (const auto* control = std::get_if<ParsedTransaction>(&node)) {
+    constexpr Kind kKinds[] = {Kind::kBegin, Kind::kCommit, Kind::kRollback, Kind::kSavepoint, Kind::kRelease, Kind::kRollbackTo};
+    return std::ranges::count(kKinds, control->kind) > 0;
+  }
+  if (const auto* about = std::get_if<SessionStatementPtr>(&node)) return (*about)->command == "NOTIFY";
+  return std::holds_alternative<ParsedSet>(node) || std::holds_alternative<ParsedShow>(node) ||
+         std::holds_alternative<ParsedSetConstraints>(node) || std::holds_alternative<ParsedExecute>(node) ||
+         std::holds_alternative<ParsedDeclareCursor>(node) || std::holds_alternative<ParsedFetch>(node) ||
+         std::holds_alternative<ParsedClose>(node) || std::holds_alternative<RoutineStatementPtr>(node);
 }
 
 class CountingSink final : public RowSink {
@@ -101,6 +123,7 @@ StatusOr<Progress> StatementDispatcher::RunCompiled(const CompiledStatementPtr& 
   }
   const bool is_schema_change =
       compiled->parsed && (IsSchemaChange(compiled->parsed->node) || ExplainedChange(compiled->parsed->node));
+  if (is_schema_change || !IsReplayable(compiled->parsed->node)) RETURN_IF_ERROR(state_.replay.NoteEffect());
   if (!is_schema_change && std::holds_alternative<RoutineStatementPtr>(compiled->parsed->node)) {
     RETURN_IF_ERROR(state_.routines->RunStatement(compiled, parameters, commit, sink));
     return Progress::kDone;
@@ -160,11 +183,11 @@ Status StatementDispatcher::RunPlan(const CompiledStatement& compiled, std::span
     return status;
   }
   const auto run = [&](kv::Txn& txn) -> Status {
-    if (!alone) return runner_.RunPlanOnce(compiled, parameters, Commit::kLater, &txn, sink, result);
+    if (!alone) return RunAttempt(compiled, parameters, Commit::kLater, sink, result);
     // No commit deadline yet: the lease may be extended while the statement runs, and a deadline cannot be raised.
     transaction_.commit_tried = !compiled.routines.runs_routines();
     const uint64_t routines_run = state_.routines_run;
-    RETURN_IF_ERROR(runner_.RunPlanOnce(compiled, parameters, commit, &txn, sink, result));
+    RETURN_IF_ERROR(RunAttempt(compiled, parameters, commit, sink, result));
     if (state_.routines_run != routines_run && !result.committed) return controller_.CommitStatement();
     RETURN_IF_ERROR(runner_.foreign_keys().SettleDeferred());
     if (!result.committed) RETURN_IF_ERROR(controller_.CommitKv(txn));
@@ -173,6 +196,28 @@ Status StatementDispatcher::RunPlan(const CompiledStatement& compiled, std::span
     return OkStatus();
   };
   return controller_.WithRetries(alone ? Commit::kWithStatement : Commit::kLater, &sink, std::cref(run));
+}
+
+// T42. A statement cannot restart once rows have left, so they leave early only under a certain snapshot. Most results
+// are small and are not worth its round trip: they are held, and the statement restarts if they turn out large.
+Status StatementDispatcher::RunAttempt(const CompiledStatement& compiled, std::span<const Datum> parameters,
+                                       Commit commit, ResultSink& sink, RunResult& result) {
+  kv::Txn& txn = *transaction_.txn;
+  const PhysicalPlan& plan = PlanOf(*compiled.plan);
+  const auto run = [&] { return runner_.RunPlanOnce(compiled, parameters, commit, &txn, sink, result); };
+  if (plan.direct || !compiled.returns_rows() || state_.frames.top().depth() > 0 || !transaction_.MayBecomeCertain())
+    return run();
+  // With parameters, the estimates are for no particular values.
+  if (&compiled == last_large_ || (parameters.empty() && IsCostlyToRestart(plan)) || !sink.BeginHold()) {
+    RETURN_IF_ERROR(transaction_.MakeCertain());
+    return run();
+  }
+  Status status = run();
+  if (sink.EndHold()) return status;
+  last_large_ = &compiled;
+  kv::KvError restart;
+  restart.detail = kv::TxnRetryError{.reason = kv::RetryReason::kUncertainty, .txn_id = txn.id()};
+  return kv::ToStatus(restart);
 }
 
 // A single read at one timestamp needs no transaction if it is a single-statement transaction, or a READ COMMITTED

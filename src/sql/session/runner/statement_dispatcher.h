@@ -63,6 +63,8 @@ class StatementDispatcher {
   StatusOr<Progress> RunInPortions(Portal& started, uint64_t row_limit, Commit commit, ResultSink& sink);
 
  private:
+  Status RunAttempt(const CompiledStatement& compiled, std::span<const Datum> parameters, Commit commit, ResultSink& sink,
+                    RunResult& result);
   Status RunPlan(const CompiledStatement& compiled, std::span<const Datum> parameters, Commit commit, ResultSink& sink,
                  RunResult& result);
   bool NeedsNoTransaction(const PhysicalPlan& plan, bool alone) const;
@@ -89,6 +91,7 @@ class StatementDispatcher {
   UtilityRunner& utility_;
   SchemaChangeRunner& schema_changes_;
   CopyRunner& copy_;
+  const CompiledStatement* last_large_ = nullptr;  // its result could not be held; only compared, as a hint
 };
 
 }  // namespace orrery::sql

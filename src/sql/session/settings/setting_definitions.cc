@@ -168,6 +168,8 @@ std::vector<SettingDefinition> ExecutionDefinitions() {
       {"orrery.regions", K::kString, "", "Shows where the database's voting replicas may be.", kShown},
       {"orrery.lease_region", K::kString, "", "Shows where the database's leaseholders should be.", kShown},
       {"orrery.non_voters", K::kString, "", "Shows where the database has non-voting replicas.", kShown},
+      {"orrery.certain_snapshots", K::kBool, "on", "Asks all nodes for their clocks before reads that cannot restart."},
+      {"orrery.replay_transactions", K::kBool, "off", "Replays a transaction that conflicts, instead of failing it."},
       {"orrery.columnar", K::kBool, "on", "Lets large scans run in column batches at the leaseholders."},
       {"orrery.column_cache", K::kBool, "on", "Lets large scans use and fill the column cache."},
       {"orrery.result_cache", K::kBool, "off", "Reuses the results of queries whose tables have not changed."},

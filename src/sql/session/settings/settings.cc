@@ -563,6 +563,8 @@ void Settings::RefreshLogging() {
   logging.is_on = logging.statements != LoggedStatements::kNone || logging.durations || logging.min_duration ||
                   logging.min_sample_duration;
   hot_.tracks_activity = !is("track_activities", "off");
+  hot_.takes_certain_snapshots = !is("orrery.certain_snapshots", "off");
+  hot_.replays_transactions = is("orrery.replay_transactions", "on");
 }
 
 void Settings::RefreshFormat() {

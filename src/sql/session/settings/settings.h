@@ -142,6 +142,8 @@ class Settings {
     ExecutionSettings execution;
     Logging logging;
     bool tracks_activity = true;
+    bool takes_certain_snapshots = true;
+    bool replays_transactions = false;
     bool is_replica = false;  // session_replication_role
     bool quotes_all_identifiers = false;
     runtime::Keepalive keepalive;

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/base/status.h"
 #include "orrery/base/time.h"
 #include "orrery/observability/metrics.h"
 
@@ -18,6 +19,8 @@ inline constexpr size_t kStatementKindCount = 8;
 // Of a command's name: SELECT, CREATE TABLE.
 StatementKind KindOfCommand(std::string_view command);
 
+enum class ReplayOutcome : uint8_t { kContinued, kFailed };
+
 class StatementMetrics {
  public:
   explicit StatementMetrics(observability::Registry& registry);
@@ -27,7 +30,8 @@ class StatementMetrics {
   // It was answered without an error.
   void Answered(StatementKind kind, Duration took) { latencies_[size_t(kind)]->Record(uint64_t(took.count())); }
   // What a client is told.
-  void Failed(std::string_view sqlstate);
+  void Failed(const Status& error);
+  void Replayed(ReplayOutcome outcome) { replays_[size_t(outcome)]->Add(); }
   void Ended(bool committed) { (committed ? committed_ : rolled_back_).Add(); }
   void Restarted() { restarts_.Add(); }
 
@@ -37,6 +41,8 @@ class StatementMetrics {
 
   std::array<observability::Histogram*, kStatementKindCount> latencies_{};
   std::array<std::atomic<uint64_t>, kClassDigits * kClassDigits> errors_{};  // by the first two characters of SQLSTATE
+  std::vector<observability::Counter*> retry_errors_;  // by cause
+  std::vector<observability::Counter*> replays_;
   observability::Counter& committed_;
   observability::Counter& rolled_back_;
   observability::Counter& restarts_;

@@ -13,7 +13,6 @@ namespace orrery::sql {
 namespace {
 
 // Tables that were just loaded are analyzed at the next tick; others once a minute, as in PostgreSQL.
-constexpr Duration kTick = std::chrono::seconds(5);
 constexpr uint64_t kTicksPerRound = 12;
 constexpr StatisticsBook::Threshold kLoaded{.rows = 10'000, .part = 1};
 constexpr StatisticsBook::Threshold kChanged{.rows = 500, .part = 0.1};
@@ -76,9 +75,9 @@ Status LookAt(const runtime::Context& context, const SqlServices& services, Sess
 
 }  // namespace
 
-Status KeepStatistics(const runtime::Context& context, const SqlServices& services, SessionFactory& sessions) {
+Status KeepStatistics(const runtime::Context& context, const SqlServices& services, SessionFactory& sessions, Duration period) {
   for (uint64_t tick = 1;; ++tick) {
-    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kTick));
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, period));
     const bool is_round = tick % kTicksPerRound == 0;
     if (is_round && !services.statistics->Refresh(context).ok()) continue;
     for (const DescriptorId table : services.statistics->Outdated(context, is_round ? kChanged : kLoaded)) {

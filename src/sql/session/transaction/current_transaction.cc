@@ -43,11 +43,19 @@ kv::Txn& CurrentTransaction::OpenTxn() {
     txn = !read_at.IsZero()
               ? BeginPastTxn(session_state_, *this)
               : session_state_.shared.services.database.Begin(
-                    {.isolation = isolation, .name = "sql", .owner = uint32_t(session_state_.slot->pid())});
+                    {.isolation = isolation, .name = "sql", .owner = uint32_t(session_state_.slot->pid()), .refreshes = session_state_.replay.attempt > 0});
     if (catalog) catalog->SetTxn(txn.get());
+    // It fails only with the request's context, and then so does the first read.
+    if (in_block() && isolation != kv::IsolationLevel::kReadCommitted) (void)MakeCertain().ok();
   }
   return *txn;
 }
+
+bool CurrentTransaction::MayBecomeCertain() const {
+  return session_state_.settings.hot().takes_certain_snapshots && !session_state_.client_retries && txn->MayBecomeCertain();
+}
+
+Status CurrentTransaction::MakeCertain() { return MayBecomeCertain() ? txn->MakeCertain(session_state_.context) : OkStatus(); }
 
 bool CurrentTransaction::IsReadOnly() const {
   if (staleness.is_on()) return true;

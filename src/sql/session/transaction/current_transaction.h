@@ -24,6 +24,9 @@ class CurrentTransaction : public SessionTransaction {
   void NeedTransaction();
   // The KV transaction, started if necessary.
   kv::Txn& OpenTxn();
+  // T42: before reads that could not be restarted. Precondition: `txn` is open.
+  bool MayBecomeCertain() const;
+  Status MakeCertain();
   // Outside a transaction, whether the next one will be read-only.
   bool IsReadOnly() const;
   // In a failed block, 25P02 for any statement that does not end it or roll back to a savepoint.

@@ -179,6 +179,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
   const bool by_statement = transaction_.isolation == kv::IsolationLevel::kReadCommitted;
   ++transaction_.statements_run;
   if (by_statement) txn.BeginStatement();
+  else if (!whole) RETURN_IF_ERROR(transaction_.MakeCertain());
   const uint32_t savepoint = whole ? 0 : txn.CreateSavepoint(kv::SavepointUse::kStatement);
   const size_t changes = transaction_.catalog ? transaction_.catalog->change_count() : 0;
   const DeferredKeys::Savepoint deferred = transaction_.deferred.savepoint();
@@ -307,6 +308,7 @@ Status TransactionController::CheckOnCommit() {
 // Every explicit commit passes through here. From then on, a failure may leave the outcome unknown.
 Status TransactionController::CommitKv(kv::Txn& txn) {
   ORRERY_ASSERT(state_.frames.top().depth() == 0, "only the outermost statement commits");
+  RETURN_IF_ERROR(state_.replay.CheckNotReplaying());
   RETURN_IF_ERROR(notifications_.WriteMessages(state_.context, txn));
   RETURN_IF_ERROR(locks_.Fence(txn));
   if (transaction_.catalog) txn.LimitCommit(transaction_.catalog->CommitDeadline());
@@ -329,6 +331,7 @@ void TransactionController::EndTransaction(bool committed) {
   if (committed) committed_at = transaction_.txn ? transaction_.txn->commit_timestamp() : Timestamp();
   if (committed_at && transaction_.read_at.IsZero()) state_.stale_reads.last_commit.Forward(*committed_at);
   state_.shared.metrics.Ended(committed);
+  if (committed) state_.replay.is_possible = false;
   state_.settings.EndTransaction(committed);
   portal_set_.EndPortals(committed);  // their executions use the transaction
   transaction_.Clear();
@@ -353,6 +356,7 @@ Status TransactionController::RunSavepoint(const ParsedTransaction& node) {
     PushSavepoint(node.savepoint);
     return OkStatus();
   }
+  RETURN_IF_ERROR(transaction_.replay_failure);
   int at = transaction_.FindSavepoint(node.savepoint);
   if (at < 0) return {Code::kNotFound, "3B001", "savepoint \"" + node.savepoint + "\" does not exist"};
   if (node.kind == Kind::kRelease) {
