@@ -76,6 +76,7 @@ struct StartSettings {
   std::string commit_ways = "both";  // over several ranges: docs/design/commits.md
   std::string test_clock;  // ThreadsRuntimeOptions::wall_offset_file
   std::string test_disk;   // storage/engine/faulty_disk.h
+  uint64_t test_restless = 0;  // NodeOptions::restless_seed
   std::string config;      // a file of settings: cli/configuration.h
 };
 

@@ -187,6 +187,12 @@ server::NodeOptions MakeNodeOptions(const StartSettings& settings, JoinMode mode
   options.table_ranges = settings.table_ranges == "own" ? kv::TableRanges::kOwn : kv::TableRanges::kShared;
   options.store.joint_entries = settings.commit_ways == "joint" || settings.commit_ways == "both";
   options.parallel_commits = settings.commit_ways == "parallel" || settings.commit_ways == "both";
+  if (settings.test_restless != 0) {
+    options.restless_seed = settings.test_restless;
+    options.statistics_tick = 500ms;
+    options.store.gc_interval = 2s;
+    options.store.gc_ttl = 30s;
+  }
   return options;
 }
 
@@ -522,6 +528,7 @@ int Run(StartSettings settings, JoinMode mode) {
 void AddHiddenTestOptions(CLI::App& app, StartSettings& s) {
   app.add_option("--test-clock", s.test_clock)->group("");
   app.add_option("--test-disk", s.test_disk)->group("");
+  app.add_option("--test-restless", s.test_restless)->group("");
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "server/health/quorum_watch.h"
 #include "server/health/shortage_news.h"
 #include "server/inheritance.h"
+#include "server/restless.h"
 #include "server/told_address.h"
 
 namespace orrery::server {
@@ -443,6 +444,12 @@ Status NodeImpl::StartKv(const runtime::Context& context, runtime::TaskGroup& gr
   version_keeper_->Start(context);
   balancer_->Start(context);
   StartZones(group);
+  if (options_.restless_seed != 0) {
+    group.Spawn(Named("restless ranges"), [this](const runtime::Context& c) {
+      RunRestlessly(c, *store_, engine_, options_.restless_seed);
+      return OkStatus();
+    });
+  }
   group.Spawn(Named("clock"), [this](const runtime::Context& c) {
     KeepTime(c);
     return OkStatus();

@@ -5,7 +5,7 @@ import os
 import re
 import zlib
 
-from harness import ranges, run as run_module, servers
+from harness import run as run_module, servers
 from harness.run import ROOT, check
 
 
@@ -23,28 +23,6 @@ def add_options(parser):
                         "files in which a session waits for another, and one in N of the others")
     parser.add_argument("--split", action="store_true", help="ranges begin at random keys of each table and its indexes")
     parser.add_argument("--records-min", type=int, default=1500, help="fail if fewer records ran")
-
-
-def locks_lost(server):
-    if not isinstance(server, servers.Cluster):
-        return 0
-    return sum(ranges.metric(server, n, "orrery_kv_locks_lost_total") for n in server.nodes)
-
-
-def run_files(run, server, words):
-    """A busy machine can cost a range its leader, and a transaction its lock (B44). If a node says that this has
-    happened, and a client was told so, the files get a second turn."""
-    def attempt():
-        # Nobody here has tickets of Kerberos, which libpq would look for with each connection.
-        return run.command(words, 300, env={"PGGSSENCMODE": "disable"})
-    before = locks_lost(server)
-    try:
-        return attempt()
-    except run_module.Failure as failure:
-        if "a lock was lost" not in str(failure) or locks_lost(server) <= before:
-            raise
-        run.say(f"once more, as a lease has ended with locks: {failure}")
-    return attempt()
 
 
 def test(run):
@@ -69,7 +47,8 @@ def test(run):
             words = [run.bin / "sqllogic", *urls, *split, "--protocol", protocol, "--show", 5,
                      "--known", ROOT / "tests" / "sql" / "known_failures.txt", *mine[first:first + FILES_AT_ONCE]]
             try:
-                output = run_files(run, server, words)
+                # libpq would look for Kerberos tickets with each connection.
+                output = run.command(words, 300, env={"PGGSSENCMODE": "disable"})
             except run_module.Failure as failure:
                 output = str(failure)
                 failures.append(f"{protocol} protocol, {output.split(chr(10), 1)[-1].rstrip() or output}")

@@ -14,6 +14,7 @@ node K sql postgresql://… http http://… pid …
 SQL ports are P, P+1, … (default 16432; dbserver alone takes 15432), node-to-node ports P+100, …, HTTP ports P+200, …,
 and ports for Redis clients P+300, …
 Run again on the same folder it starts the nodes that are not running. Data stays in D (default .orrery/cluster).
+The file D/nodeK/options may contain more options for node K, one on each line.
 TXT
       exit 0 ;;
     --nodes) need_value "$@"; nodes=$2; shift 2 ;;
@@ -129,14 +130,15 @@ done
 
 started=()
 start_node() {
-  local k=$1
+  local k=$1 options=()
   running "$k" && return 0
   mkdir -p "$dir/node$k"
+  [ ! -f "$dir/node$k/options" ] || mapfile -t options <"$dir/node$k/options"
   # setsid: a Ctrl-C in this terminal is not meant for the cluster.
   setsid "$bin/dbserver" start --store "$dir/node$k/store" --sql-addr "127.0.0.1:$((PORT + k - 1))" \
     --rpc-addr "127.0.0.1:$((PORT + 99 + k))" --http-addr "127.0.0.1:$((PORT + 199 + k))" \
     --resp-addr "127.0.0.1:$((PORT + 299 + k))" --join "$join" ${CLUSTER:+--cluster "$CLUSTER"} \
-    >>"$dir/node$k/log" 2>&1 </dev/null &
+    "${options[@]}" >>"$dir/node$k/log" 2>&1 </dev/null &
   started[k]=$!
   echo $! >"$dir/node$k/pid"
 }

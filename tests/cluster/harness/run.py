@@ -179,6 +179,8 @@ def main(test, name, deadline, add_options=None):
                         help="where to look for free ports of the machine; without it root has a network of its own")
     parser.add_argument("--deadline", type=float, default=float(env("ORRERY_TEST_DEADLINE") or deadline))
     parser.add_argument("--keep", action="store_true", help="keep the folder of a passed run, too")
+    parser.add_argument("--restless", action="store_true", default=env("ORRERY_TEST_RESTLESS") == "1",
+                        help="ranges split, merge and change leaseholders all the time, and clocks differ")
     if add_options:
         add_options(parser)
     options = parser.parse_args()

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import signal
+import struct
 import subprocess
 import time
 import urllib.error
@@ -15,6 +16,7 @@ from .run import PATIENCE, ROOT, Failure, check
 from .wire import ConnectionLost, NotConnected, ServerError, Session
 
 LAST_LINES, LINE_LENGTH = 15, 400  # of a log, when a test has failed
+CLOCK_SPREAD_NS = 100_000_000
 _NODE_LINE = re.compile(r"^node (\d+) sql (postgresql://\S+) http (http://\S+) pid (\d+)$", re.M)
 
 
@@ -34,6 +36,17 @@ class Cluster:
         self.nodes = {}
         self._splitter = None
         run.on_failure.append(self.tell_state)
+        if getattr(run.options, "restless", False):
+            self._make_restless()
+
+    def _make_restless(self):
+        """Clocks differ by up to CLOCK_SPREAD_NS. src/server/restless.h describes the rest."""
+        for rank, number in enumerate(self.run.random.sample(range(1, self.node_count + 1), self.node_count)):
+            folder = self.folder / f"node{number}"
+            folder.mkdir(parents=True)
+            (folder / "clock").write_bytes(struct.pack("<q", -CLOCK_SPREAD_NS * rank // max(1, self.node_count - 1)))
+            options = f"--test-restless={self.run.random.randrange(1, 10**9)}\n--test-clock={folder}/clock\n"
+            (folder / "options").write_text(options, encoding="utf-8")
 
     def tell_state(self):
         """For who has only what the test printed."""
