@@ -565,7 +565,9 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
     health_.Set("open_files", observability::Health::Effect::kWarns, options_.descriptor_shortage);
   }
   sessions_ = sql::NewSessionManager(services, {.sessions_max = options_.sql_connections_max,
-                                                .sessions_max_reason = options_.descriptor_shortage, .planted = options_.store.planted, .statistics_tick = options_.statistics_tick});
+                                                .sessions_max_reason = options_.descriptor_shortage,
+                                                .planted = options_.store.planted,
+                                                .statistics_tick = options_.statistics_tick});
   jobs_->Start();
   group.Spawn(Named("sql sessions"), [this](const runtime::Context& c) {
     (void)sessions_->Run(c).ok();  // it ends with the node

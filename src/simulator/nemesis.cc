@@ -42,6 +42,7 @@ struct FaultName {
 };
 constexpr std::string_view kLyingDisk = "lying-disk";
 constexpr std::string_view kOldCopy = "old-copy";
+constexpr std::string_view kOtherNode = "other-node";
 constexpr std::string_view kTwin = "twin";
 constexpr std::string_view kBadBlocks = "bad-blocks";
 constexpr FaultName kFaultNames[] = {
@@ -65,6 +66,7 @@ constexpr FaultName kFaultNames[] = {
     {kLyingDisk, &FaultPlan::lying_disk},
     {kOldCopy, &FaultPlan::old_copy},
     {kTwin, &FaultPlan::twin},
+    {kOtherNode, &FaultPlan::other_node},
     {kBadBlocks, &FaultPlan::bad_blocks},
 };
 
@@ -89,7 +91,8 @@ std::optional<FaultPlan> ParseFaults(std::string_view text) {
   if (text == "none") return plan;
   if (text == "all") {
     for (const auto& [name, member] : kFaultNames) {
-      plan.*member = name != kLyingDisk && name != kOldCopy && name != kTwin && name != kBadBlocks;
+      plan.*member =
+          name != kLyingDisk && name != kOldCopy && name != kTwin && name != kBadBlocks && name != kOtherNode;
     }
     return plan;
   }
@@ -133,6 +136,7 @@ class Nemesis {
     add(plan.stops, &Nemesis::Stop);
     add(plan.pauses, &Nemesis::Pause);
     add(plan.bad_blocks, &Nemesis::DamageBlock);
+    add(wires && plan.other_node, &Nemesis::LoseOtherNode);
   }
 
   Status Run(MonoTime end) {
@@ -258,6 +262,21 @@ class Nemesis {
     (void)Sleep(rng_.Between(1ms, 1s)).ok();
     Bring(victim);
   }
+  void LoseOtherNode() {
+    const NodeId victim = Other(kBystander);
+    const Duration outage = rng_.Between(1ms, rng_.Percent(70) ? 3s : 12s);
+    cluster_.report().Count("losses of another node");
+    switch (rng_.Below(4)) {
+      case 0: cluster_.Crash(victim); break;
+      case 1: sim_.StopNode(victim); break;
+      case 2: sim_.PauseNode(victim, outage); break;
+      default: sim_.Isolate(victim);
+    }
+    MendAfter(outage);
+    Bring(victim);
+    (void)Sleep(3s).ok();  // until it is part of the majority again
+  }
+
   // Others may take over meanwhile; when it goes on it still believes what it believed.
   void Pause() {
     const NodeId victim = Victim();

@@ -12,6 +12,8 @@
 
 namespace orrery::cli {
 
+inline constexpr NodeId kBystander{1};
+
 struct FaultPlan {
   bool crash_one = false;
   bool crash_many = false;  // a majority, or all
@@ -41,6 +43,9 @@ struct FaultPlan {
   bool old_copy = false;
   // Once, a copy of a node is started beside it. Whole nodes only, and never chosen by a seed, not part of "all".
   bool twin = false;
+  // One node at a time crashes, stops, pauses or is cut off, but never kBystander. To be combined only with changes of
+  // ranges and clocks within their bound. Never chosen by a seed, and not part of "all".
+  bool other_node = false;
   std::string ToString() const;  // "crash+clock", "none"
 };
 // Two to four kinds, by the seed. Changes of replicas are none of them: a cluster that grows adds them.

@@ -57,6 +57,7 @@ class Run {
       case WorkloadKind::kRedisJobs: return NewRedisJobsWorkload(cluster_);
       case WorkloadKind::kMigration: return NewMigrationWorkload(cluster_);
       case WorkloadKind::kReports:
+      case WorkloadKind::kCounters:
       case WorkloadKind::kCache:
       case WorkloadKind::kSql:
       case WorkloadKind::kRegister: break;
@@ -66,6 +67,8 @@ class Run {
     if (options_.workload == WorkloadKind::kCache) return NewCacheWorkload(cluster_, clocks);
     if (options_.workload == WorkloadKind::kSql) return NewSqlWorkload(cluster_, options_.sql, clocks);
     if (options_.workload == WorkloadKind::kReports) return NewReportsWorkload(cluster_, clocks);
+    if (options_.workload == WorkloadKind::kCounters)
+      return NewCountersWorkload(cluster_, clocks, result_.faults.other_node ? kBystander : NodeId());
     return NewRegisterWorkload(cluster_, clocks);
   }
 
@@ -137,6 +140,7 @@ class Run {
   }
 
   Status Phases(const Context& context) {
+    if (result_.faults.other_node) cluster_.sim().probes().StopBuggify();  // it would also strike the bystander
     cluster_.SetClientBody([this](ClientEnv& env) { Client(env); });
     for (const NodeId node : cluster_.nodes()) cluster_.Start(node);
     const Status ready = SetUp(context);

@@ -28,6 +28,7 @@ enum class WorkloadKind : uint8_t {
   kPublication,
   kCold,
   kRedisJobs,
+  kCounters,
   kSql
 };
 

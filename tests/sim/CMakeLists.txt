@@ -28,6 +28,9 @@ sim_test(archive 1..15 40 --workload=archive)
 
 # A row as a lock, while leases are lost and moved.
 sim_test(ledger 1..15 30 --workload=ledger)
+# Clients that do not retry.
+sim_test(counters 1..10 500 --workload=counters)
+sim_test(no_retries 1..10 500 --workload=counters --nemesis=other-node,split,merge,lease-transfer,clock)
 sim_test(reports 1..8 20 --workload=reports)
 
 # Online schema changes and the consumers of changes, under writes.

@@ -267,8 +267,8 @@ Status TxnCoordinator::RunConfirmed(const runtime::Context& context, Batch& batc
 Status TxnCoordinator::LostLock(const Status& error) const {
   if (!GetError<ConditionFailedError>(error)) return error;
   KvError lost;
-  lost.detail = TxnRetryError{RetryReason::kWriteTooOld, txn().meta.id, txn().meta.write_ts.Next(),
-                              std::string(kLostLockDetail)};
+  lost.detail =
+      TxnRetryError{RetryReason::kWriteTooOld, txn().meta.id, txn().meta.write_ts.Next(), std::string(kLostLockDetail)};
   return ToStatus(lost);
 }
 

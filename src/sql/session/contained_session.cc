@@ -17,17 +17,23 @@ class ContainedSession final : public ClientSession {
 
   StatusOr<Progress> Query(const runtime::Context& context, std::string_view text, ResultSink& sink) override {
     if (Logs()) {
-      return Log({Kind::kQuery, text.size(), "", [this, kept = std::string(text)](const auto& c, ResultSink& out) { return session_->Query(c, kept, out); }}, sink);
+      return Log(
+          {Kind::kQuery, text.size(), "",
+           [this, kept = std::string(text)](const auto& c, ResultSink& out) { return session_->Query(c, kept, out); }},
+          sink);
     }
     return Run([&] { return session_->Query(context, text, sink); });
   }
   Status Parse(const runtime::Context& context, std::string_view name, std::string_view text,
                std::span<const Oid> types, ResultSink& sink) override {
     if (Logs()) {
-      auto parse = [this, name = std::string(name), text = std::string(text), types = std::vector(types.begin(), types.end())](const auto& c, ResultSink& out) {
+      auto parse = [this, name = std::string(name), text = std::string(text),
+                    types = std::vector(types.begin(), types.end())](const auto& c, ResultSink& out) {
         return AsProgress(session_->Parse(c, name, text, types, out));
       };
-      return Log({Kind::kSetUp, name.size() + text.size() + types.size_bytes(), std::string(name), std::move(parse)}, sink).status();
+      return Log({Kind::kSetUp, name.size() + text.size() + types.size_bytes(), std::string(name), std::move(parse)},
+                 sink)
+          .status();
     }
     return Run([&] { return session_->Parse(context, name, text, types, sink); });
   }
@@ -37,7 +43,8 @@ class ContainedSession final : public ClientSession {
       size_t bytes = portal.size() + statement.size();
       std::vector<std::optional<std::string>> values(parameters.values.begin(), parameters.values.end());
       for (const auto& value : values) bytes += sizeof value + (value ? value->size() : 0);
-      auto bind = [this, portal = std::string(portal), statement = std::string(statement), codes = parameters.formats, values = std::move(values), formats](const auto& c, ResultSink& out) {
+      auto bind = [this, portal = std::string(portal), statement = std::string(statement), codes = parameters.formats,
+                   values = std::move(values), formats](const auto& c, ResultSink& out) {
         return AsProgress(session_->Bind(c, portal, statement, {codes, {values.begin(), values.end()}}, formats, out));
       };
       return Log({Kind::kSetUp, bytes, std::nullopt, std::move(bind)}, sink).status();
@@ -54,7 +61,9 @@ class ContainedSession final : public ClientSession {
   StatusOr<Progress> Execute(const runtime::Context& context, std::string_view portal, uint64_t row_limit,
                              AfterExecute after, ResultSink& sink) override {
     if (Logs()) {
-      auto execute = [this, portal = std::string(portal), row_limit, after](const auto& c, ResultSink& out) { return session_->Execute(c, portal, row_limit, after, out); };
+      auto execute = [this, portal = std::string(portal), row_limit, after](const auto& c, ResultSink& out) {
+        return session_->Execute(c, portal, row_limit, after, out);
+      };
       return Log({Kind::kExecute, portal.size(), std::nullopt, std::move(execute)}, sink);
     }
     return Run([&] { return session_->Execute(context, portal, row_limit, after, sink); });
@@ -65,7 +74,9 @@ class ContainedSession final : public ClientSession {
     return Run([&] { return session_->ReadByKeys(context, statement, parameters, count, found, sink); });
   }
   Status Sync(const runtime::Context& context) override {
-    if (Logs()) return Log({Kind::kExecute, 0, std::nullopt, [this](const auto& c, ResultSink&) { return AsProgress(session_->Sync(c)); }});
+    if (Logs())
+      return Log({Kind::kExecute, 0, std::nullopt,
+                  [this](const auto& c, ResultSink&) { return AsProgress(session_->Sync(c)); }});
     return Run([&] { return session_->Sync(context); });
   }
   Status CopyData(const runtime::Context& context, std::string_view bytes) override {
@@ -83,12 +94,16 @@ class ContainedSession final : public ClientSession {
 
   Status CloseStatement(std::string_view name) override {
     if (!Logs()) return session_->CloseStatement(name);
-    auto close = [this, name = std::string(name)](const auto&, ResultSink&) { return AsProgress(session_->CloseStatement(name)); };
+    auto close = [this, name = std::string(name)](const auto&, ResultSink&) {
+      return AsProgress(session_->CloseStatement(name));
+    };
     return Log({Kind::kSetUp, name.size(), std::string(name), std::move(close)});
   }
   Status ClosePortal(std::string_view name) override {
     if (!Logs()) return session_->ClosePortal(name);
-    auto close = [this, name = std::string(name)](const auto&, ResultSink&) { return AsProgress(session_->ClosePortal(name)); };
+    auto close = [this, name = std::string(name)](const auto&, ResultSink&) {
+      return AsProgress(session_->ClosePortal(name));
+    };
     return Log({Kind::kSetUp, name.size(), std::nullopt, std::move(close)});
   }
   StatusOr<std::shared_ptr<ReplicationSender>> NewReplicationSender() override {

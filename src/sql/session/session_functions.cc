@@ -30,7 +30,7 @@ namespace orrery::sql {
 
 StatusOr<uint64_t> SessionFunctions::AssignTransactionId() {
   if (!transaction_.id) {
-  RETURN_IF_ERROR(state_.replay.NoteEffect());
+    RETURN_IF_ERROR(state_.replay.NoteEffect());
     transaction_.NeedTransaction();
     ASSIGN_OR_RETURN(transaction_.id, state_.shared.outcomes.Assign(state_.context));
   }
@@ -53,7 +53,6 @@ uint64_t SessionFunctions::NextRandom() {
   state_.replay.Record(ReplayState::kRandom, int64_t(value));
   return value;
 }
-
 
 uint64_t SessionFunctions::NextSecret() { return state_.runtime.random().Next(); }
 
@@ -100,7 +99,7 @@ StatusOr<bool> SessionFunctions::TerminateOther(int32_t pid, Duration timeout) {
 StatusOr<std::string> SessionFunctions::ChangeSetting(std::string_view name, std::string_view value,
                                                       SettingReach reach) {
   if (name == kAuthenticationRules) {
-  RETURN_IF_ERROR(state_.replay.NoteEffect());
+    RETURN_IF_ERROR(state_.replay.NoteEffect());
     const bool has_changes =
         transaction_.catalog && transaction_.catalog->has_changes();  // would wait for its own locks
     const Status set =

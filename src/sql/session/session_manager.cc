@@ -105,8 +105,9 @@ class SessionManager final : public SessionFactory {
     group.Spawn({.name = "definitions"},
                 [this](const runtime::Context& c) { return UpgradeAllDefinitions(c, shared_); });
     if (shared_.services.statistics != nullptr) {
-      group.Spawn({.name = "statistics"},
-                  [this](const runtime::Context& c) { return KeepStatistics(c, shared_.services, *this, shared_.limits.statistics_tick); });
+      group.Spawn({.name = "statistics"}, [this](const runtime::Context& c) {
+        return KeepStatistics(c, shared_.services, *this, shared_.limits.statistics_tick);
+      });
     }
     return group.Join();
   }

@@ -131,7 +131,7 @@ class SessionTransaction {
   std::vector<OpenLargeObject> large_objects;  // by descriptor
   std::unique_ptr<KeyMoves> key_moves;  // null until a cursor is declared
   bool commit_tried = false;
-  Status replay_failure;  // the conflict that a replay could not hide; the savepoints are gone
+  Status replay_failure;      // the conflict that a replay could not hide; the savepoints are gone
   bool is_first_run = false;  // of a statement that would run again after a retry error
   bool leaves_locks = false;  // ExecEnv::leaves_locks, of its present run
   std::unique_ptr<CatalogTxn> catalog;  // null until a name is looked up

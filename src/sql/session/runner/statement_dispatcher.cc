@@ -72,7 +72,8 @@ bool IsCostlyToRestart(const PhysicalPlan& plan) {
 bool IsReplayable(const ParsedNode& node) {
   using Kind = ParsedTransaction::Kind;
   if (const auto* control = std::get_if<ParsedTransaction>(&node)) {
-    constexpr Kind kKinds[] = {Kind::kBegin, Kind::kCommit, Kind::kRollback, Kind::kSavepoint, Kind::kRelease, Kind::kRollbackTo};
+    constexpr Kind kKinds[] = {Kind::kBegin,     Kind::kCommit,  Kind::kRollback,
+                               Kind::kSavepoint, Kind::kRelease, Kind::kRollbackTo};
     return std::ranges::count(kKinds, control->kind) > 0;
   }
   if (const auto* about = std::get_if<SessionStatementPtr>(&node)) return (*about)->command == "NOTIFY";

@@ -63,8 +63,8 @@ class StatementDispatcher {
   StatusOr<Progress> RunInPortions(Portal& started, uint64_t row_limit, Commit commit, ResultSink& sink);
 
  private:
-  Status RunAttempt(const CompiledStatement& compiled, std::span<const Datum> parameters, Commit commit, ResultSink& sink,
-                    RunResult& result);
+  Status RunAttempt(const CompiledStatement& compiled, std::span<const Datum> parameters, Commit commit,
+                    ResultSink& sink, RunResult& result);
   Status RunPlan(const CompiledStatement& compiled, std::span<const Datum> parameters, Commit commit, ResultSink& sink,
                  RunResult& result);
   bool NeedsNoTransaction(const PhysicalPlan& plan, bool alone) const;

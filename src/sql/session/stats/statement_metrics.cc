@@ -13,8 +13,17 @@ constexpr std::string_view kDigits = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ";
 constexpr std::string_view kKindNames[kStatementKindCount] = {"select", "insert", "update",      "delete",
                                                               "copy",   "schema", "transaction", "other"};
 
-enum class RetryCause : uint8_t { kWriteConflict, kReadConflict, kClock, kLockLost, kLeaseExpired, kOther, kUnknownOutcome };
-constexpr const char* kRetryCauseNames[] = {"write_conflict", "read_conflict", "clock_uncertainty", "lock_lost", "lease_expired", "other", "unknown_outcome"};
+enum class RetryCause : uint8_t {
+  kWriteConflict,
+  kReadConflict,
+  kClock,
+  kLockLost,
+  kLeaseExpired,
+  kOther,
+  kUnknownOutcome
+};
+constexpr const char* kRetryCauseNames[] = {"write_conflict", "read_conflict", "clock_uncertainty", "lock_lost",
+                                            "lease_expired",  "other",         "unknown_outcome"};
 
 RetryCause CauseOfRetry(const Status& error) {
   if (error.sqlstate() == "40003") return RetryCause::kUnknownOutcome;
@@ -69,10 +78,13 @@ StatementMetrics::StatementMetrics(observability::Registry& registry)
                                observability::HistogramUnit::kNanoseconds, {{"kind", std::string(kKindNames[i])}});
   }
   for (const char* cause : kRetryCauseNames) {
-    retry_errors_.push_back(&registry.GetCounter("orrery_sql_retry_errors_total", "Errors 40001 and 40003 that clients received, by cause.", {{"cause", cause}}));
+    retry_errors_.push_back(&registry.GetCounter("orrery_sql_retry_errors_total",
+                                                 "Errors 40001 and 40003 that clients received, by cause.",
+                                                 {{"cause", cause}}));
   }
   for (const char* outcome : {"continued", "failed"}) {
-    replays_.push_back(&registry.GetCounter("orrery_sql_replays_total", "Conflicts that caused a replay, by outcome.", {{"outcome", outcome}}));
+    replays_.push_back(&registry.GetCounter("orrery_sql_replays_total", "Conflicts that caused a replay, by outcome.",
+                                            {{"outcome", outcome}}));
   }
   registry.AddCallbackFamily("orrery_sql_internal_errors_total", "Failed assertions that ended a statement or session.",
                              observability::FamilyKind::kCounter, [] {

@@ -41,7 +41,7 @@ class StatementMetrics {
 
   std::array<observability::Histogram*, kStatementKindCount> latencies_{};
   std::array<std::atomic<uint64_t>, kClassDigits * kClassDigits> errors_{};  // by the first two characters of SQLSTATE
-  std::vector<observability::Counter*> retry_errors_;  // by cause
+  std::vector<observability::Counter*> retry_errors_;                        // by cause
   std::vector<observability::Counter*> replays_;
   observability::Counter& committed_;
   observability::Counter& rolled_back_;

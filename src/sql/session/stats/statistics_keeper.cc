@@ -75,7 +75,8 @@ Status LookAt(const runtime::Context& context, const SqlServices& services, Sess
 
 }  // namespace
 
-Status KeepStatistics(const runtime::Context& context, const SqlServices& services, SessionFactory& sessions, Duration period) {
+Status KeepStatistics(const runtime::Context& context, const SqlServices& services, SessionFactory& sessions,
+                      Duration period) {
   for (uint64_t tick = 1;; ++tick) {
     RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, period));
     const bool is_round = tick % kTicksPerRound == 0;

@@ -7,6 +7,7 @@
 namespace orrery::sql {
 
 // Until the context ends. Precondition: services.statistics.
-Status KeepStatistics(const runtime::Context& context, const SqlServices& services, SessionFactory& sessions, Duration period);
+Status KeepStatistics(const runtime::Context& context, const SqlServices& services, SessionFactory& sessions,
+                      Duration period);
 
 }  // namespace orrery::sql

@@ -42,8 +42,10 @@ kv::Txn& CurrentTransaction::OpenTxn() {
   if (!txn) {
     txn = !read_at.IsZero()
               ? BeginPastTxn(session_state_, *this)
-              : session_state_.shared.services.database.Begin(
-                    {.isolation = isolation, .name = "sql", .owner = uint32_t(session_state_.slot->pid()), .refreshes = session_state_.replay.attempt > 0});
+              : session_state_.shared.services.database.Begin({.isolation = isolation,
+                                                               .name = "sql",
+                                                               .owner = uint32_t(session_state_.slot->pid()),
+                                                               .refreshes = session_state_.replay.attempt > 0});
     if (catalog) catalog->SetTxn(txn.get());
     // It fails only with the request's context, and then so does the first read.
     if (in_block() && isolation != kv::IsolationLevel::kReadCommitted) (void)MakeCertain().ok();
@@ -52,10 +54,13 @@ kv::Txn& CurrentTransaction::OpenTxn() {
 }
 
 bool CurrentTransaction::MayBecomeCertain() const {
-  return session_state_.settings.hot().takes_certain_snapshots && !session_state_.client_retries && txn->MayBecomeCertain();
+  return session_state_.settings.hot().takes_certain_snapshots && !session_state_.client_retries &&
+         txn->MayBecomeCertain();
 }
 
-Status CurrentTransaction::MakeCertain() { return MayBecomeCertain() ? txn->MakeCertain(session_state_.context) : OkStatus(); }
+Status CurrentTransaction::MakeCertain() {
+  return MayBecomeCertain() ? txn->MakeCertain(session_state_.context) : OkStatus();
+}
 
 bool CurrentTransaction::IsReadOnly() const {
   if (staleness.is_on()) return true;

@@ -44,9 +44,9 @@ struct ReplayState {
   };
   std::map<uint32_t, Drawn> drawn;
   size_t bytes = 0;
-  bool is_possible = false;   // all of the transaction is logged, and it has no outside effects
-  bool is_replaying = false;  // the client already has the result of the running request
-  int attempt = 0;            // of the replay that has begun the transaction; 0 in its first run
+  bool is_possible = false;               // all of the transaction is logged, and it has no outside effects
+  bool is_replaying = false;              // the client already has the result of the running request
+  int attempt = 0;                        // of the replay that has begun the transaction; 0 in its first run
   std::optional<int64_t> statement_time;  // of the request's first run
 };
 

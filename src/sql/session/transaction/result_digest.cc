@@ -22,7 +22,8 @@ void ResultDigest::Add(const Status& status) {
   Add(status.sqlstate());
   Add(status.message());
   const ErrorFields& all = status.fields();
-  for (const std::string* field : {&all.detail, &all.hint, &all.where, &all.schema, &all.table, &all.column, &all.constraint})
+  for (const std::string* field :
+       {&all.detail, &all.hint, &all.where, &all.schema, &all.table, &all.column, &all.constraint})
     Add(*field);
 }
 
@@ -43,7 +44,8 @@ Status ResultDigest::Row(std::span<const Datum> values) {
   return OkStatus();
 }
 
-void ResultDigest::StartRows(std::span<const ResultColumn> columns, const FormatCodes& formats, const FormatContext& format) {
+void ResultDigest::StartRows(std::span<const ResultColumn> columns, const FormatCodes& formats,
+                             const FormatContext& format) {
   columns_ = columns;
   formats_ = &formats;
   format_ = &format;

@@ -18,8 +18,11 @@ class ResultDigest final : public ResultSink {
   std::string Finish();
 
   Status Row(std::span<const Datum> values) override;
-  void Describe(std::span<const ResultColumn> columns, const FormatCodes& formats) override { next_.Describe(columns, formats); }
-  void StartRows(std::span<const ResultColumn> columns, const FormatCodes& formats, const FormatContext& format) override;
+  void Describe(std::span<const ResultColumn> columns, const FormatCodes& formats) override {
+    next_.Describe(columns, formats);
+  }
+  void StartRows(std::span<const ResultColumn> columns, const FormatCodes& formats,
+                 const FormatContext& format) override;
   void CommandComplete(std::string_view tag) override;
   void SendNotice(const ClientNotice& notice) override;
   void EmptyQuery() override { next_.EmptyQuery(); }

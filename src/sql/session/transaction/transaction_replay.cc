@@ -59,7 +59,8 @@ StatusOr<Progress> TransactionReplay::Run(ReplayedRequest request, ResultSink& s
   if (IsConflict(result.status())) result = Replay(entry, sink, mark, Status(result.status()));
 
   const bool is_open = transaction_.state() != SessionTransaction::State::kNone;
-  const bool may_conflict = transaction_.isolation != kv::IsolationLevel::kReadCommitted || transaction_.statements_run == 0;
+  const bool may_conflict =
+      transaction_.isolation != kv::IsolationLevel::kReadCommitted || transaction_.statements_run == 0;
   const bool goes_on = is_open ? may_conflict : result.ok() && entry.request.kind == ReplayedRequest::Kind::kSetUp;
   // A replay would not be interrupted at the same place.
   const bool is_repeatable = !IsConflict(result.status()) && !IsInterruption(result.status());

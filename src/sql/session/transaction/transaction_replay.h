@@ -36,7 +36,11 @@ class TransactionReplay {
  public:
   TransactionReplay(SessionState& state, CurrentTransaction& transaction, SessionSequences& sequences,
                     PortalSet& portal_set, TransactionController& controller)
-      : state_(state), transaction_(transaction), sequences_(sequences), portal_set_(portal_set), controller_(controller) {}
+      : state_(state),
+        transaction_(transaction),
+        sequences_(sequences),
+        portal_set_(portal_set),
+        controller_(controller) {}
 
   // Whether the next request must go through Run.
   bool IsWanted() const;

@@ -1,0 +1,172 @@
+// Counters: clients that never retry increment rows under locks, or in transactions that the server replays, and read
+// them in snapshots (T40 to T43).
+#include <array>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "orrery/base/ordered_encoding.h"
+#include "simulator/sql_client.h"
+#include "simulator/workloads/workload.h"
+
+namespace orrery::cli {
+namespace {
+
+constexpr std::string_view kNoRetryRule = "T40 a node in the majority gives READ COMMITTED and readers no error";
+constexpr std::string_view kCommitOnceRule = "T41 a counter equals the number of its committed increments";
+constexpr std::string_view kFreshSnapshotRule = "T42 a snapshot contains all commits acknowledged before it";
+constexpr std::string_view kLockedValueRule = "T33 no two holders of a lock commit the same value";
+constexpr std::string_view kReplayedValueRule = "T43 a replayed transaction has read what its client saw";
+
+class CountersWorkload final : public Workload {
+ public:
+  CountersWorkload(SimCluster& cluster, ClockPromise clocks, NodeId bystander)
+      : report_(cluster.report()), clocks_(clocks), bystander_(bystander) {}
+
+  Status Setup(ClientEnv& env) override {
+    SqlAnswer table;
+    RETURN_IF_ERROR(
+        SqlClient(env).Run("DROP TABLE IF EXISTS counters, notes; CREATE TABLE counters (id int PRIMARY KEY, n int);"
+                           "CREATE TABLE notes (id serial PRIMARY KEY, counter int REFERENCES counters);"
+                           "INSERT INTO counters SELECT g, 0 FROM generate_series(0, " +
+                               std::to_string(kCount - 1) +
+                               ") g;"
+                               "SELECT 'counters'::regclass::oid::int::text",
+                           table));
+    table_ = DescriptorId(std::stoull(table.rows.at(0)));
+    return OkStatus();
+  }
+
+  void Step(ClientEnv& env) override {
+    SqlClient client(env);
+    const bool reads = env.rng.Percent(30);
+    const bool replays = !reads && env.rng.Percent(30);
+    const Status status = reads ? ReadSnapshot(env, client) : RunIncrements(env, client, replays);
+    if (env.life->fenced) return;
+    const std::string state(status.sqlstate());
+    report_.Count(status.ok() ? "operations committed" : "operations that ended with " + state);
+    // 57014: the client's own patience has ended in a queue of locks.
+    if (!status.ok() && env.life->node == bystander_ && state != "57014" && !(replays && state == "40001"))
+      report_.Violate(kNoRetryRule, status.ToString());
+  }
+
+  std::string SplitKey(Rng& rng) const override {
+    std::string key = kv::TablePrefix(table_);
+    ordered::AppendUint(key, 1);
+    ordered::AppendNotNull(key, ordered::Direction::kAscending);
+    ordered::AppendInt(key, int64_t(rng.Below(kCount + 1)));
+    return key;
+  }
+
+  void Check(SimCluster& cluster, const VersionModel& /*model*/) override {
+    SqlAnswer values;
+    const Status read =
+        cluster.RunOn(NodeId(1), "check", [&](ClientEnv& env) { return SqlClient(env).Run(kReadAll, values); });
+    if (!read.ok()) return report_.Violate("the tables can be read when all is quiet", read.ToString());
+    for (size_t id = 0; id < kCount; ++id) {
+      const Counter& counter = counters_.at(id);
+      const int64_t value = std::stoll(values.rows.at(id));
+      if (value < counter.committed || value > counter.committed + counter.unknown)
+        report_.Violate(kCommitOnceRule, Describe(id, value) + " after " + std::to_string(counter.committed));
+    }
+  }
+
+ private:
+  static constexpr size_t kCount = 12;
+  static constexpr const char* kReadAll = "SELECT n::text FROM counters ORDER BY id";
+
+  struct Counter {
+    int64_t committed = 0;
+    int64_t unknown = 0;
+    std::set<int64_t> values;  // that clients have seen themselves commit
+  };
+  struct Increment {
+    size_t id = 0;
+    int64_t value = 0;  // 0: not shown to the client
+  };
+
+  static std::string Describe(size_t id, int64_t value) {
+    return "counter " + std::to_string(id) + " is " + std::to_string(value);
+  }
+
+  // Sometimes long enough for another node to take a range over.
+  static Status Think(ClientEnv& env) {
+    const Duration pause = env.rng.Percent(4) ? env.rng.Between(500ms, 3s) : env.rng.Between(0ms, 20ms);
+    return env.context.runtime().scheduler().SleepFor(env.context, pause);
+  }
+
+  Status ReadSnapshot(ClientEnv& env, SqlClient& client) {
+    std::vector<int64_t> acknowledged(kCount);
+    for (size_t id = 0; id < kCount; ++id) acknowledged[id] = counters_.at(id).committed;
+    RETURN_IF_ERROR(client.Run("BEGIN ISOLATION LEVEL REPEATABLE READ"));
+    RETURN_IF_ERROR(client.Run("SELECT FROM counters WHERE id = 0"));
+    RETURN_IF_ERROR(Think(env));
+    SqlAnswer values;
+    RETURN_IF_ERROR(client.Run(kReadAll, values));
+    for (size_t id = 0; id < kCount && clocks_ == ClockPromise::kWithinBound; ++id) {
+      const int64_t value = std::stoll(values.rows.at(id));
+      if (value < acknowledged[id]) report_.Violate(kFreshSnapshotRule, Describe(id, value));
+    }
+    return client.Run("COMMIT");
+  }
+
+  static Status Apply(ClientEnv& env, SqlClient& client, bool replays, Increment& increment) {
+    const std::string id = std::to_string(increment.id);
+    if (env.rng.Percent(50)) return client.Run("UPDATE counters SET n = n + 1 WHERE id = " + id);
+    SqlAnswer next;
+    const char* const lock = replays ? "" : " FOR UPDATE";
+    RETURN_IF_ERROR(client.Run("SELECT (n + 1)::text FROM counters WHERE id = " + id + lock, next));
+    increment.value = std::stoll(next.rows.at(0));
+    RETURN_IF_ERROR(Think(env));
+    RETURN_IF_ERROR(client.Run("UPDATE counters SET n = " + next.rows[0] + " WHERE id = " + id));
+    return env.rng.Percent(30) ? client.Run("INSERT INTO notes (counter) VALUES (" + id + ")") : OkStatus();
+  }
+
+  Status RunIncrements(ClientEnv& env, SqlClient& client, bool replays) {
+    std::vector<Increment> increments{{env.rng.Below(kCount)}};
+    if (!replays && env.rng.Percent(30)) {
+      const std::string id = std::to_string(increments[0].id);
+      return Commit(env, client, "UPDATE counters SET n = n + 1 WHERE id = " + id, increments, kLockedValueRule);
+    }
+    // In ascending order, so that there are no deadlocks.
+    if (const size_t second = env.rng.Below(kCount); second > increments[0].id) increments.push_back({second});
+    if (replays) RETURN_IF_ERROR(client.Run("SET orrery.replay_transactions = on"));
+    const std::string level = !replays ? "READ COMMITTED" : env.rng.Percent(50) ? "SERIALIZABLE" : "REPEATABLE READ";
+    RETURN_IF_ERROR(client.Run("BEGIN ISOLATION LEVEL " + level));
+    for (Increment& increment : increments) {
+      RETURN_IF_ERROR(Apply(env, client, replays, increment));
+      RETURN_IF_ERROR(Think(env));
+    }
+    return Commit(env, client, "COMMIT", increments, replays ? kReplayedValueRule : kLockedValueRule);
+  }
+
+  Status Commit(ClientEnv& env, SqlClient& client, const std::string& statement,
+                const std::vector<Increment>& increments, std::string_view rule) {
+    for (const Increment& increment : increments) ++counters_.at(increment.id).unknown;
+    Status status = client.Run(statement);
+    if (env.life->fenced || (!status.ok() && status.sqlstate() != "40001")) return status;
+    for (const auto& [id, value] : increments) {
+      Counter& counter = counters_.at(id);
+      --counter.unknown;
+      if (!status.ok()) continue;
+      ++counter.committed;
+      if (value != 0 && !counter.values.insert(value).second) report_.Violate(rule, Describe(id, value) + " again");
+    }
+    return status;
+  }
+
+  RunReport& report_;
+  const ClockPromise clocks_;
+  const NodeId bystander_;
+  DescriptorId table_;
+  std::array<Counter, kCount> counters_;
+};
+
+}  // namespace
+
+std::unique_ptr<Workload> NewCountersWorkload(SimCluster& cluster, ClockPromise clocks, NodeId bystander) {
+  return std::make_unique<CountersWorkload>(cluster, clocks, bystander);
+}
+
+}  // namespace orrery::cli
