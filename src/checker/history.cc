@@ -107,6 +107,7 @@ Status DecodeLine(const Json& line, History& history) {
     if (line.at("format").get<int>() != kHistoryFormat) return InvalidArgumentError("unknown history format");
     history.title = line.value("title", "");
     history.seed = line.value("seed", uint64_t{0});
+    history.lists_all_faults = line.value("lists_all_faults", false);
   } else if (type == "workload") {
     const auto isolation = ParseIsolation(line.at("isolation").get<std::string>());
     const auto expected = ParseIsolation(line.at("expected").get<std::string>());
@@ -115,7 +116,8 @@ Status DecodeLine(const Json& line, History& history) {
   } else if (type == "fault") {
     history.faults.push_back({line.at("name"), line.value("target", ""), line.at("start"), line.at("end"),
                               line.value("evidence", ""), line.value("not_run", ""), line.value("isolated_node", 0u),
-                              line.value("breaks_clock_bound", false)});
+                              line.value("breaks_clock_bound", false),
+                              line.value("bystanders", std::vector<uint32_t>()), line.value("recovered", int64_t{0})});
     return CheckInterval(history.faults.back().start, history.faults.back().end);
   } else if (type == "end") {
     history.failures = line.value("failures", std::vector<std::string>());
@@ -154,7 +156,12 @@ std::string Describe(const Step& step) {
 void SortByCompletion(History& history) { std::ranges::stable_sort(history.operations, {}, &Operation::completed); }
 
 void WriteHistory(const History& history, std::ostream& out) {
-  WriteLine({{"type", "run"}, {"format", kHistoryFormat}, {"title", history.title}, {"seed", history.seed}}, out);
+  WriteLine({{"type", "run"},
+             {"format", kHistoryFormat},
+             {"title", history.title},
+             {"seed", history.seed},
+             {"lists_all_faults", history.lists_all_faults}},
+            out);
   for (const WorkloadRecord& w : history.workloads) {
     WriteLine({{"type", "workload"},
                {"name", w.name},
@@ -172,7 +179,9 @@ void WriteHistory(const History& history, std::ostream& out) {
                {"evidence", f.evidence},
                {"not_run", f.not_run},
                {"isolated_node", f.isolated_node},
-               {"breaks_clock_bound", f.breaks_clock_bound}},
+               {"breaks_clock_bound", f.breaks_clock_bound},
+               {"bystanders", f.bystanders},
+               {"recovered", f.recovered}},
               out);
   }
   std::vector<std::tuple<int64_t, size_t, bool>> events;

@@ -30,6 +30,21 @@ void CheckIsolatedNodes(Examination& examination) {
   }
 }
 
+void CheckNoRetries(Examination& examination, RetryPromise& promise) {
+  constexpr std::string_view kClusterErrors[] = {"40001", "40003", "57P", "58"};
+  for (const Operation* operation : examination.operations()) {
+    const auto may_affect = [&](const FaultRecord& fault) {
+      return operation->completed >= fault.start && operation->invoked <= std::max(fault.end, fault.recovered) &&
+             std::ranges::count(fault.bystanders, operation->node) == 0;
+    };
+    if (std::ranges::any_of(examination.history().faults, may_affect)) continue;
+    ++promise.transactions;
+    if (std::ranges::none_of(kClusterErrors, [&](auto state) { return operation->error.starts_with(state); })) continue;
+    ++promise.errors;
+    examination.Report("error in the majority", operation->error, {{operation}});
+  }
+}
+
 void CheckOperations(Examination& examination, WorkloadJudgement& result) {
   uint64_t writes = 0;
   uint64_t committed_writes = 0;
@@ -53,11 +68,13 @@ void CheckOperations(Examination& examination, WorkloadJudgement& result) {
   if (!is_audited) examination.Doubt("the final state was not read");
 }
 
-WorkloadJudgement JudgeWorkload(const History& history, uint32_t workload) {
+WorkloadJudgement JudgeWorkload(const History& history, uint32_t workload, RetryPromise& promise) {
   WorkloadJudgement result;
   if (!history.workloads[workload].not_run.empty()) return result;
   Examination examination(history, workload, result);
   CheckOperations(examination, result);
+  if (history.lists_all_faults && history.workloads[workload].isolation == Isolation::kReadCommitted)
+    CheckNoRetries(examination, promise);
   for (const auto check : {CheckLists, CheckRegisters, CheckSets, CheckLongForks, CheckCounters, CheckMutualExclusion,
                            CheckKeys, CheckBalances, CheckReportedOutcomes, CheckStaleReads, CheckIsolatedNodes}) {
     check(examination);
@@ -90,7 +107,7 @@ Judgement Judge(const History& history) {
   if (!history.incomplete.empty()) object(Verdict::kInconclusive, history.incomplete);
   bool any_ran = false;
   for (uint32_t i = 0; i < history.workloads.size(); ++i) {
-    const WorkloadJudgement& result = judgement.workloads.emplace_back(JudgeWorkload(history, i));
+    const WorkloadJudgement& result = judgement.workloads.emplace_back(JudgeWorkload(history, i, judgement.no_retries));
     const std::string name = history.workloads[i].name + " at " + NameOf(history.workloads[i].isolation) + ": ";
     if (result.verdict == Verdict::kFailed) object(result.verdict, name + result.anomalies[0].kind);
     if (result.verdict == Verdict::kInconclusive && history.incomplete.empty()) {

@@ -130,6 +130,7 @@ void AddFaultsRunOptions(CLI::App& run, FaultsSettings& s) {
   run.add_option("--rate", suite.traffic.rate, "Maximum transactions per second")
       ->check(CLI::Range(1, 1'000'000))
       ->capture_default_str();
+  run.add_flag("--replay", suite.replays, "Turn on orrery.replay_transactions")->excludes(url);
   run.add_option("--seed", suite.seed, "Seed of the fault schedule and the clients' choices (default: random)");
   run.add_option("--output", suite.cluster.directory, "New directory for the results and nodes (default: faults-N)");
   run.add_flag("--keep", suite.keeps_database, "Keep the stores, or the database that was created with --url");

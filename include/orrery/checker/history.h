@@ -88,8 +88,10 @@ struct FaultRecord {
   int64_t end = 0;
   std::string evidence;  // that it took effect (H4); empty if it had none
   std::string not_run;
-  uint32_t isolated_node = 0;       // must acknowledge no write in this interval
-  bool breaks_clock_bound = false;  // I13: reads may be stale
+  uint32_t isolated_node = 0;        // must acknowledge no write in this interval
+  bool breaks_clock_bound = false;   // I13: reads may be stale
+  std::vector<uint32_t> bystanders;  // T40: the nodes that certainly remain in the majority
+  int64_t recovered = 0;             // when all nodes served again
 };
 
 struct History {
@@ -100,6 +102,7 @@ struct History {
   std::vector<std::string> failures;  // seen outside of operations, such as the crash of a node
   std::string incomplete;             // why the run ended early
   std::vector<Operation> operations;
+  bool lists_all_faults = false;  // the servers had no others
 };
 
 // Sorts the operations by completion, as a file has them, so that transaction numbers agree with the file's.

@@ -29,6 +29,12 @@ struct Anomaly {
 enum class Verdict : uint8_t { kNotRun, kPassed, kInconclusive, kFailed };
 std::string_view NameOf(Verdict verdict);
 
+// T40: the READ COMMITTED transactions of nodes in the majority.
+struct RetryPromise {
+  uint64_t transactions = 0;
+  uint64_t errors = 0;  // that PostgreSQL would not have given
+};
+
 struct WorkloadJudgement {
   Verdict verdict = Verdict::kNotRun;
   uint64_t committed = 0;
@@ -42,6 +48,7 @@ struct Judgement {
   Verdict verdict = Verdict::kInconclusive;
   std::vector<std::string> reasons;          // for any verdict but kPassed
   std::vector<WorkloadJudgement> workloads;  // parallel to History::workloads
+  RetryPromise no_retries;
 };
 
 // H4: a workload that committed fewer transactions is inconclusive.

@@ -78,6 +78,7 @@ class FaultInjector {
     Status status = Apply(type, inner, record);
     if (status.ok()) status = cluster_.AwaitRecovery();
     if (record.end == 0 || record.breaks_clock_bound) record.end = traffic_.Elapsed().count();
+    record.recovered = traffic_.Elapsed().count();
     records_.push_back(record);
     return status.Annotate(record.name);
   }
@@ -89,6 +90,8 @@ class FaultInjector {
     ASSIGN_OR_RETURN(const ActiveFault fault, type.inject(site));
     if (fault.isolated_node != 0) record.start = traffic_.Elapsed().count();  // only now are all links cut
     record.target = fault.target;
+    if (type.kind != FaultClass::kSevere)
+      record.bystanders.assign(site.nodes.begin() + (type.kind == FaultClass::kOneNode), site.nodes.end());
     record.isolated_node = fault.isolated_node;
     record.breaks_clock_bound = fault.breaks_clock_bound;
     traffic_.Announce(record.name + ": " + fault.target);

@@ -67,8 +67,8 @@ class ReportPage {
       : history_(history), judgement_(judgement) {}
 
   std::string Render() {
-    Add("<h1>Fault suite: <span class='%1$s'>%1$s</span></h1>\n<p>%2$s. %3$s.</p>\n", NameOf(judgement_.verdict),
-        EscapeHtml(history_.title), TotalsText(history_, judgement_));
+    Add("<h1>Fault suite: <span class='%1$s'>%1$s</span></h1>\n<p>%2$s. %3$s. %4$s</p>\n", NameOf(judgement_.verdict),
+        EscapeHtml(history_.title), TotalsText(history_, judgement_), PromiseText(judgement_.no_retries));
     for (const std::string& reason : judgement_.reasons) {
       Add("<p class='%s'>%s</p>\n", NameOf(judgement_.verdict), EscapeHtml(reason));
     }

@@ -61,6 +61,12 @@ std::string EffectText(const checker::FaultRecord& fault) {
   return fault.evidence.empty() ? "no effect observed" : fault.evidence;
 }
 
+std::string PromiseText(const checker::RetryPromise& promise) {
+  if (promise.transactions == 0) return "";
+  return absl::StrFormat("%d of %d READ COMMITTED transactions on nodes in the majority needed a retry.",
+                         promise.errors, promise.transactions);
+}
+
 std::string TotalsText(const checker::History& history, const checker::Judgement& judgement) {
   checker::WorkloadJudgement total;
   for (const checker::WorkloadJudgement& result : judgement.workloads) {
@@ -92,6 +98,7 @@ std::string TextReport(const checker::History& history, const checker::Judgement
   for (const auto& [level, verdict] : VerdictsByLevel(history, judgement)) {
     absl::StrAppendFormat(&text, "%-16s %s\n", NameOf(level), NameOf(verdict));
   }
+  if (judgement.no_retries.transactions > 0) text += "\n" + PromiseText(judgement.no_retries) + "\n";
   absl::StrAppendFormat(&text, "\nVerdict: %s (%s)\n", NameOf(judgement.verdict), TotalsText(history, judgement));
   for (const std::string& reason : judgement.reasons) text += "  " + reason + "\n";
   return text;
@@ -122,6 +129,7 @@ std::string JsonReport(const checker::History& history, const checker::Judgement
                                    {"unknown", result.unknown},
                                    {"anomalies", anomalies}});
   }
+  report["no_retries"] = {{"transactions", judgement.no_retries.transactions}, {"errors", judgement.no_retries.errors}};
   report["faults"] = Json::array();
   for (const checker::FaultRecord& fault : history.faults) {
     report["faults"].push_back({{"name", fault.name},

@@ -16,6 +16,8 @@ std::string HtmlReport(const checker::History& history, const checker::Judgement
 std::string LevelText(const checker::WorkloadRecord& workload);
 // The verdict, and its reason unless it is "passed".
 std::string VerdictText(const checker::WorkloadRecord& workload, const checker::WorkloadJudgement& result);
+// A sentence about T40; empty if it applied to no transaction.
+std::string PromiseText(const checker::RetryPromise& promise);
 std::string EffectText(const checker::FaultRecord& fault);
 // "51234 transactions committed, …".
 std::string TotalsText(const checker::History& history, const checker::Judgement& judgement);

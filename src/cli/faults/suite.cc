@@ -47,6 +47,10 @@ Status RunOnLocalCluster(const runtime::Context& context, const SuiteOptions& op
   Traffic traffic(context, endpoints, options.traffic, history);
   RETURN_IF_ERROR(traffic.Install());
   RETURN_IF_ERROR(SplitEachWorkload(cluster));
+  if (options.replays)
+    RETURN_IF_ERROR(
+        QueryOnce(context, endpoints[0], "ALTER ROLE postgres SET orrery.replay_transactions = on").status());
+  history.lists_all_faults = true;
   traffic.Start();
   Status status = options.schedule.faults.empty() ? RunWithoutFaults(context, traffic, options.schedule)
                                                   : InjectFaults(cluster, traffic, options.schedule, history);

@@ -16,6 +16,7 @@ struct SuiteOptions {
   LocalClusterOptions cluster;
   std::vector<std::string> urls;  // if there are any, only the schedule's duration applies, and no cluster is started
   bool keeps_database = false;    // on those servers
+  bool replays = false;           // orrery.replay_transactions, on the local cluster
 };
 
 // An error if the workloads could not be started. Whatever happens later is part of the history. No process is left

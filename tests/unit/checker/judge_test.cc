@@ -225,6 +225,19 @@ TEST(Judge, ReportsViolationsErrorsAndMinorityWrites) {
   EXPECT_EQ(KindsIn(history), "minority write");
 }
 
+TEST(JudgeTest, ReadCommittedNeedsNoRetryInTheMajority) {
+  History history = HistoryOf({{.outcome = Outcome::kFailed, .error = "40001 a lock was lost"}});
+  history.lists_all_faults = true;
+  EXPECT_EQ(KindsIn(history), "");
+  history.workloads[0].isolation = Isolation::kReadCommitted;
+  EXPECT_EQ(KindsIn(history), "error in the majority");
+  history.faults.push_back({.bystanders = {2, 3}, .recovered = 20});
+  EXPECT_EQ(KindsIn(history), "");
+  history.faults[0].bystanders = {1, 3};
+  EXPECT_EQ(KindsIn(history), "error in the majority");
+  EXPECT_EQ(Judge(history).no_retries.errors, 1);
+}
+
 TEST(Judge, ARunThatProvesNothingIsInconclusive) {
   const auto verdict_after = [](void (*change)(History&)) {
     History history = HistoryOf(Operations(kCommittedMin, Txn({})));
