@@ -81,7 +81,8 @@ Status RunWorkload(const runtime::Context& context, const WorkloadSettings& s) {
   if (s.at_home && s.name != "tpcc") return InvalidArgumentError("--home applies only to tpcc");
   ASSIGN_OR_RETURN(const auto workload, OpenWorkload(context, s));
   WorkloadRunOptions options = s.load;
-  options.client = {s.name, checker::ParseIsolation(s.isolation).value_or(options.client.isolation)};
+  options.client.schema = s.name;
+  options.client.isolation = checker::ParseIsolation(s.isolation).value_or(options.client.isolation);
   if (s.at_home) options.client.homes = std::ssize(options.urls);
   options.duration = s.seconds * 1s;
   options.progress_interval = s.progress_seconds * 1s;
@@ -154,6 +155,8 @@ void AddWorkloadCommands(CLI::App& app) {
   AddSecondsOption(*run, "--progress", s->progress_seconds, "Time between lines of progress")->capture_default_str();
   run->add_option("--rate", s->load.rate, "Transactions per second (default: unlimited)")
       ->check(CLI::Range(1, 10'000'000));
+  run->add_option("--pause", s->load.client.pause_ms, "Milliseconds to wait between the statements of a transaction")
+      ->check(CLI::Range(0, 1000));
   run->add_option("--isolation", s->isolation, "read-committed, repeatable-read or serializable")
       ->check(CLI::IsMember(checker::IsolationNames()))
       ->capture_default_str();

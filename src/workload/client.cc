@@ -49,6 +49,7 @@ Client::Client(const runtime::Context& context, Connection& connection, Rng& rng
 }
 
 Rows Client::Execute(const runtime::Context& context, std::string_view sql, std::span<const std::string> parameters) {
+  if (options_.pause_ms > 0 && connection_.InTransaction()) Sleep(options_.pause_ms * 1ms);
   if (!ok()) return {};
   std::string text(sql);
   if (!options_.schema.empty()) absl::StrReplaceAll({{"@", options_.schema + "."}}, &text);

@@ -22,6 +22,7 @@ struct ClientOptions {
   // The client works on part `home`, from 0, of `homes` equal parts of the data, if the workload has such parts.
   int64_t home = 0;
   int64_t homes = 1;
+  uint32_t pause_ms = 0;  // before each statement inside a transaction block
 };
 
 class Client {
