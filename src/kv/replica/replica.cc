@@ -119,6 +119,7 @@ struct Replica::Attempt {
   TxnMeta txn;
   RecordMark record_mark;  // of a one-phase commit: its latch on the record keeps it as it is
   LeaseSequence lease_sequence;
+  bool has_looked = false;  // T11: nothing was uncertain when the request looked at its row, so nothing will be
   LeaseSequence recovered;  // LockRecovery::Await
   Timestamp gc_threshold;
   Timestamp write_ts_max;
@@ -163,8 +164,15 @@ BatchResponse Replica::Send(const runtime::Context& context, const BatchRequest&
   if (WantsSomeOf(batch)) return TakeFirstFree(context, batch);
   Status status = Execute(context, batch, response);
   if (status.code() == Code::kDataLoss) status = Care(*this).FailOver(context, status);
-  if (!status.ok()) response = Fail(status, batch);
-  return response;
+  if (status.ok()) return response;
+  BatchResponse failed = Fail(status, batch);
+  if (response.txn && WantsSeenRow(batch) &&
+      (GetError<NotLeaseholderError>(status) || GetError<RangeKeyMismatchError>(status) ||
+       GetError<RangeNotFoundError>(status))) {
+    failed.txn = batch.header.txn;
+    failed.txn->uncertainty_limit = failed.txn->read_ts;
+  }
+  return failed;
 }
 
 BatchResponse Replica::Fail(const Status& status, const BatchRequest&) const {
@@ -245,6 +253,10 @@ Status Replica::Execute(const runtime::Context& context, const BatchRequest& bat
     if (attempt.request && attempt.request->nothing_seen) {
       response = std::move(*attempt.request->nothing_seen);
       return OkStatus();
+    }
+    if (!status.ok() && attempt.request && attempt.request->to_look_at == nullptr && WantsSeenRow(batch)) {
+      attempt.has_looked = true;
+      response.txn = header.txn;  // tells the next leaseholder, through the gateway
     }
     if (attempt.push_waited && status.ok()) continue;
     // Turned away, certainly without effect: it learns where to go once that is known.
@@ -460,8 +472,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     e.write_ts = attempt.write_ts;
     e.one_phase = attempt.one_phase;
     e.seen_pending = &request->seen_pending;
-    // T11: nothing was uncertain when the request looked at its row before it waited, so nothing is now.
-    const bool has_looked = request->to_look_at == nullptr && WantsSeenRow(batch);
+    const bool has_looked = attempt.has_looked || (request->to_look_at == nullptr && WantsSeenRow(batch));
     e.local_limit = has_looked ? Timestamp() : attempt.local_limit;
     // T11: where the timestamp was chosen here, what is committed above it here is not uncertain, except for intents
     // of before that other clocks have moved up.

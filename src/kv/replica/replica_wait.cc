@@ -126,6 +126,12 @@ bool SeesWhatItLocks(const runtime::Context& context, Replica& replica, PendingR
   auto& get = std::get<GetRequest>(look.requests[0]);
   get = GetRequest{.key = std::move(get.key)};
   BatchResponse response = replica.Send(context, look);
+  // After the wait, the snapshot would move past the holder's commit as well.
+  const auto* retry = response.error ? std::get_if<TxnRetryError>(&response.error->detail) : nullptr;
+  if (retry && retry->reason == RetryReason::kUncertainty) {
+    request.nothing_seen = std::make_unique<BatchResponse>(std::move(response));
+    return false;
+  }
   if (response.error || response.responses.empty()) return true;  // the lock will tell
   request.to_look_at = nullptr;
   const auto* found = std::get_if<GetResponse>(&response.responses[0]);
