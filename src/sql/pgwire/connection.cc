@@ -346,6 +346,7 @@ void Connection::Impl::RefuseTooLong(const runtime::Context& context, const Mess
 void Connection::Impl::ReportError(const Status& status, Phase next) {
   if (status.sqlstate() == "25P04") return Fatal(status);
   if (const Status reason = session_->end_reason(); !reason.ok()) return Fatal(reason);
+  sink_.OnError();
   sessions_.OnError(status);
   // PostgreSQL has that state for some faults of statements, too.
   const bool is_theirs = status.code() == Code::kInvalidArgument || status.code() == Code::kNotFound;

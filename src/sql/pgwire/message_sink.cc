@@ -92,7 +92,31 @@ Status MessageSink::CopyOut(std::string_view bytes) {
 bool MessageSink::BeginHold() {
   if (out_.size() > output_bytes_max_ && !FlushIfFull().ok()) return false;
   hold_ = Hold::kActive;
+  if (std::exchange(held_from_, Mark()) != Mark()) notices_delivered_ = 0;
   return true;
+}
+
+// Notices overtake held rows and do not count for marks, so that the statement can still restart.
+Status MessageSink::Deliver() {
+  if (hold_ == Hold::kNone) return FlushIfFull();
+  const std::string held = out_.substr(held_from_ - sent_bytes_);
+  out_.resize(out_.size() - held.size());
+  std::string kept;
+  for (std::string_view rest = held; !rest.empty();) {
+    size_t length = 0;
+    for (const char byte : rest.substr(1, 4)) length = length << 8 | uint8_t(byte);
+    const bool is_notice = rest[0] == 'N';
+    (is_notice ? out_ : kept) += rest.substr(0, length + 1);
+    notices_delivered_ += is_notice;
+    rest.remove_prefix(length + 1);
+  }
+  const Hold hold = hold_;
+  const Status flushed = FlushIfFull();
+  out_ += kept;
+  RETURN_IF_ERROR(flushed);
+  hold_ = hold;
+  sent_bytes_ = held_from_;
+  return OkStatus();
 }
 
 Status MessageSink::FlushIfFull() {
@@ -112,6 +136,7 @@ bool MessageSink::Rewind(uint64_t mark) {
   if (mark < sent_bytes_) return false;
   ORRERY_ASSERT(mark <= Mark(), "MessageSink: a mark lies before the end");
   out_.resize(size_t(mark - sent_bytes_));
+  notices_to_skip_ = mark == held_from_ ? notices_delivered_ : 0;
   return true;
 }
 
@@ -125,9 +150,15 @@ void MessageSink::StartRows(std::span<const ResultColumn> columns, const FormatC
   format_ = &format;
   rows_encoding_ = client_encoding();
 }
-void MessageSink::CommandComplete(std::string_view tag) { AppendCommandComplete(out_, tag); }
+void MessageSink::CommandComplete(std::string_view tag) {
+  notices_to_skip_ = 0;
+  AppendCommandComplete(out_, tag);
+}
 void MessageSink::EmptyQuery() { AppendEmptyMessage(out_, 'I'); }
-void MessageSink::SendNotice(const ClientNotice& notice) { AppendNotice(out_, notice, client_encoding()); }
+void MessageSink::SendNotice(const ClientNotice& notice) {
+  if (notices_to_skip_ > 0) --notices_to_skip_;
+  else AppendNotice(out_, notice, client_encoding());
+}
 
 void MessageSink::AppendCopyResponse(char type, size_t column_count, int16_t format) {
   size_t message = BeginMessage(out_, type);

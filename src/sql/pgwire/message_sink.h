@@ -22,6 +22,10 @@ class MessageSink final : public ResultSink {
   }
   // The session whose answers come, for the client's encoding.
   void AttachSession(ClientSession& session) { session_ = &session; }
+  void OnError() {
+    notices_to_skip_ = 0;
+    hold_ = Hold::kNone;
+  }
   // The caller has sent and cleared the buffer.
   void OnOutputTaken(size_t bytes) { sent_bytes_ += bytes; }
 
@@ -33,7 +37,7 @@ class MessageSink final : public ResultSink {
   void CommandComplete(std::string_view tag) override;
   void EmptyQuery() override;
   void SendNotice(const ClientNotice& notice) override;
-  Status Deliver() override { return FlushIfFull(); }
+  Status Deliver() override;
   void StartCopyIn(size_t column_count, int16_t format) override;
   void StartCopyOut(size_t column_count, int16_t format) override;
   void FinishCopyOut() override;
@@ -64,6 +68,9 @@ class MessageSink final : public ResultSink {
   uint64_t sent_bytes_ = 0;
   enum class Hold : uint8_t { kNone, kActive, kExceeded };
   Hold hold_ = Hold::kNone;
+  uint64_t held_from_ = 0;          // a mark, which is the same for all attempts of a statement
+  uint64_t notices_delivered_ = 0;  // by these attempts
+  uint64_t notices_to_skip_ = 0;
 
   std::span<const ResultColumn> columns_;
   const FormatCodes* formats_ = nullptr;

@@ -88,7 +88,7 @@ class ResultSink : public RowSink {
   virtual uint64_t Mark() const = 0;
   // False, and nothing changes, if some of it has left.
   virtual bool Rewind(uint64_t mark) = 0;
-  // Until EndHold or Deliver, rows stay in the server, and Row fails if they become too many. BeginHold returns false
+  // Until EndHold, rows stay in the server, and Row fails if they become too many. BeginHold returns false
   // if the sink cannot do that, and EndHold if a row was refused. The defaults suit a sink that sends nothing early.
   virtual bool BeginHold() { return true; }
   virtual bool EndHold() { return true; }

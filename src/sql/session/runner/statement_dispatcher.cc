@@ -206,10 +206,12 @@ Status StatementDispatcher::RunAttempt(const CompiledStatement& compiled, std::s
   kv::Txn& txn = *transaction_.txn;
   const PhysicalPlan& plan = PlanOf(*compiled.plan);
   const auto run = [&] { return runner_.RunPlanOnce(compiled, parameters, commit, &txn, sink, result); };
-  if (plan.direct || !compiled.returns_rows() || state_.frames.top().depth() > 0 || !transaction_.MayBecomeCertain())
+  if ((plan.direct && !compiled.routines.runs_routines()) || state_.frames.top().depth() > 0 ||
+      !transaction_.MayBecomeCertain())
     return run();
   // With parameters, the estimates are for no particular values.
-  if (&compiled == last_large_ || (parameters.empty() && IsCostlyToRestart(plan)) || !sink.BeginHold()) {
+  if (&compiled == last_large_ || (parameters.empty() && !plan.direct && IsCostlyToRestart(plan)) ||
+      !sink.BeginHold()) {
     RETURN_IF_ERROR(transaction_.MakeCertain());
     return run();
   }

@@ -1,0 +1,85 @@
+#!/usr/bin/python3
+"""On a restless cluster with writers, dumps and all kinds of large reads of a bank succeed at the first attempt, and
+show the right total (T42)."""
+
+import concurrent.futures
+import random
+import re
+import threading
+
+from harness import run as run_module, servers
+from harness.run import check
+from harness.wire import ServerError
+
+ACCOUNTS, BALANCE = 3000, 100
+ALL = "SELECT balance, repeat('x', 600) FROM accounts"  # more than a node withholds in order to restart
+LOOP = """DECLARE r record; total int := 0; BEGIN RAISE NOTICE 'begun';
+    FOR r IN SELECT * FROM accounts LOOP
+        total := total + r.balance; IF r.id % 100 = 0 THEN RAISE NOTICE '%', r.id; END IF;
+    END LOOP;"""
+READS = (
+    [ALL],
+    ["BEGIN", "SELECT FROM accounts WHERE id = 1", ALL, "COMMIT"],
+    ["BEGIN", f"DECLARE c CURSOR FOR {ALL}", "FETCH 10 c", "FETCH 1000 c", "FETCH ALL c", "COMMIT"],
+    [f"DECLARE h CURSOR WITH HOLD FOR {ALL}", "FETCH ALL h", "CLOSE h"],
+    ["BEGIN ISOLATION LEVEL REPEATABLE READ", f"{ALL} WHERE id <= 1500", f"{ALL} WHERE id > 1500", "COMMIT"],
+    ["BEGIN ISOLATION LEVEL SERIALIZABLE", f"{ALL} WHERE id <= 1500", f"{ALL} WHERE id > 1500", "COMMIT"],
+    ["SELECT total()"],
+    ["CALL report(NULL)"],
+    ["CALL commit_and_report(NULL)"],
+    ["SELECT announce(id, balance) FROM accounts"],
+)
+
+
+def transfer(cluster, node, stop):
+    choices = random.Random(cluster.run.seed + node)
+    with cluster.session(node) as session:
+        while not stop.wait(0.005):
+            first, second = sorted(choices.sample(range(1, ACCOUNTS + 1), 2))
+            for statement in ("BEGIN", f"UPDATE accounts SET balance = balance - 1 WHERE id = {first}",
+                              f"UPDATE accounts SET balance = balance + 1 WHERE id = {second}", "COMMIT"):
+                session.query(statement)
+
+
+def read_all(run, cluster, node):
+    dump = run.command(["pg_dump", cluster.nodes[node].url])
+    total = sum(map(int, re.findall(r"^\d+\t(-?\d+)$", dump, re.M)))
+    check(total == ACCOUNTS * BALANCE, f"the dump has a total of {total}")
+    with cluster.session(node) as session:
+        for statements in READS:
+            try:
+                total = sum(int(row[0]) for statement in statements for row in session.rows(statement) if row)
+            except ServerError as error:
+                raise run_module.Failure(f"{statements}: {error}") from error
+            check(total == ACCOUNTS * BALANCE, f"{statements} has a total of {total}")
+
+
+def test(run):
+    run.options.restless = True
+    cluster = servers.Cluster(run, 3)
+    cluster.up()
+    with cluster.session(1) as session:
+        session.query(f"""
+            CREATE TABLE accounts (id int PRIMARY KEY, balance int);
+            INSERT INTO accounts SELECT g, {BALANCE} FROM generate_series(1, {ACCOUNTS}) g;
+            CREATE FUNCTION total() RETURNS int LANGUAGE plpgsql AS $$ {LOOP} RETURN total; END $$;
+            CREATE PROCEDURE report(OUT sum int) LANGUAGE plpgsql AS $$ {LOOP} sum := total; END $$;
+            CREATE PROCEDURE commit_and_report(OUT sum int) LANGUAGE plpgsql AS $$
+                BEGIN COMMIT; CALL report(sum); END $$;
+            CREATE FUNCTION announce(id int, balance int) RETURNS int LANGUAGE plpgsql AS $$
+                BEGIN RAISE NOTICE '%', id; RETURN balance; END $$""")
+    stop = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(3) as pool:
+        writers = [pool.submit(transfer, cluster, node, stop) for node in cluster.nodes]
+        try:
+            run.wait_until(lambda: len(cluster.ranges()) >= 15, 60, "the table is cut into ranges", 0.3)
+            for number in range(run.options.rounds or (100 if run_module.LONG else 9)):
+                read_all(run, cluster, 1 + number % 3)
+        finally:
+            stop.set()
+        for writer in writers:
+            writer.result()
+    cluster.down()
+
+
+run_module.main(test, "restless_reads", deadline=300)
