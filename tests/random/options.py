@@ -40,6 +40,7 @@ def parser(description: str, statements: int) -> argparse.ArgumentParser:
     add("--theirs", metavar="URL", help="the PostgreSQL 15 that knows; without it one is started")
     add("--nodes", type=int, default=1, help="of the cluster that is started without --ours")
     add("--splits", type=int, default=0, metavar="N", help="ranges begin at N random keys of each seed's tables")
+    add("--restless", action="store_true", help="ranges and leases change all the time, and clocks differ")
     add("--restart", metavar="COMMAND", help="starts the server of --ours again after a crash")
     add("--known", type=pathlib.Path, default=HERE / "known_differences.txt", help="differences that are no findings")
     add("--without", metavar="REGEX", help="leave out statements that match, while a fault of theirs is being mended")

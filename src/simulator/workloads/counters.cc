@@ -119,8 +119,21 @@ class CountersWorkload final : public Workload {
     RETURN_IF_ERROR(client.Run("SELECT (n + 1)::text FROM counters WHERE id = " + id + lock, next));
     increment.value = std::stoll(next.rows.at(0));
     RETURN_IF_ERROR(Think(env));
-    RETURN_IF_ERROR(client.Run("UPDATE counters SET n = " + next.rows[0] + " WHERE id = " + id));
-    return env.rng.Percent(30) ? client.Run("INSERT INTO notes (counter) VALUES (" + id + ")") : OkStatus();
+    return client.Run("UPDATE counters SET n = " + next.rows[0] + " WHERE id = " + id);
+  }
+
+  // Features with locks or deadlines of their own. They concern only a counter that is already locked.
+  static Status UseOtherFeature(ClientEnv& env, SqlClient& client, const std::string& id) {
+    const std::string insert = "INSERT INTO notes (counter) SELECT " + id;
+    const std::string statements[] = {insert,
+                                      insert + " FROM generate_series(1, 30)",
+                                      "DELETE FROM notes WHERE counter = " + id,
+                                      "SAVEPOINT s; " + insert + "; ROLLBACK TO s",
+                                      "DECLARE c CURSOR FOR SELECT FROM notes; FETCH c; CLOSE c",
+                                      "NOTIFY counters",
+                                      "SELECT FROM pg_advisory_xact_lock(" + id + ")",
+                                      "SELECT FROM pg_current_xact_id()"};
+    return env.rng.Percent(40) ? client.Run(statements[env.rng.Below(std::size(statements))]) : OkStatus();
   }
 
   Status RunIncrements(ClientEnv& env, SqlClient& client, bool replays) {
@@ -136,6 +149,7 @@ class CountersWorkload final : public Workload {
     RETURN_IF_ERROR(client.Run("BEGIN ISOLATION LEVEL " + level));
     for (Increment& increment : increments) {
       RETURN_IF_ERROR(Apply(env, client, replays, increment));
+      RETURN_IF_ERROR(UseOtherFeature(env, client, std::to_string(increment.id)));
       RETURN_IF_ERROR(Think(env));
     }
     return Commit(env, client, "COMMIT", increments, replays ? kReplayedValueRule : kLockedValueRule);

@@ -88,6 +88,15 @@ TEST(Allocator, LeasesStayWithTheOnlyGateway) {
   for (const AllocatorRange& range : state.ranges) EXPECT_EQ(range.voters[0], NodeId(2));
 }
 
+TEST(Allocator, LightLoadMovesALeaseOnlyIfItLasts) {
+  ClusterState state = ModelCluster(3, 1);
+  AddClients(state, 0, 2, 40);
+  state.ranges[0].steady_seconds = 4;
+  EXPECT_EQ(Settle(state), 0u);
+  state.ranges[0].steady_seconds = 60;
+  EXPECT_EQ(Settle(state), 1u);
+}
+
 TEST(Allocator, EvenLoadSpreadsAndNoiseMovesLittle) {
   ClusterState state = ModelCluster(6, 12);
   for (size_t i = 0; i < 12; ++i) AddClients(state, i, 0, 200);

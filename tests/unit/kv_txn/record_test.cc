@@ -67,6 +67,23 @@ TEST(RecordTest, CommitWithoutRecordAndReplay) {
   EXPECT_EQ(replay.commit_ts, S(100));
 }
 
+TEST(RecordTest, T41AWithdrawnCommitCannotTakeEffect) {
+  Range range;
+  Transaction txn = Writer();
+  txn.meta.sequence = 5;
+  const auto withdraw = [&] {
+    const auto result =
+        WithdrawCommit(range.record, range.cache.GetRecordMark(txn.meta.id), txn, txn.meta.sequence, S(101));
+    range.Take(result.change, {}, txn.meta);
+    return result.record.status;
+  };
+  EXPECT_EQ(withdraw(), TxnStatus::kPending);
+  EXPECT_TRUE(range.End(txn, TxnStatus::kCommitted).error);
+  ++txn.meta.sequence;
+  EXPECT_FALSE(range.End(txn, TxnStatus::kCommitted).error);
+  EXPECT_EQ(withdraw(), TxnStatus::kCommitted);
+}
+
 TEST(RecordTest, T12CommitAbovePushMustRefresh) {
   Range range;
   EXPECT_FALSE(range.Push(Writer(IsolationLevel::kReadCommitted), PushType::kTimestamp, 0, S(120)).must_wait);
