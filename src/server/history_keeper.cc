@@ -58,6 +58,27 @@ void HistoryKeeper::SetRoom(sql::Room room) {
   wake_.NotifyAll();
 }
 
+void HistoryKeeper::ProtectTransactions(const Context& context, NodeId node, sql::SessionFactory& sessions) {
+  constexpr Duration kAgeMax = std::chrono::hours(24);
+  const Duration interval = std::clamp<Duration>(usual_ / 8, std::chrono::seconds(1), kRefreshInterval);
+  const std::string owner = "transactions of node " + ToString(node);
+  const auto has_room = [this] {
+    const runtime::MutexLock lock(mutex_);
+    return room_ != sql::Room::kShort;
+  };
+  while (context.runtime().scheduler().SleepFor(context, interval).ok()) {
+    const int64_t now = context.runtime().clock().WallNowNs();
+    Duration oldest{0};
+    for (const sql::ActivityRow& session : sessions.Activity()) {
+      const Duration age = std::chrono::microseconds(sql::FromUnixUs(now / 1000) - session.transaction_started);
+      if (session.transaction_started != 0 && age < kAgeMax) oldest = std::max(oldest, age);
+    }
+    // A failure is made up for in time, and a protection that is no longer renewed lapses.
+    if (oldest > usual_ / 4 && has_room())
+      (void)kv::Protect(context, database_, owner, {now - (oldest + interval).count(), 0}, 8 * interval).ok();
+  }
+}
+
 // What was dropped can wait for its readers only where there is room.
 void HistoryKeeper::Run(const Context& context) {
   while (!context.cancelled()) {

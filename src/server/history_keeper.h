@@ -7,6 +7,7 @@
 #include "orrery/kv/api/descriptor.h"
 #include "orrery/runtime/sync.h"
 #include "orrery/sql/catalog/history.h"
+#include "orrery/sql/session/client_session.h"
 
 namespace orrery::server {
 
@@ -20,6 +21,8 @@ class HistoryKeeper {
   void SetRoom(sql::Room room);
   // Until the context ends.
   void Run(const runtime::Context& context);
+  // Likewise. Protects the snapshots of the node's long transactions, for up to a day and while its disk has room.
+  void ProtectTransactions(const runtime::Context& context, NodeId node, sql::SessionFactory& sessions);
 
  private:
   Status Refresh(const runtime::Context& context);

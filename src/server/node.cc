@@ -569,6 +569,10 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
                                                 .planted = options_.store.planted,
                                                 .statistics_tick = options_.statistics_tick});
   jobs_->Start();
+  group.Spawn(Named("long transactions"), [this](const runtime::Context& c) {
+    history_->ProtectTransactions(c, self_.node, *sessions_);
+    return OkStatus();
+  });
   group.Spawn(Named("sql sessions"), [this](const runtime::Context& c) {
     (void)sessions_->Run(c).ok();  // it ends with the node
     return OkStatus();

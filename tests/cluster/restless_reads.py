@@ -69,6 +69,8 @@ def test(run):
             CREATE FUNCTION announce(id int, balance int) RETURNS int LANGUAGE plpgsql AS $$
                 BEGIN RAISE NOTICE '%', id; RETURN balance; END $$""")
     stop = threading.Event()
+    patient = cluster.session(2)
+    before = patient.rows("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM accounts ORDER BY id")
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
         writers = [pool.submit(transfer, cluster, node, stop) for node in cluster.nodes]
         try:
@@ -79,6 +81,9 @@ def test(run):
             stop.set()
         for writer in writers:
             writer.result()
+    # The long form outlasts the history that a restless cluster retains.
+    check(patient.rows("SELECT * FROM accounts ORDER BY id") == before, "an open transaction has lost its snapshot")
+    patient.close()
     cluster.down()
 
 
