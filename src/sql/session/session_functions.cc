@@ -45,7 +45,12 @@ StatusOr<TransactionOutcome> SessionFunctions::FindOutcome(uint64_t id) {
   return state_.shared.outcomes.Find(state_.context, id);
 }
 
-TimestampUs SessionFunctions::WallNow() { return state_.WallNow(); }
+TimestampUs SessionFunctions::WallNow() {
+  if (const std::optional<int64_t> earlier = state_.replay.Redraw(ReplayState::kClock)) return *earlier;
+  const TimestampUs now = state_.WallNow();
+  state_.replay.Record(ReplayState::kClock, now);
+  return now;
+}
 
 uint64_t SessionFunctions::NextRandom() {
   if (const std::optional<int64_t> earlier = state_.replay.Redraw(ReplayState::kRandom)) return uint64_t(*earlier);

@@ -307,7 +307,8 @@ Status RoutineSql::EndTransaction(const ParsedTransaction& how) {
   transaction.BeginTransaction(SessionTransaction::State::kImplicit);
   if (how.chain) transaction.Begin(modes, now, SessionTransaction::State::kImplicit);
   ++transaction.statements_run;
-  return Enter();
+  RETURN_IF_ERROR(Enter());
+  return transaction.MakeCertain();  // T42: the call can no longer restart
 }
 
 // Notices wait in the output buffer, where a retry can take them back, until the statement has run for a while.

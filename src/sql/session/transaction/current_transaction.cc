@@ -48,8 +48,7 @@ kv::Txn& CurrentTransaction::OpenTxn() {
                                                                .refreshes = session_state_.replay.attempt > 0});
     if (catalog) catalog->SetTxn(txn.get());
     // It fails only with the request's context, and then so does the first read.
-    const bool follows_commit = session_state_.frames.top().depth() > 0;  // of a procedure, which cannot restart
-    if (follows_commit || (in_block() && isolation != kv::IsolationLevel::kReadCommitted)) (void)MakeCertain().ok();
+    if (in_block() && isolation != kv::IsolationLevel::kReadCommitted) (void)MakeCertain().ok();
   }
   return *txn;
 }

@@ -1,6 +1,6 @@
-// TransactionReplay hides serialization failures (orrery.replay_transactions). It logs the requests of a transaction with
-// a digest of each result. After a conflict it rolls back, runs the logged requests again, and repeats the failed one if
-// all digests are equal. It belongs to one session, whose parts must outlive it. Not thread-safe.
+// TransactionReplay hides serialization failures (orrery.replay_transactions). It logs the requests of a transaction
+// with a digest of each result. After a conflict it rolls back, runs the logged requests again, and repeats the failed
+// one if all digests are equal. It belongs to one session, whose parts must outlive it. Not thread-safe.
 //
 // Invariant (T43): a transaction continues only if its latest run gave every result that the client has seen.
 #pragma once
