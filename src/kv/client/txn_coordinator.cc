@@ -53,6 +53,15 @@ bool NeedsNewNumbers(const std::vector<Request>& requests) {
   return writes && requests.size() > 1;
 }
 
+// T18: nobody knows what became of a write, but no commit was sent: the transaction certainly does not happen.
+Status LostWriteError(const runtime::Context& context, const Transaction& txn, const Status& error) {
+  RETURN_IF_ERROR(context.Check());
+  KvError withdrawn;
+  withdrawn.detail = TxnRetryError{RetryReason::kAbortedRecordGone, txn.meta.id, txn.meta.write_ts,
+                                   "The answer to a write was lost: " + std::string(error.message())};
+  return ToStatus(withdrawn);
+}
+
 std::string NewTxnId(runtime::Random& random, uint32_t owner) {
   std::string id(storage::kTxnIdBytes, '\0');
   for (size_t i = 0; i < storage::kTxnIdBytes; i += 8) {
@@ -338,7 +347,7 @@ Status TxnCoordinator::Send(const runtime::Context& context, Batch& batch) {
 Status TxnCoordinator::FinishSend(const runtime::Context& context, Batch& batch, uint32_t first_sequence, Status status,
                                   BatchResponse& response) {
   const bool is_lost = status.code() == Code::kAmbiguous;
-  if (is_lost) status = Withdraw(context, status);
+  if (is_lost) status = LostWriteError(context, txn(), status);
   if (!status.ok()) {
     status = Failed(batch.requests, first_sequence, status);
     if (is_lost && state_ == State::kAborted) state_ = State::kGaveUp;
@@ -349,15 +358,6 @@ Status TxnCoordinator::FinishSend(const runtime::Context& context, Batch& batch,
   batch.responses = std::move(response.responses);
   if (MayBuffer()) NoteHeld(batch);
   return OkStatus();
-}
-
-// T18: nobody knows what became of a write, but no commit was sent: the transaction certainly does not happen.
-Status TxnCoordinator::Withdraw(const runtime::Context& context, const Status& error) const {
-  RETURN_IF_ERROR(context.Check());
-  KvError withdrawn;
-  withdrawn.detail = TxnRetryError{RetryReason::kAbortedRecordGone, txn().meta.id, txn().meta.write_ts,
-                                   "The answer to a write was lost: " + std::string(error.message())};
-  return ToStatus(withdrawn);
 }
 
 // Sends request_ until it is answered, moving the timestamps up where that is sound.

@@ -15,10 +15,9 @@
 //
 // Uncertainty (T11): the limit is fixed for the transaction. Under READ COMMITTED each statement is a reader of
 // its own which begins when the statement does, so BeginStatement sets a new limit; a restart of the statement
-// keeps it. Not thread-safe (kv::Txn), but for RunBeside (txn_beside.cc).
+// keeps it. Not thread-safe (kv::Txn), but for RunBeside (concurrent_blocks.h).
 #pragma once
 
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -26,6 +25,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "kv/client/background.h"
 #include "kv/client/clock_survey.h"
+#include "kv/client/concurrent_blocks.h"
 #include "kv/client/span_set.h"
 #include "kv/client/write_buffer.h"
 
@@ -60,7 +60,7 @@ class TxnCoordinator : public Txn {
   ~TxnCoordinator() override;
 
   Status Run(const runtime::Context& context, Batch& batch) override;
-  Status RunBeside(const runtime::Context& context, Batch& batch) override;
+  Status RunBeside(const runtime::Context& context, Batch& batch) override { return blocks_.Run(context, batch); }
   Status Delegate(const runtime::Context& context, const DelegatedRead& reads) override;
   Status RunAndCommit(const runtime::Context& context, Batch& batch) override;
   Status Commit(const runtime::Context& context) override;
@@ -101,6 +101,7 @@ class TxnCoordinator : public Txn {
   void LimitCommit(Timestamp deadline) override { deadline_ = std::min(deadline_, deadline); }
 
  private:
+  friend class ConcurrentBlocks;
   enum class State : uint8_t {
     kOpen,
     kAborted,  // by others: only Restart (as a new transaction) or Rollback
@@ -133,7 +134,6 @@ class TxnCoordinator : public Txn {
   void TakeTxn(const BatchResponse& response);
   Status Recover(const runtime::Context& context, const Status& error);
   bool HasReadBefore(const std::vector<Request>& requests);
-  Status Withdraw(const runtime::Context& context, const Status& error) const;
   Status Refresh(const runtime::Context& context, Timestamp to);
   void NoteReads(const std::vector<Request>& requests, const std::vector<Response>& responses);
   void NotePlainRead(const ScanRequest* scan, const GetRequest* get, const ScanResponse* answer);
@@ -148,16 +148,6 @@ class TxnCoordinator : public Txn {
   Status GiveBackLocks(const runtime::Context& context, uint32_t savepoint);
   Status SendGivenBack(const runtime::Context& context, BatchRequest release);
   Status RunAsOfNow(const runtime::Context& context, Batch& batch);
-
-  // txn_beside.cc
-  struct Beside;
-  bool MayGoBeside(const Batch& batch) const;
-  bool IsClearOfOthers(const Batch& batch) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(beside_mutex_);
-  Status BeginBeside(const runtime::Context& context, Batch& batch, Beside& beside);
-  Status EndBeside(Batch& batch, Beside& beside, BatchResponse& response);
-  Status BeginAlone(const runtime::Context& context, const Beside& beside);
-  void EndAlone();
-  Status Resend(const runtime::Context& context, Batch& batch, uint32_t first_sequence, const Status& error);
 
   // txn_buffer.cc
   enum class Buffered : uint8_t { kDone, kSend };  // whether the batch is answered or still to be sent
@@ -246,8 +236,8 @@ class TxnCoordinator : public Txn {
   Timestamp deadline_ = Timestamp::Max();
   Timestamp commit_ts_;
 
-  // Who calls RunBeside: those whose batches are on their way, or one that has all of the above to itself.
-  runtime::Mutex beside_mutex_{"txn.beside"};  // guards the above, too, while some are on their way
+  ConcurrentBlocks blocks_{*this};
+};  // guards the above, too, while some are on their way
   runtime::CondVar beside_changed_;
   std::map<std::string, std::string, std::less<>> beside_ ABSL_GUARDED_BY(beside_mutex_);  // spans on their way, from start to end
   size_t wait_to_send_ ABSL_GUARDED_BY(beside_mutex_) = 0;    // what has to go alone

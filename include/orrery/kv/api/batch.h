@@ -11,6 +11,7 @@
 
 #include "orrery/base/kv_block.h"
 #include "orrery/base/out_of_line.h"
+#include "orrery/kv/api/commit_triggers.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/api/export_request.h"
 #include "orrery/kv/api/recovery_request.h"
@@ -111,24 +112,6 @@ struct InsertManyRequest {
 struct ClearRangeRequest {
   Span span;
   template <class V> void Visit(V& v) { v(1, span); }
-};
-// What else happens when a transaction commits, applied with the commit itself (R2).
-struct SplitTrigger {
-  RangeDescriptor left;
-  RangeDescriptor right;
-  bool mergeable = false;  // no user asked for this boundary; from Feature::kRangeMerges on
-  template <class V> void Visit(V& v) { v(1, left); v(2, right); v(3, mergeable); }
-};
-struct MergeTrigger {
-  RangeDescriptor merged;
-  RangeGeneration left_generation;  // before the merge
-  RangeId right;
-  uint64_t freeze = 0;  // identifies the attempt that froze `right`
-  template <class V> void Visit(V& v) { v(1, merged); v(2, left_generation); v(3, right); v(4, freeze); }
-};
-struct ChangeReplicasTrigger {
-  RangeDescriptor descriptor;
-  template <class V> void Visit(V& v) { v(1, descriptor); }
 };
 struct EndTxnRequest {
   // kCommitted, kAborted; or kStaging: committed as soon as all that `staged` names stands, too (T14).

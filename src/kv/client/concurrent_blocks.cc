@@ -1,0 +1,130 @@
+#include "kv/client/concurrent_blocks.h"
+
+#include <iterator>
+#include <utility>
+
+#include "kv/client/cold_reads.h"
+#include "kv/client/txn_coordinator.h"
+
+namespace orrery::kv {
+
+using runtime::MutexLock;
+
+struct ConcurrentBlocks::Beside {
+  BatchRequest request;
+  uint32_t first_sequence = 0;  // 0: to be sent alone
+  bool is_sent() const { return first_sequence != 0; }
+};
+
+bool ConcurrentBlocks::MayGoBeside(const Batch& batch) const {
+  return owner_.left_locks_ && !owner_.buffer_.has_unsent() && batch.requests.size() == 1 &&
+         std::holds_alternative<InsertManyRequest>(batch.requests[0]) && !HasColdRequests(batch);
+}
+
+bool ConcurrentBlocks::IsClearOfOthers(const Batch& batch) const {
+  if (owner_.Planted(PlantedBug::kMixesBlocks)) return true;
+  const Span& span = std::get<InsertManyRequest>(batch.requests[0]).span;
+  const auto behind = in_flight_.lower_bound(span.end);
+  return behind == in_flight_.begin() || std::prev(behind)->second <= span.start;
+}
+
+// Leaves `beside` as it is if the batch has to go alone: its turn for that is noted, and taken by BeginAlone.
+Status ConcurrentBlocks::BeginBeside(const runtime::Context& context, Batch& batch, Beside& beside) {
+  MutexLock lock(mutex_);
+  RETURN_IF_ERROR(WaitUntil(context, mutex_, changed_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return !alone_ && wait_to_send_ + wait_to_resend_ == 0 && (!MayGoBeside(batch) || IsClearOfOthers(batch));
+  }));
+  if (!MayGoBeside(batch)) {
+    ++wait_to_send_;
+    return OkStatus();
+  }
+  RETURN_IF_ERROR(owner_.CheckUsable());
+  batch.responses.clear();
+  owner_.TrackLocks(batch);
+  beside.first_sequence = owner_.last_sequence_ + 1;
+  ++owner_.last_sequence_;
+  beside.request.header = owner_.request_.header;
+  beside.request.header.txn.emplace(owner_.txn()).meta.sequence = beside.first_sequence;
+  beside.request.header.can_forward_read = 0;
+  beside.request.header.wait = batch.wait;
+  beside.request.header.lock_timeout_ns = uint64_t(batch.lock_timeout.count());
+  beside.request.header.max_keys = 0;
+  beside.request.header.max_bytes = 0;
+  const Span& span = std::get<InsertManyRequest>(batch.requests[0]).span;
+  in_flight_.emplace(span.start, span.end);
+  beside.request.requests.swap(batch.requests);
+  return OkStatus();
+}
+
+// Until an error is handled, no later block may be sent, because it could reach the same keys first.
+Status ConcurrentBlocks::EndBeside(Batch& batch, Beside& beside, BatchResponse& response) {
+  MutexLock lock(mutex_);
+  beside.request.requests.swap(batch.requests);
+  in_flight_.erase(std::get<InsertManyRequest>(batch.requests[0]).span.start);
+  changed_.NotifyAll();
+  owner_.TakeTxn(response);
+  if (response.error) {
+    ++wait_to_resend_;
+    return ToStatus(*response.error);
+  }
+  owner_.NoteReads(batch.requests, response.responses);
+  batch.responses = std::move(response.responses);
+  return OkStatus();
+}
+
+// A batch that was sent waits even after a cancellation, because its outcome must be recorded.
+Status ConcurrentBlocks::BeginAlone(const runtime::Context& context, const Beside& beside) {
+  const bool sent = beside.is_sent();
+  MutexLock lock(mutex_);
+  const Status waited =
+      WaitUntil(sent ? context.Detached() : context, mutex_, changed_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+        return !alone_ && in_flight_.empty() && (sent || wait_to_resend_ == 0);
+      });
+  --(sent ? wait_to_resend_ : wait_to_send_);
+  alone_ = alone_ || waited.ok();
+  if (!waited.ok()) changed_.NotifyAll();
+  return waited;
+}
+
+void ConcurrentBlocks::EndAlone() {
+  MutexLock lock(mutex_);
+  alone_ = false;
+  changed_.NotifyAll();
+}
+
+// The same batch, under the numbers that it has.
+Status ConcurrentBlocks::Resend(const runtime::Context& context, Batch& batch, uint32_t first_sequence,
+                                const Status& error) {
+  if (const Status usable = owner_.CheckUsable(); !usable.ok())
+    return owner_.state_ == TxnCoordinator::State::kFailed ? error : usable;
+  BatchResponse response;
+  Status status = error.code() == Code::kAmbiguous ? context.Check() : owner_.Recover(context, error);
+  if (status.ok()) {
+    owner_.request_.requests.swap(batch.requests);
+    owner_.request_.header.wait = batch.wait;
+    owner_.request_.header.lock_timeout_ns = uint64_t(batch.lock_timeout.count());
+    owner_.request_.header.max_keys = 0;
+    owner_.request_.header.max_bytes = 0;
+    owner_.txn().meta.sequence = first_sequence;
+    status = owner_.SendAndRecover(context, DistSender::Pieces::kMany, response);
+    owner_.request_.requests.swap(batch.requests);
+  }
+  return owner_.FinishSend(context, batch, first_sequence, std::move(status), response);
+}
+
+Status ConcurrentBlocks::Run(const runtime::Context& context, Batch& batch) {
+  Beside beside;
+  RETURN_IF_ERROR(BeginBeside(context, batch, beside));
+  Status status;
+  if (beside.is_sent()) {
+    BatchResponse response = owner_.env_.sender.Route(context, beside.request, DistSender::Pieces::kMany);
+    status = EndBeside(batch, beside, response);
+    if (status.ok()) return status;
+  }
+  RETURN_IF_ERROR(BeginAlone(context, beside));
+  status = beside.is_sent() ? Resend(context, batch, beside.first_sequence, status) : owner_.Run(context, batch);
+  EndAlone();
+  return status;
+}
+
+}  // namespace orrery::kv

@@ -1,0 +1,44 @@
+// ConcurrentBlocks sends several blocks of rows of one transaction at a time, since each takes a consensus round.
+//
+// A concurrent block neither moves the read timestamp nor is sent again, so its response only adds to what the
+// coordinator knows. Anything else (the first write, a batch that could be buffered, a retry) waits until no block is
+// in flight, and then has the coordinator to itself. Blocks that may share keys keep their order (T19, T30).
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "orrery/kv/client/database.h"
+#include "orrery/runtime/sync.h"
+
+namespace orrery::kv {
+
+class TxnCoordinator;
+
+class ConcurrentBlocks {
+ public:
+  explicit ConcurrentBlocks(TxnCoordinator& owner) : owner_(owner) {}
+
+  // Txn::RunBeside. Thread-safe.
+  Status Run(const runtime::Context& context, Batch& batch);
+
+ private:
+  struct Beside;
+  bool MayGoBeside(const Batch& batch) const;
+  bool IsClearOfOthers(const Batch& batch) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  Status BeginBeside(const runtime::Context& context, Batch& batch, Beside& beside);
+  Status EndBeside(Batch& batch, Beside& beside, BatchResponse& response);
+  Status BeginAlone(const runtime::Context& context, const Beside& beside);
+  void EndAlone();
+  Status Resend(const runtime::Context& context, Batch& batch, uint32_t first_sequence, const Status& error);
+
+  TxnCoordinator& owner_;
+  runtime::Mutex mutex_{"txn.beside"};  // also guards the owner while blocks are in flight
+  runtime::CondVar changed_;
+  std::map<std::string, std::string, std::less<>> in_flight_ ABSL_GUARDED_BY(mutex_);  // the ends of spans, by start
+  size_t wait_to_send_ ABSL_GUARDED_BY(mutex_) = 0;
+  size_t wait_to_resend_ ABSL_GUARDED_BY(mutex_) = 0;  // these go first, because they are already numbered
+  bool alone_ ABSL_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace orrery::kv
