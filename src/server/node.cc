@@ -316,8 +316,7 @@ kv::KvClientOptions ClientOptions(const NodeOptions& options, const kv::Membersh
 
 }  // namespace
 
-Status NodeImpl::BuildKv(const runtime::Context&) {
-  RETURN_IF_ERROR(CheckVersion());
+void NodeImpl::BuildClock() {
   kv::HybridClockOptions clock_options{.max_offset = options_.store.max_clock_offset};
   clock_options.persisted_bound = kept_bound_;
   if (options_.store.planted == kv::PlantedBug::kObeysWallClock) clock_options.obeys = kv::PhysicalClock::Obeys::kWallClock;
@@ -329,7 +328,11 @@ Status NodeImpl::BuildKv(const runtime::Context&) {
     if (!written.ok()) Fail(written.Annotate("persisting the clock's bound"));
   };
   clock_ = std::make_unique<kv::HybridClock>(runtime_.clock(), clock_options);
+}
 
+Status NodeImpl::BuildKv(const runtime::Context&) {
+  RETURN_IF_ERROR(CheckVersion());
+  BuildClock();
   kv::MembershipOptions membership{.self = self_, .seeds = options_.join, .known = identity_->known_nodes()};
   membership.max_clock_offset = options_.store.max_clock_offset;
   membership.version = &version_;
@@ -561,6 +564,17 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
   RETURN_IF_ERROR(OpenAudit());
   services.audit = audit_.get();
   services.statistics = (statistics_ = sql::NewStatisticsBook(client_->database())).get();
+  StartSessions(group, services);
+  RETURN_IF_ERROR(BuildGate(context, group));
+  sql_ = std::make_unique<SqlServer>(*sessions_, *gate_, options_.sql_streams_max);
+  if (options_.role != kv::NodeRole::kStorage) RETURN_IF_ERROR(sql_->Start(group, options_.sql_address));
+  StartApi();
+  RETURN_IF_ERROR(StartResp(group));
+  RegisterMetrics();
+  return OkStatus();
+}
+
+void NodeImpl::StartSessions(runtime::TaskGroup& group, const sql::SqlServices& services) {
   if (!options_.descriptor_shortage.empty()) {
     health_.Set("open_files", observability::Health::Effect::kWarns, options_.descriptor_shortage);
   }
@@ -577,13 +591,6 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
     (void)sessions_->Run(c).ok();  // it ends with the node
     return OkStatus();
   });
-  RETURN_IF_ERROR(BuildGate(context, group));
-  sql_ = std::make_unique<SqlServer>(*sessions_, *gate_, options_.sql_streams_max);
-  if (options_.role != kv::NodeRole::kStorage) RETURN_IF_ERROR(sql_->Start(group, options_.sql_address));
-  StartApi();
-  RETURN_IF_ERROR(StartResp(group));
-  RegisterMetrics();
-  return OkStatus();
 }
 
 Status NodeImpl::Serve(const runtime::Context& context, runtime::TaskGroup&) {

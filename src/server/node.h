@@ -89,7 +89,9 @@ class NodeImpl final : public Node {
   Status WaitForBound(const runtime::Context& context);
   void KeepTime(const runtime::Context& context);
   Status BuildKv(const runtime::Context& context);
+  void BuildClock();
   void BuildVersionKeeper();
+  void StartSessions(runtime::TaskGroup& group, const sql::SqlServices& services);
   Status StartKv(const runtime::Context& context, runtime::TaskGroup& group);
   Status UntilItCanBeRead(const runtime::Context& context,
                           const std::function<Status(const runtime::Context&)>& step);

@@ -11,6 +11,13 @@ double Seconds(Duration duration) { return std::chrono::duration<double>(duratio
 }  // namespace
 
 void NodeImpl::RegisterNodeMetrics() {
+  metrics_.AddCallbackGauge(
+      "orrery_kv_under_replicated_ranges",
+      "Ranges with fewer sound voters on live nodes than there should be; each is counted by one node.",
+      [this] { return double(store_->CountTrouble().under_replicated); });
+  metrics_.AddCallbackGauge("orrery_kv_unavailable_ranges",
+                            "Ranges without a live majority; each is counted by one node.",
+                            [this] { return double(store_->CountTrouble().unavailable); });
   backups_->RegisterMetrics(metrics_);
   metrics_.AddCallbackGauge("orrery_node_uptime_seconds", "Time since the node started.",
                             [this] { return Seconds(runtime_.clock().MonoNow() - started_); });

@@ -325,13 +325,6 @@ void NodeImpl::RegisterMetrics() {
   total("orrery_kv_damage_told_total",
         "Requests that failed for unreadable data, as no other replica could serve them.",
         &kv::StoreMetrics::damage_told);
-  metrics_.AddCallbackGauge(
-      "orrery_kv_under_replicated_ranges",
-      "Ranges with fewer sound voters on live nodes than there should be; each is counted by one node.",
-      [this] { return double(store_->CountTrouble().under_replicated); });
-  metrics_.AddCallbackGauge("orrery_kv_unavailable_ranges",
-                            "Ranges without a live majority; each is counted by one node.",
-                            [this] { return double(store_->CountTrouble().unavailable); });
   metrics_.AddCallbackGauge("orrery_sql_connections", "Open client connections.",
                             [this] { return double(sql_->connection_count()); });
   metrics_.AddCallbackGauge("orrery_sql_memory_bytes", "What statements hold: rows, pages, results on their way.",
