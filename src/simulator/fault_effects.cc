@@ -37,6 +37,7 @@ constexpr FaultEvidence kFaultEvidence[] = {
     {"lying-disk", &FaultPlan::lying_disk, 1, {"crashes"}},
     {"old-copy", &FaultPlan::old_copy, 3, {"old copies put back"}},
     {"twin", &FaultPlan::twin, 3, {"twins started"}},
+    {"other-node", &FaultPlan::other_node, 3, {"losses of another node"}},
     {"bad-blocks", &FaultPlan::bad_blocks, 1, {"bad blocks"}},
 };
 

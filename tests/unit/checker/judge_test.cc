@@ -226,7 +226,7 @@ TEST(Judge, ReportsViolationsErrorsAndMinorityWrites) {
 }
 
 TEST(JudgeTest, ReadCommittedNeedsNoRetryInTheMajority) {
-  History history = HistoryOf({{.outcome = Outcome::kFailed, .error = "40001 a lock was lost"}});
+  History history = HistoryOf({{.node = 1, .outcome = Outcome::kFailed, .error = "40001 a lock was lost"}});
   history.lists_all_faults = true;
   EXPECT_EQ(KindsIn(history), "");
   history.workloads[0].isolation = Isolation::kReadCommitted;

@@ -510,7 +510,7 @@ TEST_F(KvClientTest, B44ALostLockIsARetryNotALostUpdate) {
   EXPECT_EQ(Committed("a"), "other");
 }
 
-TEST_F(KvClientTest, T18LostBufferedCommitsAreFoundOut) {
+TEST_F(KvClientTest, T41LostBufferedCommitsAreFoundOutOrRepeated) {
   for (const auto fate : {MiniCluster::Fate::kLoseRequest, MiniCluster::Fate::kLoseAnswer}) {
     ASSERT_TRUE(AutoCommit({{"a", "1"}}).ok());
     auto txn = db_->Begin({});
@@ -525,8 +525,8 @@ TEST_F(KvClientTest, T18LostBufferedCommitsAreFoundOut) {
     const Status status = txn->Commit(context_);
     cluster_.fate = nullptr;
     EXPECT_TRUE(lost);
-    EXPECT_EQ(status.ok(), fate == MiniCluster::Fate::kLoseAnswer) << status.ToString();
-    EXPECT_EQ(Committed("a"), status.ok() ? "2" : "1");
+    EXPECT_TRUE(status.ok()) << status.ToString();
+    EXPECT_EQ(Committed("a"), "2");
     (void)txn->Rollback(context_);
   }
 }
@@ -576,8 +576,10 @@ TEST_F(KvClientTest, T18LostCommitsAreFoundOut) {
       std::vector<std::pair<std::string, std::string>> writes{{"a", value}};
       if (two_ranges) writes.push_back({"z", value});
       Status status = AutoCommit(writes);
-      EXPECT_EQ(losses, 1);
-      EXPECT_EQ(status.ok(), lost == MiniCluster::Fate::kLoseAnswer) << status.ToString();
+      // T41. The session repeats a transaction that is a single batch.
+      const bool is_repeated = two_ranges && lost == MiniCluster::Fate::kLoseRequest;
+      EXPECT_EQ(losses, 1 + is_repeated);
+      EXPECT_EQ(status.ok(), is_repeated || lost == MiniCluster::Fate::kLoseAnswer) << status.ToString();
       if (!status.ok()) {
         EXPECT_EQ(status.sqlstate(), "40001");  // proven
       }

@@ -338,10 +338,13 @@ std::optional<KvError> MiniCluster::Do(Evaluation&, const RecoverTxnRequest& r, 
   return std::nullopt;
 }
 
-std::optional<KvError> MiniCluster::Do(Evaluation& e, const HeartbeatTxnRequest&, Response&) {
+std::optional<KvError> MiniCluster::Do(Evaluation& e, const HeartbeatTxnRequest& request, Response&) {
   auto it = records_.find(e.txn.meta.id);
   const auto record = it == records_.end() ? std::nullopt : std::optional<TxnRecord>(it->second);
-  auto result = HeartbeatTxn(record, reads_.GetRecordMark(e.txn.meta.id), e.txn, clock_.Now());
+  const RecordMark mark = reads_.GetRecordMark(e.txn.meta.id);
+  auto result = request.withdraws == 0 ? HeartbeatTxn(record, mark, e.txn, clock_.Now())
+                                       : WithdrawCommit(record, mark, e.txn, request.withdraws, clock_.Now());
+  e.txn.status = result.record.status;
   if (result.change.kind == RecordChange::Kind::kWrite) records_[e.txn.meta.id] = result.change.record;
   return result.error;
 }

@@ -65,32 +65,32 @@ TEST_F(ParallelCommitTest, AStatementThatIsAllOfItsTransactionToo) {
   EXPECT_EQ(CountInLog("Put"), 2u);
 }
 
-// T18, B37: nothing is sent again; who has not got all answers recovers.
-TEST_F(ParallelCommitTest, ALostAnswerIsFoundOut) {
-  for (const std::string key : {"a", "x"}) {
-    const auto txn = WriteBoth();
-    Lose(key, Fate::kLoseAnswer);
-    EXPECT_TRUE(txn->Commit(context_).ok()) << key;
-    EXPECT_EQ(CountInLog("CPut"), 2u);
-    EXPECT_EQ(Committed("a") + Committed("x"), "11");
-    cluster_.fate = {};
-    ASSERT_TRUE(AutoCommit({{"a", "0"}, {"x", "0"}}).ok());
+TEST_F(ParallelCommitTest, T41AfterALossTheCommitIsWithdrawnAndRepeated) {
+  for (const Fate fate : {Fate::kLoseAnswer, Fate::kLoseRequest}) {
+    for (const std::string key : {"a", "x"}) {
+      const auto txn = WriteBoth();
+      Lose(key, fate);
+      EXPECT_TRUE(txn->Commit(context_).ok()) << key;
+      EXPECT_EQ(CountInLog("CPut"), fate == Fate::kLoseAnswer ? 4u : 3u);
+      EXPECT_EQ(Committed("a") + Committed("x"), "11");
+      EXPECT_EQ(cluster_.intent_count(), 0u);
+      cluster_.fate = {};
+      ASSERT_TRUE(AutoCommit({{"a", "0"}, {"x", "0"}}).ok());
+    }
   }
 }
 
-TEST_F(ParallelCommitTest, ALostWriteIsPreventedAndTheTransactionAborted) {
-  for (const std::string key : {"a", "x"}) {
-    const auto txn = WriteBoth();
-    Lose(key, Fate::kLoseRequest);
-    const Status status = txn->Commit(context_);
-    const auto* retry = GetError<TxnRetryError>(status);
-    ASSERT_TRUE(retry) << status.ToString();
-    EXPECT_TRUE(retry->aborted());
-    EXPECT_TRUE(txn->Rollback(context_).ok());
-    EXPECT_EQ(CountInLog("CPut"), 1u);
-    EXPECT_EQ(Committed("a") + Committed("x"), "00");
+// T18, B37: without buffered writes, nothing is sent again, and the coordinator recovers the record.
+TEST_F(ParallelCommitTest, ASingleBatchCommitsOnlyIfAllOfItHasArrived) {
+  for (const Fate fate : {Fate::kLoseRequest, Fate::kLoseAnswer}) {
+    cluster_.fate = [fate](const BatchRequest& batch) {
+      const auto* put = std::get_if<PutRequest>(&batch.requests.front());
+      return put && put->key == K("x") ? fate : Fate::kDeliver;
+    };
+    const Status status = AutoCommit({{"a", "1"}, {"x", "1"}});
+    EXPECT_TRUE(fate == Fate::kLoseAnswer ? status.ok() : status.sqlstate() == "40001") << status.ToString();
+    EXPECT_EQ(Committed("a") + Committed("x"), status.ok() ? "11" : "00");
     EXPECT_EQ(cluster_.intent_count(), 0u);
-    cluster_.fate = {};
   }
 }
 
