@@ -335,6 +335,25 @@ def schema_changes(cluster, port):
         check(client("GET public.changing:7") == b'{"number":1,"other":7}', "by the new primary key")
 
 
+def repeated_reads(cluster, port):
+    """Repeated reads skip the checks of the first one, so each change comes directly after some."""
+    with cluster.session(2) as session, resp.Client(port) as client:
+        session.query("CREATE TABLE again (id text PRIMARY KEY, v text); CREATE ROLE team; "
+                      "CREATE USER member PASSWORD 'x' IN ROLE team; GRANT SELECT ON again TO team")
+        client("AUTH member x")
+        for statement, answer in (("INSERT INTO again VALUES ('k', 'first')", "first"), ("TRUNCATE again", "None"),
+                                  ("INSERT INTO again VALUES ('k', repeat('a', 3000000) || 'end')", "aaend"),
+                                  ("UPDATE again SET v = 'second'", "second"),
+                                  ("REVOKE team FROM member", "NOPERM"), ("GRANT team TO member", "second"),
+                                  ("REVOKE SELECT ON again FROM team", "NOPERM"),
+                                  ("GRANT SELECT ON again TO team", "second"),
+                                  ("ALTER TABLE again ENABLE ROW LEVEL SECURITY", "None")):
+            session.query(statement)
+            for _ in range(4):
+                found = str(client("GET public.again:k"))
+                check(answer in found, f"{statement}: {found[:100]}")
+
+
 def never_stale(cluster, ports):
     with cluster.session(1) as session:
         session.query("CREATE TABLE counter (id int PRIMARY KEY, n int)")
@@ -454,6 +473,7 @@ def test(run):
     settings_of_tables(cluster, ports[0])
     what_is_read_most(cluster, ports)
     schema_changes(cluster, ports[0])
+    repeated_reads(cluster, ports[0])
     never_stale(cluster, ports)
     counts_together(ports)
     run.say("rows are read and written as SQL has them")

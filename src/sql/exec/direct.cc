@@ -264,18 +264,11 @@ Status DirectRun::GetMany(const PhysicalPointGet& node, size_t count, std::vecto
     found[i] = possible;
   }
   if (batch.requests.empty()) return OkStatus();
-  constexpr uint64_t kKeyReadBytesMax = uint64_t{1} << 20;  // the caller reads larger rows one at a time
   if (batch.requests.size() > 1) batch.max_bytes = kKeyReadBytesMax;
   RETURN_IF_ERROR(SendKv(context_, env_, batch, node.table.get()));
   uint64_t page_bytes = 0;  // until `env_.memory` ends
   RETURN_IF_ERROR(env_.memory.Resize(page_bytes, BytesOfPage(batch)));
-  // Consecutive columns go to the sink without a copy.
-  bool is_slice = !node.exprs.empty();
-  for (size_t i = 0; is_slice && i < node.exprs.size(); ++i) {
-    const Expr& expr = *node.exprs[i];
-    is_slice = expr.kind == Expr::Kind::kSlot && expr.index == node.exprs[0]->index + i &&
-               expr.index < node.table->columns().size();
-  }
+  const bool is_slice = SelectsConsecutiveColumns(node);
   for (size_t i = 0, place = 0; i < count; ++i) {
     if (!found[i]) continue;
     select(i);
@@ -394,6 +387,15 @@ Status RunDirect(const runtime::Context& context, const ExecutablePlan& plan, Ex
     case PhysicalKind::kPointInsert: return run.Insert(root.As<PhysicalPointInsert>());
     default: return InternalError("not a direct plan");
   }
+}
+
+bool SelectsConsecutiveColumns(const PhysicalPointGet& node) {
+  for (size_t i = 0; i < node.exprs.size(); ++i) {
+    const Expr& expr = *node.exprs[i];
+    if (expr.kind != Expr::Kind::kSlot || expr.index != node.exprs[0]->index + i) return false;
+    if (expr.index >= node.table->columns().size()) return false;
+  }
+  return !node.exprs.empty();
 }
 
 bool ReadsByKey(const PhysicalPlan& plan) {

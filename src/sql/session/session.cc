@@ -503,13 +503,24 @@ StatusOr<bool> Session::ReadByKeys(const runtime::Context&, std::string_view sta
 // Wrong values, and statements that an auditor wants to know of, are for Bind and Execute.
 StatusOr<bool> Session::ReadRows(Prepared& prepared, const BindParameters& parameters, size_t count,
                                  std::vector<bool>& found, ResultSink& sink) {
+  const AuditLog* const audit = state_.shared.services.audit;
+  if (audit != nullptr && audit->Wants(AuditClass::kRead)) return false;
+  std::optional<MonoTime> begun;
+  if (parameters.values.size() == count && repeated_read_.Bind(prepared.compiled, parameters)) {
+    begun = BeginKeyReads(prepared.compiled);
+    ASSIGN_OR_RETURN(const bool is_done, repeated_read_.Run(found, sink));
+    if (is_done) {
+      EndKeyReads(*begun, found);
+      return true;
+    }
+  }
+  AccessPtr access = roles_.known();
+  const uint64_t generation = state_.shared.services.catalog.generation();
   RETURN_IF_ERROR(compiler_.Revalidate(prepared.compiled));
   const CompiledStatementPtr compiled = prepared.compiled;
-  const AuditLog* const audit = state_.shared.services.audit;
   if (!compiled->is_plan() || !ReadsByKey(PlanOf(*compiled->plan)) || !compiled->as_of.empty()) return false;
   const ConstantErrors& errors = compiled->constant_errors;
   if (!errors.first.ok() || !errors.with_parameters.empty()) return false;
-  if (audit != nullptr && audit->Wants(AuditClass::kRead)) return false;
   const std::vector<Type>& types = compiled->parameter_types;
   if (parameters.values.size() != types.size() * count) return false;
   std::vector<Datum> values(parameters.values.size(), Datum::Null());
@@ -521,10 +532,7 @@ StatusOr<bool> Session::ReadRows(Prepared& prepared, const BindParameters& param
     values[i] = std::move(*value);
   }
   RETURN_IF_ERROR(privileges_.Check(*compiled));
-  NoteStatement(compiled->text);
-  const MonoTime begun = state_.runtime.clock().MonoNow();
-  state_.recorder.Begin(compiled, begun);
-  state_.recorder.NotePlan(*compiled, compiled->plan);
+  if (!begun) begun = BeginKeyReads(compiled);
   const SessionLocks::Statement locking(locks_);
   const uint64_t mark = sink.Mark();
   for (int attempt = 0;; ++attempt) {
@@ -543,6 +551,21 @@ StatusOr<bool> Session::ReadRows(Prepared& prepared, const BindParameters& param
     return held;
   }
   state_.SendNotes(sink);
+  repeated_read_.Remember({compiled, std::move(access), generation, transaction_.catalog->CommitDeadline()});
+  EndKeyReads(*begun, found);
+  return true;
+}
+
+MonoTime Session::BeginKeyReads(const CompiledStatementPtr& compiled) {
+  NoteStatement(compiled->text);
+  const MonoTime begun = state_.runtime.clock().MonoNow();
+  state_.recorder.Begin(compiled, begun);
+  state_.recorder.NotePlan(*compiled, compiled->plan);
+  return begun;
+}
+
+void Session::EndKeyReads(MonoTime begun, const std::vector<bool>& found) {
+  const size_t count = found.size();
   const Duration took = state_.runtime.clock().MonoNow() - begun;
   state_.recorder.NoteRows(uint64_t(std::count(found.begin(), found.end(), true)));
   state_.recorder.End(took, OkStatus(), count);
@@ -550,7 +573,6 @@ StatusOr<bool> Session::ReadRows(Prepared& prepared, const BindParameters& param
     state_.shared.metrics.Answered(StatementKind::kSelect, took);
     state_.shared.metrics.Ended(/*committed=*/true);
   }
-  return true;
 }
 
 Status Session::CloseStatement(std::string_view name) {

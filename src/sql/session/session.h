@@ -29,6 +29,7 @@
 #include "sql/session/routines/routine_runner.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/runner/privilege_checker.h"
+#include "sql/session/runner/repeated_key_read.h"
 #include "sql/session/runner/schema_change_runner.h"
 #include "sql/session/runner/session_literals.h"
 #include "sql/session/runner/statement_compiler.h"
@@ -112,6 +113,8 @@ class Session final : public ClientSession {
                     FormatCodes result_formats);
   StatusOr<bool> ReadRows(Prepared& prepared, const BindParameters& parameters, size_t count, std::vector<bool>& found,
                           ResultSink& sink);
+  MonoTime BeginKeyReads(const CompiledStatementPtr& compiled);
+  void EndKeyReads(MonoTime begun, const std::vector<bool>& found);
   void NoteStatement(std::string_view text);
   void NoteQueued(const ParsedStatement& next);
   void WarnOfLongIdentifiers(std::string_view text, ResultSink& sink) const;
@@ -137,6 +140,7 @@ class Session final : public ClientSession {
   SessionAudit audit_{state_, info_, portal_set_};
   StatementLog statement_log_{state_, info_, portal_set_};
   StatementCompiler compiler_{state_, transaction_, roles_, names_, catalog_, privileges_, portal_set_};
+  RepeatedKeyRead repeated_read_{state_, compiler_};
   LiteralPlans literal_plans_{state_, transaction_, audit_, compiler_};
   StatementRunner runner_{state_, transaction_, roles_, catalog_, privileges_, notifications_, portal_set_, compiler_};
   CursorRunner cursors_{state_, transaction_, portal_set_, compiler_, runner_};

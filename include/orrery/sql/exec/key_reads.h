@@ -11,6 +11,13 @@
 
 namespace orrery::sql {
 
+struct PhysicalPointGet;
+
+// Of a batch of several keys. The caller reads larger rows one at a time.
+inline constexpr uint64_t kKeyReadBytesMax = uint64_t{1} << 20;
+
+// Whether its result is a slice of the table's row, and so needs no copy.
+bool SelectsConsecutiveColumns(const PhysicalPointGet& node);
 // Whether a plan is such a read, without a lock.
 bool ReadsByKey(const PhysicalPlan& plan);
 // `env` has no transaction, and the parameters of all runs, one after the other. `found` tells which of them have given
