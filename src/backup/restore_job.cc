@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "backup/last_presence.h"
 #include "backup/objects.h"
 #include "orrery/backup/archive.h"
 #include "orrery/base/ordered_encoding.h"
@@ -157,7 +158,7 @@ Status RestoreJob::ProvideSchema() {
   if (is_system || before->FindSchema(catalog.database(), name) != nullptr) return OkStatus();
   if (name.size() > kSchemaNameBytesMax)
     return {Code::kInvalidArgument, "42622", "schema name \"" + name + "\" is too long"};
-  made_notices_.push_back("schema " + name + (options_.dry_run ? ": it would be created" : ": it was created"));
+  made_notices_.push_back("schema " + name + (options_.dry_run ? " would be created" : " was created"));
   if (options_.dry_run) return OkStatus();
   RETURN_IF_ERROR(change.Run([&]() -> Status {
     sql::DdlResult result;
@@ -463,7 +464,12 @@ StatusOr<RestoreReport> RestoreJob::Run() {
     }
     progress_->Discard(context_);
   }
-  return report;
+  const Status status = report.status();
+  const auto* const absent = status.payload<sql::AbsentRelation>();
+  if (absent == nullptr) return report;
+  const StatusOr<Timestamp> last = LastPresenceOf(context_, repository_, chain_, absent->name_key, to_);
+  if (!last.ok() || last->IsZero()) return status.WithHint("Choose the time of an earlier backup with --to.");
+  return status.WithHint("To restore its last state, add --to '" + ShownTime(*last) + "'.");
 }
 
 // ---- progress

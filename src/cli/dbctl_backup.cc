@@ -93,9 +93,14 @@ StatusOr<server::JobReport> RunAtPlace(const Settings& settings, server::StartJo
   return report;
 }
 
-Status TwoThings() {
-  return InvalidArgumentError(
-      "--table and --database cannot be used together: qualify the table name with its database");
+StatusOr<TableName> TableOf(const BackupWords& words) {
+  ASSIGN_OR_RETURN(TableName table, ReadTableName(words.table));
+  if (words.database.empty()) return table;
+  const bool has_database = !ReadTableName("d." + words.table).ok();  // a name has at most three parts
+  if (has_database && table.database != words.database)
+    return InvalidArgumentError("--table and --database name different databases");
+  table.database = words.database;
+  return table;
 }
 
 const char* NameOf(backup::Kind kind) {
@@ -154,9 +159,8 @@ int Create(const Settings& settings, const BackupWords& words) {
   server::StartJobRequest request;
   request.create = {
       .place = std::move(*place), .incremental = words.incremental, .database = words.database, .resume = words.resume};
-  if (!words.table.empty() && !words.database.empty()) return Fail(TwoThings());
   if (!words.table.empty()) {
-    const auto table = ReadTableName(words.table);
+    const auto table = TableOf(words);
     if (!table.ok()) return Fail(table.status());
     request.create.database = table->database;
     request.create.schema = table->schema;
@@ -317,14 +321,14 @@ StatusOr<backup::RestoreOptions> RestoreOptionsOf(const BackupWords& words) {
   if (words.table.empty()) {
     if (!words.as_schema.empty() || !words.as_table.empty())
       return InvalidArgumentError("--as-schema and --as-table require --table");
-    if (words.database.empty() != words.as_database.empty())
-      return InvalidArgumentError("--database and --as-database must be used together");
+    if (words.database.empty() && !words.as_database.empty())
+      return InvalidArgumentError("--as-database requires --database");
     options.database = words.database;
-    options.to_database = words.as_database;
+    options.to_database = words.as_database.empty() ? words.database : words.as_database;
     return options;
   }
-  if (!words.database.empty() || !words.as_database.empty()) return TwoThings();
-  ASSIGN_OR_RETURN(const TableName table, ReadTableName(words.table));
+  if (!words.as_database.empty()) return InvalidArgumentError("--table and --as-database cannot be used together");
+  ASSIGN_OR_RETURN(const TableName table, TableOf(words));
   options.database = table.database;
   options.schema = table.schema;
   options.table = table.table;
@@ -497,8 +501,10 @@ void AddRestore(CLI::App& app) {
                           "Restore only this table, sequence or view: [[database.]schema.]name");
   restore.app->add_option("--as-schema", words.as_schema, "Schema to restore the table into; created if missing");
   restore.app->add_option("--as-table", words.as_table, "Name of the restored table");
-  restore.app->add_option("--database", words.database, "Restore only this database");
-  restore.app->add_option("--as-database", words.as_database, "Name of the restored database");
+  restore.app->add_option("--database", words.database,
+                          "Restore only this database; with --table, the table's database");
+  restore.app->add_option("--as-database", words.as_database,
+                          "Name of the restored database (default: its former name)");
   restore.app->add_flag("--dry-run", words.dry_run, "Read and check everything, and change nothing");
   restore.app->add_flag("--verify,!--no-verify", words.verify,
                         "Check rows, indexes and foreign keys before they become visible (the default); "

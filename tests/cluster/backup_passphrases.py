@@ -113,7 +113,7 @@ def restore_into_new_schema(run, node):
     node.refuses("too long", *restore, "shop.orders", "--as-schema", "x" * 64)
     node.refuses("permission denied", *restore, "shop.orders", "--as-schema", "information_schema")
     report = node.dbctl(*restore, "shop.orders", "--as-schema", "rescued")
-    check(report["notices"] == ["schema rescued: it was created"], f"the notices are {report['notices']}")
+    check(report["notices"] == ["schema rescued was created"], f"the notices are {report['notices']}")
     check(node.sql("SELECT id FROM rescued.orders") == "7", "the table is not in the new schema")
     node.sql("DROP SCHEMA shop CASCADE")
     node.dbctl(*restore, "shop.orders")

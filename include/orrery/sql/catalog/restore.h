@@ -61,6 +61,13 @@ struct RestoreResult {
   TableDescriptor complete;          // of one table: with what the second call is about
 };
 
+// The payload of the error for a table that the image lacks.
+struct AbsentRelation : ErrorPayload {
+  explicit AbsentRelation(std::string key) : name_key(std::move(key)) {}
+  std::string DebugString() const override { return "absent relation"; }
+  std::string name_key;  // has a value exactly while a relation of that name exists
+};
+
 // Takes a database back that was made for a restore which has failed.
 DdlCommand DropRestoredDatabase(const std::string& name);
 // Create the schema that a restored table needs, and drop it, if it is empty, after the restore has failed.

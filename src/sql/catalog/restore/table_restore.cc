@@ -43,7 +43,8 @@ StatusOr<const TableDescriptor*> TableRestore::FindSource() const {
   const TableDescriptor* const table = backup_.Find(schema->schema, command_.table);
   if (table == nullptr) {
     return Status(Code::kNotFound, "42P01",
-                  "there was no table " + command_.schema + "." + command_.table + " at the time that is restored");
+                  "there was no table " + command_.schema + "." + command_.table + " at the restore time")
+        .WithPayload(std::make_shared<AbsentRelation>(NamespaceKey(schema->schema, command_.table)));
   }
   return table;
 }
