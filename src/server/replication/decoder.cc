@@ -44,7 +44,8 @@ Status Decoder::ReadSchemaChange(Timestamp ts, const PublishedCatalog::Commit& c
     const sql::TableDescriptor& now = route.table->descriptor;
     if (!former || former->descriptor.truncations != now.truncations) {
       // As in PostgreSQL, truncating a partition is not published through its root.
-      if (former && route.relation.id == id.value() && (route.actions & sql::PublicationDescriptor::kTruncate) != 0)
+      if ((former || now.truncations > 0) && route.relation.id == id.value() &&
+          (route.actions & sql::PublicationDescriptor::kTruncate) != 0)
         truncated.push_back(&route);
       RETURN_IF_ERROR(ReadRoute(route, Timestamp(), ts, out));  // loaded rows are older than the commit
     } else if (former->descriptor.storage == now.storage || kv::IsColdStorage(now.storage)) {

@@ -180,19 +180,21 @@ TEST_F(RestoreTest, ATableComesBackBesideWhatIsThere) {
   EXPECT_EQ(Told(Restore(from_, options)), "42P07 relation \"orders\" already exists in schema \"public\"");
   options.to_schema = "old";
   EXPECT_EQ(Told(Restore(from_, options)),
-            "postgres.old.orders:20 \nforeign key orders_customer_fkey: NOT VALID until ALTER TABLE … VALIDATE "
-            "CONSTRAINT has looked at the rows");
+            "postgres.old.orders:20 \nforeign key orders_customer_fkey: omitted, because the table is restored "
+            "under another name");
   EXPECT_EQ(from_.Run("SELECT count(*), sum(total) FROM old.orders"), "20|315.00");
   EXPECT_EQ(from_.Run("SELECT count(*) FROM orders"), "0");
   EXPECT_EQ(from_.Run("SELECT obj_description('old.orders'::regclass), col_description('old.orders'::regclass, 3)"),
             "'what they want'|'in euros'");
-  EXPECT_EQ(from_.Run("ALTER TABLE old.orders VALIDATE CONSTRAINT orders_customer_fkey"), "");
-  EXPECT_EQ(from_.Run("DELETE FROM customers WHERE id = 3").substr(0, 5), "23503");
   EXPECT_EQ(from_.Run("INSERT INTO old.orders (customer, total) VALUES (1, 1) RETURNING id > 20, note"), "true|'none'");
   options.to_schema = "public";
   options.to_name = "orders_again";
   EXPECT_TRUE(Restore(from_, options).ok());
   EXPECT_EQ(from_.Run("SELECT count(*) FROM orders_again WHERE total > 3 AND total < 5"), "1");
+  EXPECT_EQ(from_.Run("DROP TABLE orders CASCADE"), "");
+  EXPECT_TRUE(Restore(from_, {.table = "orders"}).ok());
+  EXPECT_EQ(from_.Run("ALTER TABLE orders VALIDATE CONSTRAINT orders_customer_fkey"), "");
+  EXPECT_EQ(from_.Run("DELETE FROM customers WHERE id = 3").substr(0, 5), "23503");
 }
 
 TEST_F(RestoreTest, ADroppedTableComesBackWithoutWhatIsGone) {

@@ -14,6 +14,7 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/publications.h"
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/catalog/stored_definitions.h"
@@ -248,6 +249,58 @@ void TableRestore::NoteReferences(const TableDescriptor& table) {
   }
 }
 
+bool TableRestore::IsCopy() const {
+  return (!command_.to_name.empty() && command_.to_name != command_.table) ||
+         (!command_.to_schema.empty() && command_.to_schema != command_.schema);
+}
+
+void TableRestore::DisableTriggers(TableDescriptor& table) {
+  if (table.kind != RelationKind::kTable) return;  // those of a view could not be enabled again
+  for (TriggerDescriptor& trigger : table.triggers) {
+    if (std::exchange(trigger.firing, TriggerFiring::kNever) != TriggerFiring::kNever)
+      Note("trigger " + trigger.name + ": disabled, because the table is restored under another name");
+  }
+}
+
+Status TableRestore::ChooseStatisticsNames(TableDescriptor& table) {
+  if (table.statistics.empty()) return OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> others, ddl_.lookup.LatestTables(ddl_.context));
+  const auto schema_of = [&](const TableDescriptor& owner, const StatisticsObject& object) {
+    const DescriptorId own = object.schema.empty() ? DescriptorId() : ddl_.schemas.FindSchema(object.schema);
+    return own ? own : owner.schema;
+  };
+  for (StatisticsObject& object : table.statistics) {
+    const bool is_taken = std::ranges::any_of(others, [&](const TablePtr& other) {
+      return std::ranges::any_of(other->descriptor.statistics, [&](const StatisticsObject& rival) {
+        return rival.name == object.name && schema_of(other->descriptor, rival) == schema_of(table, object);
+      });
+    });
+    if (is_taken) object.name = MakeObjectName(object.name, "", ToString(object.id));
+  }
+  return OkStatus();
+}
+
+void TableRestore::NotePublications(const TableDescriptor& source, const std::string& schema) {
+  if (source.kind != RelationKind::kTable) return;
+  const auto lists = [](const PublicationDescriptor& publication, DescriptorId object) {
+    return std::ranges::count(publication.members, object, &PublicationMember::object) > 0;
+  };
+  for (const PublicationDescriptor& now : access_->descriptor().publications) {
+    if (now.database != ddl_.scope.database()) continue;
+    const auto* const then = FindReplicationObject(backup_.access->descriptor().publications,
+                                                   backup_.access->FindDatabase(command_.database)->id, now.name);
+    if (now.all_tables || lists(now, ddl_.schemas.FindSchema(schema))) {
+      const bool truncates = (now.actions & PublicationDescriptor::kTruncate) != 0;
+      Note("publication " + now.name + ": " +
+           (IsCopy()    ? "it includes the copy, so subscribers stop until they have such a table"
+            : truncates ? "subscribers receive a truncation and the restored rows"
+                        : "it publishes no truncations, so subscribers retain their former rows"));
+    } else if (!IsCopy() && then != nullptr && lists(*then, source.id)) {
+      Note("publication " + now.name + ": the restored table is not part of it");
+    }
+  }
+}
+
 Status TableRestore::Settle(const std::string& schema, TableDescriptor& relation) {
   rights_->Settle(relation);
   const bool may_have_indexes =
@@ -321,6 +374,8 @@ Status TableRestore::Make() {
   std::vector<TableDescriptor> family = FamilyOf(*source);
   if (name != source->name) RETURN_IF_ERROR(CheckPoliciesOfRenamed(family.front()));
   NoteReferences(*source);
+  NotePublications(*source, schema);
+  if (IsCopy()) DisableTriggers(family.front());
   ASSIGN_OR_RETURN(auto ids, FindWhatIsRead(*source));
   RETURN_IF_ERROR(MatchColumns(ids, family.front()));
   if (command_.dry_run) {
@@ -336,6 +391,9 @@ Status TableRestore::Make() {
   RETURN_IF_ERROR(copy.DescribeQuery(table));
   table.name = name;
   RETURN_IF_ERROR(Settle(schema, table));
+  RETURN_IF_ERROR(ChooseStatisticsNames(table));
+  // Subscribers may still have the rows of a former table of this name.
+  if (table.kind == RelationKind::kTable && ddl_.scope.catalog().has_partitions()) ++table.truncations;
   if (!needs_.empty()) RETURN_IF_ERROR(DependencyGraph(ddl_).WriteNeeds(table.id, needs_));
   RETURN_IF_ERROR(Publish(family.front(), WithoutOthers(*source, table)));
   for (size_t i = 1; i < family.size(); ++i) {
@@ -395,6 +453,10 @@ bool IsSameParent(const ForeignKeyDescriptor& key, const TableDescriptor& before
 
 // Rows of another time may refer to what is gone: nobody has looked yet.
 StatusOr<bool> TableRestore::AddForeignKey(const ForeignKeyDescriptor& key, TableDescriptor* table) {
+  if (IsCopy()) {
+    Note("foreign key " + key.name + ": omitted, because the table is restored under another name");
+    return false;
+  }
   const TableDescriptor* const before = backup_.Find(key.parent);
   ASSIGN_OR_RETURN(const TablePtr now, FindNow(key.parent));
   if (before == nullptr || !now || !IsSameParent(key, *before, now->descriptor)) {

@@ -50,6 +50,11 @@ class TableRestore {
   Status CopyComments(const std::vector<TableDescriptor>& family, const DatabaseCopy& copy);
 
   void NoteReferences(const TableDescriptor& table);
+  // Under another name, the table is a copy that must neither act on the live tables nor change with them.
+  bool IsCopy() const;
+  void DisableTriggers(TableDescriptor& table);
+  Status ChooseStatisticsNames(TableDescriptor& table);
+  void NotePublications(const TableDescriptor& source, const std::string& schema);
 
   // False: it cannot come along. `table` is null in a dry run.
   StatusOr<bool> AddForeignKey(const ForeignKeyDescriptor& key, TableDescriptor* table);
