@@ -547,11 +547,11 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
   services.node_count = [this] { return membership_->Nodes().size(); };
   services.query_engine = BuildQueryEngine();
   services.offers_tls = options_.certificates != nullptr;
+  services.statistics = (statistics_ = sql::NewStatisticsBook(client_->database())).get();
   StartBackups(context, services);
   ConnectServices(group, services);
   RETURN_IF_ERROR(OpenAudit());
   services.audit = audit_.get();
-  services.statistics = (statistics_ = sql::NewStatisticsBook(client_->database())).get();
   if (!options_.descriptor_shortage.empty()) {
     health_.Set("open_files", observability::Health::Effect::kWarns, options_.descriptor_shortage);
   }

@@ -41,6 +41,12 @@ const char* NameOf(JobState state) {
   return "cancelled";
 }
 
+// The tables are then analyzed automatically, like any that have been loaded.
+void NoteRestoredRows(sql::StatisticsBook& statistics, const backup::RestoreReport& report) {
+  for (const backup::TableTotals& table : report.tables)
+    statistics.NoteChanges(DescriptorId(table.id), {.inserted = table.rows});
+}
+
 // 0 stays what it is: there is no such time.
 sql::TimestampUs TimeOrNone(int64_t wall_ns) { return wall_ns == 0 ? 0 : sql::FromUnixUs(wall_ns / kMicrosecondNs); }
 
@@ -130,8 +136,11 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
   work.create = [deps](const Context& c, const backup::CreateOptions& options, const backup::Observer& observer) {
     return backup::CreateBackup(c, deps(), options, observer);
   };
-  work.restore = [deps](const Context& c, const backup::RestoreOptions& options, const backup::Observer& observer) {
-    return backup::Restore(c, deps(), options, observer);
+  work.restore = [this, deps](const Context& c, const backup::RestoreOptions& options,
+                              const backup::Observer& observer) {
+    StatusOr<backup::RestoreReport> report = backup::Restore(c, deps(), options, observer);
+    if (report.ok() && !options.dry_run) NoteRestoredRows(*statistics_, *report);
+    return report;
   };
   work.verify = &backup::VerifyBackup;
   work.start_archiver = [deps](const Context& c) { return backup::Archiver::Start(c, deps()); };

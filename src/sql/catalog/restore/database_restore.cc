@@ -145,8 +145,31 @@ Status DatabaseRestore::MakeDatabase() {
     collation.owner = rights.OwnerNow(collation.owner);
     after.collations.push_back(std::move(collation));
   }
+  std::vector<RoleDescriptor> roles = RolesWithSettings(*access, *source, made.id);
   after.databases.push_back(std::move(made));
-  return AccessWriter(ddl_).PublishAccess(*access, std::move(after), access->roles(), std::move(types));
+  return AccessWriter(ddl_).PublishAccess(*access, std::move(after), std::move(roles), std::move(types));
+}
+
+std::vector<RoleDescriptor> DatabaseRestore::RolesWithSettings(const Access& access, const DatabaseDescriptor& source,
+                                                               DescriptorId to) {
+  std::vector<RoleDescriptor> roles = access.roles();
+  for (const RoleDescriptor& former : backup_.access->roles()) {
+    const std::vector<std::string>& settings = SettingsIn(former, source.id);
+    if (settings.empty()) continue;
+    const auto role = std::ranges::find(roles, former.name, &RoleDescriptor::name);
+    if (role != roles.end()) role->other_settings.push_back({to, settings});
+    else result_.notices.push_back("settings of role " + former.name + ": there is no such role");
+  }
+  return roles;
+}
+
+void DatabaseRestore::NoteReplication(const DatabaseDescriptor& source) {
+  const auto note = [&](const char* kind, const ReplicationObject& object) {
+    if (object.database == source.id)
+      result_.notices.push_back(kind + object.name + ": only a restore of the whole cluster includes it");
+  };
+  for (const auto& publication : backup_.access->descriptor().publications) note("publication ", publication);
+  for (const auto& subscription : backup_.access->descriptor().subscriptions) note("subscription ", subscription);
 }
 
 // ---- its relations
@@ -210,6 +233,7 @@ Status DatabaseRestore::MakeRelations() {
     all.types.insert(all.types.end(), access->types().begin(), access->types().end());
     access = std::make_shared<const Access>(std::move(after), access->roles(), std::move(all.types));
   }
+  NoteReplication(*source);
   const std::vector<TableDescriptor> relations = RelationsOf(*source);
   RestoredRights rights(backup_, access, ddl_.scope.role(), result_);
   for (const TableDescriptor& relation : relations) {

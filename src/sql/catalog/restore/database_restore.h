@@ -30,6 +30,10 @@ class DatabaseRestore {
   StatusOr<const DatabaseDescriptor*> FindSource() const;
   StatusOr<SharedTypes> FindMissingTypes(const Access& access, const DatabaseDescriptor& source);
   Status AlreadyThere() const;
+  // The present roles, with the settings that they had in the source applied to database `to`.
+  std::vector<RoleDescriptor> RolesWithSettings(const Access& access, const DatabaseDescriptor& source,
+                                                DescriptorId to);
+  void NoteReplication(const DatabaseDescriptor& source);
   // Those of the database, without indexes that were not finished.
   std::vector<TableDescriptor> RelationsOf(const DatabaseDescriptor& source);
   StatusOr<std::map<DescriptorId, DescriptorId>> MakeSchemas(const DatabaseDescriptor& source, DescriptorId to,
