@@ -78,6 +78,9 @@ def test(run):
         rescue_copy(node, shop, restore)
         dropped_beneath_subscriber(run, node, shop, restore)
         await_true(run, connect("twin"), "SELECT true FROM pg_stats WHERE tablename = 'c'")
+        assessing = node.start_dbctl("dr", "assess", "--archive", f"file://{run.folder}/absent")
+        check('"survivors"' in assessing.communicate(timeout=60)[0] and assessing.returncode == 1,
+              "an unreadable archive hides the survivors")
 
 
 run_module.main(test, "restored_objects", 120)

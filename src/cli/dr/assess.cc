@@ -118,9 +118,11 @@ StatusOr<Assessment> Assess(const Settings& settings, const DrOptions& options) 
   out.json["losses"] = out.losses;
   out.json["survivors_suffice"] = kv::CheckSalvageable(out.ranges).ok();
   if (options.archive.empty()) return out;
-  ASSIGN_OR_RETURN(const ArchiveState archive, AssessArchive(options));
-  out.archive_time = archive.time;
-  out.json["archive_cluster"] = archive.cluster;
+  const StatusOr<ArchiveState> archive = AssessArchive(options);
+  out.archive_error = archive.status();
+  if (!archive.ok()) return out;
+  out.archive_time = archive->time;
+  out.json["archive_cluster"] = archive->cluster;
   out.json["archive_time"] = MomentText(out.archive_time.wall_ns);
   return out;
 }

@@ -17,7 +17,7 @@ Status ShowAssessment(const Settings& settings, const DrOptions& options) {
   ASSIGN_OR_RETURN(const Assessment assessment, Assess(settings, options));
   if (settings.format != "json") PrintAssessment(assessment);
   else std::puts(assessment.json.dump(2, ' ', false, nlohmann::json::error_handler_t::replace).c_str());
-  return OkStatus();
+  return assessment.archive_error;
 }
 
 Status ShowDrill(const runtime::Context& context, LocalClusterOptions cluster, const std::string& format) {

@@ -31,7 +31,8 @@ struct Assessment {
   std::vector<kv::NodeDescriptor> lost;
   std::vector<kv::SalvagedRange> ranges;  // empty without survivors
   std::vector<std::string> losses;        // a sentence for each affected table
-  Timestamp archive_time;                 // zero: no archive was named
+  Status archive_error;
+  Timestamp archive_time;  // zero: no archive was named
   nlohmann::ordered_json json;
 };
 

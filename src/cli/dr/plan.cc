@@ -143,6 +143,7 @@ class Recovery {
   Status PlanFromSurvivors() {
     if (!options_.to.empty()) return InvalidArgumentError("--to needs --from archive");
     ASSIGN_OR_RETURN(const Assessment found, Assess(settings_, options_));
+    RETURN_IF_ERROR(found.archive_error);
     if (const Status possible = kv::CheckSalvageable(found.ranges); !possible.ok())
       return possible.WithHint("Start a new cluster, and plan with --from archive --archive URL.");
     if (found.json["ranges"].empty())
