@@ -12,10 +12,11 @@ from harness.zones import expect
 
 
 class Stream:
-    def __init__(self, port, slot, start=0):
+    def __init__(self, port, slot, start=0, settings="", publication="p"):
         self.session = Session(port, timeout=60, options={"replication": "database"})
+        self.session.query(settings)
         command = (f"START_REPLICATION SLOT {slot} LOGICAL {start >> 32:X}/{start & 0xFFFFFFFF:X} "
-                   "(proto_version '1', publication_names 'p')")
+                   f"(proto_version '1', publication_names '{publication}')")
         self.session.send(message("Q", command.encode() + b"\0"))
         check(self.session.receive()[0] == "W", "the stream does not start")
 
@@ -89,6 +90,26 @@ def absent_publication(port, session):
     check(b"C42704" in stream.transaction(), "a change was skipped")
 
 
+def publish(session, name, columns, options="publish = 'insert, update, delete'"):
+    session.query(f"CREATE TABLE {name} ({columns}); CREATE PUBLICATION {name} FOR TABLE {name} WITH ({options})")
+    session.query(f"SELECT pg_create_logical_replication_slot('{name}', 'pgoutput')")
+
+
+def settings_of_stream(run, port, session):
+    publish(session, "styled", "i interval, at timestamptz, b bytea, r regclass, a regrole[]")
+    session.query("INSERT INTO styled VALUES ('1 day 2 hours', '2020-01-01Z', 'abc', 't', '{ann}')")
+    stream = Stream(port, "styled", publication="styled",
+                    settings="SET IntervalStyle = iso_8601; SET TimeZone = 'Asia/Tokyo'; SET bytea_output = escape")
+    row = stream.transaction()[2][1]
+    check(all(text in row for text in (b"P1DT2H", b"09:00:00+09", b"abc", b"public.t", b"{ann}")), f"{row}")
+    expect(session, "SELECT concat_ws(' ', state, backend_type, left(query, 5)) FROM pg_stat_activity JOIN "
+           "pg_replication_slots ON pid = active_pid WHERE slot_name = 'styled'", "active walsender START")
+    publish(session, "silent", "")
+    silent = Stream(port, "silent", publication="silent", settings="SET wal_sender_timeout = 200")
+    check(b"replication timeout" in silent.transaction(), "a silent consumer is served")
+    await_true(run, session, "SELECT NOT active FROM pg_replication_slots WHERE slot_name = 'silent'")
+
+
 def test(run):
     with BackupNode(run, "node") as node:
         port, session = node.cluster.base_port, node.cluster.session(1, 60)
@@ -96,6 +117,7 @@ def test(run):
         malformed_connection_strings(session)
         hidden_positions(port, session)
         restart_within_transaction(run, port, session)
+        settings_of_stream(run, port, session)
         absent_publication(port, session)
 
 

@@ -11,8 +11,8 @@ enum SortedCell : uint8_t { kWallCell, kStepCell, kNumberCell, kOnlyCell, kRelat
 }  // namespace
 
 ChangeSorter::ChangeSorter(const runtime::Context& context, kv::Database& database, sql::QueryEngine& engine,
-                           char format)
-    : format_(format),
+                           const ValueStyle& style)
+    : printer_(context, style),
       workspace_{&engine, settings_},
       memory_(kSortedChangeBytes, &engine.options().memory),
       env_{.database = database, .eval = eval_, .memory = memory_, .workspace = &workspace_},
@@ -44,15 +44,13 @@ Status ChangeSorter::Append(Timestamp ts, Step step, Only only, std::string_view
 }
 
 // A deleted row has only its replica identity.
-pgoutput::Tuple ChangeSorter::EncodeRow(const RowChange& change, std::span<const sql::Datum> row, Step step) const {
+StatusOr<pgoutput::Tuple> ChangeSorter::EncodeRow(const RowChange& change, std::span<const sql::Datum> row, Step step) {
   pgoutput::Tuple tuple(route_->ordinals.size());
   for (size_t i = 0; i < tuple.size(); ++i) {
     const pgoutput::Relation::Column& column = route_->relation.columns[i];
     const sql::Datum& value = row[route_->ordinals[i]];
     if (value.is_null() || (step == kDelete && !column.is_key)) continue;
-    tuple[i].kind = format_;
-    if (format_ == pgoutput::Value::kBinary) sql::AppendBinary(column.type, value, tuple[i].bytes);
-    else sql::AppendText(column.type, value, change.eval.format, tuple[i].bytes);
+    ASSIGN_OR_RETURN(tuple[i], printer_.Print(column.type, value, *change.eval.format.session));
   }
   return tuple;
 }
@@ -68,9 +66,12 @@ Status ChangeSorter::AddMessage(const RowChange& change, Step step, Only only) {
   Message message{.type = kKinds[step].first,
                   .relation = {.id = route_->relation.id, .identity = route_->relation.identity}};
   // An update keeps the primary key: another key is another row.
-  if (step == kDelete || (step == kUpdate && message.relation.identity != 'd'))
-    message.before = EncodeRow(change, change.before, kDelete);
-  if (step != kDelete) message.after = EncodeRow(change, change.after, step);
+  if (step == kDelete || (step == kUpdate && message.relation.identity != 'd')) {
+    ASSIGN_OR_RETURN(message.before, EncodeRow(change, change.before, kDelete));
+  }
+  if (step != kDelete) {
+    ASSIGN_OR_RETURN(message.after, EncodeRow(change, change.after, step));
+  }
   return Append(change.ts, step, only, pgoutput::Encode(message));
 }
 

@@ -10,14 +10,16 @@
 #include "orrery/sql/exec/workspace.h"
 #include "server/feeds/change_reader.h"
 #include "server/replication/published_catalog.h"
+#include "server/replication/value_printer.h"
 #include "sql/exec/spill/row_sorter.h"
 
 namespace orrery::server {
 
 class ChangeSorter {
  public:
-  // `format` is Value::kText or Value::kBinary. The references must outlive it.
-  ChangeSorter(const runtime::Context& context, kv::Database& database, sql::QueryEngine& engine, char format);
+  // The references must outlive it.
+  ChangeSorter(const runtime::Context& context, kv::Database& database, sql::QueryEngine& engine,
+               const ValueStyle& style);
 
   // The changes that follow belong to this route, which must live until the next call.
   void SetRoute(const Route& route);
@@ -35,12 +37,12 @@ class ChangeSorter {
   // Several updates of unique columns may collide in any order, so they are sent as deletions and insertions.
   enum class Only : uint8_t { kAlways, kIfAlone, kIfSeveral };
 
-  pgoutput::Tuple EncodeRow(const RowChange& change, std::span<const sql::Datum> row, Step step) const;
+  StatusOr<pgoutput::Tuple> EncodeRow(const RowChange& change, std::span<const sql::Datum> row, Step step);
   bool ChangesUniqueColumn(const RowChange& change) const;
   Status AddMessage(const RowChange& change, Step step, Only only);
   Status Append(Timestamp ts, Step step, Only only, std::string_view encoded);
 
-  const char format_;
+  ValuePrinter printer_;
   const sql::ExecutionSettings settings_;
   sql::Workspace workspace_;
   sql::EvalContext eval_;

@@ -21,22 +21,45 @@ OutgoingStream::OutgoingStream(const DataSources& sources, sql::QueryEngine& eng
       options_(std::move(options)),
       scope_(runtime::Context(engine.options().runtime).WithCancel()),
       position_(options_.start - 1),
+      heard_(engine.options().runtime.clock().MonoNow()),
       task_(engine.options().runtime.scheduler().Spawn(scope_.context,
                                                        {.name = "replication stream", .stack_bytes = size_t{8} << 20},
-                                                       std::bind_front(&OutgoingStream::Run, this))) {}
+                                                       std::bind_front(&OutgoingStream::Run, this))),
+      watcher_(engine.options().runtime.scheduler().Spawn(scope_.context, {.name = "replication timeout"},
+                                                          std::bind_front(&OutgoingStream::WatchConsumer, this))) {}
 
 OutgoingStream::~OutgoingStream() {
   scope_.Cancel();
   task_->Join();
+  watcher_->Join();
 }
 
 void OutgoingStream::Run(const runtime::Context& context) {
   const Status status = sql::ToSqlError(Follow(context));
   {
     const runtime::MutexLock lock(mutex_);
-    failure_ = status;
+    if (failure_.ok()) failure_ = status;
   }
   options_.wake();
+}
+
+// A separate task, because the decoder may wait for a transaction, and the connection for the consumer.
+void OutgoingStream::WatchConsumer(const runtime::Context& context) {
+  const Status timed_out(Code::kUnavailable, "08006", "terminating walsender process due to replication timeout");
+  const Duration pause = std::max<Duration>(options_.timeout / 4, 10ms);
+  while (options_.timeout > Duration(0) && context.runtime().scheduler().SleepFor(context, pause).ok()) {
+    bool is_over = false;
+    {
+      const runtime::MutexLock lock(mutex_);
+      const Duration silence = context.runtime().clock().MonoNow() - heard_;
+      if (silence < pause) continue;
+      is_over = silence > options_.timeout;
+      if (is_over) failure_ = timed_out;
+      else frames_.push_back(pgoutput::KeepaliveFrame(position_));
+    }
+    options_.wake();
+    if (is_over) return lease_->Abandon(timed_out);
+  }
 }
 
 // The slot's history is retained at least while its lease lasts.
@@ -65,7 +88,7 @@ Status OutgoingStream::Follow(const runtime::Context& context) {
     }
     if (position == options_.start) RETURN_IF_ERROR(decoder.Start(SnapshotBefore(position)));
     position += uint64_t(std::min(available, kStreamIntervalMax).count());
-    ChangeSorter changes(context, sources_.database, engine_, options_.format);
+    ChangeSorter changes(context, sources_.database, engine_, options_.style);
     RETURN_IF_ERROR(decoder.ReadUpTo(SnapshotBefore(position), changes));
     RETURN_IF_ERROR(AwaitLease(context));
     RETURN_IF_ERROR(changes.Emit(described, send));
@@ -101,9 +124,10 @@ StatusOr<std::vector<std::string>> OutgoingStream::TakeMessages() {
 Status OutgoingStream::Receive(std::string_view message) {
   ASSIGN_OR_RETURN(const pgoutput::Feedback feedback, pgoutput::DecodeFeedback(message));
   lease_->Confirm(feedback.flushed);
-  if (!feedback.wants_reply) return OkStatus();
   {
     const runtime::MutexLock lock(mutex_);
+    heard_ = engine_.options().runtime.clock().MonoNow();
+    if (!feedback.wants_reply) return OkStatus();
     if (frames_.empty()) frames_.push_back(pgoutput::KeepaliveFrame(position_));
   }
   options_.wake();

@@ -9,13 +9,15 @@
 
 #include "orrery/sql/exec/query_engine.h"
 #include "server/replication/slots.h"
+#include "server/replication/value_printer.h"
 
 namespace orrery::server {
 
 struct StreamOptions {
   std::vector<std::string> publications;
   pgoutput::Lsn start = 0;
-  char format = pgoutput::Value::kText;
+  ValueStyle style;
+  Duration timeout{0};  // for which the consumer may be silent; zero: without limit
   std::function<void()> wake;
 };
 
@@ -34,6 +36,7 @@ class OutgoingStream {
 
  private:
   void Run(const runtime::Context& context);
+  void WatchConsumer(const runtime::Context& context);
   Status Follow(const runtime::Context& context);
   Status Push(const runtime::Context& context, pgoutput::Lsn position, std::string frame);
   Status AwaitLease(const runtime::Context& context) const;
@@ -49,7 +52,9 @@ class OutgoingStream {
   size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   pgoutput::Lsn position_ ABSL_GUARDED_BY(mutex_);  // all earlier commits have been queued
   Status failure_ ABSL_GUARDED_BY(mutex_);
+  MonoTime heard_ ABSL_GUARDED_BY(mutex_);
   std::unique_ptr<runtime::Task> task_;
+  std::unique_ptr<runtime::Task> watcher_;
 };
 
 }  // namespace orrery::server

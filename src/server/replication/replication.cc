@@ -17,7 +17,7 @@ uint64_t SystemIdOf(const std::string& cluster_id) {
 Replication::Replication(const DataSources& sources, const ReplicationOptions& options)
     : sources_(sources),
       slots_(sources_),
-      senders_{sources_, slots_, options.engine, SystemIdOf(options.cluster_id)},
+      senders_{sources_, slots_, options.engine, SystemIdOf(options.cluster_id), options.sessions},
       subscriptions_(sources_, options.connect, options.sessions) {
   options.metrics.AddCallbackFamily("orrery_logical_lag_seconds",
                                     "How far each slot and enabled subscription is behind; on one node.",
@@ -27,9 +27,9 @@ Replication::Replication(const DataSources& sources, const ReplicationOptions& o
                                     });
 }
 
-std::shared_ptr<sql::ReplicationSender> Replication::NewSender(sql::ClientSession& session,
+std::shared_ptr<sql::ReplicationSender> Replication::NewSender(sql::SenderSession session,
                                                                const sql::DatabaseDescriptor& database) {
-  return std::make_shared<WalSender>(senders_, session, database);
+  return std::make_shared<WalSender>(senders_, std::move(session), database);
 }
 
 StatusOr<std::string> Replication::CallSlotFunction(const runtime::Context& context, std::string_view function,

@@ -20,7 +20,7 @@ class Replication final : public sql::ReplicationService {
   // Before the registry starts. Stop the registry before destroying this.
   Replication(const DataSources& sources, const ReplicationOptions& options);
 
-  std::shared_ptr<sql::ReplicationSender> NewSender(sql::ClientSession& session,
+  std::shared_ptr<sql::ReplicationSender> NewSender(sql::SenderSession session,
                                                     const sql::DatabaseDescriptor& database) override;
   StatusOr<std::string> CallSlotFunction(const runtime::Context& context, std::string_view function,
                                          DescriptorId database, std::string_view arguments) override;

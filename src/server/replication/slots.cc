@@ -163,6 +163,11 @@ void SlotLease::Confirm(pgoutput::Lsn lsn) {
   slot_.confirmed = std::max(slot_.confirmed, std::min(lsn, slot_.sent));
 }
 
+void SlotLease::Abandon(const Status& reason) {
+  const runtime::MutexLock lock(mutex_);
+  failure_ = reason;
+}
+
 Status SlotLease::Check() const {
   const runtime::MutexLock lock(mutex_);
   return failure_;

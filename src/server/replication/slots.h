@@ -77,6 +77,8 @@ class SlotLease {
   void NoteSent(pgoutput::Lsn lsn);
   // A client cannot confirm more than it was sent.
   void Confirm(pgoutput::Lsn lsn);
+  // Stops renewing the lease, so that it ends even if its session is stuck.
+  void Abandon(const Status& reason);
   // Fails once the slot is known to be lost, dropped or taken over.
   Status Check() const;
 

@@ -40,7 +40,7 @@ Status SetStreamOption(const std::string& name, const std::string& value, Stream
   if (name != "binary" && name != "streaming" && name != "messages" && name != "two_phase")
     return InvalidArgumentError("unrecognized pgoutput option: " + name);
   ASSIGN_OR_RETURN(const sql::Datum flag, sql::ParseText({sql::oid::kBool}, value, {}));
-  if (name == "binary" && flag.as_bool()) options.format = pgoutput::Value::kBinary;
+  if (name == "binary" && flag.as_bool()) options.style.kind = pgoutput::Value::kBinary;
   return name == "two_phase" && flag.as_bool() ? UnsupportedError("two-phase decoding") : OkStatus();
 }
 
@@ -58,6 +58,7 @@ StatusOr<WalSender::Outcome> WalSender::Run(const runtime::Context& context, std
                                   : command.kind == Kind::kCreateSlot   ? CreateSlot(context, command, sink)
                                   : command.kind == Kind::kDropSlot     ? DropSlot(context, command, sink)
                                                                         : Start(context, command, wake)));
+  if (stream_) client_.show_stream(text);
   return stream_ ? Outcome::kStreams : Outcome::kDone;
 }
 
@@ -131,7 +132,10 @@ Status WalSender::Start(const runtime::Context& context, const ReplicationComman
     return {Code::kFailedPrecondition, "25001", "START_REPLICATION cannot run inside a transaction block"};
   if (session_.client_encoding() != sql::Encoding::kUtf8)
     return UnsupportedError("replication in another encoding than UTF8");
-  StreamOptions options{.wake = wake};
+  StreamOptions options{
+      .style = {.format = client_.format(), .database = database_.name, .sessions = sources_.sessions},
+      .timeout = client_.timeout(),
+      .wake = wake};
   for (const auto& [name, value] : command.options) RETURN_IF_ERROR(SetStreamOption(name, value, options));
   if (options.publications.empty()) return InvalidArgumentError("publication_names parameter missing");
   ASSIGN_OR_RETURN(const sql::AccessPtr access, sources_.data.catalog.FindAccess(context));

@@ -602,7 +602,13 @@ StatusOr<std::shared_ptr<ReplicationSender>> Session::NewReplicationSender() {
   ReplicationService* const service = state_.shared.services.replication;
   const DatabaseDescriptor* const database = access->FindDatabase(names_.database());
   if (service == nullptr || database == nullptr) return ClientSession::NewReplicationSender();
-  return service->NewSender(*this, *database);
+  const auto timeout = [this] {
+    const auto parsed = ParseText({oid::kInterval}, state_.settings.Get("wal_sender_timeout").value_or("0"), {});
+    return parsed.ok() ? Duration(parsed->as_interval().micros * 1us + parsed->as_interval().days * 24h) : Duration(0);
+  };
+  const auto show = [this](std::string_view command) { state_.slot->activity().ShowSender(command); };
+  show("");
+  return service->NewSender({*this, [this] { return state_.settings.hot().format; }, timeout, show}, *database);
 }
 
 Status Session::RunInBlock(const std::function<Status(kv::Txn&)>& body) {

@@ -27,6 +27,15 @@ class ReplicationSender {
   virtual void EndStream() = 0;
 };
 
+// The session of a replication connection. Only the task that serves it may call the functions.
+struct SenderSession {
+  ClientSession& session;
+  std::function<FormatContext()> format;  // without references to the session
+  std::function<Duration()> timeout;      // wal_sender_timeout
+  // Shows the command in pg_stat_activity until it is called with an empty text.
+  std::function<void(std::string_view)> show_stream;
+};
+
 // A statement about a subscription, after it has changed the catalog and before it commits.
 struct SubscriptionChange {
   const ReplicationStatement& statement;
@@ -41,7 +50,7 @@ struct SubscriptionChange {
 class ReplicationService {
  public:
   virtual ~ReplicationService() = default;
-  virtual std::shared_ptr<ReplicationSender> NewSender(ClientSession& session, const DatabaseDescriptor& database) = 0;
+  virtual std::shared_ptr<ReplicationSender> NewSender(SenderSession session, const DatabaseDescriptor& database) = 0;
   // `arguments` are the slot's name, a zero byte, and the plugin or an LSN. Returns an LSN.
   virtual StatusOr<std::string> CallSlotFunction(const runtime::Context& context, std::string_view function,
                                                  DescriptorId database, std::string_view arguments) = 0;

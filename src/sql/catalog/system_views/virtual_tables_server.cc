@@ -96,11 +96,11 @@ void Activity(const CatalogView& view, std::vector<Row>& rows) {
       continue;
     }
     const auto address = ParseText({oid::kInet, -1}, a.client_address, FormatContext());
-    for (Datum& value :
-         Row{address.ok() ? *address : null, null, Datum::Int(a.client_port), time(a.started),
-             time(a.transaction_started), time(a.query_started), time(a.state_changed), wait("Client", a.wait_type),
-             wait("ClientRead", a.wait_event), Text(StateName(a)), null, null,
-             a.query_id == 0 ? null : Datum::Int(int64_t(a.query_id)), Text(a.query), Text("client backend")})
+    for (Datum& value : Row{address.ok() ? *address : null, null, Datum::Int(a.client_port), time(a.started),
+                            time(a.transaction_started), time(a.query_started), time(a.state_changed),
+                            wait("Client", a.wait_type), wait("ClientRead", a.wait_event), Text(StateName(a)), null,
+                            null, a.query_id == 0 ? null : Datum::Int(int64_t(a.query_id)), Text(a.query),
+                            Text(a.wait_event == "WalSenderMain" ? "walsender" : "client backend")})
       row.push_back(std::move(value));
   }
 }

@@ -65,6 +65,11 @@ void SessionActivity::SetIndexProgress(const std::optional<IndexProgressRow>& pr
   row_.index_progress = progress;
 }
 
+void SessionActivity::ShowSender(std::string_view stream) {
+  runtime::MutexLock lock(mutex_);
+  stream_ = stream;
+}
+
 ActivityRow SessionActivity::Row() const {
   static constexpr std::pair<const char*, const char*> kWaits[runtime::kWaitEventCount + 1] = {
       {"Lock", "transactionid"},
@@ -78,6 +83,12 @@ ActivityRow SessionActivity::Row() const {
   ActivityRow row = row_;
   std::tie(row.wait_type, row.wait_event) = kWaits[size_t(waits_->current())];
   row.query_id = query_id_;
+  if (!stream_) return row;
+  row.wait_type = "Activity";
+  row.wait_event = "WalSenderMain";  // from which pg_stat_activity derives the backend type
+  if (stream_->empty()) return row;
+  row.state = ActivityRow::State::kActive;
+  row.query = *stream_;
   return row;
 }
 

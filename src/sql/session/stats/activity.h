@@ -29,6 +29,8 @@ class SessionActivity {
   void Disable();
   // The client has its answer and may send the next.
   void Rest(TransactionStatus status, TimestampUs now);
+  // Marks a replication connection. It is shown as running `stream` unless that is empty.
+  void ShowSender(std::string_view stream);
   void SetIndexProgress(const std::optional<IndexProgressRow>& progress);
   void SetQueryId(uint64_t id) { query_id_.store(id, std::memory_order_relaxed); }
   ActivityRow Row() const;
@@ -42,6 +44,7 @@ class SessionActivity {
   std::atomic<uint64_t> query_id_{0};
   mutable runtime::Mutex mutex_{"session_activity"};
   ActivityRow row_ ABSL_GUARDED_BY(mutex_);
+  std::optional<std::string> stream_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace orrery::sql
