@@ -110,6 +110,16 @@ def settings_of_stream(run, port, session):
     await_true(run, session, "SELECT NOT active FROM pg_replication_slots WHERE slot_name = 'silent'")
 
 
+def current_position(port, session):
+    publish(session, "later", "note text")
+    session.query("INSERT INTO later VALUES ('before')")
+    start = int(session.value("SELECT pg_current_wal_lsn() - '0/0'"))
+    session.query("INSERT INTO later VALUES ('after')")
+    expect(session, "SELECT pg_replication_slot_advance('later', '0/1')", "55000")
+    row = Stream(port, "later", start, publication="later").transaction()[2][1]
+    check(row.endswith(b"after"), f"the stream begins with {row}")
+
+
 def test(run):
     with BackupNode(run, "node") as node:
         port, session = node.cluster.base_port, node.cluster.session(1, 60)
@@ -118,6 +128,7 @@ def test(run):
         hidden_positions(port, session)
         restart_within_transaction(run, port, session)
         settings_of_stream(run, port, session)
+        current_position(port, session)
         absent_publication(port, session)
 
 

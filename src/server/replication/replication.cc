@@ -42,10 +42,19 @@ StatusOr<std::string> Replication::CallSlotFunction(const runtime::Context& cont
   } else if (function == "slots.drop") {
     RETURN_IF_ERROR(slots_.Drop(context, slot.name, slot.holder));
   } else if (function == "slots.advance") {
-    ASSIGN_OR_RETURN(slot.confirmed, pgoutput::ParseLsn(argument));
+    ASSIGN_OR_RETURN(const pgoutput::Lsn wanted, pgoutput::ParseLsn(argument));
+    slot.confirmed = wanted;
     ASSIGN_OR_RETURN(slot, slots_.Advance(context, slot, Duration(0)));
+    if (wanted < slot.confirmed) {
+      return Status(Code::kFailedPrecondition, "55000",
+                    "cannot advance replication slot to " + pgoutput::FormatLsn(wanted) + ", minimum is " +
+                        pgoutput::FormatLsn(slot.confirmed));
+    }
   } else {  // after every commit that any node has acknowledged
     slot.confirmed = pgoutput::Lsn(sources_.database.Now().wall_ns + sources_.clock_offset_max.count());
+    // Until the slowest clock has passed it too, so that it lies before every later commit.
+    if (argument == "exact")
+      RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 2 * sources_.clock_offset_max));
   }
   return pgoutput::FormatLsn(slot.confirmed);
 }

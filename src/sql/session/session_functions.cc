@@ -127,7 +127,15 @@ StatusOr<std::string> SessionFunctions::Administer(std::string_view command, std
     ReplicationService* const service = state_.shared.services.replication;
     const DatabaseDescriptor* const database = access->FindDatabase(info_.current_database());
     if (service == nullptr || database == nullptr) return UnsupportedError("replication on this node");
-    return service->CallSlotFunction(state_.context, command, database->id, arguments);
+    const auto call = [&] { return service->CallSlotFunction(state_.context, command, database->id, arguments); };
+    if (command != "slots.current" || !arguments.ends_with("exact")) return call();
+    // The call waits, and monitoring queries make it for each slot.
+    const std::pair statement(state_.eval.statement_time, state_.eval.format.transaction_time);
+    if (lsn_statement_ != statement) {
+      ASSIGN_OR_RETURN(lsn_, call());
+      lsn_statement_ = statement;
+    }
+    return lsn_;
   }
   if (role == nullptr || !role->superuser)
     return Status(Code::kPermissionDenied, "42501", "must be superuser to administer the cluster");

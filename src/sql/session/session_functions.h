@@ -65,6 +65,8 @@ class SessionFunctions final : public VolatileSource, public TransactionIds {
   SessionNotifications& notifications_;
   SessionAudit& audit_;
   SettingCommands& setting_commands_;
+  std::string lsn_;                                    // pg_current_wal_lsn()
+  std::pair<TimestampUs, TimestampUs> lsn_statement_;  // the start of its statement and transaction
 };
 
 }  // namespace orrery::sql

@@ -67,8 +67,9 @@ Status DropSlot(EvalContext& context, Args a, Datum* out) {
   return CallOnSlot(context, "slots.drop", a[0]).status();
 }
 
+template <bool kIsExact>
 Status CurrentLsn(EvalContext& context, Args, Datum* out) {
-  ASSIGN_OR_RETURN(*out, CallOnSlot(context, "slots.current", Datum::Bytes("")));
+  ASSIGN_OR_RETURN(*out, CallOnSlot(context, "slots.current", Datum::Bytes(""), kIsExact ? "exact" : ""));
   return OkStatus();
 }
 
@@ -87,8 +88,8 @@ void RegisterReplicationFunctions(EvaluatorTable& table) {
   table.AddRows("pg_create_logical_replication_slot", &CreateLogicalSlot);
   table.AddRows("pg_replication_slot_advance", &AdvanceSlot);
   table.Add("pg_drop_replication_slot", &DropSlot);
-  for (const char* name : {"pg_current_wal_lsn", "pg_current_wal_insert_lsn", "pg_current_wal_flush_lsn"})
-    table.Add(name, &CurrentLsn);
+  for (const char* name : {"pg_current_wal_lsn", "pg_current_wal_flush_lsn"}) table.Add(name, &CurrentLsn<true>);
+  table.Add("pg_current_wal_insert_lsn", &CurrentLsn<false>);
   for (const char* name : {"pg_last_wal_receive_lsn", "pg_last_wal_replay_lsn"}) table.Add(name, &NoStandbyLsn);
 }
 
