@@ -120,6 +120,24 @@ def current_position(port, session):
     check(row.endswith(b"after"), f"the stream begins with {row}")
 
 
+def net_effects(port, session):
+    """The kinds of messages are those that PostgreSQL sends, unless updates could collide on the subscriber."""
+    rewrite = "UPDATE {0} SET n = 9 WHERE id = 1; ALTER TABLE {0} ALTER n TYPE bigint; INSERT INTO {0} VALUES (3)"
+    cases = (("lowered", "UNIQUE", "insert, update, delete", "UPDATE {0} SET n = 5", b"UU"),
+             ("swapped", "UNIQUE", "insert, update, delete", "UPDATE {0} SET email = email || id", b"DDII"),
+             ("appended", "", "insert", rewrite, b"I"), ("retained", "PRIMARY KEY", "insert, update", rewrite, b"UI"))
+    for name, key, actions, change, _ in cases:
+        publish(session, name, f"id int {key}, email text, n int", f"publish = '{actions}'")
+        session.query(f"CREATE UNIQUE INDEX ON {name} (lower(email))")
+        session.query(f"INSERT INTO {name} VALUES (1, 'a'), (2, 'b')")
+        session.query(change.format(name))
+    for name, *_, expected in cases:
+        stream = Stream(port, name, publication=name)
+        stream.transaction()
+        kinds = bytes(body[0] for _, body in stream.transaction() if body[0] in b"IUD")
+        check(kinds == expected, f"{name}: {kinds} instead of {expected}")
+
+
 def test(run):
     with BackupNode(run, "node") as node:
         port, session = node.cluster.base_port, node.cluster.session(1, 60)
@@ -129,6 +147,7 @@ def test(run):
         restart_within_transaction(run, port, session)
         settings_of_stream(run, port, session)
         current_position(port, session)
+        net_effects(port, session)
         absent_publication(port, session)
 
 

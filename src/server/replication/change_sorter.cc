@@ -1,5 +1,6 @@
 #include "server/replication/change_sorter.h"
 
+#include "orrery/sql/catalog/names.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::server {
@@ -7,6 +8,22 @@ namespace {
 
 constexpr uint64_t kSortedChangeBytes = uint64_t{512} << 20;  // as of a statement; the node's pool may have less
 enum SortedCell : uint8_t { kWallCell, kStepCell, kNumberCell, kOnlyCell, kRelationCell, kMessageCell };
+
+std::vector<size_t> ColumnsOfUniqueIndexes(const sql::Table& table) {
+  std::vector<size_t> ordinals;
+  for (const sql::IndexDescriptor& index : table.descriptor.indexes) {
+    if (!index.unique && index.constraint == sql::IndexConstraint::kNone) continue;
+    for (size_t i = 0; i < table.columns().size(); ++i) {
+      const sql::ColumnDescriptor& column = table.columns()[i];
+      const auto reads = [&](const std::string& text) { return !text.empty() && sql::UsesColumn(text, column.name); };
+      const auto has = [&](const sql::IndexPart& part) {
+        return part.column_id == column.id || reads(part.expression_sql);
+      };
+      if (reads(index.predicate_sql) || std::ranges::any_of(index.parts, has)) ordinals.push_back(i);
+    }
+  }
+  return ordinals;
+}
 
 }  // namespace
 
@@ -25,6 +42,7 @@ ChangeSorter::ChangeSorter(const runtime::Context& context, kv::Database& databa
 void ChangeSorter::SetRoute(const Route& route) {
   route_ = &route;
   is_described_ = false;
+  unique_ordinals_.reset();
 }
 
 Status ChangeSorter::Append(Timestamp ts, Step step, Only only, std::string_view encoded) {
@@ -75,17 +93,15 @@ Status ChangeSorter::AddMessage(const RowChange& change, Step step, Only only) {
   return Append(change.ts, step, only, pgoutput::Encode(message));
 }
 
-bool ChangeSorter::ChangesUniqueColumn(const RowChange& change) const {
+bool ChangeSorter::ChangesUniqueColumn(const RowChange& change) {
   const auto differs = [&](size_t ordinal) {
     const sql::Datum &before = change.before[ordinal], &after = change.after[ordinal];
     if (before.is_null() || after.is_null()) return before.is_null() != after.is_null();
     const sql::Oid type = change.table.columns()[ordinal].type;
     return sql::FormatText(type, before, change.eval.format) != sql::FormatText(type, after, change.eval.format);
   };
-  return std::ranges::any_of(std::span(change.table.indexes).subspan(1), [&](const sql::Table::Index& index) {
-    if (!index.descriptor.unique && index.descriptor.constraint == sql::IndexConstraint::kNone) return false;
-    return !index.is_plain() || std::ranges::any_of(index.parts, differs, &sql::Table::KeyPart::ordinal);
-  });
+  if (!unique_ordinals_) unique_ordinals_ = ColumnsOfUniqueIndexes(change.table);
+  return std::ranges::any_of(*unique_ordinals_, differs);
 }
 
 Status ChangeSorter::Add(const RowChange& change) {

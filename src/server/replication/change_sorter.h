@@ -38,7 +38,7 @@ class ChangeSorter {
   enum class Only : uint8_t { kAlways, kIfAlone, kIfSeveral };
 
   StatusOr<pgoutput::Tuple> EncodeRow(const RowChange& change, std::span<const sql::Datum> row, Step step);
-  bool ChangesUniqueColumn(const RowChange& change) const;
+  bool ChangesUniqueColumn(const RowChange& change);
   Status AddMessage(const RowChange& change, Step step, Only only);
   Status Append(Timestamp ts, Step step, Only only, std::string_view encoded);
 
@@ -53,7 +53,8 @@ class ChangeSorter {
   std::unique_ptr<sql::RowSorter> sorter_;
 
   const Route* route_ = nullptr;
-  bool is_described_ = false;                                      // route_, as the last of relations_
+  std::optional<std::vector<size_t>> unique_ordinals_;  // the columns that its table's unique secondary indexes read
+  bool is_described_ = false;                           // route_, as the last of relations_
   std::vector<std::pair<uint32_t, std::string>> relations_;        // IDs and Relation messages
   std::map<std::pair<int64_t, size_t>, uint64_t> unique_updates_;  // by wall time and position in relations_
   std::map<int64_t, uint64_t> counts_;                             // of sorted rows, by wall time

@@ -1,8 +1,34 @@
 #include "server/replication/decoder.h"
 
+#include "absl/container/flat_hash_map.h"
+#include "orrery/base/hash.h"
 #include "orrery/kv/api/cold_keys.h"
+#include "orrery/sql/types/text_io.h"
 
 namespace orrery::server {
+namespace {
+
+constexpr size_t kComparedRowsMax = 4'000'000;  // about 200 MB
+
+// Of the values' text, which most changes of a type preserve.
+uint64_t HashOfColumns(const RowChange& row, std::span<const uint32_t> column_ids, char salt) {
+  std::string text(1, salt);
+  for (const uint32_t id : column_ids) {
+    const auto ordinal = size_t(row.table.OrdinalOfId(id));
+    const sql::Datum& value = row.after[ordinal];
+    if (!value.is_null()) sql::AppendText(row.table.columns()[ordinal].type, value, row.eval.format, text += 'v');
+    text += '\0';
+  }
+  return Hash64(text);
+}
+
+std::vector<uint32_t> KeyColumnIds(const sql::Table& table) {
+  std::vector<uint32_t> ids;
+  for (const sql::Table::KeyPart& part : table.key()) ids.push_back(table.columns()[part.ordinal].id);
+  return ids;
+}
+
+}  // namespace
 
 Status Decoder::Start(Timestamp from) {
   position_ = from;
@@ -76,12 +102,50 @@ Status Decoder::ReadRewrite(const Route& route, const sql::TablePtr& former, Tim
   ASSIGN_OR_RETURN(const bool was_loaded, HasVersions(*route.table, Timestamp(), position_));
   if (!was_written && was_loaded && route.table->descriptor.storage_changes == former->descriptor.storage_changes + 1)
     return ReadRoute(route, position_, ts, out);
+  constexpr uint32_t kBoth = sql::PublicationDescriptor::kInsert | sql::PublicationDescriptor::kDelete;
+  if ((route.actions & kBoth) != kBoth) return CompareRewrite(route, former, ts, out);
   const Route old_route = RouteOfVersion(route, former);
   out.SetRoute(old_route);
   RETURN_IF_ERROR(reader_.ReadTable(context_, *former, Timestamp(), position_, [&](const RowChange& row) {
     return out.Add({RowChange::Kind::kDelete, row.table, ts, row.eval, row.after});
   }));
   return ReadRoute(route, Timestamp(), ts, out);
+}
+
+// A publication that lacks deletions or insertions would send only half of a replacement.
+Status Decoder::CompareRewrite(const Route& route, const sql::TablePtr& former, Timestamp ts, ChangeSorter& out) {
+  using Kind = RowChange::Kind;
+  const Status refusal = UnsupportedError("publishing only some of the changes of a transaction that rewrites table " +
+                                          QualifiedName(*route.table))
+                             .WithHint("Subscribe again with a new slot.");
+  const Route old_route = RouteOfVersion(route, former);
+  const std::vector<uint32_t> key = KeyColumnIds(*former);
+  std::vector<uint32_t> columns;
+  for (const size_t ordinal : old_route.ordinals) columns.push_back(former->columns()[ordinal].id);
+  const bool has_same_key = key == KeyColumnIds(*route.table);
+  const auto key_of = [&](const RowChange& row) {
+    return std::pair(HashOfColumns(row, key, 'a'), HashOfColumns(row, key, 'b'));
+  };
+  absl::flat_hash_map<std::pair<uint64_t, uint64_t>, uint64_t> unmatched;  // the former rows' hashes
+  RETURN_IF_ERROR(reader_.ReadTable(context_, *former, Timestamp(), position_, [&](const RowChange& row) {
+    unmatched[key_of(row)] = HashOfColumns(row, columns, 'a');
+    return has_same_key && unmatched.size() <= kComparedRowsMax ? OkStatus() : refusal;
+  }));
+  out.SetRoute(route);
+  RETURN_IF_ERROR(reader_.ReadTable(context_, *route.table, Timestamp(), ts, [&](const RowChange& row) {
+    if (unmatched.empty()) return out.Add(row);
+    const auto match = unmatched.extract(key_of(row));
+    if (!match) return out.Add(row);
+    if (match.mapped() == HashOfColumns(row, columns, 'a')) return OkStatus();
+    // Only an update by primary key needs no former values.
+    if (route.relation.identity != 'd' && (route.actions & sql::PublicationDescriptor::kUpdate) != 0) return refusal;
+    return out.Add({Kind::kUpdate, row.table, ts, row.eval, row.after, row.after});
+  }));
+  if (unmatched.empty()) return OkStatus();
+  out.SetRoute(old_route);
+  return reader_.ReadTable(context_, *former, Timestamp(), position_, [&](const RowChange& row) {
+    return unmatched.contains(key_of(row)) ? out.Add({Kind::kDelete, row.table, ts, row.eval, row.after}) : OkStatus();
+  });
 }
 
 }  // namespace orrery::server

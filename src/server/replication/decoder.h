@@ -25,6 +25,7 @@ class Decoder {
   Status ReadRows(Timestamp to, ChangeSorter& out);
   Status ReadSchemaChange(Timestamp ts, const PublishedCatalog::Commit& commit, ChangeSorter& out);
   Status ReadRewrite(const Route& route, const sql::TablePtr& former, Timestamp ts, ChangeSorter& out);
+  Status CompareRewrite(const Route& route, const sql::TablePtr& former, Timestamp ts, ChangeSorter& out);
   StatusOr<bool> HasVersions(const sql::Table& table, Timestamp from, Timestamp to);
 
   const runtime::Context& context_;
