@@ -10,6 +10,7 @@ from harness.backup_node import BackupNode
 from harness.replicated import await_true, start_cluster
 from harness.run import check
 from harness.s3_server import S3Server
+from harness.wire import ServerError
 from harness.zones import expect, outcome
 
 DAY = "'2001-01-01'::date"
@@ -51,6 +52,7 @@ def write_during_move(run, cluster, url):
     writer.query("COMMIT")
     await_job(run, session, job)
     expect(session, "SELECT rows FROM orrery.cold_tables", "3")
+    expect(session, f"SELECT coalesce(phase, '') FROM orrery.jobs WHERE job = {job}", "")
 
 
 def other_features(cluster):
@@ -75,6 +77,26 @@ def other_features(cluster):
         expect(session, statement, result)
     expect(cluster.session(1, "ann"), "SELECT string_agg(tag, '' ORDER BY id) FROM v", "ac")
     expect(cluster.session(1, "ann"), "SELECT orrery.move_to_local('u')", "42501")
+
+
+def cascade_and_lost_objects(run, cluster):
+    session = cluster.session(1)
+    session.query("CREATE TABLE parent (id int PRIMARY KEY); INSERT INTO parent VALUES (1);"
+                  "CREATE TABLE old (id int REFERENCES parent ON DELETE CASCADE); INSERT INTO old VALUES (1)")
+    await_job(run, session, session.value(f"SELECT orrery.move_to_cold('old', 'file://{run.folder}/old')"))
+    try:
+        session.query("DELETE FROM parent")
+        check(False, "a cascade has deleted a cold row")
+    except ServerError as error:
+        check('table "old"' in str(error.fields), f"the error names no table: {error.fields}")
+    if run.options.long:
+        next(run.folder.glob("old/cold/*/*")).unlink()
+        cluster.stop(1)  # a node checks all tables after its start
+        cluster.start(1)
+        cluster.await_ready(1)
+        run.wait_until(lambda: "cold_data" in cluster.http(1, "/api/nodes"), 60, "the loss is reported", 1)
+    cluster.session(1).query("DROP TABLE old")
+    run.wait_until(lambda: "cold_data" not in cluster.http(1, "/api/nodes"), 60, "the condition ends", 1)
 
 
 def kills(run, cluster, s3, expected):
@@ -131,6 +153,7 @@ def test(run):
     await_true(run, session, "SELECT count(*) = 10 FROM orrery.cold_tables")
     check(answers(cluster.session(3)) == expected, "cold partitions have other rows")
     other_features(cluster)
+    cascade_and_lost_objects(run, cluster)
     run.command([*back_up, "--incremental"])
     if run.options.long:
         run.wait_until(lambda: stored_bytes(cluster) < 0.3 * before, 120, "local space is freed", 1)

@@ -1,6 +1,7 @@
 #include "server/cold/cold_objects.h"
 
 #include <algorithm>
+#include <set>
 #include <span>
 
 #include "absl/strings/escaping.h"
@@ -12,6 +13,7 @@ namespace {
 
 constexpr size_t kColdBlockBytes = size_t{1} << 20;
 constexpr Duration kColdReadTimeout = 10s;
+constexpr Duration kColdStalledAfter = 2s;  // a request that takes longer is repeated
 constexpr Duration kColdWriteTimeout = 2min;
 
 struct ColdPair {
@@ -93,7 +95,10 @@ StatusOr<ColdObjects::BlockPtr> ColdObjects::Find(const runtime::Context& contex
     }
   }
   misses_.Add(1);
-  StatusOr<BlockPtr> block = Fetch(context.WithTimeout(kColdReadTimeout), place, hash);
+  const runtime::Context limited = context.WithTimeout(kColdReadTimeout);
+  const runtime::Context first = context.WithTimeout(kColdStalledAfter);
+  StatusOr<BlockPtr> block = Fetch(first, place, hash);
+  if (!block.ok() && !first.Check().ok()) block = Fetch(limited, place, hash);
   RETURN_IF_ERROR(context.Check());
   if (!block.ok())
     return Status(Code::kUnavailable, "58030", "could not read cold storage: " + std::string(block.status().message()));
@@ -128,6 +133,22 @@ StatusOr<ColdObjects::Written> ColdObjects::Write(const runtime::Context& contex
   RETURN_IF_ERROR(store->Put(limited, ColdObjectName(place, written.hash), packed));
   RETURN_IF_ERROR(Fetch(limited, place, written.hash).status());
   return written;
+}
+
+Status ColdObjects::CheckPresent(const runtime::Context& context, std::string_view anchor) {
+  ColdAnchor place;
+  RETURN_IF_ERROR(wire::Decode(anchor, place));
+  ASSIGN_OR_RETURN(runtime::ObjectStore* const store, StoreOf(context, place.url));
+  ASSIGN_OR_RETURN(const BlockPtr directory, Fetch(context.WithTimeout(kColdReadTimeout), place, place.directory));
+  std::set<std::string> missing;
+  for (const ColdPair& block : directory->pairs) missing.insert(ColdObjectName(place, block.value));
+  for (std::string after; !missing.empty();) {
+    ASSIGN_OR_RETURN(const runtime::ObjectPage page,
+                     store->List(context.WithTimeout(kColdReadTimeout), place.folder, after));
+    for (const runtime::ObjectInfo& object : page.objects) missing.erase(after = object.name);
+    if (page.is_last) break;
+  }
+  return missing.empty() ? OkStatus() : DataLossError("object " + *missing.begin() + " is missing");
 }
 
 Status ColdObjects::DeleteFolder(const runtime::Context& context, const ColdAnchor& place) {

@@ -43,6 +43,8 @@ class ColdObjects final : public kv::ColdRows {
   };
   // Stores a block, and reads it back.
   StatusOr<Written> Write(const runtime::Context& context, const ColdAnchor& place, const KvBlock& block);
+  // That the bucket has all blocks of the index. It reads only the directory, and bypasses the cache.
+  Status CheckPresent(const runtime::Context& context, std::string_view anchor);
   Status DeleteFolder(const runtime::Context& context, const ColdAnchor& place);
   StatusOr<runtime::ObjectStore*> StoreOf(const runtime::Context& context, const std::string& url);
 

@@ -192,6 +192,36 @@ Status ColdTables::ApplyRules(const runtime::Context& context) {
   return OkStatus();
 }
 
+StatusOr<size_t> ColdTables::CheckObjects(const runtime::Context& context) {
+  constexpr Duration kInterval = 1h, kBudget = 10s;
+  runtime::Clock& clock = context.runtime().clock();
+  const MonoTime begin = clock.MonoNow();
+  ASSIGN_OR_RETURN(auto folders, ListClusterRecords<ColdFolder>(context, sources_.database, kColdFolders));
+  std::map<DescriptorId, Checked> remaining;
+  for (const ColdFolder& folder : folders) remaining[folder.storage] = checked_[folder.storage];
+  checked_ = std::move(remaining);
+  std::ranges::stable_sort(folders, {}, [&](const ColdFolder& folder) { return checked_[folder.storage].next.ns; });
+  for (const ColdFolder& folder : folders) {
+    Checked& checked = checked_[folder.storage];
+    if (checked.next > begin || clock.MonoNow() - begin > kBudget) break;
+    ASSIGN_OR_RETURN(const sql::TablePtr table, Find(context, folder.table));
+    kv::Batch anchors;
+    if (table && table->descriptor.storage == folder.storage) {
+      for (const uint64_t index : {0, 1}) anchors.Get(StoredIndexPrefix(folder.storage, index));
+    }
+    RETURN_IF_ERROR(sources_.database.Read(context, anchors));
+    Status status;
+    for (const kv::Response& response : anchors.responses) {
+      const auto& anchor = std::get<kv::GetResponse>(response).value;
+      if (anchor && status.ok()) status = objects_.CheckPresent(context, *anchor);
+    }
+    if (!status.ok() && !checked.has_failed)
+      sources_.log.Error("a cold table cannot be read", {{"table", QualifiedName(*table)}, {"cause", status}});
+    checked = {status.ok() && !anchors.requests.empty() ? begin + kInterval : begin, !status.ok()};
+  }
+  return size_t(std::ranges::count_if(checked_, [](const auto& entry) { return entry.second.has_failed; }));
+}
+
 // Anchors are erased with their storage, once neither backups nor reads of the past need it. Only a running job can
 // create them, so the order of these reads matters.
 Status ColdTables::DeleteUnusedObjects(const runtime::Context& context) {

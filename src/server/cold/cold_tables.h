@@ -18,6 +18,8 @@ class ColdTables {
   // One node should call these regularly.
   Status ApplyRules(const runtime::Context& context);
   Status DeleteUnusedObjects(const runtime::Context& context);
+  // Checks the objects of the tables that are due. Returns how many tables are unreadable. Calls must not overlap.
+  StatusOr<size_t> CheckObjects(const runtime::Context& context);
 
  private:
   StatusOr<sql::TablePtr> Find(const runtime::Context& context, DescriptorId table) const;
@@ -30,6 +32,11 @@ class ColdTables {
 
   const DataSources sources_;
   ColdObjects& objects_;
+  struct Checked {
+    MonoTime next{};
+    bool has_failed = false;
+  };
+  std::map<DescriptorId, Checked> checked_;  // by storage ID
 };
 
 void AddColdViews(kv::Database& database, std::vector<sql::TablePtr>& views);

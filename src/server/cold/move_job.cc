@@ -42,6 +42,7 @@ std::string StoredIndexPrefix(DescriptorId storage, uint64_t index) {
 void MoveJob::Run(const runtime::Context& node) {
   using jobs::State;
   const Status status = MoveAll();
+  Report("");
   if (node.cancelled() || job_.is_lost() || !ReleaseUnused(node).ok()) return;
   (void)kv::EndProtection(node, sources_.database, ProtectionName()).ok();  // or it lapses
   const State state = status.ok() ? State::kDone : job_.is_cancelled() ? State::kCancelled : State::kFailed;

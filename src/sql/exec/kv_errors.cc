@@ -121,6 +121,8 @@ Status ToSqlError(const Status& status, const Table* table) {
     std::string where = table ? " in relation \"" + table->name() + "\"" : "";
     return Status(Code::kAborted, "55P03", "could not obtain lock on row" + where);
   }
+  if (table != nullptr && status.message().starts_with("rows in cold storage"))
+    return status.WithDetail("The rows belong to table \"" + table->name() + "\".");
   switch (status.code()) {
     case Code::kAmbiguous:
       if (status.message() == kCompletionUnknown) return status;  // one of ours: its detail tells why
