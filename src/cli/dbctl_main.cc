@@ -107,6 +107,7 @@ int NodeStatus(const Settings& settings) {
                 static_cast<unsigned long long>(node.range_count), static_cast<unsigned long long>(node.lease_count),
                 static_cast<unsigned long long>(node.sql_connections), MemoryOf(node).c_str(), node.node.sql_address.c_str(),
                 node.node.rpc_address.c_str(), node.error.c_str());
+    if (!node.store_key.empty()) std::printf("      encrypted with the key %s\n", node.store_key.c_str());
     for (const auto& condition : node.conditions)
       std::printf("      %s: %s\n", condition.name.c_str(), condition.reason.c_str());
   }

@@ -442,7 +442,9 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
   options.rpc = runtime_options.rpc;
   options.compression = runtime_options.compression;
   options.first_password = *first_password;
-  auto node = server::Node::Create(*runtime, cached, log, std::move(options), MakeHooks(settings, **engine));
+  server::NodeHooks hooks = MakeHooks(settings, **engine);
+  if (encryption.keys()) hooks.store_key = [keys = encryption.keys()] { return keys->fingerprint(); };
+  auto node = server::Node::Create(*runtime, cached, log, std::move(options), std::move(hooks));
   const auto scope = root.WithCancel();
   Status result;
   auto task = runtime->scheduler().Spawn(scope.context, {.name = "node"}, [&](const runtime::Context& context) {

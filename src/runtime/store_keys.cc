@@ -105,12 +105,17 @@ StatusOr<std::vector<std::string>> StoreKeys::Parse(std::string_view text) {
 
 std::string StoreKeys::Fingerprint(std::string_view store_key) { return absl::BytesToHexString(KeyId(store_key)); }
 
+std::string StoreKeys::fingerprint() const {
+  const MutexLock lock(mutex_);
+  return fingerprint_;
+}
+
 StatusOr<bool> StoreKeys::Use(FileSystem& files, const std::vector<std::string>& store_keys) {
   const std::string path = directory_ + "/" + std::string(kFileName);
   const std::string wanted = Fingerprint(store_keys.front());
   std::string keys;
   ASSIGN_OR_RETURN(const bool exists, files.Exists(path));
-  if (exists && fingerprint_.empty()) {
+  if (exists && fingerprint().empty()) {
     ASSIGN_OR_RETURN(const std::string file, files.ReadFile(path));
     const size_t keys_at = kKeysMagic.size() + wanted.size();
     if (!file.starts_with(kKeysMagic) || file.size() <= keys_at) return DataLossError(path + " is corrupt");
@@ -123,20 +128,20 @@ StatusOr<bool> StoreKeys::Use(FileSystem& files, const std::vector<std::string>&
     }
     keys = WrapKeys(Wrapping::kUnwrap, *key, std::string_view(file).substr(keys_at));
     if (keys.empty()) return DataLossError(path + " is corrupt");
-    fingerprint_ = needed;
     const MutexLock lock(mutex_);
+    fingerprint_ = needed;
     data_keys_ = keys;
   } else {
     const MutexLock lock(mutex_);
     keys = data_keys_;
   }
-  if (fingerprint_ == wanted) return false;
+  if (fingerprint() == wanted) return false;
   keys += RandomKey();
   const std::string wrapped = WrapKeys(Wrapping::kWrap, store_keys.front(), keys);
   ORRERY_ASSERT(!wrapped.empty(), "OpenSSL has AES key wrap");
   RETURN_IF_ERROR(files.WriteFileAtomic(path, std::string(kKeysMagic) + wanted + wrapped));
-  fingerprint_ = wanted;
   const MutexLock lock(mutex_);
+  fingerprint_ = wanted;
   data_keys_ = std::move(keys);  // only now, so that no file needs a key that a crash would lose
   return true;
 }

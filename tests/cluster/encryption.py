@@ -73,6 +73,11 @@ def test(run):
         cluster.start(number, by_file if number > 1 else f"--encryption-key-command=cat '{key}'")
         cluster.await_ready(number)
         cluster.session(number).query(INSERT % (-number, -number))
+        if number == 1:
+            run.wait_until(lambda: '"unencrypted"' in cluster.http(3, "/api/nodes"), 60, "the mix is reported", 0.3)
+        check("orrery_node_encrypted 1" in cluster.http(number, "/metrics"), "the metric shows no encryption")
+    run.wait_until(lambda: cluster.http(1, "/api/nodes").count('"encryption_key"') == 3, 60, "all show their key")
+    check('"unencrypted"' not in cluster.http(1, "/api/nodes"), "the condition outlasts the conversion")
     check(not spills_reveal(cluster), "a spill file is readable")
 
     session = cluster.session(1)

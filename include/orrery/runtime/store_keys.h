@@ -47,14 +47,15 @@ class StoreKeys {
   StatusOr<bool> Use(FileSystem& files, const std::vector<std::string>& store_keys);
 
   // These need a successful Use.
+  std::string fingerprint() const;  // of the store key in use
   std::string NewHeader() const;
   StatusOr<FileCipher> CipherFor(std::string_view header) const;  // DataLoss if the header is corrupt
 
  private:
   const std::string directory_;
-  std::string fingerprint_;  // of the store key in use
 
   mutable Mutex mutex_{"store_keys"};
+  std::string fingerprint_ ABSL_GUARDED_BY(mutex_);
   std::string data_keys_ ABSL_GUARDED_BY(mutex_);  // concatenated, the newest last
 };
 

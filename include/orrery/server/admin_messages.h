@@ -111,11 +111,15 @@ struct NodeReport {
   uint8_t retired = 0;                   // it is leaving the cluster
   uint64_t sql_memory_bytes = 0;         // what statements hold
   uint64_t sql_memory_limit_bytes = 0;   // 0: the node does not say
+  std::string store_key;                 // its ID; empty: not encrypted
   template <class V> void Visit(V& v) {
     v(1, node); v(2, live); v(3, ready); v(4, draining); v(5, range_count); v(6, lease_count);
     v(7, sql_connections); v(8, uptime_ns); v(9, error); v(10, ranges); v(11, conditions);
     v(12, damaged_replicas); v(13, under_replicated_ranges); v(14, unavailable_ranges); v(15, replica_changes);
-    v(16, retired); v(20, sql_memory_bytes); v(21, sql_memory_limit_bytes);
+    v(16, retired);
+    v(20, sql_memory_bytes);
+    v(21, sql_memory_limit_bytes);
+    v(25, store_key);
   }
 };
 struct StatusResponse {

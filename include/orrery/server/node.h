@@ -98,6 +98,7 @@ struct NodeHooks {
                        std::string_view body)>
       post = {};  // of change feeds
   ConnectToServer connect = {};  // of subscriptions
+  std::function<std::string()> store_key = [] { return std::string(); };  // its ID; empty: the store is not encrypted
 };
 
 class Node {

@@ -64,6 +64,7 @@ NodeReport StatusService::Local(const StatusParts& parts, const StatusRequest& r
     if (blocks) report.ready = 0;
   }
   report.sql_connections = parts.sql_connections;
+  report.store_key = parts.store_key;
   report.sql_memory_bytes = sources_.sql_memory.used_bytes();
   report.sql_memory_limit_bytes = sources_.sql_memory.limit_bytes();
   report.uptime_ns = (sources_.runtime.clock().MonoNow() - sources_.started).count();
@@ -142,6 +143,7 @@ std::string StatusToJson(const StatusResponse& status) {
                   {"sql_connections", node.sql_connections},
                   {"sql_memory_bytes", node.sql_memory_bytes},
                   {"sql_memory_limit_bytes", node.sql_memory_limit_bytes}};
+    if (!node.store_key.empty()) entry["encryption_key"] = node.store_key;
     if (!node.error.empty()) entry["error"] = node.error;
     Json conditions = Json::array();
     for (const auto& condition : node.conditions) {

@@ -20,6 +20,7 @@ struct StatusParts {
   const kv::Store* store = nullptr;            // null: not there yet
   size_t sql_connections = 0;
   bool ready = false;
+  std::string store_key = {};
 };
 struct StatusSources {
   runtime::Runtime& runtime;

@@ -39,6 +39,7 @@ nlohmann::json NodeHealthJson(const kv::NodeState& node, const MonitorResponse* 
   if (!node.live && node.silent_for != Duration::max()) json["silent_seconds"] = node.silent_for / 1s;
   if (response == nullptr) return json;
   const NodeVitals& vitals = response->vitals;
+  if (!vitals.store_key.empty()) json["encryption_key"] = vitals.store_key;
   json.update({{"uptime_seconds", response->uptime_seconds},
                {"cpu", vitals.cpu},
                {"cpu_peak", vitals.cpu_peak},

@@ -93,6 +93,8 @@ void Monitor::RegisterMetrics() {
   });
   metrics.AddCallbackCounter("orrery_sql_statements_evicted_total", "Entries evicted from pg_stat_statements.",
                              [this] { return statements_.evictions(); });
+  metrics.AddCallbackGauge("orrery_node_encrypted", "1 if the store is encrypted.",
+                           [this] { return sources_.hooks.store_key().empty() ? 0.0 : 1.0; });
   if (!sources_.hooks.usage) return;
   metrics.AddCallbackFamily("orrery_node_cpu_seconds_total", "CPU time of the process.", kCounter, [this] {
     return Samples{{{}, sources_.hooks.usage().cpu_seconds}};
@@ -109,6 +111,7 @@ void Monitor::Start(runtime::TaskGroup& group) {
     // A failed save is repeated with the next one, and a full disk has its own alert.
     Duration pause = 1s;
     for (int tick = 1; sources_.runtime.scheduler().SleepFor(context, pause).ok(); ++tick) {
+      CheckEncryption(context);
       Tick(context);
       if (tick % kTicksPerSave == 0) (void)history_.Save().ok();
       pause = kMonitorTick - Duration(sources_.runtime.clock().WallNowNs()) % kMonitorTick + 100ms;
@@ -180,6 +183,25 @@ std::vector<kv::RangeSummary> Monitor::SampleRangeLoad(const runtime::Context& c
   return ranges;
 }
 
+// A store becomes encrypted only at a start, so a cluster without restarts sends no messages for this.
+void Monitor::CheckEncryption(const runtime::Context& context) {
+  const StatusParts parts = sources_.parts();
+  if (!parts.ready || !parts.store_key.empty()) return;
+  std::vector<int64_t> starts;
+  for (const kv::NodeState& node : parts.membership->Nodes()) {
+    if (node.live && kv::UnderstoodBy(node.descriptor) >= uint32_t(kv::Feature::kMonitoring))
+      starts.push_back(node.descriptor.started_at_ns);
+  }
+  if (starts == compared_starts_) return;
+  const std::vector<MonitorResponse> responses = Gather(context, {});
+  if (responses.size() >= starts.size()) compared_starts_ = std::move(starts);
+  // It stays even if the encrypted nodes leave, because they may have been replaced by mistake too.
+  if (std::ranges::any_of(responses, [](const MonitorResponse& other) { return !other.vitals.store_key.empty(); })) {
+    sources_.health.Set("unencrypted", observability::Health::Effect::kWarns,
+                        "other nodes encrypt their stores, but this one has no key");
+  }
+}
+
 void Monitor::Announce(const Alert& alert) {
   sources_.log.Event(alert.resolved == 0 ? "alert raised" : "alert resolved",
                      {{"alert", alert.name}, {"cause", alert.summary}});
@@ -195,6 +217,7 @@ NodeVitals Monitor::Vitals() {
                                                    &observability::Health::Condition::effect) == 0;
   vitals.memory_bytes = usage.memory_bytes;
   vitals.disk_free_bytes = usage.disk_free_bytes;
+  vitals.store_key = parts.store_key;
   vitals.connections = parts.sql_connections;
   if (parts.membership != nullptr) {
     vitals.ranges = parts.store->GetMetrics().range_count;

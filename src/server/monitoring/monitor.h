@@ -38,6 +38,7 @@ class Monitor {
   void Tick(const runtime::Context& context);
   std::vector<kv::RangeSummary> SampleRangeLoad(const runtime::Context& context, int64_t now);
   void Announce(const Alert& alert);
+  void CheckEncryption(const runtime::Context& context);
   MonitorResponse Respond(const MonitorRequest& request);
   NodeVitals Vitals();
   void AddScans(MonitorResponse& response) const;
@@ -51,6 +52,7 @@ class Monitor {
 
   // Of the task that ticks.
   AlertEvaluator evaluator_;
+  std::vector<int64_t> compared_starts_;  // of the live nodes, when their encryption was last compared
   std::vector<observability::Reading> readings_;
   MonoTime read_at_;
 

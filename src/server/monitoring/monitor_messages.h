@@ -57,6 +57,7 @@ struct NodeVitals {
   uint64_t leases = 0;
   uint64_t connections = 0;
   std::vector<NodeId> live_peers;
+  std::string store_key;  // its ID; empty: not encrypted
   template <class V>
   void Visit(V& v) {
     v(1, ready);
@@ -71,6 +72,7 @@ struct NodeVitals {
     v(10, leases);
     v(11, connections);
     v(12, live_peers);
+    v(13, store_key);
   }
 };
 

@@ -25,7 +25,7 @@ struct MonitorSources {
   runtime::Runtime& runtime;
   observability::Logger& log;
   observability::Registry& metrics;
-  const observability::Health& health;
+  observability::Health& health;
   const storage::Engine& engine;
   const NodeOptions& options;
   const NodeHooks& hooks;
