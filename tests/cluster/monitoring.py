@@ -80,6 +80,8 @@ def advice(sessions):
     for key in range(4):
         first.execute("SELECT w FROM t WHERE v = $1", str(key))
         first.query('SELECT count(*) FROM "Pairs" x JOIN "Pairs" y ON x.id <> y.a WHERE x.a = 1 AND x.b = 1')
+    expect(second, "SELECT count(*) FROM orrery.advice WHERE kind = 'unused index'", ("0",))
+    second.query("SET orrery.unused_index_age = 0")
     found = {kind: (statement, undo) for kind, statement, undo in second.rows(
         "SELECT kind, statement, undo FROM orrery.advice WHERE kind <> 'missing index' OR relation = 'public.t'")}
     for kind, start in (("missing index", "CREATE INDEX CONCURRENTLY t_v_idx ON public.t (v)"),
@@ -93,6 +95,12 @@ def advice(sessions):
            ("5", "1", "t"))
     for _, undo in found.values():
         first.query(undo or "SELECT")
+    first.query("CREATE TABLE days (c int, d int) PARTITION BY LIST (d); CREATE TABLE rest PARTITION OF days DEFAULT;"
+                "CREATE INDEX ON days (c); CREATE INDEX ON days (c, d)")
+    (steps,) = first.rows("SELECT statement, undo FROM orrery.advice WHERE relation = 'public.days'")
+    for step, count in zip(steps, "12"):
+        first.query(step)
+        expect(first, "SELECT count(*) FROM pg_indexes WHERE tablename = 'rest'", (count,))
     expect(first, "SELECT kind FROM orrery.advice_results", ("stale statistics",))
 
 

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/privilege_rules.h"
@@ -32,7 +33,8 @@ std::string InSchemaOf(const Table& table, const std::string& name) {
 std::string FullNameOf(const Table& table) { return InSchemaOf(table, table.name()); }
 
 bool IsOrdinaryIndex(const Table::Index& index) {
-  return index.is_plain() && !IsInverted(index.descriptor) && !index.descriptor.is_pending() && BucketsOf(index) == 0;
+  return index.is_plain() && !IsInverted(index.descriptor) && !index.descriptor.is_pending() &&
+         !index.descriptor.marks.incomplete && BucketsOf(index) == 0;
 }
 
 bool IsDroppable(const sql::IndexDescriptor& index) {
@@ -197,7 +199,8 @@ class Advisor {
 
   void AdviseOnIndex(const Table& table, const Table::Index& index) {
     constexpr uint64_t kEvidenceScans = 1000;
-    if (!IsDroppable(index.descriptor) || table.descriptor.is_partitioned()) return;
+    if (!IsDroppable(index.descriptor)) return;
+    const bool is_partitioned = table.descriptor.is_partitioned();  // its scans are counted for the partitions
     const std::string name = sql::QuoteIdentifier(index.descriptor.name);
     const auto covering = std::ranges::find_if(table.indexes, [&](const auto& i) { return MakesRedundant(i, index); });
     // An index that replaces a duplicate will inherit its scans.
@@ -207,19 +210,28 @@ class Advisor {
     if (covering != table.indexes.end()) {
       advice.finding = absl::StrCat("Index ", sql::QuoteIdentifier(covering->descriptor.name),
                                     " begins with the columns of ", name, " and can replace it.");
-    } else if (has_all_scans_ && scans >= kEvidenceScans && scans_[index.descriptor.id.value()] == 0 && !is_heir &&
-               !ServesForeignKey(table, index.descriptor) && !IsNewerThanWorkload(table, index.descriptor)) {
+    } else if (!is_partitioned && has_all_scans_ && HasObservedEnough() && scans >= kEvidenceScans &&
+               scans_[index.descriptor.id.value()] == 0 && !is_heir && !ServesForeignKey(table, index.descriptor) &&
+               !IsNewerThanWorkload(table, index.descriptor)) {
       advice.kind = "unused index";
       advice.finding = absl::StrCat("None of ", scans, " scans used ", name, ". They cover the last ",
                                     observed_seconds_ / 60, " minutes; check that no rarer job needs it.");
     } else {
       return;
     }
-    advice.statement = "DROP INDEX CONCURRENTLY " + InSchemaOf(table, index.descriptor.name);
+    advice.statement =
+        (is_partitioned ? "DROP INDEX " : "DROP INDEX CONCURRENTLY ") + InSchemaOf(table, index.descriptor.name);
     advice.undo =
         IndexDefinition(table, index.descriptor, sql::TableNaming::kQualified, sql::Parentheses::kAll, definitions_);
-    advice.undo.insert(std::string_view("CREATE INDEX").size(), " CONCURRENTLY");
+    if (is_partitioned) absl::StrReplaceAll({{" ON ONLY ", " ON "}}, &advice.undo);
+    else advice.undo.insert(std::string_view("CREATE INDEX").size(), " CONCURRENTLY");
     Add(std::move(advice), statements_of_[table.id().value()]);
+  }
+
+  bool HasObservedEnough() const {
+    const auto& settings = read_.source.settings;
+    const auto age = std::ranges::find(settings, "orrery.unused_index_age", &sql::SettingRow::name);
+    return age != settings.end() && observed_seconds_ >= std::strtoll(age->value.c_str(), nullptr, 10) / 1000;
   }
 
   // Whether a recorded statement would use the index if it ran again.

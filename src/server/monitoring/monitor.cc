@@ -58,7 +58,9 @@ void AddTrends(const std::vector<TimeSeries>& history, double cpus, NodeVitals& 
       xy += w * days * series.values[i];
     }
   }
-  if (vitals.trend_seconds >= 60) vitals.disk_bytes_per_day = -(weight * xy - x * y) / (weight * xx - x * x);
+  constexpr int64_t kTrendSecondsMin = 3600;  // a shorter period shows single compactions and loads
+  if (vitals.trend_seconds >= kTrendSecondsMin)
+    vitals.disk_bytes_per_day = -(weight * xy - x * y) / (weight * xx - x * x);
 }
 
 }  // namespace

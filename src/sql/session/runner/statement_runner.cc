@@ -177,7 +177,9 @@ std::unique_ptr<VirtualContext> StatementRunner::NewVirtualContext(const std::ve
   }
   context->prepared_transactions = [this] { return ListPreparedTransactions(); };
   context->index_faults = [this] { return FindFaultsOfIndexes(); };
-  const auto shows_settings = [](const TableUse& use) { return use.table && use.table->name() == "pg_settings"; };
+  const auto shows_settings = [](const TableUse& use) {
+    return use.table && (use.table->name() == "pg_settings" || use.table->name() == "advice");
+  };
   if (std::ranges::any_of(uses, shows_settings)) context->settings = SettingRows(state_.settings);
   for (const auto& [name, portal] : portal_set_.portals()) {
     if (portal.compiled->parsed == nullptr) continue;

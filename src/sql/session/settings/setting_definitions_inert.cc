@@ -116,7 +116,6 @@ constexpr InertSetting kRows[] = {
     {"vacuum_multixact_freeze_min_age", K::kInt, "5000000", "", 0, 1000000000},
     {"vacuum_multixact_freeze_table_age", K::kInt, "150000000", "", 0, 2000000000},
     {"wal_compression", K::kEnum, "off", "pglz|lz4|zstd|on|off"},
-    {"wal_sender_timeout", K::kInt, "1min", "", 0, 2147483647, "ms"},
     {"wal_skip_threshold", K::kInt, "2MB", "", 0, 2147483647, "kB"},
     {"xmlbinary", K::kEnum, "base64", "base64|hex"},
 };
