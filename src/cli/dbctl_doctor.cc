@@ -18,7 +18,10 @@ namespace orrery::cli {
 namespace {
 
 StatusOr<nlohmann::json> RequestHealth(const Settings& settings) {
-  ASSIGN_OR_RETURN(const std::string text, AskBytes(settings, server::kHealthReportMethod, ""));
+  const StatusOr<std::string> response = AskBytes(settings, server::kHealthReportMethod, "");
+  if (response.status().code() == Code::kUnimplemented)
+    return UnavailableError("the node is in recovery mode, or runs an older release").WithHint("See dbctl dr assess.");
+  ASSIGN_OR_RETURN(const std::string text, response);
   auto report = nlohmann::json::parse(text, nullptr, false);
   if (!report.is_object()) return DataLossError("malformed response");
   return report;

@@ -133,7 +133,9 @@ def test(run):
     await_job(brief, "state = 'done'")
     session.query(f"SELECT orrery.pause_job({hook}), orrery.cancel_job({hook})")
     await_job(hook, "state = 'cancelled'")
-    cluster.stop(2, 3)
+    cluster.stop(2)
+    run.wait_until(lambda: "serves no statements" in cluster.http(3, "/api/health"), 60, "the headline", 0.3)
+    cluster.stop(3)
 
 
 run_module.main(test, "change_feeds", deadline=120)

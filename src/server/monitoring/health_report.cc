@@ -110,6 +110,12 @@ std::string HealthReport(const runtime::Context& context, Monitor& monitor) {
   if (is_healthy) summary = "The cluster is healthy: " + summary + ", no alerts";
   if (firing > 0) summary = merged[0].summary;
   if (firing > 1) absl::StrAppend(&summary, " (and ", firing - 1, firing == 2 ? " more alert)" : " more alerts)");
+  if (!is_healthy &&
+      std::ranges::any_of(responses, [](const MonitorResponse& one) { return one.vitals.unavailable_ranges > 0; })) {
+    summary = (2 * live <= nodes.size() ? "The cluster serves no statements, because it has lost its quorum. "
+                                        : "Some data is unavailable, because its ranges have lost their quorum. ") +
+              summary;
+  }
   return JsonText({{"cluster", parts.cluster_id},
                    {"node", parts.self.node.value()},
                    {"time", Duration(context.runtime().clock().WallNowNs()) / 1s},

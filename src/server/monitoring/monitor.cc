@@ -223,6 +223,7 @@ NodeVitals Monitor::Vitals() {
   vitals.connections = parts.sql_connections;
   if (parts.membership != nullptr) {
     vitals.ranges = parts.store->GetMetrics().range_count;
+    vitals.unavailable_ranges = parts.store->CountTrouble().unavailable;
     vitals.leases = parts.store->GetMetrics().lease_count;
     for (const kv::NodeState& node : parts.membership->Nodes()) {
       if (node.live) vitals.live_peers.push_back(node.descriptor.node);

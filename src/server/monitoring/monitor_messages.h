@@ -58,6 +58,7 @@ struct NodeVitals {
   uint64_t connections = 0;
   std::vector<NodeId> live_peers;
   std::string store_key;  // its ID; empty: not encrypted
+  uint64_t unavailable_ranges = 0;
   template <class V>
   void Visit(V& v) {
     v(1, ready);
@@ -73,6 +74,7 @@ struct NodeVitals {
     v(11, connections);
     v(12, live_peers);
     v(13, store_key);
+    v(14, unavailable_ranges);
   }
 };
 
