@@ -14,6 +14,7 @@
 #include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/stored_names.h"
+#include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
@@ -434,6 +435,9 @@ StatusOr<ExprPtr> ExpressionBinder::Between(const ParsedExpr& expr, const Scope&
   for (size_t i = 0; i < args.size() && !are_rows; ++i) {
     ASSIGN_OR_RETURN(args[i], Bind(*expr.args[i], scope));
   }
+  // Tools divide a table by its number of pages in this way, and would miss rows.
+  if (!are_rows && args[0]->type.oid == oid::kTid && args[0]->name.ends_with(".ctid"))
+    return context_.At(UnsupportedError("a range of ctid values"), expr.position);
   const auto compare = [&](std::string_view op, size_t bound) -> StatusOr<ExprPtr> {
     return are_rows ? CompareRows(op, *expr.args[0], *expr.args[bound], scope, expr.position)
                     : functions_.ApplyOperator(op, args[0], args[bound], expr.position);
