@@ -46,6 +46,8 @@ constexpr FunctionRow kVectorFunctions[] = {
     {14832, "array_to_vector", "array_to_vector", "1021", kVector, 'f', 'i', true, false, 0},
     {14833, "array_to_vector", "array_to_vector", "1022", kVector, 'f', 'i', true, false, 0},
     {14834, "array_to_vector", "array_to_vector", "1231", kVector, 'f', 'i', true, false, 0},
+    {14835, "binary_quantize", "binary_quantize", "14800", 1560, 'f', 'i', true, false, 0},
+    {14836, "vector_send", "vector_send", "14800", 17, 'f', 'i', true, false, 0},
 };
 constexpr OperatorRow kVectorOperators[] = {
     {14860, "<->", kVector, kVector, 701, 14810, 14860, 0, false, false},
@@ -197,6 +199,13 @@ Status CombineVectors(EvalContext&, Args a, Datum* out) {
   RETURN_IF_ERROR(CheckSameDimensions(a));
   std::vector<float> floats = FloatsOf(a[0]);
   std::transform(floats.begin(), floats.end(), FloatsOf(a[1]).begin(), floats.begin(), Operation());
+  if constexpr (std::is_same_v<Operation, std::multiplies<>>) {
+    const std::vector<float> left = FloatsOf(a[0]), right = FloatsOf(a[1]);
+    for (size_t i = 0; i < floats.size(); ++i) {
+      if (floats[i] == 0 && left[i] != 0 && right[i] != 0)
+        return {Code::kOutOfRange, "22003", "value out of range: underflow"};
+    }
+  }
   if (SetVector(std::move(floats), out).ok()) return OkStatus();
   return {Code::kOutOfRange, "22003", "value out of range: overflow"};
 }
@@ -247,6 +256,17 @@ void RegisterVectorFunctions(EvaluatorTable& table) {
     const auto first = std::clamp<int64_t>(a[1].as_int() - 1, 0, std::ssize(floats));
     const auto end = std::clamp<int64_t>(a[1].as_int() - 1 + a[2].as_int(), first, std::ssize(floats));
     return SetVector({floats.begin() + first, floats.begin() + end}, out);
+  });
+  table.Add("binary_quantize", [](EvalContext& context, Args a, Datum* out) -> Status {
+    std::string bits;
+    for (const float value : FloatsOf(a[0])) bits += value > 0 ? '1' : '0';
+    ASSIGN_OR_RETURN(*out, ParseText({oid::kBit}, bits, context.format));
+    return OkStatus();
+  });
+  table.Add("vector_send", [](EvalContext&, Args a, Datum* out) {
+    std::string bytes;
+    SendEmbedding(a[0], bytes);
+    return SetText(bytes, out);
   });
   table.Add("vector_to_float4", [](EvalContext&, Args a, Datum* out) {
     std::vector<Datum> elements;
