@@ -54,6 +54,7 @@ StatusOr<Record> Job::LockOwn(const runtime::Context& context, kv::Txn& txn) {
   if (is_cancelled()) work_.Cancel();
   runtime::MutexLock lock(mutex_);
   record->progress = progress_;
+  if (!description_.empty()) record->description = description_;
   return std::move(*record);
 }
 
@@ -73,6 +74,21 @@ void Job::SetProgress(Progress progress) {
   runtime::MutexLock lock(mutex_);
   progress_ = std::move(progress);
   has_news_ = true;
+}
+
+void Job::SetDescription(std::string description) {
+  runtime::MutexLock lock(mutex_);
+  description_ = std::move(description);
+}
+
+Status Job::AwaitRetry(const Status& error, runtime::Backoff& backoff) {
+  RETURN_IF_ERROR(context().Check());
+  {
+    runtime::MutexLock lock(mutex_);
+    progress_.phase = "retrying: " + std::string(error.message());
+    has_news_ = true;
+  }
+  return context().runtime().scheduler().SleepFor(context(), backoff.PauseAfter(error));
 }
 
 Status Job::Pace() {
@@ -99,6 +115,20 @@ Status Job::Save(const runtime::Context& context, kv::Txn& txn, std::string chec
     return UnavailableError("an earlier step of the job has been committed meanwhile");
   record.checkpoint = std::move(checkpoint);
   return WriteRecord(context, txn, record);
+}
+
+std::optional<Job::Outcome> Job::OutcomeOf(const runtime::Context& node, const Status& status) const {
+  if (is_lost_ || (!status.ok() && node.cancelled())) return std::nullopt;
+  if (status.ok() || is_cancelled()) return Outcome{status.ok() ? State::kDone : State::kCancelled};
+  return Outcome{State::kFailed, std::string(status.message())};
+}
+
+// One attempt is made even while the node stops, so that finished work is not repeated.
+bool Job::Conclude(const runtime::Context& node, const Outcome& outcome) {
+  while (!Finish(node.Detached().WithTimeout(5s), outcome).ok()) {
+    if (is_lost_ || !node.runtime().scheduler().SleepFor(node, 1s).ok()) return false;
+  }
+  return true;
 }
 
 Status Job::Finish(const runtime::Context& context, const Outcome& outcome) {

@@ -4,9 +4,11 @@
 
 #include <atomic>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "orrery/jobs/registry.h"
+#include "orrery/runtime/backoff.h"
 
 namespace orrery::jobs {
 
@@ -29,9 +31,12 @@ class Job {
 
   // Thread-safe. The next heartbeat stores it.
   void SetProgress(Progress progress);
+  void SetDescription(std::string description);
   // Thread-safe. Call between pieces of work. Waits while the job is paused, and rests in proportion to the work since
   // the last call if the node is strained or commits are slow.
   Status Pace();
+  // Shows the error as the job's phase, and waits for the next attempt. Fails if the work has to end instead.
+  Status AwaitRetry(const Status& error, runtime::Backoff& backoff);
 
   // Reads the record again, which settles the outcome of an earlier Save.
   Status Reload(const runtime::Context& context);
@@ -44,6 +49,11 @@ class Job {
     std::string result;
   };
   Status Finish(const runtime::Context& context, const Outcome& outcome);
+  // What work that has returned `status` amounts to. Nothing: `node` has ended or the job is lost, so another node
+  // continues it.
+  std::optional<Outcome> OutcomeOf(const runtime::Context& node, const Status& status) const;
+  // Repeats Finish until it succeeds. False if another node has to continue instead.
+  bool Conclude(const runtime::Context& node, const Outcome& outcome);
 
  private:
   StatusOr<Record> LockOwn(const runtime::Context& context, kv::Txn& txn);
@@ -64,6 +74,7 @@ class Job {
 
   runtime::Mutex mutex_{"job"};
   Progress progress_ ABSL_GUARDED_BY(mutex_);
+  std::string description_ ABSL_GUARDED_BY(mutex_);  // empty: unchanged
   bool has_news_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

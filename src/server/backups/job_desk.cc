@@ -92,14 +92,13 @@ void JobDesk::Run(const Context& context, jobs::Job& job, const Body& body) {
     (void)job.Pace().ok();  // the work notices a cancellation itself
   };
   const Status status = job.is_cancelled() ? job.context().Check() : body(job.context(), observe, result);
-  if (job.is_lost() || (!status.ok() && context.cancelled())) return;  // another node continues
+  const std::optional<jobs::Job::Outcome> outcome = job.OutcomeOf(context, status);
+  if (!outcome) return;
   result.finished_wall_ns = context.runtime().clock().WallNowNs();
   result.error = ErrorOf(status);
-  result.state = status.ok() ? JobState::kDone : job.is_cancelled() ? JobState::kCancelled : JobState::kFailed;
+  result.state = JobState(outcome->state);
   Tell(result, status);
-  const jobs::Job::Outcome outcome{jobs::State(result.state), result.error.message, wire::Encode(result)};
-  while (!job.Finish(context.Detached().WithTimeout(5s), outcome).ok() && !job.is_lost())
-    if (!context.runtime().scheduler().SleepFor(context, 1s).ok()) return;
+  job.Conclude(context, {outcome->state, result.error.message, wire::Encode(result)});
 }
 
 void JobDesk::Tell(const JobReport& report, const Status& status) {

@@ -40,27 +40,24 @@ std::string StoredIndexPrefix(DescriptorId storage, uint64_t index) {
 }
 
 void MoveJob::Run(const runtime::Context& node) {
-  using jobs::State;
   const Status status = MoveAll();
   Report("");
-  if (node.cancelled() || job_.is_lost() || !ReleaseUnused(node).ok()) return;
+  const std::optional<jobs::Job::Outcome> outcome = job_.OutcomeOf(node, status);
+  if (!outcome || !ReleaseUnused(node).ok()) return;
   (void)kv::EndProtection(node, sources_.database, ProtectionName()).ok();  // or it lapses
-  const State state = status.ok() ? State::kDone : job_.is_cancelled() ? State::kCancelled : State::kFailed;
-  if (job_.Finish(node, {state, std::string(state == State::kFailed ? status.message() : "")}).ok() &&
-      state == State::kFailed)
+  if (job_.Conclude(node, *outcome) && outcome->state == jobs::State::kFailed)
     sources_.log.Error("a table could not be moved", {{"job", job_.record().id}, {"cause", status}});
 }
 
 Status MoveJob::MoveAll() {
   RETURN_IF_ERROR(wire::Decode(job_.record().payload, spec_));
-  for (int failures = 0;;) {
+  for (runtime::Backoff backoff({1s, 4s});;) {
     Status status = ReleaseUnused(context_);
     if (status.ok() && checkpoint_.done == spec_.tables.size()) return status;
     if (status.ok()) status = MoveNext();
-    failures = status.ok() ? 0 : failures + 1;
-    if (failures == kMoveAttemptsMax) return status;
-    if (!status.ok()) Report("retrying: " + std::string(status.message()));
-    RETURN_IF_ERROR(context_.runtime().scheduler().SleepFor(context_, failures * 1s));
+    if (status.ok()) backoff.Reset();
+    else if (backoff.failures() + 1 == kMoveAttemptsMax) return status;
+    else RETURN_IF_ERROR(job_.AwaitRetry(status, backoff));
   }
 }
 

@@ -129,12 +129,12 @@ void ChangeFeeds::Resume(const Context& context, jobs::Job& job) {
   using jobs::State;
   const Status status = Run(job);
   const uint64_t id = job.record().id;
-  const State state = status.ok() ? State::kDone : job.is_cancelled() ? State::kCancelled : State::kFailed;
-  const jobs::Job::Outcome outcome{state, std::string(state == State::kFailed ? status.message() : ""),
-                                   job.record().checkpoint};
-  // Otherwise another node continues. A protection that is not ended lapses.
-  if (context.cancelled() || job.is_lost()) return;
-  if ((state == State::kFailed && !RecordFailure(context, id).ok()) || !job.Finish(context, outcome).ok()) return;
+  const std::optional<jobs::Job::Outcome> outcome = job.OutcomeOf(context, status);
+  if (!outcome) return;
+  const State state = outcome->state;
+  if (state == State::kFailed && !RecordFailure(context, id).ok()) return;
+  if (!job.Conclude(context, {state, outcome->error, job.record().checkpoint})) return;
+  // A protection that is not ended lapses.
   while (!EndFeedProtection(context, sources_.database, id).ok()) {
     if (!context.runtime().scheduler().SleepFor(context, 1s).ok()) break;
   }

@@ -52,8 +52,7 @@ Status FeedJob::Run() {
 Status FeedJob::PauseAfter(const Status& error) {
   RETURN_IF_ERROR(context_.Check());
   RETURN_IF_ERROR(CheckLag());
-  Report("retrying: " + std::string(error.message()));
-  return context_.runtime().scheduler().SleepFor(context_, 100ms * (1 << std::min(failures_++, 6)));
+  return job_.AwaitRetry(error, backoff_);
 }
 
 void FeedJob::Report(const std::string& phase) {
@@ -120,7 +119,7 @@ Status FeedJob::Deliver() {
     progress_.rows_done += part >= checkpoint_.parts && !(change.before.empty() && change.after.empty());
     return sink_.Add(change);
   }));
-  if (sink_.bytes() == 0 && Now() < resolve_at_ && failures_ == 0) return OkStatus();
+  if (sink_.bytes() == 0 && Now() < resolve_at_ && backoff_.failures() == 0) return OkStatus();
   sink_.AddResolved(checkpoint_.target);
   resolve_at_ = Now() + kFeedChores;
   return SendPart(part);
@@ -139,7 +138,7 @@ Status FeedJob::SendPart(uint64_t part) {
       RETURN_IF_ERROR(PauseAfter(sent));
       continue;
     }
-    failures_ = 0;
+    backoff_.Reset();
     checkpoint_.parts = part + 1;
     progress_.bytes_done += sink_.bytes();
     Report(checkpoint_.resolved.IsZero() && sink_.bytes() >= kFeedPartBytes ? "scanning" : "following");

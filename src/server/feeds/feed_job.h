@@ -82,7 +82,7 @@ class FeedJob {
   FeedCheckpoint checkpoint_;
   jobs::Progress progress_;
   Status fatal_;
-  int failures_ = 0;  // in a row
+  runtime::Backoff backoff_{{100ms, 6400ms}};
   MonoTime protect_at_{}, save_at_{}, resolve_at_{};
 };
 

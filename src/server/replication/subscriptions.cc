@@ -244,7 +244,8 @@ void Subscriptions::Resume(const runtime::Context& context, jobs::Job& job) {
   if (!wire::Decode(job.record().payload, payload).ok()) return;
   pgoutput::Lsn suspect = 0;
   std::string error;
-  for (int repeats = 0; !job.context().cancelled(); ++repeats) {
+  Status ended = job.context().Check();
+  for (runtime::Backoff backoff({150ms, 5s}); ended.ok();) {
     const Status status = Work(job, payload, suspect);
     if (status.ok()) break;
     const std::string message = job.is_cancelled() ? "its job was cancelled" : std::string(status.message());
@@ -259,12 +260,11 @@ void Subscriptions::Resume(const runtime::Context& context, jobs::Job& job) {
         std::exchange(error, message) != message) {
       sources_.log.Warning("a subscription was interrupted",
                            {{"subscription", job.record().description}, {"cause", message}});
-      repeats = 0;
+      backoff.Reset();
     }
-    (void)context.runtime().scheduler().SleepFor(job.context(), 150ms * (1 << std::min(repeats, 5))).ok();
+    ended = job.AwaitRetry(status, backoff);
   }
-  if (!context.cancelled() && !job.is_lost())
-    (void)job.Finish(context, {job.is_cancelled() ? jobs::State::kCancelled : jobs::State::kDone}).ok();
+  if (const auto outcome = job.OutcomeOf(context, ended)) job.Conclude(context, *outcome);
 }
 
 }  // namespace orrery::server
