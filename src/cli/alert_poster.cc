@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_replace.h"
+#include "orrery/runtime/backoff.h"
 #include "runtime/threads/objects/http_client.h"
 #include "runtime/threads/objects/s3_credential_choice.h"
 
@@ -25,7 +26,9 @@ decltype(server::NodeHooks::post) NewPoster(std::vector<std::string> environment
     if (response->status < 300) return OkStatus();
     const bool may_pass = response->status >= 500 || response->status == 408 || response->status == 429;
     return Status(may_pass ? Code::kUnavailable : Code::kInvalidArgument,
-                  "HTTP status " + std::to_string(response->status));
+                  "HTTP status " + std::to_string(response->status))
+        .WithPayload(
+            std::make_shared<runtime::RetryAfter>(std::clamp<int64_t>(response->retry_after_s, 0, 86'400) * 1s));
   };
 }
 

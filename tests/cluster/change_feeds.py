@@ -32,7 +32,7 @@ CHANGES = (
 
 
 class Webhook(http.server.BaseHTTPRequestHandler):
-    parts, expectations, is_up = [], set(), True
+    parts, expectations, is_up, deferred = [], set(), True, []
 
     def do_POST(self):
         length = int(self.headers["Content-Length"])
@@ -44,6 +44,9 @@ class Webhook(http.server.BaseHTTPRequestHandler):
         if accepts:
             self.parts.append((self.headers["Idempotency-Key"], body))
         self.send_response(200 if accepts else 503)
+        if self.path.endswith("/later"):
+            self.deferred.append(len(body))
+            self.send_header("Retry-After", "300")
         self.end_headers()
 
     def log_message(self, *_):
@@ -109,8 +112,9 @@ def test(run):
     tables = "ARRAY['t', 's.names', 'heap', 'p']"
     hook = owner.value(create(f"{tables}, '{url}', secret_file => '{run.folder}/secret'"))
     owner.value(create(f"{tables}, 'file://{run.folder}/feed', every => '200ms'"))
-    owner.value(create(f"'{{t}}', 'redis://127.0.0.1:{redis_port}?prefix=app:', false"))
+    owner.value(create(f"'{{t}}', 'redis://127.0.0.1:{redis_port}?prefix=app%3A', false"))
     hopeless = owner.value(create(f"'{{heap}}', '{url}', max_lag => '4s'"))
+    later = owner.value(create(f"'{{t}}', '{url}/later', part_bytes => 5000"))
     brief = owner.value(create(f"'{{p1}}', 'file://{run.folder}/brief'"))
     session.query("UPDATE t SET note = 'new' WHERE id = 1")
     run.wait_until(lambda: sorted(redis("KEYS *")) == [b"app:public.t:2", b"other"], 30, "one key is invalidated")
@@ -121,6 +125,7 @@ def test(run):
         session.query(statement)
     await_job(hook, "phase = 'retrying: HTTP status 503' AND description !~ 'token'")
     check(f'orrery_feed_lag_seconds{{feed="{hook}"}}' in cluster.http(1, "/metrics"), "the lag has no metric")
+    await_job(later, "phase LIKE 'retrying%'")
     cluster.stop(1)
     Webhook.is_up = True
     run.wait_until(lambda: outcome(session, "UPDATE t SET note = 'the end' WHERE id = 0") is None, 60, "a write")
@@ -131,6 +136,10 @@ def test(run):
     run.wait_until(lambda: redis("KEYS *") == [b"other"], 30, "a schema change invalidates the table")
     await_job(hopeless, "state = 'failed' AND error ~ 'max_lag'")
     await_job(brief, "state = 'done'")
+    await_job(hook, "description ~ 'pile' AND description !~ 'heap'")
+    check(max(len(body) for _, body in Webhook.parts) <= 1 << 20, "a part exceeds 1 MiB")
+    check(len(Webhook.deferred) <= 3 and max(Webhook.deferred) <= 5000,  # one from each node that has owned the job
+          f"requests despite Retry-After, or too large: {Webhook.deferred}")
     session.query(f"SELECT orrery.pause_job({hook}), orrery.cancel_job({hook})")
     await_job(hook, "state = 'cancelled'")
     cluster.stop(2)

@@ -34,6 +34,9 @@ StatusOr<FeedSpec> ParseFeedSpec(const nlohmann::json& arguments) {
   if (lag < 2 * every + 2s || lag > 30 * 24h)
     return InvalidArgumentError(
         "\"max_lag\" must be at least 2 seconds more than twice \"every\", and at most 30 days");
+  spec.part_bytes = uint64_t(arguments.value("part_bytes", int64_t{kFeedPartBytes}));
+  if (spec.part_bytes < 1024 || spec.part_bytes > 16 * kFeedPartBytes)
+    return InvalidArgumentError("\"part_bytes\" must be between 1024 and 16777216");
   spec.every_ns = every / 1ns;
   spec.lag_ns_max = lag / 1ns;
   return spec;
@@ -45,6 +48,7 @@ ChangeFeeds::ChangeFeeds(const DataSources& sources, observability::Registry& me
     : sources_{sources.database, sources.catalog, sources.clock_offset_max},
       registry_(sources.jobs),
       log_(sources.log),
+      version_(sources.version),
       post_(std::move(post)),
       update_conditions_(sources.update_conditions) {
   registry_.SetResumer(std::string(kFeedJobs),
@@ -66,7 +70,6 @@ ChangeFeeds::ChangeFeeds(const DataSources& sources, observability::Registry& me
 StatusOr<std::string> ChangeFeeds::Describe(const Context& context, const FeedSpec& spec, Timestamp start) {
   ChangeReader reader(sources_.database, sources_.catalog, spec.tables, ChangeReader::Scans::kSkipped);
   ASSIGN_OR_RETURN(const ChangeReader::Tables tables, reader.TablesAt(context, start));
-  std::string names;
   for (const DescriptorId id : spec.tables) {
     const sql::Table* const table = tables.contains(id) ? tables.at(id).get() : nullptr;
     if (table == nullptr || table->descriptor.kind != sql::RelationKind::kTable) {
@@ -75,16 +78,17 @@ StatusOr<std::string> ChangeFeeds::Describe(const Context& context, const FeedSp
     }
     if (spec.sink.url.starts_with("redis:") && !table->has_primary_key())
       return Status(Code::kFailedPrecondition, "55000", "table \"" + table->name() + "\" has no primary key");
-    names += (names.empty() ? "" : ", ") + sql::QuoteIdentifier(table->schema_name) + "." +
-             sql::QuoteIdentifier(table->name());
   }
-  return names + " to " + ShownSinkUrl(spec.sink.url);
+  return DescribeFeed(spec, tables);
 }
 
 StatusOr<std::string> ChangeFeeds::Create(const Context& context, std::string_view arguments) {
   const auto json = nlohmann::json::parse(arguments, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) return InvalidArgumentError("the arguments are not valid text");
-  ASSIGN_OR_RETURN(const FeedSpec spec, ParseFeedSpec(json));
+  ASSIGN_OR_RETURN(FeedSpec spec, ParseFeedSpec(json));
+  // An older node could adopt the job, and would divide its parts differently.
+  if (version_.active() < kv::kNewestClusterVersion && std::exchange(spec.part_bytes, 0) != kFeedPartBytes)
+    return UnsupportedError("\"part_bytes\" before the upgrade is finalized");
   ASSIGN_OR_RETURN(const auto sink, OpenFeedSink(context.runtime(), spec.sink, post_));
   RETURN_IF_ERROR(sink->Probe(context.WithTimeout(10s)).Annotate("the sink"));
   ASSIGN_OR_RETURN(const std::vector<jobs::Record> others, registry_.List(context));

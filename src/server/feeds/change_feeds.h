@@ -37,6 +37,7 @@ class ChangeFeeds {
   const FeedSources sources_;
   jobs::Registry& registry_;
   observability::Logger& log_;
+  const kv::ClusterVersion& version_;
   const WebhookPost post_;
   const std::function<void()> update_conditions_;
 

@@ -2,12 +2,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "orrery/kv/client/protection.h"
+#include "server/data_sources.h"
 
 namespace orrery::server {
 namespace {
 
 // A resumed job numbers its parts again, so a release that changes their size or format must not skip any.
-constexpr size_t kFeedPartBytes = size_t{1} << 20;
+constexpr size_t kResolvedMessageBytes = 64;
 constexpr Duration kFeedIntervalMax = 60s;  // bounds the versions of a key that are in memory
 constexpr Duration kFeedChores = 10s;       // protection, checkpoints within an interval, idle resolved timestamps
 constexpr Duration kFeedExportMargin = 250ms;
@@ -26,6 +27,14 @@ StatusOr<bool> ProtectFeed(const runtime::Context& context, kv::Database& databa
 
 Status EndFeedProtection(const runtime::Context& context, kv::Database& database, uint64_t job) {
   return kv::EndProtection(context, database, FeedProtection(job));
+}
+
+std::string DescribeFeed(const FeedSpec& spec, const ChangeReader::Tables& tables) {
+  std::string names;
+  for (const DescriptorId id : spec.tables) {
+    if (tables.contains(id)) names += (names.empty() ? "" : ", ") + QualifiedName(*tables.at(id));
+  }
+  return names + " to " + ShownSinkUrl(spec.sink.url);
 }
 
 FeedJob::FeedJob(const FeedSources& sources, jobs::Job& job, const FeedSpec& spec, FeedSink& sink,
@@ -83,6 +92,7 @@ Status FeedJob::Follow() {
     if (checkpoint_.resolved < checkpoint_.target) RETURN_IF_ERROR(Deliver());
     ASSIGN_OR_RETURN(const ChangeReader::Tables tables, reader_.TablesAt(context_, checkpoint_.target));
     if (tables.empty()) return OkStatus();
+    job_.SetDescription(DescribeFeed(spec_, tables));
     RETURN_IF_ERROR(Advance());
   }
 }
@@ -113,12 +123,21 @@ Status FeedJob::Deliver() {
   if (const Duration early = sources_.clock_offset_max + kFeedExportMargin - age; early > Duration(0))
     RETURN_IF_ERROR(context_.runtime().scheduler().SleepFor(context_, early));
   uint64_t part = 0;
+  is_scanning_ = checkpoint_.resolved.IsZero();
   sink_.Clear();
   RETURN_IF_ERROR(reader_.Read(context_, checkpoint_.resolved, checkpoint_.target, [&](const RowChange& change) {
-    if (sink_.bytes() >= kFeedPartBytes) RETURN_IF_ERROR(SendPart(part++));
+    if (sink_.bytes() >= (spec_.part_bytes != 0 ? spec_.part_bytes : kFeedPartBytes)) RETURN_IF_ERROR(SendPart(part++));
+    const size_t before = sink_.bytes();
+    RETURN_IF_ERROR(sink_.Add(change));
+    const bool overflows = spec_.part_bytes != 0 && sink_.bytes() + kResolvedMessageBytes > spec_.part_bytes;
+    if (overflows && before > 0 && sink_.Rewind(before)) {
+      RETURN_IF_ERROR(SendPart(part++));
+      RETURN_IF_ERROR(sink_.Add(change));
+    }
     progress_.rows_done += part >= checkpoint_.parts && !(change.before.empty() && change.after.empty());
-    return sink_.Add(change);
+    return OkStatus();
   }));
+  is_scanning_ = false;
   if (sink_.bytes() == 0 && Now() < resolve_at_ && backoff_.failures() == 0) return OkStatus();
   sink_.AddResolved(checkpoint_.target);
   resolve_at_ = Now() + kFeedChores;
@@ -141,7 +160,7 @@ Status FeedJob::SendPart(uint64_t part) {
     backoff_.Reset();
     checkpoint_.parts = part + 1;
     progress_.bytes_done += sink_.bytes();
-    Report(checkpoint_.resolved.IsZero() && sink_.bytes() >= kFeedPartBytes ? "scanning" : "following");
+    Report(is_scanning_ ? "scanning" : "following");
     if (Now() >= save_at_) RETURN_IF_ERROR(Save());
   }
   sink_.Clear();

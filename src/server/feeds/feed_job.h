@@ -11,6 +11,7 @@
 namespace orrery::server {
 
 inline constexpr std::string_view kFeedJobs = "change feed";  // jobs::Record::kind
+inline constexpr size_t kFeedPartBytes = size_t{1} << 20;
 
 // The job's payload.
 struct FeedSpec {
@@ -18,6 +19,7 @@ struct FeedSpec {
   SinkAddress sink;
   int64_t every_ns = 0;
   int64_t lag_ns_max = 0;
+  uint64_t part_bytes = 0;  // 0, from earlier releases: a part ends once it has reached kFeedPartBytes
   template <class V>
   void Visit(V& v) {
     v(1, tables);
@@ -25,6 +27,7 @@ struct FeedSpec {
     v(3, sink.secret_file);
     v(4, every_ns);
     v(5, lag_ns_max);
+    v(6, part_bytes);
   }
 };
 
@@ -51,6 +54,9 @@ struct FeedSources {
 StatusOr<bool> ProtectFeed(const runtime::Context& context, kv::Database& database, uint64_t job, const FeedSpec& spec,
                            Timestamp needed);
 Status EndFeedProtection(const runtime::Context& context, kv::Database& database, uint64_t job);
+
+// Names those of its tables that exist, and the sink.
+std::string DescribeFeed(const FeedSpec& spec, const ChangeReader::Tables& tables);
 
 class FeedJob {
  public:
@@ -82,6 +88,7 @@ class FeedJob {
   FeedCheckpoint checkpoint_;
   jobs::Progress progress_;
   Status fatal_;
+  bool is_scanning_ = false;
   runtime::Backoff backoff_{{100ms, 6400ms}};
   MonoTime protect_at_{}, save_at_{}, resolve_at_{};
 };

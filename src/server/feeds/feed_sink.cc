@@ -34,6 +34,10 @@ class JsonSink : public FeedSink {
  public:
   ChangeReader::Scans scans() const override { return ChangeReader::Scans::kWanted; }
   size_t bytes() const override { return lines_.size(); }
+  bool Rewind(size_t bytes) override {
+    lines_.resize(bytes);
+    return true;
+  }
   void Clear() override { std::string().swap(lines_); }
   void AddResolved(Timestamp ts) override { lines_ += R"({"op":"resolved","ts":")" + FeedTimestamp(ts) + "\"}\n"; }
 

@@ -19,6 +19,8 @@ class FeedSink {
   virtual Status Add(const RowChange& change) = 0;
   virtual void AddResolved(Timestamp ts) = 0;
   virtual size_t bytes() const = 0;
+  // Withdraws what was added since it had that size. False if it cannot, because its requests have no such limit.
+  virtual bool Rewind(size_t /*bytes*/) { return false; }
   virtual void Clear() = 0;
   // Delivers what was added since Clear, and may be repeated. Parts with the same name have the same contents.
   virtual Status Send(const runtime::Context& context, const std::string& name) = 0;

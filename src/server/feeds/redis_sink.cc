@@ -159,6 +159,7 @@ StatusOr<std::unique_ptr<FeedSink>> OpenRedisSink(const SinkAddress& address) {
   if (rest.size() > target.host.size() + 1) target.database = rest.substr(target.host.size() + 1);
   if (target.host.empty() || rest.find('?') != std::string::npos || target.prefix.find('&') != std::string::npos)
     return InvalidArgumentError("a Redis sink has the form redis://host[:port][/database][?prefix=text]");
+  if (const auto decoded = cache::PartsOf(target.prefix, 1)) target.prefix = decoded->front();  // percent-encoding
   if (target.host.ends_with(']') || target.host.find(':') == std::string::npos) target.host += ":6379";
   return std::unique_ptr<FeedSink>(std::make_unique<RedisSink>(address, std::move(target)));
 }

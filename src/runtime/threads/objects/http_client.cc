@@ -101,6 +101,7 @@ class HttpClient::Connection {
     curl_header* marker = nullptr;
     whole.is_hidden = curl_easy_header(transfer_, "x-amz-delete-marker", 0, CURLH_HEADER, -1, &marker) == CURLHE_OK &&
                       std::string_view(marker->value) == "true";
+    curl_easy_getinfo(transfer_, CURLINFO_RETRY_AFTER, &whole.retry_after_s);
     return whole;
   }
 

@@ -35,7 +35,8 @@ struct HttpAnswer {
   int64_t status = 0;
   std::string tag;  // the header ETag
   std::string body;
-  bool is_hidden = false;  // the header x-amz-delete-marker: the object is gone, and its versions are not
+  bool is_hidden = false;     // the header x-amz-delete-marker: the object is gone, and its versions are not
+  int64_t retry_after_s = 0;  // the header Retry-After
 };
 
 class HttpClient {

@@ -44,9 +44,10 @@ struct NamedArguments {
   std::array<std::string_view, 7> defaults = {};
 
   std::string_view DefaultOf(size_t position) const {
-    return defaults[position].empty() ? left_out : defaults[position];
+    return defaults[position].data() == nullptr ? left_out : defaults[position];
   }
 };
+constexpr std::string_view kRequired;  // unlike "", which is a default
 constexpr std::array<std::string_view, 7> kPathArguments = {"target", "path", "vars", "silent"};
 constexpr NamedArguments kNamedArguments[] = {
     {"jsonb_set", {"jsonb_in", "path", "replacement", "create_if_missing"}},
@@ -67,24 +68,24 @@ constexpr NamedArguments kNamedArguments[] = {
     {"make_timestamp", {"year", "month", "mday", "hour", "min", "sec"}},
     {"make_interval", {"years", "months", "weeks", "days", "hours", "mins", "secs"}, true},
     {"create_change_feed",
-     {"tables", "sink", "initial_scan", "every", "max_lag", "secret_file"},
+     {"tables", "sink", "initial_scan", "every", "max_lag", "secret_file", "part_bytes"},
      false,
      {},
-     {"", "", "true", "1 second", "1 day"}},
+     {kRequired, kRequired, "true", "1 second", "1 day", "", "1048576"}},
     {"move_to_cold", {"relation", "url"}},
     {"set_cold_rule", {"relation", "url", "older_than"}},
-    {"create_backup", {"url", "incremental", "passphrase_file"}, false, {}, {"", "false"}},
+    {"create_backup", {"url", "incremental", "passphrase_file"}, false, {}, {kRequired, "false"}},
     {"schedule_backup",
      {"name", "url", "every", "keep", "full_every", "passphrase_file"},
      false,
      {},
-     {"", "", "", "", "7 days"}},
-    {"rehearse_restore", {"url", "database", "checks", "passphrase_file"}, false, {}, {"", "postgres", "{}"}},
+     {kRequired, kRequired, kRequired, kRequired, "7 days"}},
+    {"rehearse_restore", {"url", "database", "checks", "passphrase_file"}, false, {}, {kRequired, "postgres", "{}"}},
     {"schedule_rehearsal",
      {"name", "url", "every", "database", "checks", "passphrase_file"},
      false,
      {},
-     {"", "", "", "postgres", "{}"}},
+     {kRequired, kRequired, kRequired, "postgres", "{}"}},
 };
 
 // The end of the table if there are none.
@@ -113,7 +114,7 @@ std::optional<std::vector<const ParsedExpr*>> ByPosition(const ParsedExpr& call)
     out[position] = call.args[i].get();
   }
   bool complete = true;
-  for (size_t i = 0; i < out.size(); ++i) complete = complete && (out[i] || !named->DefaultOf(i).empty());
+  for (size_t i = 0; i < out.size(); ++i) complete = complete && (out[i] || named->DefaultOf(i).data() != nullptr);
   if (named->optional) out.resize(named->names.size());
   return named->optional || complete ? std::optional(std::move(out)) : std::nullopt;
 }
@@ -185,7 +186,7 @@ StatusOr<std::vector<ExprPtr>> ExpressionBinder::Arguments(const ParsedExpr& exp
     ExprPtr bound;
     if (arg) {
       ASSIGN_OR_RETURN(bound, Argument(expr, *arg, scope));
-    } else if (const std::string_view text = NamesOf(expr)->DefaultOf(i); !text.empty()) {
+    } else if (const std::string_view text = NamesOf(expr)->DefaultOf(i); text.data() != nullptr) {
       bound = MakeConstant({oid::kUnknown}, Datum::Bytes(text));
     } else {
       bound = MakeConstant({oid::kInt4}, Datum::Int(0));

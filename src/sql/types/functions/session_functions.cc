@@ -156,7 +156,7 @@ void AppendArrayArgument(const Datum& array, std::string& out) {
 
 struct AdministrativeFunction {
   std::string_view name;
-  std::array<std::string_view, 6> arguments;
+  std::array<std::string_view, 7> arguments;
 };
 constexpr AdministrativeFunction kCreateBackup = {"create_backup", {"url", "incremental", "passphrase_file"}};
 constexpr AdministrativeFunction kScheduleBackup = {
@@ -169,7 +169,7 @@ constexpr AdministrativeFunction kScheduleRehearsal = {
 constexpr AdministrativeFunction kResetStatements = {"reset_statements", {"role", "database", "query"}};
 constexpr AdministrativeFunction kDropRehearsal = {"drop_rehearsal", {"name"}};
 constexpr AdministrativeFunction kCreateChangeFeed = {
-    "create_change_feed", {"tables", "sink", "initial_scan", "every", "max_lag", "secret_file"}};
+    "create_change_feed", {"tables", "sink", "initial_scan", "every", "max_lag", "secret_file", "part_bytes"}};
 constexpr AdministrativeFunction kMoveToCold = {"cold.move", {"relation", "url"}};
 constexpr AdministrativeFunction kMoveToLocal = {"cold.move", {"relation"}};
 constexpr AdministrativeFunction kSetColdRule = {"cold.set_rule", {"relation", "url", "older_than"}};
@@ -260,8 +260,8 @@ std::span<const FunctionRow> OwnFunctionRows() {
       {15959, "unsplit_at", "orrery_unsplit_at", "2205 25", 25, 'f', 'v', true, false, 0},
       {15960, "unsplit_all", "orrery_unsplit_all", "2205", 20, 'f', 'v', true, false, 0},
       {15961, "scatter", "orrery_scatter", "2205", 20, 'f', 'v', true, false, 0},
-      {15967, "create_change_feed", "orrery_create_change_feed", "2210 25 16 1186 1186 25", 20, 'f', 'v', false, false,
-       4},
+      {15967, "create_change_feed", "orrery_create_change_feed", "2210 25 16 1186 1186 25 23", 20, 'f', 'v', false,
+       false, 5},
       {15968, "pause_job", "orrery_pause_job", "20", 16, 'f', 'v', false, false, 0},
       {15969, "resume_job", "orrery_resume_job", "20", 16, 'f', 'v', false, false, 0},
       {15970, "move_to_cold", "orrery_move_to_cold", "2205 25", 20, 'f', 'v', false, false, 0},
