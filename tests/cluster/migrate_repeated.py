@@ -23,7 +23,8 @@ class Pair:
         for port in ports:
             Session(port, timeout=60).query(f"CREATE DATABASE {database}")
         self.urls = [f"postgresql://postgres@127.0.0.1:{port}/{database}" for port in ports]
-        self.source().query(QUEUE)
+        with self.source() as session:
+            session.query(QUEUE)
 
     def source(self):
         return Session(self.ports[0], database=self.database, timeout=60)
@@ -100,8 +101,9 @@ def standby(pair):
            'f app "$user", public, s it\'s')
     pair.source().query("CREATE UNIQUE INDEX u ON queue (id); ALTER TABLE queue ADD CONSTRAINT c CHECK (id > 0);"
                         "CREATE OR REPLACE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT 2';"
-                        "REVOKE SELECT ON queue FROM guest")
-    warns(pair.migrate("--check"), "public.u", "constraint c", "routine public.f()", "privileges on public.queue")
+                        "REVOKE SELECT ON queue FROM guest; ALTER TABLE queue ADD later int")
+    warns(pair.migrate("--check"), "public.u", "constraint c", "routine public.f()", "privileges on public.queue",
+          "column later")
     pair.target().query("CREATE TABLE late ()")
     report = pair.dbctl("promote")
     warns(report, "public.late", "public.invoices")
@@ -115,11 +117,23 @@ def standby(pair):
     warns(pair.dbctl("migrate", "--check", "--from", pair.urls[0].replace("standby", "icu"), name="icu"), "sort order")
 
 
+def without_superuser(pair):
+    source = pair.source()
+    source.query("CREATE USER mover REPLICATION; CREATE TABLE keyless (); CREATE UNLOGGED TABLE scratch ()")
+    pair.migrate("--check", "--no-schema", user="mover", refusal="4 obstacles")
+    source.query("DROP TABLE keyless, scratch; ALTER TABLE queue OWNER TO mover; ALTER DATABASE managed OWNER TO mover;"
+                 "GRANT pg_read_all_stats, pg_signal_backend TO mover")
+    pair.migrate("--cutover", "--reverse", user="mover", refusal="may subscribe")
+    source.close()
+    check(pair.migrate("--cutover", user="mover")["rows_compared"] == 2, "the rows were not compared")
+
+
 def test(run):
     postgres = start_postgres(run)
     with BackupNode(run, "target") as node:
         ports = postgres.base_port, node.cluster.base_port
         standby(Pair(run, ports, "standby"))
+        without_superuser(Pair(run, ports, "managed"))
         failed_comparison(Pair(run, ports, "differing"))
         finished_cutovers(*(Pair(run, ports, database, "orrery_migration") for database in ("first", "shop")))
         postgres.down()

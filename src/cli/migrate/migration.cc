@@ -24,8 +24,10 @@ Status RunMigration(Migration& migration) {
     return FailedPreconditionError("--accept-unverified applies only to a cutover that has already switched");
   migration.report.state = options.only_checks ? "checked" : options.cuts_over ? kCutOver : "following";
   RETURN_IF_ERROR(CheckSource(migration));
-  if (options.only_checks || options.cuts_over) RETURN_IF_ERROR(CheckCutover(migration));
-  RETURN_IF_ERROR(CreateSchema(migration));
+  if (options.only_checks || options.cuts_over) RETURN_IF_ERROR(Obstacle(migration, CheckCutover(migration)));
+  RETURN_IF_ERROR(Obstacle(migration, CreateSchema(migration)));
+  if (migration.obstacles > 0)
+    return FailedPreconditionError("the check has found " + CountText(migration.obstacles, "obstacle"));
   if (!options.only_checks) RETURN_IF_ERROR(StartFollowing(migration));
   if (!options.cuts_over) return OkStatus();
   RETURN_IF_ERROR(CutOver(migration));
@@ -98,6 +100,13 @@ void AddTargetOptions(CLI::App& command, const std::shared_ptr<MigrationOptions>
 
 void ReportStep(const std::string& line) { (void)std::fprintf(stderr, "%s\n", line.c_str()); }
 
+Status Obstacle(Migration& migration, const Status& error) {
+  if (error.ok() || !migration.options.only_checks) return error;
+  Fail(error);
+  ++migration.obstacles;
+  return OkStatus();
+}
+
 void WarnAbout(Migration& migration, const std::string& problem, const std::string& names) {
   if (!names.empty()) ReportStep("warning: " + migration.report.warnings.emplace_back(problem + ": " + names));
 }
@@ -135,7 +144,7 @@ void AddMigrationCommands(CLI::App& app) {
   const auto options = std::make_shared<MigrationOptions>();
   CLI::App& command =
       *app.add_subcommand("migrate", "Copy a live PostgreSQL or OrreryDB database, follow it, and cut over");
-  command.add_option("--from", options->from, "URL of the source database, as a superuser")->required();
+  command.add_option("--from", options->from, "URL of the source database")->required();
   AddTargetOptions(command, options, &RunMigration);
   auto* const cutover = command.add_flag("--cutover", options->cuts_over,
                                          "Make the source read-only, end its sessions, compare, and set sequences");

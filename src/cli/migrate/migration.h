@@ -43,6 +43,7 @@ class MigrationSide {
   // Runs the statements that a query on `author` returns.
   Status RunGenerated(MigrationSide& author, const std::string& query);
 
+  int version() const { return server_->version(); }
   const runtime::Context& context() const { return context_; }
   void set_context(const runtime::Context& context) { context_ = context; }
 
@@ -70,6 +71,7 @@ struct Migration {
   const MigrationOptions& options;
   MigrationSide source, target;
   MigrationReport report = {};
+  uint64_t obstacles = 0;  // that --check has reported
 };
 
 // The FROM and WHERE clauses for the user's relations, as `c`.
@@ -80,6 +82,8 @@ inline constexpr char kUserRelations[] =
 inline constexpr char kCutOver[] = "cut over";  // a report's state, and the comment on the subscription
 
 void ReportStep(const std::string& line);
+// Returns the error, except under --check, which reports it and continues.
+Status Obstacle(Migration& migration, const Status& error);
 // Warns with `problem` and the names, unless there are none.
 void WarnAbout(Migration& migration, const std::string& problem, const std::string& names);
 

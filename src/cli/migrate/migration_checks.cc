@@ -10,6 +10,10 @@ namespace {
 
 // PostgreSQL finds the rows of a table without a key by comparing all their columns.
 Status CheckReversible(MigrationSide& source) {
+  ASSIGN_OR_RETURN(const std::string may_subscribe,
+                   source.Value("SELECT current_setting('is_superuser')::bool OR EXISTS (SELECT FROM pg_roles "
+                                "WHERE rolname = 'pg_create_subscription' AND pg_has_role(oid, 'USAGE'))"));
+  if (may_subscribe != "t") return FailedPreconditionError("--reverse needs a role that may subscribe on the source");
   ASSIGN_OR_RETURN(const auto tables,
                    source.Query(absl::StrCat("SELECT c.oid::regclass", kUserRelations,
                                              " AND c.relkind = 'r' AND c.relnatts > 0 "
@@ -40,6 +44,8 @@ std::string DefinitionsQuery() {
       "SELECT 'relation ' || name, relrowsecurity::text FROM r WHERE relkind IN ('r', 'p', 'v', 'm', 'i', 'I') "
       "UNION ALL SELECT format('constraint %I on %s', conname, name), contype::text FROM pg_constraint "
       "JOIN r ON r.oid = conrelid WHERE contype IN ('c', 'f', 'p', 'u', 'x') AND conparentid = 0 "
+      "UNION ALL SELECT format('column %I of %s', attname, name), concat(format_type(atttypid, atttypmod), attnotnull) "
+      "FROM pg_attribute JOIN r ON r.oid = attrelid WHERE relkind IN ('r', 'p') AND attnum > 0 AND NOT attisdropped "
       "UNION ALL SELECT format('trigger %I on %s', tgname, name), tgenabled::text FROM pg_trigger "
       "JOIN r ON r.oid = tgrelid WHERE NOT tgisinternal "
       "UNION ALL SELECT format('policy %I on %s', polname, name), '' FROM pg_policy JOIN r ON r.oid = polrelid "

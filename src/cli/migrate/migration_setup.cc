@@ -24,6 +24,8 @@ constexpr char kWithoutIdentity[] =
     " AND c.relkind = 'r' AND c.relpersistence = 'p' AND c.relreplident <> 'f' "
     "AND pg_get_replica_identity_index(c.oid) IS NULL AND version() NOT LIKE '%OrreryDB%'";
 
+constexpr char kPublished[] = " AND c.relkind = 'r' AND c.relpersistence = 'p'";
+
 struct DumpCommand {
   std::vector<std::string> words, environment;
 };
@@ -192,24 +194,32 @@ Status AwaitSubscription(Migration& migration, const std::string& condition) {
 }  // namespace
 
 Status CheckSource(Migration& migration) {
-  MigrationSide& source = migration.source;
-  ASSIGN_OR_RETURN(const std::string level, source.Value("SHOW wal_level"));
-  if (level != "logical")
-    return FailedPreconditionError("the source has wal_level = " + level)
-        .WithHint("Set it to logical and restart the source.");
+  const MigrationOptions& options = migration.options;
+  const auto refuse = [&](const std::string& query, const std::string& problem, const char* hint) -> Status {
+    ASSIGN_OR_RETURN(const std::string found, migration.source.Value(query));
+    return found.empty() ? OkStatus() : Obstacle(migration, FailedPreconditionError(problem + found).WithHint(hint));
+  };
+  RETURN_IF_ERROR(refuse("SELECT nullif(current_setting('wal_level'), 'logical')",
+                         "the source has wal_level = ", "Set it to logical and restart the source."));
   const std::string names = absl::StrCat("SELECT string_agg(c.oid::regclass::text, ', ')", kUserRelations);
-  ASSIGN_OR_RETURN(const std::string keyless, source.Value(names + kWithoutIdentity));
-  if (!keyless.empty() && !migration.options.sets_identity) {
-    return FailedPreconditionError("publishing would make UPDATE and DELETE fail on tables without a key: " + keyless)
-        .WithHint("Add primary keys, or use --identity-full.");
+  RETURN_IF_ERROR(refuse(names + kPublished + " AND NOT pg_has_role(c.relowner, 'USAGE')",
+                         "the source's role cannot publish tables that it does not own: ",
+                         "Make it a member of their owners, or connect as a superuser."));
+  // A subscription would copy only the rows that the policies let through.
+  RETURN_IF_ERROR(refuse(names + kPublished +
+                             " AND c.relrowsecurity AND c.relforcerowsecurity AND NOT (SELECT "
+                             "rolsuper OR rolbypassrls FROM pg_roles WHERE rolname = current_user)",
+                         "row security hides rows from the source's role in: ", "Give the role BYPASSRLS."));
+  if (!options.sets_identity) {
+    RETURN_IF_ERROR(refuse(names + kWithoutIdentity,
+                           "publishing would make UPDATE and DELETE fail on tables without a key: ",
+                           "Add primary keys, or use --identity-full."));
   }
-  ASSIGN_OR_RETURN(const std::string unlogged,
-                   source.Value("SELECT concat_ws(', ', (" + names +
-                                " AND c.relkind = 'r' AND c.relpersistence = 'u'), "
-                                "(SELECT 'large objects' FROM pg_largeobject_metadata LIMIT 1))"));
-  if (unlogged.empty() || migration.options.skips_unlogged) return OkStatus();
-  return FailedPreconditionError("logical replication does not carry: " + unlogged)
-      .WithHint("Use --skip-unreplicated to leave these empty.");
+  if (options.skips_unlogged) return OkStatus();
+  const std::string uncarried = "logical replication does not carry: ";
+  RETURN_IF_ERROR(refuse(names + " AND c.relkind = 'r' AND c.relpersistence = 'u'", uncarried,
+                         "Use --skip-unreplicated to leave these empty."));
+  return refuse("SELECT 'large objects' FROM pg_largeobject_metadata LIMIT 1", uncarried, "See --skip-unreplicated.");
 }
 
 Status CreateSchema(Migration& migration) {
@@ -218,12 +228,12 @@ Status CreateSchema(Migration& migration) {
   ASSIGN_OR_RETURN(const std::string state,
                    target.Value("SELECT state FROM orrery.subscriptions WHERE name = " + QuotedText(options.name)));
   if (!state.empty()) return CompareDefinitions(migration);
-  RETURN_IF_ERROR(CheckUnusedTarget(migration));
+  RETURN_IF_ERROR(Obstacle(migration, CheckUnusedTarget(migration)));
   ASSIGN_OR_RETURN(
       const std::string slot,
       migration.source.Value("SELECT 1 FROM pg_replication_slots WHERE slot_name = " + QuotedText(options.name)));
-  if (!slot.empty())
-    return AlreadyExistsError("the source already has a slot named " + options.name).WithHint("Choose another --name.");
+  const Status taken = AlreadyExistsError("the source already has a slot named " + options.name);
+  if (!slot.empty()) RETURN_IF_ERROR(Obstacle(migration, taken.WithHint("Choose another --name.")));
   RETURN_IF_ERROR(target.Run("BEGIN"));
   if (!options.has_schema) {
     ReportStep(options.only_checks ? "Trying the roles and the schema" : "Creating the roles and the schema");
@@ -255,11 +265,20 @@ Status StartFollowing(Migration& migration) {
   ASSIGN_OR_RETURN(const std::string tables,
                    target.Value("SELECT tables FROM orrery.subscriptions WHERE name = " + text));
   if (tables == "0") {  // later, a new slot would leave a gap
+    ASSIGN_OR_RETURN(const std::string is_superuser, source.Value("SHOW is_superuser"));
     RETURN_IF_ERROR(source.RunUnless("SELECT FROM pg_publication WHERE pubname = " + text,
-                                     "CREATE PUBLICATION " + name + " FOR ALL TABLES"));
+                                     "CREATE PUBLICATION " + name + (is_superuser == "on" ? " FOR ALL TABLES" : "")));
     RETURN_IF_ERROR(source.RunUnless("SELECT FROM pg_replication_slots WHERE slot_name = " + text,
                                      "SELECT FROM pg_create_logical_replication_slot(" + text + ", 'pgoutput')"));
   }
+  // Only a superuser's publication includes new tables automatically.
+  RETURN_IF_ERROR(source.RunGenerated(
+      source, absl::StrCat("SELECT format('ALTER PUBLICATION %I ADD TABLE ONLY %s', ", text, ", c.oid::regclass)",
+                           kUserRelations, kPublished,
+                           " AND current_setting('is_superuser') = 'off' "
+                           "AND (n.nspname, c.relname) NOT IN "
+                           "(SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = ",
+                           text, ")")));
   // Each ALTER restarts the worker, and with it the copy of a table.
   const std::string alter = "ALTER SUBSCRIPTION " + name, connection = QuotedText(migration.options.from_for_target);
   const std::string is_working =
