@@ -94,6 +94,9 @@ def standby(pair):
     dump.write_text('#!/bin/sh\ncase "$*" in *hunter*) exit 1; esac\necho "NEWER SYNTAX $PGPASSWORD;"\n')
     dump.chmod(0o755)
     pair.migrate("--check", f"--pg-dump={dump}", user="postgres:hunter%32", refusal="NEWER SYNTAX hunter2")
+    dump.write_text("#!/bin/sh\necho 'CREATE TABLE public.m ();\nGRANT MAINTAIN ON TABLE public.m TO guest;\n"
+                    "GRANT SELECT,MAINTAIN,UPDATE ON TABLE public.m TO guest;'\n")
+    pair.migrate("--check", f"--pg-dump={dump}")
     report = pair.migrate()
     check(not report["warnings"], f"{report}")
     expect(pair.target(), "SELECT concat_ws(' ', has_database_privilege('guest', oid, 'CONNECT'), datdba::regrole, "

@@ -24,6 +24,7 @@ constexpr char kWithoutIdentity[] =
     " AND c.relkind = 'r' AND c.relpersistence = 'p' AND c.relreplident <> 'f' "
     "AND pg_get_replica_identity_index(c.oid) IS NULL AND version() NOT LIKE '%OrreryDB%'";
 
+constexpr int kPostgres16 = 160000;
 constexpr char kPublished[] = " AND c.relkind = 'r' AND c.relpersistence = 'p'";
 
 struct DumpCommand {
@@ -118,6 +119,37 @@ Status CopyDatabaseProperties(Migration& migration) {
   return OkStatus();
 }
 
+// Since PostgreSQL 16, a membership has its own INHERIT and SET. One that would allow more here is left out.
+Status CopyMemberships(Migration& migration, const std::string& is_new) {
+  const bool has_options = migration.source.version() >= kPostgres16;
+  const std::string query = absl::StrCat(
+      "SELECT format('%s TO %I%s', roleid::regrole, rolname, CASE WHEN admin_option THEN ' WITH ADMIN OPTION' END), ",
+      has_options ? "NOT set_option OR rolinherit > inherit_option, rolinherit < inherit_option" : "false, false",
+      " FROM pg_auth_members JOIN pg_roles r ON r.oid = member", is_new);
+  ASSIGN_OR_RETURN(const auto memberships, migration.source.Query(query, 3));
+  for (const auto& membership : memberships) {
+    const std::string grant = "GRANT " + membership[0];
+    if (membership[1] == "t") {
+      WarnAbout(migration, "omitted, because INHERIT FALSE and SET FALSE are not supported", grant);
+      continue;
+    }
+    if (membership[2] == "t") WarnAbout(migration, "the member is NOINHERIT, and will need SET ROLE", grant);
+    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(migration.target, grant));
+    WarnAbout(migration, grant + " was omitted", refusal);
+  }
+  return OkStatus();
+}
+
+// PostgreSQL 17 has added the privilege MAINTAIN. The result is empty if the statement names no other.
+std::string WithoutMaintain(const std::string& statement) {
+  const size_t end = statement.find(" ON TABLE");
+  const bool grants = statement.starts_with("GRANT ") || statement.starts_with("REVOKE ") ||
+                      statement.starts_with("ALTER DEFAULT PRIVILEGES ");
+  if (!grants || end == std::string::npos) return statement;
+  const std::string head = absl::StrReplaceAll(statement.substr(0, end), {{",MAINTAIN", ""}, {" MAINTAIN,", " "}});
+  return head.ends_with(" MAINTAIN") ? "" : head + statement.substr(end);
+}
+
 // Existing roles keep their attributes, passwords and memberships.
 Status CreateRoles(Migration& migration) {
   ASSIGN_OR_RETURN(const std::string existing, migration.target.Value("SELECT array_agg(rolname::text) FROM pg_roles"));
@@ -139,10 +171,14 @@ Status CreateRoles(Migration& migration) {
       "CASE WHEN rolbypassrls THEN 'BYPASSRLS' END, 'VALID UNTIL ' || quote_literal(rolvaliduntil), "
       "CASE WHEN rolpassword LIKE 'SCRAM%' THEN 'PASSWORD ' || quote_literal(rolpassword) END)";
   RETURN_IF_ERROR(migration.target.RunGenerated(migration.source, create + roles));
-  const std::string grant =
-      "SELECT format('GRANT %s TO %I %s', roleid::regrole, rolname, "
-      "CASE WHEN admin_option THEN 'WITH ADMIN OPTION' END) FROM pg_auth_members JOIN pg_roles r ON r.oid = member";
-  return migration.target.RunGenerated(migration.source, grant + is_new);
+  if (migration.source.version() >= kPostgres16) {
+    const std::string creators = roles + " AND rolcreaterole AND NOT rolsuper";
+    ASSIGN_OR_RETURN(const std::string names, migration.source.Value("SELECT string_agg(rolname, ', ')" + creators));
+    WarnAbout(migration, "CREATEROLE was omitted, because here it allows joining any role but a superuser", names);
+    RETURN_IF_ERROR(migration.target.RunGenerated(migration.source,
+                                                  "SELECT format('ALTER ROLE %I NOCREATEROLE', rolname)" + creators));
+  }
+  return CopyMemberships(migration, is_new);
 }
 
 Status RunDefinitions(MigrationSide& target, const std::string& dump) {
@@ -150,7 +186,7 @@ Status RunDefinitions(MigrationSide& target, const std::string& dump) {
   DumpReader reader(in);
   uint64_t refused = 0;
   while (const auto statement = reader.Next()) {
-    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(target, statement->text));
+    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(target, WithoutMaintain(statement->text)));
     if (refusal.empty()) continue;
     ReportStep(absl::StrCat(refusal, "\n  ", statement->text.substr(0, statement->text.find('\n'))));
     ++refused;

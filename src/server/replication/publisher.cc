@@ -74,8 +74,8 @@ StatusOr<std::string> Publisher::StartCopy(const sql::Table& table) {
       absl::StrCat(" FROM pg_publication_tables WHERE pubname IN (", PublicationList('\''),
                    ") AND schemaname = ", QuotedText(table.schema_name), " AND tablename = ", QuotedText(table.name()));
   const std::string list_columns =
-      absl::StrCat("SELECT attname FROM pg_attribute WHERE attrelid = ", oid,
-                   " AND attnum > 0 AND NOT attisdropped AND attgenerated = ''",
+      absl::StrCat("SELECT attname FROM pg_attribute WHERE attrelid = ", oid, " AND attnum > 0 AND NOT attisdropped",
+                   server_->version() >= 180000 ? "" : " AND attgenerated = ''",  // it can publish them
                    has_filters ? " AND attname IN (SELECT unnest(attnames)" + published + ")" : "", " ORDER BY attnum");
   ASSIGN_OR_RETURN(const auto rows, server_->Query(context_, list_columns, 1));
   const std::string columns =
