@@ -56,7 +56,10 @@ def finished_cutovers(first, second):
     first.migrate("--no-schema", refusal="already cut over")
     first.migrate("--no-schema", name="other", refusal="subscribes to the target")
     expect(first.source(), "DELETE FROM queue", "25006")
-    second.migrate("--cutover", "--reverse")  # under the same name
+    second.source().query("SELECT lo_from_bytea(7, repeat('x', 1100000)::bytea), lo_create(8);"
+                          "GRANT SELECT ON LARGE OBJECT 7 TO guest")
+    second.migrate("--cutover", "--reverse", "--large-objects")  # under the same name
+    expect(second.target(), "SET ROLE guest; SELECT length(lo_get(7))", "1100000")
     for pair, total in (first, 3), (second, 6):
         pair.target().query("INSERT INTO queue DEFAULT VALUES")
         await_true(pair.run, pair.source(), f"SELECT sum(id) = {total} FROM queue")

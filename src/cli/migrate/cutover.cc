@@ -64,6 +64,8 @@ Status CompareTables(Migration& snapshots, MigrationReport& report) {
     ReportStep(absl::StrCat(table[0], ": ", found));
     report.rows_compared += std::strtoull(found.c_str(), nullptr, 10);
   }
+  if (snapshots.options.copies_large_objects || !snapshots.options.skips_unlogged)
+    RETURN_IF_ERROR(CompareLargeObjects(snapshots));
   report.is_verified = true;
   return OkStatus();
 }
@@ -132,6 +134,7 @@ Status PrepareSwitch(Migration& migration, Migration& snapshots) {
   RETURN_IF_ERROR(StopWrites(migration.source));
   ASSIGN_OR_RETURN(migration.report.source, IdentifySource(migration));
   RETURN_IF_ERROR(CatchUp(migration));
+  if (migration.options.copies_large_objects) RETURN_IF_ERROR(CopyLargeObjects(migration));
   RETURN_IF_ERROR(snapshots.source.Connect(migration.options.from));
   RETURN_IF_ERROR(snapshots.target.Connect(migration.options.to));
   for (MigrationSide* side : {&snapshots.source, &snapshots.target})

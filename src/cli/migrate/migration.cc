@@ -28,7 +28,9 @@ Status RunMigration(Migration& migration) {
   RETURN_IF_ERROR(Obstacle(migration, CreateSchema(migration)));
   if (migration.obstacles > 0)
     return FailedPreconditionError("the check has found " + CountText(migration.obstacles, "obstacle"));
-  if (!options.only_checks) RETURN_IF_ERROR(StartFollowing(migration));
+  if (options.only_checks) return OkStatus();
+  RETURN_IF_ERROR(StartFollowing(migration));
+  if (options.copies_large_objects) RETURN_IF_ERROR(CopyLargeObjects(migration));
   if (!options.cuts_over) return OkStatus();
   RETURN_IF_ERROR(CutOver(migration));
   return FinishCutover(migration);
@@ -162,6 +164,8 @@ void AddMigrationCommands(CLI::App& app) {
   command.add_flag("--no-schema", options->has_schema, "The target already has the roles and the empty tables");
   command.add_flag("--identity-full", options->sets_identity,
                    "Set REPLICA IDENTITY FULL on source tables without a key");
+  command.add_flag("--large-objects", options->copies_large_objects,
+                   "Copy the large objects that differ, and remove those that the source lacks");
   command.add_flag("--skip-unreplicated", options->skips_unlogged, "Leave unlogged tables and large objects behind");
   command.add_option("--from-for-target", options->from_for_target,
                      "URL by which the nodes reach the source (default: --from)");

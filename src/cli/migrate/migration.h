@@ -26,6 +26,7 @@ struct MigrationOptions {
   bool cuts_over = false;
   bool reverses = false;
   bool accepts_unverified = false;
+  bool copies_large_objects = false;
 };
 
 // One of the two servers. Not thread-safe.
@@ -115,6 +116,11 @@ Status CreateSchema(Migration& migration);
 Status StartFollowing(Migration& migration);
 // Waits until the target has applied all that the source has flushed.
 Status CatchUp(Migration& migration);
+
+// large_objects.cc
+// Creates, replaces and removes large objects of the target, each in a transaction, until they equal the source's.
+Status CopyLargeObjects(Migration& migration);
+Status CompareLargeObjects(Migration& migration);
 
 // cutover.cc
 Status CutOver(Migration& migration);

@@ -77,6 +77,9 @@ Status CheckCutover(Migration& migration) {
 
 Status CheckUnusedTarget(Migration& migration) {
   MigrationSide &source = migration.source, &target = migration.target;
+  ASSIGN_OR_RETURN(const std::string object, target.Value("SELECT 1 FROM pg_largeobject_metadata LIMIT 1"));
+  if (!object.empty() && migration.options.copies_large_objects)
+    return FailedPreconditionError("the target already has large objects, which --large-objects would remove");
   ASSIGN_OR_RETURN(const std::string slots,
                    target.Value("SELECT coalesce(array_agg(slot_name::text), '{}') "
                                 "FROM pg_replication_slots WHERE database = current_database()"));

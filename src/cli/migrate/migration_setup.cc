@@ -255,7 +255,9 @@ Status CheckSource(Migration& migration) {
   const std::string uncarried = "logical replication does not carry: ";
   RETURN_IF_ERROR(refuse(names + " AND c.relkind = 'r' AND c.relpersistence = 'u'", uncarried,
                          "Use --skip-unreplicated to leave these empty."));
-  return refuse("SELECT 'large objects' FROM pg_largeobject_metadata LIMIT 1", uncarried, "See --skip-unreplicated.");
+  if (options.copies_large_objects) return OkStatus();
+  return refuse("SELECT 'large objects' FROM pg_largeobject_metadata LIMIT 1", uncarried,
+                "Use --large-objects to copy them, or --skip-unreplicated to leave them behind.");
 }
 
 Status CreateSchema(Migration& migration) {
