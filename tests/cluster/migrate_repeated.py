@@ -8,7 +8,7 @@ import subprocess
 from harness import run as run_module
 from harness.backup_node import BackupNode
 from harness.replicated import await_true, start_postgres
-from harness.run import ROOT, check
+from harness.run import check
 from harness.wire import Session
 from harness.zones import expect
 
@@ -63,11 +63,19 @@ def finished_cutovers(first, second):
     for pair, total in (first, 3), (second, 6):
         pair.target().query("INSERT INTO queue DEFAULT VALUES")
         await_true(pair.run, pair.source(), f"SELECT sum(id) = {total} FROM queue")
-    steps = (ROOT / "docs/guide/replication.md").read_text().split("### Move back")[1].split("```")[1]
-    second.run.command(["bash", "-ec", f"from={second.urls[0]} to={second.urls[1]}{steps}"])
+    second.migrate("--back", name="other", refusal="needs a finished cutover")
+    second.target().query("SELECT lo_unlink(8)")
+    second.migrate("--back", refusal="large objects differ")
+    second.target().query("SELECT lo_put(7, 0, 'y')")
+    for is_repeated in False, True:
+        report = second.migrate("--back", "--large-objects")
+        check(report["verified"] and report["already_finished"] == is_repeated, f"{report}")
+    expect(second.target(), "DELETE FROM queue", "25006")
     expect(second.source(), "INSERT INTO queue DEFAULT VALUES RETURNING id > 3", "t")
-    second.migrate("--no-schema", "--cutover", refusal="writable again")
-    second.migrate("--no-schema", name="other", refusal="already has rows")
+    second.migrate("--no-schema", "--cutover", refusal="already moved back")
+    first.source().query("SET transaction_read_only = off; ALTER DATABASE first RESET ALL")
+    first.migrate("--no-schema", "--cutover", refusal="writable again")
+    second.migrate("--no-schema", "--skip-unreplicated", name="other", refusal="already has rows")
 
 
 def failed_comparison(pair):

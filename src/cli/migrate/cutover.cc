@@ -60,7 +60,8 @@ Status CompareTables(Migration& snapshots, MigrationReport& report) {
     ASSIGN_OR_RETURN(const std::string expected, snapshots.source.Value(sum));
     ASSIGN_OR_RETURN(const std::string found, snapshots.target.Value(sum));
     if (found != expected)
-      return DataLossError(absl::StrCat(table[0], " differs: the source has ", expected, "; the target has ", found));
+      return DataLossError(absl::StrCat(table[0], " differs: the ", snapshots.source.role(), " has ", expected,
+                                        "; the ", snapshots.target.role(), " has ", found));
     ReportStep(absl::StrCat(table[0], ": ", found));
     report.rows_compared += std::strtoull(found.c_str(), nullptr, 10);
   }
@@ -130,6 +131,74 @@ Status RefreshViews(MigrationSide& target) {
   }
 }
 
+Status CopySequences(Migration& migration) {
+  ASSIGN_OR_RETURN(
+      const auto sequences,
+      migration.source.Query(absl::StrCat("SELECT c.oid::regclass", kUserRelations, " AND c.relkind = 'S'"), 1));
+  for (const auto& sequence : sequences) {
+    RETURN_IF_ERROR(migration.target.RunGenerated(
+        migration.source, absl::StrCat("SELECT format('SELECT setval(%L, %s, %L)', ", QuotedText(sequence[0]),
+                                       ", last_value, is_called) FROM ", sequence[0])));
+  }
+  return OkStatus();
+}
+
+// After a failure during the pause. It connects again, because the command may have been interrupted.
+void AllowWritesAgain(const runtime::Context& context, const std::string& role, const std::string& url) {
+  MigrationSide side(runtime::Context(context.runtime()).WithTimeout(30s), role);
+  const bool is_writable = side.Connect(url).ok() && SetReadOnlyDefault(side, "DEFAULT").ok();
+  ReportStep(is_writable ? "Not cut over. New connections to the " + role + " can write again."
+                         : "Not cut over. Reset default_transaction_read_only for the " + role + " database.");
+}
+
+// Here and below, the sides of `back` are exchanged, so that the data flows from its source.
+Status AwaitReverseSlot(Migration& back) {
+  ASSIGN_OR_RETURN(const std::string lsn, back.source.Value("SELECT pg_current_wal_flush_lsn()"));
+  const std::string query = absl::StrCat(
+      "SELECT confirmed_flush_lsn >= ", QuotedText(lsn),
+      " FROM pg_replication_slots WHERE wal_status <> 'lost' AND slot_name = ", QuotedText(back.report.reverse_slot));
+  for (;;) {
+    ASSIGN_OR_RETURN(const std::string has_arrived, back.source.Value(query));
+    if (has_arrived.empty()) return FailedPreconditionError("the slot " + back.report.reverse_slot + " is lost");
+    if (has_arrived == "t") return OkStatus();
+    RETURN_IF_ERROR(Pause(back.source.context(), 100ms));
+  }
+}
+
+Status PrepareReturn(Migration& back) {
+  RETURN_IF_ERROR(StopWrites(back.source));
+  RETURN_IF_ERROR(AwaitReverseSlot(back));
+  if (back.options.copies_large_objects) RETURN_IF_ERROR(CopyLargeObjects(back));
+  RETURN_IF_ERROR(CompareTables(back, back.report));
+  return CopySequences(back);
+}
+
+Status SwitchBack(Migration& migration) {
+  const MigrationOptions& options = migration.options;
+  const runtime::Context context = migration.target.context();
+  const auto limited = [&] { return context.WithTimeout(std::chrono::seconds(options.pause_s_max)); };
+  Migration back{options, {context, "target"}, {context, "source"}, migration.report};
+  back.report.state = kMovedBack;
+  back.report.rows_compared = 0;
+  RETURN_IF_ERROR(back.source.Connect(options.to));
+  RETURN_IF_ERROR(back.target.Connect(options.from));
+  RETURN_IF_ERROR(CompareDefinitions(back));
+  back.source.set_context(limited());
+  RETURN_IF_ERROR(AwaitReverseSlot(back).Annotate("waiting for the source to catch up"));
+  RETURN_IF_ERROR(RefreshViews(back.target));
+  ReportStep("Stopping writes on the target");
+  const MonoTime begin = NowOf(context);
+  for (MigrationSide* side : {&back.source, &back.target}) side->set_context(limited());
+  if (Status prepared = PrepareReturn(back); !prepared.ok()) {
+    AllowWritesAgain(context, "target", options.to);
+    return prepared;
+  }
+  back.report.paused_s = std::chrono::duration<double>(NowOf(context) - begin).count();
+  migration.report = back.report;
+  RETURN_IF_ERROR(migration.target.Connect(options.to));  // StopWrites has ended its session
+  return SaveOutcome(migration, migration.report);
+}
+
 Status PrepareSwitch(Migration& migration, Migration& snapshots) {
   RETURN_IF_ERROR(StopWrites(migration.source));
   ASSIGN_OR_RETURN(migration.report.source, IdentifySource(migration));
@@ -140,14 +209,7 @@ Status PrepareSwitch(Migration& migration, Migration& snapshots) {
   for (MigrationSide* side : {&snapshots.source, &snapshots.target})
     RETURN_IF_ERROR(side->Run("BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ; SELECT pg_export_snapshot()"));
   if (migration.options.verify == "before") RETURN_IF_ERROR(CompareTables(snapshots, migration.report));
-  ASSIGN_OR_RETURN(
-      const auto sequences,
-      migration.source.Query(absl::StrCat("SELECT c.oid::regclass", kUserRelations, " AND c.relkind = 'S'"), 1));
-  for (const auto& sequence : sequences) {
-    RETURN_IF_ERROR(migration.target.RunGenerated(
-        migration.source, absl::StrCat("SELECT format('SELECT setval(%L, %s, %L)', ", QuotedText(sequence[0]),
-                                       ", last_value, is_called) FROM ", sequence[0])));
-  }
+  RETURN_IF_ERROR(CopySequences(migration));
   return migration.options.reverses ? CreateReverseSlot(migration) : OkStatus();
 }
 
@@ -227,10 +289,7 @@ Status CutOver(Migration& migration) {
   Status prepared = PrepareSwitch(migration, snapshots);
   set_context(context);
   if (!prepared.ok()) {
-    MigrationSide source(runtime::Context(context.runtime()).WithTimeout(30s), "source");
-    const bool is_writable = source.Connect(options.from).ok() && SetReadOnlyDefault(source, "DEFAULT").ok();
-    ReportStep(is_writable ? "Not cut over. New connections to the source can write again."
-                           : "Not cut over. Reset default_transaction_read_only for the source database.");
+    AllowWritesAgain(context, "source", options.from);
     return prepared.code() == Code::kDeadlineExceeded ? prepared.WithHint("Raise --max-pause, or use --verify after.")
                                                       : prepared;
   }
@@ -255,6 +314,27 @@ Status FinishCutover(Migration& migration) {
   }
   RETURN_IF_ERROR(migration.source.Run("DROP PUBLICATION IF EXISTS " + name));
   return migration.target.Run("DROP SUBSCRIPTION " + name);
+}
+
+// The source's subscription is dropped last, so its absence shows that all steps are done.
+Status MoveBack(Migration& migration) {
+  MigrationReport& report = migration.report;
+  const std::string name = QuotedName(ReverseName(migration));
+  ASSIGN_OR_RETURN(const std::string subscription, migration.source.Value(FindReverseSubscription(migration)));
+  ASSIGN_OR_RETURN(const std::string source, IdentifySource(migration));
+  const bool has_switched = report.state == kMovedBack;
+  if (!has_switched && (report.state != kCutOver || !report.was_finished || subscription.empty()))
+    return FailedPreconditionError("--back needs a finished cutover with --reverse").WithHint("See --name.");
+  if (has_switched ? !report.source.starts_with(source) : source != report.source)
+    return FailedPreconditionError("the source is another one than at the cutover, or is writable again");
+  if (!has_switched) RETURN_IF_ERROR(SwitchBack(migration));
+  report.was_finished = subscription.empty();
+  if (report.was_finished) return OkStatus();
+  RETURN_IF_ERROR(migration.source.Run("ALTER SUBSCRIPTION " + name + " DISABLE"));
+  RETURN_IF_ERROR(SetReadOnlyDefault(migration.source, "DEFAULT"));
+  ReportStep("Moved back. Point the applications at the source now.");
+  RETURN_IF_ERROR(migration.target.Run("DROP PUBLICATION IF EXISTS " + name));
+  return migration.source.Run("DROP SUBSCRIPTION " + name);
 }
 
 Status Promote(Migration& migration) {

@@ -19,6 +19,7 @@ Status RunMigration(Migration& migration) {
   RETURN_IF_ERROR(sql::CheckSlotName(options.name));
   RETURN_IF_ERROR(migration.source.Connect(options.from));
   RETURN_IF_ERROR(LoadOutcome(migration));
+  if (options.moves_back) return MoveBack(migration);
   if (!migration.report.state.empty()) return ResumeCutover(migration);
   if (options.accepts_unverified)
     return FailedPreconditionError("--accept-unverified applies only to a cutover that has already switched");
@@ -150,8 +151,11 @@ void AddMigrationCommands(CLI::App& app) {
   AddTargetOptions(command, options, &RunMigration);
   auto* const cutover = command.add_flag("--cutover", options->cuts_over,
                                          "Make the source read-only, end its sessions, compare, and set sequences");
-  command.add_flag("--check", options->only_checks, "Only check the source and try its schema")->excludes(cutover);
+  auto* const check =
+      command.add_flag("--check", options->only_checks, "Only check the source and try its schema")->excludes(cutover);
   command.add_flag("--reverse", options->reverses, "Keep the source up to date after the cutover")->needs(cutover);
+  command.add_flag("--back", options->moves_back, "After a cutover with --reverse: cut over to the source again")
+      ->excludes(cutover, check);
   command.add_option("--verify", options->verify, "Compare checksums before writes resume, or after")
       ->check(CLI::IsMember({"before", "after"}))
       ->capture_default_str();

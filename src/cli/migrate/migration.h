@@ -27,6 +27,7 @@ struct MigrationOptions {
   bool reverses = false;
   bool accepts_unverified = false;
   bool copies_large_objects = false;
+  bool moves_back = false;
 };
 
 // One of the two servers. Not thread-safe.
@@ -44,6 +45,7 @@ class MigrationSide {
   // Runs the statements that a query on `author` returns.
   Status RunGenerated(MigrationSide& author, const std::string& query);
 
+  const std::string& role() const { return role_; }
   int version() const { return server_->version(); }
   const runtime::Context& context() const { return context_; }
   void set_context(const runtime::Context& context) { context_ = context; }
@@ -81,6 +83,7 @@ inline constexpr char kUserRelations[] =
     "WHERE c.oid >= 16384 AND n.nspname !~ '^(pg_|information_schema$)'";
 
 inline constexpr char kCutOver[] = "cut over";  // a report's state, and the comment on the subscription
+inline constexpr char kMovedBack[] = "moved back";
 
 void ReportStep(const std::string& line);
 // Returns the error, except under --check, which reports it and continues.
@@ -128,6 +131,8 @@ Status CutOver(Migration& migration);
 Status ResumeCutover(Migration& migration);
 // What remains to do once applications may write to the target.
 Status FinishCutover(Migration& migration);
+// Undoes a cutover with --reverse. After LoadOutcome.
+Status MoveBack(Migration& migration);
 // Needs only the target.
 Status Promote(Migration& migration);
 

@@ -114,7 +114,7 @@ Status CompareDefinitions(Migration& migration) {
   for (const auto& definition : expected) {
     if (!found.contains(definition)) different.insert(definition[0]);
   }
-  WarnAbout(migration, "missing or different on the target", absl::StrJoin(different, ", "));
+  WarnAbout(migration, "missing or different on the " + migration.target.role(), absl::StrJoin(different, ", "));
   return OkStatus();
 }
 
