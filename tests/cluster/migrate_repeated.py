@@ -119,7 +119,10 @@ def standby(pair):
     warns(pair.migrate("--check"), "public.u", "constraint c", "routine public.f()", "privileges on public.queue",
           "column later")
     pair.target().query("CREATE TABLE late ()")
-    report = pair.dbctl("promote")
+    pair.migrate("--compare", refusal="later")
+    pair.dbctl("promote", refusal="publisher is alive")
+    report = pair.dbctl("promote", "--force")
+    expect(pair.source(), "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'standby'", "0")
     warns(report, "public.late", "public.invoices")
     check("queue" not in str(report), f"{report}")
     expect(pair.target(), "SELECT nextval('queue_id_seq')", "3")

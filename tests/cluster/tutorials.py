@@ -97,12 +97,12 @@ class Checkout:
 
 def test(run: Run) -> None:
     checkout = Checkout(run)
-    for page in ("README.md", QUICK_START, BACKUP, SECURITY, CACHE):
+    for page in run.options.pages or ("README.md", QUICK_START, BACKUP, SECURITY, CACHE):
         steps = read_steps(page)
         fault = checkout.first_fault(steps)
         check(not fault, fault)
         run.say(f"{page}: blocks run: {len(steps)}")
-    for page, right, wrong in MISTAKES:
+    for page, right, wrong in () if run.options.pages else MISTAKES:
         (step,) = (step for step in read_steps(page) if right in step.script)
         check(not checkout.first_fault([step]), f"{step.place} cannot be repeated")
         step.script = step.script.replace(right, wrong)
@@ -110,4 +110,4 @@ def test(run: Run) -> None:
 
 
 if __name__ == "__main__":
-    main(test, "tutorials", 120)
+    main(test, "tutorials", 120, lambda parser: parser.add_argument("pages", nargs="*", help="other pages to run"))

@@ -47,30 +47,6 @@ Status StopWrites(MigrationSide& source) {
   return SetReadOnlyDefault(source, "on");  // this commit flushes the asynchronous ones before it
 }
 
-Status CompareTables(Migration& snapshots, MigrationReport& report) {
-  const std::string list = absl::StrCat(
-      "SELECT c.oid::regclass, (SELECT string_agg(quote_ident(attname), ', ') FROM pg_attribute "
-      "WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)",
-      kUserRelations, " AND c.relkind = 'r' AND c.relpersistence = 'p' ORDER BY 1");
-  ASSIGN_OR_RETURN(const auto tables, snapshots.source.Query(list, 2));
-  for (const auto& table : tables) {
-    const std::string sum =
-        absl::StrCat("SELECT concat(count(*), ' rows, checksum ', coalesce(sum(('x' || left(md5(convert_to(ROW(",
-                     table[1], ")::text, 'UTF8')), 15))::bit(60)::bigint), 0)) FROM ONLY ", table[0]);
-    ASSIGN_OR_RETURN(const std::string expected, snapshots.source.Value(sum));
-    ASSIGN_OR_RETURN(const std::string found, snapshots.target.Value(sum));
-    if (found != expected)
-      return DataLossError(absl::StrCat(table[0], " differs: the ", snapshots.source.role(), " has ", expected,
-                                        "; the ", snapshots.target.role(), " has ", found));
-    ReportStep(absl::StrCat(table[0], ": ", found));
-    report.rows_compared += std::strtoull(found.c_str(), nullptr, 10);
-  }
-  if (snapshots.options.copies_large_objects || !snapshots.options.skips_unlogged)
-    RETURN_IF_ERROR(CompareLargeObjects(snapshots));
-  report.is_verified = true;
-  return OkStatus();
-}
-
 // Applications may already be writing to the target, so a failure cannot be undone.
 Status CompareAfterSwitch(Migration& snapshots, Migration& migration) {
   if (const Status compared = CompareTables(snapshots, migration.report); !compared.ok()) {
@@ -236,6 +212,8 @@ Status AdvanceSequences(Migration& migration) {
     ASSIGN_OR_RETURN(const std::string value, target.Value(use[1]));
     if (!value.empty()) unknown.erase(use[0]);
   }
+  ASSIGN_OR_RETURN(const bool is_standby, IsStandby(migration));
+  if (is_standby) return AddSequenceMargin(migration);
   WarnAbout(migration, "no column shows how far these sequences were, so advance them with setval()",
             absl::StrJoin(unknown, ", "));
   return OkStatus();
@@ -252,6 +230,30 @@ Status WarnAboutUnfollowedTables(Migration& migration) {
 }
 
 }  // namespace
+
+Status CompareTables(Migration& snapshots, MigrationReport& report) {
+  const std::string list = absl::StrCat(
+      "SELECT c.oid::regclass, (SELECT string_agg(quote_ident(attname), ', ') FROM pg_attribute "
+      "WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)",
+      kUserRelations, " AND c.relkind = 'r' AND c.relpersistence = 'p' ORDER BY 1");
+  ASSIGN_OR_RETURN(const auto tables, snapshots.source.Query(list, 2));
+  for (const auto& table : tables) {
+    const std::string sum =
+        absl::StrCat("SELECT concat(count(*), ' rows, checksum ', coalesce(sum(('x' || left(md5(convert_to(ROW(",
+                     table[1], ")::text, 'UTF8')), 15))::bit(60)::bigint), 0)) FROM ONLY ", table[0]);
+    ASSIGN_OR_RETURN(const std::string expected, snapshots.source.Value(sum));
+    ASSIGN_OR_RETURN(const std::string found, snapshots.target.Value(sum));
+    if (found != expected)
+      return DataLossError(absl::StrCat(table[0], " differs: the ", snapshots.source.role(), " has ", expected,
+                                        "; the ", snapshots.target.role(), " has ", found));
+    ReportStep(absl::StrCat(table[0], ": ", found));
+    report.rows_compared += std::strtoull(found.c_str(), nullptr, 10);
+  }
+  if (snapshots.options.copies_large_objects || !snapshots.options.skips_unlogged)
+    RETURN_IF_ERROR(CompareLargeObjects(snapshots));
+  report.is_verified = true;
+  return OkStatus();
+}
 
 Status ResumeCutover(Migration& migration) {
   const MigrationOptions& options = migration.options;
@@ -276,6 +278,14 @@ Status CutOver(Migration& migration) {
   const MigrationOptions& options = migration.options;
   const runtime::Context context = migration.target.context();
   if (options.reverses) RETURN_IF_ERROR(ChooseReverseSlot(migration));
+  ASSIGN_OR_RETURN(const bool is_standby, IsStandby(migration));
+  ASSIGN_OR_RETURN(const std::string activate, StandbyStatements(migration.target, ""));
+  if (is_standby && options.reverses) {  // it has no effect until the source has that subscription
+    RETURN_IF_ERROR(migration.source.RunGenerated(
+        migration.source,
+        absl::StrCat("SELECT format('ALTER DATABASE %I SET dbctl.standby TO %L', current_database(), ",
+                     QuotedText(ReverseName(migration)), ") WHERE version() LIKE '%OrreryDB%'")));
+  }
   RETURN_IF_ERROR(RefreshViews(migration.target));
   RETURN_IF_ERROR(CatchUp(migration));
   Migration snapshots{options, {context, "source"}, {context, "target"}};
@@ -296,8 +306,8 @@ Status CutOver(Migration& migration) {
   const std::string name = QuotedName(options.name);
   migration.report.paused_s = std::chrono::duration<double>(NowOf(context) - begin).count();
   RETURN_IF_ERROR(SaveOutcome(migration, migration.report,
-                              absl::StrCat("ALTER SUBSCRIPTION ", name, " DISABLE; COMMENT ON SUBSCRIPTION ", name,
-                                           " IS ", QuotedText(kCutOver))));
+                              absl::StrCat(activate, "ALTER SUBSCRIPTION ", name, " DISABLE; COMMENT ON SUBSCRIPTION ",
+                                           name, " IS ", QuotedText(kCutOver))));
   ReportStep("Cut over. Point the applications at the target now.");
   return options.verify == "after" ? CompareAfterSwitch(snapshots, migration) : OkStatus();
 }
@@ -347,15 +357,25 @@ Status Promote(Migration& migration) {
   if (rows.empty())
     return NotFoundError("subscription " + name + " does not exist in this database").WithHint("See --name.");
   if (rows[0][0] != "t") return FailedPreconditionError("the initial copy is not complete");
+  ASSIGN_OR_RETURN(const bool is_alive, IsPublisherAlive(migration));
+  if (is_alive && !migration.options.is_forced) {
+    return FailedPreconditionError("the publisher is alive, so both databases would accept writes")
+        .WithHint("Switch without loss with dbctl migrate --cutover, or add --force.");
+  }
   migration.report.tables = std::strtoull(rows[0][1].c_str(), nullptr, 10);
   migration.report.lag_s = rows[0][2].empty() ? std::nullopt : std::optional(std::strtod(rows[0][2].c_str(), nullptr));
   RETURN_IF_ERROR(WarnAboutUnfollowedTables(migration));
   RETURN_IF_ERROR(target.Run("ALTER SUBSCRIPTION " + name + " DISABLE"));
   RETURN_IF_ERROR(AdvanceSequences(migration));
-  RETURN_IF_ERROR(SetReadOnlyDefault(target, "DEFAULT"));
   RETURN_IF_ERROR(RefreshViews(target));
+  ASSIGN_OR_RETURN(const std::string activate, StandbyStatements(target, ""));
+  const std::string drop = "DROP SUBSCRIPTION " + name;
+  if (is_alive) {  // a slot cannot be dropped in a transaction
+    RETURN_IF_ERROR(SaveOutcome(migration, migration.report, activate));
+    return target.Run(drop);
+  }
   return SaveOutcome(migration, migration.report,
-                     absl::StrCat("ALTER SUBSCRIPTION ", name, " SET (slot_name = NONE); DROP SUBSCRIPTION ", name));
+                     absl::StrCat(activate, "ALTER SUBSCRIPTION ", name, " SET (slot_name = NONE); ", drop));
 }
 
 }  // namespace orrery::cli

@@ -19,6 +19,7 @@ Status RunMigration(Migration& migration) {
   RETURN_IF_ERROR(sql::CheckSlotName(options.name));
   RETURN_IF_ERROR(migration.source.Connect(options.from));
   RETURN_IF_ERROR(LoadOutcome(migration));
+  if (options.compares) return CompareWhileFollowing(migration);
   if (options.moves_back) return MoveBack(migration);
   if (!migration.report.state.empty()) return ResumeCutover(migration);
   if (options.accepts_unverified)
@@ -30,6 +31,10 @@ Status RunMigration(Migration& migration) {
   if (migration.obstacles > 0)
     return FailedPreconditionError("the check has found " + CountText(migration.obstacles, "obstacle"));
   if (options.only_checks) return OkStatus();
+  if (options.is_standby) {
+    ASSIGN_OR_RETURN(const std::string statements, StandbyStatements(migration.target, options.name));
+    RETURN_IF_ERROR(migration.target.Run(statements));
+  }
   RETURN_IF_ERROR(StartFollowing(migration));
   if (options.copies_large_objects) RETURN_IF_ERROR(CopyLargeObjects(migration));
   if (!options.cuts_over) return OkStatus();
@@ -61,6 +66,9 @@ void PrintMigrationReport(const MigrationReport& report, const std::string& form
   if (report.was_finished) std::puts("An earlier command has finished this, so nothing was changed. Its result:");
   if (report.state == "checked") {
     std::puts("The source can be migrated. Nothing was changed.");
+  } else if (report.state == "compared") {
+    std::printf("The target equals the source: %s in %s.\n", CountText(report.rows_compared, "row").c_str(),
+                tables.c_str());
   } else if (report.state == "following") {
     std::printf("The target follows %s, %.1f s behind. To switch, repeat with --cutover.\n", tables.c_str(),
                 report.lag_s.value_or(0));
@@ -156,6 +164,9 @@ void AddMigrationCommands(CLI::App& app) {
   command.add_flag("--reverse", options->reverses, "Keep the source up to date after the cutover")->needs(cutover);
   command.add_flag("--back", options->moves_back, "After a cutover with --reverse: cut over to the source again")
       ->excludes(cutover, check);
+  command.add_flag("--standby", options->is_standby, "Make the target read-only, and let it follow sequences too");
+  command.add_flag("--compare", options->compares, "Only compare the definitions and rows of a target that follows")
+      ->excludes("--cutover", "--check", "--back");
   command.add_option("--verify", options->verify, "Compare checksums before writes resume, or after")
       ->check(CLI::IsMember({"before", "after"}))
       ->capture_default_str();
@@ -176,9 +187,12 @@ void AddMigrationCommands(CLI::App& app) {
   command.add_option("--to-for-source", options->to_for_source,
                      "URL by which the source reaches the nodes (default: --to)");
   command.add_option("--pg-dump", options->pg_dump, "Path of pg_dump");
-  AddTargetOptions(
-      *app.add_subcommand("promote", "End a subscription whose publisher is lost, and advance the sequences"), options,
-      &RunPromotion);
+  CLI::App& promote =
+      *app.add_subcommand("promote", "End a subscription whose publisher is lost, and advance the sequences");
+  AddTargetOptions(promote, options, &RunPromotion);
+  promote.add_flag("--force", options->is_forced, "Promote even if the publisher is alive, and drop its slot");
+  promote.add_option("--sequence-margin", options->sequence_margin, "Values that each sequence of a standby skips")
+      ->capture_default_str();
 }
 
 }  // namespace orrery::cli

@@ -28,6 +28,10 @@ struct MigrationOptions {
   bool accepts_unverified = false;
   bool copies_large_objects = false;
   bool moves_back = false;
+  bool is_standby = false;
+  bool compares = false;
+  bool is_forced = false;
+  uint32_t sequence_margin = 1'000'000;
 };
 
 // One of the two servers. Not thread-safe.
@@ -99,6 +103,7 @@ inline constexpr char kOwnDatabase[] = "(SELECT oid FROM pg_database WHERE datna
 Status LoadOutcome(Migration& migration);
 // Stores the report in one transaction with the statements. An empty state removes it.
 Status SaveOutcome(Migration& migration, const MigrationReport& report, const std::string& statements = "");
+StatusOr<std::string> ReadDatabaseSetting(MigrationSide& side, const std::string& name);
 StatusOr<bool> HasSubscription(Migration& migration);
 // Changes when the source is another database, or is made writable.
 StatusOr<std::string> IdentifySource(Migration& migration);
@@ -120,12 +125,23 @@ Status StartFollowing(Migration& migration);
 // Waits until the target has applied all that the source has flushed.
 Status CatchUp(Migration& migration);
 
+// standby.cc. A standby is read-only by default, and its subscription also copies the positions of sequences.
+// The statements that make a database the standby of that subscription; with an empty name, an ordinary database.
+StatusOr<std::string> StandbyStatements(MigrationSide& side, const std::string& subscription);
+StatusOr<bool> IsStandby(Migration& migration);
+// Changes nothing, and does not pause the source.
+Status CompareWhileFollowing(Migration& migration);
+// Whether the subscription is receiving messages. It may take some seconds.
+StatusOr<bool> IsPublisherAlive(Migration& migration);
+Status AddSequenceMargin(Migration& migration);
+
 // large_objects.cc
 // Creates, replaces and removes large objects of the target, each in a transaction, until they equal the source's.
 Status CopyLargeObjects(Migration& migration);
 Status CompareLargeObjects(Migration& migration);
 
 // cutover.cc
+Status CompareTables(Migration& snapshots, MigrationReport& report);
 Status CutOver(Migration& migration);
 // After LoadOutcome has found one.
 Status ResumeCutover(Migration& migration);

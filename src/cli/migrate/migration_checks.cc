@@ -49,6 +49,7 @@ std::string DefinitionsQuery() {
       "UNION ALL SELECT format('trigger %I on %s', tgname, name), tgenabled::text FROM pg_trigger "
       "JOIN r ON r.oid = tgrelid WHERE NOT tgisinternal "
       "UNION ALL SELECT format('policy %I on %s', polname, name), '' FROM pg_policy JOIN r ON r.oid = polrelid "
+      "UNION ALL SELECT 'role ' || rolname, '' FROM pg_roles WHERE rolname !~ '^pg_' "
       "UNION ALL SELECT 'routine ' || name, md5(convert_to(prosrc, 'UTF8')) FROM f "
       "UNION ALL SELECT 'privileges on ' || name, ",
       privileges,

@@ -15,13 +15,6 @@ std::string OutcomeSetting(const Migration& migration) {
   return "dbctl.migration_" + name;
 }
 
-StatusOr<std::string> ReadDatabaseSetting(MigrationSide& side, const std::string& name) {
-  return side.Value(
-      absl::StrCat("SELECT substr(s, strpos(s, '=') + 1) FROM pg_db_role_setting, unnest(setconfig) s "
-                   "WHERE setrole = 0 AND setdatabase = ",
-                   kOwnDatabase, " AND split_part(s, '=', 1) = ", server::QuotedText(name)));
-}
-
 std::string FromOwnSubscription(const Migration& migration) {
   return absl::StrCat(" FROM pg_subscription WHERE subdbid = ", kOwnDatabase,
                       " AND subname = ", server::QuotedText(migration.options.name));
@@ -38,6 +31,13 @@ Status LoadCommentedOutcome(Migration& migration) {
 }
 
 }  // namespace
+
+StatusOr<std::string> ReadDatabaseSetting(MigrationSide& side, const std::string& name) {
+  return side.Value(
+      absl::StrCat("SELECT substr(s, strpos(s, '=') + 1) FROM pg_db_role_setting, unnest(setconfig) s "
+                   "WHERE setrole = 0 AND setdatabase = ",
+                   kOwnDatabase, " AND split_part(s, '=', 1) = ", server::QuotedText(name)));
+}
 
 StatusOr<bool> HasSubscription(Migration& migration) {
   ASSIGN_OR_RETURN(const std::string found, migration.target.Value("SELECT 1" + FromOwnSubscription(migration)));

@@ -35,8 +35,9 @@ Status ApplyWorker::Run(const ConnectToServer& connect, pgoutput::Lsn suspect) {
   Publisher publisher(context_, subscription_);
   RETURN_IF_ERROR(publisher.Connect(connect));
   RETURN_IF_ERROR(CheckForGap(publisher));
+  RETURN_IF_ERROR(sequences_.Poll(connect));
   RETURN_IF_ERROR(publisher.StartStream(state_.applied));
-  const Status status = Follow(publisher.server(), suspect);
+  const Status status = Follow(connect, publisher.server(), suspect);
   return is_in_transaction_ || uncommitted_ > 0
              ? status.Annotate("transaction finished at " + pgoutput::FormatLsn(transaction_))
              : status;
@@ -95,6 +96,7 @@ Status ApplyWorker::Commit() {
     if (std::exchange(has_copied_, false)) RETURN_IF_ERROR(WriteClusterRecord(context_, txn, tables_.name(), tables_));
     return WriteClusterRecord(context_, txn, state_.name(), state_);
   }));
+  RETURN_IF_ERROR(sequences_.Apply(sql_));
   RETURN_IF_ERROR(sql_.Run("COMMIT"));
   uncommitted_ = 0;
   if (std::exchange(has_new_loss_, false)) sources_.update_conditions();
@@ -142,7 +144,7 @@ Status ApplyWorker::CopyTable(Publisher& publisher, const sql::Table& table) {
   }
 }
 
-Status ApplyWorker::Follow(RemoteServer& server, pgoutput::Lsn suspect) {
+Status ApplyWorker::Follow(const ConnectToServer& connect, RemoteServer& server, pgoutput::Lsn suspect) {
   using Received = RemoteServer::Received;
   pgoutput::Lsn flushed = state_.applied;
   MonoTime heard = Now(), committed = heard, reported = heard;
@@ -163,6 +165,7 @@ Status ApplyWorker::Follow(RemoteServer& server, pgoutput::Lsn suspect) {
       if (state_.applied > suspect) state_.error.clear();
       RETURN_IF_ERROR(Commit());
       flushed = state_.applied;
+      RETURN_IF_ERROR(sequences_.Poll(connect));
       committed = Now();
     }
     if (Now() - reported < kApplyHeartbeat) continue;

@@ -7,6 +7,7 @@
 #include "orrery/jobs/job.h"
 #include "server/data_sources.h"
 #include "server/replication/publisher.h"
+#include "server/replication/sequence_follower.h"
 #include "server/replication/subscription_state.h"
 #include "server/replication/target_table.h"
 
@@ -28,7 +29,7 @@ class ApplyWorker {
   Status CopyTables(const ConnectToServer& connect);
   Status CopyTable(Publisher& publisher, const sql::Table& table);
   Status CheckForGap(Publisher& publisher);
-  Status Follow(RemoteServer& server, pgoutput::Lsn suspect);
+  Status Follow(const ConnectToServer& connect, RemoteServer& server, pgoutput::Lsn suspect);
   Status Apply(const pgoutput::Message& message);
   Status Truncate(const pgoutput::Message& message);
   // Null if the current transaction does not apply to the relation.
@@ -44,6 +45,7 @@ class ApplyWorker {
   sql::ClientSession& session_;
   const sql::SubscriptionDescriptor& subscription_;
   LocalSql sql_;
+  SequenceFollower sequences_{context_, sources_, subscription_};
   SubscriptionState state_;  // including what is not yet committed
   SubscribedTables tables_;
   bool has_copied_ = false;    // since the last commit
