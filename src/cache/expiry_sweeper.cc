@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "cache/key_place.h"
+#include "orrery/sql/session/local_sql.h"
 
 namespace orrery::cache {
 namespace {
@@ -24,11 +25,7 @@ void ExpirySweeper::Sweep(const runtime::Context& context) {
   for (number_ = 0; number_ < kNumberedDatabases; ++number_) {
     const auto table = FindNamespace(context, state_, directory_, number_);
     if (!table.ok() || (*table)->is_absent) continue;
-    auto session = state_.services.sessions.Open(context, {.user = "postgres",
-                                                           .database = state_.options.database,
-                                                           .parameters = {},
-                                                           .peer = "unix:node",
-                                                           .is_node = true});
+    auto session = state_.services.sessions.Open(context, sql::NodeSessionStart(state_.options.database));
     if (!session.ok()) continue;
     sql::MemoryAccount memory(sql::MemoryPool::kUnlimited, &state_.services.memory);
     SqlLink link(std::move(*session), memory);

@@ -5,10 +5,10 @@
 #include "orrery/backup/archive.h"
 #include "orrery/base/wire.h"
 #include "orrery/sql/session/index_check.h"
+#include "orrery/sql/session/local_sql.h"
 #include "server/administration.h"
 #include "server/inheritance.h"
 #include "server/node.h"
-#include "server/node_query.h"
 
 namespace orrery::server {
 
@@ -145,8 +145,9 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
   work.verify = &backup::VerifyBackup;
   work.start_archiver = [deps](const Context& c) { return backup::Archiver::Start(c, deps()); };
   work.tidy = [deps](const Context& c) { (void)backup::DiscardAbandonedRestores(c, deps()).ok(); };  // or the next time
-  work.query = [this](const Context& c, const std::string& database, const std::string& text) {
-    return QueryAsNode(c, *sessions_, database, text);
+  work.query = [this](const Context& c, const std::string& database, const std::string& text) -> StatusOr<std::string> {
+    ASSIGN_OR_RETURN(const auto session, sessions_->Open(c, sql::NodeSessionStart(database)));
+    return sql::LocalSql(c, *session).Print(text);
   };
   const auto is_strained = [this] {
     return std::ranges::any_of(health_.Conditions(), [](const observability::Health::Condition& condition) {

@@ -44,7 +44,7 @@ class ApplyWorker {
   const runtime::Context& context_;
   sql::ClientSession& session_;
   const sql::SubscriptionDescriptor& subscription_;
-  LocalSql sql_;
+  sql::LocalSql sql_;
   SequenceFollower sequences_{context_, sources_, subscription_};
   SubscriptionState state_;  // including what is not yet committed
   SubscribedTables tables_;

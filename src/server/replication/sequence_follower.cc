@@ -19,7 +19,7 @@ Status SequenceFollower::Poll(const ConnectToServer& connect) {
   return OkStatus();
 }
 
-Status SequenceFollower::Apply(LocalSql& sql) {
+Status SequenceFollower::Apply(sql::LocalSql& sql) {
   const std::string advance =
       "SELECT CASE WHEN $2::int8 BETWEEN seqmin AND seqmax AND coalesce(($2::int8 > pg_sequence_last_value(seqrelid)) "
       "= (seqincrement > 0), true) THEN setval(seqrelid, $2::int8) ELSE 0 END "

@@ -5,8 +5,8 @@
 #include <map>
 #include <optional>
 
+#include "orrery/sql/session/local_sql.h"
 #include "server/data_sources.h"
-#include "server/replication/local_sql.h"
 #include "server/replication/publisher.h"
 
 namespace orrery::server {
@@ -20,7 +20,7 @@ class SequenceFollower {
   // Reads the publisher's positions, if the database is a standby and they are due.
   Status Poll(const ConnectToServer& connect);
   // Sets those that have changed. setval cannot be rolled back, so the caller must have locked out other workers.
-  Status Apply(LocalSql& sql);
+  Status Apply(sql::LocalSql& sql);
 
  private:
   const runtime::Context& context_;

@@ -191,7 +191,7 @@ StatusOr<std::unique_ptr<sql::ClientSession>> Subscriptions::OpenSession(
     const runtime::Context& context, const sql::Access& access, const sql::SubscriptionDescriptor& subscription) const {
   const sql::DatabaseDescriptor* const database = access.FindDatabase(subscription.database);
   if (database == nullptr) return NotFoundError("the subscription's database does not exist");
-  sql::SessionStart start{.database = database->name, .peer = "unix:node", .is_node = true};
+  sql::SessionStart start = sql::NodeSessionStart(database->name);
   start.parameters = {{"application_name", subscription.name},
                       {"search_path", ""},
                       {"session_replication_role", "replica"},
@@ -205,8 +205,8 @@ StatusOr<std::unique_ptr<sql::ClientSession>> Subscriptions::OpenSession(
   // The session has a superuser's settings, and a trigger could return to its first role.
   if (!access.IsSuperuser(subscription.owner))
     return Status(Code::kPermissionDenied, "42501", "the owner of a subscription must be a superuser");
-  RETURN_IF_ERROR(
-      LocalSql(context, *session).Run("SET SESSION AUTHORIZATION " + QuotedName(access.NameOf(subscription.owner))));
+  RETURN_IF_ERROR(sql::LocalSql(context, *session)
+                      .Run("SET SESSION AUTHORIZATION " + QuotedName(access.NameOf(subscription.owner))));
   return session;
 }
 
@@ -235,7 +235,8 @@ Status Subscriptions::Work(jobs::Job& job, const SubscriptionState& payload, pgo
     if (!subscription->disable_on_error || !is_repeated) return status;
   }
   ASSIGN_OR_RETURN(const auto session, OpenSession(context, *access, *subscription));
-  RETURN_IF_ERROR(LocalSql(context, *session).Run("ALTER SUBSCRIPTION " + QuotedName(subscription->name) + " DISABLE"));
+  RETURN_IF_ERROR(
+      sql::LocalSql(context, *session).Run("ALTER SUBSCRIPTION " + QuotedName(subscription->name) + " DISABLE"));
   return status;
 }
 

@@ -8,7 +8,7 @@
 namespace orrery::server {
 namespace {
 
-std::string AddParameter(const pgoutput::Value& value, LocalSql::Parameters& parameters) {
+std::string AddParameter(const pgoutput::Value& value, sql::LocalSql::Parameters& parameters) {
   parameters.push_back(value.kind == pgoutput::Value::kNull ? std::nullopt
                                                             : std::optional<std::string_view>(value.bytes));
   return absl::StrCat("$", parameters.size());
@@ -67,7 +67,7 @@ StatusOr<TargetTable> TargetTable::Match(const pgoutput::Relation& relation, con
   return out;
 }
 
-StatusOr<std::string> TargetTable::Condition(const pgoutput::Tuple& row, LocalSql::Parameters& parameters) const {
+StatusOr<std::string> TargetTable::Condition(const pgoutput::Tuple& row, sql::LocalSql::Parameters& parameters) const {
   std::vector<std::string> terms;
   for (size_t i = 0; i < columns_.size(); ++i) {
     const std::string& name = columns_[i].name;
@@ -90,9 +90,9 @@ StatusOr<std::string> TargetTable::Condition(const pgoutput::Tuple& row, LocalSq
   return absl::StrCat(" WHERE (", identifier, ") IN (SELECT ", identifier, " FROM ", Target(), condition, " LIMIT 1)");
 }
 
-Status TargetTable::Update(LocalSql& sql, const pgoutput::Message& change) const {
+Status TargetTable::Update(sql::LocalSql& sql, const pgoutput::Message& change) const {
   const pgoutput::Tuple& before = change.before ? *change.before : change.after;
-  LocalSql::Parameters parameters;
+  sql::LocalSql::Parameters parameters;
   ASSIGN_OR_RETURN(const std::string condition, Condition(before, parameters));
   std::vector<std::string> assignments, identities;
   for (size_t i = 0; i < columns_.size(); ++i) {
@@ -113,13 +113,13 @@ Status TargetTable::Update(LocalSql& sql, const pgoutput::Message& change) const
   return UnsupportedError("replicating a change to a GENERATED ALWAYS identity column of " + name_);
 }
 
-Status TargetTable::Apply(LocalSql& sql, const pgoutput::Message& change) const {
+Status TargetTable::Apply(sql::LocalSql& sql, const pgoutput::Message& change) const {
   using pgoutput::Message;
   const pgoutput::Tuple& before = change.before ? *change.before : change.after;
   if (before.size() != columns_.size() || (change.type != Message::kDelete && change.after.size() != columns_.size()))
     return {Code::kInvalidArgument, "08P01", "a replicated row does not match its relation"};
   if (change.type == Message::kUpdate) return Update(sql, change);
-  LocalSql::Parameters parameters;
+  sql::LocalSql::Parameters parameters;
   if (change.type == Message::kInsert) {
     for (const pgoutput::Value& value : change.after) AddParameter(value, parameters);
     return sql.Execute(insert_, std::move(parameters)).status();

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "orrery/sql/catalog/descriptor.h"
-#include "server/replication/local_sql.h"
+#include "orrery/sql/session/local_sql.h"
 #include "server/replication/pgoutput.h"
 
 namespace orrery::server {
@@ -13,7 +13,7 @@ class TargetTable {
   static StatusOr<TargetTable> Match(const pgoutput::Relation& relation, const sql::TablePtr& table);
 
   // As in PostgreSQL, an update or deletion of a missing row has no effect.
-  Status Apply(LocalSql& sql, const pgoutput::Message& change) const;
+  Status Apply(sql::LocalSql& sql, const pgoutput::Message& change) const;
   // With ONLY where that is needed.
   std::string Target() const { return (table_->descriptor.is_partitioned() ? "" : "ONLY ") + name_; }
 
@@ -25,8 +25,8 @@ class TargetTable {
     bool is_always_generated = false;
   };
 
-  StatusOr<std::string> Condition(const pgoutput::Tuple& row, LocalSql::Parameters& parameters) const;
-  Status Update(LocalSql& sql, const pgoutput::Message& change) const;
+  StatusOr<std::string> Condition(const pgoutput::Tuple& row, sql::LocalSql::Parameters& parameters) const;
+  Status Update(sql::LocalSql& sql, const pgoutput::Message& change) const;
 
   sql::TablePtr table_;
   std::string name_;

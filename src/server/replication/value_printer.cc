@@ -31,10 +31,9 @@ std::optional<std::string> ValuePrinter::RegName(sql::Oid type, sql::Oid object)
 // With an empty search path, so that the name means the same on the subscriber.
 StatusOr<std::string> ValuePrinter::LookUpName(sql::Oid type, sql::Oid object) const {
   if (!sql_) {
-    const sql::SessionStart start{
-        .database = style_.database, .parameters = {{"search_path", ""}}, .peer = "unix:node", .is_node = true};
+    const sql::SessionStart start = sql::NodeSessionStart(style_.database, {{"search_path", ""}});
     ASSIGN_OR_RETURN(session_, style_.sessions().Open(context_, start));
-    sql_ = std::make_unique<LocalSql>(context_, *session_);
+    sql_ = std::make_unique<sql::LocalSql>(context_, *session_);
   }
   const std::string query = "SELECT $1::oid::" + std::string(sql::TypeName(type)) + "::text";
   ASSIGN_OR_RETURN(const sql::Datum name, sql_->Execute(query, {std::to_string(object)}));

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "server/replication/local_sql.h"
+#include "orrery/sql/session/local_sql.h"
 #include "server/replication/pgoutput.h"
 
 namespace orrery::server {
@@ -39,7 +39,7 @@ class ValuePrinter final : private sql::SessionInfo {
   const sql::SessionInfo* types_ = nullptr;
   // Names are rarely needed, so the session that finds them is opened on demand.
   mutable std::unique_ptr<sql::ClientSession> session_;
-  mutable std::unique_ptr<LocalSql> sql_;
+  mutable std::unique_ptr<sql::LocalSql> sql_;
   mutable std::map<std::pair<sql::Oid, sql::Oid>, std::string> names_;
   mutable Status failure_;
 };

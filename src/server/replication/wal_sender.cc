@@ -4,8 +4,8 @@
 #include "absl/strings/str_cat.h"
 #include "orrery/sql/catalog/publications.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/session/local_sql.h"
 #include "orrery/sql/types/text_io.h"
-#include "server/replication/local_sql.h"
 #include "sql/session/transaction/current_transaction.h"
 
 namespace orrery::server {
@@ -96,8 +96,8 @@ Status WalSender::CreateSlot(const runtime::Context& context, const ReplicationC
   const Timestamp at = SnapshotBefore(slot.confirmed);
   const std::string snapshot = absl::AsciiStrToUpper(
       absl::StrCat(absl::Hex(at.wall_ns, absl::kZeroPad16), "-", absl::Hex(at.logical, absl::kZeroPad8), "-1"));
-  if (Status used =
-          mode == "use" ? LocalSql(context, session_).Run("SET TRANSACTION SNAPSHOT '" + snapshot + "'") : OkStatus();
+  if (Status used = mode == "use" ? sql::LocalSql(context, session_).Run("SET TRANSACTION SNAPSHOT '" + snapshot + "'")
+                                  : OkStatus();
       !used.ok()) {
     RETURN_IF_ERROR(sources_.slots.Drop(context, slot.name, slot.holder));
     return used;

@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "orrery/kv/api/keys.h"
-#include "orrery/sql/session/no_answer.h"
+#include "orrery/sql/session/local_sql.h"
 #include "orrery/sql/types/password.h"
 
 namespace orrery::server {
@@ -34,13 +34,8 @@ std::string SetPassword(std::string_view verifier) {
 }  // namespace
 
 Status LoginSetup::Run(const runtime::Context& context, std::string_view statement) {
-  ASSIGN_OR_RETURN(
-      const auto session,
-      sessions_.Open(
-          context,
-          {.user = "postgres", .database = "postgres", .parameters = {}, .peer = "unix:node", .is_node = true}));
-  sql::NoAnswer answer;
-  return session->Query(context, statement, answer).status();
+  ASSIGN_OR_RETURN(const auto session, sessions_.Open(context, sql::NodeSessionStart("postgres")));
+  return sql::LocalSql(context, *session).Run(std::string(statement));
 }
 
 StatusOr<std::string> LoginSetup::KeepSecret(const runtime::Context& context, std::string_view proposal) {

@@ -7,7 +7,7 @@
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/exec/vector_training.h"
 #include "orrery/sql/parser/parser.h"
-#include "orrery/sql/session/no_answer.h"
+#include "orrery/sql/session/local_sql.h"
 
 namespace orrery::sql {
 namespace {
@@ -38,8 +38,7 @@ Status RebuildVectorIndexes(const runtime::Context& context, const SqlServices& 
     if (!MetricOf(index.descriptor) || table.descriptor.change) continue;
     ASSIGN_OR_RETURN(const bool is_due, HasOutgrownCentroids(context, services.database, index));
     const std::string name = QuoteIdentifier(table.schema_name) + "." + QuoteIdentifier(index.descriptor.name);
-    NoAnswer answer;
-    if (is_due) RETURN_IF_ERROR(session.Query(context, "REINDEX INDEX CONCURRENTLY " + name, answer).status());
+    if (is_due) RETURN_IF_ERROR(LocalSql(context, session).Run("REINDEX INDEX CONCURRENTLY " + name));
   }
   return OkStatus();
 }
@@ -51,15 +50,11 @@ Status LookAt(const runtime::Context& context, const SqlServices& services, Sess
     return (table = PeekTable(context, services, candidate, id)) != nullptr;
   });
   if (!table || table->descriptor.temporary) return OkStatus();
-  ASSIGN_OR_RETURN(const auto session, sessions.Open(context, {.user = "postgres",
-                                                               .database = database->name,
-                                                               .parameters = {{"application_name", "autovacuum"}},
-                                                               .peer = "unix:node",
-                                                               .is_node = true}));
+  ASSIGN_OR_RETURN(const auto session,
+                   sessions.Open(context, NodeSessionStart(database->name, {{"application_name", "autovacuum"}})));
   const auto analyze = [&](const Table& one) {
-    NoAnswer answer;
     const std::string name = QuoteIdentifier(one.schema_name) + "." + QuoteIdentifier(one.name());
-    return session->Query(context, "ANALYZE " + name, answer).status();
+    return LocalSql(context, *session).Run("ANALYZE " + name);
   };
   // Each statement locks one table, so it cannot close a cycle of lock waits with a user's transaction.
   for (std::vector<DescriptorId> pending{id}; !pending.empty();) {
