@@ -4,25 +4,6 @@
 #include "sql/catalog/records.h"
 
 namespace orrery::server {
-namespace {
-
-class RecordView final : public sql::VirtualTable {
- public:
-  RecordView(kv::Database& database, Status (*fill)(RecordViewRead&)) : database_(database), fill_(fill) {}
-
-  StatusOr<std::vector<sql::Row>> Rows(const runtime::Context& context, sql::VirtualContext& source) const override {
-    ASSIGN_OR_RETURN(const sql::AccessPtr access, source.catalog.FindAccess(context));
-    RecordViewRead read{context, database_, source, *access};
-    RETURN_IF_ERROR(fill_(read));
-    return std::move(read.rows);
-  }
-
- private:
-  kv::Database& database_;
-  Status (*const fill_)(RecordViewRead&);
-};
-
-}  // namespace
 
 StatusOr<sql::TablePtr> ReadTable(const runtime::Context& context, kv::Database& database, const sql::Access& access,
                                   DescriptorId id) {
@@ -40,16 +21,11 @@ std::string QualifiedName(const sql::Table& table) {
   return sql::QuoteIdentifier(table.schema_name) + "." + sql::QuoteIdentifier(table.name());
 }
 
-sql::TablePtr MakeRecordView(kv::Database& database, sql::RelationSpec relation, Status (*fill)(RecordViewRead&)) {
-  sql::Schema schema{"orrery", sql::kOrrerySchemaId};
-  for (const sql::RelationSpec& known : sql::PgCatalogRelations2()) {
-    if (known.name != relation.name) continue;
-    relation = known;
-    schema = {"pg_catalog", sql::kPgCatalogSchemaId};
-  }
-  auto table = sql::MakeVirtualTable(schema, relation);
-  table->virtual_table = std::make_shared<RecordView>(database, fill);
-  return table;
+sql::TablePtr MakeRecordView(kv::Database& database, const sql::ViewShape& shape, Status (*fill)(RecordViewRead&)) {
+  return sql::ProvideView(shape, [&database, fill](const sql::ViewRead& base) {
+    RecordViewRead read{base, database};
+    return fill(read);
+  });
 }
 
 }  // namespace orrery::server

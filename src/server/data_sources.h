@@ -8,7 +8,7 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/observability/log.h"
 #include "orrery/sql/catalog/catalog.h"
-#include "sql/catalog/system_views/virtual_tables.h"
+#include "orrery/sql/catalog/provided_view.h"
 
 namespace orrery::server {
 
@@ -28,14 +28,10 @@ StatusOr<sql::TablePtr> ReadTable(const runtime::Context& context, kv::Database&
 // "public.t", quoted as necessary.
 std::string QualifiedName(const sql::Table& table);
 
-struct RecordViewRead {
-  const runtime::Context& context;
+struct RecordViewRead : sql::ViewRead {
   kv::Database& database;
-  sql::VirtualContext& source;
-  const sql::Access& access;
-  std::vector<sql::Row> rows = {};
 };
-// A view of schema `orrery`; or, if `relation` has only a name, the relation of pg_catalog.
-sql::TablePtr MakeRecordView(kv::Database& database, sql::RelationSpec relation, Status (*fill)(RecordViewRead&));
+// ProvideView for a function that reads cluster records.
+sql::TablePtr MakeRecordView(kv::Database& database, const sql::ViewShape& shape, Status (*fill)(RecordViewRead&));
 
 }  // namespace orrery::server

@@ -115,8 +115,7 @@ class NodeImpl final : public Node {
   sql::QueryEngine* BuildQueryEngine();
   CacheReport ReportCache(const runtime::Context& context);
   std::vector<CacheReport> ReportCaches(const runtime::Context& context);
-  std::vector<sql::CacheRow> CacheRows(const runtime::Context& context);
-  std::vector<sql::CachedKeyRow> CachedKeyRows(const runtime::Context& context);
+  void AddCacheViews(std::vector<sql::TablePtr>& views);
   Status Serve(const runtime::Context& context, runtime::TaskGroup& group);
   Status WaitForStop(const runtime::Context& context);
   void StayForRepairs(const runtime::Context& context);
@@ -134,16 +133,13 @@ class NodeImpl final : public Node {
   // node_events.cc
   StatusOr<std::string> HandleEventList(const runtime::Context& context, std::string_view bytes);
   EventListResponse ListEvents(const runtime::Context& context, const EventListRequest& request);
-  std::vector<sql::EventRow> EventRows(const runtime::Context& context);
   sql::ServerViews MakeViews();
   // node_backups.cc
   void RegisterBackupHandlers();
   void StartBackups(const runtime::Context& context, sql::SqlServices& services);
   std::vector<NodeId> OtherLiveNodes() const;
   std::vector<kv::Span> FindUnchanged(const runtime::Context& context, Timestamp from, Timestamp to);
-  std::vector<sql::JobRow> JobRows(const runtime::Context& context);
-  StatusOr<std::vector<sql::BackupScheduleRow>> BackupScheduleRows(const runtime::Context& context);
-  StatusOr<std::vector<sql::RehearsalRow>> RehearsalRows(const runtime::Context& context);
+  void AddJobViews(std::vector<sql::TablePtr>& views);
   // node_zones.cc
   void StartZones(runtime::TaskGroup& group);
   void ShareZones(sql::SqlServices& services);

@@ -1,4 +1,4 @@
-// Backups as this node makes them: what backup/service.h needs, and what views of SQL show.
+// Backups as this node makes them: what backup/service.h needs.
 #include <algorithm>
 #include <iterator>
 
@@ -7,6 +7,7 @@
 #include "orrery/sql/session/index_check.h"
 #include "orrery/sql/session/local_sql.h"
 #include "server/administration.h"
+#include "server/backups/job_views.h"
 #include "server/inheritance.h"
 #include "server/node.h"
 
@@ -16,39 +17,15 @@ using runtime::Context;
 
 namespace {
 
-constexpr int64_t kMicrosecondNs = 1000;
 // A node answers with what it has found until then.
 constexpr Duration kLookForUnchanged = std::chrono::milliseconds(500);
 constexpr Duration kUnchangedTimeout = std::chrono::seconds(1);
-
-const char* NameOf(JobKind kind) {
-  switch (kind) {
-    case JobKind::kCreate: return "create";
-    case JobKind::kRestore: return "restore";
-    case JobKind::kVerify: return "verify";
-    case JobKind::kRehearse: return "rehearse";
-    case JobKind::kDelete: break;
-  }
-  return "delete";
-}
-const char* NameOf(JobState state) {
-  switch (state) {
-    case JobState::kRunning: return "running";
-    case JobState::kDone: return "done";
-    case JobState::kFailed: return "failed";
-    case JobState::kCancelled: break;
-  }
-  return "cancelled";
-}
 
 // The tables are then analyzed automatically, like any that have been loaded.
 void NoteRestoredRows(sql::StatisticsBook& statistics, const backup::RestoreReport& report) {
   for (const backup::TableTotals& table : report.tables)
     statistics.NoteChanges(DescriptorId(table.id), {.inserted = table.rows});
 }
-
-// 0 stays what it is: there is no such time.
-sql::TimestampUs TimeOrNone(int64_t wall_ns) { return wall_ns == 0 ? 0 : sql::FromUnixUs(wall_ns / kMicrosecondNs); }
 
 }  // namespace
 
@@ -176,74 +153,8 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
   };
 }
 
-std::vector<sql::JobRow> NodeImpl::JobRows(const Context& context) {
-  std::vector<sql::JobRow> rows;
-  const auto add = [&](JobReport job) {
-    rows.push_back({.job = job.job,
-                    .node = job.node.value(),
-                    .kind = NameOf(job.kind),
-                    .url = std::move(job.url),
-                    .schedule = std::move(job.schedule),
-                    .state = NameOf(job.state),
-                    .phase = std::move(job.progress.phase),
-                    .bytes_done = job.progress.bytes_done,
-                    .bytes_total = job.progress.bytes_total,
-                    .started = TimeOrNone(job.started_wall_ns),
-                    .finished = TimeOrNone(job.finished_wall_ns),
-                    .error = std::move(job.error.message)});
-  };
-  if (const auto records = jobs_->List(context); records.ok()) {
-    for (const jobs::Record& record : *records) {
-      add(ReportOfJob(record));
-      sql::JobRow& row = rows.back();
-      if (record.kind != kBackupJobs) row.kind = record.kind;
-      if (record.state == jobs::State::kRunning && record.request == jobs::Request::kPause) row.state = "paused";
-      row.description = record.description;
-      row.rows_done = record.progress.rows_done;
-    }
-  }
-  if (version_.IsActive(kv::Feature::kOnlineChanges)) return rows;
-  for (JobReport& job : backups_->desk().ListJobs(context, StatusScope::kCluster))
-    if (std::ranges::count(rows, job.job, &sql::JobRow::job) == 0) add(std::move(job));
-  std::ranges::sort(rows, {}, &sql::JobRow::job);
-  return rows;
-}
-
-StatusOr<std::vector<sql::BackupScheduleRow>> NodeImpl::BackupScheduleRows(const Context& context) {
-  ASSIGN_OR_RETURN(std::vector<BackupSchedule> schedules, backups_->schedules().List(context));
-  std::vector<sql::BackupScheduleRow> rows;
-  for (BackupSchedule& schedule : schedules) {
-    rows.push_back({.name = std::move(schedule.name),
-                    .url = std::move(schedule.url),
-                    .every_us = schedule.every_ns / kMicrosecondNs,
-                    .keep_us = schedule.keep_ns / kMicrosecondNs,
-                    .full_every_us = schedule.full_every_ns / kMicrosecondNs,
-                    .next_run = TimeOrNone(schedule.next_wall_ns),
-                    .newest_backup = TimeOrNone(schedule.newest_wall_ns),
-                    .runs = schedule.runs,
-                    .failed_runs = schedule.failed_runs,
-                    .last_error = std::move(schedule.last_error)});
-  }
-  return rows;
-}
-
-StatusOr<std::vector<sql::RehearsalRow>> NodeImpl::RehearsalRows(const Context& context) {
-  ASSIGN_OR_RETURN(std::vector<BackupSchedule> rehearsals, backups_->rehearsals().List(context));
-  std::vector<sql::RehearsalRow> rows;
-  for (BackupSchedule& rehearsal : rehearsals) {
-    rows.push_back({.name = std::move(rehearsal.name),
-                    .url = std::move(rehearsal.url),
-                    .database = std::move(rehearsal.database),
-                    .every_us = rehearsal.every_ns / kMicrosecondNs,
-                    .next_run = TimeOrNone(rehearsal.next_wall_ns),
-                    .last_success = TimeOrNone(rehearsal.newest_wall_ns),
-                    .restored = TimeOrNone(rehearsal.restored_wall_ns),
-                    .duration_us = rehearsal.duration_ns / kMicrosecondNs,
-                    .runs = rehearsal.runs,
-                    .failed_runs = rehearsal.failed_runs,
-                    .last_error = std::move(rehearsal.last_error)});
-  }
-  return rows;
+void NodeImpl::AddJobViews(std::vector<sql::TablePtr>& views) {
+  AddViewsOfJobs([this] { return JobViewSources{*jobs_, *backups_, version_}; }, views);
 }
 
 }  // namespace orrery::server

@@ -5,12 +5,15 @@
 #include "orrery/base/wire.h"
 #include "orrery/kv/changes/span_images.h"
 #include "orrery/server/cache_messages.h"
+#include "orrery/sql/catalog/provided_view.h"
 #include "orrery/sql/exec/query_engine.h"
 #include "orrery/storage/engine/cached_engine.h"
 #include "orrery/storage/mvcc.h"
 #include "server/node.h"
 
 namespace orrery::server {
+
+namespace cell = sql::cell;
 
 using runtime::Context;
 
@@ -80,37 +83,34 @@ std::vector<CacheReport> NodeImpl::ReportCaches(const Context& context) {
   return all;
 }
 
-std::vector<sql::CacheRow> NodeImpl::CacheRows(const Context& context) {
-  std::vector<sql::CacheRow> rows;
-  for (const CacheReport& r : ReportCaches(context)) {
-    rows.push_back({.node = r.node.value(),
-                    .clients = r.clients,
-                    .hits = r.hits,
-                    .misses = r.misses,
-                    .rows = r.rows,
-                    .bytes = r.bytes,
-                    .lent_bytes = r.lent_bytes,
-                    .reads_lent = r.reads_lent,
-                    .reads_asked = r.reads_asked});
-  }
-  return rows;
-}
-
-std::vector<sql::CachedKeyRow> NodeImpl::CachedKeyRows(const Context& context) {
-  const int64_t now_ns = runtime_.clock().WallNowNs();
-  std::vector<sql::CachedKeyRow> rows;
-  for (const CacheReport& report : ReportCaches(context)) {
-    for (const CachedKeyReport& key : report.keys) {
-      sql::CachedKeyRow& row = rows.emplace_back();
-      row.node = report.node.value();
-      row.key = key.name;
-      row.hits = key.hits;
-      if (key.written_ns == 0) continue;
-      row.age_us = std::max<int64_t>(0, now_ns - key.written_ns) / 1000;
-      row.bytes = key.bytes;
+void NodeImpl::AddCacheViews(std::vector<sql::TablePtr>& views) {
+  constexpr sql::ViewShape kCacheView{15906, "cache",
+                                      "node int8, clients int8, hits int8, misses int8, rows int8, bytes int8, "
+                                      "lent_bytes int8, reads_lent int8, reads_asked int8"};
+  views.push_back(sql::ProvideView(kCacheView, [this](sql::ViewRead& read) {
+    for (const CacheReport& r : ReportCaches(read.context)) {
+      sql::ViewRow& row = read.rows.emplace_back(1, cell::Int(r.node.value()));
+      for (const uint64_t value :
+           {r.clients, r.hits, r.misses, r.rows, r.bytes, r.lent_bytes, r.reads_lent, r.reads_asked})
+        row.push_back(cell::Int(value));
     }
-  }
-  return rows;
+    return OkStatus();
+  }));
+  constexpr sql::ViewShape kCacheKeysView{15907, "cache_keys",
+                                          "node int8, key text, hits int8, age interval, bytes int8"};
+  views.push_back(sql::ProvideView(kCacheKeysView, [this](sql::ViewRead& read) {
+    const int64_t now_ns = runtime_.clock().WallNowNs();
+    for (const CacheReport& report : ReportCaches(read.context)) {
+      for (const CachedKeyReport& key : report.keys) {
+        const Duration age(std::max<int64_t>(0, now_ns - key.written_ns));
+        const bool is_cached = key.written_ns != 0;
+        read.rows.push_back({cell::Int(report.node.value()), sql::Datum::Bytes(key.name), cell::Int(key.hits),
+                             is_cached ? cell::Elapsed(age) : sql::Datum(),
+                             is_cached ? cell::Int(key.bytes) : sql::Datum()});
+      }
+    }
+    return OkStatus();
+  }));
 }
 
 sql::QueryEngine* NodeImpl::BuildQueryEngine() {

@@ -1,11 +1,14 @@
 // What orrery.events and `dbctl events` show: the events of this node, and of all others that live.
 #include <algorithm>
 
+#include "orrery/sql/catalog/provided_view.h"
 #include "server/data_services.h"
 #include "server/monitoring/monitor_views.h"
 #include "server/node.h"
 
 namespace orrery::server {
+
+namespace cell = sql::cell;
 
 using runtime::Context;
 
@@ -41,29 +44,26 @@ StatusOr<std::string> NodeImpl::HandleEventList(const Context& context, std::str
   return wire::Encode(ListEvents(context, request));
 }
 
-std::vector<sql::EventRow> NodeImpl::EventRows(const Context& context) {
-  std::vector<sql::EventRow> rows;
-  for (EventRecord& event : ListEvents(context, {}).events) {
-    rows.push_back({sql::FromUnixUs(event.wall_ns / 1000), event.node.value(), std::move(event.severity),
-                    std::move(event.event), std::move(event.cause), std::move(event.evidence)});
-  }
-  return rows;
-}
-
 sql::ServerViews NodeImpl::MakeViews() {
   std::vector<sql::TablePtr> views = BuildMonitorViews(*monitor_);
   AddColdViews(client_->database(), views);
   AddReplicationViews(client_->database(), views);
-  return {.events = [this](const Context& c) { return EventRows(c); },
-          .jobs = [this](const Context& c) { return JobRows(c); },
-          .backup_schedules = [this](const Context& c) { return BackupScheduleRows(c); },
-          .rehearsals = [this](const Context& c) { return RehearsalRows(c); },
-          .cache = [this](const Context& c) { return CacheRows(c); },
-          .cache_keys = [this](const Context& c) { return CachedKeyRows(c); },
-          .ranges = [this](const Context& c, const auto& request) { return AdministerRanges(c, request); },
+  constexpr sql::ViewShape kEventsView{
+      15901, "events", "time timestamptz, node int8, severity text, event text, cause text, evidence text"};
+  views.push_back(sql::ProvideView(kEventsView, [this](sql::ViewRead& read) {
+    for (const EventRecord& event : ListEvents(read.context, {}).events) {
+      read.rows.push_back({cell::Time(sql::FromUnixUs(event.wall_ns / 1000)), cell::Int(event.node.value()),
+                           sql::Datum::Bytes(event.severity), sql::Datum::Bytes(event.event), cell::Text(event.cause),
+                           sql::Datum::Bytes(event.evidence)});
+    }
+    return OkStatus();
+  }));
+  AddJobViews(views);
+  AddCacheViews(views);
+  return {.ranges = [this](const Context& c, const auto& request) { return AdministerRanges(c, request); },
           .on_schema_change = [this](bool has_placement) { rule_keeper_->OnSchemaChange(has_placement); },
           .built_in_rules = ChooseBuiltInRules(),
-          .monitoring = std::move(views)};
+          .provided = std::move(views)};
 }
 
 }  // namespace orrery::server

@@ -9,6 +9,9 @@
 #include "server/advice/advisor.h"
 
 namespace orrery::server {
+
+namespace cell = sql::cell;
+
 namespace {
 
 Status FillAdvice(ViewRead& read) {
@@ -45,7 +48,7 @@ class AdviceOutcomes {
   }
 
   // The mean times before and after, both weighted by the earlier calls, and the number of calls after.
-  sql::Row Compare(const Advice& advice, sql::TimestampUs applied) {
+  sql::ViewRow Compare(const Advice& advice, sql::TimestampUs applied) {
     double before_ms = 0, after_ms = 0, weight = 0;
     uint64_t calls_after = 0;
     for (const AdvisedStatement& before : advice.statements) {
@@ -82,7 +85,7 @@ Status FillAdviceResults(ViewRead& read) {
   for (const auto& [statement, advice] : latest) {
     const sql::TimestampUs applied = outcomes.LastRunOf(statement);
     if (applied < advice.given || outcomes.LastRunOf(advice.undo) > applied) continue;
-    sql::Row& row = read.rows.emplace_back(outcomes.Compare(advice, applied));
+    sql::ViewRow& row = read.rows.emplace_back(outcomes.Compare(advice, applied));
     row.insert(row.begin(), {cell::Text(advice.kind), cell::Text(advice.relation), cell::Text(statement),
                              cell::Text(advice.undo), cell::Time(applied)});
   }
@@ -90,10 +93,10 @@ Status FillAdviceResults(ViewRead& read) {
 }
 
 constexpr MonitorView kAdviceViews[] = {
-    {{15941, 'v', "advice",
+    {{15941, "advice",
       "kind text, relation text, finding text, statement text, undo text, estimated_saved_ms float8, queryids _int8"},
      &FillAdvice},
-    {{15942, 'v', "advice_results",
+    {{15942, "advice_results",
       "kind text, relation text, statement text, undo text, applied timestamptz, before_ms float8, after_ms float8, "
       "calls_after int8"},
      &FillAdviceResults},

@@ -44,9 +44,9 @@ Status FillColdTables(RecordViewRead& read) {
   for (const ColdFolder& folder : folders) {
     ASSIGN_OR_RETURN(const sql::TablePtr table, ShownTable(read, folder.table));
     if (!table || table->descriptor.storage != folder.storage) continue;
-    read.rows.push_back({sql::Text(table->schema_name), sql::Text(table->name()), sql::Text(folder.url),
-                         sql::Text(folder.folder), sql::Datum::Int(int64_t(folder.rows)),
-                         sql::Datum::Int(int64_t(folder.bytes))});
+    read.rows.push_back({sql::Datum::Bytes(table->schema_name), sql::Datum::Bytes(table->name()),
+                         sql::Datum::Bytes(folder.url), sql::Datum::Bytes(folder.folder),
+                         sql::Datum::Int(int64_t(folder.rows)), sql::Datum::Int(int64_t(folder.bytes))});
   }
   return OkStatus();
 }
@@ -59,8 +59,8 @@ Status FillColdRules(RecordViewRead& read) {
     age.days = int32_t(rule.age_us / kColdDayUs);
     age.micros = rule.age_us % kColdDayUs;
     if (table)
-      read.rows.push_back(
-          {sql::Text(table->schema_name), sql::Text(table->name()), sql::Text(rule.url), sql::Datum::OfInterval(age)});
+      read.rows.push_back({sql::Datum::Bytes(table->schema_name), sql::Datum::Bytes(table->name()),
+                           sql::Datum::Bytes(rule.url), sql::Datum::OfInterval(age)});
   }
   return OkStatus();
 }
@@ -69,11 +69,10 @@ Status FillColdRules(RecordViewRead& read) {
 
 void AddColdViews(kv::Database& database, std::vector<sql::TablePtr>& views) {
   views.push_back(MakeRecordView(
-      database, {15943, 'v', "cold_tables", "schema name, relation name, url text, prefix text, rows int8, bytes int8"},
+      database, {15943, "cold_tables", "schema name, relation name, url text, prefix text, rows int8, bytes int8"},
       &FillColdTables));
-  views.push_back(
-      MakeRecordView(database, {15944, 'v', "cold_rules", "schema name, relation name, url text, older_than interval"},
-                     &FillColdRules));
+  views.push_back(MakeRecordView(
+      database, {15944, "cold_rules", "schema name, relation name, url text, older_than interval"}, &FillColdRules));
 }
 
 ColdTables::ColdTables(const DataSources& sources, ColdObjects& objects) : sources_(sources), objects_(objects) {

@@ -8,43 +8,21 @@
 
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/txn_owner.h"
-#include "orrery/sql/catalog/finding_table.h"
-#include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/catalog/table_ranges.h"
 #include "server/monitoring/health_report.h"
 
 namespace orrery::server {
+
+namespace cell = sql::cell;
+
 namespace {
-
-class GatheredTable final : public sql::FindingTable {
- public:
-  GatheredTable(Monitor& monitor, const MonitorView& view, int key) : monitor_(monitor), view_(view), key_(key) {}
-
-  bool FindsBy(uint32_t ordinal) const override { return int(ordinal) == key_; }
-  StatusOr<std::vector<sql::Row>> Rows(const runtime::Context& context, sql::VirtualContext& source) const override {
-    return Find(context, source, {});
-  }
-  StatusOr<std::vector<sql::Row>> Find(const runtime::Context& context, sql::VirtualContext& source,
-                                       const sql::WantedRows& wanted) const override {
-    ASSIGN_OR_RETURN(const sql::AccessPtr access, source.catalog.FindAccess(context));
-    ViewRead read{context, monitor_, source, *access, wanted.values};
-    RETURN_IF_ERROR(view_.fill(read));
-    RETURN_IF_ERROR(context.Check());  // a cancelled gathering is incomplete
-    return std::move(read.rows);
-  }
-
- private:
-  Monitor& monitor_;
-  const MonitorView& view_;
-  const int key_;
-};
 
 Status FillMetrics(ViewRead& read) {
   for (const MonitorResponse& response : read.monitor.Gather(read.context, {Monitor::Topic::kMetrics})) {
     for (const TimeSeries& series : response.series) {
       for (const double value : series.values) {
-        read.rows.push_back({cell::Int(response.node.value()), cell::Text(series.name), sql::Text(series.labels),
-                             sql::Datum::Float(value)});
+        read.rows.push_back({cell::Int(response.node.value()), cell::Text(series.name),
+                             sql::Datum::Bytes(series.labels), sql::Datum::Float(value)});
       }
     }
   }
@@ -63,8 +41,8 @@ Status FillMetricHistory(ViewRead& read) {
       }
       for (size_t i = 0; i < std::min(series.times.size(), series.values.size()); ++i) {
         read.rows.push_back({cell::UnixTime(series.times[i]), cell::Int(series.resolution),
-                             cell::Int(response.node.value()), cell::Text(series.name), sql::Text(series.labels),
-                             sql::Datum::Float(series.values[i])});
+                             cell::Int(response.node.value()), cell::Text(series.name),
+                             sql::Datum::Bytes(series.labels), sql::Datum::Float(series.values[i])});
       }
     }
   }
@@ -138,23 +116,23 @@ Status FillTransactions(ViewRead& read) {
 }
 
 constexpr MonitorView kClusterViews[] = {
-    {{15930, 'v', "metrics", "node int8, name text, labels text, value float8"}, &FillMetrics},
-    {{15931, 'v', "metric_history", "time timestamptz, seconds int8, node int8, name text, labels text, value float8"},
+    {{15930, "metrics", "node int8, name text, labels text, value float8"}, &FillMetrics},
+    {{15931, "metric_history", "time timestamptz, seconds int8, node int8, name text, labels text, value float8"},
      &FillMetricHistory,
      "name"},
-    {{15932, 'v', "alerts",
+    {{15932, "alerts",
       "alert text, severity text, node int8, subject text, summary text, raised timestamptz, resolved timestamptz, "
       "runbook text"},
      &FillAlerts},
-    {{15933, 'v', "capacity",
+    {{15933, "capacity",
       "node int8, cpu float8, cpu_peak float8, memory_bytes int8, store_bytes int8, disk_free_bytes int8, "
       "disk_bytes_per_day int8, days_until_full float8, trend_seconds int8"},
      &FillCapacity},
-    {{15934, 'v', "range_load_history",
+    {{15934, "range_load_history",
       "time timestamptz, range int8, start_key text, end_key text, start_position int4, end_position int4, "
       "leaseholder int8, requests_per_second float8, writes_per_second float8"},
      &FillRangeLoad},
-    {{15935, 'v', "transaction_records",
+    {{15935, "transaction_records",
       "id text, pid int4, state text, node int8, key text, started timestamptz, heartbeat timestamptz"},
      &FillTransactions},
 };
@@ -165,11 +143,11 @@ std::vector<sql::TablePtr> BuildMonitorViews(Monitor& monitor) {
   std::vector<sql::TablePtr> tables;
   for (const auto views : {std::span<const MonitorView>(kClusterViews), StatementViews(), AdviceViews()}) {
     for (const MonitorView& view : views) {
-      auto table = view.relation.name.starts_with("pg_")
-                       ? sql::MakeVirtualTable({"pg_catalog", sql::kPgCatalogSchemaId}, view.relation)
-                       : sql::MakeVirtualTable({"orrery", sql::kOrrerySchemaId}, view.relation);
-      table->virtual_table = std::make_shared<GatheredTable>(monitor, view, table->FindColumn(view.key));
-      tables.push_back(std::move(table));
+      const auto fill = [&monitor, &view](const sql::ViewRead& base) {
+        ViewRead read{base, monitor};
+        return view.fill(read);
+      };
+      tables.push_back(sql::ProvideView(view.shape, fill, view.key));
     }
   }
   return tables;

@@ -8,6 +8,9 @@
 #include "server/monitoring/monitor_views.h"
 
 namespace orrery::server {
+
+namespace cell = sql::cell;
+
 namespace {
 
 std::vector<sql::StatementRecord> WantedStatements(const ViewRead& read, Monitor::Topic topic) {
@@ -18,7 +21,7 @@ std::vector<sql::StatementRecord> WantedStatements(const ViewRead& read, Monitor
 }
 
 // Adds a row that begins with queryid, role and database, if the reader may see it.
-void AddStatementRow(ViewRead& read, const sql::StatementKey& key, sql::Row rest) {
+void AddStatementRow(ViewRead& read, const sql::StatementKey& key, sql::ViewRow rest) {
   if (!MaySeeStatementsOf(read, key.role)) return;
   const sql::DatabaseDescriptor* const database = read.access.FindDatabase(DescriptorId(key.database));
   rest.insert(rest.begin(), {cell::Int(key.query), cell::Text(read.access.NameOf(key.role)),
@@ -63,7 +66,7 @@ Status FillPgStatStatements(ViewRead& read) {
     const bool is_shown = MaySeeStatementsOf(read, record.key.role);
     const double mean = record.total_ms / double(record.calls);
     const double variance = std::max(0.0, record.squares / double(record.calls) - mean * mean);
-    sql::Row& row = read.rows.emplace_back(sql::Row{
+    sql::ViewRow& row = read.rows.emplace_back(sql::ViewRow{
         cell::Int(record.key.role), cell::Int(record.key.database), sql::Datum::Bool(true),
         is_shown ? cell::Int(record.key.query) : sql::Datum(),
         cell::Text(is_shown ? record.text : "<insufficient privilege>"), cell::Int(0), zero, zero, zero, zero, zero,
@@ -134,7 +137,7 @@ Status FillTraces(ViewRead& read) {
 }
 
 constexpr MonitorView kStatementViews[] = {
-    {{15936, 'v', "pg_stat_statements",
+    {{15936, "pg_stat_statements",
       "userid oid, dbid oid, toplevel bool, queryid int8, query text, plans int8, total_plan_time float8, "
       "min_plan_time float8, max_plan_time float8, mean_plan_time float8, stddev_plan_time float8, calls int8, "
       "total_exec_time float8, min_exec_time float8, max_exec_time float8, mean_exec_time float8, "
@@ -146,23 +149,23 @@ constexpr MonitorView kStatementViews[] = {
       "jit_inlining_time float8, jit_optimization_count int8, jit_optimization_time float8, jit_emission_count int8, "
       "jit_emission_time float8"},
      &FillPgStatStatements},
-    {{15937, 'v', "statements",
+    {{15937, "statements",
       "queryid int8, role name, database name, query text, calls int8, errors int8, retries int8, rows int8, "
       "kv_requests int8, total_ms float8, mean_ms float8, p50_ms float8, p90_ms float8, p99_ms float8, max_ms float8, "
       "lock_wait_ms float8, latch_wait_ms float8, lease_wait_ms float8, replication_wait_ms float8, "
       "remote_wait_ms float8, plans int8, last_run timestamptz"},
      &FillStatements,
      "queryid"},
-    {{15938, 'v', "statement_plans",
+    {{15938, "statement_plans",
       "queryid int8, role name, database name, planid int8, first_run timestamptz, last_run timestamptz, calls int8, "
       "mean_ms float8, plan text, steps json"},
      &FillPlans,
      "queryid"},
-    {{15939, 'v', "slow_statements",
+    {{15939, "slow_statements",
       "queryid int8, role name, database name, started timestamptz, node int8, pid int4, duration_ms float8, "
       "lock_wait_ms float8, retries int8, rows int8, sqlstate text, query text, plan text, steps json"},
      &FillSlowStatements},
-    {{15940, 'v', "traces",
+    {{15940, "traces",
       "queryid int8, role name, database name, started timestamptz, pid int4, step int4, node int8, offset_ms float8, "
       "duration_ms float8, operation text, detail text"},
      &FillTraces},

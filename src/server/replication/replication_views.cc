@@ -2,10 +2,12 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/types/system_types.h"
 #include "server/cluster_records.h"
-#include "server/monitoring/monitor_views.h"
 #include "server/replication/replication.h"
 
 namespace orrery::server {
+
+namespace cell = sql::cell;
+
 namespace {
 
 sql::Datum LsnCell(pgoutput::Lsn lsn) { return lsn == 0 ? sql::Datum() : sql::Datum::Int(sql::FromUnsigned(lsn)); }
@@ -45,7 +47,7 @@ Status FillSenders(RecordViewRead& read) {
     read.rows.push_back({cell::Int(slot.holder),
                          cell::Int(session->role),
                          cell::Text(read.access.NameOf(session->role)),
-                         sql::Text(session->application_name),
+                         sql::Datum::Bytes(session->application_name),
                          Datum(),
                          Datum(),
                          Datum(),
@@ -93,7 +95,7 @@ void AddSubscribedTables(RecordViewRead& read, const sql::SubscriptionDescriptor
   for (const SubscribedTable& table : state.tables) {
     const char code = table.needs_copy ? 'i' : state.applied < table.copied_at ? 's' : 'r';
     read.rows.push_back(
-        {cell::Int(state.id.value()), cell::Int(table.id.value()), sql::Char(code), LsnCell(table.copied_at)});
+        {cell::Int(state.id.value()), cell::Int(table.id.value()), cell::Int(code), LsnCell(table.copied_at)});
   }
 }
 
@@ -128,8 +130,8 @@ void AddReplicationViews(kv::Database& database, std::vector<sql::TablePtr>& vie
   views.push_back(MakeRecordView(database, {.name = "pg_subscription_rel"}, &ForSubscriptions<&AddSubscribedTables>));
   views.push_back(
       MakeRecordView(database, {.name = "pg_stat_subscription"}, &ForSubscriptions<&AddSubscriptionWorker>));
-  constexpr sql::RelationSpec kStatus{
-      15945, 'v', "subscriptions",
+  constexpr sql::ViewShape kStatus{
+      15945, "subscriptions",
       "name name, state text, tables int8, tables_ready int8, applied_lsn pg_lsn, lag interval, job int8, error text"};
   views.push_back(MakeRecordView(database, kStatus, &ForSubscriptions<&AddSubscriptionStatus>));
 }
