@@ -63,19 +63,19 @@ void DataServices::Connect(runtime::TaskGroup& group, sql::SqlServices& services
     return OkStatus();
   });
   services.replication = &replication_;
-  services.administer = [this, others = std::move(services.administer)](
-                            const runtime::Context& context, std::string_view command,
-                            std::string_view arguments) -> StatusOr<std::string> {
-    if (command.starts_with("cold.")) return cold_.Administer(context, command, arguments);
-    if (command == "cancel_job") {
-      ASSIGN_OR_RETURN(const bool was_failure, feeds_.DismissFailure(context, arguments));
-      if (was_failure) return std::string("true");
-    }
-    if (command != "create_change_feed") return others(context, command, arguments);
-    if (!sources_.version.IsActive(kv::Feature::kMonitoring))
-      return UnsupportedError("a change feed before the upgrade is finalized");
-    return feeds_.Create(context, arguments);
-  };
+}
+
+void DataServices::AddFunctions(AdminFunctions& functions) {
+  using runtime::Context;
+  for (const char* name : {"cold.move", "cold.set_rule", "cold.drop_rule"})
+    functions.Add(name, [this, name](const Context& c, std::string_view a) { return cold_.Administer(c, name, a); });
+  functions.Add("create_change_feed", std::bind_front(&ChangeFeeds::Create, &feeds_));
+  const AdminFunctions::Handler cancel = functions.Take("cancel_job");
+  functions.Add("cancel_job", [this, cancel](const Context& c, std::string_view a) -> StatusOr<std::string> {
+    ASSIGN_OR_RETURN(const bool was_failure, feeds_.DismissFailure(c, a));
+    if (was_failure) return std::string("true");
+    return cancel(c, a);
+  });
 }
 
 // What fails is tried again the next time.

@@ -4,6 +4,7 @@
 
 #include "orrery/observability/health.h"
 #include "orrery/sql/session/session_manager.h"
+#include "server/admin_functions.h"
 #include "server/cold/cold_tables.h"
 #include "server/feeds/change_feeds.h"
 #include "server/replication/replication.h"
@@ -24,8 +25,10 @@ class DataServices {
   // Before the registry starts. Stop the registry before destroying this.
   DataServices(const DataSources& sources, DataServicesOptions options);
 
-  // Starts the background tasks, and adds the statements and functions to `services`.
+  // Starts the background tasks, and adds logical replication to `services`.
   void Connect(runtime::TaskGroup& group, sql::SqlServices& services);
+  // After those of the backups.
+  void AddFunctions(AdminFunctions& functions);
 
  private:
   void Maintain(const runtime::Context& context);

@@ -148,9 +148,7 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
                                                             .work = std::move(work),
                                                             .others = older_nodes});
   backups_->Start();
-  services.administer = [this](const Context& c, std::string_view command, std::string_view arguments) {
-    return backups_->Administer(c, command, arguments);
-  };
+  backups_->AddFunctions(admin_functions_);
 }
 
 void NodeImpl::AddJobViews(std::vector<sql::TablePtr>& views) {

@@ -107,16 +107,15 @@ void NodeImpl::ConnectServices(runtime::TaskGroup& group, sql::SqlServices& serv
       scans.insert(scans.end(), response.scans.begin(), response.scans.end());
     return scans;
   };
-  services.administer = [this, others = std::move(services.administer)](
-                            const runtime::Context& context, std::string_view command,
-                            std::string_view arguments) -> StatusOr<std::string> {
-    if (command != "reset_statements") return others(context, command, arguments);
+  admin_functions_.Add("reset_statements", [this](const runtime::Context& context, std::string_view arguments) {
     const auto filter = nlohmann::json::parse(arguments);
     const auto field = [&](const char* name) { return uint64_t(filter.value(name, int64_t{0})); };
     monitor_->Gather(
         context, {Monitor::Topic::kResetStatements, {}, {field("query"), field("database"), uint32_t(field("role"))}});
     return std::string("null");
-  };
+  });
+  data_->AddFunctions(admin_functions_);
+  services.administer = std::bind_front(&AdminFunctions::Call, &admin_functions_);
 }
 
 }  // namespace orrery::server

@@ -136,18 +136,22 @@ StatusOr<std::string> Backups::ControlJob(const Context& context, Arguments& arg
   return std::string(record.state == jobs::State::kRunning && record.request == request ? "true" : "false");
 }
 
-StatusOr<std::string> Backups::Administer(const Context& context, std::string_view command, std::string_view text) {
-  Arguments arguments(text);
-  if (command == "create_backup") return CreateBackup(context, arguments);
-  if (command == "schedule_backup") return ScheduleBackup(context, arguments);
-  if (command == "drop_backup_schedule") return DropFrom(context, schedules_, arguments);
-  if (command == "rehearse_restore") return RehearseRestore(context, arguments);
-  if (command == "schedule_rehearsal") return ScheduleRehearsal(context, arguments);
-  if (command == "drop_rehearsal") return DropFrom(context, rehearsals_, arguments);
-  if (command == "cancel_job") return CancelJob(context, arguments);
-  if (command == "pause_job") return ControlJob(context, arguments, jobs::Request::kPause);
-  if (command == "resume_job") return ControlJob(context, arguments, jobs::Request::kRun);
-  return UnsupportedError("orrery." + std::string(command));
+void Backups::AddFunctions(AdminFunctions& functions) {
+  const auto add = [&](const char* name, const std::function<StatusOr<std::string>(const Context&, Arguments&)>& run) {
+    functions.Add(name, [run](const Context& context, std::string_view text) {
+      Arguments arguments(text);
+      return run(context, arguments);
+    });
+  };
+  add("create_backup", [this](const Context& c, Arguments& a) { return CreateBackup(c, a); });
+  add("schedule_backup", [this](const Context& c, Arguments& a) { return ScheduleBackup(c, a); });
+  add("drop_backup_schedule", [this](const Context& c, Arguments& a) { return DropFrom(c, schedules_, a); });
+  add("rehearse_restore", [this](const Context& c, Arguments& a) { return RehearseRestore(c, a); });
+  add("schedule_rehearsal", [this](const Context& c, Arguments& a) { return ScheduleRehearsal(c, a); });
+  add("drop_rehearsal", [this](const Context& c, Arguments& a) { return DropFrom(c, rehearsals_, a); });
+  add("cancel_job", [this](const Context& c, Arguments& a) { return CancelJob(c, a); });
+  add("pause_job", [this](const Context& c, Arguments& a) { return ControlJob(c, a, jobs::Request::kPause); });
+  add("resume_job", [this](const Context& c, Arguments& a) { return ControlJob(c, a, jobs::Request::kRun); });
 }
 
 StatusOr<std::string> Backups::HandleArchive(const Context& context, std::string_view bytes) {

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/admin_functions.h"
 #include "server/backups/archive_keeper.h"
 #include "server/backups/backup_desk.h"
 #include "server/backups/job_desk.h"
@@ -40,9 +41,7 @@ class Backups {
   // Handler of kArchiveMethod.
   StatusOr<std::string> HandleArchive(const runtime::Context& context, std::string_view bytes);
   void RegisterMetrics(observability::Registry& metrics);
-  // What the functions of schema `orrery` do (sql/types/administrative_functions.h): SqlServices::administer.
-  StatusOr<std::string> Administer(const runtime::Context& context, std::string_view command,
-                                   std::string_view arguments);
+  void AddFunctions(AdminFunctions& functions);
   // From now on the cluster's schedules and archive go on when it is this node's turn. Once.
   void Start();
   // Stops the schedules, the archive and the registry of jobs. Idempotent.

@@ -104,8 +104,11 @@ struct Node {
                           .jobs = jobs,
                           .node = NodeId(id),
                           .work = WorkOn(store),
-                          .others = [] { return std::vector<NodeId>(); }}) {}
+                          .others = [] { return std::vector<NodeId>(); }}) {
+    backups.AddFunctions(functions);
+  }
 
+  AdminFunctions functions;
   StatusOr<JobReport> Await(const Context& context, uint64_t job) {
     while (true) {
       ASSIGN_OR_RETURN(JobReport report, backups.desk().Ask(context, {.job = job}));
@@ -139,8 +142,7 @@ TEST(Backups, AreJobsThatTellHowFarTheyAre) {
   Simulate([](const Context& context, kv::Database& database, Store& store) -> Status {
     Node node(context, database, store, 1);
     store.pace = 1s;
-    ASSIGN_OR_RETURN(const std::string first,
-                     node.backups.Administer(context, "create_backup", R"({"url":"file:///b"})"));
+    ASSIGN_OR_RETURN(const std::string first, node.functions.Call(context, "create_backup", R"({"url":"file:///b"})"));
     EXPECT_EQ(first, "1");
     RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 500ms));
     ASSIGN_OR_RETURN(const JobReport running, node.backups.desk().Ask(context, {.job = 1}));
@@ -161,7 +163,7 @@ TEST(Backups, AreJobsThatTellHowFarTheyAre) {
 
     ASSIGN_OR_RETURN(const uint64_t third,
                      node.backups.desk().Start(context, {.create = {.place = {.address = {.url = "x"}}}}));
-    ASSIGN_OR_RETURN(const std::string ends, node.backups.Administer(context, "cancel_job", R"({"job":3})"));
+    ASSIGN_OR_RETURN(const std::string ends, node.functions.Call(context, "cancel_job", R"({"job":3})"));
     EXPECT_EQ(ends, "true");
     ASSIGN_OR_RETURN(const JobReport cancelled, node.Await(context, third));
     EXPECT_EQ(cancelled.state, JobState::kCancelled);
@@ -178,8 +180,8 @@ TEST(Backups, OfAScheduleAreMadeByOneNodeAndOldOnesGo) {
     Node second(context, database, store, 2);
     constexpr std::string_view kHourly = R"({"name":"hourly","url":"file:///b","every":600000000,"keep":1200000000,)"
                                          R"("full_every":600000000})";
-    EXPECT_TRUE(first.backups.Administer(context, "schedule_backup", kHourly).ok());
-    EXPECT_EQ(second.backups.Administer(context, "schedule_backup", kHourly).status().code(), Code::kAlreadyExists);
+    EXPECT_TRUE(first.functions.Call(context, "schedule_backup", kHourly).ok());
+    EXPECT_EQ(second.functions.Call(context, "schedule_backup", kHourly).status().code(), Code::kAlreadyExists);
     first.backups.Start();
     second.backups.Start();
     auto& scheduler = context.runtime().scheduler();
@@ -204,8 +206,8 @@ TEST(Backups, OfAScheduleAreMadeByOneNodeAndOldOnesGo) {
     RETURN_IF_ERROR(scheduler.SleepFor(context, 15min));
     EXPECT_GT(other.backups.desk().ListJobs(context, StatusScope::kNode).size(), before);
     EXPECT_TRUE(other.health.Conditions().empty());
-    EXPECT_TRUE(other.backups.Administer(context, "drop_backup_schedule", R"({"name":"hourly"})").ok());
-    EXPECT_EQ(other.backups.Administer(context, "drop_backup_schedule", R"({"name":"hourly"})").status().code(),
+    EXPECT_TRUE(other.functions.Call(context, "drop_backup_schedule", R"({"name":"hourly"})").ok());
+    EXPECT_EQ(other.functions.Call(context, "drop_backup_schedule", R"({"name":"hourly"})").status().code(),
               Code::kNotFound);
     other.backups.Stop();
     return OkStatus();
@@ -218,7 +220,7 @@ TEST(Backups, OfAScheduleStayWhileTheStoreKeepsThem) {
     Node node(context, database, store, 1);
     constexpr std::string_view kOften = R"({"name":"often","url":"file:///b","every":600000000,"keep":600000000,)"
                                         R"("full_every":600000000})";
-    EXPECT_TRUE(node.backups.Administer(context, "schedule_backup", kOften).ok());
+    EXPECT_TRUE(node.functions.Call(context, "schedule_backup", kOften).ok());
     node.backups.Start();
     store.deletion = Status(Code::kPermissionDenied, "backup b0 stays: it is locked");
     RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 49min));
@@ -246,10 +248,10 @@ TEST(Backups, AreRestoredByAScheduleThatAsksThem) {
     store.answer = "20";
     constexpr std::string_view kHourly =
         R"({"name":"hourly","url":"file:///b","every":3600000000,"database":"shop","checks":"{\"SELECT 1\": 20}"})";
-    EXPECT_TRUE(node.backups.Administer(context, "schedule_rehearsal", kHourly).ok());
-    EXPECT_EQ(node.backups.Administer(context, "schedule_rehearsal", kHourly).status().code(), Code::kAlreadyExists);
+    EXPECT_TRUE(node.functions.Call(context, "schedule_rehearsal", kHourly).ok());
+    EXPECT_EQ(node.functions.Call(context, "schedule_rehearsal", kHourly).status().code(), Code::kAlreadyExists);
     RETURN_IF_ERROR(scheduler.SleepFor(context, 1s));  // the first backup comes while the rehearsal waits for it
-    EXPECT_TRUE(node.backups.Administer(context, "create_backup", R"({"url":"file:///b"})").ok());
+    EXPECT_TRUE(node.functions.Call(context, "create_backup", R"({"url":"file:///b"})").ok());
     RETURN_IF_ERROR(scheduler.SleepFor(context, 2min));
     ASSIGN_OR_RETURN(std::vector<BackupSchedule> rehearsals, node.backups.rehearsals().List(context));
     EXPECT_EQ(rehearsals.at(0).last_error, "");
@@ -273,7 +275,7 @@ TEST(Backups, AreRestoredByAScheduleThatAsksThem) {
     store.answer = "20";
     RETURN_IF_ERROR(scheduler.SleepFor(context, 10min));
     EXPECT_TRUE(node.health.Conditions().empty());
-    EXPECT_TRUE(node.backups.Administer(context, "drop_rehearsal", R"({"name":"hourly"})").ok());
+    EXPECT_TRUE(node.functions.Call(context, "drop_rehearsal", R"({"name":"hourly"})").ok());
     node.backups.Stop();
     return OkStatus();
   });
@@ -306,18 +308,16 @@ TEST(Backups, OfAllChangesAreAnArchiveThatOperatorsSee) {
 TEST(Backups, SayWhichArgumentIsMissing) {
   Simulate([](const Context& context, kv::Database& database, Store& store) -> Status {
     Node node(context, database, store, 1);
-    const Status null = node.backups.Administer(context, "create_backup", R"({"url":null})").status();
+    const Status null = node.functions.Call(context, "create_backup", R"({"url":null})").status();
     EXPECT_EQ(null.sqlstate(), "22004");
-    EXPECT_EQ(node.backups.Administer(context, "create_backup", R"({"url":""})").status().code(),
-              Code::kInvalidArgument);
+    EXPECT_EQ(node.functions.Call(context, "create_backup", R"({"url":""})").status().code(), Code::kInvalidArgument);
     for (const char* const function : {"create_backup", "rehearse_restore", "schedule_backup", "schedule_rehearsal"}) {
       constexpr std::string_view kFtp = R"({"name":"n","url":"ftp://x","every":600000000,"keep":600000000})";
-      EXPECT_EQ(node.backups.Administer(context, function, kFtp).status().message(), "no such kind of place")
-          << function;
+      EXPECT_EQ(node.functions.Call(context, function, kFtp).status().message(), "no such kind of place") << function;
     }
     constexpr std::string_view kNoChecks = R"({"url":"file:///b","checks":"[1]"})";
-    EXPECT_EQ(node.backups.Administer(context, "rehearse_restore", kNoChecks).status().sqlstate(), "22023");
-    EXPECT_EQ(node.backups.Administer(context, "frobnicate", "{}").status().sqlstate(), "0A000");
+    EXPECT_EQ(node.functions.Call(context, "rehearse_restore", kNoChecks).status().sqlstate(), "22023");
+    EXPECT_EQ(node.functions.Call(context, "frobnicate", "{}").status().sqlstate(), "0A000");
     node.backups.Stop();
     return OkStatus();
   });
