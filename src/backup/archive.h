@@ -10,11 +10,6 @@
 
 namespace orrery::backup {
 
-// Of the archive, in the record of protections (kv/client/protection.h): until a segment has them, versions and dropped
-// tables stay where they are. While nothing is archived for longer than this, they go, and the archive has a gap.
-inline constexpr std::string_view kArchiveOwner = "archive";
-inline constexpr Duration kOutageMax = 12h;
-
 // In a transaction, which an error of `change` ends without effect. It may be called several times.
 Status ChangeArchiveStatus(const runtime::Context& context, kv::Database& database,
                            const std::function<Status(ArchiveStatus& status)>& change);

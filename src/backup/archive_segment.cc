@@ -2,7 +2,7 @@
 
 #include "backup/archive.h"
 #include "backup/extent.h"
-#include "backup/objects.h"
+#include "orrery/backup/objects.h"
 #include "orrery/kv/client/protection.h"
 
 namespace orrery::backup {

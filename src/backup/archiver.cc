@@ -4,7 +4,7 @@
 
 #include "backup/archive.h"
 #include "backup/held_protection.h"
-#include "backup/objects.h"
+#include "orrery/backup/objects.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/client/protection.h"
 #include "orrery/runtime/sync.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "backup/objects.h"
+#include "orrery/backup/objects.h"
 
 namespace orrery::backup {
 namespace {

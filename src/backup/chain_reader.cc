@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "backup/objects.h"
+#include "orrery/backup/objects.h"
 #include "orrery/backup/repository.h"
 #include "orrery/kv/api/export.h"
 

@@ -8,9 +8,9 @@
 #include "backup/exporter.h"
 #include "backup/extent.h"
 #include "backup/held_protection.h"
-#include "backup/objects.h"
 #include "backup/row_counter.h"
 #include "backup/unfinished.h"
+#include "orrery/backup/objects.h"
 #include "orrery/backup/service.h"
 #include "orrery/runtime/sync.h"
 

@@ -1,4 +1,4 @@
-#include "backup/encryption.h"
+#include "orrery/backup/encryption.h"
 
 #include <openssl/evp.h>
 #include <openssl/hmac.h>

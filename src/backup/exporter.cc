@@ -4,7 +4,7 @@
 #include <iterator>
 
 #include "backup/extent.h"
-#include "backup/objects.h"
+#include "orrery/backup/objects.h"
 #include "orrery/runtime/sync.h"
 
 namespace orrery::backup {

@@ -1,4 +1,4 @@
-#include "backup/objects.h"
+#include "orrery/backup/objects.h"
 
 #include <zstd.h>
 

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "backup/chain.h"
-#include "backup/objects.h"
+#include "orrery/backup/objects.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
 #include "orrery/runtime/sync.h"

@@ -1,4 +1,4 @@
-#include "backup/restore_change.h"
+#include "orrery/backup/restore_change.h"
 
 #include "orrery/kv/api/errors.h"
 

@@ -6,8 +6,8 @@
 #include <optional>
 
 #include "backup/last_presence.h"
-#include "backup/objects.h"
 #include "orrery/backup/archive.h"
+#include "orrery/backup/objects.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/counter.h"

@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "backup/restore_change.h"
 #include "backup/restore_progress.h"
 #include "backup/restored_rows.h"
 #include "backup/storage_totals.h"
+#include "orrery/backup/restore_change.h"
 #include "orrery/backup/service.h"
 #include "orrery/sql/catalog/restore.h"
 

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "backup/objects.h"
+#include "orrery/backup/objects.h"
 #include "orrery/sql/catalog/restore.h"
 
 namespace orrery::backup {

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "backup/restore_change.h"
 #include "backup/unfinished.h"
+#include "orrery/backup/restore_change.h"
 
 namespace orrery::backup {
 

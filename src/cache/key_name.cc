@@ -1,4 +1,4 @@
-#include "cache/key_name.h"
+#include "orrery/cache/key_name.h"
 
 #include <cstdint>
 #include <utility>

@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
-#include "cache/key_name.h"
 #include "cache/server_state.h"
 #include "cache/table_directory.h"
+#include "orrery/cache/key_name.h"
 #include "orrery/runtime/context.h"
 
 namespace orrery::cache {

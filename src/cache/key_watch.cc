@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "cache/key_name.h"
 #include "cache/key_place.h"
 #include "cache/row_keys.h"
 #include "cache/table_directory.h"
+#include "orrery/cache/key_name.h"
 #include "orrery/cache/namespace_sql.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/sql/catalog/privilege_rules.h"

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "cache/commands/command_functions.h"
-#include "cache/key_name.h"
 #include "cache/values/strings.h"
+#include "orrery/cache/key_name.h"
 
 namespace orrery::cache {
 namespace {

@@ -4,12 +4,12 @@
 
 #include "cache/connection.h"
 #include "cache/expiry_sweeper.h"
-#include "cache/key_name.h"
 #include "cache/key_place.h"
 #include "cache/key_watch.h"
 #include "cache/row_keys.h"
 #include "cache/sql_function.h"
 #include "orrery/base/stack_limit.h"
+#include "orrery/cache/key_name.h"
 #include "orrery/sql/types/version_19.h"
 
 namespace orrery::cache {

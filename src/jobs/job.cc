@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "jobs/records.h"
+#include "orrery/jobs/records.h"
 
 namespace orrery::jobs {
 namespace {

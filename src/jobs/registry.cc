@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "jobs/records.h"
 #include "orrery/jobs/job.h"
+#include "orrery/jobs/records.h"
 
 namespace orrery::jobs {
 namespace {

@@ -1,7 +1,9 @@
 #include "server/data_sources.h"
 
+#include "orrery/base/wire.h"
+#include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/catalog_keys.h"
 #include "orrery/sql/parser/parser.h"
-#include "sql/catalog/records.h"
 
 namespace orrery::server {
 

@@ -1,8 +1,7 @@
 #include "server/inheritance.h"
 
-#include "backup/archive.h"
-#include "jobs/records.h"
 #include "orrery/backup/archive.h"
+#include "orrery/jobs/records.h"
 #include "orrery/kv/client/protection.h"
 #include "orrery/storage/store_records.h"
 #include "server/backups/job_desk.h"

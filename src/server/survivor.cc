@@ -1,10 +1,11 @@
 #include "server/survivor.h"
 
 #include "orrery/backup/archive.h"
+#include "orrery/base/wire.h"
 #include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/catalog_keys.h"
 #include "orrery/storage/mvcc.h"
 #include "server/inheritance.h"
-#include "sql/catalog/records.h"
 
 namespace orrery::server {
 namespace {

@@ -103,7 +103,7 @@ void CheckArrows(const File& file, std::vector<Finding>& findings) {
     // storage's public headers stand in one folder for its two libraries
     if (to == "storage" && (from.starts_with("storage") || allowed.contains("storage/engine"))) continue;
     if (!to_public) {
-      if (from == "server" || from == "simulator" || from == "cli") continue;  // the composition root sees everything
+      if (from == "simulator" || from == "cli") continue;
       // the store owns the replicas and drives them: it alone sees their insides
       if (from == "kv/store" && to == "kv/replica") continue;
       // runtime and its back ends, and storage's two libraries, are one family

@@ -14,6 +14,11 @@
 
 namespace orrery::backup {
 
+// Of the archive, in the record of protections (kv/client/protection.h): until a segment has them, versions and dropped
+// tables stay where they are. While nothing is archived for longer than this, they go, and the archive has a gap.
+inline constexpr std::string_view kArchiveOwner = "archive";
+inline constexpr Duration kOutageMax = 12h;
+
 // As somebody has asked for it.
 inline constexpr std::string_view kArchiveSettings = "backup_archive";  // docs/formats/admin_messages.md
 struct ArchiveSettings {

@@ -2,10 +2,10 @@
 #include <algorithm>
 
 #include "cache/commands/command_functions.h"
-#include "cache/key_name.h"
 #include "cache/pattern.h"
 #include "cache/values/random_place.h"
 #include "cache/values/strings.h"
+#include "orrery/cache/key_name.h"
 
 namespace orrery::cache {
 namespace {

@@ -9,9 +9,9 @@
 #include "absl/cleanup/cleanup.h"
 #include "cache/command_keys.h"
 #include "cache/connection.h"
-#include "cache/key_name.h"
 #include "cache/values/strings.h"
 #include "orrery/base/stack_limit.h"
+#include "orrery/cache/key_name.h"
 
 namespace orrery::cache {
 

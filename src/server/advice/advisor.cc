@@ -10,17 +10,16 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "orrery/sql/catalog/buckets.h"
+#include "orrery/sql/catalog/catalog_functions.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/table_ranges.h"
+#include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/text_io.h"
 #include "server/advice/index_search.h"
-#include "sql/catalog/deparse/definition_names.h"
-#include "sql/catalog/deparse/definitions.h"
-#include "sql/types/text/string_helpers.h"
 
 namespace orrery::server {
 namespace {
@@ -66,18 +65,20 @@ std::string KeyConstants(const Table& table, std::string_view key) {
   for (const Table::KeyPart& part : table.key()) {
     sql::Datum value;
     if (!sql::ReadKeyColumn(key, part.type, part.direction, value).ok() || value.is_null()) return "";
-    constants.push_back(sql::QuoteLiteral(sql::FormatText(sql::PlainType(part.type), value, {})));
+    const std::string text = sql::FormatText(sql::PlainType(part.type), value, {});
+    constants.push_back(absl::StrCat(text.find('\\') != std::string::npos ? "E'" : "'",
+                                     absl::StrReplaceAll(text, {{"'", "''"}, {"\\", "\\\\"}}), "'"));
   }
   return absl::StrJoin(constants, ", ");
 }
 
 class Advisor {
  public:
-  Advisor(const ViewRead& read, sql::RelationsPtr relations, const sql::AccessPtr& access)
+  // `relations` are ordered by ID.
+  Advisor(const ViewRead& read, std::vector<sql::TablePtr> relations)
       : read_(read),
         relations_(std::move(relations)),
-        definitions_(read.context, read.source.catalog, read.source.functions, access,
-                     [this]() -> const sql::Relations& { return *relations_; }) {}
+        definitions_(sql::NewCatalogInfo(read.context, read.source.catalog, read.source.functions)) {}
 
   StatusOr<std::vector<Advice>> Run(sql::Catalog& catalog) {
     ListTables();
@@ -95,14 +96,14 @@ class Advisor {
 
  private:
   void ListTables() {
-    for (const sql::TablePtr& table : relations_->tables()) {
+    for (const sql::TablePtr& table : relations_) {
       taken_names_.insert(FullNameOf(*table));
       for (const Table::Index& index : table->indexes) taken_names_.insert(InSchemaOf(*table, index.descriptor.name));
       for (const auto& object : table->descriptor.statistics) taken_names_.insert(InSchemaOf(*table, object.name));
       const bool may_read = HasRequired(read_.access, read_.source.role, *table,
                                         {.object = table->id(), .needed = sql::privilege::kSelect}) &&
                             !IsUnderRowSecurity(read_.access, read_.source.role, table->descriptor);
-      if (may_read && !table->is_view() && !table->schema_name.starts_with("pg_temp"))
+      if (may_read && !table->is_view() && !table->is_sequence() && !table->schema_name.starts_with("pg_temp"))
         tables_[table->id()] = table.get();
     }
   }
@@ -135,7 +136,10 @@ class Advisor {
     });
     for (const sql::StatementRecord& record : records_) {
       for (const uint64_t table : record.tables) statements_of_[table].push_back(&record);
-      const auto exists = [&](uint64_t table) { return relations_->FindTable(DescriptorId(table)) != nullptr; };
+      const auto exists = [&](uint64_t table) {
+        return table < sql::kFirstUserOid ||
+               std::ranges::binary_search(relations_, DescriptorId(table), {}, &Table::id);
+      };
       if (record.example.text.empty() || workload_.size() == kStatementsMax) continue;
       if (!std::ranges::all_of(record.tables, exists)) continue;
       auto planner = HypotheticalPlanner::Create(read_.context, catalog, read_.source, record);
@@ -221,8 +225,9 @@ class Advisor {
     }
     advice.statement =
         (is_partitioned ? "DROP INDEX " : "DROP INDEX CONCURRENTLY ") + InSchemaOf(table, index.descriptor.name);
-    advice.undo =
-        IndexDefinition(table, index.descriptor, sql::TableNaming::kQualified, sql::Parentheses::kAll, definitions_);
+    const auto definition = definitions_->IndexDefinition(sql::Oid(index.descriptor.id.value()), {});
+    advice.undo = definition.ok() ? definition->value_or("") : "";
+    if (advice.undo.empty()) return;  // dropped meanwhile
     if (is_partitioned) absl::StrReplaceAll({{" ON ONLY ", " ON "}}, &advice.undo);
     else advice.undo.insert(std::string_view("CREATE INDEX").size(), " CONCURRENTLY");
     Add(std::move(advice), statements_of_[table.id().value()]);
@@ -290,7 +295,7 @@ class Advisor {
     const kv::RangeSummary* const hot = listed.ok() ? FindHotKey(listed->ranges) : nullptr;
     for (const auto& [id, table] : tables_) {
       if (hot == nullptr || table->IndexOfKey(hot->hot_key) == nullptr) continue;
-      const sql::Datum key = sql::NewKeyPrinter(relations_->tables(), read_.access, read_.source.role)(hot->hot_key);
+      const sql::Datum key = sql::NewKeyPrinter(relations_, read_.access, read_.source.role)(hot->hot_key);
       Advice advice{"hot key", FullNameOf(*table),
                     absl::StrCat("The key ", std::string(key.as_bytes()), " receives ",
                                  std::llround(hot->requests_per_second * hot->hot_key_share),
@@ -306,8 +311,8 @@ class Advisor {
   }
 
   const ViewRead& read_;
-  const sql::RelationsPtr relations_;
-  const sql::DefinitionNames definitions_;
+  const std::vector<sql::TablePtr> relations_;
+  const std::unique_ptr<sql::CatalogInfo> definitions_;
   std::map<DescriptorId, const Table*> tables_;  // that the reader may read in full
   std::set<std::string> taken_names_, advised_;
   std::map<uint64_t, uint64_t> scans_;  // by table and by index
@@ -326,9 +331,8 @@ StatusOr<std::vector<Advice>> Advise(const ViewRead& read) {
   sql::Catalog* const catalog = read.monitor.sources().sql().catalog;
   if (catalog == nullptr || read.source.statistics == nullptr) return UnavailableError("this node is not ready");
   RETURN_IF_ERROR(read.source.statistics->Refresh(read.context));  // another node may have run ANALYZE
-  ASSIGN_OR_RETURN(sql::RelationsPtr relations, sql::FindRelations(read.context, read.source.catalog));
-  ASSIGN_OR_RETURN(const sql::AccessPtr access, read.source.catalog.FindAccess(read.context));
-  return Advisor(read, std::move(relations), access).Run(*catalog);
+  ASSIGN_OR_RETURN(std::vector<sql::TablePtr> relations, read.source.catalog.ListTables(read.context));
+  return Advisor(read, std::move(relations)).Run(*catalog);
 }
 
 }  // namespace orrery::server

@@ -9,8 +9,8 @@
 #include "orrery/sql/binder/routine_binding.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/session/plan_outline.h"
 #include "server/advice/column_uses.h"
-#include "sql/session/stats/plan_outline.h"
 
 namespace orrery::server {
 namespace {

@@ -5,7 +5,7 @@
 #include <span>
 
 #include "absl/strings/escaping.h"
-#include "backup/objects.h"
+#include "orrery/backup/objects.h"
 #include "orrery/runtime/runtime.h"
 
 namespace orrery::server {

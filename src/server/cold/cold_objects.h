@@ -5,11 +5,11 @@
 #include <memory>
 #include <string>
 
-#include "backup/encryption.h"
+#include "orrery/backup/encryption.h"
 #include "orrery/kv/client/cold_rows.h"
 #include "orrery/observability/metrics.h"
 #include "orrery/runtime/object_store.h"
-#include "sql/exec/fragments/lru_map.h"
+#include "orrery/sql/exec/lru_map.h"
 
 namespace orrery::server {
 

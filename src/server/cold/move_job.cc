@@ -3,15 +3,15 @@
 #include <openssl/rand.h>
 
 #include "absl/strings/str_cat.h"
-#include "backup/restore_change.h"
+#include "orrery/backup/restore_change.h"
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/client/loader.h"
 #include "orrery/kv/client/protection.h"
 #include "orrery/sql/catalog/history.h"
+#include "orrery/sql/catalog/kept_storage.h"
 #include "orrery/sql/catalog/online_ddl.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "server/cluster_records.h"
-#include "sql/catalog/kept_storage.h"
 
 namespace orrery::server {
 namespace {

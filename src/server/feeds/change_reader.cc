@@ -2,13 +2,14 @@
 
 #include <algorithm>
 
+#include "orrery/base/wire.h"
 #include "orrery/kv/api/export.h"
+#include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/catalog_keys.h"
+#include "orrery/sql/catalog/past_types.h"
 #include "orrery/sql/catalog/type_names.h"
+#include "orrery/sql/exec/exported_rows.h"
 #include "orrery/sql/types/user_types.h"
-#include "sql/catalog/past_types.h"
-#include "sql/catalog/records.h"
-#include "sql/exec/dml/values_apart.h"
-#include "sql/exec/table_rows.h"
 
 namespace orrery::server {
 namespace {
@@ -75,7 +76,7 @@ class TypesOfThen final : public sql::SessionInfo {
 class IntervalOfTable {
  public:
   IntervalOfTable(kv::Database& database, const RowChange& base, const ChangeReader::Consumer& consume)
-      : database_(database), base_(base), consume_(consume), reader_(sql::RowReader::Full(base.table)) {}
+      : database_(database), base_(base), consume_(consume), reader_(database, base.table) {}
 
   Status Run(const Context& context, Timestamp from) {
     const std::string& prefix = base_.table.key_prefix();
@@ -86,27 +87,9 @@ class IntervalOfTable {
  private:
   using Row = std::vector<sql::Datum>;
 
-  StatusOr<Row> Decode(const Context& context, std::string_view key, kv::ExportedVersion version) {
-    if (!version.value) return Row();
-    kv::Batch whole;
-    if (version.value->starts_with(char(sql::kValuesApartMark))) {
-      const auto then = database_.Begin({.read_at = version.ts});
-      const auto run = [&](kv::Batch& batch) { return then->Run(context, batch); };
-      whole.Get(key);
-      RETURN_IF_ERROR(run(whole));
-      RETURN_IF_ERROR(sql::FetchValuesApart(base_.table, {run}, whole));
-      version.value = std::get<kv::GetResponse>(whole.responses[0]).value;
-      if (!version.value) return DataLossError("an exported row cannot be read");
-    }
-    Row row(base_.table.columns().size());
-    RETURN_IF_ERROR(reader_.Read(key, *version.value, row));
-    for (sql::Datum& value : row) value = value.Owned();
-    return row;
-  }
-
   Status Scan(const Context& context, std::span<const KeyHistory> keys) {
     for (const KeyHistory& history : keys) {
-      ASSIGN_OR_RETURN(const Row row, Decode(context, history.key, {base_.ts, history.versions[0].value}));
+      ASSIGN_OR_RETURN(const Row row, reader_.Decode(context, history.key, {base_.ts, history.versions[0].value}));
       if (!row.empty()) RETURN_IF_ERROR(consume_({RowChange::Kind::kScan, base_.table, base_.ts, base_.eval, {}, row}));
     }
     return OkStatus();
@@ -118,10 +101,10 @@ class IntervalOfTable {
     for (const KeyHistory& history : keys) former.Get(history.key);
     RETURN_IF_ERROR(database_.Begin({.read_at = from})->Run(context, former));
     for (size_t i = 0; i < keys.size(); ++i) {
-      ASSIGN_OR_RETURN(Row before,
-                       Decode(context, keys[i].key, {from, std::get<kv::GetResponse>(former.responses[i]).value}));
+      ASSIGN_OR_RETURN(Row before, reader_.Decode(context, keys[i].key,
+                                                  {from, std::get<kv::GetResponse>(former.responses[i]).value}));
       for (auto version = keys[i].versions.rbegin(); version != keys[i].versions.rend(); ++version) {
-        ASSIGN_OR_RETURN(Row after, Decode(context, keys[i].key, *version));
+        ASSIGN_OR_RETURN(Row after, reader_.Decode(context, keys[i].key, *version));
         if (before.empty() && after.empty()) continue;  // one transaction inserted and deleted it
         const Kind kind = before.empty() ? Kind::kInsert : after.empty() ? Kind::kDelete : Kind::kUpdate;
         RETURN_IF_ERROR(consume_({kind, base_.table, version->ts, base_.eval, before, after}));
@@ -134,7 +117,7 @@ class IntervalOfTable {
   kv::Database& database_;
   const RowChange& base_;
   const ChangeReader::Consumer& consume_;
-  const sql::RowReader reader_;
+  const sql::ExportedRowReader reader_;
 };
 
 }  // namespace

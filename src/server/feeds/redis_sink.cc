@@ -1,9 +1,9 @@
 // Deletes the keys of changed rows from an external Redis server.
 #include <charconv>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "cache/key_name.h"
-#include "cache/protocol/reply_writer.h"
+#include "orrery/cache/key_name.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/types/text_io.h"
 #include "server/feeds/feed_sink.h"
@@ -21,10 +21,8 @@ class RedisLink {
 
   // Returns the strings of the reply, with its arrays flattened.
   StatusOr<Words> Call(const Context& context, const Words& words) {
-    std::string request;
-    cache::ReplyWriter writer(request);
-    writer.Array(words.size());
-    for (const std::string& word : words) writer.Bulk(word);
+    std::string request = absl::StrCat("*", words.size(), "\r\n");
+    for (const std::string& word : words) absl::StrAppend(&request, "$", word.size(), "\r\n", word, "\r\n");
     RETURN_IF_ERROR(stream_->Write(context, request));
     received_.clear();
     Words reply;

@@ -5,8 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "kv/replica/local_keys.h"
-#include "kv/replica/records.h"
+#include "orrery/kv/store/transaction_records.h"
 #include "server/api/public_status.h"
 #include "server/monitoring/health_report.h"
 
@@ -14,28 +13,6 @@ namespace orrery::server {
 namespace {
 
 constexpr Duration kMonitorTick = 10s;
-
-// In the ranges that this node leads.
-std::vector<kv::TxnRecord> ListTransactionRecords(const storage::Engine& engine, const kv::Store& store) {
-  constexpr size_t kRecordsMax = 10'000;
-  std::map<std::string, std::string> led;  // starts by ends
-  for (const kv::RangeStatus& range : store.ListRanges()) {
-    if (range.lease_valid_here || range.lease_rests_here) led[range.descriptor.end] = range.descriptor.start;
-  }
-  std::vector<kv::TxnRecord> records;
-  const auto it = engine.NewIterator(storage::ColumnFamily::kState, {kv::local_keys::TxnRecordsStart(kv::kMinKey),
-                                                                     kv::local_keys::TxnRecordsStart(kv::kMaxKey)});
-  for (it->SeekToFirst(); it->Valid() && records.size() < kRecordsMax; it->Next()) {
-    kv::TxnRecord record;
-    if (!kv::ParseRecord(it->key(), it->value(), record).ok()) continue;
-    // Finished records wait for their removal, and must not crowd out the open ones.
-    if (record.status >= kv::TxnStatus::kCommitted && records.size() >= kRecordsMax / 10) continue;
-    const auto range = led.upper_bound(record.meta.anchor_key);
-    if (range != led.end() && range->second <= record.meta.anchor_key)
-      records.push_back({std::move(record.meta), record.status, record.last_heartbeat, {}, {}, {}});
-  }
-  return records;
-}
 
 // A least-squares line through the free space, with each point weighted by its interval.
 void AddTrends(const std::vector<TimeSeries>& history, double cpus, NodeVitals& vitals) {
@@ -284,7 +261,7 @@ MonitorResponse Monitor::Respond(const MonitorRequest& request) {
       break;
     case Topic::kHistory: response.series = history_.Query(request.history); break;
     case Topic::kTransactions:
-      if (parts.store != nullptr) response.transactions = ListTransactionRecords(sources_.engine, *parts.store);
+      if (parts.store != nullptr) response.transactions = kv::ListTransactionRecords(sources_.engine, *parts.store);
       break;
     case Topic::kResetStatements: statements_.Reset(request.statements); break;
     default: break;

@@ -6,7 +6,6 @@
 namespace orrery::server {
 namespace {
 
-constexpr uint64_t kSortedChangeBytes = uint64_t{512} << 20;  // as of a statement; the node's pool may have less
 enum SortedCell : uint8_t { kWallCell, kStepCell, kNumberCell, kOnlyCell, kRelationCell, kMessageCell };
 
 std::vector<size_t> ColumnsOfUniqueIndexes(const sql::Table& table) {
@@ -29,15 +28,7 @@ std::vector<size_t> ColumnsOfUniqueIndexes(const sql::Table& table) {
 
 ChangeSorter::ChangeSorter(const runtime::Context& context, kv::Database& database, sql::QueryEngine& engine,
                            const ValueStyle& style)
-    : printer_(context, style),
-      workspace_{&engine, settings_},
-      memory_(kSortedChangeBytes, &engine.options().memory),
-      env_{.database = database, .eval = eval_, .memory = memory_, .workspace = &workspace_},
-      state_(env_, plan_, nullptr) {
-  state_.context = &context;
-  sorter_ = std::make_unique<sql::RowSorter>(state_,
-                                             std::vector<sql::RowSorter::Key>{{kWallCell}, {kStepCell}, {kNumberCell}});
-}
+    : printer_(context, style), sorter_(context, database, engine, kNumberCell + 1) {}
 
 void ChangeSorter::SetRoute(const Route& route) {
   route_ = &route;
@@ -58,7 +49,7 @@ Status ChangeSorter::Append(Timestamp ts, Step step, Only only, std::string_view
                          Datum::Int(int64_t(only)),
                          Datum::Int(int64_t(relation)),
                          Datum::Bytes(encoded)};
-  return sorter_->Add(std::span<const Datum>(), cells);
+  return sorter_.Add(cells);
 }
 
 // A deleted row has only its replica identity.
@@ -128,16 +119,16 @@ Status ChangeSorter::AddTruncation(Timestamp ts, const std::vector<const Route*>
 
 Status ChangeSorter::Emit(std::map<uint32_t, std::string>& described, const Send& send) {
   using pgoutput::Message;
-  RETURN_IF_ERROR(sorter_->Finish());
-  while (!sorter_->ended()) {
-    const int64_t wall_ns = sorter_->row()[kWallCell].as_int();
+  RETURN_IF_ERROR(sorter_.Finish());
+  while (!sorter_.ended()) {
+    const int64_t wall_ns = sorter_.row()[kWallCell].as_int();
     const auto lsn = pgoutput::Lsn(wall_ns);
     // Consumers confirm a message's position, or one more, so both must lie below the commit. As in PostgreSQL, BEGIN
     // has the position of the first change, and a Relation message has none.
     pgoutput::Lsn next = lsn - 1 - counts_.at(wall_ns);
     RETURN_IF_ERROR(send(next, pgoutput::Encode({Message::kBegin, lsn, pgoutput::TimeOf(lsn)})));
-    while (!sorter_->ended() && sorter_->row()[kWallCell].as_int() == wall_ns) {
-      const std::span<const sql::Datum> row = sorter_->row();
+    while (!sorter_.ended() && sorter_.row()[kWallCell].as_int() == wall_ns) {
+      const std::span<const sql::Datum> row = sorter_.row();
       const auto position = size_t(row[kRelationCell].as_int());
       const auto& [id, relation] = relations_[position];
       if (described[id] != relation) RETURN_IF_ERROR(send(0, described[id] = relation));
@@ -145,7 +136,7 @@ Status ChangeSorter::Emit(std::map<uint32_t, std::string>& described, const Send
       const bool applies =
           only == Only::kAlways || (only == Only::kIfAlone) == (unique_updates_[{wall_ns, position}] == 1);
       if (applies && !row[kMessageCell].as_bytes().empty()) RETURN_IF_ERROR(send(next++, row[kMessageCell].as_bytes()));
-      RETURN_IF_ERROR(sorter_->Advance());
+      RETURN_IF_ERROR(sorter_.Advance());
     }
     RETURN_IF_ERROR(send(lsn + 1, pgoutput::Encode({Message::kCommit, lsn + 1, pgoutput::TimeOf(lsn)})));
   }

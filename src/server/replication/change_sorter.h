@@ -6,12 +6,11 @@
 #include <map>
 #include <string>
 
+#include "orrery/sql/exec/exported_rows.h"
 #include "orrery/sql/exec/query_engine.h"
-#include "orrery/sql/exec/workspace.h"
 #include "server/feeds/change_reader.h"
 #include "server/replication/published_catalog.h"
 #include "server/replication/value_printer.h"
-#include "sql/exec/spill/row_sorter.h"
 
 namespace orrery::server {
 
@@ -43,14 +42,7 @@ class ChangeSorter {
   Status Append(Timestamp ts, Step step, Only only, std::string_view encoded);
 
   ValuePrinter printer_;
-  const sql::ExecutionSettings settings_;
-  sql::Workspace workspace_;
-  sql::EvalContext eval_;
-  sql::MemoryAccount memory_;
-  sql::ExecEnv env_;
-  const sql::PhysicalPlan plan_{};
-  sql::ExecState state_;
-  std::unique_ptr<sql::RowSorter> sorter_;
+  sql::SpillingSorter sorter_;
 
   const Route* route_ = nullptr;
   std::optional<std::vector<size_t>> unique_ordinals_;  // the columns that its table's unique secondary indexes read

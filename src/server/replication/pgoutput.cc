@@ -1,9 +1,8 @@
 #include "server/replication/pgoutput.h"
 
+#include "orrery/sql/pgwire/fields.h"
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/text_io.h"
-#include "sql/pgwire/codec.h"
-#include "sql/pgwire/errors.h"
 
 namespace orrery::server::pgoutput {
 namespace {
@@ -155,7 +154,7 @@ StatusOr<Message> DecodeFrame(std::string_view frame) {
   if (is_data) in.Bytes(1 + 3 * sizeof(Lsn));
   Message message{char(in.Byte())};
   if (is_data == (message.type == Message::kKeepalive) || !ReadContents(in, message) || !in.ok())
-    return sql::pgwire::ProtocolViolation("invalid logical replication message");
+    return Status(Code::kInvalidArgument, "08P01", "invalid logical replication message");
   return message;
 }
 
@@ -172,7 +171,7 @@ StatusOr<Feedback> DecodeFeedback(std::string_view frame) {
   Feedback feedback{ReadLong(in)};
   in.Bytes(2 * sizeof(Lsn));
   feedback.wants_reply = in.Byte() != 0;
-  if (!frame.starts_with('r') || !in.ok()) return sql::pgwire::ProtocolViolation("invalid standby message");
+  if (!frame.starts_with('r') || !in.ok()) return Status(Code::kInvalidArgument, "08P01", "invalid standby message");
   return feedback;
 }
 

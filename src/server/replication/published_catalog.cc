@@ -1,7 +1,9 @@
 #include "server/replication/published_catalog.h"
 
+#include "orrery/base/wire.h"
+#include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/catalog_keys.h"
 #include "orrery/sql/catalog/publications.h"
-#include "sql/catalog/records.h"
 
 namespace orrery::server {
 namespace {

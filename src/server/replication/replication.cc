@@ -1,6 +1,6 @@
 #include "server/replication/replication.h"
 
-#include "backup/encryption.h"
+#include "orrery/backup/encryption.h"
 #include "server/cluster_records.h"
 
 namespace orrery::server {

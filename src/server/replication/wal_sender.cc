@@ -6,7 +6,6 @@
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/session/local_sql.h"
 #include "orrery/sql/types/text_io.h"
-#include "sql/session/transaction/current_transaction.h"
 
 namespace orrery::server {
 namespace {
@@ -52,7 +51,8 @@ StatusOr<WalSender::Outcome> WalSender::Run(const runtime::Context& context, std
   RETURN_IF_ERROR(sql::CheckText(text));
   ASSIGN_OR_RETURN(const ReplicationCommand command, ParseReplicationCommand(text));
   if (command.kind == Kind::kSql) return Outcome::kIsSql;
-  if (session_.transaction_status() == sql::TransactionStatus::kFailed) return sql::TransactionFailed();
+  if (session_.transaction_status() == sql::TransactionStatus::kFailed)
+    return sql::LocalSql(context, session_).Run("SELECT");  // for the error that any statement gets
   if (command.kind != Kind::kIdentifySystem) RETURN_IF_ERROR(sql::CheckSlotName(command.slot));
   RETURN_IF_ERROR(sql::ToSqlError(command.kind == Kind::kIdentifySystem ? IdentifySystem(sink)
                                   : command.kind == Kind::kCreateSlot   ? CreateSlot(context, command, sink)

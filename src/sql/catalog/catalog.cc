@@ -7,12 +7,12 @@
 #include "orrery/base/wire.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/history.h"
+#include "orrery/sql/catalog/kept_storage.h"
 #include "orrery/sql/catalog/prepared_transactions.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "sql/catalog/catalog_impl.h"
 #include "sql/catalog/catalog_txn.h"
 #include "sql/catalog/clearing.h"
-#include "sql/catalog/kept_storage.h"
 #include "sql/catalog/records.h"
 
 namespace orrery::sql {

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "orrery/base/wire.h"
-#include "sql/catalog/kept_storage.h"
+#include "orrery/sql/catalog/kept_storage.h"
 #include "sql/catalog/records.h"
 
 namespace orrery::sql {

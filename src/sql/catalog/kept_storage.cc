@@ -1,4 +1,4 @@
-#include "sql/catalog/kept_storage.h"
+#include "orrery/sql/catalog/kept_storage.h"
 
 #include <optional>
 #include <utility>

@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "orrery/base/wire.h"
+#include "orrery/sql/catalog/kept_storage.h"
+#include "orrery/sql/catalog/past_types.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "sql/catalog/access/access_cache.h"
-#include "sql/catalog/kept_storage.h"
-#include "sql/catalog/past_types.h"
 #include "sql/catalog/records.h"
 
 namespace orrery::sql {

@@ -1,4 +1,4 @@
-#include "sql/catalog/past_types.h"
+#include "orrery/sql/catalog/past_types.h"
 
 #include <memory>
 #include <string_view>

@@ -10,6 +10,7 @@
 #include "orrery/base/timestamp.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/catalog_keys.h"
 #include "orrery/sql/catalog/descriptor.h"
 
 namespace orrery::sql {
@@ -21,11 +22,6 @@ struct NamespaceRecord {
   DescriptorId table;  // of an index: whose descriptor has it; zero: the object has one of its own
   template <class V> void Visit(V& v) { v(1, id); v(2, table); }
 };
-
-// id → TableDescriptor.
-std::string DescriptorKey(DescriptorId id);
-kv::Span AllDescriptors();
-StatusOr<TableDescriptor> DecodeDescriptor(std::string_view bytes);
 
 // Node → until when all its table leases hold. A lapsed lease begins a new epoch: holds of older epochs
 // are void.
@@ -48,7 +44,6 @@ struct HoldRecord {
 
 // Roles and rights: AccessDescriptor, RoleDescriptor by id, and the nodes that use a copy of them.
 inline constexpr DescriptorId kAccessTableId{6};
-std::string AccessKey();
 std::string RoleKey(RoleId id);
 kv::Span AllRoles();
 std::string TypeKey(DescriptorId id);  // TypeDescriptor by id

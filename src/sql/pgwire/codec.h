@@ -12,6 +12,7 @@
 
 #include "orrery/base/status_or.h"
 #include "orrery/sql/pgwire/connection.h"
+#include "orrery/sql/pgwire/fields.h"
 #include "orrery/sql/session/client_session.h"
 
 namespace orrery::sql::pgwire {
@@ -67,24 +68,6 @@ class MessageReader {
   Message skipping_;
 };
 
-// Takes fields off a message body. After a failed read everything reads as zero and ok() is false.
-class FieldReader {
- public:
-  explicit FieldReader(std::string_view body) : rest_(body) {}
-  uint8_t Byte();
-  int16_t Int16();
-  int32_t Int32();
-  std::string_view String();             // up to its zero byte
-  std::string_view Bytes(size_t count);
-  bool ok() const { return ok_; }
-  bool AtEnd() const { return ok_ && rest_.empty(); }
-  size_t rest_bytes() const { return rest_.size(); }
-
- private:
-  std::string_view rest_;
-  bool ok_ = true;
-};
-
 struct StartupPacket {
   uint32_t protocol = 0;
   std::vector<std::pair<std::string, std::string>> parameters;
@@ -120,9 +103,6 @@ StatusOr<TargetMessage> DecodeTarget(std::string_view body);
 // Appending. A message is begun, filled and ended: the length word is written by EndMessage.
 size_t BeginMessage(std::string& out, char type);
 void EndMessage(std::string& out, size_t begin);
-void AppendInt16(std::string& out, int16_t value);
-void AppendInt32(std::string& out, int32_t value);
-void AppendString(std::string& out, std::string_view value);  // with its zero byte
 
 void AppendEmptyMessage(std::string& out, char type);
 void AppendReadyForQuery(std::string& out, TransactionStatus status);

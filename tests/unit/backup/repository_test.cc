@@ -1,7 +1,7 @@
 #include "orrery/backup/repository.h"
 
-#include "backup/objects.h"
 #include "backup_fixture.h"
+#include "orrery/backup/objects.h"
 #include "orrery/kv/api/export.h"
 
 namespace orrery::backup {

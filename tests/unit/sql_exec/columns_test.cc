@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "orrery/sql/exec/lru_map.h"
 #include "orrery/sql/types/numeric.h"
 #include "sql/exec/columnar/kernels.h"
 #include "sql/exec/columnar/key_table.h"
-#include "sql/exec/fragments/lru_map.h"
 #include "sql/exec/spill/spill_file.h"
 
 namespace orrery::sql::columnar {

@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "orrery/runtime/sync.h"
+#include "orrery/sql/exec/lru_map.h"
 #include "sql/exec/fragments/chunk.h"
-#include "sql/exec/fragments/lru_map.h"
 
 namespace orrery::sql::columnar {
 

@@ -9,7 +9,7 @@
 #include "orrery/observability/metrics.h"
 #include "orrery/runtime/sync.h"
 #include "orrery/sql/exec/executor.h"
-#include "sql/exec/fragments/lru_map.h"
+#include "orrery/sql/exec/lru_map.h"
 
 namespace orrery::sql::columnar {
 

@@ -1,4 +1,4 @@
-#include "sql/session/stats/plan_outline.h"
+#include "orrery/sql/session/plan_outline.h"
 
 #include <algorithm>
 #include <utility>

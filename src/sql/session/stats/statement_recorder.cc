@@ -8,9 +8,9 @@
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/parser/fingerprint.h"
 #include "orrery/sql/parser/hidden_passwords.h"
+#include "orrery/sql/session/plan_outline.h"
 #include "orrery/sql/session/statement_statistics.h"
 #include "sql/session/session_state.h"
-#include "sql/session/stats/plan_outline.h"
 
 namespace orrery::sql {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "backup/encryption.h"
+#include "orrery/backup/encryption.h"
 #include "orrery/backup/manifest.h"
 #include "orrery/base/kv_block.h"
 #include "orrery/base/status_or.h"
