@@ -5,18 +5,21 @@
 
 namespace orrery::server {
 
-DataServices::DataServices(const DataSources& sources, DataServicesOptions options)
-    : sources_(WithConditions(sources)),
+DataServices::DataServices(const services::DataSources& sources, DataServicesOptions options)
+    : sources_(Completed(sources)),
       options_(std::move(options)),
       feeds_(sources_, options_.replication.metrics, options_.post),
       replication_(sources_, options_.replication),
       cold_(sources_, options_.cold) {}
 
-DataSources DataServices::WithConditions(DataSources sources) {
+services::DataSources DataServices::Completed(services::DataSources sources) {
   sources.update_conditions = [this] {
     const runtime::MutexLock lock(mutex_);
     has_changed_ = true;
     changed_.NotifyOne();
+  };
+  sources.ownership = [this](const runtime::Context& context, const std::string& record) {
+    return OwnershipOf(context, sources_.database, record);
   };
   return sources;
 }
@@ -65,12 +68,12 @@ void DataServices::Connect(runtime::TaskGroup& group, sql::SqlServices& services
   services.replication = &replication_;
 }
 
-void DataServices::AddFunctions(AdminFunctions& functions) {
+void DataServices::AddFunctions(services::AdminFunctions& functions) {
   using runtime::Context;
   for (const char* name : {"cold.move", "cold.set_rule", "cold.drop_rule"})
     functions.Add(name, [this, name](const Context& c, std::string_view a) { return cold_.Administer(c, name, a); });
   functions.Add("create_change_feed", std::bind_front(&ChangeFeeds::Create, &feeds_));
-  const AdminFunctions::Handler cancel = functions.Take("cancel_job");
+  const services::AdminFunctions::Handler cancel = functions.Take("cancel_job");
   functions.Add("cancel_job", [this, cancel](const Context& c, std::string_view a) -> StatusOr<std::string> {
     ASSIGN_OR_RETURN(const bool was_failure, feeds_.DismissFailure(c, a));
     if (was_failure) return std::string("true");

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "orrery/observability/health.h"
+#include "orrery/services/admin_functions.h"
 #include "orrery/sql/session/session_manager.h"
-#include "server/admin_functions.h"
 #include "server/cold/cold_tables.h"
 #include "server/feeds/change_feeds.h"
 #include "server/replication/replication.h"
@@ -23,16 +23,16 @@ struct DataServicesOptions {
 class DataServices {
  public:
   // Before the registry starts. Stop the registry before destroying this.
-  DataServices(const DataSources& sources, DataServicesOptions options);
+  DataServices(const services::DataSources& sources, DataServicesOptions options);
 
   // Starts the background tasks, and adds logical replication to `services`.
   void Connect(runtime::TaskGroup& group, sql::SqlServices& services);
   // After those of the backups.
-  void AddFunctions(AdminFunctions& functions);
+  void AddFunctions(services::AdminFunctions& functions);
 
  private:
   void Maintain(const runtime::Context& context);
-  DataSources WithConditions(DataSources sources);
+  services::DataSources Completed(services::DataSources sources);
   void WatchConditions(const runtime::Context& context);
   // Returns whether any is raised.
   StatusOr<bool> UpdateConditions(const runtime::Context& context);
@@ -40,7 +40,7 @@ class DataServices {
   runtime::Mutex mutex_{"data services"};
   runtime::CondVar changed_;
   bool has_changed_ ABSL_GUARDED_BY(mutex_) = false;
-  const DataSources sources_;
+  const services::DataSources sources_;
   const DataServicesOptions options_;
   ChangeFeeds feeds_;
   Replication replication_;

@@ -3,10 +3,10 @@
 #include "orrery/backup/archive.h"
 #include "orrery/jobs/records.h"
 #include "orrery/kv/client/protection.h"
+#include "orrery/services/cluster_records.h"
 #include "orrery/storage/store_records.h"
 #include "server/backups/job_desk.h"
 #include "server/backups/schedule_rules.h"
-#include "server/cluster_records.h"
 #include "server/cold/cold_records.h"
 #include "server/feeds/feed_job.h"
 #include "server/replication/slots.h"
@@ -41,9 +41,10 @@ struct Inheritance {
   }
 };
 
-Ownership OwnershipIn(const Inheritance& inheritance, const std::string& record) {
-  if (std::ranges::count(inheritance.foreign, record) > 0) return Ownership::kForeign;
-  return std::ranges::count(inheritance.undecided, record) > 0 ? Ownership::kUndecided : Ownership::kOwn;
+services::Ownership OwnershipIn(const Inheritance& inheritance, const std::string& record) {
+  if (std::ranges::count(inheritance.foreign, record) > 0) return services::Ownership::kForeign;
+  return std::ranges::count(inheritance.undecided, record) > 0 ? services::Ownership::kUndecided
+                                                               : services::Ownership::kOwn;
 }
 
 // One attempt of a transaction that changes the inheritance.
@@ -79,12 +80,12 @@ class InheritanceChange {
  private:
   template <class Record>
   StatusOr<Record> Lock(std::string_view name) {
-    return LockClusterRecord<Record>(context_, txn_, name);
+    return services::LockClusterRecord<Record>(context_, txn_, name);
   }
 
   template <class Record>
   Status Write(std::string_view name, const Record& record) {
-    return WriteClusterRecord(context_, txn_, name, record);
+    return services::WriteClusterRecord(context_, txn_, name, record);
   }
 
   template <class Record>
@@ -99,7 +100,7 @@ class InheritanceChange {
   }
 
   void AddUndecided(const std::string& record, std::string description) {
-    if (OwnershipIn(state_, record) != Ownership::kOwn) return;
+    if (OwnershipIn(state_, record) != services::Ownership::kOwn) return;
     state_.undecided.push_back(record);
     state_.descriptions.push_back(std::move(description));
   }
@@ -217,7 +218,7 @@ Status SuspendInheritance(const runtime::Context& context, storage::Engine& engi
 StatusOr<InheritanceResponse> DecideInheritance(const runtime::Context& context, kv::Database& database,
                                                 const InheritanceRequest& request) {
   if (request.decision > InheritanceRequest::Decision::kAbandon) return UnsupportedError("this decision");
-  ASSIGN_OR_RETURN(const auto present, ReadClusterRecord<Inheritance>(context, database, kInheritanceRecord));
+  ASSIGN_OR_RETURN(const auto present, services::ReadClusterRecord<Inheritance>(context, database, kInheritanceRecord));
   InheritanceResponse response{present.descriptions};
   if (request.decision == InheritanceRequest::Decision::kNone || response.items.empty()) return response;
   RETURN_IF_ERROR(database.RunTxn(context, "inheritance", [&](kv::Txn& txn) -> Status {
@@ -227,8 +228,10 @@ StatusOr<InheritanceResponse> DecideInheritance(const runtime::Context& context,
   return response;
 }
 
-StatusOr<Ownership> OwnershipOf(const runtime::Context& context, kv::Database& database, const std::string& record) {
-  ASSIGN_OR_RETURN(const auto inheritance, ReadClusterRecord<Inheritance>(context, database, kInheritanceRecord));
+StatusOr<services::Ownership> OwnershipOf(const runtime::Context& context, kv::Database& database,
+                                          const std::string& record) {
+  ASSIGN_OR_RETURN(const auto inheritance,
+                   services::ReadClusterRecord<Inheritance>(context, database, kInheritanceRecord));
   return OwnershipIn(inheritance, record);
 }
 

@@ -8,6 +8,7 @@
 
 #include "orrery/base/status_or.h"
 #include "orrery/runtime/context.h"
+#include "orrery/services/data_sources.h"
 
 namespace orrery::kv {
 class Database;
@@ -45,8 +46,8 @@ Status SuspendInheritance(const runtime::Context& context, storage::Engine& engi
 StatusOr<InheritanceResponse> DecideInheritance(const runtime::Context& context, kv::Database& database,
                                                 const InheritanceRequest& request);
 
-enum class Ownership : uint8_t { kOwn, kUndecided, kForeign };
 // Of a subscription's slot or of a directory of cold objects, by the name of its cluster record.
-StatusOr<Ownership> OwnershipOf(const runtime::Context& context, kv::Database& database, const std::string& record);
+StatusOr<services::Ownership> OwnershipOf(const runtime::Context& context, kv::Database& database,
+                                          const std::string& record);
 
 }  // namespace orrery::server

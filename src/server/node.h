@@ -19,11 +19,11 @@
 #include "orrery/observability/metrics.h"
 #include "orrery/server/cache_messages.h"
 #include "orrery/server/node.h"
+#include "orrery/services/admin_functions.h"
 #include "orrery/sql/catalog/server_views.h"
 #include "orrery/sql/pgwire/gatekeeper.h"
 #include "orrery/sql/session/session_manager.h"
 #include "orrery/storage/engine/durability_witness.h"
-#include "server/admin_functions.h"
 #include "server/api/api_server.h"
 #include "server/audit_file.h"
 #include "server/backups/backups.h"
@@ -227,7 +227,7 @@ class NodeImpl final : public Node {
   std::unique_ptr<cache::RespServer> resp_;  // null: none is wanted
   std::unique_ptr<StatusService> status_;
   std::unique_ptr<NodeRetirement> retirement_;
-  AdminFunctions admin_functions_;
+  services::AdminFunctions admin_functions_;
   std::shared_ptr<DataServices> data_;  // outlives the tasks of jobs_
   std::unique_ptr<jobs::Registry> jobs_;
   std::unique_ptr<Backups> backups_;

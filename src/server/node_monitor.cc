@@ -91,7 +91,7 @@ void NodeImpl::ConnectServices(runtime::TaskGroup& group, sql::SqlServices& serv
   const ReplicationOptions replication{*query_engine_, metrics_, identity_->identity()->cluster_id, hooks_.connect,
                                        [this]() -> sql::SessionFactory& { return *sessions_; }};
   data_ = std::make_shared<DataServices>(
-      DataSources{client_->database(), *catalog_, *jobs_, log_, version_, options_.store.max_clock_offset},
+      services::DataSources{client_->database(), *catalog_, *jobs_, log_, version_, options_.store.max_clock_offset},
       DataServicesOptions{replication, *cold_, hooks_.post, is_first_node, is_disk_short, health_});
   data_->Connect(group, services);
   services.redis = [this](const runtime::Context& context, sql::RedisCall& call) -> StatusOr<std::string> {
@@ -115,7 +115,7 @@ void NodeImpl::ConnectServices(runtime::TaskGroup& group, sql::SqlServices& serv
     return std::string("null");
   });
   data_->AddFunctions(admin_functions_);
-  services.administer = std::bind_front(&AdminFunctions::Call, &admin_functions_);
+  services.administer = std::bind_front(&services::AdminFunctions::Call, &admin_functions_);
 }
 
 }  // namespace orrery::server

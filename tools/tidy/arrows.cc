@@ -12,12 +12,10 @@ using Layers = std::set<std::string, std::less<>>;
 const std::map<std::string, Layers, std::less<>>& Arrows() {
   static const Layers kSqlTop = {"runtime", "observability", "sql/types", "sql/parser", "sql/catalog", "sql/binder",
                                  "sql/optimizer", "sql/exec", "sql/session", "kv/api", "kv/client", "jobs"};
-  static const Layers kCache = [] {
-    Layers layers = kSqlTop;
-    layers.insert("sql/pgwire");  // who may come in is decided in one place
-    layers.insert("kv/changes");
-    return layers;
-  }();
+  const auto above_sql = [](Layers more) {
+    more.insert(kSqlTop.begin(), kSqlTop.end());
+    return more;
+  };
   static const std::map<std::string, Layers, std::less<>> kArrows = {
       {"base", {}},
       {"runtime", {}},
@@ -32,10 +30,12 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
       {"kv/hlc", {"runtime", "kv/api"}},
       {"kv/concurrency", {"kv/api", "kv/hlc"}},
       {"kv/txn", {"kv/api", "kv/hlc", "kv/concurrency"}},
-      {"kv/replica", {"runtime", "observability", "storage/engine", "storage/mvcc", "raft", "kv/api", "kv/hlc",
-                      "kv/concurrency", "kv/txn", "kv/changes"}},
-      {"kv/store", {"runtime", "observability", "storage/engine", "storage/mvcc", "raft", "kv/api", "kv/hlc",
-                    "kv/concurrency", "kv/txn", "kv/changes", "kv/replica"}},
+      {"kv/replica",
+       {"runtime", "observability", "storage/engine", "storage/mvcc", "raft", "kv/api", "kv/hlc", "kv/concurrency",
+        "kv/txn", "kv/changes"}},
+      {"kv/store",
+       {"runtime", "observability", "storage/engine", "storage/mvcc", "raft", "kv/api", "kv/hlc", "kv/concurrency",
+        "kv/txn", "kv/changes", "kv/replica"}},
       {"kv/changes", {"runtime", "observability", "kv/api", "storage/engine", "storage/mvcc"}},
       {"kv/client", {"runtime", "observability", "kv/api", "kv/hlc"}},
       {"kv/cluster", {"runtime", "observability", "kv/api", "kv/hlc", "kv/client"}},
@@ -45,13 +45,15 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
       {"sql/catalog", {"runtime", "observability", "sql/types", "sql/parser", "kv/api", "kv/client"}},
       {"sql/binder", {"runtime", "sql/types", "sql/parser", "sql/catalog"}},
       {"sql/optimizer", {"sql/types", "sql/parser", "sql/catalog", "sql/binder", "kv/api"}},
-      {"sql/exec", {"runtime", "observability", "sql/types", "sql/parser", "sql/catalog", "sql/binder",
-                    "sql/optimizer", "kv/api", "kv/client"}},
+      {"sql/exec",
+       {"runtime", "observability", "sql/types", "sql/parser", "sql/catalog", "sql/binder", "sql/optimizer", "kv/api",
+        "kv/client"}},
       {"sql/session", kSqlTop},
       {"sql/pgwire", kSqlTop},
       {"jobs", {"runtime", "kv/api", "kv/client"}},
       {"backup", {"runtime", "observability", "kv/api", "kv/client", "kv/changes", "sql/types", "sql/catalog"}},
-      {"cache", kCache},
+      {"cache", above_sql({"sql/pgwire", "kv/changes"})},
+      {"services", above_sql({})},
       {"checker", {}},
       {"workload", {"runtime", "checker"}},
       {"server", {"*"}},

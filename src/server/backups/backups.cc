@@ -136,7 +136,7 @@ StatusOr<std::string> Backups::ControlJob(const Context& context, Arguments& arg
   return std::string(record.state == jobs::State::kRunning && record.request == request ? "true" : "false");
 }
 
-void Backups::AddFunctions(AdminFunctions& functions) {
+void Backups::AddFunctions(services::AdminFunctions& functions) {
   const auto add = [&](const char* name, const std::function<StatusOr<std::string>(const Context&, Arguments&)>& run) {
     functions.Add(name, [run](const Context& context, std::string_view text) {
       Arguments arguments(text);

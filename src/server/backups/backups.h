@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/admin_functions.h"
+#include "orrery/services/admin_functions.h"
 #include "server/backups/archive_keeper.h"
 #include "server/backups/backup_desk.h"
 #include "server/backups/job_desk.h"
@@ -41,7 +41,7 @@ class Backups {
   // Handler of kArchiveMethod.
   StatusOr<std::string> HandleArchive(const runtime::Context& context, std::string_view bytes);
   void RegisterMetrics(observability::Registry& metrics);
-  void AddFunctions(AdminFunctions& functions);
+  void AddFunctions(services::AdminFunctions& functions);
   // From now on the cluster's schedules and archive go on when it is this node's turn. Once.
   void Start();
   // Stops the schedules, the archive and the registry of jobs. Idempotent.

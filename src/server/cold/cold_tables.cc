@@ -3,11 +3,10 @@
 #include <nlohmann/json.hpp>
 
 #include "orrery/kv/api/cold_keys.h"
+#include "orrery/services/cluster_records.h"
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/types/version_19.h"
-#include "server/cluster_records.h"
 #include "server/cold/move_job.h"
-#include "server/inheritance.h"
 
 namespace orrery::server {
 namespace {
@@ -33,14 +32,15 @@ bool EndsBy(sql::Oid type, const sql::PartitionBound& bound, sql::TimestampUs ti
 bool IsRunningMove(const jobs::Record& job) { return job.kind == kMoveJobs && job.state == jobs::State::kRunning; }
 
 // Null unless it is in the reader's database.
-StatusOr<sql::TablePtr> ShownTable(RecordViewRead& read, DescriptorId id) {
-  ASSIGN_OR_RETURN(sql::TablePtr table, ReadTable(read.context, read.database, read.access, id));
+StatusOr<sql::TablePtr> ShownTable(services::RecordViewRead& read, DescriptorId id) {
+  ASSIGN_OR_RETURN(sql::TablePtr table, services::ReadTable(read.context, read.database, read.access, id));
   const sql::SchemaDescriptor* const schema = table ? read.access.FindSchema(table->descriptor.schema) : nullptr;
   return schema != nullptr && schema->database == read.source.catalog.database() ? table : nullptr;
 }
 
-Status FillColdTables(RecordViewRead& read) {
-  ASSIGN_OR_RETURN(const auto folders, ListClusterRecords<ColdFolder>(read.context, read.database, kColdFolders));
+Status FillColdTables(services::RecordViewRead& read) {
+  ASSIGN_OR_RETURN(const auto folders,
+                   services::ListClusterRecords<ColdFolder>(read.context, read.database, kColdFolders));
   for (const ColdFolder& folder : folders) {
     ASSIGN_OR_RETURN(const sql::TablePtr table, ShownTable(read, folder.table));
     if (!table || table->descriptor.storage != folder.storage) continue;
@@ -51,8 +51,8 @@ Status FillColdTables(RecordViewRead& read) {
   return OkStatus();
 }
 
-Status FillColdRules(RecordViewRead& read) {
-  ASSIGN_OR_RETURN(const auto rules, ListClusterRecords<ColdRule>(read.context, read.database, kColdRules));
+Status FillColdRules(services::RecordViewRead& read) {
+  ASSIGN_OR_RETURN(const auto rules, services::ListClusterRecords<ColdRule>(read.context, read.database, kColdRules));
   for (const ColdRule& rule : rules) {
     ASSIGN_OR_RETURN(const sql::TablePtr table, ShownTable(read, rule.table));
     sql::Interval age;
@@ -68,14 +68,15 @@ Status FillColdRules(RecordViewRead& read) {
 }  // namespace
 
 void AddColdViews(kv::Database& database, std::vector<sql::TablePtr>& views) {
-  views.push_back(MakeRecordView(
+  views.push_back(services::MakeRecordView(
       database, {15943, "cold_tables", "schema name, relation name, url text, prefix text, rows int8, bytes int8"},
       &FillColdTables));
-  views.push_back(MakeRecordView(
+  views.push_back(services::MakeRecordView(
       database, {15944, "cold_rules", "schema name, relation name, url text, older_than interval"}, &FillColdRules));
 }
 
-ColdTables::ColdTables(const DataSources& sources, ColdObjects& objects) : sources_(sources), objects_(objects) {
+ColdTables::ColdTables(const services::DataSources& sources, ColdObjects& objects)
+    : sources_(sources), objects_(objects) {
   sources_.jobs.SetResumer(std::string(kMoveJobs), [this](const runtime::Context& context, jobs::Job& job) {
     MoveJob(sources_, objects_, job).Run(context);
   });
@@ -83,7 +84,7 @@ ColdTables::ColdTables(const DataSources& sources, ColdObjects& objects) : sourc
 
 StatusOr<sql::TablePtr> ColdTables::Find(const runtime::Context& context, DescriptorId table) const {
   ASSIGN_OR_RETURN(const sql::AccessPtr access, sources_.catalog.FindAccess(context));
-  return ReadTable(context, sources_.database, *access, table);
+  return services::ReadTable(context, sources_.database, *access, table);
 }
 
 StatusOr<std::string> ColdTables::Administer(const runtime::Context& context, std::string_view command,
@@ -115,7 +116,7 @@ StatusOr<std::string> ColdTables::Administer(const runtime::Context& context, st
                   "table \"" + table->name() + "\" is not partitioned by ranges of dates or timestamps");
   if (rule.age_us < 0) return InvalidArgumentError("\"older_than\" must not be negative");
   const bool sets = command == "cold.set_rule";
-  RETURN_IF_ERROR(PutClusterRecord(context, sources_.database, rule.name(), sets ? rule : ColdRule()));
+  RETURN_IF_ERROR(services::PutClusterRecord(context, sources_.database, rule.name(), sets ? rule : ColdRule()));
   if (sets) RETURN_IF_ERROR(ApplyRule(context, rule));
   return std::string("null");
 }
@@ -126,10 +127,11 @@ Status ColdTables::CheckNotElsewhere(const runtime::Context& context, const Cold
   for (const DescriptorId id : cold.tables) {
     ASSIGN_OR_RETURN(const sql::TablePtr table, Find(context, id));
     if (!table) continue;
-    ASSIGN_OR_RETURN(const auto folder, ReadClusterRecord<ColdFolder>(context, sources_.database,
-                                                                      ColdFolder{table->descriptor.storage}.name()));
+    ASSIGN_OR_RETURN(const auto folder, services::ReadClusterRecord<ColdFolder>(
+                                            context, sources_.database, ColdFolder{table->descriptor.storage}.name()));
     if (folder.url.empty() || folder.url == wanted.url) continue;
-    return Status(Code::kFailedPrecondition, "55000", "table " + QualifiedName(*table) + " is already in " + folder.url)
+    return Status(Code::kFailedPrecondition, "55000",
+                  "table " + services::QualifiedName(*table) + " is already in " + folder.url)
         .WithHint("To change its location, first bring it back with orrery.move_to_local.");
   }
   return OkStatus();
@@ -152,9 +154,10 @@ StatusOr<std::string> ColdTables::StartMove(const runtime::Context& context, con
   ASSIGN_OR_RETURN(const std::vector<jobs::Record> others, sources_.jobs.List(context));
   if (std::ranges::count_if(others, IsRunningMove) >= kMovesMax)
     return ResourceExhaustedError("the cluster is already running " + std::to_string(kMovesMax) + " moves");
-  jobs::Record record{.kind = std::string(kMoveJobs),
-                      .description = QualifiedName(table) + " to " + (spec.url.empty() ? "local storage" : spec.url),
-                      .payload = wire::Encode(spec)};
+  jobs::Record record{
+      .kind = std::string(kMoveJobs),
+      .description = services::QualifiedName(table) + " to " + (spec.url.empty() ? "local storage" : spec.url),
+      .payload = wire::Encode(spec)};
   RETURN_IF_ERROR(sources_.database.RunTxn(context, "create job",
                                            [&](kv::Txn& txn) { return sources_.jobs.Create(context, txn, record); }));
   sources_.jobs.Launch(record);
@@ -163,7 +166,7 @@ StatusOr<std::string> ColdTables::StartMove(const runtime::Context& context, con
 
 Status ColdTables::ApplyRule(const runtime::Context& context, const ColdRule& rule) {
   ASSIGN_OR_RETURN(const sql::TablePtr table, Find(context, rule.table));
-  if (!table) return PutClusterRecord(context, sources_.database, rule.name(), ColdRule());
+  if (!table) return services::PutClusterRecord(context, sources_.database, rule.name(), ColdRule());
   const int64_t now_ns = sources_.database.Now().wall_ns;
   MoveSpec spec{.url = rule.url};
   for (const sql::ChildTable& child : table->descriptor.children) {
@@ -186,7 +189,7 @@ Status ColdTables::ApplyRule(const runtime::Context& context, const ColdRule& ru
 }
 
 Status ColdTables::ApplyRules(const runtime::Context& context) {
-  ASSIGN_OR_RETURN(const auto rules, ListClusterRecords<ColdRule>(context, sources_.database, kColdRules));
+  ASSIGN_OR_RETURN(const auto rules, services::ListClusterRecords<ColdRule>(context, sources_.database, kColdRules));
   for (const ColdRule& rule : rules) RETURN_IF_ERROR(ApplyRule(context, rule));
   return OkStatus();
 }
@@ -195,7 +198,7 @@ StatusOr<size_t> ColdTables::CheckObjects(const runtime::Context& context) {
   constexpr Duration kInterval = 1h, kBudget = 10s;
   runtime::Clock& clock = context.runtime().clock();
   const MonoTime begin = clock.MonoNow();
-  ASSIGN_OR_RETURN(auto folders, ListClusterRecords<ColdFolder>(context, sources_.database, kColdFolders));
+  ASSIGN_OR_RETURN(auto folders, services::ListClusterRecords<ColdFolder>(context, sources_.database, kColdFolders));
   std::map<DescriptorId, Checked> remaining;
   for (const ColdFolder& folder : folders) remaining[folder.storage] = checked_[folder.storage];
   checked_ = std::move(remaining);
@@ -215,7 +218,8 @@ StatusOr<size_t> ColdTables::CheckObjects(const runtime::Context& context) {
       if (anchor && status.ok()) status = objects_.CheckPresent(context, *anchor);
     }
     if (!status.ok() && !checked.has_failed)
-      sources_.log.Error("a cold table cannot be read", {{"table", QualifiedName(*table)}, {"cause", status}});
+      sources_.log.Error("a cold table cannot be read",
+                         {{"table", services::QualifiedName(*table)}, {"cause", status}});
     checked = {status.ok() && !anchors.requests.empty() ? begin + kInterval : begin, !status.ok()};
   }
   return size_t(std::ranges::count_if(checked_, [](const auto& entry) { return entry.second.has_failed; }));
@@ -224,7 +228,8 @@ StatusOr<size_t> ColdTables::CheckObjects(const runtime::Context& context) {
 // Anchors are erased with their storage, once neither backups nor reads of the past need it. Only a running job can
 // create them, so the order of these reads matters.
 Status ColdTables::DeleteUnusedObjects(const runtime::Context& context) {
-  ASSIGN_OR_RETURN(const auto folders, ListClusterRecords<ColdFolder>(context, sources_.database, kColdFolders));
+  ASSIGN_OR_RETURN(const auto folders,
+                   services::ListClusterRecords<ColdFolder>(context, sources_.database, kColdFolders));
   if (folders.empty()) return OkStatus();
   ASSIGN_OR_RETURN(const std::vector<jobs::Record> jobs, sources_.jobs.List(context));
   kv::Batch anchors;
@@ -234,11 +239,11 @@ Status ColdTables::DeleteUnusedObjects(const runtime::Context& context) {
     const ColdFolder& folder = folders[i];
     const auto job = std::ranges::find(jobs, folder.job, &jobs::Record::id);
     if (std::get<kv::GetResponse>(anchors.responses[i]).value || (job != jobs.end() && IsRunningMove(*job))) continue;
-    ASSIGN_OR_RETURN(const Ownership ownership, OwnershipOf(context, sources_.database, folder.name()));
-    if (ownership == Ownership::kUndecided) continue;
+    ASSIGN_OR_RETURN(const services::Ownership ownership, sources_.ownership(context, folder.name()));
+    if (ownership == services::Ownership::kUndecided) continue;
     // A deletion that fails is tried again the next time.
-    if (ownership == Ownership::kForeign || objects_.DeleteFolder(context, {folder.url, folder.folder}).ok())
-      RETURN_IF_ERROR(PutClusterRecord(context, sources_.database, folder.name(), ColdFolder()));
+    if (ownership == services::Ownership::kForeign || objects_.DeleteFolder(context, {folder.url, folder.folder}).ok())
+      RETURN_IF_ERROR(services::PutClusterRecord(context, sources_.database, folder.name(), ColdFolder()));
   }
   return OkStatus();
 }

@@ -1,16 +1,16 @@
 // ColdTables starts moves on request and by rule, and deletes objects that are no longer needed. Thread-safe.
 #pragma once
 
+#include "orrery/services/data_sources.h"
 #include "server/cold/cold_objects.h"
 #include "server/cold/cold_records.h"
-#include "server/data_sources.h"
 
 namespace orrery::server {
 
 class ColdTables {
  public:
   // Before the registry starts. Stop the registry before destroying this.
-  ColdTables(const DataSources& sources, ColdObjects& objects);
+  ColdTables(const services::DataSources& sources, ColdObjects& objects);
 
   // The functions of schema `orrery` (sql/types/administrative_functions.h) whose commands begin with "cold.".
   StatusOr<std::string> Administer(const runtime::Context& context, std::string_view command,
@@ -30,7 +30,7 @@ class ColdTables {
   StatusOr<std::string> StartMove(const runtime::Context& context, const sql::Table& table, const MoveSpec& spec);
   Status ApplyRule(const runtime::Context& context, const ColdRule& rule);
 
-  const DataSources sources_;
+  const services::DataSources sources_;
   ColdObjects& objects_;
   struct Checked {
     MonoTime next{};

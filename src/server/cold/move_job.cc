@@ -7,11 +7,11 @@
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/client/loader.h"
 #include "orrery/kv/client/protection.h"
+#include "orrery/services/cluster_records.h"
 #include "orrery/sql/catalog/history.h"
 #include "orrery/sql/catalog/kept_storage.h"
 #include "orrery/sql/catalog/online_ddl.h"
 #include "orrery/sql/exec/kv_errors.h"
-#include "server/cluster_records.h"
 
 namespace orrery::server {
 namespace {
@@ -88,12 +88,12 @@ Status MoveJob::MoveNext() {
   kv::Database& database = sources_.database;
   const bool is_to_cold = !spec_.url.empty();
   ASSIGN_OR_RETURN(const sql::AccessPtr access, sources_.catalog.FindAccess(context_));
-  ASSIGN_OR_RETURN(table_, ReadTable(context_, database, *access, spec_.tables[checkpoint_.done]));
+  ASSIGN_OR_RETURN(table_, services::ReadTable(context_, database, *access, spec_.tables[checkpoint_.done]));
   if (!table_ || kv::IsColdStorage(table_->descriptor.storage) == is_to_cold)
     return Save(context_, {checkpoint_.done + 1});
   const sql::SchemaDescriptor* const schema = access->FindSchema(table_->descriptor.schema);
   if (schema == nullptr || table_->descriptor.change)
-    return AbortedError("the definition of " + QualifiedName(*table_) + " is being changed");
+    return AbortedError("the definition of " + services::QualifiedName(*table_) + " is being changed");
   ASSIGN_OR_RETURN(const DescriptorId id, sources_.catalog.BeginTxn()->online()->NewId(context_));
   copy_ = DescriptorId(id.value() | (is_to_cold ? kv::kColdStorageBit : 0));
   RETURN_IF_ERROR(Save(context_, {checkpoint_.done, copy_}));
@@ -104,7 +104,7 @@ Status MoveJob::MoveNext() {
   for (const sql::Table::Index& index : std::span(table_->indexes).subspan(is_to_cold ? 1 : 0))
     RETURN_IF_ERROR(CopyLocally(index.descriptor.number));
   for (;;) {
-    Report("waiting for a lock on " + QualifiedName(*table_));
+    Report("waiting for a lock on " + services::QualifiedName(*table_));
     RETURN_IF_ERROR(ProtectSnapshot());
     Status status = sql::ToSqlError(Switch(schema->database));
     if (status.sqlstate() != "55P03") return status;
@@ -128,7 +128,7 @@ Status MoveJob::ReadIndex(uint64_t index, const TakePair& take) {
   const std::string to = StoredIndexPrefix(copy_, index);
   std::string key;
   for (std::optional<kv::Span> rest = kv::Span{from, ordered::PrefixEnd(from)}; rest;) {
-    Report("copying " + QualifiedName(*table_));
+    Report("copying " + services::QualifiedName(*table_));
     RETURN_IF_ERROR(ProtectSnapshot());
     ASSIGN_OR_RETURN(const kv::ExportedPart part, sources_.database.Export(context_, *rest, {.to = snapshot_}));
     for (auto pair = part.versions.Begin(); pair.Next();) {
@@ -157,12 +157,12 @@ Status MoveJob::CopyLocally(uint64_t index) {
 Status MoveJob::Upload() {
   kv::Database& database = sources_.database;
   ASSIGN_OR_RETURN(const ColdSecret secret,
-                   EditClusterRecord<ColdSecret>(context_, database, kColdSecret, &DrawColdSecret));
+                   services::EditClusterRecord<ColdSecret>(context_, database, kColdSecret, &DrawColdSecret));
   // Clusters may share a bucket.
   const std::string name =
       absl::StrCat("cold/", table_->id().value(), "-", absl::Hex(context_.runtime().random().Next()), "/");
   ColdFolder folder{copy_, table_->id(), job_.record().id, spec_.url, name};
-  RETURN_IF_ERROR(PutClusterRecord(context_, database, folder.name(), folder));
+  RETURN_IF_ERROR(services::PutClusterRecord(context_, database, folder.name(), folder));
   const ColdAnchor place{folder.url, folder.folder, secret.bytes};
   const uint64_t rows_before = progress_.rows_done;
   kv::Batch anchors;
@@ -193,7 +193,8 @@ Status MoveJob::CheckUnchanged(const sql::Table& now) {
     is_same = part.versions.empty();
     rest = part.resume;
   }
-  return is_same ? OkStatus() : AbortedError(QualifiedName(*table_) + " was changed while it was being copied");
+  return is_same ? OkStatus()
+                 : AbortedError(services::QualifiedName(*table_) + " was changed while it was being copied");
 }
 
 Status MoveJob::Switch(DescriptorId database) {
@@ -215,8 +216,8 @@ Status MoveJob::Switch(DescriptorId database) {
   const Checkpoint next{checkpoint_.done + 1, table_->descriptor.storage, sql::HistoryOf(table_->descriptor).count()};
   RETURN_IF_ERROR(job_.Save(context_, change.txn(), wire::Encode(next)));
   RETURN_IF_ERROR(change.Commit());
-  sources_.log.Event("a table was moved",
-                     {{"table", QualifiedName(*table_)}, {"to", spec_.url.empty() ? "local storage" : spec_.url}});
+  sources_.log.Event("a table was moved", {{"table", services::QualifiedName(*table_)},
+                                           {"to", spec_.url.empty() ? "local storage" : spec_.url}});
   return OkStatus();
 }
 

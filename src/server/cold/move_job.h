@@ -3,15 +3,15 @@
 #pragma once
 
 #include "orrery/jobs/job.h"
+#include "orrery/services/data_sources.h"
 #include "server/cold/cold_objects.h"
 #include "server/cold/cold_records.h"
-#include "server/data_sources.h"
 
 namespace orrery::server {
 
 class MoveJob {
  public:
-  MoveJob(const DataSources& sources, ColdObjects& objects, jobs::Job& job)
+  MoveJob(const services::DataSources& sources, ColdObjects& objects, jobs::Job& job)
       : sources_(sources), objects_(objects), job_(job), context_(job.context()) {}
 
   // Finishes the job unless `node` ends or the job is lost.
@@ -44,7 +44,7 @@ class MoveJob {
   void Report(const std::string& phase);
   std::string ProtectionName() const { return "move " + std::to_string(job_.record().id); }
 
-  const DataSources& sources_;
+  const services::DataSources& sources_;
   ColdObjects& objects_;
   jobs::Job& job_;
   const runtime::Context& context_;

@@ -2,8 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "orrery/services/cluster_records.h"
 #include "orrery/sql/parser/parser.h"
-#include "server/cluster_records.h"
 #include "server/health/lost_changes.h"
 
 namespace orrery::server {
@@ -44,7 +44,7 @@ StatusOr<FeedSpec> ParseFeedSpec(const nlohmann::json& arguments) {
 
 }  // namespace
 
-ChangeFeeds::ChangeFeeds(const DataSources& sources, observability::Registry& metrics, WebhookPost post)
+ChangeFeeds::ChangeFeeds(const services::DataSources& sources, observability::Registry& metrics, WebhookPost post)
     : sources_{sources.database, sources.catalog, sources.clock_offset_max},
       registry_(sources.jobs),
       log_(sources.log),
@@ -150,7 +150,7 @@ void ChangeFeeds::Resume(const Context& context, jobs::Job& job) {
 
 Status ChangeFeeds::RecordFailure(const Context& context, uint64_t job) {
   const FailedFeed failure{job};
-  RETURN_IF_ERROR(PutClusterRecord(context, sources_.database, failure.name(), failure));
+  RETURN_IF_ERROR(services::PutClusterRecord(context, sources_.database, failure.name(), failure));
   update_conditions_();
   return OkStatus();
 }
@@ -159,12 +159,12 @@ StatusOr<bool> ChangeFeeds::DismissFailure(const Context& context, std::string_v
   auto json = nlohmann::json::parse(arguments, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object() || !json["job"].is_number_unsigned()) return false;
   const std::string name = FailedFeed{json["job"].get<uint64_t>()}.name();
-  ASSIGN_OR_RETURN(const FailedFeed failure, ReadClusterRecord<FailedFeed>(context, sources_.database, name));
+  ASSIGN_OR_RETURN(const FailedFeed failure, services::ReadClusterRecord<FailedFeed>(context, sources_.database, name));
   if (failure.job == 0) return false;
   const Status cancelled =
       registry_.Control(context, failure.job, jobs::Request::kCancel).status();  // if it still runs
   if (cancelled.code() != Code::kNotFound) RETURN_IF_ERROR(cancelled);
-  RETURN_IF_ERROR(PutClusterRecord(context, sources_.database, name, FailedFeed()));
+  RETURN_IF_ERROR(services::PutClusterRecord(context, sources_.database, name, FailedFeed()));
   log_.Event("the failure of a change feed was dismissed", {{"job", failure.job}});
   update_conditions_();
   return true;

@@ -7,7 +7,7 @@
 
 #include "orrery/observability/log.h"
 #include "orrery/observability/metrics.h"
-#include "server/data_sources.h"
+#include "orrery/services/data_sources.h"
 #include "server/feeds/feed_job.h"
 
 namespace orrery::server {
@@ -15,7 +15,7 @@ namespace orrery::server {
 class ChangeFeeds {
  public:
   // Before the registry starts. Stop the registry before destroying this.
-  ChangeFeeds(const DataSources& sources, observability::Registry& metrics, WebhookPost post);
+  ChangeFeeds(const services::DataSources& sources, observability::Registry& metrics, WebhookPost post);
 
   // orrery.create_change_feed, with its arguments as a JSON object. Returns the job's number.
   StatusOr<std::string> Create(const runtime::Context& context, std::string_view arguments);

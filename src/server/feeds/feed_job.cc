@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "orrery/kv/client/protection.h"
-#include "server/data_sources.h"
+#include "orrery/services/data_sources.h"
 
 namespace orrery::server {
 namespace {
@@ -32,7 +32,7 @@ Status EndFeedProtection(const runtime::Context& context, kv::Database& database
 std::string DescribeFeed(const FeedSpec& spec, const ChangeReader::Tables& tables) {
   std::string names;
   for (const DescriptorId id : spec.tables) {
-    if (tables.contains(id)) names += (names.empty() ? "" : ", ") + QualifiedName(*tables.at(id));
+    if (tables.contains(id)) names += (names.empty() ? "" : ", ") + services::QualifiedName(*tables.at(id));
   }
   return names + " to " + ShownSinkUrl(spec.sink.url);
 }

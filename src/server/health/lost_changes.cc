@@ -1,24 +1,25 @@
 #include "server/health/lost_changes.h"
 
 #include "absl/strings/str_join.h"
-#include "server/cluster_records.h"
+#include "orrery/services/cluster_records.h"
 #include "server/replication/slots.h"
 #include "server/replication/subscription_state.h"
 
 namespace orrery::server {
 
-StatusOr<std::string> DescribeLostChanges(const runtime::Context& context, const DataSources& sources) {
+StatusOr<std::string> DescribeLostChanges(const runtime::Context& context, const services::DataSources& sources) {
   constexpr size_t kShownMax = 10;
   kv::Database& database = sources.database;
   std::vector<std::string> losses;
-  ASSIGN_OR_RETURN(const auto feeds, ListClusterRecords<FailedFeed>(context, database, kFailedFeeds));
+  ASSIGN_OR_RETURN(const auto feeds, services::ListClusterRecords<FailedFeed>(context, database, kFailedFeeds));
   for (const FailedFeed& feed : feeds)
     losses.push_back("the change feed of job " + std::to_string(feed.job) + " has failed");
-  ASSIGN_OR_RETURN(const auto slots, ListClusterRecords<Slot>(context, database, kSlotRecords));
+  ASSIGN_OR_RETURN(const auto slots, services::ListClusterRecords<Slot>(context, database, kSlotRecords));
   for (const Slot& slot : slots) {
     if (slot.is_invalidated && !slot.is_temporary) losses.push_back("replication slot " + slot.name + " is lost");
   }
-  ASSIGN_OR_RETURN(const auto states, ListClusterRecords<SubscriptionState>(context, database, kSubscriptionRecords));
+  ASSIGN_OR_RETURN(const auto states,
+                   services::ListClusterRecords<SubscriptionState>(context, database, kSubscriptionRecords));
   for (const SubscriptionState& state : states) {
     if (!state.discards && !state.has_gap) continue;
     ASSIGN_OR_RETURN(const sql::AccessPtr access, sources.catalog.FindAccess(context));

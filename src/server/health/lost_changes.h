@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "server/data_sources.h"
+#include "orrery/services/data_sources.h"
 
 namespace orrery::server {
 
@@ -20,6 +20,6 @@ struct FailedFeed {
 };
 
 // Empty if there are none. It names no tables, because conditions are visible without a login.
-StatusOr<std::string> DescribeLostChanges(const runtime::Context& context, const DataSources& sources);
+StatusOr<std::string> DescribeLostChanges(const runtime::Context& context, const services::DataSources& sources);
 
 }  // namespace orrery::server

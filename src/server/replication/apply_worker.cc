@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "server/cluster_records.h"
+#include "orrery/services/cluster_records.h"
 
 namespace orrery::server {
 namespace {
@@ -15,7 +15,7 @@ constexpr Duration kPublisherSilenceMax = 60s;
 
 }  // namespace
 
-ApplyWorker::ApplyWorker(const DataSources& sources, jobs::Job& job, sql::ClientSession& session,
+ApplyWorker::ApplyWorker(const services::DataSources& sources, jobs::Job& job, sql::ClientSession& session,
                          const sql::SubscriptionDescriptor& subscription, SubscriptionState state)
     : sources_(sources),
       job_(job),
@@ -29,8 +29,8 @@ ApplyWorker::ApplyWorker(const DataSources& sources, jobs::Job& job, sql::Client
 }
 
 Status ApplyWorker::Run(const ConnectToServer& connect, pgoutput::Lsn suspect) {
-  ASSIGN_OR_RETURN(
-      tables_, ReadClusterRecord<SubscribedTables>(context_, sources_.database, SubscribedTables{state_.id}.name()));
+  ASSIGN_OR_RETURN(tables_, services::ReadClusterRecord<SubscribedTables>(context_, sources_.database,
+                                                                          SubscribedTables{state_.id}.name()));
   RETURN_IF_ERROR(CopyTables(connect));
   Publisher publisher(context_, subscription_);
   RETURN_IF_ERROR(publisher.Connect(connect));
@@ -73,7 +73,7 @@ void ApplyWorker::Report(const std::string& phase) {
 
 StatusOr<sql::TablePtr> ApplyWorker::FindTable(DescriptorId id) const {
   ASSIGN_OR_RETURN(const sql::AccessPtr access, sources_.catalog.FindAccess(context_));
-  return ReadTable(context_, sources_.database, *access, id);
+  return services::ReadTable(context_, sources_.database, *access, id);
 }
 
 Status ApplyWorker::Begin() {
@@ -90,11 +90,12 @@ Status ApplyWorker::Commit() {
   RETURN_IF_ERROR(Begin());
   RETURN_IF_ERROR(session_.RunInBlock([&](kv::Txn& txn) -> Status {
     ASSIGN_OR_RETURN(const SubscriptionState stored,
-                     LockClusterRecord<SubscriptionState>(context_, txn, state_.name()));
+                     services::LockClusterRecord<SubscriptionState>(context_, txn, state_.name()));
     if (stored.job != state_.job || stored.epoch != state_.epoch)
       return AbortedError("the subscription has another worker");
-    if (std::exchange(has_copied_, false)) RETURN_IF_ERROR(WriteClusterRecord(context_, txn, tables_.name(), tables_));
-    return WriteClusterRecord(context_, txn, state_.name(), state_);
+    if (std::exchange(has_copied_, false))
+      RETURN_IF_ERROR(services::WriteClusterRecord(context_, txn, tables_.name(), tables_));
+    return services::WriteClusterRecord(context_, txn, state_.name(), state_);
   }));
   RETURN_IF_ERROR(sequences_.Apply(sql_));
   RETURN_IF_ERROR(sql_.Run("COMMIT"));
@@ -116,7 +117,7 @@ Status ApplyWorker::CopyTables(const ConnectToServer& connect) {
   for (SubscribedTable& subscribed : tables_.all) {
     if (!subscribed.needs_copy) continue;
     ASSIGN_OR_RETURN(const sql::TablePtr table, FindTable(subscribed.id));
-    if (table) RETURN_IF_ERROR(CopyTable(publisher, *table).Annotate("copying " + QualifiedName(*table)));
+    if (table) RETURN_IF_ERROR(CopyTable(publisher, *table).Annotate("copying " + services::QualifiedName(*table)));
     subscribed = {subscribed.id, false, snapshot};
     has_copied_ = true;
     state_.error.clear();
@@ -129,7 +130,7 @@ Status ApplyWorker::CopyTable(Publisher& publisher, const sql::Table& table) {
   using Received = RemoteServer::Received;
   ASSIGN_OR_RETURN(const std::string columns, publisher.StartCopy(table));
   RETURN_IF_ERROR(Begin());
-  RETURN_IF_ERROR(sql_.Run(absl::StrCat("COPY ", QualifiedName(table), " ", columns, " FROM STDIN")));
+  RETURN_IF_ERROR(sql_.Run(absl::StrCat("COPY ", services::QualifiedName(table), " ", columns, " FROM STDIN")));
   for (std::string line, lines;;) {
     ASSIGN_OR_RETURN(const Received received, publisher.server().Receive(context_, kApplyHeartbeat, line));
     if (received == Received::kData) {
@@ -138,7 +139,7 @@ Status ApplyWorker::CopyTable(Publisher& publisher, const sql::Table& table) {
       if (lines.size() < kCopiedBytesAtOnce) continue;
     }
     progress_.bytes_done += lines.size();
-    Report("copying " + QualifiedName(table));
+    Report("copying " + services::QualifiedName(table));
     RETURN_IF_ERROR(sql_.CopyData(std::exchange(lines, {})));
     if (received == Received::kEnd) return sql_.CopyDone();
   }

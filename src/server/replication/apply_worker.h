@@ -5,7 +5,7 @@
 #include <map>
 
 #include "orrery/jobs/job.h"
-#include "server/data_sources.h"
+#include "orrery/services/data_sources.h"
 #include "server/replication/publisher.h"
 #include "server/replication/sequence_follower.h"
 #include "server/replication/subscription_state.h"
@@ -16,7 +16,7 @@ namespace orrery::server {
 class ApplyWorker {
  public:
   // `state` is the stored one, in which the caller has taken a new epoch.
-  ApplyWorker(const DataSources& sources, jobs::Job& job, sql::ClientSession& session,
+  ApplyWorker(const services::DataSources& sources, jobs::Job& job, sql::ClientSession& session,
               const sql::SubscriptionDescriptor& subscription, SubscriptionState state);
 
   // Transactions up to `suspect` commit singly, so that all before a failing one are applied.
@@ -39,7 +39,7 @@ class ApplyWorker {
   void Report(const std::string& phase);
   MonoTime Now() const { return context_.runtime().clock().MonoNow(); }
 
-  const DataSources& sources_;
+  const services::DataSources& sources_;
   jobs::Job& job_;
   const runtime::Context& context_;
   sql::ClientSession& session_;

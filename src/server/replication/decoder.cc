@@ -116,7 +116,7 @@ Status Decoder::ReadRewrite(const Route& route, const sql::TablePtr& former, Tim
 Status Decoder::CompareRewrite(const Route& route, const sql::TablePtr& former, Timestamp ts, ChangeSorter& out) {
   using Kind = RowChange::Kind;
   const Status refusal = UnsupportedError("publishing only some of the changes of a transaction that rewrites table " +
-                                          QualifiedName(*route.table))
+                                          services::QualifiedName(*route.table))
                              .WithHint("Subscribe again with a new slot.");
   const Route old_route = RouteOfVersion(route, former);
   const std::vector<uint32_t> key = KeyColumnIds(*former);

@@ -1,7 +1,7 @@
 // Decoder reads the published changes of consecutive intervals of time. Not thread-safe, and unusable after an error.
 #pragma once
 
-#include "server/data_sources.h"
+#include "orrery/services/data_sources.h"
 #include "server/replication/change_sorter.h"
 
 namespace orrery::server {
@@ -9,7 +9,7 @@ namespace orrery::server {
 class Decoder {
  public:
   // The references must outlive it.
-  Decoder(const runtime::Context& context, const DataSources& sources, PublishedCatalog catalog)
+  Decoder(const runtime::Context& context, const services::DataSources& sources, PublishedCatalog catalog)
       : context_(context),
         database_(sources.database),
         reader_(sources.database, sources.catalog, {}, ChangeReader::Scans::kWanted),

@@ -13,8 +13,8 @@ constexpr Duration kStreamExportMargin = 100ms;  // beyond the clock offset, so 
 
 }  // namespace
 
-OutgoingStream::OutgoingStream(const DataSources& sources, sql::QueryEngine& engine, std::shared_ptr<SlotLease> lease,
-                               StreamOptions options)
+OutgoingStream::OutgoingStream(const services::DataSources& sources, sql::QueryEngine& engine,
+                               std::shared_ptr<SlotLease> lease, StreamOptions options)
     : sources_(sources),
       engine_(engine),
       lease_(std::move(lease)),

@@ -24,7 +24,7 @@ struct StreamOptions {
 class OutgoingStream {
  public:
   // The references must outlive it.
-  OutgoingStream(const DataSources& sources, sql::QueryEngine& engine, std::shared_ptr<SlotLease> lease,
+  OutgoingStream(const services::DataSources& sources, sql::QueryEngine& engine, std::shared_ptr<SlotLease> lease,
                  StreamOptions options);
   ~OutgoingStream();
   OutgoingStream(const OutgoingStream&) = delete;
@@ -41,7 +41,7 @@ class OutgoingStream {
   Status Push(const runtime::Context& context, pgoutput::Lsn position, std::string frame);
   Status AwaitLease(const runtime::Context& context) const;
 
-  const DataSources& sources_;
+  const services::DataSources& sources_;
   sql::QueryEngine& engine_;
   const std::shared_ptr<SlotLease> lease_;
   const StreamOptions options_;

@@ -1,7 +1,7 @@
 #include "server/replication/replication.h"
 
 #include "orrery/backup/encryption.h"
-#include "server/cluster_records.h"
+#include "orrery/services/cluster_records.h"
 
 namespace orrery::server {
 namespace {
@@ -14,7 +14,7 @@ uint64_t SystemIdOf(const std::string& cluster_id) {
 
 }  // namespace
 
-Replication::Replication(const DataSources& sources, const ReplicationOptions& options)
+Replication::Replication(const services::DataSources& sources, const ReplicationOptions& options)
     : sources_(sources),
       slots_(sources_),
       senders_{sources_, slots_, options.engine, SystemIdOf(options.cluster_id), options.sessions},
@@ -62,7 +62,7 @@ StatusOr<std::string> Replication::CallSlotFunction(const runtime::Context& cont
 Status Replication::Maintain(const runtime::Context& context, Duration slot_lag_max) {
   ASSIGN_OR_RETURN(const auto slots, slots_.Sweep(context, slot_lag_max));
   ASSIGN_OR_RETURN(const auto states,
-                   ListClusterRecords<SubscriptionState>(context, sources_.database, kSubscriptionRecords));
+                   services::ListClusterRecords<SubscriptionState>(context, sources_.database, kSubscriptionRecords));
   const Timestamp now = sources_.database.Now();
   std::vector<observability::Sample> lags;
   for (const Slot& slot : slots)

@@ -18,7 +18,7 @@ struct ReplicationOptions {
 class Replication final : public sql::ReplicationService {
  public:
   // Before the registry starts. Stop the registry before destroying this.
-  Replication(const DataSources& sources, const ReplicationOptions& options);
+  Replication(const services::DataSources& sources, const ReplicationOptions& options);
 
   std::shared_ptr<sql::ReplicationSender> NewSender(sql::SenderSession session,
                                                     const sql::DatabaseDescriptor& database) override;
@@ -34,7 +34,7 @@ class Replication final : public sql::ReplicationService {
   void ForgetLags();
 
  private:
-  const DataSources sources_;
+  const services::DataSources sources_;
   const Slots slots_;
   const SenderSources senders_;
   Subscriptions subscriptions_;

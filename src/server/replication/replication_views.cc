@@ -1,7 +1,7 @@
 // The views of slots and subscriptions.
+#include "orrery/services/cluster_records.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/types/system_types.h"
-#include "server/cluster_records.h"
 #include "server/replication/replication.h"
 
 namespace orrery::server {
@@ -12,16 +12,16 @@ namespace {
 
 sql::Datum LsnCell(pgoutput::Lsn lsn) { return lsn == 0 ? sql::Datum() : sql::Datum::Int(sql::FromUnsigned(lsn)); }
 
-sql::Datum AgeCell(const RecordViewRead& read, sql::TimestampUs time) {
+sql::Datum AgeCell(const services::RecordViewRead& read, sql::TimestampUs time) {
   if (time <= 0) return {};
   sql::Interval age;
   age.micros = std::max<int64_t>(0, pgoutput::TimeOf(pgoutput::Lsn(read.database.Now().wall_ns)) - time);
   return sql::Datum::OfInterval(age);
 }
 
-Status FillSlots(RecordViewRead& read) {
+Status FillSlots(services::RecordViewRead& read) {
   using sql::Datum;
-  ASSIGN_OR_RETURN(const auto slots, ListClusterRecords<Slot>(read.context, read.database, kSlotRecords));
+  ASSIGN_OR_RETURN(const auto slots, services::ListClusterRecords<Slot>(read.context, read.database, kSlotRecords));
   const Timestamp now = read.database.Now();
   for (const Slot& slot : slots) {
     const sql::DatabaseDescriptor* const database = read.access.FindDatabase(slot.database);
@@ -35,9 +35,9 @@ Status FillSlots(RecordViewRead& read) {
   return OkStatus();
 }
 
-Status FillSenders(RecordViewRead& read) {
+Status FillSenders(services::RecordViewRead& read) {
   using sql::Datum;
-  ASSIGN_OR_RETURN(const auto slots, ListClusterRecords<Slot>(read.context, read.database, kSlotRecords));
+  ASSIGN_OR_RETURN(const auto slots, services::ListClusterRecords<Slot>(read.context, read.database, kSlotRecords));
   if (slots.empty() || !read.source.activity) return OkStatus();
   const std::vector<sql::ActivityRow> sessions = read.source.activity();
   for (const Slot& slot : slots) {
@@ -75,21 +75,21 @@ struct SubscriptionProgress : SubscriptionState {
   std::vector<SubscribedTable> tables;
 };
 
-template <void (*kAdd)(RecordViewRead&, const sql::SubscriptionDescriptor&, const SubscriptionProgress&)>
-Status ForSubscriptions(RecordViewRead& read) {
+template <void (*kAdd)(services::RecordViewRead&, const sql::SubscriptionDescriptor&, const SubscriptionProgress&)>
+Status ForSubscriptions(services::RecordViewRead& read) {
   if (read.access.descriptor().subscriptions.empty()) return OkStatus();
   ASSIGN_OR_RETURN(const auto states,
-                   ListClusterRecords<SubscriptionState>(read.context, read.database, kSubscriptionRecords));
+                   services::ListClusterRecords<SubscriptionState>(read.context, read.database, kSubscriptionRecords));
   for (const sql::SubscriptionDescriptor& subscription : read.access.descriptor().subscriptions) {
     const auto state = std::ranges::find(states, subscription.id, &SubscriptionState::id);
-    ASSIGN_OR_RETURN(const auto tables, ReadClusterRecord<SubscribedTables>(read.context, read.database,
-                                                                            SubscribedTables{subscription.id}.name()));
+    ASSIGN_OR_RETURN(const auto tables, services::ReadClusterRecord<SubscribedTables>(
+                                            read.context, read.database, SubscribedTables{subscription.id}.name()));
     kAdd(read, subscription, {state != states.end() ? *state : SubscriptionState(), tables.all});
   }
   return OkStatus();
 }
 
-void AddSubscribedTables(RecordViewRead& read, const sql::SubscriptionDescriptor& subscription,
+void AddSubscribedTables(services::RecordViewRead& read, const sql::SubscriptionDescriptor& subscription,
                          const SubscriptionProgress& state) {
   if (subscription.database != read.source.catalog.database()) return;
   for (const SubscribedTable& table : state.tables) {
@@ -99,7 +99,7 @@ void AddSubscribedTables(RecordViewRead& read, const sql::SubscriptionDescriptor
   }
 }
 
-void AddSubscriptionWorker(RecordViewRead& read, const sql::SubscriptionDescriptor& subscription,
+void AddSubscriptionWorker(services::RecordViewRead& read, const sql::SubscriptionDescriptor& subscription,
                            const SubscriptionProgress& state) {
   read.rows.push_back({cell::Int(subscription.id.value()), cell::Text(subscription.name),
                        state.pid != 0 ? cell::Int(state.pid) : sql::Datum(), sql::Datum(), LsnCell(state.applied),
@@ -107,7 +107,7 @@ void AddSubscriptionWorker(RecordViewRead& read, const sql::SubscriptionDescript
                        cell::Time(state.current_as_of)});
 }
 
-void AddSubscriptionStatus(RecordViewRead& read, const sql::SubscriptionDescriptor& subscription,
+void AddSubscriptionStatus(services::RecordViewRead& read, const sql::SubscriptionDescriptor& subscription,
                            const SubscriptionProgress& state) {
   if (subscription.database != read.source.catalog.database()) return;
   const auto ready = std::ranges::count_if(state.tables, [&](const SubscribedTable& table) {
@@ -125,15 +125,16 @@ void AddSubscriptionStatus(RecordViewRead& read, const sql::SubscriptionDescript
 }  // namespace
 
 void AddReplicationViews(kv::Database& database, std::vector<sql::TablePtr>& views) {
-  views.push_back(MakeRecordView(database, {.name = "pg_replication_slots"}, &FillSlots));
-  views.push_back(MakeRecordView(database, {.name = "pg_stat_replication"}, &FillSenders));
-  views.push_back(MakeRecordView(database, {.name = "pg_subscription_rel"}, &ForSubscriptions<&AddSubscribedTables>));
+  views.push_back(services::MakeRecordView(database, {.name = "pg_replication_slots"}, &FillSlots));
+  views.push_back(services::MakeRecordView(database, {.name = "pg_stat_replication"}, &FillSenders));
   views.push_back(
-      MakeRecordView(database, {.name = "pg_stat_subscription"}, &ForSubscriptions<&AddSubscriptionWorker>));
+      services::MakeRecordView(database, {.name = "pg_subscription_rel"}, &ForSubscriptions<&AddSubscribedTables>));
+  views.push_back(
+      services::MakeRecordView(database, {.name = "pg_stat_subscription"}, &ForSubscriptions<&AddSubscriptionWorker>));
   constexpr sql::ViewShape kStatus{
       15945, "subscriptions",
       "name name, state text, tables int8, tables_ready int8, applied_lsn pg_lsn, lag interval, job int8, error text"};
-  views.push_back(MakeRecordView(database, kStatus, &ForSubscriptions<&AddSubscriptionStatus>));
+  views.push_back(services::MakeRecordView(database, kStatus, &ForSubscriptions<&AddSubscriptionStatus>));
 }
 
 }  // namespace orrery::server

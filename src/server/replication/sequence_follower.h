@@ -5,15 +5,15 @@
 #include <map>
 #include <optional>
 
+#include "orrery/services/data_sources.h"
 #include "orrery/sql/session/local_sql.h"
-#include "server/data_sources.h"
 #include "server/replication/publisher.h"
 
 namespace orrery::server {
 
 class SequenceFollower {
  public:
-  SequenceFollower(const runtime::Context& context, const DataSources& sources,
+  SequenceFollower(const runtime::Context& context, const services::DataSources& sources,
                    const sql::SubscriptionDescriptor& subscription)
       : context_(context), sources_(sources), subscription_(subscription) {}
 
@@ -24,7 +24,7 @@ class SequenceFollower {
 
  private:
   const runtime::Context& context_;
-  const DataSources& sources_;
+  const services::DataSources& sources_;
   const sql::SubscriptionDescriptor& subscription_;
   std::optional<Publisher> publisher_;
   MonoTime due_{};

@@ -1,9 +1,9 @@
 #include "server/replication/slots.h"
 
 #include "orrery/kv/client/protection.h"
+#include "orrery/services/cluster_records.h"
 #include "orrery/sql/catalog/publications.h"
 #include "orrery/sql/types/version_19.h"
-#include "server/cluster_records.h"
 
 namespace orrery::server {
 namespace {
@@ -40,7 +40,7 @@ StatusOr<Slot> Slots::Create(const runtime::Context& context, Slot slot, std::st
   RETURN_IF_ERROR(sql::CheckSlotName(slot.name));
   if (plugin != "pgoutput")
     return UnsupportedError("the output plugin \"" + std::string(plugin) + "\"").WithHint("Use pgoutput.");
-  ASSIGN_OR_RETURN(const auto others, ListClusterRecords<Slot>(context, database, kSlotRecords));
+  ASSIGN_OR_RETURN(const auto others, services::ListClusterRecords<Slot>(context, database, kSlotRecords));
   if (others.size() >= kSlotsMax) return Status(Code::kResourceExhausted, "53400", "all replication slots are in use");
   const auto claim = [&](Slot& stored) -> Status {
     if (stored.Exists(database.Now()))
@@ -51,9 +51,9 @@ StatusOr<Slot> Slots::Create(const runtime::Context& context, Slot slot, std::st
     stored.is_temporary = true;  // so that an interrupted creation leaves nothing behind
     return OkStatus();
   };
-  RETURN_IF_ERROR(EditClusterRecord<Slot>(context, database, SlotRecord(slot.name), claim).status());
+  RETURN_IF_ERROR(services::EditClusterRecord<Slot>(context, database, SlotRecord(slot.name), claim).status());
   RETURN_IF_ERROR(Protect(context, slot).status());
-  return EditClusterRecord<Slot>(context, database, SlotRecord(slot.name), [&](Slot& stored) -> Status {
+  return services::EditClusterRecord<Slot>(context, database, SlotRecord(slot.name), [&](Slot& stored) -> Status {
     if (stored.confirmed != slot.confirmed) return AbortedError(SlotSubject(slot.name) + " was dropped concurrently");
     stored = slot;
     stored.confirmed = uint64_t(database.Now().wall_ns) + 1;  // whatever is dropped after this is kept
@@ -66,7 +66,7 @@ Status Slots::Drop(const runtime::Context& context, const std::string& name, int
   const auto drop = [&](Slot& slot) {
     return CheckSlotIsFree(std::exchange(slot, {}), name, pid, sources_.database.Now());
   };
-  RETURN_IF_ERROR(EditClusterRecord<Slot>(context, sources_.database, SlotRecord(name), drop).status());
+  RETURN_IF_ERROR(services::EditClusterRecord<Slot>(context, sources_.database, SlotRecord(name), drop).status());
   return kv::EndProtection(context, sources_.database, SlotRecord(name));
 }
 
@@ -83,7 +83,7 @@ StatusOr<Slot> Slots::Advance(const runtime::Context& context, const Slot& wante
     slot.held_until_ns = lease > Duration(0) ? now.wall_ns + lease.count() : 0;
     return OkStatus();
   };
-  return EditClusterRecord<Slot>(context, sources_.database, SlotRecord(wanted.name), advance);
+  return services::EditClusterRecord<Slot>(context, sources_.database, SlotRecord(wanted.name), advance);
 }
 
 Status Slots::Invalidate(const runtime::Context& context, const std::string& name) const {
@@ -91,14 +91,14 @@ Status Slots::Invalidate(const runtime::Context& context, const std::string& nam
     slot.is_invalidated = !slot.name.empty();
     return OkStatus();
   };
-  RETURN_IF_ERROR(EditClusterRecord<Slot>(context, sources_.database, SlotRecord(name), invalidate).status());
+  RETURN_IF_ERROR(services::EditClusterRecord<Slot>(context, sources_.database, SlotRecord(name), invalidate).status());
   sources_.log.Error("a replication slot that was too far behind was invalidated", {{"slot", name}});
   return OkStatus();
 }
 
 // It also moves the protections, which therefore trail the slots slightly.
 StatusOr<std::vector<Slot>> Slots::Sweep(const runtime::Context& context, Duration lag_max) const {
-  ASSIGN_OR_RETURN(const auto slots, ListClusterRecords<Slot>(context, sources_.database, kSlotRecords));
+  ASSIGN_OR_RETURN(const auto slots, services::ListClusterRecords<Slot>(context, sources_.database, kSlotRecords));
   std::vector<Slot> valid;
   for (const Slot& slot : slots) {
     const Timestamp now = sources_.database.Now();
@@ -112,7 +112,8 @@ StatusOr<std::vector<Slot>> Slots::Sweep(const runtime::Context& context, Durati
       RETURN_IF_ERROR(Invalidate(context, slot.name));
     } else {
       ASSIGN_OR_RETURN(const bool has_held, Protect(context, slot));
-      ASSIGN_OR_RETURN(const Slot latest, ReadClusterRecord<Slot>(context, sources_.database, SlotRecord(slot.name)));
+      ASSIGN_OR_RETURN(const Slot latest,
+                       services::ReadClusterRecord<Slot>(context, sources_.database, SlotRecord(slot.name)));
       if (latest.name.empty()) RETURN_IF_ERROR(kv::EndProtection(context, sources_.database, SlotRecord(slot.name)));
       else if (has_held || slot.Lag(now) < kSlotProtectionMargin) valid.push_back(slot);
       else RETURN_IF_ERROR(Invalidate(context, slot.name));

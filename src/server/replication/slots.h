@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "server/data_sources.h"
+#include "orrery/services/data_sources.h"
 #include "server/replication/pgoutput.h"
 
 namespace orrery::server {
@@ -45,7 +45,7 @@ inline Timestamp SnapshotBefore(pgoutput::Lsn lsn) { return Timestamp{int64_t(ls
 // Errors: 42704 for a missing slot, 55006 for one that another process holds, 55000 for a lost one. Thread-safe.
 class Slots {
  public:
-  explicit Slots(const DataSources& sources) : sources_(sources) {}
+  explicit Slots(const services::DataSources& sources) : sources_(sources) {}
 
   // Assigns the position, which is the present.
   StatusOr<Slot> Create(const runtime::Context& context, Slot slot, std::string_view plugin) const;
@@ -60,7 +60,7 @@ class Slots {
   StatusOr<bool> Protect(const runtime::Context& context, const Slot& slot) const;
   Status Invalidate(const runtime::Context& context, const std::string& name) const;
 
-  const DataSources& sources_;
+  const services::DataSources& sources_;
 };
 
 // A session's lease on a slot. A task renews it and stores the positions. Thread-safe.

@@ -1,8 +1,7 @@
 #include "server/replication/subscriptions.h"
 
+#include "orrery/services/cluster_records.h"
 #include "orrery/sql/catalog/publications.h"
-#include "server/cluster_records.h"
-#include "server/inheritance.h"
 #include "server/replication/apply_worker.h"
 
 namespace orrery::server {
@@ -49,20 +48,22 @@ StatusOr<std::vector<SubscribedTable>> FindSubscribedTables(const runtime::Conte
 }
 
 Status ReplaceSubscribedTables(const runtime::Context& context, kv::Txn& txn, SubscribedTables tables) {
-  ASSIGN_OR_RETURN(const SubscribedTables former, LockClusterRecord<SubscribedTables>(context, txn, tables.name()));
+  ASSIGN_OR_RETURN(const SubscribedTables former,
+                   services::LockClusterRecord<SubscribedTables>(context, txn, tables.name()));
   for (SubscribedTable& table : tables.all) {
     const auto known = std::ranges::find(former.all, table.id, &SubscribedTable::id);
     if (known != former.all.end()) table = *known;
   }
-  return WriteClusterRecord(context, txn, tables.name(), tables);
+  return services::WriteClusterRecord(context, txn, tables.name(), tables);
 }
 
 constexpr char kKeepSlotHint[] = "To keep the slot, disable the subscription and set its slot_name to NONE first.";
 
-Status CheckSlotIsOwn(const runtime::Context& context, kv::Database& database, const std::string& record) {
-  ASSIGN_OR_RETURN(const Ownership ownership, OwnershipOf(context, database, record));
-  if (ownership == Ownership::kOwn) return OkStatus();
-  const std::string advice = ownership == Ownership::kUndecided ? ": see dbctl dr inherited" : "";
+Status CheckSlotIsOwn(const runtime::Context& context, const services::DataSources& sources,
+                      const std::string& record) {
+  ASSIGN_OR_RETURN(const services::Ownership ownership, sources.ownership(context, record));
+  if (ownership == services::Ownership::kOwn) return OkStatus();
+  const std::string advice = ownership == services::Ownership::kUndecided ? ": see dbctl dr inherited" : "";
   return Status(Code::kFailedPrecondition, "55006",
                 "the subscription's slot belongs to the cluster that this one was recovered from" + advice)
       .WithHint(kKeepSlotHint);
@@ -77,7 +78,7 @@ bool IsErrorInData(const Status& status) {
 
 }  // namespace
 
-Subscriptions::Subscriptions(const DataSources& sources, ConnectToServer connect, Sessions sessions)
+Subscriptions::Subscriptions(const services::DataSources& sources, ConnectToServer connect, Sessions sessions)
     : sources_(sources), connect_(std::move(connect)), sessions_(std::move(sessions)) {
   sources_.jobs.SetResumer(std::string(kSubscriptionJobs), std::bind_front(&Subscriptions::Resume, this));
 }
@@ -103,7 +104,7 @@ Status Subscriptions::Change(const runtime::Context& context, const sql::Subscri
         {"WARNING", "01000", "no tables are subscribed until ALTER SUBSCRIPTION ... REFRESH PUBLICATION"});
   }
   change.txn.BeginStatement();
-  ASSIGN_OR_RETURN(SubscriptionState state, LockClusterRecord<SubscriptionState>(
+  ASSIGN_OR_RETURN(SubscriptionState state, services::LockClusterRecord<SubscriptionState>(
                                                 context, change.txn, SubscriptionState{subscription.id}.name()));
   state.id = subscription.id;
   if (refreshes) RETURN_IF_ERROR(ReplaceSubscribedTables(context, change.txn, {state.id, std::move(tables)}));
@@ -114,7 +115,7 @@ Status Subscriptions::Change(const runtime::Context& context, const sql::Subscri
         {"NOTICE", "00000", "created replication slot \"" + subscription.slot + "\" on publisher"});
   }
   RETURN_IF_ERROR(ReplaceJob(context, change, state));
-  return WriteClusterRecord(context, change.txn, state.name(), state);
+  return services::WriteClusterRecord(context, change.txn, state.name(), state);
 }
 
 // The former job ends when it next tries to commit.
@@ -161,7 +162,7 @@ Status Subscriptions::Drop(const runtime::Context& context, const sql::Subscript
   const std::string record = SubscriptionState{change.subscription.id}.name();
   if (!change.subscription.slot.empty()) {
     RETURN_IF_ERROR(CheckOutsideBlock(change));
-    RETURN_IF_ERROR(CheckSlotIsOwn(context, sources_.database, record));
+    RETURN_IF_ERROR(CheckSlotIsOwn(context, sources_, record));
     Publisher publisher(context, change.subscription);
     if (const Status connected = publisher.Connect(connect_); !connected.ok()) return connected.WithHint(kKeepSlotHint);
     // Outside the statement's transaction, because the worker has to release the slot now.
@@ -171,7 +172,7 @@ Status Subscriptions::Drop(const runtime::Context& context, const sql::Subscript
       state.error = "stopped by DROP SUBSCRIPTION";
       return OkStatus();
     };
-    RETURN_IF_ERROR(EditClusterRecord<SubscriptionState>(context, sources_.database, record, stop).status());
+    RETURN_IF_ERROR(services::EditClusterRecord<SubscriptionState>(context, sources_.database, record, stop).status());
     if (job != 0) (void)sources_.jobs.Control(context, job, jobs::Request::kCancel).ok();  // in case it is waiting
     Status dropped = publisher.DropSlot();
     if (!dropped.ok() && dropped.sqlstate() != "42704") return dropped;
@@ -181,10 +182,10 @@ Status Subscriptions::Drop(const runtime::Context& context, const sql::Subscript
                                   : std::string(dropped.message())});
   }
   change.txn.BeginStatement();
-  RETURN_IF_ERROR(LockClusterRecord<SubscriptionState>(context, change.txn, record).status());
-  RETURN_IF_ERROR(
-      WriteClusterRecord(context, change.txn, SubscribedTables{change.subscription.id}.name(), SubscribedTables()));
-  return WriteClusterRecord(context, change.txn, record, SubscriptionState());
+  RETURN_IF_ERROR(services::LockClusterRecord<SubscriptionState>(context, change.txn, record).status());
+  RETURN_IF_ERROR(services::WriteClusterRecord(context, change.txn, SubscribedTables{change.subscription.id}.name(),
+                                               SubscribedTables()));
+  return services::WriteClusterRecord(context, change.txn, record, SubscriptionState());
 }
 
 StatusOr<std::unique_ptr<sql::ClientSession>> Subscriptions::OpenSession(
@@ -217,10 +218,10 @@ Status Subscriptions::Work(jobs::Job& job, const SubscriptionState& payload, pgo
     if (state.job == id) ++state.epoch;
     return OkStatus();
   };
-  ASSIGN_OR_RETURN(SubscriptionState state,
-                   EditClusterRecord<SubscriptionState>(context, sources_.database, payload.name(), take_over));
+  ASSIGN_OR_RETURN(SubscriptionState state, services::EditClusterRecord<SubscriptionState>(context, sources_.database,
+                                                                                           payload.name(), take_over));
   if (state.job != id) return OkStatus();
-  RETURN_IF_ERROR(CheckSlotIsOwn(context, sources_.database, payload.name()));
+  RETURN_IF_ERROR(CheckSlotIsOwn(context, sources_, payload.name()));
   ASSIGN_OR_RETURN(const sql::AccessPtr access, sources_.catalog.FindAccess(context));
   const auto& all = access->descriptor().subscriptions;
   const auto subscription = std::ranges::find(all, payload.id, &sql::SubscriptionDescriptor::id);
@@ -257,7 +258,7 @@ void Subscriptions::Resume(const runtime::Context& context, jobs::Job& job) {
       state.error = message;
       return OkStatus();
     };
-    if (EditClusterRecord<SubscriptionState>(context, sources_.database, payload.name(), note).ok() &&
+    if (services::EditClusterRecord<SubscriptionState>(context, sources_.database, payload.name(), note).ok() &&
         std::exchange(error, message) != message) {
       sources_.log.Warning("a subscription was interrupted",
                            {{"subscription", job.record().description}, {"cause", message}});

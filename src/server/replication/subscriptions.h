@@ -3,8 +3,8 @@
 
 #include "orrery/jobs/job.h"
 #include "orrery/server/remote_server.h"
+#include "orrery/services/data_sources.h"
 #include "orrery/sql/session/replication_service.h"
-#include "server/data_sources.h"
 #include "server/replication/subscription_state.h"
 
 namespace orrery::server {
@@ -13,7 +13,7 @@ class Subscriptions {
  public:
   using Sessions = std::function<sql::SessionFactory&()>;
   // Before the registry starts. Stop the registry before destroying this.
-  Subscriptions(const DataSources& sources, ConnectToServer connect, Sessions sessions);
+  Subscriptions(const services::DataSources& sources, ConnectToServer connect, Sessions sessions);
 
   Status Change(const runtime::Context& context, const sql::SubscriptionChange& change);
   // Until the context ends: launches the jobs of statements that have committed.
@@ -28,7 +28,7 @@ class Subscriptions {
   StatusOr<std::unique_ptr<sql::ClientSession>> OpenSession(const runtime::Context& context, const sql::Access& access,
                                                             const sql::SubscriptionDescriptor& subscription) const;
 
-  const DataSources& sources_;
+  const services::DataSources& sources_;
   const ConnectToServer connect_;
   const Sessions sessions_;
   runtime::Mutex mutex_{"subscriptions"};

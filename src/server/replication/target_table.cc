@@ -3,7 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "orrery/server/remote_server.h"
-#include "server/data_sources.h"
+#include "orrery/services/data_sources.h"
 
 namespace orrery::server {
 namespace {
@@ -43,7 +43,7 @@ std::string RowIdentifier(const sql::Table& table) {
 StatusOr<TargetTable> TargetTable::Match(const pgoutput::Relation& relation, const sql::TablePtr& table) {
   TargetTable out;
   out.table_ = table;
-  out.name_ = QualifiedName(*table);
+  out.name_ = services::QualifiedName(*table);
   const sql::Table::Index* const key = FindLocalKey(relation, *table);
   out.is_key_unique_ = key != nullptr || relation.identity != 'f';
   std::vector<std::string> names, values;

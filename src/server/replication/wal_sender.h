@@ -10,7 +10,7 @@
 namespace orrery::server {
 
 struct SenderSources {
-  const DataSources& data;
+  const services::DataSources& data;
   const Slots& slots;
   sql::QueryEngine& engine;
   uint64_t system_id;

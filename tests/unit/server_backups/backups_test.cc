@@ -108,7 +108,7 @@ struct Node {
     backups.AddFunctions(functions);
   }
 
-  AdminFunctions functions;
+  services::AdminFunctions functions;
   StatusOr<JobReport> Await(const Context& context, uint64_t job) {
     while (true) {
       ASSIGN_OR_RETURN(JobReport report, backups.desk().Ask(context, {.job = job}));

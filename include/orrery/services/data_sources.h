@@ -1,4 +1,4 @@
-// What cold data and logical replication share: the parts of the node that they use, and views over their records.
+// What feeds, cold data and replication share: the parts of the node that they use, and views over their records.
 #pragma once
 
 #include <functional>
@@ -10,7 +10,10 @@
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/provided_view.h"
 
-namespace orrery::server {
+namespace orrery::services {
+
+// Whether something outside the cluster may be used after a recovery.
+enum class Ownership : uint8_t { kOwn, kUndecided, kForeign };
 
 struct DataSources {
   kv::Database& database;
@@ -20,6 +23,8 @@ struct DataSources {
   const kv::ClusterVersion& version;
   Duration clock_offset_max;
   std::function<void()> update_conditions = {};  // soon, because their records have changed. DataServices sets it
+  // Of a subscription's slot or a directory of cold objects, by the name of its cluster record. Likewise.
+  std::function<StatusOr<Ownership>(const runtime::Context&, const std::string& record)> ownership = {};
 };
 
 // The committed descriptor, without a lease. Null if there is none.
@@ -34,4 +39,4 @@ struct RecordViewRead : sql::ViewRead {
 // ProvideView for a function that reads cluster records.
 sql::TablePtr MakeRecordView(kv::Database& database, const sql::ViewShape& shape, Status (*fill)(RecordViewRead&));
 
-}  // namespace orrery::server
+}  // namespace orrery::services

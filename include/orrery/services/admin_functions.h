@@ -11,7 +11,7 @@
 #include "orrery/base/status_or.h"
 #include "orrery/runtime/context.h"
 
-namespace orrery::server {
+namespace orrery::services {
 
 class AdminFunctions {
  public:
@@ -38,4 +38,4 @@ class AdminFunctions {
   std::map<std::string, Handler, std::less<>> handlers_;
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::services

@@ -1,11 +1,11 @@
-#include "server/data_sources.h"
+#include "orrery/services/data_sources.h"
 
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog_keys.h"
 #include "orrery/sql/parser/parser.h"
 
-namespace orrery::server {
+namespace orrery::services {
 
 StatusOr<sql::TablePtr> ReadTable(const runtime::Context& context, kv::Database& database, const sql::Access& access,
                                   DescriptorId id) {
@@ -30,4 +30,4 @@ sql::TablePtr MakeRecordView(kv::Database& database, const sql::ViewShape& shape
   });
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::services

@@ -8,7 +8,7 @@
 #include "orrery/base/wire.h"
 #include "orrery/kv/client/database.h"
 
-namespace orrery::server {
+namespace orrery::services {
 
 // An absent record reads as a default one.
 template <class Record>
@@ -73,4 +73,4 @@ StatusOr<std::vector<Record>> ListClusterRecords(const runtime::Context& context
   return records;
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::services
