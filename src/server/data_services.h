@@ -2,11 +2,11 @@
 // tables. Thread-safe.
 #pragma once
 
+#include "orrery/feeds/change_feeds.h"
 #include "orrery/observability/health.h"
 #include "orrery/services/admin_functions.h"
 #include "orrery/sql/session/session_manager.h"
 #include "server/cold/cold_tables.h"
-#include "server/feeds/change_feeds.h"
 #include "server/replication/replication.h"
 
 namespace orrery::server {
@@ -14,7 +14,7 @@ namespace orrery::server {
 struct DataServicesOptions {
   ReplicationOptions replication;
   ColdObjects& cold;
-  WebhookPost post;
+  feeds::WebhookPost post;
   std::function<bool()> is_first_node;  // of the live ones. It does the work that the cluster needs once
   std::function<bool()> is_disk_short;
   observability::Health& health;
@@ -42,7 +42,7 @@ class DataServices {
   bool has_changed_ ABSL_GUARDED_BY(mutex_) = false;
   const services::DataSources sources_;
   const DataServicesOptions options_;
-  ChangeFeeds feeds_;
+  feeds::ChangeFeeds feeds_;
   Replication replication_;
   ColdTables cold_;
 };

@@ -1,6 +1,7 @@
 #include "server/inheritance.h"
 
 #include "orrery/backup/archive.h"
+#include "orrery/feeds/feed_job.h"
 #include "orrery/jobs/records.h"
 #include "orrery/kv/client/protection.h"
 #include "orrery/services/cluster_records.h"
@@ -8,7 +9,6 @@
 #include "server/backups/job_desk.h"
 #include "server/backups/schedule_rules.h"
 #include "server/cold/cold_records.h"
-#include "server/feeds/feed_job.h"
 #include "server/replication/slots.h"
 #include "server/replication/subscription_state.h"
 
@@ -110,8 +110,8 @@ class InheritanceChange {
     for (jobs::Record& job : running) {
       if (job.kind == kBackupJobs || job.kind == kMoveJobs) job.request = jobs::Request::kCancel;
       // The consumer may have rows that are lost here, so the feed starts again with a scan.
-      if (job.kind == kFeedJobs) job.checkpoint = wire::Encode(FeedCheckpoint{.target = now});
-      if (job.kind == kFeedJobs && job.request == jobs::Request::kRun) {
+      if (job.kind == feeds::kFeedJobs) job.checkpoint = wire::Encode(feeds::FeedCheckpoint{.target = now});
+      if (job.kind == feeds::kFeedJobs && job.request == jobs::Request::kRun) {
         job.request = jobs::Request::kPause;
         state_.feeds.push_back(job.id);
         state_.descriptions.push_back("change feed of " + job.description + " (job " + std::to_string(job.id) + ")");

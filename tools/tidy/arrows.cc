@@ -54,6 +54,7 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
       {"backup", {"runtime", "observability", "kv/api", "kv/client", "kv/changes", "sql/types", "sql/catalog"}},
       {"cache", above_sql({"sql/pgwire", "kv/changes"})},
       {"services", above_sql({})},
+      {"feeds", above_sql({"services", "cache"})},
       {"checker", {}},
       {"workload", {"runtime", "checker"}},
       {"server", {"*"}},

@@ -1,6 +1,7 @@
 #include "server/health/lost_changes.h"
 
 #include "absl/strings/str_join.h"
+#include "orrery/feeds/feed_job.h"
 #include "orrery/services/cluster_records.h"
 #include "server/replication/slots.h"
 #include "server/replication/subscription_state.h"
@@ -11,8 +12,9 @@ StatusOr<std::string> DescribeLostChanges(const runtime::Context& context, const
   constexpr size_t kShownMax = 10;
   kv::Database& database = sources.database;
   std::vector<std::string> losses;
-  ASSIGN_OR_RETURN(const auto feeds, services::ListClusterRecords<FailedFeed>(context, database, kFailedFeeds));
-  for (const FailedFeed& feed : feeds)
+  ASSIGN_OR_RETURN(const auto feeds,
+                   services::ListClusterRecords<feeds::FailedFeed>(context, database, feeds::kFailedFeeds));
+  for (const feeds::FailedFeed& feed : feeds)
     losses.push_back("the change feed of job " + std::to_string(feed.job) + " has failed");
   ASSIGN_OR_RETURN(const auto slots, services::ListClusterRecords<Slot>(context, database, kSlotRecords));
   for (const Slot& slot : slots) {

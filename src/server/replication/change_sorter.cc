@@ -53,7 +53,8 @@ Status ChangeSorter::Append(Timestamp ts, Step step, Only only, std::string_view
 }
 
 // A deleted row has only its replica identity.
-StatusOr<pgoutput::Tuple> ChangeSorter::EncodeRow(const RowChange& change, std::span<const sql::Datum> row, Step step) {
+StatusOr<pgoutput::Tuple> ChangeSorter::EncodeRow(const feeds::RowChange& change, std::span<const sql::Datum> row,
+                                                  Step step) {
   pgoutput::Tuple tuple(route_->ordinals.size());
   for (size_t i = 0; i < tuple.size(); ++i) {
     const pgoutput::Relation::Column& column = route_->relation.columns[i];
@@ -64,7 +65,7 @@ StatusOr<pgoutput::Tuple> ChangeSorter::EncodeRow(const RowChange& change, std::
   return tuple;
 }
 
-Status ChangeSorter::AddMessage(const RowChange& change, Step step, Only only) {
+Status ChangeSorter::AddMessage(const feeds::RowChange& change, Step step, Only only) {
   using pgoutput::Message;
   using Publication = sql::PublicationDescriptor;
   constexpr std::pair<char, uint32_t> kKinds[] = {{},
@@ -84,7 +85,7 @@ Status ChangeSorter::AddMessage(const RowChange& change, Step step, Only only) {
   return Append(change.ts, step, only, pgoutput::Encode(message));
 }
 
-bool ChangeSorter::ChangesUniqueColumn(const RowChange& change) {
+bool ChangeSorter::ChangesUniqueColumn(const feeds::RowChange& change) {
   const auto differs = [&](size_t ordinal) {
     const sql::Datum &before = change.before[ordinal], &after = change.after[ordinal];
     if (before.is_null() || after.is_null()) return before.is_null() != after.is_null();
@@ -95,7 +96,7 @@ bool ChangeSorter::ChangesUniqueColumn(const RowChange& change) {
   return std::ranges::any_of(*unique_ordinals_, differs);
 }
 
-Status ChangeSorter::Add(const RowChange& change) {
+Status ChangeSorter::Add(const feeds::RowChange& change) {
   if (change.before.empty()) return AddMessage(change, kInsert, Only::kAlways);
   if (change.after.empty()) return AddMessage(change, kDelete, Only::kAlways);
   const bool has_all =

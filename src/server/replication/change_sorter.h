@@ -6,9 +6,9 @@
 #include <map>
 #include <string>
 
+#include "orrery/feeds/change_reader.h"
 #include "orrery/sql/exec/exported_rows.h"
 #include "orrery/sql/exec/query_engine.h"
-#include "server/feeds/change_reader.h"
 #include "server/replication/published_catalog.h"
 #include "server/replication/value_printer.h"
 
@@ -23,7 +23,7 @@ class ChangeSorter {
   // The changes that follow belong to this route, which must live until the next call.
   void SetRoute(const Route& route);
   // An insertion, update or deletion; the rows tell which.
-  Status Add(const RowChange& change);
+  Status Add(const feeds::RowChange& change);
   Status AddTruncation(Timestamp ts, const std::vector<const Route*>& routes);
 
   using Send = std::function<Status(pgoutput::Lsn, std::string_view encoded)>;
@@ -36,9 +36,9 @@ class ChangeSorter {
   // Several updates of unique columns may collide in any order, so they are sent as deletions and insertions.
   enum class Only : uint8_t { kAlways, kIfAlone, kIfSeveral };
 
-  StatusOr<pgoutput::Tuple> EncodeRow(const RowChange& change, std::span<const sql::Datum> row, Step step);
-  bool ChangesUniqueColumn(const RowChange& change);
-  Status AddMessage(const RowChange& change, Step step, Only only);
+  StatusOr<pgoutput::Tuple> EncodeRow(const feeds::RowChange& change, std::span<const sql::Datum> row, Step step);
+  bool ChangesUniqueColumn(const feeds::RowChange& change);
+  Status AddMessage(const feeds::RowChange& change, Step step, Only only);
   Status Append(Timestamp ts, Step step, Only only, std::string_view encoded);
 
   ValuePrinter printer_;

@@ -11,7 +11,7 @@ namespace {
 constexpr size_t kComparedRowsMax = 4'000'000;  // about 200 MB
 
 // Of the values' text, which most changes of a type preserve.
-uint64_t HashOfColumns(const RowChange& row, std::span<const uint32_t> column_ids, char salt) {
+uint64_t HashOfColumns(const feeds::RowChange& row, std::span<const uint32_t> column_ids, char salt) {
   std::string text(1, salt);
   for (const uint32_t id : column_ids) {
     const auto ordinal = size_t(row.table.OrdinalOfId(id));
@@ -53,7 +53,7 @@ Status Decoder::ReadRoute(const Route& route, Timestamp from, Timestamp to, Chan
   out.SetRoute(route);
   const Status present = catalog_.CheckPublications();
   return reader_.ReadTable(context_, *route.table, from, to,
-                           [&](const RowChange& change) { return present.ok() ? out.Add(change) : present; });
+                           [&](const feeds::RowChange& change) { return present.ok() ? out.Add(change) : present; });
 }
 
 Status Decoder::ReadRows(Timestamp to, ChangeSorter& out) {
@@ -106,15 +106,15 @@ Status Decoder::ReadRewrite(const Route& route, const sql::TablePtr& former, Tim
   if ((route.actions & kBoth) != kBoth) return CompareRewrite(route, former, ts, out);
   const Route old_route = RouteOfVersion(route, former);
   out.SetRoute(old_route);
-  RETURN_IF_ERROR(reader_.ReadTable(context_, *former, Timestamp(), position_, [&](const RowChange& row) {
-    return out.Add({RowChange::Kind::kDelete, row.table, ts, row.eval, row.after});
+  RETURN_IF_ERROR(reader_.ReadTable(context_, *former, Timestamp(), position_, [&](const feeds::RowChange& row) {
+    return out.Add({feeds::RowChange::Kind::kDelete, row.table, ts, row.eval, row.after});
   }));
   return ReadRoute(route, Timestamp(), ts, out);
 }
 
 // A publication that lacks deletions or insertions would send only half of a replacement.
 Status Decoder::CompareRewrite(const Route& route, const sql::TablePtr& former, Timestamp ts, ChangeSorter& out) {
-  using Kind = RowChange::Kind;
+  using Kind = feeds::RowChange::Kind;
   const Status refusal = UnsupportedError("publishing only some of the changes of a transaction that rewrites table " +
                                           services::QualifiedName(*route.table))
                              .WithHint("Subscribe again with a new slot.");
@@ -123,16 +123,16 @@ Status Decoder::CompareRewrite(const Route& route, const sql::TablePtr& former, 
   std::vector<uint32_t> columns;
   for (const size_t ordinal : old_route.ordinals) columns.push_back(former->columns()[ordinal].id);
   const bool has_same_key = key == KeyColumnIds(*route.table);
-  const auto key_of = [&](const RowChange& row) {
+  const auto key_of = [&](const feeds::RowChange& row) {
     return std::pair(HashOfColumns(row, key, 'a'), HashOfColumns(row, key, 'b'));
   };
   absl::flat_hash_map<std::pair<uint64_t, uint64_t>, uint64_t> unmatched;  // the former rows' hashes
-  RETURN_IF_ERROR(reader_.ReadTable(context_, *former, Timestamp(), position_, [&](const RowChange& row) {
+  RETURN_IF_ERROR(reader_.ReadTable(context_, *former, Timestamp(), position_, [&](const feeds::RowChange& row) {
     unmatched[key_of(row)] = HashOfColumns(row, columns, 'a');
     return has_same_key && unmatched.size() <= kComparedRowsMax ? OkStatus() : refusal;
   }));
   out.SetRoute(route);
-  RETURN_IF_ERROR(reader_.ReadTable(context_, *route.table, Timestamp(), ts, [&](const RowChange& row) {
+  RETURN_IF_ERROR(reader_.ReadTable(context_, *route.table, Timestamp(), ts, [&](const feeds::RowChange& row) {
     if (unmatched.empty()) return out.Add(row);
     const auto match = unmatched.extract(key_of(row));
     if (!match) return out.Add(row);
@@ -143,7 +143,7 @@ Status Decoder::CompareRewrite(const Route& route, const sql::TablePtr& former, 
   }));
   if (unmatched.empty()) return OkStatus();
   out.SetRoute(old_route);
-  return reader_.ReadTable(context_, *former, Timestamp(), position_, [&](const RowChange& row) {
+  return reader_.ReadTable(context_, *former, Timestamp(), position_, [&](const feeds::RowChange& row) {
     return unmatched.contains(key_of(row)) ? out.Add({Kind::kDelete, row.table, ts, row.eval, row.after}) : OkStatus();
   });
 }

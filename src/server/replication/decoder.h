@@ -12,7 +12,7 @@ class Decoder {
   Decoder(const runtime::Context& context, const services::DataSources& sources, PublishedCatalog catalog)
       : context_(context),
         database_(sources.database),
-        reader_(sources.database, sources.catalog, {}, ChangeReader::Scans::kWanted),
+        reader_(sources.database, sources.catalog, {}, feeds::ChangeReader::Scans::kWanted),
         catalog_(std::move(catalog)) {}
 
   Status Start(Timestamp from);
@@ -30,7 +30,7 @@ class Decoder {
 
   const runtime::Context& context_;
   kv::Database& database_;
-  ChangeReader reader_;
+  feeds::ChangeReader reader_;
   PublishedCatalog catalog_;
   Timestamp position_;
 };

@@ -5,7 +5,7 @@
 #include <set>
 
 #include "absl/strings/str_split.h"
-#include "server/feeds/feed_sink.h"
+#include "orrery/feeds/feed_sink.h"
 #include "simulator/sql_client.h"
 #include "simulator/store_outages.h"
 #include "simulator/workloads/workload.h"
@@ -41,7 +41,7 @@ class FeedWorkload final : public Workload {
   bool Finish(ClientEnv& env) override {
     outages_.End();
     if (!writers_->Finish(env)) return false;
-    if (end_.empty()) end_ = server::FeedTimestamp({env.context.runtime().clock().WallNowNs(), 0});
+    if (end_.empty()) end_ = feeds::FeedTimestamp({env.context.runtime().clock().WallNowNs(), 0});
     if (!Replay(env).ok()) return false;
     Compare(env);
     return compared_ >= end_ && SqlClient(env).Run("SELECT orrery.cancel_job(job)::text FROM orrery.jobs").ok();

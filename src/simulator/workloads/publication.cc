@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "absl/strings/str_join.h"
+#include "orrery/feeds/feed_sink.h"
 #include "orrery/sql/session/replication_service.h"
-#include "server/feeds/feed_sink.h"
 #include "server/replication/pgoutput.h"
 #include "server/replication/slots.h"
 #include "simulator/sql_client.h"
@@ -101,7 +101,7 @@ class PublicationWorkload final : public Workload {
   static StatusOr<SubscribedTables::Rows> ReadAt(SqlClient& client, const std::string& table, pgoutput::Lsn position) {
     SqlAnswer answer;
     RETURN_IF_ERROR(client.Run("SELECT id::text, amount::text, shelf::text, code::text FROM " + table +
-                                   " AS OF SYSTEM TIME '" + server::FeedTimestamp(server::SnapshotBefore(position)) +
+                                   " AS OF SYSTEM TIME '" + feeds::FeedTimestamp(server::SnapshotBefore(position)) +
                                    "'",
                                answer));
     SubscribedTables::Rows rows;

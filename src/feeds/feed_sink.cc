@@ -1,4 +1,4 @@
-#include "server/feeds/feed_sink.h"
+#include "orrery/feeds/feed_sink.h"
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -6,7 +6,7 @@
 #include "orrery/sql/types/json_text.h"
 #include "orrery/sql/types/json_values.h"
 
-namespace orrery::server {
+namespace orrery::feeds {
 namespace {
 
 using runtime::Context;
@@ -137,4 +137,4 @@ StatusOr<std::unique_ptr<FeedSink>> OpenFeedSink(runtime::Runtime& runtime, cons
   return std::unique_ptr<FeedSink>(std::make_unique<ObjectSink>(std::move(store)));
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::feeds

@@ -5,12 +5,12 @@
 #include <memory>
 #include <string>
 
+#include "orrery/feeds/feed_job.h"
 #include "orrery/observability/log.h"
 #include "orrery/observability/metrics.h"
 #include "orrery/services/data_sources.h"
-#include "server/feeds/feed_job.h"
 
-namespace orrery::server {
+namespace orrery::feeds {
 
 class ChangeFeeds {
  public:
@@ -45,4 +45,4 @@ class ChangeFeeds {
   std::list<Owned> owned_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::feeds

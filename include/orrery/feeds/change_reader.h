@@ -12,7 +12,7 @@
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/types/eval_context.h"
 
-namespace orrery::server {
+namespace orrery::feeds {
 
 // It borrows all that it refers to.
 struct RowChange {
@@ -64,4 +64,4 @@ class ChangeReader {
   Timestamp known_to_;
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::feeds

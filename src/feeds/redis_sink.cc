@@ -4,11 +4,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "orrery/cache/key_name.h"
+#include "orrery/feeds/feed_sink.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/types/text_io.h"
-#include "server/feeds/feed_sink.h"
 
-namespace orrery::server {
+namespace orrery::feeds {
 namespace {
 
 using runtime::Context;
@@ -162,4 +162,4 @@ StatusOr<std::unique_ptr<FeedSink>> OpenRedisSink(const SinkAddress& address) {
   return std::unique_ptr<FeedSink>(std::make_unique<RedisSink>(address, std::move(target)));
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::feeds

@@ -1,4 +1,4 @@
-#include "server/feeds/change_reader.h"
+#include "orrery/feeds/change_reader.h"
 
 #include <algorithm>
 
@@ -11,7 +11,7 @@
 #include "orrery/sql/exec/exported_rows.h"
 #include "orrery/sql/types/user_types.h"
 
-namespace orrery::server {
+namespace orrery::feeds {
 namespace {
 
 using runtime::Context;
@@ -205,4 +205,4 @@ Status ChangeReader::Read(const Context& context, Timestamp from, Timestamp to, 
   return OkStatus();
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::feeds

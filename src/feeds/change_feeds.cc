@@ -1,12 +1,11 @@
-#include "server/feeds/change_feeds.h"
+#include "orrery/feeds/change_feeds.h"
 
 #include <nlohmann/json.hpp>
 
 #include "orrery/services/cluster_records.h"
 #include "orrery/sql/parser/parser.h"
-#include "server/health/lost_changes.h"
 
-namespace orrery::server {
+namespace orrery::feeds {
 namespace {
 
 using runtime::Context;
@@ -183,4 +182,4 @@ Status ChangeFeeds::CancelStalled(const Context& context, Duration lag_max) {
   return OkStatus();
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::feeds

@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "server/feeds/change_reader.h"
+#include "orrery/feeds/change_reader.h"
 
-namespace orrery::server {
+namespace orrery::feeds {
 
 class FeedSink {
  public:
@@ -48,4 +48,4 @@ std::string ShownSinkUrl(const std::string& url);
 // As AS OF SYSTEM TIME accepts it. Later timestamps sort later.
 std::string FeedTimestamp(Timestamp ts);
 
-}  // namespace orrery::server
+}  // namespace orrery::feeds

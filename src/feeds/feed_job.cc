@@ -1,10 +1,10 @@
-#include "server/feeds/feed_job.h"
+#include "orrery/feeds/feed_job.h"
 
 #include "absl/strings/str_cat.h"
 #include "orrery/kv/client/protection.h"
 #include "orrery/services/data_sources.h"
 
-namespace orrery::server {
+namespace orrery::feeds {
 namespace {
 
 // A resumed job numbers its parts again, so a release that changes their size or format must not skip any.
@@ -167,4 +167,4 @@ Status FeedJob::SendPart(uint64_t part) {
   return OkStatus();
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::feeds

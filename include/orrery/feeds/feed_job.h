@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "orrery/feeds/feed_sink.h"
 #include "orrery/jobs/job.h"
-#include "server/feeds/feed_sink.h"
 
-namespace orrery::server {
+namespace orrery::feeds {
 
 inline constexpr std::string_view kFeedJobs = "change feed";  // jobs::Record::kind
 inline constexpr size_t kFeedPartBytes = size_t{1} << 20;
@@ -41,6 +41,17 @@ struct FeedCheckpoint {
     v(1, resolved);
     v(2, target);
     v(3, parts);
+  }
+};
+
+// Written before a feed's job ends against the operator's will. The job's own record does not last.
+inline constexpr std::string_view kFailedFeeds = "failed_feed/";
+struct FailedFeed {
+  uint64_t job = 0;
+  std::string name() const { return std::string(kFailedFeeds) + std::to_string(job); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, job);
   }
 };
 
@@ -93,4 +104,4 @@ class FeedJob {
   MonoTime protect_at_{}, save_at_{}, resolve_at_{};
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::feeds
