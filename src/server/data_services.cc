@@ -87,7 +87,7 @@ void DataServices::Maintain(const runtime::Context& context) {
   const bool is_short = options_.is_disk_short();
   const bool is_first = options_.is_first_node();
   if (is_short) (void)feeds_.CancelStalled(context, kStalled).ok();
-  if (is_short || is_first) (void)replication_.Maintain(context, is_short ? kStalled : Slot::kLagMax).ok();
+  if (is_short || is_first) (void)replication_.Maintain(context, is_short ? kStalled : replication::Slot::kLagMax).ok();
   const StatusOr<size_t> unreadable = is_first ? cold_.CheckObjects(context) : size_t{0};
   if (unreadable.ok() && *unreadable == 0) options_.health.Clear("cold_data");
   if (unreadable.ok() && *unreadable > 0) {

@@ -4,15 +4,15 @@
 
 #include "orrery/feeds/change_feeds.h"
 #include "orrery/observability/health.h"
+#include "orrery/replication/replication.h"
 #include "orrery/services/admin_functions.h"
 #include "orrery/sql/session/session_manager.h"
 #include "server/cold/cold_tables.h"
-#include "server/replication/replication.h"
 
 namespace orrery::server {
 
 struct DataServicesOptions {
-  ReplicationOptions replication;
+  replication::ReplicationOptions replication;
   ColdObjects& cold;
   feeds::WebhookPost post;
   std::function<bool()> is_first_node;  // of the live ones. It does the work that the cluster needs once
@@ -43,7 +43,7 @@ class DataServices {
   const services::DataSources sources_;
   const DataServicesOptions options_;
   feeds::ChangeFeeds feeds_;
-  Replication replication_;
+  replication::Replication replication_;
   ColdTables cold_;
 };
 

@@ -4,13 +4,13 @@
 #include "orrery/feeds/feed_job.h"
 #include "orrery/jobs/records.h"
 #include "orrery/kv/client/protection.h"
+#include "orrery/replication/slots.h"
+#include "orrery/replication/subscription_state.h"
 #include "orrery/services/cluster_records.h"
 #include "orrery/storage/store_records.h"
 #include "server/backups/job_desk.h"
 #include "server/backups/schedule_rules.h"
 #include "server/cold/cold_records.h"
-#include "server/replication/slots.h"
-#include "server/replication/subscription_state.h"
 
 namespace orrery::server {
 namespace {
@@ -123,14 +123,14 @@ class InheritanceChange {
   }
 
   Status SuspendReplication() {
-    ASSIGN_OR_RETURN(auto slots, List<Slot>(kSlotRecords));
-    for (Slot& slot : slots) {  // the protocol cannot withdraw changes that are lost here
+    ASSIGN_OR_RETURN(auto slots, List<replication::Slot>(replication::kSlotRecords));
+    for (replication::Slot& slot : slots) {  // the protocol cannot withdraw changes that are lost here
       slot.is_invalidated = true;
       slot.held_until_ns = 0;
-      RETURN_IF_ERROR(Write(std::string(kSlotRecords) + slot.name, slot));
+      RETURN_IF_ERROR(Write(std::string(replication::kSlotRecords) + slot.name, slot));
     }
-    ASSIGN_OR_RETURN(const auto subscriptions, List<SubscriptionState>(kSubscriptionRecords));
-    for (const SubscriptionState& subscription : subscriptions) {
+    ASSIGN_OR_RETURN(const auto subscriptions, List<replication::SubscriptionState>(replication::kSubscriptionRecords));
+    for (const replication::SubscriptionState& subscription : subscriptions) {
       ASSIGN_OR_RETURN(const auto job, jobs::LockRecord(context_, txn_, subscription.job));
       AddUndecided(subscription.name(),
                    "subscription " + (job ? job->description : "with OID " + ToString(subscription.id)));

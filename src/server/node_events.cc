@@ -47,7 +47,7 @@ StatusOr<std::string> NodeImpl::HandleEventList(const Context& context, std::str
 sql::ServerViews NodeImpl::MakeViews() {
   std::vector<sql::TablePtr> views = BuildMonitorViews(*monitor_);
   AddColdViews(client_->database(), views);
-  AddReplicationViews(client_->database(), views);
+  replication::AddReplicationViews(client_->database(), views);
   constexpr sql::ViewShape kEventsView{
       15901, "events", "time timestamptz, node int8, severity text, event text, cause text, evidence text"};
   views.push_back(sql::ProvideView(kEventsView, [this](sql::ViewRead& read) {

@@ -88,8 +88,9 @@ void NodeImpl::ConnectServices(runtime::TaskGroup& group, sql::SqlServices& serv
     return usage.disk_free_bytes < usage.disk_used_bytes / 10 ||
            engine_.CheckSpace().level != storage::SpaceLevel::kEnough;
   };
-  const ReplicationOptions replication{*query_engine_, metrics_, identity_->identity()->cluster_id, hooks_.connect,
-                                       [this]() -> sql::SessionFactory& { return *sessions_; }};
+  const replication::ReplicationOptions replication{*query_engine_, metrics_, identity_->identity()->cluster_id,
+                                                    hooks_.connect,
+                                                    [this]() -> sql::SessionFactory& { return *sessions_; }};
   data_ = std::make_shared<DataServices>(
       services::DataSources{client_->database(), *catalog_, *jobs_, log_, version_, options_.store.max_clock_offset},
       DataServicesOptions{replication, *cold_, hooks_.post, is_first_node, is_disk_short, health_});

@@ -55,6 +55,7 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
       {"cache", above_sql({"sql/pgwire", "kv/changes"})},
       {"services", above_sql({})},
       {"feeds", above_sql({"services", "cache"})},
+      {"replication", above_sql({"services", "feeds", "backup", "sql/pgwire"})},
       {"checker", {}},
       {"workload", {"runtime", "checker"}},
       {"server", {"*"}},

@@ -13,11 +13,11 @@
 #include "orrery/kv/client/kv_client.h"
 #include "orrery/kv/store/store.h"
 #include "orrery/observability/log.h"
+#include "orrery/replication/remote_server.h"
 #include "orrery/runtime/certificates.h"
 #include "orrery/runtime/rpc.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/wire_compression.h"
-#include "orrery/server/remote_server.h"
 #include "orrery/sql/exec/memory_pool.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/storage/engine/engine.h"
@@ -97,7 +97,7 @@ struct NodeHooks {
   std::function<Status(const runtime::Context&, const std::string& url, std::vector<std::string> headers,
                        std::string_view body)>
       post = {};  // of change feeds
-  ConnectToServer connect = {};  // of subscriptions
+  replication::ConnectToServer connect = {};                              // of subscriptions
   std::function<std::string()> store_key = [] { return std::string(); };  // its ID; empty: the store is not encrypted
 };
 

@@ -10,8 +10,8 @@
 namespace orrery::cli {
 namespace {
 
-using server::QuotedName;
-using server::QuotedText;
+using replication::QuotedName;
+using replication::QuotedText;
 
 std::string ReverseName(const Migration& migration) { return migration.options.name + "_back"; }
 

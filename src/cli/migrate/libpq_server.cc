@@ -11,9 +11,9 @@ namespace {
 
 constexpr Duration kCancellationPoll = 100ms;
 
-class LibpqServer final : public server::RemoteServer {
+class LibpqServer final : public replication::RemoteServer {
  public:
-  Status Connect(const runtime::Context& context, const server::RemoteAddress& address) {
+  Status Connect(const runtime::Context& context, const replication::RemoteAddress& address) {
     // The connection string overrides what precedes it.
     const char* const keys[] = {
         "connect_timeout", "keepalives_idle", "keepalives_interval", "fallback_application_name",
@@ -148,14 +148,14 @@ StatusOr<std::map<std::string, std::string>> ParseConnectionString(const std::st
       .WithHint("Percent-encode special characters in a URL. Otherwise, quote values that contain spaces.");
 }
 
-StatusOr<std::unique_ptr<server::RemoteServer>> ConnectWithLibpq(const runtime::Context& context,
-                                                                 const server::RemoteAddress& address) {
+StatusOr<std::unique_ptr<replication::RemoteServer>> ConnectWithLibpq(const runtime::Context& context,
+                                                                      const replication::RemoteAddress& address) {
   if (PQfinish.IsThere()) RETURN_IF_ERROR(ParseConnectionString(address.connection).status());
-  if (address.checks_only) return std::unique_ptr<server::RemoteServer>();
+  if (address.checks_only) return std::unique_ptr<replication::RemoteServer>();
   if (!PQfinish.IsThere()) return FailedPreconditionError("libpq.so.5 is not installed");
   auto server = std::make_unique<LibpqServer>();
   RETURN_IF_ERROR(server->Connect(context, address));
-  return std::unique_ptr<server::RemoteServer>(std::move(server));
+  return std::unique_ptr<replication::RemoteServer>(std::move(server));
 }
 
 }  // namespace orrery::cli

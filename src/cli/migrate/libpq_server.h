@@ -3,14 +3,14 @@
 
 #include <map>
 
-#include "orrery/server/remote_server.h"
+#include "orrery/replication/remote_server.h"
 
 namespace orrery::cli {
 
 // The options that a connection string, a URL or a database name sets. Errors do not quote it. Requires libpq.
 StatusOr<std::map<std::string, std::string>> ParseConnectionString(const std::string& text);
 
-StatusOr<std::unique_ptr<server::RemoteServer>> ConnectWithLibpq(const runtime::Context& context,
-                                                                 const server::RemoteAddress& address);
+StatusOr<std::unique_ptr<replication::RemoteServer>> ConnectWithLibpq(const runtime::Context& context,
+                                                                      const replication::RemoteAddress& address);
 
 }  // namespace orrery::cli

@@ -129,7 +129,7 @@ Status MigrationSide::Connect(const std::string& url) {
   return Run("SET row_security = off");
 }
 
-StatusOr<server::RemoteServer::Rows> MigrationSide::Query(const std::string& text, size_t columns) {
+StatusOr<replication::RemoteServer::Rows> MigrationSide::Query(const std::string& text, size_t columns) {
   auto rows = server_->Query(context_, text, columns);
   if (!rows.ok()) return rows.status().Annotate(role_);
   return rows;

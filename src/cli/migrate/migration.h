@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "orrery/server/remote_server.h"
+#include "orrery/replication/remote_server.h"
 
 namespace orrery::cli {
 
@@ -41,7 +41,7 @@ class MigrationSide {
 
   Status Connect(const std::string& url);
   // As in RemoteServer. Errors name the side.
-  StatusOr<server::RemoteServer::Rows> Query(const std::string& text, size_t columns);
+  StatusOr<replication::RemoteServer::Rows> Query(const std::string& text, size_t columns);
   StatusOr<std::string> Value(const std::string& text);
   Status Run(const std::string& text) { return Query(text, 0).status(); }
   // Runs the statement unless the query returns a row.
@@ -57,7 +57,7 @@ class MigrationSide {
  private:
   runtime::Context context_;
   const std::string role_;
-  std::unique_ptr<server::RemoteServer> server_;
+  std::unique_ptr<replication::RemoteServer> server_;
 };
 
 struct MigrationReport {

@@ -87,7 +87,7 @@ Status CheckUnusedTarget(Migration& migration) {
   ASSIGN_OR_RETURN(
       const std::string back,
       source.Value(absl::StrCat("SELECT subname FROM pg_subscription WHERE subdbid = ", kOwnDatabase,
-                                " AND subslotname::text = ANY (", server::QuotedText(slots), "::text[])")));
+                                " AND subslotname::text = ANY (", replication::QuotedText(slots), "::text[])")));
   if (!back.empty()) {
     return FailedPreconditionError("the source subscribes to the target as " + back)
         .WithHint("Changes would circulate between the two. Check --from and --to.");

@@ -17,7 +17,7 @@ std::string OutcomeSetting(const Migration& migration) {
 
 std::string FromOwnSubscription(const Migration& migration) {
   return absl::StrCat(" FROM pg_subscription WHERE subdbid = ", kOwnDatabase,
-                      " AND subname = ", server::QuotedText(migration.options.name));
+                      " AND subname = ", replication::QuotedText(migration.options.name));
 }
 
 // Earlier releases only commented on the subscription, and stored no result of the comparison.
@@ -36,7 +36,7 @@ StatusOr<std::string> ReadDatabaseSetting(MigrationSide& side, const std::string
   return side.Value(
       absl::StrCat("SELECT substr(s, strpos(s, '=') + 1) FROM pg_db_role_setting, unnest(setconfig) s "
                    "WHERE setrole = 0 AND setdatabase = ",
-                   kOwnDatabase, " AND split_part(s, '=', 1) = ", server::QuotedText(name)));
+                   kOwnDatabase, " AND split_part(s, '=', 1) = ", replication::QuotedText(name)));
 }
 
 StatusOr<bool> HasSubscription(Migration& migration) {
@@ -87,8 +87,8 @@ Status SaveOutcome(Migration& migration, const MigrationReport& report, const st
   if (report.lag_s) json["lag_s"] = *report.lag_s;
   ASSIGN_OR_RETURN(const std::string database, migration.target.Value("SELECT quote_ident(current_database())"));
   return migration.target.Run(absl::StrCat("ALTER DATABASE ", database, " SET ", OutcomeSetting(migration), " TO ",
-                                           report.state.empty() ? "DEFAULT" : server::QuotedText(json.dump()), "; ",
-                                           statements));
+                                           report.state.empty() ? "DEFAULT" : replication::QuotedText(json.dump()),
+                                           "; ", statements));
 }
 
 }  // namespace orrery::cli

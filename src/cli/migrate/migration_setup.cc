@@ -17,7 +17,7 @@
 namespace orrery::cli {
 namespace {
 
-using server::QuotedText;
+using replication::QuotedText;
 
 // PostgreSQL refuses to update these once they are published. OrreryDB does not.
 constexpr char kWithoutIdentity[] =
@@ -281,7 +281,7 @@ Status CreateSchema(Migration& migration) {
     RETURN_IF_ERROR(CopyDatabaseProperties(migration));
   }
   RETURN_IF_ERROR(CompareDefinitions(migration));
-  const std::string name = server::QuotedName(options.name);
+  const std::string name = replication::QuotedName(options.name);
   RETURN_IF_ERROR(SaveOutcome(
       migration, {},
       absl::StrCat("CREATE SUBSCRIPTION ", name, " CONNECTION '' PUBLICATION ", name, " WITH (connect = false)")));
@@ -296,7 +296,7 @@ Status CatchUp(Migration& migration) {
 Status StartFollowing(Migration& migration) {
   constexpr Duration kCloseEnough = 3s;
   MigrationSide &source = migration.source, &target = migration.target;
-  const std::string name = server::QuotedName(migration.options.name), text = QuotedText(migration.options.name);
+  const std::string name = replication::QuotedName(migration.options.name), text = QuotedText(migration.options.name);
   RETURN_IF_ERROR(
       source.RunGenerated(source, absl::StrCat("SELECT format('ALTER TABLE %s REPLICA IDENTITY FULL', c.oid::regclass)",
                                                kUserRelations, kWithoutIdentity)));

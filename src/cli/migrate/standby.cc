@@ -22,8 +22,8 @@ std::string BeginBefore(int64_t wall_ns) {
 StatusOr<int64_t> OpenSnapshotAtPosition(Migration& migration) {
   constexpr int kAttemptsMax = 1000;
   MigrationSide& target = migration.target;
-  const std::string position =
-      "SELECT applied_lsn - '0/0' FROM orrery.subscriptions WHERE name = " + server::QuotedText(migration.options.name);
+  const std::string position = "SELECT applied_lsn - '0/0' FROM orrery.subscriptions WHERE name = " +
+                               replication::QuotedText(migration.options.name);
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
     ASSIGN_OR_RETURN(const std::string before, target.Value(position));
     // An imported snapshot stays where it is, whereas a new one may move past a concurrent commit.
@@ -41,7 +41,8 @@ StatusOr<int64_t> OpenSnapshotAtPosition(Migration& migration) {
 StatusOr<std::string> StandbyStatements(MigrationSide& side, const std::string& subscription) {
   ASSIGN_OR_RETURN(const std::string alter, side.Value("SELECT format('ALTER DATABASE %I SET ', current_database())"));
   return absl::StrCat(alter, "default_transaction_read_only TO ", subscription.empty() ? "DEFAULT" : "on", "; ", alter,
-                      "dbctl.standby TO ", subscription.empty() ? "DEFAULT" : server::QuotedText(subscription), "; ");
+                      "dbctl.standby TO ", subscription.empty() ? "DEFAULT" : replication::QuotedText(subscription),
+                      "; ");
 }
 
 StatusOr<bool> IsStandby(Migration& migration) {
@@ -67,7 +68,7 @@ StatusOr<bool> IsPublisherAlive(Migration& migration) {
   const std::string query = absl::StrCat(
       "SELECT last_msg_receipt_time FROM pg_stat_subscription w JOIN pg_subscription s ON s.oid = subid WHERE pid IS "
       "NOT NULL AND subdbid = ",
-      kOwnDatabase, " AND s.subname = ", server::QuotedText(migration.options.name));
+      kOwnDatabase, " AND s.subname = ", replication::QuotedText(migration.options.name));
   ASSIGN_OR_RETURN(std::string last, target.Value(query));
   int messages = 0;  // the first may have been sent before the loss
   for (const MonoTime begin = NowOf(target.context());

@@ -2,9 +2,9 @@
 
 #include "absl/strings/str_join.h"
 #include "orrery/feeds/feed_job.h"
+#include "orrery/replication/slots.h"
+#include "orrery/replication/subscription_state.h"
 #include "orrery/services/cluster_records.h"
-#include "server/replication/slots.h"
-#include "server/replication/subscription_state.h"
 
 namespace orrery::server {
 
@@ -16,13 +16,14 @@ StatusOr<std::string> DescribeLostChanges(const runtime::Context& context, const
                    services::ListClusterRecords<feeds::FailedFeed>(context, database, feeds::kFailedFeeds));
   for (const feeds::FailedFeed& feed : feeds)
     losses.push_back("the change feed of job " + std::to_string(feed.job) + " has failed");
-  ASSIGN_OR_RETURN(const auto slots, services::ListClusterRecords<Slot>(context, database, kSlotRecords));
-  for (const Slot& slot : slots) {
+  ASSIGN_OR_RETURN(const auto slots,
+                   services::ListClusterRecords<replication::Slot>(context, database, replication::kSlotRecords));
+  for (const replication::Slot& slot : slots) {
     if (slot.is_invalidated && !slot.is_temporary) losses.push_back("replication slot " + slot.name + " is lost");
   }
-  ASSIGN_OR_RETURN(const auto states,
-                   services::ListClusterRecords<SubscriptionState>(context, database, kSubscriptionRecords));
-  for (const SubscriptionState& state : states) {
+  ASSIGN_OR_RETURN(const auto states, services::ListClusterRecords<replication::SubscriptionState>(
+                                          context, database, replication::kSubscriptionRecords));
+  for (const replication::SubscriptionState& state : states) {
     if (!state.discards && !state.has_gap) continue;
     ASSIGN_OR_RETURN(const sql::AccessPtr access, sources.catalog.FindAccess(context));
     const auto& all = access->descriptor().subscriptions;

@@ -8,16 +8,16 @@
 
 #include "absl/strings/str_join.h"
 #include "orrery/feeds/feed_sink.h"
+#include "orrery/replication/pgoutput.h"
+#include "orrery/replication/slots.h"
 #include "orrery/sql/session/replication_service.h"
-#include "server/replication/pgoutput.h"
-#include "server/replication/slots.h"
 #include "simulator/sql_client.h"
 #include "simulator/workloads/workload.h"
 
 namespace orrery::cli {
 namespace {
 
-namespace pgoutput = server::pgoutput;
+namespace pgoutput = replication::pgoutput;
 
 constexpr std::string_view kPublicationRule = "W32 a publication sends whole transactions in timestamp order";
 constexpr const char* kPublishedTables[] = {"stock", "twin"};
@@ -101,8 +101,8 @@ class PublicationWorkload final : public Workload {
   static StatusOr<SubscribedTables::Rows> ReadAt(SqlClient& client, const std::string& table, pgoutput::Lsn position) {
     SqlAnswer answer;
     RETURN_IF_ERROR(client.Run("SELECT id::text, amount::text, shelf::text, code::text FROM " + table +
-                                   " AS OF SYSTEM TIME '" + feeds::FeedTimestamp(server::SnapshotBefore(position)) +
-                                   "'",
+                                   " AS OF SYSTEM TIME '" +
+                                   feeds::FeedTimestamp(replication::SnapshotBefore(position)) + "'",
                                answer));
     SubscribedTables::Rows rows;
     for (const std::string& row : answer.rows) rows[row.substr(0, row.find(' '))] = row;

@@ -1,9 +1,9 @@
 #include <gtest/gtest.h>
 
-#include "server/replication/pgoutput.h"
-#include "server/replication/replication_command.h"
+#include "orrery/replication/pgoutput.h"
+#include "orrery/replication/replication_command.h"
 
-namespace orrery::server {
+namespace orrery::replication {
 namespace {
 
 TEST(Pgoutput, RejectsOrShortensEveryTruncatedUpdate) {
@@ -32,4 +32,4 @@ TEST(ReplicationCommand, ReadsQuotesAndRejectsEveryTruncatedOptionList) {
 }
 
 }  // namespace
-}  // namespace orrery::server
+}  // namespace orrery::replication

@@ -1,0 +1,55 @@
+// ChangeSorter encodes the changes of an interval and arranges them as transactions, in the order of their commits
+// (W32). It spills to temporary files. Not thread-safe.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+
+#include "orrery/feeds/change_reader.h"
+#include "orrery/replication/value_printer.h"
+#include "orrery/sql/exec/exported_rows.h"
+#include "orrery/sql/exec/query_engine.h"
+#include "replication/published_catalog.h"
+
+namespace orrery::replication {
+
+class ChangeSorter {
+ public:
+  // The references must outlive it.
+  ChangeSorter(const runtime::Context& context, kv::Database& database, sql::QueryEngine& engine,
+               const ValueStyle& style);
+
+  // The changes that follow belong to this route, which must live until the next call.
+  void SetRoute(const Route& route);
+  // An insertion, update or deletion; the rows tell which.
+  Status Add(const feeds::RowChange& change);
+  Status AddTruncation(Timestamp ts, const std::vector<const Route*>& routes);
+
+  using Send = std::function<Status(pgoutput::Lsn, std::string_view encoded)>;
+  // `described` has the latest Relation message that was sent for each relation.
+  Status Emit(std::map<uint32_t, std::string>& described, const Send& send);
+
+ private:
+  // Within a transaction. The order of its statements is not known, and this one frees unique values first.
+  enum Step : uint8_t { kTruncate, kDelete, kUpdate, kInsert, kStepCount };
+  // Several updates of unique columns may collide in any order, so they are sent as deletions and insertions.
+  enum class Only : uint8_t { kAlways, kIfAlone, kIfSeveral };
+
+  StatusOr<pgoutput::Tuple> EncodeRow(const feeds::RowChange& change, std::span<const sql::Datum> row, Step step);
+  bool ChangesUniqueColumn(const feeds::RowChange& change);
+  Status AddMessage(const feeds::RowChange& change, Step step, Only only);
+  Status Append(Timestamp ts, Step step, Only only, std::string_view encoded);
+
+  ValuePrinter printer_;
+  sql::SpillingSorter sorter_;
+
+  const Route* route_ = nullptr;
+  std::optional<std::vector<size_t>> unique_ordinals_;  // the columns that its table's unique secondary indexes read
+  bool is_described_ = false;                           // route_, as the last of relations_
+  std::vector<std::pair<uint32_t, std::string>> relations_;        // IDs and Relation messages
+  std::map<std::pair<int64_t, size_t>, uint64_t> unique_updates_;  // by wall time and position in relations_
+  std::map<int64_t, uint64_t> counts_;                             // of sorted rows, by wall time
+};
+
+}  // namespace orrery::replication

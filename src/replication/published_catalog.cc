@@ -1,0 +1,152 @@
+#include "replication/published_catalog.h"
+
+#include "orrery/base/wire.h"
+#include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/catalog_keys.h"
+#include "orrery/sql/catalog/publications.h"
+
+namespace orrery::replication {
+namespace {
+
+bool IsPermanentTable(const sql::TableDescriptor& table) {
+  return table.kind == sql::RelationKind::kTable && !table.temporary;
+}
+
+// The former row is always known, so a table without a usable identity is published as if it were FULL.
+void DescribeRoute(const sql::PublishedTable& as, Route& route) {
+  const sql::Table& table = *as.table;
+  const sql::Table::Index* index = sql::IdentityIndexOf(table);
+  const auto is_sent = [&](const sql::ColumnDescriptor& column) {
+    return as.Has(column) && column.generated != sql::Generated::kStored;
+  };
+  for (uint32_t i = 0; index != nullptr && i < table.columns().size(); ++i) {
+    if (index->PositionOf(i) >= 0 && !table.columns()[i].hidden && !is_sent(table.columns()[i])) index = nullptr;
+  }
+  route.relation = {uint32_t(table.id().value()), table.schema_name, table.name(),
+                    index == nullptr                ? 'f'
+                    : index == table.indexes.data() ? 'd'
+                                                    : 'i'};
+  for (uint32_t i = 0; i < table.columns().size(); ++i) {
+    const sql::ColumnDescriptor& column = table.columns()[i];
+    const int ordinal = route.table->FindColumn(column.name);
+    if (!is_sent(column) || ordinal < 0) continue;
+    route.relation.columns.push_back(
+        {column.name, index == nullptr || index->PositionOf(i) >= 0, column.type, column.typmod});
+    route.ordinals.push_back(size_t(ordinal));
+  }
+}
+
+}  // namespace
+
+Route RouteOfVersion(const Route& route, const sql::TablePtr& table) {
+  Route out{table, route.actions, route.relation};
+  out.relation.identity = 'f';  // the key may be new
+  out.relation.columns.clear();
+  for (size_t i = 0; i < route.ordinals.size(); ++i) {
+    const int ordinal = table->OrdinalOfId(route.table->columns()[route.ordinals[i]].id);
+    if (ordinal < 0) continue;
+    const sql::ColumnDescriptor& column = table->columns()[size_t(ordinal)];
+    out.relation.columns.push_back({route.relation.columns[i].name, true, column.type, column.typmod});
+    out.ordinals.push_back(size_t(ordinal));
+  }
+  return out;
+}
+
+StatusOr<std::map<Timestamp, PublishedCatalog::Commit>> PublishedCatalog::ReadCommits(const runtime::Context& context,
+                                                                                      kv::Database& database,
+                                                                                      Timestamp from, Timestamp to) {
+  const kv::ExportOptions options{from, to, from.IsZero() ? kv::ExportedVersions::kNewest : kv::ExportedVersions::kAll};
+  std::map<Timestamp, Commit> commits;
+  for (const kv::Span& span : {kv::Span{sql::AccessKey(), sql::AccessKey() + '\0'}, sql::AllDescriptors()}) {
+    for (std::optional<kv::Span> rest = span; rest;) {
+      ASSIGN_OR_RETURN(const kv::ExportedPart part, database.Export(context, *rest, options));
+      for (auto pair = part.versions.Begin(); pair.Next();) {
+        kv::ExportedVersion version;
+        if (!kv::DecodeExportedVersion(pair.value(), version)) return DataLossError("malformed version in an export");
+        commits[from.IsZero() ? to : version.ts].emplace_back(pair.key(), version.value.value_or(""));
+      }
+      rest = part.resume;
+    }
+  }
+  return commits;
+}
+
+bool PublishedCatalog::Ignores(const Commit& commit) const {
+  return std::ranges::all_of(commit, [&](const auto& record) {
+    if (record.first == sql::AccessKey() || tables_.contains(record.first)) return false;
+    const auto table = sql::DecodeDescriptor(record.second);
+    return record.second.empty() || (table.ok() && !IsPermanentTable(*table));
+  });
+}
+
+StatusOr<std::map<DescriptorId, sql::TablePtr>> PublishedCatalog::Apply(const Commit& commit) {
+  std::map<DescriptorId, sql::TablePtr> former;
+  for (const auto& [key, value] : commit) {
+    if (key == sql::AccessKey()) {
+      access_ = {};
+      RETURN_IF_ERROR(wire::Decode(value, access_));
+    } else if (value.empty()) {
+      tables_.erase(key);
+    } else {
+      ASSIGN_OR_RETURN(const sql::TableDescriptor table, sql::DecodeDescriptor(value));
+      if (IsPermanentTable(table)) former[table.id] = std::exchange(tables_[key], sql::MakeTable(table, ""));
+    }
+  }
+  std::vector<sql::TablePtr> own;
+  for (auto& [key, table] : tables_) {
+    const auto schema = std::ranges::find(access_.schemas, table->descriptor.schema, &sql::SchemaDescriptor::schema);
+    const bool is_stored = schema != access_.schemas.end();
+    if ((is_stored && schema->database ? schema->database : sql::kDatabaseId) != database_) continue;
+    const std::string name = is_stored && !schema->name.empty() ? schema->name : "public";
+    if (table->schema_name != name) table = sql::MakeTable(table->descriptor, name);
+    own.push_back(table);
+  }
+  for (const std::string& name : publications_) {
+    if (const auto* const found = sql::FindReplicationObject(access_.publications, database_, name))
+      definitions_[name] = *found;
+  }
+  routes_.clear();
+  for (const sql::TablePtr& table : own) RETURN_IF_ERROR(AddRoute(table));
+  return former;
+}
+
+Status PublishedCatalog::CheckPublications() const {
+  for (const auto& [name, definition] : definitions_) {
+    if (sql::FindReplicationObject(access_.publications, database_, name) != nullptr) continue;
+    return sql::NoSuchPublication(name)
+        .WithDetail("A published table was changed while the publication did not exist.")
+        .WithHint("Subscribe again with a new slot, or skip the changes with pg_replication_slot_advance().");
+  }
+  return OkStatus();
+}
+
+const sql::Table* PublishedCatalog::Find(DescriptorId id) const {
+  const auto found = tables_.find(sql::DescriptorKey(id));
+  return found != tables_.end() ? found->second.get() : nullptr;
+}
+
+// Of several publications, the one that names the highest ancestor decides.
+Status PublishedCatalog::AddRoute(const sql::TablePtr& table) {
+  const auto find = [this](DescriptorId id) { return Find(id); };
+  const auto depth = [&](const sql::Table* at) {
+    int levels = 0;
+    for (; at != nullptr && at->descriptor.is_partition; at = Find(at->descriptor.parents[0])) ++levels;
+    return levels;
+  };
+  Route route{table};
+  sql::PublishedTable chosen;
+  for (const auto& [name, publication] : definitions_) {
+    const sql::PublishedTable as = sql::PublishedAs(publication, *table, find);
+    if (as.table == nullptr) continue;
+    if (as.table == chosen.table && !std::ranges::equal(as.columns, chosen.columns))
+      return UnsupportedError("using different column lists for table \"" + table->name() + "\"");
+    route.actions |= publication.actions;
+    if (chosen.table == nullptr || depth(as.table) < depth(chosen.table)) chosen = as;
+  }
+  if (chosen.table == nullptr) return OkStatus();
+  DescribeRoute(chosen, route);
+  routes_[table->id()] = std::move(route);
+  return OkStatus();
+}
+
+}  // namespace orrery::replication

@@ -1,0 +1,177 @@
+#include "orrery/replication/slots.h"
+
+#include "orrery/kv/client/protection.h"
+#include "orrery/services/cluster_records.h"
+#include "orrery/sql/catalog/publications.h"
+#include "orrery/sql/types/version_19.h"
+
+namespace orrery::replication {
+namespace {
+
+constexpr size_t kSlotsMax = 64;  // max_replication_slots
+constexpr Duration kSlotProtectionMargin = 10min;
+
+std::string SlotRecord(const std::string& name) { return std::string(kSlotRecords) + name; }
+std::string SlotSubject(const std::string& name) { return "replication slot \"" + name + "\""; }
+
+Status SlotIsLost(const std::string& name) {
+  return Status(Code::kFailedPrecondition, "55000", "cannot read from logical " + SlotSubject(name))
+      .WithDetail("The slot was too far behind, or the cluster was recovered and may have lost changes.");
+}
+
+Status CheckSlotIsFree(const Slot& slot, const std::string& name, int32_t pid, Timestamp now) {
+  const bool is_own = pid != 0 && slot.holder == pid;
+  if (is_own) return OkStatus();
+  if (!slot.Exists(now)) return {Code::kNotFound, "42704", SlotSubject(name) + " does not exist"};
+  if (!slot.IsActive(now)) return OkStatus();
+  return {Code::kFailedPrecondition, "55006", SlotSubject(name) + " is active for PID " + std::to_string(slot.holder)};
+}
+
+}  // namespace
+
+StatusOr<bool> Slots::Protect(const runtime::Context& context, const Slot& slot) const {
+  const Duration left = Slot::kLagMax - slot.Lag(sources_.database.Now()) + kSlotProtectionMargin;
+  return kv::Protect(context, sources_.database, SlotRecord(slot.name), SnapshotBefore(slot.confirmed), left);
+}
+
+StatusOr<Slot> Slots::Create(const runtime::Context& context, Slot slot, std::string_view plugin) const {
+  kv::Database& database = sources_.database;
+  if (!sources_.version.IsActive(kv::Feature::kPartitions)) return sql::AwaitsUpgrade("a replication slot");
+  RETURN_IF_ERROR(sql::CheckSlotName(slot.name));
+  if (plugin != "pgoutput")
+    return UnsupportedError("the output plugin \"" + std::string(plugin) + "\"").WithHint("Use pgoutput.");
+  ASSIGN_OR_RETURN(const auto others, services::ListClusterRecords<Slot>(context, database, kSlotRecords));
+  if (others.size() >= kSlotsMax) return Status(Code::kResourceExhausted, "53400", "all replication slots are in use");
+  const auto claim = [&](Slot& stored) -> Status {
+    if (stored.Exists(database.Now()))
+      return {Code::kAlreadyExists, "42710", SlotSubject(slot.name) + " already exists"};
+    slot.confirmed = uint64_t(database.Now().wall_ns);
+    slot.held_until_ns = int64_t(slot.confirmed) + SlotLease::kLength.count();
+    stored = slot;
+    stored.is_temporary = true;  // so that an interrupted creation leaves nothing behind
+    return OkStatus();
+  };
+  RETURN_IF_ERROR(services::EditClusterRecord<Slot>(context, database, SlotRecord(slot.name), claim).status());
+  RETURN_IF_ERROR(Protect(context, slot).status());
+  return services::EditClusterRecord<Slot>(context, database, SlotRecord(slot.name), [&](Slot& stored) -> Status {
+    if (stored.confirmed != slot.confirmed) return AbortedError(SlotSubject(slot.name) + " was dropped concurrently");
+    stored = slot;
+    stored.confirmed = uint64_t(database.Now().wall_ns) + 1;  // whatever is dropped after this is kept
+    if (!slot.is_temporary) stored.held_until_ns = 0;
+    return OkStatus();
+  });
+}
+
+Status Slots::Drop(const runtime::Context& context, const std::string& name, int32_t pid) const {
+  const auto drop = [&](Slot& slot) {
+    return CheckSlotIsFree(std::exchange(slot, {}), name, pid, sources_.database.Now());
+  };
+  RETURN_IF_ERROR(services::EditClusterRecord<Slot>(context, sources_.database, SlotRecord(name), drop).status());
+  return kv::EndProtection(context, sources_.database, SlotRecord(name));
+}
+
+StatusOr<Slot> Slots::Advance(const runtime::Context& context, const Slot& wanted, Duration lease) const {
+  const auto advance = [&](Slot& slot) -> Status {
+    const Timestamp now = sources_.database.Now();
+    RETURN_IF_ERROR(CheckSlotIsFree(slot, wanted.name, wanted.holder, now));
+    if (slot.database != wanted.database)
+      return {Code::kFailedPrecondition, "55000", SlotSubject(slot.name) + " was not created in this database"};
+    if (slot.IsLost(now)) return SlotIsLost(slot.name);
+    slot.confirmed = std::max(slot.confirmed, std::min(wanted.confirmed, uint64_t(now.wall_ns)));
+    slot.sent = std::max(slot.confirmed, wanted.sent);
+    slot.holder = wanted.holder;
+    slot.held_until_ns = lease > Duration(0) ? now.wall_ns + lease.count() : 0;
+    return OkStatus();
+  };
+  return services::EditClusterRecord<Slot>(context, sources_.database, SlotRecord(wanted.name), advance);
+}
+
+Status Slots::Invalidate(const runtime::Context& context, const std::string& name) const {
+  const auto invalidate = [&](Slot& slot) {
+    slot.is_invalidated = !slot.name.empty();
+    return OkStatus();
+  };
+  RETURN_IF_ERROR(services::EditClusterRecord<Slot>(context, sources_.database, SlotRecord(name), invalidate).status());
+  sources_.log.Error("a replication slot that was too far behind was invalidated", {{"slot", name}});
+  return OkStatus();
+}
+
+// It also moves the protections, which therefore trail the slots slightly.
+StatusOr<std::vector<Slot>> Slots::Sweep(const runtime::Context& context, Duration lag_max) const {
+  ASSIGN_OR_RETURN(const auto slots, services::ListClusterRecords<Slot>(context, sources_.database, kSlotRecords));
+  std::vector<Slot> valid;
+  for (const Slot& slot : slots) {
+    const Timestamp now = sources_.database.Now();
+    ASSIGN_OR_RETURN(const sql::AccessPtr access, sources_.catalog.FindAccess(context));
+    if (!slot.Exists(now) || access->FindDatabase(slot.database) == nullptr) {
+      RETURN_IF_ERROR(Drop(context, slot.name, slot.holder));
+    } else if (slot.is_invalidated) {
+      // Only when its stream has stopped, so that it cannot read a partly erased table.
+      if (!slot.IsActive(now)) RETURN_IF_ERROR(kv::EndProtection(context, sources_.database, SlotRecord(slot.name)));
+    } else if (slot.Lag(now) > lag_max) {
+      RETURN_IF_ERROR(Invalidate(context, slot.name));
+    } else {
+      ASSIGN_OR_RETURN(const bool has_held, Protect(context, slot));
+      ASSIGN_OR_RETURN(const Slot latest,
+                       services::ReadClusterRecord<Slot>(context, sources_.database, SlotRecord(slot.name)));
+      if (latest.name.empty()) RETURN_IF_ERROR(kv::EndProtection(context, sources_.database, SlotRecord(slot.name)));
+      else if (has_held || slot.Lag(now) < kSlotProtectionMargin) valid.push_back(slot);
+      else RETURN_IF_ERROR(Invalidate(context, slot.name));
+    }
+  }
+  return valid;
+}
+
+SlotLease::SlotLease(runtime::Runtime& runtime, const Slots& slots, Slot slot)
+    : slots_(slots),
+      scope_(runtime::Context(runtime).WithCancel()),
+      slot_(std::move(slot)),
+      renewer_(runtime.scheduler().Spawn(scope_.context, {.name = "slot lease"},
+                                         std::bind_front(&SlotLease::Renew, this))) {}
+
+SlotLease::~SlotLease() {
+  scope_.Cancel();
+  renewer_->Join();
+  const runtime::Context context = runtime::Context(scope_.context.runtime()).WithTimeout(2s);
+  const Slot last = slot();
+  if (last.is_temporary) (void)slots_.Drop(context, last.name, last.holder).ok();  // or the lease expires
+  else (void)slots_.Advance(context, last, Duration(0)).ok();
+}
+
+void SlotLease::Renew(const runtime::Context& context) {
+  while (context.runtime().scheduler().SleepFor(context, 500ms).ok()) {
+    const StatusOr<Slot> stored = slots_.Advance(context.WithTimeout(kLength), slot(), kLength);
+    const runtime::MutexLock lock(mutex_);
+    if (stored.ok()) slot_.held_until_ns = stored->held_until_ns;
+    else if (stored.status().code() == Code::kNotFound || stored.status().sqlstate().starts_with("5500"))
+      failure_ = stored.status();
+    if (!failure_.ok()) return;
+  }
+}
+
+Slot SlotLease::slot() const {
+  const runtime::MutexLock lock(mutex_);
+  return slot_;
+}
+
+void SlotLease::NoteSent(pgoutput::Lsn lsn) {
+  const runtime::MutexLock lock(mutex_);
+  slot_.sent = lsn;
+}
+
+void SlotLease::Confirm(pgoutput::Lsn lsn) {
+  const runtime::MutexLock lock(mutex_);
+  slot_.confirmed = std::max(slot_.confirmed, std::min(lsn, slot_.sent));
+}
+
+void SlotLease::Abandon(const Status& reason) {
+  const runtime::MutexLock lock(mutex_);
+  failure_ = reason;
+}
+
+Status SlotLease::Check() const {
+  const runtime::MutexLock lock(mutex_);
+  return failure_;
+}
+
+}  // namespace orrery::replication
