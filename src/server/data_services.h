@@ -2,18 +2,18 @@
 // tables. Thread-safe.
 #pragma once
 
+#include "orrery/cold/cold_tables.h"
 #include "orrery/feeds/change_feeds.h"
 #include "orrery/observability/health.h"
 #include "orrery/replication/replication.h"
 #include "orrery/services/admin_functions.h"
 #include "orrery/sql/session/session_manager.h"
-#include "server/cold/cold_tables.h"
 
 namespace orrery::server {
 
 struct DataServicesOptions {
   replication::ReplicationOptions replication;
-  ColdObjects& cold;
+  cold::ColdObjects& cold;
   feeds::WebhookPost post;
   std::function<bool()> is_first_node;  // of the live ones. It does the work that the cluster needs once
   std::function<bool()> is_disk_short;
@@ -44,7 +44,7 @@ class DataServices {
   const DataServicesOptions options_;
   feeds::ChangeFeeds feeds_;
   replication::Replication replication_;
-  ColdTables cold_;
+  cold::ColdTables cold_;
 };
 
 }  // namespace orrery::server

@@ -1,6 +1,7 @@
 #include "server/inheritance.h"
 
 #include "orrery/backup/archive.h"
+#include "orrery/cold/cold_records.h"
 #include "orrery/feeds/feed_job.h"
 #include "orrery/jobs/records.h"
 #include "orrery/kv/client/protection.h"
@@ -10,7 +11,6 @@
 #include "orrery/storage/store_records.h"
 #include "server/backups/job_desk.h"
 #include "server/backups/schedule_rules.h"
-#include "server/cold/cold_records.h"
 
 namespace orrery::server {
 namespace {
@@ -26,7 +26,7 @@ struct Inheritance {
   std::vector<uint64_t> feeds;                    // that the recovery has paused
   std::vector<backup::ArchiveSettings> archives;  // several only after repeated recoveries, the newest last
   std::vector<BackupSchedule> schedules;
-  std::vector<ColdRule> rules;
+  std::vector<cold::ColdRule> rules;
   std::vector<std::string> descriptions;
   template <class V>
   void Visit(V& v) {
@@ -108,7 +108,7 @@ class InheritanceChange {
   Status SuspendJobs(Timestamp now) {
     ASSIGN_OR_RETURN(auto running, List<jobs::Record>(jobs::kRunningJobs));
     for (jobs::Record& job : running) {
-      if (job.kind == kBackupJobs || job.kind == kMoveJobs) job.request = jobs::Request::kCancel;
+      if (job.kind == kBackupJobs || job.kind == cold::kMoveJobs) job.request = jobs::Request::kCancel;
       // The consumer may have rows that are lost here, so the feed starts again with a scan.
       if (job.kind == feeds::kFeedJobs) job.checkpoint = wire::Encode(feeds::FeedCheckpoint{.target = now});
       if (job.kind == feeds::kFeedJobs && job.request == jobs::Request::kRun) {
@@ -157,15 +157,15 @@ class InheritanceChange {
   }
 
   Status SuspendColdData() {
-    ASSIGN_OR_RETURN(const auto folders, List<ColdFolder>(kColdFolders));
-    for (const ColdFolder& folder : folders)
+    ASSIGN_OR_RETURN(const auto folders, List<cold::ColdFolder>(cold::kColdFolders));
+    for (const cold::ColdFolder& folder : folders)
       AddUndecided(folder.name(), "cold objects " + folder.folder + " in " + folder.url);
-    ASSIGN_OR_RETURN(const auto rules, List<ColdRule>(kColdRules));
-    for (const ColdRule& rule : rules) {
-      std::erase_if(state_.rules, [&](const ColdRule& older) { return older.table == rule.table; });
+    ASSIGN_OR_RETURN(const auto rules, List<cold::ColdRule>(cold::kColdRules));
+    for (const cold::ColdRule& rule : rules) {
+      std::erase_if(state_.rules, [&](const cold::ColdRule& older) { return older.table == rule.table; });
       state_.rules.push_back(rule);
       state_.descriptions.push_back("cold rule of the table with OID " + ToString(rule.table) + " in " + rule.url);
-      RETURN_IF_ERROR(Write(rule.name(), ColdRule()));
+      RETURN_IF_ERROR(Write(rule.name(), cold::ColdRule()));
     }
     return OkStatus();
   }
@@ -175,8 +175,8 @@ class InheritanceChange {
     ASSIGN_OR_RETURN(const auto archive, Lock<backup::ArchiveSettings>(backup::kArchiveSettings));
     if (archive.url.empty() && !state_.archives.empty())
       RETURN_IF_ERROR(Write(backup::kArchiveSettings, state_.archives.back()));
-    for (const ColdRule& rule : state_.rules) {
-      ASSIGN_OR_RETURN(const auto present, Lock<ColdRule>(rule.name()));
+    for (const cold::ColdRule& rule : state_.rules) {
+      ASSIGN_OR_RETURN(const auto present, Lock<cold::ColdRule>(rule.name()));
       if (!present.table) RETURN_IF_ERROR(Write(rule.name(), rule));
     }
     ASSIGN_OR_RETURN(auto schedules, Lock<BackupSchedules>(kBackupSchedules));

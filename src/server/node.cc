@@ -4,8 +4,8 @@
 #include <set>
 
 #include "orrery/base/hash.h"
+#include "orrery/cold/cold_objects.h"
 #include "orrery/runtime/transport.h"
-#include "server/cold/cold_objects.h"
 #include "server/console/console.h"
 #include "server/health/quorum_watch.h"
 #include "server/health/shortage_news.h"
@@ -345,7 +345,7 @@ Status NodeImpl::BuildKv(const runtime::Context&) {
                                                          kv::PlacementOptions{.dead_timeout = options_.repair_delay});
 
   kv::KvClientOptions client = ClientOptions(options_, *membership_);
-  client.cold = cold_ = std::make_shared<ColdObjects>(options_.cold_cache_bytes, metrics_);
+  client.cold = cold_ = std::make_shared<cold::ColdObjects>(options_.cold_cache_bytes, metrics_);
   client_ =
       kv::KvClient::Create(client, {.runtime = runtime_,
                                     .clock = *clock_,

@@ -43,10 +43,12 @@
 #include "server/security/login_setup.h"
 #include "server/sql_server.h"
 
+namespace orrery::cold {
+class ColdObjects;
+}
 namespace orrery::server {
 
 class Console;
-class ColdObjects;
 class DataServices;
 class Monitor;
 
@@ -200,7 +202,7 @@ class NodeImpl final : public Node {
   kv::ClusterVersion version_;
   std::unique_ptr<kv::Membership> membership_;
   std::unique_ptr<kv::MembershipPlacement> placement_;
-  std::shared_ptr<ColdObjects> cold_;
+  std::shared_ptr<cold::ColdObjects> cold_;
   std::unique_ptr<kv::KvClient> client_;
   std::unique_ptr<HistoryKeeper> history_;
   std::unique_ptr<RuleKeeper> rule_keeper_;

@@ -46,7 +46,7 @@ StatusOr<std::string> NodeImpl::HandleEventList(const Context& context, std::str
 
 sql::ServerViews NodeImpl::MakeViews() {
   std::vector<sql::TablePtr> views = BuildMonitorViews(*monitor_);
-  AddColdViews(client_->database(), views);
+  cold::AddColdViews(client_->database(), views);
   replication::AddReplicationViews(client_->database(), views);
   constexpr sql::ViewShape kEventsView{
       15901, "events", "time timestamptz, node int8, severity text, event text, cause text, evidence text"};

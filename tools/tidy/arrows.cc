@@ -56,6 +56,7 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
       {"services", above_sql({})},
       {"feeds", above_sql({"services", "cache"})},
       {"replication", above_sql({"services", "feeds", "backup", "sql/pgwire"})},
+      {"cold", above_sql({"services", "backup"})},
       {"checker", {}},
       {"workload", {"runtime", "checker"}},
       {"server", {"*"}},

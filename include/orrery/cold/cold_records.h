@@ -6,7 +6,7 @@
 
 #include "orrery/base/ids.h"
 
-namespace orrery::server {
+namespace orrery::cold {
 
 inline constexpr std::string_view kMoveJobs = "move table";  // jobs::Record::kind
 struct MoveSpec {
@@ -65,4 +65,4 @@ struct ColdSecret {
   }
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::cold

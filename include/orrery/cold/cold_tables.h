@@ -1,11 +1,11 @@
 // ColdTables starts moves on request and by rule, and deletes objects that are no longer needed. Thread-safe.
 #pragma once
 
+#include "orrery/cold/cold_objects.h"
+#include "orrery/cold/cold_records.h"
 #include "orrery/services/data_sources.h"
-#include "server/cold/cold_objects.h"
-#include "server/cold/cold_records.h"
 
-namespace orrery::server {
+namespace orrery::cold {
 
 class ColdTables {
  public:
@@ -41,4 +41,4 @@ class ColdTables {
 
 void AddColdViews(kv::Database& database, std::vector<sql::TablePtr>& views);
 
-}  // namespace orrery::server
+}  // namespace orrery::cold

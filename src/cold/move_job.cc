@@ -1,4 +1,4 @@
-#include "server/cold/move_job.h"
+#include "cold/move_job.h"
 
 #include <openssl/rand.h>
 
@@ -13,7 +13,7 @@
 #include "orrery/sql/catalog/online_ddl.h"
 #include "orrery/sql/exec/kv_errors.h"
 
-namespace orrery::server {
+namespace orrery::cold {
 namespace {
 
 constexpr int kMoveAttemptsMax = 5;
@@ -221,4 +221,4 @@ Status MoveJob::Switch(DescriptorId database) {
   return OkStatus();
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::cold

@@ -11,7 +11,7 @@
 #include "orrery/runtime/object_store.h"
 #include "orrery/sql/exec/lru_map.h"
 
-namespace orrery::server {
+namespace orrery::cold {
 
 // The value of an anchor.
 struct ColdAnchor {
@@ -88,4 +88,4 @@ class ColdIndexWriter {
   uint64_t stored_bytes_ = 0;
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::cold

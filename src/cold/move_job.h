@@ -2,12 +2,12 @@
 // switches to the copy if the table has not changed since (W31). Not thread-safe; the arguments must outlive it.
 #pragma once
 
+#include "orrery/cold/cold_objects.h"
+#include "orrery/cold/cold_records.h"
 #include "orrery/jobs/job.h"
 #include "orrery/services/data_sources.h"
-#include "server/cold/cold_objects.h"
-#include "server/cold/cold_records.h"
 
-namespace orrery::server {
+namespace orrery::cold {
 
 class MoveJob {
  public:
@@ -61,4 +61,4 @@ class MoveJob {
 // The prefix of an index's keys.
 std::string StoredIndexPrefix(DescriptorId storage, uint64_t index);
 
-}  // namespace orrery::server
+}  // namespace orrery::cold

@@ -1,4 +1,4 @@
-#include "server/cold/cold_objects.h"
+#include "orrery/cold/cold_objects.h"
 
 #include <algorithm>
 #include <set>
@@ -8,7 +8,7 @@
 #include "orrery/backup/objects.h"
 #include "orrery/runtime/runtime.h"
 
-namespace orrery::server {
+namespace orrery::cold {
 namespace {
 
 constexpr size_t kColdBlockBytes = size_t{1} << 20;
@@ -185,4 +185,4 @@ StatusOr<std::string> ColdIndexWriter::Finish() {
   return wire::Encode(ColdAnchor{place_.url, place_.folder, place_.secret, written.hash});
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::cold

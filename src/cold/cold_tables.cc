@@ -1,14 +1,14 @@
-#include "server/cold/cold_tables.h"
+#include "orrery/cold/cold_tables.h"
 
 #include <nlohmann/json.hpp>
 
+#include "cold/move_job.h"
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/services/cluster_records.h"
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/types/version_19.h"
-#include "server/cold/move_job.h"
 
-namespace orrery::server {
+namespace orrery::cold {
 namespace {
 
 constexpr int64_t kColdDayUs = 24h / 1us;
@@ -248,4 +248,4 @@ Status ColdTables::DeleteUnusedObjects(const runtime::Context& context) {
   return OkStatus();
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::cold
