@@ -16,7 +16,7 @@ endif()
 
 # The libraries that serve no statements. They are compiled as in the default preset, so ccache shares them.
 set(ORRERY_UNPROFILED
-  "^(backup|cache|checker|cli|db|simulator|runtime_sim|server_|services|feeds|replication|cold|workload)")
+  "^(backup|cache|checker|cli|db|simulator|runtime_sim|server_|services|feeds|replication|cold|monitoring|workload)")
 
 function(orrery_is_profiled name variable)
   set(${variable} OFF PARENT_SCOPE)

@@ -9,7 +9,7 @@
 
 namespace orrery::cli {
 
-server::AlertWebhook::Post NewAlertPoster(const std::string& url, std::vector<std::string> environment) {
+monitoring::AlertWebhook::Post NewAlertPoster(const std::string& url, std::vector<std::string> environment) {
   if (url.empty()) return {};
   return [url, post = NewPoster(std::move(environment))](const runtime::Context& context, const std::string& json) {
     return post(context, url, {"Content-Type: application/json"}, json);

@@ -4,14 +4,14 @@
 #include <string>
 #include <vector>
 
+#include "orrery/monitoring/alert_webhook.h"
 #include "orrery/server/node.h"
-#include "server/monitoring/alert_webhook.h"
 
 namespace orrery::cli {
 
 // `environment` may name proxies. Errors omit the URL, which often contains a secret.
 decltype(server::NodeHooks::post) NewPoster(std::vector<std::string> environment);
 // Empty for an empty URL.
-server::AlertWebhook::Post NewAlertPoster(const std::string& url, std::vector<std::string> environment);
+monitoring::AlertWebhook::Post NewAlertPoster(const std::string& url, std::vector<std::string> environment);
 
 }  // namespace orrery::cli

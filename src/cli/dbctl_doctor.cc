@@ -11,8 +11,8 @@
 
 #include "cli/dbctl.h"
 #include "cli/table_printer.h"
+#include "orrery/monitoring/alerts.h"
 #include "server/administration.h"
-#include "server/monitoring/alerts.h"
 
 namespace orrery::cli {
 namespace {
@@ -108,7 +108,7 @@ int RunCapacity(const Settings& settings) {
 
 void PrintAlertRules(const std::string& format) {
   auto rules = nlohmann::ordered_json::array();
-  for (const server::AlertRule& rule : server::AlertRules()) {
+  for (const monitoring::AlertRule& rule : monitoring::AlertRules()) {
     rules.push_back({{"alert", rule.name},
                      {"metric", rule.metric},
                      {"comparison", std::string(1, rule.comparison)},
@@ -116,7 +116,7 @@ void PrintAlertRules(const std::string& format) {
                      {"seconds", rule.seconds},
                      {"severity", rule.is_critical ? "critical" : "warning"}});
   }
-  std::fputs((format == "json" ? rules.dump(2) + "\n" : server::PrometheusRules()).c_str(), stdout);
+  std::fputs((format == "json" ? rules.dump(2) + "\n" : monitoring::PrometheusRules()).c_str(), stdout);
 }
 
 }  // namespace

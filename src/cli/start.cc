@@ -312,7 +312,7 @@ server::NodeHooks MakeHooks(const StartSettings& settings, storage::Engine& engi
     TellManager("READY=1\nSTATUS=Serving SQL at " + info.sql_address);
   };
   hooks.usage = [&, faults = storage::MapDiskFaults(settings.test_disk)] {
-    server::NodeUsage usage = ReadUsage(settings.store);
+    monitoring::NodeUsage usage = ReadUsage(settings.store);
     if (faults.ok() && (*faults)->free_bytes != 0) usage.disk_free_bytes = (*faults)->free_bytes;
     return usage;
   };

@@ -9,8 +9,8 @@
 
 namespace orrery::cli {
 
-server::NodeUsage ReadUsage(const std::string& store) {
-  server::NodeUsage usage;
+monitoring::NodeUsage ReadUsage(const std::string& store) {
+  monitoring::NodeUsage usage;
   uint64_t all_pages = 0;
   uint64_t resident_pages = 0;
   if (std::ifstream sizes("/proc/self/statm"); sizes >> all_pages >> resident_pages)  // proc(5)

@@ -7,6 +7,6 @@
 
 namespace orrery::cli {
 
-server::NodeUsage ReadUsage(const std::string& store);
+monitoring::NodeUsage ReadUsage(const std::string& store);
 
 }  // namespace orrery::cli

@@ -46,11 +46,14 @@
 namespace orrery::cold {
 class ColdObjects;
 }
+namespace orrery::monitoring {
+class Monitor;
+}
+
 namespace orrery::server {
 
 class Console;
 class DataServices;
-class Monitor;
 
 constexpr Duration kTimeFarAhead = 5s;  // of a clock: more than a crash explains
 
@@ -163,7 +166,7 @@ class NodeImpl final : public Node {
 
   void RegisterMetrics();
   void RegisterNodeMetrics();  // node_metrics.cc
-  StatusParts Parts();
+  monitoring::StatusParts Parts();
   void TellAddresses(kv::NodeDescriptor& self) const;  // as the options have them
   ClockAnswer TellTime();
   void Fail(const Status& status);  // the node cannot go on
@@ -189,7 +192,7 @@ class NodeImpl final : public Node {
   std::unique_ptr<CertificateNews> certificate_news_;  // null: no TLS
   std::unique_ptr<CertificateDesk> certificate_desk_;  // as that
   HttpServer http_;
-  std::shared_ptr<Monitor> monitor_;
+  std::shared_ptr<monitoring::Monitor> monitor_;
   std::shared_ptr<Console> console_;  // null: none is wanted
   std::unique_ptr<IdentityKeeper> identity_;
   std::unique_ptr<IncarnationKeeper> incarnations_;

@@ -1,9 +1,9 @@
 // What orrery.events and `dbctl events` show: the events of this node, and of all others that live.
 #include <algorithm>
 
+#include "orrery/monitoring/monitor_views.h"
 #include "orrery/sql/catalog/provided_view.h"
 #include "server/data_services.h"
-#include "server/monitoring/monitor_views.h"
 #include "server/node.h"
 
 namespace orrery::server {
@@ -45,7 +45,7 @@ StatusOr<std::string> NodeImpl::HandleEventList(const Context& context, std::str
 }
 
 sql::ServerViews NodeImpl::MakeViews() {
-  std::vector<sql::TablePtr> views = BuildMonitorViews(*monitor_);
+  std::vector<sql::TablePtr> views = monitoring::BuildMonitorViews(*monitor_);
   cold::AddColdViews(client_->database(), views);
   replication::AddReplicationViews(client_->database(), views);
   constexpr sql::ViewShape kEventsView{

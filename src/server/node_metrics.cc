@@ -14,13 +14,13 @@ void NodeImpl::RegisterNodeMetrics() {
   backups_->RegisterMetrics(metrics_);
   metrics_.AddCallbackGauge("orrery_node_uptime_seconds", "Time since the node started.",
                             [this] { return Seconds(runtime_.clock().MonoNow() - started_); });
-  const auto usage = [this](const char* name, const char* help, uint64_t NodeUsage::*field) {
+  const auto usage = [this](const char* name, const char* help, uint64_t monitoring::NodeUsage::*field) {
     metrics_.AddCallbackGauge(name, help, [this, field] { return hooks_.usage ? double(hooks_.usage().*field) : 0; });
   };
-  usage("orrery_node_memory_bytes", "Memory used by the process.", &NodeUsage::memory_bytes);
-  usage("orrery_node_disk_free_bytes", "Free space on the store's disk.", &NodeUsage::disk_free_bytes);
+  usage("orrery_node_memory_bytes", "Memory used by the process.", &monitoring::NodeUsage::memory_bytes);
+  usage("orrery_node_disk_free_bytes", "Free space on the store's disk.", &monitoring::NodeUsage::disk_free_bytes);
   usage("orrery_node_disk_used_bytes", "Used space on the store's disk, including other files.",
-        &NodeUsage::disk_used_bytes);
+        &monitoring::NodeUsage::disk_used_bytes);
   metrics_.AddCallbackFamily("orrery_node_peer_silent", "1 while the other node does not respond.", FamilyKind::kGauge,
                              [this] {
                                std::vector<Sample> peers;

@@ -6,11 +6,12 @@
 #include <vector>
 
 #include "absl/strings/str_split.h"
+#include "orrery/monitoring/health_report.h"
+#include "orrery/monitoring/monitor.h"
 #include "server/administration.h"
+#include "server/api/public_status.h"
 #include "server/console/console.h"
 #include "server/data_services.h"
-#include "server/monitoring/health_report.h"
-#include "server/monitoring/monitor.h"
 #include "server/node.h"
 #include "server/statement_logging.h"
 
@@ -18,9 +19,9 @@ namespace orrery::server {
 namespace {
 
 // "name=a&name=b&seconds=600". The resolution is the one that has all of the period.
-HttpResponse ShowHistory(const runtime::Context& context, Monitor& monitor, const HttpRequest& request) {
+HttpResponse ShowHistory(const runtime::Context& context, monitoring::Monitor& monitor, const HttpRequest& request) {
   constexpr size_t kNamesMax = 20;
-  HistoryQuery query;
+  monitoring::HistoryQuery query;
   uint32_t seconds = 3600;
   bool is_valid = true;
   const std::vector<std::string> parameters = absl::StrSplit(request.query, '&');
@@ -34,39 +35,45 @@ HttpResponse ShowHistory(const runtime::Context& context, Monitor& monitor, cons
   if (!is_valid || query.names.empty() || query.names.size() > kNamesMax)
     return {400, "text/plain; charset=utf-8", "specify name=METRIC up to 20 times, and optionally seconds=N\n"};
   query.since = Duration(context.runtime().clock().WallNowNs()) / 1s - seconds;
-  for (const MetricHistory::Retention& retention : MetricHistory::kRetentions) {
+  for (const monitoring::MetricHistory::Retention& retention : monitoring::MetricHistory::kRetentions) {
     query.resolution = retention.resolution;
     if (seconds <= retention.seconds) break;
   }
-  return {.body = HistoryReport(context, monitor, query)};
+  return {.body = monitoring::HistoryReport(context, monitor, query)};
 }
 
 }  // namespace
 
 void NodeImpl::StartMonitor(runtime::TaskGroup& group) {
   using runtime::Context;
-  monitor_ = std::make_shared<Monitor>(
-      MonitorSources{.runtime = runtime_,
-                     .log = log_,
-                     .metrics = metrics_,
-                     .health = health_,
-                     .engine = engine_,
-                     .options = options_,
-                     .hooks = hooks_,
-                     .parts = [this] { return Parts(); },
-                     .sql =
-                         [this] {
-                           return ready_ ? SqlParts{sessions_.get(), catalog_.get(), statistics_.get()} : SqlParts();
-                         },
-                     .is_silent = [this](NodeId node) { return silence_news_.IsSilent(node); },
-                     .locks = [this](const Context& c) { return ListLocks(c); },
-                     .ranges = [this](const Context& c, const auto& request) { return AdministerRanges(c, request); }});
+  monitor_ = std::make_shared<monitoring::Monitor>(monitoring::MonitorSources{
+      .runtime = runtime_,
+      .log = log_,
+      .metrics = metrics_,
+      .health = health_,
+      .engine = engine_,
+      .store_folder = options_.store_folder,
+      .clock_offset_max = options_.store.max_clock_offset,
+      .has_tls = options_.certificates != nullptr,
+      .usage = hooks_.usage,
+      .lsm = hooks_.lsm,
+      .post_alert = hooks_.post_alert,
+      .public_reason = &PublicReason,
+      .parts = [this] { return Parts(); },
+      .sql =
+          [this] {
+            return ready_ ? monitoring::SqlParts{sessions_.get(), catalog_.get(), statistics_.get()}
+                          : monitoring::SqlParts();
+          },
+      .is_silent = [this](NodeId node) { return silence_news_.IsSilent(node); },
+      .locks = [this](const Context& c) { return ListLocks(c); },
+      .ranges = [this](const Context& c, const auto& request) { return AdministerRanges(c, request); }});
   monitor_->Start(group);
   ServeAdministration(kHealthReportMethod, [this](const Context& c, NodeId, std::string_view) -> StatusOr<std::string> {
-    return HealthReport(c, *monitor_);
+    return monitoring::HealthReport(c, *monitor_);
   });
   http_.Handle("/api/health", [this](const Context& c, const HttpRequest&) {
-    return HttpResponse{.body = HealthReport(c, *monitor_)};
+    return HttpResponse{.body = monitoring::HealthReport(c, *monitor_)};
   });
   http_.Handle("/api/history",
                [this](const Context& c, const HttpRequest& request) { return ShowHistory(c, *monitor_, request); });
@@ -84,7 +91,7 @@ void NodeImpl::ConnectServices(runtime::TaskGroup& group, sql::SqlServices& serv
   };
   const auto is_disk_short = [this] {
     if (!hooks_.usage) return false;
-    const NodeUsage usage = hooks_.usage();
+    const monitoring::NodeUsage usage = hooks_.usage();
     return usage.disk_free_bytes < usage.disk_used_bytes / 10 ||
            engine_.CheckSpace().level != storage::SpaceLevel::kEnough;
   };
@@ -104,15 +111,16 @@ void NodeImpl::ConnectServices(runtime::TaskGroup& group, sql::SqlServices& serv
   services.statements = &monitor_->statements();
   services.scans = [this](const runtime::Context& context) {
     std::vector<sql::ScanCount> scans;
-    for (const MonitorResponse& response : monitor_->Gather(context, {Monitor::Topic::kScans}))
+    for (const monitoring::MonitorResponse& response : monitor_->Gather(context, {monitoring::Monitor::Topic::kScans}))
       scans.insert(scans.end(), response.scans.begin(), response.scans.end());
     return scans;
   };
   admin_functions_.Add("reset_statements", [this](const runtime::Context& context, std::string_view arguments) {
     const auto filter = nlohmann::json::parse(arguments);
     const auto field = [&](const char* name) { return uint64_t(filter.value(name, int64_t{0})); };
-    monitor_->Gather(
-        context, {Monitor::Topic::kResetStatements, {}, {field("query"), field("database"), uint32_t(field("role"))}});
+    monitor_->Gather(context, {monitoring::Monitor::Topic::kResetStatements,
+                               {},
+                               {field("query"), field("database"), uint32_t(field("role"))}});
     return std::string("null");
   });
   data_->AddFunctions(admin_functions_);

@@ -251,8 +251,8 @@ StatusOr<std::string> NodeImpl::HandleJoin(const Context& context, std::string_v
 }
 
 // Any task, also while the node starts: `self_` is settled once KV is built.
-StatusParts NodeImpl::Parts() {
-  StatusParts parts;
+monitoring::StatusParts NodeImpl::Parts() {
+  monitoring::StatusParts parts;
   parts.store_key = hooks_.store_key();
   const auto id = identity_->identity();
   if (id) parts.cluster_id = id->cluster_id;

@@ -57,6 +57,7 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
       {"feeds", above_sql({"services", "cache"})},
       {"replication", above_sql({"services", "feeds", "backup", "sql/pgwire"})},
       {"cold", above_sql({"services", "backup"})},
+      {"monitoring", above_sql({"kv/store", "kv/cluster", "storage/engine"})},
       {"checker", {}},
       {"workload", {"runtime", "checker"}},
       {"server", {"*"}},

@@ -12,6 +12,7 @@
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/kv/client/kv_client.h"
 #include "orrery/kv/store/store.h"
+#include "orrery/monitoring/node_parts.h"
 #include "orrery/observability/log.h"
 #include "orrery/replication/remote_server.h"
 #include "orrery/runtime/certificates.h"
@@ -78,19 +79,10 @@ struct NodeReadyInfo {
   std::string resp_address = {};                       // likewise; empty: none
 };
 
-// For metrics; 0: not known.
-struct NodeUsage {
-  uint64_t memory_bytes = 0;     // of the process
-  uint64_t disk_free_bytes = 0;  // of the store's disk
-  uint64_t disk_used_bytes = 0;  // by whomever
-  double cpu_seconds = 0;
-  double cpus = 1;
-};
-
 struct NodeHooks {
   std::function<void()> on_waiting;                       // no identity yet: waits for `dbctl init` or a cluster
   std::function<void(const NodeReadyInfo&)> on_ready;
-  std::function<NodeUsage()> usage = {};
+  std::function<monitoring::NodeUsage()> usage = {};
   std::function<void()> return_freed_memory;              // to the system: statements need it (sql::MemoryPool)
   std::function<storage::LsmStatistics()> lsm = {};
   std::function<Status(const runtime::Context&, const std::string& json)> post_alert = {};  // AlertWebhook::Post

@@ -5,11 +5,11 @@
 
 #include "absl/strings/ascii.h"
 #include "orrery/base/hash.h"
+#include "orrery/monitoring/json_text.h"
 #include "orrery/sql/types/password.h"
 #include "orrery/sql/types/text_io.h"
 #include "server/console/console_assets.h"
 #include "server/console/json_results.h"
-#include "server/json_text.h"
 
 namespace orrery::server {
 namespace {
@@ -99,10 +99,10 @@ Console::Console(HttpServer& http, std::vector<std::string> host_names) : host_n
   const auto add = [&](std::string_view path, Action action) {
     http.HandlePost(path, [this, action](const runtime::Context&, const HttpRequest& request) {
       const StatusOr<nlohmann::json> result = Run(action, request);
-      if (result.ok()) return Hardened({.body = JsonText(*result)}, "no-store");
-      return Hardened(
-          {.status = HttpStatusOf(result.status()), .body = JsonText({{"error", ErrorJson(result.status())}})},
-          "no-store");
+      if (result.ok()) return Hardened({.body = monitoring::JsonText(*result)}, "no-store");
+      return Hardened({.status = HttpStatusOf(result.status()),
+                       .body = monitoring::JsonText({{"error", ErrorJson(result.status())}})},
+                      "no-store");
     });
   };
   add("/api/console/login", &Console::LogIn);

@@ -53,7 +53,7 @@ Json RangeJson(const RangeReport& range) {
 
 }  // namespace
 
-NodeReport StatusService::Local(const StatusParts& parts, const StatusRequest& request) {
+NodeReport StatusService::Local(const monitoring::StatusParts& parts, const StatusRequest& request) {
   NodeReport report;
   report.node = parts.self;
   report.live = 1;
@@ -102,7 +102,7 @@ NodeReport StatusService::Ask(const runtime::Context& context, const kv::NodeSta
 
 StatusResponse StatusService::Collect(const runtime::Context& context, const StatusRequest& request) {
   StatusResponse response;
-  const StatusParts parts = sources_.parts();
+  const monitoring::StatusParts parts = sources_.parts();
   response.cluster_id = parts.cluster_id;
   response.cluster_version = sources_.version.active();
   if (request.scope == StatusScope::kNode || !parts.membership) {

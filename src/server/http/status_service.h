@@ -6,28 +6,19 @@
 
 #include "orrery/kv/cluster/membership.h"
 #include "orrery/kv/store/store.h"
+#include "orrery/monitoring/node_parts.h"
 #include "orrery/observability/health.h"
 #include "orrery/server/admin_messages.h"
 #include "orrery/sql/exec/memory_pool.h"
 
 namespace orrery::server {
 
-// What a node has of itself: little while it starts, or waits for something.
-struct StatusParts {
-  kv::NodeDescriptor self;
-  std::string cluster_id;
-  const kv::Membership* membership = nullptr;  // null: not there yet
-  const kv::Store* store = nullptr;            // null: not there yet
-  size_t sql_connections = 0;
-  bool ready = false;
-  std::string store_key = {};
-};
 struct StatusSources {
   runtime::Runtime& runtime;
   const observability::Health& health;
   const kv::ClusterVersion& version;
   MonoTime started;
-  std::function<StatusParts()> parts;
+  std::function<monitoring::StatusParts()> parts;
   const sql::MemoryPool& sql_memory;
 };
 
@@ -37,7 +28,7 @@ class StatusService {
   StatusResponse Collect(const runtime::Context& context, const StatusRequest& request);
 
  private:
-  NodeReport Local(const StatusParts& parts, const StatusRequest& request);
+  NodeReport Local(const monitoring::StatusParts& parts, const StatusRequest& request);
   NodeReport Ask(const runtime::Context& context, const kv::NodeState& node, const StatusRequest& request);
 
   StatusSources sources_;

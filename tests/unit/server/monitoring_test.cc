@@ -5,13 +5,13 @@
 #include <string>
 #include <vector>
 
+#include "orrery/monitoring/alerts.h"
+#include "orrery/monitoring/baseline.h"
+#include "orrery/monitoring/metric_history.h"
 #include "orrery/runtime/threads_runtime.h"
 #include "orrery/sql/parser/fingerprint.h"
 #include "orrery/sql/session/statement_statistics.h"
 #include "server/console/console.h"
-#include "server/monitoring/alerts.h"
-#include "server/monitoring/baseline.h"
-#include "server/monitoring/metric_history.h"
 
 namespace orrery::server {
 namespace {
@@ -70,7 +70,7 @@ TEST(StatementStatistics, PercentilesSurviveMerging) {
   }
 }
 
-TEST(MetricHistory, KeepsAMonthInBoundedSpaceAcrossRestarts) {
+TEST(monitoring::MetricHistory, KeepsAMonthInBoundedSpaceAcrossRestarts) {
   constexpr int64_t kDay = 86'400, kStart = 20'000 * kDay, kEnd = kStart + 50 * kDay;
   const auto runtime = runtime::ThreadsRuntime::Create({});
   runtime::FileSystem& files = runtime->file_system();
@@ -78,7 +78,7 @@ TEST(MetricHistory, KeepsAMonthInBoundedSpaceAcrossRestarts) {
   const auto readings = [](int64_t now) {
     return std::vector<observability::Reading>{{"count", "", true, 3.0 * double(now)}, {"level", "", false, 5}};
   };
-  MetricHistory before(files, directory);
+  monitoring::MetricHistory before(files, directory);
   for (int64_t now = kStart; now < kEnd; now += 100) {
     before.Record(now, readings(now));
     if (now == kStart + kDay) ASSERT_TRUE(before.Save().ok());
@@ -87,18 +87,18 @@ TEST(MetricHistory, KeepsAMonthInBoundedSpaceAcrossRestarts) {
   EXPECT_LE(files.List(directory)->size(), 39U);
   ASSERT_TRUE(files.WriteFileAtomic(directory + "/10-0.v1", "corrupt").ok());
 
-  MetricHistory after(files, directory);
+  monitoring::MetricHistory after(files, directory);
   after.Load();
   after.Record(kEnd, readings(kEnd));
-  const std::vector<TimeSeries> series = after.Query({{"count"}});
+  const std::vector<monitoring::TimeSeries> series = after.Query({{"count"}});
   ASSERT_EQ(series.size(), 3U);
   int64_t covered = kEnd - 31 * kDay;
-  for (const TimeSeries& part : series) {
+  for (const monitoring::TimeSeries& part : series) {
     EXPECT_EQ(part.times.front(), covered);
     covered = part.times.back() + part.resolution;
     EXPECT_EQ(part.values, std::vector<double>(part.times.size(), 3));
   }
-  const std::vector<TimeSeries> hourly = after.Query({{"level"}, kEnd - kDay, 3600});
+  const std::vector<monitoring::TimeSeries> hourly = after.Query({{"level"}, kEnd - kDay, 3600});
   ASSERT_EQ(hourly.size(), 1U);
   EXPECT_EQ(hourly[0].values, std::vector<double>(25, 5));
   EXPECT_FALSE(*files.Exists(directory + "/10-0.v1"));
@@ -106,7 +106,7 @@ TEST(MetricHistory, KeepsAMonthInBoundedSpaceAcrossRestarts) {
 }
 
 TEST(Alerts, NeedALastingViolationAndDoNotFlap) {
-  AlertEvaluator evaluator;
+  monitoring::AlertEvaluator evaluator;
   std::string changes;
   int64_t now = 0;
   for (const char offset : std::string("99199991991199")) {
@@ -122,10 +122,10 @@ TEST(Alerts, NeedALastingViolationAndDoNotFlap) {
   EXPECT_EQ(evaluator.Alerts()[0].summary, "The clock of node 2 is off by 0.9 of the maximum offset");
 }
 
-TEST(Baseline, ReportsARiseUntilItIsUsual) {
-  Baseline baseline;
+TEST(monitoring::Baseline, ReportsARiseUntilItIsUsual) {
+  monitoring::Baseline baseline;
   for (int i = 0; i < 12; ++i) EXPECT_EQ(baseline.Observe(2, 10), 1);
-  for (int i = 1; i < Baseline::kPatience; ++i) ASSERT_EQ(baseline.Observe(40, 10), 20);
+  for (int i = 1; i < monitoring::Baseline::kPatience; ++i) ASSERT_EQ(baseline.Observe(40, 10), 20);
   for (int i = 0; i < 20; ++i) EXPECT_EQ(baseline.Observe(40, 10), 1);
 }
 

@@ -8,12 +8,12 @@
 #include <string>
 #include <vector>
 
+#include "orrery/monitoring/baseline.h"
+#include "orrery/monitoring/monitor_messages.h"
+#include "orrery/monitoring/monitor_sources.h"
 #include "orrery/sql/session/statement_statistics.h"
-#include "server/monitoring/baseline.h"
-#include "server/monitoring/monitor_messages.h"
-#include "server/monitoring/monitor_sources.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 // The range whose most frequent key dominates the cluster's load, or null.
 const kv::RangeSummary* FindHotKey(const std::vector<kv::RangeSummary>& ranges);
@@ -60,4 +60,4 @@ class Signals {
   std::map<std::string, std::vector<observability::Sample>> shown_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

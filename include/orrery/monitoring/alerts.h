@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
-#include "server/monitoring/metric_history.h"
+#include "orrery/monitoring/metric_history.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 struct AlertRule {
   std::string_view name;    // also the heading in docs/guide/alerts.md
@@ -72,4 +72,4 @@ class AlertEvaluator {
   std::vector<Alert> resolved_;
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

@@ -6,13 +6,18 @@
 
 #include "orrery/kv/api/lock_report.h"
 #include "orrery/kv/api/range_admin.h"
-#include "orrery/server/node.h"
+#include "orrery/kv/cluster/membership.h"
+#include "orrery/monitoring/alert_webhook.h"
+#include "orrery/monitoring/node_parts.h"
+#include "orrery/observability/health.h"
+#include "orrery/observability/log.h"
+#include "orrery/observability/metrics.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/session/client_session.h"
-#include "server/http/status_service.h"
+#include "orrery/storage/engine/lsm_statistics.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 // Null unless the node serves SQL.
 struct SqlParts {
@@ -27,8 +32,13 @@ struct MonitorSources {
   observability::Registry& metrics;
   observability::Health& health;
   const storage::Engine& engine;
-  const NodeOptions& options;
-  const NodeHooks& hooks;
+  std::string store_folder;
+  Duration clock_offset_max;
+  bool has_tls;
+  std::function<NodeUsage()> usage;  // this and the next two may be empty
+  std::function<storage::LsmStatistics()> lsm;
+  AlertWebhook::Post post_alert;
+  std::string (*public_reason)(std::string_view condition, std::string_view reason);  // without quoted errors
   std::function<StatusParts()> parts;
   std::function<SqlParts()> sql;
   std::function<bool(NodeId)> is_silent;  // although it should be running
@@ -36,4 +46,4 @@ struct MonitorSources {
   kv::RangeAdmin ranges;
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

@@ -1,18 +1,18 @@
-#include "server/advice/hypothetical_planner.h"
+#include "monitoring/advice/hypothetical_planner.h"
 
 #include <algorithm>
 #include <iterator>
 #include <string>
 #include <utility>
 
+#include "monitoring/advice/column_uses.h"
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/binder/routine_binding.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/session/plan_outline.h"
-#include "server/advice/column_uses.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 namespace {
 
 // Beyond all OIDs. An index's ID is this plus its position in the set.
@@ -146,4 +146,4 @@ StatusOr<std::unique_ptr<HypotheticalPlanner>> HypotheticalPlanner::Create(const
   return std::unique_ptr<HypotheticalPlanner>(std::move(planner));
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

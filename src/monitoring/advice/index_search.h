@@ -4,9 +4,9 @@
 #include <memory>
 #include <vector>
 
-#include "server/advice/hypothetical_planner.h"
+#include "monitoring/advice/hypothetical_planner.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 using RecordedWorkload = std::vector<std::unique_ptr<HypotheticalPlanner>>;
 
@@ -19,4 +19,4 @@ struct MissingIndex {
 
 StatusOr<std::vector<MissingIndex>> FindMissingIndexes(const RecordedWorkload& workload);
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

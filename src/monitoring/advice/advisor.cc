@@ -1,4 +1,4 @@
-#include "server/advice/advisor.h"
+#include "monitoring/advice/advisor.h"
 
 #include <algorithm>
 #include <map>
@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "monitoring/advice/index_search.h"
 #include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/catalog_functions.h"
 #include "orrery/sql/catalog/inverted_index.h"
@@ -19,9 +20,8 @@
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/text_io.h"
-#include "server/advice/index_search.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 namespace {
 
 using sql::Table;
@@ -335,4 +335,4 @@ StatusOr<std::vector<Advice>> Advise(const ViewRead& read) {
   return Advisor(read, std::move(relations)).Run(*catalog);
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

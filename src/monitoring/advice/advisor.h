@@ -3,10 +3,10 @@
 
 #include <vector>
 
-#include "server/monitoring/monitor_views.h"
+#include "orrery/monitoring/monitor_views.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 StatusOr<std::vector<Advice>> Advise(const ViewRead& read);
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

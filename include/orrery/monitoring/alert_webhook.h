@@ -9,7 +9,7 @@
 #include "orrery/observability/log.h"
 #include "orrery/runtime/runtime.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 class AlertWebhook {
  public:
@@ -31,4 +31,4 @@ class AlertWebhook {
   std::deque<std::string> queue_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 class Baseline {
  public:
@@ -32,4 +32,4 @@ class Baseline {
   int deviating_ = 0;
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

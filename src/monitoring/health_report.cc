@@ -1,19 +1,18 @@
-#include "server/monitoring/health_report.h"
+#include "orrery/monitoring/health_report.h"
 
 #include <algorithm>
 #include <cstdlib>
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
-#include "server/json_text.h"
-#include "server/monitoring/monitor.h"
+#include "orrery/monitoring/json_text.h"
+#include "orrery/monitoring/monitor.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 namespace {
 
 nlohmann::json AlertJson(const MonitorSources& sources, const Alert& alert) {
-  const std::string origin =
-      (sources.options.certificates ? "https://" : "http://") + sources.parts().self.http_address;
+  const std::string origin = (sources.has_tls ? "https://" : "http://") + sources.parts().self.http_address;
   return {{"id", alert.id},
           {"alert", alert.name},
           {"subject", alert.subject},
@@ -148,4 +147,4 @@ std::string AlertNotification(const MonitorSources& sources, const Alert& alert)
   return JsonText(json);
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

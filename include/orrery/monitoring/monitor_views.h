@@ -6,12 +6,12 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/monitoring/monitor.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/provided_view.h"
 #include "orrery/sql/catalog/virtual_table.h"
-#include "server/monitoring/monitor.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 // `monitor` must outlive them.
 std::vector<sql::TablePtr> BuildMonitorViews(Monitor& monitor);
@@ -34,4 +34,4 @@ struct MonitorView {
 std::span<const MonitorView> StatementViews();
 std::span<const MonitorView> AdviceViews();
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

@@ -7,13 +7,13 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/monitoring/alert_webhook.h"
+#include "orrery/monitoring/monitor_messages.h"
+#include "orrery/monitoring/monitor_sources.h"
+#include "orrery/monitoring/signals.h"
 #include "orrery/sql/session/statement_statistics.h"
-#include "server/monitoring/alert_webhook.h"
-#include "server/monitoring/monitor_messages.h"
-#include "server/monitoring/monitor_sources.h"
-#include "server/monitoring/signals.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 class Monitor {
  public:
@@ -63,4 +63,4 @@ class Monitor {
   std::deque<Advice> advice_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

@@ -1,4 +1,4 @@
-#include "server/monitoring/signals.h"
+#include "orrery/monitoring/signals.h"
 
 #include <algorithm>
 #include <cmath>
@@ -8,7 +8,7 @@
 #include "orrery/kv/api/txn_owner.h"
 #include "orrery/sql/catalog/advisory_keys.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 namespace {
 
 // Limits the series whose labels are statements or processes.
@@ -113,12 +113,12 @@ void Signals::UpdatePeers(const runtime::Context& context, const StatusParts& pa
   for (const NodeId id : cut_off) Set("orrery_node_peer_cut_off", 1, {{"peer", ToString(id)}});
   std::ranges::sort(offsets);
   Set("orrery_node_clock_offset_ratio",
-      std::abs(offsets[offsets.size() / 2] / 1.0s) / (sources_.options.store.max_clock_offset / 1.0s));
+      std::abs(offsets[offsets.size() / 2] / 1.0s) / (sources_.clock_offset_max / 1.0s));
 }
 
 void Signals::UpdateDisk() {
-  if (sources_.hooks.lsm) {
-    const storage::LsmStatistics before = std::exchange(lsm_, sources_.hooks.lsm());
+  if (sources_.lsm) {
+    const storage::LsmStatistics before = std::exchange(lsm_, sources_.lsm());
     if (lsm_.syncs > before.syncs)
       sync_seconds_ = double(lsm_.sync_us - before.sync_us) / double(lsm_.syncs - before.syncs) / 1e6;
     Set("orrery_storage_recent_sync_seconds", sync_seconds_);
@@ -133,7 +133,7 @@ void Signals::UpdateDisk() {
     Set("orrery_storage_memtable_bytes", double(lsm_.memtable_bytes));
     Set("orrery_storage_stall_seconds_total", double(lsm_.stall_us) / 1e6);
   }
-  const NodeUsage usage = sources_.hooks.usage ? sources_.hooks.usage() : NodeUsage();
+  const NodeUsage usage = sources_.usage ? sources_.usage() : NodeUsage();
   if (usage.disk_used_bytes == 0) return;
   const auto free = double(usage.disk_free_bytes);
   Set("orrery_node_disk_free_ratio", free / (free + double(usage.disk_used_bytes)));
@@ -233,4 +233,4 @@ void Signals::UpdateDeviations(const MetricValues& previous) {
   Set("orrery_node_deviation_ratio", errors_.Observe(errors, kErrorsPerSecond), {{"signal", "error rate"}});
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

@@ -1,4 +1,4 @@
-#include "server/monitoring/alerts.h"
+#include "orrery/monitoring/alerts.h"
 
 #include <cmath>
 
@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 namespace {
 
 std::string SummaryOfRule(const AlertRule& rule, const std::string& node, const std::string& subject,
@@ -147,4 +147,4 @@ std::vector<Alert> AlertEvaluator::Alerts() const {
   return alerts;
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

@@ -1,8 +1,8 @@
-#include "server/monitoring/alert_webhook.h"
+#include "orrery/monitoring/alert_webhook.h"
 
 #include <algorithm>
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 void AlertWebhook::Enqueue(std::string json) {
   constexpr size_t kWaitingMax = 200;
@@ -36,4 +36,4 @@ Status AlertWebhook::Run(const runtime::Context& context) {
   return OkStatus();
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

@@ -8,13 +8,13 @@
 
 #include "orrery/kv/api/range_admin.h"
 #include "orrery/kv/api/transaction.h"
+#include "orrery/monitoring/alerts.h"
+#include "orrery/monitoring/metric_history.h"
 #include "orrery/runtime/transport.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/session/statement_records.h"
-#include "server/monitoring/alerts.h"
-#include "server/monitoring/metric_history.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 inline constexpr auto kMonitorMethod = runtime::Method(80);
 
@@ -174,4 +174,4 @@ struct MonitorResponse {
   }
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

@@ -1,4 +1,4 @@
-#include "server/monitoring/metric_history.h"
+#include "orrery/monitoring/metric_history.h"
 
 #include <algorithm>
 #include <cmath>
@@ -8,7 +8,7 @@
 #include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 namespace {
 
 using observability::Histogram;
@@ -207,4 +207,4 @@ void MetricHistory::AppendSeriesLocked(const HistoryQuery& query, int64_t resolu
   std::erase_if(out, [](const TimeSeries& series) { return series.times.empty(); });
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

@@ -1,4 +1,4 @@
-#include "server/monitoring/monitor_views.h"
+#include "orrery/monitoring/monitor_views.h"
 
 #include <algorithm>
 #include <map>
@@ -8,10 +8,10 @@
 
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/txn_owner.h"
+#include "orrery/monitoring/health_report.h"
 #include "orrery/sql/catalog/table_ranges.h"
-#include "server/monitoring/health_report.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 namespace cell = sql::cell;
 
@@ -153,4 +153,4 @@ std::vector<sql::TablePtr> BuildMonitorViews(Monitor& monitor) {
   return tables;
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

@@ -3,11 +3,11 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "orrery/monitoring/json_text.h"
+#include "orrery/monitoring/monitor_views.h"
 #include "orrery/sql/types/text_io.h"
-#include "server/json_text.h"
-#include "server/monitoring/monitor_views.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 namespace cell = sql::cell;
 
@@ -175,4 +175,4 @@ constexpr MonitorView kStatementViews[] = {
 
 std::span<const MonitorView> StatementViews() { return kStatementViews; }
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

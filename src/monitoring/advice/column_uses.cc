@@ -1,4 +1,4 @@
-#include "server/advice/column_uses.h"
+#include "monitoring/advice/column_uses.h"
 
 #include <algorithm>
 #include <set>
@@ -8,7 +8,7 @@
 
 #include "orrery/sql/catalog/table_statistics.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 namespace {
 
 class ColumnUseFinder {
@@ -117,4 +117,4 @@ std::map<DescriptorId, ColumnUses> FindColumnUses(const sql::BoundStatement& sta
   return ColumnUseFinder().Find(statement);
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

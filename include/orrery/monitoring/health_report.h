@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "server/monitoring/monitor_messages.h"
+#include "orrery/monitoring/monitor_messages.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 class Monitor;
 struct MonitorSources;
@@ -22,4 +22,4 @@ std::string HealthReport(const runtime::Context& context, Monitor& monitor);
 std::string HistoryReport(const runtime::Context& context, Monitor& monitor, const HistoryQuery& query);
 std::string AlertNotification(const MonitorSources& sources, const Alert& alert);
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

@@ -3,12 +3,12 @@
 #include <string>
 #include <utility>
 
+#include "monitoring/advice/advisor.h"
 #include "orrery/sql/parser/fingerprint.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
-#include "server/advice/advisor.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 namespace cell = sql::cell;
 
@@ -106,4 +106,4 @@ constexpr MonitorView kAdviceViews[] = {
 
 std::span<const MonitorView> AdviceViews() { return kAdviceViews; }
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

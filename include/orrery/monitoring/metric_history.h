@@ -15,7 +15,7 @@
 #include "orrery/runtime/file_system.h"
 #include "orrery/runtime/sync.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 using SeriesName = std::pair<std::string, std::string>;  // a metric and its labels
 using MetricValues = std::map<SeriesName, double>;
@@ -100,4 +100,4 @@ class MetricHistory {
   std::map<BlockId, Block> blocks_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

@@ -3,12 +3,12 @@
 
 #include <map>
 
+#include "monitoring/advice/hypothetical_planner.h"
 #include "orrery/sql/binder/bound_statement.h"
-#include "server/advice/hypothetical_planner.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 // Precondition: the statement can be planned, which limits its depth.
 std::map<DescriptorId, ColumnUses> FindColumnUses(const sql::BoundStatement& statement);
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

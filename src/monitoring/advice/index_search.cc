@@ -1,9 +1,9 @@
-#include "server/advice/index_search.h"
+#include "monitoring/advice/index_search.h"
 
 #include <algorithm>
 #include <utility>
 
-namespace orrery::server {
+namespace orrery::monitoring {
 namespace {
 
 // An index must reduce the cost of some statement by this factor, and by this much.
@@ -91,4 +91,4 @@ StatusOr<std::vector<MissingIndex>> FindMissingIndexes(const RecordedWorkload& w
   return missing;
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

@@ -1,4 +1,4 @@
-#include "server/monitoring/monitor.h"
+#include "orrery/monitoring/monitor.h"
 
 #include <algorithm>
 #include <map>
@@ -6,10 +6,9 @@
 #include <utility>
 
 #include "orrery/kv/store/transaction_records.h"
-#include "server/api/public_status.h"
-#include "server/monitoring/health_report.h"
+#include "orrery/monitoring/health_report.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 namespace {
 
 constexpr Duration kMonitorTick = 10s;
@@ -45,9 +44,9 @@ void AddTrends(const std::vector<TimeSeries>& history, double cpus, NodeVitals& 
 Monitor::Monitor(MonitorSources sources)
     : sources_(std::move(sources)),
       started_(sources_.runtime.clock().MonoNow()),
-      history_(sources_.runtime.file_system(), sources_.options.store_folder + "/metrics"),
+      history_(sources_.runtime.file_system(), sources_.store_folder + "/metrics"),
       signals_(sources_, statements_),
-      webhook_(sources_.log, sources_.hooks.post_alert) {
+      webhook_(sources_.log, sources_.post_alert) {
   RegisterMetrics();
   sources_.runtime.transport().Serve(
       kMonitorMethod, [this](const runtime::Context&, NodeId from, std::string_view bytes) -> StatusOr<std::string> {
@@ -73,13 +72,13 @@ void Monitor::RegisterMetrics() {
   metrics.AddCallbackCounter("orrery_sql_statements_evicted_total", "Entries evicted from pg_stat_statements.",
                              [this] { return statements_.evictions(); });
   metrics.AddCallbackGauge("orrery_node_encrypted", "1 if the store is encrypted.",
-                           [this] { return sources_.hooks.store_key().empty() ? 0.0 : 1.0; });
-  if (!sources_.hooks.usage) return;
+                           [this] { return sources_.parts().store_key.empty() ? 0.0 : 1.0; });
+  if (!sources_.usage) return;
   metrics.AddCallbackFamily("orrery_node_cpu_seconds_total", "CPU time of the process.", kCounter, [this] {
-    return Samples{{{}, sources_.hooks.usage().cpu_seconds}};
+    return Samples{{{}, sources_.usage().cpu_seconds}};
   });
   metrics.AddCallbackGauge("orrery_node_cpus", "CPUs that the process may use.",
-                           [this] { return sources_.hooks.usage().cpus; });
+                           [this] { return sources_.usage().cpus; });
 }
 
 void Monitor::Start(runtime::TaskGroup& group) {
@@ -118,7 +117,7 @@ void Monitor::Tick(const runtime::Context& context) {
   for (const observability::Health::Condition& condition : sources_.health.Conditions()) {
     for (Alert& alert : alerts) {
       if (alert.name == "condition" && alert.subject == condition.name && alert.resolved == 0)
-        alert.summary += ": " + PublicReason(condition.name, condition.reason);
+        alert.summary += ": " + sources_.public_reason(condition.name, condition.reason);
     }
   }
   const runtime::MutexLock lock(mutex_);
@@ -190,7 +189,7 @@ void Monitor::Announce(const Alert& alert) {
 NodeVitals Monitor::Vitals() {
   constexpr int64_t kTrendSeconds = 604'800;
   const StatusParts parts = sources_.parts();
-  const NodeUsage usage = sources_.hooks.usage ? sources_.hooks.usage() : NodeUsage();
+  const NodeUsage usage = sources_.usage ? sources_.usage() : NodeUsage();
   NodeVitals vitals;
   vitals.ready = parts.ready && std::ranges::count(sources_.health.Conditions(), observability::Health::Effect::kBlocks,
                                                    &observability::Health::Condition::effect) == 0;
@@ -325,4 +324,4 @@ void Monitor::Remember(const std::vector<Advice>& advice) {
   }
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

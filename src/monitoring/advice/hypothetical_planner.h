@@ -12,7 +12,7 @@
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/session/statement_records.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 struct HypotheticalIndex {
   DescriptorId table;
@@ -50,4 +50,4 @@ class HypotheticalPlanner {
   virtual const sql::StatementRecord& record() const = 0;
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring
