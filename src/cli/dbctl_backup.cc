@@ -26,8 +26,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 using backup::ExtentName;
-using server::BackupReport;
-using server::JobKind;
+using backup_jobs::BackupReport;
+using backup_jobs::JobKind;
 
 constexpr const char* kUrlHelp =
     "Backup location: s3://bucket/prefix?endpoint=https://host&region=name, or file:///path";
@@ -78,13 +78,13 @@ StatusOr<backup::Place> PlaceOf(const BackupWords& words) {
                               (file ? "there is no passphrase in it" : "it cannot be read"));
 }
 
-StatusOr<server::JobReport> RunAtPlace(const Settings& settings, server::StartJobRequest request) {
+StatusOr<backup_jobs::JobReport> RunAtPlace(const Settings& settings, backup_jobs::StartJobRequest request) {
   S3Access access(settings, request.kind == JobKind::kCreate     ? request.create.place
                             : request.kind == JobKind::kRestore  ? request.restore.place
                             : request.kind == JobKind::kRehearse ? request.rehearsal.place
                                                                  : request.place);
   access.Probe();
-  server::JobReport report;
+  backup_jobs::JobReport report;
   const auto attempt = [&]() -> Status {
     ASSIGN_OR_RETURN(report, RunJob(settings, request));
     return OkStatus();
@@ -156,7 +156,7 @@ void PrintTables(const std::vector<backup::TableTotals>& tables) {
 int Create(const Settings& settings, const BackupWords& words) {
   auto place = PlaceOf(words);
   if (!place.ok()) return Fail(place.status());
-  server::StartJobRequest request;
+  backup_jobs::StartJobRequest request;
   request.create = {
       .place = std::move(*place), .incremental = words.incremental, .database = words.database, .resume = words.resume};
   if (!words.table.empty()) {
@@ -189,15 +189,15 @@ bool IsOffline(const Settings& settings, const BackupWords& words) {
 
 StatusOr<std::vector<BackupReport>> GetBackups(const Settings& settings, const BackupWords& words,
                                                const std::string& id) {
-  server::BackupListRequest request;
+  backup_jobs::BackupListRequest request;
   ASSIGN_OR_RETURN(request.place, PlaceOf(words));
   request.id = id;
-  server::BackupListResponse response;
+  backup_jobs::BackupListResponse response;
   const auto read = [&](const runtime::Context& context, backup::Repository& repository) -> Status {
-    ASSIGN_OR_RETURN(response, server::ListBackups(context, repository, id));
+    ASSIGN_OR_RETURN(response, backup_jobs::ListBackups(context, repository, id));
     return OkStatus();
   };
-  const auto ask = [&] { return Ask(settings, server::kBackupListMethod, request, response); };
+  const auto ask = [&] { return Ask(settings, backup_jobs::kBackupListMethod, request, response); };
   const Status asked =
       IsOffline(settings, words) ? WithLocalBackups(request.place, read) : S3Access(settings, request.place).Run(ask);
   if (asked.code() == Code::kDataLoss)
@@ -368,8 +368,8 @@ int Restore(const Settings& settings, const BackupWords& words) {
 
 // ---- rehearsal ---------------------------------------------------------------------------------------------
 
-StatusOr<server::RehearsalOptions> RehearsalOptionsOf(const BackupWords& words) {
-  server::RehearsalOptions options{.database = words.database};
+StatusOr<backup_jobs::RehearsalOptions> RehearsalOptionsOf(const BackupWords& words) {
+  backup_jobs::RehearsalOptions options{.database = words.database};
   ASSIGN_OR_RETURN(options.place, PlaceOf(words));
   if (!words.to.empty()) {
     ASSIGN_OR_RETURN(options.to, ReadMoment(words.to, std::time(nullptr) * kSecondNs));
@@ -385,7 +385,7 @@ int Rehearse(const Settings& settings, const BackupWords& words) {
   const auto done = RunAtPlace(settings, {.kind = JobKind::kRehearse, .rehearsal = std::move(*options)});
   if (!done.ok()) return Fail(done.status());
   if (!done->rehearsed) return Fail(InternalError("the node did not report the result of the rehearsal"));
-  const server::RehearsalReport& report = *done->rehearsed;
+  const backup_jobs::RehearsalReport& report = *done->rehearsed;
   const double seconds = double(report.duration_ns) / double(kSecondNs);
   if (settings.format == "json") {
     return Print({{"to", MomentText(report.restored.to.wall_ns)},
@@ -406,16 +406,16 @@ int Rehearse(const Settings& settings, const BackupWords& words) {
 
 // ---- archive -----------------------------------------------------------------------------------------------
 
-template <server::ArchiveStep kStep>
+template <backup_jobs::ArchiveStep kStep>
 int Archive(const Settings& settings, const BackupWords& words) {
-  server::ArchiveResponse archive;
+  backup_jobs::ArchiveResponse archive;
   backup::Place place;
   place.address.url = words.url;
   S3Access access(settings, place);
   access.ForgetKeys();
   const Status asked = access.Run([&] {
-    const server::ArchiveRequest request{kStep, place.address.url, words.passphrase_file};
-    return Ask(settings, server::kArchiveMethod, request, archive);
+    const backup_jobs::ArchiveRequest request{kStep, place.address.url, words.passphrase_file};
+    return Ask(settings, backup_jobs::kArchiveMethod, request, archive);
   });
   if (!asked.ok()) return Fail(asked);
   const std::string reached = MomentText(archive.reached_wall_ns);
@@ -435,8 +435,8 @@ int Archive(const Settings& settings, const BackupWords& words) {
                   {"error", text(archive.last_error)}});
   }
   if (archive.url.empty()) {
-    std::puts(kStep == server::ArchiveStep::kStop ? "Archiving is stopped. No archived data was deleted."
-                                                  : "Archiving is off.");
+    std::puts(kStep == backup_jobs::ArchiveStep::kStop ? "Archiving is stopped. No archived data was deleted."
+                                                       : "Archiving is off.");
     return 0;
   }
   std::printf("archive  %s\n", archive.url.c_str());
@@ -461,7 +461,7 @@ int StartArchive(const Settings& settings, const BackupWords& words) {
                     .WithHint("Put it in a file on every node, and name that with --passphrase-file. For an archive "
                               "that is not encrypted, unset the variable."));
   }
-  return Archive<server::ArchiveStep::kStart>(settings, words);
+  return Archive<backup_jobs::ArchiveStep::kStart>(settings, words);
 }
 
 struct Command {
@@ -521,7 +521,7 @@ StatusOr<backup::Place> BackupPlace(const std::string& url, const std::string& p
   return PlaceOf({.url = url, .passphrase_file = passphrase_file});
 }
 
-StatusOr<server::JobReport> RunRestore(const Settings& settings, backup::RestoreOptions options) {
+StatusOr<backup_jobs::JobReport> RunRestore(const Settings& settings, backup::RestoreOptions options) {
   return RunAtPlace(settings, {.kind = JobKind::kRestore, .restore = std::move(options)});
 }
 
@@ -577,12 +577,13 @@ void AddBackupCommands(CLI::App& app) {
   AddRestore(app);
   auto* const archive = app.add_subcommand("archive", "Manage continuous archiving for point-in-time recovery");
   archive->require_subcommand(1);
-  Add(*archive, "status", "Show the archive's location, time span and gaps", &Archive<server::ArchiveStep::kStatus>);
+  Add(*archive, "status", "Show the archive's location, time span and gaps",
+      &Archive<backup_jobs::ArchiveStep::kStatus>);
   const Command start = Add(*archive, "start", "Start archiving", &StartArchive);
   start.app->add_option("url", start.words->url, kUrlHelp)->required();
   start.app->add_option("--passphrase-file", start.words->passphrase_file,
                         "File that contains the passphrase; it must have this path on every node");
-  Add(*archive, "stop", "Stop archiving and retain the archived data", &Archive<server::ArchiveStep::kStop>);
+  Add(*archive, "stop", "Stop archiving and retain the archived data", &Archive<backup_jobs::ArchiveStep::kStop>);
 }
 
 }  // namespace orrery::cli

@@ -13,8 +13,8 @@
 
 namespace orrery::cli {
 
-using server::JobReport;
-using server::JobState;
+using backup_jobs::JobReport;
+using backup_jobs::JobState;
 
 namespace {
 
@@ -71,9 +71,9 @@ class ProgressLine {
 };
 
 // The node that worked at it is lost, perhaps.
-std::string_view HowToGoOn(server::JobKind kind) {
-  if (kind == server::JobKind::kRestore) return "Run the same command on another node to resume the restore.";
-  if (kind == server::JobKind::kCreate)
+std::string_view HowToGoOn(backup_jobs::JobKind kind) {
+  if (kind == backup_jobs::JobKind::kRestore) return "Run the same command on another node to resume the restore.";
+  if (kind == backup_jobs::JobKind::kCreate)
     return "Another node may continue the job. If SHOW JOBS reports a failure, run the command with --resume.";
   return "The view orrery.jobs shows the running jobs.";
 }
@@ -84,12 +84,12 @@ bool MayPass(const Status& status) {
 
 }  // namespace
 
-StatusOr<JobReport> RunJob(const Settings& settings, const server::StartJobRequest& request) {
+StatusOr<JobReport> RunJob(const Settings& settings, const backup_jobs::StartJobRequest& request) {
   const Interruptions interruptions;
   ProgressLine line;
-  server::StartJobResponse begun;
-  RETURN_IF_ERROR(Ask(settings, server::kStartJobMethod, request, begun));
-  server::JobRequest question{.job = begun.job};
+  backup_jobs::StartJobResponse begun;
+  RETURN_IF_ERROR(Ask(settings, backup_jobs::kStartJobMethod, request, begun));
+  backup_jobs::JobRequest question{.job = begun.job};
   int failures = 0;
   for (int pause_ms = 50;; pause_ms = std::min(pause_ms * 2, 1000)) {
     if (interruptions.Await(pause_ms)) {
@@ -101,7 +101,7 @@ StatusOr<JobReport> RunJob(const Settings& settings, const server::StartJobReque
       question.cancel = 1;
     }
     JobReport report;
-    const Status asked = Ask(settings, server::kJobMethod, question, report);
+    const Status asked = Ask(settings, backup_jobs::kJobMethod, question, report);
     if (!asked.ok() && (!MayPass(asked) || ++failures > kFailuresMax)) {
       line.Clear();
       const Status unknown = asked.Annotate("how job " + std::to_string(begun.job) + " ended is not known");
@@ -115,7 +115,7 @@ StatusOr<JobReport> RunJob(const Settings& settings, const server::StartJobReque
     }
     line.Clear();
     if (report.state == JobState::kCancelled) return CancelledError("cancelled: nothing was changed");
-    RETURN_IF_ERROR(server::StatusOf(report.error));
+    RETURN_IF_ERROR(backup_jobs::StatusOf(report.error));
     return report;
   }
 }

@@ -2,11 +2,11 @@
 #pragma once
 
 #include "cli/dbctl.h"
-#include "orrery/server/backup_messages.h"
+#include "orrery/backup_jobs/backup_messages.h"
 
 namespace orrery::cli {
 
 // Waits for its end. An error is the job's own, or says why its end is not known.
-StatusOr<server::JobReport> RunJob(const Settings& settings, const server::StartJobRequest& request);
+StatusOr<backup_jobs::JobReport> RunJob(const Settings& settings, const backup_jobs::StartJobRequest& request);
 
 }  // namespace orrery::cli

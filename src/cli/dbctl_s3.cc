@@ -59,9 +59,9 @@ S3Access::S3Access(const Settings& settings, backup::Place& place)
   AddMissingParameter(place.address.url, "region", defaults.region);
   if (place.address.url != given) {
     // The cluster recognizes the location of its archive by the text of the URL.
-    server::ArchiveResponse archive;
-    const server::ArchiveRequest request{server::ArchiveStep::kStatus, "", ""};
-    const bool is_known = Ask(settings, server::kArchiveMethod, request, archive).ok();
+    backup_jobs::ArchiveResponse archive;
+    const backup_jobs::ArchiveRequest request{backup_jobs::ArchiveStep::kStatus, "", ""};
+    const bool is_known = Ask(settings, backup_jobs::kArchiveMethod, request, archive).ok();
     if (is_known && (archive.url == given || archive.url == url_without_region_))
       place.address.url = url_without_region_ = archive.url;
   }
@@ -83,10 +83,10 @@ bool S3Access::AddKeys() {
 void S3Access::Probe() {
   if (!HasUnsentKeys() && place_.address.url == url_without_region_) return;
   const Status listed = Run([this] {
-    server::BackupListRequest request;
+    backup_jobs::BackupListRequest request;
     request.place = place_;
-    server::BackupListResponse response;
-    return Ask(settings_, server::kBackupListMethod, request, response);
+    backup_jobs::BackupListResponse response;
+    return Ask(settings_, backup_jobs::kBackupListMethod, request, response);
   });
   // The node may be waiting for an unreachable source of credentials. The job reports all other errors.
   if (listed.code() == Code::kDeadlineExceeded && HasUnsentKeys()) AddKeys();

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "cli/dbctl.h"
-#include "orrery/server/backup_messages.h"
+#include "orrery/backup_jobs/backup_messages.h"
 
 namespace orrery::cli {
 

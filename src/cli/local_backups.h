@@ -6,8 +6,8 @@
 #include "cli/configuration.h"
 #include "cli/dbctl.h"
 #include "orrery/backup/repository.h"
+#include "orrery/backup_jobs/backup_messages.h"
 #include "orrery/runtime/threads_runtime.h"
-#include "orrery/server/backup_messages.h"
 
 namespace orrery::cli {
 
@@ -28,7 +28,7 @@ inline Status WithLocalBackups(const backup::Place& place,
 
 // These are in dbctl_backup.cc. Without a file, the passphrase is that of the environment.
 StatusOr<backup::Place> BackupPlace(const std::string& url, const std::string& passphrase_file);
-StatusOr<server::JobReport> RunRestore(const Settings& settings, backup::RestoreOptions options);
+StatusOr<backup_jobs::JobReport> RunRestore(const Settings& settings, backup::RestoreOptions options);
 // Unavailable if the node is down, is starting or has no majority.
 Status CheckServing(const Settings& settings);
 

@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/backup_jobs/backup_messages.h"
 #include "orrery/kv/api/range_admin.h"
 #include "orrery/server/admin_messages.h"
-#include "orrery/server/backup_messages.h"
 #include "orrery/server/event_messages.h"
 #include "orrery/server/recovery_messages.h"
 
@@ -19,10 +19,21 @@ inline constexpr auto kInheritanceMethod = runtime::Method(83);   // server/inhe
 
 inline std::vector<runtime::Method> AdministrativeMethods() {
   using runtime::Method;
-  return {Method::kBootstrap,  Method::kStoreStatus, kRangeSplitMethod, kRetireNodeMethod,
-          kEventListMethod,    kStartJobMethod,      kJobMethod,        kJobListMethod,
-          kBackupListMethod,   kArchiveMethod,       kUpgradeMethod,    kv::kRangeAdminMethod,
-          kHealthReportMethod, kInheritanceMethod,   kRecoveryMethod};
+  return {Method::kBootstrap,
+          Method::kStoreStatus,
+          kRangeSplitMethod,
+          kRetireNodeMethod,
+          kEventListMethod,
+          backup_jobs::kStartJobMethod,
+          backup_jobs::kJobMethod,
+          backup_jobs::kJobListMethod,
+          backup_jobs::kBackupListMethod,
+          backup_jobs::kArchiveMethod,
+          kUpgradeMethod,
+          kv::kRangeAdminMethod,
+          kHealthReportMethod,
+          kInheritanceMethod,
+          kRecoveryMethod};
 }
 
 inline constexpr std::string_view kDbctlService = "/orrery.Dbctl/";

@@ -1,6 +1,8 @@
 #include "server/inheritance.h"
 
 #include "orrery/backup/archive.h"
+#include "orrery/backup_jobs/job_desk.h"
+#include "orrery/backup_jobs/schedule_rules.h"
 #include "orrery/cold/cold_records.h"
 #include "orrery/feeds/feed_job.h"
 #include "orrery/jobs/records.h"
@@ -9,8 +11,6 @@
 #include "orrery/replication/subscription_state.h"
 #include "orrery/services/cluster_records.h"
 #include "orrery/storage/store_records.h"
-#include "server/backups/job_desk.h"
-#include "server/backups/schedule_rules.h"
 
 namespace orrery::server {
 namespace {
@@ -25,7 +25,7 @@ struct Inheritance {
   std::vector<std::string> undecided;
   std::vector<uint64_t> feeds;                    // that the recovery has paused
   std::vector<backup::ArchiveSettings> archives;  // several only after repeated recoveries, the newest last
-  std::vector<BackupSchedule> schedules;
+  std::vector<backup_jobs::BackupSchedule> schedules;
   std::vector<cold::ColdRule> rules;
   std::vector<std::string> descriptions;
   template <class V>
@@ -108,7 +108,7 @@ class InheritanceChange {
   Status SuspendJobs(Timestamp now) {
     ASSIGN_OR_RETURN(auto running, List<jobs::Record>(jobs::kRunningJobs));
     for (jobs::Record& job : running) {
-      if (job.kind == kBackupJobs || job.kind == cold::kMoveJobs) job.request = jobs::Request::kCancel;
+      if (job.kind == backup_jobs::kBackupJobs || job.kind == cold::kMoveJobs) job.request = jobs::Request::kCancel;
       // The consumer may have rows that are lost here, so the feed starts again with a scan.
       if (job.kind == feeds::kFeedJobs) job.checkpoint = wire::Encode(feeds::FeedCheckpoint{.target = now});
       if (job.kind == feeds::kFeedJobs && job.request == jobs::Request::kRun) {
@@ -144,16 +144,17 @@ class InheritanceChange {
       state_.archives.push_back(archive);
       state_.descriptions.push_back("archive in " + archive.url);
     }
-    ASSIGN_OR_RETURN(const auto schedules, Lock<BackupSchedules>(kBackupSchedules));
-    for (const BackupSchedule& schedule : schedules.all) {
-      std::erase_if(state_.schedules, [&](const BackupSchedule& older) { return older.name == schedule.name; });
+    ASSIGN_OR_RETURN(const auto schedules, Lock<backup_jobs::BackupSchedules>(backup_jobs::kBackupSchedules));
+    for (const backup_jobs::BackupSchedule& schedule : schedules.all) {
+      std::erase_if(state_.schedules,
+                    [&](const backup_jobs::BackupSchedule& older) { return older.name == schedule.name; });
       state_.schedules.push_back(schedule);
       state_.descriptions.push_back("backup schedule " + schedule.name + " in " + schedule.url);
     }
     RETURN_IF_ERROR(Write(backup::kArchiveSettings, backup::ArchiveSettings()));
     // Segments cannot follow another cluster's backup, so an archive must begin with a full one.
     RETURN_IF_ERROR(Write(backup::kArchiveStatus, backup::ArchiveStatus()));
-    return Write(kBackupSchedules, BackupSchedules());
+    return Write(backup_jobs::kBackupSchedules, backup_jobs::BackupSchedules());
   }
 
   Status SuspendColdData() {
@@ -179,12 +180,12 @@ class InheritanceChange {
       ASSIGN_OR_RETURN(const auto present, Lock<cold::ColdRule>(rule.name()));
       if (!present.table) RETURN_IF_ERROR(Write(rule.name(), rule));
     }
-    ASSIGN_OR_RETURN(auto schedules, Lock<BackupSchedules>(kBackupSchedules));
-    for (const BackupSchedule& schedule : state_.schedules) {
-      const auto place = std::ranges::lower_bound(schedules.all, schedule.name, {}, &BackupSchedule::name);
+    ASSIGN_OR_RETURN(auto schedules, Lock<backup_jobs::BackupSchedules>(backup_jobs::kBackupSchedules));
+    for (const backup_jobs::BackupSchedule& schedule : state_.schedules) {
+      const auto place = std::ranges::lower_bound(schedules.all, schedule.name, {}, &backup_jobs::BackupSchedule::name);
       if (place == schedules.all.end() || place->name != schedule.name) schedules.all.insert(place, schedule);
     }
-    return Write(kBackupSchedules, schedules);
+    return Write(backup_jobs::kBackupSchedules, schedules);
   }
 
   const runtime::Context& context_;

@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 
+#include "orrery/backup_jobs/backups.h"
 #include "orrery/cache/key_tracker.h"
 #include "orrery/cache/resp_server.h"
 #include "orrery/kv/changes/changed_keys.h"
@@ -26,7 +27,6 @@
 #include "orrery/storage/engine/durability_witness.h"
 #include "server/api/api_server.h"
 #include "server/audit_file.h"
-#include "server/backups/backups.h"
 #include "server/clock_gate.h"
 #include "server/event_log.h"
 #include "server/health/damage_news.h"
@@ -235,7 +235,7 @@ class NodeImpl final : public Node {
   services::AdminFunctions admin_functions_;
   std::shared_ptr<DataServices> data_;  // outlives the tasks of jobs_
   std::unique_ptr<jobs::Registry> jobs_;
-  std::unique_ptr<Backups> backups_;
+  std::unique_ptr<backup_jobs::Backups> backups_;
   bool new_cluster_ = false;
   bool has_new_place_ = false;
 

@@ -3,11 +3,11 @@
 #include <iterator>
 
 #include "orrery/backup/archive.h"
+#include "orrery/backup_jobs/job_views.h"
 #include "orrery/base/wire.h"
 #include "orrery/sql/session/index_check.h"
 #include "orrery/sql/session/local_sql.h"
 #include "server/administration.h"
-#include "server/backups/job_views.h"
 #include "server/inheritance.h"
 #include "server/node.h"
 
@@ -36,14 +36,15 @@ void NodeImpl::RegisterBackupHandlers() {
       return (backups_->desk().*handle)(c, b);
     });
   };
-  serve(kStartJobMethod, &BackupDesk::HandleStart);
-  serve(kJobMethod, &BackupDesk::HandleJob);
-  serve(kJobListMethod, &BackupDesk::HandleJobList);
-  serve(kBackupListMethod, &BackupDesk::HandleBackupList);
-  ServeAdministration(kArchiveMethod, [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
-    if (!ready_) return Unready();
-    return backups_->HandleArchive(c, b);
-  });
+  serve(backup_jobs::kStartJobMethod, &backup_jobs::BackupDesk::HandleStart);
+  serve(backup_jobs::kJobMethod, &backup_jobs::BackupDesk::HandleJob);
+  serve(backup_jobs::kJobListMethod, &backup_jobs::BackupDesk::HandleJobList);
+  serve(backup_jobs::kBackupListMethod, &backup_jobs::BackupDesk::HandleBackupList);
+  ServeAdministration(backup_jobs::kArchiveMethod,
+                      [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
+                        if (!ready_) return Unready();
+                        return backups_->HandleArchive(c, b);
+                      });
   const auto decide = [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
     if (!ready_) return Unready();
     InheritanceRequest request;
@@ -54,12 +55,12 @@ void NodeImpl::RegisterBackupHandlers() {
   };
   ServeAdministration(kInheritanceMethod, decide);
   runtime_.transport().Serve(
-      kUnchangedMethod, [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
+      backup_jobs::kUnchangedMethod, [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
         if (!ready_) return Unready();
-        UnchangedRequest request;
+        backup_jobs::UnchangedRequest request;
         RETURN_IF_ERROR(wire::Decode(b, request));
         const Context limited = c.WithTimeout(kLookForUnchanged);
-        return wire::Encode(UnchangedResponse{store_->FindUnchanged(limited, request.from, request.to)});
+        return wire::Encode(backup_jobs::UnchangedResponse{store_->FindUnchanged(limited, request.from, request.to)});
       });
 }
 
@@ -74,11 +75,12 @@ std::vector<NodeId> NodeImpl::OtherLiveNodes() const {
 // asked one by one.
 std::vector<kv::Span> NodeImpl::FindUnchanged(const Context& context, Timestamp from, Timestamp to) {
   const std::vector<NodeId> others = OtherLiveNodes();
-  std::vector<UnchangedResponse> answers(others.size());
+  std::vector<backup_jobs::UnchangedResponse> answers(others.size());
   runtime::TaskGroup questions(context.WithTimeout(kUnchangedTimeout), "unchanged");
   for (size_t i = 0; i < others.size(); ++i) {
     questions.Spawn({}, [&, i](const Context& c) {
-      (void)runtime::CallMessage(runtime_.transport(), c, others[i], kUnchangedMethod, UnchangedRequest{from, to},
+      (void)runtime::CallMessage(runtime_.transport(), c, others[i], backup_jobs::kUnchangedMethod,
+                                 backup_jobs::UnchangedRequest{from, to},
                                  answers[i])
           .ok();  // as above
       return OkStatus();
@@ -86,7 +88,8 @@ std::vector<kv::Span> NodeImpl::FindUnchanged(const Context& context, Timestamp 
   }
   std::vector<kv::Span> unchanged = store_->FindUnchanged(context.WithTimeout(kLookForUnchanged), from, to);
   (void)questions.Join().ok();
-  for (const UnchangedResponse& answer : answers) std::ranges::copy(answer.spans, std::back_inserter(unchanged));
+  for (const backup_jobs::UnchangedResponse& answer : answers)
+    std::ranges::copy(answer.spans, std::back_inserter(unchanged));
   return unchanged;
 }
 
@@ -108,7 +111,7 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
           return sql::CheckForeignKeys(c, database, catalog, table);
         }};
   };
-  BackupWork work{.cluster_id = identity_->identity()->cluster_id};
+  backup_jobs::BackupWork work{.cluster_id = identity_->identity()->cluster_id};
   work.open = [](const Context& c, const backup::Place& place) { return backup::Repository::Open(c, place); };
   work.create = [deps](const Context& c, const backup::CreateOptions& options, const backup::Observer& observer) {
     return backup::CreateBackup(c, deps(), options, observer);
@@ -139,20 +142,20 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
   const auto older_nodes = [this] {
     return version_.IsActive(kv::Feature::kOnlineChanges) ? std::vector<NodeId>() : OtherLiveNodes();
   };
-  backups_ = std::make_unique<Backups>(context, BackupsDeps{.runtime = runtime_,
-                                                            .database = client_->database(),
-                                                            .log = log_,
-                                                            .health = health_,
-                                                            .jobs = *jobs_,
-                                                            .node = self_.node,
-                                                            .work = std::move(work),
-                                                            .others = older_nodes});
+  backups_ = std::make_unique<backup_jobs::Backups>(context, backup_jobs::BackupsDeps{.runtime = runtime_,
+                                                                                      .database = client_->database(),
+                                                                                      .log = log_,
+                                                                                      .health = health_,
+                                                                                      .jobs = *jobs_,
+                                                                                      .node = self_.node,
+                                                                                      .work = std::move(work),
+                                                                                      .others = older_nodes});
   backups_->Start();
   backups_->AddFunctions(admin_functions_);
 }
 
 void NodeImpl::AddJobViews(std::vector<sql::TablePtr>& views) {
-  AddViewsOfJobs([this] { return JobViewSources{*jobs_, *backups_, version_}; }, views);
+  backup_jobs::AddViewsOfJobs([this] { return backup_jobs::JobViewSources{*jobs_, *backups_, version_}; }, views);
 }
 
 }  // namespace orrery::server

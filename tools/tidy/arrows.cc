@@ -58,6 +58,7 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
       {"replication", above_sql({"services", "feeds", "backup", "sql/pgwire"})},
       {"cold", above_sql({"services", "backup"})},
       {"monitoring", above_sql({"kv/store", "kv/cluster", "storage/engine"})},
+      {"backup_jobs", above_sql({"services", "backup"})},
       {"checker", {}},
       {"workload", {"runtime", "checker"}},
       {"server", {"*"}},
@@ -71,7 +72,7 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
 // Pure records and interfaces that cross an arrow on purpose.
 const std::set<std::string, std::less<>>& SharedRecords() {
   static const std::set<std::string, std::less<>> kShared = {
-      "orrery/storage/mvcc/txn_meta.h", "orrery/storage/mvcc/departure.h"};
+      "orrery/storage/mvcc/txn_meta.h", "orrery/storage/mvcc/departure.h", "orrery/server/admin_messages.h"};
   return kShared;
 }
 

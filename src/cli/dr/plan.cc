@@ -281,15 +281,15 @@ class Recovery {
 
   Status RestoreArchive() {
     RETURN_IF_ERROR(Await([&] { return CheckServing(settings_); }));
-    server::JobListResponse jobs;  // a restore outlives the dbctl that started it
-    RETURN_IF_ERROR(Ask(settings_, server::kJobListMethod, server::JobListRequest(), jobs));
-    for (const server::JobReport& job : jobs.jobs) {
-      if (job.kind != server::JobKind::kRestore || !job.url.starts_with(plan_.archive) ||
+    backup_jobs::JobListResponse jobs;  // a restore outlives the dbctl that started it
+    RETURN_IF_ERROR(Ask(settings_, backup_jobs::kJobListMethod, backup_jobs::JobListRequest(), jobs));
+    for (const backup_jobs::JobReport& job : jobs.jobs) {
+      if (job.kind != backup_jobs::JobKind::kRestore || !job.url.starts_with(plan_.archive) ||
           job.job <= plan_.last_job_before.value_or(job.job))
         continue;
-      if (job.state == server::JobState::kRunning)
+      if (job.state == backup_jobs::JobState::kRunning)
         return AbortedError("restore job " + std::to_string(job.job) + " is still running");
-      if (job.state == server::JobState::kDone && job.restored && job.restored->to == plan_.archive_time)
+      if (job.state == backup_jobs::JobState::kDone && job.restored && job.restored->to == plan_.archive_time)
         return OkStatus();
     }
     plan_.last_job_before = jobs.jobs.empty() ? 0 : jobs.jobs.back().job;

@@ -7,7 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "cli/faults/interruptible.h"
 #include "cli/faults/traffic.h"
-#include "orrery/server/backup_messages.h"
+#include "orrery/backup_jobs/backup_messages.h"
 #include "orrery/server/recovery_messages.h"
 
 namespace orrery::cli {
@@ -41,8 +41,8 @@ class Drill {
   Status AwaitArchive() {
     const int64_t wanted = context_.runtime().clock().WallNowNs() + Duration(1s).count();
     return cluster_.Await("the archive", [&]() -> Status {
-      ASSIGN_OR_RETURN(const std::string bytes, cluster_.Call(1, server::kArchiveMethod, ""));
-      server::ArchiveResponse archive;
+      ASSIGN_OR_RETURN(const std::string bytes, cluster_.Call(1, backup_jobs::kArchiveMethod, ""));
+      backup_jobs::ArchiveResponse archive;
       RETURN_IF_ERROR(wire::Decode(bytes, archive));
       return archive.reached_wall_ns >= wanted ? OkStatus() : UnavailableError("it is behind. " + archive.last_error);
     });

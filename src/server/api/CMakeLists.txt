@@ -1,2 +1,2 @@
-orrery_library(server_api DEPS base runtime sql_types sql_session sql_pgwire LIBS orrery_api_messages)
+orrery_library(server_api DEPS base runtime sql_types sql_session sql_pgwire backup_jobs LIBS orrery_api_messages)
 target_link_libraries(orrery_server_api PUBLIC orrery_api_messages)

@@ -4,8 +4,8 @@
 #include <charconv>
 #include <vector>
 
+#include "orrery/backup_jobs/backup_messages.h"
 #include "orrery/base/wire.h"
-#include "orrery/server/backup_messages.h"
 #include "orrery/sql/types/password.h"
 #include "server/administration.h"
 
@@ -29,20 +29,20 @@ Status DbctlCalls::Serve(const runtime::Context& context, runtime::RpcCall& call
   const auto method = std::ranges::find(methods, std::string(call.method()), DbctlPathOf);
   if (method == methods.end())
     return {Code::kUnimplemented, "0A000", "there is no method " + std::string(call.method())};
-  const std::optional<uint64_t> own_job = *method == kJobMethod ? JobOfTicket(call) : std::nullopt;
+  const std::optional<uint64_t> own_job = *method == backup_jobs::kJobMethod ? JobOfTicket(call) : std::nullopt;
   if (!own_job) RETURN_IF_ERROR(login_.CheckSuperuser(context, CredentialsOf(call)));
 
   ASSIGN_OR_RETURN(const auto request, call.Read(context));
   if (!request) return {Code::kInvalidArgument, "08P01", "the call has no request"};
   if (own_job) {
-    JobRequest question;
+    backup_jobs::JobRequest question;
     RETURN_IF_ERROR(wire::Decode(*request, question));
     if (question.job != *own_job) return {Code::kPermissionDenied, "42501", "the ticket belongs to another job"};
   }
   ASSIGN_OR_RETURN(const std::string answer, run_(context, *method, *request));
   RETURN_IF_ERROR(call.Write(context, answer));
-  if (*method != kStartJobMethod) return OkStatus();
-  StartJobResponse started;
+  if (*method != backup_jobs::kStartJobMethod) return OkStatus();
+  backup_jobs::StartJobResponse started;
   RETURN_IF_ERROR(wire::Decode(answer, started));
   return call.Write(context, TicketFor(started.job));
 }

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <map>
 
-#include "orrery/server/backup_messages.h"
+#include "orrery/backup_jobs/backup_messages.h"
 #include "simulator/sql_client.h"
 #include "simulator/store_outages.h"
 #include "simulator/workloads/workload.h"
@@ -52,8 +52,8 @@ class ArchiveWorkload final : public Workload {
 
   Status Transfer(ClientEnv& env, SqlClient& client);
   Status Refill(ClientEnv& env, SqlClient& client);
-  StatusOr<server::JobReport> RunJob(ClientEnv& env, const server::StartJobRequest& request);
-  StatusOr<server::ArchiveResponse> AskArchive(ClientEnv& env, server::ArchiveStep step);
+  StatusOr<backup_jobs::JobReport> RunJob(ClientEnv& env, const backup_jobs::StartJobRequest& request);
+  StatusOr<backup_jobs::ArchiveResponse> AskArchive(ClientEnv& env, backup_jobs::ArchiveStep step);
   void BackUp(ClientEnv& env);
   // Of a moment that the archive has reached.
   void GoBack(ClientEnv& env);
@@ -84,27 +84,27 @@ NodeId OtherNode(ClientEnv& env) {
   return NodeId(self == 1 ? 2 : 1);
 }
 
-StatusOr<server::ArchiveResponse> ArchiveWorkload::AskArchive(ClientEnv& env, server::ArchiveStep step) {
-  server::ArchiveResponse response;
-  const server::ArchiveRequest request{.step = step, .url = kPlace, .passphrase_file = {}};
+StatusOr<backup_jobs::ArchiveResponse> ArchiveWorkload::AskArchive(ClientEnv& env, backup_jobs::ArchiveStep step) {
+  backup_jobs::ArchiveResponse response;
+  const backup_jobs::ArchiveRequest request{.step = step, .url = kPlace, .passphrase_file = {}};
   RETURN_IF_ERROR(runtime::CallMessage(env.context.runtime().transport(), env.context.WithTimeout(10s), OtherNode(env),
-                                       server::kArchiveMethod, request, response));
+                                       backup_jobs::kArchiveMethod, request, response));
   return response;
 }
 
-StatusOr<server::JobReport> ArchiveWorkload::RunJob(ClientEnv& env, const server::StartJobRequest& request) {
+StatusOr<backup_jobs::JobReport> ArchiveWorkload::RunJob(ClientEnv& env, const backup_jobs::StartJobRequest& request) {
   runtime::Transport& transport = env.context.runtime().transport();
   const runtime::Context context = env.context.WithTimeout(kJobPatience);
   const NodeId node = OtherNode(env);
-  server::StartJobResponse started;
-  RETURN_IF_ERROR(runtime::CallMessage(transport, context, node, server::kStartJobMethod, request, started));
+  backup_jobs::StartJobResponse started;
+  RETURN_IF_ERROR(runtime::CallMessage(transport, context, node, backup_jobs::kStartJobMethod, request, started));
   while (true) {
-    server::JobReport report;
+    backup_jobs::JobReport report;
     RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 100ms));
-    RETURN_IF_ERROR(runtime::CallMessage(transport, context, node, server::kJobMethod,
-                                         server::JobRequest{.job = started.job}, report));
-    if (report.state == server::JobState::kDone) return report;
-    if (report.state != server::JobState::kRunning) return server::StatusOf(report.error);
+    RETURN_IF_ERROR(runtime::CallMessage(transport, context, node, backup_jobs::kJobMethod,
+                                         backup_jobs::JobRequest{.job = started.job}, report));
+    if (report.state == backup_jobs::JobState::kDone) return report;
+    if (report.state != backup_jobs::JobState::kRunning) return backup_jobs::StatusOf(report.error);
   }
 }
 
@@ -119,10 +119,10 @@ Status ArchiveWorkload::Setup(ClientEnv& env) {
   SqlAnswer answer;
   RETURN_IF_ERROR(client.Run("SELECT 'accounts'::regclass::oid::int::text", answer));
   storage_ = std::stoull(answer.rows.at(0));
-  RETURN_IF_ERROR(AskArchive(env, server::ArchiveStep::kStart).status());
+  RETURN_IF_ERROR(AskArchive(env, backup_jobs::ArchiveStep::kStart).status());
   const Timestamp now = env.database.Now();
   for (int look = 0; look < 200; ++look) {
-    ASSIGN_OR_RETURN(const server::ArchiveResponse archive, AskArchive(env, server::ArchiveStep::kStatus));
+    ASSIGN_OR_RETURN(const backup_jobs::ArchiveResponse archive, AskArchive(env, backup_jobs::ArchiveStep::kStatus));
     if (archive.reached_wall_ns != 0) {
       since_ = {std::max(archive.since_wall_ns, now.wall_ns), 0};
       return OkStatus();
@@ -167,7 +167,7 @@ Status ArchiveWorkload::Refill(ClientEnv& env, SqlClient& client) {
 }
 
 void ArchiveWorkload::BackUp(ClientEnv& env) {
-  server::StartJobRequest request;
+  backup_jobs::StartJobRequest request;
   request.create = {
       .place = {.address = {.url = kPlace}}, .incremental = env.rng.Percent(70), .resume = env.rng.Percent(50)};
   const auto made = RunJob(env, request);
@@ -175,7 +175,7 @@ void ArchiveWorkload::BackUp(ClientEnv& env) {
 }
 
 Status ArchiveWorkload::RestoreTable(ClientEnv& env, const std::string& table, const std::string& as, Timestamp at) {
-  server::StartJobRequest request{.kind = server::JobKind::kRestore};
+  backup_jobs::StartJobRequest request{.kind = backup_jobs::JobKind::kRestore};
   request.restore.place.address.url = kPlace;
   request.restore.to = at;
   request.restore.table = table;
@@ -241,7 +241,7 @@ Status ArchiveWorkload::RestoreAt(ClientEnv& env, const std::string& suffix, Tim
 void ArchiveWorkload::GoBack(ClientEnv& env) {
   if (is_restoring_) return;
   is_restoring_ = true;
-  const auto archive = AskArchive(env, server::ArchiveStep::kStatus);
+  const auto archive = AskArchive(env, backup_jobs::ArchiveStep::kStatus);
   if (archive.ok() && archive->reached_wall_ns > since_.wall_ns) {
     const auto span = uint64_t(archive->reached_wall_ns - since_.wall_ns);
     const Restored restored{NextSuffix(), {since_.wall_ns + int64_t(env.rng.Below(span)), 0}};
@@ -255,9 +255,9 @@ void ArchiveWorkload::GoBack(ClientEnv& env) {
 
 Status ArchiveWorkload::CheckMoments(ClientEnv& env) {
   const Timestamp last = env.database.Now();
-  server::ArchiveResponse archive;
+  backup_jobs::ArchiveResponse archive;
   for (Duration waited{0}; waited < kCatchUpMax; waited += 500ms) {
-    ASSIGN_OR_RETURN(archive, AskArchive(env, server::ArchiveStep::kStatus));
+    ASSIGN_OR_RETURN(archive, AskArchive(env, backup_jobs::ArchiveStep::kStatus));
     const bool has_all = archive.reached_wall_ns != 0 &&
                          env.database.Now().wall_ns - archive.lag_ns > last.wall_ns + Duration(1s).count();
     if (has_all && archive.last_error.empty()) break;

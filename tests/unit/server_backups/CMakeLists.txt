@@ -1,1 +1,1 @@
-orrery_test(server_backups DEPS server_backups runtime_sim LIBS orrery_test_fake_kv)
+orrery_test(server_backups DEPS backup_jobs runtime_sim LIBS orrery_test_fake_kv)

@@ -1,5 +1,6 @@
 // Jobs, what SQL and dbctl ask, and schedules, over a place and a database in memory, under virtual time.
-#include "server/backups/backups.h"
+
+#include "orrery/backup_jobs/backups.h"
 
 #include <gtest/gtest.h>
 
@@ -12,7 +13,7 @@
 #include "orrery/runtime/sim/simulator.h"
 #include "support/fake_kv.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 namespace {
 
 using runtime::Context;
@@ -324,4 +325,4 @@ TEST(Backups, SayWhichArgumentIsMissing) {
 }
 
 }  // namespace
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

@@ -1,9 +1,9 @@
 // When scheduled backups are due, and which ones nobody needs any more.
-#include "server/backups/schedule_rules.h"
+#include "orrery/backup_jobs/schedule_rules.h"
 
 #include <gtest/gtest.h>
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 namespace {
 
 constexpr int64_t kHour = int64_t{3600} * 1'000'000'000;
@@ -72,4 +72,4 @@ TEST(ScheduleRules, KeepWhatAMomentInTheWindowNeeds) {
 }
 
 }  // namespace
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

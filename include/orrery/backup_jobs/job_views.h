@@ -4,10 +4,10 @@
 #include <functional>
 #include <vector>
 
+#include "orrery/backup_jobs/backups.h"
 #include "orrery/sql/catalog/provided_view.h"
-#include "server/backups/backups.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 struct JobViewSources {
   jobs::Registry& jobs;
@@ -17,4 +17,4 @@ struct JobViewSources {
 // `sources` is called for each read, because the catalog is created before them.
 void AddViewsOfJobs(const std::function<JobViewSources()>& sources, std::vector<sql::TablePtr>& views);
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

@@ -14,7 +14,9 @@
 #include "orrery/runtime/transport.h"
 #include "orrery/server/admin_messages.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
+
+using server::StatusScope;
 
 inline constexpr auto kStartJobMethod = runtime::Method(52);    // StartJobRequest → StartJobResponse
 inline constexpr auto kJobMethod = runtime::Method(53);         // JobRequest → JobReport
@@ -250,4 +252,4 @@ struct UnchangedResponse {
   }
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

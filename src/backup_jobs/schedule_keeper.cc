@@ -1,11 +1,11 @@
-#include "server/backups/schedule_keeper.h"
+#include "orrery/backup_jobs/schedule_keeper.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "server/backups/records.h"
+#include "backup_jobs/records.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 using runtime::Context;
 
@@ -164,4 +164,4 @@ std::vector<BackupSchedule> ScheduleKeeper::known() const {
   return known_;
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

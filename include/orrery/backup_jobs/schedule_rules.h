@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "orrery/backup/manifest.h"
-#include "orrery/server/backup_messages.h"
+#include "orrery/backup_jobs/backup_messages.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 // Times are wall clock in ns, intervals in ns.
 struct BackupSchedule {
@@ -92,4 +92,4 @@ std::optional<std::string> WhatIsWrong(const BackupSchedule& schedule, int64_t n
 std::vector<std::string> OutdatedBackups(const std::vector<backup::Manifest>& all, std::string_view cluster_id,
                                          Timestamp keep_since);
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

@@ -4,10 +4,10 @@
 #include <functional>
 #include <string_view>
 
-#include "server/backups/backup_desk.h"
-#include "server/backups/schedule_rules.h"
+#include "orrery/backup_jobs/backup_desk.h"
+#include "orrery/backup_jobs/schedule_rules.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 struct ScheduleSort {
   JobKind kind = JobKind::kCreate;
@@ -28,4 +28,4 @@ ScheduleSort ScheduledBackups(kv::Database& database, const BackupWork& work);
 // The newest backup is restored, and dropped. Both outlive it.
 ScheduleSort ScheduledRehearsals(BackupDesk& desk, const BackupWork& work);
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

@@ -1,11 +1,11 @@
-#include "server/backups/scheduled_runs.h"
+#include "orrery/backup_jobs/scheduled_runs.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 using runtime::Context;
 
@@ -91,4 +91,4 @@ ScheduleSort ScheduledRehearsals(BackupDesk& desk, const BackupWork& work) {
           }};
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

@@ -1,8 +1,8 @@
-#include "server/backups/archive_keeper.h"
+#include "orrery/backup_jobs/archive_keeper.h"
 
 #include <utility>
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 using runtime::Context;
 
@@ -127,4 +127,4 @@ void ArchiveKeeper::RegisterMetrics(observability::Registry& metrics, const runt
                             });
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

@@ -1,11 +1,11 @@
-#include "server/backups/rehearsal.h"
+#include "backup_jobs/rehearsal.h"
 
 #include <algorithm>
 #include <charconv>
 #include <nlohmann/json.hpp>
 #include <utility>
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 using runtime::Context;
 
@@ -120,4 +120,4 @@ StatusOr<RehearsalReport> Rehearsal::Run(const Context& context, const backup::O
   return report;
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

@@ -9,15 +9,15 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/backup_jobs/job_desk.h"
+#include "orrery/backup_jobs/schedule_rules.h"
+#include "orrery/backup_jobs/scheduled_runs.h"
+#include "orrery/backup_jobs/turn.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/observability/health.h"
 #include "orrery/observability/log.h"
-#include "server/backups/job_desk.h"
-#include "server/backups/schedule_rules.h"
-#include "server/backups/scheduled_runs.h"
-#include "server/backups/turn.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 class ScheduleKeeper {
  public:
@@ -65,4 +65,4 @@ class ScheduleKeeper {
   std::vector<BackupSchedule> known_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

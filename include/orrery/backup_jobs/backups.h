@@ -7,13 +7,13 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/backup_jobs/archive_keeper.h"
+#include "orrery/backup_jobs/backup_desk.h"
+#include "orrery/backup_jobs/job_desk.h"
+#include "orrery/backup_jobs/schedule_keeper.h"
 #include "orrery/services/admin_functions.h"
-#include "server/backups/archive_keeper.h"
-#include "server/backups/backup_desk.h"
-#include "server/backups/job_desk.h"
-#include "server/backups/schedule_keeper.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 struct BackupsDeps {
   runtime::Runtime& runtime;
@@ -72,4 +72,4 @@ class Backups {
   std::vector<std::unique_ptr<runtime::Task>> tasks_;  // none before Start and after Stop
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

@@ -1,9 +1,9 @@
-#include "server/backups/schedule_rules.h"
+#include "orrery/backup_jobs/schedule_rules.h"
 
 #include <algorithm>
 #include <set>
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 namespace {
 
@@ -94,4 +94,4 @@ std::vector<std::string> OutdatedBackups(const std::vector<backup::Manifest>& al
   return outdated;
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

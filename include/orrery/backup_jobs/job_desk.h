@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
+#include "orrery/backup_jobs/backup_messages.h"
 #include "orrery/jobs/job.h"
 #include "orrery/observability/log.h"
-#include "orrery/server/backup_messages.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 inline constexpr std::string_view kBackupJobs = "backup";  // jobs::Record::kind
 
@@ -43,4 +43,4 @@ class JobDesk {
   observability::Logger& log_;
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "orrery/backup/archive.h"
+#include "orrery/backup_jobs/backup_messages.h"
+#include "orrery/backup_jobs/job_desk.h"
 #include "orrery/base/status_or.h"
-#include "orrery/server/backup_messages.h"
-#include "server/backups/job_desk.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 // backup/service.h with the node's own parts filled in, or a test's.
 struct BackupWork {
@@ -76,4 +76,4 @@ class BackupDesk {
   const Others others_;
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

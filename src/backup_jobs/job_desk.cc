@@ -1,4 +1,4 @@
-#include "server/backups/job_desk.h"
+#include "orrery/backup_jobs/job_desk.h"
 
 #include <algorithm>
 #include <string_view>
@@ -6,7 +6,7 @@
 
 #include "orrery/base/wire.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 using runtime::Context;
 
@@ -116,4 +116,4 @@ void JobDesk::Tell(const JobReport& report, const Status& status) {
   log_.Warning(FailedEvent(report.kind), tags);
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

@@ -9,7 +9,7 @@
 #include "orrery/base/status_or.h"
 #include "orrery/kv/client/database.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 inline constexpr std::string_view kBackupTurn = "backup_turn";
 struct TurnRecord {
@@ -37,4 +37,4 @@ class Turn {
   const NodeId node_;
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

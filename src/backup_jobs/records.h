@@ -9,7 +9,7 @@
 #include "orrery/kv/api/keys.h"
 #include "orrery/kv/client/database.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 template <class Record>
 StatusOr<Record> ParseRecord(const kv::Batch& batch) {
@@ -45,4 +45,4 @@ Status ChangeRecord(const runtime::Context& context, kv::Database& database, std
   });
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

@@ -1,8 +1,8 @@
-#include "server/backups/job_views.h"
+#include "orrery/backup_jobs/job_views.h"
 
 #include <map>
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 namespace cell = sql::cell;
 
@@ -112,4 +112,4 @@ void AddViewsOfJobs(const std::function<JobViewSources()>& sources, std::vector<
   add(kRehearsalsView, &FillRehearsals);
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

@@ -3,13 +3,13 @@
 
 #include <string>
 
+#include "orrery/backup_jobs/backup_desk.h"
+#include "orrery/backup_jobs/backup_messages.h"
 #include "orrery/observability/health.h"
 #include "orrery/observability/log.h"
 #include "orrery/observability/metrics.h"
-#include "orrery/server/backup_messages.h"
-#include "server/backups/backup_desk.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 class ArchiveKeeper {
  public:
@@ -54,4 +54,4 @@ class ArchiveKeeper {
   Known known_ ABSL_GUARDED_BY(mutex_);  // as the last look found it
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

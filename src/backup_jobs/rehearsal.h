@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "server/backups/backup_desk.h"
+#include "orrery/backup_jobs/backup_desk.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 // Of a rehearsal's database: the job's number stands behind it.
 inline constexpr std::string_view kRehearsalPrefix = "orrery_rehearsal_";
@@ -44,4 +44,4 @@ class Rehearsal {
 // {"SELECT count(*) > 0 FROM orders": "t"}: queries and what they answer. InvalidArgument.
 StatusOr<std::vector<RehearsalCheck>> ReadChecks(std::string_view json);
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

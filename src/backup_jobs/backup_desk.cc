@@ -1,13 +1,13 @@
-#include "server/backups/backup_desk.h"
+#include "orrery/backup_jobs/backup_desk.h"
 
 #include <algorithm>
 #include <iterator>
 #include <utility>
 
+#include "backup_jobs/rehearsal.h"
 #include "orrery/base/wire.h"
-#include "server/backups/rehearsal.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 using runtime::Context;
 
@@ -172,4 +172,4 @@ StatusOr<std::string> BackupDesk::HandleBackupList(const Context& context, std::
   return wire::Encode(response);
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

@@ -1,9 +1,9 @@
 #include <numeric>
 #include <utility>
 
-#include "orrery/server/backup_messages.h"
+#include "orrery/backup_jobs/backup_messages.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 JobError ErrorOf(const Status& status) {
   if (status.ok()) return {};
@@ -49,4 +49,4 @@ StatusOr<BackupListResponse> ListBackups(const runtime::Context& context, backup
   return response;
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

@@ -1,12 +1,12 @@
-#include "server/backups/backups.h"
+#include "orrery/backup_jobs/backups.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "server/backups/rehearsal.h"
+#include "backup_jobs/rehearsal.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 using runtime::Context;
 
@@ -213,4 +213,4 @@ void Backups::Stop() {
   jobs_.registry().Stop();
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

@@ -1,8 +1,8 @@
-#include "server/backups/turn.h"
+#include "orrery/backup_jobs/turn.h"
 
-#include "server/backups/records.h"
+#include "backup_jobs/records.h"
 
-namespace orrery::server {
+namespace orrery::backup_jobs {
 
 StatusOr<bool> Turn::Take(const runtime::Context& context) {
   ASSIGN_OR_RETURN(const TurnRecord before, ReadRecord<TurnRecord>(context, database_, kBackupTurn));
@@ -19,4 +19,4 @@ StatusOr<bool> Turn::Take(const runtime::Context& context) {
   return is_ours;
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::backup_jobs

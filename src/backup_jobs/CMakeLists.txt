@@ -1,0 +1,3 @@
+orrery_library(backup_jobs
+  DEPS services backup
+  LIBS nlohmann_json::nlohmann_json)
