@@ -51,7 +51,8 @@ function Chart({ spec, series }: { spec: ChartSpec; series: Series[] }) {
         y: { range: (_, min, max) => [Math.min(0, min * 1.1), max > 0 ? max * 1.1 : min < 0 ? 0 : 1] },
       },
       axes: [
-        { ...axis, size: 24, space: 75, grid: { show: false },
+        { ...axis, size: 24, space: data[0][data[0].length - 1] - data[0][0] > 200 ? 42 : 60,
+          grid: { show: false },
           values: (_, ticks, _axis, _space, step) => ticks.map((at) => label(at, step)) },
         { ...axis, size: 60, grid: { stroke: "#80879a26", width: 1 }, values: (_, ticks) => ticks.map(spec.format),
           ...(spec.format === bytes && { incrs: Array.from({ length: 60 }, (_, power) => 2 ** power) }) },

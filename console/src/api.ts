@@ -18,7 +18,7 @@ export interface NodeHealth {
   node: number; state: string; locality: string; version: string; sql: string; http: string;
   silent_seconds?: number; uptime_seconds?: number; cpu?: number; cpu_peak?: number; memory_bytes?: number;
   store_bytes?: number; disk_free_bytes?: number; disk_bytes_per_day?: number | null; days_until_full?: number | null;
-  trend_seconds?: number; ranges?: number; leases?: number; connections?: number;
+  trend_seconds?: number; ranges?: number; leases?: number; connections?: number; encryption_key?: string;
 }
 export interface Health {
   cluster: string; node: number; time: number; status: "healthy" | "warning" | "critical"; summary: string;

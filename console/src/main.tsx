@@ -11,6 +11,7 @@ import { HeatMap } from "./pages/HeatMap";
 import { Backups, Jobs } from "./pages/Jobs";
 import { Capacity, NodePage } from "./pages/Nodes";
 import { Overview } from "./pages/Overview";
+import { Replication } from "./pages/Replication";
 import { Statements } from "./pages/Statements";
 import { Ranges, Tables } from "./pages/Tables";
 import { Traces } from "./pages/Traces";
@@ -32,6 +33,7 @@ const ROUTES: Route[] = [
   { name: "heat", title: "Heat map", group: "Data", page: HeatMap },
   { name: "jobs", title: "Jobs", group: "Data", page: Jobs },
   { name: "backups", title: "Backups", group: "Data", page: Backups },
+  { name: "replication", title: "Replication", group: "Data", page: Replication },
   { name: "nodes", title: "Node", isPublic: true, page: NodePage },
   { name: "runbook", title: "Runbook", isPublic: true, page: Runbook },
 ];

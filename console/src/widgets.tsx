@@ -27,10 +27,19 @@ export function Await<T>({ source, children }: { source: Loaded<T>; children: (d
 const TONES: Record<string, string> = {
   live: "healthy", done: "healthy", resolved: "healthy", active: "healthy", running: "healthy",
   critical: "critical", unreachable: "critical", failed: "critical", "not ready": "critical",
+  following: "healthy", interrupted: "critical", lost: "critical", inactive: "warning",
   warning: "warning", stopped: "warning", paused: "warning", "idle in transaction": "warning",
 };
 export const badge = (text: string) => <span className={`badge ${TONES[text] ?? ""}`}>{text}</span>;
 export const code = (text: string) => <code className="clamped" title={text}>{text}</code>;
+
+/** Names the keys that belong to no table (docs/formats/keys.md), which the server prints as bytes. */
+export function keyName(key: string): string {
+  if (key.startsWith("\\x04")) return `(cluster records) ${key.slice(4).split("\\x")[0]}`;
+  if (key.startsWith("\\x08")) return key.length === 4 ? "(catalog)" : "(system or other table)";
+  return key.startsWith("\\x") ? "(system records)" : key;
+}
+export const keyCode = (key: string) => <code className="clamped" title={key}>{keyName(key)}</code>;
 
 export function Facts({ items }: { items: Record<string, ReactNode> }) {
   return (

@@ -27,6 +27,7 @@ constexpr std::pair<const char*, const char*> kSignalHelp[] = {
     {"orrery_raft_lag_entries", "Committed entries that the other node's slowest replica lacks."},
     {"orrery_sql_blocked_statements", "Statements that wait for a lock of the process."},
     {"orrery_sql_statement_slowdown_ratio", "Ratio of an unusually slow statement's time to its usual one."},
+    {"orrery_sql_waiting_statements", "Statements that were waiting at the last sample, by the type of wait event."},
     {"orrery_storage_block_cache_bytes", "Memory used by the block cache."},
     {"orrery_storage_block_cache_hits_total", "Blocks found in the block cache."},
     {"orrery_storage_block_cache_misses_total", "Blocks read from files."},
@@ -173,7 +174,14 @@ void Signals::UpdateBlockers(const runtime::Context& context, sql::SessionFactor
   const auto has_waited = [&](const sql::ActivityRow& row) {
     return row.query_started < recent && (row.wait_type == "Lock" || row.wait_event == "RemoteRequest");
   };
-  if (std::ranges::none_of(sessions.Activity(), has_waited)) return;
+  const std::vector<sql::ActivityRow> activity = sessions.Activity();
+  for (const char* const type : {"Lock", "LWLock", "IPC"}) {
+    const auto waits = [&](const auto& row) {
+      return row.state == sql::ActivityRow::State::kActive && row.wait_type == type;
+    };
+    Set("orrery_sql_waiting_statements", double(std::ranges::count_if(activity, waits)), {{"type", type}});
+  }
+  if (std::ranges::none_of(activity, has_waited)) return;
   const std::vector<kv::LockReport> locks = sources_.locks(context);
   std::set<uint32_t> waiters;
   std::multimap<std::string_view, kv::LockStrength> waits;

@@ -29,6 +29,7 @@ PAGES = {
     "ranges": ("(start)", f"{MARKUP}/secret"),
     "jobs": ("No jobs", MARKUP),
     "backups": ("No backup is scheduled", MARKUP),
+    "replication": ("No change feed", "following"),
     "heat": ("Load over keys", f"{MARKUP}/secret"),
 }
 REPORT = f"SELECT count(*) AS secret FROM {TABLE} a JOIN {TABLE} b ON b.k = a.note WHERE a.v = 7"
@@ -50,6 +51,11 @@ def load(run, session):
                       f"SELECT orrery.schedule_backup('{MARKUP}', 'file://{run.folder}/backups', '1 day', '7 days')",
                       "SET orrery.slow_statement_threshold = 0; SET orrery.trace = on", REPORT, REPORT, "RESET ALL"):
         session.query(statement)
+    session.query("CREATE TABLE days (d int) PARTITION BY LIST (d); CREATE TABLE leftover PARTITION OF days DEFAULT;"
+                  "CREATE TABLE frozen (); SELECT lo_create(0)")
+    session.query(f"SELECT orrery.create_change_feed('{{days}}', 'file://{run.folder}/feed'), "
+                  f"orrery.move_to_cold('frozen', 'file://{run.folder}/cold'), "
+                  "pg_create_logical_replication_slot('unread', 'pgoutput')")
 
     def is_sampled():
         for _ in range(5):
@@ -74,6 +80,15 @@ def act(run, browser, session):
     browser.press("AS secret")
     browser.expect("Latest plan", "Earlier plan", "Seq Scan", "_v_idx")
     browser.inspect("loaded-statement")
+    browser.open("statements", "AS secret")
+    browser.press("Count from now")
+    browser.expect("No statement has run")
+    browser.open("tables", "days", "Cold tables")
+    check("leftover" not in browser.text() and "pg_large" not in browser.text(), browser.text())
+    browser.press("days")
+    browser.expect("leftover")
+    browser.open("replication", "unread", "inactive")
+    browser.open("backups", "Archiving is off")
     browser.open("tables", MARKUP)
     browser.press(MARKUP)
     browser.expect("_v_idx", "secret5")
@@ -123,6 +138,8 @@ def test(run):
         with concurrent.futures.ThreadPoolExecutor(1) as pool, holder:
             waiter = pool.submit(session.query, update)
             visit(browser, "loaded", lambda texts: texts[1])
+            run.wait_until(lambda: holder.rows("SELECT FROM orrery.metrics WHERE value > 0 AND name = "
+                                               "'orrery_sql_waiting_statements'"), 30, "the wait is counted", 0.5)
             if LONG:
                 browser.resize(390)
                 browser.press("Dark")

@@ -2,7 +2,7 @@ import runbook from "../../../docs/guide/alerts.md?raw";
 import { type Alert, useLogin, useRows } from "../api";
 import { DataTable, asRows, column, number } from "../DataTable";
 import { time } from "../format";
-import { Card, Empty, type PageProps, badge, code } from "../widgets";
+import { Card, Empty, type PageProps, badge } from "../widgets";
 
 const RUNBOOK = new Map(runbook.split("\n## ").slice(1).map((section) => {
   const [name, ...paragraphs] = section.trim().split("\n\n");
@@ -12,6 +12,7 @@ const RUNBOOK = new Map(runbook.split("\n## ").slice(1).map((section) => {
 function causeOf({ alert, subject, node }: Alert): string {
   if (alert === "statement_slowdown") return `statements/${subject}`;
   if (alert === "blocking_transaction") return "connections";
+  if (alert === "feed_stalled" || alert === "logical_replication_behind") return "replication";
   if (alert === "hot_key") return "heat";
   if (alert === "unusual_level" || alert === "server_errors") return "statements";
   const isAboutPeer = ["node_dead", "network_partition", "replication_lag"].includes(alert);
@@ -43,12 +44,15 @@ export function RunbookEntry({ name }: { name: string }) {
 export const Runbook = ({ path: [wanted] }: PageProps) =>
   (RUNBOOK.has(wanted) ? [wanted] : [...RUNBOOK.keys()]).map((name) => <RunbookEntry key={name} name={name} />);
 
+const details = (json: string) => Object.entries(JSON.parse(json || "{}")).map(([name, value]) =>
+  <div key={name} className="clamped"><span className="muted">{name}</span> {String(value)}</div>);
+
 function Events() {
   return (
     <Card title="Events">
       <DataTable source={useRows("SELECT * FROM orrery.events ORDER BY time DESC LIMIT 1000")} empty="No events."
         columns={[number("node", "Node"), column("time", "Time", time), column("severity", "Severity", badge),
-          column("event", "Event"), column("cause", "Cause"), column("evidence", "Evidence", code)]} />
+          column("event", "Event"), column("cause", "Cause"), column("evidence", "Details", details)]} />
     </Card>
   );
 }

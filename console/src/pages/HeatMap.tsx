@@ -3,7 +3,7 @@ import { type MouseEvent, useEffect, useMemo, useRef, useState } from "react";
 import { type Row, useRows } from "../api";
 import { DataTable, column, number } from "../DataTable";
 import { count, percent, time } from "../format";
-import { Await, Card, Empty, code } from "../widgets";
+import { Await, Card, Empty, keyCode, keyName } from "../widgets";
 
 const LABELS_MAX = 16;
 
@@ -40,14 +40,14 @@ function Cells({ rows }: { rows: Row[] }) {
   return (
     <div className="heat">
       <div className="keys">{keys.map((key, i) => i % stride === 0 && (
-        <code key={i} title={key} style={{ top: `${(100 * i) / keys.length}%` }}>{key}</code>
+        <code key={i} title={key} style={{ top: `${(100 * i) / keys.length}%` }}>{keyName(key)}</code>
       ))}</div>
       <canvas ref={canvas} width={times.length} height={keys.length} onMouseMove={point} role="img"
         onMouseLeave={() => setPointed(undefined)} aria-label="Load by key and time; the table has the latest values" />
       <footer className="muted">
         <span>{time(times[0])}</span>
         {pointed
-          ? <b>{time(pointed.time)}: {count(pointed.requests_per_second)} a second from {pointed.start_key}</b>
+          ? <b>{time(pointed.time)}: {count(pointed.requests_per_second)} a second from {keyName(pointed.start_key)}</b>
           : <span>0 <i className="scale" /> {count(peak)} requests a second</span>}
         <span>{time(times[times.length - 1])}</span>
       </footer>
@@ -66,9 +66,9 @@ export function HeatMap() {
     </Card>
     <Card title="Busiest ranges now">
       <DataTable source={useRows("SELECT * FROM orrery.hot_ranges LIMIT 1000")} empty="No range has load." columns={[
-        column("range", "Range"), column("start_key", "From", code), number("leaseholder", "Leaseholder"),
+        column("range", "Range"), column("start_key", "From", keyCode), number("leaseholder", "Leaseholder"),
         number("requests_per_second", "Requests/s"), number("writes_per_second", "Writes/s"),
-        column("hot_key", "Busiest key", code), number("hot_key_share", "Its share", percent)]} />
+        column("hot_key", "Busiest key", keyCode), number("hot_key_share", "Its share", percent)]} />
     </Card>
   </>;
 }

@@ -1,6 +1,6 @@
 import { type Row, integer, query, useRows } from "../api";
 import { DataTable, column, number } from "../DataTable";
-import { bytes, count, time } from "../format";
+import { bytes, count, seconds, time } from "../format";
 import { Action, Bar, Card, badge, code } from "../widgets";
 
 function controls(_: string, { job, state }: Row) {
@@ -20,18 +20,22 @@ const progress = (phase: string, row: Row) => <>
 
 function JobList({ title, condition, empty }: { title: string; condition: string; empty: string }) {
   const source = useRows(`SELECT *, coalesce(description, url) AS subject FROM orrery.jobs
-    WHERE ${condition} ORDER BY started DESC`, 3);
+    WHERE ${condition} ORDER BY finished IS NOT NULL, started DESC`, 3);
   return (
     <Card title={title}>
       <DataTable source={source} empty={empty} identity="job" columns={[
-        column("job", "Job"), column("kind", "Kind"), column("subject", "Subject", code),
+        column("job", "Job"), column("kind", "Kind", (kind) => (kind === "create" ? "backup" : kind)),
+        column("subject", "Subject", code),
         column("state", "State", badge), column("phase", "Progress", progress), column("started", "Started", time),
         column("finished", "Finished", time), column("error", "Error"), column("", "", controls)]} />
     </Card>
   );
 }
 
-export const Jobs = () => <JobList title="Schema changes, backups and restores" condition="true" empty="No jobs." />;
+export const Jobs = () => <JobList title="Running and recent jobs" condition="true" empty="No jobs." />;
+
+const ARCHIVE = `SELECT min(value) AS lag, now() - min(value) * interval '1 second' AS reached
+  FROM orrery.metrics WHERE name = 'orrery_backup_archive_lag_seconds' HAVING count(*) > 0`;
 
 export function Backups() {
   const columns = (key: string, title: string) => [
@@ -39,6 +43,10 @@ export function Backups() {
     column("next_run", "Next run", time), number("failed_runs", "Failures"), column("last_error", "Last error"),
   ];
   return <>
+    <Card title="Archive" note="dbctl archive status shows its location and any gaps.">
+      <DataTable source={useRows(ARCHIVE)} empty="Archiving is off. Start it with dbctl archive start."
+        columns={[column("reached", "Newest recoverable time", time), number("lag", "Lag", seconds)]} />
+    </Card>
     <Card title="Schedules">
       <DataTable source={useRows("SELECT * FROM orrery.backup_schedules")} columns={columns("newest_backup", "Newest")}
         empty="No backup is scheduled. Create a schedule with orrery.schedule_backup()." />

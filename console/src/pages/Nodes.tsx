@@ -20,6 +20,7 @@ const NODE_CHARTS: ChartSpec[] = [
   { title: "LSM levels", metric: "storage_level_bytes", format: bytes, byLabel: true },
   { title: "Compaction debt", metric: "storage_compaction_debt_bytes", format: bytes },
   { title: "Block cache misses per second", metric: "storage_block_cache_misses_total", format: count },
+  { title: "Waits of finished statements", metric: "sql_wait_seconds_total", format: count, byLabel: true },
   { title: "Write intents", metric: "kv_intents", format: count },
   { title: "Errors per second, by class", metric: "sql_errors_total", format: count, byLabel: true },
 ];
@@ -32,7 +33,8 @@ export function NodeMap({ nodes }: { nodes: NodeHealth[] }) {
         <h2>{zone || "No locality"}</h2>
         <div>{nodes.filter((node) => node.locality === zone).map((node) => (
           <a key={node.node} className="card node" href={`#/nodes/${node.node}`}>
-            <header><b>Node {node.node}</b><span className="muted grow">{node.sql}</span>{badge(node.state)}</header>
+            <header><b>Node {node.node}</b><span className="muted grow">{node.sql}</span>
+              {node.encryption_key && badge("encrypted")}{badge(node.state)}</header>
             <Facts items={{ CPU: percent(node.cpu), Store: bytes(node.store_bytes),
               Leases: `${count(node.leases)} of ${count(node.ranges)}`, Clients: count(node.connections) }} />
             <Bar share={node.cpu ?? 0} />
@@ -51,7 +53,7 @@ export function NodePage({ health, path: [id, alert] }: PageProps) {
   return <>
     <Card title={`Node ${node.node}`} note={node.version}>
       <Facts items={{ State: badge(node.state), ...age, SQL: node.sql, HTTP: node.http, Locality: node.locality || "–",
-        Replicas: count(node.ranges), Leases: count(node.leases) }} />
+        Replicas: count(node.ranges), Leases: count(node.leases), "Encryption key": node.encryption_key ?? "–" }} />
     </Card>
     <RunbookEntry name={alert} />
     {responds ? <Charts specs={NODE_CHARTS} node={node.node} />
@@ -61,7 +63,7 @@ export function NodePage({ health, path: [id, alert] }: PageProps) {
 
 export function Capacity({ health }: PageProps) {
   return <>
-    <Card title="Headroom" note="Peaks and trends span up to seven days.">
+    <Card title="Headroom" note="Peaks and trends span up to seven days. A trend needs an hour.">
       <DataTable source={{ data: asRows(health.nodes) }} empty="No nodes." columns={[
         column("node", "Node", (id) => <a href={`#/nodes/${id}`}>Node {id}</a>), column("locality", "Locality"),
         number("cpu", "CPU", percent), number("cpu_peak", "Peak", percent), number("memory_bytes", "Memory", bytes),

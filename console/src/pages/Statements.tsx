@@ -1,3 +1,4 @@
+import { useState } from "react";
 import { type Row, integer, useRows } from "../api";
 import { DataTable, column, number } from "../DataTable";
 import { count, millis, time } from "../format";
@@ -50,12 +51,30 @@ function Statement({ id }: { id: string }) {
   </>;
 }
 
+const TOTALS = ["calls", "total_ms", "lock_wait_ms", "retries", "errors"];
+
+/** Percentiles cannot be subtracted. */
+function growthSince(earlier: Row[], rows: Row[]): Row[] {
+  const before = new Map(earlier.map((row) => [row.id, row]));
+  return rows.map((row): Row => {
+    const growth = (key: string): number => Number(row[key]) - Number(before.get(row.id)?.[key] ?? 0);
+    const totals = Object.fromEntries(TOTALS.map((key) => [key, `${growth(key)}`]));
+    return { ...row, ...totals, mean_ms: `${growth("total_ms") / (growth("calls") || 1)}`, p99_ms: "" };
+  }).filter((row) => +row.calls > 0 || +row.errors > 0).sort((a, b) => +b.total_ms - +a.total_ms);
+}
+
 function StatementList() {
-  const source = useRows(`SELECT queryid, left(query, 500) AS query, database, calls, total_ms, mean_ms, p99_ms,
-    lock_wait_ms, retries, errors, plans FROM orrery.statements ORDER BY total_ms DESC`);
+  const all = useRows(`SELECT queryid, left(query, 500) AS query, database, mean_ms, p99_ms, plans, ${TOTALS},
+    (queryid, role, database)::text AS id, now() FROM orrery.statements ORDER BY total_ms DESC`);
+  const [start, setStart] = useState<Row[]>();
+  const source = start && all.data ? { ...all, data: growthSince(start, all.data) } : all;
+  const period = <>
+    All nodes, since {start?.[0] ? time(start[0].now) : "they started"}{" "}
+    <button aria-pressed={!!start} onClick={() => setStart(start ? undefined : all.data)}>Count from now</button>
+  </>;
   const total = source.data?.reduce((sum, row) => sum + Number(row.total_ms), 0) || 1;
   return <>
-    <Card title="By total time" note="All nodes, since they started">
+    <Card title="By total time" note={period}>
       <DataTable source={source} empty="No statement has run yet." columns={[
         column("query", "Statement", link), column("database", "Database"),
         { ...number("total_ms", "Total"), show: (ms) => <>{millis(ms)}<Bar share={Number(ms) / total} /></> },
