@@ -104,7 +104,7 @@ StatusOr<JobReport> RunJob(const Settings& settings, const backup_jobs::StartJob
     const Status asked = Ask(settings, backup_jobs::kJobMethod, question, report);
     if (!asked.ok() && (!MayPass(asked) || ++failures > kFailuresMax)) {
       line.Clear();
-      const Status unknown = asked.Annotate("how job " + std::to_string(begun.job) + " ended is not known");
+      const Status unknown = asked.Annotate("the outcome of job " + std::to_string(begun.job) + " is unknown");
       return unknown.WithHint(HowToGoOn(request.kind));
     }
     if (!asked.ok()) continue;

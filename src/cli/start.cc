@@ -603,7 +603,7 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
                  "Location of this node, such as region=eu,az=a. Replicas are spread over locations");
   app.add_option("--log-format", s.log_format, "text or json")->capture_default_str();
   app.add_option("--log-level", s.log_level, "debug, info, warning, error or off")->capture_default_str();
-  app.add_option("--s3-access-key", s.s3_access_key, "S3 access key for backups (default: AWS_ACCESS_KEY_ID)");
+  app.add_option("--s3-access-key", s.s3_access_key, "S3 access key of this node (default: AWS_ACCESS_KEY_ID)");
   app.add_option("--s3-secret-key", s.s3_secret_key,
                  "S3 secret key. Prefer the configuration file or the environment, because other users can see a "
                  "command line");

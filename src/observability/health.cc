@@ -6,8 +6,8 @@
 namespace orrery::observability {
 
 Health::Health(runtime::Clock& clock, Logger& log, Registry& metrics) : clock_(clock), log_(log) {
-  metrics.AddCallbackFamily("orrery_node_condition", "1 while something is wrong with the node, by what it is.",
-                            FamilyKind::kGauge, [this] { return Gauges(); });
+  metrics.AddCallbackFamily("orrery_node_condition", "1 while the node has the condition.", FamilyKind::kGauge,
+                            [this] { return Gauges(); });
 }
 
 std::vector<Sample> Health::Gauges() const {

@@ -298,19 +298,18 @@ void NodeImpl::RegisterMetrics() {
   total("orrery_kv_merges_total", "Range merges applied.", &kv::StoreMetrics::merges);
   metrics_.AddCallbackCounter("orrery_kv_allocator_moves_total", "Moves, splits and merges that this node directed.",
                               [this] { return range_moves_.load(); });
-  total("orrery_raft_snapshots_sent_total", "RaftSnapshots sent.", &kv::StoreMetrics::snapshots_sent);
-  total("orrery_raft_snapshots_installed_total", "RaftSnapshots installed.", &kv::StoreMetrics::snapshots_installed);
-  total("orrery_kv_ambiguous_results_total", "Writes whose outcome could not be told.", &kv::StoreMetrics::ambiguous_results);
+  total("orrery_raft_snapshots_sent_total", "Raft snapshots sent.", &kv::StoreMetrics::snapshots_sent);
+  total("orrery_raft_snapshots_installed_total", "Raft snapshots installed.", &kv::StoreMetrics::snapshots_installed);
+  total("orrery_kv_ambiguous_results_total", "Writes with an unknown outcome.", &kv::StoreMetrics::ambiguous_results);
   total("orrery_kv_lock_waits_total", "Requests that waited for a lock.", &kv::StoreMetrics::lock_waits);
   total("orrery_kv_locks_lost_total", "Locks in memory that ended with their lease.", &kv::StoreMetrics::locks_lost);
-  total("orrery_kv_loans_made_total", "Loans of a range's reads to other nodes' replicas.", &kv::StoreMetrics::loans_made);
-  total("orrery_kv_loans_recalled_total", "Loans taken back before a write.", &kv::StoreMetrics::loans_recalled);
-  total("orrery_kv_loans_waited_out_total", "Of those: whose borrower did not answer.", &kv::StoreMetrics::loans_waited_out);
-  metrics_.AddCallbackCounter("orrery_kv_reads_lent_total",
-                              "Reads by key of ranges that other nodes lead, answered here as these lend them.",
+  total("orrery_kv_loans_made_total", "Follower read leases granted to other nodes.", &kv::StoreMetrics::loans_made);
+  total("orrery_kv_loans_recalled_total", "Read leases revoked before a write.", &kv::StoreMetrics::loans_recalled);
+  total("orrery_kv_loans_waited_out_total", "Revoked read leases that had to expire.",
+        &kv::StoreMetrics::loans_waited_out);
+  metrics_.AddCallbackCounter("orrery_kv_reads_lent_total", "Reads by key served under a follower read lease.",
                               [this] { return client_->sender().read_counts().lent; });
-  metrics_.AddCallbackCounter("orrery_kv_reads_asked_total",
-                              "Reads by key of ranges that other nodes lead, for which a client waited for such a node.",
+  metrics_.AddCallbackCounter("orrery_kv_reads_asked_total", "Reads by key sent to another node's leaseholder.",
                               [this] { return client_->sender().read_counts().asked; });
   total("orrery_kv_garbage_walks_total", "Walks over ranges for old versions.", &kv::StoreMetrics::garbage_walks);
   total("orrery_kv_keys_collected_total", "Keys whose old versions were removed.", &kv::StoreMetrics::keys_collected);
@@ -333,13 +332,13 @@ void NodeImpl::RegisterMetrics() {
                             [this] { return double(store_->CountTrouble().unavailable); });
   metrics_.AddCallbackGauge("orrery_sql_connections", "Open client connections.",
                             [this] { return double(sql_->connection_count()); });
-  metrics_.AddCallbackGauge("orrery_sql_memory_bytes", "What statements hold: rows, pages, results on their way.",
+  metrics_.AddCallbackGauge("orrery_sql_memory_bytes", "Memory used by statements.",
                             [this] { return double(sql_memory_.used_bytes()); });
-  metrics_.AddCallbackGauge("orrery_sql_memory_limit_bytes", "What all statements together may hold (--max-memory).",
+  metrics_.AddCallbackGauge("orrery_sql_memory_limit_bytes", "Memory available to all statements (--max-memory).",
                             [this] { return double(sql_memory_.limit_bytes()); });
-  metrics_.AddCallbackCounter("orrery_sql_memory_refusals_total", "Requests of statements for more than was left: 53200.",
+  metrics_.AddCallbackCounter("orrery_sql_memory_refusals_total", "Memory requests that failed with 53200.",
                               [this] { return sql_memory_.refusal_count(); });
-  metrics_.AddCallbackGauge("orrery_build_info", "1; the labels say what runs.", [] { return 1.0; },
+  metrics_.AddCallbackGauge("orrery_build_info", "Always 1; a label has the release.", [] { return 1.0; },
                             {{"version", options_.version}});
   RegisterNodeMetrics();
 }

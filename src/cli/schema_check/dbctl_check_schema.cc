@@ -120,7 +120,7 @@ void AddCheckSchemaCommand(CLI::App& app) {
   const auto file = std::make_shared<std::string>();
   const auto program = std::make_shared<std::string>();
   CLI::App* const command = app.add_subcommand(
-      "check-schema", "List what a temporary node refuses of a PostgreSQL dump. Exit status: 0 nothing, 3 something");
+      "check-schema", "List the unsupported definitions in a PostgreSQL dump. Exit status 3: there are some");
   command->add_option("file", *file, "Plain output of pg_dump; its data is skipped")->required();
   command->add_option("--dbserver", *program, "Path of dbserver (default: next to dbctl)");
   command->callback([file, program] {

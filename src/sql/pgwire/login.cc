@@ -41,7 +41,7 @@ Status Login::FindRule(const runtime::Context& context) {
   const auto access = visit_.gate().Access(context.WithTimeout(kAccessTimeout));
   if (!access.ok()) {
     return {Code::kUnavailable, "57P03",
-            "the cluster cannot say who may connect: " + std::string(access.status().message())};
+            "could not read the authentication rules: " + std::string(access.status().message())};
   }
   access_ = *access;
   rules_ = visit_.gate().RulesOf(*access_);

@@ -42,19 +42,18 @@ StatementKind KindOfCommand(std::string_view command) {
 StatementMetrics::StatementMetrics(observability::Registry& registry)
     : committed_(EndCounter(registry, "committed")),
       rolled_back_(EndCounter(registry, "rolled_back")),
-      restarts_(
-          registry.GetCounter("orrery_sql_restarts_total",
-                              "Statements and transactions that the node ran again by itself after a conflict.")) {
+      restarts_(registry.GetCounter("orrery_sql_restarts_total",
+                                    "Statements and transactions retried automatically after a conflict.")) {
   for (size_t i = 0; i < kStatementKindCount; ++i) {
     latencies_[i] =
-        &registry.GetHistogram("orrery_sql_statement_seconds", "How long statements took that were answered.",
+        &registry.GetHistogram("orrery_sql_statement_seconds", "Duration of successful statements.",
                                observability::HistogramUnit::kNanoseconds, {{"kind", std::string(kKindNames[i])}});
   }
   registry.AddCallbackFamily("orrery_sql_internal_errors_total", "Failed assertions that ended a statement or session.",
                              observability::FamilyKind::kCounter, [] {
                                return std::vector<observability::Sample>{{{}, double(ContainedFailureCount())}};
                              });
-  registry.AddCallbackFamily("orrery_sql_errors_total", "Errors that clients were told, by SQLSTATE class.",
+  registry.AddCallbackFamily("orrery_sql_errors_total", "Errors returned to clients, by SQLSTATE class.",
                              observability::FamilyKind::kCounter, [this] { return Errors(); });
 }
 
