@@ -38,13 +38,13 @@ PURPOSES = {
     "jobs": "The running and finished [jobs](migrations.md#jobs) of the cluster.",
     "rehearsals": "The [scheduled rehearsals](backup.md#rehearsals) and their latest results.",
     "cold_tables": "The [cold tables](cold_data.md) of the current database; `bytes` is their size in the bucket.",
-    "cold_rules": "The [rules of age](cold_data.md#move-partitions-by-age) of the current database.",
+    "cold_rules": "The current database's rules that [move old partitions](cold_data.md#move-partitions-by-age).",
     "subscriptions": "The state and lag of the current database's [subscriptions](replication.md#subscriptions).",
     "redis": "Runs a [Redis command](redis_scripts.md#commands-in-sql) in the current transaction, for any role.",
     "move_to_cold": "Starts moving a table to [object storage](cold_data.md) and returns the job number.",
     "move_to_local": "Starts bringing a cold table back and returns the job number.",
     "set_cold_rule": "Moves a table's partitions to object storage [as they age](cold_data.md#move-partitions-by-age).",
-    "drop_cold_rule": "Removes that rule. Cold partitions stay cold.",
+    "drop_cold_rule": "Removes the rule of `set_cold_rule`. Cold partitions stay cold.",
     "cancel_job": "Cancels a job of `orrery.jobs`.",
     "pause_job": "Pauses a job of `orrery.jobs`.",
     "resume_job": "Resumes a paused job.",
@@ -59,6 +59,33 @@ PURPOSES = {
     "unsplit_at": "`ALTER TABLE … UNSPLIT AT` for one key, given as for `split_at`.",
     "schedule_backup": "Creates a [backup schedule](backup.md#schedules). The arguments after `keep` are optional.",
     "schedule_rehearsal": "Schedules a [rehearsal](backup.md#rehearsals). The arguments after `every` are optional.",
+}
+# Of the columns whose names do not tell.
+MEANINGS = {
+    "advice.kind": "one of the [kinds of advice](monitoring.md#advice)",
+    "advice.undo": "the statement that reverses `statement`",
+    "alerts.severity": "`warning` or `critical`",
+    "alerts.subject": "the node, job, process or statement concerned",
+    "alerts.resolved": "NULL while it is firing",
+    "cache.lent_bytes": "memory of rows that have no replica on the node",
+    "cache.reads_lent": "reads served under a follower read lease",
+    "cache.reads_asked": "reads sent to another node",
+    "capacity.cpu": "the share of the node's CPUs in use, from 0 to 1",
+    "capacity.days_until_full": "NULL if the disk is not filling, or during the first hour",
+    "capacity.trend_seconds": "the period that the peak and the trend cover",
+    "cold_tables.prefix": "of the objects' names below `url`",
+    "events.evidence": "details as a JSON object",
+    "jobs.node": "the node that runs it",
+    "jobs.kind": "one of the [kinds of job](migrations.md#jobs); a backup is `create`",
+    "jobs.state": "`running`, `paused`, `done`, `failed` or `cancelled`",
+    "jobs.phase": "the current step as free text, or `retrying:` and the last error",
+    "jobs.schedule": "the schedule that started it",
+    "metric_history.seconds": "the length of the interval",
+    "rehearsals.restored": "the time that the last successful run restored",
+    "subscriptions.state": "`copying`, `following`, `interrupted` (see `error`) or `disabled`",
+    "subscriptions.applied_lsn": "all of the publisher's earlier commits are applied",
+    "subscriptions.lag": "the age of the publisher's state that has been applied",
+    "transaction_records.state": "`pending`, `staging` (committing), `committed` or `aborted`",
 }
 CATEGORIES = {"Numbers": "N", "Strings": "S", "Dates and times": "DT", "Ranges": "R", "Network addresses": "I"}
 KINDS = {"Aggregate functions": "a", "Window functions": "w", "Other functions": "f"}
@@ -76,6 +103,21 @@ def names(items: Iterable[str]) -> str:
     return ", ".join(f"`{item}`" for item in sorted(set(items)))
 
 
+def option_item(syntax: str, meaning: str) -> str:
+    """Turns the parser's notation into sentences."""
+    notes = []
+    for pattern, note in ((r" Excludes: (.*)", "Not with {}."), (r" Needs: (.*)", "Requires {}."),
+                          (r" \(Env:(\w+)\)", "Variable: `{}`."), (r" (REQUIRED)", "Required."),
+                          (r" (\.\.\.)", "May be repeated."), (r"=(.*)", "Default: `{}`."),
+                          (r":\w+ in \[(\S+) - (\S+)\]", "From {} to {}.")):
+        if found := re.search(pattern, syntax):
+            syntax = syntax.replace(found[0], "")
+            notes.insert(0, note.format(*found.groups()).replace(" --", ", --").replace(", --", " --", 1))
+    syntax = re.sub(r"TEXT:\{(.*)\}", lambda choices: choices[1].replace(",", "|"), syntax.replace("{false}", ""))
+    syntax = re.sub(r"\b(U?INT|FLOAT)(:\w+)?", "NUMBER", syntax).replace(",-", ", -")
+    return wrap(" ".join([f"* `{syntax}`: {meaning.rstrip('.')}.", *notes]), "  ")
+
+
 def options_of(help_text: str) -> list[str]:
     """The arguments and options of a help text, as list items."""
     items = []
@@ -83,7 +125,7 @@ def options_of(help_text: str) -> list[str]:
         for first, second in re.findall(r"^  (\S.*)\n(?: {30}(.*)\n)?", section, re.M):
             syntax, meaning = (first, second) if second else (first[:28].strip(), first[28:])
             check(meaning.strip(), f"{syntax} has no description")
-            items.append(wrap(f"* `{syntax}`: {meaning}", "  "))
+            items.append(option_item(syntax, meaning))
     return items
 
 
@@ -105,7 +147,7 @@ def commands(run: Run, words: list[str], common: list[str]) -> Iterator[str]:
 def dbctl_page(run: Run) -> Iterator[str]:
     common = options_of(run.command([run.bin / "dbctl", "init", "--help"]))
     yield wrap("`dbctl` administers a cluster. Its exit status is 0 for success, 1 for failure and 2 for incorrect "
-               "usage. Below, a default follows `=`, and `Env:` names a variable that can replace the option.")
+               "usage.")
     yield "## Common options"
     yield "\n".join(common)
     yield from commands(run, [], common)
@@ -125,15 +167,20 @@ def schema_page(session: Session) -> Iterator[str]:
                                f"WHERE attrelid = {oid} AND attnum > 0 ORDER BY attnum")
         yield f"### orrery.{name}\n\n{PURPOSES[name]}"
         yield "\n".join(["| Column | Type |", "|---|---|", *(f"| `{column}` | {kind} |" for column, kind in columns)])
+        yield "\n".join(f"* `{column}`: {text}." for column, _ in columns if (text := MEANINGS.get(f"{name}.{column}")))
     yield "## Functions"
     # pg_proc does not have the names of the arguments.
     source = (ROOT / "src/sql/binder/expr/bind_function.cc").read_text(encoding="utf-8")
     for name, types, result in session.rows("SELECT proname, oidvectortypes(proargtypes), prorettype::regtype "
                                             "FROM pg_proc WHERE pronamespace = 'orrery'::regnamespace ORDER BY 1"):
-        if named := re.search(rf'{{"{name}",\s*{{(.*?)}}', source):
-            types = ", ".join(map(" ".join, zip(re.findall(r"\w+", named[1]), types.split(", "), strict=True)))
+        defaults = ""
+        if named := re.search(rf'{{"{name}",\s*{{(.*?)}}(?:,\s*false,\s*{{}},\s*{{(.*)}}}},)?', source):
+            arguments = re.findall(r"\w+", named[1])
+            types = ", ".join(map(" ".join, zip(arguments, types.split(", "), strict=True)))
+            defaults = ", ".join(f"`{argument} => '{value[1:-1]}'`" for argument, value
+                                 in zip(arguments, (named[2] or "").split(", ")) if value.startswith('"'))
         yield f"### orrery.{name}\n\n{PURPOSES[name]}"
-        yield wrap(f"Arguments: `{types}`. Result: `{result}`.")
+        yield wrap(f"Arguments: `{types}`. Result: `{result}`." + (defaults and f" Defaults: {defaults}."))
 
 
 def functions(session: Session, condition: str) -> Iterator[str]:
@@ -188,7 +235,8 @@ def server_page(run: Run, node: LoneNode, session: Session) -> Iterator[str]:
     yield "\n".join(options_of(run.command([run.bin / "dbserver", "start", "--help"])))
     yield "## Settings\n\nEach is shown with its type and default. Some [have no effect](differences.md)."
     settings = session.rows("SELECT name, vartype, coalesce(boot_val, '') || coalesce(' ' || unit, ''), short_desc "
-                            "FROM pg_settings WHERE context IN ('user', 'superuser') ORDER BY lower(name)")
+                            "FROM pg_settings WHERE context IN ('user', 'superuser') OR name ~ '^orrery' "
+                            "ORDER BY lower(name)")
     # The descriptions of the others are in PostgreSQL's manual.
     yield "\n".join(wrap(f"* `{name}` ({kind}, `{default or 2 * chr(39)}`)"
                          + (f": {meaning}" if meaning and name.startswith("orrery.") else ""), "  ")
