@@ -26,8 +26,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 using backup::ExtentName;
-using server::BackupReport;
-using server::JobKind;
+using backup_jobs::BackupReport;
+using backup_jobs::JobKind;
 
 constexpr const char* kUrlHelp =
     "Backup location: s3://bucket/prefix?endpoint=https://host&region=name, or file:///path";
@@ -78,13 +78,13 @@ StatusOr<backup::Place> PlaceOf(const BackupWords& words) {
                               (file ? "there is no passphrase in it" : "it cannot be read"));
 }
 
-StatusOr<server::JobReport> RunAtPlace(const Settings& settings, server::StartJobRequest request) {
+StatusOr<backup_jobs::JobReport> RunAtPlace(const Settings& settings, backup_jobs::StartJobRequest request) {
   S3Access access(settings, request.kind == JobKind::kCreate     ? request.create.place
                             : request.kind == JobKind::kRestore  ? request.restore.place
                             : request.kind == JobKind::kRehearse ? request.rehearsal.place
                                                                  : request.place);
   access.Probe();
-  server::JobReport report;
+  backup_jobs::JobReport report;
   const auto attempt = [&]() -> Status {
     ASSIGN_OR_RETURN(report, RunJob(settings, request));
     return OkStatus();
@@ -93,9 +93,14 @@ StatusOr<server::JobReport> RunAtPlace(const Settings& settings, server::StartJo
   return report;
 }
 
-Status TwoThings() {
-  return InvalidArgumentError(
-      "--table and --database cannot be used together: qualify the table name with its database");
+StatusOr<TableName> TableOf(const BackupWords& words) {
+  ASSIGN_OR_RETURN(TableName table, ReadTableName(words.table));
+  if (words.database.empty()) return table;
+  const bool has_database = !ReadTableName("d." + words.table).ok();  // a name has at most three parts
+  if (has_database && table.database != words.database)
+    return InvalidArgumentError("--table and --database name different databases");
+  table.database = words.database;
+  return table;
 }
 
 const char* NameOf(backup::Kind kind) {
@@ -151,12 +156,11 @@ void PrintTables(const std::vector<backup::TableTotals>& tables) {
 int Create(const Settings& settings, const BackupWords& words) {
   auto place = PlaceOf(words);
   if (!place.ok()) return Fail(place.status());
-  server::StartJobRequest request;
+  backup_jobs::StartJobRequest request;
   request.create = {
       .place = std::move(*place), .incremental = words.incremental, .database = words.database, .resume = words.resume};
-  if (!words.table.empty() && !words.database.empty()) return Fail(TwoThings());
   if (!words.table.empty()) {
-    const auto table = ReadTableName(words.table);
+    const auto table = TableOf(words);
     if (!table.ok()) return Fail(table.status());
     request.create.database = table->database;
     request.create.schema = table->schema;
@@ -185,15 +189,15 @@ bool IsOffline(const Settings& settings, const BackupWords& words) {
 
 StatusOr<std::vector<BackupReport>> GetBackups(const Settings& settings, const BackupWords& words,
                                                const std::string& id) {
-  server::BackupListRequest request;
+  backup_jobs::BackupListRequest request;
   ASSIGN_OR_RETURN(request.place, PlaceOf(words));
   request.id = id;
-  server::BackupListResponse response;
+  backup_jobs::BackupListResponse response;
   const auto read = [&](const runtime::Context& context, backup::Repository& repository) -> Status {
-    ASSIGN_OR_RETURN(response, server::ListBackups(context, repository, id));
+    ASSIGN_OR_RETURN(response, backup_jobs::ListBackups(context, repository, id));
     return OkStatus();
   };
-  const auto ask = [&] { return Ask(settings, server::kBackupListMethod, request, response); };
+  const auto ask = [&] { return Ask(settings, backup_jobs::kBackupListMethod, request, response); };
   const Status asked =
       IsOffline(settings, words) ? WithLocalBackups(request.place, read) : S3Access(settings, request.place).Run(ask);
   if (asked.code() == Code::kDataLoss)
@@ -317,14 +321,14 @@ StatusOr<backup::RestoreOptions> RestoreOptionsOf(const BackupWords& words) {
   if (words.table.empty()) {
     if (!words.as_schema.empty() || !words.as_table.empty())
       return InvalidArgumentError("--as-schema and --as-table require --table");
-    if (words.database.empty() != words.as_database.empty())
-      return InvalidArgumentError("--database and --as-database must be used together");
+    if (words.database.empty() && !words.as_database.empty())
+      return InvalidArgumentError("--as-database requires --database");
     options.database = words.database;
-    options.to_database = words.as_database;
+    options.to_database = words.as_database.empty() ? words.database : words.as_database;
     return options;
   }
-  if (!words.database.empty() || !words.as_database.empty()) return TwoThings();
-  ASSIGN_OR_RETURN(const TableName table, ReadTableName(words.table));
+  if (!words.as_database.empty()) return InvalidArgumentError("--table and --as-database cannot be used together");
+  ASSIGN_OR_RETURN(const TableName table, TableOf(words));
   options.database = table.database;
   options.schema = table.schema;
   options.table = table.table;
@@ -364,8 +368,8 @@ int Restore(const Settings& settings, const BackupWords& words) {
 
 // ---- rehearsal ---------------------------------------------------------------------------------------------
 
-StatusOr<server::RehearsalOptions> RehearsalOptionsOf(const BackupWords& words) {
-  server::RehearsalOptions options{.database = words.database};
+StatusOr<backup_jobs::RehearsalOptions> RehearsalOptionsOf(const BackupWords& words) {
+  backup_jobs::RehearsalOptions options{.database = words.database};
   ASSIGN_OR_RETURN(options.place, PlaceOf(words));
   if (!words.to.empty()) {
     ASSIGN_OR_RETURN(options.to, ReadMoment(words.to, std::time(nullptr) * kSecondNs));
@@ -381,7 +385,7 @@ int Rehearse(const Settings& settings, const BackupWords& words) {
   const auto done = RunAtPlace(settings, {.kind = JobKind::kRehearse, .rehearsal = std::move(*options)});
   if (!done.ok()) return Fail(done.status());
   if (!done->rehearsed) return Fail(InternalError("the node did not report the result of the rehearsal"));
-  const server::RehearsalReport& report = *done->rehearsed;
+  const backup_jobs::RehearsalReport& report = *done->rehearsed;
   const double seconds = double(report.duration_ns) / double(kSecondNs);
   if (settings.format == "json") {
     return Print({{"to", MomentText(report.restored.to.wall_ns)},
@@ -402,16 +406,16 @@ int Rehearse(const Settings& settings, const BackupWords& words) {
 
 // ---- archive -----------------------------------------------------------------------------------------------
 
-template <server::ArchiveStep kStep>
+template <backup_jobs::ArchiveStep kStep>
 int Archive(const Settings& settings, const BackupWords& words) {
-  server::ArchiveResponse archive;
+  backup_jobs::ArchiveResponse archive;
   backup::Place place;
   place.address.url = words.url;
   S3Access access(settings, place);
   access.ForgetKeys();
   const Status asked = access.Run([&] {
-    const server::ArchiveRequest request{kStep, place.address.url, words.passphrase_file};
-    return Ask(settings, server::kArchiveMethod, request, archive);
+    const backup_jobs::ArchiveRequest request{kStep, place.address.url, words.passphrase_file};
+    return Ask(settings, backup_jobs::kArchiveMethod, request, archive);
   });
   if (!asked.ok()) return Fail(asked);
   const std::string reached = MomentText(archive.reached_wall_ns);
@@ -431,8 +435,8 @@ int Archive(const Settings& settings, const BackupWords& words) {
                   {"error", text(archive.last_error)}});
   }
   if (archive.url.empty()) {
-    std::puts(kStep == server::ArchiveStep::kStop ? "Archiving is stopped. No archived data was deleted."
-                                                  : "Archiving is off.");
+    std::puts(kStep == backup_jobs::ArchiveStep::kStop ? "Archiving is stopped. No archived data was deleted."
+                                                       : "Archiving is off.");
     return 0;
   }
   std::printf("archive  %s\n", archive.url.c_str());
@@ -457,7 +461,7 @@ int StartArchive(const Settings& settings, const BackupWords& words) {
                     .WithHint("Put it in a file on every node, and name that with --passphrase-file. For an archive "
                               "that is not encrypted, unset the variable."));
   }
-  return Archive<server::ArchiveStep::kStart>(settings, words);
+  return Archive<backup_jobs::ArchiveStep::kStart>(settings, words);
 }
 
 struct Command {
@@ -497,8 +501,10 @@ void AddRestore(CLI::App& app) {
                           "Restore only this table, sequence or view: [[database.]schema.]name");
   restore.app->add_option("--as-schema", words.as_schema, "Schema to restore the table into; created if missing");
   restore.app->add_option("--as-table", words.as_table, "Name of the restored table");
-  restore.app->add_option("--database", words.database, "Restore only this database");
-  restore.app->add_option("--as-database", words.as_database, "Name of the restored database");
+  restore.app->add_option("--database", words.database,
+                          "Restore only this database; with --table, the table's database");
+  restore.app->add_option("--as-database", words.as_database,
+                          "Name of the restored database (default: its former name)");
   restore.app->add_flag("--dry-run", words.dry_run, "Read and check everything, and change nothing");
   restore.app->add_flag("--verify,!--no-verify", words.verify,
                         "Check rows, indexes and foreign keys before they become visible (the default); "
@@ -515,7 +521,7 @@ StatusOr<backup::Place> BackupPlace(const std::string& url, const std::string& p
   return PlaceOf({.url = url, .passphrase_file = passphrase_file});
 }
 
-StatusOr<server::JobReport> RunRestore(const Settings& settings, backup::RestoreOptions options) {
+StatusOr<backup_jobs::JobReport> RunRestore(const Settings& settings, backup::RestoreOptions options) {
   return RunAtPlace(settings, {.kind = JobKind::kRestore, .restore = std::move(options)});
 }
 
@@ -571,12 +577,13 @@ void AddBackupCommands(CLI::App& app) {
   AddRestore(app);
   auto* const archive = app.add_subcommand("archive", "Manage continuous archiving for point-in-time recovery");
   archive->require_subcommand(1);
-  Add(*archive, "status", "Show the archive's location, time span and gaps", &Archive<server::ArchiveStep::kStatus>);
+  Add(*archive, "status", "Show the archive's location, time span and gaps",
+      &Archive<backup_jobs::ArchiveStep::kStatus>);
   const Command start = Add(*archive, "start", "Start archiving", &StartArchive);
   start.app->add_option("url", start.words->url, kUrlHelp)->required();
   start.app->add_option("--passphrase-file", start.words->passphrase_file,
                         "File that contains the passphrase; it must have this path on every node");
-  Add(*archive, "stop", "Stop archiving and retain the archived data", &Archive<server::ArchiveStep::kStop>);
+  Add(*archive, "stop", "Stop archiving and retain the archived data", &Archive<backup_jobs::ArchiveStep::kStop>);
 }
 
 }  // namespace orrery::cli

@@ -318,7 +318,7 @@ server::NodeHooks MakeHooks(const StartSettings& settings, storage::Engine& engi
     TellManager("READY=1\nSTATUS=Serving SQL at " + info.sql_address);
   };
   hooks.usage = [&, faults = storage::MapDiskFaults(settings.test_disk)] {
-    server::NodeUsage usage = ReadUsage(settings.store);
+    monitoring::NodeUsage usage = ReadUsage(settings.store);
     if (faults.ok() && (*faults)->free_bytes != 0) usage.disk_free_bytes = (*faults)->free_bytes;
     return usage;
   };
@@ -448,7 +448,9 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
   options.rpc = runtime_options.rpc;
   options.compression = runtime_options.compression;
   options.first_password = *first_password;
-  auto node = server::Node::Create(*runtime, cached, log, std::move(options), MakeHooks(settings, **engine));
+  server::NodeHooks hooks = MakeHooks(settings, **engine);
+  if (encryption.keys()) hooks.store_key = [keys = encryption.keys()] { return keys->fingerprint(); };
+  auto node = server::Node::Create(*runtime, cached, log, std::move(options), std::move(hooks));
   const auto scope = root.WithCancel();
   Status result;
   auto task = runtime->scheduler().Spawn(scope.context, {.name = "node"}, [&](const runtime::Context& context) {
@@ -608,7 +610,7 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
                  "Location of this node, such as region=eu,az=a. Replicas are spread over locations");
   app.add_option("--log-format", s.log_format, "text or json")->capture_default_str();
   app.add_option("--log-level", s.log_level, "debug, info, warning, error or off")->capture_default_str();
-  app.add_option("--s3-access-key", s.s3_access_key, "S3 access key for backups (default: AWS_ACCESS_KEY_ID)");
+  app.add_option("--s3-access-key", s.s3_access_key, "S3 access key of this node (default: AWS_ACCESS_KEY_ID)");
   app.add_option("--s3-secret-key", s.s3_secret_key,
                  "S3 secret key. Prefer the configuration file or the environment, because other users can see a "
                  "command line");

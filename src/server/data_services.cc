@@ -5,18 +5,21 @@
 
 namespace orrery::server {
 
-DataServices::DataServices(const DataSources& sources, DataServicesOptions options)
-    : sources_(WithConditions(sources)),
+DataServices::DataServices(const services::DataSources& sources, DataServicesOptions options)
+    : sources_(Completed(sources)),
       options_(std::move(options)),
       feeds_(sources_, options_.replication.metrics, options_.post),
       replication_(sources_, options_.replication),
       cold_(sources_, options_.cold) {}
 
-DataSources DataServices::WithConditions(DataSources sources) {
+services::DataSources DataServices::Completed(services::DataSources sources) {
   sources.update_conditions = [this] {
     const runtime::MutexLock lock(mutex_);
     has_changed_ = true;
     changed_.NotifyOne();
+  };
+  sources.ownership = [this](const runtime::Context& context, const std::string& record) {
+    return OwnershipOf(context, sources_.database, record);
   };
   return sources;
 }
@@ -63,19 +66,19 @@ void DataServices::Connect(runtime::TaskGroup& group, sql::SqlServices& services
     return OkStatus();
   });
   services.replication = &replication_;
-  services.administer = [this, others = std::move(services.administer)](
-                            const runtime::Context& context, std::string_view command,
-                            std::string_view arguments) -> StatusOr<std::string> {
-    if (command.starts_with("cold.")) return cold_.Administer(context, command, arguments);
-    if (command == "cancel_job") {
-      ASSIGN_OR_RETURN(const bool was_failure, feeds_.DismissFailure(context, arguments));
-      if (was_failure) return std::string("true");
-    }
-    if (command != "create_change_feed") return others(context, command, arguments);
-    if (!sources_.version.IsActive(kv::Feature::kMonitoring))
-      return UnsupportedError("a change feed before the upgrade is finalized");
-    return feeds_.Create(context, arguments);
-  };
+}
+
+void DataServices::AddFunctions(services::AdminFunctions& functions) {
+  using runtime::Context;
+  for (const char* name : {"cold.move", "cold.set_rule", "cold.drop_rule"})
+    functions.Add(name, [this, name](const Context& c, std::string_view a) { return cold_.Administer(c, name, a); });
+  functions.Add("create_change_feed", std::bind_front(&feeds::ChangeFeeds::Create, &feeds_));
+  const services::AdminFunctions::Handler cancel = functions.Take("cancel_job");
+  functions.Add("cancel_job", [this, cancel](const Context& c, std::string_view a) -> StatusOr<std::string> {
+    ASSIGN_OR_RETURN(const bool was_failure, feeds_.DismissFailure(c, a));
+    if (was_failure) return std::string("true");
+    return cancel(c, a);
+  });
 }
 
 // What fails is tried again the next time.
@@ -84,7 +87,13 @@ void DataServices::Maintain(const runtime::Context& context) {
   const bool is_short = options_.is_disk_short();
   const bool is_first = options_.is_first_node();
   if (is_short) (void)feeds_.CancelStalled(context, kStalled).ok();
-  if (is_short || is_first) (void)replication_.Maintain(context, is_short ? kStalled : Slot::kLagMax).ok();
+  if (is_short || is_first) (void)replication_.Maintain(context, is_short ? kStalled : replication::Slot::kLagMax).ok();
+  const StatusOr<size_t> unreadable = is_first ? cold_.CheckObjects(context) : size_t{0};
+  if (unreadable.ok() && *unreadable == 0) options_.health.Clear("cold_data");
+  if (unreadable.ok() && *unreadable > 0) {
+    options_.health.Set("cold_data", observability::Health::Effect::kWarns,
+                        "objects of cold tables are missing or unreachable: see dbctl events");
+  }
   if (!is_first) return replication_.ForgetLags();
   (void)cold_.ApplyRules(context).ok();
   (void)cold_.DeleteUnusedObjects(context).ok();

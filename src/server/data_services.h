@@ -2,18 +2,19 @@
 // tables. Thread-safe.
 #pragma once
 
+#include "orrery/cold/cold_tables.h"
+#include "orrery/feeds/change_feeds.h"
 #include "orrery/observability/health.h"
+#include "orrery/replication/replication.h"
+#include "orrery/services/admin_functions.h"
 #include "orrery/sql/session/session_manager.h"
-#include "server/cold/cold_tables.h"
-#include "server/feeds/change_feeds.h"
-#include "server/replication/replication.h"
 
 namespace orrery::server {
 
 struct DataServicesOptions {
-  ReplicationOptions replication;
-  ColdObjects& cold;
-  WebhookPost post;
+  replication::ReplicationOptions replication;
+  cold::ColdObjects& cold;
+  feeds::WebhookPost post;
   std::function<bool()> is_first_node;  // of the live ones. It does the work that the cluster needs once
   std::function<bool()> is_disk_short;
   observability::Health& health;
@@ -22,14 +23,16 @@ struct DataServicesOptions {
 class DataServices {
  public:
   // Before the registry starts. Stop the registry before destroying this.
-  DataServices(const DataSources& sources, DataServicesOptions options);
+  DataServices(const services::DataSources& sources, DataServicesOptions options);
 
-  // Starts the background tasks, and adds the statements and functions to `services`.
+  // Starts the background tasks, and adds logical replication to `services`.
   void Connect(runtime::TaskGroup& group, sql::SqlServices& services);
+  // After those of the backups.
+  void AddFunctions(services::AdminFunctions& functions);
 
  private:
   void Maintain(const runtime::Context& context);
-  DataSources WithConditions(DataSources sources);
+  services::DataSources Completed(services::DataSources sources);
   void WatchConditions(const runtime::Context& context);
   // Returns whether any is raised.
   StatusOr<bool> UpdateConditions(const runtime::Context& context);
@@ -37,11 +40,11 @@ class DataServices {
   runtime::Mutex mutex_{"data services"};
   runtime::CondVar changed_;
   bool has_changed_ ABSL_GUARDED_BY(mutex_) = false;
-  const DataSources sources_;
+  const services::DataSources sources_;
   const DataServicesOptions options_;
-  ChangeFeeds feeds_;
-  Replication replication_;
-  ColdTables cold_;
+  feeds::ChangeFeeds feeds_;
+  replication::Replication replication_;
+  cold::ColdTables cold_;
 };
 
 }  // namespace orrery::server

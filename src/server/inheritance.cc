@@ -1,17 +1,16 @@
 #include "server/inheritance.h"
 
-#include "backup/archive.h"
-#include "jobs/records.h"
 #include "orrery/backup/archive.h"
+#include "orrery/backup_jobs/job_desk.h"
+#include "orrery/backup_jobs/schedule_rules.h"
+#include "orrery/cold/cold_records.h"
+#include "orrery/feeds/feed_job.h"
+#include "orrery/jobs/records.h"
 #include "orrery/kv/client/protection.h"
+#include "orrery/replication/slots.h"
+#include "orrery/replication/subscription_state.h"
+#include "orrery/services/cluster_records.h"
 #include "orrery/storage/store_records.h"
-#include "server/backups/job_desk.h"
-#include "server/backups/schedule_rules.h"
-#include "server/cluster_records.h"
-#include "server/cold/cold_records.h"
-#include "server/feeds/feed_job.h"
-#include "server/replication/slots.h"
-#include "server/replication/subscription_state.h"
 
 namespace orrery::server {
 namespace {
@@ -26,8 +25,8 @@ struct Inheritance {
   std::vector<std::string> undecided;
   std::vector<uint64_t> feeds;                    // that the recovery has paused
   std::vector<backup::ArchiveSettings> archives;  // several only after repeated recoveries, the newest last
-  std::vector<BackupSchedule> schedules;
-  std::vector<ColdRule> rules;
+  std::vector<backup_jobs::BackupSchedule> schedules;
+  std::vector<cold::ColdRule> rules;
   std::vector<std::string> descriptions;
   template <class V>
   void Visit(V& v) {
@@ -42,9 +41,10 @@ struct Inheritance {
   }
 };
 
-Ownership OwnershipIn(const Inheritance& inheritance, const std::string& record) {
-  if (std::ranges::count(inheritance.foreign, record) > 0) return Ownership::kForeign;
-  return std::ranges::count(inheritance.undecided, record) > 0 ? Ownership::kUndecided : Ownership::kOwn;
+services::Ownership OwnershipIn(const Inheritance& inheritance, const std::string& record) {
+  if (std::ranges::count(inheritance.foreign, record) > 0) return services::Ownership::kForeign;
+  return std::ranges::count(inheritance.undecided, record) > 0 ? services::Ownership::kUndecided
+                                                               : services::Ownership::kOwn;
 }
 
 // One attempt of a transaction that changes the inheritance.
@@ -80,12 +80,12 @@ class InheritanceChange {
  private:
   template <class Record>
   StatusOr<Record> Lock(std::string_view name) {
-    return LockClusterRecord<Record>(context_, txn_, name);
+    return services::LockClusterRecord<Record>(context_, txn_, name);
   }
 
   template <class Record>
   Status Write(std::string_view name, const Record& record) {
-    return WriteClusterRecord(context_, txn_, name, record);
+    return services::WriteClusterRecord(context_, txn_, name, record);
   }
 
   template <class Record>
@@ -100,7 +100,7 @@ class InheritanceChange {
   }
 
   void AddUndecided(const std::string& record, std::string description) {
-    if (OwnershipIn(state_, record) != Ownership::kOwn) return;
+    if (OwnershipIn(state_, record) != services::Ownership::kOwn) return;
     state_.undecided.push_back(record);
     state_.descriptions.push_back(std::move(description));
   }
@@ -108,10 +108,10 @@ class InheritanceChange {
   Status SuspendJobs(Timestamp now) {
     ASSIGN_OR_RETURN(auto running, List<jobs::Record>(jobs::kRunningJobs));
     for (jobs::Record& job : running) {
-      if (job.kind == kBackupJobs || job.kind == kMoveJobs) job.request = jobs::Request::kCancel;
+      if (job.kind == backup_jobs::kBackupJobs || job.kind == cold::kMoveJobs) job.request = jobs::Request::kCancel;
       // The consumer may have rows that are lost here, so the feed starts again with a scan.
-      if (job.kind == kFeedJobs) job.checkpoint = wire::Encode(FeedCheckpoint{.target = now});
-      if (job.kind == kFeedJobs && job.request == jobs::Request::kRun) {
+      if (job.kind == feeds::kFeedJobs) job.checkpoint = wire::Encode(feeds::FeedCheckpoint{.target = now});
+      if (job.kind == feeds::kFeedJobs && job.request == jobs::Request::kRun) {
         job.request = jobs::Request::kPause;
         state_.feeds.push_back(job.id);
         state_.descriptions.push_back("change feed of " + job.description + " (job " + std::to_string(job.id) + ")");
@@ -123,14 +123,14 @@ class InheritanceChange {
   }
 
   Status SuspendReplication() {
-    ASSIGN_OR_RETURN(auto slots, List<Slot>(kSlotRecords));
-    for (Slot& slot : slots) {  // the protocol cannot withdraw changes that are lost here
+    ASSIGN_OR_RETURN(auto slots, List<replication::Slot>(replication::kSlotRecords));
+    for (replication::Slot& slot : slots) {  // the protocol cannot withdraw changes that are lost here
       slot.is_invalidated = true;
       slot.held_until_ns = 0;
-      RETURN_IF_ERROR(Write(std::string(kSlotRecords) + slot.name, slot));
+      RETURN_IF_ERROR(Write(std::string(replication::kSlotRecords) + slot.name, slot));
     }
-    ASSIGN_OR_RETURN(const auto subscriptions, List<SubscriptionState>(kSubscriptionRecords));
-    for (const SubscriptionState& subscription : subscriptions) {
+    ASSIGN_OR_RETURN(const auto subscriptions, List<replication::SubscriptionState>(replication::kSubscriptionRecords));
+    for (const replication::SubscriptionState& subscription : subscriptions) {
       ASSIGN_OR_RETURN(const auto job, jobs::LockRecord(context_, txn_, subscription.job));
       AddUndecided(subscription.name(),
                    "subscription " + (job ? job->description : "with OID " + ToString(subscription.id)));
@@ -144,28 +144,29 @@ class InheritanceChange {
       state_.archives.push_back(archive);
       state_.descriptions.push_back("archive in " + archive.url);
     }
-    ASSIGN_OR_RETURN(const auto schedules, Lock<BackupSchedules>(kBackupSchedules));
-    for (const BackupSchedule& schedule : schedules.all) {
-      std::erase_if(state_.schedules, [&](const BackupSchedule& older) { return older.name == schedule.name; });
+    ASSIGN_OR_RETURN(const auto schedules, Lock<backup_jobs::BackupSchedules>(backup_jobs::kBackupSchedules));
+    for (const backup_jobs::BackupSchedule& schedule : schedules.all) {
+      std::erase_if(state_.schedules,
+                    [&](const backup_jobs::BackupSchedule& older) { return older.name == schedule.name; });
       state_.schedules.push_back(schedule);
       state_.descriptions.push_back("backup schedule " + schedule.name + " in " + schedule.url);
     }
     RETURN_IF_ERROR(Write(backup::kArchiveSettings, backup::ArchiveSettings()));
     // Segments cannot follow another cluster's backup, so an archive must begin with a full one.
     RETURN_IF_ERROR(Write(backup::kArchiveStatus, backup::ArchiveStatus()));
-    return Write(kBackupSchedules, BackupSchedules());
+    return Write(backup_jobs::kBackupSchedules, backup_jobs::BackupSchedules());
   }
 
   Status SuspendColdData() {
-    ASSIGN_OR_RETURN(const auto folders, List<ColdFolder>(kColdFolders));
-    for (const ColdFolder& folder : folders)
+    ASSIGN_OR_RETURN(const auto folders, List<cold::ColdFolder>(cold::kColdFolders));
+    for (const cold::ColdFolder& folder : folders)
       AddUndecided(folder.name(), "cold objects " + folder.folder + " in " + folder.url);
-    ASSIGN_OR_RETURN(const auto rules, List<ColdRule>(kColdRules));
-    for (const ColdRule& rule : rules) {
-      std::erase_if(state_.rules, [&](const ColdRule& older) { return older.table == rule.table; });
+    ASSIGN_OR_RETURN(const auto rules, List<cold::ColdRule>(cold::kColdRules));
+    for (const cold::ColdRule& rule : rules) {
+      std::erase_if(state_.rules, [&](const cold::ColdRule& older) { return older.table == rule.table; });
       state_.rules.push_back(rule);
       state_.descriptions.push_back("cold rule of the table with OID " + ToString(rule.table) + " in " + rule.url);
-      RETURN_IF_ERROR(Write(rule.name(), ColdRule()));
+      RETURN_IF_ERROR(Write(rule.name(), cold::ColdRule()));
     }
     return OkStatus();
   }
@@ -175,16 +176,16 @@ class InheritanceChange {
     ASSIGN_OR_RETURN(const auto archive, Lock<backup::ArchiveSettings>(backup::kArchiveSettings));
     if (archive.url.empty() && !state_.archives.empty())
       RETURN_IF_ERROR(Write(backup::kArchiveSettings, state_.archives.back()));
-    for (const ColdRule& rule : state_.rules) {
-      ASSIGN_OR_RETURN(const auto present, Lock<ColdRule>(rule.name()));
+    for (const cold::ColdRule& rule : state_.rules) {
+      ASSIGN_OR_RETURN(const auto present, Lock<cold::ColdRule>(rule.name()));
       if (!present.table) RETURN_IF_ERROR(Write(rule.name(), rule));
     }
-    ASSIGN_OR_RETURN(auto schedules, Lock<BackupSchedules>(kBackupSchedules));
-    for (const BackupSchedule& schedule : state_.schedules) {
-      const auto place = std::ranges::lower_bound(schedules.all, schedule.name, {}, &BackupSchedule::name);
+    ASSIGN_OR_RETURN(auto schedules, Lock<backup_jobs::BackupSchedules>(backup_jobs::kBackupSchedules));
+    for (const backup_jobs::BackupSchedule& schedule : state_.schedules) {
+      const auto place = std::ranges::lower_bound(schedules.all, schedule.name, {}, &backup_jobs::BackupSchedule::name);
       if (place == schedules.all.end() || place->name != schedule.name) schedules.all.insert(place, schedule);
     }
-    return Write(kBackupSchedules, schedules);
+    return Write(backup_jobs::kBackupSchedules, schedules);
   }
 
   const runtime::Context& context_;
@@ -218,7 +219,7 @@ Status SuspendInheritance(const runtime::Context& context, storage::Engine& engi
 StatusOr<InheritanceResponse> DecideInheritance(const runtime::Context& context, kv::Database& database,
                                                 const InheritanceRequest& request) {
   if (request.decision > InheritanceRequest::Decision::kAbandon) return UnsupportedError("this decision");
-  ASSIGN_OR_RETURN(const auto present, ReadClusterRecord<Inheritance>(context, database, kInheritanceRecord));
+  ASSIGN_OR_RETURN(const auto present, services::ReadClusterRecord<Inheritance>(context, database, kInheritanceRecord));
   InheritanceResponse response{present.descriptions};
   if (request.decision == InheritanceRequest::Decision::kNone || response.items.empty()) return response;
   RETURN_IF_ERROR(database.RunTxn(context, "inheritance", [&](kv::Txn& txn) -> Status {
@@ -228,8 +229,10 @@ StatusOr<InheritanceResponse> DecideInheritance(const runtime::Context& context,
   return response;
 }
 
-StatusOr<Ownership> OwnershipOf(const runtime::Context& context, kv::Database& database, const std::string& record) {
-  ASSIGN_OR_RETURN(const auto inheritance, ReadClusterRecord<Inheritance>(context, database, kInheritanceRecord));
+StatusOr<services::Ownership> OwnershipOf(const runtime::Context& context, kv::Database& database,
+                                          const std::string& record) {
+  ASSIGN_OR_RETURN(const auto inheritance,
+                   services::ReadClusterRecord<Inheritance>(context, database, kInheritanceRecord));
   return OwnershipIn(inheritance, record);
 }
 

@@ -4,8 +4,8 @@
 #include <set>
 
 #include "orrery/base/hash.h"
+#include "orrery/cold/cold_objects.h"
 #include "orrery/runtime/transport.h"
-#include "server/cold/cold_objects.h"
 #include "server/console/console.h"
 #include "server/health/quorum_watch.h"
 #include "server/health/shortage_news.h"
@@ -349,7 +349,7 @@ Status NodeImpl::BuildKv(const runtime::Context&) {
                                                          kv::PlacementOptions{.dead_timeout = options_.repair_delay});
 
   kv::KvClientOptions client = ClientOptions(options_, *membership_);
-  client.cold = cold_ = std::make_shared<ColdObjects>(options_.cold_cache_bytes, metrics_);
+  client.cold = cold_ = std::make_shared<cold::ColdObjects>(options_.cold_cache_bytes, metrics_);
   client_ =
       kv::KvClient::Create(client, {.runtime = runtime_,
                                     .clock = *clock_,
@@ -559,11 +559,11 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
   services.node_count = [this] { return membership_->Nodes().size(); };
   services.query_engine = BuildQueryEngine();
   services.offers_tls = options_.certificates != nullptr;
+  services.statistics = (statistics_ = sql::NewStatisticsBook(client_->database())).get();
   StartBackups(context, services);
   ConnectServices(group, services);
   RETURN_IF_ERROR(OpenAudit());
   services.audit = audit_.get();
-  services.statistics = (statistics_ = sql::NewStatisticsBook(client_->database())).get();
   StartSessions(group, services);
   RETURN_IF_ERROR(BuildGate(context, group));
   sql_ = std::make_unique<SqlServer>(*sessions_, *gate_, options_.sql_streams_max);

@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 
+#include "orrery/backup_jobs/backups.h"
 #include "orrery/cache/key_tracker.h"
 #include "orrery/cache/resp_server.h"
 #include "orrery/kv/changes/changed_keys.h"
@@ -19,13 +20,13 @@
 #include "orrery/observability/metrics.h"
 #include "orrery/server/cache_messages.h"
 #include "orrery/server/node.h"
+#include "orrery/services/admin_functions.h"
 #include "orrery/sql/catalog/server_views.h"
 #include "orrery/sql/pgwire/gatekeeper.h"
 #include "orrery/sql/session/session_manager.h"
 #include "orrery/storage/engine/durability_witness.h"
 #include "server/api/api_server.h"
 #include "server/audit_file.h"
-#include "server/backups/backups.h"
 #include "server/clock_gate.h"
 #include "server/event_log.h"
 #include "server/health/damage_news.h"
@@ -42,12 +43,17 @@
 #include "server/security/login_setup.h"
 #include "server/sql_server.h"
 
+namespace orrery::cold {
+class ColdObjects;
+}
+namespace orrery::monitoring {
+class Monitor;
+}
+
 namespace orrery::server {
 
 class Console;
-class ColdObjects;
 class DataServices;
-class Monitor;
 
 constexpr Duration kTimeFarAhead = 5s;  // of a clock: more than a crash explains
 
@@ -117,8 +123,7 @@ class NodeImpl final : public Node {
   sql::QueryEngine* BuildQueryEngine();
   CacheReport ReportCache(const runtime::Context& context);
   std::vector<CacheReport> ReportCaches(const runtime::Context& context);
-  std::vector<sql::CacheRow> CacheRows(const runtime::Context& context);
-  std::vector<sql::CachedKeyRow> CachedKeyRows(const runtime::Context& context);
+  void AddCacheViews(std::vector<sql::TablePtr>& views);
   Status Serve(const runtime::Context& context, runtime::TaskGroup& group);
   Status WaitForStop(const runtime::Context& context);
   void StayForRepairs(const runtime::Context& context);
@@ -136,16 +141,13 @@ class NodeImpl final : public Node {
   // node_events.cc
   StatusOr<std::string> HandleEventList(const runtime::Context& context, std::string_view bytes);
   EventListResponse ListEvents(const runtime::Context& context, const EventListRequest& request);
-  std::vector<sql::EventRow> EventRows(const runtime::Context& context);
   sql::ServerViews MakeViews();
   // node_backups.cc
   void RegisterBackupHandlers();
   void StartBackups(const runtime::Context& context, sql::SqlServices& services);
   std::vector<NodeId> OtherLiveNodes() const;
   std::vector<kv::Span> FindUnchanged(const runtime::Context& context, Timestamp from, Timestamp to);
-  std::vector<sql::JobRow> JobRows(const runtime::Context& context);
-  StatusOr<std::vector<sql::BackupScheduleRow>> BackupScheduleRows(const runtime::Context& context);
-  StatusOr<std::vector<sql::RehearsalRow>> RehearsalRows(const runtime::Context& context);
+  void AddJobViews(std::vector<sql::TablePtr>& views);
   // node_zones.cc
   void StartZones(runtime::TaskGroup& group);
   void ShareZones(sql::SqlServices& services);
@@ -166,7 +168,7 @@ class NodeImpl final : public Node {
 
   void RegisterMetrics();
   void RegisterNodeMetrics();  // node_metrics.cc
-  StatusParts Parts();
+  monitoring::StatusParts Parts();
   void TellAddresses(kv::NodeDescriptor& self) const;  // as the options have them
   ClockAnswer TellTime();
   void Fail(const Status& status);  // the node cannot go on
@@ -192,7 +194,7 @@ class NodeImpl final : public Node {
   std::unique_ptr<CertificateNews> certificate_news_;  // null: no TLS
   std::unique_ptr<CertificateDesk> certificate_desk_;  // as that
   HttpServer http_;
-  std::shared_ptr<Monitor> monitor_;
+  std::shared_ptr<monitoring::Monitor> monitor_;
   std::shared_ptr<Console> console_;  // null: none is wanted
   std::unique_ptr<IdentityKeeper> identity_;
   std::unique_ptr<IncarnationKeeper> incarnations_;
@@ -205,7 +207,7 @@ class NodeImpl final : public Node {
   kv::ClusterVersion version_;
   std::unique_ptr<kv::Membership> membership_;
   std::unique_ptr<kv::MembershipPlacement> placement_;
-  std::shared_ptr<ColdObjects> cold_;
+  std::shared_ptr<cold::ColdObjects> cold_;
   std::unique_ptr<kv::KvClient> client_;
   std::unique_ptr<HistoryKeeper> history_;
   std::unique_ptr<RuleKeeper> rule_keeper_;
@@ -232,9 +234,10 @@ class NodeImpl final : public Node {
   std::unique_ptr<cache::RespServer> resp_;  // null: none is wanted
   std::unique_ptr<StatusService> status_;
   std::unique_ptr<NodeRetirement> retirement_;
+  services::AdminFunctions admin_functions_;
   std::shared_ptr<DataServices> data_;  // outlives the tasks of jobs_
   std::unique_ptr<jobs::Registry> jobs_;
-  std::unique_ptr<Backups> backups_;
+  std::unique_ptr<backup_jobs::Backups> backups_;
   bool new_cluster_ = false;
   bool has_new_place_ = false;
 

@@ -1,14 +1,15 @@
-// Backups as this node makes them: what backup/service.h needs, and what views of SQL show.
+// Backups as this node makes them: what backup/service.h needs.
 #include <algorithm>
 #include <iterator>
 
 #include "orrery/backup/archive.h"
+#include "orrery/backup_jobs/job_views.h"
 #include "orrery/base/wire.h"
 #include "orrery/sql/session/index_check.h"
+#include "orrery/sql/session/local_sql.h"
 #include "server/administration.h"
 #include "server/inheritance.h"
 #include "server/node.h"
-#include "server/node_query.h"
 
 namespace orrery::server {
 
@@ -16,33 +17,15 @@ using runtime::Context;
 
 namespace {
 
-constexpr int64_t kMicrosecondNs = 1000;
 // A node answers with what it has found until then.
 constexpr Duration kLookForUnchanged = std::chrono::milliseconds(500);
 constexpr Duration kUnchangedTimeout = std::chrono::seconds(1);
 
-const char* NameOf(JobKind kind) {
-  switch (kind) {
-    case JobKind::kCreate: return "create";
-    case JobKind::kRestore: return "restore";
-    case JobKind::kVerify: return "verify";
-    case JobKind::kRehearse: return "rehearse";
-    case JobKind::kDelete: break;
-  }
-  return "delete";
+// The tables are then analyzed automatically, like any that have been loaded.
+void NoteRestoredRows(sql::StatisticsBook& statistics, const backup::RestoreReport& report) {
+  for (const backup::TableTotals& table : report.tables)
+    statistics.NoteChanges(DescriptorId(table.id), {.inserted = table.rows});
 }
-const char* NameOf(JobState state) {
-  switch (state) {
-    case JobState::kRunning: return "running";
-    case JobState::kDone: return "done";
-    case JobState::kFailed: return "failed";
-    case JobState::kCancelled: break;
-  }
-  return "cancelled";
-}
-
-// 0 stays what it is: there is no such time.
-sql::TimestampUs TimeOrNone(int64_t wall_ns) { return wall_ns == 0 ? 0 : sql::FromUnixUs(wall_ns / kMicrosecondNs); }
 
 }  // namespace
 
@@ -53,14 +36,15 @@ void NodeImpl::RegisterBackupHandlers() {
       return (backups_->desk().*handle)(c, b);
     });
   };
-  serve(kStartJobMethod, &BackupDesk::HandleStart);
-  serve(kJobMethod, &BackupDesk::HandleJob);
-  serve(kJobListMethod, &BackupDesk::HandleJobList);
-  serve(kBackupListMethod, &BackupDesk::HandleBackupList);
-  ServeAdministration(kArchiveMethod, [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
-    if (!ready_) return Unready();
-    return backups_->HandleArchive(c, b);
-  });
+  serve(backup_jobs::kStartJobMethod, &backup_jobs::BackupDesk::HandleStart);
+  serve(backup_jobs::kJobMethod, &backup_jobs::BackupDesk::HandleJob);
+  serve(backup_jobs::kJobListMethod, &backup_jobs::BackupDesk::HandleJobList);
+  serve(backup_jobs::kBackupListMethod, &backup_jobs::BackupDesk::HandleBackupList);
+  ServeAdministration(backup_jobs::kArchiveMethod,
+                      [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
+                        if (!ready_) return Unready();
+                        return backups_->HandleArchive(c, b);
+                      });
   const auto decide = [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
     if (!ready_) return Unready();
     InheritanceRequest request;
@@ -71,12 +55,12 @@ void NodeImpl::RegisterBackupHandlers() {
   };
   ServeAdministration(kInheritanceMethod, decide);
   runtime_.transport().Serve(
-      kUnchangedMethod, [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
+      backup_jobs::kUnchangedMethod, [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
         if (!ready_) return Unready();
-        UnchangedRequest request;
+        backup_jobs::UnchangedRequest request;
         RETURN_IF_ERROR(wire::Decode(b, request));
         const Context limited = c.WithTimeout(kLookForUnchanged);
-        return wire::Encode(UnchangedResponse{store_->FindUnchanged(limited, request.from, request.to)});
+        return wire::Encode(backup_jobs::UnchangedResponse{store_->FindUnchanged(limited, request.from, request.to)});
       });
 }
 
@@ -91,11 +75,12 @@ std::vector<NodeId> NodeImpl::OtherLiveNodes() const {
 // asked one by one.
 std::vector<kv::Span> NodeImpl::FindUnchanged(const Context& context, Timestamp from, Timestamp to) {
   const std::vector<NodeId> others = OtherLiveNodes();
-  std::vector<UnchangedResponse> answers(others.size());
+  std::vector<backup_jobs::UnchangedResponse> answers(others.size());
   runtime::TaskGroup questions(context.WithTimeout(kUnchangedTimeout), "unchanged");
   for (size_t i = 0; i < others.size(); ++i) {
     questions.Spawn({}, [&, i](const Context& c) {
-      (void)runtime::CallMessage(runtime_.transport(), c, others[i], kUnchangedMethod, UnchangedRequest{from, to},
+      (void)runtime::CallMessage(runtime_.transport(), c, others[i], backup_jobs::kUnchangedMethod,
+                                 backup_jobs::UnchangedRequest{from, to},
                                  answers[i])
           .ok();  // as above
       return OkStatus();
@@ -103,7 +88,8 @@ std::vector<kv::Span> NodeImpl::FindUnchanged(const Context& context, Timestamp 
   }
   std::vector<kv::Span> unchanged = store_->FindUnchanged(context.WithTimeout(kLookForUnchanged), from, to);
   (void)questions.Join().ok();
-  for (const UnchangedResponse& answer : answers) std::ranges::copy(answer.spans, std::back_inserter(unchanged));
+  for (const backup_jobs::UnchangedResponse& answer : answers)
+    std::ranges::copy(answer.spans, std::back_inserter(unchanged));
   return unchanged;
 }
 
@@ -125,19 +111,23 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
           return sql::CheckForeignKeys(c, database, catalog, table);
         }};
   };
-  BackupWork work{.cluster_id = identity_->identity()->cluster_id};
+  backup_jobs::BackupWork work{.cluster_id = identity_->identity()->cluster_id};
   work.open = [](const Context& c, const backup::Place& place) { return backup::Repository::Open(c, place); };
   work.create = [deps](const Context& c, const backup::CreateOptions& options, const backup::Observer& observer) {
     return backup::CreateBackup(c, deps(), options, observer);
   };
-  work.restore = [deps](const Context& c, const backup::RestoreOptions& options, const backup::Observer& observer) {
-    return backup::Restore(c, deps(), options, observer);
+  work.restore = [this, deps](const Context& c, const backup::RestoreOptions& options,
+                              const backup::Observer& observer) {
+    StatusOr<backup::RestoreReport> report = backup::Restore(c, deps(), options, observer);
+    if (report.ok() && !options.dry_run) NoteRestoredRows(*statistics_, *report);
+    return report;
   };
   work.verify = &backup::VerifyBackup;
   work.start_archiver = [deps](const Context& c) { return backup::Archiver::Start(c, deps()); };
   work.tidy = [deps](const Context& c) { (void)backup::DiscardAbandonedRestores(c, deps()).ok(); };  // or the next time
-  work.query = [this](const Context& c, const std::string& database, const std::string& text) {
-    return QueryAsNode(c, *sessions_, database, text);
+  work.query = [this](const Context& c, const std::string& database, const std::string& text) -> StatusOr<std::string> {
+    ASSIGN_OR_RETURN(const auto session, sessions_->Open(c, sql::NodeSessionStart(database)));
+    return sql::LocalSql(c, *session).Print(text);
   };
   const auto is_strained = [this] {
     return std::ranges::any_of(health_.Conditions(), [](const observability::Health::Condition& condition) {
@@ -152,88 +142,20 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
   const auto older_nodes = [this] {
     return version_.IsActive(kv::Feature::kOnlineChanges) ? std::vector<NodeId>() : OtherLiveNodes();
   };
-  backups_ = std::make_unique<Backups>(context, BackupsDeps{.runtime = runtime_,
-                                                            .database = client_->database(),
-                                                            .log = log_,
-                                                            .health = health_,
-                                                            .jobs = *jobs_,
-                                                            .node = self_.node,
-                                                            .work = std::move(work),
-                                                            .others = older_nodes});
+  backups_ = std::make_unique<backup_jobs::Backups>(context, backup_jobs::BackupsDeps{.runtime = runtime_,
+                                                                                      .database = client_->database(),
+                                                                                      .log = log_,
+                                                                                      .health = health_,
+                                                                                      .jobs = *jobs_,
+                                                                                      .node = self_.node,
+                                                                                      .work = std::move(work),
+                                                                                      .others = older_nodes});
   backups_->Start();
-  services.administer = [this](const Context& c, std::string_view command, std::string_view arguments) {
-    return backups_->Administer(c, command, arguments);
-  };
+  backups_->AddFunctions(admin_functions_);
 }
 
-std::vector<sql::JobRow> NodeImpl::JobRows(const Context& context) {
-  std::vector<sql::JobRow> rows;
-  const auto add = [&](JobReport job) {
-    rows.push_back({.job = job.job,
-                    .node = job.node.value(),
-                    .kind = NameOf(job.kind),
-                    .url = std::move(job.url),
-                    .schedule = std::move(job.schedule),
-                    .state = NameOf(job.state),
-                    .phase = std::move(job.progress.phase),
-                    .bytes_done = job.progress.bytes_done,
-                    .bytes_total = job.progress.bytes_total,
-                    .started = TimeOrNone(job.started_wall_ns),
-                    .finished = TimeOrNone(job.finished_wall_ns),
-                    .error = std::move(job.error.message)});
-  };
-  if (const auto records = jobs_->List(context); records.ok()) {
-    for (const jobs::Record& record : *records) {
-      add(ReportOfJob(record));
-      sql::JobRow& row = rows.back();
-      if (record.kind != kBackupJobs) row.kind = record.kind;
-      if (record.state == jobs::State::kRunning && record.request == jobs::Request::kPause) row.state = "paused";
-      row.description = record.description;
-      row.rows_done = record.progress.rows_done;
-    }
-  }
-  if (version_.IsActive(kv::Feature::kOnlineChanges)) return rows;
-  for (JobReport& job : backups_->desk().ListJobs(context, StatusScope::kCluster))
-    if (std::ranges::count(rows, job.job, &sql::JobRow::job) == 0) add(std::move(job));
-  std::ranges::sort(rows, {}, &sql::JobRow::job);
-  return rows;
-}
-
-StatusOr<std::vector<sql::BackupScheduleRow>> NodeImpl::BackupScheduleRows(const Context& context) {
-  ASSIGN_OR_RETURN(std::vector<BackupSchedule> schedules, backups_->schedules().List(context));
-  std::vector<sql::BackupScheduleRow> rows;
-  for (BackupSchedule& schedule : schedules) {
-    rows.push_back({.name = std::move(schedule.name),
-                    .url = std::move(schedule.url),
-                    .every_us = schedule.every_ns / kMicrosecondNs,
-                    .keep_us = schedule.keep_ns / kMicrosecondNs,
-                    .full_every_us = schedule.full_every_ns / kMicrosecondNs,
-                    .next_run = TimeOrNone(schedule.next_wall_ns),
-                    .newest_backup = TimeOrNone(schedule.newest_wall_ns),
-                    .runs = schedule.runs,
-                    .failed_runs = schedule.failed_runs,
-                    .last_error = std::move(schedule.last_error)});
-  }
-  return rows;
-}
-
-StatusOr<std::vector<sql::RehearsalRow>> NodeImpl::RehearsalRows(const Context& context) {
-  ASSIGN_OR_RETURN(std::vector<BackupSchedule> rehearsals, backups_->rehearsals().List(context));
-  std::vector<sql::RehearsalRow> rows;
-  for (BackupSchedule& rehearsal : rehearsals) {
-    rows.push_back({.name = std::move(rehearsal.name),
-                    .url = std::move(rehearsal.url),
-                    .database = std::move(rehearsal.database),
-                    .every_us = rehearsal.every_ns / kMicrosecondNs,
-                    .next_run = TimeOrNone(rehearsal.next_wall_ns),
-                    .last_success = TimeOrNone(rehearsal.newest_wall_ns),
-                    .restored = TimeOrNone(rehearsal.restored_wall_ns),
-                    .duration_us = rehearsal.duration_ns / kMicrosecondNs,
-                    .runs = rehearsal.runs,
-                    .failed_runs = rehearsal.failed_runs,
-                    .last_error = std::move(rehearsal.last_error)});
-  }
-  return rows;
+void NodeImpl::AddJobViews(std::vector<sql::TablePtr>& views) {
+  backup_jobs::AddViewsOfJobs([this] { return backup_jobs::JobViewSources{*jobs_, *backups_, version_}; }, views);
 }
 
 }  // namespace orrery::server

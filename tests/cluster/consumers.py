@@ -12,10 +12,11 @@ from harness.zones import expect
 
 
 class Stream:
-    def __init__(self, port, slot, start=0):
+    def __init__(self, port, slot, start=0, settings="", publication="p"):
         self.session = Session(port, timeout=60, options={"replication": "database"})
+        self.session.query(settings)
         command = (f"START_REPLICATION SLOT {slot} LOGICAL {start >> 32:X}/{start & 0xFFFFFFFF:X} "
-                   "(proto_version '1', publication_names 'p')")
+                   f"(proto_version '1', publication_names '{publication}')")
         self.session.send(message("Q", command.encode() + b"\0"))
         check(self.session.receive()[0] == "W", "the stream does not start")
 
@@ -89,6 +90,54 @@ def absent_publication(port, session):
     check(b"C42704" in stream.transaction(), "a change was skipped")
 
 
+def publish(session, name, columns, options="publish = 'insert, update, delete'"):
+    session.query(f"CREATE TABLE {name} ({columns}); CREATE PUBLICATION {name} FOR TABLE {name} WITH ({options})")
+    session.query(f"SELECT pg_create_logical_replication_slot('{name}', 'pgoutput')")
+
+
+def settings_of_stream(run, port, session):
+    publish(session, "styled", "i interval, at timestamptz, b bytea, r regclass, a regrole[]")
+    session.query("INSERT INTO styled VALUES ('1 day 2 hours', '2020-01-01Z', 'abc', 't', '{ann}')")
+    stream = Stream(port, "styled", publication="styled",
+                    settings="SET IntervalStyle = iso_8601; SET TimeZone = 'Asia/Tokyo'; SET bytea_output = escape")
+    row = stream.transaction()[2][1]
+    check(all(text in row for text in (b"P1DT2H", b"09:00:00+09", b"abc", b"public.t", b"{ann}")), f"{row}")
+    expect(session, "SELECT concat_ws(' ', state, backend_type, left(query, 5)) FROM pg_stat_activity JOIN "
+           "pg_replication_slots ON pid = active_pid WHERE slot_name = 'styled'", "active walsender START")
+    publish(session, "silent", "")
+    silent = Stream(port, "silent", publication="silent", settings="SET wal_sender_timeout = 200")
+    check(b"replication timeout" in silent.transaction(), "a silent consumer is served")
+    await_true(run, session, "SELECT NOT active FROM pg_replication_slots WHERE slot_name = 'silent'")
+
+
+def current_position(port, session):
+    publish(session, "later", "note text")
+    session.query("INSERT INTO later VALUES ('before')")
+    start = int(session.value("SELECT pg_current_wal_lsn() - '0/0'"))
+    session.query("INSERT INTO later VALUES ('after')")
+    expect(session, "SELECT pg_replication_slot_advance('later', '0/1')", "55000")
+    row = Stream(port, "later", start, publication="later").transaction()[2][1]
+    check(row.endswith(b"after"), f"the stream begins with {row}")
+
+
+def net_effects(port, session):
+    """The kinds of messages are those that PostgreSQL sends, unless updates could collide on the subscriber."""
+    rewrite = "UPDATE {0} SET n = 9 WHERE id = 1; ALTER TABLE {0} ALTER n TYPE bigint; INSERT INTO {0} VALUES (3)"
+    cases = (("lowered", "UNIQUE", "insert, update, delete", "UPDATE {0} SET n = 5", b"UU"),
+             ("swapped", "UNIQUE", "insert, update, delete", "UPDATE {0} SET email = email || id", b"DDII"),
+             ("appended", "", "insert", rewrite, b"I"), ("retained", "PRIMARY KEY", "insert, update", rewrite, b"UI"))
+    for name, key, actions, change, _ in cases:
+        publish(session, name, f"id int {key}, email text, n int", f"publish = '{actions}'")
+        session.query(f"CREATE UNIQUE INDEX ON {name} (lower(email))")
+        session.query(f"INSERT INTO {name} VALUES (1, 'a'), (2, 'b')")
+        session.query(change.format(name))
+    for name, *_, expected in cases:
+        stream = Stream(port, name, publication=name)
+        stream.transaction()
+        kinds = bytes(body[0] for _, body in stream.transaction() if body[0] in b"IUD")
+        check(kinds == expected, f"{name}: {kinds} instead of {expected}")
+
+
 def test(run):
     with BackupNode(run, "node") as node:
         port, session = node.cluster.base_port, node.cluster.session(1, 60)
@@ -96,6 +145,9 @@ def test(run):
         malformed_connection_strings(session)
         hidden_positions(port, session)
         restart_within_transaction(run, port, session)
+        settings_of_stream(run, port, session)
+        current_position(port, session)
+        net_effects(port, session)
         absent_publication(port, session)
 
 

@@ -8,7 +8,7 @@ import subprocess
 from harness import run as run_module
 from harness.backup_node import BackupNode
 from harness.replicated import await_true, start_postgres
-from harness.run import ROOT, check
+from harness.run import check
 from harness.wire import Session
 from harness.zones import expect
 
@@ -23,7 +23,8 @@ class Pair:
         for port in ports:
             Session(port, timeout=60).query(f"CREATE DATABASE {database}")
         self.urls = [f"postgresql://postgres@127.0.0.1:{port}/{database}" for port in ports]
-        self.source().query(QUEUE)
+        with self.source() as session:
+            session.query(QUEUE)
 
     def source(self):
         return Session(self.ports[0], database=self.database, timeout=60)
@@ -55,15 +56,26 @@ def finished_cutovers(first, second):
     first.migrate("--no-schema", refusal="already cut over")
     first.migrate("--no-schema", name="other", refusal="subscribes to the target")
     expect(first.source(), "DELETE FROM queue", "25006")
-    second.migrate("--cutover", "--reverse")  # under the same name
+    second.source().query("SELECT lo_from_bytea(7, repeat('x', 1100000)::bytea), lo_create(8);"
+                          "GRANT SELECT ON LARGE OBJECT 7 TO guest")
+    second.migrate("--cutover", "--reverse", "--large-objects")  # under the same name
+    expect(second.target(), "SET ROLE guest; SELECT length(lo_get(7))", "1100000")
     for pair, total in (first, 3), (second, 6):
         pair.target().query("INSERT INTO queue DEFAULT VALUES")
         await_true(pair.run, pair.source(), f"SELECT sum(id) = {total} FROM queue")
-    steps = (ROOT / "docs/guide/replication.md").read_text().split("### Move back")[1].split("```")[1]
-    second.run.command(["bash", "-ec", f"from={second.urls[0]} to={second.urls[1]}{steps}"])
+    second.migrate("--back", name="other", refusal="needs a finished cutover")
+    second.target().query("SELECT lo_unlink(8)")
+    second.migrate("--back", refusal="large objects differ")
+    second.target().query("SELECT lo_put(7, 0, 'y')")
+    for is_repeated in False, True:
+        report = second.migrate("--back", "--large-objects")
+        check(report["verified"] and report["already_finished"] == is_repeated, f"{report}")
+    expect(second.target(), "DELETE FROM queue", "25006")
     expect(second.source(), "INSERT INTO queue DEFAULT VALUES RETURNING id > 3", "t")
-    second.migrate("--no-schema", "--cutover", refusal="writable again")
-    second.migrate("--no-schema", name="other", refusal="already has rows")
+    second.migrate("--no-schema", "--cutover", refusal="already moved back")
+    first.source().query("SET transaction_read_only = off; ALTER DATABASE first RESET ALL")
+    first.migrate("--no-schema", "--cutover", refusal="writable again")
+    second.migrate("--no-schema", "--skip-unreplicated", name="other", refusal="already has rows")
 
 
 def failed_comparison(pair):
@@ -93,6 +105,9 @@ def standby(pair):
     dump.write_text('#!/bin/sh\ncase "$*" in *hunter*) exit 1; esac\necho "NEWER SYNTAX $PGPASSWORD;"\n')
     dump.chmod(0o755)
     pair.migrate("--check", f"--pg-dump={dump}", user="postgres:hunter%32", refusal="NEWER SYNTAX hunter2")
+    dump.write_text("#!/bin/sh\necho 'CREATE TABLE public.m ();\nGRANT MAINTAIN ON TABLE public.m TO guest;\n"
+                    "GRANT SELECT,MAINTAIN,UPDATE ON TABLE public.m TO guest;'\n")
+    pair.migrate("--check", f"--pg-dump={dump}")
     report = pair.migrate()
     check(not report["warnings"], f"{report}")
     expect(pair.target(), "SELECT concat_ws(' ', has_database_privilege('guest', oid, 'CONNECT'), datdba::regrole, "
@@ -100,10 +115,14 @@ def standby(pair):
            'f app "$user", public, s it\'s')
     pair.source().query("CREATE UNIQUE INDEX u ON queue (id); ALTER TABLE queue ADD CONSTRAINT c CHECK (id > 0);"
                         "CREATE OR REPLACE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT 2';"
-                        "REVOKE SELECT ON queue FROM guest")
-    warns(pair.migrate("--check"), "public.u", "constraint c", "routine public.f()", "privileges on public.queue")
+                        "REVOKE SELECT ON queue FROM guest; ALTER TABLE queue ADD later int")
+    warns(pair.migrate("--check"), "public.u", "constraint c", "routine public.f()", "privileges on public.queue",
+          "column later")
     pair.target().query("CREATE TABLE late ()")
-    report = pair.dbctl("promote")
+    pair.migrate("--compare", refusal="later")
+    pair.dbctl("promote", refusal="publisher is alive")
+    report = pair.dbctl("promote", "--force")
+    expect(pair.source(), "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'standby'", "0")
     warns(report, "public.late", "public.invoices")
     check("queue" not in str(report), f"{report}")
     expect(pair.target(), "SELECT nextval('queue_id_seq')", "3")
@@ -115,11 +134,23 @@ def standby(pair):
     warns(pair.dbctl("migrate", "--check", "--from", pair.urls[0].replace("standby", "icu"), name="icu"), "sort order")
 
 
+def without_superuser(pair):
+    source = pair.source()
+    source.query("CREATE USER mover REPLICATION; CREATE TABLE keyless (); CREATE UNLOGGED TABLE scratch ()")
+    pair.migrate("--check", "--no-schema", user="mover", refusal="4 obstacles")
+    source.query("DROP TABLE keyless, scratch; ALTER TABLE queue OWNER TO mover; ALTER DATABASE managed OWNER TO mover;"
+                 "GRANT pg_read_all_stats, pg_signal_backend TO mover")
+    pair.migrate("--cutover", "--reverse", user="mover", refusal="may subscribe")
+    source.close()
+    check(pair.migrate("--cutover", user="mover")["rows_compared"] == 2, "the rows were not compared")
+
+
 def test(run):
     postgres = start_postgres(run)
     with BackupNode(run, "target") as node:
         ports = postgres.base_port, node.cluster.base_port
         standby(Pair(run, ports, "standby"))
+        without_superuser(Pair(run, ports, "managed"))
         failed_comparison(Pair(run, ports, "differing"))
         finished_cutovers(*(Pair(run, ports, database, "orrery_migration") for database in ("first", "shop")))
         postgres.down()

@@ -12,12 +12,13 @@
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/kv/client/kv_client.h"
 #include "orrery/kv/store/store.h"
+#include "orrery/monitoring/node_parts.h"
 #include "orrery/observability/log.h"
+#include "orrery/replication/remote_server.h"
 #include "orrery/runtime/certificates.h"
 #include "orrery/runtime/rpc.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/wire_compression.h"
-#include "orrery/server/remote_server.h"
 #include "orrery/sql/exec/memory_pool.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/storage/engine/engine.h"
@@ -80,26 +81,18 @@ struct NodeReadyInfo {
   std::string resp_address = {};                       // likewise; empty: none
 };
 
-// For metrics; 0: not known.
-struct NodeUsage {
-  uint64_t memory_bytes = 0;     // of the process
-  uint64_t disk_free_bytes = 0;  // of the store's disk
-  uint64_t disk_used_bytes = 0;  // by whomever
-  double cpu_seconds = 0;
-  double cpus = 1;
-};
-
 struct NodeHooks {
   std::function<void()> on_waiting;                       // no identity yet: waits for `dbctl init` or a cluster
   std::function<void(const NodeReadyInfo&)> on_ready;
-  std::function<NodeUsage()> usage = {};
+  std::function<monitoring::NodeUsage()> usage = {};
   std::function<void()> return_freed_memory;              // to the system: statements need it (sql::MemoryPool)
   std::function<storage::LsmStatistics()> lsm = {};
   std::function<Status(const runtime::Context&, const std::string& json)> post_alert = {};  // AlertWebhook::Post
   std::function<Status(const runtime::Context&, const std::string& url, std::vector<std::string> headers,
                        std::string_view body)>
       post = {};  // of change feeds
-  ConnectToServer connect = {};  // of subscriptions
+  replication::ConnectToServer connect = {};                              // of subscriptions
+  std::function<std::string()> store_key = [] { return std::string(); };  // its ID; empty: the store is not encrypted
 };
 
 class Node {

@@ -10,8 +10,8 @@
 namespace orrery::cli {
 namespace {
 
-using server::QuotedName;
-using server::QuotedText;
+using replication::QuotedName;
+using replication::QuotedText;
 
 std::string ReverseName(const Migration& migration) { return migration.options.name + "_back"; }
 
@@ -45,27 +45,6 @@ Status StopWrites(MigrationSide& source) {
     return FailedPreconditionError("the source has the prepared transaction " + QuotedText(prepared));
   RETURN_IF_ERROR(source.Run("SET synchronous_commit = local"));
   return SetReadOnlyDefault(source, "on");  // this commit flushes the asynchronous ones before it
-}
-
-Status CompareTables(Migration& snapshots, MigrationReport& report) {
-  const std::string list = absl::StrCat(
-      "SELECT c.oid::regclass, (SELECT string_agg(quote_ident(attname), ', ') FROM pg_attribute "
-      "WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)",
-      kUserRelations, " AND c.relkind = 'r' AND c.relpersistence = 'p' ORDER BY 1");
-  ASSIGN_OR_RETURN(const auto tables, snapshots.source.Query(list, 2));
-  for (const auto& table : tables) {
-    const std::string sum =
-        absl::StrCat("SELECT concat(count(*), ' rows, checksum ', coalesce(sum(('x' || left(md5(convert_to(ROW(",
-                     table[1], ")::text, 'UTF8')), 15))::bit(60)::bigint), 0)) FROM ONLY ", table[0]);
-    ASSIGN_OR_RETURN(const std::string expected, snapshots.source.Value(sum));
-    ASSIGN_OR_RETURN(const std::string found, snapshots.target.Value(sum));
-    if (found != expected)
-      return DataLossError(absl::StrCat(table[0], " differs: the source has ", expected, "; the target has ", found));
-    ReportStep(absl::StrCat(table[0], ": ", found));
-    report.rows_compared += std::strtoull(found.c_str(), nullptr, 10);
-  }
-  report.is_verified = true;
-  return OkStatus();
 }
 
 // Applications may already be writing to the target, so a failure cannot be undone.
@@ -128,15 +107,7 @@ Status RefreshViews(MigrationSide& target) {
   }
 }
 
-Status PrepareSwitch(Migration& migration, Migration& snapshots) {
-  RETURN_IF_ERROR(StopWrites(migration.source));
-  ASSIGN_OR_RETURN(migration.report.source, IdentifySource(migration));
-  RETURN_IF_ERROR(CatchUp(migration));
-  RETURN_IF_ERROR(snapshots.source.Connect(migration.options.from));
-  RETURN_IF_ERROR(snapshots.target.Connect(migration.options.to));
-  for (MigrationSide* side : {&snapshots.source, &snapshots.target})
-    RETURN_IF_ERROR(side->Run("BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ; SELECT pg_export_snapshot()"));
-  if (migration.options.verify == "before") RETURN_IF_ERROR(CompareTables(snapshots, migration.report));
+Status CopySequences(Migration& migration) {
   ASSIGN_OR_RETURN(
       const auto sequences,
       migration.source.Query(absl::StrCat("SELECT c.oid::regclass", kUserRelations, " AND c.relkind = 'S'"), 1));
@@ -145,6 +116,76 @@ Status PrepareSwitch(Migration& migration, Migration& snapshots) {
         migration.source, absl::StrCat("SELECT format('SELECT setval(%L, %s, %L)', ", QuotedText(sequence[0]),
                                        ", last_value, is_called) FROM ", sequence[0])));
   }
+  return OkStatus();
+}
+
+// After a failure during the pause. It connects again, because the command may have been interrupted.
+void AllowWritesAgain(const runtime::Context& context, const std::string& role, const std::string& url) {
+  MigrationSide side(runtime::Context(context.runtime()).WithTimeout(30s), role);
+  const bool is_writable = side.Connect(url).ok() && SetReadOnlyDefault(side, "DEFAULT").ok();
+  ReportStep(is_writable ? "Not cut over. New connections to the " + role + " can write again."
+                         : "Not cut over. Reset default_transaction_read_only for the " + role + " database.");
+}
+
+// Here and below, the sides of `back` are exchanged, so that the data flows from its source.
+Status AwaitReverseSlot(Migration& back) {
+  ASSIGN_OR_RETURN(const std::string lsn, back.source.Value("SELECT pg_current_wal_flush_lsn()"));
+  const std::string query = absl::StrCat(
+      "SELECT confirmed_flush_lsn >= ", QuotedText(lsn),
+      " FROM pg_replication_slots WHERE wal_status <> 'lost' AND slot_name = ", QuotedText(back.report.reverse_slot));
+  for (;;) {
+    ASSIGN_OR_RETURN(const std::string has_arrived, back.source.Value(query));
+    if (has_arrived.empty()) return FailedPreconditionError("the slot " + back.report.reverse_slot + " is lost");
+    if (has_arrived == "t") return OkStatus();
+    RETURN_IF_ERROR(Pause(back.source.context(), 100ms));
+  }
+}
+
+Status PrepareReturn(Migration& back) {
+  RETURN_IF_ERROR(StopWrites(back.source));
+  RETURN_IF_ERROR(AwaitReverseSlot(back));
+  if (back.options.copies_large_objects) RETURN_IF_ERROR(CopyLargeObjects(back));
+  RETURN_IF_ERROR(CompareTables(back, back.report));
+  return CopySequences(back);
+}
+
+Status SwitchBack(Migration& migration) {
+  const MigrationOptions& options = migration.options;
+  const runtime::Context context = migration.target.context();
+  const auto limited = [&] { return context.WithTimeout(std::chrono::seconds(options.pause_s_max)); };
+  Migration back{options, {context, "target"}, {context, "source"}, migration.report};
+  back.report.state = kMovedBack;
+  back.report.rows_compared = 0;
+  RETURN_IF_ERROR(back.source.Connect(options.to));
+  RETURN_IF_ERROR(back.target.Connect(options.from));
+  RETURN_IF_ERROR(CompareDefinitions(back));
+  back.source.set_context(limited());
+  RETURN_IF_ERROR(AwaitReverseSlot(back).Annotate("waiting for the source to catch up"));
+  RETURN_IF_ERROR(RefreshViews(back.target));
+  ReportStep("Stopping writes on the target");
+  const MonoTime begin = NowOf(context);
+  for (MigrationSide* side : {&back.source, &back.target}) side->set_context(limited());
+  if (Status prepared = PrepareReturn(back); !prepared.ok()) {
+    AllowWritesAgain(context, "target", options.to);
+    return prepared;
+  }
+  back.report.paused_s = std::chrono::duration<double>(NowOf(context) - begin).count();
+  migration.report = back.report;
+  RETURN_IF_ERROR(migration.target.Connect(options.to));  // StopWrites has ended its session
+  return SaveOutcome(migration, migration.report);
+}
+
+Status PrepareSwitch(Migration& migration, Migration& snapshots) {
+  RETURN_IF_ERROR(StopWrites(migration.source));
+  ASSIGN_OR_RETURN(migration.report.source, IdentifySource(migration));
+  RETURN_IF_ERROR(CatchUp(migration));
+  if (migration.options.copies_large_objects) RETURN_IF_ERROR(CopyLargeObjects(migration));
+  RETURN_IF_ERROR(snapshots.source.Connect(migration.options.from));
+  RETURN_IF_ERROR(snapshots.target.Connect(migration.options.to));
+  for (MigrationSide* side : {&snapshots.source, &snapshots.target})
+    RETURN_IF_ERROR(side->Run("BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ; SELECT pg_export_snapshot()"));
+  if (migration.options.verify == "before") RETURN_IF_ERROR(CompareTables(snapshots, migration.report));
+  RETURN_IF_ERROR(CopySequences(migration));
   return migration.options.reverses ? CreateReverseSlot(migration) : OkStatus();
 }
 
@@ -171,6 +212,8 @@ Status AdvanceSequences(Migration& migration) {
     ASSIGN_OR_RETURN(const std::string value, target.Value(use[1]));
     if (!value.empty()) unknown.erase(use[0]);
   }
+  ASSIGN_OR_RETURN(const bool is_standby, IsStandby(migration));
+  if (is_standby) return AddSequenceMargin(migration);
   WarnAbout(migration, "no column shows how far these sequences were, so advance them with setval()",
             absl::StrJoin(unknown, ", "));
   return OkStatus();
@@ -187,6 +230,30 @@ Status WarnAboutUnfollowedTables(Migration& migration) {
 }
 
 }  // namespace
+
+Status CompareTables(Migration& snapshots, MigrationReport& report) {
+  const std::string list = absl::StrCat(
+      "SELECT c.oid::regclass, (SELECT string_agg(quote_ident(attname), ', ') FROM pg_attribute "
+      "WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)",
+      kUserRelations, " AND c.relkind = 'r' AND c.relpersistence = 'p' ORDER BY 1");
+  ASSIGN_OR_RETURN(const auto tables, snapshots.source.Query(list, 2));
+  for (const auto& table : tables) {
+    const std::string sum =
+        absl::StrCat("SELECT concat(count(*), ' rows, checksum ', coalesce(sum(('x' || left(md5(convert_to(ROW(",
+                     table[1], ")::text, 'UTF8')), 15))::bit(60)::bigint), 0)) FROM ONLY ", table[0]);
+    ASSIGN_OR_RETURN(const std::string expected, snapshots.source.Value(sum));
+    ASSIGN_OR_RETURN(const std::string found, snapshots.target.Value(sum));
+    if (found != expected)
+      return DataLossError(absl::StrCat(table[0], " differs: the ", snapshots.source.role(), " has ", expected,
+                                        "; the ", snapshots.target.role(), " has ", found));
+    ReportStep(absl::StrCat(table[0], ": ", found));
+    report.rows_compared += std::strtoull(found.c_str(), nullptr, 10);
+  }
+  if (snapshots.options.copies_large_objects || !snapshots.options.skips_unlogged)
+    RETURN_IF_ERROR(CompareLargeObjects(snapshots));
+  report.is_verified = true;
+  return OkStatus();
+}
 
 Status ResumeCutover(Migration& migration) {
   const MigrationOptions& options = migration.options;
@@ -211,6 +278,14 @@ Status CutOver(Migration& migration) {
   const MigrationOptions& options = migration.options;
   const runtime::Context context = migration.target.context();
   if (options.reverses) RETURN_IF_ERROR(ChooseReverseSlot(migration));
+  ASSIGN_OR_RETURN(const bool is_standby, IsStandby(migration));
+  ASSIGN_OR_RETURN(const std::string activate, StandbyStatements(migration.target, ""));
+  if (is_standby && options.reverses) {  // it has no effect until the source has that subscription
+    RETURN_IF_ERROR(migration.source.RunGenerated(
+        migration.source,
+        absl::StrCat("SELECT format('ALTER DATABASE %I SET dbctl.standby TO %L', current_database(), ",
+                     QuotedText(ReverseName(migration)), ") WHERE version() LIKE '%OrreryDB%'")));
+  }
   RETURN_IF_ERROR(RefreshViews(migration.target));
   RETURN_IF_ERROR(CatchUp(migration));
   Migration snapshots{options, {context, "source"}, {context, "target"}};
@@ -224,18 +299,15 @@ Status CutOver(Migration& migration) {
   Status prepared = PrepareSwitch(migration, snapshots);
   set_context(context);
   if (!prepared.ok()) {
-    MigrationSide source(runtime::Context(context.runtime()).WithTimeout(30s), "source");
-    const bool is_writable = source.Connect(options.from).ok() && SetReadOnlyDefault(source, "DEFAULT").ok();
-    ReportStep(is_writable ? "Not cut over. New connections to the source can write again."
-                           : "Not cut over. Reset default_transaction_read_only for the source database.");
+    AllowWritesAgain(context, "source", options.from);
     return prepared.code() == Code::kDeadlineExceeded ? prepared.WithHint("Raise --max-pause, or use --verify after.")
                                                       : prepared;
   }
   const std::string name = QuotedName(options.name);
   migration.report.paused_s = std::chrono::duration<double>(NowOf(context) - begin).count();
   RETURN_IF_ERROR(SaveOutcome(migration, migration.report,
-                              absl::StrCat("ALTER SUBSCRIPTION ", name, " DISABLE; COMMENT ON SUBSCRIPTION ", name,
-                                           " IS ", QuotedText(kCutOver))));
+                              absl::StrCat(activate, "ALTER SUBSCRIPTION ", name, " DISABLE; COMMENT ON SUBSCRIPTION ",
+                                           name, " IS ", QuotedText(kCutOver))));
   ReportStep("Cut over. Point the applications at the target now.");
   return options.verify == "after" ? CompareAfterSwitch(snapshots, migration) : OkStatus();
 }
@@ -254,6 +326,27 @@ Status FinishCutover(Migration& migration) {
   return migration.target.Run("DROP SUBSCRIPTION " + name);
 }
 
+// The source's subscription is dropped last, so its absence shows that all steps are done.
+Status MoveBack(Migration& migration) {
+  MigrationReport& report = migration.report;
+  const std::string name = QuotedName(ReverseName(migration));
+  ASSIGN_OR_RETURN(const std::string subscription, migration.source.Value(FindReverseSubscription(migration)));
+  ASSIGN_OR_RETURN(const std::string source, IdentifySource(migration));
+  const bool has_switched = report.state == kMovedBack;
+  if (!has_switched && (report.state != kCutOver || !report.was_finished || subscription.empty()))
+    return FailedPreconditionError("--back needs a finished cutover with --reverse").WithHint("See --name.");
+  if (has_switched ? !report.source.starts_with(source) : source != report.source)
+    return FailedPreconditionError("the source is another one than at the cutover, or is writable again");
+  if (!has_switched) RETURN_IF_ERROR(SwitchBack(migration));
+  report.was_finished = subscription.empty();
+  if (report.was_finished) return OkStatus();
+  RETURN_IF_ERROR(migration.source.Run("ALTER SUBSCRIPTION " + name + " DISABLE"));
+  RETURN_IF_ERROR(SetReadOnlyDefault(migration.source, "DEFAULT"));
+  ReportStep("Moved back. Point the applications at the source now.");
+  RETURN_IF_ERROR(migration.target.Run("DROP PUBLICATION IF EXISTS " + name));
+  return migration.source.Run("DROP SUBSCRIPTION " + name);
+}
+
 Status Promote(Migration& migration) {
   MigrationSide& target = migration.target;
   const std::string name = QuotedName(migration.options.name);
@@ -264,15 +357,25 @@ Status Promote(Migration& migration) {
   if (rows.empty())
     return NotFoundError("subscription " + name + " does not exist in this database").WithHint("See --name.");
   if (rows[0][0] != "t") return FailedPreconditionError("the initial copy is not complete");
+  ASSIGN_OR_RETURN(const bool is_alive, IsPublisherAlive(migration));
+  if (is_alive && !migration.options.is_forced) {
+    return FailedPreconditionError("the publisher is alive, so both databases would accept writes")
+        .WithHint("Switch without loss with dbctl migrate --cutover, or add --force.");
+  }
   migration.report.tables = std::strtoull(rows[0][1].c_str(), nullptr, 10);
   migration.report.lag_s = rows[0][2].empty() ? std::nullopt : std::optional(std::strtod(rows[0][2].c_str(), nullptr));
   RETURN_IF_ERROR(WarnAboutUnfollowedTables(migration));
   RETURN_IF_ERROR(target.Run("ALTER SUBSCRIPTION " + name + " DISABLE"));
   RETURN_IF_ERROR(AdvanceSequences(migration));
-  RETURN_IF_ERROR(SetReadOnlyDefault(target, "DEFAULT"));
   RETURN_IF_ERROR(RefreshViews(target));
+  ASSIGN_OR_RETURN(const std::string activate, StandbyStatements(target, ""));
+  const std::string drop = "DROP SUBSCRIPTION " + name;
+  if (is_alive) {  // a slot cannot be dropped in a transaction
+    RETURN_IF_ERROR(SaveOutcome(migration, migration.report, activate));
+    return target.Run(drop);
+  }
   return SaveOutcome(migration, migration.report,
-                     absl::StrCat("ALTER SUBSCRIPTION ", name, " SET (slot_name = NONE); DROP SUBSCRIPTION ", name));
+                     absl::StrCat(activate, "ALTER SUBSCRIPTION ", name, " SET (slot_name = NONE); ", drop));
 }
 
 }  // namespace orrery::cli

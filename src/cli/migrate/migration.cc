@@ -19,14 +19,24 @@ Status RunMigration(Migration& migration) {
   RETURN_IF_ERROR(sql::CheckSlotName(options.name));
   RETURN_IF_ERROR(migration.source.Connect(options.from));
   RETURN_IF_ERROR(LoadOutcome(migration));
+  if (options.compares) return CompareWhileFollowing(migration);
+  if (options.moves_back) return MoveBack(migration);
   if (!migration.report.state.empty()) return ResumeCutover(migration);
   if (options.accepts_unverified)
     return FailedPreconditionError("--accept-unverified applies only to a cutover that has already switched");
   migration.report.state = options.only_checks ? "checked" : options.cuts_over ? kCutOver : "following";
   RETURN_IF_ERROR(CheckSource(migration));
-  if (options.only_checks || options.cuts_over) RETURN_IF_ERROR(CheckCutover(migration));
-  RETURN_IF_ERROR(CreateSchema(migration));
-  if (!options.only_checks) RETURN_IF_ERROR(StartFollowing(migration));
+  if (options.only_checks || options.cuts_over) RETURN_IF_ERROR(Obstacle(migration, CheckCutover(migration)));
+  RETURN_IF_ERROR(Obstacle(migration, CreateSchema(migration)));
+  if (migration.obstacles > 0)
+    return FailedPreconditionError("the check has found " + CountText(migration.obstacles, "obstacle"));
+  if (options.only_checks) return OkStatus();
+  if (options.is_standby) {
+    ASSIGN_OR_RETURN(const std::string statements, StandbyStatements(migration.target, options.name));
+    RETURN_IF_ERROR(migration.target.Run(statements));
+  }
+  RETURN_IF_ERROR(StartFollowing(migration));
+  if (options.copies_large_objects) RETURN_IF_ERROR(CopyLargeObjects(migration));
   if (!options.cuts_over) return OkStatus();
   RETURN_IF_ERROR(CutOver(migration));
   return FinishCutover(migration);
@@ -56,6 +66,9 @@ void PrintMigrationReport(const MigrationReport& report, const std::string& form
   if (report.was_finished) std::puts("An earlier command has finished this, so nothing was changed. Its result:");
   if (report.state == "checked") {
     std::puts("The source can be migrated. Nothing was changed.");
+  } else if (report.state == "compared") {
+    std::printf("The target equals the source: %s in %s.\n", CountText(report.rows_compared, "row").c_str(),
+                tables.c_str());
   } else if (report.state == "following") {
     std::printf("The target follows %s, %.1f s behind. To switch, repeat with --cutover.\n", tables.c_str(),
                 report.lag_s.value_or(0));
@@ -98,6 +111,13 @@ void AddTargetOptions(CLI::App& command, const std::shared_ptr<MigrationOptions>
 
 void ReportStep(const std::string& line) { (void)std::fprintf(stderr, "%s\n", line.c_str()); }
 
+Status Obstacle(Migration& migration, const Status& error) {
+  if (error.ok() || !migration.options.only_checks) return error;
+  Fail(error);
+  ++migration.obstacles;
+  return OkStatus();
+}
+
 void WarnAbout(Migration& migration, const std::string& problem, const std::string& names) {
   if (!names.empty()) ReportStep("warning: " + migration.report.warnings.emplace_back(problem + ": " + names));
 }
@@ -109,7 +129,7 @@ Status MigrationSide::Connect(const std::string& url) {
   return Run("SET row_security = off");
 }
 
-StatusOr<server::RemoteServer::Rows> MigrationSide::Query(const std::string& text, size_t columns) {
+StatusOr<replication::RemoteServer::Rows> MigrationSide::Query(const std::string& text, size_t columns) {
   auto rows = server_->Query(context_, text, columns);
   if (!rows.ok()) return rows.status().Annotate(role_);
   return rows;
@@ -135,12 +155,18 @@ void AddMigrationCommands(CLI::App& app) {
   const auto options = std::make_shared<MigrationOptions>();
   CLI::App& command =
       *app.add_subcommand("migrate", "Copy a live PostgreSQL or OrreryDB database, follow it, and cut over");
-  command.add_option("--from", options->from, "URL of the source database, as a superuser")->required();
+  command.add_option("--from", options->from, "URL of the source database")->required();
   AddTargetOptions(command, options, &RunMigration);
   auto* const cutover = command.add_flag("--cutover", options->cuts_over,
                                          "Make the source read-only, end its sessions, compare, and set sequences");
-  command.add_flag("--check", options->only_checks, "Only check the source and try its schema")->excludes(cutover);
+  auto* const check =
+      command.add_flag("--check", options->only_checks, "Only check the source and try its schema")->excludes(cutover);
   command.add_flag("--reverse", options->reverses, "Keep the source up to date after the cutover")->needs(cutover);
+  command.add_flag("--back", options->moves_back, "After a cutover with --reverse: cut over to the source again")
+      ->excludes(cutover, check);
+  command.add_flag("--standby", options->is_standby, "Make the target read-only, and let it follow sequences too");
+  command.add_flag("--compare", options->compares, "Only compare the definitions and rows of a target that follows")
+      ->excludes("--cutover", "--check", "--back");
   command.add_option("--verify", options->verify, "Compare checksums before writes resume, or after")
       ->check(CLI::IsMember({"before", "after"}))
       ->capture_default_str();
@@ -153,15 +179,20 @@ void AddMigrationCommands(CLI::App& app) {
   command.add_flag("--no-schema", options->has_schema, "The target already has the roles and the empty tables");
   command.add_flag("--identity-full", options->sets_identity,
                    "Set REPLICA IDENTITY FULL on source tables without a key");
+  command.add_flag("--large-objects", options->copies_large_objects,
+                   "Copy the large objects that differ, and remove those that the source lacks");
   command.add_flag("--skip-unreplicated", options->skips_unlogged, "Leave unlogged tables and large objects behind");
   command.add_option("--from-for-target", options->from_for_target,
                      "URL by which the nodes reach the source (default: --from)");
   command.add_option("--to-for-source", options->to_for_source,
                      "URL by which the source reaches the nodes (default: --to)");
   command.add_option("--pg-dump", options->pg_dump, "Path of pg_dump");
-  AddTargetOptions(
-      *app.add_subcommand("promote", "End a subscription whose publisher is lost, and advance the sequences"), options,
-      &RunPromotion);
+  CLI::App& promote =
+      *app.add_subcommand("promote", "End a subscription whose publisher is lost, and advance the sequences");
+  AddTargetOptions(promote, options, &RunPromotion);
+  promote.add_flag("--force", options->is_forced, "Promote even if the publisher is alive, and drop its slot");
+  promote.add_option("--sequence-margin", options->sequence_margin, "Values that each sequence of a standby skips")
+      ->capture_default_str();
 }
 
 }  // namespace orrery::cli

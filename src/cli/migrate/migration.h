@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "orrery/server/remote_server.h"
+#include "orrery/replication/remote_server.h"
 
 namespace orrery::cli {
 
@@ -26,6 +26,12 @@ struct MigrationOptions {
   bool cuts_over = false;
   bool reverses = false;
   bool accepts_unverified = false;
+  bool copies_large_objects = false;
+  bool moves_back = false;
+  bool is_standby = false;
+  bool compares = false;
+  bool is_forced = false;
+  uint32_t sequence_margin = 1'000'000;
 };
 
 // One of the two servers. Not thread-safe.
@@ -35,7 +41,7 @@ class MigrationSide {
 
   Status Connect(const std::string& url);
   // As in RemoteServer. Errors name the side.
-  StatusOr<server::RemoteServer::Rows> Query(const std::string& text, size_t columns);
+  StatusOr<replication::RemoteServer::Rows> Query(const std::string& text, size_t columns);
   StatusOr<std::string> Value(const std::string& text);
   Status Run(const std::string& text) { return Query(text, 0).status(); }
   // Runs the statement unless the query returns a row.
@@ -43,13 +49,15 @@ class MigrationSide {
   // Runs the statements that a query on `author` returns.
   Status RunGenerated(MigrationSide& author, const std::string& query);
 
+  const std::string& role() const { return role_; }
+  int version() const { return server_->version(); }
   const runtime::Context& context() const { return context_; }
   void set_context(const runtime::Context& context) { context_ = context; }
 
  private:
   runtime::Context context_;
   const std::string role_;
-  std::unique_ptr<server::RemoteServer> server_;
+  std::unique_ptr<replication::RemoteServer> server_;
 };
 
 struct MigrationReport {
@@ -70,6 +78,7 @@ struct Migration {
   const MigrationOptions& options;
   MigrationSide source, target;
   MigrationReport report = {};
+  uint64_t obstacles = 0;  // that --check has reported
 };
 
 // The FROM and WHERE clauses for the user's relations, as `c`.
@@ -78,8 +87,11 @@ inline constexpr char kUserRelations[] =
     "WHERE c.oid >= 16384 AND n.nspname !~ '^(pg_|information_schema$)'";
 
 inline constexpr char kCutOver[] = "cut over";  // a report's state, and the comment on the subscription
+inline constexpr char kMovedBack[] = "moved back";
 
 void ReportStep(const std::string& line);
+// Returns the error, except under --check, which reports it and continues.
+Status Obstacle(Migration& migration, const Status& error);
 // Warns with `problem` and the names, unless there are none.
 void WarnAbout(Migration& migration, const std::string& problem, const std::string& names);
 
@@ -91,6 +103,7 @@ inline constexpr char kOwnDatabase[] = "(SELECT oid FROM pg_database WHERE datna
 Status LoadOutcome(Migration& migration);
 // Stores the report in one transaction with the statements. An empty state removes it.
 Status SaveOutcome(Migration& migration, const MigrationReport& report, const std::string& statements = "");
+StatusOr<std::string> ReadDatabaseSetting(MigrationSide& side, const std::string& name);
 StatusOr<bool> HasSubscription(Migration& migration);
 // Changes when the source is another database, or is made writable.
 StatusOr<std::string> IdentifySource(Migration& migration);
@@ -112,12 +125,30 @@ Status StartFollowing(Migration& migration);
 // Waits until the target has applied all that the source has flushed.
 Status CatchUp(Migration& migration);
 
+// standby.cc. A standby is read-only by default, and its subscription also copies the positions of sequences.
+// The statements that make a database the standby of that subscription; with an empty name, an ordinary database.
+StatusOr<std::string> StandbyStatements(MigrationSide& side, const std::string& subscription);
+StatusOr<bool> IsStandby(Migration& migration);
+// Changes nothing, and does not pause the source.
+Status CompareWhileFollowing(Migration& migration);
+// Whether the subscription is receiving messages. It may take some seconds.
+StatusOr<bool> IsPublisherAlive(Migration& migration);
+Status AddSequenceMargin(Migration& migration);
+
+// large_objects.cc
+// Creates, replaces and removes large objects of the target, each in a transaction, until they equal the source's.
+Status CopyLargeObjects(Migration& migration);
+Status CompareLargeObjects(Migration& migration);
+
 // cutover.cc
+Status CompareTables(Migration& snapshots, MigrationReport& report);
 Status CutOver(Migration& migration);
 // After LoadOutcome has found one.
 Status ResumeCutover(Migration& migration);
 // What remains to do once applications may write to the target.
 Status FinishCutover(Migration& migration);
+// Undoes a cutover with --reverse. After LoadOutcome.
+Status MoveBack(Migration& migration);
 // Needs only the target.
 Status Promote(Migration& migration);
 

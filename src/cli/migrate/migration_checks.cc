@@ -10,6 +10,10 @@ namespace {
 
 // PostgreSQL finds the rows of a table without a key by comparing all their columns.
 Status CheckReversible(MigrationSide& source) {
+  ASSIGN_OR_RETURN(const std::string may_subscribe,
+                   source.Value("SELECT current_setting('is_superuser')::bool OR EXISTS (SELECT FROM pg_roles "
+                                "WHERE rolname = 'pg_create_subscription' AND pg_has_role(oid, 'USAGE'))"));
+  if (may_subscribe != "t") return FailedPreconditionError("--reverse needs a role that may subscribe on the source");
   ASSIGN_OR_RETURN(const auto tables,
                    source.Query(absl::StrCat("SELECT c.oid::regclass", kUserRelations,
                                              " AND c.relkind = 'r' AND c.relnatts > 0 "
@@ -40,9 +44,12 @@ std::string DefinitionsQuery() {
       "SELECT 'relation ' || name, relrowsecurity::text FROM r WHERE relkind IN ('r', 'p', 'v', 'm', 'i', 'I') "
       "UNION ALL SELECT format('constraint %I on %s', conname, name), contype::text FROM pg_constraint "
       "JOIN r ON r.oid = conrelid WHERE contype IN ('c', 'f', 'p', 'u', 'x') AND conparentid = 0 "
+      "UNION ALL SELECT format('column %I of %s', attname, name), concat(format_type(atttypid, atttypmod), attnotnull) "
+      "FROM pg_attribute JOIN r ON r.oid = attrelid WHERE relkind IN ('r', 'p') AND attnum > 0 AND NOT attisdropped "
       "UNION ALL SELECT format('trigger %I on %s', tgname, name), tgenabled::text FROM pg_trigger "
       "JOIN r ON r.oid = tgrelid WHERE NOT tgisinternal "
       "UNION ALL SELECT format('policy %I on %s', polname, name), '' FROM pg_policy JOIN r ON r.oid = polrelid "
+      "UNION ALL SELECT 'role ' || rolname, '' FROM pg_roles WHERE rolname !~ '^pg_' "
       "UNION ALL SELECT 'routine ' || name, md5(convert_to(prosrc, 'UTF8')) FROM f "
       "UNION ALL SELECT 'privileges on ' || name, ",
       privileges,
@@ -71,13 +78,16 @@ Status CheckCutover(Migration& migration) {
 
 Status CheckUnusedTarget(Migration& migration) {
   MigrationSide &source = migration.source, &target = migration.target;
+  ASSIGN_OR_RETURN(const std::string object, target.Value("SELECT 1 FROM pg_largeobject_metadata LIMIT 1"));
+  if (!object.empty() && migration.options.copies_large_objects)
+    return FailedPreconditionError("the target already has large objects, which --large-objects would remove");
   ASSIGN_OR_RETURN(const std::string slots,
                    target.Value("SELECT coalesce(array_agg(slot_name::text), '{}') "
                                 "FROM pg_replication_slots WHERE database = current_database()"));
   ASSIGN_OR_RETURN(
       const std::string back,
       source.Value(absl::StrCat("SELECT subname FROM pg_subscription WHERE subdbid = ", kOwnDatabase,
-                                " AND subslotname::text = ANY (", server::QuotedText(slots), "::text[])")));
+                                " AND subslotname::text = ANY (", replication::QuotedText(slots), "::text[])")));
   if (!back.empty()) {
     return FailedPreconditionError("the source subscribes to the target as " + back)
         .WithHint("Changes would circulate between the two. Check --from and --to.");
@@ -105,7 +115,7 @@ Status CompareDefinitions(Migration& migration) {
   for (const auto& definition : expected) {
     if (!found.contains(definition)) different.insert(definition[0]);
   }
-  WarnAbout(migration, "missing or different on the target", absl::StrJoin(different, ", "));
+  WarnAbout(migration, "missing or different on the " + migration.target.role(), absl::StrJoin(different, ", "));
   return OkStatus();
 }
 

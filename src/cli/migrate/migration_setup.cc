@@ -17,12 +17,15 @@
 namespace orrery::cli {
 namespace {
 
-using server::QuotedText;
+using replication::QuotedText;
 
 // PostgreSQL refuses to update these once they are published. OrreryDB does not.
 constexpr char kWithoutIdentity[] =
     " AND c.relkind = 'r' AND c.relpersistence = 'p' AND c.relreplident <> 'f' "
     "AND pg_get_replica_identity_index(c.oid) IS NULL AND version() NOT LIKE '%OrreryDB%'";
+
+constexpr int kPostgres16 = 160000;
+constexpr char kPublished[] = " AND c.relkind = 'r' AND c.relpersistence = 'p'";
 
 struct DumpCommand {
   std::vector<std::string> words, environment;
@@ -116,6 +119,37 @@ Status CopyDatabaseProperties(Migration& migration) {
   return OkStatus();
 }
 
+// Since PostgreSQL 16, a membership has its own INHERIT and SET. One that would allow more here is left out.
+Status CopyMemberships(Migration& migration, const std::string& is_new) {
+  const bool has_options = migration.source.version() >= kPostgres16;
+  const std::string query = absl::StrCat(
+      "SELECT format('%s TO %I%s', roleid::regrole, rolname, CASE WHEN admin_option THEN ' WITH ADMIN OPTION' END), ",
+      has_options ? "NOT set_option OR rolinherit > inherit_option, rolinherit < inherit_option" : "false, false",
+      " FROM pg_auth_members JOIN pg_roles r ON r.oid = member", is_new);
+  ASSIGN_OR_RETURN(const auto memberships, migration.source.Query(query, 3));
+  for (const auto& membership : memberships) {
+    const std::string grant = "GRANT " + membership[0];
+    if (membership[1] == "t") {
+      WarnAbout(migration, "omitted, because INHERIT FALSE and SET FALSE are not supported", grant);
+      continue;
+    }
+    if (membership[2] == "t") WarnAbout(migration, "the member is NOINHERIT, and will need SET ROLE", grant);
+    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(migration.target, grant));
+    WarnAbout(migration, grant + " was omitted", refusal);
+  }
+  return OkStatus();
+}
+
+// PostgreSQL 17 has added the privilege MAINTAIN. The result is empty if the statement names no other.
+std::string WithoutMaintain(const std::string& statement) {
+  const size_t end = statement.find(" ON TABLE");
+  const bool grants = statement.starts_with("GRANT ") || statement.starts_with("REVOKE ") ||
+                      statement.starts_with("ALTER DEFAULT PRIVILEGES ");
+  if (!grants || end == std::string::npos) return statement;
+  const std::string head = absl::StrReplaceAll(statement.substr(0, end), {{",MAINTAIN", ""}, {" MAINTAIN,", " "}});
+  return head.ends_with(" MAINTAIN") ? "" : head + statement.substr(end);
+}
+
 // Existing roles keep their attributes, passwords and memberships.
 Status CreateRoles(Migration& migration) {
   ASSIGN_OR_RETURN(const std::string existing, migration.target.Value("SELECT array_agg(rolname::text) FROM pg_roles"));
@@ -137,10 +171,14 @@ Status CreateRoles(Migration& migration) {
       "CASE WHEN rolbypassrls THEN 'BYPASSRLS' END, 'VALID UNTIL ' || quote_literal(rolvaliduntil), "
       "CASE WHEN rolpassword LIKE 'SCRAM%' THEN 'PASSWORD ' || quote_literal(rolpassword) END)";
   RETURN_IF_ERROR(migration.target.RunGenerated(migration.source, create + roles));
-  const std::string grant =
-      "SELECT format('GRANT %s TO %I %s', roleid::regrole, rolname, "
-      "CASE WHEN admin_option THEN 'WITH ADMIN OPTION' END) FROM pg_auth_members JOIN pg_roles r ON r.oid = member";
-  return migration.target.RunGenerated(migration.source, grant + is_new);
+  if (migration.source.version() >= kPostgres16) {
+    const std::string creators = roles + " AND rolcreaterole AND NOT rolsuper";
+    ASSIGN_OR_RETURN(const std::string names, migration.source.Value("SELECT string_agg(rolname, ', ')" + creators));
+    WarnAbout(migration, "CREATEROLE was omitted, because here it allows joining any role but a superuser", names);
+    RETURN_IF_ERROR(migration.target.RunGenerated(migration.source,
+                                                  "SELECT format('ALTER ROLE %I NOCREATEROLE', rolname)" + creators));
+  }
+  return CopyMemberships(migration, is_new);
 }
 
 Status RunDefinitions(MigrationSide& target, const std::string& dump) {
@@ -148,7 +186,7 @@ Status RunDefinitions(MigrationSide& target, const std::string& dump) {
   DumpReader reader(in);
   uint64_t refused = 0;
   while (const auto statement = reader.Next()) {
-    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(target, statement->text));
+    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(target, WithoutMaintain(statement->text)));
     if (refusal.empty()) continue;
     ReportStep(absl::StrCat(refusal, "\n  ", statement->text.substr(0, statement->text.find('\n'))));
     ++refused;
@@ -192,24 +230,34 @@ Status AwaitSubscription(Migration& migration, const std::string& condition) {
 }  // namespace
 
 Status CheckSource(Migration& migration) {
-  MigrationSide& source = migration.source;
-  ASSIGN_OR_RETURN(const std::string level, source.Value("SHOW wal_level"));
-  if (level != "logical")
-    return FailedPreconditionError("the source has wal_level = " + level)
-        .WithHint("Set it to logical and restart the source.");
+  const MigrationOptions& options = migration.options;
+  const auto refuse = [&](const std::string& query, const std::string& problem, const char* hint) -> Status {
+    ASSIGN_OR_RETURN(const std::string found, migration.source.Value(query));
+    return found.empty() ? OkStatus() : Obstacle(migration, FailedPreconditionError(problem + found).WithHint(hint));
+  };
+  RETURN_IF_ERROR(refuse("SELECT nullif(current_setting('wal_level'), 'logical')",
+                         "the source has wal_level = ", "Set it to logical and restart the source."));
   const std::string names = absl::StrCat("SELECT string_agg(c.oid::regclass::text, ', ')", kUserRelations);
-  ASSIGN_OR_RETURN(const std::string keyless, source.Value(names + kWithoutIdentity));
-  if (!keyless.empty() && !migration.options.sets_identity) {
-    return FailedPreconditionError("publishing would make UPDATE and DELETE fail on tables without a key: " + keyless)
-        .WithHint("Add primary keys, or use --identity-full.");
+  RETURN_IF_ERROR(refuse(names + kPublished + " AND NOT pg_has_role(c.relowner, 'USAGE')",
+                         "the source's role cannot publish tables that it does not own: ",
+                         "Make it a member of their owners, or connect as a superuser."));
+  // A subscription would copy only the rows that the policies let through.
+  RETURN_IF_ERROR(refuse(names + kPublished +
+                             " AND c.relrowsecurity AND c.relforcerowsecurity AND NOT (SELECT "
+                             "rolsuper OR rolbypassrls FROM pg_roles WHERE rolname = current_user)",
+                         "row security hides rows from the source's role in: ", "Give the role BYPASSRLS."));
+  if (!options.sets_identity) {
+    RETURN_IF_ERROR(refuse(names + kWithoutIdentity,
+                           "publishing would make UPDATE and DELETE fail on tables without a key: ",
+                           "Add primary keys, or use --identity-full."));
   }
-  ASSIGN_OR_RETURN(const std::string unlogged,
-                   source.Value("SELECT concat_ws(', ', (" + names +
-                                " AND c.relkind = 'r' AND c.relpersistence = 'u'), "
-                                "(SELECT 'large objects' FROM pg_largeobject_metadata LIMIT 1))"));
-  if (unlogged.empty() || migration.options.skips_unlogged) return OkStatus();
-  return FailedPreconditionError("logical replication does not carry: " + unlogged)
-      .WithHint("Use --skip-unreplicated to leave these empty.");
+  if (options.skips_unlogged) return OkStatus();
+  const std::string uncarried = "logical replication does not carry: ";
+  RETURN_IF_ERROR(refuse(names + " AND c.relkind = 'r' AND c.relpersistence = 'u'", uncarried,
+                         "Use --skip-unreplicated to leave these empty."));
+  if (options.copies_large_objects) return OkStatus();
+  return refuse("SELECT 'large objects' FROM pg_largeobject_metadata LIMIT 1", uncarried,
+                "Use --large-objects to copy them, or --skip-unreplicated to leave them behind.");
 }
 
 Status CreateSchema(Migration& migration) {
@@ -218,12 +266,12 @@ Status CreateSchema(Migration& migration) {
   ASSIGN_OR_RETURN(const std::string state,
                    target.Value("SELECT state FROM orrery.subscriptions WHERE name = " + QuotedText(options.name)));
   if (!state.empty()) return CompareDefinitions(migration);
-  RETURN_IF_ERROR(CheckUnusedTarget(migration));
+  RETURN_IF_ERROR(Obstacle(migration, CheckUnusedTarget(migration)));
   ASSIGN_OR_RETURN(
       const std::string slot,
       migration.source.Value("SELECT 1 FROM pg_replication_slots WHERE slot_name = " + QuotedText(options.name)));
-  if (!slot.empty())
-    return AlreadyExistsError("the source already has a slot named " + options.name).WithHint("Choose another --name.");
+  const Status taken = AlreadyExistsError("the source already has a slot named " + options.name);
+  if (!slot.empty()) RETURN_IF_ERROR(Obstacle(migration, taken.WithHint("Choose another --name.")));
   RETURN_IF_ERROR(target.Run("BEGIN"));
   if (!options.has_schema) {
     ReportStep(options.only_checks ? "Trying the roles and the schema" : "Creating the roles and the schema");
@@ -233,7 +281,7 @@ Status CreateSchema(Migration& migration) {
     RETURN_IF_ERROR(CopyDatabaseProperties(migration));
   }
   RETURN_IF_ERROR(CompareDefinitions(migration));
-  const std::string name = server::QuotedName(options.name);
+  const std::string name = replication::QuotedName(options.name);
   RETURN_IF_ERROR(SaveOutcome(
       migration, {},
       absl::StrCat("CREATE SUBSCRIPTION ", name, " CONNECTION '' PUBLICATION ", name, " WITH (connect = false)")));
@@ -248,18 +296,27 @@ Status CatchUp(Migration& migration) {
 Status StartFollowing(Migration& migration) {
   constexpr Duration kCloseEnough = 3s;
   MigrationSide &source = migration.source, &target = migration.target;
-  const std::string name = server::QuotedName(migration.options.name), text = QuotedText(migration.options.name);
+  const std::string name = replication::QuotedName(migration.options.name), text = QuotedText(migration.options.name);
   RETURN_IF_ERROR(
       source.RunGenerated(source, absl::StrCat("SELECT format('ALTER TABLE %s REPLICA IDENTITY FULL', c.oid::regclass)",
                                                kUserRelations, kWithoutIdentity)));
   ASSIGN_OR_RETURN(const std::string tables,
                    target.Value("SELECT tables FROM orrery.subscriptions WHERE name = " + text));
   if (tables == "0") {  // later, a new slot would leave a gap
+    ASSIGN_OR_RETURN(const std::string is_superuser, source.Value("SHOW is_superuser"));
     RETURN_IF_ERROR(source.RunUnless("SELECT FROM pg_publication WHERE pubname = " + text,
-                                     "CREATE PUBLICATION " + name + " FOR ALL TABLES"));
+                                     "CREATE PUBLICATION " + name + (is_superuser == "on" ? " FOR ALL TABLES" : "")));
     RETURN_IF_ERROR(source.RunUnless("SELECT FROM pg_replication_slots WHERE slot_name = " + text,
                                      "SELECT FROM pg_create_logical_replication_slot(" + text + ", 'pgoutput')"));
   }
+  // Only a superuser's publication includes new tables automatically.
+  RETURN_IF_ERROR(source.RunGenerated(
+      source, absl::StrCat("SELECT format('ALTER PUBLICATION %I ADD TABLE ONLY %s', ", text, ", c.oid::regclass)",
+                           kUserRelations, kPublished,
+                           " AND current_setting('is_superuser') = 'off' "
+                           "AND (n.nspname, c.relname) NOT IN "
+                           "(SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = ",
+                           text, ")")));
   // Each ALTER restarts the worker, and with it the copy of a table.
   const std::string alter = "ALTER SUBSCRIPTION " + name, connection = QuotedText(migration.options.from_for_target);
   const std::string is_working =

@@ -1,0 +1,49 @@
+// The parts of a node that its monitor observes. All of them outlive the monitor's tasks.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "orrery/kv/api/lock_report.h"
+#include "orrery/kv/api/range_admin.h"
+#include "orrery/kv/cluster/membership.h"
+#include "orrery/monitoring/alert_webhook.h"
+#include "orrery/monitoring/node_parts.h"
+#include "orrery/observability/health.h"
+#include "orrery/observability/log.h"
+#include "orrery/observability/metrics.h"
+#include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/catalog/table_statistics.h"
+#include "orrery/sql/session/client_session.h"
+#include "orrery/storage/engine/lsm_statistics.h"
+
+namespace orrery::monitoring {
+
+// Null unless the node serves SQL.
+struct SqlParts {
+  sql::SessionFactory* sessions = nullptr;
+  sql::Catalog* catalog = nullptr;
+  sql::StatisticsBook* statistics = nullptr;
+};
+
+struct MonitorSources {
+  runtime::Runtime& runtime;
+  observability::Logger& log;
+  observability::Registry& metrics;
+  observability::Health& health;
+  const storage::Engine& engine;
+  std::string store_folder;
+  Duration clock_offset_max;
+  bool has_tls;
+  std::function<NodeUsage()> usage;  // this and the next two may be empty
+  std::function<storage::LsmStatistics()> lsm;
+  AlertWebhook::Post post_alert;
+  std::string (*public_reason)(std::string_view condition, std::string_view reason);  // without quoted errors
+  std::function<StatusParts()> parts;
+  std::function<SqlParts()> sql;
+  std::function<bool(NodeId)> is_silent;  // although it should be running
+  std::function<std::vector<kv::LockReport>(const runtime::Context&)> locks;
+  kv::RangeAdmin ranges;
+};
+
+}  // namespace orrery::monitoring
