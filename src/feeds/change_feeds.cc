@@ -88,7 +88,7 @@ StatusOr<std::string> ChangeFeeds::Create(const Context& context, std::string_vi
   if (!json.is_object()) return InvalidArgumentError("the arguments are not valid text");
   ASSIGN_OR_RETURN(FeedSpec spec, ParseFeedSpec(json));
   // An older node could adopt the job, and would divide its parts differently.
-  if (version_.active() < kv::kNewestClusterVersion && std::exchange(spec.part_bytes, 0) != kFeedPartBytes)
+  if (!version_.IsActive(kv::Feature::kFeedPartBytes) && std::exchange(spec.part_bytes, 0) != kFeedPartBytes)
     return UnsupportedError("\"part_bytes\" before the upgrade is finalized");
   ASSIGN_OR_RETURN(const auto sink, OpenFeedSink(context.runtime(), spec.sink, post_));
   RETURN_IF_ERROR(sink->Probe(context.WithTimeout(10s)).Annotate("the sink"));

@@ -46,6 +46,7 @@ enum class Feature : uint32_t {
   kRedisStreams = 20,         // streams, and orrery.redis(), which needs all writers of elements to lock their key
   kLockRecovery = 21,         // new leaseholders recover locks from gateways, and commits can be withdrawn (T40, T41)
   kCertainSnapshots = 21,     // nodes report their clocks to readers (T42)
+  kFeedPartBytes = 21,        // change feeds keep their parts within a chosen size
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
