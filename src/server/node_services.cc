@@ -205,7 +205,7 @@ std::vector<sql::ActivityRow> NodeImpl::ActivityElsewhere(const Context& context
 
 // The sessions of a node that is down are gone.
 StatusOr<bool> NodeImpl::SignalSession(const Context& context, NodeId node, const sql::SessionSignal& signal) {
-  if (!membership_->IsLive(node)) return false;
+  if (!membership_->IsLive(node) && signal.transaction == 0) return false;  // a wrong guess would abort it
   SessionSignalResponse answer;
   RETURN_IF_ERROR(runtime::CallMessage(runtime_.transport(), context.WithTimeout(kListTimeout), node,
                                        kSessionSignalMethod, signal, answer));

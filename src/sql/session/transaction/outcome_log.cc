@@ -153,9 +153,13 @@ bool OutcomeLog::IsRunning(const runtime::Context& context, uint64_t id) {
   if (IsRunningHere(id)) return true;
   const NodeId gateway(id & kGatewayMask);
   if (!gateway || gateway == services_.node || !services_.signal_elsewhere) return false;
-  const StatusOr<bool> found = services_.signal_elsewhere(context.WithTimeout(kGatewayTimeout), gateway,
-                                                          {.kind = SessionSignal::Kind::kLook, .transaction = id});
-  return found.ok() && *found;
+  const runtime::Context limited = context.WithTimeout(kGatewayTimeout);
+  do {  // a node that has just restarted serves clients before all others have reconnected
+    const StatusOr<bool> found =
+        services_.signal_elsewhere(limited, gateway, {.kind = SessionSignal::Kind::kLook, .transaction = id});
+    if (found.ok()) return *found;
+  } while (context.runtime().scheduler().SleepFor(limited, 100ms).ok());
+  return false;
 }
 
 StatusOr<TransactionOutcome> OutcomeLog::Find(const runtime::Context& context, uint64_t id) {
