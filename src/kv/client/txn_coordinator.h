@@ -237,12 +237,6 @@ class TxnCoordinator : public Txn {
   Timestamp commit_ts_;
 
   ConcurrentBlocks blocks_{*this};
-};  // guards the above, too, while some are on their way
-  runtime::CondVar beside_changed_;
-  std::map<std::string, std::string, std::less<>> beside_ ABSL_GUARDED_BY(beside_mutex_);  // spans on their way, from start to end
-  size_t wait_to_send_ ABSL_GUARDED_BY(beside_mutex_) = 0;    // what has to go alone
-  size_t wait_to_resend_ ABSL_GUARDED_BY(beside_mutex_) = 0;  // before those: it has its numbers
-  bool alone_ ABSL_GUARDED_BY(beside_mutex_) = false;
 };
 
 bool LocksWhatItFinds(const Batch& batch);
