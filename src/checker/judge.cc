@@ -31,7 +31,7 @@ void CheckIsolatedNodes(Examination& examination) {
 }
 
 void CheckNoRetries(Examination& examination, RetryPromise& promise) {
-  constexpr std::string_view kClusterErrors[] = {"40001", "40003", "57P", "58"};
+  constexpr std::string_view kClusterErrors[] = {"40001", "40003", "57P03", "58"};
   for (const Operation* operation : examination.operations()) {
     const auto may_affect = [&](const FaultRecord& fault) {
       return operation->completed >= fault.start && operation->invoked <= std::max(fault.end, fault.recovered) &&
