@@ -600,6 +600,7 @@ Status TxnCoordinator::RestartStatement(const runtime::Context&, const Status& r
   if (retry->aborted()) return retry_error;
   statement_has_read_ = false;
   MoveTo(std::max({retry->retry_ts, env_.clock.Now(), newest_seen_}));
+  if (is_certain_) txn().uncertainty_limit = txn().read_ts;
   newer_.clear();
   return OkStatus();
 }
@@ -626,6 +627,7 @@ Status TxnCoordinator::Restart(const runtime::Context& context, const Status& re
   newer_.clear();
   deadline_ = Timestamp::Max();
   MoveTo(std::max(retry->retry_ts, env_.clock.Now()));
+  if (is_certain_) txn().uncertainty_limit = txn().read_ts;
   if (heartbeat_) {
     runtime::MutexLock lock(heartbeat_->mutex);
     heartbeat_->txn.meta.epoch = txn().meta.epoch;
