@@ -305,7 +305,7 @@ void StartUpkeep(runtime::TaskGroup& group, const MemoryShares& memory, storage:
 }
 
 // `settings` outlive the node.
-server::NodeHooks MakeHooks(const StartSettings& settings, storage::Engine& engine) {
+server::NodeHooks MakeHooks(const StartSettings& settings, storage::Engine& engine, const StoreEncryption& encryption) {
   server::NodeHooks hooks;
   hooks.on_ready = [&](const server::NodeReadyInfo& info) {
     PrintReady(info, settings);
@@ -330,6 +330,7 @@ server::NodeHooks MakeHooks(const StartSettings& settings, storage::Engine& engi
     TellManager("STATUS=Waiting for a cluster");
   };
   hooks.return_freed_memory = ReturnFreedMemory;
+  if (encryption.keys()) hooks.store_key = [keys = encryption.keys()] { return keys->fingerprint(); };
   return hooks;
 }
 
@@ -442,9 +443,8 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
   options.rpc = runtime_options.rpc;
   options.compression = runtime_options.compression;
   options.first_password = *first_password;
-  server::NodeHooks hooks = MakeHooks(settings, **engine);
-  if (encryption.keys()) hooks.store_key = [keys = encryption.keys()] { return keys->fingerprint(); };
-  auto node = server::Node::Create(*runtime, cached, log, std::move(options), std::move(hooks));
+  auto node =
+      server::Node::Create(*runtime, cached, log, std::move(options), MakeHooks(settings, **engine, encryption));
   const auto scope = root.WithCancel();
   Status result;
   auto task = runtime->scheduler().Spawn(scope.context, {.name = "node"}, [&](const runtime::Context& context) {
