@@ -238,9 +238,10 @@ Status CompareTables(Migration& snapshots, MigrationReport& report) {
       kUserRelations, " AND c.relkind = 'r' AND c.relpersistence = 'p' ORDER BY 1");
   ASSIGN_OR_RETURN(const auto tables, snapshots.source.Query(list, 2));
   for (const auto& table : tables) {
-    const std::string sum =
-        absl::StrCat("SELECT concat(count(*), ' rows, checksum ', coalesce(sum(('x' || left(md5(convert_to(ROW(",
-                     table[1], ")::text, 'UTF8')), 15))::bit(60)::bigint), 0)) FROM ONLY ", table[0]);
+    const std::string sum = absl::StrCat(
+        "SELECT concat(count(*), CASE count(*) WHEN 1 THEN ' row' ELSE ' rows' END, "
+        "', checksum ', coalesce(sum(('x' || left(md5(convert_to(ROW(",
+        table[1], ")::text, 'UTF8')), 15))::bit(60)::bigint), 0)) FROM ONLY ", table[0]);
     ASSIGN_OR_RETURN(const std::string expected, snapshots.source.Value(sum));
     ASSIGN_OR_RETURN(const std::string found, snapshots.target.Value(sum));
     if (found != expected)

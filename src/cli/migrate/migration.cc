@@ -31,7 +31,7 @@ Status RunMigration(Migration& migration) {
   if (migration.obstacles > 0)
     return FailedPreconditionError("the check has found " + CountText(migration.obstacles, "obstacle"));
   if (options.only_checks) return OkStatus();
-  if (options.is_standby) {
+  if (options.is_standby) {  // also for a target that is already following
     ASSIGN_OR_RETURN(const std::string statements, StandbyStatements(migration.target, options.name));
     RETURN_IF_ERROR(migration.target.Run(statements));
   }

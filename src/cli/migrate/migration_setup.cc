@@ -285,6 +285,8 @@ Status CreateSchema(Migration& migration) {
   RETURN_IF_ERROR(SaveOutcome(
       migration, {},
       absl::StrCat("CREATE SUBSCRIPTION ", name, " CONNECTION '' PUBLICATION ", name, " WITH (connect = false)")));
+  ASSIGN_OR_RETURN(const std::string make_standby, StandbyStatements(target, options.name));
+  if (options.is_standby) RETURN_IF_ERROR(target.Run(make_standby));
   return target.Run(options.only_checks ? "ROLLBACK" : "COMMIT");
 }
 
