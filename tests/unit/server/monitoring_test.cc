@@ -70,7 +70,7 @@ TEST(StatementStatistics, PercentilesSurviveMerging) {
   }
 }
 
-TEST(monitoring::MetricHistory, KeepsAMonthInBoundedSpaceAcrossRestarts) {
+TEST(MetricHistory, KeepsAMonthInBoundedSpaceAcrossRestarts) {
   constexpr int64_t kDay = 86'400, kStart = 20'000 * kDay, kEnd = kStart + 50 * kDay;
   const auto runtime = runtime::ThreadsRuntime::Create({});
   runtime::FileSystem& files = runtime->file_system();
@@ -122,7 +122,7 @@ TEST(Alerts, NeedALastingViolationAndDoNotFlap) {
   EXPECT_EQ(evaluator.Alerts()[0].summary, "The clock of node 2 is off by 0.9 of the maximum offset");
 }
 
-TEST(monitoring::Baseline, ReportsARiseUntilItIsUsual) {
+TEST(Baseline, ReportsARiseUntilItIsUsual) {
   monitoring::Baseline baseline;
   for (int i = 0; i < 12; ++i) EXPECT_EQ(baseline.Observe(2, 10), 1);
   for (int i = 1; i < monitoring::Baseline::kPatience; ++i) ASSERT_EQ(baseline.Observe(40, 10), 20);
