@@ -3,7 +3,12 @@
 a node is killed at each step of a move, the bucket stops answering, and local and remote space is freed."""
 
 import os
+import re
+import select
 import signal
+import socket
+import socketserver
+import threading
 
 from harness import run as run_module
 from harness.backup_node import BackupNode
@@ -99,6 +104,27 @@ def cascade_and_lost_objects(run, cluster):
     run.wait_until(lambda: "cold_data" not in cluster.http(1, "/api/nodes"), 60, "the condition ends", 1)
 
 
+def stalled_request(run, cluster, url):
+    port, stalls = re.search(r"127.0.0.1:(\d+)", url)[1], []
+
+    def forward(client, *_):
+        with socket.create_connection(("127.0.0.1", port)) as server:
+            while data := (sender := select.select([client, server], [], [])[0][0]).recv(1 << 16):
+                if not (data.startswith(b"GET") and stalls and stalls.pop()):
+                    (server if sender is client else client).sendall(data)
+
+    proxy = socketserver.ThreadingTCPServer(("127.0.0.1", 0), forward)
+    proxy.daemon_threads = True
+    threading.Thread(target=proxy.serve_forever, daemon=True).start()
+    session, url = cluster.session(2), url.replace(port, str(proxy.server_address[1]))
+    session.query("CREATE TABLE slow WITH (history_seconds = 1) AS SELECT 7")
+    await_job(run, session, session.value(f"SELECT orrery.move_to_cold('slow', '{url}')"))
+    stalls.append(True)
+    expect(session, "TABLE slow", "7")
+    check(not stalls, "no request has stalled")
+    session.query("DROP TABLE slow")
+
+
 def kills(run, cluster, s3, expected):
     session, reader = cluster.session(2), cluster.session(3)
     to_cold, to_local = f"move_to_cold('e9', '{s3.url('cold')}')", "move_to_local('e9')"
@@ -166,6 +192,7 @@ def test(run):
     check(answers(session) == expected, "partitions that were brought back have other rows")
     if run.options.long:
         run.wait_until(lambda: count_objects(s3) == 3, 120, "only the objects of table u remain", 1)
+    stalled_request(run, cluster, s3.url("cold"))
     cluster.stop(1, 2, 3)
     s3.stop()
     with BackupNode(run, "restored") as node:
