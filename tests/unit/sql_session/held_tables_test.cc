@@ -24,12 +24,12 @@ constexpr std::string_view kUsersTables = "\x08\x02";  // their numbers have two
 // catalog its own.
 class StallingDatabase final : public kv::Database {
  public:
-  void StallOnce(Duration duration) { stall_ns_ = duration.count(); }
+  void StallReads(int count) { stalls_ = count; }
 
   Status Read(const Context& context, kv::Batch& batch, Timestamp* read_ts) override {
     const Status status = real_->Read(context, batch, read_ts);
     const auto* const get = std::get_if<kv::GetRequest>(batch.requests.data());
-    if (get != nullptr && get->key >= kUsersTables) passed_ns_ += stall_ns_.exchange(0);
+    if (get != nullptr && get->key >= kUsersTables && stalls_-- > 0) passed_ns_ += Duration(30s).count();
     return status;
   }
   std::unique_ptr<kv::Txn> Begin(const kv::TxnOptions& options) override { return real_->Begin(options); }
@@ -47,7 +47,7 @@ class StallingDatabase final : public kv::Database {
   }
 
  private:
-  std::atomic<int64_t> stall_ns_{0};
+  std::atomic<int> stalls_{0};
   std::atomic<int64_t> passed_ns_{1'800'000'000'000'000'000};  // later than where the fake one begins by itself
   const std::unique_ptr<kv::Database> real_ = kv::MakeFakeDatabase([this] { return passed_ns_.load(); });
 };
@@ -69,7 +69,7 @@ TEST(HeldTables, AReadLongerThanTheHoldIsNoAnswer) {
   };
   ASSERT_EQ(state("CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 5)"), "");
   ASSERT_EQ(state("SELECT n FROM t WHERE id = 1"), "");
-  database.StallOnce(30s);
+  database.StallReads(1);
   EXPECT_EQ(state("SELECT n FROM t WHERE id = 1"), "40001");
   sink.rows.clear();
   EXPECT_EQ(state("SELECT n FROM t WHERE id = 1"), "");
@@ -87,7 +87,7 @@ TEST(HeldTables, AReadLongerThanTheHoldIsNoAnswer) {
     return done.ok() && *done;
   };
   EXPECT_TRUE(read_by_key());
-  database.StallOnce(30s);
+  database.StallReads(2);  // the repeated read, and then the general path
   EXPECT_FALSE(read_by_key());
   session->reset();
   catalog->Stop();
