@@ -100,6 +100,7 @@ class State:
 
     def judge(self, moment, writers, appenders):
         """What clients were told before is there, what they began later is not, and nothing is there by half."""
+        lag = servers.CLOCK_SPREAD_NS / 1e9 if appenders.cluster.run.options.restless else 0  # of the slowest clock
         places = {}
         for number, elements in self.lists.items():
             for element in elements:
@@ -107,7 +108,7 @@ class State:
         for known, found in ((writers.history, set(self.transfers)), (appenders.history, set(places))):
             operations = known.snapshot()
             told = {o.key for o in operations if o.outcome == outcome.OK and o.completed < moment.monotonic}
-            later = {o.key for o in operations if o.invoked > moment.monotonic}
+            later = {o.key for o in operations if o.invoked > moment.monotonic + lag}
             never = {o.key for o in operations if o.outcome == outcome.FAIL}
             check(told <= found, f"as of {moment.text} {len(told - found)} acknowledged transactions are missing")
             check(not found & later, f"as of {moment.text} {len(found & later)} transactions from later are there")
