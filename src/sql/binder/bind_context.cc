@@ -11,6 +11,7 @@
 #include "orrery/sql/types/large_objects.h"
 #include "orrery/sql/types/routine_caller.h"
 #include "orrery/sql/types/version_19.h"
+#include "orrery/sql/types/version_22.h"
 
 namespace orrery::sql {
 
@@ -48,6 +49,7 @@ void BindContext::NoteCall(const Function& function) {
   required_.Call(function);
   if (options_.routine_uses == nullptr) return;
   if (auto& needs = options_.routine_uses->needs_version_19; needs == false) needs = IsFunctionOfVersion19(function);
+  if (auto& needs = options_.routine_uses->needs_version_22; needs == false) needs = IsFunctionOfVersion22(function);
   if (function.oid < kFirstUserOid && !IsLargeObjectFunction(function) && function.name != "redis") return;
   options_.routine_uses->calls = true;
   if (const RoutineCall* const call = function.evaluate.routine(); call != nullptr && !required_.is_called())

@@ -84,6 +84,7 @@ class CatalogImpl final : public Catalog {
   bool has_view_defaults() const;
   bool has_values_apart() const { return version_ == nullptr || version_->IsActive(kv::Feature::kValuesApart); }
   bool has_partitions() const { return version_ == nullptr || version_->IsActive(kv::Feature::kPartitions); }
+  bool has_composite_keys() const { return version_ == nullptr || version_->IsActive(kv::Feature::kCompositeKeys); }
   bool has_routines() const { return version_ == nullptr || version_->IsActive(kv::Feature::kRoutines); }
   // Whether functions, built-in types and languages may have privileges.
   bool has_built_in_rights() const { return version_ == nullptr || version_->IsActive(kv::Feature::kBuiltInRights); }

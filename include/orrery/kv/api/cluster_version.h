@@ -47,11 +47,12 @@ enum class Feature : uint32_t {
   kLockRecovery = 21,         // new leaseholders recover locks from gateways, and commits can be withdrawn (T40, T41)
   kCertainSnapshots = 21,     // nodes report their clocks to readers (T42)
   kFeedPartBytes = 21,        // change feeds keep their parts within a chosen size
+  kCompositeKeys = 22,        // keys on composite types, and the definitions added with them (sql/types/version_22.h)
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 21;
+inline constexpr uint32_t kNewestClusterVersion = 22;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }

@@ -75,6 +75,7 @@ struct RoutineUses {
   std::vector<Oid> exempt;
   // If the caller sets it to false, the binder sets it to true for a type or function of version_19.h.
   std::optional<bool> needs_version_19;
+  std::optional<bool> needs_version_22;  // likewise for version_22.h
   std::vector<TriggeredChange> changes;
   std::vector<VariableUse> variables;
   // CALL: it is bound as a query of the input arguments.

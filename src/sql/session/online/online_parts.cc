@@ -25,8 +25,10 @@ StatusOr<std::optional<BoundDdl>> OnlineParts::BindStep(const BinderOptions& opt
   const kv::ClusterVersion* const version = state.shared.services.version;
   if (version != nullptr && !version->IsActive(kv::Feature::kPartitions))
     options.routine_uses->needs_version_19 = false;
+  if (version != nullptr && !version->IsActive(kv::Feature::kCompositeKeys))
+    options.routine_uses->needs_version_22 = false;
   auto step = Binder(options).BindNextStep(state.context, statement, steps);
-  if (step.ok() && options.routine_uses->needs_version_19 == true)
+  if (step.ok() && (options.routine_uses->needs_version_19 == true || options.routine_uses->needs_version_22 == true))
     return AwaitsUpgrade("a definition with a new type or function");
   return step;
 }
