@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_replace.h"
+#include "orrery/sql/catalog/null_test.h"
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/parser/parser.h"
 
@@ -21,7 +22,8 @@ DdlValidation DeferrableKeyValidation(const Table& table, const IndexDescriptor&
     const std::string column = SqlOfPart(table.descriptor, part);
     columns += (columns.empty() ? "" : ", ") + column;
     values += values.empty() ? "%s" : ", %s";
-    if (!index.nulls_not_distinct) present += " AND " + column + " IS NOT NULL";
+    if (!index.nulls_not_distinct)
+      present += " AND " + NullTestOperand(column, TypeOfPart(table.descriptor, part).oid) + " IS NOT NULL";
   }
   return {"SELECT pg_catalog.format('Key (%s)=(" + values + ") is duplicated.', '" +
               absl::StrReplaceAll(columns, {{"'", "''"}}) + "', " + columns + ") FROM ONLY " +
@@ -40,7 +42,7 @@ DdlValidation ExclusionValidation(const Table& table, const IndexDescriptor& ind
     const std::string name = "k" + std::to_string(part.declared_position);
     targets += ", " + SqlOfPart(table.descriptor, part) + " AS " + name;
     conflict += " AND a." + name + " " + part.exclusion_operator + " b." + name;
-    present += " AND " + name + " IS NOT NULL";
+    present += " AND " + NullTestOperand(name, TypeOfPart(table.descriptor, part).oid) + " IS NOT NULL";
     if (part.exclusion_operator == "=") groups += (groups.empty() ? "PARTITION BY " : ", ") + name;
   }
   const std::string rows = "WITH r AS (SELECT pg_catalog.row_number() OVER () AS n" + targets + " FROM ONLY " +

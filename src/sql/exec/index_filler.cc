@@ -7,6 +7,7 @@
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "sql/exec/dml/values_apart.h"
 #include "sql/exec/operator.h"
@@ -101,7 +102,13 @@ Status IndexFiller::Run(Reads reads, const Output& output) {
   const bool has_calls = std::ranges::any_of(table_.descriptor.indexes, [&](const IndexDescriptor& index) {
     return calls(index.predicate_sql) || std::ranges::any_of(index.parts, calls, &IndexPart::expression_sql);
   });
-  if (reads == Reads::kBeside && !has_calls) RETURN_IF_ERROR(CutRest());
+  // Likewise, only that task sees the attributes that its transaction has added to a composite type.
+  const auto is_composite = [](const Table::KeyPart& part) {
+    return std::ranges::count(TypesWithin(PlainType(part.type)), oid::kRecord, RepresentedAs) > 0;
+  };
+  const bool has_composites = std::ranges::any_of(
+      table_.indexes, [&](const Table::Index& index) { return std::ranges::any_of(index.parts, is_composite); });
+  if (reads == Reads::kBeside && !has_calls && !has_composites) RETURN_IF_ERROR(CutRest());
   while (true) {
     RETURN_IF_ERROR(ReadSome(reads, output));
     RETURN_IF_ERROR(WriteAll(output));

@@ -38,6 +38,7 @@ bool KeyMayBeInexact(Oid type) {
     case oid::kFloat8:
     case oid::kInterval:
     case oid::kJsonb:
+    case oid::kRecord:
     case kCitext:
       return true;
     default: return IsRangeOrMultirange(represented) || KeyOfElementMayBeInexact(represented);

@@ -9,7 +9,9 @@
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/record.h"
 #include "orrery/sql/types/system_types.h"
+#include "orrery/sql/types/user_types.h"
 #include "sql/optimizer/columns.h"
 #include "sql/optimizer/relations.h"
 
@@ -48,6 +50,21 @@ std::string_view Mirrored(std::string_view op) {
   return op;
 }
 
+// Composite values are compared as records. Returns the operand as a value of `type` if it is one, or else unchanged.
+ExprPtr AsComposite(Oid type, const ExprPtr& e) {
+  if (e->type.oid != oid::kRecord || RepresentedAs(type) != oid::kRecord) return e;
+  if (e->kind == Expr::Kind::kCast && BaseTypeOf(e->args[0]->type.oid) == type) return e->args[0];
+  const UserType* const composite = FindUserType(type);
+  if (composite == nullptr || !IsConstant(*e) || e->value.is_null()) return e;
+  std::vector<RowField> fields = FieldsOf(e->value);
+  for (size_t i = 0; i < composite->fields.size(); ++i) {
+    const UserType::Field& attribute = composite->fields[i];
+    if (attribute.dropped) fields.insert(fields.begin() + ptrdiff_t(i), {attribute.type.oid});
+    if (i == fields.size() || fields[i].type != attribute.type.oid) return e;
+  }
+  return fields.size() == composite->fields.size() ? MakeConstant({type}, PackFields(fields)) : e;
+}
+
 // One part of an index, and what conjuncts say about it.
 class PartMatcher {
  public:
@@ -56,7 +73,7 @@ class PartMatcher {
 
   // The one value that the part has where the conjunct is true; a null pointer in it stands for NULL.
   std::optional<ExprPtr> AsValue(const ExprPtr& e) const {
-    if (e->kind == Expr::Kind::kIsNull && !e->negated && IsPart(e->args[0])) return ExprPtr();
+    if (IsNullTest(*e) && !e->negated) return ExprPtr();
     if (type_ == oid::kBool) {
       if (const auto value = AsBool(e)) return MakeConstant({oid::kBool, -1}, Datum::Bool(*value));
     }
@@ -113,7 +130,7 @@ class PartMatcher {
 
   // Takes the conjunct into the bounds. True if they say all that it does.
   bool AddRange(const ExprPtr& e, KeyBounds& bounds) const {
-    if (e->kind == Expr::Kind::kIsNull && e->negated && IsPart(e->args[0])) return bounds.not_null = true;
+    if (IsNullTest(*e) && e->negated) return bounds.not_null = true;
     const auto prefix = IsText(type_) && collation_ == 0 ? AsPrefixTest(*e) : std::nullopt;
     if (prefix && IsPart(prefix->subject) && IsGiven(prefix->value) &&
         (!prefix->is_pattern || BeginsPlainly(*prefix->value))) {
@@ -151,6 +168,10 @@ class PartMatcher {
     if (part_->kind != Expr::Kind::kColumn) return SameExpr(*plain, *Plain(part_));
     return plain->kind == Expr::Kind::kColumn && plain->column == part_->column;
   }
+  // The test of a composite value also looks at its fields.
+  bool IsNullTest(const Expr& e) const {
+    return e.kind == Expr::Kind::kIsNull && RepresentedAs(type_) != oid::kRecord && IsPart(e.args[0]);
+  }
   // Whether the value is the same for all rows of the scan.
   bool IsGiven(const ExprPtr& e) const { return !Intersects(Reads(e), columns_) && IsSteady(e); }
   // What is compared with the rows of a subquery. One that depends on nothing is run once, locks and all.
@@ -171,9 +192,10 @@ class PartMatcher {
     if (!IsComparison(e->op->name) || LacksCollation(*e)) return std::nullopt;
     // Equal is equal in any order.
     if (e->op->name != "=" && CollationOfType(e->args[0]->type.oid) != collation_) return std::nullopt;
+    if (e->op->name != "=" && !HasKeysInOrder(e->args[0]->type.oid)) return std::nullopt;
     for (const bool swapped : {false, true}) {
-      const ExprPtr& value = e->args[swapped ? 0 : 1];
-      if (!IsPart(e->args[swapped ? 1 : 0]) || !IsGiven(value)) continue;
+      const ExprPtr value = AsComposite(type_, e->args[swapped ? 0 : 1]);
+      if (!IsPart(AsComposite(type_, e->args[swapped ? 1 : 0])) || !IsGiven(value)) continue;
       return Comparison{swapped ? Mirrored(e->op->name) : std::string_view(e->op->name), value};
     }
     return std::nullopt;
@@ -430,6 +452,8 @@ class IndexMatcher {
 };
 
 }  // namespace
+
+bool HasKeysInOrder(Oid type) { return !IsCollated(type) || ElementTypeOf(PlainType(type)) == oid::kInvalid; }
 
 const ExprPtr& Plain(const ExprPtr& expr) {
   const auto is_same_key = [](const Expr& e) {

@@ -60,6 +60,9 @@ ExprPtr PartExpr(const Relation& scan, uint32_t index, size_t part);
 // itself, relabelled, or narrowed from a wider integer. Null if there is no exact way.
 ExprPtr KeyValueFor(Oid column, const ExprPtr& value);
 
+// False for a collated array, whose key is collated as one string and serves only equality.
+bool HasKeysInOrder(Oid type);
+
 // The expression without casts that change nothing.
 const ExprPtr& Plain(const ExprPtr& expr);
 

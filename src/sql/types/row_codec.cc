@@ -11,6 +11,7 @@
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/type.h"
+#include "orrery/sql/types/user_types.h"
 #include "sql/types/containers/range.h"
 #include "sql/types/containers/range_forms.h"
 #include "sql/types/containers/record_fields.h"
@@ -207,11 +208,48 @@ bool ReadCollatedKey(std::string_view& in, Oid type, Direction d, Datum& out) {
   return true;
 }
 
+// Null unless it is a composite type or a domain over one.
+const UserType* FindKeyedComposite(Oid type) {
+  return type >= kFirstUserOid && RepresentedAs(type) == oid::kRecord ? FindUserType(BaseTypeOf(type)) : nullptr;
+}
+
+enum FieldMark : uint8_t { kFieldFollows = 1, kOnlyNullsFollow = 2 };
+
+// In the order of CompareRecords. Trailing nulls are omitted, so that adding an attribute changes no key.
+void AppendCompositeKey(std::string& out, const UserType& type, const Datum& value, Direction d) {
+  const std::vector<RowField> fields = FieldsOf(value);
+  size_t end = out.size();
+  for (size_t i = 0; i < std::min(fields.size(), type.fields.size()); ++i) {
+    if (type.fields[i].dropped) continue;
+    ordered::AppendUint(out, kFieldFollows, d);
+    AppendKeyColumn(out, type.fields[i].type.oid, fields[i].value, d);
+    if (!fields[i].value.is_null()) end = out.size();
+  }
+  out.resize(end);
+  ordered::AppendUint(out, kOnlyNullsFollow, d);
+}
+
+Status ReadCompositeKey(std::string_view& in, const UserType& type, Direction d, Datum& out) {
+  std::vector<RowField> fields;
+  uint64_t mark = 0;
+  if (!ordered::ReadUint(in, mark, d)) return BadKey();
+  for (const UserType::Field& attribute : type.fields) {
+    RowField& field = fields.emplace_back(RowField{attribute.type.oid});
+    if (attribute.dropped || mark != kFieldFollows) continue;
+    RETURN_IF_ERROR(ReadKeyColumn(in, field.type, d, field.value));
+    if (!ordered::ReadUint(in, mark, d)) return BadKey();
+  }
+  out = PackFields(fields);
+  return mark == kOnlyNullsFollow ? OkStatus() : BadKey();
+}
+
 // In the order of CompareArrays: the elements, each after a mark; then the dimensions.
-void AppendArrayKey(std::string& out, const Array& array, Direction d) {
+void AppendArrayKey(std::string& out, Oid declared, const Array& array, Direction d) {
+  // An aggregate labels composite elements as anonymous records.
+  const Oid type = FindKeyedComposite(declared) != nullptr ? declared : array.element;
   for (const Datum& element : array.elements) {
     ordered::AppendUint(out, 1, d);
-    AppendKeyColumn(out, array.element, element, d);
+    AppendKeyColumn(out, type, element, d);
   }
   ordered::AppendUint(out, 0, d);
   ordered::AppendUint(out, array.dimensions.size(), d);
@@ -239,7 +277,8 @@ Status ReadArrayKey(std::string_view& in, Oid element, Direction d, Datum& out) 
 
 bool IsKeyedArray(Oid type) {
   return type != oid::kText && type != oid::kVarchar && type != oid::kBytea && type != oid::kUuid &&
-         ElementTypeOf(type) != oid::kInvalid && IsKeyType(ElementTypeOf(type));
+         ElementTypeOf(type) != oid::kInvalid &&
+         (IsKeyType(ElementTypeOf(type)) || FindKeyedComposite(ElementTypeOf(type)) != nullptr);
 }
 
 Status ReadKeyBytes(std::string_view& in, Oid type, Direction d, Datum& out) {
@@ -416,7 +455,28 @@ bool IsKeyType(Oid type) {
   return form != oid::kRecord && KindOf(form) != Datum::Kind::kNull && ElementTypeOf(form) == oid::kInvalid;
 }
 
-bool IsIndexedType(Oid type) { return IsKeyType(type) || IsKeyedArray(RepresentedAs(type)); }
+std::vector<Oid> TypesWithin(Oid type) {
+  std::vector<Oid> types;
+  const auto add = [&](Oid found) {
+    if (found != oid::kInvalid && std::ranges::count(types, BaseTypeOf(found)) == 0) types.push_back(BaseTypeOf(found));
+  };
+  add(type);
+  for (size_t i = 0; i < types.size(); ++i) {
+    add(ElementTypeOf(types[i]));
+    if (const UserType* const composite = FindKeyedComposite(types[i])) {
+      for (const UserType::Field& field : composite->fields)
+        if (!field.dropped) add(field.type.oid);
+    }
+  }
+  return types;
+}
+
+bool IsIndexedType(Oid type) {
+  return std::ranges::all_of(TypesWithin(type), [](Oid inner) {
+    if (const UserType* const composite = FindKeyedComposite(inner)) return composite->relation == oid::kInvalid;
+    return IsKeyType(inner) || IsKeyedArray(RepresentedAs(inner));
+  });
+}
 
 void AppendKeyColumn(std::string& out, Oid type, const Datum& value, Direction d) {
   if (value.is_null()) {
@@ -424,6 +484,7 @@ void AppendKeyColumn(std::string& out, Oid type, const Datum& value, Direction d
     return;
   }
   ordered::AppendNotNull(out, d);
+  if (const UserType* const composite = FindKeyedComposite(type)) return AppendCompositeKey(out, *composite, value, d);
   type = RepresentedAs(type);
   switch (value.kind()) {
     case Datum::Kind::kBool:
@@ -451,7 +512,7 @@ void AppendKeyColumn(std::string& out, Oid type, const Datum& value, Direction d
       } else if (const TypeForms* const forms = FindForms(type); forms != nullptr && forms->append_key != nullptr) {
         forms->append_key(value, d, out);
       } else if (IsKeyedArray(type)) {
-        AppendArrayKey(out, Array::Unpack(value), d);
+        AppendArrayKey(out, ElementTypeOf(type), Array::Unpack(value), d);
       } else {
         const std::string_view bytes = value.as_bytes();
         ordered::AppendBytes(out, type == oid::kBpchar ? WithoutTrailingBlanks(bytes) : bytes, d);
@@ -469,6 +530,7 @@ Status ReadKeyColumn(std::string_view& in, Oid type, Direction d, Datum& out) {
     out = Datum();
     return OkStatus();
   }
+  if (const UserType* const composite = FindKeyedComposite(type)) return ReadCompositeKey(in, *composite, d, out);
   type = RepresentedAs(type);
   switch (KindOf(type)) {
     case Datum::Kind::kBool: {
@@ -536,6 +598,7 @@ bool KeyIsExact(Oid type, const Datum& value) {
       if (RepresentedAs(type) == oid::kJsonb) return JsonbKeyIsExact(Jsonb::Of(value));
       if (IsRangeOrMultirange(RepresentedAs(type))) return false;  // its bounds may be inexact
       if (IsKeyedArray(RepresentedAs(type))) return false;         // so may its elements
+      if (RepresentedAs(type) == oid::kRecord) return false;       // and its fields
       if (RepresentedAs(type) == kCitext) return ToLowerText(value.as_bytes()) == value.as_bytes();
       return RepresentedAs(type) != oid::kBpchar || value.as_bytes().empty() || value.as_bytes().back() != ' ';
     case Datum::Kind::kInterval: {

@@ -22,12 +22,14 @@ void AppendIndexPrefix(std::string& out, uint64_t table_id, uint64_t index_id);
 // Takes both off the front of `in`.
 Status ReadIndexPrefix(std::string_view& in, uint64_t& table_id, uint64_t& index_id);
 
-// Can a column of this type be part of a key?
+// Whether it is a scalar type that can be part of a key.
 bool IsKeyType(Oid type);
-// Those, and arrays of them, which only secondary indexes may have.
+// Those, and the arrays and composite types that consist of them. Row types of tables are excluded.
 bool IsIndexedType(Oid type);
+// The type and all types within its values, each once. Domains are replaced with their base types.
+std::vector<Oid> TypesWithin(Oid type);
 // Appends one column, NULL included. Equal values (compare.h) give equal bytes. Precondition:
-// IsKeyType.
+// IsIndexedType.
 void AppendKeyColumn(std::string& out, Oid type, const Datum& value,
                      ordered::Direction direction = ordered::Direction::kAscending);
 // Takes one column off the front of `in`. The value equals the one that was appended, but may print

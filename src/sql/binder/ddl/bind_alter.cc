@@ -5,6 +5,7 @@
 #include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/catalog/null_test.h"
 #include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
@@ -45,7 +46,10 @@ Status FieldsOf(const Status& status, const Table& table, const std::string& col
 
 // Fails if a row has NULL in the column.
 BoundDdl::Validation NoNulls(const Table& table, const std::string& column, bool only = false) {
-  return {"SELECT NULL FROM " + TableSql(table, only) + " WHERE " + QuoteIdentifier(column) + " IS NULL LIMIT 1",
+  const int ordinal = table.FindColumn(column);
+  const Oid type = ordinal < 0 ? oid::kInvalid : table.columns()[size_t(ordinal)].type;
+  const std::string operand = NullTestOperand(QuoteIdentifier(column), type);
+  return {"SELECT NULL FROM " + TableSql(table, only) + " WHERE " + operand + " IS NULL LIMIT 1",
           FieldsOf(Status(Code::kFailedPrecondition, "23502",
                           "column \"" + column + "\" of relation \"" + table.name() + "\" contains null values"),
                    table, column, "")};
@@ -341,7 +345,8 @@ Status DdlBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand& c
       part.own_collation = expr->type.collation & ~kExplicitCollation;
       part.expression_sql = DefinitionBinder::StoredSql(expr);
       if (IsInverted(index)) RETURN_IF_ERROR(class_again(part.type, part));
-      else if (!IsKeyType(part.type)) return UnsupportedError("an index on type " + std::string(TypeName(part.type)));
+      else if (!IsIndexedType(part.type))
+        return UnsupportedError("an index on type " + std::string(TypeName(part.type)));
       changes = true;
     }
     if (changes) command.indexes.push_back(std::move(index));

@@ -39,7 +39,7 @@ Status NoDefaultClass(Oid type, std::string_view method) {
           "You must specify an operator class for the index or define a default operator class for the data type.");
 }
 
-// Of a type that IsKeyType says no to.
+// Of a type that IsIndexedType rejects.
 Status NoKeyOf(Oid type, std::string_view what) {
   if (type == oid::kJson || type == oid::kJsonpath || IsGeometricOrXml(type)) return NoDefaultClass(type, "btree");
   return UnsupportedError(std::string(what) + " " + std::string(TypeName(type)));
@@ -190,9 +190,7 @@ StatusOr<std::vector<uint32_t>> IndexBinder::KeyColumns(const ParsedConstraint& 
     return context_.Error("42P16", "multiple primary keys for table \"" + table.name + "\" are not allowed");
   for (const std::string& name : names) {
     const ColumnDescriptor* const column = ColumnNamed(table, name);
-    if (constraint.kind == ParsedConstraint::Kind::kPrimaryKey ? !IsKeyType(column->type)
-                                                               : !IsIndexedType(column->type))
-      return NoKeyOf(column->type, "a key of type");
+    if (!IsIndexedType(column->type)) return NoKeyOf(column->type, "a key of type");
     out.push_back(column->id);
   }
   return out;

@@ -135,6 +135,8 @@ Status DdlBinder::PartitionBy(const ParsedCreateTable& create, TableDescriptor& 
     }
     if (!reads_column) return context_.Error("42P17", "cannot use constant expression as partition key");
     const Oid type = TypeOfPart(table, part).oid;
+    if (std::ranges::count(TypesWithin(type), oid::kRecord, RepresentedAs) > 0)
+      return UnsupportedError("partitioning by type " + std::string(TypeName(type)));
     if (table.strategy == PartitionStrategy::kHash && !HasPartitionHash(type))
       return UnsupportedError("hash partitioning by type " + std::string(TypeName(type)));
     table.partition_key.push_back(part);

@@ -113,7 +113,7 @@ Status AlterTableDdl::MakePrimaryKey(Alteration& a, const std::vector<std::strin
   std::vector<KeyColumn> key;
   for (const std::string& column_name : columns) {
     ColumnDescriptor& column = d.columns[size_t(a.FindColumn(column_name))];
-    if (!IsKeyType(column.type)) return UnsupportedError("a key of type " + std::string(TypeName(column.type)));
+    if (!IsIndexedType(column.type)) return UnsupportedError("a key of type " + std::string(TypeName(column.type)));
     column.not_null = true;
     key.push_back({.column_id = column.id});
   }

@@ -111,7 +111,7 @@ bool KeyTypesFit(Oid child, Oid parent) {
       default: return kOther;
     }
   };
-  if (child == parent) return true;
+  if (child == parent || (BaseTypeOf(child) == BaseTypeOf(parent) && !IsKeyType(parent))) return true;
   const Family from = family(child);
   const Family to = family(parent);
   if (from == kOther || to == kOther) return false;

@@ -10,6 +10,7 @@
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/types/relation_names.h"
+#include "sql/catalog/ddl/composite_users.h"
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/writers/access_writer.h"
@@ -37,6 +38,11 @@ Status CheckNotMemberOfItself(const std::vector<TypeDescriptor>& types, const Ty
       if (!attribute.dropped) rest.push_back(attribute.type);
   }
   return OkStatus();
+}
+
+Status CheckNoKeyUses(const DdlContext& ddl, const TypeDescriptor& type) {
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, TablesKeyedBy(ddl, type));
+  return tables.empty() ? OkStatus() : KeyUsesType(*tables[0], type);
 }
 
 }  // namespace
@@ -90,6 +96,7 @@ Status TypeDdl::Apply(const AlterAttributes& action) {
     if (command.kind == Kind::kAddColumn) {
       if (found != type->attributes.end()) return {Code::kAlreadyExists, "42701", column + " already exists"};
       RETURN_IF_ERROR(CheckNotMemberOfItself(types_, *type, command_.made.attributes[next].type, NameOf(*type)));
+      if (!IsIndexedType(command_.made.attributes[next].type)) RETURN_IF_ERROR(CheckNoKeyUses(ddl_, *type));
       type->attributes.push_back(command_.made.attributes[next++]);
       continue;
     }
@@ -99,6 +106,7 @@ Status TypeDdl::Apply(const AlterAttributes& action) {
     const TypeAttribute& changed = command_.made.attributes[next++];
     RETURN_IF_ERROR(CheckNotMemberOfItself(types_, *type, changed.type, NameOf(*type)));
     RETURN_IF_ERROR(CheckMayRetype(*type, position));
+    RETURN_IF_ERROR(CheckNoKeyUses(ddl_, *type));
     found->type = changed.type;
     found->typmod = changed.typmod;
     found->collation = changed.collation;

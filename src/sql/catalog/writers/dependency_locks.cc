@@ -12,6 +12,7 @@
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/catalog/access/access_cache.h"
+#include "sql/catalog/ddl/composite_users.h"
 #include "sql/catalog/dependencies/dependency_lister.h"
 #include "sql/catalog/records.h"
 
@@ -23,6 +24,8 @@ std::set<PartId> ObjectsUsedBy(const TableDescriptor& relation, const Access& ac
   DependencyLister lister(access, {.database = database});
   lister.AddReferences(relation);
   std::set<PartId> used;
+  constexpr uint32_t kAllAttributes = UINT32_MAX;
+  for (const Oid type : CompositesInKeys(relation)) used.insert({type, kAllAttributes});
   for (const ObjectDependency& edge : lister.Take()) {
     const ObjectAddress object = edge.referenced;
     if (object.is_in_relation() || object.kind == ObjectClass::kSchema) continue;

@@ -13,8 +13,11 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/inverted_index.h"
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/user_types.h"
+#include "orrery/sql/types/version_19.h"
+#include "sql/catalog/ddl/composite_users.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/deparse/definition_forms.h"
 #include "sql/catalog/object_oids.h"
@@ -96,6 +99,14 @@ std::vector<DescriptorId> AskedOfOthers(const TableDescriptor* table) {
   return out;
 }
 
+bool NeedsVersion22(const TableDescriptor& table) {
+  for (const ColumnDescriptor& column : table.columns) {
+    const bool is_in_key = std::ranges::count(table.primary_key, column.id, &KeyColumn::column_id) > 0;
+    if (is_in_key && ElementTypeOf(BaseTypeOf(column.type)) != oid::kInvalid) return true;
+  }
+  return !CompositesInKeys(table).empty();
+}
+
 }  // namespace
 
 // Older releases stored no name records for keys, so the record of a dropped name may belong to another object.
@@ -134,6 +145,8 @@ Status DescriptorWriter::WriteNames(const TableDescriptor* before, const TableDe
 Status DescriptorWriter::CheckClusterVersion(const TableDescriptor& after) const {
   if (!ddl_.scope.catalog().has_partitions() && NeedsPartitionsVersion(after))
     return {Code::kFailedPrecondition, "55000", "this table definition has to wait until the upgrade is finalized"};
+  if (!ddl_.scope.catalog().has_composite_keys() && NeedsVersion22(after))
+    return AwaitsUpgrade("this table definition");
   if (!ddl_.scope.catalog().has_schema_objects() && NeedsSchemaObjects(after)) {
     return Status(Code::kFailedPrecondition, "55000",
                   "indexes, foreign keys, sequences, generated columns and NOT VALID constraints have to wait until "

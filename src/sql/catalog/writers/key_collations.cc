@@ -6,6 +6,7 @@
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/table_collations.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/citext.h"
 #include "orrery/sql/types/collation.h"
 
 namespace orrery::sql {
@@ -48,6 +49,15 @@ static Status CheckNondeterministicKeys(const TableDescriptor& table) {
     return UnsupportedError("a nondeterministic collation in " + place);
   };
   if (std::ranges::any_of(table.partition_key, collation_of)) return refuse("a partition key");
+  for (const KeyColumn& key : table.primary_key) {
+    const IndexPart part{.column_id = key.column_id};
+    const ColumnDescriptor* const column = column_of(part);
+    const Oid element = column != nullptr ? ElementTypeOf(BaseTypeOf(column->type)) : oid::kInvalid;
+    if (element != oid::kInvalid && collation_of(part) != 0) return refuse("an index on an array");
+    // The key of a collated array has its bytes, which equal values of these types need not share.
+    if ((element == kCitext || element == oid::kBpchar) && CollationOfPart(table, part, column) != 0)
+      return UnsupportedError("a key of type " + std::string(TypeName(column->type)) + " with an ICU collation");
+  }
   for (const IndexDescriptor& index : table.indexes) {
     for (const IndexPart& part : index.parts) {
       if (collation_of(part) == 0 || IsInverted(index)) continue;

@@ -109,6 +109,7 @@ class OrderMatcher {
     if (!IsPart(wish.expr, next_)) return false;
     const Table::KeyPart& part = parts_[next_];
     if (CollationOfType(part.type) != CollationOfType(wish.expr->type.oid)) return false;
+    if (!HasKeysInOrder(part.type)) return false;
     const bool ascending = part.direction == ordered::Direction::kAscending;
     const int step = (wish.direction == SortDirection::kAscending) == ascending ? 1 : -1;
     if (direction_ != 0 && step != direction_) return false;

@@ -15,6 +15,7 @@
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/catalog/null_test.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
@@ -55,12 +56,23 @@ struct KeyQuery {
   std::vector<Oid> types;
 };
 
+// For keys that unnest() would take apart. The parameters are ordered by column.
+std::string ValuesOfKeys(size_t rows, size_t width) {
+  std::string sql = "(VALUES ";
+  for (size_t row = 0; row < rows; ++row) {
+    for (size_t i = 0; i < width; ++i) sql += (i > 0 ? ", $" : "($") + std::to_string(i * rows + row + 1);
+    sql += row + 1 < rows ? "), " : "))";
+  }
+  return sql;
+}
+
 // `new_keys`: k3 and k4, or $3 and $4, are what the keys become.
 KeyQuery QueryOf(const Table& table, std::span<const uint32_t> columns, std::span<const Oid> types, Changes changes,
                  bool new_keys) {
   KeyQuery out;
   const size_t width = columns.size() * (new_keys ? 2 : 1);
   const bool many = changes.size() > 1;
+  const bool as_arrays = many && std::ranges::all_of(types, IsKeyType);
   std::string arguments;
   std::string names;
   for (size_t i = 0; i < width; ++i) {
@@ -69,22 +81,26 @@ KeyQuery QueryOf(const Table& table, std::span<const uint32_t> columns, std::spa
     };
     const Oid type = types[i % columns.size()];
     const std::string number = std::to_string(i + 1);
-    if (many) {
+    names += (i > 0 ? ", k" : "k") + number;
+    if (as_arrays) {
       std::vector<Datum> values;
       for (const ForeignKeyChange& change : changes) values.push_back(value(change));
       out.parameters.push_back(Array::OfList(type, std::move(values)).Pack());
       out.types.push_back(ArrayTypeOf(type));
       arguments += (i > 0 ? ", $" : "$") + number;
-      names += (i > 0 ? ", k" : "k") + number;
     } else {
-      out.parameters.push_back(value(changes[0]));
-      out.types.push_back(type);
+      for (const ForeignKeyChange& change : changes) out.parameters.push_back(value(change));
+      out.types.resize(out.parameters.size(), type);
     }
     if (i >= columns.size()) continue;
-    out.condition += (i > 0 ? " AND t." : "t.") + QuoteIdentifier(ColumnById(table, columns[i]).name);
-    out.condition += many ? " = k.k" + number : value(changes[0]).is_null() ? " IS NULL" : " = $" + number;
+    const std::string column = "t." + QuoteIdentifier(ColumnById(table, columns[i]).name);
+    if (i > 0) out.condition += " AND ";
+    if (!many && value(changes[0]).is_null()) out.condition += NullTestOperand(column, type) + " IS NULL";
+    else out.condition += column + (many ? " = k.k" : " = $") + number;
   }
-  if (many) out.source = "unnest(" + arguments + ") AS k(" + names + ")";
+  if (many)
+    out.source =
+        (as_arrays ? "unnest(" + arguments + ")" : ValuesOfKeys(changes.size(), width)) + " AS k(" + names + ")";
   return out;
 }
 
@@ -141,7 +157,7 @@ class ForeignKeyEnforcer::Round {
         match += " AND ";
       }
       columns += column;
-      is_set += column + " IS NOT NULL";
+      is_set += NullTestOperand(column, ColumnById(*use.child, key.columns[i]).type) + " IS NOT NULL";
       match += of_parent + " = " + column;
     }
     FirstRow orphan;

@@ -1,0 +1,37 @@
+#include "sql/catalog/ddl/composite_users.h"
+
+#include <algorithm>
+
+#include "sql/catalog/writers/dependency_locks.h"
+
+namespace orrery::sql {
+
+std::set<Oid> CompositesInKeys(const TableDescriptor& table) {
+  std::set<Oid> composites;
+  const auto add = [&](const IndexPart& part) {
+    const auto column = std::ranges::find(table.columns, part.column_id, &ColumnDescriptor::id);
+    for (const Oid type : TypesWithin(column == table.columns.end() ? part.type : column->type))
+      if (RepresentedAs(type) == oid::kRecord) composites.insert(type);
+  };
+  for (const KeyColumn& key : table.primary_key) add({.column_id = key.column_id});
+  for (const IndexDescriptor& index : table.indexes) std::ranges::for_each(index.parts, add);
+  return composites;
+}
+
+StatusOr<std::vector<TablePtr>> TablesKeyedBy(const DdlContext& ddl, const TypeDescriptor& type) {
+  RETURN_IF_ERROR(DependencyLocks(ddl).Exclude(type.id));
+  // A restored database may share the type.
+  ASSIGN_OR_RETURN(std::vector<TablePtr> tables, ddl.lookup.ListAllTables(ddl.context));
+  std::erase_if(tables, [&](const TablePtr& table) {
+    return !CompositesInKeys(table->descriptor).contains(Oid(type.id.value()));
+  });
+  return tables;
+}
+
+Status KeyUsesType(const Table& table, const TypeDescriptor& type) {
+  return Status(Code::kUnimplemented, "0A000",
+                "cannot alter type \"" + type.name + "\" because an index of table \"" + table.name() + "\" uses it")
+      .WithHint("Drop the index or key, alter the type, and create it again.");
+}
+
+}  // namespace orrery::sql
