@@ -84,8 +84,11 @@ Table::Index MakeIndex(const Table& table, IndexDescriptor descriptor) {
     out = {Table::KeyPart::kExpression, part.type, part.direction, part.nulls_moved};
     if (index.parts.size() == 1) out.buckets = uint16_t(BucketsOf(index.descriptor.options));
     if (part.column_id == 0) out.type = CollatedType(part.type, CollationOfPart(table.descriptor, part, nullptr));
-    if (IsInverted(index.descriptor)) out.type = oid::kBytea;
-    if (part.column_id == 0 || IsInverted(index.descriptor)) continue;
+    if (IsInverted(index.descriptor)) {
+      out.type = oid::kBytea;
+      break;
+    }
+    if (part.column_id == 0) continue;
     const int ordinal = table.OrdinalOfId(part.column_id);
     ORRERY_ASSERT(ordinal >= 0, "a key column is one of the table's: DecodeDescriptor refuses others");
     out.ordinal = uint32_t(ordinal);

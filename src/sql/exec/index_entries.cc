@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "absl/container/inlined_vector.h"
+#include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/types/collation.h"
 
 namespace orrery::sql {
@@ -25,20 +26,15 @@ bool IsSameDatum(const Datum& a, const Datum& b) {
 }
 
 IndexEntries::IndexEntries(const Table& table, uint32_t index, const IndexExprs* exprs)
-    : table_(table),
-      index_(table.indexes[index]),
-      number_(index),
-      exprs_(exprs),
-      inverted_(InvertedClassOf(index_.descriptor)),
-      row_key_(table, index) {
+    : table_(table), index_(table.indexes[index]), number_(index), exprs_(exprs), row_key_(table, index) {
   std::vector<bool> reads(table.columns().size());
-  if (is_inverted() && index_.descriptor.parts[0].column_id != 0) {
-    inverted_ordinal_ = uint32_t(table.OrdinalOfId(index_.descriptor.parts[0].column_id));
-    reads[inverted_ordinal_] = true;
+  for (const IndexPart& part : index_.descriptor.parts) {
+    if (IsInverted(index_.descriptor)) inverted_.push_back(InvertedClassOf(part));
+    ordinals_.push_back(table.OrdinalOfId(part.column_id));
+    if (part.column_id != 0) reads[size_t(ordinals_.back())] = true;
   }
   for (const Table::KeyPart& part : index_.parts) {
     if (part.ordinal == Table::KeyPart::kExpression) continue;
-    reads[part.ordinal] = true;
     if (KeyMayBeInexact(part.type)) Store(part.ordinal, IsNondeterministic(part.type));
   }
   for (const uint32_t id : index_.descriptor.included) {
@@ -84,10 +80,27 @@ StatusOr<bool> IndexEntries::Has(ExprEnv& env, std::span<const Datum> row) const
 StatusOr<std::optional<Datum>> IndexEntries::InvertedValue(ExprEnv& env, std::span<const Datum> row) const {
   ASSIGN_OR_RETURN(const bool is_in, Has(env, row));
   if (!is_in) return std::optional<Datum>();
-  if (inverted_ordinal_ != Table::KeyPart::kExpression) return std::optional(row[inverted_ordinal_]);
+  ASSIGN_OR_RETURN(Datum value, ValueOfPart(0, env, row));
+  return std::optional(std::move(value));
+}
+
+StatusOr<Datum> IndexEntries::ValueOfPart(size_t position, ExprEnv& env, std::span<const Datum> row) const {
+  if (ordinals_[position] >= 0) return row[size_t(ordinals_[position])];
   Datum computed;
-  RETURN_IF_ERROR(Evaluate(*exprs_->parts[0], env, row, &computed));
-  return std::optional(std::move(computed));
+  RETURN_IF_ERROR(Evaluate(*exprs_->parts[position], env, row, &computed));
+  return computed;
+}
+
+void IndexEntries::AddInvertedKeys(size_t position, const Datum& value, std::vector<std::string>& keys) const {
+  if (value.is_null()) return;
+  if (inverted_.size() == 1) {
+    keys = InvertedKeys(inverted_[0], value);
+  } else if (inverted_[position] == InvertedClass::kNone) {
+    const Oid type = TypeOfPart(table_.descriptor, index_.descriptor.parts[position]).oid;
+    keys.push_back(KeyInColumn(position, InvertedKeyOfScalar(type, value)));
+  } else {
+    for (const std::string& key : InvertedKeys(inverted_[position], value)) keys.push_back(KeyInColumn(position, key));
+  }
 }
 
 StatusOr<std::vector<std::string>> IndexEntries::KeysOf(ExprEnv& env, std::span<const Datum> row,
@@ -106,7 +119,11 @@ StatusOr<std::vector<std::string>> IndexEntries::KeysOf(ExprEnv& env, std::span<
   std::vector<std::string> parts;
   std::string code;
   if (const std::optional<VectorMetric> metric = MetricOf(index_.descriptor); !metric) {
-    if (!indexed->is_null()) parts = InvertedKeys(inverted_, *indexed);
+    AddInvertedKeys(0, *indexed, parts);
+    for (size_t i = 1; i < inverted_.size(); ++i) {
+      ASSIGN_OR_RETURN(const Datum further, ValueOfPart(i, env, row));
+      AddInvertedKeys(i, further, parts);
+    }
   } else if (indexed->is_null()) {
     parts = {KeyOfVectorList(kListOfNulls)};
   } else {

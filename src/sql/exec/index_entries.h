@@ -31,9 +31,9 @@ class IndexEntries {
   // All keys of a row, ascending: one, or several in an inverted index.
   // Sets `value` to the value that they share.
   StatusOr<std::vector<std::string>> KeysOf(ExprEnv& env, std::span<const Datum> row, std::string& value) const;
-  // What an inverted index has entries of; nullopt if its predicate excludes the row.
+  // The value of an inverted index's first part; nullopt if its predicate excludes the row.
   StatusOr<std::optional<Datum>> InvertedValue(ExprEnv& env, std::span<const Datum> row) const;
-  bool is_inverted() const { return inverted_ != InvertedClass::kNone; }
+  bool is_inverted() const { return !inverted_.empty(); }
   void AppendValue(std::span<const Datum> row, std::string& value, std::string_view vector_code = {}) const;
   // Whether the entry may be another one when a row changes so.
   bool MayDiffer(std::span<const Datum> before, std::span<const Datum> after) const;
@@ -57,13 +57,16 @@ class IndexEntries {
   };
   void Store(uint32_t ordinal, bool always);
   StatusOr<bool> Has(ExprEnv& env, std::span<const Datum> row) const;  // by the predicate
+  StatusOr<Datum> ValueOfPart(size_t position, ExprEnv& env, std::span<const Datum> row) const;
+  // Appends the keys of one part of an inverted index, in ascending order.
+  void AddInvertedKeys(size_t position, const Datum& value, std::vector<std::string>& keys) const;
 
   const Table& table_;
   const Table::Index& index_;
   const uint32_t number_;
   const IndexExprs* const exprs_;
-  const InvertedClass inverted_;
-  uint32_t inverted_ordinal_ = Table::KeyPart::kExpression;
+  std::vector<InvertedClass> inverted_;    // of each part; empty in an ordered index
+  std::vector<int> ordinals_;              // of each part's column; -1 for an expression
   std::vector<Table::KeyPart> row_parts_;  // of the primary key, that are no parts of the index
   std::vector<Stored> stored_;             // in the value, by id
   std::vector<uint32_t> reads_;            // ordinals that an entry depends on

@@ -19,11 +19,11 @@ bool IsOverlap(const Expr& e) {
 }
 
 // Null: the scan does not have the column.
-ExprPtr InvertedPart(const Relation& scan, uint32_t index) {
-  const IndexPart& part = scan.table->indexes[index].descriptor.parts[0];
+ExprPtr DeclaredPart(const Relation& scan, uint32_t index, size_t position) {
+  const IndexPart& part = scan.table->indexes[index].descriptor.parts[position];
   if (part.column_id == 0) {
     const IndexExprs* const exprs = ExprsOf(scan, index);
-    return exprs ? exprs->parts[0] : nullptr;
+    return exprs ? exprs->parts[position] : nullptr;
   }
   const auto ordinal = std::find(scan.ordinals.begin(), scan.ordinals.end(), scan.table->OrdinalOfId(part.column_id));
   if (ordinal == scan.ordinals.end()) return nullptr;
@@ -70,35 +70,64 @@ bool HasNoTrigram(const Expr& e) {
   return longest < kCharactersMin;
 }
 
-}  // namespace
+ExprPtr CallOfKeyFunction(const Function& function, std::string_view op, std::vector<ExprPtr> args) {
+  auto key = std::make_shared<Expr>();
+  key->kind = Expr::Kind::kFunction;
+  key->type = {oid::kBytea, -1};
+  key->function = &function;
+  key->name = op;
+  key->args = std::move(args);
+  return key;
+}
 
-std::optional<KeyMatch> MatchInverted(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index) {
-  if (scan.table->virtual_table) return std::nullopt;
-  const IndexDescriptor& descriptor = scan.table->indexes[index].descriptor;
-  const InvertedClass of = InvertedClassOf(descriptor);
-  if (of == InvertedClass::kNone || descriptor.state != IndexState::kPublic) return std::nullopt;
-  const ExprPtr predicate = PredicateOf(scan, index);
-  const ExprPtr part = InvertedPart(scan, index);
-  if (!part || (predicate && !Implies(conjuncts, predicate))) return std::nullopt;
+// Null if the operator class does not answer the question.
+ExprPtr KeyOfQuestion(InvertedClass of, const Expr& part, const Expr& conjunct, const Question& question) {
+  if (of == InvertedClass::kNone) {
+    const bool is_equality = question.op == "=" && conjunct.op->oid < kFirstUserOid;
+    const ExprPtr value = is_equality ? KeyValueFor(part.type.oid, question.value) : nullptr;
+    if (!value) return nullptr;
+    const ExprPtr type = MakeConstant({oid::kOid}, Datum::Int(PlainType(part.type.oid)));
+    return CallOfKeyFunction(InvertedKeyOfScalarFunction(), question.op, {value, type});
+  }
+  const Function* const function = InvertedKeyFunction(of, question.op);
+  if (!function || (IsOverlap(conjunct) && !HasOneElement(*question.value))) return nullptr;
+  if (of == InvertedClass::kTrigrams && HasNoTrigram(*question.value)) return nullptr;
+  return CallOfKeyFunction(*function, question.op, {question.value});
+}
+
+std::optional<KeyMatch> MatchInvertedPart(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index,
+                                          size_t position) {
+  const std::vector<IndexPart>& parts = scan.table->indexes[index].descriptor.parts;
+  const ExprPtr part = DeclaredPart(scan, index, position);
+  if (!part) return std::nullopt;
   const ColumnSet columns = Outputs(scan);
   std::optional<KeyMatch> found;
   for (const ExprPtr& conjunct : conjuncts) {
     const auto question = AsQuestion(*conjunct, *part, columns);
-    const Function* const function = question ? InvertedKeyFunction(of, question->op) : nullptr;
-    if (!function || (IsOverlap(*conjunct) && !HasOneElement(*question->value))) continue;
-    if (of == InvertedClass::kTrigrams && HasNoTrigram(*question->value)) continue;
+    ExprPtr key = question ? KeyOfQuestion(InvertedClassOf(parts[position]), *part, *conjunct, *question) : nullptr;
     // What is written in the query is more likely to be rare than what a function has yet to give.
-    if (found && question->value->kind != Expr::Kind::kConstant) continue;
-    auto key = std::make_shared<Expr>();
-    key->kind = Expr::Kind::kFunction;
-    key->type = {oid::kBytea, -1};
-    key->function = function;
-    key->name = question->op;
-    key->args = {question->value};
+    if (!key || (found && question->value->kind != Expr::Kind::kConstant)) continue;
+    if (parts.size() > 1) {
+      const ExprPtr column = MakeConstant({oid::kInt4}, Datum::Int(int64_t(position)));
+      key = CallOfKeyFunction(KeyInColumnFunction(), "", {key, column});
+    }
     found = KeyMatch{.index = index, .rest = conjuncts, .bounding = {conjunct}, .fixed_parts = 1};
     found->bounds.equal = {std::move(key)};
   }
   return found;
+}
+
+}  // namespace
+
+std::vector<KeyMatch> MatchInverted(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index) {
+  if (scan.table->virtual_table) return {};
+  const IndexDescriptor& descriptor = scan.table->indexes[index].descriptor;
+  if (!IsInverted(descriptor) || descriptor.state != IndexState::kPublic) return {};
+  if (const ExprPtr predicate = PredicateOf(scan, index); predicate && !Implies(conjuncts, predicate)) return {};
+  std::vector<KeyMatch> matches;
+  for (size_t i = 0; i < descriptor.parts.size(); ++i)
+    if (auto match = MatchInvertedPart(scan, conjuncts, index, i)) matches.push_back(std::move(*match));
+  return matches;
 }
 
 bool IsVectorDistance(const ExprPtr& e) {
@@ -113,7 +142,7 @@ ExprPtr MatchNearest(const Relation& scan, const std::vector<ExprPtr>& conjuncts
   if (distance.kind != Expr::Kind::kFunction || !distance.op || distance.op->name != OperatorOfMetric(*metric))
     return nullptr;
   const ExprPtr predicate = PredicateOf(scan, index);
-  const ExprPtr part = InvertedPart(scan, index);
+  const ExprPtr part = DeclaredPart(scan, index, 0);
   if (!part || (predicate && !Implies(conjuncts, predicate))) return nullptr;
   for (size_t side = 0; side < 2; ++side) {
     const ExprPtr& target = distance.args[1 - side];

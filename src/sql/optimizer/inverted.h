@@ -8,9 +8,9 @@
 
 namespace orrery::sql::optimizer {
 
-// The rows that may pass a conjunct, by a key that all of them have; the conjunct stays in `rest`. None: the index is
-// not an inverted one, or answers nothing here.
-std::optional<KeyMatch> MatchInverted(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index);
+// The rows that may pass a conjunct, by a key that all of them have; the conjunct stays in `rest`. There is at most
+// one match for each column of an inverted index, and none for other indexes.
+std::vector<KeyMatch> MatchInverted(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index);
 
 // Whether it is a distance of vectors that may be evaluated below a projection, even if it has a subquery.
 bool IsVectorDistance(const ExprPtr& e);

@@ -258,4 +258,34 @@ const Function* InvertedKeyFunction(InvertedClass of, std::string_view op) {
   return nullptr;
 }
 
+std::string KeyInColumn(size_t position, std::string_view key) {
+  return std::string(1, char(position + 1)).append(key);
+}
+
+const Function& KeyInColumnFunction() {
+  static const Function kFunction{.name = "gin_column",
+                                  .arguments = {oid::kBytea, oid::kInt4},
+                                  .result = oid::kBytea,
+                                  .evaluate = [](EvalContext&, std::span<const Datum> args, Datum* out) {
+                                    *out = Datum::Bytes(KeyInColumn(size_t(args[1].as_int()), args[0].as_bytes()));
+                                    return OkStatus();
+                                  }};
+  return kFunction;
+}
+
+std::string InvertedKeyOfScalar(Oid type, const Datum& value) {
+  return InvertedKey(Hash64(FormOfElement(type, value)));
+}
+
+const Function& InvertedKeyOfScalarFunction() {
+  static const Function kFunction{.name = "gin_key",
+                                  .arguments = {oid::kAny, oid::kOid},
+                                  .result = oid::kBytea,
+                                  .evaluate = [](EvalContext&, std::span<const Datum> args, Datum* out) {
+                                    *out = Datum::Bytes(InvertedKeyOfScalar(Oid(args[1].as_int()), args[0]));
+                                    return OkStatus();
+                                  }};
+  return kFunction;
+}
+
 }  // namespace orrery::sql

@@ -177,7 +177,7 @@ struct Table {
   struct Index {
     IndexDescriptor descriptor;
     std::string key_prefix;        // table id and index number, encoded: every key of the index begins so
-    std::vector<KeyPart> parts;    // as in the descriptor
+    std::vector<KeyPart> parts;    // as in the descriptor, except that an inverted index has one
     bool is_plain() const;         // all parts are columns, and all rows are in it
     int PositionOf(uint32_t ordinal) const;  // of a column among the parts, −1 if there is none
   };

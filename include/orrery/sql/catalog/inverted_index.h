@@ -1,5 +1,7 @@
-// Which indexes are inverted (docs/design/indexes.md). Their one key part is a bytea, no column of the table.
+// Which indexes are inverted (docs/design/indexes.md). Whatever their columns, their one key part is a bytea.
 #pragma once
+
+#include <algorithm>
 
 #include "orrery/sql/catalog/schema_objects.h"
 #include "orrery/sql/types/inverted_keys.h"
@@ -7,10 +9,10 @@
 
 namespace orrery::sql {
 
-inline InvertedClass InvertedClassOf(const IndexDescriptor& index) {
-  return index.parts.size() == 1 ? InvertedClassNamed(index.parts[0].operator_class) : InvertedClass::kNone;
-}
-inline bool IsInverted(const IndexDescriptor& index) { return InvertedClassOf(index) != InvertedClass::kNone; }
+// kNone for a scalar, which has one key even in an inverted index.
+inline InvertedClass InvertedClassOf(const IndexPart& part) { return InvertedClassNamed(part.operator_class); }
+inline bool IsInvertedPart(const IndexPart& part) { return InvertedClassOf(part) != InvertedClass::kNone; }
+inline bool IsInverted(const IndexDescriptor& index) { return std::ranges::any_of(index.parts, IsInvertedPart); }
 // Nullopt unless it is a vector index.
 inline std::optional<VectorMetric> MetricOf(const IndexDescriptor& index) {
   return index.declared_method.empty() ? std::nullopt : MetricOfClass(index.parts[0].operator_class);

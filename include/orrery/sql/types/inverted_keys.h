@@ -30,4 +30,11 @@ std::vector<std::string> InvertedKeys(InvertedClass of, const Datum& value);
 // NULL.
 const Function* InvertedKeyFunction(InvertedClass of, std::string_view op);
 
+// In an index of several columns, each key begins with the position of its column.
+std::string KeyInColumn(size_t position, std::string_view key);
+const Function& KeyInColumnFunction();  // (bytea, int4)
+// The key of a scalar that is not NULL in such an index.
+std::string InvertedKeyOfScalar(Oid type, const Datum& value);
+const Function& InvertedKeyOfScalarFunction();  // (any, oid of the column's type)
+
 }  // namespace orrery::sql

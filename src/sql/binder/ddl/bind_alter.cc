@@ -331,10 +331,12 @@ Status DdlBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand& c
       changes = true;
     }
     for (IndexPart& part : index.parts) {
-      if (column != table.columns.end() && part.column_id == column->id && IsInverted(index)) {
+      if (column != table.columns.end() && part.column_id == column->id && IsInvertedPart(part)) {
         if (!MetricOf(index) || BaseTypeOf(command.type.oid) != kVector)
           RETURN_IF_ERROR(class_again(command.type.oid, part));
         changes = true;
+      } else if (column != table.columns.end() && part.column_id == column->id && !IsIndexedType(column->type)) {
+        return indexes_.IndexPartOf({.column = column->name}, "btree", table).status();
       }
       if (part.column_id != 0 || !UsesColumn(part.expression_sql, command.name)) continue;
       ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(part.expression_sql));
@@ -344,7 +346,7 @@ Status DdlBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand& c
       part.type = expr->type.oid;
       part.own_collation = expr->type.collation & ~kExplicitCollation;
       part.expression_sql = DefinitionBinder::StoredSql(expr);
-      if (IsInverted(index)) RETURN_IF_ERROR(class_again(part.type, part));
+      if (IsInvertedPart(part)) RETURN_IF_ERROR(class_again(part.type, part));
       else if (!IsIndexedType(part.type))
         return UnsupportedError("an index on type " + std::string(TypeName(part.type)));
       changes = true;

@@ -487,12 +487,7 @@ StatusOr<IndexDescriptor> IndexBinder::IndexOf(const ParsedCreateIndex& create, 
     }
   }
   RETURN_IF_ERROR(IncludeColumns(create.included, table, index));
-  const auto is_inverted = [](const IndexPart& part) {
-    return InvertedClassNamed(part.operator_class) != InvertedClass::kNone;
-  };
-  if (index.parts.size() > 1 && std::ranges::any_of(index.parts, is_inverted))
-    return UnsupportedError("a " + create.method + " index of several columns of such types");
-  if (create.method == "gin" && !is_inverted(index.parts[0])) index.declared_method = "gin";
+  if (create.method == "gin" && !std::ranges::all_of(index.parts, IsInvertedPart)) index.declared_method = "gin";
   return index;
 }
 

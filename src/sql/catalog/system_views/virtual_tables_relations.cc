@@ -5,6 +5,7 @@
 #include "orrery/sql/catalog/exclusions.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/types/administrative_functions.h"
 #include "orrery/sql/types/array.h"
@@ -187,7 +188,7 @@ void IndexAttributes(const Table& table, const Table::Index& index, std::vector<
   for (size_t i = 0; i < names.size(); ++i) {
     const int ordinal = columns[i] == 0 ? -1 : table.OrdinalOfId(columns[i]);
     const Type type =
-        ordinal < 0 ? Type{PlainType(index.parts[i].type), -1} : table.columns()[size_t(ordinal)].full_type();
+        ordinal < 0 ? Type{index.descriptor.parts[i].type, -1} : table.columns()[size_t(ordinal)].full_type();
     Row& row = rows.emplace_back(MakeAttributeRow(IndexOid(index), names[i], type, int64_t(i) + 1));
     if (i < index.descriptor.parts.size() && index.descriptor.parts[i].statistics)
       row[kAttStatistics] = Datum::Int(*index.descriptor.parts[i].statistics);
@@ -293,7 +294,7 @@ Row MakeIndexRow(const Table& table, const Table::Index& index) {
         d.parts[i].collation != 0 ? d.parts[i].collation
                           : ordinal < 0               ? d.parts[i].own_collation : table.columns()[size_t(ordinal)].collation;
     collations.push_back(!type || !type->has_collation ? 0 : asked_for != 0 ? asked_for : kDefaultCollation);
-    classes.push_back(OperatorClassOf(d.parts[i], PlainType(index.parts[i].type)));
+    classes.push_back(OperatorClassOf(d.parts[i], TypeOfPart(table.descriptor, d.parts[i]).oid));
     options.push_back((descending ? kDescending : 0) + (descending != d.parts[i].nulls_moved ? kNullsFirst : 0));
   }
   const auto yes = Datum::Bool(true);

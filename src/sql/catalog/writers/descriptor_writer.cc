@@ -104,6 +104,9 @@ bool NeedsVersion22(const TableDescriptor& table) {
     const bool is_in_key = std::ranges::count(table.primary_key, column.id, &KeyColumn::column_id) > 0;
     if (is_in_key && ElementTypeOf(BaseTypeOf(column.type)) != oid::kInvalid) return true;
   }
+  for (const IndexDescriptor& index : table.indexes) {
+    if (index.parts.size() > 1 && IsInverted(index)) return true;
+  }
   return !CompositesInKeys(table).empty();
 }
 

@@ -18,10 +18,17 @@ bool IsToldByLexemes(const TsQuery& query) {
   return query.kind() != TsQuery::Kind::kPhrase && IsToldByLexemes(query.left()) && IsToldByLexemes(query.right());
 }
 
+// The position of the searched column in its index.
+size_t SearchedColumn(const PhysicalScan& scan) {
+  const Expr& key = *scan.bounds.equal[0];
+  return key.function == &KeyInColumnFunction() ? size_t(key.args[1]->value.as_int()) : 0;
+}
+
 }  // namespace
 
 const Expr* LexemeSearch::QueryOf(const PhysicalScan& scan) {
-  const Expr* const key = scan.bounds.equal.empty() ? nullptr : scan.bounds.equal[0].get();
+  const Expr* key = scan.bounds.equal.empty() ? nullptr : scan.bounds.equal[0].get();
+  if (key != nullptr && key->function == &KeyInColumnFunction()) key = key->args[0].get();
   return key != nullptr && key->function == InvertedKeyFunction(InvertedClass::kLexemes, "@@") ? key->args[0].get()
                                                                                                : nullptr;
 }
@@ -48,7 +55,9 @@ LexemeSearch::LexemeSearch(const PhysicalScan& scan, const TsQuery& query)
 LexemeSearch::Node* LexemeSearch::AddLexeme(std::string_view lexeme, bool is_prefix) {
   constexpr size_t kTerminatorBytes = 2;
   Node& node = nodes_.emplace_back(Node{.prefix = index_.key_prefix, .has_many_lexemes = is_prefix});
-  AppendKeyColumn(node.prefix, oid::kBytea, Datum::Borrowed(lexeme));
+  const std::string key =
+      index_.descriptor.parts.size() > 1 ? KeyInColumn(SearchedColumn(scan_), lexeme) : std::string(lexeme);
+  AppendKeyColumn(node.prefix, oid::kBytea, Datum::Borrowed(key));
   if (is_prefix) node.prefix.resize(node.prefix.size() - kTerminatorBytes);
   node.unread = kv::Span{node.prefix, ordered::PrefixEnd(node.prefix)};
   return &node;
@@ -148,7 +157,8 @@ Status LexemeSearch::SeekBoth(Node& node, Target target) {
   // Where the rows' stored tsvectors are tested anyway, that costs less than following a much more common word.
   constexpr int64_t kWasteMax = 96;
   const auto is_common = [](const Node* arm) { return arm->waste > kWasteMax && !arm->has_many_lexemes; };
-  if (!is_exact_ && index_.descriptor.parts[0].column_id != 0 && is_common(node.left) != is_common(node.right)) {
+  if (!is_exact_ && index_.descriptor.parts[SearchedColumn(scan_)].column_id != 0 &&
+      is_common(node.left) != is_common(node.right)) {
     Node& rare = is_common(node.left) ? *node.right : *node.left;
     RETURN_IF_ERROR(Seek(rare, target));
     node.found = rare.found;

@@ -19,7 +19,10 @@ class ConditionText {
 
   void AddValue(size_t part, const ExprPtr& value) {
     if (part == 0 && value && IsInverted(index_.descriptor)) {  // the key is made of what the column is asked for
-      return Add(part, " " + value->name + " " + ExprToSql(*value->args[0]));
+      const bool has_column = value->function == &KeyInColumnFunction();
+      const Expr& key = has_column ? *value->args[0] : *value;
+      if (has_column) part = size_t(value->args[1]->value.as_int());
+      return Add(part, " " + key.name + " " + ExprToSql(*key.args[0]));
     }
     Add(part, value ? " = " + ExprToSql(*value) : " IS NULL");
   }
@@ -58,8 +61,7 @@ class ConditionText {
   }
 
   std::string NameOf(size_t part) const {
-    const Table::KeyPart& of = parts_[part];
-    if (of.ordinal != Table::KeyPart::kExpression) return table_.columns()[of.ordinal].name;
+    if (part >= index_.descriptor.parts.size()) return table_.columns()[parts_[part].ordinal].name;
     const IndexPart& stored = index_.descriptor.parts[part];
     if (stored.column_id != 0) return table_.columns()[size_t(table_.OrdinalOfId(stored.column_id))].name;
     return WithTypeNames(stored.expression_sql);

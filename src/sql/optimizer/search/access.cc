@@ -238,7 +238,7 @@ Access AccessPaths::Estimate(KeyMatch key) const {
 }
 
 void AccessPaths::AddMatches(const Conjuncts& conjuncts, uint32_t index, std::vector<KeyMatch>& out) const {
-  if (auto inverted = MatchInverted(scan_, conjuncts, index)) out.push_back(std::move(*inverted));
+  for (KeyMatch& inverted : MatchInverted(scan_, conjuncts, index)) out.push_back(std::move(inverted));
   if (!IsUsable(scan_, conjuncts, index)) return;
   const bool is_unbounded = out.emplace_back(MatchKey(scan_, conjuncts, index)).bounding.empty();
   if (auto listed = MatchAlternatives(scan_, conjuncts, index)) out.push_back(std::move(*listed));
