@@ -88,7 +88,8 @@ Table::Index MakeIndex(const Table& table, IndexDescriptor descriptor) {
       out.type = oid::kBytea;
       break;
     }
-    if (part.column_id == 0) continue;
+    if (part.by_length) out.type = oid::kBytea;
+    if (part.column_id == 0 || part.by_length) continue;
     const int ordinal = table.OrdinalOfId(part.column_id);
     ORRERY_ASSERT(ordinal >= 0, "a key column is one of the table's: DecodeDescriptor refuses others");
     out.ordinal = uint32_t(ordinal);

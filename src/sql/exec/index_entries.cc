@@ -6,6 +6,7 @@
 #include "absl/container/inlined_vector.h"
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/key_search.h"
 
 namespace orrery::sql {
 
@@ -153,6 +154,9 @@ StatusOr<IndexEntries::Form> IndexEntries::AppendKey(ExprEnv& env, std::span<con
     const Datum* value = &computed;
     if (part.ordinal != Table::KeyPart::kExpression) {
       value = &row[part.ordinal];
+    } else if (index_.descriptor.parts[i].by_length) {
+      ASSIGN_OR_RETURN(const Datum range, ValueOfPart(i, env, row));
+      computed = LengthKey(range);
     } else {
       RETURN_IF_ERROR(Evaluate(*exprs_->parts[i], env, row, &computed));
     }

@@ -195,7 +195,13 @@ StatusOr<std::vector<kv::Span>> SpansOf(const PhysicalScan& scan, ExecState& sta
   std::vector<Table::KeyPart> key_parts = KeyPartsOf(*scan.table, scan.index);
   if (BucketsOf(index) > 0) key_parts[0].buckets = 0;  // a bound applies within each bucket
   std::optional<PartRange> range;
-  if (possible && scan.bounds.has_range()) {
+  std::vector<KeyInterval> searched;
+  if (possible && scan.bounds.search != KeySearch::kNone) {
+    Datum operand;
+    RETURN_IF_ERROR(Evaluate(*scan.bounds.like, state.expr, {}, &operand));
+    if (!operand.is_null()) searched = SearchedKeys(scan.bounds.search, operand);
+    possible = !searched.empty();
+  } else if (possible && scan.bounds.has_range()) {
     range.emplace(scan.bounds, std::span(key_parts).subspan(part));
     ASSIGN_OR_RETURN(possible, range->Compute(state));
   }
@@ -203,6 +209,8 @@ StatusOr<std::vector<kv::Span>> SpansOf(const PhysicalScan& scan, ExecState& sta
   if (!possible) return spans;
   for (std::string& key : keys) {
     key += equal;
+    for (const auto& [first, last] : searched) spans.push_back({key + first, ordered::PrefixEnd(key + last)});
+    if (!searched.empty()) continue;
     kv::Span span = range ? range->Behind(key) : kv::Span{key, ordered::PrefixEnd(key)};
     if (span.start < span.end) spans.push_back(std::move(span));
   }

@@ -44,8 +44,10 @@ std::optional<Question> AsQuestion(const Expr& e, const Expr& part, const Column
     if (!SameExpr(*Plain(e.args[swapped ? 1 : 0]), part)) continue;
     if (Intersects(Reads(value), columns) || !IsSteady(value)) continue;
     const std::string_view op = e.op->name;
-    if (!swapped) return op == "<@" ? std::nullopt : std::optional(Question{op, value});
+    if (!swapped) return Question{op, value};
     if (op == "<@") return Question{"@>", value};
+    if (op == "@>") return Question{"<@", value};
+    if (op == "~" && value->type.oid == kLquery) return Question{op, value};
     if (op == "&&" || op == "=" || op == "@@") return Question{op, value};
   }
   return std::nullopt;
@@ -128,6 +130,25 @@ std::vector<KeyMatch> MatchInverted(const Relation& scan, const std::vector<Expr
   for (size_t i = 0; i < descriptor.parts.size(); ++i)
     if (auto match = MatchInvertedPart(scan, conjuncts, index, i)) matches.push_back(std::move(*match));
   return matches;
+}
+
+std::optional<KeyMatch> MatchSearch(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index) {
+  const Table::Index& of = scan.table->indexes[index];
+  if (!of.descriptor.declared_method.ends_with("gist") || of.parts[0].buckets > 0) return std::nullopt;
+  KeyMatch match = MatchValues(scan, conjuncts, index);
+  const ExprPtr part = match.fixed_parts < of.parts.size() ? DeclaredPart(scan, index, match.fixed_parts) : nullptr;
+  if (!part || !(of.descriptor.parts[match.fixed_parts].by_length || part->type.oid == kLtree)) return std::nullopt;
+  const ColumnSet columns = Outputs(scan);
+  for (const ExprPtr& conjunct : match.rest) {
+    const auto question = AsQuestion(*conjunct, *part, columns);
+    if (!question || conjunct->op->oid >= kFirstUserOid) continue;
+    match.bounds.search = KeySearchOf(part->type.oid, question->op, question->value->type.oid);
+    if (match.bounds.search == KeySearch::kNone) continue;
+    match.bounds.like = question->value;
+    match.bounding.push_back(conjunct);
+    return match;
+  }
+  return std::nullopt;
 }
 
 bool IsVectorDistance(const ExprPtr& e) {

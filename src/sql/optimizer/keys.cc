@@ -473,7 +473,8 @@ const ExprPtr& Plain(const ExprPtr& expr) {
 
 ExprPtr PartExpr(const Relation& scan, uint32_t index, size_t part) {
   const Table::KeyPart& of = scan.table->indexes[index].parts[part];
-  if (IsInverted(scan.table->indexes[index].descriptor)) return nullptr;
+  const IndexDescriptor& descriptor = scan.table->indexes[index].descriptor;
+  if (IsInverted(descriptor) || descriptor.parts[part].by_length) return nullptr;
   if (of.ordinal == Table::KeyPart::kExpression) {
     const IndexExprs* const exprs = ExprsOf(scan, index);
     return exprs ? exprs->parts[part] : nullptr;

@@ -573,7 +573,8 @@ Status Verifier::Scan(const PhysicalScan& scan) {
   RETURN_IF_ERROR(Require(ranged < index.parts.size(), "bounds are on a part of the index"));
   const Oid type = index.parts[ranged].type;
   RETURN_IF_ERROR(Optional(bounds.lower, nothing_, type));
-  RETURN_IF_ERROR(Optional(bounds.like, nothing_, oid::kText));
+  const Oid like_type = bounds.search == KeySearch::kNone ? oid::kText : bounds.like->type.oid;
+  RETURN_IF_ERROR(Optional(bounds.like, nothing_, like_type));
   RETURN_IF_ERROR(Optional(bounds.upper, nothing_, type));
   const std::vector<Table::KeyPart> parts = KeyPartsOf(*scan.table, scan.index);
   for (const std::vector<ExprPtr>* const more : {&bounds.lower_more, &bounds.upper_more}) {

@@ -66,6 +66,7 @@ struct IndexPart {
   std::optional<uint32_t> statistics;  // ALTER COLUMN … SET STATISTICS, of an expression: only shown
   std::string exclusion_operator;      // of an exclusion constraint. From cluster version 19 on
   uint32_t declared_position = 0;      // likewise: the parts with = are stored first
+  bool by_length = false;              // the key has a range's LengthKey (key_search.h). From cluster version 22 on
   template <class V>
   void Visit(V& v) {
     v(1, column_id);
@@ -79,6 +80,7 @@ struct IndexPart {
     v(9, statistics);
     v(10, exclusion_operator);
     v(11, declared_position);
+    v(12, by_length);
   }
 };
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "orrery/sql/binder/expr.h"
+#include "orrery/sql/types/key_search.h"
 
 namespace orrery::sql {
 
@@ -90,7 +91,8 @@ struct KeyBounds {
     bool value_first = false;
   };
   Comparison lower_by, upper_by;
-  bool like_is_prefix = false;  // `like` has no wildcards or escapes
+  bool like_is_prefix = false;          // `like` has no wildcards or escapes
+  KeySearch search = KeySearch::kNone;  // if set, `like` is its operand, and there is no other bound
   bool lower_inclusive = true;
   bool upper_inclusive = true;
   bool not_null = false;  // goes without saying where there is another bound

@@ -6,10 +6,12 @@
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/null_test.h"
+#include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extension_types.h"
+#include "orrery/sql/types/key_search.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/routine_caller.h"
 #include "sql/binder/bind_context.h"
@@ -349,6 +351,11 @@ Status DdlBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand& c
       if (IsInvertedPart(part)) RETURN_IF_ERROR(class_again(part.type, part));
       else if (!IsIndexedType(part.type))
         return UnsupportedError("an index on type " + std::string(TypeName(part.type)));
+      changes = true;
+    }
+    for (IndexPart& part : index.parts) {
+      if (!part.by_length || HasLengthKey(TypeOfPart(table, part).oid)) continue;
+      part.by_length = false;
       changes = true;
     }
     if (changes) command.indexes.push_back(std::move(index));

@@ -1,6 +1,7 @@
 // Indexes: CREATE INDEX, and the constraints that are kept by one.
 #include <algorithm>
 
+#include "orrery/sql/binder/routine_binding.h"
 #include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/names.h"
@@ -9,6 +10,7 @@
 #include "orrery/sql/types/citext.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/inverted_keys.h"
+#include "orrery/sql/types/key_search.h"
 #include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/system_types.h"
 #include "sql/binder/bind_context.h"
@@ -457,6 +459,11 @@ StatusOr<BoundNode> IndexBinder::CreateIndex(const ParsedCreateIndex& create) {
     return context_.Error("0A000", "cannot create index on partitioned table \"" + table.name + "\" concurrently");
   context_.mode().folds = false;
   ASSIGN_OR_RETURN(IndexDescriptor index, IndexOf(create, table));
+  // During an upgrade, the index keeps the order of its type, which older nodes maintain.
+  const RoutineUses* const uses = context_.options().routine_uses;
+  const bool is_upgraded = uses == nullptr || !uses->needs_version_22.has_value();
+  if (is_upgraded && create.method.ends_with("gist") && !IsInverted(index) && BucketsOf(index.options) == 0)
+    for (IndexPart& part : index.parts) part.by_length = HasLengthKey(TypeOfPart(table, part).oid);
   return BoundNode(BoundDdl{AlterTableCommand{.table = {use.table->schema_name, table.name, create.table.only},
                                               .actions = {AddIndexCommand{std::move(index), create.if_not_exists}}},
                             {}});

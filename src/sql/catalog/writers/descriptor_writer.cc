@@ -106,6 +106,7 @@ bool NeedsVersion22(const TableDescriptor& table) {
   }
   for (const IndexDescriptor& index : table.indexes) {
     if (index.parts.size() > 1 && IsInverted(index)) return true;
+    if (std::ranges::any_of(index.parts, &IndexPart::by_length)) return true;
   }
   return !CompositesInKeys(table).empty();
 }

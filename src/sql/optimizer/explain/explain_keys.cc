@@ -47,6 +47,8 @@ class ConditionText {
   }
 
   void AddRange(size_t part, const KeyBounds& bounds) {
+    if (bounds.search != KeySearch::kNone)
+      return Add(part, " " + std::string(OperatorOfSearch(bounds.search)) + " " + ExprToSql(*bounds.like));
     if (bounds.lower) AddBound(part, bounds.lower_inclusive ? " >= " : " > ", bounds.lower, bounds.lower_more);
     if (bounds.upper) AddBound(part, bounds.upper_inclusive ? " <= " : " < ", bounds.upper, bounds.upper_more);
     if (bounds.like && bounds.like_is_prefix) Add(part, " ^@ " + ExprToSql(*bounds.like));

@@ -242,6 +242,7 @@ void AccessPaths::AddMatches(const Conjuncts& conjuncts, uint32_t index, std::ve
   if (!IsUsable(scan_, conjuncts, index)) return;
   const bool is_unbounded = out.emplace_back(MatchKey(scan_, conjuncts, index)).bounding.empty();
   if (auto listed = MatchAlternatives(scan_, conjuncts, index)) out.push_back(std::move(*listed));
+  if (auto searched = MatchSearch(scan_, conjuncts, index)) out.push_back(std::move(*searched));
   const Table::KeyPart& first = scan_.table->indexes[index].parts[0];
   if (!is_unbounded || first.ordinal == Table::KeyPart::kExpression || CollationOfType(first.type) != 0) return;
   if (first.buckets > 0) return;
