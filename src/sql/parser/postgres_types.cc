@@ -45,8 +45,8 @@ ParsedNode CreateRangeOf(const ::CreateRangeStmt* node, ConversionState& state, 
     if (name == "subtype") out.subtype = value;
     else if (name == "multirange_type_name") out.multirange = value;
     else if (name == "subtype_diff") out.difference = value.names;
-    else if (name == "canonical" || name == "collation" || name == "subtype_opclass")
-      state.Unsupported("a range type with " + name);
+    else if (name == "collation") out.collation = value.names;
+    else if (name == "canonical" || name == "subtype_opclass") state.Unsupported("a range type with " + name);
     else state.Fail(Status(Code::kInvalidArgument, "42601", "type attribute \"" + name + "\" not recognized"));
   }
   if (out.subtype.names.empty())

@@ -21,6 +21,7 @@ struct CreateRange {
   ParsedTypeName subtype;
   ParsedTypeName multirange;  // without names: the default
   std::vector<std::string> difference;
+  std::vector<std::string> collation;
 };
 struct CreateDomain {
   ParsedTypeName base;

@@ -43,9 +43,14 @@ Status TypeDdlBinder::Define(const CreateRange& create, TypeDescriptor& out) {
   out.base = subtype.oid;
   const std::string name(TypeName(out.base));
   if (FindType(out.base)->kind == 'p') return context_.Error("42804", "range subtype cannot be " + name);
+  if (!create.collation.empty() && !FindType(out.base)->has_collation)
+    return context_.Error("42809", "range collation specified but subtype does not support collation");
+  ASSIGN_OR_RETURN(out.collation, catalog_.CollationOf(subtype, create.collation, -1));
+  if (SortsByRules(out.collation)) return UnsupportedError("a range type with an ICU collation");
+  const bool has_default_collation = out.collation == 0 || out.collation == kDefaultCollation;
   // Bounds are stored in their binary form, and compared without a collation.
   if (out.base >= kExtensionFunctionOids || ElementTypeOf(out.base) != oid::kInvalid ||
-      (IsStringType(out.base) && SortsByRules(context_.options().collation)))
+      (IsStringType(out.base) && has_default_collation && SortsByRules(context_.options().collation)))
     return UnsupportedError("a range over type " + name);
   if (!IsKeyType(out.base))
     return context_.Error("42704", "data type " + name + " has no default operator class for access method \"btree\"");

@@ -147,7 +147,7 @@ void Types(const CatalogView& view, std::vector<Row>& rows) {
       own[kTypNotNull] = Datum::Bool(type.not_null);
       own[kTypBaseType] = Number(type.base);
       own[kTypTypmod] = Datum::Int(type.base_typmod);
-      if (type.collation != 0) own[kTypCollation] = Number(type.collation);
+      if (type.collation != 0 && type.kind == UserTypeKind::kDomain) own[kTypCollation] = Number(type.collation);
       own[kTypNdims] = Datum::Int(ElementTypeOf(type.base) != oid::kInvalid ? 1 : 0);
       own[kTypDefaultBin] = type.default_sql ? Text(*type.default_sql) : Datum();
       own[kTypDefault] = type.default_sql ? Text(ShownExpression(view, *type.default_sql)) : Datum();
@@ -256,9 +256,10 @@ void Ranges(const CatalogView& view, std::vector<Row>& rows) {
     // A restored database has new OIDs for its routines.
     const RoutinePtr routine = FindRoutine(*view.access, type.difference);
     const bool has_difference = type.difference < kFirstUserOid || (routine && routine->database == view.database);
+    const Oid collation = type.collation != 0 ? type.collation : kDefaultCollation;
     rows.push_back({Number(type.id.value()), Number(type.base), Number(type.counterpart.value()),
-                    Number(FindType(type.base)->has_collation ? kDefaultCollation : 0),
-                    Number(OperatorClassOf(type.base)), Number(0), Number(has_difference ? type.difference : 0)});
+                    Number(FindType(type.base)->has_collation ? collation : 0), Number(OperatorClassOf(type.base)),
+                    Number(0), Number(has_difference ? type.difference : 0)});
   }
 }
 
