@@ -172,6 +172,17 @@ Oid FormOf(Oid type) {
   if (form >= kFirstUserOid && IsRangeOrMultirange(form)) form = oid::kBytea;
   return element == oid::kInvalid ? form : ArrayTypeOf(form);
 }
+
+// pgcrypto has an alias of the built-in gen_random_uuid().
+StatusOr<bool> IsAliasInExtension(const BindContext& context, const ParsedExpr& call) {
+  if (call.names.size() != 2 || call.names[1] != "gen_random_uuid") return false;
+  CatalogReader& catalog = context.options().catalog;
+  ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccess(context.runtime_context()));
+  return std::ranges::any_of(access->descriptor().extensions, [&](const ExtensionDescriptor& extension) {
+    return extension.name == "pgcrypto" && extension.database == catalog.database() &&
+           extension.schema == catalog.FindSchema(call.names[0]);
+  });
+}
 }  // namespace
 
 // The arguments of a call by position, with what stands for those that were left out.
@@ -219,7 +230,8 @@ StatusOr<ExprPtr> ExpressionBinder::Function(const ParsedExpr& expr, const Scope
       is_of_orrery != (!found.empty() && IsAdministrative(found[0]->oid)))
     return context_.Error("42883", "function " + std::string(is_of_orrery ? "orrery." : "") + name + " does not exist",
                           expr.position);
-  if (expr.names.size() > 1 && expr.names[0] != "pg_catalog" && !is_of_information && !is_of_orrery &&
+  ASSIGN_OR_RETURN(const bool is_alias, IsAliasInExtension(context_, expr));
+  if (expr.names.size() > 1 && expr.names[0] != "pg_catalog" && !is_of_information && !is_of_orrery && !is_alias &&
       !functions_.IsOfExtension(name))
     return CallInSchema(expr, scope);
   if (expr.within_group) return WithinGroup(expr, scope);

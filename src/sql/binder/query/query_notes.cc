@@ -509,6 +509,7 @@ Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
     expr->type.names = {std::string(kRelationsById), ToString(table->second)};
   if (const auto call = calls_.find(expr.get()); call != calls_.end() && expr->kind == ExprKind::kFunction) {
     if (const std::string mark = MarkOf(call->second); !mark.empty()) expr->names = {mark, expr->names.back()};
+    else if (call->second->name == "gen_random_uuid") expr->names = {"gen_random_uuid"};  // without pgcrypto's schema
   }
   if (!note) return Parts(*expr);
   if (expr->kind == ExprKind::kRow && HoldsComposite(note->bound->type.oid))
