@@ -1,5 +1,7 @@
 #include "replication/change_sorter.h"
 
+#include "orrery/sql/binder/binder.h"
+#include "orrery/sql/binder/evaluate.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/types/text_io.h"
 
@@ -26,12 +28,18 @@ std::vector<size_t> ColumnsOfUniqueIndexes(const sql::Table& table) {
 
 }  // namespace
 
-ChangeSorter::ChangeSorter(const runtime::Context& context, kv::Database& database, sql::QueryEngine& engine,
-                           const ValueStyle& style)
-    : printer_(context, style), sorter_(context, database, engine, kNumberCell + 1) {}
+ChangeSorter::ChangeSorter(const runtime::Context& context, const services::DataSources& sources,
+                           sql::QueryEngine& engine, const ValueStyle& style)
+    : context_(context),
+      catalog_(sources.catalog),
+      functions_(engine.options().functions),
+      format_(style.format),
+      printer_(context, style),
+      sorter_(context, sources.database, engine, kNumberCell + 1) {}
 
 void ChangeSorter::SetRoute(const Route& route) {
   route_ = &route;
+  filters_.clear();
   is_described_ = false;
   unique_ordinals_.reset();
 }
@@ -67,14 +75,8 @@ StatusOr<pgoutput::Tuple> ChangeSorter::EncodeRow(const feeds::RowChange& change
 
 Status ChangeSorter::AddMessage(const feeds::RowChange& change, Step step, Only only) {
   using pgoutput::Message;
-  using Publication = sql::PublicationDescriptor;
-  constexpr std::pair<char, uint32_t> kKinds[] = {{},
-                                                  {Message::kDelete, Publication::kDelete},
-                                                  {Message::kUpdate, Publication::kUpdate},
-                                                  {Message::kInsert, Publication::kInsert}};
-  if ((route_->actions & kKinds[step].second) == 0) return OkStatus();
-  Message message{.type = kKinds[step].first,
-                  .relation = {.id = route_->relation.id, .identity = route_->relation.identity}};
+  constexpr char kTypes[] = {Message::kTruncate, Message::kDelete, Message::kUpdate, Message::kInsert};
+  Message message{.type = kTypes[step], .relation = {.id = route_->relation.id, .identity = route_->relation.identity}};
   // An update keeps the primary key: another key is another row.
   if (step == kDelete || (step == kUpdate && message.relation.identity != 'd')) {
     ASSIGN_OR_RETURN(message.before, EncodeRow(change, change.before, kDelete));
@@ -96,9 +98,37 @@ bool ChangeSorter::ChangesUniqueColumn(const feeds::RowChange& change) {
   return std::ranges::any_of(*unique_ordinals_, differs);
 }
 
+StatusOr<bool> ChangeSorter::Publishes(uint32_t action, const feeds::RowChange& change,
+                                       std::span<const sql::Datum> row) {
+  if (row.empty() || (route_->actions & action) == 0) return false;
+  const auto text = route_->filters.find(action);
+  if (text == route_->filters.end() || text->second.empty()) return true;
+  sql::EvalContext eval{.format = {.time_zones = format_.time_zones}};
+  sql::ExprPtr& filter = filters_[action];
+  if (!filter) {
+    const std::unique_ptr<sql::CatalogTxn> catalog = catalog_.BeginTxn();
+    sql::Binder binder({.functions = functions_,
+                        .catalog = *catalog,
+                        .format = eval.format,
+                        .collation = change.table.descriptor.collation});
+    StatusOr<sql::ExprPtr> bound = binder.BindRowFilter(context_, change.table, text->second);
+    catalog->OnRolledBack(sql::CatalogTxn::End::kRolledBack);
+    ASSIGN_OR_RETURN(filter, std::move(bound));
+  }
+  sql::ScalarEnv env{.eval = eval, .is_single_use = true};
+  return sql::IsTrue(*filter, env, row);
+}
+
+// An update that moves a row into or out of the filter is sent as an insertion or a deletion.
 Status ChangeSorter::Add(const feeds::RowChange& change) {
-  if (change.before.empty()) return AddMessage(change, kInsert, Only::kAlways);
-  if (change.after.empty()) return AddMessage(change, kDelete, Only::kAlways);
+  using Publication = sql::PublicationDescriptor;
+  const uint32_t action = change.before.empty()  ? Publication::kInsert
+                          : change.after.empty() ? Publication::kDelete
+                                                 : Publication::kUpdate;
+  ASSIGN_OR_RETURN(const bool has_before, Publishes(action, change, change.before));
+  ASSIGN_OR_RETURN(const bool has_after, Publishes(action, change, change.after));
+  if (!has_before && !has_after) return OkStatus();
+  if (has_before != has_after) return AddMessage(change, has_after ? kInsert : kDelete, Only::kAlways);
   const bool has_all =
       (route_->actions | sql::PublicationDescriptor::kTruncate) == sql::PublicationDescriptor::kAllActions;
   if (!has_all || !ChangesUniqueColumn(change)) return AddMessage(change, kUpdate, Only::kAlways);

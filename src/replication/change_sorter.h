@@ -8,6 +8,8 @@
 
 #include "orrery/feeds/change_reader.h"
 #include "orrery/replication/value_printer.h"
+#include "orrery/services/data_sources.h"
+#include "orrery/sql/binder/expr.h"
 #include "orrery/sql/exec/exported_rows.h"
 #include "orrery/sql/exec/query_engine.h"
 #include "replication/published_catalog.h"
@@ -17,7 +19,7 @@ namespace orrery::replication {
 class ChangeSorter {
  public:
   // The references must outlive it.
-  ChangeSorter(const runtime::Context& context, kv::Database& database, sql::QueryEngine& engine,
+  ChangeSorter(const runtime::Context& context, const services::DataSources& sources, sql::QueryEngine& engine,
                const ValueStyle& style);
 
   // The changes that follow belong to this route, which must live until the next call.
@@ -37,14 +39,21 @@ class ChangeSorter {
   enum class Only : uint8_t { kAlways, kIfAlone, kIfSeveral };
 
   StatusOr<pgoutput::Tuple> EncodeRow(const feeds::RowChange& change, std::span<const sql::Datum> row, Step step);
+  // Whether the route publishes the action for that version of the row.
+  StatusOr<bool> Publishes(uint32_t action, const feeds::RowChange& change, std::span<const sql::Datum> row);
   bool ChangesUniqueColumn(const feeds::RowChange& change);
   Status AddMessage(const feeds::RowChange& change, Step step, Only only);
   Status Append(Timestamp ts, Step step, Only only, std::string_view encoded);
 
+  const runtime::Context& context_;
+  sql::Catalog& catalog_;
+  const sql::FunctionCatalog& functions_;
+  const sql::FormatContext& format_;
   ValuePrinter printer_;
   sql::SpillingSorter sorter_;
 
   const Route* route_ = nullptr;
+  std::map<uint32_t, sql::ExprPtr> filters_;            // by action; bound on first use
   std::optional<std::vector<size_t>> unique_ordinals_;  // the columns that its table's unique secondary indexes read
   bool is_described_ = false;                           // route_, as the last of relations_
   std::vector<std::pair<uint32_t, std::string>> relations_;        // IDs and Relation messages

@@ -137,8 +137,10 @@ Status Decoder::CompareRewrite(const Route& route, const sql::TablePtr& former, 
     const auto match = unmatched.extract(key_of(row));
     if (!match) return out.Add(row);
     if (match.mapped() == HashOfColumns(row, columns, 'a')) return OkStatus();
-    // Only an update by primary key needs no former values.
-    if (route.relation.identity != 'd' && (route.actions & sql::PublicationDescriptor::kUpdate) != 0) return refusal;
+    // Only an unfiltered update by primary key needs no former values.
+    constexpr uint32_t kUpdate = sql::PublicationDescriptor::kUpdate;
+    if (route.relation.identity != 'd' && (route.actions & kUpdate) != 0) return refusal;
+    if (route.filters.contains(kUpdate) && !route.filters.at(kUpdate).empty()) return refusal;
     return out.Add({Kind::kUpdate, row.table, ts, row.eval, row.after, row.after});
   }));
   if (unmatched.empty()) return OkStatus();

@@ -88,7 +88,7 @@ Status OutgoingStream::Follow(const runtime::Context& context) {
     }
     if (position == options_.start) RETURN_IF_ERROR(decoder.Start(SnapshotBefore(position)));
     position += uint64_t(std::min(available, kStreamIntervalMax).count());
-    ChangeSorter changes(context, sources_.database, engine_, options_.style);
+    ChangeSorter changes(context, sources_, engine_, options_.style);
     RETURN_IF_ERROR(decoder.ReadUpTo(SnapshotBefore(position), changes));
     RETURN_IF_ERROR(AwaitLease(context));
     RETURN_IF_ERROR(changes.Emit(described, send));

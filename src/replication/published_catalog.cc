@@ -4,6 +4,7 @@
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog_keys.h"
 #include "orrery/sql/catalog/publications.h"
+#include "orrery/sql/catalog/stored_definitions.h"
 
 namespace orrery::replication {
 namespace {
@@ -36,12 +37,24 @@ void DescribeRoute(const sql::PublishedTable& as, Route& route) {
   }
 }
 
+// A row is sent if it passes the filter of any publication that has the action.
+void AddRowFilter(uint32_t actions, const std::string& filter, Route& route) {
+  for (uint32_t action = 1; action < sql::PublicationDescriptor::kTruncate; action *= 2) {
+    if ((actions & action) == 0) continue;
+    const auto [known, is_first] = route.filters.emplace(action, filter);
+    if (filter.empty()) known->second.clear();
+    else if (!is_first && !known->second.empty()) known->second += " OR " + filter;
+  }
+}
+
 }  // namespace
 
 Route RouteOfVersion(const Route& route, const sql::TablePtr& table) {
   Route out{table, route.actions, route.relation};
   out.relation.identity = 'f';  // the key may be new
   out.relation.columns.clear();
+  for (const auto& [action, filter] : route.filters)
+    out.filters[action] = sql::WithColumnNames(sql::WithColumnIds(filter, route.table->descriptor), table->descriptor);
   for (size_t i = 0; i < route.ordinals.size(); ++i) {
     const int ordinal = table->OrdinalOfId(route.table->columns()[route.ordinals[i]].id);
     if (ordinal < 0) continue;
@@ -141,7 +154,11 @@ Status PublishedCatalog::AddRoute(const sql::TablePtr& table) {
     if (as.table == chosen.table && !std::ranges::equal(as.columns, chosen.columns))
       return UnsupportedError("using different column lists for table \"" + table->name() + "\"");
     route.actions |= publication.actions;
-    if (chosen.table == nullptr || depth(as.table) < depth(chosen.table)) chosen = as;
+    if (chosen.table == nullptr || depth(as.table) < depth(chosen.table)) {
+      chosen = as;
+      route.filters.clear();
+    }
+    if (as.table == chosen.table) AddRowFilter(publication.actions, as.filter_sql, route);
   }
   if (chosen.table == nullptr) return OkStatus();
   DescribeRoute(chosen, route);

@@ -18,6 +18,8 @@ struct Route {
   uint32_t actions = 0;          // as in PublicationDescriptor
   pgoutput::Relation relation;   // the table itself, or a partitioned ancestor
   std::vector<size_t> ordinals;  // in `table`, of the relation's columns
+  // By action: a condition over `table` that published rows pass. Absent or empty: all do.
+  std::map<uint32_t, std::string> filters;
 };
 
 class PublishedCatalog {

@@ -219,7 +219,7 @@ class Bad:
         told = []
         for sql, name in (("CREATE RULE r AS ON INSERT TO kept DO NOTHING", "RULE"),
                           ("CREATE EXTENSION postgis", "EXTENSION"), ("CREATE FOREIGN DATA WRAPPER w", "WRAPPER"),
-                          ("CREATE PUBLICATION m FOR TABLE kept WHERE (true)", "PUBLICATION"),
+                          ("CREATE PUBLICATION m FOR TABLE kept WHERE (random() < 1)", "PUBLICATION"),
                           ("CREATE RULE r AS ON INSERT TO kept DO NOTHING", "RULE"),
                           ("ALTER SYSTEM RESET ALL", "ALTER SYSTEM")):
             error = self.expect(sql, ("0A000",))

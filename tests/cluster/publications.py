@@ -65,6 +65,29 @@ def parts_of_tables(run, cluster, subscriber):
     subscriber.query("DROP SUBSCRIPTION part")
 
 
+def row_filters(run, cluster, subscriber):
+    publisher = cluster.session(3)
+    publisher.query("""
+        CREATE TABLE sieve (id int[] PRIMARY KEY, v int, word text) PARTITION BY LIST (id);
+        CREATE TABLE sieve_leaf (word text, v int, id int[] PRIMARY KEY);
+        ALTER TABLE sieve ATTACH PARTITION sieve_leaf DEFAULT;
+        INSERT INTO sieve SELECT ARRAY[i], i, 'w' || i FROM generate_series(1, 20) i;
+        CREATE PUBLICATION thirds FOR TABLE sieve WHERE (v % 3 = 0), marks WITH (publish_via_partition_root);
+        CREATE PUBLICATION words FOR TABLE sieve WHERE (upper(word) ~ 'W1' AND v NOT IN (11, 12))
+            WITH (publish_via_partition_root)""")
+    subscriber.query("CREATE TABLE sieve (id int[] PRIMARY KEY, v int, word text, late float); TRUNCATE marks")
+    subscriber.query(f"CREATE SUBSCRIPTION sieve CONNECTION '{cluster.nodes[3].url}' PUBLICATION thirds, words")
+    replicated.await_copy(run, subscriber)
+    rows = "SELECT string_agg(concat(id, v, word), ' ' ORDER BY id) FROM sieve"
+    for change in ("INSERT INTO sieve VALUES ('{21}', 21, ''), ('{22}', 22, ''), ('{23}', NULL, NULL)",
+                   "UPDATE sieve SET v = v + 1", "DELETE FROM sieve WHERE v < 5",
+                   "UPDATE sieve SET v = v + 1; ALTER TABLE sieve ADD late float DEFAULT random()"):
+        publisher.query(change)
+        replicated.await_mark(run, publisher, subscriber)
+        expect(subscriber, rows, publisher.value(rows + " WHERE v % 3 = 0 OR word ~ 'w1' AND v NOT IN (11, 12)"))
+    subscriber.query("DROP SUBSCRIPTION sieve")
+
+
 def bank(run, cluster, postgres, subscriber):
     workload, urls = [run.bin / "dbctl", "workload"], [f"--url={node.url}" for node in cluster.nodes.values()]
     for url in postgres.nodes[1].url, cluster.nodes[1].url:
@@ -109,6 +132,7 @@ def test(run):
     commands(run, cluster)
     subscriber.query("DROP SUBSCRIPTION everything")
     parts_of_tables(run, cluster, subscriber)
+    row_filters(run, cluster, subscriber)
     bank(run, cluster, postgres, subscriber)
     postgres.down()
     cluster.stop(1, 2, 3)

@@ -12,6 +12,7 @@
 #include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/binder/bind_context.h"
+#include "sql/binder/ddl/bind_publication.h"
 #include "sql/binder/ddl/bind_statistics.h"
 #include "sql/binder/ddl/ddl_binder.h"
 #include "sql/binder/dml/dml_binder.h"
@@ -89,7 +90,7 @@ StatusOr<std::optional<BoundDdl>> StatementBinder::NextStep(const ParsedStatemen
   if (const auto* const statistics = std::get_if<StatisticsStatementPtr>(&statement.node))
     return BindStatisticsStep(context_, expressions_, *statistics, steps);
   if (const auto* const replication = std::get_if<ReplicationStatementPtr>(&statement.node))
-    return steps.next++ > 0 ? std::nullopt : std::optional(BoundDdl{.command = *replication});
+    return BindReplicationStep(context_, expressions_, **replication, steps);
   return DdlBinder(context_, expressions_, queries_, dml_.rows()).NextStep(statement, steps);
 }
 

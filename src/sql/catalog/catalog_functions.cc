@@ -118,7 +118,7 @@ class CatalogInfoImpl final : public CatalogInfo {
     if (publication == nullptr) return NoSuchPublication(name);
     std::vector<PublishedColumns> out;
     for (const PublishedTable& one : PublishedTables(*publication, relations_->tables()))
-      out.push_back({Oid(one.table->id().value()), {one.columns.begin(), one.columns.end()}});
+      out.push_back({Oid(one.table->id().value()), {one.columns.begin(), one.columns.end()}, one.filter_sql});
     return out;
   }
 

@@ -42,6 +42,8 @@ void FindColumnNames(const ParsedExpr* expr, std::map<size_t, std::string>& plac
   for (const ParsedExprPtr& arg : expr->args) FindColumnNames(arg.get(), places);
 }
 
+}  // namespace
+
 std::string WithColumnIds(const std::string& sql, const TableDescriptor& table) {
   const auto parsed = ParseExpression(sql);
   std::map<size_t, std::string> places;
@@ -60,7 +62,12 @@ std::string WithColumnIds(const std::string& sql, const TableDescriptor& table) 
   return out.append(sql, std::min(done, sql.size()));
 }
 
-}  // namespace
+std::string WithColumnNames(std::string_view sql, const TableDescriptor& table) {
+  return WithQuotedNames(sql, kRelationsById, [&](std::string_view id) {
+    const auto column = std::ranges::find(table.columns, IdInText(id), &ColumnDescriptor::id);
+    return column == table.columns.end() ? std::nullopt : std::optional(QuoteIdentifier(column->name));
+  });
+}
 
 DescriptorPtr DescriptorOf(const TablePtr& table) { return table ? DescriptorPtr(table, &table->descriptor) : nullptr; }
 
@@ -168,12 +175,7 @@ bool UseColumnIds(TableDescriptor& table) {
 }
 
 void UseColumnNames(TableDescriptor& table) {
-  for (std::string* const sql : RowExpressionsOf(table)) {
-    *sql = WithQuotedNames(*sql, kRelationsById, [&](std::string_view id) {
-      const auto column = std::ranges::find(table.columns, IdInText(id), &ColumnDescriptor::id);
-      return column == table.columns.end() ? std::nullopt : std::optional(QuoteIdentifier(column->name));
-    });
-  }
+  for (std::string* const sql : RowExpressionsOf(table)) *sql = WithColumnNames(*sql, table);
 }
 
 std::vector<std::string*> DefinitionsOf(TableDescriptor& relation) {

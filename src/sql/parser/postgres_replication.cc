@@ -76,8 +76,8 @@ ReplicationStatementPtr PostgresTree::Replication(const ::Node* node) {
       ReplicationStatement::Member& member = out.members.emplace_back();
       member.table.schema = Text(object->name);
       if (object->pubobjtype != PUBLICATIONOBJ_TABLE) continue;
-      if (object->pubtable->whereClause != nullptr) state_.Unsupported("a publication with a row filter", -1);
-      member = {queries_.TableName(object->pubtable->relation), Strings(object->pubtable->columns)};
+      member = {queries_.TableName(object->pubtable->relation), Strings(object->pubtable->columns),
+                queries_.Expression(object->pubtable->whereClause)};
     }
   };
   const auto subscription = [&](const auto* statement, ReplicationStatement::Action action) {

@@ -81,7 +81,6 @@ TEST(ParserTest, OneStatementOfEachKind) {
 TEST(ParserTest, UnsupportedConstructsAreNamed) {
   const std::pair<const char*, const char*> kCases[] = {
       {"CREATE RULE r AS ON INSERT TO a DO NOTHING", "CREATE RULE"},
-      {"CREATE PUBLICATION p FOR TABLE t WHERE (a)", "a publication with a row filter"},
   };
   for (const auto& [text, construct] : kCases) {
     const auto parsed = MustParse(text);

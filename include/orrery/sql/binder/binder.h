@@ -67,6 +67,8 @@ class Binder {
   StatusOr<ExprPtr> BindExpression(const runtime::Context& context, const ParsedExpr& expr, Type target);
   // An INSERT into `job.to` of rows from outside, which are those of `job.from` by ordinal.
   StatusOr<BoundStatement> BindJob(const runtime::Context& context, const TableJob& job);
+  // The stored filter of a publication, as a condition whose slots are the table's ordinals.
+  StatusOr<ExprPtr> BindRowFilter(const runtime::Context& context, const Table& table, std::string_view sql);
 
  private:
   BinderOptions options_;

@@ -33,6 +33,7 @@ const Table::Index* IdentityIndexOf(const Table& table);
 struct PublishedTable {
   const Table* table = nullptr;       // null: not published
   std::span<const uint32_t> columns;  // the column list; empty: there is none
+  std::string filter_sql;             // with the table's present column names; empty: all rows
   bool Has(const ColumnDescriptor& column) const {
     return !column.hidden && (columns.empty() || std::ranges::binary_search(columns, column.id));
   }

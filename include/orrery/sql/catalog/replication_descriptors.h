@@ -31,11 +31,13 @@ struct PublicationMember {
   DescriptorId id;  // of the membership
   DescriptorId object;
   std::vector<uint32_t> columns;  // ascending ids; empty: all
+  std::string filter_sql;         // with column ids; empty: all rows. From cluster version 22 on
   template <class V>
   void Visit(V& v) {
     v(1, id);
     v(2, object);
     v(3, columns);
+    v(4, filter_sql);
   }
 };
 

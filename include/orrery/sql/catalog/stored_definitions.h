@@ -57,6 +57,9 @@ std::vector<PartId> PartsReadBy(std::string_view sql, const RelationLookup& look
 // Descriptors are stored with ids, and have the present names in memory. False if nothing was changed.
 bool UseColumnIds(TableDescriptor& table);
 void UseColumnNames(TableDescriptor& table);
+// The same for an expression that is stored outside the descriptor.
+std::string WithColumnIds(const std::string& sql, const TableDescriptor& table);
+std::string WithColumnNames(std::string_view sql, const TableDescriptor& table);
 
 // Every expression and query of the descriptor that is not empty.
 std::vector<std::string*> DefinitionsOf(TableDescriptor& relation);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,6 +31,8 @@ struct ReplicationStatement {
   struct Member {
     ParsedTableName table;  // without a name: all tables of the schema, which is the current one if it is empty
     std::vector<std::string> columns;
+    std::shared_ptr<const ParsedExpr> filter;
+    std::string filter_sql;  // the binder sets it in a copy of the statement
   };
   std::string_view command;
   bool is_subscription = false;

@@ -97,6 +97,7 @@ class CatalogInfo {
   struct PublishedColumns {
     Oid table = 0;
     std::vector<int64_t> columns;  // empty: all
+    std::string filter_sql;        // empty: all rows
   };
   // 42704 if there is no such publication.
   virtual StatusOr<std::vector<PublishedColumns>> TablesOfPublication(std::string_view) {

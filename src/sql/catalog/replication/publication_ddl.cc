@@ -1,6 +1,8 @@
 // The options and members of a publication.
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
+#include "orrery/sql/catalog/stored_definitions.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/catalog/replication/replication_ddl.h"
 #include "sql/catalog/writers/access_writer.h"
 
@@ -56,7 +58,7 @@ class MemberChanges {
     for (std::vector<TablePtr> pending{use.table}; !pending.empty();) {
       const TablePtr table = pending.back();
       pending.pop_back();
-      RETURN_IF_ERROR(ApplyTable(*table, member.columns));
+      RETURN_IF_ERROR(ApplyTable(*table, member));
       if (member.table.only || table->descriptor.is_partitioned()) continue;
       for (const ChildTable& child : table->descriptor.children) {
         ASSIGN_OR_RETURN(const TableUse found, ddl_.lookup.FindTableById(ddl_.context, child.id));
@@ -79,18 +81,22 @@ class MemberChanges {
     return Change({.object = id}, "schema \"" + name + "\"");
   }
 
-  Status ApplyTable(const Table& table, const std::vector<std::string>& names) {
+  Status ApplyTable(const Table& table, const ReplicationStatement::Member& member) {
     const std::string subject = "relation \"" + table.name() + "\"";
     if (removes_) return Change({.object = table.id()}, subject);
     RETURN_IF_ERROR(ddl_.privileges.CheckOwner(ddl_.context, table));
     if (!IsPublishable(table)) return {Code::kInvalidArgument, "22023", "cannot add " + subject + " to publication"};
-    ASSIGN_OR_RETURN(std::vector<uint32_t> columns, PublicationColumns(table, names));
-    return Change({.object = table.id(), .columns = std::move(columns)}, subject);
+    ASSIGN_OR_RETURN(std::vector<uint32_t> columns, PublicationColumns(table, member.columns));
+    if (member.filter && !ddl_.scope.catalog().has_composite_keys()) return AwaitsUpgrade("a row filter");
+    std::string filter = member.filter ? WithColumnIds(member.filter_sql, table.descriptor) : "";
+    return Change({.object = table.id(), .columns = std::move(columns), .filter_sql = std::move(filter)}, subject);
   }
 
   Status Change(PublicationMember member, const std::string& subject) {
     auto& members = publication_.members;
     const auto found = std::ranges::find(members, member.object, &PublicationMember::object);
+    if (!removes_ && seen_.contains(member.object) && !(member.filter_sql.empty() && found->filter_sql.empty()))
+      return {Code::kAlreadyExists, "42710", "conflicting or redundant WHERE clauses for " + subject};
     if (!seen_.insert(member.object).second && (removes_ || found->columns == member.columns)) return OkStatus();
     if (removes_) {
       if (found == members.end()) return {Code::kNotFound, "42704", subject + " is not part of the publication"};
@@ -111,21 +117,23 @@ class MemberChanges {
   std::set<DescriptorId> seen_;
 };
 
-// A column list would contradict a schema that is published whole. A parent's list does not apply to partitions that
-// are published under their own names.
+// A column list would contradict a schema that is published whole. A parent's list and row filter do not apply to
+// partitions that are published under their own names.
 Status CheckColumnLists(const DdlContext& ddl, const PublicationDescriptor& publication) {
   ASSIGN_OR_RETURN(const AccessPtr access, ddl.schemas.FindAccess(ddl.context));
   const bool has_schema = std::ranges::any_of(publication.members, [&](const PublicationMember& member) {
     return access->FindSchema(member.object) != nullptr;
   });
   for (const PublicationMember& member : publication.members) {
-    if (member.columns.empty()) continue;
+    if (member.columns.empty() && member.filter_sql.empty()) continue;
     ASSIGN_OR_RETURN(const TableUse use, ddl.lookup.FindTableById(ddl.context, member.object));
     if (!use.table) continue;
+    const std::string what = member.columns.empty() ? "publication WHERE clause" : "column list";
     Status refusal(Code::kInvalidArgument, "22023",
-                   "cannot use column list for relation \"" + use.table->schema_name + "." + use.table->name() +
+                   "cannot use " + what + " for relation \"" + use.table->schema_name + "." + use.table->name() +
                        "\" in publication \"" + publication.name + "\"");
-    if (has_schema) return std::move(refusal).WithHint("A publication cannot have both schemas and column lists.");
+    if (has_schema && !member.columns.empty())
+      return std::move(refusal).WithHint("A publication cannot have both schemas and column lists.");
     if (use.table->descriptor.is_partitioned() && !publication.via_root)
       return std::move(refusal).WithHint("Set publish_via_partition_root.");
   }

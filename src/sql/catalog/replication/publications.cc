@@ -1,5 +1,6 @@
 #include "orrery/sql/catalog/publications.h"
 
+#include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::sql {
@@ -37,7 +38,11 @@ PublishedTable PublishedAs(const PublicationDescriptor& publication, const Table
     if (publication.all_tables || member(at->id()) != nullptr || member(at->descriptor.schema) != nullptr)
       out.table = publication.via_root ? at : &table;
   }
-  if (const auto* const own = out.table != nullptr ? member(out.table->id()) : nullptr) out.columns = own->columns;
+  if (const auto* const own = out.table != nullptr ? member(out.table->id()) : nullptr) {
+    out.columns = own->columns;
+    if (member(out.table->descriptor.schema) == nullptr)
+      out.filter_sql = WithColumnNames(own->filter_sql, out.table->descriptor);
+  }
   return out;
 }
 

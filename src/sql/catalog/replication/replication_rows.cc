@@ -1,6 +1,8 @@
 // The system catalogs of publications and subscriptions.
 #include "orrery/sql/catalog/publications.h"
+#include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/shown_expression.h"
 #include "orrery/sql/types/system_types.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 
@@ -37,7 +39,8 @@ void AddMemberTables(const CatalogView& view, const PublicationDescriptor& publi
     if (table == nullptr) continue;
     std::vector<int64_t> columns(member.columns.begin(), member.columns.end());
     std::erase_if(columns, [&](int64_t id) { return table->OrdinalOfId(uint32_t(id)) < 0; });
-    rows.push_back({IdCell(member.id), IdCell(publication.id), IdCell(member.object), Datum(),
+    rows.push_back({IdCell(member.id), IdCell(publication.id), IdCell(member.object),
+                    member.filter_sql.empty() ? Datum() : Text(WithColumnNames(member.filter_sql, table->descriptor)),
                     member.columns.empty() ? Datum() : MakeVector(oid::kInt2, columns)});
   }
 }
@@ -48,8 +51,10 @@ void AddPublishedTables(const CatalogView& view, const PublicationDescriptor& pu
     for (const ColumnDescriptor& column : published.table->columns()) {
       if (published.Has(column)) names.push_back(Text(column.name));
     }
-    rows.push_back({Text(publication.name), Text(published.table->schema_name), Text(published.table->name()),
-                    Array::OfList(oid::kName, std::move(names)).Pack(), Datum()});
+    rows.push_back(
+        {Text(publication.name), Text(published.table->schema_name), Text(published.table->name()),
+         Array::OfList(oid::kName, std::move(names)).Pack(),
+         published.filter_sql.empty() ? Datum() : Text(ShowExpression(published.filter_sql, Parentheses::kAll))});
   }
 }
 

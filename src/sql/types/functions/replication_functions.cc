@@ -19,7 +19,8 @@ Status GetPublicationTables(EvalContext& context, Args a, const EmitRow& emit) {
   ASSIGN_OR_RETURN(const auto tables, catalog->TablesOfPublication(a[0].as_bytes()));
   for (const CatalogInfo::PublishedColumns& table : tables) {
     const Datum row[] = {Datum::Int(table.table),
-                         table.columns.empty() ? Datum() : MakeVector(oid::kInt2, table.columns), Datum()};
+                         table.columns.empty() ? Datum() : MakeVector(oid::kInt2, table.columns),
+                         table.filter_sql.empty() ? Datum() : Datum::Bytes(table.filter_sql)};
     RETURN_IF_ERROR(emit(row));
   }
   return OkStatus();
