@@ -153,8 +153,6 @@ std::string_view AlterationName(::AlterTableType type) {
       {AT_DisableRule, "DISABLE RULE"},
       {AT_EnableAlwaysRule, "ENABLE ALWAYS RULE"},
       {AT_EnableReplicaRule, "ENABLE REPLICA RULE"},
-      {AT_AddOf, "OF"},
-      {AT_DropOf, "NOT OF"},
       {AT_DropOids, "SET WITHOUT OIDS"},
       {AT_GenericOptions, "OPTIONS"},
       {AT_AlterColumnGenericOptions, "ALTER COLUMN … OPTIONS"},

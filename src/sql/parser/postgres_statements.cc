@@ -255,7 +255,7 @@ ParsedNode PostgresTree::CreateTable(const ::CreateStmt* node) {
   out.on_commit = PlaceTemporary(node->relation, node->oncommit, out.table);
   out.unlogged = node->relation->relpersistence == 'u';
   Hierarchy(node, out);
-  if (node->ofTypename) state_.Unsupported("CREATE TABLE … OF", out.table.position);
+  if (node->ofTypename) out.of_type = queries_.TypeName(node->ofTypename);
   if (node->tablespacename && Text(node->tablespacename) != "pg_default")
     state_.Unsupported("TABLESPACE", out.table.position);
   if (node->accessMethod && Text(node->accessMethod) != "heap") state_.Unsupported("USING", out.table.position);
@@ -342,10 +342,9 @@ static std::string_view RowSecurityWords(::AlterTableType type) {
 
 ParsedAlterTable::Command PostgresTree::AlterCommand(const ::AlterTableCmd* node, std::string_view table) {
   using Kind = ParsedAlterTable::Kind;
-  ParsedAlterTable::Command out;
-  out.name = Text(node->name);
-  out.if_exists = node->missing_ok;
+  ParsedAlterTable::Command out{.name = Text(node->name), .if_exists = node->missing_ok};
   out.cascade = node->behavior == DROP_CASCADE;
+  if (node->subtype == AT_AddOf) out.column.type = queries_.TypeName(As<::TypeName>(node->def));
   switch (node->subtype) {
     case AT_AddColumn:
       out.kind = Kind::kAddColumn;
@@ -429,6 +428,8 @@ bool PostgresTree::TuningCommand(const ::AlterTableCmd* node, ParsedAlterTable::
     case AT_ResetOptions:
       out.kind = node->subtype == AT_SetOptions ? Kind::kSetColumnOptions : Kind::kResetColumnOptions;
       return true;
+    case AT_AddOf: out.kind = Kind::kOfType; return true;
+    case AT_DropOf: out.kind = Kind::kNotOfType; return true;
     case AT_SetLogged: out.kind = Kind::kSetLogged; return true;
     case AT_SetUnLogged: out.kind = Kind::kSetUnlogged; return true;
     case AT_ClusterOn:

@@ -175,6 +175,7 @@ ParsedNode PostgresTree::RenameType(const ::RenameStmt* node) {
   RenameInType out{.part = Part::kType, .old_name = Text(node->subname), .new_name = Text(node->newname)};
   if (node->renameType == OBJECT_ATTRIBUTE) {
     out.part = Part::kAttribute;
+    out.cascade = node->behavior == DROP_CASCADE;
     return NewTypeStatement("ALTER TYPE", Named(node->relation), std::move(out));
   }
   const bool is_domain = node->renameType != OBJECT_TYPE;

@@ -139,6 +139,7 @@ struct TableDescriptor {
   // By these counts, logical replication tells what one transaction has done to the storage.
   uint64_t storage_changes = 0;
   uint64_t truncations = 0;
+  uint32_t of_type = 0;  // of a typed table. Only from cluster version 22 on
   bool is_partitioned() const { return strategy != PartitionStrategy::kNone; }
   template <class V> void Visit(V& v) {
     v(1, id); v(2, schema); v(3, name); v(4, version); v(5, state); v(6, columns); v(7, next_column_id);
@@ -156,6 +157,7 @@ struct TableDescriptor {
     v(56, primary_key_included); v(57, primary_key_marks.parent); v(58, primary_key_marks.incomplete);
     v(59, storage_changes);
     v(60, truncations);
+    v(61, of_type);
   }
 };
 

@@ -11,6 +11,7 @@
 
 #include "orrery/base/out_of_line.h"
 #include "orrery/base/status.h"
+#include "orrery/sql/parser/alter_table_kind.h"
 #include "orrery/sql/parser/on_commit.h"
 #include "orrery/sql/parser/parsed_foreign_key.h"
 #include "orrery/sql/parser/parsed_partitions.h"
@@ -93,6 +94,7 @@ struct ParsedCreateTable {
   std::optional<ParsedPartitionBound> bound;  // PARTITION OF; its columns have no types
   std::string strategy;                       // PARTITION BY
   std::vector<ParsedIndexElement> partition_key;
+  std::optional<ParsedTypeName> of_type;  // OF; its columns have no types
 };
 struct ParsedDropTable {
   std::vector<ParsedTableName> tables;
@@ -105,13 +107,7 @@ struct ParsedTruncate {
   bool cascade = false;
 };
 struct ParsedAlterTable {
-  enum class Kind : uint8_t {
-    kAddColumn, kDropColumn, kAddConstraint, kDropConstraint, kSetDefault, kDropDefault, kSetNotNull,
-    kDropNotNull, kSetOptions, kResetOptions, kOwner, kAlterType, kValidateConstraint, kDropExpression,
-    kAlterConstraint, kAddIdentity, kSetIdentity, kDropIdentity, kRowSecurity, kSetStatistics, kSetStorage,
-    kSetCompression, kSetColumnOptions, kResetColumnOptions, kClusterOn, kReplicaIdentity,
-    kAttach, kDetach, kDetachConcurrently, kInherit, kDisinherit, kSetLogged, kSetUnlogged,
-  };
+  using Kind = AlterTableKind;
   struct Command {
     Kind kind = Kind::kAddColumn;
     std::string name;  // of the column, constraint, role or index; kRowSecurity: "enable", "no force"
@@ -120,7 +116,7 @@ struct ParsedAlterTable {
     int32_t column_number = 0;  // likewise, of an index's column: in place of its name
     bool if_exists = false;
     bool cascade = false;
-    ParsedColumnDefinition column;  // kAddColumn; kAlterType: its type; kAddIdentity, kSetIdentity: `identity`
+    ParsedColumnDefinition column;  // kAddColumn; kAlterType, kOfType: its type; kAddIdentity, kSetIdentity: `identity`
     ParsedConstraint constraint;
     std::vector<ParsedOption> options;
     ParsedExprPtr expr;  // kSetDefault; kAlterType: USING

@@ -47,6 +47,7 @@ struct RenameInType {
   Part part = Part::kType;
   std::string old_name;  // of the part
   std::string new_name;
+  bool cascade = false;
 };
 struct ChangeTypeOwner {
   ParsedRoleName owner;

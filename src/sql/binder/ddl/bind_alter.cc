@@ -22,6 +22,7 @@
 #include "sql/binder/ddl/index_binder.h"
 #include "sql/binder/ddl/sequence_binder.h"
 #include "sql/binder/ddl/storage_parameters.h"
+#include "sql/binder/ddl/typed_tables.h"
 #include "sql/binder/ddl/view_ddl_binder.h"
 #include "sql/binder/expr/collation_resolver.h"
 #include "sql/binder/expr/expression_binder.h"
@@ -165,9 +166,15 @@ StatusOr<BoundDdl> DdlBinder::AlterStep(const ParsedAlterTable& alter, const std
   if (!items.empty() && !items[0].command->other.name.empty()) return LinkTables(*items[0].command, *use.table);
   AlterState state{.table = *use.table, .command = std::move(command), .steps = steps};
   for (const AlterItem& item : items) {
-    if (item.column_constraint == nullptr) RETURN_IF_ERROR(AlterAction(*item.command, state));
-    else if (std::ranges::count(steps.present_columns, item.command->column.name) == 0)
+    RETURN_IF_ERROR(CheckKeepsTableType(*item.command, *use.table));
+    if (item.command->kind == Kind::kOfType || item.command->kind == Kind::kNotOfType) {
+      ASSIGN_OR_RETURN(const Oid type, BindTableType(context_, *item.command, *use.table));
+      state.command.actions.push_back(SetOptionsCommand{.of_type = type});
+    } else if (item.column_constraint == nullptr) {
+      RETURN_IF_ERROR(AlterAction(*item.command, state));
+    } else if (std::ranges::count(steps.present_columns, item.command->column.name) == 0) {
       RETURN_IF_ERROR(AddConstraint(*item.column_constraint, state));
+    }
   }
   state.command.reads_rows = !state.validations.empty();
   return BoundDdl{std::move(state.command), std::move(state.validations)};
@@ -573,8 +580,8 @@ Status DdlBinder::AlterAction(const ParsedAlterTable::Command& parsed, AlterStat
     case Kind::kResetOptions: {
       std::vector<std::string> present = state.table.descriptor.options;
       for (const auto& action : actions)
-        if (const auto* const earlier = std::get_if<SetOptionsCommand>(&action); earlier && !earlier->unlogged)
-          present = earlier->options;
+        if (const auto* const set = std::get_if<SetOptionsCommand>(&action); set && !set->unlogged && !set->of_type)
+          present = set->options;
       const auto change = parsed.kind == Kind::kSetOptions ? &SetStorageParameters : &ResetStorageParameters;
       ASSIGN_OR_RETURN(std::vector<std::string> options, change(present, parsed.options));
       actions.push_back(SetOptionsCommand{std::move(options)});

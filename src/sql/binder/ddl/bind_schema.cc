@@ -11,6 +11,7 @@
 #include "sql/binder/ddl/sequence_binder.h"
 #include "sql/binder/ddl/storage_parameters.h"
 #include "sql/binder/ddl/type_ddl_binder.h"
+#include "sql/binder/ddl/typed_tables.h"
 
 namespace orrery::sql {
 
@@ -72,6 +73,7 @@ Status DdlBinder::Define(const ParsedCreateTable& create, CreateTableCommand& co
   ASSIGN_OR_RETURN(table.options, ReadStorageParameters(create.options));
   table.unlogged = create.unlogged;
   RETURN_IF_ERROR(InheritColumns(create, command));
+  RETURN_IF_ERROR(DefineTypedTable(context_, create, table));
   auto like = create.likes.begin();
   const auto add_likes = [&](size_t column) -> Status {
     for (; like != create.likes.end() && like->column <= column; ++like) RETURN_IF_ERROR(LikeColumns(*like, command));
@@ -79,7 +81,7 @@ Status DdlBinder::Define(const ParsedCreateTable& create, CreateTableCommand& co
   };
   for (const ParsedColumnDefinition& parsed : create.columns) {
     RETURN_IF_ERROR(add_likes(size_t(&parsed - create.columns.data())));
-    if (create.bound) {
+    if (create.bound || create.of_type) {
       RETURN_IF_ERROR(PartitionColumnOptions(parsed, table));
       continue;
     }

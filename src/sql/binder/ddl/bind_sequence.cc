@@ -162,6 +162,8 @@ Status SequenceBinder::CheckAlteration(const ParsedAlterTable& alter, const Tabl
       case Kind::kDisinherit: action = "NO INHERIT"; break;
       case Kind::kSetLogged: action = "SET LOGGED"; break;
       case Kind::kSetUnlogged: action = "SET UNLOGGED"; break;
+      case Kind::kOfType: action = "OF"; break;
+      case Kind::kNotOfType: action = "NOT OF"; break;
       case Kind::kOwner: continue;
     }
     return context_

@@ -85,6 +85,24 @@ StatusOr<std::vector<ExprPtr>> InputsOf(ExpressionBinder& binder, const RoutineC
   return out;
 }
 
+// The row of a typed table is also a value of the table's type. Converts those that a visible routine takes as such.
+StatusOr<ExprPtr> AsTypeOfTable(BindContext& context, const std::vector<RoutinePtr>& visible, const ExprPtr& row) {
+  const Oid own = RowTypeOfWholeRow(*row);
+  if (own == 0) return row;
+  const auto is_taken = [&](Oid type) {
+    return std::ranges::any_of(visible,
+                               [&](const RoutinePtr& one) { return std::ranges::count(one->InputTypes(), type) > 0; });
+  };
+  for (const TableUse& use : context.uses()) {
+    const Oid type = use.table->descriptor.of_type;
+    if (use.table->id() != RelationOfRowType(own) || !is_taken(type) || is_taken(own)) continue;
+    ASSIGN_OR_RETURN(CastPath path,
+                     FindCast(context.options().functions, oid::kRecord, {type}, CastContext::kImplicit));
+    return CastExpr(row, std::move(path));
+  }
+  return row;
+}
+
 void NoteProcedure(const ParsedExpr& call, const RoutineChoice& choice, RoutineUses& uses) {
   for (size_t at = 0; at < choice.routine->parameters.size(); ++at) {
     const auto given = size_t(std::ranges::find(choice.parameters, at) - choice.parameters.begin());
@@ -137,7 +155,8 @@ StatusOr<ExpressionBinder::BoundCall> ExpressionBinder::ResolveCall(const Parsed
       if (!shape.with_outputs) continue;
       written.back() = MakeConstant({oid::kUnknown}, Datum());
     }
-    ASSIGN_OR_RETURN(args.emplace_back(), WithRowType(written.back()));
+    ASSIGN_OR_RETURN(const ExprPtr typed, AsTypeOfTable(context_, visible, written.back()));
+    ASSIGN_OR_RETURN(args.emplace_back(), WithRowType(typed));
     shape.types.push_back(args.back()->type.oid);
   }
   const auto choice = resolver.Choose(expr.names, visible, shape);

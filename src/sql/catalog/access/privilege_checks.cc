@@ -69,6 +69,8 @@ Status PrivilegeChecks::CheckMayUseType(const runtime::Context& context, uint32_
 Status PrivilegeChecks::CheckMayUseTypes(const runtime::Context& context, const TableDescriptor* before,
                                          const TableDescriptor& after) {
   if (scope_.role() == kRoleOid) return OkStatus();
+  if (after.of_type != 0 && (before == nullptr || before->of_type != after.of_type))
+    RETURN_IF_ERROR(CheckMayUseType(context, after.of_type));
   for (const ColumnDescriptor& column : after.columns) {
     const auto is_it = [&](const ColumnDescriptor& old) { return old.id == column.id && old.type == column.type; };
     if (column.hidden) continue;

@@ -294,6 +294,10 @@ Status AlterTableDdl::Apply(Alteration& a, const AlterTypeCommand& action) {
 }
 
 Status AlterTableDdl::Apply(Alteration& a, const SetOptionsCommand& action) {
+  if (action.of_type) {
+    a.descriptor.of_type = *action.of_type;
+    return OkStatus();
+  }
   if (action.unlogged.value_or(false)) {
     ASSIGN_OR_RETURN(const std::vector<std::string> publications, PublicationsOf(ddl_, a.table->id()));
     if (!publications.empty()) {

@@ -34,4 +34,16 @@ Status KeyUsesType(const Table& table, const TypeDescriptor& type) {
       .WithHint("Drop the index or key, alter the type, and create it again.");
 }
 
+Status CheckHasNoTypedTable(const DdlContext& ddl, const TypeDescriptor& type, bool cascade) {
+  RETURN_IF_ERROR(DependencyLocks(ddl).Exclude(type.id));
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl.lookup.ListAllTables(ddl.context));
+  const auto is_typed = [&](const TablePtr& table) { return table->descriptor.of_type == type.id.value(); };
+  if (std::ranges::none_of(tables, is_typed)) return OkStatus();
+  const Status refusal =
+      cascade ? UnsupportedError("ALTER TYPE with CASCADE to typed tables")
+              : Status(Code::kFailedPrecondition, "2BP01",
+                       "cannot alter type \"" + type.name + "\" because it is the type of a typed table");
+  return refusal.WithHint("Use ALTER TABLE ... NOT OF, alter the type and the tables, and use ALTER TABLE ... OF.");
+}
+
 }  // namespace orrery::sql

@@ -16,4 +16,7 @@ StatusOr<std::vector<TablePtr>> TablesKeyedBy(const DdlContext& ddl, const TypeD
 // 0A000, for a change of the type that would invalidate the table's keys.
 Status KeyUsesType(const Table& table, const TypeDescriptor& type);
 
+// Fails if the type has typed tables: with 2BP01, or with 0A000 if the statement says CASCADE.
+Status CheckHasNoTypedTable(const DdlContext& ddl, const TypeDescriptor& type, bool cascade);
+
 }  // namespace orrery::sql

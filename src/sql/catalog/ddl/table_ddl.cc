@@ -137,6 +137,7 @@ Status TableDdl::Run(const TruncateTablesCommand& command) {
 namespace {
 
 Status RenameColumn(const Table& table, const RenameCommand& command, TableDescriptor& descriptor) {
+  if (descriptor.of_type != 0) return {Code::kInvalidArgument, "42809", "cannot rename column of typed table"};
   const int ordinal = table.FindColumn(command.column);
   if (ordinal < 0) return {Code::kNotFound, "42703", "column \"" + command.column + "\" does not exist"};
   if (table.FindColumn(command.new_name) >= 0) {

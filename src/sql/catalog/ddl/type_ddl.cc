@@ -17,6 +17,7 @@
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/catalog/access/privilege_checks.h"
+#include "sql/catalog/ddl/composite_users.h"
 #include "sql/catalog/ddl/ddl_context.h"
 #include "sql/catalog/ddl/enum_numbers.h"
 #include "sql/catalog/ddl_errors.h"
@@ -223,6 +224,7 @@ Status TypeDdl::Apply(const RenameInType& action) {
             "constraint \"" + action.old_name + "\" for domain " + NameOf(*type) + " does not exist"};
   }
   ASSIGN_OR_RETURN(TypeDescriptor* const type, TargetOf(UserTypeKind::kComposite));
+  RETURN_IF_ERROR(CheckHasNoTypedTable(ddl_, *type, action.cascade));
   TypeAttribute* renamed = nullptr;
   for (TypeAttribute& attribute : type->attributes) {
     if (attribute.dropped) continue;

@@ -85,6 +85,9 @@ Status TypeDdl::CheckMayRetype(const TypeDescriptor& type, size_t position) {
 
 Status TypeDdl::Apply(const AlterAttributes& action) {
   using Kind = ParsedAlterTable::Kind;
+  ASSIGN_OR_RETURN(const TypeDescriptor* const before, TargetOf(UserTypeKind::kComposite));
+  const bool cascade = std::ranges::all_of(action.commands, &ParsedAlterTable::Command::cascade);
+  RETURN_IF_ERROR(CheckHasNoTypedTable(ddl_, *before, cascade));
   RETURN_IF_ERROR(DropAttributes(action));
   ASSIGN_OR_RETURN(TypeDescriptor* const type, TargetOf(UserTypeKind::kComposite));
   size_t next = 0;  // of command_.made.attributes

@@ -40,7 +40,7 @@ bool UsesAny(TableDescriptor relation, const std::set<DescriptorId>& ids) {
                                [&](DescriptorId id) { return sql->find(".\"" + ToString(id) + "\"") != sql->npos; });
   };
   return std::ranges::any_of(relation.columns, is_typed) || std::ranges::any_of(relation.indexes, is_indexed) ||
-         std::ranges::any_of(DefinitionsOf(relation), is_named);
+         std::ranges::any_of(DefinitionsOf(relation), is_named) || ids.contains(DescriptorId(relation.of_type));
 }
 
 template <typename Object>

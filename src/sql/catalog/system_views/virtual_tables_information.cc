@@ -52,8 +52,10 @@ void Tables(const CatalogView& view, std::vector<Row>& rows) {
     if (RelationKindLetter(table) == 'm') return;  // the standard does not know them
     const std::string_view kind = table.descriptor.temporary ? "LOCAL TEMPORARY" : base ? "BASE TABLE" : "VIEW";
     const bool takes_rows = (ChangesHere(view, table) & kInsertChange) != 0;
+    const UserType* const type = FindUserType(table.descriptor.of_type);
     rows.push_back({DatabaseName(view), Text(table.schema_name), Text(table.name()), Text(kind), Datum(), Datum(),
-                    Datum(), Datum(), Datum(), YesNo(takes_rows), YesNo(false), Datum()});
+                    type ? DatabaseName(view) : Datum(), type ? Text(type->schema) : Datum(),
+                    type ? Text(type->name) : Datum(), YesNo(takes_rows), YesNo(type != nullptr), Datum()});
   });
 }
 

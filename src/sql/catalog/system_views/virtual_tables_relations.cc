@@ -106,8 +106,9 @@ Row MakeClassRow(const ClassRow& c) {
   const Datum storage = view ? zero : Datum::Int(c.oid);
   const bool has_triggers = HasTriggers(d);
   const Datum row_type = index || c.table.is_sequence() || c.kind == 'c' ? zero : Datum::Int(RowTypeOf(d.id));
+  const Datum of_type = index ? zero : Datum::Int(d.of_type);
   const Oid method = index ? MethodOf(*c.index) : view || sequence ? 0 : kHeapOid;
-  return MakeRow(Datum::Int(c.oid), Text(c.name), Datum::Int(int64_t(d.schema.value())), row_type, zero,
+  return MakeRow(Datum::Int(c.oid), Text(c.name), Datum::Int(int64_t(d.schema.value())), row_type, of_type,
                  Datum::Int(OwnerOf(d)), Datum::Int(method), storage, zero, zero, Datum::Float(index ? 0 : c.rows),
                  zero, zero, Datum::Bool(!index && !ShownIndexes(c.table).empty()), no,
                  Char(d.temporary  ? 't'

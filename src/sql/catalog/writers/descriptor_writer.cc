@@ -108,7 +108,7 @@ bool NeedsVersion22(const TableDescriptor& table) {
     if (index.parts.size() > 1 && IsInverted(index)) return true;
     if (std::ranges::any_of(index.parts, &IndexPart::by_length)) return true;
   }
-  return !CompositesInKeys(table).empty();
+  return table.of_type != 0 || !CompositesInKeys(table).empty();
 }
 
 }  // namespace
@@ -200,6 +200,8 @@ StatusOr<TablePtr> DescriptorWriter::Publish(const TablePtr& before, TableDescri
   RETURN_IF_ERROR(SettleKeyCollations(before ? &before->descriptor : nullptr, after));
   RETURN_IF_ERROR(CheckClusterVersion(after));
   RETURN_IF_ERROR(CheckPartitionedTable(after));
+  if (after.of_type != 0 && !after.parents.empty())
+    return Status(Code::kInvalidArgument, "42809", "cannot change inheritance of typed table");
   RETURN_IF_ERROR(ddl_.privileges.CheckMayUseTypes(ddl_.context, before ? &before->descriptor : nullptr, after));
   RETURN_IF_ERROR(DependencyLocks(ddl_).Hold(before ? &before->descriptor : nullptr, after));
   if (ddl_.scope.temporary() != nullptr && ddl_.scope.temporary()->id && after.schema == ddl_.scope.temporary()->id)

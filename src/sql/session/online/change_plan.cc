@@ -117,7 +117,7 @@ bool MayRunOnline(const ParsedNode& node) {
   if (const auto* reindex = std::get_if<ParsedReindex>(&node)) return reindex->concurrently;
   const auto* const alter = std::get_if<ParsedAlterTable>(&node);
   return alter != nullptr && std::ranges::all_of(alter->commands, [](const ParsedAlterTable::Command& command) {
-           using enum ParsedAlterTable::Kind;
+           using enum AlterTableKind;
            if (command.kind == kAddColumn) return command.column.constraints.empty();
            if (command.kind == kAddConstraint) return command.constraint.kind == ParsedConstraint::Kind::kCheck;
            constexpr ParsedAlterTable::Kind kOfColumns[] = {kAlterType, kSetNotNull, kDropNotNull, kSetDefault,

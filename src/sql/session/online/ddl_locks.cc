@@ -11,7 +11,7 @@ namespace orrery::sql {
 namespace {
 
 TableLockMode ModeOfAction(const ParsedAlterTable::Command& command) {
-  using enum ParsedAlterTable::Kind;
+  using enum AlterTableKind;
   switch (command.kind) {
     case kValidateConstraint:
     case kSetOptions:

@@ -130,6 +130,7 @@ struct IdentityCommand {
 struct SetOptionsCommand {
   std::vector<std::string> options;
   std::optional<bool> unlogged = {};  // in place of `options`
+  std::optional<Oid> of_type = {};    // likewise; 0: NOT OF
 };
 struct SetOwnerCommand {
   std::string role;  // empty: the acting one
