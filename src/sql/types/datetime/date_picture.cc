@@ -191,7 +191,9 @@ DatePicture ParseDatePicture(std::string_view format) {
       picture.push_back(node);
     } else if (in[0] == '"') {
       in.remove_prefix(1);
+      const size_t first = picture.size();
       TakeQuoted(in, picture);
+      for (size_t i = first; i < picture.size(); ++i) picture[i].is_quoted = true;
     } else {
       if (in.starts_with("\\\"")) in.remove_prefix(1);
       TakeCharacter(in,

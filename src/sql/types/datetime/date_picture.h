@@ -75,6 +75,7 @@ struct DateNode {
   bool fill_mode = false;                // FM: no padding
   bool translated = false;               // TM: the locale's names, unpadded; ours are English
   Ordinal ordinal = Ordinal::kNone;      // TH, th
+  bool is_quoted = false;
 };
 using DatePicture = std::vector<DateNode>;
 DatePicture ParseDatePicture(std::string_view format);
@@ -110,6 +111,8 @@ struct ReadDate {
 // 22007 where the text does not follow the template, 22008 for fields out of
 // range.
 StatusOr<ReadDate> ReadByPicture(const DatePicture &picture, std::string_view text);
+// The same by the SQL standard: every character of the template must match, and nothing may remain of either.
+StatusOr<ReadDate> ReadByStrictPicture(const DatePicture& picture, std::string_view text);
 
 // "st", "nd", "rd" or "th" for a number's digits. Precondition: the last
 // character is a digit.

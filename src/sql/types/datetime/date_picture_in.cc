@@ -61,6 +61,28 @@ class Reader {
     return fields_;
   }
 
+  StatusOr<RawFields> ReadStrictly() {
+    exact_ = true;
+    for (index_ = 0; index_ < picture_.size(); ++index_) {
+      const DateNode& node = picture_[index_];
+      if (in_.empty()) return BadFormat("input string is too short for datetime format");
+      if (node.kind != DateNode::Kind::kField) {
+        const std::string kind = node.kind == DateNode::Kind::kText ? "character " : "separator ";
+        if (!in_.starts_with(node.text)) return BadFormat("unmatched format " + kind + Quoted(node.text));
+        Advance(node.text.size());
+        continue;
+      }
+      RETURN_IF_ERROR(CheckConvention(*node.keyword));
+      RETURN_IF_ERROR(Field(node));
+      if (node.ordinal == DateNode::Ordinal::kNone || !TakesOrdinal(*node.keyword)) continue;
+      SkipCharacter();
+      SkipCharacter();
+    }
+    SkipSpace();
+    if (!in_.empty()) return BadFormat("trailing characters remain in input string after datetime format");
+    return fields_;
+  }
+
  private:
   void SkipSpace() {
     while (!in_.empty() && IsSpace(in_[0])) {
@@ -535,6 +557,11 @@ class Assembler {
 
 StatusOr<ReadDate> ReadByPicture(const DatePicture &picture, std::string_view text) {
   ASSIGN_OR_RETURN(const RawFields fields, Reader(picture, text).Read());
+  return Assembler(fields, text).Assemble();
+}
+
+StatusOr<ReadDate> ReadByStrictPicture(const DatePicture& picture, std::string_view text) {
+  ASSIGN_OR_RETURN(const RawFields fields, Reader(picture, text).ReadStrictly());
   return Assembler(fields, text).Assemble();
 }
 

@@ -265,7 +265,13 @@ PathFound JsonPathRun::Datetime(const PathNode& node, const Item& item, Items* o
   if (item.time || item.json.kind() != JsonKind::kString) {
     return Fault("22031", "jsonpath item method .datetime() can only be applied to a string");
   }
-  if (!node.args.empty()) return Fatal(UnsupportedError("jsonpath item method .datetime() with a template"));
+  if (!node.args.empty()) {
+    if (Status valid = CheckPathTimeTemplate(node.args[0]->text); !valid.ok()) return Fatal(std::move(valid));
+    const StatusOr<PathTime> read = ParsePathTime(item.json.string(), node.args[0]->text);
+    if (!read.ok()) return Fault(read.status().sqlstate(), std::string(read.status().message()));
+    times_.push_back(*read);
+    return Next(node, {Jsonb(), &times_.back()}, out);
+  }
   const auto time = ParsePathTime(item.json.string());
   if (!time) {
     const std::string text(item.json.string());

@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include "sql/types/datetime/date_picture.h"
 #include "sql/types/datetime/datetime.h"
 
 namespace orrery::sql {
@@ -106,9 +107,53 @@ std::string_view CastName(Oid type) {
   }
 }
 
+StatusOr<Oid> TypeOfPicture(const DatePicture& picture) {
+  using enum DateField;
+  bool has_date = false, has_time = false, has_zone = false;
+  for (const DateNode& node : picture) {
+    if (node.keyword == nullptr || node.keyword->field == kFixed) continue;
+    const DateField field = node.keyword->field;
+    if (field >= kZoneName && field <= kZoneOffset) has_zone = true;
+    else if (field == kHalfDay || field == kHalfDayDotted || (field >= kHour12 && field <= kSecondsOfDay))
+      has_time = true;
+    else has_date = true;
+  }
+  if (has_date && has_time) return has_zone ? oid::kTimestamptz : oid::kTimestamp;
+  if (has_time) return has_zone ? oid::kTimetz : oid::kTime;
+  if (has_date && !has_zone) return oid::kDate;
+  return Status(Code::kInvalidArgument, "22007",
+                has_date ? "datetime format is zoned but not timed" : "datetime format is not dated and not timed");
+}
+
 }  // namespace
 
 std::optional<PathTime> ParsePathTime(std::string_view text) { return PathTimeReader(text).Read(); }
+
+Status CheckPathTimeTemplate(std::string_view format) {
+  for (const DateNode& node : ParseDatePicture(format)) {
+    if (node.keyword == nullptr && !node.is_quoted && node.text.find_first_of("-./,':; ") != 0)
+      return {Code::kInvalidArgument, "22007", "invalid datetime format separator: \"" + std::string(node.text) + "\""};
+  }
+  return OkStatus();
+}
+
+StatusOr<PathTime> ParsePathTime(std::string_view text, std::string_view format) {
+  const DatePicture picture = ParseDatePicture(format);
+  ASSIGN_OR_RETURN(const ReadDate read, ReadByStrictPicture(picture, text));
+  PathTime out{.zone = read.offset_seconds.value_or(0)};
+  ASSIGN_OR_RETURN(out.type, TypeOfPicture(picture));
+  const int32_t digits = read.fraction_digits > 0 ? read.fraction_digits : -1;
+  if (out.type == oid::kDate) {
+    out.value = DaysFromCivil(read.civil.year, read.civil.month, read.civil.day);
+    if (out.value < kDateMin || out.value >= kDateEnd) return DateOutOfRange();
+  } else if (IsTimeOfDay(out.type)) {
+    out.value = RoundTime(TimeOfDay(read.civil), digits);
+  } else {
+    if (!TimestampFromCivil(read.civil, out.value) || !IsTimestampInRange(out.value)) return TimestampOutOfRange();
+    ASSIGN_OR_RETURN(out.value, RoundTimestamp(out.value - int64_t(out.zone) * kMicrosPerSecond, digits));
+  }
+  return out;
+}
 
 std::string PathTimeText(const PathTime& time) {
   std::string out;

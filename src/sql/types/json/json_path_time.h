@@ -20,6 +20,10 @@ struct PathTime {
 
 // ISO 8601 with a blank or T; nullopt if the text is none.
 std::optional<PathTime> ParsePathTime(std::string_view text);
+// 22007 for a template with a separator that the SQL standard does not allow.
+Status CheckPathTimeTemplate(std::string_view format);
+// The fields of the template decide the type.
+StatusOr<PathTime> ParsePathTime(std::string_view text, std::string_view format);
 std::string PathTimeText(const PathTime& time);  // as JSON has it, without quotes
 std::string_view PathTimeType(Oid type);         // what .type() says
 // nullopt: they cannot be compared. 0A000: only with the session's time zone, which may not be used.
