@@ -143,8 +143,8 @@ Status ChangeHash(Call& call, std::span<const std::string_view> names, const Fie
 }
 
 std::string AsLiteral(std::string_view text) {
-  std::string out = "'";
-  for (const char c : text) out.append(c == '\'' ? 2 : 1, c);
+  std::string out = "E'";  // independent of standard_conforming_strings
+  for (const char c : text) out.append(c == '\'' || c == '\\' ? 2 : 1, c);
   return out + "'";
 }
 

@@ -161,6 +161,20 @@ void Session::WarnOfLongIdentifiers(std::string_view text, ResultSink& sink) con
   }
 }
 
+Status Session::StandardizeStrings(std::string_view& text, std::string& storage, ResultSink& sink) const {
+  const StringSyntax syntax = state_.settings.hot().strings;
+  // The owner of a database must not be able to change the meaning of the node's own statements.
+  if (syntax.is_default() || state_.is_node) return OkStatus();
+  ASSIGN_OR_RETURN(StandardText standard, WithStandardStrings(text, syntax));
+  if (state_.settings.Get("escape_string_warning") == "on") {
+    for (const Status& warning : standard.warnings)
+      state_.Warn(sink, Severity::kWarning, warning.sqlstate(), std::string(warning.message()));
+  }
+  storage = std::move(standard.sql);
+  text = storage;
+  return OkStatus();
+}
+
 StatusOr<Progress> Session::Timed(StatementKind kind, StatusOr<Progress> progress) {
   if (progress.ok() && *progress == Progress::kCopyIn) return progress;
   if (state_.stale_reads.needs_label && progress.ok() && transaction_.txn) LabelStaleRead(state_);
@@ -206,7 +220,12 @@ Status Session::TranslateError(Status status) {
 }
 
 StatusOr<Progress> Session::Query(const runtime::Context&, std::string_view text, ResultSink& sink) {
+  std::string standard;
   Scope scope(*this, &sink);
+  if (Status valid = StandardizeStrings(text, standard, sink); !valid.ok()) {
+    Fail();
+    return valid;
+  }
   NoteStatement(text);
   WarnOfLongIdentifiers(text, sink);
   portal_set_.statements().erase("");
@@ -339,6 +358,8 @@ Status Session::Parse(const runtime::Context&, std::string_view name, std::strin
   AdoptStaleness(state_, transaction_, controller_);
   auto parse = [&]() -> Status {
     if (name.empty()) portal_set_.statements().erase("");  // whatever becomes of the new one
+    std::string standard;
+    RETURN_IF_ERROR(StandardizeStrings(text, standard, sink));
     RETURN_IF_ERROR(CheckText(text));
     ASSIGN_OR_RETURN(CompiledStatementPtr compiled, compiler_.CompileText(text, parameter_types));
     if (!name.empty() && portal_set_.statements().contains(name)) {

@@ -121,6 +121,8 @@ class Session final : public ClientSession {
   void NoteStatement(std::string_view text);
   void NoteQueued(const ParsedStatement& next);
   void WarnOfLongIdentifiers(std::string_view text, ResultSink& sink) const;
+  // Applies the session's string syntax. `text` may then refer to `storage`.
+  Status StandardizeStrings(std::string_view& text, std::string& storage, ResultSink& sink) const;
   // Returns `progress`, and records the duration if the statement is complete.
   StatusOr<Progress> Timed(StatementKind kind, StatusOr<Progress> progress);
   Status TranslateError(Status status);

@@ -64,7 +64,10 @@ StatusOr<std::string> PlInterpreter::DynamicText(const PlStatement& statement, s
   for (const int argument : statement.arguments) {
     ASSIGN_OR_RETURN(arguments.emplace_back(), frame_.Evaluate(argument));
   }
-  return *text;
+  const StringSyntax syntax = sql_.parts().state.settings.hot().strings;
+  if (syntax.is_default()) return *text;
+  ASSIGN_OR_RETURN(StandardText standard, WithStandardStrings(*text, syntax));
+  return std::move(standard.sql);
 }
 
 // A dynamic text may have several statements. Only the rows of the last one count.

@@ -252,8 +252,8 @@ namespace {
 // With these values PostgreSQL gives other answers, and this server does not: so they are refused.
 Status CheckMeansSomething(const SettingDefinition& d, std::string_view value) {
   static constexpr std::pair<std::string_view, std::string_view> kRefused[] = {
-      {"array_nulls", "off"},          {"backslash_quote", "off"},
-      {"default_with_oids", "on"},     {"standard_conforming_strings", "off"},
+      {"array_nulls", "off"},
+      {"default_with_oids", "on"},
       {"transform_null_equals", "on"},
   };
   if (std::ranges::find(kRefused, std::pair(d.name, value)) == std::end(kRefused)) return OkStatus();
@@ -527,6 +527,8 @@ void Settings::Changed() {
                       : plans == "force_custom_plan" ? SharedPlans::kNever
                                                      : SharedPlans::kWhereTheyAreAsGood;
   hot_.client_encoding = FindEncoding(Get("client_encoding").value_or("")).value_or(Encoding::kUtf8);
+  hot_.strings = {.is_standard = Get("standard_conforming_strings") != "off",
+                  .allows_escaped_quote = Get("backslash_quote") != "off"};
   hot_.is_replica = Get("session_replication_role") == "replica";
   RefreshSearchPath();
   RefreshFormat();

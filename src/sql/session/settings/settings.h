@@ -17,6 +17,7 @@
 #include "orrery/runtime/stream_server.h"
 #include "orrery/sql/exec/workspace.h"
 #include "orrery/sql/optimizer/planner_controls.h"
+#include "orrery/sql/parser/escaped_strings.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/encoding.h"
 #include "orrery/sql/types/eval_context.h"
@@ -148,6 +149,7 @@ class Settings {
     bool quotes_all_identifiers = false;
     runtime::Keepalive keepalive;
     Encoding client_encoding = Encoding::kUtf8;
+    StringSyntax strings;
     uint32_t session_role = 10;  // RoleIds of SESSION_USER and CURRENT_USER
     uint32_t acting_role = 10;
     bool is_superuser = true;              // the latter

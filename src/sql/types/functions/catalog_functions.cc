@@ -47,10 +47,31 @@ Status SetOptional(CatalogInfo::Text text, Datum* out) {
   return OkStatus();
 }
 
+// Generated SQL must mean the same when the session sends it back, as pg_dump does.
+template <Evaluator kGenerate>
+Status InStringSyntax(EvalContext& c, Args a, Datum* out) {
+  RETURN_IF_ERROR(kGenerate(c, a, out));
+  if (out->is_null() || out->as_bytes().find('\\') == std::string_view::npos) return OkStatus();
+  if (SessionOf(c).Setting("standard_conforming_strings") != "off") return OkStatus();
+  std::string sql;
+  char quote = 0;
+  bool has_escapes = false;  // E'…'
+  for (const char character : out->as_bytes()) {
+    if (quote == 0 && (character == '\'' || character == '"')) {
+      quote = character;
+      if (!sql.ends_with('\'')) has_escapes = sql.ends_with('E');
+    } else if (character == quote) {
+      quote = 0;
+    }
+    sql.append(character == '\\' && quote == '\'' && !has_escapes ? 2 : 1, character);
+  }
+  return SetText(sql, out);
+}
+
 // For a function that returns generated SQL.
 template <Status (*kGenerate)(EvalContext&, Args, Datum*)>
 Status Quoting(EvalContext& c, Args a, Datum* out) {
-  RETURN_IF_ERROR(kGenerate(c, a, out));
+  RETURN_IF_ERROR(InStringSyntax<kGenerate>(c, a, out));
   if (out->is_null() || !QuotesAllIdentifiers(c.format)) return OkStatus();
   return SetText(WithAllIdentifiersQuoted(out->as_bytes()), out);
 }
@@ -254,8 +275,8 @@ Status EventTriggerRows(EvalContext& c, Args, const EmitRow& emit) {
 void RegisterRoutineFunctions(EvaluatorTable& table) {
   using Part = CatalogInfo::RoutinePart;
   table.Add("pg_get_function_identity_arguments", &PartOfRoutine<Part::kIdentityArguments>);
-  table.Add("pg_get_function_arg_default", &PartOfRoutine<Part::kArgumentDefault>);
-  table.Add("pg_get_function_sqlbody", &PartOfRoutine<Part::kSqlBody>);
+  table.Add("pg_get_function_arg_default", &InStringSyntax<PartOfRoutine<Part::kArgumentDefault>>);
+  table.Add("pg_get_function_sqlbody", &InStringSyntax<PartOfRoutine<Part::kSqlBody>>);
   for (const char* symbol : {"pg_get_triggerdef", "pg_get_triggerdef_ext"})
     table.Add(symbol, &Quoting<PartOfRoutine<Part::kTriggerDefinition>>);
   for (const char* symbol : {"pg_function_is_visible", "pg_operator_is_visible"}) table.Add(symbol, &RoutineIsVisible);
@@ -280,7 +301,7 @@ void RegisterDefinitions(EvaluatorTable& table) {
   table.Add("pg_get_constraintdef_ext", &Quoting<ConstraintDef>);
   table.Add("pg_get_expr", &Quoting<GetExpr>);
   table.Add("pg_get_serial_sequence", &Quoting<SerialSequence>);
-  table.Add("pg_get_function_arguments", &FunctionArguments);
+  table.Add("pg_get_function_arguments", &InStringSyntax<FunctionArguments>);
   RegisterRoutineFunctions(table);
   table.Add("pg_get_function_result", &FunctionResult);
   table.Add("pg_get_functiondef", &FunctionDefinition);
