@@ -55,7 +55,7 @@ class CopyParser final : public CopyReader {
 
   void Append(std::string_view bytes) override;
   // An unfinished last line counts as a line.
-  void Finish() override { finished_ = true; }
+  void Finish() override;
   // The header line is consumed (and matched where asked).
   StatusOr<bool> NextRow(std::vector<CopyField>& fields) override;
   uint64_t line_number() const override { return line_number_; }
@@ -86,6 +86,7 @@ class CopyParser final : public CopyReader {
   const std::vector<std::string> columns_;
   const Encoding encoding_;
   std::string buffer_;
+  std::string partial_;      // the beginning of a character that the next message completes
   Status undecoded_;         // why the bytes behind the buffer's are not in it
   size_t position_ = 0;
   size_t scanned_ = 0;       // no line end before this offset

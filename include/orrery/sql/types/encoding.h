@@ -19,8 +19,12 @@ enum class Encoding : uint8_t { kSqlAscii = 0, kUtf8 = 6, kMuleInternal = 7, kLa
 std::optional<Encoding> FindEncoding(std::string_view name);
 // UTF8, LATIN1, SQL_ASCII …; empty if there is no encoding of that number.
 std::string_view EncodingName(Encoding encoding);
-// Whether the two functions below know it. Others (EUC_JP, SJIS, GBK …) are to be refused with 0A000.
+// Whether the two functions below know it. Others, such as JOHAB, are to be refused with 0A000.
 bool IsConvertible(Encoding encoding);
+// Whether the later bytes of its characters can look like ASCII, such as a backslash.
+bool EmbedsAscii(Encoding encoding);
+// The length of the text without an incomplete character at its end. Not for UTF8.
+size_t CompleteCharacterBytes(std::string_view bytes, Encoding encoding);
 
 // Appends well-formed UTF-8 in another encoding, to a client. 22P05 names the first character that the
 // encoding does not have; `out` then holds what came before. SQL_ASCII takes all bytes as they are.

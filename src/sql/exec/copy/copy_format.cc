@@ -64,8 +64,16 @@ void CopyParser::Append(std::string_view bytes) {
   if (encoding_ == Encoding::kUtf8 || encoding_ == Encoding::kSqlAscii) {
     buffer_.append(bytes);
   } else {
-    AppendDecoded(bytes);
+    partial_ += bytes;
+    const size_t complete = CompleteCharacterBytes(partial_, encoding_);
+    AppendDecoded(std::string_view(partial_).substr(0, complete));
+    partial_.erase(0, complete);
   }
+}
+
+void CopyParser::Finish() {
+  AppendDecoded(std::exchange(partial_, {}));  // reports a truncated character
+  finished_ = true;
 }
 
 // Line by line, so that NextRow reports a bad character where it stands.

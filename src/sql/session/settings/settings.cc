@@ -527,8 +527,10 @@ void Settings::Changed() {
                       : plans == "force_custom_plan" ? SharedPlans::kNever
                                                      : SharedPlans::kWhereTheyAreAsGood;
   hot_.client_encoding = FindEncoding(Get("client_encoding").value_or("")).value_or(Encoding::kUtf8);
-  hot_.strings = {.is_standard = Get("standard_conforming_strings") != "off",
-                  .allows_escaped_quote = Get("backslash_quote") != "off"};
+  const auto quote = Get("backslash_quote");
+  hot_.strings = {
+      .is_standard = Get("standard_conforming_strings") != "off",
+      .allows_escaped_quote = quote == "safe_encoding" ? !EmbedsAscii(hot_.client_encoding) : quote == "on"};
   hot_.is_replica = Get("session_replication_role") == "replica";
   RefreshSearchPath();
   RefreshFormat();

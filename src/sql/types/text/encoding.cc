@@ -5,6 +5,7 @@
 #include <span>
 
 #include "orrery/sql/types/text_io.h"
+#include "sql/types/text/east_asian.h"
 #include "sql/types/text/encoding_tables.h"
 #include "sql/types/text/utf8.h"
 
@@ -87,7 +88,55 @@ size_t AsciiPrefix(std::string_view text) {
   return size_t(std::find_if(text.begin(), text.end(), [](char c) { return uint8_t(c) >= 128; }) - text.begin());
 }
 
+Status EncodeEastAsian(std::string_view utf8, Encoding to, std::string& out) {
+  EastAsianConverter converter(to);
+  for (std::string_view character; !utf8.empty(); utf8.remove_prefix(character.size())) {
+    character = utf8.substr(0, Utf8CharBytes(utf8));
+    if (character.size() == 1) out += character;
+    else if (!converter.Append(Utf8CodePoint(character), out)) return NoEquivalent(character, Encoding::kUtf8, to);
+  }
+  return OkStatus();
+}
+
+StatusOr<std::string> DecodeEastAsian(std::string_view bytes, Encoding from) {
+  RETURN_IF_ERROR(CountEastAsian(bytes, from).status());
+  EastAsianConverter converter(from);
+  std::string out;
+  for (std::string_view character; !bytes.empty(); bytes.remove_prefix(character.size())) {
+    character = bytes.substr(0, EastAsianLength(bytes, from));
+    const uint32_t point = uint8_t(character[0]) < 0x80 ? uint8_t(character[0]) : converter.Decode(character);
+    if (point == 0) return NoEquivalent(character, from, Encoding::kUtf8);
+    AppendUtf8(out, point);
+  }
+  return out;
+}
+
 }  // namespace
+
+StatusOr<size_t> CountEastAsian(std::string_view bytes, Encoding encoding) {
+  size_t count = 0;
+  for (; !bytes.empty(); ++count) {
+    const std::string_view character = bytes.substr(0, EastAsianLength(bytes, encoding));
+    if (!IsWellFormedEastAsian(character, encoding)) {
+      const std::string name(EncodingName(encoding));
+      return Status(Code::kInvalidArgument, "22021",
+                    "invalid byte sequence for encoding \"" + name + "\": " + HexList(character));
+    }
+    bytes.remove_prefix(character.size());
+  }
+  return count;
+}
+
+size_t CompleteCharacterBytes(std::string_view bytes, Encoding encoding) {
+  if (!IsEastAsian(encoding)) return bytes.size();
+  size_t end = 0;
+  while (end < bytes.size()) {
+    const size_t next = end + EastAsianLength(bytes.substr(end), encoding);
+    if (next > bytes.size()) break;
+    end = next;
+  }
+  return end;
+}
 
 std::optional<Encoding> FindEncoding(std::string_view name) {
   std::string simple = Simplified(name);
@@ -106,7 +155,8 @@ std::string_view EncodingName(Encoding encoding) {
 }
 
 bool IsConvertible(Encoding encoding) {
-  return encoding == Encoding::kUtf8 || encoding == Encoding::kSqlAscii || UpperHalf(encoding) != nullptr;
+  return encoding == Encoding::kUtf8 || encoding == Encoding::kSqlAscii || UpperHalf(encoding) != nullptr ||
+         IsEastAsian(encoding);
 }
 
 Status AppendEncoded(std::string_view utf8, Encoding to, std::string& out) {
@@ -114,6 +164,7 @@ Status AppendEncoded(std::string_view utf8, Encoding to, std::string& out) {
     out += utf8;
     return OkStatus();
   }
+  if (IsEastAsian(to)) return EncodeEastAsian(utf8, to, out);
   const ByPoint* const points = PointsOf(to);
   if (points == nullptr) return UnsupportedError("encoding " + std::string(EncodingName(to)));
   while (!utf8.empty()) {
@@ -136,6 +187,7 @@ StatusOr<std::string> DecodeText(std::string_view bytes, Encoding from) {
     RETURN_IF_ERROR(CheckText(bytes));
     return std::string(bytes);
   }
+  if (IsEastAsian(from)) return DecodeEastAsian(bytes, from);
   const uint16_t* const upper = UpperHalf(from);
   if (upper == nullptr) return UnsupportedError("encoding " + std::string(EncodingName(from)));
   if (bytes.find('\0') != std::string_view::npos) {

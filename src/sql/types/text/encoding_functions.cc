@@ -4,6 +4,7 @@
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
 #include "sql/types/scalar_io.h"
+#include "sql/types/text/east_asian.h"
 #include "sql/types/text/utf8.h"
 
 namespace orrery::sql {
@@ -27,6 +28,7 @@ bool HasDirectConversion(Encoding from, Encoding to) {
 
 Status CheckBytes(std::string_view bytes, Encoding encoding) {
   if (encoding == Encoding::kUtf8) return CheckText(bytes);
+  if (IsEastAsian(encoding)) return CountEastAsian(bytes, encoding).status();
   if (bytes.find('\0') == std::string_view::npos) return OkStatus();
   return Status(Code::kInvalidArgument, "22021",
                 "invalid byte sequence for encoding \"" + std::string(EncodingName(encoding)) + "\": 0x00");
@@ -94,6 +96,7 @@ Status LengthInEncoding(EvalContext&, Args a, Datum* out) {
   RETURN_IF_ERROR(CheckBytes(a[0].as_bytes(), encoding));
   if (!IsConvertible(encoding)) return UnsupportedError("encoding " + std::string(EncodingName(encoding)));
   const std::string_view bytes = a[0].as_bytes();
+  if (IsEastAsian(encoding)) return SetInt(int64_t(*CountEastAsian(bytes, encoding)), out);
   *out = Datum::Int(int64_t(encoding == Encoding::kUtf8 ? Utf8Length(bytes) : bytes.size()));
   return OkStatus();
 }
