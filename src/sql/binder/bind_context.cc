@@ -50,7 +50,8 @@ void BindContext::NoteCall(const Function& function) {
   if (options_.routine_uses == nullptr) return;
   if (auto& needs = options_.routine_uses->needs_version_19; needs == false) needs = IsFunctionOfVersion19(function);
   if (auto& needs = options_.routine_uses->needs_version_22; needs == false) needs = IsFunctionOfVersion22(function);
-  if (function.oid < kFirstUserOid && !IsLargeObjectFunction(function) && function.name != "redis") return;
+  const bool runs_statements = IsLargeObjectFunction(function) || function.name == "redis" || RunsSqlText(function);
+  if (function.oid < kFirstUserOid && !runs_statements) return;
   options_.routine_uses->calls = true;
   if (const RoutineCall* const call = function.evaluate.routine(); call != nullptr && !required_.is_called())
     options_.routine_uses->exempt.push_back(call->routine->id);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "orrery/sql/types/functions.h"
 #include "orrery/sql/types/large_objects.h"
@@ -23,9 +24,25 @@ class RoutineCaller {
   enum class TriggerRows : uint8_t { kOldTable, kNewTable, kDdlCommands, kDroppedObjects };
   virtual Status EmitTriggerRows(TriggerRows which, const EmitRow& emit) = 0;
   virtual int trigger_depth() const = 0;
+
+  // The rest serves built-in functions that take SQL as text, with the privileges of the current role.
+  // Runs one read-only query, and sets `columns` before the first row. Without `emit`, it only describes the query.
+  virtual Status RunQuery(std::string_view sql, std::vector<Type>& columns, const EmitRow& emit) = 0;
+  // Reads a text, or NULL, as a value of the type, and checks the constraints of domains.
+  virtual StatusOr<Datum> ParseInput(Type type, Datum text) = 0;
 };
 
 // The SQLSTATE of a call where there is no RoutineCaller, as in constant folding.
 inline constexpr std::string_view kNoRoutineCaller = "2F003";
+inline StatusOr<RoutineCaller*> RoutineCallerOf(const EvalContext& context) {
+  if (context.routines != nullptr) return context.routines;
+  return Status(Code::kFailedPrecondition, kNoRoutineCaller, "this function needs a session");
+}
+
+// Whether a built-in function calls RunQuery or ParseInput.
+inline bool RunsSqlText(const Function& function) {
+  const std::string_view name = function.name;
+  return name.starts_with("crosstab") || name == "connectby";
+}
 
 }  // namespace orrery::sql

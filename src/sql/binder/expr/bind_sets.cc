@@ -95,7 +95,7 @@ StatusOr<ExprPtr> FunctionResolver::RowsOf(std::string_view name, const ParsedEx
   if (context_.mode().notes != nullptr) context_.mode().notes->Called(expr, resolved->function);
   auto out = SetExpr(SetFunction::kRows, {resolved->result}, std::move(args), expr);
   out->function = resolved->function;
-  context_.required().Call(*out->function);
+  context_.NoteCall(*out->function);
   return ExprPtr(std::move(out));
 }
 

@@ -26,6 +26,9 @@ Status ExtensionDdl::SetExtensions(const CatalogTxn::ChangeExtensions& change) {
   for (const ExtensionDescriptor& extension : after.extensions)
     if (IsExtensionOfVersion19(extension.name) && !ddl_.scope.catalog().has_partitions())
       return AwaitsUpgrade("extension " + extension.name);
+  if (!ddl_.scope.catalog().has_composite_keys() &&
+      std::ranges::count(after.extensions, "tablefunc", &ExtensionDescriptor::name) > 0)
+    return AwaitsUpgrade("extension tablefunc");
   return AccessWriter(ddl_).PublishAccess(*before, std::move(after), before->roles(), before->types());
 }
 

@@ -81,6 +81,26 @@ class RoutineRunner final : public RoutineHost {
     return AsRoutine([&] { return large_objects_.Call(call, args); });
   }
 
+  Status RunQuery(std::string_view text, std::vector<Type>& columns, const EmitRow& emit) override {
+    RETURN_IF_ERROR(CheckStackDepth());
+    return AsRoutine([&]() -> Status {
+      ASSIGN_OR_RETURN(const StandardText standard, WithStandardStrings(text, state_.settings.hot().strings));
+      ASSIGN_OR_RETURN(std::vector<ParsedStatement> parsed, Parse(standard.sql));
+      if (parsed.size() != 1 || !std::holds_alternative<ParsedSelectPtr>(parsed[0].node))
+        return UnsupportedError("an argument that is not a single query");
+      if (emit && parsed[0].parameter_count > 0) return {Code::kNotFound, "42P02", "there is no parameter $1"};
+      RoutinePlan plan;
+      RETURN_IF_ERROR(sql_.Prepare(std::make_shared<const ParsedStatement>(std::move(parsed[0])), nullptr, {}, plan));
+      for (const ResultColumn& column : plan.compiled->result) columns.push_back(column.type);
+      return emit ? sql_.Run({.compiled = plan.compiled, .is_volatile = false}, emit).status() : OkStatus();
+    });
+  }
+
+  StatusOr<Datum> ParseInput(Type type, Datum text) override {
+    RETURN_IF_ERROR(AsRoutine([&] { return sql_.Convert(text, {oid::kUnknown}, type); }));
+    return text;
+  }
+
   StatusOr<std::string> CallRedis(std::string_view words) override {
     return AsRoutine([&] { return redis_.Call(words); });
   }

@@ -22,6 +22,7 @@ enum ExtensionBit : uint32_t {
   kLtreeExtension = 256,
   kIntarrayExtension = 512,
   kSystemRowsExtension = 1024,
+  kTablefuncExtension = 2048,
 };
 
 struct ExtensionContents {
@@ -44,10 +45,11 @@ ExtensionContents VectorContents();
 ExtensionContents LtreeContents();
 ExtensionContents IntarrayContents();
 ExtensionContents SystemRowsContents();
+ExtensionContents TablefuncContents();
 inline std::vector<ExtensionContents> AllExtensionContents() {
-  return {FuzzyStringsContents(), TrigramsContents(), CryptoContents(),    UnaccentContents(),
-          UuidContents(),         CitextContents(),   HstoreContents(),    VectorContents(),
-          LtreeContents(),        IntarrayContents(), SystemRowsContents()};
+  return {FuzzyStringsContents(), TrigramsContents(), CryptoContents(),     UnaccentContents(),
+          UuidContents(),         CitextContents(),   HstoreContents(),     VectorContents(),
+          LtreeContents(),        IntarrayContents(), SystemRowsContents(), TablefuncContents()};
 }
 
 // Of pgcrypto, in a file of their own: crypt() and gen_salt().

@@ -20,6 +20,7 @@ std::span<const BuiltinExtension> BuiltinExtensions() {
       {"pg_trgm", "1.6", "text similarity measurement and index searching based on trigrams", kTrigramsExtension},
       {"pgcrypto", "1.3", "cryptographic functions", kCryptoExtension},
       {"plpgsql", "1.0", "PL/pgSQL procedural language"},
+      {"tablefunc", "1.0", "pivot tables and walks of hierarchies", kTablefuncExtension},
       {"tsm_system_rows", "1.0", "TABLESAMPLE method which accepts number of rows as a limit", kSystemRowsExtension},
       {"unaccent", "1.1", "text search dictionary that removes accents", kUnaccentExtension},
       {"uuid-ossp", "1.1", "generate universally unique identifiers (UUIDs)", kUuidExtension},
