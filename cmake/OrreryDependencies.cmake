@@ -16,6 +16,7 @@ find_package(nlohmann_json REQUIRED CONFIG)
 find_package(Boost REQUIRED CONFIG COMPONENTS context)
 find_package(PostgreSQL REQUIRED)  # libpq: clients in tests and tools, and dbctl import
 find_package(EXPAT REQUIRED)  # S3 responses and workbooks
+find_package(LibXml2 REQUIRED)  # XPath
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(LIBZIP REQUIRED IMPORTED_TARGET libzip)  # workbooks; Debian's CMake config requires libzip's tools
 find_package(ICU REQUIRED COMPONENTS i18n uc)  # collations

@@ -10,8 +10,8 @@ RUN apt-get update && apt-get install -y --no-install-recommends --download-only
  && rm -rf /tree/lib/systemd /tree/usr/lib/sysusers.d /tree/usr/share/doc/orrery/guide
 
 FROM debian:12-slim
-RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates libcurl4 libexpat1 libpq5 libreadline8 libssl3 tini tzdata \
-    xz-utils zstd \
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates libcurl4 libexpat1 libpq5 \
+    libreadline8 libssl3 libxml2 tini tzdata xz-utils zstd \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
  && useradd --system --uid 999 --user-group --home-dir /var/lib/orrery --shell /usr/sbin/nologin orrery \
  && install -d -o orrery -g orrery -m 0750 /var/lib/orrery /run/orrery && install -d /docker-entrypoint-initdb.d

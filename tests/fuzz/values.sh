@@ -9,7 +9,8 @@ mkdir -p $out/literals
 printf '#include "%s"\n' src/sql/types/text_search/ts_{vector,query,match,tokenizer,dictionary,headline}.cc \
   src/sql/types/{geometry,text/xml_type,extensions/extension_vector}.cc src/cli/schema_check/dump_reader.cc \
   src/sql/types/extensions/{ltree,boolean_query,extension_intarray}.cc tests/fuzz/values.cc >$out/values.cc
-read -ra libraries <<<"$(pkg-config --libs icu-i18n libcrypto expat absl_strings absl_flat_hash_map absl_str_format)"
+read -ra libraries <<<"$(pkg-config --libs icu-i18n libcrypto expat libxml-2.0 \
+  absl_strings absl_flat_hash_map absl_str_format)"
 clang++-19 -std=c++20 -O1 -gline-tables-only -fsanitize=address,fuzzer -fclang-abi-compat=17 -D_GLIBCXX_ASSERTIONS \
   -I. -Iinclude -Isrc -Ibuild/dev/src/sql/types/stop_words $out/values.cc -Wl,--allow-multiple-definition \
   "$(find build/dev -name liborrery_sql_types.a)" "$(find build/dev -name liborrery_base.a)" -fuse-ld=mold \

@@ -50,7 +50,7 @@ def compiler_flags(directory: pathlib.Path) -> list[str]:
     (directory / "orrery_stop_words.inc").write_text('{"english", "a"},\n')  # the build generates the real lists
     postgres = subprocess.check_output(["pg_config", "--includedir", "--includedir-server"], text=True).splitlines()
     return ["-std=c++20", "-Wno-everything", "-Iinclude", "-Isrc", "-Itests", '-DORRERY_VERSION=""',
-            '-DORRERY_COMMIT=""', *(f"-isystem{path}" for path in [str(directory), *postgres])]
+            '-DORRERY_COMMIT=""', *(f"-isystem{path}" for path in [str(directory), *postgres, "/usr/include/libxml2"])]
 
 
 def all_pass(check: Callable[[Item], bool], items: Iterable[Item]) -> bool:

@@ -148,6 +148,7 @@ class FunctionCatalogBuilder {
     RegisterSearchRanks(table_);
     RegisterShapeFunctions(table_);
     RegisterXmlFunctions(table_);
+    RegisterXpathFunctions(table_);
     RegisterLargeObjectFunctions(table_);
   }
 

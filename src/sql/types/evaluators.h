@@ -150,6 +150,7 @@ void RegisterMacFunctions(EvaluatorTable& table);
 void RegisterShapeFunctions(EvaluatorTable& table);
 void RegisterLargeObjectFunctions(EvaluatorTable& table);
 void RegisterXmlFunctions(EvaluatorTable& table);
+void RegisterXpathFunctions(EvaluatorTable& table);
 void RegisterMoneyFunctions(EvaluatorTable& table);
 void RegisterSystemNumberFunctions(EvaluatorTable& table);
 void RegisterAdvisoryFunctions(EvaluatorTable& table);

@@ -63,6 +63,19 @@ const TypeForms kXmlForms = {
 };
 
 void RegisterXmlFunctions(EvaluatorTable& table) {
+  table.Add("xml_is_well_formed_document", [](EvalContext&, Args a, Datum* out) {
+    *out = Datum::Bool(IsXmlDocument({a[0].as_bytes()}));
+    return OkStatus();
+  });
+  table.Add("xml_is_well_formed_content", [](EvalContext&, Args a, Datum* out) {
+    *out = Datum::Bool(IsXmlContent(a[0].as_bytes()));
+    return OkStatus();
+  });
+  table.Add("xml_is_well_formed", [](EvalContext& c, Args a, Datum* out) {
+    const bool wants_document = c.format.session != nullptr && c.format.session->Setting("xmloption") == "document";
+    *out = Datum::Bool(wants_document ? IsXmlDocument({a[0].as_bytes()}) : IsXmlContent(a[0].as_bytes()));
+    return OkStatus();
+  });
   table.Add("xmltotext", [](EvalContext&, Args a, Datum* out) { return SetText(a[0].as_bytes(), out); });
   table.Add("texttoxml", [](EvalContext&, Args a, Datum* out) -> Status {
     ASSIGN_OR_RETURN(*out, XmlOfText(a[0].as_bytes()));
