@@ -11,6 +11,7 @@
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/relation_names.h"
 #include "orrery/sql/types/text_io.h"
+#include "orrery/sql/types/version_22.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 
 namespace orrery::sql {
@@ -186,7 +187,8 @@ StatusOr<Oid> ObjectNames::FindFunction(std::string_view text) const {
   const std::vector<RoutinePtr> defined = UserFunctionsNamed(*FindAccess(), catalog_, name.schema, name.name);
   std::span<const Function* const> overloads;
   if (name.schema.empty() || name.schema == "pg_catalog") overloads = functions_.Overloads(name.name);
-  if (overloads.empty() && defined.size() == 1) return defined[0]->id;
+  const auto is_later = [](const Function* function) { return IsLaterFunction(*function); };
+  if (std::ranges::all_of(overloads, is_later) && defined.size() == 1) return defined[0]->id;
   if (overloads.empty() && defined.empty()) {
     const auto is_it = [&](const SupportFunction& support) { return support.name == name.name; };
     const std::span<const SupportFunction> all = SupportFunctions();
@@ -207,17 +209,19 @@ StatusOr<Oid> ObjectNames::FindProcedure(std::string_view text) const {
   for (const std::string_view type : signature.types) {
     ASSIGN_OR_RETURN(types.emplace_back(), FindTypeOid(type));
   }
+  const std::vector<RoutinePtr> defined = UserFunctionsNamed(*FindAccess(), catalog_, name.schema, name.name);
+  const auto own = std::ranges::find(defined, types, &RoutineDescriptor::InputTypes);
   if (name.schema.empty() || name.schema == "pg_catalog") {
     for (const Function* const function : functions_.Overloads(name.name)) {
-      if (function->arguments == types) return function->oid;
+      const bool yields = IsLaterFunction(*function) && own != defined.end();
+      if (function->arguments == types && !yields) return function->oid;
     }
     std::string numbers;
     for (const Oid type : types) numbers += (numbers.empty() ? "" : " ") + std::to_string(type);
     for (const SupportFunction& support : SupportFunctions())
       if (support.name == name.name && support.arguments == numbers) return support.oid;
   }
-  for (const RoutinePtr& routine : UserFunctionsNamed(*FindAccess(), catalog_, name.schema, name.name))
-    if (routine->InputTypes() == types) return routine->id;
+  if (own != defined.end()) return (*own)->id;
   return Missing("42883", "function", Trim(text));
 }
 

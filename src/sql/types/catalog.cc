@@ -86,7 +86,7 @@ class FunctionCatalogBuilder {
     }
     for (const auto rows : {BuiltinFunctions1(), BuiltinFunctions2(), BuiltinFunctions3(), ScalarFunctions(),
                             RangeFunctions(), CatalogFunctionRows(), JsonFunctions(), DocumentFunctions(),
-                            LargeObjectFunctions(), InformationFunctionRows()})
+                            LargeObjectFunctions(), InformationFunctionRows(), LaterFunctionRows()})
       for (const FunctionRow& row : rows) AddFunction(row);
     for (const SetFunctionRow& row : JsonSetFunctions()) AddSetFunction(row);
     AddCatalogSetFunctions();
@@ -150,6 +150,7 @@ class FunctionCatalogBuilder {
     RegisterXmlFunctions(table_);
     RegisterXpathFunctions(table_);
     RegisterLargeObjectFunctions(table_);
+    RegisterLaterFunctions(table_);
   }
 
   FunctionCatalog::Rep& rep() { return *catalog_->rep_; }
@@ -254,6 +255,8 @@ class FunctionCatalogBuilder {
         {3786, "pg_create_logical_replication_slot", "19 19 16 16", 2249, 'v', true, 2, true, "slot_name:19 lsn:3220"});
     AddSetFunction(
         {3878, "pg_replication_slot_advance", "19 3220", 2249, 'v', true, 0, true, "slot_name:19 end_lsn:3220"});
+    AddSetFunction({15499, "pg_input_error_info", "25 25", 2249, 's', true, 0, false,
+                    "message:25 detail:25 hint:25 sql_error_code:25"});
     AddSetFunction({3716, "ts_parse", "25 25", 2249, 's', true, 0, true, "tokid:23 token:25"});
     AddSetFunction(
         {3322, "tsvector_unnest", "3614", 2249, 'i', true, 0, true, "lexeme:25 positions:1005 weights:1009"});

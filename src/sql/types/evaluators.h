@@ -154,6 +154,7 @@ void RegisterXpathFunctions(EvaluatorTable& table);
 void RegisterMoneyFunctions(EvaluatorTable& table);
 void RegisterSystemNumberFunctions(EvaluatorTable& table);
 void RegisterAdvisoryFunctions(EvaluatorTable& table);
+void RegisterLaterFunctions(EvaluatorTable& table);
 
 // The aggregate of pg_proc row (name, arguments); null if this server has none. `keep` owns it.
 // array_agg of values of a type.

@@ -7,6 +7,7 @@
 #include "orrery/sql/types/functions.h"
 #include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/range_types.h"
+#include "orrery/sql/types/version_22.h"
 
 namespace orrery::sql {
 namespace {
@@ -425,7 +426,8 @@ Status ResolvePolymorphicTypes(const FunctionCatalog& catalog, std::span<const O
 
 std::vector<std::vector<Oid>> BuiltInSignatures(const FunctionCatalog& catalog, std::string_view name, size_t count) {
   std::vector<std::vector<Oid>> out;
-  for (Candidate& candidate : FunctionCandidates(catalog, name, count)) out.push_back(std::move(candidate.types));
+  for (Candidate& candidate : FunctionCandidates(catalog, name, count))
+    if (!IsLaterFunction(*candidate.function)) out.push_back(std::move(candidate.types));
   return out;
 }
 

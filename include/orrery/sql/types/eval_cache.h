@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string_view>
 
@@ -24,8 +25,11 @@ class EvalCache {
   static constexpr size_t kTextBytesMax = 0x3FFFFFFF;
   size_t text_bytes_max() const { return text_bytes_max_; }
   void set_text_bytes_max(size_t bytes) { text_bytes_max_ = std::min(bytes, kTextBytesMax); }
+  // The time for uuidv7(): `now`, or later, so that it increases with each call.
+  int64_t NextUuidTick(int64_t now) { return uuid_tick_ = std::max(now, uuid_tick_ + 1); }
 
  private:
+  int64_t uuid_tick_ = 0;
   size_t text_bytes_max_ = kTextBytesMax;
   std::unique_ptr<Rep> rep_;
 };

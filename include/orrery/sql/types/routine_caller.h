@@ -42,7 +42,8 @@ inline StatusOr<RoutineCaller*> RoutineCallerOf(const EvalContext& context) {
 // Whether a built-in function calls RunQuery or ParseInput.
 inline bool RunsSqlText(const Function& function) {
   const std::string_view name = function.name;
-  return name.starts_with("crosstab") || name == "connectby";
+  return name.starts_with("crosstab") || name == "connectby" || name.starts_with("pg_input_") ||
+         name == "to_regtypemod";
 }
 
 }  // namespace orrery::sql

@@ -67,6 +67,10 @@ constexpr NamedArguments kNamedArguments[] = {
     {"make_time", {"hour", "min", "sec"}},
     {"make_timestamp", {"year", "month", "mday", "hour", "min", "sec"}},
     {"make_interval", {"years", "months", "weeks", "days", "hours", "mins", "secs"}, true},
+    {"random", {"min", "max"}},
+    {"random_normal", {"mean", "stddev"}, false, "0"},
+    {"uuidv7", {"shift"}},
+    {"array_sort", {"array", "descending", "nulls_first"}},
     {"create_change_feed",
      {"tables", "sink", "initial_scan", "every", "max_lag", "secret_file", "part_bytes"},
      false,
@@ -373,7 +377,7 @@ StatusOr<ExprPtr> ExpressionBinder::Aggregate(const ParsedExpr& expr, const Reso
   AggregateCall call;
   Type type{resolved.result};
   call.function = collations_.CollatedAggregate(&function, args, type);
-  context_.required().Call(function);
+  context_.NoteCall(function);
   call.args = std::move(args);
   call.distinct = expr.distinct;
   if (call.distinct || !expr.order_by.empty()) {

@@ -79,7 +79,7 @@ Status FunctionResolver::WindowFunctionOf(const ParsedExpr& expr, std::vector<Ex
   auto resolved = ChooseFunction(name, types);
   if (!resolved.ok()) return context_.At(resolved.status(), expr.position);
   call.function = resolved->function;
-  context_.required().Call(*call.function);
+  context_.NoteCall(*call.function);
   if (call.function->kind == FunctionKind::kAggregate && args.empty() && !expr.star)
     return context_.Error("42809", name + "(*) must be used to call a parameterless aggregate function", expr.position);
   if (call.function->kind != FunctionKind::kAggregate)

@@ -11,6 +11,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/text_io.h"
+#include "orrery/sql/types/version_22.h"
 #include "sql/binder/ddl/definition_binder.h"
 #include "sql/binder/routines/bind_routine_statements.h"
 #include "sql/binder/routines/routine_resolver.h"
@@ -61,6 +62,7 @@ const Function* FindNamedBuiltIn(BindContext& context, const ParsedRoutineName& 
   const auto types = ArgumentTypesOf(context, name);
   if (!types.ok() || name.names.empty() || (name.names.size() > 1 && name.names[0] != "pg_catalog")) return nullptr;
   for (const Function* const function : context.options().functions.Overloads(name.names.back())) {
+    if (IsLaterFunction(*function)) continue;  // DROP … IF EXISTS means the user's own
     if (!name.arguments || function->arguments == *types) return function;
   }
   return nullptr;

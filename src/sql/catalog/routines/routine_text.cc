@@ -11,6 +11,7 @@
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/stored_names.h"
 #include "orrery/sql/types/user_types.h"
+#include "orrery/sql/types/version_22.h"
 
 namespace orrery::sql {
 
@@ -50,9 +51,8 @@ bool RoutineText::IsVisible(const RoutineDescriptor& routine) const {
   const auto place = [&](const RoutineDescriptor& one) { return std::ranges::find(path_, SchemaOf(one)); };
   if (place(routine) == path_.end()) return false;
   const std::vector<Oid> inputs = routine.InputTypes();
-  if (functions_ != nullptr &&
-      std::ranges::count(functions_->Overloads(routine.name), inputs, &Function::arguments) > 0)
-    return false;
+  const auto hides = [&](const Function* other) { return other->arguments == inputs && !IsLaterFunction(*other); };
+  if (functions_ != nullptr && std::ranges::any_of(functions_->Overloads(routine.name), hides)) return false;
   const auto& all = access_.descriptor().routines;
   return !all || std::ranges::none_of(all->Named(routine.name), [&](const RoutinePtr& other) {
     return other->database == routine.database && other->kind <= RoutineKind::kOperator &&

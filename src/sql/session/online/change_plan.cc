@@ -17,7 +17,8 @@ struct Dependence {
   bool on_session = false;
 
   void Note(const Expr& expr) {
-    constexpr std::string_view kRandom[] = {"random", "gen_random_uuid", "uuid_generate_v4", "clock_timestamp"};
+    constexpr std::string_view kRandom[] = {"random", "gen_random_uuid", "uuid_generate_v4", "clock_timestamp",
+                                            "uuidv4"};
     const auto is_time = [](Oid type) {
       return type == oid::kTimestamp || type == oid::kTimestamptz || type == oid::kDate;
     };

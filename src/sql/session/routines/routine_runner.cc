@@ -97,6 +97,7 @@ class RoutineRunner final : public RoutineHost {
   }
 
   StatusOr<Datum> ParseInput(Type type, Datum text) override {
+    RETURN_IF_ERROR(CheckStackDepth());  // the check of a domain can come here again
     RETURN_IF_ERROR(AsRoutine([&] { return sql_.Convert(text, {oid::kUnknown}, type); }));
     return text;
   }

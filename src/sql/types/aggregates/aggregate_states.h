@@ -177,6 +177,14 @@ struct ExtremeState {
   size_t heap_bytes() const { return value.heap_bytes(); }
 };
 
+struct AnyValueState : ExtremeState {
+  Status Add(Row row) {
+    if (value.is_null()) value = row[0].Owned();
+    return OkStatus();
+  }
+  Status Merge(const AnyValueState& o) { return Add({&o.value, 1}); }
+};
+
 struct BoolState {
   bool is_and = true;
   bool any = false;

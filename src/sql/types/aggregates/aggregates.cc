@@ -146,6 +146,7 @@ const Aggregate* MakeAggregate(std::string_view name, std::span<const Oid> argum
   if (name == "min") return Own(keep, ExtremeState{.type = type, .wants = -1});
   if (name == "max") return Own(keep, ExtremeState{.type = type, .wants = 1});
   if (name == "bool_and" || name == "every") return Own(keep, BoolState{.is_and = true});
+  if (name == "any_value") return Own(keep, AnyValueState{});
   if (name == "bool_or") return Own(keep, BoolState{.is_and = false});
   if (type == oid::kBit) {
     if (name == "bit_and") return Own(keep, BitStringState{.operation = BitOperation::kAnd});

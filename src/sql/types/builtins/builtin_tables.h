@@ -55,6 +55,8 @@ std::span<const FunctionRow> BuiltinFunctions3();  // over arrays
 std::span<const FunctionRow> CatalogFunctionRows();
 // Those that PostgreSQL has not: session_functions.cc.
 std::span<const FunctionRow> OwnFunctionRows();
+// Those of PostgreSQL 16 to 18: later_functions.cc.
+std::span<const FunctionRow> LaterFunctionRows();
 std::span<const OperatorRow> BuiltinOperators();
 std::span<const CastRowData> BuiltinCasts();
 // Over json, jsonb and jsonpath.
