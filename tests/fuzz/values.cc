@@ -24,7 +24,7 @@ void FuzzForms(const TypeForms& forms, std::string_view input) {
 }
 
 void FuzzSearch(std::string_view text) {
-  const Oid english = *FindSearchConfiguration("english");
+  const Oid english = *FindSearchObject(kRegconfig, "english");
   auto dictionary = TsDictionary::Open(english);
   const auto document = ToTsVector(english, {&text, 1});
   const auto operand = [&](std::string_view word, uint16_t flags) -> StatusOr<std::string> {

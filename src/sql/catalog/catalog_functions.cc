@@ -273,7 +273,9 @@ class CatalogInfoImpl final : public CatalogInfo {
   }
 
   StatusOr<bool> IsRoutineVisible(Oid oid) override {
-    ASSIGN_OR_RETURN(const RoutinePtr routine, FindUserRoutine(oid));
+    if (oid < kFirstUserOid) return true;
+    RETURN_IF_ERROR(Find(0).status());
+    const RoutinePtr routine = FindRoutine(*access_, oid);
     return !routine || TextOfRoutines().IsVisible(*routine);
   }
 

@@ -5,6 +5,7 @@
 
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/catalog/row_types.h"
+#include "orrery/sql/catalog/search_configurations.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/catalog/unlocked_lookup.h"
 #include "orrery/sql/parser/parser.h"
@@ -308,6 +309,8 @@ static std::string SchemaBefore(Oid type, const Access& access, const CatalogRea
 }
 
 std::optional<std::string> ObjectNames::NameOf(Oid reg_type, Oid object) const {
+  if (IsSearchObjectType(reg_type) && catalog_ != nullptr)
+    return SearchNames(*FindAccess(), catalog_->database(), catalog_->SearchPath()).NameOf(reg_type, object);
   if (reg_type == oid::kRegtype && FindType(object)) {
     if (catalog_ == nullptr) return std::string(TypeName(object));
     return SchemaBefore(object, *FindAccess(), *catalog_) + TypeNameOnPath(object, catalog_->SearchPath());

@@ -9,6 +9,7 @@
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/stored_objects.h"
+#include "orrery/sql/types/text_search.h"
 #include "sql/exec/dml/values_apart.h"
 #include "sql/exec/operator.h"
 
@@ -97,8 +98,13 @@ uint64_t IndexFiller::Maker::bytes() const {
 
 Status IndexFiller::Run(Reads reads, const Output& output) {
   makers_.push_back(std::make_unique<Maker>(*this, env_.eval));
-  // Only the session's own task can call routines.
-  const auto calls = [](const std::string& sql) { return !RoutinesNamedBy(sql).empty(); };
+  // Only the session's own task can call routines, or look up a text search configuration that a row chooses.
+  const bool stores_configurations = std::ranges::any_of(table_.columns(), [](const ColumnDescriptor& column) {
+    return std::ranges::any_of(TypesWithin(column.type), IsSearchObjectType);
+  });
+  const auto calls = [&](const std::string& sql) {
+    return stores_configurations || sql.find(")::reg") != sql.npos || !RoutinesNamedBy(sql).empty();
+  };
   const bool has_calls = std::ranges::any_of(table_.descriptor.indexes, [&](const IndexDescriptor& index) {
     return calls(index.predicate_sql) || std::ranges::any_of(index.parts, calls, &IndexPart::expression_sql);
   });

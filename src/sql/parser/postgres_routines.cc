@@ -25,6 +25,7 @@ std::optional<RoutineKind> RoutineKindOf(::ObjectType type) {
     case OBJECT_CAST: return RoutineKind::kCast;
     case OBJECT_TRIGGER: return RoutineKind::kTrigger;
     case OBJECT_EVENT_TRIGGER: return RoutineKind::kEventTrigger;
+    case OBJECT_TSCONFIGURATION: return RoutineKind::kSearchConfiguration;
     default: return std::nullopt;
   }
 }
@@ -41,6 +42,7 @@ class RoutineConverter {
       case T_CreateCastStmt: return Cast(As<::CreateCastStmt>(node));
       case T_CreateTrigStmt: return Trigger(As<::CreateTrigStmt>(node));
       case T_CreateEventTrigStmt: return EventTrigger(As<::CreateEventTrigStmt>(node));
+      case T_AlterTSConfigurationStmt: return Mapping(As<::AlterTSConfigurationStmt>(node));
       case T_DropStmt: return Drop(As<::DropStmt>(node));
       case T_DoStmt: return Do(As<::DoStmt>(node));
       case T_CallStmt: return Make("CALL", CallProcedure{queries_.Expression(AsNode(As<::CallStmt>(node)->funccall))});
@@ -72,6 +74,7 @@ class RoutineConverter {
   ParsedRoutineName NameOf(RoutineKind kind, const ::Node* node) {
     ParsedRoutineName out{.kind = kind};
     const ::List* types = As<::List>(node);
+    if (kind == RoutineKind::kSearchConfiguration) return {kind, Strings(As<::List>(node))};
     if (kind == RoutineKind::kEventTrigger) {
       out.names = {ValueText(node)};
       return out;
@@ -288,6 +291,19 @@ class RoutineConverter {
     if (object != nullptr) change.target = NameOf(*kind, object);
     std::string command = change.comment ? "COMMENT" : WithKind("ALTER", type);
     return Make(std::move(command), std::move(change));
+  }
+
+  Result Mapping(const ::AlterTSConfigurationStmt* node) {
+    using enum ParsedMappingChange::Kind;
+    ParsedMappingChange change{.kind = node->replace    ? kReplace
+                                       : node->override ? kAlter
+                                                        : kAdd,
+                               .tokens = Strings(node->tokentype),
+                               .if_exists = node->missing_ok};
+    if (node->kind == ALTER_TSCONFIG_DROP_MAPPING) change.kind = kDrop;
+    for (int i = 0; i < list_length(node->dicts); ++i)
+      change.dictionaries.push_back(Strings(Element<::List>(node->dicts, i)));
+    return Altered(OBJECT_TSCONFIGURATION, AsNode(node->cfgname), {.target = {}, .mapping = std::move(change)});
   }
 
   Result Alter(const ::Node* node) {

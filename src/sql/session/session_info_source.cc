@@ -13,6 +13,7 @@
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/catalog_functions.h"
 #include "orrery/sql/catalog/object_names.h"
+#include "orrery/sql/catalog/search_configurations.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/types/catalog_info.h"
@@ -70,7 +71,10 @@ std::optional<std::string> SessionInfoSource::Setting(std::string_view name) con
 
 std::optional<std::string> SessionInfoSource::RegName(Oid reg_type, Oid value) const {
   std::optional<std::string> name;
-  if (reg_type != oid::kRegclass) {
+  if (IsSearchObjectType(reg_type)) {
+    const std::vector<std::string> path = SearchPath();
+    name = SearchNames(*roles_.known(), names_.database(), path).NameOf(reg_type, value);
+  } else if (reg_type != oid::kRegclass) {
     name = Names().NameOf(reg_type, value);
   } else if (CatalogInfo* const catalog = catalog_info()) {
     if (auto found = catalog->RelationName(value); found.ok()) name = std::move(*found);
@@ -79,7 +83,16 @@ std::optional<std::string> SessionInfoSource::RegName(Oid reg_type, Oid value) c
 }
 
 StatusOr<Oid> SessionInfoSource::RegLookup(Oid reg_type, std::string_view name) const {
-  return Names().Find(reg_type, name);
+  if (!IsSearchObjectType(reg_type)) return Names().Find(reg_type, name);
+  ASSIGN_OR_RETURN(const std::vector<std::string> parts, SplitQualifiedName(name));
+  const std::vector<std::string> path = SearchPath();
+  return SearchNames(*roles_.known(), names_.database(), path).Find(reg_type, parts, roles_.acting());
+}
+
+std::shared_ptr<const std::vector<SearchMapping>> SessionInfoSource::SearchMappings(Oid configuration) const {
+  const RoutinePtr found = FindRoutine(*roles_.known(), configuration);
+  if (!found || found->kind != RoutineKind::kSearchConfiguration) return nullptr;
+  return {found, &found->mappings};
 }
 
 CatalogInfo* SessionInfoSource::catalog_info() const {

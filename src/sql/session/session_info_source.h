@@ -38,6 +38,7 @@ class SessionInfoSource final : public SessionInfo {
   int32_t backend_pid() const override;
   std::optional<std::string> Setting(std::string_view name) const override;
   std::optional<std::string> RegName(Oid reg_type, Oid value) const override;
+  std::shared_ptr<const std::vector<SearchMapping>> SearchMappings(Oid configuration) const override;
   StatusOr<Oid> RegLookup(Oid reg_type, std::string_view name) const override;
   CatalogInfo* catalog_info() const override;
   std::vector<std::string> SearchPath() const override;

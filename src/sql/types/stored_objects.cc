@@ -10,6 +10,7 @@
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/text_io.h"
+#include "orrery/sql/types/text_search.h"
 #include "sql/types/extensions/extension_contents.h"
 #include "sql/types/text/string_helpers.h"
 
@@ -165,10 +166,13 @@ Oid MarkedRoutine(std::string_view schema) {
 
 std::vector<Oid> RoutinesNamedBy(std::string_view sql) {
   std::vector<Oid> out;
-  WithObjectNames(sql, {.routine = [&](Oid routine) {
-                    out.push_back(routine);
-                    return std::nullopt;
-                  }});
+  const auto add = [&](Oid routine) {
+    out.push_back(routine);
+    return std::nullopt;
+  };
+  // Text search configurations are stored with the routines, and likewise need a session.
+  const auto add_configuration = [&](Oid type, Oid object) { return type == kRegconfig ? add(object) : std::nullopt; };
+  WithObjectNames(sql, {.constant = add_configuration, .routine = add});
   return out;
 }
 

@@ -10,6 +10,7 @@
 #include "orrery/sql/types/jsonb.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/text_search.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/types/binary_reader.h"
 #include "sql/types/coerce.h"
@@ -80,6 +81,13 @@ void AppendReg(Oid type, int64_t value, const FormatContext& context, std::strin
   }
   const TypeInfo* const info = type == oid::kRegtype ? FindType(Oid(value)) : nullptr;
   out += info == nullptr ? std::to_string(value) : std::string(info->sql_name);
+}
+
+// Only the session knows the names of text search objects that are not built in.
+void AppendByForms(Oid type, const TypeForms& forms, const Datum& value, const FormatContext& context,
+                   std::string& out) {
+  if (IsSearchObjectType(type) && value.as_int() >= kUnaccentDictionary) AppendReg(type, value.as_int(), context, out);
+  else forms.append_text(value, out);
 }
 
 StatusOr<Datum> ParseValue(Type type, std::string_view text, const FormatContext& context) {
@@ -373,7 +381,7 @@ void AppendText(Oid type, const Datum& value, const FormatContext& context, std:
       if (type >= kFirstUserOid && AppendUserText(type, value, context, out)) return;
       if (RepresentedAs(type) == oid::kRecord) return AppendRecordText(type, value, context, out);
       if (IsRangeOrMultirange(BaseTypeOf(type))) return AppendRangeText(value, context, out);
-      if (const TypeForms* const forms = FindForms(type)) return forms->append_text(value, out);
+      if (const TypeForms* const forms = FindForms(type)) return AppendByForms(type, *forms, value, context, out);
       if (type == oid::kAnyarray || ElementTypeOf(type) != oid::kInvalid) return AppendArrayText(value, context, out);
       if (value.kind() == Datum::Kind::kBytes) {
         out += value.as_bytes();

@@ -1,5 +1,6 @@
-// RoutineDescriptor is a stored function, procedure, aggregate, operator, cast or event trigger
-// (docs/formats/catalog.md). RoutineSet holds those of one version of Access; it is immutable and thread-safe.
+// RoutineDescriptor is a stored function, procedure, aggregate, operator, cast, event trigger or text search
+// configuration (docs/formats/catalog.md). RoutineSet holds those of one version of Access; it is immutable and
+// thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +16,7 @@
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/parser/routine_kinds.h"
 #include "orrery/sql/types/functions.h"
+#include "orrery/sql/types/text_search.h"
 
 namespace orrery::sql {
 
@@ -84,8 +86,9 @@ struct RoutineDescriptor {
   Oid state_type = 0;
   std::vector<std::string> attributes;  // the rest of the definition: "initcond=0", "context=i", "tag=DROP TABLE"
   TriggerFiring firing = TriggerFiring::kOrigin;
-  std::vector<TypeAttribute> fields;  // of a row type
-  uint64_t fingerprint = 0;           // a hash of all the above; not stored
+  std::vector<TypeAttribute> fields;    // of a row type
+  std::vector<SearchMapping> mappings;  // of a text search configuration
+  uint64_t fingerprint = 0;             // a hash of all the above; not stored
 
   bool is_callable() const { return kind <= RoutineKind::kAggregate; }
   std::vector<Oid> InputTypes() const;
@@ -126,6 +129,7 @@ struct RoutineDescriptor {
     v(30, fields);
     v(31, columns);
     v(32, statements);
+    v(33, mappings);
   }
 };
 using RoutinePtr = std::shared_ptr<const RoutineDescriptor>;

@@ -93,6 +93,15 @@ struct CreateTrigger {
   bool initially_deferred = false;
 };
 
+// ALTER TEXT SEARCH CONFIGURATION … MAPPING.
+struct ParsedMappingChange {
+  enum class Kind : uint8_t { kAdd, kAlter, kReplace, kDrop };
+  Kind kind = Kind::kAdd;
+  std::vector<std::string> tokens;                     // empty: all
+  std::vector<std::vector<std::string>> dictionaries;  // kReplace: the old and the new one
+  bool if_exists = false;
+};
+
 // ALTER and COMMENT ON. What is empty or absent stays as it is.
 struct AlterRoutine {
   ParsedRoutineName target;
@@ -102,6 +111,7 @@ struct AlterRoutine {
   std::optional<ParsedRoleName> owner = {};
   std::optional<std::string> comment = {};
   std::optional<TriggerFiring> firing = {};
+  std::optional<ParsedMappingChange> mapping = {};
 };
 
 struct DropRoutines {

@@ -14,6 +14,7 @@ enum class RoutineKind : uint8_t {
   kCast = 4,
   kEventTrigger = 5,
   kRowType = 6,  // of a relation, once a stored object refers to it
+  kSearchConfiguration = 9,
   // Only in statements:
   kRoutine = 7,  // a function, procedure or aggregate
   kTrigger = 8,

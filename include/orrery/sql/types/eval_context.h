@@ -34,6 +34,7 @@ class SequenceSource;  // sequence_source.h
 class AdvisoryLocks;   // advisory_locks.h
 class Datum;
 struct UserType;       // user_types.h
+struct SearchMapping;  // text_search.h
 
 // Settings that text input and output depend on.
 struct FormatContext {
@@ -72,6 +73,8 @@ class SessionInfo {
   virtual std::vector<std::string> SearchPath() const { return {"public"}; }
   // A type as this transaction sees it, its own changes included; null: as everybody does.
   virtual std::shared_ptr<const UserType> TypeAsChanged(Oid) const { return nullptr; }
+  // Of a user-defined text search configuration; null if there is none.
+  virtual std::shared_ptr<const std::vector<SearchMapping>> SearchMappings(Oid) const { return nullptr; }
 };
 
 // Time and randomness that move while a statement runs.

@@ -6,9 +6,11 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "orrery/base/status_or.h"
 #include "orrery/sql/types/datum.h"
+#include "orrery/sql/types/eval_context.h"
 #include "orrery/sql/types/oid.h"
 
 namespace orrery::sql {
@@ -65,9 +67,30 @@ struct SearchLanguage {
   std::string dictionary_name() const { return std::string(name) + (is_simple() ? "" : "_stem"); }
 };
 std::span<const SearchLanguage> SearchLanguages();
-StatusOr<Oid> FindSearchConfiguration(std::string_view name);  // 42704
+// A configuration (kRegconfig) or dictionary (kRegdictionary). Without a session, only built-in ones are found. 42704.
+StatusOr<Oid> FindSearchObject(Oid type, std::string_view text, const SessionInfo* session = nullptr);
+inline bool IsSearchObjectType(Oid type) { return type == kRegconfig || type == kRegdictionary; }
+
+inline constexpr Oid kDefaultSearchParser = 3722;
+inline constexpr Oid kUnaccentDictionary = 14501;  // of the extension unaccent
+
+// A configuration is a list of these, ordered by token type. The dictionaries of one type are consulted in order.
+struct SearchMapping {
+  uint32_t token = 0;
+  Oid dictionary = 0;
+  template <class V>
+  void Visit(V& v) {
+    v(1, token);
+    v(2, dictionary);
+  }
+};
+// Empty unless the configuration is built in.
+std::vector<SearchMapping> BuiltInSearchMappings(Oid configuration);
+// 22023 if there is none of that name.
+StatusOr<uint32_t> FindSearchTokenType(std::string_view name);
 
 // to_tsvector() of the texts, one after another.
-StatusOr<Datum> ToTsVector(Oid configuration, std::span<const std::string_view> texts);
+StatusOr<Datum> ToTsVector(Oid configuration, std::span<const std::string_view> texts,
+                           const SessionInfo* session = nullptr);
 
 }  // namespace orrery::sql

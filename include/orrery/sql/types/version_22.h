@@ -15,7 +15,8 @@ inline bool IsLaterFunction(const Function& function) {
 inline bool IsFunctionOfVersion22(const Function& function) {
   const std::string_view name = function.name;
   const bool is_of_xml = name.starts_with("xpath") || (name.starts_with("xml") && name != "xml" && name != "xml_send");
-  return IsLaterFunction(function) || (function.oid < kFirstUserOid && is_of_xml);
+  const bool is_of_search = name == "ts_token_type" || (name == "unaccent" && function.arguments.size() == 2);
+  return IsLaterFunction(function) || (function.oid < kFirstUserOid && (is_of_xml || is_of_search));
 }
 
 }  // namespace orrery::sql

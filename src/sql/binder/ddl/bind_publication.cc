@@ -4,6 +4,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extensions.h"
+#include "orrery/sql/types/text_search.h"
 #include "orrery/sql/types/version_22.h"
 #include "sql/binder/ddl/definition_binder.h"
 #include "sql/binder/expr/collations.h"
@@ -21,6 +22,8 @@ bool UsesOnlyBuiltIns(const Expr& expr) {
   const bool names_object = IsConstant(expr) && type != oid::kOid && IsOidType(type);
   const uint32_t collation = expr.type.collation & ~kExplicitCollation;
   if (type >= kExtensionFunctionOids || names_object || collation >= kFirstUserOid) return false;
+  if (IsSearchObjectType(type))
+    return IsConstant(expr) && (expr.value.is_null() || expr.value.as_int() < kUnaccentDictionary);
   for (const Function* const function : {expr.function, expr.cast ? expr.cast->function : nullptr})
     if (function != nullptr && function->oid >= kExtensionFunctionOids && !IsLaterFunction(*function)) return false;
   if (expr.op != nullptr && expr.op->oid >= kExtensionFunctionOids) return false;

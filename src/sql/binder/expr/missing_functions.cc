@@ -7,8 +7,8 @@ namespace orrery::sql {
 
 bool IsMissingFunction(std::string_view name) {
   static constexpr std::string_view kBeginnings[] = {
-      "lo_import",     "lo_export", "pg_logical_", "pg_ls_",        "pg_replication_", "pg_stat_get_", "pg_stat_reset",
-      "pg_wal_replay", "ts_debug",  "ts_stat",     "ts_token_type", "txid_snapshot",   "xml",
+      "lo_import",     "lo_export",     "pg_logical_", "pg_ls_",  "pg_replication_", "pg_stat_get_",
+      "pg_stat_reset", "pg_wal_replay", "ts_debug",    "ts_stat", "txid_snapshot",   "xml",
   };
   static constexpr std::string_view kEnds[] = {"_to_xml", "_to_xml_and_xmlschema", "_to_xmlschema"};
   static constexpr std::string_view kNames[] = {

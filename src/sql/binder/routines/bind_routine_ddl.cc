@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/ddl/routine_commands.h"
+#include "orrery/sql/catalog/search_configurations.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/text_io.h"
@@ -87,6 +88,7 @@ class RoutineDefiner {
       case RoutineKind::kOperator: RETURN_IF_ERROR(DefineOperator()); break;
       case RoutineKind::kCast: RETURN_IF_ERROR(DefineCast()); break;
       case RoutineKind::kEventTrigger: RETURN_IF_ERROR(DefineEventTrigger()); break;
+      case RoutineKind::kSearchConfiguration: break;
       default: RETURN_IF_ERROR(DefineFunction(statement));
     }
     return std::move(out_);
@@ -418,6 +420,13 @@ StatusOr<RoutinePtr> FindNamedRoutine(BindContext& context, const ParsedRoutineN
   if (!schema.empty() && !catalog.FindSchema(schema))
     return context.Error("3F000", "schema \"" + schema + "\" does not exist");
   ASSIGN_OR_RETURN(const std::vector<Oid> types, ArgumentTypesOf(context, name));
+  if (name.kind == RoutineKind::kSearchConfiguration) {
+    ASSIGN_OR_RETURN(const AccessPtr access, context.options().catalog.FindAccess(context.runtime_context()));
+    const SearchNames names(*access, catalog.database(), catalog.SearchPath());
+    ASSIGN_OR_RETURN(const Oid found, names.Find(kRegconfig, name.names, context.options().role));
+    if (found < kFirstUserOid) return UnsupportedError("changing a built-in text search configuration");
+    return FindRoutine(*access, found);
+  }
   if (resolver.routines() == nullptr) return NoSuchRoutine(name, types);
   if (name.kind == RoutineKind::kCast || name.kind == RoutineKind::kEventTrigger) {
     for (const RoutinePtr& routine : resolver.routines()->Named(name.names.empty() ? "" : name.names[0])) {

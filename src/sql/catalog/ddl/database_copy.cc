@@ -204,8 +204,12 @@ Status DatabaseCopy::CopyComments(DescriptorId from, DescriptorId to) {
   return write.requests.empty() ? OkStatus() : ddl_.scope.txn()->Run(ddl_.context, write);
 }
 
-// Also row types and their fields.
+// Also row types, their fields, and text search configurations.
 void DatabaseCopy::RenumberRoutines(std::string& sql) const {
+  const auto new_configuration = [this](Oid type, Oid object) {
+    return type == kRegconfig ? ObjectNaming::Name(ToString(New(DescriptorId(object)))) : std::nullopt;
+  };
+  sql = WithObjectNames(sql, {.constant = new_configuration});
   sql = WithQuotedNames(sql, "", [&](std::string_view name) -> std::optional<std::string> {
     std::optional<PartId> field = ParsePartName(name);
     Oid object = field ? field->object : MarkedRoutine(name);

@@ -13,6 +13,7 @@
 #include "sql/catalog/access/role_resolver.h"
 #include "sql/catalog/ddl/ddl_context.h"
 #include "sql/catalog/dependencies/drop_objects.h"
+#include "sql/catalog/routines/search_ddl.h"
 #include "sql/catalog/txn/catalog_scope.h"
 #include "sql/catalog/txn/descriptor_changes.h"
 #include "sql/catalog/txn/descriptor_lookup.h"
@@ -41,9 +42,11 @@ class RoutineDdl {
     RoutineDescriptor made = command_.made;
     made.database = ddl_.scope.database();
     made.owner = role_;
-    if (made.kind <= RoutineKind::kOperator) {
+    const bool is_configuration = made.kind == RoutineKind::kSearchConfiguration;
+    if (made.kind <= RoutineKind::kOperator || is_configuration) {
       ASSIGN_OR_RETURN(made.schema, SchemaFor(create.names.size() > 1 ? create.names[create.names.size() - 2] : ""));
     }
+    if (is_configuration) RETURN_IF_ERROR(DefineSearchConfiguration(ddl_, access_, create, made));
     RETURN_IF_ERROR(CheckMayCreate(made));
     RETURN_IF_ERROR(ApplyOptions(made));
     if (const RoutinePtr old = FindSame(made)) {
@@ -70,6 +73,7 @@ class RoutineDdl {
     RETURN_IF_ERROR(CheckOwner(*old));
     RoutineDescriptor routine = *old;
     RETURN_IF_ERROR(ApplyOptions(routine));
+    if (alter.mapping) RETURN_IF_ERROR(ChangeSearchMappings(ddl_, access_, *alter.mapping, routine));
     routine.comment = alter.comment.value_or(routine.comment);
     routine.firing = alter.firing.value_or(routine.firing);
     if (!alter.new_name.empty()) {
@@ -82,7 +86,7 @@ class RoutineDdl {
     }
     if ((!alter.new_name.empty() || routine.schema != old->schema) && FindSame(routine)) {
       if (!routine.schema) return Duplicate(routine);
-      return {Code::kAlreadyExists, "42723",
+      return {Code::kAlreadyExists, routine.kind == RoutineKind::kSearchConfiguration ? "42710" : "42723",
               RoutineText(access_, {text_.SchemaOf(routine)}).Described(routine) + " already exists in schema \"" +
                   text_.SchemaOf(routine) + "\""};
     }
@@ -133,7 +137,9 @@ class RoutineDdl {
               "function \"" + routine.name + "\" already exists with same argument types"};
     if (routine.kind == RoutineKind::kOperator)
       return {Code::kAlreadyExists, "42723", "operator " + routine.name + " already exists"};
-    return {Code::kAlreadyExists, "42710", text_.Described(routine) + " already exists"};
+    // Migrations catch unique_violation, because CREATE TEXT SEARCH CONFIGURATION has no IF NOT EXISTS.
+    const char* const sqlstate = routine.kind == RoutineKind::kSearchConfiguration ? "23505" : "42710";
+    return {Code::kAlreadyExists, sqlstate, text_.Described(routine) + " already exists"};
   }
 
   bool OwnsType(Oid oid) const {

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/catalog/search_configurations.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/stored_names.h"
@@ -50,6 +51,10 @@ std::string RoutineText::SchemaOf(const RoutineDescriptor& routine) const {
 bool RoutineText::IsVisible(const RoutineDescriptor& routine) const {
   const auto place = [&](const RoutineDescriptor& one) { return std::ranges::find(path_, SchemaOf(one)); };
   if (place(routine) == path_.end()) return false;
+  if (routine.kind == RoutineKind::kSearchConfiguration) {
+    const auto found = SearchNames(access_, routine.database, path_).Find(kRegconfig, {&routine.name, 1}, kRoleOid);
+    return found.ok() && *found == routine.id;
+  }
   const std::vector<Oid> inputs = routine.InputTypes();
   const auto hides = [&](const Function* other) { return other->arguments == inputs && !IsLaterFunction(*other); };
   if (functions_ != nullptr && std::ranges::any_of(functions_->Overloads(routine.name), hides)) return false;
@@ -89,6 +94,7 @@ std::string RoutineText::Described(const RoutineDescriptor& routine) const {
     case RoutineKind::kCast:
       return "cast from " + TypeText(routine.parameters[0].type) + " to " + TypeText(routine.result);
     case RoutineKind::kEventTrigger: return "event trigger " + routine.name;
+    case RoutineKind::kSearchConfiguration: return "text search configuration " + Name(routine);
     case RoutineKind::kRowType: return "type " + TypeText(routine.id);
     case RoutineKind::kOperator: return "operator " + Signature(routine);
     default: return "function " + Signature(routine);

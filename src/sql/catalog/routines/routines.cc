@@ -128,7 +128,7 @@ void AddRoutines(AccessDescriptor& access, std::vector<RoutinePtr> routines) {
 
 std::string RoutineKindName(RoutineKind kind) {
   constexpr const char* kNames[] = {"function",      "procedure", "aggregate", "operator", "cast",
-                                    "event trigger", "type",      "routine",   "trigger"};
+                                    "event trigger", "type",      "routine",   "trigger",  "text search configuration"};
   return size_t(kind) < std::size(kNames) ? kNames[size_t(kind)] : "routine";
 }
 

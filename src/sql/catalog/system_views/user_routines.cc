@@ -149,6 +149,7 @@ Oid CatalogOfRoutine(const RoutineDescriptor& routine) {
     case RoutineKind::kOperator: return kPgOperatorClass;
     case RoutineKind::kCast: return kPgCastClass;
     case RoutineKind::kEventTrigger: return kPgEventTriggerClass;
+    case RoutineKind::kSearchConfiguration: return kPgTsConfigClass;
     case RoutineKind::kRowType: return kTypeClass;
     default: return kPgProcClass;
   }

@@ -11,6 +11,7 @@ namespace orrery::sql {
 
 inline constexpr Oid kPgProcClass = 1255;
 inline constexpr Oid kPgTriggerClass = 2620;
+inline constexpr Oid kPgTsConfigClass = 3602;
 // The catalog that lists it.
 Oid CatalogOfRoutine(const RoutineDescriptor& routine);
 // Those of the present database that this catalog lists.
@@ -23,5 +24,6 @@ void AddUserAggregates(const CatalogView& view, std::vector<Row>& rows);
 void AddUserOperators(const CatalogView& view, std::vector<Row>& rows);
 void AddUserCasts(const CatalogView& view, std::vector<Row>& rows);
 std::span<const RowMaker> TriggerRowMakers();
+std::span<const RowMaker> SearchRowMakers();  // search_configurations.cc
 
 }  // namespace orrery::sql

@@ -247,7 +247,7 @@ class Builder {
          {RelationRowMakers(), PartitionRowMakers(), ViewRowMakers(), FunctionRowMakers(), ServerRowMakers(),
           CollationRowMakers(), InformationRowMakers(), SequenceRowMakers(), CommentRowMakers(), RoleRowMakers(),
           StatisticsRowMakers(), PrivilegeRowMakers(), TypeRowMakers(), ExtensionRowMakers(), RoutineRowMakers(),
-          UsageRowMakers(), TriggerRowMakers(), ReplicationRowMakers()})
+          UsageRowMakers(), TriggerRowMakers(), ReplicationRowMakers(), SearchRowMakers()})
       for (const RowMaker& maker : makers) makers_.emplace(maker.relation, &maker);
     for (const ConstantRows& rows : ConstantCatalogRows()) constants_.emplace(rows.relation, rows.rows);
   }

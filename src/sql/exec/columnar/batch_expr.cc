@@ -6,6 +6,7 @@
 
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/text_search.h"
 #include "sql/exec/columnar/kernels.h"
 
 namespace orrery::sql::columnar {
@@ -47,6 +48,13 @@ bool IsDetachableCall(const Expr& e) {
   const auto needs_catalog = [&](Oid type) {
     return !IsSelfContained(is_equality && !IsCollated(type) ? RepresentedAs(type) : type);
   };
+  // Only the session knows user-defined text search configurations.
+  const auto may_be_defined = [](const ExprPtr& arg) {
+    const bool is_built_in =
+        IsConstant(*arg) && arg->value.kind() == Datum::Kind::kInt && arg->value.as_int() < kUnaccentDictionary;
+    return IsSearchObjectType(BaseTypeOf(arg->type.oid)) && !is_built_in;
+  };
+  if (IsSearchObjectType(e.type.oid) || std::ranges::any_of(e.args, may_be_defined)) return false;
   if (CallsUserCode(e) || needs_catalog(e.type.oid) || any_argument(needs_catalog)) return false;
   if (OwnVolatility(e) != Volatility::kStable) return OwnVolatility(e) == Volatility::kImmutable;
   // Those that are stable because of the time zone or the date style.

@@ -30,9 +30,9 @@ StatusOr<Datum*> TriggerColumn(TriggerCall& call, const std::string& name, Oid t
   return &call.after[size_t(column - columns.begin())];
 }
 
-StatusOr<Oid> TriggerConfiguration(TriggerCall& call, const std::string& name) {
+StatusOr<Oid> TriggerConfiguration(TriggerCall& call, const std::string& name, const SessionInfo* session) {
   if (call.trigger->function == kTsVectorUpdate) {
-    if (name.find('.') != std::string::npos) return FindSearchConfiguration(name);
+    if (name.find('.') != std::string::npos) return FindSearchObject(kRegconfig, name, session);
     return Status(Code::kInvalidArgument, "22023",
                   "text search configuration name \"" + name + "\" must be schema-qualified");
   }
@@ -42,25 +42,25 @@ StatusOr<Oid> TriggerConfiguration(TriggerCall& call, const std::string& name) {
   return Oid(value->as_int());
 }
 
-Status UpdateTsVector(TriggerCall& call) {
+Status UpdateTsVector(TriggerCall& call, const SessionInfo* session) {
   const std::vector<std::string>& names = call.trigger->arguments;
   if (names.size() < 3)
     return {Code::kInvalidArgument, "22023",
             "tsvector_update_trigger takes a column, a configuration and text columns"};
   ASSIGN_OR_RETURN(Datum* const target, TriggerColumn(call, names[0], kTsVector));
-  ASSIGN_OR_RETURN(const Oid configuration, TriggerConfiguration(call, names[1]));
+  ASSIGN_OR_RETURN(const Oid configuration, TriggerConfiguration(call, names[1], session));
   std::vector<std::string_view> texts;
   for (size_t i = 2; i < names.size(); ++i) {
     ASSIGN_OR_RETURN(const Datum* const text, TriggerColumn(call, names[i], oid::kText));
     if (!text->is_null()) texts.push_back(text->as_bytes());
   }
-  ASSIGN_OR_RETURN(*target, ToTsVector(configuration, texts));
+  ASSIGN_OR_RETURN(*target, ToTsVector(configuration, texts, session));
   return OkStatus();
 }
 
 }  // namespace
 
-StatusOr<bool> FireBuiltinTrigger(TriggerCall& call) {
+StatusOr<bool> FireBuiltinTrigger(TriggerCall& call, const SessionInfo* session) {
   const TriggerDescriptor& trigger = *call.trigger;
   const bool suppresses = trigger.function == kSuppressRedundantUpdates;
   const bool has_event = call.event == TriggerEvent::kUpdate || (call.event == TriggerEvent::kInsert && !suppresses);
@@ -70,7 +70,7 @@ StatusOr<bool> FireBuiltinTrigger(TriggerCall& call) {
                       (suppresses ? "" : "insert or ") + "update, for each row");
   }
   if (suppresses) return TriggerChangesRow(call);
-  RETURN_IF_ERROR(UpdateTsVector(call));
+  RETURN_IF_ERROR(UpdateTsVector(call, session));
   return true;
 }
 

@@ -5,9 +5,10 @@
 
 namespace orrery::sql {
 
+class SessionInfo;
 struct TriggerCall;
 
 // Whether the row is to be written.
-StatusOr<bool> FireBuiltinTrigger(TriggerCall& call);
+StatusOr<bool> FireBuiltinTrigger(TriggerCall& call, const SessionInfo* session);
 
 }  // namespace orrery::sql

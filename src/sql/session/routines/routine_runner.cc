@@ -144,7 +144,7 @@ class RoutineRunner final : public RoutineHost {
 
   StatusOr<bool> Fire(TriggerCall& call) override {
     const TriggerDescriptor& trigger = *call.trigger;
-    if (!BuiltinTriggerName(trigger.function).empty()) return FireBuiltinTrigger(call);
+    if (!BuiltinTriggerName(trigger.function).empty()) return FireBuiltinTrigger(call, state_.eval.format.session);
     ASSIGN_OR_RETURN(const EntryPtr entry, TriggerEntry(call));
     if (!entry->code) return true;  // a deferred trigger was dropped with its function
     PlFrame frame(sql_, values_, memory_, *entry->code, &call);

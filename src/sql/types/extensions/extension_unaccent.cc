@@ -1,17 +1,15 @@
 // unaccent: text without accents.
 #include <algorithm>
 
+#include "orrery/sql/types/text_search.h"
 #include "sql/types/extensions/extension_contents.h"
 #include "sql/types/extensions/unaccent_rules.h"
 #include "sql/types/text/utf8.h"
 
 namespace orrery::sql {
 
-namespace {
-
-Status Unaccent(EvalContext&, Args a, Datum* out) {
+std::string WithoutAccents(std::string_view text) {
   std::string plain;
-  const std::string_view text = a.back().as_bytes();
   for (size_t at = 0; at < text.size();) {
     const std::string_view character = text.substr(at, Utf8CharBytes(text.substr(at)));
     at += character.size();
@@ -20,11 +18,19 @@ Status Unaccent(EvalContext&, Args a, Datum* out) {
     const bool is_known = character.size() > 1 && rule != UnaccentRules().end() && rule->character == point;
     plain += is_known ? rule->text : character;
   }
-  return SetText(plain, out);
+  return plain;
+}
+
+namespace {
+
+Status Unaccent(EvalContext&, Args a, Datum* out) {
+  if (a.size() > 1 && a[0].as_int() != kUnaccentDictionary) return UnsupportedError("unaccent with another dictionary");
+  return SetText(WithoutAccents(a.back().as_bytes()), out);
 }
 
 constexpr FunctionRow kUnaccentFunctions[] = {
     {14500, "unaccent", "unaccent_dict", "25", 25, 'f', 's', true, false, 0},
+    {14502, "unaccent", "unaccent_dict", "3769 25", 25, 'f', 's', true, false, 0},
 };
 
 void RegisterUnaccent(EvaluatorTable& table) { table.Add("unaccent_dict", &Unaccent); }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <span>
+#include <string>
 #include <string_view>
 
 namespace orrery::sql {
@@ -11,5 +12,6 @@ struct UnaccentRule {
   std::string_view text;
 };
 std::span<const UnaccentRule> UnaccentRules();  // by character
+std::string WithoutAccents(std::string_view text);
 
 }  // namespace orrery::sql

@@ -279,7 +279,8 @@ void RegisterRoutineFunctions(EvaluatorTable& table) {
   table.Add("pg_get_function_sqlbody", &InStringSyntax<PartOfRoutine<Part::kSqlBody>>);
   for (const char* symbol : {"pg_get_triggerdef", "pg_get_triggerdef_ext"})
     table.Add(symbol, &Quoting<PartOfRoutine<Part::kTriggerDefinition>>);
-  for (const char* symbol : {"pg_function_is_visible", "pg_operator_is_visible"}) table.Add(symbol, &RoutineIsVisible);
+  for (const char* symbol : {"pg_function_is_visible", "pg_operator_is_visible", "pg_ts_config_is_visible"})
+    table.Add(symbol, &RoutineIsVisible);
   table.Add("pg_trigger_depth", [](EvalContext& c, Args, Datum* out) {
     *out = Datum::Int(c.routines != nullptr ? c.routines->trigger_depth() : 0);
     return OkStatus();
@@ -328,8 +329,8 @@ void RegisterCatalogFunctions(EvaluatorTable& table) {
   RegisterServerFunctions(table);
   table.Add("pg_table_is_visible", &TableIsVisible);
   table.Add("pg_type_is_visible", &TypeIsVisible);
-  for (const char* kind : {"opclass", "opfamily", "collation", "conversion", "ts_parser", "ts_dict", "ts_config",
-                           "ts_template", "statistics_obj"})
+  for (const char* kind :
+       {"opclass", "opfamily", "collation", "conversion", "ts_parser", "ts_dict", "ts_template", "statistics_obj"})
     table.Add("pg_" + std::string(kind) + "_is_visible", &True);
   table.Add("pg_tablespace_location", [](EvalContext&, Args, Datum* out) { return SetText("", out); });
   table.Add("text_regclass", &TextToRegclass);

@@ -13,12 +13,12 @@ struct CatalogName {
   std::string_view name;
   Oid oid;
 };
-constexpr CatalogName kCatalogs[] = {{"pg_type", 1247},       {"pg_proc", 1255},         {"pg_class", 1259},
-                                     {"pg_authid", 1260},     {"pg_database", 1262},     {"pg_cast", 2605},
-                                     {"pg_constraint", 2606}, {"pg_language", 2612},     {"pg_namespace", 2615},
-                                     {"pg_operator", 2617},   {"pg_rewrite", 2618},      {"pg_trigger", 2620},
-                                     {"pg_extension", 3079},  {"pg_policy", 3256},       {"pg_statistic_ext", 3381},
-                                     {"pg_collation", 3456},  {"pg_subscription", 6100}, {"pg_publication", 6104}};
+constexpr CatalogName kCatalogs[] = {
+    {"pg_type", 1247},         {"pg_proc", 1255},        {"pg_class", 1259},         {"pg_authid", 1260},
+    {"pg_database", 1262},     {"pg_cast", 2605},        {"pg_constraint", 2606},    {"pg_language", 2612},
+    {"pg_namespace", 2615},    {"pg_operator", 2617},    {"pg_rewrite", 2618},       {"pg_trigger", 2620},
+    {"pg_extension", 3079},    {"pg_policy", 3256},      {"pg_statistic_ext", 3381}, {"pg_collation", 3456},
+    {"pg_subscription", 6100}, {"pg_publication", 6104}, {"pg_ts_config", 3602}};
 
 Status Describe(EvalContext& c, std::optional<Oid> class_oid, Oid object, int64_t part, Datum* out) {
   *out = Datum();

@@ -6,6 +6,8 @@
 #include <charconv>
 #include <map>
 
+#include "orrery/sql/types/routine_caller.h"
+#include "sql/types/extensions/unaccent_rules.h"
 #include "sql/types/text/unicode.h"
 
 namespace orrery::sql {
@@ -40,12 +42,14 @@ std::vector<SearchLanguage> ListSearchLanguages() {
   return out;
 }
 
+bool StemsAsciiAsEnglish(std::string_view language) { return language == "russian" || language == "hindi"; }
+
 std::pair<std::string, Oid> SearchObjectOf(Oid type, const SearchLanguage& language) {
   if (type == kRegconfig) return {std::string(language.name), language.configuration};
   return {language.dictionary_name(), language.dictionary};
 }
 
-StatusOr<Oid> FindSearchObject(Oid type, std::string_view text) {
+StatusOr<Oid> FindBuiltInSearchObject(Oid type, std::string_view text) {
   Oid number = 0;
   const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
   if (text == "-" || (read.ec == std::errc() && read.ptr == text.data() + text.size())) return number;
@@ -68,8 +72,8 @@ template <Oid kType>
 constexpr TypeForms SearchObjectForms() {
   return {
       .kind = Datum::Kind::kInt,
-      .parse = [](std::string_view text, const FormatContext&) -> StatusOr<Datum> {
-        ASSIGN_OR_RETURN(const Oid found, FindSearchObject(kType, text));
+      .parse = [](std::string_view text, const FormatContext& context) -> StatusOr<Datum> {
+        ASSIGN_OR_RETURN(const Oid found, FindSearchObject(kType, text, context.session));
         return Datum::Int(found);
       },
       .append_text = [](const Datum& value,
@@ -90,7 +94,27 @@ std::span<const SearchLanguage> SearchLanguages() {
   return kAll;
 }
 
-StatusOr<Oid> FindSearchConfiguration(std::string_view name) { return FindSearchObject(kRegconfig, name); }
+StatusOr<Oid> FindSearchObject(Oid type, std::string_view text, const SessionInfo* session) {
+  StatusOr<Oid> built_in = FindBuiltInSearchObject(type, text);
+  return built_in.ok() || session == nullptr ? built_in : session->RegLookup(type, text);
+}
+
+std::vector<SearchMapping> BuiltInSearchMappings(Oid configuration) {
+  const auto all = SearchLanguages();
+  const auto language = std::ranges::find(all, configuration, &SearchLanguage::configuration);
+  if (language == all.end()) return {};
+  const auto ascii =
+      StemsAsciiAsEnglish(language->name) ? std::ranges::find(all, "english", &SearchLanguage::name) : language;
+  std::vector<SearchMapping> out;
+  for (uint32_t kind = TsToken::kAsciiWord; kind <= TsToken::kEntity; ++kind) {
+    const TsToken token{TsToken::Kind(kind)};
+    if (token.Is(TsToken::kAsciiWord, TsToken::kAsciiPart, TsToken::kAsciiCompound))
+      out.push_back({kind, ascii->dictionary});
+    else if (token.Is(TsToken::kWord, TsToken::kPart, TsToken::kCompound)) out.push_back({kind, language->dictionary});
+    else if (token.is_indexed()) out.push_back({kind, all[0].dictionary});
+  }
+  return out;
+}
 
 TsDictionary::TsDictionary(std::string_view language) {
   if (language == "simple") return;
@@ -98,16 +122,24 @@ TsDictionary::TsDictionary(std::string_view language) {
   ORRERY_ASSERT(stemmer_ != nullptr, "TsDictionary: libstemmer has each language");
   static const auto kStopWords = ReadStopWords();
   if (const auto found = kStopWords.find(language); found != kStopWords.end()) stop_words_ = &found->second;
-  if (language == "russian" || language == "hindi")
-    for_ascii_ = std::make_unique<TsDictionary>(TsDictionary("english"));
+  if (StemsAsciiAsEnglish(language)) for_ascii_ = std::make_unique<TsDictionary>(TsDictionary("english"));
 }
 
-StatusOr<TsDictionary> TsDictionary::Open(Oid configuration_or_dictionary) {
+StatusOr<TsDictionary> TsDictionary::Open(Oid configuration_or_dictionary, const SessionInfo* session) {
   for (const SearchLanguage& language : SearchLanguages())
     if (language.configuration == configuration_or_dictionary || language.dictionary == configuration_or_dictionary)
       return TsDictionary(language.name);
-  return Status(Code::kNotFound, "42704",
-                "text search configuration " + std::to_string(configuration_or_dictionary) + " does not exist");
+  const std::string subject = "text search configuration " + std::to_string(configuration_or_dictionary);
+  if (session == nullptr) return Status(Code::kFailedPrecondition, kNoRoutineCaller, subject + " needs a session");
+  TsDictionary out("simple");
+  out.mappings_ = session->SearchMappings(configuration_or_dictionary);
+  if (!out.mappings_) return Status(Code::kNotFound, "42704", subject + " does not exist");
+  for (const SearchMapping& mapping : *out.mappings_) {
+    if (mapping.dictionary == kUnaccentDictionary || out.mapped_.contains(mapping.dictionary)) continue;
+    ASSIGN_OR_RETURN(TsDictionary dictionary, Open(mapping.dictionary));
+    out.mapped_[mapping.dictionary] = std::make_unique<TsDictionary>(std::move(dictionary));
+  }
+  return out;
 }
 
 std::string TsDictionary::Stem(std::string_view word) {
@@ -123,7 +155,21 @@ std::string TsDictionary::Stem(std::string_view word) {
   return lower;
 }
 
+// unaccent only filters a token for the next dictionary, and all others recognize every token.
+bool TsDictionary::Recognizes(const TsToken& token) const {
+  if (!mappings_) return token.is_indexed();
+  return std::ranges::any_of(*mappings_, [&](const SearchMapping& mapping) {
+    return mapping.token == token.kind && mapping.dictionary != kUnaccentDictionary;
+  });
+}
+
 std::string TsDictionary::LexemeOf(const TsToken& token) {
+  if (mappings_) {
+    auto mapping = std::ranges::find(*mappings_, token.kind, &SearchMapping::token);
+    std::string text(token.text);
+    for (; mapping->dictionary == kUnaccentDictionary; ++mapping) text = WithoutAccents(text);
+    return text.size() > kLexemeBytesMax ? "" : mapped_.at(mapping->dictionary)->Stem(text);
+  }
   if (token.Is(TsToken::kAsciiWord, TsToken::kAsciiPart, TsToken::kAsciiCompound))
     return (for_ascii_ ? *for_ascii_ : *this).Stem(token.text);
   return token.Is(TsToken::kWord, TsToken::kPart, TsToken::kCompound) ? Stem(token.text) : ToLowerText(token.text);
@@ -134,7 +180,7 @@ Status TsDictionary::Read(std::string_view text, int& position, std::vector<TsEn
   constexpr size_t kUnmergedMax = size_t{1} << 19;
   TsTokenizer tokenizer(text);
   while (const auto token = tokenizer.Next()) {
-    if (!token->is_indexed() || token->text.size() > kLexemeBytesMax) continue;
+    if (!Recognizes(*token) || token->text.size() > kLexemeBytesMax) continue;
     ++position;
     if (std::string lexeme = LexemeOf(*token); !lexeme.empty()) out.push_back({std::move(lexeme), {{position}}});
     if (out.size() < kUnmergedMax) continue;
@@ -144,8 +190,8 @@ Status TsDictionary::Read(std::string_view text, int& position, std::vector<TsEn
   return OkStatus();
 }
 
-StatusOr<Datum> ToTsVector(Oid configuration, std::span<const std::string_view> texts) {
-  ASSIGN_OR_RETURN(TsDictionary dictionary, TsDictionary::Open(configuration));
+StatusOr<Datum> ToTsVector(Oid configuration, std::span<const std::string_view> texts, const SessionInfo* session) {
+  ASSIGN_OR_RETURN(TsDictionary dictionary, TsDictionary::Open(configuration, session));
   std::vector<TsEntry> entries;
   int position = 0;
   for (const std::string_view text : texts) RETURN_IF_ERROR(dictionary.Read(text, position, entries));

@@ -99,7 +99,7 @@ class Headliner {
       Piece& piece = pieces_.emplace_back(Piece{*token});
       piece.is_word = !token->Is(TsToken::kBlank, TsToken::kTag) && !token->has_parts();
       words_before_.push_back(words_before_.back() + (piece.is_word ? 1 : 0));
-      if (!token->is_indexed()) continue;
+      if (!dictionary.Recognizes(*token)) continue;
       Hit hit{pieces_.size() - 1, ++position, dictionary.LexemeOf(*token)};
       piece.is_hit = std::ranges::any_of(wanted, [&](const TsQuery& lexeme) { return lexeme.Admits(hit.lexeme); });
       if (piece.is_hit) hits_.push_back(std::move(hit));

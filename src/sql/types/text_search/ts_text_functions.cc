@@ -6,6 +6,7 @@
 #include "orrery/sql/types/jsonb.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
+#include "sql/types/extensions/unaccent_rules.h"
 #include "sql/types/text/unicode.h"
 #include "sql/types/text_search/ts_dictionary.h"
 
@@ -15,7 +16,7 @@ namespace {
 StatusOr<Oid> CurrentSearchConfiguration(const EvalContext& context) {
   const SessionInfo* const session = context.format.session;
   const auto name = session != nullptr ? session->Setting("default_text_search_config") : std::nullopt;
-  return FindSearchConfiguration(name.value_or("english"));
+  return FindSearchObject(kRegconfig, name.value_or("english"), session);
 }
 
 // The configuration is the first argument, which is the only one that is a number, or else the session's.
@@ -23,7 +24,7 @@ template <StatusOr<Datum> (*kFunction)(TsDictionary&, Args)>
 Status WithDictionary(EvalContext& context, Args a, Datum* out) {
   const bool is_given = a[0].kind() == Datum::Kind::kInt;
   ASSIGN_OR_RETURN(const Oid chosen, is_given ? Oid(a[0].as_int()) : CurrentSearchConfiguration(context));
-  ASSIGN_OR_RETURN(TsDictionary dictionary, TsDictionary::Open(chosen));
+  ASSIGN_OR_RETURN(TsDictionary dictionary, TsDictionary::Open(chosen, context.format.session));
   ASSIGN_OR_RETURN(*out, kFunction(dictionary, a.subspan(is_given ? 1 : 0)));
   return OkStatus();
 }
@@ -154,9 +155,59 @@ StatusOr<Datum> Lexize(TsDictionary& dictionary, Args a) {
   return Array::OfList(oid::kText, std::vector<Datum>(stem.empty() ? 0 : 1, Datum::Bytes(stem))).Pack();
 }
 
+// unaccent does not recognize a word that it leaves unchanged.
+Status LexizeOrFilter(EvalContext& context, Args a, Datum* out) {
+  if (a[0].as_int() != kUnaccentDictionary) return WithDictionary<Lexize>(context, a, out);
+  const std::string plain = WithoutAccents(a[1].as_bytes());
+  *out = plain == a[1].as_bytes() ? Datum() : Array::OfList(oid::kText, {Datum::Bytes(plain)}).Pack();
+  return OkStatus();
+}
+
+Status CheckSearchParser(const Datum& parser) {
+  const bool is_oid = parser.kind() == Datum::Kind::kInt;
+  const std::string name = is_oid ? std::to_string(parser.as_int()) : std::string(parser.as_bytes());
+  if (is_oid ? parser.as_int() == kDefaultSearchParser : name == "default" || name == "pg_catalog.default")
+    return OkStatus();
+  return {Code::kNotFound, "42704", "text search parser \"" + name + "\" does not exist"};
+}
+
+// Names and descriptions, in the order of TsToken::Kind.
+constexpr std::pair<std::string_view, std::string_view> kSearchTokenTypes[] = {{"asciiword", "ASCII word"},
+                                                                               {"word", "word"},
+                                                                               {"numword", "word with digits"},
+                                                                               {"email", "mail address"},
+                                                                               {"url", "URL"},
+                                                                               {"host", "host name"},
+                                                                               {"sfloat", "number with an exponent"},
+                                                                               {"version", "version"},
+                                                                               {"hword_numpart", "part with digits"},
+                                                                               {"hword_part", "part of a compound"},
+                                                                               {"hword_asciipart", "ASCII part"},
+                                                                               {"blank", "separator"},
+                                                                               {"tag", "markup tag"},
+                                                                               {"protocol", "URL scheme"},
+                                                                               {"numhword", "compound with digits"},
+                                                                               {"asciihword", "ASCII compound"},
+                                                                               {"hword", "compound"},
+                                                                               {"url_path", "path of a URL"},
+                                                                               {"file", "file name"},
+                                                                               {"float", "number with a fraction"},
+                                                                               {"int", "integer with a sign"},
+                                                                               {"uint", "integer"},
+                                                                               {"entity", "markup entity"}};
+
+Status ListSearchTokenTypes(EvalContext&, Args a, const EmitRow& emit) {
+  RETURN_IF_ERROR(CheckSearchParser(a[0]));
+  int64_t number = 0;
+  for (const auto& [name, description] : kSearchTokenTypes) {
+    const Datum row[] = {Datum::Int(++number), Datum::Bytes(name), Datum::Bytes(description)};
+    RETURN_IF_ERROR(emit(row));
+  }
+  return OkStatus();
+}
+
 Status ListSearchTokens(EvalContext&, Args a, const EmitRow& emit) {
-  if (a[0].as_bytes() != "default" && a[0].as_bytes() != "pg_catalog.default")
-    return {Code::kNotFound, "42704", "text search parser \"" + std::string(a[0].as_bytes()) + "\" does not exist"};
+  RETURN_IF_ERROR(CheckSearchParser(a[0]));
   TsTokenizer tokenizer(a[1].as_bytes());
   while (const auto token = tokenizer.Next()) {
     const Datum row[] = {Datum::Int(token->kind), Datum::Bytes(token->text)};
@@ -166,6 +217,12 @@ Status ListSearchTokens(EvalContext&, Args a, const EmitRow& emit) {
 }
 
 }  // namespace
+
+StatusOr<uint32_t> FindSearchTokenType(std::string_view name) {
+  for (uint32_t i = 0; i < std::size(kSearchTokenTypes); ++i)
+    if (kSearchTokenTypes[i].first == name) return i + 1;
+  return InvalidParameter("token type \"" + std::string(name) + "\" does not exist");
+}
 
 void RegisterSearchTextFunctions(EvaluatorTable& table) {
   for (const std::string form : {"", "_byid"}) {
@@ -186,12 +243,13 @@ void RegisterSearchTextFunctions(EvaluatorTable& table) {
   }
   table.Add("ts_match_tq", &WithDictionary<TextMatchesQuery>);
   table.Add("ts_match_tt", &WithDictionary<TextMatchesWords>);
-  table.Add("ts_lexize", &WithDictionary<Lexize>);
+  table.Add("ts_lexize", &LexizeOrFilter);
   table.Add("get_current_ts_config", [](EvalContext& context, Args, Datum* out) -> Status {
     ASSIGN_OR_RETURN(const Oid configuration, CurrentSearchConfiguration(context));
     return SetInt(int64_t{configuration}, out);
   });
   table.AddRows("ts_parse", &ListSearchTokens);
+  table.AddRows("ts_token_type", &ListSearchTokenTypes);
 }
 
 }  // namespace orrery::sql
