@@ -161,7 +161,7 @@ Status DdlTriggers::RunTruncate(const TruncateTablesCommand& command, StatementH
   CompiledStatement statement;
   std::vector<TriggeredChange>& changes = statement.routines.changes;
   const auto add = [&](const StatusOr<TableUse>& use) {
-    if (!use.ok() || !use->table) return use.status();
+    if (!use.ok() || !use->table || use->table->is_sequence()) return use.status();
     if ((TablePrivileges(*roles_.known(), roles_.acting(), *use->table).held & privilege::kTruncate) == 0)
       return PermissionDenied(KindName(*use->table), use->table->name());
     if (std::ranges::none_of(changes,
