@@ -14,7 +14,17 @@ from harness.zones import ZonedCluster, expect, outcome
 
 OLD_VERSION = 18
 CLUSTER = "alone-f9ddaf8266ba61939184eec8145e7410"  # the ID in that store
-OF_NEWER_VERSION = "CREATE DOMAIN spot AS point"
+OF_NEWER_VERSIONS = [
+    "CREATE DOMAIN spot AS point",
+    "CREATE TABLE by_array (a int[] PRIMARY KEY)",
+    "CREATE TYPE held_pair AS (a int); CREATE TABLE by_pair (p held_pair UNIQUE)",
+    "CREATE TYPE held_shape AS (a int); CREATE TABLE shaped OF held_shape",
+    "CREATE TABLE two_arrays (a int[], b int[]); CREATE INDEX ON two_arrays USING gin (a, b)",
+    "CREATE TABLE by_time (id uuid DEFAULT uuidv7())",
+    "CREATE VIEW any_restart AS SELECT any_value(node) FROM restarts",
+    "CREATE TEXT SEARCH CONFIGURATION held_words (COPY = simple)",
+    "CREATE EXTENSION tablefunc",
+]
 
 
 def versions(cluster):
@@ -46,11 +56,13 @@ def test(run):
         cluster.await_ready(*cluster.nodes)
     check(versions(cluster) == {OLD_VERSION}, "the cluster version rose although it is held")
     with cluster.session(3) as session:
-        expect(session, OF_NEWER_VERSION, "55000")
+        for statement in OF_NEWER_VERSIONS:
+            expect(session, statement, "55000")
         run.wait_until(lambda: may_restart(run, cluster, 2), 60, "all nodes are live", 0.2)
         suite.dbctl(run, 0, "upgrade", "finalize", "--host", cluster.rpc(2))
         run.wait_until(lambda: min(versions(cluster)) > OLD_VERSION, 60, "the cluster version rises", 0.2)
-        session.query(OF_NEWER_VERSION)
+        for statement in OF_NEWER_VERSIONS:
+            session.query(statement)
         expect(session, "SELECT count(*) FROM restarts", "3")
 
 

@@ -107,3 +107,69 @@ def ranges_and_objects(rng: Random, steps: int) -> Iterator[str]:
             f"lo_lseek(lo_open({target}, 131072), -{offset}, 2), lowrite(0, {data}), md5(loread(0, 3000)), lo_tell(0)"])
         yield f"SELECT oid, md5(lo_get(oid)), md5(lo_get(oid, {offset}, 2500)) FROM pg_largeobject_metadata"
     yield "GRANT SELECT ON LARGE OBJECT 1 TO PUBLIC"
+
+
+def composite_keys(rng: Random, steps: int) -> Iterator[str]:
+    """A typed table with such keys, and a GIN index of several columns that uses a text search configuration."""
+    def array() -> str:
+        return "'{" + ",".join(rng.choices(["1", "2", "3", "NULL"], k=rng.randrange(4))) + "}'::int[]"
+
+    def row() -> str:
+        return f"ROW({rng.choice(['1', '1.0', '2', 'NULL'])}, {rng.choice([array(), 'NULL'])})::inner_part"
+
+    def test() -> str:
+        order = rng.choice(["=", "=", "<", ">="])
+        return rng.choice([f"a {order} {array()}", f"c {order} {row()}", f"many {order} ARRAY[{row()}]",
+                           f"a {rng.choice(['@>', '&&'])} {array()}", f"c IS {rng.choice(['', 'NOT'])} NULL",
+                           f"to_tsvector('plain', body) @@ to_tsquery('plain', '{rng.choice(['e', 'ab & !é', 'b'])}')"])
+
+    yield "CREATE EXTENSION unaccent"
+    yield "CREATE TEXT SEARCH CONFIGURATION plain (COPY = simple)"
+    yield "ALTER TEXT SEARCH CONFIGURATION plain ALTER MAPPING FOR word WITH unaccent, simple"
+    yield "CREATE TYPE inner_part AS (n numeric, a int[])"
+    yield "CREATE TYPE whole AS (id int, a int[], c inner_part, many inner_part[], body text)"
+    yield f"CREATE TABLE t OF whole (PRIMARY KEY ({rng.choice(['a, c', 'c, a', 'many'])}), UNIQUE (many, a))"
+    yield f"CREATE INDEX ON t (c {rng.choice(['', 'DESC'])})"
+    yield "CREATE INDEX ON t USING gin (a, to_tsvector('plain', body))"
+    yield "SET enable_seqscan = off"
+    for n in range(steps):
+        body = " ".join(rng.sample(LABELS, 2))
+        yield f"INSERT INTO t VALUES ({n}, {array()}, {row()}, ARRAY[{row()}, {row()}], '{body}')"
+        yield f"UPDATE t SET {rng.choice([f'a = {array()}', f'c = {row()}'])} WHERE id = {rng.randrange(n + 1)}"
+        yield f"SELECT t::text FROM t WHERE {test()} ORDER BY {rng.choice(['a', 'c', 'c DESC', 'many'])}, id LIMIT 5"
+        yield f"SELECT id FROM t WHERE {test()} {rng.choice(['AND', 'OR'])} {test()}"
+        yield f"SELECT count(*) FROM t JOIN t u USING ({rng.choice(['a', 'c', 'many'])})"
+
+
+def range_searches(rng: Random, steps: int) -> Iterator[str]:
+    """Searches of GiST indexes, with ranges of very different lengths."""
+    kind, form = rng.choice([("int8", "({})::int8"), ("num", "({} / 8.0)"), ("date", "(date '2000-01-01' + {})"),
+                             ("ts", "(timestamp '2000-01-01' + {} * interval '1 hour')")])
+
+    def point() -> int:
+        return rng.choice([-1, 1]) * rng.randrange(8 ** rng.randrange(6))
+
+    def span() -> str:
+        low = point()
+        bounds = ["NULL" if rng.random() < 0.1 else form.format(n) for n in (low, low + abs(point()))]
+        return f"{kind}range({', '.join(bounds)}, '{rng.choice('[(')}{rng.choice('])')}')"
+
+    def spans() -> str:
+        return f"{kind}multirange({span()}, {span()})"
+
+    def path(items: list[str]) -> str:
+        return "'" + ".".join(rng.choices(items, k=rng.randrange(4))) + "'"
+
+    yield "CREATE EXTENSION ltree"
+    yield f"CREATE TABLE t (id int PRIMARY KEY, r {kind}range, m {kind}multirange, p ltree) PARTITION BY HASH (id)"
+    yield from (f"CREATE TABLE t{i} PARTITION OF t FOR VALUES WITH (MODULUS 2, REMAINDER {i})" for i in range(2))
+    yield from (f"CREATE INDEX ON t USING gist ({column})" for column in "rmp")
+    yield "SET enable_seqscan = off"
+    for n in range(steps):
+        yield f"INSERT INTO t VALUES ({n}, {span()}, {spans()}, {path(LABELS)})"
+        yield f"UPDATE t SET r = {span()} WHERE r && {span()} AND id % 9 = {n % 9}"
+        for column in "rm":
+            yield f"SELECT id FROM t WHERE {column} {rng.choice(['&&', '@>', '<@'])} {rng.choice([span, spans])()}"
+            yield f"SELECT id FROM t WHERE {column} @> {form.format(point())}"
+        yield f"SELECT id FROM t WHERE p {rng.choice(['<@', '@>'])} {path(LABELS)}"
+        yield f"SELECT id FROM t WHERE p ~ {path([*LABELS, '*', '*', 'a*', 'a@', '!b', 'a|b'])}"
