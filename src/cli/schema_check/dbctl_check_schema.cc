@@ -31,10 +31,9 @@ std::string WayRound(const Refusal& refusal) {
       {"RULE", "Use a trigger; on a view, an INSTEAD OF trigger."},
       {"FOREIGN", "Copy the data into a table, with dbctl import or COPY."},
       {"SERVER", "Copy the data into a table, with dbctl import or COPY."},
-      {"TEXT SEARCH", "Use a built-in configuration. To ignore accents, apply unaccent() to the text first."},
+      {"TEXT SEARCH", "Use the built-in parser and dictionaries, or unaccent."},
       {"publication", "Dump with --no-publications."},
       {"ablespace", "Dump with --no-tablespaces."},
-      {"several columns", "Create an index for each column."},
       {"language", "Rewrite the routine in SQL or PL/pgSQL."},
       {"extension", "Remove the extension and what uses it. pg_available_extensions lists those that exist."},
   };
