@@ -70,7 +70,7 @@ struct SharedSessions {
   SharedSessions(const SqlServices& s, const SessionLimits& l)
       : services(s),
         limits(l),
-        plans(l.cached_plans_max),
+        plans(l.cached_plans_max, s.memory != nullptr ? s.memory->limit_bytes() / 8 : SIZE_MAX),
         metrics(s.metrics != nullptr ? *s.metrics : unseen),
         notifications(s.database),
         started(s.database.Now()) {}

@@ -65,7 +65,7 @@ using CompiledStatementPtr = std::shared_ptr<const CompiledStatement>;
 
 class PlanCache {
  public:
-  explicit PlanCache(size_t capacity) : capacity_(capacity) {}
+  PlanCache(size_t capacity, size_t bytes_max) : capacity_(capacity), bytes_max_(bytes_max) {}
 
   CompiledStatementPtr Find(const PlanKey& key) {
     runtime::MutexLock lock(mutex_);
@@ -75,18 +75,20 @@ class PlanCache {
     return it->second.statement;
   }
   void Insert(const PlanKey& key, CompiledStatementPtr statement) {
-    CompiledStatementPtr driven_out;  // it takes long to destroy one: not under the mutex
+    std::vector<CompiledStatementPtr> driven_out;  // it takes long to destroy one: not under the mutex
     runtime::MutexLock lock(mutex_);
     auto [it, inserted] = entries_.try_emplace(key);
     it->second.statement.swap(statement);
     if (!inserted) return;
     order_.push_front(key);
     it->second.position = order_.begin();
-    if (entries_.size() <= capacity_) return;
-    const auto last = entries_.find(order_.back());
-    driven_out = std::move(last->second.statement);
-    entries_.erase(last);
-    order_.pop_back();
+    bytes_ += BytesOf(key);
+    for (; entries_.size() > capacity_ || bytes_ > bytes_max_; order_.pop_back()) {
+      const auto last = entries_.find(order_.back());
+      bytes_ -= BytesOf(last->first);
+      driven_out.push_back(std::move(last->second.statement));
+      entries_.erase(last);
+    }
   }
   // Texts without their literals, by their hashes: whether one has been seen before, so that a plan for it may pay, and
   // was not refused. What others have driven out is seen for the first time again.
@@ -101,6 +103,7 @@ class PlanCache {
     runtime::MutexLock lock(mutex_);
     entries_.clear();
     order_.clear();
+    bytes_ = 0;
   }
 
  private:
@@ -108,7 +111,12 @@ class PlanCache {
     CompiledStatementPtr statement;
     std::list<PlanKey>::iterator position;
   };
+  // An estimate for the text with its trees and its plan.
+  static size_t BytesOf(const PlanKey& key) { return 4096 + 32 * key.text.size(); }
+
   const size_t capacity_;
+  const size_t bytes_max_;
+  size_t bytes_ = 0;
   std::array<std::atomic<uint64_t>, 1024> shapes_{};
   runtime::Mutex mutex_{"plan_cache"};
   absl::flat_hash_map<PlanKey, Entry> entries_;  // looked up only
