@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/container/btree_map.h"
 #include "kv/client/dist_sender_internal.h"
 #include "kv/client/routing.h"
 #include "orrery/kv/api/get_limit.h"
@@ -102,6 +103,26 @@ bool LocksInKeyOrder(const BatchRequest& batch, std::string_view& index) {
   return batch.header.wait == WaitPolicy::kBlock;
 }
 
+// Takes the part of `uncut` that its first range holds, or its last one. A page must not cost time for the other ranges.
+StatusOr<Request> TakeNextPart(const runtime::Context& context, DistSender& sender, const Request& request,
+                               std::optional<Span>& uncut) {
+  Span rest = *std::exchange(uncut, std::nullopt);
+  if (rest.end <= rest.start) return request;  // it has no pages, or one key
+  const bool reverse = IsReverse(request);
+  std::string key = rest.start;
+  if (reverse) {  // a key shortly before the end
+    key = rest.end.substr(0, rest.end.size() - 1);
+    if (rest.end.back() != '\0') key.append(1, char(rest.end.back() - 1)).append(8, '\xFF');
+    key = std::max(key, rest.start);
+  }
+  ASSIGN_OR_RETURN(const RangeLocation location, sender.Locate(context, key));
+  Span part = rest;
+  if (reverse) rest.end = part.start = std::max(rest.start, location.descriptor->start);
+  else rest.start = part.end = std::min(rest.end, location.descriptor->end);
+  if (rest.start < rest.end) uncut = std::move(rest);
+  return WithSpan(request, std::move(part));
+}
+
 }  // namespace
 
 bool IsManyEntries(const BatchRequest& request) {
@@ -150,12 +171,13 @@ BatchResponse RouteInHalves(const runtime::Context& context, BatchRequest& reque
 
 Status DistSender::SplitByRange(const runtime::Context& context, const BatchRequest& request,
                                 std::vector<Piece>& pieces) {
+  absl::btree_multimap<RangeId, size_t> by_range;
   const auto piece_for = [&](RangeLocation location, std::string_view key) -> Piece& {
-    for (Piece& piece : pieces) {
+    for (auto [known, end] = by_range.equal_range(location.descriptor->range); known != end; ++known) {
       // A range may be located with different bounds, before and after a merge or split: these are different pieces.
-      const RangeDescriptor& known = *piece.location.descriptor;
-      if (known.range == location.descriptor->range && known.ContainsKey(key)) return piece;
+      if (pieces[known->second].location.descriptor->ContainsKey(key)) return pieces[known->second];
     }
+    by_range.emplace(location.descriptor->range, pieces.size());
     Piece& piece = pieces.emplace_back();
     piece.location = std::move(location);
     piece.batch.header = request.header;
@@ -204,10 +226,12 @@ Status DistSender::SendPieces(const runtime::Context& context, std::vector<Piece
     return OkStatus();
   }
   // Each range's consensus round takes its time: side by side. The caller's task takes the first.
+  constexpr size_t kTasksMax = 64;
+  std::atomic<size_t> next{kTasksMax};
   runtime::TaskGroup group(context, "kv batch");
-  for (size_t i = 1; i < pieces.size(); ++i) {
-    group.Spawn({.name = "kv piece"}, [&, i](const runtime::Context& c) -> Status {
-      send(c, pieces[i], effort.maybe_executed);
+  for (size_t first = 1; first < std::min(kTasksMax, pieces.size()); ++first) {
+    group.Spawn({.name = "kv piece"}, [&, first](const runtime::Context& c) -> Status {
+      for (size_t i = first; i < pieces.size(); i = next++) send(c, pieces[i], effort.maybe_executed);
       return OkStatus();
     });
   }
@@ -264,12 +288,17 @@ BatchResponse DistSender::RouteWithLimits(const runtime::Context& context, const
       out.responses.emplace_back(GetResponse{});
       continue;
     }
-    BatchRequest single{request.header, {r}};
-    std::vector<Piece> pieces;
-    if (Status s = SplitByRange(context, single, pieces); !s.ok()) return ErrorResponse(effort.Verdict(s));
-    if (IsReverse(r)) std::reverse(pieces.begin(), pieces.end());
     Response whole = NothingYetOf(r);
-    for (Piece& piece : pieces) {
+    std::vector<Piece> pieces;  // the next one last
+    std::optional<Span> uncut = span ? *span : Span();
+    for (; uncut || !pieces.empty(); pieces.pop_back()) {
+      if (pieces.empty()) {
+        const StatusOr<Request> next = TakeNextPart(context, *this, r, uncut);
+        const Status cut = next.ok() ? SplitByRange(context, {request.header, {*next}}, pieces) : next.status();
+        if (!cut.ok()) return ErrorResponse(effort.Verdict(cut));
+        if (!IsReverse(r)) std::ranges::reverse(pieces);
+      }
+      Piece& piece = pieces.back();
       if (exhausted && span) {  // nothing, or nothing more, of this scan
         std::optional<Span>& resume = *PageIn(whole).resume;
         const Span& part = *PagedSpanOf(piece.batch.requests[0]);
