@@ -26,7 +26,10 @@ void PointReads::Add(uint64_t hash, const ReadMark& read) {
     if (known != set.hashes.end()) return set.reads[size_t(known - set.hashes.begin())].Add(read);
     const auto oldest = std::min_element(set.reads.begin(), set.reads.end(),
                                          [](const ReadMark& a, const ReadMark& b) { return a.ts < b.ts; });
-    if (!oldest->ts.IsZero() && sets_.size() * 2 <= sets_max_) {
+    // In a large table, some set is full long before the table is.
+    const bool is_crowded = count_ >= sets_.size() * kPlaces / 8 || sets_.size() < kSmallSets;
+    if (oldest->ts.IsZero()) ++count_;
+    if (!oldest->ts.IsZero() && is_crowded && sets_.size() * 2 <= sets_max_) {
       Grow();
       continue;
     }
@@ -36,6 +39,23 @@ void PointReads::Add(uint64_t hash, const ReadMark& read) {
     *oldest = read;
     return;
   }
+}
+
+Timestamp PointReads::ForgetUpTo(Timestamp ts) {
+  size_t later = 0;
+  for (size_t i = 0; latest_.ts > ts && i < sets_.size(); ++i)
+    later += size_t(std::ranges::count_if(sets_[i].reads, [ts](const ReadMark& read) { return read.ts > ts; }));
+  Timestamp forgotten;
+  if (later > count_ / 4) return forgotten;
+  count_ = 0;
+  for (const Set& set : std::exchange(sets_, {})) {
+    forgotten.Forward(set.forgotten);
+    for (size_t place = 0; place < kPlaces; ++place) {
+      if (set.reads[place].ts > ts) Add(set.hashes[place], set.reads[place]);
+      else forgotten.Forward(set.reads[place].ts);
+    }
+  }
+  return forgotten;
 }
 
 ReadMark PointReads::Get(uint64_t hash) const {

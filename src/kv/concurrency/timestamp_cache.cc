@@ -49,6 +49,7 @@ void TimestampCache::AddSpan(SpanRef span, const ReadMark& read) {
   if (IsBeginning(span) && KeepsBeginnings(span.start.size())) return beginnings_.Add(Hash64(span.start), read);
   if (spans_[0].size() + 2 > options_.spans_per_page_max) DropPage(spans_, spans_max_, keys_low_water_);
   spans_max_[0].Forward(read.ts);
+  bound_bytes_ = (3 * bound_bytes_ + span.start.size()) / 4;
   Steps& steps = spans_[0];
   const auto boundary = [&](const Probe& key) {
     const auto it = steps.lower_bound(key);
@@ -156,6 +157,27 @@ void TimestampCache::RaiseLowWater(const ReadSummary& summary) {
   records_low_water_.Forward(summary.records);
   allowed_.clear();
   alive_.clear();
+}
+
+void TimestampCache::ForgetReadsUpTo(Timestamp ts) {
+  keys_low_water_.Forward(std::max(points_.ForgetUpTo(ts), beginnings_.ForgetUpTo(ts)));
+  for (int page = 0; page < 2 && spans_max_[1] <= ts; ++page) DropPage(spans_, spans_max_, keys_low_water_);
+}
+
+void TimestampCache::ForgetMarksUpTo(Timestamp ts) {
+  const auto is_old = [ts](const auto& mark) { return mark.second.commit_ts <= ts; };
+  for (int page = 0; page < 2 && marks_max_[1] <= ts && std::ranges::all_of(marks_[1], is_old); ++page)
+    DropPage(marks_, marks_max_, records_low_water_);
+}
+
+size_t TimestampCache::read_bytes() const {
+  const size_t bounds = spans_[0].size() + spans_[1].size();
+  return points_.bytes() + beginnings_.bytes() + bounds * (sizeof(Steps::value_type) * 3 / 2 + bound_bytes_);
+}
+
+// By size, because the capacity of a table may depend on the process's hash seed.
+size_t TimestampCache::mark_bytes() const {
+  return 2 * (marks_[0].size() + marks_[1].size()) * sizeof(ByTxn<Mark>::value_type);
 }
 
 ReadSummary TimestampCache::Summarize() const {

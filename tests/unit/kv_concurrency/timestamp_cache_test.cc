@@ -60,6 +60,7 @@ TEST(TimestampCachePropertyTest, NeverBelowNaive) {
     for (int step = 0; step < 300; ++step) {
       std::string start, end;
       span(start, end);
+      if (tiny && random() % 16 == 0) cache.ForgetReadsUpTo(T(int64_t(random() % 70)));
       if (random() % 2) {
         Read read{start, end, T(1 + int64_t(random() % 60)), random() % 4 ? std::string(1, char('A' + random() % 3)) : ""};
         cache.AddRead({read.start, read.end}, read.ts, read.txn);
@@ -136,6 +137,23 @@ TEST(TimestampCacheTest, DroppedMarksRaiseTheLowWater) {
     const RecordMark mark = cache.GetRecordMark("t" + std::to_string(i));
     EXPECT_TRUE(mark.outcome == TxnStatus::kAborted || mark.low_water >= T(10 + i)) << i;
   }
+}
+
+TEST(TimestampCacheTest, ForgettingFreesMemoryAndKeepsWhatIsRecent) {
+  TimestampCache cache(T(1));
+  for (int i = 0; i < 500; ++i) cache.AddRead("key" + std::to_string(i), T(10 + i), "A");
+  cache.AddRead("recent", T(1000), "A");
+  cache.MarkFinished("t", TxnStatus::kCommitted, T(1000), T(20));
+  const size_t before = cache.read_bytes();
+  cache.ForgetReadsUpTo(T(900));
+  cache.ForgetMarksUpTo(T(900));
+  EXPECT_LT(cache.read_bytes(), before / 50);
+  EXPECT_EQ(cache.GetMax("key0").ts, T(509));
+  EXPECT_EQ(cache.WritableAt("recent", T(1000), "A"), T(1000));
+  EXPECT_EQ(cache.GetRecordMark("t").outcome, TxnStatus::kCommitted);
+  cache.ForgetMarksUpTo(T(1000));
+  EXPECT_EQ(cache.mark_bytes(), 0U);
+  EXPECT_EQ(cache.GetRecordMark("t").low_water, T(20));
 }
 
 }  // namespace

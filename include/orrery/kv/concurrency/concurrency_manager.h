@@ -130,6 +130,10 @@ class ConcurrencyManager {
   // Every lock and queue, for transcripts; one line a fact, ordered by key.
   std::string DebugString() const;
   size_t lock_count() const { return locks_.size(); }
+  size_t cached_bytes() const { return locks_.known_bytes(); }
+  void ReleaseCache() {
+    if (idle()) locks_.ForgetKnown();
+  }
 
  private:
   // SKIP LOCKED, asked while latches are in the way: a lock on its way through consensus is one already.

@@ -82,6 +82,14 @@ class LockTable {
 
   std::string DebugString() const;
   size_t size() const { return keys_.size(); }
+  size_t known_bytes() const { return known_.size() * (2 * sizeof(KnownRecord) + 3 * sizeof(TxnKey)); }
+  // Forgets the results of pushes, unless a lock may need one.
+  void ForgetKnown() {
+    if (!keys_.empty()) return;
+    known_ = ByTxn<KnownRecord>();
+    known_order_ = std::vector<TxnKey>();
+    known_next_ = 0;
+  }
 
  private:
   struct KnownRecord {

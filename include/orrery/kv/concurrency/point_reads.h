@@ -42,11 +42,15 @@ class PointReads {
   ReadMark Get(uint64_t hash) const;
   // Asks the processor for the key's set, which Add or Get is to look at soon.
   void Expect(uint64_t hash) const;
+  // Shrinks, if most reads are at or below `ts`. Returns the latest forgotten read, which Get no longer reflects.
+  Timestamp ForgetUpTo(Timestamp ts);
+  size_t bytes() const { return sets_.capacity() * sizeof(Set); }
   // Of all keys.
   const ReadMark& latest() const { return latest_; }
 
  private:
   static constexpr size_t kPlaces = 4;
+  static constexpr size_t kSmallSets = 256;
   struct Set {
     std::array<uint64_t, kPlaces> hashes{};
     Timestamp forgotten;
@@ -57,6 +61,7 @@ class PointReads {
   void Grow();
 
   size_t sets_max_;
+  size_t count_ = 0;       // of used places
   std::vector<Set> sets_;  // a power of two
   ReadMark latest_;
 };

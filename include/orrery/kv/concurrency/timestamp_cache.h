@@ -84,6 +84,12 @@ class TimestampCache {
   // As if all keys had been read at `ts`.
   void Close(Timestamp ts) { keys_low_water_.Forward(ts); }
 
+  // These free memory by raising the low-water marks. What is later than `ts` stays, and some of the rest may.
+  void ForgetReadsUpTo(Timestamp ts);
+  void ForgetMarksUpTo(Timestamp ts);
+  size_t read_bytes() const;
+  size_t mark_bytes() const;
+
  private:
   struct Mark {
     TxnStatus outcome = TxnStatus::kPending;
@@ -109,6 +115,7 @@ class TimestampCache {
   absl::InlinedVector<size_t, 8> beginning_lengths_;
   Steps spans_[2];  // [0] is the page being filled
   Timestamp spans_max_[2];
+  size_t bound_bytes_ = 0;  // of recent spans, on average
   ByTxn<Mark> marks_[2];
   ByTxn<UnwrittenRecord> allowed_;  // until each finishes; unlike marks, these are not evicted
   ByTxn<Timestamp> alive_;
