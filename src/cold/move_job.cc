@@ -97,7 +97,9 @@ Status MoveJob::MoveNext() {
   ASSIGN_OR_RETURN(const DescriptorId id, sources_.catalog.BeginTxn()->online()->NewId(context_));
   copy_ = DescriptorId(id.value() | (is_to_cold ? kv::kColdStorageBit : 0));
   RETURN_IF_ERROR(Save(context_, {checkpoint_.done, copy_}));
-  RETURN_IF_ERROR(kv::Protect(context_, database, ProtectionName(), database.Now(), kMoveProtection).status());
+  RETURN_IF_ERROR(
+      kv::Protect(context_, database, ProtectionName(), database.Now(), kMoveProtection, {table_->descriptor.id})
+          .status());
   snapshot_ = protected_at_ = database.Now();
   if (is_to_cold) RETURN_IF_ERROR(Upload());
   else RETURN_IF_ERROR(CopyLocally(kLargeValuesIndex));
@@ -116,8 +118,8 @@ Status MoveJob::ProtectSnapshot() {
   RETURN_IF_ERROR(job_.Pace());
   const Timestamp now = sources_.database.Now();
   if (Duration(now.wall_ns - protected_at_.wall_ns) < kMoveProtection / 10) return OkStatus();
-  ASSIGN_OR_RETURN(const bool has_held,
-                   kv::Protect(context_, sources_.database, ProtectionName(), snapshot_, kMoveProtection));
+  ASSIGN_OR_RETURN(const bool has_held, kv::Protect(context_, sources_.database, ProtectionName(), snapshot_,
+                                                    kMoveProtection, {table_->descriptor.id}));
   protected_at_ = now;
   return has_held ? OkStatus() : AbortedError("the snapshot has expired");
 }

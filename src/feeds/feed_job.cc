@@ -20,9 +20,10 @@ std::string FeedProtection(uint64_t job) { return "change feed " + std::to_strin
 }  // namespace
 
 StatusOr<bool> ProtectFeed(const runtime::Context& context, kv::Database& database, uint64_t job, const FeedSpec& spec,
-                           Timestamp needed) {
+                           Timestamp needed, const std::vector<DescriptorId>& tables) {
   const Duration left(needed.wall_ns + spec.lag_ns_max - database.Now().wall_ns);
-  return kv::Protect(context, database, FeedProtection(job), {needed.wall_ns - 1, 0}, left + kFeedProtectionMargin);
+  return kv::Protect(context, database, FeedProtection(job), {needed.wall_ns - 1, 0}, left + kFeedProtectionMargin,
+                     tables);
 }
 
 Status EndFeedProtection(const runtime::Context& context, kv::Database& database, uint64_t job) {
@@ -84,8 +85,13 @@ Status FeedJob::Follow() {
     RETURN_IF_ERROR(job_.Pace());
     RETURN_IF_ERROR(CheckLag());
     if (Now() >= protect_at_) {
+      // Partitions are named too, because they may be detached before their changes are read.
+      std::vector<DescriptorId> tables;
+      if (const auto read = reader_.TablesAt(context_, checkpoint_.needed()); read.ok()) {
+        for (const auto& [id, table] : *read) tables.push_back(id);
+      }
       ASSIGN_OR_RETURN(const bool has_held,
-                       ProtectFeed(context_, sources_.database, job_.record().id, spec_, checkpoint_.needed()));
+                       ProtectFeed(context_, sources_.database, job_.record().id, spec_, checkpoint_.needed(), tables));
       if (!has_held) return fatal_ = AbortedError("the history that the change feed needs may have been removed");
       protect_at_ = Now() + kFeedChores;
     }

@@ -63,7 +63,7 @@ struct FeedSources {
 
 // Keeps the history that the feed needs until it would exceed its lag. False: it has not been protected throughout.
 StatusOr<bool> ProtectFeed(const runtime::Context& context, kv::Database& database, uint64_t job, const FeedSpec& spec,
-                           Timestamp needed);
+                           Timestamp needed, const std::vector<DescriptorId>& tables = {});
 Status EndFeedProtection(const runtime::Context& context, kv::Database& database, uint64_t job);
 
 // Names those of its tables that exist, and the sink.

@@ -38,7 +38,7 @@ Status ChangeProtections(const Context& context, Database& database, const std::
 }  // namespace
 
 StatusOr<bool> Protect(const Context& context, Database& database, std::string_view owner, Timestamp since,
-                       Duration length) {
+                       Duration length, const std::vector<DescriptorId>& tables) {
   bool has_held = false;
   RETURN_IF_ERROR(ChangeProtections(context, database, [&](Protections& protections) {
     const int64_t now = database.Now().wall_ns;
@@ -48,7 +48,7 @@ StatusOr<bool> Protect(const Context& context, Database& database, std::string_v
     std::erase_if(protections.all, [&](const Protection& protection) {
       return protection.owner == owner || protection.until_wall_ns < now - kClocksDiffer.count();
     });
-    protections.all.push_back({.owner = std::string(owner), .since = since, .until_wall_ns = now + length.count()});
+    protections.all.push_back({std::string(owner), since, now + length.count(), tables});
   }));
   return has_held;
 }
@@ -59,16 +59,20 @@ Status EndProtection(const Context& context, Database& database, std::string_vie
   });
 }
 
-StatusOr<Timestamp> ProtectedSince(const Context& context, Database& database) {
+StatusOr<std::vector<Protection>> ListProtections(const Context& context, Database& database) {
   Batch read;
   read.Get(ClusterKey(kProtections));
   RETURN_IF_ERROR(database.Read(context, read));
-  ASSIGN_OR_RETURN(const Protections protections, ParseProtections(read));
+  ASSIGN_OR_RETURN(Protections protections, ParseProtections(read));
   const int64_t now = database.Now().wall_ns;
+  std::erase_if(protections.all, [now](const Protection& protection) { return protection.until_wall_ns <= now; });
+  return std::move(protections.all);
+}
+
+StatusOr<Timestamp> ProtectedSince(const Context& context, Database& database) {
+  ASSIGN_OR_RETURN(const std::vector<Protection> protections, ListProtections(context, database));
   Timestamp earliest = Timestamp::Max();
-  for (const Protection& protection : protections.all) {
-    if (protection.until_wall_ns > now) earliest = std::min(earliest, protection.since);
-  }
+  for (const Protection& protection : protections) earliest = std::min(earliest, protection.since);
   return earliest;
 }
 

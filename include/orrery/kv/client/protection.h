@@ -17,11 +17,15 @@ struct Protection {
   std::string owner;
   Timestamp since;            // any moment from then on may be read
   int64_t until_wall_ns = 0;  // then it lapses, if nobody renews it
+  // It covers the spans of these tables and their descendants, now and later, and the catalog. Empty: everything. Older
+  // releases drop the list, which only protects more.
+  std::vector<DescriptorId> tables = {};
   template <class V>
   void Visit(V& v) {
     v(1, owner);
     v(2, since);
     v(3, until_wall_ns);
+    v(4, tables);
   }
 };
 struct Protections {
@@ -35,9 +39,11 @@ struct Protections {
 // Begins the owner's, or renews it for `length` from now on. Whether one of his held all of this time, so that
 // everything since then is still there.
 StatusOr<bool> Protect(const runtime::Context& context, Database& database, std::string_view owner, Timestamp since,
-                       Duration length);
+                       Duration length, const std::vector<DescriptorId>& tables = {});
 Status EndProtection(const runtime::Context& context, Database& database, std::string_view owner);
 
+// Those that have not lapsed.
+StatusOr<std::vector<Protection>> ListProtections(const runtime::Context& context, Database& database);
 // The earliest moment that somebody protects; Timestamp::Max(): nobody does. Who protects later than this was read
 // reads as of later, too.
 StatusOr<Timestamp> ProtectedSince(const runtime::Context& context, Database& database);
