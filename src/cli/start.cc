@@ -305,7 +305,7 @@ void StartUpkeep(runtime::TaskGroup& group, const MemoryShares& memory, storage:
     return OkStatus();
   });
   group.Spawn({.name = "erased spans"}, [&](const runtime::Context& context) {
-    storage::ReclaimErasedSpace(context, engine);
+    storage::RunEngineUpkeep(context, engine);
     return OkStatus();
   });
 }

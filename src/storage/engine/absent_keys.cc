@@ -83,6 +83,12 @@ void AbsentKeys::BeginWrite(const MvccOps& ops) {
   });
 }
 
+void AbsentKeys::Clear() {
+  MutexLock lock(mutex_);
+  gaps_.clear();
+  learning_.reset();
+}
+
 void AbsentKeys::EndWrite() {
   MutexLock lock(mutex_);
   ORRERY_ASSERT(writers_ > 0, "a write ends once");

@@ -37,6 +37,7 @@ class AbsentKeys {
   // Around each write of the engine that touches kMvcc.
   void BeginWrite(const MvccOps& ops);
   void EndWrite();
+  void Clear();  // between the two, if the written keys are not known
 
   uint64_t answers() const;
 

@@ -157,7 +157,7 @@ struct alignas(64) CachedEngine::Shard {
   }
 
   bool IsDeleted(const Entry& entry) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
-    return entry.key_bytes != 0 && deleted.Contains(entry.key());
+    return deleted.Contains(entry.key_bytes != 0 ? entry.key() : entry.prefix());  // IngestStaged may have filled it
   }
 
   // Each entry is a place of its own in memory, and is asked for ahead.
@@ -536,6 +536,22 @@ class CachedEngine::LoadMarks {
   const std::string_view kin_;
   std::optional<LoadByShard> by_key_;
 };
+
+// The caches forget the interval afterwards: marking it for the whole time would disable them for all other keys.
+Status CachedEngine::IngestStaged(uint64_t id, const IteratorOptions& bounds) {
+  Status status = base_.IngestStaged(id, bounds);
+  WriteBatch interval;
+  interval.DeleteRange(ColumnFamily::kMvcc, bounds.lower, bounds.upper);
+  const MvccOps ops(interval);
+  const ShardSet shards(ops);
+  BeginWrite(ops, shards);
+  absent_->Clear();
+  EndWrite(ops, shards, false);
+  deleted_->OnLoad(bounds.lower, bounds.upper);
+  watches_.OnWrite(ops);
+  scans_->EndWrite(scans_->BeginWrite(), ops, ScanCache::Outcome::kUnknown);
+  return status;
+}
 
 // Of scans, what lies between the first row and the last is forgotten: they would be many insertions into blocks that
 // nobody reads while a load goes on.

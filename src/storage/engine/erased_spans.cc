@@ -3,9 +3,7 @@
 #include <iterator>
 
 #include "orrery/runtime/runtime.h"
-#include "orrery/storage/engine/reclaim.h"
 #include "rocksdb/experimental.h"
-#include "storage/engine/rocksdb_store.h"
 
 namespace orrery::storage {
 namespace {
@@ -25,11 +23,6 @@ bool IsStillErased(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const r
 }
 
 }  // namespace
-
-void ReclaimErasedSpace(const runtime::Context& context, Engine& engine) {
-  auto* const store = dynamic_cast<RocksDbEngine*>(&engine);
-  while (store != nullptr && context.runtime().scheduler().SleepFor(context, 10s).ok()) store->ReclaimErased();
-}
 
 void ErasedSpans::Add(std::string_view begin, std::string_view end) {
   const runtime::MutexLock lock(mutex_);

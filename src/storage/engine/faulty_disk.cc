@@ -7,13 +7,36 @@
 #include <utility>
 
 #include "rocksdb/file_system.h"
+#include "storage/engine/announced_reads.h"
 #include "storage/engine/rocksdb_store.h"
 
 namespace orrery::storage {
 namespace {
 
+// Concurrent writes take turns in slices, as in a device's queue.
+class WriteThrottle {
+ public:
+  explicit WriteThrottle(DiskFaults& faults) : faults_(faults) {}
+
+  void Pass(uint64_t bytes) {
+    constexpr uint64_t kSliceBytes = 64 << 10;
+    rocksdb::Env& clock = *rocksdb::Env::Default();
+    for (uint64_t rate = 0; bytes > 0 && (rate = faults_.write_rate) != 0; bytes -= std::min(bytes, kSliceBytes)) {
+      const uint64_t now = clock.NowNanos() / 1000, takes = std::min(bytes, kSliceBytes) * 1'000'000 / rate;
+      uint64_t free_at = free_at_us_;
+      while (!free_at_us_.compare_exchange_weak(free_at, std::max(free_at, now) + takes)) {
+      }
+      clock.SleepForMicroseconds(int(std::max(free_at, now) + takes - now));
+    }
+  }
+
+ private:
+  DiskFaults& faults_;
+  std::atomic<uint64_t> free_at_us_{0};
+};
+
 template <class File, class Wrapper>
-class SlowSyncFile final : public Wrapper {
+class SlowSyncFile : public Wrapper {
  public:
   SlowSyncFile(std::unique_ptr<File> file, DiskFaults& faults) : Wrapper(std::move(file)), faults_(faults) {}
 
@@ -37,20 +60,55 @@ class SlowSyncFile final : public Wrapper {
   DiskFaults& faults_;
 };
 
+class SlowAppendedFile final : public SlowSyncFile<rocksdb::FSWritableFile, rocksdb::FSWritableFileOwnerWrapper> {
+ public:
+  SlowAppendedFile(std::unique_ptr<FSWritableFile> file, DiskFaults& faults, WriteThrottle& throttle)
+      : SlowSyncFile(std::move(file), faults), throttle_(throttle) {}
+  using SlowSyncFile::Append;
+  using SlowSyncFile::PositionedAppend;
+  rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
+                           rocksdb::IODebugContext* debug) override {
+    throttle_.Pass(data.size());
+    return SlowSyncFile::Append(data, options, debug);
+  }
+  rocksdb::IOStatus PositionedAppend(const rocksdb::Slice& data, uint64_t offset, const rocksdb::IOOptions& options,
+                                     rocksdb::IODebugContext* debug) override {
+    throttle_.Pass(data.size());
+    return SlowSyncFile::PositionedAppend(data, offset, options, debug);
+  }
+
+ private:
+  WriteThrottle& throttle_;
+};
+
+class SlowOverwrittenFile final : public SlowSyncFile<rocksdb::FSRandomRWFile, rocksdb::FSRandomRWFileOwnerWrapper> {
+ public:
+  SlowOverwrittenFile(std::unique_ptr<FSRandomRWFile> file, DiskFaults& faults, WriteThrottle& throttle)
+      : SlowSyncFile(std::move(file), faults), throttle_(throttle) {}
+  rocksdb::IOStatus Write(uint64_t offset, const rocksdb::Slice& data, const rocksdb::IOOptions& options,
+                          rocksdb::IODebugContext* debug) override {
+    throttle_.Pass(data.size());
+    return SlowSyncFile::Write(offset, data, options, debug);
+  }
+
+ private:
+  WriteThrottle& throttle_;
+};
+
 class FaultyDisk final : public rocksdb::FileSystemWrapper {
  public:
-  explicit FaultyDisk(DiskFaults& faults) : FileSystemWrapper(rocksdb::FileSystem::Default()), faults_(faults) {}
+  explicit FaultyDisk(DiskFaults& faults) : FileSystemWrapper(MakeAnnouncingFileSystem()), faults_(faults) {}
   const char* Name() const override { return "OrreryFaultyDisk"; }
 
   rocksdb::IOStatus NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* debug) override {
-    return Wrap<rocksdb::FSWritableFileOwnerWrapper>(target()->NewWritableFile(name, options, file, debug), *file);
+    return Wrap<SlowAppendedFile>(target()->NewWritableFile(name, options, file, debug), *file);
   }
   rocksdb::IOStatus NewRandomRWFile(const std::string& name, const rocksdb::FileOptions& options,
                                     std::unique_ptr<rocksdb::FSRandomRWFile>* file,
                                     rocksdb::IODebugContext* debug) override {
-    return Wrap<rocksdb::FSRandomRWFileOwnerWrapper>(target()->NewRandomRWFile(name, options, file, debug), *file);
+    return Wrap<SlowOverwrittenFile>(target()->NewRandomRWFile(name, options, file, debug), *file);
   }
   rocksdb::IOStatus GetFreeSpace(const std::string& path, const rocksdb::IOOptions& options, uint64_t* free_bytes,
                                  rocksdb::IODebugContext* debug) override {
@@ -61,11 +119,12 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
  private:
   template <class Wrapper, class File>
   rocksdb::IOStatus Wrap(rocksdb::IOStatus opened, std::unique_ptr<File>& file) {
-    if (opened.ok()) file = std::make_unique<SlowSyncFile<File, Wrapper>>(std::move(file), faults_);
+    if (opened.ok()) file = std::make_unique<Wrapper>(std::move(file), faults_, throttle_);
     return opened;
   }
 
   DiskFaults& faults_;
+  WriteThrottle throttle_{faults_};
 };
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <bit>
 #include <cstdio>
 #include <cstdlib>
 #include <optional>
@@ -15,6 +16,7 @@
 #include "rocksdb/listener.h"
 #include "rocksdb/table.h"
 #include "rocksdb/write_batch.h"
+#include "storage/engine/announced_reads.h"
 #include "storage/engine/compaction_priority.h"
 #include "storage/engine/disk_room.h"
 #include "storage/engine/durable_call.h"
@@ -24,10 +26,14 @@
 #include "storage/engine/load_tables.h"
 #include "storage/engine/lock_runs.h"
 #include "storage/engine/log_files.h"
+#include "storage/engine/log_priority.h"
 #include "storage/engine/lsm_counters.h"
+#include "storage/engine/lsm_upkeep.h"
 #include "storage/engine/memtable.h"
 #include "storage/engine/rocksdb_options.h"
 #include "storage/engine/rocksdb_store.h"
+#include "storage/engine/seeker_pool.h"
+#include "storage/engine/staged_files.h"
 #include "storage/engine/suffix_properties.h"
 
 namespace orrery::storage {
@@ -42,8 +48,8 @@ constexpr int kPauseAfterDamage = 4'000'000;
 
 constexpr size_t kUncounted = size_t{1} << 60;
 
-// 16 shards: few would be contended, many so small that they cannot hold what all reads share.
-constexpr int kCacheShardBits = 4;
+// Few shards would be contended, and small ones could not hold what all reads share.
+int CacheShardBits(uint64_t bytes) { return std::clamp(int(std::bit_width(bytes >> 25)), 4, 8); }
 
 rocksdb::Slice ToSlice(std::string_view s) { return {s.data(), s.size()}; }
 std::string_view ToView(const rocksdb::Slice& s) { return {s.data(), s.size()}; }
@@ -92,44 +98,6 @@ class Health {
   std::atomic<bool> fatal_reported_{false};
   mutable runtime::Mutex mutex_{"store_health"};
   Status error_ ABSL_GUARDED_BY(mutex_);
-};
-
-// Iterators kept for point seeks, which would otherwise spend most of their time making one. A kept iterator
-// is refreshed before use, so it sees the newest state. It pins memtables and files, so all are dropped when a
-// flush or compaction ends; and when a range was deleted, so that no refresh has to find new range tombstones.
-class SeekerPool {
- public:
-  struct Seeker {
-    std::unique_ptr<rocksdb::Iterator> iterator;
-    uint64_t generation = 0;
-  };
-
-  // Without iterator: none is kept, and the caller makes one.
-  Seeker Take(ColumnFamily cf) {
-    runtime::MutexLock lock(mutex_);
-    auto& kept = kept_[size_t(cf)];
-    if (kept.empty()) return Seeker{nullptr, generation_};
-    Seeker seeker{std::move(kept.back()), generation_};
-    kept.pop_back();
-    return seeker;
-  }
-  void Return(ColumnFamily cf, Seeker seeker) {
-    runtime::MutexLock lock(mutex_);
-    if (seeker.generation != generation_ || kept_[size_t(cf)].size() >= kKeptMax) return;
-    kept_[size_t(cf)].push_back(std::move(seeker.iterator));
-  }
-  void Clear() {
-    std::vector<std::unique_ptr<rocksdb::Iterator>> doomed[kColumnFamilyCount];
-    runtime::MutexLock lock(mutex_);
-    ++generation_;
-    std::swap(kept_, doomed);
-  }
-
- private:
-  static constexpr size_t kKeptMax = 16;
-  runtime::Mutex mutex_{"store_seekers"};
-  uint64_t generation_ ABSL_GUARDED_BY(mutex_) = 0;
-  std::vector<std::unique_ptr<rocksdb::Iterator>> kept_[kColumnFamilyCount] ABSL_GUARDED_BY(mutex_);
 };
 
 class StoreListener final : public rocksdb::EventListener {
@@ -316,10 +284,14 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
 
   Status Open(const StoreOptions& options) {
     rocksdb::DBOptions db_options = MakeDbOptions(*env_, options);
+    memtables_ = db_options.write_buffer_manager;
+    small_files_max_ = std::min<size_t>(size_t(options.open_files_max) / 4, 512);
+    db_options.rate_limiter = log_priority_;
     db_options.statistics = NewLsmCounters();
     disk_room_.emplace(*env_, path_, options, db_options);
     db_options.listeners.push_back(std::make_shared<StoreListener>(health_, seekers_));
-    const auto cache = rocksdb::NewLRUCache(options.block_cache_bytes, kCacheShardBits);
+    const auto cache = cache_ =
+        rocksdb::NewLRUCache(options.block_cache_bytes, CacheShardBits(options.block_cache_bytes));
     std::vector<rocksdb::ColumnFamilyDescriptor> families;
     families.emplace_back(rocksdb::kDefaultColumnFamilyName,
                           MakeColumnFamilyOptions(ColumnFamily::kState, cache, options, durable_));
@@ -352,9 +324,9 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
   StatusOr<bool> SeekInPrefix(ColumnFamily cf, std::string_view target, size_t prefix_bytes,
                               std::string& key, std::string& value) const override {
     if (cf == ColumnFamily::kLock && !locks_.MayHold(target.substr(0, prefix_bytes))) return false;
-    SeekerPool::Seeker seeker = seekers_->Take(cf);
+    SeekerPool::Seeker seeker = seekers_->Take(cf, *cache_);
     if (seeker.iterator != nullptr && !seeker.iterator->Refresh().ok()) seeker.iterator.reset();
-    if (seeker.iterator == nullptr) seeker.iterator = NewSeeker(nullptr, cf);
+    if (seeker.iterator == nullptr) seeker.iterator = NewSeeker(nullptr, cf, seeker.fills_cache);
     auto found = SeekWith(*seeker.iterator, target, prefix_bytes, key, value);
     if (found.ok()) seekers_->Return(cf, std::move(seeker));
     return found;
@@ -368,7 +340,9 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
     const uint64_t start_ns = sync == SyncMode::kSync ? env_->NowNanos() : 0;
     const rocksdb::Status written = WriteIndexed(batch, sync);
     if (sync == SyncMode::kSync) {
-      sync_ns_ += env_->NowNanos() - start_ns;
+      const uint64_t took_ns = env_->NowNanos() - start_ns;
+      log_priority_->NoteSync(took_ns);
+      sync_ns_ += took_ns;
       ++syncs_;
     }
     LookAtRuns();
@@ -383,6 +357,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
     for (const LockRuns::Run& run : runs.all()) locks_.AddRun(run.first, run.last, run.count);
     rocksdb::WriteBatch rocks(batch.bytes().size() + 64);
     std::vector<std::pair<std::string_view, std::string_view>> erased;
+    std::vector<std::string_view> deleted;
     bool deletes_range = false;
     bool deletes_indexed = false;
     size_t position = 0;
@@ -396,6 +371,8 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
           break;
         case WriteBatch::OpKind::kDelete:
           rocks.Delete(family, ToSlice(op.key));
+          if (op.cf == ColumnFamily::kMvcc && ++deleted_versions_ % TombstoneRuns::kDeletionsPerSample == 0)
+            deleted.push_back(op.key);
           deletes_indexed = deletes_indexed || IndexOf(op.cf) != nullptr;
           break;
         case WriteBatch::OpKind::kDeleteRange:
@@ -408,36 +385,17 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
       }
     });
     const DurableCall::Scope told(durable_, sync == SyncMode::kSync ? batch.when_durable() : nullptr);
+    log_priority_->BeginWrite();
     const rocksdb::Status written = Put(rocks, sync);
+    log_priority_->EndWrite();
     if (deletes_range) seekers_->Clear();
     for (const auto& [begin, end] : erased) erased_.Add(begin, end);
+    for (const std::string_view key : deleted) tombstones_.AddSample(key);
     if (deletes_indexed && written.ok()) NoteKeys(batch, runs);
     return written;
   }
 
   StatusOr<std::unique_ptr<PreparedLoad>> PrepareLoad(const WriteBatch& rows) override {
-    if (health_->refuses_writes()) return health_->error();
-    PaceLoad();
-    return WriteLoadFiles(rows);
-  }
-
-  // Delays the task that proposes a load, and not the Raft loop, in proportion to the backlog of compactions.
-  void PaceLoad() {
-    constexpr int kFilesFree = 48;
-    constexpr int kMicrosPerFile = 4'000;
-    constexpr int kMicrosMax = 1'000'000;
-    int files = 0;
-    for (const ColumnFamily cf : {ColumnFamily::kMvcc, ColumnFamily::kLock}) {
-      std::string count;
-      if (db_->GetProperty(Family(cf), "rocksdb.num-files-at-level0", &count))
-        files = std::max(files, std::stoi(count));
-    }
-    if (files <= kFilesFree) return;
-    const runtime::KernelWait wait;
-    env_->SleepForMicroseconds(std::min((files - kFilesFree) * kMicrosPerFile, kMicrosMax));
-  }
-
-  StatusOr<std::unique_ptr<PreparedLoad>> WriteLoadFiles(const WriteBatch& rows) {
     if (health_->refuses_writes()) return health_->error();
     ORRERY_ASSERT(!rows.empty(), "a load has rows");  // in their order: RocksDB refuses others
     auto files = std::make_unique<LoadFiles>(*env_);
@@ -460,7 +418,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
   Status Ingest(const WriteBatch& rows, std::unique_ptr<PreparedLoad> prepared) override {
     if (health_->refuses_writes()) return health_->error();
     if (!prepared) {
-      auto made = WriteLoadFiles(rows);
+      auto made = PrepareLoad(rows);
       if (!made.ok()) {
         health_->Fail(made.status());
         return made.status();
@@ -483,6 +441,31 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
     const rocksdb::Status status = db_->IngestExternalFiles(args);
     seekers_->Clear();
     return AfterWrite(status, "taking a load's files in");
+  }
+
+  std::unique_ptr<StagedVersions> Stage(uint64_t id) override { return staged().Create(id); }
+  void DropStaged(std::optional<uint64_t> id) override { staged().Drop(id); }
+  Status IngestStaged(uint64_t id, const IteratorOptions&) override {
+    if (health_->refuses_writes()) return health_->error();
+    const rocksdb::Status status = staged().Ingest(id);
+    seekers_->Clear();
+    return AfterWrite(status, "ingesting a staged file");
+  }
+
+  double Backlog() const override {
+    // Memtables exceed their budget while they wait to be flushed.
+    const double filled = double(memtables_->memory_usage()) / double(memtables_->buffer_size());
+    double backlog = std::max(0.0, 4 * (filled - 1));
+    for (const auto& family : families_) backlog = std::max(backlog, CompactionBacklog(*db_, family.get()));
+    return backlog;
+  }
+
+  bool CompactSome() override {
+    if (CheckSpace().level != SpaceLevel::kEnough || health_->refuses_writes() || Backlog() > 1) return false;
+    const bool has_compacted = tombstones_.CompactNext(*db_, Family(ColumnFamily::kMvcc));
+    if (!MergeSmallFiles(*db_, Family(ColumnFamily::kMvcc), small_files_max_)) return has_compacted;
+    seekers_->Clear();
+    return true;
   }
 
   DiskSpace CheckSpace() const override { return disk_room_->Check(); }
@@ -562,6 +545,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
   void ReleaseSnapshot(const rocksdb::Snapshot* snapshot) const { db_->ReleaseSnapshot(snapshot); }
 
  private:
+  StagedFiles staged() const { return {*db_, Family(ColumnFamily::kMvcc)}; }
   std::string LoadPath() const { return path_ + "/load"; }
   // Of entries that stand in one memtable with the deletion of their range, RocksDB's iterators step over each,
   // whatever their bounds are: a scan backward over a neighbour too. What stands in an older one they pass at once. So
@@ -641,8 +625,10 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
       }
     }
   }
-  std::unique_ptr<rocksdb::Iterator> NewSeeker(const rocksdb::Snapshot* snapshot, ColumnFamily cf) const {
+  std::unique_ptr<rocksdb::Iterator> NewSeeker(const rocksdb::Snapshot* snapshot, ColumnFamily cf,
+                                               bool fills_cache = true) const {
     rocksdb::ReadOptions read;
+    read.fill_cache = fills_cache;
     read.snapshot = snapshot;
     const bool has_filter = cf == ColumnFamily::kMvcc || cf == ColumnFamily::kLock;
     read.prefix_same_as_start = has_filter;
@@ -716,7 +702,13 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
   const std::string path_;
   const std::shared_ptr<rocksdb::FileSystem> disk_;
   const std::unique_ptr<rocksdb::Env> env_;  // of the store's files
+  const std::shared_ptr<LogPriority> log_priority_ = std::make_shared<LogPriority>(*env_);
+  std::shared_ptr<rocksdb::Cache> cache_;
   ErasedSpans erased_;
+  TombstoneRuns tombstones_;
+  std::atomic<uint64_t> deleted_versions_{0};
+  size_t small_files_max_ = 0;
+  std::shared_ptr<rocksdb::WriteBufferManager> memtables_;
   std::optional<DiskRoom> disk_room_;  // since Open
   const std::shared_ptr<Health> health_;
   DurableCall durable_;
@@ -765,7 +757,8 @@ StatusOr<std::unique_ptr<RocksDbEngine>> OpenStoreIn(rocksdb::Env& env, const st
 }
 
 StatusOr<std::unique_ptr<Engine>> OpenStore(const std::string& path, const StoreOptions& options) {
-  ASSIGN_OR_RETURN(auto engine, OpenStoreIn(*rocksdb::Env::Default(), path, options));
+  static rocksdb::Env& env = *rocksdb::NewCompositeEnv(MakeAnnouncingFileSystem()).release();
+  ASSIGN_OR_RETURN(auto engine, OpenStoreIn(env, path, options));
   return std::unique_ptr<Engine>(std::move(engine));
 }
 

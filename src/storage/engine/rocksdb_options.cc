@@ -74,7 +74,11 @@ rocksdb::DBOptions MakeDbOptions(rocksdb::Env& env, const StoreOptions& options)
   db.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(options.memtable_bytes);
   // A start reads all of it, so large memtables get no more beyond their size than small ones.
   db.max_total_wal_size = options.memtable_bytes + std::min(options.memtable_bytes, 128 * kMiB);
-  db.max_background_jobs = 2;
+  // At least two of each, so that one long job does not hold up the other families.
+  db.max_background_flushes = std::clamp(options.cpus / 4, 2, 4);
+  db.max_background_compactions = std::clamp(options.cpus / 2, 2, 16);
+  db.max_subcompactions = uint32_t(std::clamp(options.cpus / 8, 1, 4));
+  db.avoid_unnecessary_blocking_io = true;  // an iterator of a request or of the Raft loop deletes no files
   db.max_open_files = options.open_files_max;
   db.bytes_per_sync = kMiB;
   db.keep_log_file_num = 4;
@@ -102,12 +106,14 @@ rocksdb::ColumnFamilyOptions MakeColumnFamilyOptions(ColumnFamily cf,
   // The intents of a large transaction are deleted soon, so merging their files meanwhile is mostly wasted.
   if (cf == ColumnFamily::kLock) family.level0_file_num_compaction_trigger = 12;
 
-  // A stall of RocksDB delays every write, including the heartbeats of transactions. A large transaction adds many
-  // small files to level 0, which do not overlap, so it is paced by itself long before these limits.
-  if (cf == ColumnFamily::kMvcc || cf == ColumnFamily::kLock) {
-    family.level0_slowdown_writes_trigger = 400;
-    family.level0_stop_writes_trigger = 600;
-  }
+  family.target_file_size_base = options.file_bytes;
+  family.max_bytes_for_level_base = 4 * options.file_bytes;
+  // A stall of RocksDB would stop the Raft loop and its leases. Admission control acts long before these limits.
+  family.level0_slowdown_writes_trigger = 600;
+  family.level0_stop_writes_trigger = 800;
+  family.max_write_buffer_number = 32;
+  family.soft_pending_compaction_bytes_limit = 0;
+  family.hard_pending_compaction_bytes_limit = 0;
 
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;

@@ -14,6 +14,7 @@ class RocksDbEngine : public Engine {
  public:
   virtual rocksdb::DB& db() = 0;
   virtual void ReclaimErased() = 0;  // ErasedSpans::Reclaim
+  virtual bool CompactSome() = 0;    // one run of tombstones and one group of small files. False: there was none
   // The number and total duration of synced writes.
   virtual uint64_t syncs() const = 0;
   virtual uint64_t sync_ns() const = 0;

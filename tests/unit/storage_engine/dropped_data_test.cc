@@ -2,12 +2,14 @@
 #include <string>
 
 #include "gtest/gtest.h"
+#include "orrery/storage/engine/cached_engine.h"
 #include "orrery/storage/engine/rocksdb_engine.h"
 #include "orrery/storage/mvcc.h"
 #include "rocksdb/perf_context.h"
 #include "rocksdb/perf_level.h"
 #include "storage/engine/rocksdb_store.h"
 #include "unit/storage_engine/faulty_env.h"
+#include "unit/storage_engine/folder.h"
 
 namespace orrery::storage {
 namespace {
@@ -25,6 +27,7 @@ class DroppedDataTest : public testing::Test {
   void SetUp() override {
     StoreOptions options;
     options.memtable_bytes = 64 << 20;
+    options.open_files_max = 40;
     auto opened = OpenStoreIn(*env_.get(), "/store", options);
     ASSERT_TRUE(opened.ok()) << opened.status().ToString();
     store_ = std::move(*opened);
@@ -80,6 +83,60 @@ TEST_F(DroppedDataTest, LittleIsNotWorthAFlush) {
   uint64_t entries = 0;
   ASSERT_TRUE(store_->db().GetAggregatedIntProperty("rocksdb.num-entries-active-mem-table", &entries));
   EXPECT_GE(entries, uint64_t(kKept)) << "they have left the memtable";
+}
+
+TEST_F(DroppedDataTest, OnlyLongRunsOfTombstonesAreCompacted) {
+  Fill('c', kErased + kKept);
+  for (const int first : {0, 1}) {
+    WriteBatch batch;
+    for (int i = first; i < kErased; i += 2) batch.Delete(ColumnFamily::kMvcc, Row('c', i));
+    ASSERT_TRUE(store_->Write(batch, SyncMode::kNoSync).ok());
+    EXPECT_EQ(store_->CompactSome(), first == 1);
+  }
+  uint64_t steps = 0;
+  EXPECT_EQ(Scan('c', false, steps), kKept);
+  EXPECT_LT(steps + rocksdb::get_perf_context()->internal_delete_skipped_count, kStepsMax);
+}
+
+TEST_F(DroppedDataTest, TheSmallFilesOfLoadsAreMerged) {
+  for (int i = 0; i < 30; ++i) {
+    WriteBatch rows;
+    rows.Put(ColumnFamily::kMvcc, Row('c', i), "value");
+    ASSERT_TRUE(store_->Ingest(rows, nullptr).ok());
+  }
+  EXPECT_TRUE(store_->CompactSome());
+  std::vector<rocksdb::LiveFileMetaData> files;
+  store_->db().GetLiveFilesMetaData(&files);
+  EXPECT_EQ(files.size(), 1U);
+  uint64_t steps = 0;
+  EXPECT_EQ(Scan('c', true, steps), 30);
+}
+
+TEST(StagedVersionsTest, SurviveARestartAndCanBeIngestedAgain) {
+  const Folder folder;
+  auto store = std::move(*OpenStore(folder.path(), {}));
+  const std::string prefix("k\0\1", 3);
+  {
+    WriteBatch rows;
+    rows.Put(ColumnFamily::kMvcc, prefix + std::string(12, '~'), "value");
+    const auto staged = store->Stage(7);
+    ASSERT_TRUE(staged->Add(rows).ok());
+    ASSERT_TRUE(staged->Finish().ok());
+  }
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    store.reset();
+    store = std::move(*OpenStore(folder.path(), {}));
+    CachedEngine cached(*store, 1 << 20);
+    WriteBatch clear;
+    clear.DeleteRange(ColumnFamily::kMvcc, "a", "z");
+    ASSERT_TRUE(cached.Write(clear, SyncMode::kNoSync).ok());
+    std::string key, value;
+    EXPECT_FALSE(*cached.SeekInPrefix(ColumnFamily::kMvcc, prefix, prefix.size(), key, value));
+    ASSERT_TRUE(cached.IngestStaged(7, {"a", "z"}).ok());
+    EXPECT_TRUE(*cached.SeekInPrefix(ColumnFamily::kMvcc, prefix, prefix.size(), key, value));
+  }
+  store->DropStaged(std::nullopt);
+  EXPECT_TRUE(std::filesystem::is_empty(folder.path() + "/staged"));
 }
 
 }  // namespace

@@ -287,7 +287,9 @@ std::map<std::string, std::string> FilesOf(rocksdb::Env* env) {
   std::map<std::string, std::string> files;
   for (const std::string& name : names) {
     if (name == "LOCK" || name == "load" || name.starts_with("LOG") || name == "." || name == "..") continue;
-    EXPECT_TRUE(rocksdb::ReadFileToString(env, "/store/" + name, &files[name]).ok()) << name;
+    if (rocksdb::ReadFileToString(env, "/store/" + name, &files[name]).ok()) continue;
+    EXPECT_TRUE(env->FileExists("/store/" + name).IsNotFound()) << name;  // obsolete, and deleted in the background
+    files.erase(name);
   }
   return files;
 }

@@ -70,6 +70,10 @@ class CachedEngine : public Engine, public NewestEntries, public SuffixWalks {
     return NewSuffixIterator(base_, std::move(options), suffixes);
   }
   std::unique_ptr<EngineSnapshot> NewSnapshot() const override { return base_.NewSnapshot(); }
+  std::unique_ptr<StagedVersions> Stage(uint64_t id) override { return base_.Stage(id); }
+  Status IngestStaged(uint64_t id, const IteratorOptions& bounds) override;
+  void DropStaged(std::optional<uint64_t> id) override { base_.DropStaged(id); }
+  double Backlog() const override { return base_.Backlog(); }
   DiskSpace CheckSpace() const override { return base_.CheckSpace(); }
   void DropErased(ColumnFamily cf, std::string_view lower, std::string_view upper) override {
     base_.DropErased(cf, lower, upper);

@@ -1,8 +1,8 @@
 // The engine contract: four ordered maps of bytes (ColumnFamily) under one write-ahead log. Two engines keep
 // it: RocksDbEngine (rocksdb_engine.h) on disk, MemEngine (mem_engine.h) as model and for simulation.
 //
-// An Engine exposes logical results alone: sizes, timings and stalls go to observability and never into
-// decisions, so that a run with either engine is the same run. Readers: Engine (newest state), EngineSnapshot
+// An Engine exposes logical results alone: sizes, timings and stalls may delay writes (Backlog), but never
+// affect a result, so that both engines behave alike. Readers: Engine (newest state), EngineSnapshot
 // (one point in time), OverlayBatch (overlay_batch.h: a reader plus the writes of one evaluation).
 #pragma once
 
@@ -80,6 +80,16 @@ class PreparedLoad {
   virtual ~PreparedLoad() = default;
 };
 
+// More versions than fit in memory, on their way into an engine, which must outlive this. One task at a time.
+class StagedVersions {
+ public:
+  virtual ~StagedVersions() = default;
+  // Puts into kMvcc in ascending order, also from call to call. An error does not affect the engine.
+  virtual Status Add(const WriteBatch& versions) = 0;
+  // They are durable once a later kSync write returns. Precondition: at least one was added.
+  virtual Status Finish() = 0;
+};
+
 enum class SpaceLevel : uint8_t {  // on the wire (docs/formats/raft_log.md)
   kEnough = 0,
   kFull = 1,       // no new data: the rest is for what must go on (raft's own records, commits, deletions)
@@ -109,6 +119,15 @@ class Engine : public Reader {
   virtual StatusOr<std::unique_ptr<PreparedLoad>> PrepareLoad(const WriteBatch& rows);
   // `prepared`: of the same rows; null: it is done now.
   virtual Status Ingest(const WriteBatch& rows, std::unique_ptr<PreparedLoad> prepared);
+  // Staged versions are invisible until they are ingested. They stay staged until they are dropped, so that IngestStaged
+  // can be repeated after a crash. They lie within `bounds`, where reads are unreliable until it returns.
+  virtual std::unique_ptr<StagedVersions> Stage(uint64_t id);
+  virtual Status IngestStaged(uint64_t id, const IteratorOptions& bounds);
+  virtual void DropStaged(std::optional<uint64_t> id);  // none: all
+
+  // How far flushes and compactions are behind. Above 1, writers should slow down, to a quarter for each further unit.
+  virtual double Backlog() const { return 0; }
+
   // How full the disk is. The engine itself takes all writes at every level; its callers refuse them while a refusal is
   // still certain. Asks the file system, and is to be asked often, as compactions get what room it finds.
   virtual DiskSpace CheckSpace() const = 0;

@@ -15,6 +15,7 @@ struct DiskFaults {
   std::atomic<uint64_t> free_bytes;     // the free space to report; 0: the real amount
   std::atomic<uint64_t> sync_delay_ms;  // added to every sync
   std::atomic<uint64_t> delayed_syncs;  // counted by the store
+  std::atomic<uint64_t> write_rate;     // in bytes a second, shared by all files; 0: unlimited
 };
 
 // Maps the file for the lifetime of the process. InvalidArgument unless it has the size of a DiskFaults.

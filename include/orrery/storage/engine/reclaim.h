@@ -1,4 +1,4 @@
-// Freeing the disk space of erased spans (docs/design/storage.md, "Erased data").
+// Compacting erased spans, runs of tombstones and small files (docs/design/storage.md, "Compaction").
 #pragma once
 
 #include "orrery/runtime/context.h"
@@ -8,6 +8,6 @@ namespace orrery::storage {
 class Engine;
 
 // Runs until the context ends, which must be before the engine is closed. Returns immediately unless it is RocksDB.
-void ReclaimErasedSpace(const runtime::Context& context, Engine& engine);
+void RunEngineUpkeep(const runtime::Context& context, Engine& engine);
 
 }  // namespace orrery::storage

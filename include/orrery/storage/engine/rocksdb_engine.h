@@ -31,6 +31,8 @@ struct StoreOptions {
   OpenMode open_mode = OpenMode::kCreateIfMissing;
   // Called once with the first fatal error, from any thread. Empty: prints it and aborts the process.
   std::function<void(const Status&)> on_fatal;
+  int cpus = 2;                                         // decide the number of concurrent compactions
+  uint64_t file_bytes = 64ull << 20;                    // of a table that a compaction writes
   std::shared_ptr<const runtime::StoreKeys> keys = {};  // with which all files are encrypted; null: none is
 };
 
