@@ -105,6 +105,22 @@ groups:
           summary: >-
             Compaction on node {{ $labels.instance }} is not keeping up with writes
           runbook_url: "http://{{ $labels.instance }}/#/runbook/write_stalls"
+      - alert: OrreryOverload
+        expr: rate(orrery_kv_admission_wait_seconds_total[5m]) > 4
+        for: 60s
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Writes are queueing on node {{ $labels.instance }}, because a disk cannot keep up
+          runbook_url: "http://{{ $labels.instance }}/#/runbook/overload"
+      - alert: OrreryGarbageCollectionBehind
+        expr: orrery_kv_garbage_overdue_seconds > 1800
+        for: 60s
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Garbage collection on node {{ $labels.instance }} is {{ humanize $value }} seconds behind
+          runbook_url: "http://{{ $labels.instance }}/#/runbook/garbage_collection_behind"
       - alert: OrreryReplicationLag
         expr: orrery_raft_lag_entries > 10000
         for: 60s

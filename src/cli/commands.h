@@ -62,7 +62,7 @@ struct StartSettings {
   std::string s3_secret_key;
   std::string s3_session_token;
   bool s3_instance_metadata = false;
-  uint64_t cache_mib = 64;
+  std::optional<uint64_t> cache_mib;
   std::optional<uint64_t> version_cache_mib;  // none: cli/memory.h
   std::optional<uint64_t> column_cache_mib;   // likewise
   std::optional<uint64_t> max_memory_mib;     // likewise
@@ -76,6 +76,7 @@ struct StartSettings {
   std::string commit_ways = "both";  // over several ranges: docs/design/commits.md
   std::string test_clock;  // ThreadsRuntimeOptions::wall_offset_file
   std::string test_disk;   // storage/engine/faulty_disk.h
+  bool test_scale_model = false;  // small files and a minute of history, for ./dev bench soak
   uint64_t test_restless = 0;  // NodeOptions::restless_seed
   std::string config;      // a file of settings: cli/configuration.h
 };

@@ -16,6 +16,8 @@ struct DescriptorShares {
 
 // How many the node needs to serve so many connections.
 uint64_t DescriptorsFor(uint64_t connections_max);
+// The store takes up to so many more if the limit allows. A terabyte is about 16,000 files.
+inline constexpr uint64_t kSpareStoreFilesMax = 65'536;
 // With `limit` of them.
 DescriptorShares ShareDescriptors(uint64_t limit, uint64_t connections_max);
 

@@ -68,7 +68,8 @@ std::optional<MemoryShares> ShareMemory(uint64_t usable, const MemoryWishes& wis
   constexpr uint64_t kUnknown = 4096 * kMib;  // a machine that does not say what it has
   MemoryShares shares;
   shares.all = wishes.all ? *wishes.all * kMib : (usable == 0 ? kUnknown : usable) / 4 * 3;
-  shares.block_cache = wishes.block_cache * kMib;
+  shares.block_cache = wishes.block_cache.value_or(64) * kMib;
+  shares.ranges = shares.all / 16;
   shares.memtables = std::min(128 * kMib, shares.all / 8);
   const uint64_t spare = shares.all - std::min(shares.all, shares.block_cache + shares.memtables + shares.all / 8);
   // Beside a very large block cache it does not take what statements need.
@@ -84,6 +85,11 @@ std::optional<MemoryShares> ShareMemory(uint64_t usable, const MemoryWishes& wis
   if (wishes.column_cache > beyond_min / kMib) return std::nullopt;
   shares.column_cache = wishes.column_cache ? *wishes.column_cache * kMib : beyond_min / 4;
   shares.statements -= shares.column_cache;
+  if (!wishes.block_cache && shares.all / 8 > shares.block_cache) {
+    const uint64_t added = std::min(shares.all / 8 - shares.block_cache, (shares.statements - kStatementBytesMin) / 3);
+    shares.block_cache += added;
+    shares.statements -= added;
+  }
   return shares;
 }
 

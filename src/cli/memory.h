@@ -18,18 +18,19 @@ uint64_t DiskBytes(const std::filesystem::path& folder);
 // In MiB. Unset: as the rest allows.
 struct MemoryWishes {
   std::optional<uint64_t> all;            // of the process; else three quarters of what is usable
-  uint64_t block_cache = 0;
+  std::optional<uint64_t> block_cache;    // else an eighth of `all` if the rest allows, and at least 64
   std::optional<uint64_t> version_cache;  // else a sixth of `all`, or less where the block cache has most of it
   std::optional<uint64_t> column_cache = {};  // else a quarter of what is left beyond kStatementBytesMin
 };
 
-// In bytes; together with an eighth for what nobody counts they are `all`.
+// In bytes; together with a sixteenth for what nobody counts they are `all`.
 struct MemoryShares {
   uint64_t all = 0;
   uint64_t block_cache = 0;
   uint64_t version_cache = 0;
   uint64_t column_cache = 0;
   uint64_t memtables = 0;
+  uint64_t ranges = 0;      // replicas with their caches
   uint64_t statements = 0;  // of all sessions together
 };
 

@@ -187,6 +187,12 @@ server::NodeOptions MakeNodeOptions(const StartSettings& settings, JoinMode mode
   options.table_ranges = settings.table_ranges == "own" ? kv::TableRanges::kOwn : kv::TableRanges::kShared;
   options.store.joint_entries = settings.commit_ways == "joint" || settings.commit_ways == "both";
   options.parallel_commits = settings.commit_ways == "parallel" || settings.commit_ways == "both";
+  options.store.cpus = runtime::ProcessorCount();
+  options.store.range_memory_bytes = memory.ranges;
+  if (settings.test_scale_model) {
+    options.store.gc_interval = 10s;
+    options.store.gc_ttl = 1min;
+  }
   if (settings.test_restless != 0) {
     options.restless_seed = settings.test_restless;
     options.statistics_tick = 500ms;
@@ -198,7 +204,7 @@ server::NodeOptions MakeNodeOptions(const StartSettings& settings, JoinMode mode
 
 // Takes as many as the system allows, if the node needs them.
 DescriptorShares TakeDescriptors(uint64_t connections_max) {
-  const uint64_t wanted = DescriptorsFor(connections_max);
+  const uint64_t wanted = DescriptorsFor(connections_max) + kSpareStoreFilesMax;
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return ShareDescriptors(wanted, connections_max);
   if (limit.rlim_cur < wanted && limit.rlim_cur < limit.rlim_max) {
@@ -304,7 +310,7 @@ void StartUpkeep(runtime::TaskGroup& group, const MemoryShares& memory, storage:
     TendMemory(context, memory);
     return OkStatus();
   });
-  group.Spawn({.name = "erased spans"}, [&](const runtime::Context& context) {
+  group.Spawn({.name = "engine upkeep"}, [&](const runtime::Context& context) {
     storage::RunEngineUpkeep(context, engine);
     return OkStatus();
   });
@@ -372,7 +378,10 @@ storage::StoreOptions MakeStoreOptions(const StartSettings& settings, const Desc
   storage::StoreOptions store;
   store.block_cache_bytes = memory.block_cache;
   store.memtable_bytes = memory.memtables;
-  store.open_files_max = int(descriptors.store_files);
+  // An open file keeps its properties and the top of its index in memory.
+  store.open_files_max = int(std::min(descriptors.store_files, std::max<uint64_t>(512, memory.all >> 18)));
+  store.cpus = int(runtime::ProcessorCount());
+  if (settings.test_scale_model) store.file_bytes = 4 << 20;
   store.disk_reserve_bytes = DiskReserveBytes(settings);
   return store;
 }
@@ -530,6 +539,7 @@ int Run(StartSettings settings, JoinMode mode) {
 void AddHiddenTestOptions(CLI::App& app, StartSettings& s) {
   app.add_option("--test-clock", s.test_clock)->group("");
   app.add_option("--test-disk", s.test_disk)->group("");
+  app.add_flag("--test-scale-model", s.test_scale_model)->group("");
   app.add_option("--test-restless", s.test_restless)->group("");
 }
 
@@ -539,7 +549,7 @@ int ExitCode() { return exit_code; }
 void SetExitCode(int code) { exit_code = code; }
 
 static void AddMemoryOptions(CLI::App& app, StartSettings& s) {
-  app.add_option("--cache", s.cache_mib, "Block cache in MiB")->capture_default_str();
+  app.add_option("--cache", s.cache_mib, "Block cache in MiB (default: an eighth of --max-memory, at least 64)");
   app.add_option("--version-cache", s.version_cache_mib, "Cache of hot rows in MiB (default: a sixth of --max-memory)");
   app.add_option(
       "--column-cache", s.column_cache_mib,

@@ -13,43 +13,36 @@ using runtime::Context;
 
 namespace {
 
-constexpr Duration kRefreshInterval = std::chrono::minutes(1);
+constexpr Duration kRefreshPerTable = 10ms;
 constexpr Duration kClearInterval = std::chrono::seconds(2);  // while a disk is short of room
 
 }  // namespace
 
-Duration LongestHistory(const std::vector<sql::TableHistory>& histories, const kv::RangeDescriptor& range,
-                        Duration usual) {
-  Duration longest{0};
-  std::string covered = range.start;
-  for (const sql::TableHistory& history : histories) {
-    if (history.storage.end <= range.start || history.storage.start >= range.end) continue;
-    longest = std::max(longest, history.length);
-    if (history.storage.start <= covered) covered = std::max(covered, history.storage.end);
-  }
-  return covered >= range.end ? longest : std::max(longest, usual);
-}
-
-Status HistoryKeeper::Refresh(const Context& context) {
+StatusOr<Retention::Tables> HistoryKeeper::ReadTables(const Context& context) {
   const MonoTime now = context.runtime().clock().MonoNow();
   {
     const runtime::MutexLock lock(mutex_);
-    if (refreshed_ != MonoTime() && now - refreshed_ < kRefreshInterval) return OkStatus();
+    if (tables_ && now < tables_until_) return tables_;
   }
   ASSIGN_OR_RETURN(std::vector<sql::TableHistory> histories, sql::ListHistories(context, database_));
   const runtime::MutexLock lock(mutex_);
-  histories_ = std::move(histories);
-  refreshed_ = now;
-  return OkStatus();
+  tables_until_ = now + std::max<Duration>(std::min(usual_, kHistoryMin) / 2, kRefreshPerTable * std::ssize(histories));
+  return tables_ = std::make_shared<const std::vector<sql::TableHistory>>(std::move(histories));
 }
 
 StatusOr<Timestamp> HistoryKeeper::KeptSince(const Context& context, const kv::RangeDescriptor& range,
                                              Timestamp usual) {
-  RETURN_IF_ERROR(Refresh(context));
-  ASSIGN_OR_RETURN(const Timestamp needed, kv::ProtectedSince(context, database_));
+  const MonoTime now = context.runtime().clock().MonoNow();
+  {
+    const runtime::MutexLock lock(mutex_);
+    if (retention_ && now < retention_until_) return retention_->KeptSince({range.start, range.end});
+  }
+  ASSIGN_OR_RETURN(Retention::Tables tables, ReadTables(context));
+  ASSIGN_OR_RETURN(const std::vector<kv::Protection> protections, kv::ListProtections(context, database_));
   const runtime::MutexLock lock(mutex_);
-  const Duration history = LongestHistory(histories_, range, usual_);
-  return std::min(needed, Timestamp{usual.wall_ns + (usual_ - history).count(), 0});
+  retention_until_ = context.runtime().clock().MonoNow() + std::min(usual_, kHistoryMin) / 16;
+  retention_.emplace(std::move(tables), protections, Timestamp{usual.wall_ns + usual_.count(), 0}, usual_);
+  return retention_->KeptSince({range.start, range.end});
 }
 
 void HistoryKeeper::SetRoom(sql::Room room) {
@@ -60,7 +53,8 @@ void HistoryKeeper::SetRoom(sql::Room room) {
 
 void HistoryKeeper::ProtectTransactions(const Context& context, NodeId node, sql::SessionFactory& sessions) {
   constexpr Duration kAgeMax = std::chrono::hours(24);
-  const Duration interval = std::clamp<Duration>(usual_ / 8, std::chrono::seconds(1), kRefreshInterval);
+  const Duration interval = std::min(usual_, kHistoryMin) / 6;
+  bool is_protected = false;
   const std::string owner = "transactions of node " + ToString(node);
   const auto has_room = [this] {
     const runtime::MutexLock lock(mutex_);
@@ -74,8 +68,13 @@ void HistoryKeeper::ProtectTransactions(const Context& context, NodeId node, sql
       if (session.transaction_started != 0 && age < kAgeMax) oldest = std::max(oldest, age);
     }
     // A failure is made up for in time, and a protection that is no longer renewed lapses.
-    if (oldest > usual_ / 4 && has_room())
-      (void)kv::Protect(context, database_, owner, {now - (oldest + interval).count(), 0}, 8 * interval).ok();
+    if (oldest > 2 * interval && has_room()) {
+      const Timestamp since{now - (oldest + interval).count(), 0};
+      (void)kv::Protect(context, database_, owner, since, std::clamp<Duration>(oldest, 1min, 10min)).ok();
+      is_protected = true;
+    } else if (is_protected) {
+      is_protected = !kv::EndProtection(context, database_, owner).ok();
+    }
   }
 }
 

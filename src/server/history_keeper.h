@@ -8,6 +8,7 @@
 #include "orrery/runtime/sync.h"
 #include "orrery/sql/catalog/history.h"
 #include "orrery/sql/session/client_session.h"
+#include "server/retention.h"
 
 namespace orrery::server {
 
@@ -25,19 +26,17 @@ class HistoryKeeper {
   void ProtectTransactions(const runtime::Context& context, NodeId node, sql::SessionFactory& sessions);
 
  private:
-  Status Refresh(const runtime::Context& context);
+  StatusOr<Retention::Tables> ReadTables(const runtime::Context& context);
 
   kv::Database& database_;
   const Duration usual_;
   runtime::Mutex mutex_{"history_keeper"};
   runtime::CondVar wake_;
   sql::Room room_ ABSL_GUARDED_BY(mutex_) = sql::Room::kEnough;
-  std::vector<sql::TableHistory> histories_ ABSL_GUARDED_BY(mutex_);
-  MonoTime refreshed_ ABSL_GUARDED_BY(mutex_);
+  Retention::Tables tables_ ABSL_GUARDED_BY(mutex_);
+  MonoTime tables_until_ ABSL_GUARDED_BY(mutex_);
+  std::optional<Retention> retention_ ABSL_GUARDED_BY(mutex_);  // so that ranking all ranges takes one read
+  MonoTime retention_until_ ABSL_GUARDED_BY(mutex_);
 };
-
-// The longest history that the range has anything of; by storage. `usual`: of what is in none of them.
-Duration LongestHistory(const std::vector<sql::TableHistory>& histories, const kv::RangeDescriptor& range,
-                        Duration usual);
 
 }  // namespace orrery::server

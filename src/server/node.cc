@@ -349,6 +349,7 @@ Status NodeImpl::BuildKv(const runtime::Context&) {
                                                          kv::PlacementOptions{.dead_timeout = options_.repair_delay});
 
   kv::KvClientOptions client = ClientOptions(options_, *membership_);
+  client.is_overloaded = &is_overloaded_;
   client.cold = cold_ = std::make_shared<cold::ColdObjects>(options_.cold_cache_bytes, metrics_);
   client_ =
       kv::KvClient::Create(client, {.runtime = runtime_,
@@ -359,6 +360,14 @@ Status NodeImpl::BuildKv(const runtime::Context&) {
                                     .quorum_silence = [this](const auto& r) { return membership_->QuorumSilence(r); },
                                     .peers = [this] { return membership_->Peers(); }});
   history_ = std::make_unique<HistoryKeeper>(client_->database(), options_.store.gc_ttl);
+  repair_rate_ = std::make_unique<RepairRate>(client_->database(), options_.store.cpus);
+  BuildStore();
+  BuildBalancer();
+  BuildVersionKeeper();
+  return OkStatus();
+}
+
+void NodeImpl::BuildStore() {
   kv::StoreOptions store = options_.store;
   store.node = self_.node;
   store.store = self_.store;
@@ -385,11 +394,14 @@ Status NodeImpl::BuildKv(const runtime::Context&) {
                                    Timestamp usual) { return history_->KeptSince(c, range, usual); },
               .on_recall = [this](RangeId r) { client_->sender().GiveBack(r, runtime_.clock().MonoNow()); },
               .on_repair = [this](RangeId r, const auto& action) { LogRepair(r, action); },
-              .collect_claims = [this](const auto& c, const auto& ask) { return client_->CollectClaims(c, ask); }});
+              .collect_claims = [this](const auto& c, const auto& ask) { return client_->CollectClaims(c, ask); },
+              .on_gc_failure =
+                  [this](RangeId range, const Status& cause) {
+                    log_.Warning("garbage collection failed", {{"range", range.value()}, {"cause", cause}});
+                  },
+              .on_overload = [this](bool is_overloaded) { is_overloaded_ = is_overloaded; },
+              .repair_rate = [this] { return repair_rate_->BytesPerSecond(); }});
   client_->SetLocal(*store_);
-  BuildBalancer();
-  BuildVersionKeeper();
-  return OkStatus();
 }
 
 void NodeImpl::BuildVersionKeeper() {
@@ -476,6 +488,10 @@ Status NodeImpl::StartKv(const runtime::Context& context, runtime::TaskGroup& gr
   });
   group.Spawn(Named("history"), [this](const runtime::Context& c) {
     history_->Run(c);
+    return OkStatus();
+  });
+  group.Spawn(Named("repair rate"), [this](const runtime::Context& c) {
+    repair_rate_->Run(c);
     return OkStatus();
   });
   group.Spawn(Named("former stores"), [this](const runtime::Context& c) {

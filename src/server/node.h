@@ -37,6 +37,7 @@
 #include "server/identity.h"
 #include "server/incarnations.h"
 #include "server/node_retirement.h"
+#include "server/repair_rate.h"
 #include "server/rule_keeper.h"
 #include "server/security/certificate_desk.h"
 #include "server/security/certificate_news.h"
@@ -96,6 +97,7 @@ class NodeImpl final : public Node {
   void KeepTime(const runtime::Context& context);
   Status BuildKv(const runtime::Context& context);
   void BuildClock();
+  void BuildStore();
   void BuildVersionKeeper();
   void StartSessions(runtime::TaskGroup& group, const sql::SqlServices& services);
   Status StartKv(const runtime::Context& context, runtime::TaskGroup& group);
@@ -210,6 +212,8 @@ class NodeImpl final : public Node {
   std::shared_ptr<cold::ColdObjects> cold_;
   std::unique_ptr<kv::KvClient> client_;
   std::unique_ptr<HistoryKeeper> history_;
+  std::unique_ptr<RepairRate> repair_rate_;
+  std::atomic<bool> is_overloaded_{false};
   std::unique_ptr<RuleKeeper> rule_keeper_;
   cache::KeyTracker tracked_keys_;  // of Redis clients
   kv::ChangedKeys changed_keys_{tracked_keys_};

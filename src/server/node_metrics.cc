@@ -8,9 +8,34 @@ using observability::Sample;
 
 namespace {
 double Seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
+void RegisterCapacityMetrics(auto& metrics, const kv::Store& store) {
+  using kv::StoreMetrics;
+  const auto add = [&](const std::string& name, const char* help, uint64_t StoreMetrics::*field, double unit = 1) {
+    const FamilyKind kind = name.ends_with("_total") ? FamilyKind::kCounter : FamilyKind::kGauge;
+    metrics.AddCallbackFamily(name, help, kind, [&store, field, unit] {
+      return std::vector<Sample>{{{}, double(store.GetMetrics().*field) * unit}};
+    });
+  };
+  add("orrery_kv_garbage_bytes", "Old versions in the ranges that this node leads, including retained history.",
+      &StoreMetrics::garbage_bytes);
+  add("orrery_kv_garbage_overdue_seconds", "Longest time for which a range has been due for garbage collection.",
+      &StoreMetrics::garbage_overdue_seconds);
+  add("orrery_kv_garbage_failures_total", "Garbage collections that failed.", &StoreMetrics::garbage_failures);
+  add("orrery_kv_range_memory_bytes", "Estimated memory of replicas and their caches.",
+      &StoreMetrics::range_memory_bytes);
+  add("orrery_kv_leases_expired_total", "Leases that were not renewed in time.", &StoreMetrics::leases_expired);
+  add("orrery_kv_admission_queued", "Writes that are waiting for admission.", &StoreMetrics::writes_queued);
+  add("orrery_kv_admission_refusals_total", "Writes that failed with 53000.", &StoreMetrics::writes_refused);
+  add("orrery_kv_admission_wait_seconds_total", "Time for which writes waited for admission.",
+      &StoreMetrics::admission_wait_us, 1e-6);
+  add("orrery_kv_backlog_ratio", "Backlog of flushes and compactions; above 1, writes are slowed.",
+      &StoreMetrics::backlog_percent, 0.01);
+}
+
 }  // namespace
 
 void NodeImpl::RegisterNodeMetrics() {
+  RegisterCapacityMetrics(metrics_, *store_);
   metrics_.AddCallbackGauge(
       "orrery_kv_under_replicated_ranges",
       "Ranges with fewer sound voters on live nodes than there should be; each is counted by one node.",

@@ -124,6 +124,7 @@ void NodeImpl::ConnectServices(runtime::TaskGroup& group, sql::SqlServices& serv
     return std::string("null");
   });
   data_->AddFunctions(admin_functions_);
+  repair_rate_->AddFunctions(admin_functions_);
   services.administer = std::bind_front(&services::AdminFunctions::Call, &admin_functions_);
 }
 

@@ -43,6 +43,8 @@ PURPOSES = {
     "redis": "Runs a [Redis command](redis_scripts.md#commands-in-sql) in the current transaction, for any role.",
     "move_to_cold": "Starts moving a table to [object storage](cold_data.md) and returns the job number.",
     "move_to_local": "Starts bringing a cold table back and returns the job number.",
+    "repair_rate": "Returns the [repair rate](production.md#repair) of this node, in MiB a second.",
+    "set_repair_rate": "Sets the [repair rate](production.md#repair) of all nodes: 0 is unlimited, NULL the default.",
     "set_cold_rule": "Moves a table's partitions to object storage [as they age](cold_data.md#move-partitions-by-age).",
     "drop_cold_rule": "Removes the rule of `set_cold_rule`. Cold partitions stay cold.",
     "cancel_job": "Cancels a job of `orrery.jobs`.",

@@ -219,8 +219,14 @@ StatusOr<bool> MvccQueryIntent(const Reader& reader, std::string_view key, const
 struct GcKey {
   std::string key;
   Timestamp ts;
+  size_t bytes = 0;  // of the deletions that collect it
 };
-// What in the span no read above `threshold` can see, at most `limit` keys; keys with an intent are left out.
+// Collecting a GcKey deletes about this much at most. If there is more, the version at `ts` stays, because it may be
+// the tombstone that hides the rest.
+inline constexpr size_t kGarbageBytesMax = 128 << 10;
+
+// What in the span no read above `threshold` can see, in about `limit` entries that are to be collected in order. A key
+// with much garbage has several. Keys with an intent at or below the threshold are left out.
 StatusOr<std::vector<GcKey>> MvccFindGarbage(const Reader& reader, std::string_view start,
                                              std::string_view end, Timestamp threshold, size_t limit);
 // Removes it. InvalidArgument if that would remove a value that is a key's newest version, or a provisional

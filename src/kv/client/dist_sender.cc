@@ -9,6 +9,7 @@
 #include "kv/client/routing.h"
 #include "orrery/base/containment.h"
 #include "orrery/base/hash.h"
+#include "orrery/kv/api/overload.h"
 #include "orrery/runtime/activity.h"
 
 namespace orrery::kv {
@@ -20,6 +21,11 @@ const Error* ErrorOf(const BatchResponse& response) {
 }
 
 constexpr int kTimeoutFactorMax = 8;
+
+bool IsOverloaded(const BatchResponse& response) {
+  const auto* other = ErrorOf<OtherError>(response);
+  return other != nullptr && (other->sqlstate == kStillQueuedState || other->sqlstate == "53000");
+}
 
 // The request has not reached a replica that would take it; the range has to be looked up again.
 bool NeedsNewRoute(const BatchResponse& response) {
@@ -255,6 +261,10 @@ BatchResponse DistSender::SendToRange(const runtime::Context& context, BatchRequ
     if (const auto* other = ErrorOf<OtherError>(response); other && other->sqlstate == kNoLeaseholderState) {
       return ErrorResponse(effort.Verdict(ToStatus(*response.error)));
     }
+    if (IsOverloaded(response)) {
+      if (ErrorOf<OtherError>(response)->sqlstate == kStillQueuedState) continue;
+      return ErrorResponse(effort.Verdict(ToStatus(*response.error)));
+    }
     if (!NextTarget(response, target, effort, retry_safe)) return response;
     // A call to a silent node ends early. This one waited for a lock or had much to do, so the range is available.
     if (attempt.Check().code() == Code::kDeadlineExceeded && silence_ && silence_(node) <= kSilenceMax) {
@@ -380,17 +390,23 @@ StatusOr<std::vector<RangeDescriptor>> DistSender::ListRanges(const runtime::Con
   BatchRequest request;
   request.requests.emplace_back(
       ScanRequest{.span = {MetaKey(span.start).append(1, '\0'), ordered::PrefixEnd(kMetaPrefix)}});
-  BatchResponse response = Route(context, request, Pieces::kOne);
-  if (response.error) return ToStatus(*response.error);
-  const auto* scan = response.responses.empty() ? nullptr : std::get_if<ScanResponse>(&response.responses[0]);
-  if (!scan) return DataLossError("malformed answer of the meta range");
-  for (auto cursor = scan->rows.Begin(); cursor.Next();) {
-    RangeDescriptor descriptor;
-    RETURN_IF_ERROR(wire::Decode(cursor.value(), descriptor));
-    if (!Span{descriptor.start, descriptor.end}.Overlaps(span)) break;
-    out.push_back(std::move(descriptor));
+  // Each attempt starts over, so that the result is that of one moment.
+  constexpr uint64_t kGrowth = 16;
+  for (request.header.max_keys = span.end >= kMaxKey ? 0 : kGrowth;;) {
+    out.clear();
+    const BatchResponse response = Route(context, request, Pieces::kOne);
+    if (response.error) return ToStatus(*response.error);
+    const auto* scan = response.responses.empty() ? nullptr : std::get_if<ScanResponse>(&response.responses[0]);
+    if (!scan) return DataLossError("malformed answer of the meta range");
+    for (auto cursor = scan->rows.Begin(); cursor.Next();) {
+      RangeDescriptor descriptor;
+      RETURN_IF_ERROR(wire::Decode(cursor.value(), descriptor));
+      if (!Span{descriptor.start, descriptor.end}.Overlaps(span)) return out;
+      out.push_back(std::move(descriptor));
+    }
+    if (!scan->resume) return out;
+    request.header.max_keys = out.size() < request.header.max_keys ? 0 : request.header.max_keys * kGrowth;
   }
-  return out;
 }
 
 }  // namespace orrery::kv

@@ -30,6 +30,7 @@ bool MayPassAsIntents(const Status& error) {
 bool TxnCoordinator::MayStage(const std::vector<Request>& requests) const {
   if (!env_.options.parallel_commits || (env_.version && !env_.version->IsActive(Feature::kParallelCommits)))
     return false;
+  if (env_.options.is_overloaded != nullptr && *env_.options.is_overloaded) return false;
   return requests.size() <= kStagedMax && std::none_of(requests.begin(), requests.end(), [](const Request& request) {
            return std::holds_alternative<InsertManyRequest>(request);
          });

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "kv/replica/raft_driver.h"
+#include "kv/replica/raft_log.h"
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/kv/api/lock_claims.h"
 #include "orrery/kv/api/node_liveness.h"
@@ -60,6 +61,9 @@ struct ReplicaCounters {
   std::atomic<uint64_t> snapshots_installed{0};
   std::atomic<uint64_t> times_quiet{0};
   std::atomic<uint64_t> damage_told{0};  // requests that failed for unreadable data, as nobody else could serve them
+  std::atomic<uint64_t> leases_expired{0};
+  std::atomic<bool> is_disk_saturated{false};
+  LogCacheBudget log_cache;
   std::atomic<int64_t> leases{0};        // owned now, whether valid at this instant or resting
 };
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <utility>
 
 #include "orrery/raft/types.h"
 
@@ -30,6 +31,11 @@ class LeaseState {
     valid_until_ns_.store(until.ns, std::memory_order_release);
     return (now < until && EndRenewal()) || promises_more;
   }
+  // Whether the lease has run out since the last call, although it was being renewed.
+  bool NoteLapse(MonoTime now, bool is_renewed) {
+    const bool was_valid = std::exchange(was_valid_, is_renewed && IsValidAt(now));
+    return was_valid && is_renewed && valid_until().ns > 1 && !IsValidAt(now);
+  }
   // A quorum is being asked after quiescence, so requests wait rather than fail.
   void BeginRenewal() {
     if (is_owned()) renewing_.store(true);
@@ -47,6 +53,7 @@ class LeaseState {
   std::atomic<int64_t> start_ns_{0};
   std::atomic<bool> owned_{false};
   std::atomic<bool> renewing_{false};
+  bool was_valid_ = false;
 };
 
 }  // namespace orrery::kv

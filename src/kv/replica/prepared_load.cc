@@ -36,6 +36,8 @@ Status PrepareLoad(ReplicaHost& host, storage::WriteBatch& effects, size_t new_r
   const bool all_new = load->row_count == new_rows;
   if (all_new || load->row_count >= kChangedRowsMin) {
     proposal.command.new_rows = all_new && HoldsRows(load->first_key) ? LoadedVersions::kHot : LoadedVersions::kCold;
+  }
+  if (proposal.command.new_rows != LoadedVersions::kNone && !host.counters().is_disk_saturated) {
     auto prepared = host.engine().PrepareLoad(load->rows);
     status = prepared.status();
     if (prepared.ok()) proposal.load = std::move(*prepared);

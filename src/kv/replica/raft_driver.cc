@@ -14,6 +14,11 @@ namespace {
 
 // The answer to more would not come much sooner, and who has written much plans by the statistics that come with it.
 constexpr size_t kAnsweredAheadBytesMax = 64 * 1024;
+// If a smaller write is slow, writing less would not help.
+constexpr size_t kLargeWriteBytes = 16 * 1024;
+// The CPU time of a bulk command is no sign of a saturated disk.
+constexpr int64_t kAllowanceNsPerByte = 40, kAllowanceNsMax = 250'000'000;
+constexpr Duration kLatencyPeriod = 1500ms;
 
 // Who waits for a split or the like is told when all that follows from it is there.
 bool MayAnswerAhead(const CycleOutput& out) {
@@ -85,13 +90,29 @@ void RaftDriver::Stop() {
   ready_cv_.NotifyAll();
 }
 
+Status RaftDriver::WriteTimed(const storage::WriteBatch& batch, storage::SyncMode sync) {
+  if (batch.bytes().size() < kLargeWriteBytes) return engine_.Write(batch, sync);
+  // Writing less would not reduce the latency that every sync has.
+  const int64_t latency = sync == storage::SyncMode::kSync ? std::ranges::min(shortest_syncs_ns_) : 0;
+  const int64_t allowance = latency + std::min(std::ssize(batch.bytes()) * kAllowanceNsPerByte, kAllowanceNsMax);
+  const int64_t began = metrics_.large_began_ns = clock_.MonoNow().ns + allowance - cycle_write_ns_;
+  Status status = engine_.Write(batch, sync);
+  cycle_write_ns_ = clock_.MonoNow().ns - began;
+  if (cycle_write_ns_ > metrics_.large_longest_ns) metrics_.large_longest_ns = cycle_write_ns_;
+  metrics_.large_began_ns = 0;
+  return status;
+}
+
 Status RaftDriver::WriteSynced(const storage::WriteBatch& log) {
   const int64_t began = clock_.MonoNow().ns;
   metrics_.sync_began_ns.store(began, std::memory_order_relaxed);
-  const Status status = engine_.Write(log, hooks_.log_sync);
+  const Status status = WriteTimed(log, hooks_.log_sync);
   const int64_t took = clock_.MonoNow().ns - began;
   if (took > metrics_.sync_longest_ns.load(std::memory_order_relaxed)) metrics_.sync_longest_ns.store(took);
   metrics_.sync_began_ns.store(0, std::memory_order_relaxed);
+  if (const int64_t period = began / kLatencyPeriod.count(); std::exchange(latency_period_, period) != period)
+    shortest_syncs_ns_ = {took, shortest_syncs_ns_[0]};
+  shortest_syncs_ns_[0] = std::min(shortest_syncs_ns_[0], took);
   return status;
 }
 
@@ -141,7 +162,7 @@ Status RaftDriver::WriteEffects(const Ranges& ranges, CycleOutput& out) {
   out.loads.clear();
   if (out.effects.empty()) return OkStatus();
   out.effects.PromiseNewestVersions();
-  RETURN_IF_ERROR(engine_.Write(out.effects, storage::SyncMode::kNoSync));
+  RETURN_IF_ERROR(WriteTimed(out.effects, storage::SyncMode::kNoSync));
   out.effects.Clear();
   return OkStatus();
 }
@@ -198,6 +219,7 @@ void RaftDriver::ProposeTogether(const std::vector<Part>& parts, CycleOutput& ou
 
 RaftDriver::Finished RaftDriver::Cycle(Ranges ranges, const Together& together) {
   CycleOutput out;
+  cycle_write_ns_ = 0;
   out.now = clock_.MonoNow();
   for (const auto& parts : together) ProposeTogether(parts, out);
   for (auto& range : ranges) range->Collect(out);

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <functional>
 #include <map>
@@ -21,6 +22,7 @@
 #include "kv/replica/joint_entry.h"
 #include "kv/replica/proposal.h"
 #include "kv/replica/rest_question.h"
+#include "kv/replica/store_pressure.h"
 #include "orrery/base/time.h"
 #include "orrery/raft/types.h"
 #include "orrery/runtime/clock.h"
@@ -54,6 +56,7 @@ struct RaftMessageBatch {
   std::vector<RestAnswer> rest_answers;
   std::vector<ClosedRange> closed;
   bool has_stale_readers = false;  // the sender wants recent closed timestamps
+  StorePressure pressure;          // of the sender
   bool empty() const {
     return messages.empty() && asked.empty() && told.empty() && rest_questions.empty() && rest_answers.empty() &&
            closed.empty() && !has_stale_readers;
@@ -68,6 +71,8 @@ struct RaftMessageBatch {
     v(6, rest_answers);
     v(7, closed);
     v(8, has_stale_readers);
+    v(9, pressure.log);
+    v(10, pressure.backlog);
   }
 };
 
@@ -147,6 +152,8 @@ struct DriverMetrics {
   std::atomic<uint64_t> entries_synced{0};
   std::atomic<int64_t> sync_began_ns{0};  // monotonic; 0: none is under way
   std::atomic<int64_t> sync_longest_ns{0};
+  std::atomic<int64_t> large_began_ns{0};  // the same of a cycle's large writes together
+  std::atomic<int64_t> large_longest_ns{0};
 };
 
 class RaftDriver {
@@ -185,13 +192,13 @@ class RaftDriver {
 
   const DriverMetrics& metrics() const { return metrics_; }
   // How long the longest synced write since the last call took, or takes.
-  Duration TakeLongestSync() {
-    const int64_t longest = metrics_.sync_longest_ns.exchange(0);
-    const int64_t began = metrics_.sync_began_ns.load();
-    return Duration(std::max(longest, began == 0 ? 0 : clock_.MonoNow().ns - began));
-  }
+  Duration TakeLongestSync() { return TakeLongest(metrics_.sync_longest_ns, metrics_.sync_began_ns); }
+  Duration TakeLongestLargeWrite() { return TakeLongest(metrics_.large_longest_ns, metrics_.large_began_ns); }
 
  private:
+  Duration TakeLongest(std::atomic<int64_t>& longest, int64_t began) {
+    return Duration(std::max(longest.exchange(0), began == 0 ? 0 : clock_.MonoNow().ns - began));
+  }
   using Finished = std::vector<std::shared_ptr<Proposal>>;
   // Gives who is to be told, with Tell.
   using Together = std::vector<std::vector<Part>>;
@@ -204,6 +211,7 @@ class RaftDriver {
   void AnswerAhead(const Ranges& ranges);
   Status WriteEffects(const Ranges& ranges, CycleOutput& out);
   Status Persist(const Ranges& ranges, CycleOutput& out);
+  Status WriteTimed(const storage::WriteBatch& batch, storage::SyncMode sync);
   Status WriteSynced(const storage::WriteBatch& log);
   Finished TakeFinished(CycleOutput& out) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Not under the mutex, which they want at once.
@@ -213,6 +221,9 @@ class RaftDriver {
   runtime::Clock& clock_;
   const Hooks hooks_;
   DriverMetrics metrics_;
+  int64_t cycle_write_ns_ = 0;
+  int64_t latency_period_ = 0;
+  std::array<int64_t, 2> shortest_syncs_ns_{};  // in this period and the one before
 
   runtime::Mutex mutex_{"raft_driver"};
   runtime::CondVar ready_cv_;  // of Run()

@@ -110,13 +110,17 @@ void RaftLog::StageEntries(storage::WriteBatch& batch, std::vector<raft::Entry> 
 void RaftLog::ForgetCache() {
   cache_.Clear();
   cache_bytes_ = 0;
+  TrimCache();
 }
 
 void RaftLog::TrimCache() {
-  while (cache_bytes_ > kCacheBytesMax && cache_.size() > 1) {
-    cache_bytes_ -= raft::EntryBytes(cache_.front());
-    cache_.pop_front();
-  }
+  const size_t others = budget_.bytes.load(std::memory_order_relaxed) - charged_bytes_;
+  const auto is_surplus = [&] {
+    if (cache_bytes_ > kCacheBytesMax && cache_.size() > 1) return true;
+    return others + cache_bytes_ > budget_.bytes_max && !cache_.empty() && cache_.front().index <= applied_.index;
+  };
+  for (; is_surplus(); cache_.pop_front()) cache_bytes_ -= raft::EntryBytes(cache_.front());
+  if (cache_bytes_ != charged_bytes_) budget_.bytes += cache_bytes_ - std::exchange(charged_bytes_, cache_bytes_);
 }
 
 void RaftLog::StageTruncation(storage::WriteBatch& batch, const TruncatedStateRecord& to) {

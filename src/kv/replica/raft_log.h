@@ -5,15 +5,25 @@
 // the readers here and written by the batch it was staged in, before the raft core is told OnPersisted.
 #pragma once
 
+#include <atomic>
+
 #include "kv/replica/records.h"
 #include "orrery/base/fifo.h"
 #include "orrery/raft/log_storage.h"
 
 namespace orrery::kv {
 
+// The cached entries of all logs of a store. Beyond the limit, logs stop caching what they have applied.
+struct LogCacheBudget {
+  size_t bytes_max = SIZE_MAX;
+  std::atomic<size_t> bytes{0};
+};
+
 class RaftLog : public raft::LogStorage {
  public:
-  RaftLog(const storage::Engine& engine, RangeId range) : engine_(engine), range_(range) {}
+  RaftLog(const storage::Engine& engine, RangeId range, LogCacheBudget& budget)
+      : engine_(engine), range_(range), budget_(budget) {}
+  ~RaftLog() override { budget_.bytes -= charged_bytes_; }
 
   // Reads HardState, truncated state and the last index. `conf` is the membership as of the applied index.
   Status Load(raft::ConfState conf);
@@ -37,6 +47,7 @@ class RaftLog : public raft::LogStorage {
   void SetApplied(const TruncatedStateRecord& applied, const raft::ConfState& conf) {
     applied_ = applied;
     conf_ = conf;
+    TrimCache();
   }
 
   // The range is quiet: its entries are read from disk if anybody wants them.
@@ -52,6 +63,8 @@ class RaftLog : public raft::LogStorage {
 
   const storage::Engine& engine_;
   const RangeId range_;
+  LogCacheBudget& budget_;
+  size_t charged_bytes_ = 0;
   raft::HardState hard_state_;
   raft::ConfState conf_;
   TruncatedStateRecord truncated_;

@@ -30,9 +30,15 @@ class RecentCommits {
   std::vector<ToldCommit> Export() const;
   // Of commits at or below `ts` nothing is known any more.
   void Forget(Timestamp ts);
+  // Frees the oldest ones, up to `ts`.
+  void Trim(Timestamp ts) {
+    for (; !commits_.empty() && commits_.front().ts <= ts; commits_.pop_front())
+      unknown_to_.Forward(commits_.front().ts);
+  }
   // Completes the mark of a transaction that has no record and can have none any more: committed, never to be committed
   // or, if the outcome stays kPending, not known. `from`: it cannot have committed below this.
   void Complete(std::string_view txn_id, Timestamp from, RecordMark& mark) const;
+  size_t bytes() const { return commits_.size() * sizeof(Commit); }
 
  private:
   using Id = std::array<char, storage::kTxnIdBytes>;

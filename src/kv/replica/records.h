@@ -83,7 +83,14 @@ struct InstallMarkerRecord {  // A7: a RaftSnapshot whose chunks are all staged 
   uint64_t chunk_count = 0;
   ReplicaId replica;
   raft::SnapshotMeta meta;
-  template <class V> void Visit(V& v) { v(1, chunk_count); v(2, replica); v(3, meta); }
+  uint64_t staged = 0;  // its versions are not in the chunks, but staged under this id (Engine::Stage)
+  template <class V>
+  void Visit(V& v) {
+    v(1, chunk_count);
+    v(2, replica);
+    v(3, meta);
+    v(4, staged);
+  }
 };
 
 // Data of all replicas at one index are compared in two steps (kv/store/audit.cc).

@@ -149,7 +149,7 @@ Replica::Replica(ReplicaHost& host, RangeId range, ReplicaId id)
       id_(id),
       concurrency_(ConcurrencyOptions{.push_delay = host.limits().push_delay}),
       reads_(Timestamp()),
-      log_(host.engine(), range) {}
+      log_(host.engine(), range, host.counters().log_cache) {}
 
 Replica::~Replica() = default;
 

@@ -112,6 +112,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
 
  private:
   friend class LockRecovery;
+  friend class ReplicaCaches;
   friend class ReplicaMerge;
   struct Attempt;  // one evaluation of a batch (replica.cc)
   // replica.cc: the request path. replica_read.cc: its short cut. replica_take.cc: a queue's next job.

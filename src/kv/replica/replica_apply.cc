@@ -93,6 +93,7 @@ bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
 // index as it is before this command; its other effects, which stay in `effects`, with those behind it (A3).
 void Replica::StageLoad(const Command& command, storage::WriteBatch& effects, Proposal* own, CycleOutput& out) {
   if (command.new_rows == LoadedVersions::kNone || !host_.limits().IsLargeLoad(effects.bytes().size())) return;
+  if (host_.counters().is_disk_saturated) return;  // an ingestion may stop the loop for a whole flush
   auto load = storage::TakeLoad(effects);
   if (!load) return;
   if (command.new_rows == LoadedVersions::kHot) load->rows.PromiseNewestVersions();

@@ -205,6 +205,7 @@ bool Replica::NoteQuiet(CycleOutput& out) {
     if (!was_quiet_) {
       was_quiet_ = true;
       log_.ForgetCache();
+      (void)own_lease_.NoteLapse(out.now, false);
       {
         MutexLock lock(mutex_);
         recent_commits_.Forget(applier_.state().write_ts_max);  // nobody waits to hear of them

@@ -20,6 +20,7 @@ namespace {
 constexpr Duration kServedPastLease = 3s;  // by a planted bug
 // More than a restart explains.
 constexpr Duration kPromiseWaitMax = 5s;
+constexpr uint64_t kEntriesOfSplit = 8;    // with the election and the lease before it
 constexpr size_t kOtherFieldsBytes = 160;  // of an ordinary command, beside its effects
 
 }  // namespace
@@ -609,6 +610,7 @@ void Replica::UpdateServing(MonoTime now) {
     if (!status.held && own_lease_.IsValidAt(now)) return;
     status.valid_until = status.valid_until + kServedPastLease;
   }
+  if (own_lease_.NoteLapse(now, !was_quiet_ && !leaving_)) ++host_.counters().leases_expired;
   NoteOwnership(status.held);
   if (!status.held) {
     if (own_lease_.is_serving()) StopServing();
@@ -629,6 +631,7 @@ void Replica::NoteOwnership(bool owns) {
 }
 
 void Replica::StopServing() {
+  if (own_lease_.NoteLapse(host_.mono_clock().MonoNow(), !leaving_)) ++host_.counters().leases_expired;
   NoteOwnership(false);
   own_lease_.Stop();
   MutexLock lock(mutex_);
@@ -683,7 +686,9 @@ void Replica::Route(std::vector<raft::Message> messages, std::map<NodeId, RaftMe
     RaftEnvelope envelope{range_, self, *peer, std::move(message), uint8_t(host_.disk_space()), Care(*this).health(),
                           fitness_.digests().OwnAt(host_.mono_clock().MonoNow()), {}};
     // A lease that is leaving admits nobody until its successor has the whole log.
-    if (envelope.message.type == raft::MessageType::kApp && !leaving_) {
+    // In a series of splits each range begins with the next split, and the spare's delays would add up.
+    const bool is_young = applier_.state().index.value() < kInitialIndex.value() + kEntriesOfSplit;
+    if (envelope.message.type == raft::MessageType::kApp && !leaving_ && !is_young) {
       envelope.enough = EnoughWithout(current_descriptor_.get(), host_.node(), peer->node);
     }
     if (envelope.message.type == raft::MessageType::kSnap) {

@@ -270,7 +270,8 @@ Status RangeChanger::ChangeDescriptor(const runtime::Context& context, const Rep
   Status status;
   for (int i = 0; i < kCommitAttemptsMax; ++i) {
     if (!replica->EnsureLease(context).ok()) return AbortedError("the lease has moved");
-    status = RunAdminTxn(context, replica, from, {{MetaKey(from.end), wire::Encode(to), wire::Encode(from)}},
+    status = RunAdminTxn(context.WithTimeout(kCatchUpTimeout), replica, from,
+                         {{MetaKey(from.end), wire::Encode(to), wire::Encode(from)}},
                          {.change_replicas = ChangeReplicasTrigger{to}});
     if (GetError<ConditionFailedError>(status)) return AbortedError("the range was changed meanwhile");
     if (status.ok() || status.code() == Code::kAmbiguous || replica->applied_state().freeze) return status;
@@ -281,8 +282,8 @@ Status RangeChanger::ChangeDescriptor(const runtime::Context& context, const Rep
 }
 
 Status RangeChanger::WaitForCaughtUp(const runtime::Context& context, const ReplicaPtr& replica, ReplicaId learner) {
-  const MonoTime limit = Now() + kCatchUpTimeout;
-  while (Now() < limit) {
+  for (MonoTime progress = Now(); Now() < progress + kCatchUpTimeout;) {
+    progress = std::max(progress, snapshots_.LastProgress(replica->range(), learner));
     if (!replica->EnsureLease(context).ok()) return AbortedError("the lease has moved");
     const auto range = replica->descriptor();
     const ReplicaDescriptor* const added = range->FindReplica(learner);

@@ -30,6 +30,7 @@ void StoreImpl::SendMessages(NodeId to, RaftMessageBatch batch) {
 
 void StoreImpl::Transmit(NodeId to, RaftMessageBatch batch) {
   batch.incarnation_mark = options_.incarnation_mark;
+  batch.pressure = admission_.own_pressure();
   constexpr size_t kUsualBytes = 2048;  // of a few commits
   std::string bytes;
   bytes.reserve(kUsualBytes);
@@ -56,6 +57,7 @@ void StoreImpl::HandleRaftMessages(const runtime::Context&, NodeId from, std::st
   HearOfLogs(from, batch);
   rest_survey_.Hear(from, batch);
   closed_.Hear(batch);
+  admission_.Hear(from, batch.pressure);
   for (auto& envelope : batch.messages) {
     if (envelope.to.store != options_.store || envelope.from.node != from) continue;
     if (envelope.message.to != envelope.to.replica || envelope.message.from != envelope.from.replica) continue;

@@ -34,6 +34,7 @@ void StoreImpl::RunTicks(const runtime::Context& context) {
   while (runtime_->scheduler().SleepFor(context, options_.tick_interval).ok()) {
     LookAtDisk();
     LookAtSyncs();
+    admission_.Tick();
     WatchNodes();
     WakeSome();
     for (const auto& replica : AwakeReplicas()) {
@@ -57,6 +58,7 @@ void StoreImpl::RunQueues(const runtime::Context& context) {
 // The other queues may be waiting for a frozen range, so this has its own task.
 void StoreImpl::RunMergeRecovery(const runtime::Context& context) {
   while (runtime_->scheduler().SleepFor(context, options_.queue_interval).ok()) {
+    snapshots_.DropAbandoned();
     for (const auto& replica : AwakeReplicas()) {
       if (replica->OwnsLease()) (void)changer_.ResolveFreeze(context, replica).ok();
     }
@@ -135,7 +137,7 @@ void ReplicateQueue::MaybeRepair(const ReplicaPtr& replica, runtime::TaskGroup& 
   if (action.empty() || !slots_.Send(tasks.context(), true).ok()) return store().changer().EndChange(replica->range());
   store().HurryLooks();
   tasks.Spawn({}, [this, replica, action, descriptor](const runtime::Context& context) {
-    (void)Repair(context.WithTimeout(180s), replica, action, descriptor->generation).ok();
+    (void)Repair(context, replica, action, descriptor->generation).ok();
     store().changer().EndChange(replica->range());
     return slots_.Receive(context).status();
   });

@@ -75,18 +75,6 @@ class ReplicaGcQueue : public StorePart {
   std::set<RangeId> in_the_way_ ABSL_GUARDED_BY(mutex_);
 };
 
-// Removes old MVCC versions (garbage.cc).
-class MvccGcQueue : public StorePart {
- public:
-  using StorePart::StorePart;
-  void Run(const runtime::Context& context);
-  // The range's versions must be readable from this timestamp on.
-  StatusOr<Timestamp> ThresholdOf(const runtime::Context& context, const RangeDescriptor& range);
-
- private:
-  Status CollectGarbage(const runtime::Context& context, const ReplicaPtr& replica);
-};
-
 // Compares the replicas of each range (audit.cc).
 class ConsistencyQueue : public StorePart {
  public:

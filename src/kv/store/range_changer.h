@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "kv/store/snapshot_transfer.h"
 #include "kv/store/store_part.h"
 
 namespace orrery::kv {
@@ -23,7 +24,7 @@ bool AreOnSameStores(const RangeDescriptor& a, const RangeDescriptor& b);
 
 class RangeChanger : public StorePart {
  public:
-  using StorePart::StorePart;
+  RangeChanger(StoreImpl& store, SnapshotTransfer& snapshots) : StorePart(store), snapshots_(snapshots) {}
 
   bool BeginChange(RangeId range);  // false: another change is in progress
   void EndChange(RangeId range);
@@ -63,6 +64,7 @@ class RangeChanger : public StorePart {
                            uint64_t freeze);
 
   std::atomic<uint64_t> changes_under_way_{0};
+  SnapshotTransfer& snapshots_;
   runtime::Mutex mutex_{"store.changer"};
   uint64_t range_ids_next_ ABSL_GUARDED_BY(mutex_) = 0;  // allocated and unused, up to range_ids_end_
   uint64_t range_ids_end_ ABSL_GUARDED_BY(mutex_) = 0;

@@ -20,7 +20,8 @@ using storage::ColumnFamily;
 // Visits the entries after `applied`. A merge ends them, because later entries need the absorbed range.
 Status VisitLogTail(const storage::Engine& engine, RangeId range, RaftIndex applied,
                     const std::function<Status(const raft::Entry&, Command&)>& visit) {
-  RaftLog log(engine, range);
+  LogCacheBudget budget;
+  RaftLog log(engine, range, budget);
   RETURN_IF_ERROR(log.Load({}));
   for (RaftIndex index = applied.Next(); index <= log.LastIndex(); index = index.Next()) {
     ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries, log.Entries(index, index.Next(), 0));

@@ -1,5 +1,5 @@
 // RaftSnapshots (A7, docs/formats/snapshot.md). The sender reads an engine snapshot and streams it in chunks;
-// the receiver stages the chunks in its engine, and installs them when its raft group wants them: marker
+// the receiver stages them, versions as one file, and installs them when its raft group wants them: marker
 // (synced), old data away, chunks in, log replaced and marker away (synced). A restart with a marker does the
 // same again; staged chunks without a marker are waste.
 #include <algorithm>
@@ -16,10 +16,14 @@ using storage::ColumnFamily;
 
 namespace {
 
-// A transfer that nobody has continued for this long is forgotten.
-constexpr Duration kTransferIdleMax = 30s;
+// A transfer that nobody has continued for this long is also forgotten.
 constexpr Duration kChunkTimeout = 10s;
-
+constexpr Duration kPauseAfterFailure = 20ms;
+// With more transfers than the rate allows for, each would take too long.
+constexpr uint64_t kTransfersMax = 8;
+constexpr uint64_t kTransferRateMin = 4 << 20;
+// An ingested file is written once; other writes go to two logs, a flush and compactions.
+constexpr size_t kFileBytesPerToken = 8;
 // Answers a first chunk: the log has all that is missing.
 constexpr std::string_view kNotNeeded = "not needed";
 
@@ -47,7 +51,7 @@ class ChunkReader {
       const Part& part = parts_[part_];
       if (!iterator_) {
         const storage::Reader& reader = part_ == 0 ? state_ : rows_;
-        iterator_ = reader.NewIterator(part.cf, {part.lower, part.upper});
+        iterator_ = reader.NewIterator(part.cf, {part.lower, part.upper, /*once=*/true});
         iterator_->SeekToFirst();
       }
       for (; iterator_->Valid(); iterator_->Next()) {
@@ -88,7 +92,7 @@ void StageClear(storage::WriteBatch& batch, const RangeDescriptor& descriptor) {
                     local_keys::TxnRecordsStart(descriptor.end));
 }
 
-// Writes chunks to the engine. Versions are collected and ingested as files, which bypasses the WAL and the memtable.
+// Writes chunks to the engine. Before Feature::kStagedFiles they may hold many versions, which are ingested.
 class ChunkWriter {
  public:
   ChunkWriter(storage::Engine& engine, uint64_t load_bytes_min) : engine_(engine), load_bytes_min_(load_bytes_min) {}
@@ -140,6 +144,12 @@ Status InstallChunks(storage::Engine& engine, RangeId range, const InstallMarker
     done.Delete(ColumnFamily::kState, key);
   }
   RETURN_IF_ERROR(writer.Flush());
+  if (marker.staged != 0) {
+    RangeDescriptor installed;
+    RETURN_IF_ERROR(ReadRecord(engine, ColumnFamily::kState, local_keys::Descriptor(range), installed).status());
+    const auto bounds = storage::BoundsOf(installed.start, installed.end);
+    RETURN_IF_ERROR(engine.IngestStaged(marker.staged, {bounds.lower, bounds.upper}));
+  }
   raft::HardState hard;  // term and vote as they were (A7, B20)
   found = ReadRecord(engine, ColumnFamily::kRaft, local_keys::HardState(range), hard);
   if (!found.ok()) return found.status();
@@ -153,7 +163,9 @@ Status InstallChunks(storage::Engine& engine, RangeId range, const InstallMarker
   for (it->SeekToFirst(); it->Valid(); it->Next()) done.Delete(ColumnFamily::kRaft, it->key());
   RETURN_IF_ERROR(it->status());
   done.Delete(ColumnFamily::kState, local_keys::InstallMarker(range));
-  return engine.Write(done, storage::SyncMode::kSync);
+  RETURN_IF_ERROR(engine.Write(done, storage::SyncMode::kSync));
+  if (marker.staged != 0) engine.DropStaged(marker.staged);
+  return OkStatus();
 }
 
 }  // namespace
@@ -164,16 +176,9 @@ void SnapshotTransfer::Enqueue(std::shared_ptr<Replica> replica, RaftEnvelope en
   const std::pair<uint64_t, uint64_t> key{envelope.range.value(), envelope.to.replica.value()};
   {
     MutexLock lock(mutex_);
-    if (!sending_.insert(key).second) return;  // under way; raft hears of its end
+    if (!sending_.try_emplace(key).second) return;  // under way; raft hears of its end
   }
-  const ReplicaId peer = envelope.to.replica;
-  if (!outgoing_.TrySend({replica, std::move(envelope)})) {
-    MutexLock lock(mutex_);
-    sending_.erase(key);
-    replica->Post([peer](Replica& self, CycleOutput&) {
-      self.raft()->ReportSnapshot(peer, raft::RawNode::SnapshotResult::kFailed);
-    });
-  }
+  (void)outgoing_.TrySend({std::move(replica), std::move(envelope)});
 }
 
 void SnapshotTransfer::RunSender(const runtime::Context& context) {
@@ -188,7 +193,7 @@ void SnapshotTransfer::RunSender(const runtime::Context& context) {
       MutexLock lock(mutex_);
       sending_.erase({replica->range().value(), peer.value()});
     }
-    if (!sent.ok()) (void)Sleep(context, options().heartbeat_interval).ok();
+    if (!sent.ok()) (void)Sleep(context, kPauseAfterFailure).ok();
     replica->Post([peer, ok = sent.ok()](Replica& self, CycleOutput&) {
       self.raft()->ReportSnapshot(peer, ok ? raft::RawNode::SnapshotResult::kDelivered
                                            : raft::RawNode::SnapshotResult::kFailed);
@@ -223,7 +228,7 @@ StatusOr<bool> SnapshotTransfer::SendSnapshot(const runtime::Context& context, O
   SnapshotChunk chunk;
   chunk.range = range;
   chunk.to = job.envelope.to;
-  chunk.snapshot = store().runtime().random().Next();
+  chunk.snapshot = store().runtime().random().Next() | 1;
   chunk.descriptor = descriptor;
   TruncatedStateRecord truncated;
   ASSIGN_OR_RETURN(found, ReadRecord(state, ColumnFamily::kRaft, local_keys::TruncatedState(range), truncated));
@@ -231,7 +236,8 @@ StatusOr<bool> SnapshotTransfer::SendSnapshot(const runtime::Context& context, O
   ChunkReader reader(state, *rows, descriptor, options().snapshot_chunk_bytes);
   storage::WriteBatch data;
   for (;;) {
-    const StatusOr<bool> read = reader.Next(data);
+    // The first chunk is empty, so that a refusal costs little.
+    const StatusOr<bool> read = chunk.sequence == 0 ? StatusOr<bool>(true) : reader.Next(data);
     if (!read.ok()) {
       Replica::Care(*job.replica).NoteDamage(read.status());
       return read.status();
@@ -248,24 +254,82 @@ StatusOr<bool> SnapshotTransfer::SendSnapshot(const runtime::Context& context, O
     if (!answer.ok()) return answer.status();
     if (*answer == kNotNeeded) return false;
     if (!more) return true;
-    RETURN_IF_ERROR(Pace(context, chunk.bytes.size()));
     ++chunk.sequence;
     chunk.descriptor = {};
     chunk.log_first = {};
+    MutexLock lock(mutex_);
+    if (chunk.sequence > 1) sending_[{range.value(), chunk.to.replica.value()}] = Now();
   }
 }
 
+MonoTime SnapshotTransfer::LastProgress(RangeId range, ReplicaId to) {
+  MutexLock lock(mutex_);
+  const auto found = sending_.find({range.value(), to.value()});
+  return found == sending_.end() ? MonoTime() : found->second;
+}
+
+// ---- Receiving.
+
 Status SnapshotTransfer::Pace(const runtime::Context& context, size_t bytes) {
+  RETURN_IF_ERROR(admission_.AdmitBackground(context, {}, bytes / kFileBytesPerToken));
+  const uint64_t rate = deps().repair_rate ? deps().repair_rate() : 0;
+  if (rate == 0) return OkStatus();
   MonoTime turn;
   {
     MutexLock lock(mutex_);
     turn = std::max(next_turn_, Now());
-    next_turn_ = turn + Duration(int64_t(1e9 * double(bytes) / double(options().snapshot_bytes_per_second)));
+    next_turn_ = turn + Duration(int64_t(1e9 * double(bytes) / double(rate)));
   }
   return context.runtime().scheduler().SleepUntil(context, turn);
 }
 
-// ---- Receiving.
+Status SnapshotTransfer::Begin(const SnapshotChunk& chunk) {
+  RETURN_IF_ERROR(CheckNoOverlap(chunk.descriptor));
+  const uint64_t rate = deps().repair_rate ? deps().repair_rate() : 0;
+  const uint64_t slots = rate == 0 ? kTransfersMax : std::clamp<uint64_t>(rate / kTransferRateMin, 1, kTransfersMax);
+  MutexLock lock(mutex_);
+  if (incoming_.contains(chunk.range.value())) return UnavailableError("another RaftSnapshot of the range is arriving");
+  const auto is_streaming = [](const auto& other) { return !other.second.complete; };
+  if (chunk.descriptor.start >= UserDataStart() && uint64_t(std::ranges::count_if(incoming_, is_streaming)) >= slots)
+    return UnavailableError("too many RaftSnapshots are arriving");
+  incoming_[chunk.range.value()] = Incoming{chunk.snapshot, 0, chunk.descriptor, Now(), false, {}};
+  return OkStatus();
+}
+
+// A snapshot of less than a chunk is not worth a file.
+Status SnapshotTransfer::Stage(SnapshotChunk& chunk, Incoming& incoming) {
+  if (chunk.last) return incoming.versions ? incoming.versions->Finish() : OkStatus();
+  if (store().disk_space() != storage::SpaceLevel::kEnough) RETURN_IF_ERROR(deps().engine.CheckSpace().status);
+  if (incoming.versions ||
+      (chunk.bytes.size() >= options().snapshot_chunk_bytes && store().HasFeature(Feature::kStagedFiles))) {
+    ASSIGN_OR_RETURN(storage::WriteBatch versions, storage::WriteBatch::FromBytes(std::move(chunk.bytes)));
+    chunk.bytes = versions.TakeOut([](const auto& op) { return op.cf != ColumnFamily::kMvcc; }).TakeBytes();
+    if (!versions.empty() && !incoming.versions) {
+      incoming.versions = deps().engine.Stage(chunk.snapshot);
+      MutexLock lock(mutex_);
+      staged_.insert(chunk.snapshot);
+    }
+    if (!versions.empty()) RETURN_IF_ERROR(incoming.versions->Add(versions));
+  }
+  if (chunk.bytes.empty()) return OkStatus();
+  storage::WriteBatch stage;
+  const std::string key = local_keys::StagedChunk(chunk.range, incoming.staged_chunks++);
+  stage.Put(ColumnFamily::kState, key, SealRecord(key, chunk.bytes));
+  return deps().engine.Write(stage, storage::SyncMode::kNoSync);
+}
+
+void SnapshotTransfer::DropAbandoned() {
+  std::set<uint64_t> unused;
+  {
+    MutexLock lock(mutex_);
+    std::erase_if(incoming_, [now = Now()](const auto& item) {
+      return !item.second.complete && !item.second.is_staging && now - item.second.touched > kChunkTimeout;
+    });
+    unused.swap(staged_);
+    for (const auto& [range, incoming] : incoming_) staged_.insert(unused.extract(incoming.snapshot));
+  }
+  for (const uint64_t id : unused) deps().engine.DropStaged(id);
+}
 
 StatusOr<std::string> SnapshotTransfer::HandleChunk(const runtime::Context& context, NodeId from,
                                                     std::string_view request) {
@@ -273,45 +337,38 @@ StatusOr<std::string> SnapshotTransfer::HandleChunk(const runtime::Context& cont
   RETURN_IF_ERROR(wire::Decode(request, chunk));
   if (chunk.to.store != options().store) return FailedPreconditionError("another store is meant");
   if (Hash64(chunk.bytes) != chunk.checksum) return DataLossError("a chunk of a RaftSnapshot was damaged");
-  RETURN_IF_ERROR(Pace(context, 2 * chunk.bytes.size()));  // it will be written twice
+  if (chunk.last && (!chunk.last->message.snapshot || chunk.last->from.node != from))
+    return InvalidArgumentError("no snapshot");
   if (chunk.sequence == 0) {
     if (const ReplicaPtr here = store().Find(chunk.range); here && CanGoOn(*here, chunk))
       return std::string(kNotNeeded);
-    RETURN_IF_ERROR(CheckNoOverlap(chunk.descriptor));
-    MutexLock lock(mutex_);
-    auto& incoming = incoming_[chunk.range.value()];
-    const MonoTime now = Now();
-    const bool busy = incoming.snapshot != 0 && !incoming.complete && now - incoming.touched < kTransferIdleMax;
-    if (busy || incoming.complete) return UnavailableError("another RaftSnapshot of the range is arriving");
-    incoming = Incoming{chunk.snapshot, 0, chunk.descriptor, now, false, {}};
+    RETURN_IF_ERROR(Begin(chunk));
   }
+  Incoming incoming;
   {
     MutexLock lock(mutex_);
     const auto it = incoming_.find(chunk.range.value());
     if (it == incoming_.end() || it->second.snapshot != chunk.snapshot || it->second.complete ||
-        it->second.next_sequence != chunk.sequence) {
+        it->second.is_staging || it->second.next_sequence != chunk.sequence) {
       return FailedPreconditionError("the chunk belongs to no transfer");
     }
-    it->second.touched = Now();
-    if (!chunk.last) ++it->second.next_sequence;
+    incoming = it->second;
+    it->second.is_staging = true;
   }
-  if (!chunk.last) {
-    if (store().disk_space() != storage::SpaceLevel::kEnough) RETURN_IF_ERROR(deps().engine.CheckSpace().status);
-    storage::WriteBatch stage;
-    const std::string key = local_keys::StagedChunk(chunk.range, chunk.sequence);
-    stage.Put(ColumnFamily::kState, key, SealRecord(key, chunk.bytes));
-    RETURN_IF_ERROR(deps().engine.Write(stage, storage::SyncMode::kNoSync));
-    return std::string();
-  }
-  if (!chunk.last->message.snapshot || chunk.last->from.node != from) return InvalidArgumentError("no snapshot");
-  RangeDescriptor descriptor;
+  Status staged = chunk.last ? OkStatus() : Pace(context, chunk.bytes.size());
+  if (staged.ok()) staged = Stage(chunk, incoming);
+  ++incoming.next_sequence;
+  incoming.touched = Now();
+  incoming.complete = chunk.last.has_value();
+  if (chunk.last) incoming.meta = *chunk.last->message.snapshot;
   {
     MutexLock lock(mutex_);
-    auto& incoming = incoming_[chunk.range.value()];
-    descriptor = incoming.descriptor;
-    incoming.complete = true;
-    incoming.meta = *chunk.last->message.snapshot;
+    if (staged.ok()) incoming_[chunk.range.value()] = incoming;
+    else incoming_.erase(chunk.range.value());
   }
+  RETURN_IF_ERROR(staged);
+  if (!chunk.last) return std::string();
+  const RangeDescriptor& descriptor = incoming.descriptor;
   store().RunInCycle([this, descriptor, envelope = std::move(*chunk.last)](CycleOutput& out) mutable {
     // After the cycle's writes: it may be deleting a replica in this span.
     const ReplicaPtr replica = store().MakeUninitialised(envelope, out);
@@ -380,9 +437,11 @@ StatusOr<bool> SnapshotTransfer::Install(Replica& replica, const raft::SnapshotM
     }
     incoming = it->second;
     it->second.installing = true;
+    staged_.erase(incoming.snapshot);
   }
   if (!incoming.installing) {
-    InstallJob job{replica.shared_from_this(), {incoming.next_sequence, replica.id(), meta}};
+    InstallJob job{replica.shared_from_this(), {incoming.staged_chunks, replica.id(), meta}};
+    if (incoming.versions) job.marker.staged = incoming.snapshot;
     PutRecord(job.begin, ColumnFamily::kState, local_keys::InstallMarker(range), job.marker);
     const std::vector<ReplicaPtr> absorbed = store().FindOverlapping(incoming.descriptor);
     for (const ReplicaPtr& right : absorbed) {
@@ -450,6 +509,7 @@ Status SnapshotTransfer::FinishInstalls() {
   for (const auto& [range, marker] : markers) {
     RETURN_IF_ERROR(InstallChunks(deps().engine, range, marker, options().load_bytes_min));
   }
+  deps().engine.DropStaged(std::nullopt);
   storage::WriteBatch waste;
   it = deps().engine.NewIterator(ColumnFamily::kState, {std::string(local_keys::kStagedPrefix),
                                                        ordered::PrefixEnd(local_keys::kStagedPrefix)});

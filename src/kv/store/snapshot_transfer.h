@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "kv/store/store_part.h"
+#include "kv/store/write_admission.h"
 
 namespace orrery::kv {
 
@@ -41,7 +42,7 @@ struct SnapshotChunk {
 
 class SnapshotTransfer : public StorePart {
  public:
-  using StorePart::StorePart;
+  SnapshotTransfer(StoreImpl& store, WriteAdmission& admission) : StorePart(store), admission_(admission) {}
 
   // Before replicas are loaded: completes the installations that a crash interrupted.
   Status FinishInstalls();
@@ -49,6 +50,10 @@ class SnapshotTransfer : public StorePart {
   void RunInstaller(const runtime::Context& context);
   StatusOr<std::string> HandleChunk(const runtime::Context& context, NodeId from, std::string_view request);
   bool IsInstalling(RangeId range);
+  // When the replica last accepted a chunk of the snapshot that is being sent to it.
+  MonoTime LastProgress(RangeId range, ReplicaId to);
+  // Deletes what was staged by transfers that have ended or stalled.
+  void DropAbandoned();
 
   // Inside a cycle: ReplicaHost::SendRaftSnapshot and InstallStagedSnapshot.
   void Enqueue(ReplicaPtr replica, RaftEnvelope envelope);
@@ -68,7 +73,10 @@ class SnapshotTransfer : public StorePart {
     raft::SnapshotMeta meta;
     bool reserved = false;  // no other snapshot may use its span
     bool installing = false;
-    std::optional<Status> result;  // of the installation
+    std::optional<Status> result;                            // of the installation
+    std::shared_ptr<storage::StagedVersions> versions = {};  // null: they are in the staged chunks
+    uint64_t staged_chunks = 0;
+    bool is_staging = false;  // a task works on a copy of this entry, and nobody else changes or removes it
   };
   struct InstallJob {
     ReplicaPtr replica;
@@ -77,19 +85,24 @@ class SnapshotTransfer : public StorePart {
   };
 
   StatusOr<bool> SendSnapshot(const runtime::Context& context, OutgoingSnapshot& job);
+  Status Begin(const SnapshotChunk& chunk);
+  Status Stage(SnapshotChunk& chunk, Incoming& incoming);
   Status Pace(const runtime::Context& context, size_t bytes);
   void Offer(const ReplicaPtr& replica, const RangeDescriptor& descriptor, RaftEnvelope envelope);
   Status CheckNoOverlap(const RangeDescriptor& descriptor);
   Status Write(const InstallJob& job);
 
   static constexpr size_t kQueuedMax = 64;
-  runtime::Channel<OutgoingSnapshot> outgoing_{kQueuedMax};
+  WriteAdmission& admission_;
+  // At most one for each replica of a peer. If some were turned away, the one that the others wait for might starve.
+  runtime::Channel<OutgoingSnapshot> outgoing_{SIZE_MAX};
   runtime::Channel<InstallJob> installs_{kQueuedMax};
 
   runtime::Mutex mutex_{"store.snapshots"};
-  std::map<uint64_t, Incoming> incoming_ ABSL_GUARDED_BY(mutex_);            // by range
-  std::set<std::pair<uint64_t, uint64_t>> sending_ ABSL_GUARDED_BY(mutex_);  // range and replica
-  MonoTime next_turn_ ABSL_GUARDED_BY(mutex_);                               // for the next chunk
+  std::map<uint64_t, Incoming> incoming_ ABSL_GUARDED_BY(mutex_);                      // by range
+  std::map<std::pair<uint64_t, uint64_t>, MonoTime> sending_ ABSL_GUARDED_BY(mutex_);  // by range and replica
+  std::set<uint64_t> staged_ ABSL_GUARDED_BY(mutex_);  // ids in the engine that no marker names
+  MonoTime next_turn_ ABSL_GUARDED_BY(mutex_);         // for the next chunk
 };
 
 }  // namespace orrery::kv

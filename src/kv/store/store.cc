@@ -96,6 +96,7 @@ StoreImpl::StoreImpl(const StoreOptions& options, StoreDeps deps)
   limits_.raft_log_entries_min = options.raft_log_entries_min;
   limits_.planted = options.planted;
   limits_.collect_claims = deps_.collect_claims;
+  counters_.log_cache.bytes_max = options.range_memory_bytes / 4;
 }
 
 StoreImpl::~StoreImpl() = default;
@@ -132,6 +133,7 @@ Status StoreImpl::Start(const runtime::Context& context) {
   spawn("removals", &replica_gc_, &ReplicaGcQueue::Run);
   spawn("sibling questions", this, &StoreImpl::RunSiblingQuestions);
   spawn("garbage collection", &mvcc_gc_, &MvccGcQueue::Run);
+  spawn("range memory", &memory_, &RangeMemory::Run);
   spawn("verification", this, &StoreImpl::RunVerification);
   spawn("digests", &consistency_, &ConsistencyQueue::RunDigests, std::ref(*digests_wanted_));
   if (options_.audit_interval > Duration(0)) spawn("audits", &consistency_, &ConsistencyQueue::RunAudits);
@@ -282,6 +284,8 @@ BatchResponse StoreImpl::Send(const runtime::Context& context, const BatchReques
 }
 
 BatchResponse StoreImpl::SendTo(Replica& replica, const runtime::Context& context, const BatchRequest& request) {
+  const WriteAdmission::Ticket ticket(admission_, context, request);
+  if (!ticket.status().ok()) return {.error = FromStatus(ticket.status()), .now = deps_.clock.Peek()};
   BatchResponse response = replica.Send(context, request);
   if (response.error && !request.requests.empty()) {
     auto* mismatch = std::get_if<RangeKeyMismatchError>(&response.error->detail);
@@ -415,6 +419,10 @@ StoreMetrics StoreImpl::GetMetrics() const {
   metrics.audits = consistency_.audit_count();
   metrics.damage_told = counters_.damage_told;
   metrics.changes_under_way = changer_.changes_under_way();
+  metrics.leases_expired = counters_.leases_expired;
+  metrics.range_memory_bytes = memory_.bytes();
+  mvcc_gc_.AddMetrics(metrics);
+  admission_.AddMetrics(metrics);
   return metrics;
 }
 
@@ -448,6 +456,24 @@ StatusOr<RangeDigest> StoreImpl::ReadDigest(RangeId range) const {
 namespace {
 
 bool IsYes(const StatusOr<bool>& answer) { return answer.ok() && *answer; }
+
+// The leader has found `before` without data, and wants to send a snapshot. Its probe of the initial entry, which every
+// leader of the range has, now succeeds, and the answer makes it send the log.
+void RepeatProbe(const Replica& before, Replica& replica) {
+  const raft::GroupStatus status = before.raft_status();
+  const auto range = replica.descriptor();
+  const ReplicaDescriptor* const leader = range ? range->FindReplica(status.leader) : nullptr;
+  if (leader == nullptr || before.id() != replica.id()) return;
+  RaftEnvelope probe{replica.range(), *leader, *range->FindReplica(replica.id())};
+  probe.message.type = raft::MessageType::kApp;
+  probe.message.from = status.leader;
+  probe.message.to = replica.id();
+  probe.message.term = status.term;
+  probe.message.index = kInitialIndex;
+  probe.message.log_term = kInitialTerm;
+  probe.message.sent_at = MonoTime{INT64_MAX};  // no echo, so it extends no lease
+  replica.PostMessage(std::move(probe));
+}
 
 }  // namespace
 
@@ -497,6 +523,7 @@ void StoreImpl::OnSplitApplied(const SplitTrigger& split, Timestamp read_promise
     if (!loaded.ok()) return;  // removed here, or its state is damaged: it takes no part
     if (before) {
       for (RaftEnvelope& envelope : before->TakeMessages()) replica->PostMessage(std::move(envelope));
+      RepeatProbe(*before, *replica);
       before->Retire(out);
     }
     replica->InheritFromLeftHalf(std::move(locks));

@@ -15,13 +15,16 @@
 #include "kv/replica/care.h"
 #include "kv/replica/local_keys.h"
 #include "kv/store/closed_timestamps.h"
+#include "kv/store/garbage.h"
 #include "kv/store/queues.h"
 #include "kv/store/range_changer.h"
 #include "kv/store/range_commands.h"
+#include "kv/store/range_memory.h"
 #include "kv/store/rest_survey.h"
 #include "kv/store/snapshot_transfer.h"
 #include "kv/store/spare_appends.h"
 #include "kv/store/sync_watch.h"
+#include "kv/store/write_admission.h"
 #include "orrery/kv/store/store.h"
 #include "orrery/runtime/runtime.h"
 
@@ -114,6 +117,8 @@ class StoreImpl final : public Store, public ReplicaHost {
   void RunInCycle(std::function<void(CycleOutput&)> action);
   std::vector<ReplicaPtr> AllReplicas() const;  // in order of range id, as the next
   std::vector<ReplicaPtr> AwakeReplicas() const;
+  // The initialised replica whose range begins nearest below the key: the only one that may hold it.
+  ReplicaPtr FindByStart(std::string_view key) const;
   // The initialised replicas of other ranges in the descriptor's span.
   std::vector<ReplicaPtr> FindOverlapping(const RangeDescriptor& descriptor) const;
   StatusOr<std::optional<RangeDescriptor>> FindRangeOf(const runtime::Context& context, std::string_view key);
@@ -132,8 +137,6 @@ class StoreImpl final : public Store, public ReplicaHost {
 
   std::vector<ReplicaPtr> QuietReplicas() const;
   void Insert(ReplicaPtr replica);
-  // The initialised replica whose range begins nearest below the key: the only one that may hold it.
-  ReplicaPtr FindByStart(std::string_view key) const;
   void Forget(RangeId range) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Status LoadReplicas();
   // A peer speaks to another replica of the range than the one here.
@@ -198,14 +201,16 @@ class StoreImpl final : public Store, public ReplicaHost {
   std::optional<runtime::Context> context_;
   std::unique_ptr<runtime::TaskGroup> tasks_;
   std::unique_ptr<runtime::Channel<AuditJob>> digests_wanted_;
-  SnapshotTransfer snapshots_{*this};
-  RangeChanger changer_{*this};
+  WriteAdmission admission_{*this};
+  RangeMemory memory_{*this};
+  SnapshotTransfer snapshots_{*this, admission_};
+  RangeChanger changer_{*this, snapshots_};
   RangeCommands commands_{*this};
   SplitQueue split_queue_{*this};
   ReplicateQueue replicate_queue_{*this};
   CleanupQueue cleanup_{*this};
   ReplicaGcQueue replica_gc_{*this};
-  MvccGcQueue mvcc_gc_{*this};
+  MvccGcQueue mvcc_gc_{*this, admission_};
   ConsistencyQueue consistency_{*this};
   RestSurvey rest_survey_{*this};
   ClosedTimestamps closed_{*this};

@@ -5,6 +5,7 @@
 #include "kv/replica/commit_part.h"
 #include "kv/replica/joint.h"
 #include "kv/store/store_impl.h"
+#include "orrery/kv/api/overload.h"
 
 namespace orrery::kv {
 
@@ -121,6 +122,9 @@ std::vector<CommitPart> StoreImpl::CutByRange(const BatchRequest& request) const
 BatchResponse StoreImpl::CommitTogether(const runtime::Context& context, const BatchRequest& request) {
   std::vector<CommitPart> parts = CutByRange(request);
   if (parts.empty()) return Refused(NotTogether());
+  const WriteAdmission::Ticket ticket(admission_, context, request);
+  if (!ticket.status().ok())
+    return Refused(ticket.status().sqlstate() == kStillQueuedState ? NotTogether() : ticket.status());
   eval::ExpectRows(deps_.engine, request);
   const TxnMeta& txn = request.header.txn->meta;
   Timestamp write_ts = txn.write_ts;

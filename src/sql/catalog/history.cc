@@ -36,8 +36,9 @@ StatusOr<std::vector<TableHistory>> ListHistories(const Context& context, kv::Da
     for (auto row = page.rows.Begin(); row.Next();) {
       ASSIGN_OR_RETURN(const TableDescriptor table, DecodeDescriptor(row.value()));
       const Duration length = HistoryOf(table);
-      if (table.state == DescriptorState::kDropped || length == kUsualHistory) continue;
-      out.push_back({{kv::TablePrefix(table.storage), kv::TablePrefix(table.storage.Next())}, length});
+      if (table.state == DescriptorState::kDropped) continue;
+      out.push_back({{kv::TablePrefix(table.storage), kv::TablePrefix(table.storage.Next())}, length, table.id});
+      for (const ChildTable& child : table.children) out.back().children.push_back(child.id);
     }
     rest = page.resume;
   }

@@ -42,7 +42,6 @@ std::string MvccStats::ToString() const {
 
 namespace {
 
-using internal::NewestVersion;
 using internal::StatsDelta;
 using internal::VersionBytes;
 
@@ -72,6 +71,11 @@ Status ForEachVersion(const Reader& reader, std::string_view start, std::string_
   return it->status();
 }
 
+// How many versions of a key are deleted at a time.
+size_t GarbagePortion(std::string_view version_key) {
+  return std::max<size_t>(4, kGarbageBytesMax / version_key.size());
+}
+
 // Finds, key by key, the newest version that no read above the threshold can see.
 class GarbageFinder {
  public:
@@ -79,8 +83,16 @@ class GarbageFinder {
       : reader_(reader), threshold_(threshold), limit_(limit) {}
 
   StatusOr<Walk> Visit(std::string_view prefix, Timestamp ts, std::string_view key, std::string_view bytes, bool first) {
-    if (first) state_ = State::kAbove;
+    if (first) {
+      EndKey();
+      if (limit_ != 0 && found_.size() >= limit_) return Walk::kEnds;
+    }
     if (state_ == State::kDone || ts > threshold_) return Walk::kGoesOn;
+    if (state_ == State::kGarbage) {
+      if (count_++ % GarbagePortion(key) == 0) found_.push_back({found_.back().key, ts});
+      found_.back().bytes += key.size();
+      return Walk::kGoesOn;
+    }
     if (state_ != State::kVisible) {
       // The newest version at or below the threshold: seen by readers just above it, unless it is a tombstone.
       VersionValue version;
@@ -91,21 +103,34 @@ class GarbageFinder {
       }
     }
     RETURN_IF_ERROR(Found(prefix, ts));
-    return limit_ != 0 && found_.size() >= limit_ ? Walk::kEnds : Walk::kGoesOn;
+    return Walk::kGoesOn;
   }
 
-  std::vector<GcKey> Take() { return std::move(found_); }
+  std::vector<GcKey> Take() {
+    EndKey();
+    return std::move(found_);
+  }
 
  private:
-  enum class State : uint8_t { kAbove, kVisible, kDone };
+  enum class State : uint8_t { kAbove, kVisible, kGarbage, kDone };
+
+  // Each portion but the last leaves its first version, so one more entry collects those.
+  void EndKey() {
+    if (std::exchange(state_, State::kAbove) == State::kGarbage && found_.size() > first_of_key_ + 1)
+      found_.push_back({found_.back().key, found_[first_of_key_].ts, kGarbageBytesMax});
+  }
 
   Status Found(std::string_view prefix, Timestamp ts) {
     state_ = State::kDone;
     LockRecord intent;
     ASSIGN_OR_RETURN(const bool has_intent, internal::ReadIntent(reader_, prefix, intent));
-    if (has_intent) return OkStatus();
+    if (has_intent && intent.txn.write_ts <= threshold_) return OkStatus();
+    state_ = State::kGarbage;
+    first_of_key_ = found_.size();
+    count_ = 1;
     GcKey& garbage = found_.emplace_back();
     garbage.ts = ts;
+    garbage.bytes = prefix.size() + kVersionSuffixBytes;
     return AppendUserKey(garbage.key, prefix) ? OkStatus() : MalformedVersionKey();
   }
 
@@ -114,6 +139,8 @@ class GarbageFinder {
   const size_t limit_;
   State state_ = State::kAbove;
   std::vector<GcKey> found_;
+  size_t first_of_key_ = 0;  // in found_
+  size_t count_ = 0;         // of the key's garbage versions
 };
 
 // Removes a key's versions at or below garbage.ts.
@@ -123,29 +150,35 @@ Status CollectKey(OverlayBatch& batch, const GcKey& garbage, MvccStats* stats) {
   if (has_intent && intent.txn.write_ts <= garbage.ts) {
     return InvalidArgumentError("I18: garbage of " + Printable(garbage.key) + " holds a provisional value");
   }
+  const EngineBounds bounds = BoundsOf(garbage.key, {});
+  std::string from = KeyPrefix(garbage.key);
+  AppendVersionSuffix(from, garbage.ts);
+  auto it = batch.NewIterator(ColumnFamily::kMvcc, {bounds.lower, bounds.upper});
+  it->SeekToFirst();
+  if (!it->Valid()) return it->status();
+  const bool includes_newest = it->key() >= from;
+  if (includes_newest) {
+    VersionValue version;
+    RETURN_IF_ERROR(DecodeVersionValue(it->key(), it->value(), version));
+    if (!version.tombstone)
+      return InvalidArgumentError("I18: garbage of " + Printable(garbage.key) + " is its newest value");
+  } else {
+    it->Next();
+    if (it->Valid() && it->key() < from) it->Seek(from);
+  }
+  std::vector<std::pair<std::string, int64_t>> doomed;
+  for (; it->Valid() && doomed.size() < GarbagePortion(from); it->Next())
+    doomed.emplace_back(it->key(), VersionBytes(it->value().size()));
+  RETURN_IF_ERROR(it->status());
+  const bool has_more = it->Valid();
+  it.reset();
+
   StatsDelta delta(stats);
-  std::vector<std::string> doomed;
-  bool whole_key = false;
-  NewestVersion newest;
-  RETURN_IF_ERROR(ForEachVersion(
-      batch, garbage.key, {},
-      [&](std::string_view, Timestamp ts, std::string_view key, std::string_view bytes, bool first) -> StatusOr<Walk> {
-        if (ts > garbage.ts) return Walk::kGoesOn;
-        if (first) {
-          VersionValue version;
-          RETURN_IF_ERROR(DecodeVersionValue(key, bytes, version));
-          if (!version.tombstone) {
-            return InvalidArgumentError("I18: garbage of " + Printable(garbage.key) + " is its newest value");
-          }
-          whole_key = true;
-          newest = {true, true, VersionBytes(bytes.size())};
-        }
-        doomed.emplace_back(key);
-        delta.RemoveVersion(VersionBytes(bytes.size()));
-        return Walk::kGoesOn;
-      }));
-  for (const std::string& key : doomed) batch.Delete(ColumnFamily::kMvcc, key);
-  if (whole_key) delta.NewestChanged(garbage.key.size(), newest, {});
+  for (const auto& [key, bytes] : std::span(doomed).subspan(has_more ? 1 : 0)) {
+    batch.Delete(ColumnFamily::kMvcc, key);
+    delta.RemoveVersion(bytes);
+  }
+  if (includes_newest && !has_more) delta.NewestChanged(garbage.key.size(), {true, true, doomed[0].second}, {});
   delta.Commit();
   return OkStatus();
 }

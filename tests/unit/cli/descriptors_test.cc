@@ -24,5 +24,11 @@ TEST(DescriptorsTest, AFewAreSharedOut) {
   }
 }
 
+TEST(DescriptorsTest, TheStoreGetsWhatConnectionsLeave) {
+  const DescriptorShares shares = ShareDescriptors(65'536, 10'000);
+  EXPECT_EQ(shares.sessions, 10'000U);
+  EXPECT_GT(shares.store_files, 50'000U);
+}
+
 }  // namespace
 }  // namespace orrery::cli

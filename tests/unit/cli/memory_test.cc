@@ -130,5 +130,13 @@ TEST(MemorySharesTest, WithoutAWishASmallMachineStarts) {
   EXPECT_GT(ShareMemory(0, {.block_cache = 64})->statements, 1024 * kMib);
 }
 
+TEST(MemorySharesTest, TheBlockCacheGrowsWithTheMachineButRefusesNoWish) {
+  EXPECT_EQ(ShareMemory(0, {.all = 300})->block_cache, 64 * kMib);
+  EXPECT_EQ(ShareMemory(0, {.all = 64'000})->block_cache, 8000 * kMib);
+  const auto tight = ShareMemory(0, {.all = 64'000, .version_cache = 55'000});
+  ASSERT_TRUE(tight);
+  ExpectWithin(*tight);
+}
+
 }  // namespace
 }  // namespace orrery::cli

@@ -26,5 +26,22 @@ TEST_F(KvClientTest, AScanReturnsAllRowsInOrderWhenItLearnsOfAMerge) {
   }
 }
 
+TEST_F(KvClientTest, APageLooksUpOnlyTheRangesThatItReads) {
+  const auto name = [](int i) { return "p" + std::to_string(1000 + i); };
+  for (int i = 0; i < 300; ++i) cluster_.Split(K(name(i)), NodeId(2));
+  ASSERT_TRUE(AutoCommit({{name(0), "a"}, {name(2), "b"}, {name(297), "y"}, {name(299), "z"}}).ok());
+  for (const Direction direction : {Direction::kForward, Direction::kReverse}) {
+    Reset();
+    Batch scan;
+    scan.max_keys = 2;
+    scan.Scan({K("p"), K("q")}, direction);
+    ASSERT_TRUE(db_->Begin({.read_at = db_->Now()})->Run(context_, scan).ok());
+    std::string values;
+    for (auto row = std::get<ScanResponse>(scan.responses[0]).rows.Begin(); row.Next();) values += row.value();
+    EXPECT_EQ(values, direction == Direction::kForward ? "ab" : "zy");
+    EXPECT_FALSE(client_->sender().cache().Find(K(name(200))));
+  }
+}
+
 }  // namespace
 }  // namespace orrery::kv

@@ -15,12 +15,22 @@ namespace {
 // Takes its time over synced writes, as a disk would.
 class SlowEngine final : public storage::CachedEngine {
  public:
-  SlowEngine(storage::Engine& base, const ClusterOptions& options, const Context& context, const Duration& sync_time)
-      : CachedEngine(base, options.cache_bytes), options_(options), context_(context), sync_time_(sync_time) {}
+  SlowEngine(storage::Engine& base, const ClusterOptions& options, const Context& context, const Duration& sync_time,
+             NodeId node)
+      : CachedEngine(base, options.cache_bytes),
+        options_(options),
+        context_(context),
+        sync_time_(sync_time),
+        node_(node) {}
+  double Backlog() const override { return options_.backlog ? options_.backlog(node_) : 0; }
   uint64_t DamageMet() const override { return options_.damage_met ? options_.damage_met() : 0; }
   Status Write(const storage::WriteBatch& batch, storage::SyncMode sync) override {
     if (sync == storage::SyncMode::kSync && sync_time_ > Duration(0)) {
       (void)context_.runtime().scheduler().SleepFor(context_, sync_time_).ok();
+    }
+    if (sync == storage::SyncMode::kSync && options_.disk_bytes_per_second != 0) {
+      const Duration takes(batch.bytes().size() * 1'000'000'000 / options_.disk_bytes_per_second);
+      (void)context_.runtime().scheduler().SleepFor(context_, takes).ok();
     }
     if (options_.effect_time > Duration(0) && WritesRows(batch)) {
       if (sync == storage::SyncMode::kSync && batch.when_durable() != nullptr) (*batch.when_durable())();
@@ -39,6 +49,7 @@ class SlowEngine final : public storage::CachedEngine {
   const ClusterOptions& options_;
   const Context& context_;
   const Duration& sync_time_;
+  const NodeId node_;
 };
 
 void ServeStore(runtime::Transport& transport, Store& store) {
@@ -126,7 +137,7 @@ void Cluster::Main(const Context& context, NodeId id) {
   Node& node = nodes_[id];
   auto& runtime = context.runtime();
   storage::MemEngine engine(node.image);
-  SlowEngine cached(engine, options_, context, node.sync_time);
+  SlowEngine cached(engine, options_, context, node.sync_time, id);
   HybridClock clock(runtime.clock(), {});
   if (!node.bootstrapped && id == NodeId(1)) {
     const Status made = BootstrapStore(engine, node.store_id, {{id, node.store_id, {}, {}}},
@@ -159,6 +170,7 @@ void Cluster::Main(const Context& context, NodeId id) {
   deps.on_damaged_file = options_.on_damaged_file;
   if (options_.protected_since) deps.kept_since = KeptSince(options_);
   if (options_.replication) deps.placement = &placement;
+  if (options_.adjust) options_.adjust(options, deps);
   auto store = Store::Create(options, deps);
   auto& transport = runtime.transport();
   ServeStore(transport, *store);
@@ -224,7 +236,8 @@ BatchResponse Cluster::Send(const Context& context, BatchRequest batch) {
       }
       if (!to) to = best->replicas.front().node;
       hint = {};
-      auto bytes = context.runtime().transport().Call(context.WithTimeout(6s), to, Method::kKvBatch, wire::Encode(batch));
+      auto bytes =
+          context.runtime().transport().Call(context.WithTimeout(9s), to, Method::kKvBatch, wire::Encode(batch));
       response = {};
       Status status = bytes.ok() ? wire::Decode(*bytes, response) : bytes.status();
       if (!status.ok()) {

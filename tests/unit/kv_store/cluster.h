@@ -72,6 +72,9 @@ struct ClusterOptions {
   PlantedBug planted = PlantedBug::kNone;
   uint64_t replication = 0;  // the placement policy brings ranges to this many replicas; 0: no policy
   Duration effect_time{0};   // a write of rows takes so long to be seen, after its sync if it has one
+  std::function<double(NodeId)> backlog = {};
+  uint64_t disk_bytes_per_second = 0;  // of synced writes; 0: unlimited
+  std::function<void(StoreOptions&, StoreDeps&)> adjust = {};
 };
 
 class Cluster {

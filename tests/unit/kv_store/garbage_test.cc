@@ -135,5 +135,44 @@ TEST(Garbage, AReadOfWhatWasCollectedIsRefused) {
   EXPECT_TRUE(status.ok()) << status.ToString();
 }
 
+// A key's garbage may be larger than any command.
+TEST(Garbage, OfAHotKeyGoesInBoundedCommands) {
+  ClusterOptions options{.gc_interval = 1min, .gc_ttl = 1min};
+  options.adjust = [](StoreOptions& store, StoreDeps&) { store.command_bytes_max = 2 * storage::kGarbageBytesMax; };
+  Cluster cluster(options);
+  const Status status = cluster.Run([&](const Context& context) -> Status {
+    const std::string padding(4000, 'k');
+    for (int i = 0; i < 600; ++i) RETURN_IF_ERROR(cluster.Put(context, Key(i % 2) + padding, std::to_string(i)));
+    CLUSTER_CHECK(!cluster.Send(context, {.requests = {DeleteRequest{Key(0) + padding}}}).error);
+    CLUSTER_CHECK(cluster.Eventually(context, 150s, [&] { return VersionCount(cluster, Key(0)) == 1; }));
+    CLUSTER_CHECK(*cluster.Get(context, Key(0) + padding) == std::nullopt);
+    CLUSTER_CHECK(*cluster.Get(context, Key(1) + padding) == "599");
+    CLUSTER_CHECK(cluster.store(NodeId(1))->GetMetrics().garbage_failures == 0);
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
+TEST(Garbage, ThatCannotBeCollectedIsReportedWorstFirst) {
+  std::vector<RangeId> failed;
+  ClusterOptions options{.gc_interval = 3min, .gc_ttl = 1min};
+  options.adjust = [&](StoreOptions& store, StoreDeps& deps) {
+    store.command_bytes_max = 10'000;
+    deps.on_gc_failure = [&](RangeId range, const Status&) { failed.push_back(range); };
+  };
+  Cluster cluster(options);
+  const Status status = cluster.Run([&](const Context& context) -> Status {
+    CLUSTER_CHECK(!cluster.Send(context, {.requests = {AdminSplitRequest{Key(1)}}}).error);
+    for (int i = 0; i < 50; ++i)
+      RETURN_IF_ERROR(cluster.Put(context, Key(i < 5 ? 0 : 1) + std::string(4000, 'k'), "v"));
+    const auto metrics = [&] { return cluster.store(NodeId(1))->GetMetrics(); };
+    CLUSTER_CHECK(cluster.Eventually(context, 10min, [&] { return metrics().garbage_overdue_seconds > 200; }));
+    CLUSTER_CHECK(metrics().garbage_failures >= 2 && metrics().garbage_bytes > 0);
+    CLUSTER_CHECK(failed.size() >= 2 && failed[0] > failed[1]);
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
 }  // namespace
 }  // namespace orrery::kv

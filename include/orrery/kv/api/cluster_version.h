@@ -48,6 +48,7 @@ enum class Feature : uint32_t {
   kCertainSnapshots = 21,     // nodes report their clocks to readers (T42)
   kFeedPartBytes = 21,        // change feeds keep their parts within a chosen size
   kCompositeKeys = 22,        // keys on composite types, and the definitions added with them (sql/types/version_22.h)
+  kStagedFiles = 22,          // a received snapshot waits in files, which its installation ingests
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;

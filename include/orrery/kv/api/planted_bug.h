@@ -76,6 +76,9 @@ enum class PlantedBug : uint8_t {
   kForgetsExports,      // I20, T6: what was exported is not remembered as read: later writes get below its end
   kExportsPastIntents,  // I20: an export does not wait for transactions that may commit within its interval
   kSkipsChangedFiles,   // I20: an export of changes takes files for older than they are
+  // Garbage collection.
+  kCollectsEarly,      // I18: versions are collected that reads above the range's threshold need
+  kCollectsProtected,  // T25: collection ignores the protections of transactions, feeds and backups
   // Merges.
   kServesWhileFrozen,  // R4: the right range goes on serving after its freeze
   kMergesUnconfirmed,  // R4: a merge commits before every store has applied the freeze

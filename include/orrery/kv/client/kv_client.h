@@ -39,6 +39,8 @@ struct KvClientOptions {
   TableRanges table_ranges = TableRanges::kOwn;
   bool parallel_commits = false;          // over several ranges: in one round (docs/design/commits.md)
   Duration heartbeat_interval = 1s;       // T22; only transactions older than this have a heartbeat
+  // Readers wait for a staged commit, so none is staged while its writes may be queued for admission.
+  const std::atomic<bool>* is_overloaded = nullptr;
   std::shared_ptr<ColdRows> cold = {};    // null: no table is cold
 };
 

@@ -65,7 +65,8 @@ struct StoreOptions {
   uint64_t scan_bytes_max = 16ull << 20;        // one batch's answer when the request sets no limit
   uint64_t snapshot_chunk_bytes = 512ull << 10;
   uint64_t snapshots_outgoing_max = 4;
-  uint64_t snapshot_bytes_per_second = 64ull << 20;  // of all snapshots that the store sends
+  uint64_t range_memory_bytes = 256ull << 20;  // of all replicas with their caches
+  uint64_t cpus = 2;
   Duration proposal_timeout = 5s;               // then its outcome is ambiguous (R15)
   Duration push_delay = 50ms;                   // a waiter pushes a lock's holder after this
   Duration slow_sync = 1s;                      // a disk that takes so long over a synced write loses its leases (B57)
@@ -77,7 +78,7 @@ struct StoreOptions {
   Duration queue_interval = 1s;                 // between looks at each range
   Duration cool_down = 5min;                    // without load, before a range may merge (BalancerOptions)
   Duration clean_up_interval = 10s;             // between looks at what transactions have left in a range
-  Duration gc_interval = 10min;                 // between rounds of collection, or longer where it does not pay
+  Duration gc_interval = 30s;                   // between rankings of the ranges by their garbage
   Duration gc_ttl = 4h;                         // versions older than this are garbage
   Duration audit_interval = 24h;                // in which each range's replicas are compared once (I4); 0: never
   uint64_t audit_bytes_per_second = 32ull << 20;  // read for it, at most
@@ -122,6 +123,11 @@ struct StoreDeps {
   std::function<void(RangeId, const PlacementAction&)> on_repair = {};
   // Asks the gateways for their locks after a lease change (T40). Null: only a handover preserves locks.
   ClaimsCollector collect_claims = {};
+  std::function<void(RangeId, const Status&)> on_gc_failure = {};
+  // Called at each tick with whether admission control limits the rate of writes. Must not block.
+  std::function<void(bool)> on_overload = {};
+  // The bytes a second at which the store receives snapshots; 0 or null: unlimited. Must not block.
+  std::function<uint64_t()> repair_rate = {};
 };
 
 struct RangeStatus {
@@ -165,6 +171,15 @@ struct StoreMetrics {
   uint64_t damaged_count = 0;          // replicas that are to be replaced (B58)
   uint64_t damage_told = 0;            // requests that failed for unreadable data, as no other replica could serve them
   uint64_t changes_under_way = 0;      // of replicas, led from here
+  uint64_t garbage_bytes = 0;          // old versions in the ranges led here, including retained history
+  uint64_t garbage_overdue_seconds = 0;
+  uint64_t garbage_failures = 0;
+  uint64_t range_memory_bytes = 0;
+  uint64_t leases_expired = 0;
+  uint64_t writes_queued = 0;  // for admission
+  uint64_t writes_refused = 0;
+  uint64_t admission_wait_us = 0;
+  uint64_t backlog_percent = 0;
 };
 
 // Of the ranges that this node is the one to count: each is counted by one node of the cluster.

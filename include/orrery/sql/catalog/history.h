@@ -18,8 +18,10 @@ Duration HistoryOf(const TableDescriptor& table);
 struct TableHistory {
   kv::Span storage;
   Duration length;
+  DescriptorId table = {};  // none: the storage was given up
+  std::vector<DescriptorId> children = {};
 };
-// Of tables that have another one than usual, and of storages that were given up; by storage.
+// Of all tables, and of storages that were given up; by storage.
 StatusOr<std::vector<TableHistory>> ListHistories(const runtime::Context& context, kv::Database& database);
 
 // Erases storages that were given up longer ago than their history lasts; if a disk is short of room, all of them.

@@ -175,6 +175,8 @@ constexpr AdministrativeFunction kMoveToLocal = {"cold.move", {"relation"}};
 constexpr AdministrativeFunction kSetColdRule = {"cold.set_rule", {"relation", "url", "older_than"}};
 constexpr AdministrativeFunction kDropColdRule = {"cold.drop_rule", {"relation"}};
 constexpr AdministrativeFunction kCancelJob = {"cancel_job", {"job"}};
+constexpr AdministrativeFunction kRepairRate = {"repair_rate", {}};
+constexpr AdministrativeFunction kSetRepairRate = {"set_repair_rate", {"mib"}};
 constexpr AdministrativeFunction kPauseJob = {"pause_job", {"job"}};
 constexpr AdministrativeFunction kResumeJob = {"resume_job", {"job"}};
 
@@ -268,6 +270,8 @@ std::span<const FunctionRow> OwnFunctionRows() {
       {15971, "move_to_local", "orrery_move_to_local", "2205", 20, 'f', 'v', false, false, 0},
       {15972, "set_cold_rule", "orrery_set_cold_rule", "2205 25 1186", 2278, 'f', 'v', false, false, 0},
       {15973, "drop_cold_rule", "orrery_drop_cold_rule", "2205", 2278, 'f', 'v', false, false, 0},
+      {15974, "repair_rate", "orrery_repair_rate", "", 23, 'f', 'v', false, false, 0},
+      {15975, "set_repair_rate", "orrery_set_repair_rate", "23", 23, 'f', 'v', false, false, 0},
       {15980, "redis", "orrery_redis", "2276", 3802, 'f', 'v', false, true, 0},
   };
   return kRows;
@@ -307,6 +311,8 @@ static void RegisterActingFunctions(EvaluatorTable& table) {
     return OkStatus();
   });
   table.Add("pg_terminate_backend", &TerminateBackend);
+  table.Add("orrery_repair_rate", &Administer<kRepairRate>);
+  table.Add("orrery_set_repair_rate", &Administer<kSetRepairRate>);
   table.Add("orrery_move_to_cold", &Administer<kMoveToCold>);
   table.Add("orrery_move_to_local", &Administer<kMoveToLocal>);
   table.Add("orrery_set_cold_rule", &Administer<kSetColdRule>);
