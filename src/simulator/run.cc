@@ -68,8 +68,24 @@ class Run {
     if (options_.workload == WorkloadKind::kSql) return NewSqlWorkload(cluster_, options_.sql, clocks);
     if (options_.workload == WorkloadKind::kReports) return NewReportsWorkload(cluster_, clocks);
     if (options_.workload == WorkloadKind::kCounters)
-      return NewCountersWorkload(cluster_, clocks, result_.faults.other_node ? kBystander : NodeId());
+      return NewCountersWorkload(cluster_, clocks, result_.faults.other_node ? kBystander : NodeId(),
+                                 result_.faults.ToString() == FaultPlan().ToString() ? Faults::kNone : Faults::kSome);
     return NewRegisterWorkload(cluster_, clocks);
+  }
+
+  // Old versions go while clients, feeds and backups read. Small budgets make replicas forget, and snapshots use files.
+  static void ChooseCollection(const RunOptions& options, kv::StoreOptions& store) {
+    if (Rng sizes(options.seed, "budgets"); sizes.Percent(50)) {
+      store.snapshot_chunk_bytes = 2'000 + sizes.Below(20'000);
+      if (sizes.Percent(50)) store.range_memory_bytes = sizes.Below(100'000);
+    }
+    Rng garbage(options.seed, "garbage");
+    const WorkloadKind kind = options.workload;
+    const bool collects = kind == WorkloadKind::kBank || kind == WorkloadKind::kBackup || kind == WorkloadKind::kFeed ||
+                          kind == WorkloadKind::kCounters;
+    if (!collects || !garbage.Percent(25)) return;
+    store.gc_interval = garbage.Between(100ms, 2s);
+    store.gc_ttl = kind == WorkloadKind::kBank ? garbage.Between(200ms, 4s) : garbage.Between(2s, 6s);
   }
 
   static SimClusterOptions ClusterOptions(const RunOptions& options, const FaultPlan& faults) {
@@ -123,15 +139,7 @@ class Run {
     constexpr uint64_t kVersionsCountedMax[] = {10'000, 20, 3, 0};
     cluster.store.versions_counted_max = kVersionsCountedMax[Rng(options.seed, "counted").Below(std::size(kVersionsCountedMax))];
     if (Rng rng(options.seed, "clean up"); rng.Percent(50)) cluster.store.clean_up_interval = rng.Between(100ms, 5s);
-    // Old versions go while clients read: what is collected cannot be compared with the model, only by its sum.
-    if (Rng garbage(options.seed, "garbage"); options.workload == WorkloadKind::kBank && garbage.Percent(25)) {
-      cluster.store.gc_interval = garbage.Between(100ms, 2s);
-      cluster.store.gc_ttl = garbage.Between(200ms, 4s);
-    }
-    if (Rng garbage(options.seed, "garbage"); options.workload == WorkloadKind::kBackup && garbage.Percent(25)) {
-      cluster.store.gc_interval = garbage.Between(100ms, 2s);
-      cluster.store.gc_ttl = garbage.Between(3s, 8s);  // longer than a backup takes
-    }
+    ChooseCollection(options, cluster.store);
     // The queue adds one replica a look: in some runs one after the other, in others nearly all at once.
     if (Rng growth(options.seed, "growth pace"); options.grow && growth.Percent(70)) {
       cluster.store.queue_interval = growth.Between(50ms, 600ms);

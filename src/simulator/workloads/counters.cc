@@ -16,13 +16,19 @@ namespace {
 constexpr std::string_view kNoRetryRule = "T40 a node in the majority gives READ COMMITTED and readers no error";
 constexpr std::string_view kCommitOnceRule = "T41 a counter equals the number of its committed increments";
 constexpr std::string_view kFreshSnapshotRule = "T42 a snapshot contains all commits acknowledged before it";
+constexpr std::string_view kStableSnapshotRule = "I18 collection does not change what a snapshot reads";
+constexpr std::string_view kProtectedSnapshotRule = "T25 an open transaction protects its snapshot";
 constexpr std::string_view kLockedValueRule = "T33 no two holders of a lock commit the same value";
 constexpr std::string_view kReplayedValueRule = "T43 a replayed transaction has read what its client saw";
 
 class CountersWorkload final : public Workload {
  public:
-  CountersWorkload(SimCluster& cluster, ClockPromise clocks, NodeId bystander)
-      : report_(cluster.report()), clocks_(clocks), bystander_(bystander) {}
+  CountersWorkload(SimCluster& cluster, ClockPromise clocks, NodeId bystander, Faults faults)
+      : report_(cluster.report()),
+        clocks_(clocks),
+        bystander_(bystander),
+        faults_(faults),
+        history_(cluster.options().store.gc_ttl) {}
 
   Status Setup(ClientEnv& env) override {
     SqlAnswer table;
@@ -46,6 +52,10 @@ class CountersWorkload final : public Workload {
     if (env.life->fenced) return;
     const std::string state(status.sqlstate());
     report_.Count(status.ok() ? "operations committed" : "operations that ended with " + state);
+    if (state == "72000" && history_ < 1min) {  // a fault may outlast so short a history
+      if (faults_ == Faults::kNone) report_.Violate(kProtectedSnapshotRule, status.ToString());
+      return;
+    }
     // 57014: the client's own patience has ended in a queue of locks.
     if (!status.ok() && env.life->node == bystander_ && state != "57014" && !(replays && state == "40001"))
       report_.Violate(kNoRetryRule, status.ToString());
@@ -104,6 +114,17 @@ class CountersWorkload final : public Workload {
     RETURN_IF_ERROR(Think(env));
     SqlAnswer values;
     RETURN_IF_ERROR(client.Run(kReadAll, values));
+    SqlAnswer later = values;
+    if (history_ < 1min && env.rng.Percent(5)) {
+      RETURN_IF_ERROR(env.context.runtime().scheduler().SleepFor(env.context, env.rng.Between(0s, 2 * history_)));
+      later = {};
+      RETURN_IF_ERROR(client.Run(kReadAll, later));
+      report_.Count("snapshots read again beside garbage collection");
+    }
+    if (values.rows.size() != kCount || later.rows != values.rows) {
+      report_.Violate(kStableSnapshotRule, std::to_string(later.rows.size()) + " counters were read");
+      return OkStatus();
+    }
     for (size_t id = 0; id < kCount && clocks_ == ClockPromise::kWithinBound; ++id) {
       const int64_t value = std::stoll(values.rows.at(id));
       if (value < acknowledged[id]) report_.Violate(kFreshSnapshotRule, Describe(id, value));
@@ -173,14 +194,17 @@ class CountersWorkload final : public Workload {
   RunReport& report_;
   const ClockPromise clocks_;
   const NodeId bystander_;
+  const Faults faults_;
+  const Duration history_;
   DescriptorId table_;
   std::array<Counter, kCount> counters_;
 };
 
 }  // namespace
 
-std::unique_ptr<Workload> NewCountersWorkload(SimCluster& cluster, ClockPromise clocks, NodeId bystander) {
-  return std::make_unique<CountersWorkload>(cluster, clocks, bystander);
+std::unique_ptr<Workload> NewCountersWorkload(SimCluster& cluster, ClockPromise clocks, NodeId bystander,
+                                              Faults faults) {
+  return std::make_unique<CountersWorkload>(cluster, clocks, bystander, faults);
 }
 
 }  // namespace orrery::cli

@@ -46,8 +46,10 @@ std::unique_ptr<Workload> NewBackupWorkload(SimCluster& cluster);
 // These speak SQL: they need NodeStack::kServer. The last two Redis' protocol, too: SimClusterOptions::serves_redis.
 std::unique_ptr<Workload> NewSchemaWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewLedgerWorkload(SimCluster& cluster);
+enum class Faults : uint8_t { kNone, kSome };
 // The clients of `bystander`, if there is one, must get no errors.
-std::unique_ptr<Workload> NewCountersWorkload(SimCluster& cluster, ClockPromise clocks, NodeId bystander);
+std::unique_ptr<Workload> NewCountersWorkload(SimCluster& cluster, ClockPromise clocks, NodeId bystander,
+                                              Faults faults);
 std::unique_ptr<Workload> NewReportsWorkload(SimCluster& cluster, ClockPromise clocks);
 std::unique_ptr<Workload> NewMigrationWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewFeedWorkload(SimCluster& cluster);
