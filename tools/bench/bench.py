@@ -28,9 +28,14 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "redis": "reads, writes and scripts of Redis clients beside redis-server",
          "tls": "what encryption costs, here and on PostgreSQL",
          "failover": "how long clients wait when a leading node dies, sleeps or is cut off",
+         "large": "more data than memory, on one node beside PostgreSQL",
+         "soak": "a scale model of a large, old cluster: whether anything grows or decays",
+         "overload": "more writes than throttled disks can take",
+         "repair": "how fast a replaced node catches up, and what clients notice",
          "idle": "CPU and memory of many ranges and of many connections without work"}
 
-UNPROFILED = ("scale", "zones", "bulk", "schemas", "failover", "queries", "reports")
+UNPROFILED = ("scale", "zones", "bulk", "schemas", "failover", "queries", "reports", "large", "soak", "overload",
+              "repair")
 
 
 def usage(program):

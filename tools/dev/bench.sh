@@ -20,7 +20,7 @@ case ${1:-} in
   cluster) extra+=(sysbench) targets+=(bench_relay) ;;
   zones) targets+=(bench_relay) ;;
   raft) extra+=(etcd-server) targets+=(bench_puts) ;;
-  bulk | queries) ;;
+  bulk | queries | large | soak | overload | repair) ;;
   schemas)
     if [ ! -d "$ROOT/build/pgvector" ] && command -v micromamba >/dev/null; then
       micromamba create -q -y -p "$ROOT/build/pgvector" -c conda-forge pgvector postgresql >&2
