@@ -256,6 +256,7 @@ RaftDriver::Finished RaftDriver::Cycle(Ranges ranges, const Together& together) 
   }
   out.failed = !status.ok();
   for (auto& action : out.after) action();
+  for (auto& offer : out.snapshot_offers) offer();
   MutexLock lock(mutex_);
   for (auto& range : again) EnqueueLocked(std::move(range));
   return TakeFinished(out);

@@ -96,6 +96,8 @@ struct CycleOutput {
   storage::WriteBatch effects;         // of committed commands, behind the last load; written unsynced, or with `log` (ApplyAlone)
   std::vector<std::shared_ptr<Proposal>> finished;
   std::vector<std::function<void()>> after;  // run at the end of the cycle, still inside it
+  // Even later, when the right halves of all splits exist. Until then their spans would appear to be free (B22).
+  std::vector<std::function<void()>> snapshot_offers;
   uint64_t entry_count = 0;
 
   // The proposal's outcome, of which its waiter is to be told, unless it has been.

@@ -372,7 +372,7 @@ StatusOr<std::string> SnapshotTransfer::HandleChunk(const runtime::Context& cont
   store().RunInCycle([this, descriptor, envelope = std::move(*chunk.last)](CycleOutput& out) mutable {
     // After the cycle's writes: it may be deleting a replica in this span.
     const ReplicaPtr replica = store().MakeUninitialised(envelope, out);
-    out.after.push_back([this, replica, descriptor, envelope] { Offer(replica, descriptor, envelope); });
+    out.snapshot_offers.push_back([this, replica, descriptor, envelope] { Offer(replica, descriptor, envelope); });
   });
   store().driver().Nudge();
   return std::string();
