@@ -129,11 +129,15 @@ class MergingReader final : public ChainReader {
   MergingReader(Repository& repository, const std::vector<Manifest>& chain, kv::Span span, Timestamp to)
       : repository_(repository), span_(std::move(span)), to_(to), merge_(repository, span_, to) {
     for (const Manifest& manifest : chain) {
-      std::vector<DataObject> objects;
+      // A run must be in key order, but earlier releases wrote overlapping objects when they resumed a backup.
+      std::vector<std::vector<DataObject>> runs;
       for (const DataObject& object : manifest.objects) {
-        if (object.span.Overlaps(span_)) objects.push_back(object);
+        if (!object.span.Overlaps(span_)) continue;
+        const auto run =
+            std::ranges::find_if(runs, [&](const auto& before) { return before.back().span.end <= object.span.start; });
+        (run == runs.end() ? runs.emplace_back() : *run).push_back(object);
       }
-      if (!objects.empty()) runs_.push_back(std::make_unique<Run>(std::move(objects)));
+      for (std::vector<DataObject>& run : runs) runs_.push_back(std::make_unique<Run>(std::move(run)));
     }
   }
 

@@ -152,6 +152,7 @@ Status Creation::Export(const Context& context, HeldProtection& protection) {
   if (parent_ && IsOfWholeCluster(*parent_))  // else some of it may come from the beginning
     rest_ = WithoutUnchanged(context, deps_, rest_, parent_->to, manifest_.to);
   ExportWork work{.manifest_id = manifest_.id, .spans = rest_, .to = manifest_.to, .observer = observer_};
+  work.has_objects_between = !manifest_.objects.empty();
   work.start_of = [this](const kv::Span& piece) { return StartOf(piece); };
   work.make_sink = [this] { return std::make_unique<CountingSink>(*this); };
   ASSIGN_OR_RETURN(std::vector<DataObject> objects, ExportToObjects(context, deps_.database, repository_, work));
@@ -199,6 +200,8 @@ Status Creation::TakeFinished(const Context& context) {
   ASSIGN_OR_RETURN(const std::vector<FinishedPortion> portions, ReadPortions(context, deps_.database, manifest_.id));
   std::vector<kv::Span> finished;
   for (const FinishedPortion& portion : portions) {
+    // A node that was only slow has divided the same spans by other range boundaries. No row may count twice.
+    if (WithoutSpans(portion.spans, finished) != WithoutSpans(portion.spans, {})) continue;
     std::ranges::copy(portion.spans, std::back_inserter(finished));
     std::ranges::copy(portion.objects, std::back_inserter(manifest_.objects));
     for (const TableTotals& sum : portion.sums) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "backup/extent.h"
 #include "orrery/backup/objects.h"
@@ -90,7 +91,10 @@ Status Exporter::ExportPortions(const Context& context) {
 Status Exporter::ExportPortion(const Context& context, const Portion& portion, PortionSink& sink) {
   KvBlock versions;
   std::vector<DataObject> objects;
+  std::string_view reached;
   for (const kv::Span& piece : portion) {
+    if (std::exchange(reached, piece.end) != piece.start && work_.has_objects_between)
+      RETURN_IF_ERROR(Write(context, versions, objects));
     const Timestamp from = work_.start_of(piece);
     const kv::ExportOptions options = {.from = from, .to = work_.to, .versions = work_.versions};
     RETURN_IF_ERROR(ExportAll(context, database_, piece, options, [&](const KvBlock& page) -> Status {

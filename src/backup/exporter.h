@@ -36,6 +36,7 @@ struct ExportWork {
   kv::ExportedVersions versions = kv::ExportedVersions::kNewest;
   std::function<std::unique_ptr<PortionSink>()> make_sink;  // for each task
   Observer observer;
+  bool has_objects_between = false;  // the spans, so that no new object may bridge two of them
 };
 
 // What of the spans has to be asked for what was written since `from`.

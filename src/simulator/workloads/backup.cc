@@ -180,6 +180,10 @@ Status BackupWorkload::CheckOne(const runtime::Context& context, backup::Reposit
   const std::string name = "backup " + manifest.id + ", of " + std::to_string(rows.size()) + " rows in a chain of " +
                            std::to_string(chain.size()) + ",";
   CheckElements(name, rows);
+  for (size_t i = 1; i < manifest.objects.size(); ++i) {
+    if (manifest.objects[i - 1].span.Overlaps(manifest.objects[i].span))
+      report_.Violate(kReadRule, name + " has overlapping objects");
+  }
   if (!model.Covers(manifest.to)) return OkStatus();
   report_.Count("backups compared with the model");
   report_.Count("rows of backups", rows.size());

@@ -278,6 +278,20 @@ TEST_F(RepositoryTest, WhatTheStoreKeepsStaysWholeAndGoesLater) {
   });
 }
 
+TEST_F(RepositoryTest, OverlappingObjectsOfAResumedBackupBringNoDeletedRowBack) {
+  Run([&](const Context& context) -> Status {
+    const auto repository = Open(context);
+    ASSIGN_OR_RETURN(const Manifest full,
+                     Store(context, *repository, Full(10), {{{"a", 1, "1"}, {"c", 1, "3"}}, {{"b", 1, "2"}}}));
+    ASSIGN_OR_RETURN(const Manifest later,
+                     Store(context, *repository, Incremental(full, 20), {{{"b", 15, std::nullopt}}}));
+    const auto reader = ChainReader::Create(*repository, {full, later}, {"a", "z"}, At(20));
+    ASSIGN_OR_RETURN(const KvBlock rows, reader->Next(context));
+    EXPECT_EQ(rows.count(), 2U);
+    return OkStatus();
+  });
+}
+
 // Random histories, cut into a backup, incremental ones and segments, against a map; some of them with objects so
 // large that the reader has to go in rounds.
 TEST_F(RepositoryTest, AChainGivesTheNewestVersionOfEachKey) {
