@@ -215,7 +215,7 @@ DescriptorShares TakeDescriptors(uint64_t connections_max) {
 }
 
 // They take some 50 MB more (docs/design/performance.md).
-bool MayUseHugePages(const MemoryShares& memory) { return memory.all >= uint64_t{1} << 30; }
+bool MayUseHugePages(const MemoryShares& memory) { return memory.all >= uint64_t{512} << 20; }
 
 StatusOr<MemoryShares> TakeMemory(const StartSettings& settings) {
   const MemoryWishes wishes{.all = settings.max_memory_mib,
