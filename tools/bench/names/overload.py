@@ -1,6 +1,7 @@
 """Three nodes with throttled disks, and clients that offer more writes than the disks can take.
 
-The same clients run before, during and after the throttling. Others read the rows that are being written, by key.
+The same clients run before, during and after the throttling. Others read by key: any rows, and those that are being
+written, for whose commits they may have to wait.
 """
 # mypy: allow-untyped-calls
 
@@ -20,6 +21,7 @@ ROWS = 2_000_000
 ROWS_PER_WRITE = 16
 ROW_BYTES = 1000
 PERIOD_SECONDS = 15
+READERS = ["read"] * 3 + ["contended read"] * 3
 LATEST_KEYS = collections.deque([0], maxlen=1000)
 
 
@@ -48,15 +50,16 @@ def write() -> str:
     return f"INSERT INTO blobs VALUES {rows} ON CONFLICT (id) DO UPDATE SET body = excluded.body"
 
 
-def client(session: Any, writes: bool, until: float) -> Iterator[tuple[str, float]]:
+def client(session: Any, kind: str, until: float) -> Iterator[tuple[str, float]]:
     while (begin := time.monotonic()) < until:
-        outcome = "write" if writes else "read"
+        outcome = kind
+        key = random.randrange(ROWS) if kind == "read" else random.choice(LATEST_KEYS)
         try:
-            session.query(write() if writes else f"SELECT body FROM blobs WHERE id = {random.choice(LATEST_KEYS)}")
+            session.query(write() if kind == "write" else f"SELECT body FROM blobs WHERE id = {key}")
         except ServerError as error:
             outcome = f"{outcome} {error.sqlstate}"
         yield outcome, time.monotonic() - begin
-        if not writes:
+        if kind != "write":
             time.sleep(0.01)
 
 
@@ -64,14 +67,17 @@ def run_period(side: Any, sessions: list[Any]) -> dict[str, Any]:
     begin = time.monotonic()
     seconds = collections.defaultdict(list)
     with concurrent.futures.ThreadPoolExecutor(len(sessions)) as pool:
-        for done in pool.map(lambda i: list(client(sessions[i], i >= 3, begin + PERIOD_SECONDS)), range(len(sessions))):
+        kinds = READERS + ["write"] * (len(sessions) - len(READERS))
+        for done in pool.map(lambda one, kind: list(client(one, kind, begin + PERIOD_SECONDS)), sessions, kinds):
             for outcome, took in done:
                 seconds[outcome].append(took)
     writes, reads = seconds.pop("write", []), seconds.pop("read", [])
     expired, stalled, backlog = large_data.of_nodes(side, "orrery_kv_leases_expired_total",
                                                     "orrery_storage_stall_seconds_total", "orrery_kv_backlog_ratio")
     return {"writes/s": len(writes) / (time.monotonic() - begin), "longest write s": max(writes, default=None),
-            "longest read s": max(reads, default=None), "expired leases": int(sum(expired)), "stalls s": sum(stalled),
+            "longest read s": max(reads, default=None),
+            "of rows being written": max(seconds.pop("contended read", []), default=None),
+            "expired leases": int(sum(expired)), "stalls s": sum(stalled),
             "backlog": max(backlog), "memory MiB": max(map(large_data.memory_mib, side.pids())),
             "errors": ", ".join(f"{name}: {len(times)}" for name, times in seconds.items()) or None}
 
@@ -81,7 +87,7 @@ def bench(run: Any) -> Any:
     side = large_data.with_options(run, 3, "--max-memory=512", "--test-disk={node}/disk")
     throttle(side, 3, 0)
     side.start()
-    sessions = [side.cluster.session(1 + i % 3, 600) for i in range(3 + options.clients)]
+    sessions = [side.cluster.session(1 + i % 3, 600) for i in range(len(READERS) + options.clients)]
     sessions[0].query("CREATE TABLE blobs (id int PRIMARY KEY, body text)")
     sessions[0].query(f"ALTER TABLE blobs SPLIT AT SELECT generate_series(0, {ROWS}, {ROWS // 20})")
     sessions[0].query("ALTER TABLE blobs SCATTER")
