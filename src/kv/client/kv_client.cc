@@ -58,15 +58,15 @@ class KvClientImpl : public KvClient, public Database {
   }
 
   std::unique_ptr<Txn> Begin(const TxnOptions& options) override {
-    ORRERY_ASSERT(options.priority <= 0 || !peers_, "T40: no push aborts a live transaction of normal priority");
     if (!options.read_at.IsZero()) return NewPastTxn(sender_, clock_, options_.cold.get(), options);
     return std::make_unique<TxnCoordinator>(
-        CoordinatorEnv{options_, sender_, clock_, *random_, background_, version_, clocks_}, options);
+        CoordinatorEnv{options_, sender_, clock_, *random_, background_, version_, clocks_, bool(peers_)}, options);
   }
 
   StatusOr<std::unique_ptr<Txn>> FindPrepared(const runtime::Context& context, std::string_view state) override {
     return TxnCoordinator::FindPrepared(
-        context, CoordinatorEnv{options_, sender_, clock_, *random_, background_, version_, clocks_}, state);
+        context, CoordinatorEnv{options_, sender_, clock_, *random_, background_, version_, clocks_, bool(peers_)},
+        state);
   }
 
   Status Read(const runtime::Context& context, Batch& batch, Timestamp* read_ts) override {

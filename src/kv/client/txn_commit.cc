@@ -102,6 +102,7 @@ bool FitsOnePhase(const Batch& batch) {
 }
 
 Status TxnCoordinator::RunAndCommit(const runtime::Context& context, Batch& batch) {
+  env_.CheckPriority(priority_, batch);
   RETURN_IF_ERROR(CheckUsable());
   // Beside locks that the commit confirms nothing may be held: such writes have conditions of their own.
   const bool in_one_phase = locks_.empty() || (!left_locks_ && !buffer_.HoldsAny());

@@ -283,6 +283,7 @@ void TxnCoordinator::MoveTo(Timestamp ts) {
 }
 
 Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
+  env_.CheckPriority(priority_, batch);
   RETURN_IF_ERROR(CheckUsable());
   batch.responses.clear();
   if (batch.requests.empty()) return OkStatus();
@@ -633,6 +634,11 @@ Status TxnCoordinator::Restart(const runtime::Context& context, const Status& re
     heartbeat_->txn.meta.epoch = txn().meta.epoch;
   }
   return OkStatus();
+}
+
+void CoordinatorEnv::CheckPriority(int32_t priority, const Batch& batch) const {
+  ORRERY_ASSERT(priority <= 0 || !recovers_locks || std::ranges::all_of(batch.requests, ReadsOnly),
+                "T40: no push aborts a live transaction of normal priority");
 }
 
 }  // namespace orrery::kv

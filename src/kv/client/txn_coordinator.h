@@ -40,7 +40,10 @@ struct CoordinatorEnv {
   Background& background;
   const ClusterVersion* version;  // null: every node is of this release
   ClockSurvey& clocks;
+  bool recovers_locks = false;  // T40
 
+  // A plain read only moves the timestamps of writers, so it alone may outrank them.
+  void CheckPriority(int32_t priority, const Batch& batch) const;
   bool Has(Feature feature) const { return !version || version->IsActive(feature); }
 };
 
@@ -60,7 +63,10 @@ class TxnCoordinator : public Txn {
   ~TxnCoordinator() override;
 
   Status Run(const runtime::Context& context, Batch& batch) override;
-  Status RunBeside(const runtime::Context& context, Batch& batch) override { return blocks_.Run(context, batch); }
+  Status RunBeside(const runtime::Context& context, Batch& batch) override {
+    env_.CheckPriority(priority_, batch);
+    return blocks_.Run(context, batch);
+  }
   Status Delegate(const runtime::Context& context, const DelegatedRead& reads) override;
   Status RunAndCommit(const runtime::Context& context, Batch& batch) override;
   Status Commit(const runtime::Context& context) override;
