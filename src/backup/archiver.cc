@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "backup/archive.h"
-#include "backup/held_protection.h"
 #include "orrery/backup/objects.h"
 #include "orrery/base/wire.h"
+#include "orrery/kv/client/held_protection.h"
 #include "orrery/kv/client/protection.h"
 #include "orrery/runtime/sync.h"
 
@@ -173,8 +173,8 @@ Status ArchiverTask::Step(const Context& context, const ArchiveSettings& setting
 Status ArchiverTask::Begin(const Context& context, const Place& place, const Status& cause) {
   const bool is_broken = !cause.ok();
   // Until the backup is there, the archive may still go on where it was, and keeps its own protection.
-  ASSIGN_OR_RETURN(const auto protection,
-                   HeldProtection::Begin(context, deps_.database, "new archive", deps_.database.Now(), kProtectedFor));
+  ASSIGN_OR_RETURN(const auto protection, kv::HeldProtection::Begin(context, deps_.database, "new archive",
+                                                                    deps_.database.Now(), kv::kProtectedFor));
   ASSIGN_OR_RETURN(const Manifest backup, CreateBackup(context, deps_, {.place = place}, nullptr));
   RETURN_IF_ERROR(protection->Check(context));
   if (is_broken) {

@@ -7,11 +7,11 @@
 
 #include "backup/exporter.h"
 #include "backup/extent.h"
-#include "backup/held_protection.h"
 #include "backup/row_counter.h"
 #include "backup/unfinished.h"
 #include "orrery/backup/objects.h"
 #include "orrery/backup/service.h"
+#include "orrery/kv/client/held_protection.h"
 #include "orrery/runtime/sync.h"
 
 namespace orrery::backup {
@@ -27,10 +27,10 @@ class Creation {
       : deps_(deps), options_(options), observer_(observer), repository_(repository), owner_(std::move(owner)) {}
 
   // `parent`: of an incremental one; null: a full one.
-  Status Run(const Context& context, const Manifest* parent, HeldProtection& protection);
+  Status Run(const Context& context, const Manifest* parent, kv::HeldProtection& protection);
   // The same with one that another node has begun.
   Status GoOn(const Context& context, const UnfinishedBackup& begun, const Manifest* parent,
-              HeldProtection& protection);
+              kv::HeldProtection& protection);
   const Manifest& manifest() const { return manifest_; }
 
  private:
@@ -38,7 +38,7 @@ class Creation {
   Status WaitUntilPast(const Context& context, Timestamp to);
   Status SumUpParent(const Context& context, const Manifest& parent);
   Status TakeFinished(const Context& context);
-  Status Export(const Context& context, HeldProtection& protection);
+  Status Export(const Context& context, kv::HeldProtection& protection);
   Status Publish(const Context& context);
   void AddTables();
   Timestamp StartOf(const kv::Span& piece) const;
@@ -148,7 +148,7 @@ Status Creation::SumUpParent(const Context& context, const Manifest& parent) {
   return OkStatus();
 }
 
-Status Creation::Export(const Context& context, HeldProtection& protection) {
+Status Creation::Export(const Context& context, kv::HeldProtection& protection) {
   if (parent_ && IsOfWholeCluster(*parent_))  // else some of it may come from the beginning
     rest_ = WithoutUnchanged(context, deps_, rest_, parent_->to, manifest_.to);
   ExportWork work{.manifest_id = manifest_.id, .spans = rest_, .to = manifest_.to, .observer = observer_};
@@ -188,7 +188,7 @@ void Creation::AddTables() {
   }
 }
 
-Status Creation::Run(const Context& context, const Manifest* parent, HeldProtection& protection) {
+Status Creation::Run(const Context& context, const Manifest* parent, kv::HeldProtection& protection) {
   RETURN_IF_ERROR(Begin(context, parent));
   if (parent) RETURN_IF_ERROR(SumUpParent(context, *parent));
   RETURN_IF_ERROR(Export(context, protection));
@@ -215,7 +215,7 @@ Status Creation::TakeFinished(const Context& context) {
 }
 
 Status Creation::GoOn(const Context& context, const UnfinishedBackup& begun, const Manifest* parent,
-                      HeldProtection& protection) {
+                      kv::HeldProtection& protection) {
   parent_ = parent;
   manifest_ = begun.manifest;
   ASSIGN_OR_RETURN(relations_, ReadRelations(context, deps_.database, manifest_.to));
@@ -336,8 +336,8 @@ StatusOr<Manifest> CreateBackup(const Context& context, const ServiceDeps& deps,
     const Manifest* const before = parent ? &*parent : nullptr;
     // Before its moment is chosen: nothing that was there then is removed.
     const Timestamp since = before ? before->to : begun ? begun->manifest.to : deps.database.Now();
-    ASSIGN_OR_RETURN(const auto protection,
-                     HeldProtection::Begin(context, deps.database, owner, since, kProtectedFor, deps.lost_after / 3));
+    ASSIGN_OR_RETURN(const auto protection, kv::HeldProtection::Begin(context, deps.database, owner, since,
+                                                                      kv::kProtectedFor, deps.lost_after / 3));
     Creation creation(deps, options, observer, *repository, owner);
     if (begun) deps.log.Info("a backup goes on that a lost node has begun", {{"backup", begun->manifest.id}});
     const Status status =

@@ -7,6 +7,7 @@
 #include "orrery/kv/api/counter.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/buckets.h"
+#include "orrery/sql/catalog/catalog_set.h"
 #include "orrery/sql/types/row_codec.h"
 
 namespace orrery::backup {
@@ -29,18 +30,18 @@ kv::Span StoragesFrom(DescriptorId first, DescriptorId last) {
 }
 
 Status EachValue(const Context& context, kv::Database& database, const std::string& prefix, Timestamp at,
-                 const std::function<Status(std::string_view)>& take) {
-  return ExportAll(context, database, {prefix, ordered::PrefixEnd(prefix)}, {.to = at},
-                   [&](const KvBlock& versions) -> Status {
-                     for (auto record = versions.Begin(); record.Next();) {
-                       kv::ExportedVersion version;
-                       if (!kv::DecodeExportedVersion(record.value(), version))
-                         return DataLossError("malformed version in an export");
-                       if (version.value)
-                         RETURN_IF_ERROR(take(*version.value).Annotate("catalog record " + Printable(record.key())));
-                     }
-                     return OkStatus();
-                   });
+                 const std::function<Status(std::string_view key, std::string_view value)>& take) {
+  return ExportAll(
+      context, database, {prefix, ordered::PrefixEnd(prefix)}, {.to = at}, [&](const KvBlock& versions) -> Status {
+        for (auto record = versions.Begin(); record.Next();) {
+          kv::ExportedVersion version;
+          if (!kv::DecodeExportedVersion(record.value(), version))
+            return DataLossError("malformed version in an export");
+          if (version.value)
+            RETURN_IF_ERROR(take(record.key(), *version.value).Annotate("catalog record " + Printable(record.key())));
+        }
+        return OkStatus();
+      });
 }
 
 StoredRelation RelationOf(const sql::TableDescriptor& descriptor, const sql::Access& access) {
@@ -72,20 +73,20 @@ Status ExportAll(const Context& context, kv::Database& database, kv::Span span, 
 }
 
 StatusOr<std::vector<StoredRelation>> ReadRelations(const Context& context, kv::Database& database, Timestamp at) {
-  sql::AccessDescriptor names;
+  sql::CatalogRecords names;
   RETURN_IF_ERROR(EachValue(context, database, IndexPrefixOf(kAccessTable, 1), at,
-                            [&](std::string_view value) { return wire::Decode(value, names); }));
-  const sql::Access access(std::move(names), {});
+                            [&](std::string_view key, std::string_view value) { return names.Add(key, value); }));
+  const sql::AccessPtr access = names.Take().View(sql::kAllDatabases);
   std::vector<StoredRelation> out;
-  RETURN_IF_ERROR(EachValue(
-      context, database, IndexPrefixOf(sql::kDescriptorTableId, 1), at, [&](std::string_view value) -> Status {
-        sql::TableDescriptor descriptor;
-        RETURN_IF_ERROR(wire::Decode(value, descriptor));
-        const bool is_there =
-            descriptor.state == sql::DescriptorState::kPublic && descriptor.kind != sql::RelationKind::kView;
-        if (is_there) out.push_back(RelationOf(descriptor, access));
-        return OkStatus();
-      }));
+  RETURN_IF_ERROR(EachValue(context, database, IndexPrefixOf(sql::kDescriptorTableId, 1), at,
+                            [&](std::string_view, std::string_view value) -> Status {
+                              sql::TableDescriptor descriptor;
+                              RETURN_IF_ERROR(wire::Decode(value, descriptor));
+                              const bool is_there = descriptor.state == sql::DescriptorState::kPublic &&
+                                                    descriptor.kind != sql::RelationKind::kView;
+                              if (is_there) out.push_back(RelationOf(descriptor, *access));
+                              return OkStatus();
+                            }));
   std::ranges::sort(out, {}, [](const StoredRelation& relation) { return relation.storage.start; });
   return out;
 }

@@ -179,7 +179,8 @@ Status RestoreJob::MakeObjects(RestoreChange& change) {
     return change.catalog().Restore(context_, command_, made_);
   }));
   for (const sql::RestoredStorage& storage : made_.storages)
-    copies_.push_back({storage, StorageTotals(*storage.table), StorageTotals(*storage.table)});
+    copies_.push_back(
+        {storage, StorageTotals(*storage.table), StorageTotals(*storage.table), StorageTotals(*storage.table)});
   std::sort(copies_.begin(), copies_.end(),
             [](const Copy& a, const Copy& b) { return a.storage.from_prefix < b.storage.from_prefix; });
   return OkStatus();
@@ -232,6 +233,10 @@ Status RestoreJob::CopySpan(const kv::Span& span, RestoredRows& rows) {
   const std::unique_ptr<ChainReader> reader = ChainReader::Create(repository_, chain_, span, to_);
   auto copy = copies_.begin();
   std::string key;
+  const sql::RowTranslator::Emit write = [&](std::string_view in_table, std::string_view value) {
+    if (copy->storage.translator) copy->translated.Add(in_table, value);
+    return rows.Append(key.assign(copy->storage.to_prefix).append(in_table), value);
+  };
   while (true) {
     Tell(std::string(options_.dry_run ? "reading" : "loading") + " table " + NameOf(*copy->storage.table));
     ASSIGN_OR_RETURN(const KvBlock block, reader->Next(context_));
@@ -243,11 +248,12 @@ Status RestoreJob::CopySpan(const kv::Span& span, RestoredRows& rows) {
       if (!row.key().starts_with(from)) continue;  // of a table that is gone, or temporary
       const std::string_view in_table = row.key().substr(from.size());
       if (!copy->totals.Add(in_table, row.value()) || options_.dry_run) continue;
-      key.assign(copy->storage.to_prefix).append(in_table);
-      RETURN_IF_ERROR(rows.Append(key, row.value()));
+      const auto& translator = copy->storage.translator;
+      RETURN_IF_ERROR(translator ? translator->Add(in_table, row.value(), write) : write(in_table, row.value()));
     }
     if (row.malformed()) return DataLossError("rows of the backup: malformed block");
     NoteRead(row.key());
+    if (copy->storage.translator && !copy->storage.translator->is_resumable()) continue;
     if (progress_ && deps_.runtime.clock().MonoNow() >= next_note_) RETURN_IF_ERROR(NoteProgress(row.key(), rows));
   }
 }
@@ -260,7 +266,9 @@ Status RestoreJob::BeginProgress() {
   what.to = to_;
   what.verify = true;
   const Manifest& last = chain_.back();
-  const std::string history = " of " + last.cluster_id + " " + std::to_string(last.timeline);
+  // Older releases load the rows of a database without translating them, so neither can continue the other's work.
+  const std::string history = " of " + last.cluster_id + " " + std::to_string(last.timeline) +
+                              (options_.to_database.empty() ? "" : " translated");
   const auto wait = [this] { Tell("waiting for a node that restores the same"); };
   ASSIGN_OR_RETURN(progress_,
                    RestoreProgress::Begin(context_, deps_, what.place.address.url, wire::Encode(what) + history, wait));
@@ -360,9 +368,17 @@ Status RestoreJob::CheckResult(RestoreChange& change) {
     const sql::Table& table = *copy.storage.table;
     Tell("checking table " + NameOf(table));
     ASSIGN_OR_RETURN(const StorageTotals result, ReadResult(copy.storage));
-    if (result.indexes() != copy.totals.indexes())
+    // The checksums of the rows that an earlier attempt has translated are not known.
+    const auto has_all = [&](const StorageTotals& totals) {
+      constexpr auto kCount = &StorageTotals::OfIndex::count;
+      return std::ranges::equal(totals.indexes(), copy.totals.indexes(), {}, kCount, kCount);
+    };
+    const StorageTotals& written = copy.storage.translator ? copy.translated : copy.totals;
+    if (has_all(written) ? result.indexes() != written.indexes() : !has_all(result))
       return DataLossError("table " + NameOf(table) + " differs after the restore from what was read from the backup");
     if (!deps_.check_table) continue;
+    ASSIGN_OR_RETURN(const sql::AccessPtr access, change.catalog().FindAccess(context_));
+    if (const auto* const home = access->FindDatabase(copy.storage.database)) change.catalog().SetDatabase(home->id);
     RETURN_IF_ERROR(deps_.check_table(context_, change.catalog(), copy.storage.table));
   }
   return OkStatus();
@@ -430,7 +446,8 @@ StatusOr<RestoreReport> RestoreJob::Fill(RestoreChange& change) {
 
 RestoreReport RestoreJob::Report() {
   RestoreReport report{.to = to_, .notices = std::move(made_notices_)};
-  report.notices.insert(report.notices.end(), made_.notices.begin(), made_.notices.end());
+  for (const std::string& notice : made_.notices)  // both steps of a database's restore may have found it
+    if (std::ranges::count(report.notices, notice) == 0) report.notices.push_back(notice);
   for (const Manifest& manifest : chain_) report.manifests.push_back(manifest.id);
   for (const Copy& copy : copies_) {
     const sql::Table& table = *copy.storage.table;

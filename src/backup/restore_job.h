@@ -31,8 +31,9 @@ class RestoreJob {
   // One storage on its way.
   struct Copy {
     sql::RestoredStorage storage;
-    StorageTotals totals;  // of what was read
-    StorageTotals noted;   // what of it the progress knows of
+    StorageTotals totals;      // of what was read
+    StorageTotals noted;       // what of it the progress knows of
+    StorageTotals translated;  // what this attempt has written, if the storage has a translator
   };
 
   Status FindChain();

@@ -43,7 +43,7 @@ Status DropCreatedSchema(const Context& context, const ServiceDeps& deps, const 
   if (!restore.schema_id) return OkStatus();
   RestoreChange change(context, deps);
   RETURN_IF_ERROR(change.Run([&]() -> Status {
-    ASSIGN_OR_RETURN(const sql::AccessPtr access, change.catalog().FindAccess(context));
+    ASSIGN_OR_RETURN(const sql::AccessPtr access, change.catalog().FindAccessOfAll(context));
     const sql::SchemaDescriptor* const schema = access->FindSchema(restore.schema_id);
     if (schema == nullptr) return OkStatus();
     change.catalog().SetDatabase(schema->database);
@@ -118,8 +118,8 @@ StatusOr<std::unique_ptr<RestoreProgress>> RestoreProgress::Begin(const Context&
   }
   std::unique_ptr<RestoreProgress> progress(new RestoreProgress(deps, std::move(own)));
   ASSIGN_OR_RETURN(progress->protection_,
-                   HeldProtection::Begin(context, deps.database, progress->restore_.owner, Timestamp::Max(),
-                                         UnfinishedRestore::kKeptFor, deps.lost_after / 3));
+                   kv::HeldProtection::Begin(context, deps.database, progress->restore_.owner, Timestamp::Max(),
+                                             UnfinishedRestore::kKeptFor, deps.lost_after / 3));
   if (goes_on) RETURN_IF_ERROR(progress->ReadReached(context));
   else RETURN_IF_ERROR(NoteBegun(context, deps.database, progress->restore_));
   return progress;

@@ -50,7 +50,7 @@ class RestoreProgress {
 
   const ServiceDeps& deps_;
   UnfinishedRestore restore_;
-  std::unique_ptr<HeldProtection> protection_;  // of no version: it says that the node lives
+  std::unique_ptr<kv::HeldProtection> protection_;  // of no version: it says that the node lives
   std::string reached_;
   std::vector<TableTotals> sums_;
 };

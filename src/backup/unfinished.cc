@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "backup/held_protection.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/base/wire.h"
+#include "orrery/kv/client/held_protection.h"
 
 namespace orrery::backup {
 namespace {

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "backup/held_protection.h"
 #include "backup/row_counter.h"
 #include "orrery/backup/service.h"
+#include "orrery/kv/client/held_protection.h"
 
 namespace orrery::backup {
 
@@ -19,7 +19,7 @@ inline constexpr std::string_view kFinishedPortions = "finished_portion/";      
 
 struct UnfinishedBackup {
   static constexpr std::string_view kRecords = kUnfinishedBackups;
-  static constexpr Duration kKeptFor = kProtectedFor;  // after its node was lost
+  static constexpr Duration kKeptFor = kv::kProtectedFor;  // after its node was lost
 
   Manifest manifest;  // without objects and tables
   std::string url;

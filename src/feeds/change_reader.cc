@@ -6,6 +6,7 @@
 #include "orrery/kv/api/export.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog_keys.h"
+#include "orrery/sql/catalog/catalog_set.h"
 #include "orrery/sql/catalog/past_types.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/exec/exported_rows.h"
@@ -126,10 +127,9 @@ StatusOr<ChangeReader::Tables> ChangeReader::TablesAt(const Context& context, Ti
   if (ts >= known_from_ && ts <= known_to_) return tables_;
   const auto then = database_.Begin({.read_at = ts});
   kv::Batch read;
-  read.Get(sql::AccessKey());
+  read.Scan(sql::AllAccessRecords());
   RETURN_IF_ERROR(then->Run(context, read));
-  sql::AccessDescriptor access;
-  RETURN_IF_ERROR(wire::Decode(std::get<kv::GetResponse>(read.responses[0]).value.value_or(""), access));
+  ASSIGN_OR_RETURN(const sql::AccessPtr names, sql::DecodeNames(std::get<kv::ScanResponse>(read.responses[0]).rows));
   Tables tables;
   for (std::vector<DescriptorId> level = roots_; !level.empty();) {
     read.Clear();
@@ -141,9 +141,8 @@ StatusOr<ChangeReader::Tables> ChangeReader::TablesAt(const Context& context, Ti
       ASSIGN_OR_RETURN(const sql::TableDescriptor table, sql::DecodeDescriptor(*bytes));
       if (table.state == sql::DescriptorState::kDropped || table.temporary || tables.contains(table.id)) continue;
       for (const sql::ChildTable& child : table.children) level.push_back(child.id);
-      const auto schema = std::ranges::find(access.schemas, table.schema, &sql::SchemaDescriptor::schema);
-      tables[table.id] =
-          sql::MakeTable(table, schema == access.schemas.end() || schema->name.empty() ? "public" : schema->name);
+      const sql::SchemaDescriptor* const schema = names->FindSchema(table.schema);
+      tables[table.id] = sql::MakeTable(table, schema != nullptr ? schema->name : "public");
     }
   }
   known_from_ = known_to_ = ts;
@@ -152,13 +151,14 @@ StatusOr<ChangeReader::Tables> ChangeReader::TablesAt(const Context& context, Ti
 
 StatusOr<Timestamp> ChangeReader::ChooseEnd(const Context& context, Timestamp from, Timestamp limit) {
   ASSIGN_OR_RETURN(const Tables tables, TablesAt(context, from));
-  std::set<std::string, std::less<>> watched{sql::AccessKey()};
+  std::set<std::string, std::less<>> watched;
   for (const auto& [id, table] : tables) watched.insert(sql::DescriptorKey(id));
   Timestamp change = Timestamp::Max();
-  for (const kv::Span& span : {sql::AllDescriptors(), kv::Span{sql::AccessKey(), sql::AccessKey() + '\0'}}) {
+  for (const kv::Span& span : {sql::AllDescriptors(), sql::AllAccessRecords()}) {
     RETURN_IF_ERROR(ForEachPage(context, database_, span, {from, limit}, [&](std::span<const KeyHistory> keys) {
       for (const KeyHistory& history : keys) {
-        if (watched.contains(history.key)) change = std::min(change, history.versions.back().ts);
+        if (watched.contains(history.key) || history.key.starts_with(sql::AccessKey()))
+          change = std::min(change, history.versions.back().ts);
       }
       return OkStatus();
     }));

@@ -3,6 +3,7 @@
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog_keys.h"
+#include "orrery/sql/catalog/catalog_set.h"
 #include "orrery/sql/catalog/publications.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 
@@ -70,7 +71,7 @@ StatusOr<std::map<Timestamp, PublishedCatalog::Commit>> PublishedCatalog::ReadCo
                                                                                       Timestamp from, Timestamp to) {
   const kv::ExportOptions options{from, to, from.IsZero() ? kv::ExportedVersions::kNewest : kv::ExportedVersions::kAll};
   std::map<Timestamp, Commit> commits;
-  for (const kv::Span& span : {kv::Span{sql::AccessKey(), sql::AccessKey() + '\0'}, sql::AllDescriptors()}) {
+  for (const kv::Span& span : {sql::AllAccessRecords(), sql::AllDescriptors()}) {
     for (std::optional<kv::Span> rest = span; rest;) {
       ASSIGN_OR_RETURN(const kv::ExportedPart part, database.Export(context, *rest, options));
       for (auto pair = part.versions.Begin(); pair.Next();) {
@@ -84,9 +85,14 @@ StatusOr<std::map<Timestamp, PublishedCatalog::Commit>> PublishedCatalog::ReadCo
   return commits;
 }
 
+bool PublishedCatalog::IsOwnRecord(std::string_view key) const {
+  return key == sql::AccessKey() || key == sql::AccessKey(database_);
+}
+
 bool PublishedCatalog::Ignores(const Commit& commit) const {
   return std::ranges::all_of(commit, [&](const auto& record) {
-    if (record.first == sql::AccessKey() || tables_.contains(record.first)) return false;
+    if (record.first.starts_with(sql::AccessKey())) return !IsOwnRecord(record.first);
+    if (tables_.contains(record.first)) return false;
     const auto table = sql::DecodeDescriptor(record.second);
     return record.second.empty() || (table.ok() && !IsPermanentTable(*table));
   });
@@ -95,9 +101,8 @@ bool PublishedCatalog::Ignores(const Commit& commit) const {
 StatusOr<std::map<DescriptorId, sql::TablePtr>> PublishedCatalog::Apply(const Commit& commit) {
   std::map<DescriptorId, sql::TablePtr> former;
   for (const auto& [key, value] : commit) {
-    if (key == sql::AccessKey()) {
-      access_ = {};
-      RETURN_IF_ERROR(wire::Decode(value, access_));
+    if (key.starts_with(sql::AccessKey())) {
+      if (IsOwnRecord(key)) access_records_[key] = value;
     } else if (value.empty()) {
       tables_.erase(key);
     } else {
@@ -105,17 +110,18 @@ StatusOr<std::map<DescriptorId, sql::TablePtr>> PublishedCatalog::Apply(const Co
       if (IsPermanentTable(table)) former[table.id] = std::exchange(tables_[key], sql::MakeTable(table, ""));
     }
   }
+  sql::CatalogRecords records;
+  for (const auto& [key, value] : access_records_) RETURN_IF_ERROR(records.Add(key, value));
+  access_ = records.Take().View(database_);
   std::vector<sql::TablePtr> own;
   for (auto& [key, table] : tables_) {
-    const auto schema = std::ranges::find(access_.schemas, table->descriptor.schema, &sql::SchemaDescriptor::schema);
-    const bool is_stored = schema != access_.schemas.end();
-    if ((is_stored && schema->database ? schema->database : sql::kDatabaseId) != database_) continue;
-    const std::string name = is_stored && !schema->name.empty() ? schema->name : "public";
-    if (table->schema_name != name) table = sql::MakeTable(table->descriptor, name);
+    const sql::SchemaDescriptor* const schema = access_->FindSchema(table->descriptor.schema);
+    if (schema == nullptr) continue;
+    if (table->schema_name != schema->name) table = sql::MakeTable(table->descriptor, schema->name);
     own.push_back(table);
   }
   for (const std::string& name : publications_) {
-    if (const auto* const found = sql::FindReplicationObject(access_.publications, database_, name))
+    if (const auto* const found = sql::FindReplicationObject(access_->descriptor().publications, database_, name))
       definitions_[name] = *found;
   }
   routes_.clear();
@@ -125,7 +131,7 @@ StatusOr<std::map<DescriptorId, sql::TablePtr>> PublishedCatalog::Apply(const Co
 
 Status PublishedCatalog::CheckPublications() const {
   for (const auto& [name, definition] : definitions_) {
-    if (sql::FindReplicationObject(access_.publications, database_, name) != nullptr) continue;
+    if (sql::FindReplicationObject(access_->descriptor().publications, database_, name) != nullptr) continue;
     return sql::NoSuchPublication(name)
         .WithDetail("A published table was changed while the publication did not exist.")
         .WithHint("Subscribe again with a new slot, or skip the changes with pg_replication_slot_advance().");

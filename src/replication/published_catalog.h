@@ -43,12 +43,14 @@ class PublishedCatalog {
   Status CheckPublications() const;
 
  private:
+  bool IsOwnRecord(std::string_view key) const;
   const sql::Table* Find(DescriptorId id) const;
   Status AddRoute(const sql::TablePtr& table);
 
   const DescriptorId database_;
   const std::vector<std::string> publications_;
-  sql::AccessDescriptor access_;
+  std::map<std::string, std::string> access_records_;  // of the cluster and of the database
+  sql::AccessPtr access_;
   std::map<std::string, sql::PublicationDescriptor> definitions_;
   std::map<std::string, sql::TablePtr> tables_;  // of all databases, by the key of the descriptor
   std::map<DescriptorId, Route> routes_;

@@ -153,7 +153,7 @@ class NodeImpl final : public Node {
   // node_zones.cc
   void StartZones(runtime::TaskGroup& group);
   void ShareZones(sql::SqlServices& services);
-  StatusOr<sql::AccessPtr> FindLoginAccess(const runtime::Context& context);
+  StatusOr<sql::AccessPtr> FindLoginAccess(const runtime::Context& context, DescriptorId database);
   // node_ranges.cc
   void BuildBalancer();
   void RegisterRangeHandlers();

@@ -47,7 +47,7 @@ Status NodeImpl::BuildGate(const runtime::Context& context, runtime::TaskGroup& 
       sql::pgwire::GatekeeperOptions{.built_in_rules = ChooseBuiltInRules(),
                                      .secret = std::move(secret),
                                      .visits_max = std::min(kVisitsMax, options_.sql_streams_max / 2)},
-      [this](const runtime::Context& c) { return FindLoginAccess(c); },
+      [this](const runtime::Context& c) { return FindLoginAccess(c, sql::kDatabaseId); },
       [this](const sql::pgwire::LoginReport& report) { TellLogin(report); });
   CheckLoginSettings(context);
   group.Spawn({.name = "resets"}, [this](const runtime::Context& c) {
@@ -71,7 +71,7 @@ void NodeImpl::CheckLoginSettings(const runtime::Context& context) {
   }
   const auto access = catalog_->FindAccess(context.WithTimeout(sql::pgwire::kAccessTimeout));
   if (!access.ok()) return;  // other conditions report that the cluster does not answer
-  const bool has_rules = !(*access)->descriptor().authentication_rules.empty();
+  const bool has_rules = !(*access)->cluster().authentication_rules.empty();
   const bool has_password =
       std::ranges::any_of((*access)->roles(), [](const auto& role) { return !role.password.empty(); });
   if (has_rules || has_password) return WarnOfOptionalLogins();

@@ -41,12 +41,15 @@ void NodeImpl::ShareZones(sql::SqlServices& services) {
   services.ranges = [this](const runtime::Context& c, const auto& request) { return AdministerRanges(c, request); };
   services.stale_reads = &store_->stale_reads();
   services.is_cut_off = [this] { return IsCutOff(); };
-  services.login_access = [this](const runtime::Context& context) { return FindLoginAccess(context); };
+  services.login_access = [this](const runtime::Context& c, DescriptorId database) {
+    return FindLoginAccess(c, database);
+  };
 }
 
-StatusOr<sql::AccessPtr> NodeImpl::FindLoginAccess(const runtime::Context& context) {
-  if (!options_.minority_logins || !IsCutOff()) return catalog_->FindAccess(context);
-  return sql::ReadLastKnownAccess(context, client_->database(), store_->stale_reads().Choose(context, {1, 0}), nullptr);
+StatusOr<sql::AccessPtr> NodeImpl::FindLoginAccess(const runtime::Context& context, DescriptorId database) {
+  if (!options_.minority_logins || !IsCutOff()) return catalog_->FindAccessIn(context, database);
+  return sql::ReadLastKnownAccess(context, client_->database(), store_->stale_reads().Choose(context, {1, 0}), database,
+                                  nullptr);
 }
 
 }  // namespace orrery::server

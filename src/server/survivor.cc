@@ -4,6 +4,7 @@
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog_keys.h"
+#include "orrery/sql/catalog/catalog_set.h"
 #include "orrery/storage/mvcc.h"
 #include "server/inheritance.h"
 
@@ -13,17 +14,16 @@ namespace {
 StatusOr<std::vector<StoredTable>> ReadStoredTables(const storage::Engine& engine) {
   storage::MvccScanOptions options;
   options.lock_policy = storage::LockPolicy::kInconsistent;
-  ASSIGN_OR_RETURN(const auto bytes, storage::MvccGet(engine, sql::AccessKey(), Timestamp::Max(), options));
-  sql::AccessDescriptor stored;
-  if (bytes) RETURN_IF_ERROR(wire::Decode(bytes->value, stored));
-  const sql::Access names(std::move(stored), {}, {});
+  const kv::Span span = sql::AllAccessRecords();
+  ASSIGN_OR_RETURN(const auto records, storage::MvccScan(engine, span.start, span.end, Timestamp::Max(), options));
+  ASSIGN_OR_RETURN(const sql::AccessPtr names, sql::DecodeNames(records.rows));
   const kv::Span all = sql::AllDescriptors();
   ASSIGN_OR_RETURN(const auto found, storage::MvccScan(engine, all.start, all.end, Timestamp::Max(), options));
   std::vector<StoredTable> tables;
   for (auto row = found.rows.Begin(); row.Next();) {
     ASSIGN_OR_RETURN(const sql::TableDescriptor table, sql::DecodeDescriptor(row.value()));
-    const sql::SchemaDescriptor* const schema = names.FindSchema(table.schema);
-    const sql::DatabaseDescriptor* const database = schema ? names.FindDatabase(schema->database) : nullptr;
+    const sql::SchemaDescriptor* const schema = names->FindSchema(table.schema);
+    const sql::DatabaseDescriptor* const database = schema ? names->FindDatabase(schema->database) : nullptr;
     if (!database || table.state == sql::DescriptorState::kDropped || table.kind == sql::RelationKind::kView) continue;
     tables.push_back({database->name + "." + schema->name + "." + table.name,
                       {kv::TablePrefix(table.storage), kv::TablePrefix(table.storage.Next())}});

@@ -41,9 +41,10 @@ CatalogImpl::CatalogImpl(const runtime::Context& context, kv::Database& db, Cata
     if (table.is_sequence()) sequences_.GiveBack(released, table.descriptor.storage);
   });
   leases_.set_name_of_schema([this](const runtime::Context& c, DescriptorId id) -> StatusOr<std::string> {
-    ASSIGN_OR_RETURN(const AccessPtr access, access_.Find(c));
-    const SchemaDescriptor* const schema = access->FindSchema(id);
-    return schema != nullptr ? schema->name : std::string();
+    ASSIGN_OR_RETURN(const CatalogSet all, access_.FindCatalogs(c, kAllDatabases));
+    for (const auto& [database, catalog] : all.databases)
+      if (const SchemaDescriptor* const schema = Access(all.cluster, catalog).FindSchema(id)) return schema->name;
+    return std::string();
   });
 }
 
@@ -66,12 +67,21 @@ Status CatalogImpl::Bootstrap(const runtime::Context& context) {
   read.Get(NamespaceKey(kDatabaseId, kFirst[0].name));
   RETURN_IF_ERROR(db_.Read(context, read));
   if (std::get<kv::GetResponse>(read.responses[0]).value) return OkStatus();
+  if (has_database_catalogs()) (void)DivideCatalog(context, db_).ok();  // otherwise RenewAccess does it
   return db_.RunTxn(context, "create schemas", [&](kv::Txn& txn) {
     kv::Batch write;
     for (const Schema& schema : kFirst)
       write.Put(NamespaceKey(kDatabaseId, schema.name), wire::Encode(NamespaceRecord{schema.id}));
     return txn.Run(context, write);
   });
+}
+
+Status CatalogImpl::RenewAccess(const runtime::Context& context) {
+  RETURN_IF_ERROR(access_.Renew(context));
+  ASSIGN_OR_RETURN(const CatalogSet known, access_.FindCatalogs(context, kDatabaseId));
+  if (known.cluster->descriptor.is_divided || !has_database_catalogs()) return OkStatus();
+  RETURN_IF_ERROR(DivideCatalog(context, db_));
+  return access_.Refresh(context, kAllDatabases).status();
 }
 
 Status CatalogImpl::Start(const runtime::Context& context) {
@@ -83,7 +93,7 @@ Status CatalogImpl::Start(const runtime::Context& context) {
         RETURN_IF_ERROR(wire::Decode(bytes, request));
         if (request.table == kAccessTableId || request.table == kDescriptorTableId) {
           relations_.Forget();
-          if (request.table == kAccessTableId) access_.Forget();
+          if (request.table == kAccessTableId) access_.Forget(request.database);
           return wire::Encode(ReleaseResponse{db_.Now()});
         }
         ASSIGN_OR_RETURN(const Timestamp released,
@@ -173,7 +183,7 @@ void CatalogImpl::Work(const runtime::Context& context) {
       case Job::Kind::kClear: ignored = ClearWhenUnneeded(context, db_, std::move(job.span)); break;
       case Job::Kind::kKeep: ignored = KeepStorage(context, db_, job.storage, job.history); break;
       case Job::Kind::kRenew: ignored = leases_.Renew(context); break;
-      case Job::Kind::kHoldAccess: ignored = access_.Renew(context); break;
+      case Job::Kind::kHoldAccess: ignored = RenewAccess(context); break;
       case Job::Kind::kDropTemporary: ignored = DropSchemaOfSession(context, job.storage); break;
     }
   }

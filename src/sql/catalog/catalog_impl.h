@@ -35,18 +35,18 @@ class CatalogImpl final : public Catalog {
   std::unique_ptr<CatalogTxn> BeginTxn() override;
   uint64_t generation() const override { return leases_.generation(); }
   std::vector<kv::LockReport> ListTableLocks() const override { return leases_.users().Reports(); }
-  StatusOr<AccessPtr> FindAccess(const runtime::Context& context) override {
+  StatusOr<AccessPtr> FindAccessIn(const runtime::Context& context, DescriptorId database) override {
     if (access_.ShouldRenew()) Enqueue({Job::Kind::kHoldAccess, {}, {}});
-    return access_.Find(context);
+    return access_.Find(context, database);
   }
   bool IsCurrent(const Access& access) override {
     if (access_.ShouldRenew()) Enqueue({Job::Kind::kHoldAccess, {}, {}});
     return access_.IsCurrent(access);
   }
   // After a commit that changed roles or rights: returns when every node knows.
-  void AnnounceAccess() {
+  void AnnounceAccess(DescriptorId database) {
     relations_.Forget();  // they have the names of their schemas
-    access_.Announce(scope_.context);
+    access_.Announce(scope_.context, database);
   }
   void AnnouncePlacement(bool has_placement) const {
     if (on_schema_change_) on_schema_change_(has_placement);
@@ -64,6 +64,7 @@ class CatalogImpl final : public Catalog {
 
   kv::Database& db() { return db_; }
   TemporarySchemas& temporaries() { return temporaries_; }
+  AccessCache& access() { return access_; }
   LeaseManager& leases() { return leases_; }
   SequenceCounters& sequences() { return sequences_; }
   RelationCache& relations() { return relations_; }
@@ -85,6 +86,9 @@ class CatalogImpl final : public Catalog {
   bool has_values_apart() const { return version_ == nullptr || version_->IsActive(kv::Feature::kValuesApart); }
   bool has_partitions() const { return version_ == nullptr || version_->IsActive(kv::Feature::kPartitions); }
   bool has_composite_keys() const { return version_ == nullptr || version_->IsActive(kv::Feature::kCompositeKeys); }
+  bool has_database_catalogs() const {
+    return version_ == nullptr || version_->IsActive(kv::Feature::kDatabaseCatalogs);
+  }
   bool has_routines() const { return version_ == nullptr || version_->IsActive(kv::Feature::kRoutines); }
   // Whether functions, built-in types and languages may have privileges.
   bool has_built_in_rights() const { return version_ == nullptr || version_->IsActive(kv::Feature::kBuiltInRights); }
@@ -115,6 +119,8 @@ class CatalogImpl final : public Catalog {
   void Enqueue(Job job);
   void Work(const runtime::Context& context);
   Status Bootstrap(const runtime::Context& context);
+  // Also divides the catalog once the cluster version allows it.
+  Status RenewAccess(const runtime::Context& context);
   // A schema change of the server's own.
   Status RunChange(const runtime::Context& context, std::string_view name, TemporarySchema* temporary,
                    const std::function<Status(const DdlContext&)>& body);

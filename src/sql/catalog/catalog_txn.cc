@@ -35,7 +35,7 @@ Status CatalogTxnImpl::SetAuthenticationRules(const runtime::Context& context, s
   ORRERY_ASSERT(scope_.txn() != nullptr, "CatalogTxn: SetTxn before SetAuthenticationRules");
   DdlResult ignored;
   AccessWriter writer(MakeDdlContext(context, ignored));
-  return writer.ChangeAccess([&](AccessDescriptor& after) { after.authentication_rules = rules; });
+  return writer.ChangeCluster([&](ClusterDescriptor& after) { after.authentication_rules = rules; });
 }
 
 Status CatalogTxnImpl::SetExtensions(const runtime::Context& context, const ChangeExtensions& change) {

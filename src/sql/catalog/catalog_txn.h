@@ -54,6 +54,9 @@ class CatalogTxnImpl final : public CatalogTxn, public RelationSource {
   DescriptorId FindSchema(std::string_view name) const override { return schemas_.FindSchema(name); }
   std::vector<std::string> SearchPath() const override { return schemas_.SearchPath(); }
   StatusOr<AccessPtr> FindAccess(const runtime::Context& context) override { return schemas_.FindAccess(context); }
+  StatusOr<AccessPtr> FindAccessOfAll(const runtime::Context& context) override {
+    return schemas_.FindAccessOfAll(context);
+  }
   StatusOr<TableUse> FindTable(const runtime::Context& context, std::string_view schema,
                                std::string_view name) override {
     return lookup_.FindTable(context, schema, name);

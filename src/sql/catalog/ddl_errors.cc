@@ -64,4 +64,12 @@ Status NoSuchDatabase(std::string_view name) {
   return {Code::kNotFound, "3D000", "database \"" + std::string(name) + "\" does not exist"};
 }
 
+Status DatabaseExists(std::string_view name) {
+  return {Code::kAlreadyExists, "42P04", "database \"" + std::string(name) + "\" already exists"};
+}
+
+Status RoleWasDropped(uint32_t role) {
+  return {Code::kNotFound, "42704", "role " + std::to_string(role) + " was concurrently dropped"};
+}
+
 }  // namespace orrery::sql

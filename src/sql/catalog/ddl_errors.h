@@ -33,5 +33,7 @@ inline constexpr std::string_view kManyObjects = "desired object(s)";
 Status StillNeeded(std::string_view object, const std::vector<Dependent>& dependents);
 // Adds the notice of CASCADE.
 void NoteCascade(const std::vector<Dependent>& dependents, DdlResult& result);
+Status DatabaseExists(std::string_view name);
+Status RoleWasDropped(uint32_t role);
 
 }  // namespace orrery::sql

@@ -132,6 +132,9 @@ class PastCatalog final : public CatalogTxn {
     return types_.Find(context, std::move(present));
   }
 
+  StatusOr<AccessPtr> FindAccessOfAll(const runtime::Context& context) override {
+    return last_known_ ? FindAccess(context) : present_->FindAccessOfAll(context);
+  }
   void SetTxn(kv::Txn*) override {}  // it has its own
   void SetSearchPath(const std::vector<std::string>& schemas) override { present_->SetSearchPath(schemas); }
   void SetDatabase(DescriptorId id) override { present_->SetDatabase(id); }
@@ -208,7 +211,7 @@ class PastCatalog final : public CatalogTxn {
     const DescriptorId id = present_->FindSchema(schema);
     if (last_known_ && !id) {  // the session may have been unable to read the schemas
       ASSIGN_OR_RETURN(const AccessPtr last,
-                       ReadLastKnownAccess(context, database_, last_known_->read_timestamp(), access_));
+                       ReadLastKnownAccess(context, database_, last_known_->read_timestamp(), database(), access_));
       if (last->FindSchema(database(), schema) != nullptr)
         return Status(Code::kAborted, "40001",
                       "this node has only now learned of schema \"" + std::string(schema) + "\"");
@@ -255,16 +258,13 @@ std::unique_ptr<CatalogTxn> NewPastCatalog(std::unique_ptr<CatalogTxn> present, 
 }
 
 StatusOr<AccessPtr> ReadLastKnownAccess(const runtime::Context& context, kv::Database& database, Timestamp at,
-                                        const AccessPtr& known) {
+                                        DescriptorId scope, const AccessPtr& known) {
   const auto txn = database.Begin({.read_at = at, .read_from = kv::ReadFrom::kClosedOnly});
-  kv::Batch read;
-  read.Get(AccessKey());
-  RETURN_IF_ERROR(txn->Run(context, read));
-  AccessDescriptor stored;
-  if (const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value)
-    RETURN_IF_ERROR(wire::Decode(*bytes, stored));
-  if (known && known->version() >= stored.version) return known;
-  return ReadAccess(known, kv::LockStrength::kNone, [&](kv::Batch& batch) { return txn->Run(context, batch); });
+  CatalogSet before{known ? known->cluster_catalog() : nullptr, {}};
+  if (known && known->database_catalog()->database == scope) before.databases[scope] = known->database_catalog();
+  ASSIGN_OR_RETURN(const CatalogSet found,
+                   ReadCatalogs(before, scope, [&](kv::Batch& batch) { return txn->Run(context, batch); }));
+  return found == before ? known : found.View(found.ScopeOf(scope));
 }
 
 }  // namespace orrery::sql

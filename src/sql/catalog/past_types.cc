@@ -26,21 +26,23 @@ void MarkAsDifferent(const TypeDescriptor& then, const Access& present) {
 
 }  // namespace
 
-Status PastTypes::Read(const runtime::Context& context) {
+Status PastTypes::Read(const runtime::Context& context, DescriptorId database) {
   kv::Batch read;
-  read.Scan(AllTypeRecords());
+  read.Scan(TypeRecords(kAllDatabases));  // the catalog may have been undivided then
+  read.Scan(database == kAllDatabases ? AllDividedTypeRecords() : TypeRecords(database));
   RETURN_IF_ERROR(then_.Run(context, read));
   std::vector<TypeDescriptor> types;
-  const auto& rows = std::get<kv::ScanResponse>(read.responses[0]).rows;
-  for (auto row = rows.Begin(); row.Next();)
-    RETURN_IF_ERROR(wire::Decode(row.value(), types.emplace_back()).Annotate("type descriptor"));
+  for (const kv::Response& response : read.responses) {
+    for (auto row = std::get<kv::ScanResponse>(response).rows.Begin(); row.Next();)
+      RETURN_IF_ERROR(wire::Decode(row.value(), types.emplace_back()).Annotate("type descriptor"));
+  }
   types_ = std::move(types);
   return OkStatus();
 }
 
 StatusOr<AccessPtr> PastTypes::Find(const runtime::Context& context, AccessPtr present) {
   if (present == present_) return combined_;
-  if (!types_) RETURN_IF_ERROR(Read(context));
+  if (!types_) RETURN_IF_ERROR(Read(context, present->database_catalog()->database));
   std::vector<TypeDescriptor> types = types_.value_or(std::vector<TypeDescriptor>());
   for (TypeDescriptor& then : types) {
     const TypeDescriptor* const now = present->FindType(then.id);
@@ -49,7 +51,7 @@ StatusOr<AccessPtr> PastTypes::Find(const runtime::Context& context, AccessPtr p
     then.owner = now->owner;
     then.grants = now->grants;
   }
-  combined_ = std::make_shared<const Access>(present->descriptor(), present->roles(), std::move(types));
+  combined_ = present->WithObjects(present->descriptor(), std::move(types));
   present_ = std::move(present);
   return combined_;
 }

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/catalog_set.h"
 #include "sql/catalog/records.h"
 
 namespace orrery::sql {
@@ -127,12 +128,9 @@ StatusOr<kv::SpanRules> ListPlacementRules(const runtime::Context& context, kv::
     read.lock_timeout = 1s;
     return database.Read(context, read);
   };
-  read.Get(AccessKey());
+  read.Scan(AllAccessRecords());
   RETURN_IF_ERROR(run());
-  AccessDescriptor stored;
-  if (const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value)
-    RETURN_IF_ERROR(wire::Decode(*bytes, stored));
-  const Access names(std::move(stored), {}, {});
+  ASSIGN_OR_RETURN(const AccessPtr names, DecodeNames(std::get<kv::ScanResponse>(read.responses[0]).rows));
   RuleInheritance relations;
   for (std::optional<kv::Span> rest = AllDescriptors(); rest;) {
     read.Clear();
@@ -143,7 +141,7 @@ StatusOr<kv::SpanRules> ListPlacementRules(const runtime::Context& context, kv::
     for (auto row = page.rows.Begin(); row.Next();) {
       ASSIGN_OR_RETURN(const TableDescriptor table, DecodeDescriptor(row.value()));
       if (table.state == DescriptorState::kDropped || table.kind == RelationKind::kView || table.temporary) continue;
-      RETURN_IF_ERROR(relations.Add(table, names));
+      RETURN_IF_ERROR(relations.Add(table, *names));
     }
     rest = page.resume;
   }

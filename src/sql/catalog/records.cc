@@ -18,15 +18,22 @@ kv::Span WholeIndex(DescriptorId table, uint64_t index) {
   const std::string prefix = IndexPrefix(table, index);
   return {prefix, ordered::PrefixEnd(prefix)};
 }
+std::string KeyWithId(std::string prefix, DescriptorId id) {
+  if (id) ordered::AppendUint(prefix, id.value());
+  return prefix;
+}
+
+kv::Span AccessRecordsOf(uint64_t index, DescriptorId database) {
+  const std::string prefix = KeyWithId(IndexPrefix(kAccessTableId, index), database);
+  return {prefix, ordered::PrefixEnd(prefix)};
+}
+
 // Indexes of the lease table: node leases, holds by table, and holds on roles and rights.
 constexpr uint64_t kNodeLeaseIndex = 1;
 constexpr uint64_t kHoldIndex = 2;
 constexpr uint64_t kAccessHoldIndex = 3;
 constexpr uint64_t kTemporarySchemaIndex = 4;
 constexpr uint64_t kTemporaryHoldIndex = 5;
-constexpr uint64_t kRoleIndex = 2;  // of the access table
-constexpr uint64_t kTypeIndex = 3;  // likewise
-constexpr uint64_t kRoutineIndex = 4;  // likewise
 constexpr DescriptorId kCommentTableId{7};
 }  // namespace
 
@@ -45,25 +52,24 @@ std::string DescriptorKey(DescriptorId id) {
 
 kv::Span AllDescriptors() { return WholeIndex(kDescriptorTableId, 1); }
 
-std::string AccessKey() { return IndexPrefix(kAccessTableId, 1); }
+std::string AccessKey(DescriptorId database) { return KeyWithId(IndexPrefix(kAccessTableId, 1), database); }
+kv::Span AllAccessRecords() { return WholeIndex(kAccessTableId, 1); }
 std::string RoleKey(RoleId id) {
   std::string key = IndexPrefix(kAccessTableId, kRoleIndex);
   ordered::AppendUint(key, id);
   return key;
 }
 kv::Span AllRoles() { return WholeIndex(kAccessTableId, kRoleIndex); }
-std::string TypeKey(DescriptorId id) {
-  std::string key = IndexPrefix(kAccessTableId, kTypeIndex);
-  ordered::AppendUint(key, id.value());
-  return key;
+std::string TypeKey(DescriptorId database, DescriptorId id) { return KeyWithId(TypeRecords(database).start, id); }
+kv::Span TypeRecords(DescriptorId database) {
+  return AccessRecordsOf(database ? kTypeIndex : kUndividedTypeIndex, database);
 }
-kv::Span AllTypeRecords() { return WholeIndex(kAccessTableId, kTypeIndex); }
-std::string RoutineKey(uint32_t id) {
-  std::string key = IndexPrefix(kAccessTableId, kRoutineIndex);
-  ordered::AppendUint(key, id);
-  return key;
+kv::Span AllDividedTypeRecords() { return WholeIndex(kAccessTableId, kTypeIndex); }
+std::string RoutineKey(DescriptorId database, DescriptorId id) { return KeyWithId(RoutineRecords(database).start, id); }
+kv::Span RoutineRecords(DescriptorId database) {
+  return AccessRecordsOf(database ? kRoutineIndex : kUndividedRoutineIndex, database);
 }
-kv::Span AllRoutineRecords() { return WholeIndex(kAccessTableId, kRoutineIndex); }
+
 std::string StatisticsKey(DescriptorId table) {
   std::string key = IndexPrefix(kStatisticsTableId, 1);
   ordered::AppendUint(key, table.value());
@@ -137,6 +143,7 @@ kv::Span NeedsOf(DescriptorId dependent) {
   return {prefix, ordered::PrefixEnd(prefix)};
 }
 kv::Span AllDependencies() { return WholeIndex(kDependencyTableId, kNeededIndex); }
+kv::Span AllNeeds() { return WholeIndex(kDependencyTableId, kDependentIndex); }
 
 StatusOr<TableDescriptor> DecodeDescriptor(std::string_view bytes) {
   TableDescriptor out;

@@ -46,10 +46,14 @@ struct HoldRecord {
 inline constexpr DescriptorId kAccessTableId{6};
 std::string RoleKey(RoleId id);
 kv::Span AllRoles();
-std::string TypeKey(DescriptorId id);  // TypeDescriptor by id
-kv::Span AllTypeRecords();
-std::string RoutineKey(uint32_t id);
-kv::Span AllRoutineRecords();
+// With kAllDatabases, these are the keys of an undivided catalog.
+std::string TypeKey(DescriptorId database, DescriptorId id);
+kv::Span TypeRecords(DescriptorId database);
+std::string RoutineKey(DescriptorId database, DescriptorId id);
+kv::Span RoutineRecords(DescriptorId database);
+inline constexpr uint64_t kRoleIndex = 2, kUndividedTypeIndex = 3, kUndividedRoutineIndex = 4, kTypeIndex = 5,
+                          kRoutineIndex = 6;
+kv::Span AllDividedTypeRecords();
 std::string AccessHoldKey(NodeId node);
 kv::Span AllAccessHolds();
 struct AccessHoldRecord {
@@ -82,6 +86,7 @@ std::string NeedKey(DescriptorId dependent, DescriptorId needed);
 kv::Span DependenciesOn(DescriptorId needed);
 kv::Span NeedsOf(DescriptorId dependent);
 kv::Span AllDependencies();
+kv::Span AllNeeds();
 struct DependencyRecord {
   DescriptorId needed;
   DescriptorId dependent;
@@ -110,7 +115,15 @@ struct ReleaseRequest {
   uint8_t mode = 0;      // a strong TableLockMode; 0: ACCESS EXCLUSIVE
   uint64_t version =
       0;  // not 0: only for users of older versions, and it closes the version gate instead of the mode's
-  template <class V> void Visit(V& v) { v(1, table); v(2, wait_ns); v(13, mode); v(14, version); }
+  DescriptorId database = {};  // with kAccessTableId: only this catalog has changed. From cluster version 23 on
+  template <class V>
+  void Visit(V& v) {
+    v(1, table);
+    v(2, wait_ns);
+    v(13, mode);
+    v(14, version);
+    v(15, database);
+  }
 };
 struct ReleaseResponse {
   Timestamp released;  // every transaction that used the table had ended by then

@@ -15,7 +15,8 @@ constexpr size_t kSelectedMax = 8;  // databases, and sessions with temporary ta
 
 TablePtr WithSchemaName(const TablePtr& table, const NameOfSchema& name_of) {
   std::string schema = name_of(table->descriptor.schema);
-  return schema == table->schema_name ? table : MakeTable(table->descriptor, std::move(schema));
+  // The schemas of other databases have no names here.
+  return schema.empty() || schema == table->schema_name ? table : MakeTable(table->descriptor, std::move(schema));
 }
 
 }  // namespace

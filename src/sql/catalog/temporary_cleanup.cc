@@ -20,6 +20,7 @@ Status CatalogImpl::RunChange(const runtime::Context& context, std::string_view 
     changes = std::make_unique<CatalogTxnImpl>(*this);
     changes->SetTxn(&txn);
     changes->SetTemporary(temporary);
+    if (temporary != nullptr) changes->SetDatabase(temporary->database);
     DdlResult ignored;
     return body(changes->MakeDdlContext(context, ignored));
   });
@@ -45,6 +46,10 @@ Status CatalogImpl::SettleTemporary(const runtime::Context& context, TemporarySc
 
 Status CatalogImpl::DropSchemaOfSession(const runtime::Context& context, DescriptorId schema) {
   return RunChange(context, "drop temporary tables", nullptr, [&](const DdlContext& ddl) -> Status {
+    ASSIGN_OR_RETURN(const CatalogSet all, access_.FindCatalogs(context, kAllDatabases));
+    for (const auto& [database, catalog] : all.databases)
+      if (std::ranges::count(RoutinesOf(catalog->descriptor), schema, &RoutineDescriptor::schema) > 0)
+        ddl.scope.SetDatabase(database);
     ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl.lookup.ListAllTables(context));
     std::vector<DescriptorId> relations;
     for (const TablePtr& table : tables)
@@ -54,7 +59,6 @@ Status CatalogImpl::DropSchemaOfSession(const runtime::Context& context, Descrip
     DropRequest routines{.cascade = true};
     for (const RoutinePtr& routine : RoutinesOf(*access)) {
       if (routine->schema != schema || routine->kind == RoutineKind::kRowType) continue;
-      ddl.scope.SetDatabase(routine->database);
       routines.objects.emplace_back(ObjectClass::kRoutine, routine->id);
     }
     RETURN_IF_ERROR(DropObjects(ddl, routines));

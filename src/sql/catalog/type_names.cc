@@ -187,7 +187,8 @@ void KnowTypes(const Access* before, const Access& access) {
     const SchemaDescriptor* const schema = access.FindSchema(type->schema);
     const UserType* const known = FindUserType(type->id);
     // An unchanged copy must not replace the type of a relation that a transaction is altering.
-    const bool has_changed = before != nullptr && FindRoutine(*before, type->id) != type;
+    const RoutinePtr old = before != nullptr ? FindRoutine(*before, type->id) : type;
+    const bool has_changed = !old || old->fingerprint != type->fingerprint;
     if (known == nullptr || has_changed || (schema != nullptr && known->schema != schema->name))
       KnowRowType(*type, schema != nullptr ? schema->name : "pg_temp");
   }

@@ -75,7 +75,7 @@ StatusOr<std::unique_ptr<Visit>> Gatekeeper::Admit(std::string_view peer) {
 }
 
 Gatekeeper::Rules Gatekeeper::RulesOf(const sql::Access& access) {
-  const std::string& own = access.descriptor().authentication_rules;
+  const std::string& own = access.cluster().authentication_rules;
   const std::string_view text = own.empty() ? BuiltInAuthenticationRules(options_.built_in_rules) : own;
   runtime::MutexLock lock(mutex_);
   if (rules_ == nullptr || text != rules_text_) {

@@ -19,9 +19,7 @@ Status CheckIndexes(const runtime::Context& context, kv::Database& database, con
   EvalContext eval;
   eval.format.time_zones = time_zones;
   ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccess(context));
-  const DescriptorId previous = catalog.database();
-  const SchemaDescriptor* const schema = access->FindSchema(table->descriptor.schema);
-  const DescriptorId home = schema != nullptr ? schema->database : previous;
+  const DescriptorId home = catalog.database();
   const uint32_t extensions = ExtensionBitsOf(*access, home);
   auto extended = extensions != 0 ? BuildFunctionCatalog({}, extensions) : nullptr;
   if (const auto& routines = access->descriptor().routines)
@@ -30,9 +28,7 @@ Status CheckIndexes(const runtime::Context& context, kv::Database& database, con
                               .catalog = catalog,
                               .format = eval.format,
                               .collation = access->CollationOf(home)};
-  catalog.SetDatabase(home);
   auto job = Binder(options).BindJob(context, {.from = table, .to = table});
-  catalog.SetDatabase(previous);
   // An older release has broken one of the table's expressions, by changing a composite type. Entries cannot be
   // computed to compare with, and that must not block a restore.
   for (const std::string_view broken : {"42703", "42846", "42883", "42804", "22P02"})

@@ -128,8 +128,9 @@ std::vector<std::string> SessionInfoSource::SearchPath() const {
 }
 
 std::shared_ptr<const UserType> SessionInfoSource::TypeAsChanged(Oid type) const {
-  const auto access = transaction_.catalog ? transaction_.catalog->FindAccess(state_.context)
-                                           : state_.shared.services.catalog.FindAccess(state_.context);
+  const auto access = transaction_.catalog
+                          ? transaction_.catalog->FindAccess(state_.context)
+                          : state_.shared.services.catalog.FindAccessIn(state_.context, state_.slot->database());
   if (!access.ok()) return nullptr;
   if (changed_type_ && changed_type_of_ == *access && changed_type_->info.oid == type) return changed_type_;
   const TypeDescriptor* const found = (*access)->FindType(DescriptorId(type));

@@ -41,10 +41,7 @@ class SessionManager final : public SessionFactory {
   }
 
   StatusOr<std::unique_ptr<Session>> OpenSession(const runtime::Context& context, const SessionStart& start) {
-    const SqlServices& services = shared_.services;
-    auto found = services.login_access ? services.login_access(context) : services.catalog.FindAccess(context);
-    if (!found.ok()) return ToSqlError(found.status());
-    AccessPtr access = std::move(*found);
+    ASSIGN_OR_RETURN(AccessPtr access, FindLoginAccess(context, start.database));
     const RoleDescriptor* const role = start.is_node ? access->Find(kRoleOid) : access->Find(start.user);
     const std::string quoted = "role \"" + start.user + "\"";
     if (role == nullptr) return Status(Code::kPermissionDenied, "28000", quoted + " does not exist");
@@ -117,10 +114,23 @@ class SessionManager final : public SessionFactory {
   void OnError(const Status& error) override { shared_.metrics.Failed(error); }
 
  private:
+  // With the objects of the named database, or those of `postgres` if there is none.
+  StatusOr<AccessPtr> FindLoginAccess(const runtime::Context& context, std::string_view name) const {
+    const SqlServices& services = shared_.services;
+    for (DescriptorId id = kDatabaseId;;) {  // a third round needs a concurrent change of the name
+      auto found =
+          services.login_access ? services.login_access(context, id) : services.catalog.FindAccessIn(context, id);
+      if (!found.ok()) return ToSqlError(found.status());
+      const DatabaseDescriptor* const database = (*found)->FindDatabase(name);
+      const DescriptorId wanted = database != nullptr ? database->id : kDatabaseId;
+      if (std::exchange(id, wanted) == wanted) return found;
+    }
+  }
+
   Status ResumeJob(const runtime::Context& context, jobs::Job& job) {
     ChangePayload payload;
     RETURN_IF_ERROR(wire::Decode(job.record().payload, payload));
-    ASSIGN_OR_RETURN(const AccessPtr access, shared_.services.catalog.FindAccess(context));
+    ASSIGN_OR_RETURN(const AccessPtr access, shared_.services.catalog.FindAccessIn(context, kDatabaseId));
     const DatabaseDescriptor* const database = access->FindDatabase(payload.database);
     const SessionStart start{.user = "postgres",
                              .database = database != nullptr ? database->name : "postgres",

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "orrery/base/status_or.h"
 #include "orrery/sql/catalog/access.h"
@@ -24,11 +25,16 @@ class SessionNames {
 
   // Once.
   void Enter(DescriptorId database, int32_t pid) {
-    database_ = database;
+    database_ = temporary_.database = database;
     temporary_.name = "pg_temp_" + std::to_string(pid);
   }
   TemporarySchema& temporary() { return temporary_; }
   DescriptorId database() const { return database_; }
+  // For work in a database that the transaction has created. Returns the previous one.
+  DescriptorId ExchangeDatabase(DescriptorId database) {
+    seen_ = nullptr;
+    return std::exchange(database_, database);
+  }
   // Looks whether names mean something else by now: a comparison where nothing has changed. The others tell what it
   // found. 3D000 if the database is gone.
   Status Refresh();

@@ -36,7 +36,7 @@ void SessionRoles::Enter(RoleId role, AccessPtr access) {
   const RoleDescriptor& descriptor = *known_->Find(role);
   state_.settings.SetIdentity("session_authorization", IdentityOf(descriptor), SettingScope::kDefault);
   const AccessPtr held = known_;  // a setting may look at newer ones
-  AdoptSettings(held->descriptor().settings);
+  AdoptSettings(held->cluster().settings);
   const DescriptorId database = state_.slot->database();
   if (const DatabaseDescriptor* const found = held->FindDatabase(database)) {
     if (!found->locale.empty()) AdoptSettings({"lc_collate=" + found->locale, "lc_ctype=" + found->locale});
@@ -66,11 +66,11 @@ StatusOr<const Access*> SessionRoles::Find() {
     ASSIGN_OR_RETURN(known_, own->FindAccess(state_.context));
   } else if (transaction_.is_cut_off()) {
     // If this fails, so does every lookup of a table, but SET must still work.
-    const auto last =
-        ReadLastKnownAccess(state_.context, state_.shared.services.database, transaction_.last_known, known_);
+    const auto last = ReadLastKnownAccess(state_.context, state_.shared.services.database, transaction_.last_known,
+                                          state_.slot->database(), known_);
     if (last.ok()) known_ = *last;
   } else if (!known_ || !state_.shared.services.catalog.IsCurrent(*known_)) {
-    ASSIGN_OR_RETURN(known_, state_.shared.services.catalog.FindAccess(state_.context));
+    ASSIGN_OR_RETURN(known_, state_.shared.services.catalog.FindAccessIn(state_.context, state_.slot->database()));
   }
   return known_.get();
 }

@@ -9,7 +9,7 @@ namespace orrery::sql {
 
 Status SetAuthenticationRules(const runtime::Context& context, const SqlServices& services, std::string_view user,
                               std::string_view rules) {
-  ASSIGN_OR_RETURN(const AccessPtr access, services.catalog.FindAccess(context));
+  ASSIGN_OR_RETURN(const AccessPtr access, services.catalog.FindAccessIn(context, kDatabaseId));
   const RoleDescriptor* const role = access->Find(user);
   if (role == nullptr || !role->superuser) {
     return {Code::kPermissionDenied, "42501", "must be superuser to change the rules of authentication"};

@@ -144,7 +144,7 @@ StatusOr<bool> SharedSessions::Signal(const runtime::Context& context, const Ses
   const std::shared_ptr<CancelSlot> slot = Find(signal.pid);
   if (!slot) return false;
   if (signal.kind == SessionSignal::Kind::kLook) return true;
-  ASSIGN_OR_RETURN(const AccessPtr access, services.catalog.FindAccess(context));
+  ASSIGN_OR_RETURN(const AccessPtr access, services.catalog.FindAccessIn(context, kDatabaseId));
   RETURN_IF_ERROR(CheckMaySignal(*access, signal, slot->role()));
   if (signal.kind == SessionSignal::Kind::kCancel) {
     slot->Cancel();

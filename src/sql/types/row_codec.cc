@@ -10,6 +10,7 @@
 #include "orrery/sql/types/jsonb.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/range_types.h"
+#include "orrery/sql/types/stored_row.h"
 #include "orrery/sql/types/type.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/types/containers/range.h"
@@ -653,6 +654,28 @@ Status TupleReader::Read(std::string_view tuple, std::span<Datum> row) const {
     }
   }
   return OkStatus();
+}
+
+StatusOr<std::string> EditTuple(std::string_view tuple, const TupleEditor& editor) {
+  if (tuple.empty() || uint8_t(tuple.front()) != kTupleVersion) return BadTuple();
+  std::string out(1, tuple.front());
+  tuple.remove_prefix(1);
+  for (uint64_t id = 0; !tuple.empty();) {
+    const char* const begin = tuple.data();
+    const uint64_t previous = id;
+    uint8_t wire = 0;
+    if (!TakeTag(tuple, id, wire)) return BadTuple();
+    if (int64_t number = 0; wire == kWireVarint) {
+      if (!TakeSigned(tuple, number)) return BadTuple();
+      AppendWire(out, id - previous, Datum::Int(editor.integer(id, number)));
+      continue;
+    }
+    std::string_view bytes;
+    if (!(wire == kWireBytes ? TakeBytes(tuple, bytes) : SkipWire(tuple, wire))) return BadTuple();
+    out.append(begin, tuple.data());
+    if (wire == kWireBytes && !editor.bytes(id, std::span(out).last(bytes.size()))) return BadTuple();
+  }
+  return out;
 }
 
 StatusOr<std::string> DescribeTuple(std::string_view tuple) {

@@ -92,7 +92,7 @@ AccessPtr SomeAccess() {
   roles.push_back({.id = 20, .name = "staff"});
   roles.push_back({.id = 21, .name = "readers", .member_of = {{.role = 20}}});
   roles.push_back({.id = 22, .name = "ann", .login = true, .member_of = {{.role = 21}}});
-  return std::make_shared<const Access>(AccessDescriptor(), std::move(roles));
+  return InitialAccess()->WithCluster({}, std::move(roles));
 }
 
 // The line of the rule that is found; 0: none is.

@@ -20,10 +20,9 @@ AccessPtr MakeAccess() {
   distant.no_inherit = true;
   RoleDescriptor chief = role(kChief, "chief");
   chief.superuser = true;
-  return std::make_shared<const Access>(
-      AccessDescriptor(), std::vector<RoleDescriptor>{role(kOwner, "owner"), role(kReader, "reader"),
-                                                      role(kMember, "member", {{.role = kReader}}), distant,
-                                                      role(kStranger, "strange-r"), chief});
+  return InitialAccess()->WithCluster({}, std::vector<RoleDescriptor>{role(kOwner, "owner"), role(kReader, "reader"),
+                                                                      role(kMember, "member", {{.role = kReader}}),
+                                                                      distant, role(kStranger, "strange-r"), chief});
 }
 
 TablePtr MakeOwned(std::optional<Grants> grants, std::optional<Grants> of_column = {}) {

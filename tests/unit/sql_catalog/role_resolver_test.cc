@@ -23,7 +23,7 @@ Access ReaderAndWriter() {
     role.id = id;
     role.name = name;
   }
-  return Access(initial->descriptor(), std::move(roles), {});
+  return Access(MakeClusterCatalog({}, std::move(roles)), initial->database_catalog());
 }
 
 TEST(RoleResolverTest, ResolvesNamesAndKeywords) {

@@ -124,7 +124,7 @@ class LoginTest : public testing::Test {
   GatekeeperOptions options{.secret = "of the cluster", .visits_max = 30, .visits_per_address_max = 20};
   Gatekeeper gate{runtime.clock(), options,
                   [this](const runtime::Context&) -> StatusOr<AccessPtr> {
-                    return std::make_shared<const Access>(AccessDescriptor{.authentication_rules = rules}, roles);
+                    return InitialAccess()->WithCluster({.authentication_rules = rules}, roles);
                   },
                   [this](const LoginReport& report) {
                     reports.push_back(std::string(report.user) + ": " + std::string(report.outcome.message()) + " " +

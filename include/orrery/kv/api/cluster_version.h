@@ -49,11 +49,12 @@ enum class Feature : uint32_t {
   kFeedPartBytes = 21,        // change feeds keep their parts within a chosen size
   kCompositeKeys = 22,        // keys on composite types, and the definitions added with them (sql/types/version_22.h)
   kStagedFiles = 22,          // a received snapshot waits in files, which its installation ingests
+  kDatabaseCatalogs = 23,     // each database has its own catalog records (sql/catalog/catalog_set.h)
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 22;
+inline constexpr uint32_t kNewestClusterVersion = 23;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }

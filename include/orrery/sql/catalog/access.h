@@ -1,10 +1,11 @@
-// Access: what every statement may ask for and no table's descriptor says: who may come in, roles and their
-// memberships, the rules of authentication; databases, schemas and types that users have made, with their privileges.
-// What one moment knows; the catalog publishes a new one with every change. Immutable, shared between threads.
+// Access is the catalog apart from the descriptors of relations. It pairs the cluster's catalog (roles,
+// databases, authentication rules) with that of one database (schemas, types, routines), or with the union of all of
+// them. Each change publishes a new one. Immutable apart from the cache's mark, and thread-safe.
 //
 // Invariant: role 10, `postgres`, exists and is a superuser.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -145,60 +146,111 @@ struct CollationDescriptor {
 
 class RoutineSet;  // routines.h
 
-// All that is stored, but for the roles.
-struct AccessDescriptor {
+// What all databases share, apart from the roles.
+struct ClusterDescriptor {
   uint64_t version = 0;              // +1 with every change of this or of a role
   std::string authentication_rules;  // lines as pg_hba.conf has them; empty: the built-in ones
   std::optional<Grants> database;
-  std::vector<SchemaDescriptor> schemas;
-  std::vector<DefaultGrants> defaults;
   std::vector<std::string> settings;           // ALTER ROLE ALL SET: those of a role win
   std::vector<std::string> database_settings;  // ALTER DATABASE … SET: these win over `settings`
-  // Beside those that are there by themselves, or what has changed of them. Rights and settings of `postgres` are
-  // above.
+  // The initial databases are listed only if they have changed. Privileges and settings of `postgres` are above.
   std::vector<DatabaseDescriptor> databases;
-  std::vector<ExtensionDescriptor> extensions;
-  std::vector<CollationDescriptor> collations;
-  std::vector<BuiltInGrants> built_ins;             // by database, kind and number
-  std::vector<PublicationDescriptor> publications;  // these two only from cluster version 19 on
-  std::vector<SubscriptionDescriptor> subscriptions;
-  // Stored as separate records. Null: there are none.
-  std::shared_ptr<const RoutineSet> routines;
+  // Each database has records of its own. Until then, this record also holds one AccessDescriptor for all of them.
+  bool is_divided = false;
+  std::vector<DescriptorId> sharing;  // databases that an older release has restored with the types of another
   template <class V>
   void Visit(V& v) {
     v(1, version);
     v(2, authentication_rules);
     v(3, database);
-    v(4, schemas);
-    v(5, defaults);
     v(6, settings);
     v(7, database_settings);
     v(8, databases);
+    v(14, is_divided);
+    v(15, sharing);
+  }
+};
+
+// The objects of a database, apart from relations and types.
+struct AccessDescriptor {
+  uint64_t version = 0;  // rises with every change of this or of a type
+  std::vector<SchemaDescriptor> schemas;
+  std::vector<DefaultGrants> defaults;
+  std::vector<ExtensionDescriptor> extensions;
+  std::vector<CollationDescriptor> collations;
+  std::vector<BuiltInGrants> built_ins;             // by database, kind and number
+  std::vector<PublicationDescriptor> publications;  // these two only from cluster version 19 on
+  std::vector<SubscriptionDescriptor> subscriptions;
+  // For each of the last versions, the type or routine that it has written or deleted, or else the database.
+  std::vector<DescriptorId> recent;
+  // Stored as separate records. Null: there are none.
+  std::shared_ptr<const RoutineSet> routines;
+  template <class V>
+  void Visit(V& v) {
+    v(1, version);
+    v(4, schemas);
+    v(5, defaults);
     v(9, extensions);
     v(10, collations);
     v(11, built_ins);
     v(12, publications);
     v(13, subscriptions);
+    v(16, recent);
   }
 };
 
+struct ClusterCatalog {
+  ClusterDescriptor descriptor;
+  std::vector<RoleDescriptor> roles;
+  std::vector<DatabaseDescriptor> databases;
+  absl::flat_hash_map<std::string, size_t, StringHash, StringEq> roles_by_name;
+};
+using ClusterCatalogPtr = std::shared_ptr<const ClusterCatalog>;
+// Adds the first role, PostgreSQL's predefined ones and the initial databases where they are missing.
+ClusterCatalogPtr MakeClusterCatalog(ClusterDescriptor descriptor, std::vector<RoleDescriptor> roles);
+
+inline constexpr DescriptorId kAllDatabases{0};
+
+struct DatabaseCatalog {
+  DescriptorId database;  // or kAllDatabases
+  AccessDescriptor descriptor;
+  std::vector<TypeDescriptor> types;
+  std::vector<SchemaDescriptor> schemas;
+  absl::flat_hash_map<std::pair<uint64_t, std::string>, size_t> schemas_by_name;  // by database, zero for the system's
+  absl::flat_hash_map<uint64_t, uint64_t> schema_hashes;                          // likewise
+};
+using DatabaseCatalogPtr = std::shared_ptr<const DatabaseCatalog>;
+DatabaseCatalogPtr MakeDatabaseCatalog(DescriptorId database, AccessDescriptor descriptor = {},
+                                       std::vector<TypeDescriptor> types = {});
+
+class Access;
+using AccessPtr = std::shared_ptr<const Access>;
+
 class Access {
  public:
-  // The first role and PostgreSQL's predefined ones are added where they are missing.
-  Access(AccessDescriptor descriptor, std::vector<RoleDescriptor> roles, std::vector<TypeDescriptor> types = {});
+  Access(ClusterCatalogPtr cluster, DatabaseCatalogPtr objects)
+      : cluster_(std::move(cluster)), objects_(std::move(objects)) {}
+  AccessPtr WithCluster(ClusterDescriptor cluster, std::vector<RoleDescriptor> roles) const;
+  AccessPtr WithObjects(AccessDescriptor descriptor, std::vector<TypeDescriptor> types) const;
 
-  const AccessDescriptor& descriptor() const { return descriptor_; }
-  uint64_t version() const { return descriptor_.version; }
-  const std::vector<RoleDescriptor>& roles() const { return roles_; }  // by id
-  const std::vector<TypeDescriptor>& types() const { return types_; }  // by id
-  const TypeDescriptor* FindType(DescriptorId id) const;               // null if there is none
+  const ClusterCatalogPtr& cluster_catalog() const { return cluster_; }
+  const DatabaseCatalogPtr& database_catalog() const { return objects_; }
+  const ClusterDescriptor& cluster() const { return cluster_->descriptor; }
+  const AccessDescriptor& descriptor() const { return objects_->descriptor; }
+  // Changes with either catalog. It has no order.
+  uint64_t version() const { return (cluster().version << 32) + descriptor().version; }
+  std::atomic<bool>& cache_mark() const { return cache_mark_; }  // set while the node knows of no later version
+
+  const std::vector<RoleDescriptor>& roles() const { return cluster_->roles; }  // by id
+  const std::vector<TypeDescriptor>& types() const { return objects_->types; }  // by id
+  const TypeDescriptor* FindType(DescriptorId id) const;                        // null if there is none
   const TypeDescriptor* FindType(DescriptorId schema, std::string_view name) const;
   // Databases, `postgres` and the templates among them, by id. Null if there is none.
-  const std::vector<DatabaseDescriptor>& databases() const { return databases_; }
+  const std::vector<DatabaseDescriptor>& databases() const { return cluster_->databases; }
   const DatabaseDescriptor* FindDatabase(DescriptorId id) const;
   const DatabaseDescriptor* FindDatabase(std::string_view name) const;
   // Schemas, those that are there by themselves too, by id. The system's have no database: they are in each.
-  const std::vector<SchemaDescriptor>& schemas() const { return schemas_; }
+  const std::vector<SchemaDescriptor>& schemas() const { return objects_->schemas; }
   const SchemaDescriptor* FindSchema(DescriptorId id) const;
   const SchemaDescriptor* FindSchema(DescriptorId database, std::string_view name) const;
   // Of the names and ids of the database's schemas: while it is the same, a name means the same schema.
@@ -225,19 +277,12 @@ class Access {
  private:
   enum class Along : uint8_t { kAll, kInheriting };
   std::vector<RoleId> Reachable(RoleId from, Along along) const;
-  void ReadDatabases();
-  void ReadSchemas();
 
-  AccessDescriptor descriptor_;
-  std::vector<RoleDescriptor> roles_;
-  std::vector<TypeDescriptor> types_;
-  std::vector<DatabaseDescriptor> databases_;
-  std::vector<SchemaDescriptor> schemas_;
-  absl::flat_hash_map<std::pair<uint64_t, std::string>, size_t> schemas_by_name_;  // by database, zero for the system's
-  absl::flat_hash_map<uint64_t, uint64_t> schema_hashes_;                          // likewise
-  absl::flat_hash_map<std::string, size_t, StringHash, StringEq> by_name_;
+  ClusterCatalogPtr cluster_;
+  DatabaseCatalogPtr objects_;
+  mutable std::atomic<bool> cache_mark_{false};
 };
-using AccessPtr = std::shared_ptr<const Access>;
+
 // Of a cluster where nobody has changed anything: there is the first role.
 AccessPtr InitialAccess();
 

@@ -61,6 +61,7 @@ struct TableUse {
 struct TemporarySchema {
   DescriptorId id;   // zero: there has been nothing yet
   std::string name;  // "pg_temp_1048577"
+  DescriptorId database = kDatabaseId;
   std::set<std::string, std::less<>> relations;  // committed ones
   // Tables with work to do after the transaction: ON COMMIT.
   std::set<DescriptorId> to_empty;
@@ -123,8 +124,10 @@ class CatalogReader {
   }
   // Schemas names are looked for in, pg_catalog included where it is implied.
   virtual std::vector<std::string> SearchPath() const = 0;
-  // Roles and what they may, as of this transaction, its own changes included.
+  // Roles and the objects of the current database, with the transaction's own changes.
   virtual StatusOr<AccessPtr> FindAccess(const runtime::Context&) { return InitialAccess(); }
+  // The same with the objects of all databases, which is slow after a change in any of them.
+  virtual StatusOr<AccessPtr> FindAccessOfAll(const runtime::Context& context) { return FindAccess(context); }
   // What SELECT … FROM a sequence shows.
   virtual StatusOr<SequenceState> ReadSequence(const runtime::Context& context, const Table& sequence);
 };
@@ -248,8 +251,11 @@ class Catalog {
   virtual void Stop() = 0;
   virtual std::unique_ptr<CatalogTxn> BeginTxn() = 0;
   // Roles and what they may, for whoever comes in: never older than the last change whose commit was acknowledged. May
-  // wait for KV.
-  virtual StatusOr<AccessPtr> FindAccess(const runtime::Context&) { return InitialAccess(); }
+  // wait for KV. The union of all databases has to be built again after a change in any of them.
+  virtual StatusOr<AccessPtr> FindAccessIn(const runtime::Context&, DescriptorId /*database*/) {
+    return InitialAccess();
+  }
+  StatusOr<AccessPtr> FindAccess(const runtime::Context& context) { return FindAccessIn(context, kAllDatabases); }
   // Whether that, got from FindAccess and kept since, is still what it would give: no wait, no mutex, one comparison.
   // False may also mean that nobody knows.
   virtual bool IsCurrent(const Access&) { return true; }

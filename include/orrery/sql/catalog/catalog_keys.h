@@ -15,7 +15,8 @@ std::string DescriptorKey(DescriptorId id);
 kv::Span AllDescriptors();
 StatusOr<TableDescriptor> DecodeDescriptor(std::string_view bytes);
 
-// Of the AccessDescriptor.
-std::string AccessKey();
+// The key of the cluster's descriptor, or of a database's. All of them begin with the first.
+std::string AccessKey(DescriptorId database = {});
+kv::Span AllAccessRecords();
 
 }  // namespace orrery::sql

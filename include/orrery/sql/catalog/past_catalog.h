@@ -19,6 +19,6 @@ std::unique_ptr<CatalogTxn> NewPastCatalog(std::unique_ptr<CatalogTxn> present, 
 
 // Roles and privileges as of the closed timestamp `at`, for a node without a majority; `known` if that is no older.
 StatusOr<AccessPtr> ReadLastKnownAccess(const runtime::Context& context, kv::Database& database, Timestamp at,
-                                        const AccessPtr& known);
+                                        DescriptorId scope, const AccessPtr& known);
 
 }  // namespace orrery::sql

@@ -21,7 +21,7 @@ class PastTypes {
   StatusOr<AccessPtr> Find(const runtime::Context& context, AccessPtr present);
 
  private:
-  Status Read(const runtime::Context& context);
+  Status Read(const runtime::Context& context, DescriptorId database);
 
   kv::Txn& then_;
   std::optional<std::vector<TypeDescriptor>> types_;  // absent: not read yet

@@ -2,7 +2,9 @@
 // are (docs/design/bulk_load.md). docs/design/backup.md, "Restore".
 #pragma once
 
+#include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -44,6 +46,18 @@ struct RestoreCommand {
   std::map<DescriptorId, DescriptorId> storages;
 };
 
+// Replaces the OIDs within one table's stored values with those of the copied objects. Keys do not change.
+class RowTranslator {
+ public:
+  using Emit = std::function<Status(std::string_view key, std::string_view value)>;
+  virtual ~RowTranslator() = default;
+  // Takes the table's keys in ascending order, without the table's prefix. Chunks of a large value are emitted when the
+  // key after them arrives. DataLoss for a malformed value.
+  virtual Status Add(std::string_view key, std::string_view value, const Emit& emit) = 0;
+  // Whether another translator could take over from here.
+  virtual bool is_resumable() const = 0;
+};
+
 // Rows to load before the commit: those of `from`, whose keys begin with `from_prefix`, under `to_prefix`. Only those
 // of indexes that the table has: a backup may have what dropped ones have left.
 struct RestoredStorage {
@@ -54,6 +68,7 @@ struct RestoredStorage {
   DescriptorId to_storage;
   std::string from_prefix;
   std::string to_prefix;
+  std::shared_ptr<RowTranslator> translator = nullptr;  // null: the values stay as they are
 };
 struct RestoreResult {
   std::vector<RestoredStorage> storages;

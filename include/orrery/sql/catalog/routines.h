@@ -158,7 +158,8 @@ class RoutineSet : public std::enable_shared_from_this<RoutineSet> {
   std::unique_ptr<RoutineInstances> instances_;
 };
 
-std::span<const RoutinePtr> RoutinesOf(const Access& access);
+std::span<const RoutinePtr> RoutinesOf(const AccessDescriptor& descriptor);
+inline std::span<const RoutinePtr> RoutinesOf(const Access& access) { return RoutinesOf(access.descriptor()); }
 RoutinePtr FindRoutine(const Access& access, Oid id);
 // Replaces each routine with what `change` returns for it; null removes it.
 void ChangeRoutines(AccessDescriptor& access, const std::function<RoutinePtr(const RoutinePtr&)>& change);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "orrery/base/status_or.h"
+#include "orrery/base/timestamp.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/parser/parsed_statement.h"
 
@@ -43,6 +44,7 @@ struct MoveToSchema {
 struct CreateDatabase {
   std::string name;
   std::vector<ParsedOption> options;  // in lower case: "template", "owner", "encoding"
+  Timestamp as_of = {};               // AS OF SYSTEM TIME, which the session resolves
 };
 struct AlterDatabase {
   std::string name;

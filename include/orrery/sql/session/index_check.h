@@ -13,6 +13,7 @@ namespace orrery::sql {
 // Each index has exactly the entries that the rows say. DataLoss names the first fault. `table` need not be committed:
 // `catalog` is of the transaction that makes it.
 // Definitions are resolved in the table's database, whose extensions are added to `functions`.
+// The table must be in the current database of `catalog`.
 Status CheckIndexes(const runtime::Context& context, kv::Database& database, const FunctionCatalog& functions,
                     const TimeZoneDatabase* time_zones, CatalogTxn& catalog, const TablePtr& table);
 // Each row has the parents that it needs: 23503 names the first that has not. Keys that are NOT VALID are passed by,

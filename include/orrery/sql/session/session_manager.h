@@ -74,7 +74,7 @@ struct SqlServices {
   // Whether the node reaches no majority. May be empty; otherwise it needs `stale_reads`.
   std::function<bool()> is_cut_off = {};
   // The roles that a new session is checked against. May be empty: the catalog's.
-  std::function<StatusOr<AccessPtr>(const runtime::Context&)> login_access = {};
+  std::function<StatusOr<AccessPtr>(const runtime::Context&, DescriptorId database)> login_access = {};
   // The sessions of all other nodes, for pg_stat_activity. May be empty: there are none.
   std::function<std::vector<ActivityRow>(const runtime::Context&)> activity_elsewhere = {};
   // What a session of another node runs: StatementOf there. May be empty: it is not known.

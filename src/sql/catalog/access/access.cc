@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "orrery/sql/catalog/descriptor.h"
+#include "sql/catalog/writers/access_changes.h"
 
 namespace orrery::sql {
 
@@ -48,43 +49,52 @@ std::vector<RoleDescriptor> RolesFromTheStart() {
 
 }  // namespace
 
-Access::Access(AccessDescriptor descriptor, std::vector<RoleDescriptor> roles, std::vector<TypeDescriptor> types)
-    : descriptor_(std::move(descriptor)), roles_(std::move(roles)), types_(std::move(types)) {
-  std::sort(types_.begin(), types_.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
-  const auto by_id = [](const RoleDescriptor& a, const RoleDescriptor& b) { return a.id < b.id; };
-  std::sort(roles_.begin(), roles_.end(), by_id);
-  for (RoleDescriptor& role : RolesFromTheStart()) {
-    if (Find(role.id) != nullptr) continue;
-    roles_.insert(std::lower_bound(roles_.begin(), roles_.end(), role, by_id), std::move(role));
-  }
-  for (size_t i = 0; i < roles_.size(); ++i) by_name_.emplace(roles_[i].name, i);
-  ReadDatabases();
-  ReadSchemas();
+ClusterCatalogPtr MakeClusterCatalog(ClusterDescriptor descriptor, std::vector<RoleDescriptor> roles) {
+  auto out = std::make_shared<ClusterCatalog>();
+  for (RoleDescriptor& role : RolesFromTheStart())
+    if (std::ranges::count(roles, role.id, &RoleDescriptor::id) == 0) roles.push_back(std::move(role));
+  std::ranges::sort(roles, {}, &RoleDescriptor::id);
+  for (size_t i = 0; i < roles.size(); ++i) out->roles_by_name.emplace(roles[i].name, i);
+  out->roles = std::move(roles);
+  out->databases = DatabasesOf(descriptor);
+  out->descriptor = std::move(descriptor);
+  return out;
 }
 
-AccessPtr InitialAccess() { return std::make_shared<const Access>(AccessDescriptor(), std::vector<RoleDescriptor>()); }
+AccessPtr Access::WithCluster(ClusterDescriptor cluster, std::vector<RoleDescriptor> roles) const {
+  return std::make_shared<const Access>(MakeClusterCatalog(std::move(cluster), std::move(roles)), objects_);
+}
+
+AccessPtr Access::WithObjects(AccessDescriptor descriptor, std::vector<TypeDescriptor> types) const {
+  return std::make_shared<const Access>(
+      cluster_, MakeDatabaseCatalog(objects_->database, std::move(descriptor), std::move(types)));
+}
+
+AccessPtr InitialAccess() {
+  return std::make_shared<const Access>(MakeClusterCatalog({}, {}), MakeDatabaseCatalog(kAllDatabases));
+}
 
 const TypeDescriptor* Access::FindType(DescriptorId id) const {
   const auto before = [](const TypeDescriptor& type, DescriptorId wanted) { return type.id < wanted; };
-  const auto it = std::lower_bound(types_.begin(), types_.end(), id, before);
-  return it == types_.end() || it->id != id ? nullptr : &*it;
+  const auto it = std::lower_bound(types().begin(), types().end(), id, before);
+  return it == types().end() || it->id != id ? nullptr : &*it;
 }
 
 const TypeDescriptor* Access::FindType(DescriptorId schema, std::string_view name) const {
-  for (const TypeDescriptor& type : types_)
+  for (const TypeDescriptor& type : types())
     if (type.schema == schema && type.name == name) return &type;
   return nullptr;
 }
 
 const RoleDescriptor* Access::Find(RoleId id) const {
-  const auto it = std::lower_bound(roles_.begin(), roles_.end(), id,
+  const auto it = std::lower_bound(roles().begin(), roles().end(), id,
                                    [](const RoleDescriptor& role, RoleId wanted) { return role.id < wanted; });
-  return it != roles_.end() && it->id == id ? &*it : nullptr;
+  return it != roles().end() && it->id == id ? &*it : nullptr;
 }
 
 const RoleDescriptor* Access::Find(std::string_view name) const {
-  const auto it = by_name_.find(name);
-  return it != by_name_.end() ? &roles_[it->second] : nullptr;
+  const auto it = cluster_->roles_by_name.find(name);
+  return it != cluster_->roles_by_name.end() ? &roles()[it->second] : nullptr;
 }
 
 std::string Access::NameOf(RoleId id) const {

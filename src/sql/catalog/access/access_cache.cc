@@ -1,11 +1,10 @@
 #include "sql/catalog/access/access_cache.h"
 
+#include <algorithm>
 #include <utility>
 
-#include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
-#include "orrery/sql/catalog/routines.h"
-#include "orrery/sql/catalog/type_names.h"
+#include "orrery/sql/types/user_types.h"
 #include "sql/catalog/records.h"
 
 namespace orrery::sql {
@@ -16,111 +15,141 @@ constexpr Duration kAskAgainPause = 50ms;
 // Two nodes' clocks differ by no more (hybrid_clock.h).
 constexpr Duration kClockMargin = 500ms;
 
-const std::optional<std::string>& ValueOf(const kv::Batch& batch) {
-  return std::get<kv::GetResponse>(batch.responses[0]).value;
+// An ordinary read would wait for an open SERIALIZABLE migration, and every statement on the node with it.
+Status ReadBelowIntents(const runtime::Context& context, kv::Database& db, kv::Batch& read) {
+  Status status;
+  do {
+    RETURN_IF_ERROR(context.Check());
+    const auto txn = db.Begin({.name = "read catalog", .priority = 1});
+    status = txn->Run(context, read);
+    if (status.ok()) status = txn->Commit(context);
+  } while (kv::GetError<kv::TxnRetryError>(status) != nullptr);
+  return status;
 }
+
+void Unmark(const AccessPtr& access) {
+  if (access) access->cache_mark().store(false, std::memory_order_release);
+}
+
+void ForgetTypesOf(const DatabaseCatalog& dropped) {
+  for (const TypeDescriptor& type : dropped.types) {
+    const UserType* const known = FindUserType(Oid(type.id.value()));
+    if (known != nullptr && known->version <= type.version) ForgetUserType(known->info.oid);  // else it has an heir
+  }
+}
+
 }  // namespace
 
-// Routines that have not changed are shared with `known`, which may be null.
-static Status DecodeRoutines(const Access* known, const KvBlock& rows, AccessDescriptor& out) {
-  absl::flat_hash_map<uint64_t, RoutinePtr> unchanged;
-  if (known != nullptr) {
-    for (const RoutinePtr& routine : RoutinesOf(*known)) unchanged[routine->fingerprint] = routine;
-  }
-  std::vector<RoutinePtr> routines;
-  for (auto cursor = rows.Begin(); cursor.Next();) {
-    if (routines.emplace_back(unchanged[Hash64(cursor.value())])) continue;
-    RoutineDescriptor routine;
-    RETURN_IF_ERROR(wire::Decode(cursor.value(), routine).Annotate("routine descriptor"));
-    routines.back() = MakeRoutine(std::move(routine));
-  }
-  if (known != nullptr && std::ranges::equal(routines, RoutinesOf(*known))) out.routines = known->descriptor().routines;
-  else AddRoutines(out, std::move(routines));
-  return OkStatus();
+bool AccessCache::IsVerifiedLocked(DescriptorId scope) {
+  const View& view = views_[scope];
+  return std::max(view.verified, views_[kAllDatabases].verified) >= std::max(view.changed, all_changed_) &&
+         (scope == kAllDatabases || known_.databases.contains(scope));
 }
 
-StatusOr<AccessPtr> ReadAccess(const AccessPtr& known, kv::LockStrength lock, const RunBatch& run) {
-  if (known || lock != kv::LockStrength::kNone) {  // mostly nothing is new; and what is locked is read afterwards
-    kv::Batch look;
-    look.Get(AccessKey(), lock);
-    RETURN_IF_ERROR(run(look));
-    AccessDescriptor descriptor;
-    if (ValueOf(look)) RETURN_IF_ERROR(wire::Decode(*ValueOf(look), descriptor));
-    if (known && known->version() == descriptor.version) return known;
-  }
-  kv::Batch read;
-  read.Get(AccessKey());
-  read.Scan(AllRoles());
-  read.Scan(AllTypeRecords());
-  read.Scan(AllRoutineRecords());
-  RETURN_IF_ERROR(run(read));
-  if (!ValueOf(read)) return InitialAccess();
-  AccessDescriptor descriptor;
-  RETURN_IF_ERROR(wire::Decode(*ValueOf(read), descriptor).Annotate("descriptor of roles and rights"));
-  std::vector<RoleDescriptor> roles;
-  const auto& rows = std::get<kv::ScanResponse>(read.responses[1]).rows;
-  for (auto cursor = rows.Begin(); cursor.Next();)
-    RETURN_IF_ERROR(wire::Decode(cursor.value(), roles.emplace_back()).Annotate("role descriptor"));
-  std::vector<TypeDescriptor> types;
-  const auto& type_rows = std::get<kv::ScanResponse>(read.responses[2]).rows;
-  for (auto cursor = type_rows.Begin(); cursor.Next();)
-    RETURN_IF_ERROR(wire::Decode(cursor.value(), types.emplace_back()).Annotate("type descriptor"));
-  RETURN_IF_ERROR(DecodeRoutines(known.get(), std::get<kv::ScanResponse>(read.responses[3]).rows, descriptor));
-  auto access = std::make_shared<const Access>(std::move(descriptor), std::move(roles), std::move(types));
-  KnowTypes(known.get(), *access);
-  return access;
+CatalogSet AccessCache::KnownLocked(DescriptorId database) const {
+  if (known_.ScopeOf(database) == kAllDatabases) return known_;
+  CatalogSet out{known_.cluster, {}};
+  if (const auto own = known_.databases.find(database); own != known_.databases.end()) out.databases.insert(*own);
+  return out;
 }
 
-StatusOr<AccessPtr> AccessCache::Find(const runtime::Context& context) {
-  AccessPtr known;
+void AccessCache::InstallLocked(const CatalogSet& found) {
+  const bool is_newer = !known_.cluster || known_.cluster->descriptor.version < found.cluster->descriptor.version;
+  if (is_newer) known_.cluster = found.cluster;
+  const std::vector<DatabaseDescriptor>& databases = known_.cluster->databases;
+  const auto is_dropped = [&](const auto& entry) {
+    return entry.first != kAllDatabases &&
+           !std::ranges::binary_search(databases, entry.first, {}, &DatabaseDescriptor::id);
+  };
+  if (is_newer) {
+    for (auto& [id, view] : views_) Unmark(std::exchange(view.access, nullptr));
+    for (const auto& entry : known_.databases) {
+      if (!is_dropped(entry)) continue;
+      ForgetTypesOf(*entry.second);
+      views_.erase(entry.first);
+    }
+    std::erase_if(known_.databases, is_dropped);
+  }
+  for (const auto& entry : found.databases) {
+    if (is_dropped(entry)) continue;
+    DatabaseCatalogPtr& known = known_.databases[entry.first];
+    if (known && known->descriptor.version >= entry.second->descriptor.version) continue;
+    known = entry.second;
+    for (const DescriptorId scope : {entry.first, kAllDatabases}) Unmark(std::exchange(views_[scope].access, nullptr));
+  }
+}
+
+StatusOr<CatalogSet> AccessCache::Refresh(const runtime::Context& context, DescriptorId database) {
+  CatalogSet known;
+  uint64_t notices = 0;
   {
     runtime::MutexLock lock(mutex_);
-    known = known_;
+    known = KnownLocked(database);
+    notices = notices_;
   }
-  if (known && IsCurrent(*known)) return known;
-  ASSIGN_OR_RETURN(AccessPtr found, ReadAccess(known, kv::LockStrength::kNone,
-                                               [&](kv::Batch& batch) { return db_.Read(context, batch); }));
+  ASSIGN_OR_RETURN(known, ReadCatalogs(std::move(known), database,
+                                       [&](kv::Batch& read) { return ReadBelowIntents(context, db_, read); }));
   runtime::MutexLock lock(mutex_);
-  if (!known_ || known_->version() < found->version()) known_ = found;
-  return known_->version() == found->version() ? known_ : found;
+  InstallLocked(known);
+  View& view = views_[known.ScopeOf(database)];
+  view.verified = std::max(view.verified, notices);
+  return KnownLocked(database);
 }
 
-Status AccessCache::Renew(const runtime::Context& context) {
-  AccessPtr known;
-  uint64_t forgotten_before = 0;
+StatusOr<CatalogSet> AccessCache::FindCatalogs(const runtime::Context& context, DescriptorId database) {
   {
     runtime::MutexLock lock(mutex_);
-    known = known_;
-    forgotten_before = forgotten_;
+    if (Now() < told_until().ns && IsVerifiedLocked(known_.ScopeOf(database))) return KnownLocked(database);
   }
-  // Its time counts from before the look: what is committed later finds the record, or the record comes after it and
-  // the transaction sees the change.
+  return Refresh(context, database);
+}
+
+StatusOr<AccessPtr> AccessCache::Find(const runtime::Context& context, DescriptorId database) {
+  {
+    runtime::MutexLock lock(mutex_);
+    const AccessPtr& cached = views_[known_.ScopeOf(database)].access;
+    if (cached && IsCurrent(*cached)) return cached;
+  }
+  ASSIGN_OR_RETURN(const CatalogSet catalogs, FindCatalogs(context, database));
+  const DescriptorId scope = catalogs.ScopeOf(database);
+  const auto share = [&](AccessPtr built) {
+    runtime::MutexLock lock(mutex_);
+    AccessPtr& cached = views_[scope].access;
+    if (!cached && built && catalogs == KnownLocked(database)) cached = built;
+    if (!cached) return built;
+    cached->cache_mark().store(IsVerifiedLocked(scope), std::memory_order_release);
+    return cached;
+  };
+  const AccessPtr cached = share(nullptr);
+  return cached ? cached : share(catalogs.View(scope));  // a union takes too long to build under the mutex
+}
+
+// The read follows the write, so a change is either read here or its writer finds the record.
+Status AccessCache::Renew(const runtime::Context& context) {
   MonoTime begun;
-  AccessPtr found;
-  const Status status = db_.RunTxn(context, "hold roles and rights", [&](kv::Txn& txn) -> Status {
+  Status status = db_.RunTxn(context, "hold roles and rights", [&](kv::Txn& txn) -> Status {
     begun = runtime_.clock().MonoNow();
-    ASSIGN_OR_RETURN(
-        found, ReadAccess(known, kv::LockStrength::kNone, [&](kv::Batch& batch) { return txn.Run(context, batch); }));
     const Timestamp expiration{db_.Now().wall_ns + kAccessHoldDuration.count(), 0};
     kv::Batch write;
     write.Put(AccessHoldKey(node_), wire::Encode(AccessHoldRecord{.node = node_, .expiration = expiration}));
     return txn.Run(context, write);
   });
+  if (status.ok()) status = Refresh(context, kAllDatabases).status();
+  if (status.ok()) until_ns_.store((begun + kAccessHoldDuration).ns, std::memory_order_release);
   renewing_.store(false);
-  RETURN_IF_ERROR(status);
-  runtime::MutexLock lock(mutex_);
-  if (forgotten_ != forgotten_before) return OkStatus();  // the next statement asks again
-  if (!known_ || known_->version() != found->version()) known_ = found;
-  until_ns_.store((begun + kAccessHoldDuration).ns, std::memory_order_relaxed);
-  current_.store(known_.get(), std::memory_order_release);
-  return OkStatus();
+  return status;
 }
 
-void AccessCache::Forget() {
+void AccessCache::Forget(DescriptorId database) {
   runtime::MutexLock lock(mutex_);
-  ++forgotten_;
-  current_.store(nullptr, std::memory_order_release);
-  until_ns_.store(0, std::memory_order_relaxed);
+  ++notices_;
+  for (const DescriptorId scope : {database, kAllDatabases}) {
+    views_[scope].changed = notices_;
+    Unmark(views_[scope].access);
+  }
+  if (database != kAllDatabases) return;
+  all_changed_ = notices_;
+  for (const auto& [id, view] : views_) Unmark(view.access);
 }
 
 StatusOr<std::vector<AccessCache::Holder>> AccessCache::OtherHolders(const runtime::Context& context) {
@@ -138,12 +167,13 @@ StatusOr<std::vector<AccessCache::Holder>> AccessCache::OtherHolders(const runti
   return out;
 }
 
-void AccessCache::Announce(const runtime::Context& context) {
-  Forget();
-  TellHolders(context, kAccessTableId);
+void AccessCache::Announce(const runtime::Context& context, DescriptorId database) {
+  Forget(database);
+  TellHolders(context, kAccessTableId, database);
 }
 
-void AccessCache::TellHolders(const runtime::Context& context, DescriptorId changed) {
+void AccessCache::TellHolders(const runtime::Context& context, DescriptorId changed, DescriptorId database) {
+  const ReleaseRequest request{.table = changed, .database = database};
   // Whatever happens: by then the time of every copy from before the commit has run out.
   const runtime::Context limited = context.WithDeadline(runtime_.clock().MonoNow() + kAccessHoldDuration);
   const auto pause = [&](const runtime::Context& c) { return runtime_.scheduler().SleepFor(c, kAskAgainPause).ok(); };
@@ -152,9 +182,8 @@ void AccessCache::TellHolders(const runtime::Context& context, DescriptorId chan
   if (!holders.ok()) return;
   runtime::TaskGroup group(limited, "announce roles and rights");
   for (const Holder& holder : *holders) {
-    group.Spawn({.name = "announce"}, [this, &holder, &pause, changed](const runtime::Context& all) -> Status {
+    group.Spawn({.name = "announce"}, [this, &holder, &pause, &request](const runtime::Context& all) -> Status {
       const runtime::Context c = all.WithDeadline(holder.until);
-      const ReleaseRequest request{.table = changed};
       ReleaseResponse response;
       while (!runtime::CallMessage(runtime_.transport(), c, holder.node, runtime::Method::kDescriptorLease, request,
                                    response)

@@ -45,81 +45,79 @@ uint32_t Access::CollationOf(DescriptorId database) const {
   return found->locale == "C" || found->locale == "POSIX" ? kCCollation : 0;
 }
 
-void Access::ReadDatabases() {
-  for (const CollationDescriptor& made : descriptor_.collations)
-    RegisterCollation({Oid(made.id.value()), made.name, made.locale, made.nondeterministic});
-  databases_ = {Template(kTemplate1Id, "template1", false),
-                Template(kTemplate0Id, "template0", true),
-                {.id = kDatabaseId, .name = "postgres"}};
-  for (const DatabaseDescriptor& stored : descriptor_.databases) {
-    const auto found = std::find_if(databases_.begin(), databases_.end(),
-                                    [&](const DatabaseDescriptor& d) { return d.id == stored.id; });
-    if (found != databases_.end()) *found = stored;
-    else databases_.push_back(stored);
-    if (!stored.icu_locale.empty() || !IsBytewise(stored.locale)) RegisterCollation(DefaultOf(stored));
-  }
-  for (DatabaseDescriptor& database : databases_) {
+std::vector<DatabaseDescriptor> DatabasesOf(const ClusterDescriptor& cluster) {
+  std::vector<DatabaseDescriptor> out = cluster.databases;
+  for (const DatabaseDescriptor& initial :
+       {Template(kTemplate1Id, "template1", false), Template(kTemplate0Id, "template0", true),
+        DatabaseDescriptor{.id = kDatabaseId, .name = "postgres"}})
+    if (std::ranges::count(out, initial.id, &DatabaseDescriptor::id) == 0) out.push_back(initial);
+  for (DatabaseDescriptor& database : out) {
+    if (!database.icu_locale.empty() || !IsBytewise(database.locale)) RegisterCollation(DefaultOf(database));
     if (database.owner == 0) database.owner = kRoleOid;
     if (database.id != kDatabaseId) continue;
-    database.grants = descriptor_.database;
-    database.settings = descriptor_.database_settings;
+    database.grants = cluster.database;
+    database.settings = cluster.database_settings;
   }
-  std::sort(databases_.begin(), databases_.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
+  std::ranges::sort(out, {}, &DatabaseDescriptor::id);
+  return out;
 }
 
-void Access::ReadSchemas() {
-  const auto stored = [&](DescriptorId id) -> const SchemaDescriptor* {
-    const auto is_it = [&](const SchemaDescriptor& schema) { return schema.schema == id; };
-    const auto found = std::find_if(descriptor_.schemas.begin(), descriptor_.schemas.end(), is_it);
-    return found == descriptor_.schemas.end() ? nullptr : &*found;
-  };
-  const auto add = [&](DescriptorId id, std::string_view name, DescriptorId database) {
-    const SchemaDescriptor* const changed = stored(id);
-    if (changed != nullptr && changed->is_dropped) return;
-    SchemaDescriptor& schema = schemas_.emplace_back();
-    if (changed != nullptr) schema = *changed;
-    schema.schema = id;
-    schema.database = database;
+DatabaseCatalogPtr MakeDatabaseCatalog(DescriptorId database, AccessDescriptor descriptor,
+                                       std::vector<TypeDescriptor> types) {
+  auto out = std::make_shared<DatabaseCatalog>();
+  for (const CollationDescriptor& made : descriptor.collations)
+    RegisterCollation({Oid(made.id.value()), made.name, made.locale, made.nondeterministic});
+  const auto add = [&](DescriptorId id, std::string_view name, DescriptorId home) {
+    const auto changed = std::ranges::find(descriptor.schemas, id, &SchemaDescriptor::schema);
+    SchemaDescriptor schema = changed != descriptor.schemas.end() ? *changed : SchemaDescriptor{.schema = id};
+    schema.database = home;
     if (schema.name.empty()) schema.name = name;
+    if (!schema.is_dropped) out->schemas.push_back(std::move(schema));
   };
   for (const Schema& schema : kSystemSchemas) add(schema.id, schema.name, {});
-  for (const PublicSchema& schema : kPublicSchemas) add(schema.id, "public", schema.database);
-  for (const SchemaDescriptor& schema : descriptor_.schemas) {
+  for (const PublicSchema& schema : kPublicSchemas)
+    if (database == kAllDatabases || database == schema.database) add(schema.id, "public", schema.database);
+  for (const SchemaDescriptor& schema : descriptor.schemas) {
     if (IsSystemSchema(schema.schema) || IsFirstPublic(schema.schema)) continue;
-    schemas_.push_back(schema);
-    if (!schema.database) schemas_.back().database = kDatabaseId;
+    out->schemas.push_back(schema);
+    if (!schema.database) out->schemas.back().database = kDatabaseId;
   }
-  std::sort(schemas_.begin(), schemas_.end(), [](const auto& a, const auto& b) { return a.schema < b.schema; });
-  for (size_t i = 0; i < schemas_.size(); ++i) {
-    const SchemaDescriptor& schema = schemas_[i];
-    schemas_by_name_.emplace(std::pair(schema.database.value(), schema.name), i);
-    uint64_t& hash = schema_hashes_[schema.database.value()];
+  std::ranges::sort(out->schemas, {}, &SchemaDescriptor::schema);
+  for (size_t i = 0; i < out->schemas.size(); ++i) {
+    const SchemaDescriptor& schema = out->schemas[i];
+    out->schemas_by_name.emplace(std::pair(schema.database.value(), schema.name), i);
+    uint64_t& hash = out->schema_hashes[schema.database.value()];
     hash = Hash64(schema.name, hash ^ schema.schema.value());
   }
+  std::ranges::sort(types, {}, &TypeDescriptor::id);
+  out->database = database;
+  out->descriptor = std::move(descriptor);
+  out->types = std::move(types);
+  return out;
 }
 
 const DatabaseDescriptor* Access::FindDatabase(DescriptorId id) const {
   const auto before = [](const DatabaseDescriptor& database, DescriptorId wanted) { return database.id < wanted; };
-  const auto it = std::lower_bound(databases_.begin(), databases_.end(), id, before);
-  return it == databases_.end() || it->id != id ? nullptr : &*it;
+  const auto it = std::lower_bound(databases().begin(), databases().end(), id, before);
+  return it == databases().end() || it->id != id ? nullptr : &*it;
 }
 
 const DatabaseDescriptor* Access::FindDatabase(std::string_view name) const {
-  for (const DatabaseDescriptor& database : databases_)
+  for (const DatabaseDescriptor& database : databases())
     if (database.name == name) return &database;
   return nullptr;
 }
 
 const SchemaDescriptor* Access::FindSchema(DescriptorId id) const {
   const auto before = [](const SchemaDescriptor& schema, DescriptorId wanted) { return schema.schema < wanted; };
-  const auto it = std::lower_bound(schemas_.begin(), schemas_.end(), id, before);
-  return it == schemas_.end() || it->schema != id ? nullptr : &*it;
+  const auto it = std::lower_bound(schemas().begin(), schemas().end(), id, before);
+  return it == schemas().end() || it->schema != id ? nullptr : &*it;
 }
 
 const SchemaDescriptor* Access::FindSchema(DescriptorId database, std::string_view name) const {
   for (const uint64_t owner : {uint64_t{0}, database.value()}) {
-    const auto it = schemas_by_name_.find(std::pair(owner, std::string(name)));
-    if (it != schemas_by_name_.end()) return &schemas_[it->second];
+    const auto it = objects_->schemas_by_name.find(std::pair(owner, std::string(name)));
+    if (it != objects_->schemas_by_name.end()) return &schemas()[it->second];
   }
   return nullptr;
 }
@@ -146,7 +144,7 @@ SchemaDescriptor& SchemaToChange(AccessDescriptor& access, DescriptorId schema) 
   return access.schemas.emplace_back(SchemaDescriptor{.schema = schema});
 }
 
-void PutDatabase(AccessDescriptor& access, DatabaseDescriptor database) {
+void PutDatabase(ClusterDescriptor& access, DatabaseDescriptor database) {
   std::erase_if(access.databases, [&](const DatabaseDescriptor& d) { return d.id == database.id; });
   if (database.id == kDatabaseId) {
     access.database = std::exchange(database.grants, std::nullopt);
@@ -159,8 +157,8 @@ void PutDatabase(AccessDescriptor& access, DatabaseDescriptor database) {
 }
 
 uint64_t Access::HashOfSchemas(DescriptorId database) const {
-  const auto it = schema_hashes_.find(database.value());
-  return it == schema_hashes_.end() ? 0 : it->second;
+  const auto it = objects_->schema_hashes.find(database.value());
+  return it == objects_->schema_hashes.end() ? 0 : it->second;
 }
 
 }  // namespace orrery::sql

@@ -16,7 +16,8 @@
 #include "orrery/sql/types/encoding.h"
 #include "orrery/sql/types/large_objects.h"
 #include "sql/catalog/access/role_resolver.h"
-#include "sql/catalog/ddl/database_copy.h"
+#include "sql/catalog/copy/database_copy.h"
+#include "sql/catalog/copy/template_source.h"
 #include "sql/catalog/ddl/database_locale.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/records.h"
@@ -31,9 +32,6 @@ namespace orrery::sql {
 
 namespace {
 
-Status DatabaseExists(std::string_view name) {
-  return {Code::kAlreadyExists, "42P04", "database \"" + std::string(name) + "\" already exists"};
-}
 Status Forbidden(std::string_view message) { return {Code::kPermissionDenied, "42501", message}; }
 
 bool MayCreateDatabases(const Access& access, RoleId role) {
@@ -77,13 +75,12 @@ StatusOr<bool> IsInert(const ParsedOption& option) {
 
 }  // namespace
 
-Status DatabaseDdl::CheckUnused(const DatabaseDescriptor& database, std::string_view what,
-                                NameStatement::Others others) {
+Status DatabaseDdl::CheckUnused(const DatabaseDescriptor& database, NameStatement::Others others) {
   if (!statement_.count_sessions) return OkStatus();
   ASSIGN_OR_RETURN(const uint64_t count, statement_.count_sessions(database.id.value(), others));
   if (count == 0) return OkStatus();
   return Status(Code::kFailedPrecondition, "55006",
-                std::string(what) + " \"" + database.name + "\" is being accessed by other users")
+                "database \"" + database.name + "\" is being accessed by other users")
       .WithDetail(count == 1 ? "There is 1 other session using the database."
                              : "There are " + std::to_string(count) + " other sessions using the database.");
 }
@@ -125,28 +122,8 @@ Status DatabaseDdl::ReadOptions(const Access& access, const std::vector<ParsedOp
   return OkStatus();
 }
 
-// The new database gets schemas like the template's, of its own.
-StatusOr<std::map<DescriptorId, DescriptorId>> DatabaseDdl::CopySchemas(const Access& access,
-                                                                        const DatabaseDescriptor& from, DescriptorId to,
-                                                                        AccessDescriptor& after) {
-  std::map<DescriptorId, DescriptorId> ids;
-  kv::Batch write;
-  for (const SchemaDescriptor& schema : access.schemas()) {
-    if (schema.database != from.id) continue;
-    const SchemaRights rights = RightsOf(access, schema.schema);
-    SchemaDescriptor copy{.schema = {}, .owner = rights.owner, .grants = {}, .name = schema.name, .database = to};
-    if (!rights.is_unchanged) copy.grants = Grants{rights.grants};
-    ASSIGN_OR_RETURN(copy.schema, ddl_.scope.NewId(ddl_.context));
-    write.Put(NamespaceKey(to, copy.name), wire::Encode(NamespaceRecord{copy.schema, {}}));
-    ids[schema.schema] = copy.schema;
-    after.schemas.push_back(std::move(copy));
-  }
-  if (!write.requests.empty()) RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, write));
-  return ids;
-}
-
 Status DatabaseDdl::Run(const CreateDatabase& command) {
-  ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
   std::string template_name = "template1";
   DatabaseDescriptor database{.id = {}, .name = command.name, .owner = ddl_.scope.role()};
   RETURN_IF_ERROR(ReadOptions(*access, command.options, database, &template_name));
@@ -158,48 +135,25 @@ Status DatabaseDdl::Run(const CreateDatabase& command) {
     return Forbidden("permission denied to copy database \"" + template_name + "\"");
   if (access->FindDatabase(command.name) != nullptr) return DatabaseExists(command.name);
   RETURN_IF_ERROR(ReadLocale(command.options, *from, database));
-  if (from->id != ddl_.scope.database())
-    RETURN_IF_ERROR(CheckUnused(*from, "source database", NameStatement::Others::kLeave));
-  ASSIGN_OR_RETURN(std::vector<TablePtr> tables, ddl_.lookup.LatestTables(ddl_.context));
-  const auto is_copied = [&](DescriptorId id) {
-    const SchemaDescriptor* const schema = access->FindSchema(id);
-    return schema != nullptr && schema->database == from->id;
-  };
-  std::erase_if(tables, [&](const TablePtr& table) { return !is_copied(table->descriptor.schema); });
-  for (const TablePtr& table : tables)
-    if (table->descriptor.kind != RelationKind::kTable && !table->is_sequence() &&
-        access->FindSchema(table->descriptor.schema)->name != kLargeObjectSchema)
-      return UnsupportedError("CREATE DATABASE from a template that has views");
-  for (const TypeDescriptor& type : access->types())
-    if (is_copied(type.schema)) return UnsupportedError("CREATE DATABASE from a template that has types");
-  for (const CollationDescriptor& collation : access->descriptor().collations)
-    if (is_copied(collation.schema)) return UnsupportedError("CREATE DATABASE from a template that has collations");
-  ASSIGN_OR_RETURN(database.id, ddl_.scope.NewId(ddl_.context));
-  const DescriptorId id = database.id;
-  AccessDescriptor after = access->descriptor();
-  ASSIGN_OR_RETURN(auto schemas, CopySchemas(*access, *from, id, after));
-  after.databases.push_back(std::move(database));
-  for (ExtensionDescriptor extension : access->descriptor().extensions) {
-    if (extension.database != from->id) continue;
-    ASSIGN_OR_RETURN(const DescriptorId number, ddl_.scope.NewId(ddl_.context));
-    extension.id = uint32_t(number.value());
-    extension.database = id;
-    if (const auto copied = schemas.find(extension.schema); copied != schemas.end()) extension.schema = copied->second;
-    after.extensions.push_back(std::move(extension));
-  }
-  for (const DefaultGrants& rule : access->descriptor().defaults) {
-    if (rule.schema != from->id && !schemas.contains(rule.schema)) continue;
-    after.defaults.emplace_back(rule).schema = rule.schema == from->id ? id : schemas.at(rule.schema);
-  }
-  for (BuiltInGrants built_in : access->descriptor().built_ins) {  // the new database has the highest number
-    if (built_in.database != from->id) continue;
-    built_in.database = id;
-    after.built_ins.push_back(std::move(built_in));
-  }
-  RETURN_IF_ERROR(AccessWriter(ddl_).PublishAccess(*access, std::move(after), access->roles(), access->types()));
-  DatabaseCopy copy(ddl_, std::move(schemas));
-  RETURN_IF_ERROR(copy.Run(tables, *access, from->id, id));
-  return copy.CopyComments(from->id, id);
+  // The copy has the privileges of that time, which may have been revoked since.
+  if (!command.as_of.IsZero() && !access->IsSuperuser(ddl_.scope.role()))
+    return Forbidden("must be superuser to copy a database as of a past time");
+  TemplateSource source(ddl_, *from, command.as_of);
+  ASSIGN_OR_RETURN(const BackedUpCatalog catalog, source.ReadCatalog(*access));
+  if (from->name == "template0" && !catalog.relations.empty() &&
+      (database.locale != from->locale || database.icu_locale != from->icu_locale))
+    return UnsupportedError("copying tables into a database with another locale");
+  RestoreResult made;
+  ASSIGN_OR_RETURN(const AccessPtr present, MayShareTypes(catalog.catalogs.cluster->descriptor)
+                                                ? ddl_.schemas.FindAccessOfAll(ddl_.context)
+                                                : StatusOr<AccessPtr>(access));
+  DatabaseCopy copy(ddl_, catalog, from->id, present, made);
+  RETURN_IF_ERROR(copy.AllocateIds().status());
+  RETURN_IF_ERROR(copy.WriteSchemas());
+  RETURN_IF_ERROR(copy.WriteObjects(command.name, {}));
+  for (std::string& notice : made.notices) ddl_.Warn("01000", std::move(notice));
+  RETURN_IF_ERROR(source.Load(catalog, std::move(made.storages)));
+  return copy.Register(std::move(database));  // last, so that no other command waits for the rows
 }
 
 StatusOr<const DatabaseDescriptor*> DatabaseDdl::FindDatabaseToDrop(const Access& access,
@@ -214,27 +168,27 @@ StatusOr<const DatabaseDescriptor*> DatabaseDdl::FindDatabaseToDrop(const Access
 }
 
 Status DatabaseDdl::Run(const AlterDatabase& command) {
-  ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
+  ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindClusterForChange());
   const DatabaseDescriptor* const found = access->FindDatabase(command.name);
   DatabaseDescriptor database = found != nullptr ? *found : DatabaseDescriptor();
   RETURN_IF_ERROR(ReadOptions(*access, command.options, database, nullptr));
   RETURN_IF_ERROR(ddl_.privileges.FindOwnDatabase(*access, command.name).status());
-  return AccessWriter(ddl_).ChangeAccess([&](AccessDescriptor& after) { PutDatabase(after, std::move(database)); });
+  return AccessWriter(ddl_).ChangeCluster([&](ClusterDescriptor& after) { PutDatabase(after, std::move(database)); });
 }
 
 Status DatabaseDdl::Run(const RenameDatabase& command) {
   ASSIGN_OR_RETURN(const AccessPtr known, ddl_.schemas.FindAccess(ddl_.context));
   const DatabaseDescriptor* const seen = known->FindDatabase(command.name);
   if (seen != nullptr && seen->id != ddl_.scope.database())  // waits for others, but lets nobody wait
-    RETURN_IF_ERROR(CheckUnused(*seen, "database", NameStatement::Others::kLeave));
-  ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
+    RETURN_IF_ERROR(CheckUnused(*seen, NameStatement::Others::kLeave));
+  ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindClusterForChange());
   ASSIGN_OR_RETURN(const DatabaseDescriptor* const found, ddl_.privileges.FindOwnDatabase(*access, command.name));
   if (!MayCreateDatabases(*access, ddl_.scope.role())) return Forbidden("permission denied to rename database");
   if (access->FindDatabase(command.new_name) != nullptr) return DatabaseExists(command.new_name);
   if (found->id == ddl_.scope.database()) return {Code::kUnimplemented, "0A000", "current database cannot be renamed"};
   DatabaseDescriptor database = *found;
   database.name = command.new_name;
-  return AccessWriter(ddl_).ChangeAccess([&](AccessDescriptor& after) { PutDatabase(after, std::move(database)); });
+  return AccessWriter(ddl_).ChangeCluster([&](ClusterDescriptor& after) { PutDatabase(after, std::move(database)); });
 }
 
 // All that one database has: nothing outside refers to it.
@@ -253,11 +207,9 @@ Status DatabaseDdl::Run(const DropDatabase& command) {
     return OkStatus();
   }
   // It may take a while until others have gone: nobody else's changes wait for that.
-  ASSIGN_OR_RETURN(const DatabaseDescriptor* const seen, FindDatabaseToDrop(*known, command.name));
-  RETURN_IF_ERROR(
-      CheckUnused(*seen, "database", command.force ? NameStatement::Others::kEnd : NameStatement::Others::kLeave));
-  ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
-  ASSIGN_OR_RETURN(const DatabaseDescriptor* const database, FindDatabaseToDrop(*access, command.name));
+  ASSIGN_OR_RETURN(const DatabaseDescriptor* const database, FindDatabaseToDrop(*known, command.name));
+  RETURN_IF_ERROR(CheckUnused(*database, command.force ? NameStatement::Others::kEnd : NameStatement::Others::kLeave));
+  ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).LockDatabase(database->id));
   if (std::ranges::count(access->descriptor().subscriptions, database->id, &SubscriptionDescriptor::database) > 0)
     return {Code::kFailedPrecondition, "55006",
             "database \"" + command.name + "\" is being used by logical replication subscription"};
@@ -266,39 +218,50 @@ Status DatabaseDdl::Run(const DropDatabase& command) {
     if (schema.database == database->id) schemas.push_back(&schema);
   RETURN_IF_ERROR(SchemaLocks(ddl_).LockSchemas(schemas));
   ASSIGN_OR_RETURN(std::vector<TablePtr> tables, ddl_.lookup.LatestTables(ddl_.context));
-  ASSIGN_OR_RETURN(const SharedTypes inherited, InheritedTypes(*access, database->id, tables));
+  CatalogSet changes{nullptr, {{database->id, nullptr}}};
+  if (MayShareTypes(access->cluster())) RETURN_IF_ERROR(HandOverTypes(database->id, tables, changes));
   std::erase_if(tables, [&](const TablePtr& table) {
     const SchemaDescriptor* const schema = access->FindSchema(table->descriptor.schema);
     return schema == nullptr || schema->database != database->id;
   });
   RETURN_IF_ERROR(RemoveAll(tables));
   kv::Batch write;
+  for (const TablePtr& table : tables) {
+    write.Delete(StatisticsKey(table->id()));
+    write.Delete(TableSummaryKey(table->id()));
+  }
   for (const SchemaDescriptor* const schema : schemas) write.Delete(NamespaceKey(schema->database, schema->name));
   if (!write.requests.empty()) RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, write));
   const auto all = [](const CommentId&) { return true; };
   for (const SchemaDescriptor* const schema : schemas)
     RETURN_IF_ERROR(CommentStore(ddl_).ForgetComments(schema->schema, all));
   RETURN_IF_ERROR(CommentStore(ddl_).ForgetComments(database->id, all));
-  const auto is_its = [&](DescriptorId id) {
-    const SchemaDescriptor* const schema = access->FindSchema(id);
-    return schema != nullptr && schema->database == database->id;
-  };
-  AccessDescriptor after = access->descriptor();
-  std::erase_if(after.databases, [&](const DatabaseDescriptor& d) { return d.id == database->id; });
-  std::erase_if(after.schemas, [&](const SchemaDescriptor& s) { return is_its(s.schema); });
-  std::erase_if(after.defaults, [&](const DefaultGrants& d) { return d.schema == database->id || is_its(d.schema); });
-  std::erase_if(after.collations, [&](const CollationDescriptor& c) { return is_its(c.schema); });
-  std::erase_if(after.extensions, [&](const ExtensionDescriptor& e) { return e.database == database->id; });
-  std::erase_if(after.publications, [&](const PublicationDescriptor& p) { return p.database == database->id; });
-  std::erase_if(after.built_ins, [&](const BuiltInGrants& b) { return b.database == database->id; });
-  std::vector<RoleDescriptor> roles = access->roles();
+  for (const TypeDescriptor& type : access->types()) RETURN_IF_ERROR(CommentStore(ddl_).ForgetComments(type.id, all));
+  ASSIGN_OR_RETURN(const AccessPtr latest, AccessWriter(ddl_).FindClusterForChange());
+  ASSIGN_OR_RETURN(const DatabaseDescriptor* const named, FindDatabaseToDrop(*latest, command.name));
+  if (named->id != database->id) return NoSuchDatabase(command.name);  // it was renamed meanwhile
+  ClusterDescriptor cluster = latest->cluster();
+  std::erase_if(cluster.databases, [&](const DatabaseDescriptor& d) { return d.id == database->id; });
+  std::erase(cluster.sharing, database->id);
+  std::vector<RoleDescriptor> roles = latest->roles();
   for (RoleDescriptor& role : roles)
     std::erase_if(role.other_settings, [&](const DatabaseSettings& s) { return s.database == database->id; });
-  std::vector<TypeDescriptor> types = access->types();
-  std::erase_if(types, [&](const TypeDescriptor& type) { return is_its(type.schema); });
-  types.insert(types.end(), inherited.types.begin(), inherited.types.end());
-  after.collations.insert(after.collations.end(), inherited.collations.begin(), inherited.collations.end());
-  return AccessWriter(ddl_).PublishAccess(*access, std::move(after), std::move(roles), std::move(types));
+  changes.cluster = MakeClusterCatalog(std::move(cluster), std::move(roles));
+  return AccessWriter(ddl_).Publish(std::move(changes));
+}
+
+Status DatabaseDdl::HandOverTypes(DescriptorId dropped, const std::vector<TablePtr>& relations, CatalogSet& changes) {
+  ASSIGN_OR_RETURN(const AccessPtr all, ddl_.schemas.FindAccessOfAll(ddl_.context));
+  ASSIGN_OR_RETURN(SharedTypes moved, InheritedTypes(*all, dropped, relations));
+  if (moved.types.empty() && moved.collations.empty()) return OkStatus();
+  const DescriptorId heir =
+      all->FindSchema(moved.types.empty() ? moved.collations[0].schema : moved.types[0].schema)->database;
+  ASSIGN_OR_RETURN(const AccessPtr before, AccessWriter(ddl_).LockDatabase(heir));
+  AccessDescriptor after = before->descriptor();
+  after.collations.insert(after.collations.end(), moved.collations.begin(), moved.collations.end());
+  moved.types.insert(moved.types.end(), before->types().begin(), before->types().end());
+  changes.databases[heir] = MakeDatabaseCatalog(heir, std::move(after), std::move(moved.types));
+  return OkStatus();
 }
 
 }  // namespace orrery::sql

@@ -27,14 +27,13 @@ class DatabaseDdl {
   Status Run(const DropDatabase& command);
 
  private:
-  // 55006 while other sessions use the database. `what` is "database" or "source database".
-  Status CheckUnused(const DatabaseDescriptor& database, std::string_view what, NameStatement::Others others);
+  // 55006 while other sessions use the database.
+  Status CheckUnused(const DatabaseDescriptor& database, NameStatement::Others others);
   Status ReadOptions(const Access& access, const std::vector<ParsedOption>& options, DatabaseDescriptor& database,
                      std::string* template_name);
-  // Returns the ids of the new schemas by those of the template's.
-  StatusOr<std::map<DescriptorId, DescriptorId>> CopySchemas(const Access& access, const DatabaseDescriptor& from,
-                                                             DescriptorId to, AccessDescriptor& after);
   StatusOr<const DatabaseDescriptor*> FindDatabaseToDrop(const Access& access, const std::string& name) const;
+  // To a database that shares them (shared_types.h).
+  Status HandOverTypes(DescriptorId dropped, const std::vector<TablePtr>& relations, CatalogSet& changes);
   Status RemoveAll(const std::vector<TablePtr>& relations);
 
   const DdlContext ddl_;

@@ -29,7 +29,7 @@ Status ExtensionDdl::SetExtensions(const CatalogTxn::ChangeExtensions& change) {
   if (!ddl_.scope.catalog().has_composite_keys() &&
       std::ranges::count(after.extensions, "tablefunc", &ExtensionDescriptor::name) > 0)
     return AwaitsUpgrade("extension tablefunc");
-  return AccessWriter(ddl_).PublishAccess(*before, std::move(after), before->roles(), before->types());
+  return AccessWriter(ddl_).PublishAccess(*before, std::move(after), before->types());
 }
 
 Status ExtensionDdl::Run(const DropExtensions& command) {

@@ -288,7 +288,7 @@ Status GrantDdl::ChangeDatabase(const GrantPrivileges& statement) {
   ASSIGN_OR_RETURN(const Change change, Read(statement, ObjectKind::kDatabase));
   const Privileges privileges = change.all ? AllPrivileges(ObjectKind::kDatabase) : change.privileges;
   for (const ParsedTableName& name : statement.objects) {
-    ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
+    ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindClusterForChange());
     const DatabaseDescriptor* const found = access->FindDatabase(name.name);
     if (found == nullptr) return NoSuchDatabase(name.name);
     DatabaseDescriptor database = *found;
@@ -299,7 +299,7 @@ Status GrantDdl::ChangeDatabase(const GrantPrivileges& statement) {
     if (grants == before) continue;
     database.grants = Grants{std::move(grants)};
     RETURN_IF_ERROR(
-        AccessWriter(ddl_).ChangeAccess([&](AccessDescriptor& after) { PutDatabase(after, std::move(database)); }));
+        AccessWriter(ddl_).ChangeCluster([&](ClusterDescriptor& after) { PutDatabase(after, std::move(database)); }));
   }
   return OkStatus();
 }
@@ -410,7 +410,7 @@ Status GrantDdl::ChangeOwnerOfDatabase(const ChangeObjectOwner& statement) {
   DatabaseDescriptor database = *found;
   if (database.grants) sql::ChangeOwner(database.grants->list, database.owner, owner);
   database.owner = owner;
-  return AccessWriter(ddl_).ChangeAccess([&](AccessDescriptor& after) { PutDatabase(after, std::move(database)); });
+  return AccessWriter(ddl_).ChangeCluster([&](ClusterDescriptor& after) { PutDatabase(after, std::move(database)); });
 }
 
 }  // namespace orrery::sql

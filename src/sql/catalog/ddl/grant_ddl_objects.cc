@@ -63,7 +63,7 @@ Status GrantDdl::ChangeType(const Change& change, const GrantPrivileges& stateme
   if (type.grants && type.grants->list == grants) return OkStatus();
   type.grants = Grants{std::move(grants)};
   ++type.version;
-  return AccessWriter(ddl_).PublishAccess(*access, access->descriptor(), access->roles(), std::move(types));
+  return AccessWriter(ddl_).PublishAccess(*access, access->descriptor(), std::move(types));
 }
 
 Status GrantDdl::ChangeObjects(const GrantPrivileges& statement) {

@@ -63,7 +63,7 @@ void RoleChanges::ChangeRole(RoleId id, const Change& change) {
   std::vector<RoleDescriptor> roles = access_->roles();
   for (RoleDescriptor& role : roles)
     if (role.id == id) change(role);
-  access_ = std::make_shared<const Access>(access_->descriptor(), std::move(roles), access_->types());
+  access_ = access_->WithCluster(access_->cluster(), std::move(roles));
 }
 
 StatusOr<RoleId> RoleChanges::Resolve(const ParsedRoleName& role) const {
@@ -148,7 +148,7 @@ Status RoleChanges::Create(const CreateRole& command, RoleId id, const Salt& sal
   RETURN_IF_ERROR(SetOptions(options, salt, role));
   std::vector<RoleDescriptor> roles = access_->roles();
   roles.push_back(std::move(role));
-  access_ = std::make_shared<const Access>(access_->descriptor(), std::move(roles), access_->types());
+  access_ = access_->WithCluster(access_->cluster(), std::move(roles));
   ASSIGN_OR_RETURN(const std::vector<RoleId> member_of, Resolve(options.member_of));
   for (const RoleId group : member_of)
     RETURN_IF_ERROR(AddMembers({.role = group, .members = {id}, .grantor = actor_.current}));
@@ -237,7 +237,7 @@ Status RoleChanges::Set(const AlterRoleSetting& command) {
     });
     return OkStatus();
   }
-  AccessDescriptor descriptor = access_->descriptor();
+  ClusterDescriptor descriptor = access_->cluster();
   if (in_database) {
     DatabaseDescriptor changed = *database;
     change(changed.settings);
@@ -245,7 +245,7 @@ Status RoleChanges::Set(const AlterRoleSetting& command) {
   } else {
     change(descriptor.settings);
   }
-  access_ = std::make_shared<const Access>(std::move(descriptor), access_->roles(), access_->types());
+  access_ = access_->WithCluster(std::move(descriptor), access_->roles());
   return OkStatus();
 }
 
@@ -374,10 +374,11 @@ void RoleChanges::Drop(RoleId id) {
   std::erase_if(roles, [&](const RoleDescriptor& role) { return role.id == id; });
   for (RoleDescriptor& role : roles)
     std::erase_if(role.member_of, [&](const Membership& membership) { return membership.role == id; });
-  access_ = std::make_shared<const Access>(access_->descriptor(), std::move(roles), access_->types());
+  access_ = access_->WithCluster(access_->cluster(), std::move(roles));
 }
 
 void RoleChanges::DropRights(RoleId role) {
+  ClusterDescriptor cluster = access_->cluster();
   AccessDescriptor descriptor = access_->descriptor();
   ChangeRoutines(descriptor, [&](const RoutinePtr& routine) {
     if (routine->database != actor_.database || !HasGrantee(routine->grants, role)) return routine;
@@ -385,8 +386,8 @@ void RoleChanges::DropRights(RoleId role) {
     RemoveGrantee(after.grants, after.owner, role);
     return MakeRoutine(std::move(after));
   });
-  RemoveGrantee(descriptor.database, access_->FindDatabase(kDatabaseId)->owner, role);
-  for (DatabaseDescriptor& database : descriptor.databases) RemoveGrantee(database.grants, database.owner, role);
+  RemoveGrantee(cluster.database, access_->FindDatabase(kDatabaseId)->owner, role);
+  for (DatabaseDescriptor& database : cluster.databases) RemoveGrantee(database.grants, database.owner, role);
   for (SchemaDescriptor& schema : descriptor.schemas)
     if (IsHere(schema.schema)) RemoveGrantee(schema.grants, schema.owner, role);
   for (BuiltInGrants& built_in : descriptor.built_ins)
@@ -403,7 +404,8 @@ void RoleChanges::DropRights(RoleId role) {
     RemoveGrantee(type.grants, type.owner, role);
     ++type.version;
   }
-  access_ = std::make_shared<const Access>(std::move(descriptor), access_->roles(), std::move(types));
+  access_ =
+      access_->WithCluster(std::move(cluster), access_->roles())->WithObjects(std::move(descriptor), std::move(types));
 }
 
 void RoleChanges::GiveSchemas(RoleId from, RoleId to) {
@@ -416,7 +418,8 @@ void RoleChanges::GiveSchemas(RoleId from, RoleId to) {
     if (type.grants) ChangeOwner(type.grants->list, from, to);
     ++type.version;
   }
-  if (has_types) access_ = std::make_shared<const Access>(access_->descriptor(), access_->roles(), std::move(types));
+  if (has_types) access_ = access_->WithObjects(access_->descriptor(), std::move(types));
+  ClusterDescriptor cluster = access_->cluster();
   AccessDescriptor descriptor = access_->descriptor();
   bool changes = false;
   for (SchemaDescriptor& schema : descriptor.schemas) {
@@ -444,13 +447,15 @@ void RoleChanges::GiveSchemas(RoleId from, RoleId to) {
   for (PublicationDescriptor& publication : descriptor.publications)
     if (publication.database == actor_.database) give(publication.owner);
   for (SubscriptionDescriptor& subscription : descriptor.subscriptions) give(subscription.owner);
-  for (DatabaseDescriptor& database : descriptor.databases) {
+  for (DatabaseDescriptor& database : cluster.databases) {
     if (database.owner != from) continue;
     database.owner = to;
     if (database.grants) ChangeOwner(database.grants->list, from, to);
     changes = true;
   }
-  if (changes) access_ = std::make_shared<const Access>(std::move(descriptor), access_->roles(), access_->types());
+  if (changes)
+    access_ = access_->WithCluster(std::move(cluster), access_->roles())
+                  ->WithObjects(std::move(descriptor), access_->types());
 }
 
 bool RoleChanges::IsHere(DescriptorId id) const {

@@ -16,6 +16,7 @@
 #include "sql/catalog/ddl/owned_objects.h"
 #include "sql/catalog/ddl/role_changes.h"
 #include "sql/catalog/writers/access_writer.h"
+#include "sql/catalog/writers/dependency_locks.h"
 
 namespace orrery::sql {
 
@@ -111,6 +112,10 @@ Status CheckMayGiveSchemas(const Access& access, const DdlContext& ddl, const st
 
 Status RoleDdl::DropRoles(const std::vector<RoleId>& roles, RoleChanges& changes) {
   if (roles.empty()) return OkStatus();
+  for (const RoleId role : roles) RETURN_IF_ERROR(DependencyLocks(ddl_).Exclude(DescriptorId(role)));
+  ASSIGN_OR_RETURN(const CatalogSet catalogs, AccessWriter(ddl_).FindAll());
+  const RoleChanges all(std::make_shared<const Access>(catalogs.cluster, catalogs.Union(ddl_.scope.database())),
+                        changes.actor(), ddl_.result);
   ASSIGN_OR_RETURN(std::vector<TablePtr> tables, ddl_.lookup.ListAllTables(ddl_.context));
   const auto others = std::stable_partition(tables.begin(), tables.end(), [&](const TablePtr& table) {
     return ddl_.schemas.IsOfDatabase(table->descriptor);
@@ -121,12 +126,16 @@ Status RoleDdl::DropRoles(const std::vector<RoleId>& roles, RoleChanges& changes
   for (const RoleId role : roles) {
     std::map<DescriptorId, uint64_t> counts;  // of objects in other databases
     for (const TablePtr& table : elsewhere) {
-      const SchemaDescriptor* const schema = ddl_.schemas.Names().FindSchema(table->descriptor.schema);
+      const SchemaDescriptor* const schema = all.access()->FindSchema(table->descriptor.schema);
       if (schema != nullptr && !DependentTables({table}, role, described).empty()) ++counts[schema->database];
+    }
+    for (const auto& [database, catalog] : catalogs.databases) {  // the union has only this database's system schemas
+      for (const SchemaDescriptor& schema : catalog->schemas)
+        if (!schema.database && database != ddl_.scope.database() && Mentions(schema.grants, role)) ++counts[database];
     }
     std::string detail;
     const std::vector<std::string> dependents = DependentTables(tables, role, described);
-    for (const std::string& dependent : changes.DependentsOf(role, dependents, std::move(counts)))
+    for (const std::string& dependent : all.DependentsOf(role, dependents, std::move(counts)))
       detail += (detail.empty() ? "" : "\n") + dependent;
     if (!detail.empty()) {
       return Status(
@@ -183,7 +192,9 @@ Status RoleDdl::Run(const RoleStatementPtr& statement) {
     RETURN_IF_ERROR(CheckOwners(roles, owners, "permission denied to drop objects", "drop"));
     RETURN_IF_ERROR(DropOwnedObjects(ddl_, owners, *owned));
   }
-  ASSIGN_OR_RETURN(const AccessPtr before, AccessWriter(ddl_).FindAccessForChange());
+  if (std::holds_alternative<ReassignOwned>(statement->action))
+    RETURN_IF_ERROR(AccessWriter(ddl_).FindAccessForChange().status());
+  ASSIGN_OR_RETURN(const AccessPtr before, AccessWriter(ddl_).FindClusterForChange());
   RoleChanges changes(
       before, {.current = ddl_.scope.role(), .session = statement->session_role, .database = ddl_.scope.database()},
       ddl_.result);
@@ -219,8 +230,10 @@ Status RoleDdl::Run(const RoleStatementPtr& statement) {
     RETURN_IF_ERROR(RevokeFromRoles(owners, changes));
   }
   if (changes.access() == before) return OkStatus();
-  return AccessWriter(ddl_).PublishAccess(*before, changes.access()->descriptor(), changes.access()->roles(),
-                                          changes.access()->types());
+  const Access& after = *changes.access();
+  if (after.database_catalog() != before->database_catalog())
+    RETURN_IF_ERROR(AccessWriter(ddl_).PublishAccess(*before, after.descriptor(), after.types()));
+  return AccessWriter(ddl_).Publish({after.cluster_catalog(), {}});
 }
 
 }  // namespace orrery::sql

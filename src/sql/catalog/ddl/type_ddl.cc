@@ -75,7 +75,7 @@ Status TypeDdl::Run() {
   RETURN_IF_ERROR(std::visit([&](const auto& action) { return Apply(action); }, command_.statement->action));
   if (!changes_) return OkStatus();
   for (TypeDescriptor& type : types_) DefinitionForms(ddl_).Fit(type);
-  return AccessWriter(ddl_).PublishAccess(*access_, access_->descriptor(), access_->roles(), std::move(types_));
+  return AccessWriter(ddl_).PublishAccess(*access_, access_->descriptor(), std::move(types_));
 }
 
 // ---- names

@@ -160,7 +160,7 @@ Status DefinitionForms::Run(const UpgradeDefinitionsCommand& command) {
     Fit(*type);
     ++type->version;
   }
-  return AccessWriter(ddl_).PublishAccess(*access, access->descriptor(), access->roles(), std::move(types));
+  return AccessWriter(ddl_).PublishAccess(*access, access->descriptor(), std::move(types));
 }
 
 }  // namespace orrery::sql

@@ -98,7 +98,7 @@ Status RunReplicationCommand(const DdlContext& ddl, const ReplicationStatement& 
     RETURN_IF_ERROR(statement.is_subscription ? ReplicationDdl(ddl, statement, *access, after.subscriptions).Run(name)
                                               : ReplicationDdl(ddl, statement, *access, after.publications).Run(name));
   }
-  return AccessWriter(ddl).PublishAccess(*access, std::move(after), access->roles(), access->types());
+  return AccessWriter(ddl).PublishAccess(*access, std::move(after), access->types());
 }
 
 }  // namespace orrery::sql

@@ -81,13 +81,10 @@ class ImageReader {
       else gone_.insert(relation.id);
       return OkStatus();
     }
-    if (key == access_key_) return wire::Decode(value, access_).Annotate("descriptor of roles and rights");
-    if (roles_span_.Contains(key)) return Append(value, "role descriptor", roles_);
-    if (types_span_.Contains(key)) return Append(value, "type descriptor", types_);
-    if (routines_span_.Contains(key)) return Append(value, "routine descriptor", routines_);
     if (comments_.Contains(key)) return Append(value, "comment", out_.comments);
     if (dependencies_.Contains(key)) return Append(value, "dependency", out_.dependencies);
-    return OkStatus();  // names, which objects have themselves, and the dependencies once more
+    return catalogs_.Add(key,
+                         value);  // it ignores names, which objects have themselves, and the dependencies once more
   }
 
   BackedUpCatalog Take() {
@@ -95,14 +92,17 @@ class ImageReader {
     std::erase_if(out_.comments, [&](const CommentRecord& c) { return is_gone(c.owner) || is_gone(c.object); });
     std::erase_if(out_.dependencies,
                   [&](const DependencyRecord& d) { return is_gone(d.needed) || is_gone(d.dependent); });
-    std::vector<RoutinePtr> routines;
-    for (RoutineDescriptor& routine : routines_) {
-      const bool is_temporary = routine.schema.value() >= kFirstUserOid &&
-                                std::ranges::count(access_.schemas, routine.schema, &SchemaDescriptor::schema) == 0;
-      if (!is_temporary) routines.push_back(MakeRoutine(std::move(routine)));
+    out_.catalogs = catalogs_.Take();
+    for (auto& [id, catalog] : out_.catalogs.databases) {
+      AccessDescriptor objects = catalog->descriptor;
+      ChangeRoutines(objects, [&](const RoutinePtr& routine) {
+        const bool is_temporary = routine->schema.value() >= kFirstUserOid &&
+                                  std::ranges::count(objects.schemas, routine->schema, &SchemaDescriptor::schema) == 0;
+        return is_temporary ? nullptr : routine;
+      });
+      catalog = MakeDatabaseCatalog(id, std::move(objects), catalog->types);
     }
-    AddRoutines(access_, std::move(routines));
-    out_.access = std::make_shared<const Access>(std::move(access_), std::move(roles_), std::move(types_));
+    out_.access = out_.catalogs.View(kAllDatabases);
     std::sort(out_.relations.begin(), out_.relations.end(),
               [](const TableDescriptor& a, const TableDescriptor& b) { return a.id < b.id; });
     return std::move(out_);
@@ -110,16 +110,9 @@ class ImageReader {
 
  private:
   const kv::Span descriptors_ = AllDescriptors();
-  const std::string access_key_ = AccessKey();
-  const kv::Span roles_span_ = AllRoles();
-  const kv::Span types_span_ = AllTypeRecords();
-  const kv::Span routines_span_ = AllRoutineRecords();
   const kv::Span comments_ = AllComments();
-  const kv::Span dependencies_ = AllDependencies();
-  AccessDescriptor access_;
-  std::vector<RoleDescriptor> roles_;
-  std::vector<TypeDescriptor> types_;
-  std::vector<RoutineDescriptor> routines_;
+  const kv::Span dependencies_ = AllNeeds();
+  CatalogRecords catalogs_;
   std::set<DescriptorId> gone_;
   BackedUpCatalog out_;
 };

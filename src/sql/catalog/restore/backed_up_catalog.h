@@ -8,6 +8,7 @@
 
 #include "orrery/base/status_or.h"
 #include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/catalog_set.h"
 #include "orrery/sql/catalog/descriptor.h"
 #include "orrery/sql/catalog/restore.h"
 #include "sql/catalog/records.h"
@@ -16,7 +17,8 @@
 namespace orrery::sql {
 
 struct BackedUpCatalog {
-  AccessPtr access;
+  CatalogSet catalogs;
+  AccessPtr access;                        // their union
   std::vector<TableDescriptor> relations;  // by id
   std::vector<CommentRecord> comments;
   std::vector<DependencyRecord> dependencies;

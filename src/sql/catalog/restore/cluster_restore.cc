@@ -11,8 +11,10 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/routines.h"
+#include "orrery/sql/catalog/schemas.h"
 #include "sql/catalog/deparse/definition_forms.h"
 #include "sql/catalog/records.h"
+#include "sql/catalog/restore/shared_types.h"
 #include "sql/catalog/writers/access_writer.h"
 #include "sql/catalog/writers/comments.h"
 #include "sql/catalog/writers/descriptor_writer.h"
@@ -52,7 +54,9 @@ Status ClusterRestore::CheckNothingIsThere(const Access& access) {
   ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, ddl_.lookup.ListAllTables(ddl_.context));
   if (!relations.empty()) {
     const Table& first = *relations.front();
-    return SomethingIsThere(std::string(KindName(first)) + " " + first.schema_name + "." + first.name());
+    const SchemaDescriptor* const schema = access.FindSchema(first.descriptor.schema);
+    return SomethingIsThere(std::string(KindName(first)) + " " + (schema != nullptr ? schema->name : "pg_temp") + "." +
+                            first.name());
   }
   for (const RoleDescriptor& role : access.roles())
     if (IsMade(role.id)) return SomethingIsThere("role " + role.name);
@@ -100,12 +104,20 @@ Status ClusterRestore::WriteIfMany(kv::Batch& write) {
 
 // Whoever restores has come in by what this cluster says: that stays where the backup says nothing.
 Status ClusterRestore::WriteAccess(const Access& before) {
-  AccessDescriptor after = backup_.access->descriptor();
-  if (after.authentication_rules.empty()) after.authentication_rules = before.descriptor().authentication_rules;
-  // The slots have moved on, and may still serve the cluster that was backed up.
-  for (SubscriptionDescriptor& subscription : after.subscriptions) {
-    subscription.enabled = false;
-    subscription.slot.clear();
+  ClusterDescriptor cluster = backup_.access->cluster();
+  if (cluster.authentication_rules.empty()) cluster.authentication_rules = before.cluster().authentication_rules;
+  cluster.is_divided = before.cluster().is_divided;
+  cluster.sharing =
+      cluster.is_divided ? SharingDatabases(*backup_.access, backup_.relations) : std::vector<DescriptorId>();
+  CatalogSet after = backup_.catalogs;
+  for (auto& [id, catalog] : after.databases) {
+    AccessDescriptor objects = catalog->descriptor;
+    // The slots have moved on, and may still serve the cluster that was backed up.
+    for (SubscriptionDescriptor& subscription : objects.subscriptions) {
+      subscription.enabled = false;
+      subscription.slot.clear();
+    }
+    catalog = MakeDatabaseCatalog(id, std::move(objects), catalog->types);
   }
   std::vector<RoleDescriptor> roles = backup_.access->roles();
   for (RoleDescriptor& role : roles) {
@@ -115,7 +127,8 @@ Status ClusterRestore::WriteAccess(const Access& before) {
     role.valid_until = first.valid_until;
     role.valid_for_ever = first.valid_for_ever;
   }
-  return AccessWriter(ddl_).PublishAccess(before, std::move(after), std::move(roles), backup_.access->types());
+  after.cluster = MakeClusterCatalog(std::move(cluster), std::move(roles));
+  return AccessWriter(ddl_).Publish(std::move(after));
 }
 
 Status ClusterRestore::WriteSchemas(const Access& before) {
@@ -155,8 +168,8 @@ Status ClusterRestore::WriteRelations(std::vector<TableDescriptor> relations) {
     RETURN_IF_ERROR(DescriptorWriter(ddl_).WriteNames(nullptr, &to, write));
     write.Put(DescriptorKey(to.id), ddl_.changes.Encode(to));
     RETURN_IF_ERROR(WriteIfMany(write));
-    std::string schema = ddl_.schemas.SchemaNameOf(to.schema);
-    TablePtr table = MakeTable(std::move(to), std::move(schema));
+    const SchemaDescriptor* const schema = backup_.access->FindSchema(to.schema);
+    TablePtr table = MakeTable(std::move(to), schema != nullptr ? schema->name : std::string());
     AddStorage(from, table, DatabaseOf(from), result_);
     ddl_.changes.Record({.before = nullptr, .after = std::move(table), .starts_empty = true});
   }
@@ -194,7 +207,7 @@ Status ClusterRestore::Run(Mode mode) {
   std::sort(relations.begin(), relations.end(),
             [](const TableDescriptor& a, const TableDescriptor& b) { return a.storage < b.storage; });
   if (mode == Mode::kLook) {
-    ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
+    ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccessOfAll(ddl_.context));
     RETURN_IF_ERROR(CheckNothingIsThere(*access));
     for (TableDescriptor& relation : relations) {
       const TableDescriptor from = relation;
@@ -205,7 +218,11 @@ Status ClusterRestore::Run(Mode mode) {
     }
     return OkStatus();
   }
-  ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
+  for (const PublicSchema& initial : kPublicSchemas)
+    RETURN_IF_ERROR(AccessWriter(ddl_).LockDatabase(initial.database).status());
+  RETURN_IF_ERROR(AccessWriter(ddl_).FindClusterForChange().status());
+  ASSIGN_OR_RETURN(const CatalogSet all, AccessWriter(ddl_).FindAll());
+  const AccessPtr access = all.View(kAllDatabases);
   RETURN_IF_ERROR(CheckNothingIsThere(*access));
   RETURN_IF_ERROR(LockSchemas(*access));
   RETURN_IF_ERROR(RaiseIds());

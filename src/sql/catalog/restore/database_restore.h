@@ -6,11 +6,8 @@
 #include <map>
 #include <vector>
 
-#include "sql/catalog/ddl/database_copy.h"
 #include "sql/catalog/ddl/ddl_context.h"
 #include "sql/catalog/restore/backed_up_catalog.h"
-#include "sql/catalog/restore/restored_rights.h"
-#include "sql/catalog/restore/shared_types.h"
 
 namespace orrery::sql {
 
@@ -21,28 +18,15 @@ class DatabaseRestore {
                   RestoreResult& result)
       : ddl_(ddl), backup_(backup), command_(command), result_(result) {}
 
-  // The new database with its schemas, extensions and missing types, empty. 42P04.
+  // The new database with its schemas, empty. 42P04.
   Status MakeDatabase();
   // What is in it.
   Status MakeRelations();
 
  private:
   StatusOr<const DatabaseDescriptor*> FindSource() const;
-  StatusOr<SharedTypes> FindMissingTypes(const Access& access, const DatabaseDescriptor& source);
-  Status AlreadyThere() const;
-  // The present roles, with the settings that they had in the source applied to database `to`.
-  std::vector<RoleDescriptor> RolesWithSettings(const Access& access, const DatabaseDescriptor& source,
-                                                DescriptorId to);
-  void NoteReplication(const DatabaseDescriptor& source);
-  // Those of the database, without indexes that were not finished.
-  std::vector<TableDescriptor> RelationsOf(const DatabaseDescriptor& source);
-  StatusOr<std::map<DescriptorId, DescriptorId>> MakeSchemas(const DatabaseDescriptor& source, DescriptorId to,
-                                                             RestoredRights& rights, AccessDescriptor& after);
-  // The new database's schemas by the backup's.
-  StatusOr<std::map<DescriptorId, DescriptorId>> FindSchemas(const Access& access, const DatabaseDescriptor& source);
-  Status MakeRelation(const TableDescriptor& from, const DatabaseCopy& copy, RestoredRights& rights);
-  Status WriteNeeds(const DatabaseCopy& copy);
-  Status CopyComments(const DatabaseCopy& copy);
+  // Applies the settings that roles had in the source to database `to`.
+  void CopyRoleSettings(const DatabaseDescriptor& source, DescriptorId to, std::vector<RoleDescriptor>& roles);
 
   const DdlContext ddl_;
   const BackedUpCatalog& backup_;

@@ -26,6 +26,7 @@ class RestoredRights {
   // Owner, rights and policies.
   void Settle(TableDescriptor& relation);
   void SettleGrants(std::optional<Grants>& grants);
+  bool Exists(RoleId old) const { return now_->Find(backup_.access->NameOf(old)) != nullptr; }
   RoleId OwnerNow(RoleId old) { return RoleNow(old).value_or(self_); }
 
  private:

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "orrery/sql/catalog/stored_definitions.h"
+#include "sql/catalog/copy/renumbering.h"
 
 namespace orrery::sql {
 namespace {
@@ -61,25 +62,23 @@ Status MoveTo(const Access& access, DescriptorId heir, const std::vector<Object>
 
 }  // namespace
 
-SharedTypes MissingTypes(const Access& backup, DescriptorId database, const Access& now,
-                         std::span<const TablePtr> relations) {
-  SharedTypes out = TypesIn(backup, database);
-  std::erase_if(out.types, [&](const TypeDescriptor& type) { return now.FindType(type.id) != nullptr; });
-  std::erase_if(out.collations, [&](const CollationDescriptor& collation) {
-    return std::ranges::count(now.descriptor().collations, collation.id, &CollationDescriptor::id) > 0;
-  });
-  std::set<DescriptorId> taken = IdsOf({now.types(), now.descriptor().collations});
-  for (const TablePtr& relation : relations) {
-    constexpr uint64_t kIdsOfTable = 4;
-    for (uint64_t i = 0; i < kIdsOfTable; ++i) taken.emplace(relation->id().value() + i);
-    for (const IndexDescriptor& index : relation->descriptor.indexes) taken.insert(index.id);
-  }
-  if (std::ranges::any_of(IdsOf(out), [&](DescriptorId id) { return taken.contains(id); })) return {};
-  const auto names_relation = [](const std::string* sql) { return sql->find("'::regclass") != sql->npos; };
-  for (TypeDescriptor& type : out.types) {
-    if (std::ranges::any_of(DefinitionsOf(type), names_relation)) return {};
-  }
-  return out;
+std::vector<DescriptorId> SharingDatabases(const Access& access, std::span<const TableDescriptor> relations) {
+  std::map<DescriptorId, DescriptorId> homes;
+  for (const TypeDescriptor& type : access.types())
+    homes[type.id] = homes[type.array] = DatabaseOfSchema(access, type.schema);
+  for (const CollationDescriptor& collation : access.descriptor().collations)
+    homes[collation.id] = DatabaseOfSchema(access, collation.schema);
+  std::set<DescriptorId> sharing;
+  const auto check = [&](DescriptorId database, auto object) {
+    std::set<DescriptorId> used;
+    Renumbering({}, &used).Apply(object);
+    for (const DescriptorId id : used)
+      if (database && homes.contains(id) && homes[id] != database) sharing.insert(database);
+  };
+  for (const TableDescriptor& relation : relations) check(DatabaseOfSchema(access, relation.schema), relation);
+  for (const RoutinePtr& routine : RoutinesOf(access)) check(routine->database, *routine);
+  for (const TypeDescriptor& type : access.types()) check(homes[type.id], type);
+  return {sharing.begin(), sharing.end()};
 }
 
 StatusOr<SharedTypes> InheritedTypes(const Access& access, DescriptorId dropped, std::span<const TablePtr> relations) {

@@ -1,5 +1,5 @@
-// Stored values contain the OIDs of their types, so a restored database cannot get copies of its types and collations
-// with new ids. It shares them with the original database while that exists, and owns them afterwards. Pure functions.
+// Older releases restored a database without copies of its types and collations. Such a database shares them with the
+// original while that exists, and owns them afterwards. Pure functions.
 #pragma once
 
 #include <span>
@@ -16,11 +16,10 @@ struct SharedTypes {
   std::vector<CollationDescriptor> collations;
 };
 
-// Those of the backup's database that the cluster, with `relations`, no longer has. Empty if they cannot be added as
-// they are: one of the ids means another object here, or a domain refers to a relation, which gets a new id.
-SharedTypes MissingTypes(const Access& backup, DescriptorId database, const Access& now,
-                         std::span<const TablePtr> relations);
-
+inline bool MayShareTypes(const ClusterDescriptor& cluster) { return !cluster.is_divided || !cluster.sharing.empty(); }
+// The databases whose routines or `relations` use a type or collation of another one. `access` is of all databases, as
+// in the functions below.
+std::vector<DescriptorId> SharingDatabases(const Access& access, std::span<const TableDescriptor> relations);
 // For DROP DATABASE: if a relation of another database uses a type or collation of this one, all of them, moved to that
 // database's schemas of the same names. 2BP01 if there is no such schema or a name is taken.
 StatusOr<SharedTypes> InheritedTypes(const Access& access, DescriptorId dropped, std::span<const TablePtr> relations);

@@ -125,7 +125,7 @@ Status TableRestore::MatchColumns(const std::map<DescriptorId, DescriptorId>& id
     ASSIGN_OR_RETURN(const DescriptorPtr found, stored({.schema = name.schema, .name = ToString(ids.at(id))}));
     if (!found) return found;
     const auto renumbered = std::make_shared<TableDescriptor>(*found);
-    renumbered->id = id;  // DescribeQuery changes the ids of relations
+    renumbered->id = id;  // Renumbering changes the ids of relations
     return DescriptorPtr(renumbered);
   };
   const RelationLookup former = [&](const ParsedTableName& name) -> StatusOr<DescriptorPtr> {
@@ -316,7 +316,7 @@ Status TableRestore::Publish(const TableDescriptor& from, TableDescriptor to) {
   return OkStatus();
 }
 
-Status TableRestore::CopyComments(const std::vector<TableDescriptor>& family, const DatabaseCopy& copy) {
+Status TableRestore::CopyComments(const std::vector<TableDescriptor>& family, const Renumbering& copy) {
   kv::Batch write;
   for (CommentRecord comment : backup_.comments) {
     const auto is_its = [&](const TableDescriptor& relation) { return relation.id == comment.owner; };
@@ -385,10 +385,13 @@ Status TableRestore::Make() {
     return OkStatus();
   }
   ids[source->schema] = ddl_.schemas.FindSchema(schema);
-  DatabaseCopy copy(ddl_, std::move(ids));
-  for (const TableDescriptor& relation : family) RETURN_IF_ERROR(copy.AssignIds(relation));
-  TableDescriptor table = copy.Describe(family.front());
-  RETURN_IF_ERROR(copy.DescribeQuery(table));
+  std::set<DescriptorId> own;
+  for (const TableDescriptor& relation : family) CollectIds(relation, own);
+  ASSIGN_OR_RETURN(const DescriptorId first, ddl_.scope.NewId(ddl_.context, own.size()));
+  Renumbering copy(std::move(ids));
+  copy.Assign(own, first);
+  TableDescriptor table = family.front();
+  copy.Apply(table);
   table.name = name;
   RETURN_IF_ERROR(Settle(schema, table));
   RETURN_IF_ERROR(ChooseStatisticsNames(table));
@@ -397,7 +400,8 @@ Status TableRestore::Make() {
   if (!needs_.empty()) RETURN_IF_ERROR(DependencyGraph(ddl_).WriteNeeds(table.id, needs_));
   RETURN_IF_ERROR(Publish(family.front(), WithoutOthers(*source, table)));
   for (size_t i = 1; i < family.size(); ++i) {
-    TableDescriptor sequence = copy.Describe(family[i]);
+    TableDescriptor sequence = family[i];
+    copy.Apply(sequence);
     RETURN_IF_ERROR(Settle(schema, sequence));
     RETURN_IF_ERROR(ChooseSequenceName(schema, table, sequence));
     RETURN_IF_ERROR(Publish(family[i], std::move(sequence)));

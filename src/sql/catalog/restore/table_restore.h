@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "sql/catalog/ddl/database_copy.h"
+#include "sql/catalog/copy/renumbering.h"
 #include "sql/catalog/ddl/ddl_context.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/restore/backed_up_catalog.h"
@@ -47,7 +47,7 @@ class TableRestore {
   Status ChooseNames(const std::string& schema, TableDescriptor& table);
   Status ChooseSequenceName(const std::string& schema, const TableDescriptor& table, TableDescriptor& sequence);
   Status Publish(const TableDescriptor& from, TableDescriptor to);
-  Status CopyComments(const std::vector<TableDescriptor>& family, const DatabaseCopy& copy);
+  Status CopyComments(const std::vector<TableDescriptor>& family, const Renumbering& copy);
 
   void NoteReferences(const TableDescriptor& table);
   // Under another name, the table is a copy that must neither act on the live tables nor change with them.

@@ -97,9 +97,9 @@ uint64_t RoutineSet::Fingerprint(DescriptorId database) const {
   return found == fingerprints_.end() ? 0 : found->second;
 }
 
-std::span<const RoutinePtr> RoutinesOf(const Access& access) {
-  if (!access.descriptor().routines) return {};
-  return access.descriptor().routines->all();
+std::span<const RoutinePtr> RoutinesOf(const AccessDescriptor& descriptor) {
+  if (!descriptor.routines) return {};
+  return descriptor.routines->all();
 }
 
 RoutinePtr FindRoutine(const Access& access, Oid id) {

@@ -16,7 +16,7 @@ class ProvidedTable final : public FindingTable {
   }
   StatusOr<std::vector<Row>> Find(const runtime::Context& context, VirtualContext& source,
                                   const WantedRows& wanted) const override {
-    ASSIGN_OR_RETURN(const AccessPtr access, source.catalog.FindAccess(context));
+    ASSIGN_OR_RETURN(const AccessPtr access, source.catalog.FindAccessOfAll(context));
     std::vector<Row> rows;
     ViewRead read{context, source, *access, wanted.values, rows};
     RETURN_IF_ERROR(fill_(read));

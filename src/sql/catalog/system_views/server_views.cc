@@ -37,7 +37,7 @@ class AuthenticationRulesView final : public VirtualTable {
 
   StatusOr<std::vector<Row>> Rows(const runtime::Context& context, VirtualContext& source) const override {
     ASSIGN_OR_RETURN(const AccessPtr access, source.catalog.FindAccess(context));
-    const std::string& own = access->descriptor().authentication_rules;
+    const std::string& own = access->cluster().authentication_rules;
     std::vector<Row> rows;
     for (const AuthenticationRule& rule :
          ParseAuthenticationRules(own.empty() ? BuiltInAuthenticationRules(built_in_) : own)) {

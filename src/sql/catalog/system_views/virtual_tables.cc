@@ -143,7 +143,10 @@ class ComputedTable final : public FindingTable {
 
   StatusOr<std::vector<Row>> MakeRows(const runtime::Context& context, VirtualContext& source,
                                       const WantedRows* wanted) const {
-    ASSIGN_OR_RETURN(AccessPtr access, source.catalog.FindAccess(context));
+    const bool is_shared =
+        maker_.relation == "pg_catalog.pg_shdepend" || maker_.relation == "pg_catalog.pg_subscription";
+    ASSIGN_OR_RETURN(AccessPtr access,
+                     is_shared ? source.catalog.FindAccessOfAll(context) : source.catalog.FindAccess(context));
     CatalogView view{source.functions,
                      source.settings,
                      source.cursors,

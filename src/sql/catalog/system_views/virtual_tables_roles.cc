@@ -90,7 +90,7 @@ void RoleSettings(const CatalogView& view, std::vector<Row>& rows) {
     if (settings.empty()) return;
     rows.push_back({Datum::Int(int64_t(database.value())), Datum::Int(role), Settings(settings)});
   };
-  add({}, 0, view.access->descriptor().settings);
+  add({}, 0, view.access->cluster().settings);
   for (const DatabaseDescriptor& database : view.access->databases()) add(database.id, 0, database.settings);
   for (const RoleDescriptor& role : view.access->roles()) {
     add({}, role.id, role.settings);

@@ -34,7 +34,7 @@ void CatalogScope::NoteTemporaryUse(const Table& table) {
 
 const Access& CatalogScope::CommittedNames() const {
   if (!names_) {
-    auto found = catalog_.FindAccess(catalog_.context());
+    auto found = catalog_.FindAccessIn(catalog_.context(), database_);
     names_ = found.ok() ? std::move(*found) : InitialAccess();
   }
   return *names_;

@@ -33,7 +33,9 @@ class CatalogScope {
   bool used_temporary() const { return used_temporary_; }
 
   void SetTxn(kv::Txn* txn) { txn_ = txn; }
-  void SetDatabase(DescriptorId database) { database_ = database; }
+  void SetDatabase(DescriptorId database) {
+    if (std::exchange(database_, database) != database) names_ = nullptr;
+  }
   void SetRole(RoleId role) { role_ = role; }
   void SetTemporary(TemporarySchema* schema) { temporary_ = schema; }
   void SetLockTimeout(Duration timeout) { lock_timeout_ = timeout; }

@@ -28,6 +28,26 @@ AccessPtr DescriptorChanges::OwnAccess() const {
   return nullptr;
 }
 
+const CatalogSet& DescriptorChanges::OwnCatalogs() const {
+  static const CatalogSet kNone;
+  for (auto change = changes_.rbegin(); change != changes_.rend(); ++change)
+    if (change->access) return *change->catalogs;
+  return kNone;
+}
+
+AccessPtr DescriptorChanges::Rebase(const Access& committed) {
+  const auto last =
+      std::find_if(changes_.rbegin(), changes_.rend(), [](const Change& one) { return bool(one.access); });
+  ORRERY_ASSERT(last != changes_.rend(), "Rebase: the transaction has changed a catalog");
+  const CatalogSet& own = *last->catalogs;
+  const ClusterCatalogPtr cluster = own.cluster ? own.cluster : committed.cluster_catalog();
+  const DatabaseCatalogPtr objects =
+      own.databases.contains(scope_.database()) ? own.Of(scope_.database()) : committed.database_catalog();
+  if (cluster != last->access->cluster_catalog() || objects != last->access->database_catalog())
+    rebased_.push_back(std::exchange(last->access, std::make_shared<const Access>(cluster, objects)));
+  return last->access;
+}
+
 const Access& DescriptorChanges::Names() const {
   for (auto change = changes_.rbegin(); change != changes_.rend(); ++change)
     if (change->access) return *change->access;
@@ -64,15 +84,16 @@ void DescriptorChanges::ClearIndexes(const Table& from, const Table& to) {
 void DescriptorChanges::Announce(const std::vector<Change>& changes) {
   using SeenBy = CatalogImpl::SeenBy;
   std::optional<SeenBy> relations;
-  bool access = false;
+  std::optional<DescriptorId> access;
   for (const Change& change : changes) {
-    access = access || change.access;
+    if (const CatalogSet* const own = change.catalogs.get())
+      access = !own->cluster && own->databases.size() == 1 ? own->databases.begin()->first : kAllDatabases;
     const TablePtr& table = change.after ? change.after : change.before;
     if (table)
       relations = std::max(relations.value_or(SeenBy::kThisNode),
                            table->descriptor.temporary ? SeenBy::kThisNode : SeenBy::kAllNodes);
   }
-  if (access) scope_.catalog().AnnounceAccess();  // covers relations as well
+  if (access) scope_.catalog().AnnounceAccess(*access);  // covers relations as well
   else if (relations) scope_.catalog().AnnounceRelations(*relations);
 }
 
@@ -83,8 +104,10 @@ void DescriptorChanges::GiveUp(const Table& table) {
     return change.MakesStorage() && change.after->descriptor.storage == descriptor.storage;
   });
   const Duration history = HistoryOf(descriptor);
-  const bool can_be_read = !is_own && !descriptor.temporary && descriptor.kind == RelationKind::kTable &&
-                           history > Duration(0) && Names().FindSchema(descriptor.schema) != nullptr;
+  const SchemaDescriptor* const schema = Names().FindSchema(descriptor.schema);
+  const bool can_be_read = !is_own && !descriptor.temporary &&
+                           (descriptor.kind == RelationKind::kTable || table.is_sequence()) && history > Duration(0) &&
+                           schema != nullptr && schema->database == scope_.database();
   if (can_be_read) scope_.catalog().KeepForReads(descriptor.storage, history);
   else scope_.catalog().ClearLater(descriptor.storage);
 }
@@ -228,6 +251,7 @@ std::vector<DescriptorChanges::Change> DescriptorChanges::Finish() {
   announced_.clear();
   locked_.clear();
   loaded_.clear();
+  rebased_.clear();
   scope_.SetTxn(nullptr);
   pins_.user().UnpinFrom(0);
   return std::exchange(changes_, {});

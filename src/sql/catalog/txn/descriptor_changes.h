@@ -33,6 +33,7 @@ class DescriptorChanges {
     TablePtr after;              // null if it is dropped
     bool starts_empty = false;   // `after` has a new storage ID and no rows yet
     AccessPtr access = nullptr;  // set instead of the relations if roles, schemas or types change
+    std::shared_ptr<const CatalogSet> catalogs = nullptr;  // with `access`: all that the transaction has changed so far
     bool MakesStorage() const { return after && (!before || before->descriptor.storage != after->descriptor.storage); }
   };
   bool empty() const { return changes_.empty(); }
@@ -64,6 +65,10 @@ class DescriptorChanges {
 
   // Null unless the transaction has changed roles, schemas or types.
   AccessPtr OwnAccess() const;
+  // The catalogs that it has changed, and whose locks it therefore holds. Those of dropped databases are null.
+  const CatalogSet& OwnCatalogs() const;
+  // Updates and returns OwnAccess, with those halves of `committed` that the transaction has not changed.
+  AccessPtr Rebase(const Access& committed);
   // Databases and schemas, with the transaction's own changes.
   const Access& Names() const;
   // The latest change that affects this name, or null. `table` receives what the name refers to after it.
@@ -108,6 +113,7 @@ class DescriptorChanges {
   CatalogScope& scope_;
   TablePins& pins_;
   std::vector<Change> changes_;
+  std::vector<AccessPtr> rebased_;  // a running command may still refer to them
   struct StrongLock {
     DescriptorId table;
     TableLockMode mode = TableLockMode::kAccessExclusive;

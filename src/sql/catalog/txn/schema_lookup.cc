@@ -10,8 +10,27 @@
 namespace orrery::sql {
 
 StatusOr<AccessPtr> SchemaLookup::FindAccess(const runtime::Context& context) {
-  if (AccessPtr own = changes_.OwnAccess()) return own;
-  return scope_.catalog().FindAccess(context);
+  const AccessPtr own = changes_.OwnAccess();
+  if (!own) return scope_.catalog().FindAccessIn(context, scope_.database());
+  const CatalogSet& changed = changes_.OwnCatalogs();
+  const bool has_database = changed.databases.contains(scope_.database());
+  if (changed.cluster && has_database) return changes_.Rebase(*own);
+  ASSIGN_OR_RETURN(const AccessPtr committed,
+                   scope_.catalog().FindAccessIn(context, has_database ? kClusterOnly : scope_.database()));
+  return changes_.Rebase(*committed);
+}
+
+StatusOr<AccessPtr> SchemaLookup::FindAccessOfAll(const runtime::Context& context) {
+  if (!changes_.OwnAccess()) return scope_.catalog().FindAccess(context);
+  ASSIGN_OR_RETURN(CatalogSet all, scope_.catalog().access().FindCatalogs(context, kAllDatabases));
+  all.Apply(changes_.OwnCatalogs());
+  return all.View(kAllDatabases);
+}
+
+StatusOr<AccessPtr> SchemaLookup::FindLatestAccess(const runtime::Context& context) {
+  if (!changes_.OwnCatalogs().databases.contains(scope_.database()))
+    RETURN_IF_ERROR(scope_.catalog().access().Refresh(context, scope_.database()).status());
+  return FindAccess(context);
 }
 
 DescriptorId SchemaLookup::FindSchema(std::string_view name) const {

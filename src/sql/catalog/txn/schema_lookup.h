@@ -22,7 +22,7 @@ namespace orrery::sql {
 
 class SchemaLookup {
  public:
-  SchemaLookup(const CatalogScope& scope, const DescriptorChanges& changes) : scope_(scope), changes_(changes) {}
+  SchemaLookup(const CatalogScope& scope, DescriptorChanges& changes) : scope_(scope), changes_(changes) {}
 
   const Access& Names() const { return changes_.Names(); }
   const TemporarySchema* temporary() const { return scope_.temporary(); }
@@ -30,6 +30,9 @@ class SchemaLookup {
   StatusOr<Oid> FindType(const runtime::Context& context, std::string_view schema, std::string_view name);
 
   StatusOr<AccessPtr> FindAccess(const runtime::Context& context);
+  StatusOr<AccessPtr> FindAccessOfAll(const runtime::Context& context);
+  // Like FindAccess, including changes that have been committed but not yet announced.
+  StatusOr<AccessPtr> FindLatestAccess(const runtime::Context& context);
   // Zero if the current database has no such schema.
   DescriptorId FindSchema(std::string_view name) const;
   std::string SchemaNameOf(DescriptorId id) const;
@@ -42,7 +45,7 @@ class SchemaLookup {
 
  private:
   const CatalogScope& scope_;
-  const DescriptorChanges& changes_;
+  DescriptorChanges& changes_;
 };
 
 }  // namespace orrery::sql

@@ -9,8 +9,10 @@ namespace orrery::sql {
 SchemaDescriptor& SchemaToChange(AccessDescriptor& access, DescriptorId schema);
 // ICU's name for a locale of libc, "en-US" for "en_US.UTF-8"; empty if it sorts by bytes, or ICU has none.
 std::string IcuLocaleOf(std::string_view libc_locale);
+// The stored and the initial databases, by id. Registers their default collations.
+std::vector<DatabaseDescriptor> DatabasesOf(const ClusterDescriptor& cluster);
 // Puts what a database is from now on in the place of what was stored.
-void PutDatabase(AccessDescriptor& access, DatabaseDescriptor database);
+void PutDatabase(ClusterDescriptor& access, DatabaseDescriptor database);
 // What ALTER ROLE … IN DATABASE … SET has given the role.
 std::vector<std::string>& SettingsToChange(RoleDescriptor& role, DescriptorId database);
 

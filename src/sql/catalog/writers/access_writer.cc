@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,67 +14,146 @@
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/catalog/records.h"
+#include "sql/catalog/writers/dependency_locks.h"
 #include "sql/catalog/writers/routine_writer.h"
 
 namespace orrery::sql {
 
-StatusOr<AccessPtr> AccessWriter::FindAccessForChange() {
-  if (AccessPtr own = ddl_.changes.OwnAccess()) return own;
+namespace {
+
+std::set<RoleId> RolesNamedBy(const DatabaseCatalog& catalog) {
+  std::set<RoleId> roles;
+  const auto add = [&](RoleId owner, const std::optional<Grants>& grants = std::nullopt) {
+    roles.insert(owner);
+    if (!grants) return;
+    for (const Grant& grant : grants->list) roles.insert(grant.grantee);
+  };
+  const AccessDescriptor& objects = catalog.descriptor;
+  for (const TypeDescriptor& type : catalog.types) add(type.owner, type.grants);
+  for (const RoutinePtr& routine : RoutinesOf(objects))
+    if (routine->kind != RoutineKind::kCast) add(routine->owner, routine->grants);
+  for (const SchemaDescriptor& schema : objects.schemas) add(schema.owner, schema.grants);
+  for (const DefaultGrants& rule : objects.defaults) add(rule.role, rule.grants);
+  for (const BuiltInGrants& built_in : objects.built_ins) add(kRoleOid, built_in.grants);
+  for (const ExtensionDescriptor& extension : objects.extensions) add(extension.owner);
+  for (const CollationDescriptor& collation : objects.collations) add(collation.owner);
+  for (const ReplicationObject& publication : objects.publications) add(publication.owner);
+  for (const ReplicationObject& subscription : objects.subscriptions) add(subscription.owner);
+  roles.erase(roles.begin(), roles.lower_bound(kFirstUserDescriptorId));
+  return roles;
+}
+
+}  // namespace
+
+StatusOr<CatalogSet> AccessWriter::Find(DescriptorId database) {
+  if (ddl_.changes.OwnCatalogs().databases.contains(database)) database = kClusterOnly;
+  ASSIGN_OR_RETURN(CatalogSet catalogs, ddl_.scope.catalog().access().FindCatalogs(ddl_.context, database));
+  catalogs.Apply(ddl_.changes.OwnCatalogs());
+  return catalogs;
+}
+
+StatusOr<CatalogSet> AccessWriter::FindAll() {
+  RETURN_IF_ERROR(ddl_.scope.catalog().access().Refresh(ddl_.context, kAllDatabases).status());
+  return Find(kAllDatabases);
+}
+
+Status AccessWriter::LockRecord(DescriptorId database) {
+  const CatalogSet& own = ddl_.changes.OwnCatalogs();
+  if (database == kAllDatabases ? own.cluster != nullptr : own.databases.contains(database)) return OkStatus();
   if (!ddl_.scope.catalog().has_access()) {
     return Status(Code::kFailedPrecondition, "55000",
                   "roles and privileges have to wait until every node runs this release")
         .WithHint("A node of an older release would let everybody do everything.");
   }
-  AccessPtr found;
-  RETURN_IF_ERROR(ddl_.scope.WaitForLocks(ddl_.context, [&](const runtime::Context& limited) -> Status {
-    const auto run = [&](kv::Batch& batch) {
-      Status status = ddl_.scope.txn()->Run(limited, batch);
-      // Under READ COMMITTED, the locked version may be newer than the snapshot from which the records are read.
-      if (status.ok()) ddl_.scope.txn()->BeginStatement();
-      return status;
-    };
-    ASSIGN_OR_RETURN(found, ReadAccess(nullptr, kv::LockStrength::kExclusive, run));
-    return OkStatus();
-  }));
-  return found;
+  kv::Batch lock;
+  lock.Get(AccessKey(database), kv::LockStrength::kExclusive);
+  RETURN_IF_ERROR(ddl_.scope.WaitForLocks(
+      ddl_.context, [&](const runtime::Context& limited) { return ddl_.scope.txn()->Run(limited, lock); }));
+  ddl_.scope.txn()->BeginStatement();  // under READ COMMITTED, to see what the previous holder has committed
+  CatalogHead locked;
+  if (const auto& stored = std::get<kv::GetResponse>(lock.responses[0]).value)
+    RETURN_IF_ERROR(wire::Decode(*stored, locked));
+  const DescriptorId scope = database == kAllDatabases ? kClusterOnly : database;
+  ASSIGN_OR_RETURN(const CatalogSet cached, Find(scope));
+  const uint64_t version =
+      database == kAllDatabases ? cached.cluster->descriptor.version : cached.Of(database)->descriptor.version;
+  return version == locked.version ? OkStatus() : ddl_.scope.catalog().access().Refresh(ddl_.context, scope).status();
 }
 
-namespace {
-
-// The records that differ between `before` and `after`: locks for them, and what is written.
-template <class Records, class KeyOf>
-void AddChanges(const Records& before, const Records& after, const KeyOf& key_of, kv::Batch& lock, kv::Batch& write) {
-  const auto find = [](const Records& records, const auto& id) {
-    const auto it = std::find_if(records.begin(), records.end(), [&](const auto& record) { return record.id == id; });
-    return it == records.end() ? nullptr : &*it;
-  };
-  for (const auto& record : after) {
-    const auto* const old = find(before, record.id);
-    const std::string bytes = wire::Encode(record);
-    if (old != nullptr && wire::Encode(*old) == bytes) continue;
-    lock.Get(key_of(record.id), kv::LockStrength::kExclusive);
-    write.Put(key_of(record.id), bytes);
-  }
-  for (const auto& record : before) {
-    if (find(after, record.id) != nullptr) continue;
-    lock.Get(key_of(record.id), kv::LockStrength::kExclusive);
-    write.Delete(key_of(record.id));
-  }
+StatusOr<AccessPtr> AccessWriter::FindClusterForChange() {
+  RETURN_IF_ERROR(LockRecord(kAllDatabases));
+  ASSIGN_OR_RETURN(const CatalogSet catalogs, Find(ddl_.scope.database()));
+  return catalogs.View(ddl_.scope.database());
 }
 
-}  // namespace
+StatusOr<AccessPtr> AccessWriter::LockDatabase(DescriptorId database) {
+  ASSIGN_OR_RETURN(CatalogSet catalogs, Find(database));
+  for (const bool is_divided : {false, true}) {  // it may be divided during the wait for the first lock
+    if (catalogs.cluster->descriptor.is_divided != is_divided) continue;
+    RETURN_IF_ERROR(LockRecord(is_divided ? database : kAllDatabases));
+    ASSIGN_OR_RETURN(catalogs, Find(database));
+  }
+  if (catalogs.databases.contains(database)) return catalogs.View(database);
+  return Status(Code::kNotFound, "3D000", "database with OID " + ToString(database) + " does not exist");
+}
 
-Status AccessWriter::PublishAccess(const Access& before, AccessDescriptor descriptor, std::vector<RoleDescriptor> roles,
+Status AccessWriter::HoldRoles(const DatabaseCatalog& before, const DatabaseCatalog& after) {
+  std::set<RoleId> roles = RolesNamedBy(after);
+  for (const RoleId role : RolesNamedBy(before)) roles.erase(role);
+  if (roles.empty()) return OkStatus();
+  for (const RoleId role : roles) RETURN_IF_ERROR(DependencyLocks(ddl_).Share(DescriptorId(role)));
+  ASSIGN_OR_RETURN(const CatalogSet latest, ddl_.scope.catalog().access().Refresh(ddl_.context, kClusterOnly));
+  for (const RoleId role : roles) {
+    if (!std::ranges::binary_search(latest.cluster->roles, role, {}, &RoleDescriptor::id)) return RoleWasDropped(role);
+  }
+  return OkStatus();
+}
+
+Status AccessWriter::Publish(CatalogSet changes) {
+  ASSIGN_OR_RETURN(CatalogSet before, Find(ddl_.scope.database()));
+  if (!before.cluster->descriptor.is_divided) {  // a new database has needed no lock so far
+    RETURN_IF_ERROR(LockRecord(kAllDatabases));
+    ASSIGN_OR_RETURN(before, Find(ddl_.scope.database()));
+  }
+  CatalogWrites writes;
+  CatalogSet after = before;
+  auto own = std::make_shared<CatalogSet>(ddl_.changes.OwnCatalogs());
+  const bool is_divided = before.cluster->descriptor.is_divided;
+  if (!is_divided) {
+    after.Apply(changes);
+    changes.cluster = writes.PutUndivided(before, after, ddl_.scope.database());
+  } else if (changes.cluster) {
+    changes.cluster = writes.PutCluster(*before.cluster, *changes.cluster);
+  }
+  if (changes.cluster) own->cluster = changes.cluster;
+  for (auto& [id, catalog] : changes.databases) {
+    ASSIGN_OR_RETURN(const CatalogSet latest, Find(id));
+    // A restored database may have had its id before, and its versions must exceed any that a node remembers.
+    const uint64_t first_version = uint64_t(ddl_.scope.catalog().db().Now().wall_ns);
+    const DatabaseCatalogPtr old =
+        latest.databases.contains(id) ? latest.Of(id) : MakeDatabaseCatalog(id, {.version = first_version});
+    before.databases[id] = old;
+    if (catalog && !own->cluster) RETURN_IF_ERROR(HoldRoles(*old, *catalog));
+    if (is_divided && catalog) catalog = writes.PutDatabase(*old, *catalog);
+    else if (is_divided) writes.DeleteDatabase(*old);
+    own->databases[id] = catalog;
+  }
+  RETURN_IF_ERROR(writes.Run(ddl_.context, *ddl_.scope.txn()));
+  after.Apply(changes);
+  for (const auto& [id, catalog] : changes.databases) KnowOwnTypes(*before.View(id), *after.View(id));
+  ddl_.changes.Record(
+      {.before = nullptr, .after = nullptr, .access = after.View(ddl_.scope.database()), .catalogs = std::move(own)});
+  return OkStatus();
+}
+
+Status AccessWriter::PublishAccess(const Access& before, AccessDescriptor descriptor,
                                    std::vector<TypeDescriptor> types) {
+  const DescriptorId database = ddl_.scope.database();
+  ORRERY_ASSERT(before.database_catalog()->database == database, "PublishAccess: `before` is the locked catalog");
   // The command may have dropped or changed routines since it read `before`.
-  const AccessPtr own = ddl_.changes.OwnAccess();
-  const Access& latest = own ? *own : before;
-  if (descriptor.routines == before.descriptor().routines) descriptor.routines = latest.descriptor().routines;
-  ChangeRoutines(descriptor, [&](const RoutinePtr& routine) {
-    const bool has_database = routine->database.value() < kFirstUserDescriptorId ||
-                              std::ranges::count(descriptor.databases, routine->database, &DatabaseDescriptor::id) > 0;
-    return has_database ? routine : nullptr;
-  });
+  const CatalogSet& own = ddl_.changes.OwnCatalogs();
+  if (descriptor.routines == before.descriptor().routines && own.databases.contains(database))
+    descriptor.routines = own.Of(database)->descriptor.routines;
   std::vector<Oid> used;
   for (const TypeDescriptor& type : types) {
     used.push_back(type.base);
@@ -81,27 +161,21 @@ Status AccessWriter::PublishAccess(const Access& before, AccessDescriptor descri
       if (!attribute.dropped) used.push_back(attribute.type);
   }
   RETURN_IF_ERROR(RoutineWriter(ddl_).AddRowTypes(used, descriptor));
-  descriptor.version = std::max(latest.version(), descriptor.version) + 1;  // a restored one may be ahead
-  auto after = std::make_shared<const Access>(std::move(descriptor), std::move(roles), std::move(types));
-  // Keys that were read under a lock are written with the commit, so readers meet no intent (transactions.md).
-  kv::Batch lock;
-  kv::Batch write;
-  write.Put(AccessKey(), wire::Encode(after->descriptor()));
-  AddChanges(before.roles(), after->roles(), RoleKey, lock, write);
-  AddChanges(before.types(), after->types(), TypeKey, lock, write);
-  RoutineWriter::AddChanges(latest, *after, lock, write);
-  if (!lock.requests.empty()) RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, lock));
-  RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, write));
-  KnowOwnTypes(before, *after);
-  ddl_.changes.Record({.before = nullptr, .after = nullptr, .access = std::move(after)});
-  return OkStatus();
+  return Publish({nullptr, {{database, MakeDatabaseCatalog(database, std::move(descriptor), std::move(types))}}});
 }
 
 Status AccessWriter::ChangeAccess(const std::function<void(AccessDescriptor&)>& change) {
   ASSIGN_OR_RETURN(const AccessPtr before, FindAccessForChange());
   AccessDescriptor after = before->descriptor();
   change(after);
-  return PublishAccess(*before, std::move(after), before->roles(), before->types());
+  return PublishAccess(*before, std::move(after), before->types());
+}
+
+Status AccessWriter::ChangeCluster(const std::function<void(ClusterDescriptor&)>& change) {
+  ASSIGN_OR_RETURN(const AccessPtr before, FindClusterForChange());
+  ClusterDescriptor after = before->cluster();
+  change(after);
+  return Publish({MakeClusterCatalog(std::move(after), before->roles()), {}});
 }
 
 // Only this transaction can name the types that it created. Others still use the old version of a changed type.

@@ -11,7 +11,6 @@
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/user_types.h"
-#include "sql/catalog/access/access_cache.h"
 #include "sql/catalog/ddl/composite_users.h"
 #include "sql/catalog/dependencies/dependency_lister.h"
 #include "sql/catalog/records.h"
@@ -70,7 +69,7 @@ Status CheckStillExists(PartId used, const Access& known, const Access& latest) 
 
 // Ids are unique across kinds of objects, so the key that a type of this id would have serves for all of them.
 void AddObjectLock(DescriptorId object, kv::LockStrength strength, kv::Batch& locks) {
-  locks.Get(TypeKey(object), strength, kv::LockDurability::kReplicated);
+  locks.Get(TypeKey(kAllDatabases, object), strength, kv::LockDurability::kReplicated);
 }
 
 Status TakeObjectLocks(const DdlContext& ddl, kv::Batch& locks) {
@@ -93,11 +92,7 @@ Status DependencyLocks::Hold(const TableDescriptor* before, const TableDescripto
   kv::Batch locks;
   for (const PartId part : used) AddObjectLock(DescriptorId(part.object), kv::LockStrength::kShared, locks);
   RETURN_IF_ERROR(TakeObjectLocks(ddl_, locks));
-  AccessPtr latest = ddl_.changes.OwnAccess();
-  if (!latest) {
-    const auto read = [&](kv::Batch& batch) { return ddl_.scope.txn()->Run(ddl_.context, batch); };
-    ASSIGN_OR_RETURN(latest, ReadAccess(known, kv::LockStrength::kNone, read));
-  }
+  ASSIGN_OR_RETURN(const AccessPtr latest, ddl_.schemas.FindLatestAccess(ddl_.context));
   for (const PartId part : used) RETURN_IF_ERROR(CheckStillExists(part, *known, *latest));
   return OkStatus();
 }
@@ -109,6 +104,12 @@ Status DependencyLocks::HoldRelations(std::string_view sql) const {
     if (use.table && use.table->is_sequence()) RETURN_IF_ERROR(ddl_.lookup.LoadById(ddl_.context, id).status());
   }
   return OkStatus();
+}
+
+Status DependencyLocks::Share(DescriptorId object) const {
+  kv::Batch lock;
+  AddObjectLock(object, kv::LockStrength::kShared, lock);
+  return TakeObjectLocks(ddl_, lock);
 }
 
 Status DependencyLocks::Exclude(DescriptorId object) const {

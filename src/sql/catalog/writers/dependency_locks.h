@@ -16,6 +16,8 @@ class DependencyLocks {
   Status Hold(const TableDescriptor* before, const TableDescriptor& after) const;
   // Locks the relations that a definition outside any relation names, such as the sequence in a domain's default.
   Status HoldRelations(std::string_view sql) const;
+  // Locks one object, which may also be a role. The caller checks that it still exists.
+  Status Share(DescriptorId object) const;
   // To be called before searching for the object's dependents.
   Status Exclude(DescriptorId object) const;
 

@@ -20,6 +20,7 @@ class DescriptorWriter {
  public:
   explicit DescriptorWriter(const DdlContext& ddl) : ddl_(ddl) {}
 
+  Status CheckClusterVersion(const TableDescriptor& after) const;
   Status WriteNames(const TableDescriptor* before, const TableDescriptor* after, kv::Batch& write) const;
   // Writes the next version of a relation, and its name and those of its indexes. `before` is null for a new relation.
   // 42P07 if a name is taken, 55000 for a feature that older nodes would ignore.
@@ -35,7 +36,6 @@ class DescriptorWriter {
   Status ChangeOther(DescriptorId id, const std::function<void(TableDescriptor&)>& change) const;
 
  private:
-  Status CheckClusterVersion(const TableDescriptor& after) const;
   // Records in sequences (`referenced_by`) which tables use them in defaults without owning them.
   Status NoteDefaults(const TableDescriptor* before, const TableDescriptor* after) const;
 

@@ -36,7 +36,7 @@ Status RoutineWriter::Change(const std::function<Status(AccessDescriptor&)>& cha
   AccessDescriptor after = before->descriptor();
   RETURN_IF_ERROR(change(after));
   if (after.routines == before->descriptor().routines) return OkStatus();
-  return writer.PublishAccess(*before, std::move(after), before->roles(), before->types());
+  return writer.PublishAccess(*before, std::move(after), before->types());
 }
 
 Status RoutineWriter::Put(RoutineDescriptor routine) const {
@@ -126,19 +126,6 @@ Status RoutineWriter::OnRemoved(const Table& relation) const {
   if (relation.is_sequence()) return OkStatus();
   ASSIGN_OR_RETURN(const AccessPtr known, ddl_.schemas.FindAccess(ddl_.context));
   return FindRoutine(*known, RowTypeOf(relation.id())) ? Remove({RowTypeOf(relation.id())}) : OkStatus();
-}
-
-void RoutineWriter::AddChanges(const Access& before, const Access& after, kv::Batch& lock, kv::Batch& write) {
-  for (const RoutinePtr& routine : RoutinesOf(after)) {
-    if (FindRoutine(before, routine->id) == routine) continue;
-    lock.Get(RoutineKey(routine->id), kv::LockStrength::kExclusive);
-    write.Put(RoutineKey(routine->id), wire::Encode(*routine));
-  }
-  for (const RoutinePtr& routine : RoutinesOf(before)) {
-    if (FindRoutine(after, routine->id)) continue;
-    lock.Get(RoutineKey(routine->id), kv::LockStrength::kExclusive);
-    write.Delete(RoutineKey(routine->id));
-  }
 }
 
 }  // namespace orrery::sql

@@ -25,8 +25,6 @@ class RoutineWriter {
   Status OnRemoved(const Table& relation) const;
   // Adds copies of those among `types` that are row types.
   Status AddRowTypes(const std::vector<Oid>& types, AccessDescriptor& access) const;
-  // Appends the locks and writes that turn the records of `before` into those of `after`.
-  static void AddChanges(const Access& before, const Access& after, kv::Batch& lock, kv::Batch& write);
 
  private:
   Status CheckStoredValues(const Table& before, const Table& after) const;

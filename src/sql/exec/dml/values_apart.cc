@@ -15,31 +15,8 @@ namespace orrery::sql {
 namespace {
 
 constexpr size_t kInRowBytesMax = size_t{32} << 10;
-constexpr size_t kChunkBytes = size_t{1} << 20;
-constexpr size_t kFetchedTogether = 4 * kChunkBytes;
+constexpr size_t kFetchedTogether = 4 * kValueChunkBytes;
 constexpr size_t kPlaceholderTagBytes = 16;
-
-struct ValuePointer {
-  uint32_t column_id = 0;
-  uint64_t bytes = 0;
-  uint64_t hash = 0;
-  template <class V>
-  void Visit(V& v) {
-    v(1, column_id);
-    v(2, bytes);
-    v(3, hash);
-  }
-};
-
-struct MarkedRow {
-  std::string tuple;  // with NULL for the values apart
-  std::vector<ValuePointer> values;
-  template <class V>
-  void Visit(V& v) {
-    v(1, tuple);
-    v(2, values);
-  }
-};
 
 // Secret, so that no client can supply a value that passes for a placeholder. It never leaves the process.
 const std::string& PlaceholderTag() {
@@ -71,7 +48,7 @@ std::string ChunkKey(const Table& table, std::string_view row_key, uint32_t colu
   AppendIndexPrefix(key, table.descriptor.storage.value(), 0);
   key += row_key.substr(table.key_prefix().size());
   ordered::AppendUint(key, column_id);
-  ordered::AppendUint(key, offset / kChunkBytes);
+  ordered::AppendUint(key, offset / kValueChunkBytes);
   return key;
 }
 
@@ -211,7 +188,8 @@ class ValueFetcher {
     for (uint64_t offset = 0; offset < pointer.bytes;) {
       kv::Batch read;
       read.own_writes_up_to = batch_.own_writes_up_to;
-      for (const uint64_t end = std::min(pointer.bytes, offset + kFetchedTogether); offset < end; offset += kChunkBytes)
+      for (const uint64_t end = std::min(pointer.bytes, offset + kFetchedTogether); offset < end;
+           offset += kValueChunkBytes)
         read.requests.emplace_back(kv::GetRequest{
             .key = ChunkKey(table_, key, pointer.column_id, offset), .lock = lock, .must_exist = newest});
       RETURN_IF_ERROR(source_.run(read));
@@ -281,9 +259,10 @@ void ApartWriter::WriteChunks(std::string_view key, std::span<const Datum> befor
     // A row that predates its column has the default without any chunks.
     const bool is_stored = !column.missing || column.missing->size() < old_bytes;
     if (is_stored && old_bytes == new_bytes && before[ordinal].as_bytes() == after[ordinal].as_bytes()) continue;
-    for (uint64_t offset = 0; offset < std::max(old_bytes, new_bytes); offset += kChunkBytes) {
+    for (uint64_t offset = 0; offset < std::max(old_bytes, new_bytes); offset += kValueChunkBytes) {
       write(ChunkKey(table_, key, column.id, offset),
-            offset < new_bytes ? std::optional(after[ordinal].as_bytes().substr(offset, kChunkBytes)) : std::nullopt);
+            offset < new_bytes ? std::optional(after[ordinal].as_bytes().substr(offset, kValueChunkBytes))
+                               : std::nullopt);
     }
   }
 }

@@ -9,12 +9,10 @@
 
 #include "absl/functional/function_ref.h"
 #include "orrery/sql/exec/executor.h"
+#include "orrery/sql/types/stored_row.h"
 #include "sql/exec/table_rows.h"
 
 namespace orrery::sql {
-
-// The first byte of a stored row that has values apart. RowReader rejects such a row.
-inline constexpr uint8_t kValuesApartMark = 2;
 
 // Encodes the rows of one table. Immutable; the table must outlive it.
 class ApartWriter {

@@ -29,6 +29,7 @@
 #include "orrery/sql/exec/table_jobs.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "orrery/sql/optimizer/physical_changes.h"
+#include "orrery/sql/parser/as_of.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/parser/parsed_types.h"
@@ -60,6 +61,7 @@
 #include "sql/session/session_roles.h"
 #include "sql/session/session_state.h"
 #include "sql/session/transaction.h"
+#include "sql/session/transaction/as_of.h"
 #include "sql/session/transaction/commit.h"
 #include "sql/session/transaction/current_transaction.h"
 #include "sql/session/transaction/transaction_controller.h"
@@ -252,6 +254,7 @@ Status SchemaChangeRunner::CheckMayRun(const ParsedNode& schema_change) const {
 
 Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, ResultSink& sink, std::string& tag,
                                            std::span<const Type> types, std::span<const Datum> parameters) {
+  if (CreatedDatabaseOf(written.node) != nullptr) return RunCreateDatabase(written, sink);
   PreparedCall call;
   ParsedStatement substituted;
   SchemaSteps steps;
@@ -306,6 +309,32 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
       as_owner.emplace(state_, transaction_, *known, OwnerOf(steps.made->descriptor));
     }
   }
+}
+
+Status SchemaChangeRunner::RunCreateDatabase(const ParsedStatement& written, ResultSink& sink) {
+  const auto statement = std::make_shared<NameStatement>(*std::get<NameStatementPtr>(written.node));
+  auto& create = std::get<CreateDatabase>(statement->action);
+  ASSIGN_OR_RETURN(const std::vector<AsOfClause> clauses, FindAsOf(written.text()));
+  if (clauses.size() > 1) return {Code::kInvalidArgument, "42601", "conflicting or redundant options"};
+  if (!clauses.empty()) {
+    ASSIGN_OR_RETURN(create.as_of, ResolveAsOfTime(state_, transaction_, clauses[0].time));
+  }
+  RETURN_IF_ERROR(names_.Refresh());
+  CatalogTxn& catalog = catalog_.Get();
+  DdlResult result;
+  RETURN_IF_ERROR(catalog.RunDdl(state_.context, NameStatementPtr(statement), result));
+  for (const DdlNotice& notice : result.notices) state_.Warn(sink, Severity::kWarning, notice.sqlstate, notice.message);
+  if (result.jobs.empty()) return OkStatus();
+  // The indexes use the new database's routines and extensions.
+  const DescriptorId own = names_.ExchangeDatabase(catalog.OwnAccess()->FindDatabase(create.name)->id);
+  catalog.SetDatabase(names_.database());
+  Status status;
+  for (const TableJob& job : result.jobs)
+    if (status.ok()) status = RunJob(job, {}, "CREATE INDEX");
+  names_.ExchangeDatabase(own);
+  catalog.SetDatabase(own);
+  const Status returned = names_.Refresh();
+  return status.ok() ? returned : status;
 }
 
 // REINDEX moves the rows to another storage ID, so it follows a statement that is writing them to the present one.

@@ -54,6 +54,7 @@ class SchemaChangeRunner {
   OnlineParts online_parts() const;
 
  private:
+  Status RunCreateDatabase(const ParsedStatement& written, ResultSink& sink);
   Status RunReplicationDdl(const ReplicationStatementPtr& statement, DdlResult& result);
   Status RunRoutineDdl(RoutineCommand command, DdlResult& result);
   // 25001 for commands that PostgreSQL does not allow in a transaction block.

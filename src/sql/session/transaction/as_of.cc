@@ -13,6 +13,7 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/parser/as_of.h"
+#include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/session_state.h"
@@ -83,6 +84,11 @@ AsOfScope::~AsOfScope() {
   transaction_.read_at = outer_read_at_;
 }
 
+const CreateDatabase* CreatedDatabaseOf(const ParsedNode& node) {
+  const auto* const names = std::get_if<NameStatementPtr>(&node);
+  return names != nullptr ? std::get_if<CreateDatabase>(&(*names)->action) : nullptr;
+}
+
 StatusOr<std::string> AsOfClauseTime(const ParsedStatement& statement) {
   ASSIGN_OR_RETURN(const std::vector<AsOfClause> clauses, FindAsOf(statement.text()));
   if (clauses.empty()) return std::string();
@@ -91,7 +97,7 @@ StatusOr<std::string> AsOfClauseTime(const ParsedStatement& statement) {
   const bool is_outside = std::holds_alternative<ParsedTransaction>(node) || std::holds_alternative<ParsedSet>(node) ||
                           std::holds_alternative<ParsedPrepare>(node) ||
                           std::holds_alternative<ParsedDeclareCursor>(node) ||
-                          std::holds_alternative<ParsedUnsupported>(node);
+                          std::holds_alternative<ParsedUnsupported>(node) || CreatedDatabaseOf(node) != nullptr;
   if (is_outside) return std::string();
   if (!std::holds_alternative<ParsedSelectPtr>(node)) {
     return UnsupportedError("AS OF SYSTEM TIME in " + std::string(CommandName(node)));

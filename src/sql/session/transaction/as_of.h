@@ -15,6 +15,7 @@
 
 namespace orrery::sql {
 
+struct CreateDatabase;
 struct SessionState;
 
 // While it exists, the session's KV and catalog transactions are replaced by ones that read at `at`.
@@ -33,6 +34,8 @@ class AsOfScope {
   Timestamp outer_read_at_;
 };
 
+// Null unless the statement is CREATE DATABASE, whose clause applies to the template.
+const CreateDatabase* CreatedDatabaseOf(const ParsedNode& node);
 // The argument of the statement's AS OF SYSTEM TIME clause; empty if it has none. 0A000 unless it is a query.
 StatusOr<std::string> AsOfClauseTime(const ParsedStatement& statement);
 // Accepts '2026-12-20 10:00:00+00', nanoseconds since 1970 with an optional logical part after a point, or an interval

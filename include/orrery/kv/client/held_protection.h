@@ -6,18 +6,19 @@
 #include <memory>
 #include <string>
 
-#include "orrery/backup/service.h"
+#include "orrery/kv/client/database.h"
 #include "orrery/kv/client/protection.h"
+#include "orrery/runtime/runtime.h"
 
-namespace orrery::backup {
+namespace orrery::kv {
 
-inline constexpr Duration kProtectedFor = 5min;  // after the node that makes a backup was lost
+inline constexpr Duration kProtectedFor = 5min;  // after its node was lost
 inline constexpr Duration kProtectionRenewal = 10s;
 
 class HeldProtection {
  public:
   // Everything since `since`, until this is destroyed, or `length` after the node was lost. `database` outlives it.
-  static StatusOr<std::unique_ptr<HeldProtection>> Begin(const runtime::Context& context, kv::Database& database,
+  static StatusOr<std::unique_ptr<HeldProtection>> Begin(const runtime::Context& context, Database& database,
                                                          std::string owner, Timestamp since, Duration length,
                                                          Duration renewal = kProtectionRenewal);
   ~HeldProtection();
@@ -32,12 +33,12 @@ class HeldProtection {
   Status Check(const runtime::Context& context);
 
  private:
-  HeldProtection(const runtime::Context& context, kv::Database& database, std::string owner, Timestamp since,
+  HeldProtection(const runtime::Context& context, Database& database, std::string owner, Timestamp since,
                  Duration length);
   void Renew(const runtime::Context& context, Duration interval);
 
   const runtime::Context::Cancellable scope_;
-  kv::Database& database_;
+  Database& database_;
   const std::string owner_;
   const Timestamp since_;
   const Duration length_;
@@ -47,4 +48,4 @@ class HeldProtection {
   std::unique_ptr<runtime::Task> renewer_;
 };
 
-}  // namespace orrery::backup
+}  // namespace orrery::kv

@@ -1,24 +1,24 @@
-#include "backup/held_protection.h"
+#include "orrery/kv/client/held_protection.h"
 
 #include <utility>
 
-namespace orrery::backup {
+namespace orrery::kv {
 
 using runtime::Context;
 
 namespace {
-constexpr Duration kEndTimeout = 5s;
+constexpr Duration kEndProtectionTimeout = 5s;
 }  // namespace
 
-HeldProtection::HeldProtection(const Context& context, kv::Database& database, std::string owner, Timestamp since,
+HeldProtection::HeldProtection(const Context& context, Database& database, std::string owner, Timestamp since,
                                Duration length)
     : scope_(context.WithCancel()), database_(database), owner_(std::move(owner)), since_(since), length_(length) {}
 
-StatusOr<std::unique_ptr<HeldProtection>> HeldProtection::Begin(const Context& context, kv::Database& database,
+StatusOr<std::unique_ptr<HeldProtection>> HeldProtection::Begin(const Context& context, Database& database,
                                                                 std::string owner, Timestamp since, Duration length,
                                                                 Duration renewal) {
   const Timestamp now = database.Now();
-  RETURN_IF_ERROR(kv::Protect(context, database, owner, since, length).status());
+  RETURN_IF_ERROR(Protect(context, database, owner, since, length).status());
   std::unique_ptr<HeldProtection> held(new HeldProtection(context, database, std::move(owner), since, length));
   held->renewed_wall_ns_ = now.wall_ns;
   held->renewer_ = context.runtime().scheduler().Spawn(
@@ -41,16 +41,16 @@ HeldProtection::~HeldProtection() {
   renewer_->Join();
   if (is_left_) return;
   // If nobody can be told, it lapses.
-  (void)kv::EndProtection(scope_.context.Detached().WithTimeout(kEndTimeout), database_, owner_).ok();
+  (void)EndProtection(scope_.context.Detached().WithTimeout(kEndProtectionTimeout), database_, owner_).ok();
 }
 
 Status HeldProtection::Check(const Context& context) {
   const Timestamp now = database_.Now();
-  ASSIGN_OR_RETURN(const bool has_held, kv::Protect(context, database_, owner_, since_, length_));
+  ASSIGN_OR_RETURN(const bool has_held, Protect(context, database_, owner_, since_, length_));
   if (!has_held) has_lapsed_ = true;
   if (!has_lapsed_) renewed_wall_ns_ = now.wall_ns;
   if (has_lapsed_) return AbortedError("the data to be read may have been garbage-collected");
   return OkStatus();
 }
 
-}  // namespace orrery::backup
+}  // namespace orrery::kv
