@@ -1,4 +1,4 @@
-"""Checks that a backup and a dump reproduce whatever a generator has made."""
+"""Checks that a backup, a copy and a dump reproduce whatever a generator has made."""
 
 import difflib
 import functools
@@ -6,7 +6,7 @@ import re
 import shutil
 import subprocess
 
-from harness import servers
+from harness import databases, servers
 from harness.run import Failure
 
 PROGRAMS = "/usr/lib/postgresql/15/bin"
@@ -35,6 +35,18 @@ def _target_of(source: servers.Cluster) -> servers.Cluster:
     return target
 
 
+def check_copies(cluster: servers.Cluster, location: str) -> None:
+    """`postgres` is restored under another name, and that is copied. The copy must outlast its original."""
+    original = databases.dump(cluster, "postgres")
+    cluster.dbctl("restore", "--from", location, "--database=postgres", "--as-database=restored", timeout=120)
+    databases.check_dump(cluster, "restored", original)
+    with databases.connect(cluster, "postgres") as session:
+        session.query("CREATE DATABASE copied TEMPLATE restored")
+        session.query("DROP DATABASE restored WITH (FORCE)")
+        databases.check_dump(cluster, "copied", original)
+        session.query("DROP DATABASE copied WITH (FORCE)")
+
+
 def backup_difference(source: servers.Cluster, name: str) -> str:
     """Restores a backup into a new cluster. Returns how the two clusters' dumps differ, or why a step failed."""
     target = _target_of(source)
@@ -43,6 +55,7 @@ def backup_difference(source: servers.Cluster, name: str) -> str:
     try:
         source.dbctl("backup", "create", location)
         target.dbctl("restore", "--from", location, timeout=120)
+        check_copies(target, location)
         return _difference(_dump(source.nodes[1].url), _dump(target.nodes[1].url))
     except Failure as failure:
         return str(failure)

@@ -1,0 +1,102 @@
+#!/usr/bin/python3
+"""A migration in one database blocks nothing in another, and the single catalog of release 4a05eb87 is divided.
+
+In `stores/4a05eb87.tar.xz`, the database `twin` was restored next to `shop`, and uses that one's types.
+"""
+
+import tarfile
+
+from harness import run as run_module, servers
+from harness.backup_node import BackupNode
+from harness.databases import check_dump, connect, dump, fails
+from harness.run import ROOT, check
+from harness.wire import ServerError
+from harness.zones import expect
+
+MIGRATION = """
+    CREATE SCHEMA s; CREATE TYPE s.e AS ENUM ('a'); CREATE EXTENSION hstore SCHEMA s; CREATE TABLE s.t (e s.e);
+    CREATE FUNCTION s.f() RETURNS s.e LANGUAGE sql RETURN 'a'::s.e; GRANT USAGE ON SCHEMA s TO analyst;
+    CREATE VIEW s.v AS SELECT s.f(); CREATE TYPE s.unused AS (); DROP TYPE s.unused; CREATE PUBLICATION p"""
+UNDO = "DROP SCHEMA s CASCADE; DROP PUBLICATION p"
+
+
+def open_migrations(cluster, admin, one, two):
+    for level in ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"):
+        one.query(f"BEGIN ISOLATION LEVEL {level}; {MIGRATION}")
+        two.query(MIGRATION)
+        expect(connect(cluster, "two", 3), "TABLE s.v", "a")
+        two.query(UNDO)
+        for statement in ("CREATE ROLE late", "CREATE ROLE idle", "DROP ROLE idle", "CREATE DATABASE d",
+                          "DROP DATABASE d"):
+            admin.query(statement)
+        one.query("GRANT USAGE ON SCHEMA s TO late")
+        fails(admin, "SET LOCAL lock_timeout = 100; DROP ROLE late", "55P03")
+        fails(connect(cluster, "one", 3), "SET LOCAL lock_timeout = 100; CREATE SCHEMA s", "55P03")
+        one.query("COMMIT")
+        fails(admin, "DROP ROLE late", "2BP01")
+        connect(cluster, "one", 3).query(f"{UNDO}; DROP ROLE late")
+
+
+def changed_records(one, other):
+    """Another node is behind by fewer or more records than a catalog lists as recent."""
+    for count in (1, 31, 32, 33, 2):
+        one.query(";".join(f"CREATE OR REPLACE FUNCTION f{i}() RETURNS int RETURN {count}" for i in range(count)))
+        expect(other, "SELECT " + " + ".join(f"f{i}()" for i in range(count)), str(count * count))
+    one.query("BEGIN; DROP FUNCTION f0; SAVEPOINT s; DROP FUNCTION f1; ROLLBACK TO s; COMMIT")
+    fails(other, "SELECT f0()", "42883")
+    expect(other, "SELECT f1()", "2")
+
+
+def is_divided(cluster):
+    with connect(cluster, "shop") as shop, connect(cluster, "twin") as twin:
+        shop.query("BEGIN; CREATE SCHEMA probe")
+        try:
+            return bool(twin.query("BEGIN; SET lock_timeout = 100; CREATE SCHEMA probe"))
+        except ServerError as error:
+            if error.sqlstate != "55P03":
+                raise
+            return False
+
+
+def check_types(cluster, database):
+    with connect(cluster, database) as session:
+        expect(session, "SELECT moods FROM app.t", "{ok}")
+        fails(session, "UPDATE app.t SET n = 0", "23514")
+
+
+def old_catalog(run):
+    node = BackupNode(run, "old")
+    cluster = node.cluster
+    with tarfile.open(ROOT / "tests/cluster/stores/4a05eb87.tar.xz") as files:
+        files.extractall(node.store)
+    with node:
+        original = dump(cluster, "shop")
+        node.sql("CREATE DATABASE copy TEMPLATE shop")
+        check(not is_divided(cluster), "the catalog was divided although the cluster version is held")
+        node.dbctl("upgrade", "finalize")
+        run.wait_until(lambda: is_divided(cluster), 20, "the catalog is divided", 1)
+        check_dump(cluster, "shop", original)
+        node.sql("CREATE DATABASE triplet TEMPLATE twin")
+        check_types(cluster, "twin")
+        fails(connect(cluster, "shop"), "DROP TYPE mood CASCADE", "2BP01")
+        node.sql("DROP DATABASE shop WITH (FORCE)")
+    with node:
+        for database in ("triplet", "twin", "copy"):
+            check_types(cluster, database)
+        check_dump(cluster, "copy", original)
+
+
+def test(run):
+    cluster = servers.Cluster(run, 3)
+    cluster.up()
+    admin = connect(cluster, "postgres")
+    for statement in ("CREATE ROLE analyst", "CREATE DATABASE one", "CREATE DATABASE two"):
+        admin.query(statement)
+    one = connect(cluster, "one")
+    open_migrations(cluster, admin, one, connect(cluster, "two", 2))
+    changed_records(one, connect(cluster, "one", 2))
+    cluster.down()
+    old_catalog(run)
+
+
+run_module.main(test, "database_catalogs", 180)
