@@ -16,6 +16,7 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "scale": "projected capacity of 3, 6 and 9 nodes",
          "zones": "reads in distant regions, and the capacity that SQL nodes add",
          "apps": "an ORM's INSERT, jsonb by its index, a job queue, on one node beside PostgreSQL",
+         "databases": "copying a database, and schema changes and logins among 500, beside PostgreSQL",
          "catalog": "what psql, an ORM and pg_dump ask about 10,000 tables, beside PostgreSQL",
          "copy": "COPY in and out beside PostgreSQL", "index": "CREATE INDEX beside PostgreSQL",
          "routines": "PL/pgSQL and triggers beside PostgreSQL",
