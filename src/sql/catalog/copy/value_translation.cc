@@ -185,7 +185,7 @@ bool ValueTranslation::Translate(Column column, std::span<char> value) const {
       return true;
     case Kind::kArray:
       is_good = TakePackedWord(value, count) && TakePackedWord(value, word) && TakeType(value, inner.type);
-      for (; is_good && count > 0; --count) is_good = TakePackedWord(value, word) && TakePackedWord(value, word);
+      for (count *= 2; is_good && count > 0; --count) is_good = TakePackedWord(value, word);  // lengths and bounds
       while (is_good && !value.empty() && Affects(inner.type)) is_good = TakeValue(value, inner);
       return is_good;
     case Kind::kRow:
