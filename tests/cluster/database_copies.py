@@ -15,6 +15,12 @@ MIGRATION = """
     ALTER TYPE pair DROP ATTRIBUTE name; TRUNCATE large; DELETE FROM people; DROP FUNCTION cheer"""
 
 
+def now(session):
+    """The time of a snapshot, which follows the session's commits even if clocks differ."""
+    wall, logical, _ = session.value("SELECT pg_export_snapshot()").split("-")
+    return f"{int(wall, 16)}.{int(logical, 16):010}"
+
+
 def check_works(session):
     expect(session, "SELECT summary::text FROM app.summary", '(ok,Mud,12,mood,"(ok,1)","[1,2)")')
     expect(session, "SELECT count(*) FROM unpacked WHERE m = 'ok' AND s @> 1.5::float8", "6")
@@ -33,13 +39,13 @@ def check_works(session):
 
 def every_kind(run, cluster, admin):
     url = f"file://{run.folder}/backups"
-    too_early = admin.value("SELECT clock_timestamp()")
+    too_early = now(admin)
     admin.query("CREATE DATABASE shop TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'sv'")
     with connect(cluster, "shop") as shop:
         shop.query((ROOT / "tests/cluster/restores/objects.sql").read_text(encoding="utf-8"))
         original = dump(cluster, "shop")
         cluster.dbctl("backup", "create", url, timeout=120)
-        before = shop.value("SELECT clock_timestamp()")
+        before = now(shop)
         shop.query(f"BEGIN; {MIGRATION}")
         admin.query("CREATE DATABASE present TEMPLATE shop")
         shop.query("COMMIT")
@@ -91,9 +97,9 @@ def in_use(cluster, admin):
     notices = subprocess.run(["psql", "-X", cluster.nodes[1].url, "-c", "CREATE DATABASE warned TEMPLATE bank"],
                              capture_output=True, text=True, check=True).stderr
     check("watched.relation" in notices, f"no warning about OIDs in a key: {notices}")
-    before = admin.value("SELECT clock_timestamp()")
+    before = now(bank)
     bank.query("DROP TABLE watched")
-    fails(admin, f"CREATE DATABASE gone TEMPLATE bank AS OF SYSTEM TIME '{before}'", "55000")
+    fails(bank, f"CREATE DATABASE gone TEMPLATE bank AS OF SYSTEM TIME '{before}'", "55000")
 
 
 def test(run):

@@ -93,9 +93,12 @@ def copies(cluster, session):
                    "ALTER TABLE log RENAME what TO operation")
     check(found == [None] * 5, f"renames under a standard body: {found}")
     session.query("CREATE DATABASE twin TEMPLATE model")
-    found = run_in("twin", "INSERT INTO items VALUES (2, top())", "CREATE TABLE lists (list items[])")
+    found = run_in("twin", "INSERT INTO items VALUES (2, top())",
+                   "CREATE TABLE lists (list items[]); INSERT INTO lists SELECT ARRAY[i::items] FROM items i")
     check(found == [None, None], f"the copy: {found}")
-    check(failure(session, "CREATE DATABASE third TEMPLATE twin") == "0A000", "a copy with arrays of a row type")
+    session.query("CREATE DATABASE third TEMPLATE twin")
+    with wire.Session(cluster.nodes[1].port, database="third", timeout=60) as third:
+        expect(third, "SELECT count(*) FROM lists l, items i WHERE l.list[1].id = i.id", 2)
 
 
 def limits(run, cluster, session):

@@ -248,7 +248,7 @@ TEST_F(RestoreTest, ADatabaseComesBackUnderAnotherName) {
   EXPECT_EQ(from_.Run("SELECT count(*) FROM pg_database WHERE datname = 'before'"), "0");
 }
 
-TEST_F(RestoreTest, ARestoredDatabaseHasItsTypesOnceTheOriginalIsDropped) {
+TEST_F(RestoreTest, ARestoredDatabaseHasTypesOfItsOwn) {
   const auto run = [&](const char* database, std::string_view statements) {
     return from_.RunIn(*from_.Open(database), statements);
   };
@@ -260,7 +260,8 @@ TEST_F(RestoreTest, ARestoredDatabaseHasItsTypesOnceTheOriginalIsDropped) {
   backup_.Take(context_, from_.db());
   constexpr std::string_view kRead = "SELECT count(*) FROM moods WHERE m[1] = 'sad'::mood AND 'ä' < 'z' COLLATE german";
   ASSERT_EQ(Told(Restore(from_, {.database = "shop", .to_database = "beside"})), "beside.public.moods:1 ");
-  EXPECT_EQ(run("shop", "DROP TABLE moods; DROP TYPE mood").substr(0, 5), "2BP01");
+  EXPECT_EQ(run("shop", "DROP TABLE moods; DROP TYPE mood"), "");
+  EXPECT_EQ(run("beside", kRead), "1");
   EXPECT_EQ(from_.Run("DROP DATABASE shop"), "");
   EXPECT_EQ(run("beside", kRead), "1");
   EXPECT_EQ(run("beside", "ALTER TYPE mood RENAME VALUE 'sad' TO 'low'"), "");
