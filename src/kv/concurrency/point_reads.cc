@@ -5,7 +5,7 @@
 namespace orrery::kv {
 
 void PointReads::Grow() {
-  std::vector<Set> before = std::exchange(sets_, std::vector<Set>(std::max<size_t>(sets_.size() * 2, 1)));
+  Sets before = std::exchange(sets_, Sets(std::max<size_t>(sets_.size() * 2, 1)));
   for (size_t i = 0; i < before.size(); ++i) {
     for (const size_t half : {i, i + before.size()}) sets_[half].forgotten = before[i].forgotten;
     for (size_t place = 0; place < kPlaces; ++place) {

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/base/mapped_allocator.h"
 #include "orrery/base/timestamp.h"
 #include "orrery/kv/concurrency/txn_key.h"
 
@@ -57,12 +58,13 @@ class PointReads {
     std::array<ReadMark, kPlaces> reads;  // a timestamp of zero: nothing is here
   };
 
+  using Sets = std::vector<Set, MappedAllocator<Set>>;
   size_t IndexOf(uint64_t hash) const { return hash & (sets_.size() - 1); }
   void Grow();
 
   size_t sets_max_;
-  size_t count_ = 0;       // of used places
-  std::vector<Set> sets_;  // a power of two
+  size_t count_ = 0;  // of used places
+  Sets sets_;         // a power of two
   ReadMark latest_;
 };
 
