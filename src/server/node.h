@@ -135,7 +135,7 @@ class NodeImpl final : public Node {
   void RegisterSessionHandlers();
   StatusOr<std::string> HandleJoin(const runtime::Context& context, std::string_view bytes);
   std::vector<kv::LockReport> ListLocks(const runtime::Context& context);
-  std::vector<kv::LockReport> ListOwnLocks(size_t row_locks_max) const;
+  kv::LockList ListOwnLocks(size_t row_locks_max) const;
   std::vector<sql::RangeSize> ListRangeSizes(const runtime::Context& context);
   uint64_t CountSessionsElsewhere(const runtime::Context& context, uint64_t database);
   std::vector<sql::ActivityRow> ActivityElsewhere(const runtime::Context& context);

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "orrery/monitoring/lock_survey.h"
 #include "orrery/sql/exec/query_engine.h"
 #include "server/cluster_id.h"
 #include "server/node.h"
@@ -127,7 +128,7 @@ void NodeImpl::RegisterHandlers() {
     LockListRequest request;
     RETURN_IF_ERROR(wire::Decode(bytes, request));
     if (!kv_built_) return Unready();
-    return wire::Encode(LockListResponse{ListOwnLocks(std::min<uint64_t>(request.reports_max, kLocksListedMax))});
+    return wire::Encode(ListOwnLocks(std::min<uint64_t>(request.reports_max, kLocksListedMax)));
   });
   ServeAdministration(kEventListMethod,
                       [this](const Context& c, NodeId, std::string_view bytes) { return HandleEventList(c, bytes); });
@@ -141,24 +142,27 @@ void NodeImpl::RegisterHandlers() {
   });
 }
 
-std::vector<kv::LockReport> NodeImpl::ListOwnLocks(size_t row_locks_max) const {
-  std::vector<kv::LockReport> locks = store_->ListLocks(row_locks_max);
-  if (ready_) std::ranges::move(catalog_->ListTableLocks(), std::back_inserter(locks));
-  return locks;
+kv::LockList NodeImpl::ListOwnLocks(size_t row_locks_max) const {
+  kv::LockList list = store_->ListLocks(row_locks_max);
+  if (ready_) std::ranges::move(catalog_->ListTableLocks(), std::back_inserter(list.locks));
+  return list;
 }
 
 // Of all nodes. One that does not answer says nothing of its locks.
 std::vector<kv::LockReport> NodeImpl::ListLocks(const Context& context) {
-  std::vector<kv::LockReport> locks = ListOwnLocks(kLocksListedMax);
-  for (const kv::NodeState& node : membership_->Nodes()) {
-    if (!node.live || node.descriptor.node == self_.node) continue;
-    const LockListRequest question{kLocksListedMax};
-    LockListResponse answer;
-    const Status asked = runtime::CallMessage(runtime_.transport(), context.WithTimeout(kListTimeout),
-                                              node.descriptor.node, kLockListMethod, question, answer);
-    if (asked.ok()) locks.insert(locks.end(), answer.locks.begin(), answer.locks.end());
-  }
-  return locks;
+  return monitoring::SurveyLocks(context, [&] {
+    std::vector<kv::LockList> lists{ListOwnLocks(kLocksListedMax)};
+    for (const kv::NodeState& node : membership_->Nodes()) {
+      if (node.descriptor.node == self_.node) continue;
+      const LockListRequest question{kLocksListedMax};
+      LockListResponse& answer = lists.emplace_back();
+      if (!node.live) continue;
+      const Status asked = runtime::CallMessage(runtime_.transport(), context.WithTimeout(kListTimeout),
+                                                node.descriptor.node, kLockListMethod, question, answer);
+      if (!asked.ok()) answer = {};
+    }
+    return lists;
+  });
 }
 
 // Each range once, as its leaseholder knows it, if that answers.

@@ -185,10 +185,7 @@ struct LockListRequest {
   uint64_t reports_max = 0;
   template <class V> void Visit(V& v) { v(1, reports_max); }
 };
-struct LockListResponse {
-  std::vector<kv::LockReport> locks;
-  template <class V> void Visit(V& v) { v(1, locks); }
-};
+using LockListResponse = kv::LockList;
 
 // kRangeSplitMethod, a call by address: ranges are to begin at these keys. An empty answer.
 struct RangeSplitRequest {

@@ -378,12 +378,18 @@ std::vector<RangeStatus> StoreImpl::ListRanges() const {
   return out;
 }
 
-std::vector<LockReport> StoreImpl::ListLocks(size_t reports_max) const {
-  std::vector<LockReport> reports;
+LockList StoreImpl::ListLocks(size_t reports_max) const {
+  LockList list{.has_spans = 1};
   for (const auto& replica : AllReplicas()) {
-    if (replica->OwnsLease() && reports.size() < reports_max) replica->ReportLocks(reports, reports_max);
+    const auto range = replica->descriptor();
+    const bool has_lease = replica->OwnsLease();
+    // A range that has been idle since the nodes started has no leaseholder to wait for.
+    if (!range || !(has_lease || replica->rest().without_leader)) continue;
+    if (has_lease && list.locks.size() < reports_max) replica->ReportLocks(list.locks, reports_max);
+    const bool is_unchanged = replica->descriptor() == range && replica->OwnsLease() == has_lease;
+    if (is_unchanged) list.spans.push_back({range->start, range->end});
   }
-  return reports;
+  return list;
 }
 
 StoreMetrics StoreImpl::GetMetrics() const {

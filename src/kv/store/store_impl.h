@@ -59,7 +59,7 @@ class StoreImpl final : public Store, public ReplicaHost {
   bool Follows(std::string_view key) const override;
   StoreMetrics GetMetrics() const override;
   RangeTrouble CountTrouble() const override;
-  std::vector<LockReport> ListLocks(size_t reports_max) const override;
+  LockList ListLocks(size_t reports_max) const override;
   StatusOr<RangeDigest> Digest(RangeId range) const override;
 
   // ---- ReplicaHost

@@ -574,7 +574,7 @@ TEST(Conflicts, LocksAndWaitersAreListed) {
       });
       std::vector<LockReport> locks;
       CLUSTER_CHECK(cluster.Eventually(context, 10s, [&] {
-        locks = cluster.store(NodeId(1))->ListLocks(100);
+        locks = cluster.store(NodeId(1))->ListLocks(100).locks;
         return locks.size() == 2;
       }));
       const size_t held = locks[0].granted != 0 ? 0 : 1;
@@ -582,7 +582,7 @@ TEST(Conflicts, LocksAndWaitersAreListed) {
       CLUSTER_CHECK(locks[held].granted == 1 && locks[held].durability == durability && locks[held].key == "\x10k");
       CLUSTER_CHECK(locks[1 - held].txn.id == waiter.meta.id && locks[1 - held].granted == 0);
       CLUSTER_CHECK(locks[1 - held].strength == LockStrength::kNoKeyExclusive);
-      CLUSTER_CHECK(cluster.store(NodeId(1))->ListLocks(1).size() == 1);
+      CLUSTER_CHECK(cluster.store(NodeId(1))->ListLocks(1).locks.size() == 1);
       group.Cancel();
       return group.Join();
     });

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "orrery/kv/api/batch.h"
 
@@ -21,6 +22,19 @@ struct LockReport {
     v(3, strength);
     v(4, durability);
     v(5, granted);
+  }
+};
+
+// The locks that one node knows of.
+struct LockList {
+  std::vector<LockReport> locks;
+  std::vector<Span> spans;  // that the list accounts for
+  uint8_t has_spans = 0;    // 0 from earlier releases
+  template <class V>
+  void Visit(V& v) {
+    v(1, locks);
+    v(2, spans);
+    v(3, has_spans);
   }
 };
 

@@ -241,7 +241,7 @@ class Store : public Sender {
   virtual StoreMetrics GetMetrics() const = 0;
   virtual RangeTrouble CountTrouble() const = 0;  // looks at every range
   // Locks, and who waits for them, of the ranges whose lease is here; at most so many.
-  virtual std::vector<LockReport> ListLocks(size_t reports_max) const = 0;
+  virtual LockList ListLocks(size_t reports_max) const = 0;
   // Of the replica here, at its applied index (I4): equal indexes mean equal digests on all replicas.
   virtual StatusOr<RangeDigest> Digest(RangeId range) const = 0;
 };
